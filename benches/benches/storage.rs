@@ -58,7 +58,7 @@ fn engines(c: &mut Criterion) {
         });
         group.finish();
         c.bench_function(&format!("mvcc/{name} read"), |b| {
-            let versions = mvcc::Versions::new(engine.as_ref(), None);
+            let versions = mvcc::MvccReader::new(engine.as_ref(), None);
             b.iter(|| black_box(versions.read_at(&key(next()), TxnId(9))));
         });
     }

@@ -2,9 +2,9 @@
 
 use crate::target::{Cell, Connection, Isolation, Param, Statement, Target, TargetError};
 
-static READ: Statement = Statement { id: 0, sql: "SELECT balance FROM account WHERE id = $1 FOR UPDATE" };
-static WRITE: Statement = Statement { id: 1, sql: "UPDATE account SET balance = $2 WHERE id = $1" };
-static NOTE: Statement =
+static SELECT_BALANCE: Statement = Statement { id: 0, sql: "SELECT balance FROM account WHERE id = $1 FOR UPDATE" };
+static UPDATE_BALANCE: Statement = Statement { id: 1, sql: "UPDATE account SET balance = $2 WHERE id = $1" };
+static INSERT_TRANSFER: Statement =
     Statement { id: 2, sql: "INSERT INTO transfer (id, source, target, amount) VALUES ($1, $2, $3, $4)" };
 
 /// A transfer between two accounts, with a unique number so that it can be found again.
@@ -31,19 +31,19 @@ pub async fn load(target: &dyn Target, accounts: i64, balance: i64) -> Result<()
 
 /// One attempt of a transfer, from BEGIN to COMMIT.
 pub async fn transfer(connection: &mut dyn Connection, transfer: Transfer) -> Result<(), TargetError> {
-    connection.batch(Isolation::Serializable.begin()).await?;
+    connection.batch(Isolation::Serializable.begin_sql()).await?;
     let Transfer { id, from, to, amount } = transfer;
     let source = balance(connection, from).await?;
     let target = balance(connection, to).await?;
-    connection.run(&WRITE, &[Param::Int(from), Param::Int(source - amount)]).await?;
-    connection.run(&WRITE, &[Param::Int(to), Param::Int(target + amount)]).await?;
+    connection.run(&UPDATE_BALANCE, &[Param::Int(from), Param::Int(source - amount)]).await?;
+    connection.run(&UPDATE_BALANCE, &[Param::Int(to), Param::Int(target + amount)]).await?;
     let note = [Param::Int(id), Param::Int(from), Param::Int(to), Param::Int(amount)];
-    connection.run(&NOTE, &note).await?;
+    connection.run(&INSERT_TRANSFER, &note).await?;
     connection.batch("COMMIT").await
 }
 
 async fn balance(connection: &mut dyn Connection, account: i64) -> Result<i64, TargetError> {
-    let rows = connection.run(&READ, &[Param::Int(account)]).await?;
+    let rows = connection.run(&SELECT_BALANCE, &[Param::Int(account)]).await?;
     let row = rows.first().ok_or_else(|| TargetError::new("02000", format!("no account {account}")))?;
     Ok(row[0].int())
 }

@@ -56,12 +56,12 @@ pub const CASES: &[DistanceCase] = &[
     }),
     DistanceCase::new("UPDATE", 3, |n| vec![add("plain", n, 1)]),
     DistanceCase::new("lock, update, commit", 3, |n| {
-        block("", [format!("{} FOR UPDATE", read(n)), add("plain", n, 1)])
+        transaction_block("", [format!("{} FOR UPDATE", read(n)), add("plain", n, 1)])
     }),
     DistanceCase::new("ten reads at READ COMMITTED", 11, |n| {
-        block("ISOLATION LEVEL READ COMMITTED", (n..n + 10).map(read))
+        transaction_block("ISOLATION LEVEL READ COMMITTED", (n..n + 10).map(read))
     }),
-    DistanceCase::new("ten reads in one snapshot", 1, |n| block("READ ONLY", (n..n + 10).map(read))),
+    DistanceCase::new("ten reads in one snapshot", 1, |n| transaction_block("READ ONLY", (n..n + 10).map(read))),
     DistanceCase::new("new order of ten lines", 15, new_order),
     DistanceCase {
         around: ["SET postpone_locks = on", "RESET postpone_locks"],
@@ -72,7 +72,9 @@ pub const CASES: &[DistanceCase] = &[
     DistanceCase { runs: 0, ..DistanceCase::new("100 tables in one transaction", 650, migration) },
     DistanceCase {
         layout: LeaderLayout::Spread,
-        ..DistanceCase::new("transfer between two leaders", 6, |n| block("", [add("other", n, -1), add("plain", n, 1)]))
+        ..DistanceCase::new("transfer between two leaders", 6, |n| {
+            transaction_block("", [add("other", n, -1), add("plain", n, 1)])
+        })
     },
     DistanceCase {
         layout: LeaderLayout::Spread,
@@ -93,7 +95,7 @@ fn add(table: &str, number: u32, amount: i32) -> String {
     format!("UPDATE {table} SET v = v + {amount} WHERE k = {}", key(number))
 }
 
-fn block(modes: &str, statements: impl IntoIterator<Item = String>) -> Vec<String> {
+fn transaction_block(modes: &str, statements: impl IntoIterator<Item = String>) -> Vec<String> {
     [format!("BEGIN {modes}")].into_iter().chain(statements).chain(["COMMIT".to_owned()]).collect()
 }
 
@@ -116,7 +118,7 @@ fn new_order(number: u32) -> Vec<String> {
             format!("INSERT INTO order_line VALUES ({number}, {line}, {i})"),
         ]
     };
-    block("", head.into_iter().chain((k..k + 10).enumerate().flat_map(line)))
+    transaction_block("", head.into_iter().chain((k..k + 10).enumerate().flat_map(line)))
 }
 
 fn migration(number: u32) -> Vec<String> {
@@ -127,7 +129,7 @@ fn migration(number: u32) -> Vec<String> {
             format!("CREATE INDEX ON {name} (up)"),
         ]
     };
-    block("", (0..100).flat_map(table))
+    transaction_block("", (0..100).flat_map(table))
 }
 
 /// Creates and fills the tables.
@@ -142,7 +144,7 @@ pub async fn load(connection: &mut dyn Connection) -> Result<(), TargetError> {
 ///
 /// # Errors
 /// Those of the target.
-pub async fn spread(connection: &mut dyn Connection) -> Result<Vec<u64>, TargetError> {
+pub async fn split_tables_for_spread(connection: &mut dyn Connection) -> Result<Vec<u64>, TargetError> {
     for table in TABLES {
         connection.batch(&format!("ALTER TABLE {table} SPLIT AT VALUES (0)")).await?;
     }

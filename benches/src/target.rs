@@ -77,7 +77,7 @@ impl Isolation {
     }
 
     /// The SQL word that opens a transaction of this level.
-    pub fn begin(self) -> &'static str {
+    pub fn begin_sql(self) -> &'static str {
         match self {
             Isolation::Serializable => "BEGIN ISOLATION LEVEL SERIALIZABLE",
             Isolation::RepeatableRead => "BEGIN ISOLATION LEVEL REPEATABLE READ",
@@ -137,10 +137,10 @@ pub trait Connection: Send {
     }
 
     /// From now on stores the token of every COMMIT before that is carried out, if the target reports tokens.
-    async fn tell_tokens(&mut self, _to: LastToken) -> Result<(), TargetError> {
+    async fn tell_tokens(&mut self, _to: LastCommitToken) -> Result<(), TargetError> {
         Ok(())
     }
 }
 
 /// The token of the most recent COMMIT. Locked only to copy it.
-pub type LastToken = Arc<Mutex<Option<String>>>;
+pub type LastCommitToken = Arc<Mutex<Option<String>>>;

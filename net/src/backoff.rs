@@ -17,13 +17,13 @@ impl Backoff {
     }
 
     /// The current step, without jitter.
-    pub fn step(self) -> Duration {
+    pub fn current_step(self) -> Duration {
         self.step
     }
 
     /// The state after that many more failures.
     #[must_use]
-    pub fn after(self, failures: u32) -> Backoff {
+    pub fn after_failures(self, failures: u32) -> Backoff {
         Backoff { step: self.step.saturating_mul(2u32.saturating_pow(failures)).min(self.limit), ..self }
     }
 
@@ -41,7 +41,7 @@ impl Backoff {
     /// Sleeps for [`Backoff::half_jitter`], then doubles the step.
     pub async fn wait(&mut self, runtime: &Runtime) {
         runtime.sleep(self.half_jitter(runtime.random_u64())).await;
-        *self = self.after(1);
+        *self = self.after_failures(1);
     }
 
     fn micros(self) -> u64 {
@@ -57,7 +57,7 @@ mod tests {
 
     #[test]
     fn steps_double_up_to_the_limit() {
-        let steps = [0, 1, 6, 7, u32::MAX].map(|failures| BACKOFF.after(failures).step().as_millis());
+        let steps = [0, 1, 6, 7, u32::MAX].map(|failures| BACKOFF.after_failures(failures).current_step().as_millis());
         assert_eq!(steps, [1, 2, 64, 100, 100]);
     }
 

@@ -23,7 +23,7 @@ use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
 use bytes::{BufMut, BytesMut};
 
-const MAX_RESERVED: usize = 1 << 30;
+const MAX_DECODE_RESERVED_BYTES: usize = 1 << 30;
 
 /// The reason why bytes cannot be decoded. They are damaged, or their sender speaks another version; retrying does not
 /// help.
@@ -55,7 +55,7 @@ pub fn encode<T: Encode>(value: &T) -> Vec<u8> {
 
 /// Appends the encoding of a value to `out`.
 pub fn append<T: Encode>(value: &T, out: &mut BytesMut) {
-    let written = bincode::encode_into_writer(value, Appender(out), legacy());
+    let written = bincode::encode_into_writer(value, BytesMutWriter(out), legacy());
     assert!(written.is_ok(), "encoding plain data into memory cannot fail: no message type holds a lock or a cell");
 }
 
@@ -72,11 +72,12 @@ pub fn decode<T: Decode<()>>(bytes: &[u8], limit: usize) -> Result<T, CodecError
         0x401..=0x4000 => 1 << 20,
         0x4001..=0x4_0000 => 16 << 20,
         0x4_0001..=0x40_0000 => 256 << 20,
-        _ => MAX_RESERVED,
+        _ => MAX_DECODE_RESERVED_BYTES,
     };
     // The limit is part of the decoder's type. One limit, partly used up in advance, compiles each message's decoder only once.
-    let mut decoder = DecoderImpl::new(Unread(bytes), legacy().with_limit::<MAX_RESERVED>(), ());
-    decoder.claim_bytes_read(MAX_RESERVED - allowed)?;
+    let mut decoder =
+        DecoderImpl::new(RemainingBytesReader(bytes), legacy().with_limit::<MAX_DECODE_RESERVED_BYTES>(), ());
+    decoder.claim_bytes_read(MAX_DECODE_RESERVED_BYTES - allowed)?;
     let value = T::decode(&mut decoder)?;
     match decoder.reader().0.len() {
         0 => Ok(value),
@@ -85,9 +86,9 @@ pub fn decode<T: Decode<()>>(bytes: &[u8], limit: usize) -> Result<T, CodecError
 }
 
 /// A reader that, unlike bincode's reader of slices, exposes the unread bytes.
-struct Unread<'a>(&'a [u8]);
+struct RemainingBytesReader<'a>(&'a [u8]);
 
-impl Reader for Unread<'_> {
+impl Reader for RemainingBytesReader<'_> {
     #[inline]
     fn read(&mut self, out: &mut [u8]) -> Result<(), DecodeError> {
         let Some(read) = self.0.split_off(..out.len()) else {
@@ -98,9 +99,9 @@ impl Reader for Unread<'_> {
     }
 }
 
-struct Appender<'a>(&'a mut BytesMut);
+struct BytesMutWriter<'a>(&'a mut BytesMut);
 
-impl Writer for Appender<'_> {
+impl Writer for BytesMutWriter<'_> {
     fn write(&mut self, bytes: &[u8]) -> Result<(), EncodeError> {
         self.0.put_slice(bytes);
         Ok(())

@@ -21,22 +21,22 @@ use crate::datagrams::{CountedSocket, DatagramCounts};
 use crate::identity::Identity;
 use crate::runtime::Runtime;
 
-const KEEP_ALIVE: Duration = Duration::from_secs(1);
+const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(1);
 /// The idle time-out, six keep-alives long: a shorter one breaks connections when a machine is merely overloaded.
-const IDLE_MS: u32 = 6_000;
-const STREAM_WINDOW: u32 = 8 << 20;
+const IDLE_TIMEOUT_MS: u32 = 6_000;
+const STREAM_WINDOW_BYTES: u32 = 8 << 20;
 /// More than the lanes, two snapshots and the large frames can take together: QUIC gives this credit out regardless of priority, so
 /// control messages would wait if the others could use it up.
-const CONNECTION_WINDOW: u32 = 96 << 20;
+const CONNECTION_WINDOW_BYTES: u32 = 96 << 20;
 /// Maximum streams per connection: two lanes, and the rest for concurrent bulk transfers.
-const MAX_STREAMS: u32 = 66;
+const MAX_BIDI_STREAMS: u32 = 66;
 /// Maximum one-way streams per connection: two lanes and the large frames in flight, with room for ended ones whose credit has not
 /// come back yet.
-const ONE_WAY_STREAMS: u32 = 64;
+const MAX_UNI_STREAMS: u32 = 64;
 const INITIAL_RTT: Duration = Duration::from_millis(50);
 const INITIAL_CONGESTION_WINDOW: u64 = 256 << 10;
-const SOCKET_BUFFER: usize = 4 << 20;
-const STRANGERS: usize = 1024;
+const SOCKET_BUFFER_BYTES: usize = 4 << 20;
+const MAX_PENDING_INCOMING: usize = 1024;
 
 /// The settings of every connection.
 pub(crate) fn transport_config() -> TransportConfig {
@@ -47,14 +47,14 @@ pub(crate) fn transport_config() -> TransportConfig {
     congestion.initial_window(INITIAL_CONGESTION_WINDOW);
     let mut config = TransportConfig::default();
     config
-        .keep_alive_interval(Some(KEEP_ALIVE))
-        .max_idle_timeout(Some(VarInt::from_u32(IDLE_MS).into()))
-        .max_concurrent_bidi_streams(VarInt::from_u32(MAX_STREAMS))
-        .max_concurrent_uni_streams(VarInt::from_u32(ONE_WAY_STREAMS))
+        .keep_alive_interval(Some(KEEP_ALIVE_INTERVAL))
+        .max_idle_timeout(Some(VarInt::from_u32(IDLE_TIMEOUT_MS).into()))
+        .max_concurrent_bidi_streams(VarInt::from_u32(MAX_BIDI_STREAMS))
+        .max_concurrent_uni_streams(VarInt::from_u32(MAX_UNI_STREAMS))
         .datagram_receive_buffer_size(None)
-        .stream_receive_window(VarInt::from_u32(STREAM_WINDOW))
-        .receive_window(VarInt::from_u32(CONNECTION_WINDOW))
-        .send_window(u64::from(CONNECTION_WINDOW))
+        .stream_receive_window(VarInt::from_u32(STREAM_WINDOW_BYTES))
+        .receive_window(VarInt::from_u32(CONNECTION_WINDOW_BYTES))
+        .send_window(u64::from(CONNECTION_WINDOW_BYTES))
         .initial_rtt(INITIAL_RTT)
         .ack_frequency_config(Some(acknowledgements))
         .congestion_controller_factory(Arc::new(congestion));
@@ -64,7 +64,7 @@ pub(crate) fn transport_config() -> TransportConfig {
 /// The settings of the server's side, given its TLS part.
 pub(crate) fn server_config(tls: Arc<dyn quinn::crypto::ServerConfig>) -> quinn::ServerConfig {
     let mut config = quinn::ServerConfig::with_crypto(tls);
-    config.transport_config(Arc::new(transport_config())).max_incoming(STRANGERS).migration(false);
+    config.transport_config(Arc::new(transport_config())).max_incoming(MAX_PENDING_INCOMING).migration(false);
     config
 }
 
@@ -72,14 +72,14 @@ pub(crate) fn server_config(tls: Arc<dyn quinn::crypto::ServerConfig>) -> quinn:
 pub(crate) fn endpoint_config(identity: &Identity, runtime: &Runtime) -> EndpointConfig {
     let mut config = EndpointConfig::new(Arc::new(identity.derived_key("stateless reset")));
     let runtime = runtime.clone();
-    config.cid_generator(move || Box::new(RandomIds(runtime.clone())));
+    config.cid_generator(move || Box::new(RandomConnectionIds(runtime.clone())));
     config
 }
 
 /// Generates random connection ids, so that an id from before a restart is still valid and gets a stateless reset.
-struct RandomIds(Runtime);
+struct RandomConnectionIds(Runtime);
 
-impl ConnectionIdGenerator for RandomIds {
+impl ConnectionIdGenerator for RandomConnectionIds {
     fn generate_cid(&mut self) -> ConnectionId {
         ConnectionId::new(&self.0.random_bytes::<8>())
     }
@@ -96,7 +96,8 @@ impl ConnectionIdGenerator for RandomIds {
 /// Opens a UDP socket with large buffers, as far as the system grants them.
 pub(crate) fn open_socket(address: SocketAddr) -> io::Result<std::net::UdpSocket> {
     let socket = Socket::new(Domain::for_address(address), Type::DGRAM, Some(Protocol::UDP))?;
-    for outcome in [socket.set_recv_buffer_size(SOCKET_BUFFER), socket.set_send_buffer_size(SOCKET_BUFFER)] {
+    for outcome in [socket.set_recv_buffer_size(SOCKET_BUFFER_BYTES), socket.set_send_buffer_size(SOCKET_BUFFER_BYTES)]
+    {
         if let Err(error) = outcome {
             tracing::debug!(%error, "the socket keeps its small buffers");
         }
@@ -107,7 +108,10 @@ pub(crate) fn open_socket(address: SocketAddr) -> io::Result<std::net::UdpSocket
 }
 
 /// Dials from a new socket, for a program that is no node yet.
-pub(crate) fn dial_alone(address: SocketAddr, tls: rustls::ClientConfig) -> io::Result<(Endpoint, Connecting)> {
+pub(crate) fn dial_from_new_socket(
+    address: SocketAddr,
+    tls: rustls::ClientConfig,
+) -> io::Result<(Endpoint, Connecting)> {
     let own: IpAddr = match address.ip() {
         ip if ip.is_loopback() && ip.is_ipv4() => Ipv4Addr::LOCALHOST.into(),
         IpAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
@@ -133,13 +137,13 @@ pub(crate) fn is_certificate_error(error: &ConnectionError) -> bool {
 
 /// Tokio as quinn's runtime, with every task counted, so that closing can wait for the last one.
 #[derive(Debug)]
-pub(crate) struct CountedRuntime {
+pub(crate) struct TaskTrackingRuntime {
     pub(crate) runtime: Runtime,
     pub(crate) tasks: TaskTracker,
     pub(crate) datagrams: Arc<DatagramCounts>,
 }
 
-impl quinn::Runtime for CountedRuntime {
+impl quinn::Runtime for TaskTrackingRuntime {
     fn new_timer(&self, at: std::time::Instant) -> std::pin::Pin<Box<dyn quinn::AsyncTimer>> {
         quinn::TokioRuntime.new_timer(at)
     }

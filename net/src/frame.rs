@@ -20,28 +20,28 @@ use bytes::{BufMut, Bytes, BytesMut};
 use crate::codec;
 
 /// The longest frame, without its length field, on the streams between nodes.
-pub const MAX_FRAME: usize = 16 << 20;
+pub const MAX_FRAME_BYTES: usize = 16 << 20;
 /// The longest payload of a frame between nodes.
-pub const MAX_PAYLOAD: usize = MAX_FRAME - HEADER_BYTES;
+pub const MAX_PAYLOAD_BYTES: usize = MAX_FRAME_BYTES - HEADER_BYTES;
 /// Bytes of an encoded [`FrameHeader`].
 pub const HEADER_BYTES: usize = 15;
-const LENGTH_BYTES: usize = 4;
+const LENGTH_PREFIX_BYTES: usize = 4;
 
 /// The frame answers the call with its request id.
-pub const REPLY: u8 = 1;
+pub const FLAG_REPLY: u8 = 1;
 /// The call was not executed; the payload says why.
-pub const REFUSED: u8 = 2;
+pub const FLAG_REFUSED: u8 = 2;
 /// The last frame of a bulk transfer.
-pub const LAST: u8 = 4;
+pub const FLAG_LAST_FRAME: u8 = 4;
 /// The first frame of a long-lived stream.
-pub const HELLO: u8 = 8;
+pub const FLAG_HELLO: u8 = 8;
 /// The call has the highest priority, and so has its reply.
-pub const CONTROL: u8 = 16;
+pub const FLAG_CONTROL_PRIORITY: u8 = 16;
 /// Announces a large reply, which is on its way on another stream.
-pub const FOLLOWS: u8 = 32;
+pub const FLAG_LARGE_REPLY_FOLLOWS: u8 = 32;
 
 /// Payloads from this size on are handed over without copying them into the batch.
-const COPY_BELOW: usize = 16 << 10;
+const ZERO_COPY_THRESHOLD_BYTES: usize = 16 << 10;
 
 /// The header that precedes a payload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
@@ -52,14 +52,14 @@ pub struct FrameHeader {
     pub request: u64,
     /// Milliseconds that the caller waits; 0 when there is no deadline.
     pub deadline_ms: u32,
-    /// A sum of [`REPLY`], [`REFUSED`], [`LAST`], [`HELLO`], [`CONTROL`], [`FOLLOWS`].
+    /// A sum of [`FLAG_REPLY`], [`FLAG_REFUSED`], [`FLAG_LAST_FRAME`], [`FLAG_HELLO`], [`FLAG_CONTROL_PRIORITY`], [`FLAG_LARGE_REPLY_FOLLOWS`].
     pub flags: u8,
 }
 
 impl FrameHeader {
     /// Whether `flag` is set.
     #[must_use]
-    pub fn has(&self, flag: u8) -> bool {
+    pub fn has_flag(&self, flag: u8) -> bool {
         self.flags & flag != 0
     }
 }
@@ -101,15 +101,15 @@ pub struct FrameBatch {
 }
 
 impl FrameBatch {
-    /// Adds a frame. The caller has checked that the payload is at most [`MAX_PAYLOAD`].
+    /// Adds a frame. The caller has checked that the payload is at most [`MAX_PAYLOAD_BYTES`].
     pub fn push(&mut self, header: &FrameHeader, payload: Bytes) {
         let length = HEADER_BYTES + payload.len();
-        self.bytes += LENGTH_BYTES + length;
+        self.bytes += LENGTH_PREFIX_BYTES + length;
         let length = u32::try_from(length);
         assert!(length.is_ok(), "payloads are bounded by MAX_PAYLOAD, far below 4 GiB, before they come here");
         self.small.put_u32_le(length.unwrap_or_default());
         codec::append(header, &mut self.small);
-        if payload.len() < COPY_BELOW {
+        if payload.len() < ZERO_COPY_THRESHOLD_BYTES {
             self.small.put_slice(&payload);
         } else {
             self.chunks.push(self.small.split().freeze());
@@ -174,7 +174,7 @@ impl FrameDecoder {
         {
             return read_frame(self.piece.split_to(total)).map(Some);
         }
-        self.extend_partial(LENGTH_BYTES);
+        self.extend_partial(LENGTH_PREFIX_BYTES);
         let Some(total) = self.frame_bytes(&self.partial)? else {
             return Ok(None);
         };
@@ -187,7 +187,7 @@ impl FrameDecoder {
 
     /// The total bytes of the frame at the start of `bytes`, once its length field has arrived.
     fn frame_bytes(&self, bytes: &[u8]) -> Result<Option<usize>, FrameError> {
-        let Some(field) = bytes.first_chunk::<LENGTH_BYTES>() else {
+        let Some(field) = bytes.first_chunk::<LENGTH_PREFIX_BYTES>() else {
             return Ok(None);
         };
         let length = u32::from_le_bytes(*field) as usize;
@@ -197,7 +197,7 @@ impl FrameDecoder {
         if length < HEADER_BYTES {
             return Err(FrameError::TooShort(length));
         }
-        Ok(Some(LENGTH_BYTES + length))
+        Ok(Some(LENGTH_PREFIX_BYTES + length))
     }
 
     /// Moves bytes of the piece into `partial` until that holds `total` or the piece is used up.
@@ -209,8 +209,8 @@ impl FrameDecoder {
 
 /// Splits the bytes of one frame, which hold a length field and at least a header.
 fn read_frame(mut bytes: Bytes) -> Result<Frame, FrameError> {
-    let head = bytes.split_to(LENGTH_BYTES + HEADER_BYTES);
-    let header = codec::decode(&head[LENGTH_BYTES..], HEADER_BYTES)?;
+    let head = bytes.split_to(LENGTH_PREFIX_BYTES + HEADER_BYTES);
+    let header = codec::decode(&head[LENGTH_PREFIX_BYTES..], HEADER_BYTES)?;
     Ok(Frame { header, payload: bytes })
 }
 
@@ -231,7 +231,7 @@ mod tests {
     }
 
     fn decode_in_pieces(bytes: &[u8], piece: usize) -> Vec<Frame> {
-        let mut decoder = FrameDecoder::new(MAX_FRAME);
+        let mut decoder = FrameDecoder::new(MAX_FRAME_BYTES);
         let mut frames = Vec::new();
         for piece in bytes.chunks(piece) {
             decoder.push(Bytes::copy_from_slice(piece));
@@ -247,14 +247,15 @@ mod tests {
             .prop_map(|(kind, request, deadline_ms, flags)| FrameHeader { kind, request, deadline_ms, flags });
         let payload = prop_oneof![
             proptest::collection::vec(any::<u8>(), 0..50).prop_map(Bytes::from),
-            (COPY_BELOW - 1..COPY_BELOW + 2).prop_map(|length| Bytes::from(vec![7; length])),
+            (ZERO_COPY_THRESHOLD_BYTES - 1..ZERO_COPY_THRESHOLD_BYTES + 2)
+                .prop_map(|length| Bytes::from(vec![7; length])),
         ];
         proptest::collection::vec((header, payload).prop_map(|(header, payload)| Frame { header, payload }), 0..6)
     }
 
     #[test]
     fn layout() {
-        let header = FrameHeader { kind: 0x0201, request: 3, deadline_ms: 4, flags: REPLY };
+        let header = FrameHeader { kind: 0x0201, request: 3, deadline_ms: 4, flags: FLAG_REPLY };
         let bytes = batch_of(&[Frame { header, payload: Bytes::from_static(b"xy") }]);
         assert_eq!(bytes, [17, 0, 0, 0, 1, 2, 3, 0, 0, 0, 0, 0, 0, 0, 4, 0, 0, 0, 1, b'x', b'y']);
     }

@@ -25,25 +25,25 @@ use bytes::Bytes;
 use quinn::{Connection, ConnectionError, Endpoint};
 
 use crate::codec;
-use crate::endpoint::{dial_alone, is_certificate_error};
+use crate::endpoint::{dial_from_new_socket, is_certificate_error};
 use crate::frame::{FrameBatch, FrameHeader};
 use crate::identity::{ClusterId, IdentityError, join_client_config, pin_of_pem};
 use crate::runtime::Runtime;
-use crate::secret::SecretAcceptor;
+use crate::secret::SharedSecretAcceptor;
 use crate::stream::FrameReader;
 use crate::token::JoinToken;
 
 /// The protocol name of joining in TLS.
 pub const JOIN_PROTOCOL: &[u8] = b"quorate-join/1";
 
-const MAX_REQUEST: usize = 64 << 10;
-const MAX_REPLY: usize = 4 << 20;
-const MAX_ADVERTISED: usize = 64;
+const MAX_REQUEST_BYTES: usize = 64 << 10;
+const MAX_REPLY_BYTES: usize = 4 << 20;
+const MAX_ADVERTISED_ADDRESSES: usize = 64;
 /// How long a member waits for the request, and a joiner for the connection.
 const STEP_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a joiner waits for the reply: the cluster commits a transaction meanwhile.
 const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
-const CLOSE_DONE: u32 = 0;
+const CLOSE_CODE_DONE: u32 = 0;
 
 /// A joiner's request.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]
@@ -83,7 +83,7 @@ pub struct JoinReply {
 }
 
 #[derive(Encode, Decode)]
-enum JoinAnswer {
+enum JoinOutcome {
     Welcome(JoinReply),
     Refused(String),
 }
@@ -101,7 +101,7 @@ pub trait JoinHandler: Send + Sync + 'static {
     }
 
     /// The service for callers that prove a shared secret, if this node has one. Called for each connection.
-    fn reception(&self) -> Option<&SecretAcceptor> {
+    fn reception(&self) -> Option<&SharedSecretAcceptor> {
         None
     }
 }
@@ -137,7 +137,7 @@ pub enum JoinError {
 ///
 /// # Errors
 /// See [`JoinError`]. After [`JoinError::Unreachable`] and [`JoinError::WrongCluster`] the token is still unused.
-pub async fn request(
+pub async fn request_join(
     token: &JoinToken,
     csr_der: Vec<u8>,
     advertise: Vec<SocketAddr>,
@@ -168,7 +168,7 @@ pub async fn request(
 }
 
 fn dial(address: SocketAddr, pin: [u8; 16]) -> Result<(Endpoint, quinn::Connecting), JoinError> {
-    dial_alone(address, join_client_config(JOIN_PROTOCOL, pin)?).map_err(|error| match error.kind() {
+    dial_from_new_socket(address, join_client_config(JOIN_PROTOCOL, pin)?).map_err(|error| match error.kind() {
         std::io::ErrorKind::InvalidInput => JoinError::Unreachable(address.to_string()),
         _ => JoinError::Socket(error),
     })
@@ -182,21 +182,21 @@ async fn finish(
     token: &JoinToken,
     runtime: &Runtime,
 ) -> Result<(JoinReply, u16), JoinError> {
-    let answer = runtime.timeout(REPLY_TIMEOUT, exchange(&connection, request, known)).await;
+    let answer = runtime.timeout(REPLY_TIMEOUT, send_join_request(&connection, request, known)).await;
     let closed = connection.close_reason();
-    connection.close(CLOSE_DONE.into(), b"joined");
+    connection.close(CLOSE_CODE_DONE.into(), b"joined");
     if runtime.timeout(STEP_TIMEOUT, endpoint.wait_idle()).await.is_none() {
         tracing::debug!("the connection for joining did not close in time");
     }
-    match answer.unwrap_or(Err(JoinError::Lost)).map_err(|error| reason_of(closed, error))? {
-        (JoinAnswer::Welcome(reply), required) if pin_of_pem(&reply.ca_pem)? == token.pin => Ok((reply, required)),
-        (JoinAnswer::Welcome(_), _) => Err(JoinError::BadReply),
-        (JoinAnswer::Refused(reason), _) => Err(JoinError::Refused(reason)),
+    match answer.unwrap_or(Err(JoinError::Lost)).map_err(|error| with_close_reason(closed, error))? {
+        (JoinOutcome::Welcome(reply), required) if pin_of_pem(&reply.ca_pem)? == token.pin => Ok((reply, required)),
+        (JoinOutcome::Welcome(_), _) => Err(JoinError::BadReply),
+        (JoinOutcome::Refused(reason), _) => Err(JoinError::Refused(reason)),
     }
 }
 
 /// The member's reason for closing the connection, if it gave one.
-fn reason_of(closed: Option<ConnectionError>, error: JoinError) -> JoinError {
+fn with_close_reason(closed: Option<ConnectionError>, error: JoinError) -> JoinError {
     match closed {
         Some(ConnectionError::ApplicationClosed(close)) if !close.reason.is_empty() => {
             JoinError::Refused(String::from_utf8_lossy(&close.reason).into_owned())
@@ -205,14 +205,18 @@ fn reason_of(closed: Option<ConnectionError>, error: JoinError) -> JoinError {
     }
 }
 
-async fn exchange(connection: &Connection, request: &JoinRequest, known: u16) -> Result<(JoinAnswer, u16), JoinError> {
+async fn send_join_request(
+    connection: &Connection,
+    request: &JoinRequest,
+    known: u16,
+) -> Result<(JoinOutcome, u16), JoinError> {
     let lost = |_| JoinError::Lost;
     let (mut send, recv) = connection.open_bi().await.map_err(lost)?;
-    send.write_all_chunks(&mut frame_of(request, known)).await.map_err(|_| JoinError::Lost)?;
+    send.write_all_chunks(&mut encode_frame(request, known)).await.map_err(|_| JoinError::Lost)?;
     send.finish().map_err(|_| JoinError::Lost)?;
-    let mut reader = FrameReader::new(recv, MAX_REPLY);
+    let mut reader = FrameReader::new(recv, MAX_REPLY_BYTES);
     let frame = reader.next_frame().await.map_err(|_| JoinError::Lost)?.ok_or(JoinError::Lost)?;
-    let answer = codec::decode(&frame.payload, MAX_REPLY).map_err(|_| JoinError::BadReply)?;
+    let answer = codec::decode(&frame.payload, MAX_REPLY_BYTES).map_err(|_| JoinError::BadReply)?;
     Ok((answer, frame.header.kind))
 }
 
@@ -224,7 +228,7 @@ pub(crate) async fn serve(connection: Connection, handler: &dyn JoinHandler, run
     }
     // The joiner closes when it has read the answer; one that does not is cut off.
     if runtime.timeout(STEP_TIMEOUT, connection.closed()).await.is_none() {
-        connection.close(CLOSE_DONE.into(), b"joining is over");
+        connection.close(CLOSE_CODE_DONE.into(), b"joining is over");
     }
 }
 
@@ -232,29 +236,29 @@ async fn serve_stream(connection: &Connection, handler: &dyn JoinHandler, runtim
     let read = runtime.timeout(STEP_TIMEOUT, read_request(connection)).await;
     let (mut send, request, known) = read.ok_or("no request in time")??;
     let answer = match handler.on_join(request, known).await {
-        Ok(reply) => JoinAnswer::Welcome(reply),
-        Err(reason) => JoinAnswer::Refused(reason),
+        Ok(reply) => JoinOutcome::Welcome(reply),
+        Err(reason) => JoinOutcome::Refused(reason),
     };
-    send.write_all_chunks(&mut frame_of(&answer, handler.required())).await.map_err(|error| error.to_string())?;
+    send.write_all_chunks(&mut encode_frame(&answer, handler.required())).await.map_err(|error| error.to_string())?;
     send.finish().map_err(|error| error.to_string())?;
     match answer {
-        JoinAnswer::Welcome(_) => Ok(()),
-        JoinAnswer::Refused(reason) => Err(reason),
+        JoinOutcome::Welcome(_) => Ok(()),
+        JoinOutcome::Refused(reason) => Err(reason),
     }
 }
 
 async fn read_request(connection: &Connection) -> Result<(quinn::SendStream, JoinRequest, u16), String> {
     let (send, recv) = connection.accept_bi().await.map_err(|error: ConnectionError| error.to_string())?;
-    let mut reader = FrameReader::new(recv, MAX_REQUEST);
+    let mut reader = FrameReader::new(recv, MAX_REQUEST_BYTES);
     let frame = reader.next_frame().await.map_err(|error| error.to_string())?.ok_or("an empty request")?;
-    let request: JoinRequest = codec::decode(&frame.payload, MAX_REQUEST).map_err(|error| error.to_string())?;
-    if request.advertise.len() > MAX_ADVERTISED {
-        return Err(format!("{} addresses are more than {MAX_ADVERTISED}", request.advertise.len()));
+    let request: JoinRequest = codec::decode(&frame.payload, MAX_REQUEST_BYTES).map_err(|error| error.to_string())?;
+    if request.advertise.len() > MAX_ADVERTISED_ADDRESSES {
+        return Err(format!("{} addresses are more than {MAX_ADVERTISED_ADDRESSES}", request.advertise.len()));
     }
     Ok((send, request, frame.header.kind))
 }
 
-fn frame_of<T: Encode>(value: &T, kind: u16) -> Vec<Bytes> {
+fn encode_frame<T: Encode>(value: &T, kind: u16) -> Vec<Bytes> {
     let mut batch = FrameBatch::default();
     batch.push(&FrameHeader { kind, ..FrameHeader::default() }, Bytes::from(codec::encode(value)));
     batch.take()
@@ -279,14 +283,14 @@ mod tests {
             if cut {
                 bytes.truncate(at);
             }
-            if let Ok(request) = codec::decode::<JoinRequest>(&bytes, MAX_REQUEST) {
+            if let Ok(request) = codec::decode::<JoinRequest>(&bytes, MAX_REQUEST_BYTES) {
                 prop_assert_eq!(codec::encode(&request), bytes);
             }
         }
 
         #[test]
         fn any_bytes_are_an_answer_or_refused(bytes: Vec<u8>) {
-            if let Ok(answer) = codec::decode::<JoinAnswer>(&bytes, MAX_REPLY) {
+            if let Ok(answer) = codec::decode::<JoinOutcome>(&bytes, MAX_REPLY_BYTES) {
                 prop_assert_eq!(codec::encode(&answer), bytes);
             }
         }

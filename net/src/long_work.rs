@@ -32,24 +32,24 @@ use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
 /// Polls that are typically shorter run in place: they delay others by little more than a change of threads costs.
-const BRIEF_POLL: Duration = Duration::from_micros(200);
+const INLINE_POLL_THRESHOLD: Duration = Duration::from_micros(200);
 /// The most that one poll adds to the typical length, so that a few brief ones undo it.
-const MAX_SAMPLE: Duration = Duration::from_millis(2);
+const MAX_POLL_DURATION_SAMPLE: Duration = Duration::from_millis(2);
 /// The least number of polls that use up an allowance. A single one may only have been preempted.
-const MIN_POLLS: u32 = 3;
+const MIN_POLLS_BEFORE_DEMOTION: u32 = 3;
 /// How long a task keeps its thread while it has work.
-const TURN_DURATION: Duration = Duration::from_millis(8);
+const TIME_SLICE: Duration = Duration::from_millis(8);
 /// A turn that lasts this long cannot yield. It goes on without its permit, or it would stop all other long work.
-const OVERDUE_TURN: Duration = Duration::from_millis(50);
+const OVERDUE_SLICE_THRESHOLD: Duration = Duration::from_millis(50);
 
 thread_local! {
-    /// Whether the task that is being polled has called [`restart`].
-    static RESTARTS: Cell<bool> = const { Cell::new(false) };
+    /// Whether the task that is being polled has called [`reset_allowance`].
+    static ALLOWANCE_RESET_REQUESTED: Cell<bool> = const { Cell::new(false) };
 }
 
 /// Gives the running task its whole allowance again, because it has finished a piece of work, such as a client's request.
-pub fn restart() {
-    RESTARTS.set(true);
+pub fn reset_allowance() {
+    ALLOWANCE_RESET_REQUESTED.set(true);
 }
 
 /// The turns of a node's long work.
@@ -65,14 +65,14 @@ impl LongWorkQueue {
         LongWorkQueue { permits: Semaphore::new(processors), taken: AtomicU64::new(0) }
     }
 
-    pub(crate) fn taken(&self) -> Duration {
+    pub(crate) fn total_run_time(&self) -> Duration {
         Duration::from_nanos(self.taken.load(Ordering::Relaxed))
     }
 }
 
 /// The time that the polls of a task have taken since it began or restarted.
 #[derive(Clone, Copy, Debug)]
-struct Usage {
+struct PollTimeUsage {
     allowance: Duration,
     /// `None` before the first poll, which is not timed: most requests need no second one.
     used: Option<Duration>,
@@ -80,36 +80,36 @@ struct Usage {
     typical: Duration,
 }
 
-impl Usage {
-    fn new(allowance: Duration) -> Usage {
+impl PollTimeUsage {
+    fn new(allowance: Duration) -> PollTimeUsage {
         let used = allowance.is_zero().then_some(Duration::ZERO);
-        Usage { allowance, used, typical: BRIEF_POLL }
+        PollTimeUsage { allowance, used, typical: INLINE_POLL_THRESHOLD }
     }
 
-    fn is_long(&self) -> bool {
-        self.used.is_some_and(|used| used >= self.allowance) && self.typical >= BRIEF_POLL
+    fn is_long_running(&self) -> bool {
+        self.used.is_some_and(|used| used >= self.allowance) && self.typical >= INLINE_POLL_THRESHOLD
     }
 
     fn add(&mut self, poll: Duration) {
-        self.used = Some(self.used.unwrap_or_default() + poll.min(self.allowance / MIN_POLLS));
-        self.typical = (3 * self.typical + poll.min(MAX_SAMPLE)) / 4;
+        self.used = Some(self.used.unwrap_or_default() + poll.min(self.allowance / MIN_POLLS_BEFORE_DEMOTION));
+        self.typical = (3 * self.typical + poll.min(MAX_POLL_DURATION_SAMPLE)) / 4;
     }
 }
 
-struct Work<T> {
+struct DemotableTask<T> {
     runtime: Runtime,
     /// `None` once it has been dropped.
     future: Option<BoxFuture<'static, T>>,
-    usage: Usage,
+    usage: PollTimeUsage,
 }
 
-impl<T> Work<T> {
+impl<T> DemotableTask<T> {
     fn poll(&mut self, task: &mut Context<'_>) -> Poll<T> {
         let Some(future) = &mut self.future else { return Poll::Pending };
         let began = self.usage.used.map(|_| self.runtime.now());
         let polled = future.as_mut().poll(task);
         match began {
-            _ if RESTARTS.replace(false) => self.usage = Usage::new(self.usage.allowance),
+            _ if ALLOWANCE_RESET_REQUESTED.replace(false) => self.usage = PollTimeUsage::new(self.usage.allowance),
             Some(began) => self.usage.add(self.runtime.now() - began),
             None => self.usage.used = Some(Duration::ZERO),
         }
@@ -117,15 +117,15 @@ impl<T> Work<T> {
     }
 
     /// Polls on this blocking thread until the work ends or waits, or the turn is over.
-    fn take_turn(&mut self, wakeup: &Arc<Wakeup>) -> Poll<T> {
+    fn run_time_slice(&mut self, wakeup: &Arc<DemotedTaskWaker>) -> Poll<T> {
         let (began, waker, home) = (self.runtime.now(), Waker::from(wakeup.clone()), Handle::current());
         loop {
             wakeup.is_due.store(false, Ordering::SeqCst);
             // Only `block_on` gives a cooperative budget here, without which a loop over a ready socket would never yield.
             let polled = home.block_on(poll_fn(|_| Poll::Ready(self.poll(&mut Context::from_waker(&waker)))));
             let (took, is_due) = (self.runtime.now() - began, wakeup.is_due.load(Ordering::SeqCst));
-            if polled.is_ready() || !is_due || took >= TURN_DURATION || !self.usage.is_long() {
-                self.runtime.turns().taken.fetch_add(took.as_nanos() as u64, Ordering::Relaxed);
+            if polled.is_ready() || !is_due || took >= TIME_SLICE || !self.usage.is_long_running() {
+                self.runtime.long_work_queue().taken.fetch_add(took.as_nanos() as u64, Ordering::Relaxed);
                 return polled;
             }
         }
@@ -134,21 +134,21 @@ impl<T> Work<T> {
 
 /// The waker of work that was last polled in a turn.
 #[derive(Default)]
-struct Wakeup {
+struct DemotedTaskWaker {
     is_due: AtomicBool,
     /// The task that owns the work; registered only between turns.
     owner: AtomicWaker,
 }
 
-impl Wake for Wakeup {
+impl Wake for DemotedTaskWaker {
     fn wake(self: Arc<Self>) {
         self.is_due.store(true, Ordering::SeqCst);
         self.owner.wake();
     }
 }
 
-impl Wakeup {
-    fn poll_due(&self, task: &Context<'_>) -> Poll<()> {
+impl DemotedTaskWaker {
+    fn poll_woken(&self, task: &Context<'_>) -> Poll<()> {
         self.owner.register(task.waker());
         if !self.is_due.load(Ordering::SeqCst) {
             return Poll::Pending;
@@ -159,27 +159,27 @@ impl Wakeup {
 }
 
 /// Shares work with the thread of its turn. The mutex is held for one poll in place, or for one turn.
-struct Owner<T>(Arc<Mutex<Work<T>>>);
+struct DemotableTaskHandle<T>(Arc<Mutex<DemotableTask<T>>>);
 
-impl<T> Drop for Owner<T> {
+impl<T> Drop for DemotableTaskHandle<T> {
     fn drop(&mut self) {
         self.0.lock().future = None;
     }
 }
 
-impl<T: Send + 'static> Owner<T> {
+impl<T: Send + 'static> DemotableTaskHandle<T> {
     /// Polls in place; `None` if the work has become long instead.
     fn poll_while_short(&self, task: &mut Context<'_>) -> Poll<Option<T>> {
         let mut work = self.0.lock();
-        if work.usage.is_long() { Poll::Ready(None) } else { work.poll(task).map(Some) }
+        if work.usage.is_long_running() { Poll::Ready(None) } else { work.poll(task).map(Some) }
     }
 
     /// Waits for a permit, and runs one turn.
-    async fn turn(&self, runtime: &Runtime, wakeup: &Arc<Wakeup>) -> Poll<T> {
-        let permit = runtime.turns().permits.acquire().await;
+    async fn schedule_time_slice(&self, runtime: &Runtime, wakeup: &Arc<DemotedTaskWaker>) -> Poll<T> {
+        let permit = runtime.long_work_queue().permits.acquire().await;
         let (work, wakeup) = (self.0.clone(), wakeup.clone());
-        let mut turn = tokio::task::spawn_blocking(move || with_long_slices(|| work.lock().take_turn(&wakeup)));
-        let in_time = runtime.timeout(OVERDUE_TURN, &mut turn).await;
+        let mut turn = tokio::task::spawn_blocking(move || with_long_slices(|| work.lock().run_time_slice(&wakeup)));
+        let in_time = runtime.timeout(OVERDUE_SLICE_THRESHOLD, &mut turn).await;
         drop(permit);
         let ended = match in_time {
             Some(ended) => ended,
@@ -194,18 +194,18 @@ impl<T: Send + 'static> Owner<T> {
     }
 }
 
-/// See [`Runtime::demote_after`].
+/// See [`Runtime::offload_after`].
 pub(crate) async fn run<T: Send + 'static>(runtime: Runtime, allowance: Duration, future: BoxFuture<'static, T>) -> T {
-    let work = Work { runtime: runtime.clone(), future: Some(future), usage: Usage::new(allowance) };
-    let (owner, mut wakeup) = (Owner(Arc::new(Mutex::new(work))), None);
+    let work = DemotableTask { runtime: runtime.clone(), future: Some(future), usage: PollTimeUsage::new(allowance) };
+    let (owner, mut wakeup) = (DemotableTaskHandle(Arc::new(Mutex::new(work))), None);
     loop {
         if let Some(output) = poll_fn(|task| owner.poll_while_short(task)).await {
             return output;
         }
-        let wakeup: &Arc<Wakeup> = wakeup.get_or_insert_default();
-        if let Poll::Ready(output) = owner.turn(&runtime, wakeup).await {
+        let wakeup: &Arc<DemotedTaskWaker> = wakeup.get_or_insert_default();
+        if let Poll::Ready(output) = owner.schedule_time_slice(&runtime, wakeup).await {
             return output;
         }
-        poll_fn(|task| wakeup.poll_due(task)).await;
+        poll_fn(|task| wakeup.poll_woken(task)).await;
     }
 }

@@ -24,40 +24,40 @@ use parking_lot::{Mutex, RwLock};
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
-use crate::frame::MAX_PAYLOAD;
+use crate::frame::MAX_PAYLOAD_BYTES;
 use crate::runtime::Runtime;
-use crate::transport::{ChunkSource, Handler, LINGER, Message, NetError, PeerId, Transport};
+use crate::transport::{ABANDONED_CALL_GRACE, ChunkSource, Handler, Message, NetError, PeerId, Transport};
 
 /// Maximum one-way messages that wait for one receiver.
-const INBOX_MESSAGES: usize = 4096;
+const INBOX_CAPACITY: usize = 4096;
 
 /// Connects the nodes of one process.
 #[derive(Clone)]
 pub struct LoopbackHub {
-    shared: Arc<Shared>,
+    shared: Arc<HubShared>,
 }
 
-struct Shared {
+struct HubShared {
     runtime: Runtime,
     /// The attached peers, and the partitions between them. Held for a lookup only.
-    net: RwLock<Net>,
+    net: RwLock<HubTopology>,
 }
 
 #[derive(Default)]
-struct Net {
-    nodes: BTreeMap<PeerId, Node>,
+struct HubTopology {
+    nodes: BTreeMap<PeerId, LoopbackNode>,
     /// Pairs, smaller id first, that cannot talk.
     cuts: BTreeSet<(PeerId, PeerId)>,
 }
 
 #[derive(Clone)]
-struct Node {
+struct LoopbackNode {
     handler: Arc<dyn Handler>,
     inbox: mpsc::Sender<(PeerId, Message)>,
     closed: CancellationToken,
 }
 
-fn pair(a: PeerId, b: PeerId) -> (PeerId, PeerId) {
+fn unordered_pair(a: PeerId, b: PeerId) -> (PeerId, PeerId) {
     (a.min(b), a.max(b))
 }
 
@@ -65,29 +65,29 @@ impl LoopbackHub {
     /// A hub without nodes.
     #[must_use]
     pub fn new(runtime: Runtime) -> Self {
-        Self { shared: Arc::new(Shared { runtime, net: RwLock::default() }) }
+        Self { shared: Arc::new(HubShared { runtime, net: RwLock::default() }) }
     }
 
     /// Adds a node, or replaces the one with the same id, as a restart does.
     pub fn join(&self, peer: PeerId, handler: Arc<dyn Handler>) -> Arc<dyn Transport> {
-        let (inbox, messages) = mpsc::channel(INBOX_MESSAGES);
+        let (inbox, messages) = mpsc::channel(INBOX_CAPACITY);
         let closed = CancellationToken::new();
         self.shared.runtime.spawn(deliver(handler.clone(), messages, closed.clone()));
-        let node = Node { handler, inbox, closed: closed.clone() };
+        let node = LoopbackNode { handler, inbox, closed: closed.clone() };
         if let Some(previous) = self.shared.net.write().nodes.insert(peer, node) {
             previous.closed.cancel();
         }
-        Arc::new(Loopback { id: peer, closed, shared: self.shared.clone(), forgotten: Mutex::default() })
+        Arc::new(LoopbackTransport { id: peer, closed, shared: self.shared.clone(), forgotten: Mutex::default() })
     }
 
     /// Cuts a pair of nodes off from each other, in both directions.
     pub fn disconnect(&self, a: PeerId, b: PeerId) {
-        self.shared.net.write().cuts.insert(pair(a, b));
+        self.shared.net.write().cuts.insert(unordered_pair(a, b));
     }
 
     /// Connects a pair again.
     pub fn connect(&self, a: PeerId, b: PeerId) {
-        self.shared.net.write().cuts.remove(&pair(a, b));
+        self.shared.net.write().cuts.remove(&unordered_pair(a, b));
     }
 
     /// Connects all pairs again.
@@ -106,16 +106,16 @@ async fn deliver(
     }
 }
 
-struct Loopback {
+struct LoopbackTransport {
     id: PeerId,
     closed: CancellationToken,
-    shared: Arc<Shared>,
+    shared: Arc<HubShared>,
     /// Peers taken out with `remove_peer`. Held for a lookup only.
     forgotten: Mutex<BTreeSet<PeerId>>,
 }
 
-impl Loopback {
-    fn route(&self, to: PeerId) -> Result<Node, NetError> {
+impl LoopbackTransport {
+    fn route(&self, to: PeerId) -> Result<LoopbackNode, NetError> {
         if self.closed.is_cancelled() {
             return Err(NetError::Closed);
         }
@@ -124,10 +124,10 @@ impl Loopback {
     }
 
     /// Runs `work` at the receiver's side; the answer, if there is one, arrives unless the pair was cut meanwhile.
-    async fn answer(
+    async fn run_at_receiver(
         &self,
         to: PeerId,
-        receiver: &Node,
+        receiver: &LoopbackNode,
         work: impl Future<Output = Option<Bytes>> + Send + 'static,
     ) -> Result<Bytes, NetError> {
         let (reply, answer) = oneshot::channel();
@@ -147,16 +147,16 @@ impl Loopback {
     }
 }
 
-impl Shared {
-    fn route(&self, from: PeerId, to: PeerId) -> Option<Node> {
+impl HubShared {
+    fn route(&self, from: PeerId, to: PeerId) -> Option<LoopbackNode> {
         let net = self.net.read();
         let node = net.nodes.get(&to).filter(|node| !node.closed.is_cancelled())?;
-        (!net.cuts.contains(&pair(from, to))).then(|| node.clone())
+        (!net.cuts.contains(&unordered_pair(from, to))).then(|| node.clone())
     }
 }
 
 #[async_trait]
-impl Transport for Loopback {
+impl Transport for LoopbackTransport {
     fn send(&self, to: PeerId, message: Message) {
         if let Err(error) = check_length(&message.payload) {
             return tracing::warn!(%to, kind = message.kind, %error, "dropped a message");
@@ -172,8 +172,8 @@ impl Transport for Loopback {
         let node = self.route(to)?;
         let (from, handler) = (self.id, node.handler.clone());
         let work = async move { handler.on_call(from, message).await };
-        let work = self.shared.runtime.timeout(deadline + LINGER, work);
-        let answer = self.shared.runtime.timeout(deadline, self.answer(to, &node, work)).await;
+        let work = self.shared.runtime.timeout(deadline + ABANDONED_CALL_GRACE, work);
+        let answer = self.shared.runtime.timeout(deadline, self.run_at_receiver(to, &node, work)).await;
         answer.unwrap_or(Err(NetError::Deadline))
     }
 
@@ -188,9 +188,9 @@ impl Transport for Loopback {
         let node = self.route(to)?;
         let (from, handler) = (self.id, node.handler.clone());
         let (sender, receiver) = mpsc::channel(1);
-        let mut received = Received { chunks: receiver, ended: false, peer: from };
+        let mut received = ReceivedChunks { chunks: receiver, ended: false, peer: from };
         let work = async move { Some(handler.on_bulk(from, kind, header, &mut received).await) };
-        let (pumped, answer) = futures::join!(pump(chunks, sender), self.answer(to, &node, work));
+        let (pumped, answer) = futures::join!(forward_chunks(chunks, sender), self.run_at_receiver(to, &node, work));
         pumped?;
         answer
     }
@@ -225,7 +225,7 @@ impl Transport for Loopback {
 }
 
 /// Moves chunks to the receiver until the source ends or the receiver stops reading.
-async fn pump(chunks: &mut dyn ChunkSource, to: mpsc::Sender<Option<Bytes>>) -> Result<(), NetError> {
+async fn forward_chunks(chunks: &mut dyn ChunkSource, to: mpsc::Sender<Option<Bytes>>) -> Result<(), NetError> {
     while let Some(chunk) = chunks.next().await? {
         check_length(&chunk)?;
         if to.send(Some(chunk)).await.is_err() {
@@ -238,14 +238,14 @@ async fn pump(chunks: &mut dyn ChunkSource, to: mpsc::Sender<Option<Bytes>>) -> 
     Ok(())
 }
 
-struct Received {
+struct ReceivedChunks {
     chunks: mpsc::Receiver<Option<Bytes>>,
     ended: bool,
     peer: PeerId,
 }
 
 #[async_trait]
-impl ChunkSource for Received {
+impl ChunkSource for ReceivedChunks {
     async fn next(&mut self) -> Result<Option<Bytes>, NetError> {
         if self.ended {
             return Ok(None);
@@ -257,8 +257,8 @@ impl ChunkSource for Received {
 }
 
 fn check_length(payload: &Bytes) -> Result<(), NetError> {
-    if payload.len() > MAX_PAYLOAD {
-        return Err(NetError::TooLarge { length: payload.len(), limit: MAX_PAYLOAD });
+    if payload.len() > MAX_PAYLOAD_BYTES {
+        return Err(NetError::TooLarge { length: payload.len(), limit: MAX_PAYLOAD_BYTES });
     }
     Ok(())
 }
@@ -345,7 +345,7 @@ mod tests {
         let silent = one.call(PeerId(2), message(2), Duration::from_millis(5)).await.unwrap_err();
         assert!(matches!(silent, NetError::Deadline) && silent.maybe_delivered());
         assert_eq!(Arc::strong_count(&echo.working), 2, "it is still at work");
-        Runtime::seeded(2).sleep(LINGER * 2).await;
+        Runtime::seeded(2).sleep(ABANDONED_CALL_GRACE * 2).await;
         assert_eq!(Arc::strong_count(&echo.working), 1, "it works for nobody");
     }
 

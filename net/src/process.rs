@@ -21,39 +21,39 @@ use tokio::task::{AbortHandle, JoinHandle};
 use tokio::time::Instant;
 
 /// Finished tasks are pruned whenever this many more have been started.
-const SWEEP_EVERY: usize = 256;
+const SPAWNS_PER_TASK_SWEEP: usize = 256;
 
 /// A simulated process. Clones are handles on the same one.
 #[derive(Clone, Debug)]
 pub struct SimulatedProcess {
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<ProcessState>>,
 }
 
 #[derive(Debug)]
-struct State {
+struct ProcessState {
     paused: bool,
     killed: bool,
     /// Tasks that were woken while the process was paused.
     waiting: Vec<Waker>,
     tasks: Vec<AbortHandle>,
     started: usize,
-    clock: Clock,
+    clock: DriftingClock,
 }
 
 /// A clock that agreed with the simulation's at `since` and has run at `rate` ever after.
 #[derive(Clone, Copy, Debug)]
-struct Clock {
+struct DriftingClock {
     since: Instant,
     shows: Instant,
     rate: f64,
 }
 
-impl Clock {
-    fn at(&self, time: Instant) -> Instant {
+impl DriftingClock {
+    fn to_process_time(&self, time: Instant) -> Instant {
         self.shows + time.saturating_duration_since(self.since).mul_f64(self.rate)
     }
 
-    fn real(&self, shown: Instant) -> Instant {
+    fn to_simulation_time(&self, shown: Instant) -> Instant {
         self.since + shown.saturating_duration_since(self.shows).div_f64(self.rate)
     }
 }
@@ -66,13 +66,13 @@ impl SimulatedProcess {
     #[must_use]
     pub fn start() -> SimulatedProcess {
         let now = Instant::now();
-        let state = State {
+        let state = ProcessState {
             paused: false,
             killed: false,
             waiting: Vec::new(),
             tasks: Vec::new(),
             started: 0,
-            clock: Clock { since: now, shows: now, rate: 1.0 },
+            clock: DriftingClock { since: now, shows: now, rate: 1.0 },
         };
         SimulatedProcess { state: Arc::new(Mutex::new(state)) }
     }
@@ -104,15 +104,15 @@ impl SimulatedProcess {
     }
 
     /// From now on its clock runs `rate` times as fast as the simulation's.
-    pub fn set_rate(&self, rate: f64) {
+    pub fn set_clock_rate(&self, rate: f64) {
         let now = Instant::now();
         let clock = &mut self.state.lock().clock;
-        *clock = Clock { since: now, shows: clock.at(now), rate };
+        *clock = DriftingClock { since: now, shows: clock.to_process_time(now), rate };
     }
 
     pub(crate) fn now(&self) -> Instant {
         let clock = self.state.lock().clock;
-        clock.at(Instant::now())
+        clock.to_process_time(Instant::now())
     }
 
     /// The simulation's time that `duration` on the process's clock takes.
@@ -123,18 +123,18 @@ impl SimulatedProcess {
 
     /// The simulation's time at which the process's clock shows `deadline`.
     pub(crate) fn real_deadline(&self, deadline: Instant) -> Instant {
-        self.state.lock().clock.real(deadline)
+        self.state.lock().clock.to_simulation_time(deadline)
     }
 
     pub(crate) fn spawn<T: Send + 'static>(&self, future: BoxFuture<'static, T>) -> JoinHandle<T> {
-        let task = tokio::spawn(Scheduled { process: self.clone(), future });
+        let task = tokio::spawn(PausableTask { process: self.clone(), future });
         let mut state = self.state.lock();
         if state.killed {
             task.abort();
             return task;
         }
         state.started += 1;
-        if state.started.is_multiple_of(SWEEP_EVERY) {
+        if state.started.is_multiple_of(SPAWNS_PER_TASK_SWEEP) {
             state.tasks.retain(|task| !task.is_finished());
         }
         state.tasks.push(task.abort_handle());
@@ -144,12 +144,12 @@ impl SimulatedProcess {
 }
 
 /// A task that is polled only while its process runs.
-struct Scheduled<T> {
+struct PausableTask<T> {
     process: SimulatedProcess,
     future: BoxFuture<'static, T>,
 }
 
-impl<T> Future for Scheduled<T> {
+impl<T> Future for PausableTask<T> {
     type Output = T;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<T> {
@@ -216,7 +216,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_fast_clock_reaches_its_deadlines_early() {
         let (process, count) = started();
-        process.set_rate(2.0);
+        process.set_clock_rate(2.0);
         pass(103).await;
         assert!((19..=20).contains(&count.load(Ordering::Relaxed)), "{count:?}");
         let runtime = Runtime::simulated(2, process.clone());

@@ -26,19 +26,19 @@ use tokio::sync::Notify;
 use crate::transport::{ChunkSource, Handler, Message, NetError, PeerId, Priority, ProtocolVersions, Transport};
 
 /// The first of the three kinds, one for each of [`PRIORITIES`], that a third node is to pass on.
-const OUTBOUND: u16 = 0xff00;
+const MSG_TO_RELAY_BASE: u16 = 0xff00;
 /// The first of the three kinds that a third node has passed on.
-const INBOUND: u16 = 0xff03;
+const MSG_RELAYED_BASE: u16 = 0xff03;
 const PRIORITIES: [Priority; 3] = [Priority::Control, Priority::Ordinary, Priority::Bulk];
 
 /// The first byte of a third node's answer.
 mod outcome {
-    pub const ANSWERED: u8 = 0;
-    pub const UNREACHABLE: u8 = 1;
-    pub const BUSY: u8 = 2;
-    pub const REFUSED: u8 = 3;
-    pub const DEADLINE: u8 = 4;
-    pub const LOST: u8 = 5;
+    pub const STATUS_ANSWERED: u8 = 0;
+    pub const STATUS_UNREACHABLE: u8 = 1;
+    pub const STATUS_BUSY: u8 = 2;
+    pub const STATUS_REFUSED: u8 = 3;
+    pub const STATUS_DEADLINE_EXCEEDED: u8 = 4;
+    pub const STATUS_LOST: u8 = 5;
 }
 
 /// The way to a peer.
@@ -76,9 +76,9 @@ impl RelayTransport {
     /// # Panics
     /// When it is called twice.
     #[must_use]
-    pub fn receiver(&self, handler: Arc<dyn Handler>) -> Arc<dyn Handler> {
+    pub fn wrap_handler(&self, handler: Arc<dyn Handler>) -> Arc<dyn Handler> {
         assert!(self.handler.set(Arc::downgrade(&handler)).is_ok(), "a node has one handler");
-        Arc::new(Receiver { direct: self.direct.clone(), handler })
+        Arc::new(RelayHandler { direct: self.direct.clone(), handler })
     }
 
     /// The transport that ignores the routes.
@@ -113,32 +113,32 @@ impl RelayTransport {
         message: Message,
         deadline: Duration,
     ) -> Result<Bytes, NetError> {
-        open_answer(to, self.direct.call(third, self.outbound(to, &message, deadline), deadline).await)
+        decode_relayed_reply(to, self.direct.call(third, self.wrap_for_relay(to, &message, deadline), deadline).await)
     }
 
     /// A message of the direct transport as its first sender gave it, for an observer of that transport. One that a third node
     /// passes on stays wrapped, since it is not that node's.
     #[must_use]
-    pub fn as_sent(message: &Message) -> Message {
-        unwrapped(message, OUTBOUND..INBOUND)
+    pub fn unwrap_as_sent(message: &Message) -> Message {
+        strip_relay_header(message, MSG_TO_RELAY_BASE..MSG_RELAYED_BASE)
     }
 
     /// A message of the direct transport as its receiver's handler gets it. One that is to be passed on stays wrapped.
     #[must_use]
-    pub fn as_received(message: &Message) -> Message {
-        unwrapped(message, INBOUND..)
+    pub fn unwrap_as_received(message: &Message) -> Message {
+        strip_relay_header(message, MSG_RELAYED_BASE..)
     }
 
-    fn outbound(&self, to: PeerId, message: &Message, deadline: Duration) -> Message {
+    fn wrap_for_relay(&self, to: PeerId, message: &Message, deadline: Duration) -> Message {
         let handler = self.handler.get().and_then(Weak::upgrade);
         let priority = handler.and_then(|handler| handler.priority(message.kind)).unwrap_or(Priority::Ordinary);
-        let label = Label { peer: to, kind: message.kind, deadline };
-        Message { kind: OUTBOUND + priority as u16, payload: label.before(&message.payload) }
+        let label = RelayHeader { peer: to, kind: message.kind, deadline };
+        Message { kind: MSG_TO_RELAY_BASE + priority as u16, payload: label.prepend_to(&message.payload) }
     }
 
     /// Waits for `work` until another route replaces the one that it has taken. A connection over a cut link would take
     /// many seconds to end. A detour that is merely needed no more still works.
-    async fn while_routed(
+    async fn await_unless_rerouted(
         &self,
         to: PeerId,
         taken: PeerRoute,
@@ -160,7 +160,7 @@ impl RelayTransport {
     }
 
     /// A measure of the way to a peer. The second half of a detour is taken to be as long as the first.
-    fn along(&self, peer: PeerId, measure: impl Fn(PeerId) -> Option<Duration>) -> Option<Duration> {
+    fn measure_along_route(&self, peer: PeerId, measure: impl Fn(PeerId) -> Option<Duration>) -> Option<Duration> {
         match self.route(peer) {
             PeerRoute::Direct => measure(peer),
             PeerRoute::Via(third) => Some(measure(third)? * 2),
@@ -174,7 +174,7 @@ impl Transport for RelayTransport {
     fn send(&self, to: PeerId, message: Message) {
         match self.route(to) {
             PeerRoute::Direct => self.direct.send(to, message),
-            PeerRoute::Via(third) => self.direct.send(third, self.outbound(to, &message, Duration::ZERO)),
+            PeerRoute::Via(third) => self.direct.send(third, self.wrap_for_relay(to, &message, Duration::ZERO)),
             PeerRoute::Closed => {}
         }
     }
@@ -186,7 +186,7 @@ impl Transport for RelayTransport {
             PeerRoute::Via(third) => Box::pin(self.call_via(third, to, message, deadline)),
             PeerRoute::Closed => return Err(NetError::Unreachable { peer: to }),
         };
-        self.while_routed(to, route, answer).await
+        self.await_unless_rerouted(to, route, answer).await
     }
 
     async fn send_bulk(
@@ -201,13 +201,13 @@ impl Transport for RelayTransport {
             match route {
                 PeerRoute::Direct => self.direct.send_bulk(to, kind, header, chunks).await,
                 PeerRoute::Via(third) => {
-                    let outer = self.outbound(to, &Message { kind, payload: header }, Duration::ZERO);
-                    open_answer(to, self.direct.send_bulk(third, outer.kind, outer.payload, chunks).await)
+                    let outer = self.wrap_for_relay(to, &Message { kind, payload: header }, Duration::ZERO);
+                    decode_relayed_reply(to, self.direct.send_bulk(third, outer.kind, outer.payload, chunks).await)
                 }
                 PeerRoute::Closed => Err(NetError::Unreachable { peer: to }),
             }
         };
-        self.while_routed(to, route, answer).await
+        self.await_unless_rerouted(to, route, answer).await
     }
 
     fn set_peer(&self, peer: PeerId, addresses: Vec<SocketAddr>) {
@@ -229,11 +229,11 @@ impl Transport for RelayTransport {
     }
 
     fn round_trip(&self, peer: PeerId) -> Option<Duration> {
-        self.along(peer, |next| self.direct.round_trip(next))
+        self.measure_along_route(peer, |next| self.direct.round_trip(next))
     }
 
     fn shortest_round_trip(&self, peer: PeerId) -> Option<Duration> {
-        self.along(peer, |next| self.direct.shortest_round_trip(next))
+        self.measure_along_route(peer, |next| self.direct.shortest_round_trip(next))
     }
 
     fn local_addr(&self) -> SocketAddr {
@@ -246,7 +246,7 @@ impl Transport for RelayTransport {
 }
 
 /// The bytes before the payload of a forwarded message.
-struct Label {
+struct RelayHeader {
     /// The receiver on the way to the third node, and the sender from there on.
     peer: PeerId,
     kind: u16,
@@ -254,11 +254,11 @@ struct Label {
     deadline: Duration,
 }
 
-impl Label {
-    const BYTES: usize = 14;
+impl RelayHeader {
+    const ENCODED_BYTES: usize = 14;
 
-    fn before(&self, payload: &[u8]) -> Bytes {
-        let mut bytes = BytesMut::with_capacity(Label::BYTES + payload.len());
+    fn prepend_to(&self, payload: &[u8]) -> Bytes {
+        let mut bytes = BytesMut::with_capacity(RelayHeader::ENCODED_BYTES + payload.len());
         bytes.put_u64_le(self.peer.0);
         bytes.put_u16_le(self.kind);
         bytes.put_u32_le(u32::try_from(self.deadline.as_millis()).unwrap_or(u32::MAX));
@@ -267,8 +267,8 @@ impl Label {
     }
 
     /// Takes the label off the front of `bytes`.
-    fn take(bytes: &mut Bytes) -> Option<Label> {
-        Some(Label {
+    fn take(bytes: &mut Bytes) -> Option<RelayHeader> {
+        Some(RelayHeader {
             peer: PeerId(bytes.try_get_u64_le().ok()?),
             kind: bytes.try_get_u16_le().ok()?,
             deadline: Duration::from_millis(bytes.try_get_u32_le().ok()?.into()),
@@ -277,45 +277,45 @@ impl Label {
 }
 
 /// The content of a message of one of these `kinds`, and any other message as it is.
-fn unwrapped(message: &Message, kinds: impl RangeBounds<u16>) -> Message {
+fn strip_relay_header(message: &Message, kinds: impl RangeBounds<u16>) -> Message {
     let mut payload = message.payload.clone();
-    let label = Label::take(&mut payload).filter(|_| kinds.contains(&message.kind));
+    let label = RelayHeader::take(&mut payload).filter(|_| kinds.contains(&message.kind));
     label.map_or_else(|| message.clone(), |label| Message { kind: label.kind, payload })
 }
 
 /// A third node's answer, which tells how its own call has ended.
-fn seal_answer(answer: Result<Bytes, NetError>) -> Bytes {
+fn encode_relayed_reply(answer: Result<Bytes, NetError>) -> Bytes {
     let (outcome, rest) = match answer {
-        Ok(answer) => (outcome::ANSWERED, answer),
-        Err(NetError::Busy { .. }) => (outcome::BUSY, Bytes::new()),
-        Err(NetError::Refused(reason)) => (outcome::REFUSED, reason.into()),
-        Err(NetError::Deadline) => (outcome::DEADLINE, Bytes::new()),
-        Err(error) if error.maybe_delivered() => (outcome::LOST, Bytes::new()),
-        Err(_) => (outcome::UNREACHABLE, Bytes::new()),
+        Ok(answer) => (outcome::STATUS_ANSWERED, answer),
+        Err(NetError::Busy { .. }) => (outcome::STATUS_BUSY, Bytes::new()),
+        Err(NetError::Refused(reason)) => (outcome::STATUS_REFUSED, reason.into()),
+        Err(NetError::Deadline) => (outcome::STATUS_DEADLINE_EXCEEDED, Bytes::new()),
+        Err(error) if error.maybe_delivered() => (outcome::STATUS_LOST, Bytes::new()),
+        Err(_) => (outcome::STATUS_UNREACHABLE, Bytes::new()),
     };
     [&[outcome], &rest[..]].concat().into()
 }
 
-fn open_answer(peer: PeerId, sealed: Result<Bytes, NetError>) -> Result<Bytes, NetError> {
+fn decode_relayed_reply(peer: PeerId, sealed: Result<Bytes, NetError>) -> Result<Bytes, NetError> {
     let mut sealed = sealed?;
     match sealed.try_get_u8() {
-        Ok(outcome::ANSWERED) => Ok(sealed),
-        Ok(outcome::UNREACHABLE) | Err(_) => Err(NetError::Unreachable { peer }),
-        Ok(outcome::BUSY) => Err(NetError::Busy { peer }),
-        Ok(outcome::REFUSED) => Err(NetError::Refused(String::from_utf8_lossy(&sealed).into_owned())),
-        Ok(outcome::DEADLINE) => Err(NetError::Deadline),
+        Ok(outcome::STATUS_ANSWERED) => Ok(sealed),
+        Ok(outcome::STATUS_UNREACHABLE) | Err(_) => Err(NetError::Unreachable { peer }),
+        Ok(outcome::STATUS_BUSY) => Err(NetError::Busy { peer }),
+        Ok(outcome::STATUS_REFUSED) => Err(NetError::Refused(String::from_utf8_lossy(&sealed).into_owned())),
+        Ok(outcome::STATUS_DEADLINE_EXCEEDED) => Err(NetError::Deadline),
         Ok(_) => Err(NetError::Lost { peer }),
     }
 }
 
 /// The receiving half of a relay.
-struct Receiver {
+struct RelayHandler {
     direct: Arc<dyn Transport>,
     handler: Arc<dyn Handler>,
 }
 
 /// The next step of a message.
-enum Hop {
+enum NextHop {
     /// To the handler, as a message of this sender.
     Here(PeerId, Message),
     /// To this peer, with the caller's deadline.
@@ -324,29 +324,33 @@ enum Hop {
     Nowhere,
 }
 
-impl Receiver {
-    fn hop(&self, from: PeerId, Message { kind, mut payload }: Message) -> Hop {
-        if kind < OUTBOUND {
-            return Hop::Here(from, Message { kind, payload });
+impl RelayHandler {
+    fn next_hop(&self, from: PeerId, Message { kind, mut payload }: Message) -> NextHop {
+        if kind < MSG_TO_RELAY_BASE {
+            return NextHop::Here(from, Message { kind, payload });
         }
-        let Some(label) = Label::take(&mut payload).filter(|_| self.handler.refusal(from).is_none()) else {
-            return Hop::Nowhere;
+        let Some(label) = RelayHeader::take(&mut payload).filter(|_| self.handler.refusal(from).is_none()) else {
+            return NextHop::Nowhere;
         };
-        if kind >= INBOUND {
-            return Hop::Here(label.peer, Message { kind: label.kind, payload });
+        if kind >= MSG_RELAYED_BASE {
+            return NextHop::Here(label.peer, Message { kind: label.kind, payload });
         }
-        let payload = Label { peer: from, ..label }.before(&payload);
-        Hop::Onward(label.peer, Message { kind: kind - OUTBOUND + INBOUND, payload }, label.deadline)
+        let payload = RelayHeader { peer: from, ..label }.prepend_to(&payload);
+        NextHop::Onward(
+            label.peer,
+            Message { kind: kind - MSG_TO_RELAY_BASE + MSG_RELAYED_BASE, payload },
+            label.deadline,
+        )
     }
 }
 
 #[async_trait]
-impl Handler for Receiver {
+impl Handler for RelayHandler {
     fn on_message(&self, from: PeerId, message: Message) {
-        match self.hop(from, message) {
-            Hop::Here(from, message) => self.handler.on_message(from, message),
-            Hop::Onward(to, message, _) => self.direct.send(to, message),
-            Hop::Nowhere => {}
+        match self.next_hop(from, message) {
+            NextHop::Here(from, message) => self.handler.on_message(from, message),
+            NextHop::Onward(to, message, _) => self.direct.send(to, message),
+            NextHop::Nowhere => {}
         }
     }
 
@@ -355,27 +359,27 @@ impl Handler for Receiver {
     where
         'this: 'call,
     {
-        match self.hop(from, message) {
-            Hop::Here(from, message) => self.handler.on_call(from, message),
-            Hop::Onward(to, message, deadline) => {
-                Box::pin(async move { seal_answer(self.direct.call(to, message, deadline).await) })
+        match self.next_hop(from, message) {
+            NextHop::Here(from, message) => self.handler.on_call(from, message),
+            NextHop::Onward(to, message, deadline) => {
+                Box::pin(async move { encode_relayed_reply(self.direct.call(to, message, deadline).await) })
             }
-            Hop::Nowhere => Box::pin(async { Bytes::new() }),
+            NextHop::Nowhere => Box::pin(async { Bytes::new() }),
         }
     }
 
     async fn on_bulk(&self, from: PeerId, kind: u16, header: Bytes, chunks: &mut dyn ChunkSource) -> Bytes {
-        match self.hop(from, Message { kind, payload: header }) {
-            Hop::Here(from, header) => self.handler.on_bulk(from, header.kind, header.payload, chunks).await,
-            Hop::Onward(to, header, _) => {
-                seal_answer(self.direct.send_bulk(to, header.kind, header.payload, chunks).await)
+        match self.next_hop(from, Message { kind, payload: header }) {
+            NextHop::Here(from, header) => self.handler.on_bulk(from, header.kind, header.payload, chunks).await,
+            NextHop::Onward(to, header, _) => {
+                encode_relayed_reply(self.direct.send_bulk(to, header.kind, header.payload, chunks).await)
             }
-            Hop::Nowhere => Bytes::new(),
+            NextHop::Nowhere => Bytes::new(),
         }
     }
 
     fn priority(&self, kind: u16) -> Option<Priority> {
-        match kind.checked_sub(OUTBOUND) {
+        match kind.checked_sub(MSG_TO_RELAY_BASE) {
             Some(place) => Some(PRIORITIES[usize::from(place) % PRIORITIES.len()]),
             None => self.handler.priority(kind),
         }

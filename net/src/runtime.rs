@@ -13,7 +13,7 @@
 //! A simulated runtime belongs to a [`SimulatedProcess`], which can be paused and killed. A test that pauses tokio's clock on a
 //! current-thread runtime therefore decides time as well as randomness, and the same seed gives the same run.
 //!
-//! The tasks of a real runtime run where it was made, or where [`Runtime::on`] says, whichever thread spawns them.
+//! The tasks of a real runtime run where it was made, or where [`Runtime::with_tokio_handle`] says, whichever thread spawns them.
 //!
 //! Invariant: this file is the only one that reads the system's clock or creates an unseeded generator.
 //! Invariant: a seeded runtime never asks the operating system for time or randomness.
@@ -42,24 +42,24 @@ const SEEDED_EPOCH_US: u64 = 1_893_456_000_000_000;
 /// Time, tasks and randomness for one node. Cloning shares the generator.
 #[derive(Clone)]
 pub struct Runtime {
-    shared: Arc<Shared>,
+    shared: Arc<RuntimeShared>,
     /// Where tasks run; `None` for the tokio runtime of the spawning thread.
     home: Option<Handle>,
 }
 
-struct Shared {
+struct RuntimeShared {
     /// The seed from which [`Runtime::rng`] derives its generators.
     root: [u8; 32],
     /// The generator behind `random_*`. Held for a few nanoseconds; no other lock is taken inside.
     source: Mutex<StdRng>,
-    wall: Wall,
+    wall: WallClockSource,
     /// The simulated process that owns these tasks and this clock, if any.
     process: Option<SimulatedProcess>,
     /// Made at the first turn, since counting the processors reads files.
     turns: OnceLock<LongWorkQueue>,
 }
 
-enum Wall {
+enum WallClockSource {
     System,
     /// Tokio's time at the first use. It is read lazily because a runtime is often made before tokio's clock is paused.
     Virtual(OnceLock<Instant>),
@@ -69,12 +69,12 @@ impl Runtime {
     /// The runtime of a real process.
     #[must_use]
     pub fn real() -> Self {
-        Self { home: Handle::try_current().ok(), ..Self::new(rand::make_rng(), Wall::System, None) }
+        Self { home: Handle::try_current().ok(), ..Self::new(rand::make_rng(), WallClockSource::System, None) }
     }
 
     /// A runtime with the same time and randomness, whose tasks run in another tokio runtime.
     #[must_use]
-    pub fn on(&self, home: Handle) -> Self {
+    pub fn with_tokio_handle(&self, home: Handle) -> Self {
         Self { shared: self.shared.clone(), home: Some(home) }
     }
 
@@ -86,19 +86,19 @@ impl Runtime {
     /// A runtime whose randomness and wall time follow from `seed` and tokio's clock.
     #[must_use]
     pub fn seeded(seed: u64) -> Self {
-        Self::new(StdRng::seed_from_u64(seed), Wall::Virtual(OnceLock::new()), None)
+        Self::new(StdRng::seed_from_u64(seed), WallClockSource::Virtual(OnceLock::new()), None)
     }
 
     /// The runtime of a simulated node: as a seeded one, with the tasks and the clock of `process`.
     #[must_use]
     pub fn simulated(seed: u64, process: SimulatedProcess) -> Self {
-        Self::new(StdRng::seed_from_u64(seed), Wall::Virtual(OnceLock::new()), Some(process))
+        Self::new(StdRng::seed_from_u64(seed), WallClockSource::Virtual(OnceLock::new()), Some(process))
     }
 
-    fn new(mut source: StdRng, wall: Wall, process: Option<SimulatedProcess>) -> Self {
+    fn new(mut source: StdRng, wall: WallClockSource, process: Option<SimulatedProcess>) -> Self {
         let mut root = [0; 32];
         source.fill_bytes(&mut root);
-        let shared = Shared { root, source: Mutex::new(source), wall, process, turns: OnceLock::new() };
+        let shared = RuntimeShared { root, source: Mutex::new(source), wall, process, turns: OnceLock::new() };
         Self { shared: Arc::new(shared), home: None }
     }
 
@@ -116,10 +116,10 @@ impl Runtime {
 
     /// Microseconds since 1970-01-01 UTC. For display and certificates; nothing orders transactions by it.
     #[must_use]
-    pub fn wall(&self) -> u64 {
+    pub fn wall_clock_micros(&self) -> u64 {
         match &self.shared.wall {
-            Wall::System => system_wall(),
-            Wall::Virtual(start) => {
+            WallClockSource::System => system_time_micros(),
+            WallClockSource::Virtual(start) => {
                 let passed = self.now().saturating_duration_since(*start.get_or_init(|| self.now()));
                 SEEDED_EPOCH_US + u64::try_from(passed.as_micros()).unwrap_or(u64::MAX / 2)
             }
@@ -181,38 +181,38 @@ impl Runtime {
 
     /// Runs work that may block, such as reading a disk, on a blocking thread; inline if time is virtual. `None` if it
     /// panicked.
-    pub async fn blocking<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
+    pub async fn run_blocking<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Option<T> {
         match &self.shared.wall {
-            Wall::System => tokio::task::spawn_blocking(|| with_long_slices(work)).await.ok(),
-            Wall::Virtual(_) => Some(work()),
+            WallClockSource::System => tokio::task::spawn_blocking(|| with_long_slices(work)).await.ok(),
+            WallClockSource::Virtual(_) => Some(work()),
         }
     }
 
     /// Runs `work`, and moves it to other threads while it is [long](long_work): once it has computed for `allowance`, and
     /// for as long as it goes on computing between its waits. If time is virtual, it stays in place.
-    pub fn demote_after<T: Send + 'static>(
+    pub fn offload_after<T: Send + 'static>(
         &self,
         allowance: Duration,
         work: impl Future<Output = T> + Send + 'static,
     ) -> BoxFuture<'static, T> {
         match &self.shared.wall {
-            Wall::System => Box::pin(long_work::run(self.clone(), allowance, Box::pin(work))),
-            Wall::Virtual(_) => Box::pin(work),
+            WallClockSource::System => Box::pin(long_work::run(self.clone(), allowance, Box::pin(work))),
+            WallClockSource::Virtual(_) => Box::pin(work),
         }
     }
 
-    /// As [`Runtime::demote_after`], for work that is known to be long.
-    pub fn demote<T: Send + 'static>(&self, work: impl Future<Output = T> + Send + 'static) -> BoxFuture<'static, T> {
-        self.demote_after(Duration::ZERO, work)
+    /// As [`Runtime::offload_after`], for work that is known to be long.
+    pub fn offload<T: Send + 'static>(&self, work: impl Future<Output = T> + Send + 'static) -> BoxFuture<'static, T> {
+        self.offload_after(Duration::ZERO, work)
     }
 
     /// The time that demoted work has spent on other threads.
     #[must_use]
     pub fn long_work_time(&self) -> Duration {
-        self.shared.turns.get().map_or(Duration::ZERO, LongWorkQueue::taken)
+        self.shared.turns.get().map_or(Duration::ZERO, LongWorkQueue::total_run_time)
     }
 
-    pub(crate) fn turns(&self) -> &LongWorkQueue {
+    pub(crate) fn long_work_queue(&self) -> &LongWorkQueue {
         self.shared.turns.get_or_init(LongWorkQueue::new)
     }
 
@@ -242,7 +242,7 @@ impl Runtime {
 }
 
 #[expect(clippy::disallowed_methods, reason = "the seam through which everybody else reads the system's clock")]
-fn system_wall() -> u64 {
+fn system_time_micros() -> u64 {
     let passed = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
     u64::try_from(passed.as_micros()).unwrap_or(u64::MAX)
 }
@@ -250,9 +250,9 @@ fn system_wall() -> u64 {
 impl fmt::Debug for Runtime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let kind = match self.shared.wall {
-            Wall::System => "real",
-            Wall::Virtual(_) if self.is_simulated() => "simulated",
-            Wall::Virtual(_) => "seeded",
+            WallClockSource::System => "real",
+            WallClockSource::Virtual(_) if self.is_simulated() => "simulated",
+            WallClockSource::Virtual(_) => "seeded",
         };
         f.debug_struct("Runtime").field("kind", &kind).finish_non_exhaustive()
     }
@@ -260,7 +260,7 @@ impl fmt::Debug for Runtime {
 
 /// Builds the future that `make` returns directly on the heap. `Box::pin` would build it on the stack and copy it,
 /// which is thousands of bytes for a statement's future.
-pub fn boxed<F: Future>(make: impl FnOnce() -> F) -> Pin<Box<F>> {
+pub fn box_in_place<F: Future>(make: impl FnOnce() -> F) -> Pin<Box<F>> {
     Box::into_pin(Box::write(Box::new_uninit(), make()))
 }
 
@@ -299,11 +299,11 @@ mod tests {
             name.await.unwrap().unwrap()
         };
         assert_eq!(other.block_on(spawned(runtime.clone())), "home");
-        assert_eq!(home.block_on(spawned(runtime.on(other.handle().clone()))), "other");
+        assert_eq!(home.block_on(spawned(runtime.with_tokio_handle(other.handle().clone()))), "other");
     }
 
     #[tokio::test]
     async fn seeded_wall_time_begins_at_its_epoch() {
-        assert_eq!(Runtime::seeded(1).wall(), SEEDED_EPOCH_US);
+        assert_eq!(Runtime::seeded(1).wall_clock_micros(), SEEDED_EPOCH_US);
     }
 }

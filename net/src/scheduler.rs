@@ -10,30 +10,30 @@
 //! Everything still works if the system ignores these requests.
 
 /// The shortest slice that Linux grants, in nanoseconds.
-const SHORT_SLICE: u64 = 100_000;
+const SHORT_TIME_SLICE_NS: u64 = 100_000;
 /// Longer than the default slice, which is at most 3 ms.
-const LONG_SLICE: u64 = 5_000_000;
+const LONG_TIME_SLICE_NS: u64 = 5_000_000;
 
 /// Lets this thread preempt others when it wakes.
-pub fn ask_for_short_slices() {
-    schedule(Some(SHORT_SLICE), 0);
+pub fn request_short_time_slices() {
+    schedule(Some(SHORT_TIME_SLICE_NS), 0);
 }
 
 /// Runs `work` so that other threads preempt it when they wake.
 pub fn with_long_slices<T>(work: impl FnOnce() -> T) -> T {
-    let _restore = Restore(schedule(Some(LONG_SLICE), 0));
+    let _restore = TimeSliceGuard(schedule(Some(LONG_TIME_SLICE_NS), 0));
     work()
 }
 
 /// Adds to the niceness of this thread, for good.
-pub fn be_nicer(by: i32) {
+pub fn increase_niceness(by: i32) {
     schedule(None, by);
 }
 
 /// Gives the thread its former slice back when it is dropped.
-struct Restore(Option<u64>);
+struct TimeSliceGuard(Option<u64>);
 
-impl Drop for Restore {
+impl Drop for TimeSliceGuard {
     fn drop(&mut self) {
         if self.0.is_some() {
             schedule(self.0, 0);
@@ -61,7 +61,7 @@ fn schedule(slice: Option<u64>, nicer: i32) -> Option<u64> {
     let former = attributes.sched_runtime;
     attributes.sched_runtime = slice.unwrap_or(former);
     attributes.sched_nice += nicer;
-    if slice == Some(LONG_SLICE) {
+    if slice == Some(LONG_TIME_SLICE_NS) {
         // A thread that is started meanwhile must not inherit the slice: it may become a worker of the runtime.
         attributes.sched_flags |= libc::SCHED_FLAG_RESET_ON_FORK as u64;
     }

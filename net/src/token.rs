@@ -23,11 +23,11 @@ use std::str::FromStr;
 
 use crate::runtime::Runtime;
 
-const PREFIX: &str = "qj1-";
-const ALPHABET: &[u8; 32] = b"0123456789abcdefghjkmnpqrstvwxyz";
-const BYTES: usize = 42;
-const CHECKED_BYTES: usize = 38;
-const CHARACTERS: usize = 68;
+const TOKEN_PREFIX: &str = "qj1-";
+const BASE32_ALPHABET: &[u8; 32] = b"0123456789abcdefghjkmnpqrstvwxyz";
+const TOKEN_BYTES: usize = 42;
+const CHECKSUMMED_BYTES: usize = 38;
+const ENCODED_TOKEN_CHARS: usize = 68;
 
 /// The credentials with which a new node joins a cluster. `Display` gives the token's text, secret included.
 #[derive(Clone, PartialEq, Eq)]
@@ -46,13 +46,13 @@ pub struct JoinToken {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TokenError {
     /// The text lacks the prefix of tokens.
-    #[error("this is not a join token: it does not begin with \"{PREFIX}\"")]
+    #[error("this is not a join token: it does not begin with \"{TOKEN_PREFIX}\"")]
     Prefix,
     /// Characters are missing at the end.
-    #[error("this token is incomplete: {0} of {CHARACTERS} characters")]
+    #[error("this token is incomplete: {0} of {ENCODED_TOKEN_CHARS} characters")]
     Incomplete(usize),
     /// Characters follow the end.
-    #[error("this token is too long: {0} instead of {CHARACTERS} characters")]
+    #[error("this token is too long: {0} instead of {ENCODED_TOKEN_CHARS} characters")]
     TooLong(usize),
     /// A character is not of the alphabet.
     #[error("this token has been changed: \"{0}\" does not occur in tokens")]
@@ -78,8 +78,8 @@ impl JoinToken {
         secret_hash(&self.secret)
     }
 
-    fn checked_bytes(&self) -> [u8; CHECKED_BYTES] {
-        let mut bytes = [0; CHECKED_BYTES];
+    fn checksummed_bytes(&self) -> [u8; CHECKSUMMED_BYTES] {
+        let mut bytes = [0; CHECKSUMMED_BYTES];
         bytes[..6].copy_from_slice(&self.id);
         bytes[6..22].copy_from_slice(&self.secret);
         bytes[22..].copy_from_slice(&self.pin);
@@ -98,11 +98,11 @@ pub fn secret_hash(secret: &[u8; 16]) -> [u8; 32] {
 impl fmt::Display for JoinToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let addresses = self.addresses.join(",");
-        let checked = self.checked_bytes();
-        let mut bytes = [0; BYTES];
-        bytes[..CHECKED_BYTES].copy_from_slice(&checked);
-        bytes[CHECKED_BYTES..].copy_from_slice(&checksum(&addresses, &checked));
-        write!(f, "{PREFIX}{addresses}-{}", base32(&bytes))
+        let checked = self.checksummed_bytes();
+        let mut bytes = [0; TOKEN_BYTES];
+        bytes[..CHECKSUMMED_BYTES].copy_from_slice(&checked);
+        bytes[CHECKSUMMED_BYTES..].copy_from_slice(&checksum(&addresses, &checked));
+        write!(f, "{TOKEN_PREFIX}{addresses}-{}", encode_base32(&bytes))
     }
 }
 
@@ -116,12 +116,12 @@ impl FromStr for JoinToken {
     type Err = TokenError;
 
     fn from_str(text: &str) -> Result<Self, TokenError> {
-        let rest = text.trim().strip_prefix(PREFIX).ok_or(TokenError::Prefix)?;
+        let rest = text.trim().strip_prefix(TOKEN_PREFIX).ok_or(TokenError::Prefix)?;
         let (addresses, code) = rest.rsplit_once('-').unwrap_or((rest, ""));
-        let bytes = bytes_of(code)?;
-        let mut checked = [0; CHECKED_BYTES];
-        checked.copy_from_slice(&bytes[..CHECKED_BYTES]);
-        if bytes[CHECKED_BYTES..] != checksum(addresses, &checked) {
+        let bytes = decode_base32(code)?;
+        let mut checked = [0; CHECKSUMMED_BYTES];
+        checked.copy_from_slice(&bytes[..CHECKSUMMED_BYTES]);
+        if bytes[CHECKSUMMED_BYTES..] != checksum(addresses, &checked) {
             return Err(TokenError::Checksum);
         }
         let mut token = Self { addresses: parse_addresses(addresses)?, id: [0; 6], secret: [0; 16], pin: [0; 16] };
@@ -143,31 +143,31 @@ fn parse_addresses(text: &str) -> Result<Vec<String>, TokenError> {
     text.split(',').map(parse).collect()
 }
 
-fn checksum(addresses: &str, bytes: &[u8; CHECKED_BYTES]) -> [u8; 4] {
+fn checksum(addresses: &str, bytes: &[u8; CHECKSUMMED_BYTES]) -> [u8; 4] {
     let mut hasher = crc32fast::Hasher::new();
     hasher.update(addresses.as_bytes());
     hasher.update(bytes);
     hasher.finalize().to_be_bytes()
 }
 
-fn base32(bytes: &[u8; BYTES]) -> String {
+fn encode_base32(bytes: &[u8; TOKEN_BYTES]) -> String {
     let bit = |index: usize| bytes.get(index / 8).map_or(0, |byte| byte >> (7 - index % 8) & 1);
     let character = |place: usize| {
         let digit = (place * 5..place * 5 + 5).fold(0, |digit, index| digit << 1 | bit(index));
-        char::from(ALPHABET[usize::from(digit)])
+        char::from(BASE32_ALPHABET[usize::from(digit)])
     };
-    (0..CHARACTERS).map(character).collect()
+    (0..ENCODED_TOKEN_CHARS).map(character).collect()
 }
 
-fn bytes_of(code: &str) -> Result<[u8; BYTES], TokenError> {
+fn decode_base32(code: &str) -> Result<[u8; TOKEN_BYTES], TokenError> {
     match code.chars().count() {
-        CHARACTERS => {}
-        fewer @ 0..CHARACTERS => return Err(TokenError::Incomplete(fewer)),
+        ENCODED_TOKEN_CHARS => {}
+        fewer @ 0..ENCODED_TOKEN_CHARS => return Err(TokenError::Incomplete(fewer)),
         more => return Err(TokenError::TooLong(more)),
     }
-    let mut bytes = [0; BYTES];
+    let mut bytes = [0; TOKEN_BYTES];
     for (place, character) in code.chars().enumerate() {
-        let digit = ALPHABET.iter().position(|&letter| char::from(letter) == character);
+        let digit = BASE32_ALPHABET.iter().position(|&letter| char::from(letter) == character);
         let digit = digit.ok_or(TokenError::Character(character))?;
         for bit in (0..5).filter(|bit| digit >> (4 - bit) & 1 == 1) {
             let index = place * 5 + bit;

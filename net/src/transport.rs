@@ -51,14 +51,14 @@ pub enum Priority {
     Control,
     /// Requests and replication.
     Ordinary,
-    /// Large messages. Ordinary calls and replies of at least [`LARGE_MESSAGE_BYTES`] bytes count as such.
+    /// Large messages. Ordinary calls and replies of at least [`LARGE_MESSAGE_THRESHOLD_BYTES`] bytes count as such.
     Bulk,
 }
 
 /// From this many bytes on, a call or a reply has a stream of its own, and its time on the wire does not count against the deadline.
-pub const LARGE_MESSAGE_BYTES: usize = 64 << 10;
+pub const LARGE_MESSAGE_THRESHOLD_BYTES: usize = 64 << 10;
 /// How long a large call or reply may be on the wire before it is given up.
-pub const MAX_TRANSFER: Duration = Duration::from_secs(60);
+pub const LARGE_TRANSFER_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A kind, which the layer above defines, and bytes, which only it understands.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -71,7 +71,7 @@ pub struct Message {
 
 /// How long a call keeps running after its caller has given up. The caller will retry, and work that took slightly too
 /// long is done by then.
-pub const LINGER: Duration = Duration::from_secs(5);
+pub const ABANDONED_CALL_GRACE: Duration = Duration::from_secs(5);
 
 /// Sends to peers.
 #[async_trait]
@@ -79,11 +79,11 @@ pub trait Transport: Send + Sync + 'static {
     /// Sends one way, best effort: dropped when there is no connection or the peer's queue is full. Never waits.
     fn send(&self, to: PeerId, message: Message);
 
-    /// Asks and waits for the reply, at most for `deadline` and the transfer of [`LARGE_MESSAGE_BYTES`] payloads.
+    /// Asks and waits for the reply, at most for `deadline` and the transfer of [`LARGE_MESSAGE_THRESHOLD_BYTES`] payloads.
     async fn call(&self, to: PeerId, message: Message, deadline: Duration) -> Result<Bytes, NetError>;
 
     /// Sends chunks over a stream of their own and returns the receiver's answer. They arrive as they are sent, each of at
-    /// most [`MAX_PAYLOAD`](crate::frame::MAX_PAYLOAD) bytes. There is no deadline: a receiver that
+    /// most [`MAX_PAYLOAD_BYTES`](crate::frame::MAX_PAYLOAD_BYTES) bytes. There is no deadline: a receiver that
     /// lives may take as long as it needs.
     async fn send_bulk(
         &self,
@@ -124,7 +124,7 @@ pub trait Handler: Send + Sync + 'static {
     fn on_message(&self, from: PeerId, message: Message);
 
     /// Answers a call. The first poll runs on the task that reads the stream, so what is ready at once costs no task.
-    /// The future is dropped when the transport closes, or [`LINGER`] after the caller's deadline.
+    /// The future is dropped when the transport closes, or [`ABANDONED_CALL_GRACE`] after the caller's deadline.
     async fn on_call(&self, from: PeerId, message: Message) -> Bytes;
 
     /// Takes a bulk transfer and answers it; it may answer before it has read all chunks.
@@ -170,7 +170,7 @@ pub struct ProtocolVersions {
 impl ProtocolVersions {
     /// The reason to refuse a peer that knows versions up to `known`, if there is one. Releases that announce none know
     /// version 1.
-    pub(crate) fn refusal(&self, known: u16) -> Option<String> {
+    pub(crate) fn incompatibility_reason(&self, known: u16) -> Option<String> {
         let (known, required) = (known.max(1), self.required);
         let reason = || {
             format!(

@@ -14,7 +14,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 /// The bundles of authorities of Debian, Red Hat, SUSE, and of Alpine and macOS.
-const SYSTEM_BUNDLES: [&str; 4] = [
+const SYSTEM_CA_BUNDLE_PATHS: [&str; 4] = [
     "/etc/ssl/certs/ca-certificates.crt",
     "/etc/pki/tls/certs/ca-bundle.crt",
     "/etc/ssl/ca-bundle.pem",
@@ -22,37 +22,41 @@ const SYSTEM_BUNDLES: [&str; 4] = [
 ];
 
 /// The file with the authorities that this machine trusts.
-pub fn system_bundle() -> Option<&'static Path> {
-    SYSTEM_BUNDLES.into_iter().map(Path::new).find(|file| file.exists())
+pub fn system_ca_bundle() -> Option<&'static Path> {
+    SYSTEM_CA_BUNDLE_PATHS.into_iter().map(Path::new).find(|file| file.exists())
 }
 
 /// The certificates that a client accepts from a server.
 #[derive(Debug)]
-pub struct Trust {
+pub struct ServerCertPolicy {
     algorithms: WebPkiSupportedAlgorithms,
     /// `None` accepts any certificate.
     trusted: Option<(Vec<CertificateDer<'static>>, RootCertStore)>,
     checks_name: bool,
 }
 
-impl Trust {
+impl ServerCertPolicy {
     /// Accepts any certificate whose key the server holds.
-    pub fn any() -> Trust {
+    pub fn accept_any() -> ServerCertPolicy {
         let algorithms = ring::default_provider().signature_verification_algorithms;
-        Trust { algorithms, trusted: None, checks_name: false }
+        ServerCertPolicy { algorithms, trusted: None, checks_name: false }
     }
 
     /// Accepts these certificates and those that they have signed, for the server's name. `None` if none of them can be read.
-    pub fn of(certificates: Vec<CertificateDer<'static>>) -> Option<Trust> {
+    pub fn from_certificates(certificates: Vec<CertificateDer<'static>>) -> Option<ServerCertPolicy> {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(certificates.iter().cloned());
-        (!roots.is_empty()).then(|| Trust { trusted: Some((certificates, roots)), checks_name: true, ..Trust::any() })
+        (!roots.is_empty()).then(|| ServerCertPolicy {
+            trusted: Some((certificates, roots)),
+            checks_name: true,
+            ..ServerCertPolicy::accept_any()
+        })
     }
 
     /// Also accepts a certificate that was made for another name.
     #[must_use]
-    pub fn for_any_name(self) -> Trust {
-        Trust { checks_name: false, ..self }
+    pub fn without_name_check(self) -> ServerCertPolicy {
+        ServerCertPolicy { checks_name: false, ..self }
     }
 
     /// The settings of a client that shows no certificate of its own.
@@ -68,7 +72,7 @@ impl Trust {
 
 /// Checks the dates and the purpose of a certificate that is trusted itself. The check of a chain would refuse it, since
 /// `openssl req -x509` marks it as an authority's.
-fn check_trusted(certificate: &CertificateDer<'_>, now: UnixTime) -> Result<(), CertificateError> {
+fn check_pinned_certificate(certificate: &CertificateDer<'_>, now: UnixTime) -> Result<(), CertificateError> {
     let (_, parsed) = x509_parser::parse_x509_certificate(certificate).map_err(|_| CertificateError::BadEncoding)?;
     let (now, validity) = (i64::try_from(now.as_secs()).unwrap_or(i64::MAX), parsed.validity());
     if now < validity.not_before.timestamp() {
@@ -83,7 +87,7 @@ fn check_trusted(certificate: &CertificateDer<'_>, now: UnixTime) -> Result<(), 
     }
 }
 
-impl ServerCertVerifier for Trust {
+impl ServerCertVerifier for ServerCertPolicy {
     fn verify_server_cert(
         &self,
         own: &CertificateDer<'_>,
@@ -95,7 +99,7 @@ impl ServerCertVerifier for Trust {
         let Some((certificates, roots)) = &self.trusted else { return Ok(ServerCertVerified::assertion()) };
         let parsed = ParsedCertificate::try_from(own)?;
         if certificates.iter().any(|certificate| certificate == own) {
-            check_trusted(own, now)?;
+            check_pinned_certificate(own, now)?;
         } else {
             verify_server_cert_signed_by_trust_anchor(&parsed, roots, intermediates, now, self.algorithms.all)?;
         }
@@ -148,12 +152,12 @@ mod tests {
         params.self_signed(&KeyPair::generate().unwrap()).unwrap()
     }
 
-    fn trusting(certificate: &Certificate) -> Trust {
-        Trust::of(vec![certificate.der().clone()]).unwrap()
+    fn trusting(certificate: &Certificate) -> ServerCertPolicy {
+        ServerCertPolicy::from_certificates(vec![certificate.der().clone()]).unwrap()
     }
 
     /// The error for `own` in the middle of `year`; empty if it is accepted.
-    fn refusal(trust: &Trust, own: &Certificate, name: &str, year: i32) -> String {
+    fn refusal(trust: &ServerCertPolicy, own: &Certificate, name: &str, year: i32) -> String {
         let seconds = date_time_ymd(year, 7, 1).unix_timestamp().unsigned_abs();
         let (name, now) = (name.try_into().unwrap(), UnixTime::since_unix_epoch(Duration::from_secs(seconds)));
         trust.verify_server_cert(own.der(), &[], &name, &[], now).err().map(|it| format!("{it:?}")).unwrap_or_default()
@@ -167,7 +171,9 @@ mod tests {
         let (issued, plain) = (issued.unwrap(), self_signed(&params(IsCa::NoCa)));
         for (trusted, own) in [(&authority, &issued), (&authority, &authority), (&issued, &issued), (&plain, &plain)] {
             assert!(refusal(&trusting(trusted), own, "other.test", 2030).contains("NotValidForName"));
-            for (trust, name) in [(trusting(trusted), "db.test"), (trusting(trusted).for_any_name(), "other.test")] {
+            for (trust, name) in
+                [(trusting(trusted), "db.test"), (trusting(trusted).without_name_check(), "other.test")]
+            {
                 assert_eq!(refusal(&trust, own, name, 2030), "");
                 assert!(refusal(&trust, own, name, 2029).contains("NotValidYet"));
                 assert!(refusal(&trust, own, name, 2031).contains("Expired"));

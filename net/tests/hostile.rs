@@ -7,7 +7,7 @@ use crate::support::{ECHO, Node, WAIT_TIMEOUT, any_port, authority, identity, pa
 use bytes::Bytes;
 use quinn::crypto::rustls::QuicClientConfig;
 use quinn::{Connection, ConnectionError, Endpoint};
-use quorate_net::frame::{FrameBatch, FrameHeader, HELLO, MAX_FRAME};
+use quorate_net::frame::{FLAG_HELLO, FrameBatch, FrameHeader, MAX_FRAME_BYTES};
 use quorate_net::quic::NODE_PROTOCOL;
 use quorate_net::{Identity, NetError, PeerId, ProtocolVersions, Transport, codec};
 
@@ -43,7 +43,8 @@ async fn refusal_of(bytes: Bytes) -> String {
 
 fn hello(class: u8) -> Bytes {
     let mut batch = FrameBatch::default();
-    batch.push(&FrameHeader { flags: HELLO, ..FrameHeader::default() }, codec::encode(&(1u16, class, 7u64)).into());
+    batch
+        .push(&FrameHeader { flags: FLAG_HELLO, ..FrameHeader::default() }, codec::encode(&(1u16, class, 7u64)).into());
     batch.take().concat().into()
 }
 
@@ -129,7 +130,7 @@ async fn a_node_whose_release_is_too_old_is_refused_in_words() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_oversized_frame_closes_the_connection() {
-    let length = u32::try_from(MAX_FRAME + 1).unwrap().to_le_bytes();
+    let length = u32::try_from(MAX_FRAME_BYTES + 1).unwrap().to_le_bytes();
     let reason = refusal_of(Bytes::copy_from_slice(&length)).await;
     assert_eq!(reason, "a frame of 16777217 bytes is more than the limit of 16777216");
 }

@@ -23,7 +23,7 @@ impl JoinHandler for Door {
         if request.token_id != self.id || token::secret_hash(&request.secret) != self.secret_hash {
             return Err("this token is not known".to_owned());
         }
-        let certificate = self.authority.sign(&request.csr_der, 2, Runtime::real().wall());
+        let certificate = self.authority.sign(&request.csr_der, 2, Runtime::real().wall_clock_micros());
         Ok(JoinReply {
             node: 2,
             cluster: self.authority.cluster(),
@@ -43,7 +43,7 @@ impl JoinHandler for Door {
 fn member() -> (Node, JoinToken) {
     let authority = authority(1);
     let identity = identity(&authority, 1);
-    let mut token = JoinToken::draw(vec![], authority.pin().unwrap(), &Runtime::real());
+    let mut token = JoinToken::draw(vec![], authority.public_key_pin().unwrap(), &Runtime::real());
     let door = Door { id: token.id, secret_hash: token.secret_hash(), authority };
     let node = Node::start_at(any_port(), identity, Some(Arc::new(door))).unwrap();
     token.addresses.push(node.address().to_string());
@@ -52,7 +52,7 @@ fn member() -> (Node, JoinToken) {
 
 async fn request(token: &JoinToken, key: &NodeKey) -> Result<JoinReply, JoinError> {
     let advertise = vec!["10.0.0.2:7433".parse().unwrap()];
-    let joined = join::request(token, key.csr_der().unwrap(), advertise, 3, &Runtime::real()).await;
+    let joined = join::request_join(token, key.csr_der().unwrap(), advertise, 3, &Runtime::real()).await;
     joined.map(|(reply, required)| {
         assert_eq!(required, 2);
         reply
@@ -96,7 +96,7 @@ async fn a_wrong_secret_is_refused_with_the_cluster_s_reason() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_request_whose_key_is_not_proved_is_refused() {
     let (_one, token) = member();
-    let refused = join::request(&token, b"nonsense".to_vec(), vec![], 3, &Runtime::real()).await.unwrap_err();
+    let refused = join::request_join(&token, b"nonsense".to_vec(), vec![], 3, &Runtime::real()).await.unwrap_err();
     assert!(matches!(refused, JoinError::Refused(_)), "{refused}");
 }
 

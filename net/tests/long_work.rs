@@ -34,12 +34,12 @@ async fn work_leaves_after_its_allowance_and_returns_when_it_restarts() {
             for _ in 0..4 {
                 is_home.push(slice(&clock).await == home);
             }
-            long_work::restart();
+            long_work::reset_allowance();
             yield_now().await;
         }
         is_home
     };
-    assert_eq!(runtime.demote_after(3 * POLL_INTERVAL, work).await, [true, true, true, false].repeat(2));
+    assert_eq!(runtime.offload_after(3 * POLL_INTERVAL, work).await, [true, true, true, false].repeat(2));
     assert!(runtime.long_work_time() > Duration::ZERO);
 }
 
@@ -52,12 +52,12 @@ async fn work_returns_when_its_polls_are_brief() {
             yield_now().await;
         }
     };
-    runtime.demote(work).await;
+    runtime.offload(work).await;
 }
 
 #[tokio::test]
 async fn under_virtual_time_work_stays_in_place() {
-    assert_eq!(Runtime::seeded(1).demote(async { current().id() }).await, current().id());
+    assert_eq!(Runtime::seeded(1).offload(async { current().id() }).await, current().id());
 }
 
 /// The first ones wait for the last, which needs a permit too.
@@ -65,8 +65,8 @@ async fn under_virtual_time_work_stays_in_place() {
 async fn work_that_waits_holds_no_permit() {
     let (runtime, count) = (Runtime::real(), 2 * available_parallelism().unwrap().get());
     let (senders, receivers): (Vec<_>, Vec<_>) = (0..count).map(|_| oneshot::channel()).unzip();
-    let waiters = join_all(receivers.into_iter().map(|receiver| runtime.demote(receiver)));
-    let releaser = runtime.demote(async { senders.into_iter().for_each(|sender| sender.send(()).unwrap()) });
+    let waiters = join_all(receivers.into_iter().map(|receiver| runtime.offload(receiver)));
+    let releaser = runtime.offload(async { senders.into_iter().for_each(|sender| sender.send(()).unwrap()) });
     let (woken, ()) = tokio::join!(biased; waiters, releaser);
     assert!(woken.iter().all(Result::is_ok));
 }
@@ -79,7 +79,7 @@ async fn endless_work_starves_no_other() {
         let begun = Arc::new(AtomicUsize::new(0));
         let work = |_| {
             let (clock, begun) = (runtime.clone(), begun.clone());
-            runtime.demote(async move {
+            runtime.offload(async move {
                 begun.fetch_add(1, Ordering::SeqCst);
                 while begun.load(Ordering::SeqCst) < count {
                     compute(&clock);
@@ -97,7 +97,7 @@ async fn endless_work_starves_no_other() {
 async fn work_is_dropped_with_its_future() {
     let (runtime, held, (begins, begun)) = (Runtime::real(), Arc::new(()), oneshot::channel());
     let (clock, holder) = (runtime.clone(), held.clone());
-    let work = runtime.demote(async move {
+    let work = runtime.offload(async move {
         let _holder = holder;
         begins.send(()).unwrap();
         loop {
@@ -113,7 +113,7 @@ async fn work_is_dropped_with_its_future() {
 
 #[tokio::test]
 async fn a_panic_reaches_the_task() {
-    let work = Runtime::real().demote::<()>(async { panic!("in a turn") });
+    let work = Runtime::real().offload::<()>(async { panic!("in a turn") });
     let panic = std::panic::AssertUnwindSafe(work).catch_unwind().await.unwrap_err();
     assert_eq!(panic.downcast_ref::<&str>(), Some(&"in a turn"));
 }

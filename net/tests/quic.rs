@@ -61,9 +61,9 @@ async fn a_thousand_calls_at_once_in_both_directions() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn large_calls_pass_and_larger_ones_are_refused_before_sending() {
     let (one, _two) = pair();
-    let large = Bytes::from(vec![1; quorate_net::frame::MAX_PAYLOAD]);
+    let large = Bytes::from(vec![1; quorate_net::frame::MAX_PAYLOAD_BYTES]);
     assert_eq!(one.ask(2, ECHO, large.clone()).await.unwrap(), large);
-    let larger = one.ask(2, ECHO, vec![1; quorate_net::frame::MAX_PAYLOAD + 1]).await.unwrap_err();
+    let larger = one.ask(2, ECHO, vec![1; quorate_net::frame::MAX_PAYLOAD_BYTES + 1]).await.unwrap_err();
     assert!(matches!(larger, NetError::TooLarge { .. }) && !larger.maybe_delivered());
     assert_eq!(one.ask(2, ECHO, "still connected").await.unwrap(), "still connected");
 }
@@ -180,7 +180,7 @@ async fn a_source_that_fails_cancels_the_transfer() {
     let (one, _two) = pair();
     let cancelled = one.transport.send_bulk(PeerId(2), 9, Bytes::new(), &mut Broken(0)).await;
     assert!(matches!(cancelled, Err(NetError::Cancelled(_))));
-    let mut chunks = ChunkList::from_iter([Bytes::from(vec![1; quorate_net::frame::MAX_PAYLOAD + 1])]);
+    let mut chunks = ChunkList::from_iter([Bytes::from(vec![1; quorate_net::frame::MAX_PAYLOAD_BYTES + 1])]);
     let larger = one.transport.send_bulk(PeerId(2), 9, Bytes::new(), &mut chunks).await;
     assert!(matches!(larger, Err(NetError::TooLarge { .. })));
     assert_eq!(one.ask(2, ECHO, "still connected").await.unwrap(), "still connected");
@@ -197,10 +197,10 @@ async fn a_closed_transport_says_so() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn certificates_that_have_ended_connect_with_renewed_ones() {
-    let (long_ago, now) = (1_000_000_000_000, Runtime::real().wall());
+    let (long_ago, now) = (1_000_000_000_000, Runtime::real().wall_clock_micros());
     let old = ClusterAuthority::create(ClusterId([1; 16]), long_ago).unwrap();
-    let new = old.renewed(now).unwrap().unwrap();
-    let renewed = new.refreshed(&old.issue(2, long_ago).unwrap(), now).unwrap().unwrap();
+    let new = old.renew_if_due(now).unwrap().unwrap();
+    let renewed = new.refresh_node_identity(&old.issue(2, long_ago).unwrap(), now).unwrap().unwrap();
     let ended = old.issue(1, long_ago).unwrap();
     assert!(ended.not_after() < now && renewed.not_after() > now);
     let (one, two, three) = (Node::start(ended), Node::start(renewed), Node::start(identity(&new, 3)));

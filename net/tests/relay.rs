@@ -76,7 +76,7 @@ fn three_nodes() -> (LoopbackHub, Arc<RelayTransport>, mpsc::UnboundedReceiver<S
     let [relay, ..] = [ONE, TWO, THREE].map(|id| {
         let later = Arc::new(Later::default());
         let relay = RelayTransport::new(hub.join(id, later.clone()));
-        later.0.get_or_init(|| relay.receiver(Arc::new(Witness(sender.clone()))));
+        later.0.get_or_init(|| relay.wrap_handler(Arc::new(Witness(sender.clone()))));
         relay
     });
     (hub, relay, messages)

@@ -11,17 +11,17 @@ use std::ffi::c_long;
 use std::time::Duration;
 
 // Options of mimalloc that the bindings do not name.
-const PURGE_DELAY: mi_option_t = 15;
-const COLLECT_EVERY: mi_option_t = 35;
-const ALLOW_THP: mi_option_t = 43;
-const MINIMAL_PURGE_KIB: mi_option_t = 44;
+const MI_OPTION_PURGE_DELAY: mi_option_t = 15;
+const MI_OPTION_COLLECT_INTERVAL: mi_option_t = 35;
+const MI_OPTION_ALLOW_THP: mi_option_t = 43;
+const MI_OPTION_MIN_PURGE_KIB: mi_option_t = 44;
 
 /// A node with a smaller budget never has huge pages: it could exceed the budget between two checks.
 const MIN_BUDGET_FOR_HUGE_PAGES: u64 = 2 << 30;
 /// The time between two checks of a node's process.
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// A process is idle after this many checks in a row, each with less than this CPU time since the last.
-const IDLE_THRESHOLD: (u32, Duration) = (5, Duration::from_millis(100));
+const IDLE_CHECKS_AND_CPU_TIME: (u32, Duration) = (5, Duration::from_millis(100));
 
 /// Sets options, unless the environment does. No other thread may run yet.
 #[expect(unsafe_code, reason = "mimalloc's options have no safe wrapper")]
@@ -34,23 +34,23 @@ fn set_options(options: &[(mi_option_t, c_long)]) {
 
 /// Makes the allocator return memory in whole huge pages, and only after ten seconds: the system zeroes each page that it
 /// hands out again, and large statements allocate and free much memory repeatedly. Call it before any thread starts.
-pub fn tune() {
-    const WHOLE_PAGES: c_long = 2;
+pub fn tune_allocator() {
+    const THP_PURGE_WHOLE_PAGES: c_long = 2;
     Process::count_heap_with(quorate_alloc::bytes_in_use);
-    set_options(&[(ALLOW_THP, WHOLE_PAGES), (PURGE_DELAY, 10_000)]);
+    set_options(&[(MI_OPTION_ALLOW_THP, THP_PURGE_WHOLE_PAGES), (MI_OPTION_PURGE_DELAY, 10_000)]);
 }
 
-/// Replaces the options of [`tune`] by those for nodes with a budget of memory, before any thread starts. The result
+/// Replaces the options of [`tune_allocator`] by those for nodes with a budget of memory, before any thread starts. The result
 /// must run for as long as they do.
-pub(crate) fn keep_within(budget: u64) -> impl Future<Output = ()> {
+pub(crate) fn enforce_memory_budget(budget: u64) -> impl Future<Output = ()> {
     let is_roomy = budget >= MIN_BUDGET_FOR_HUGE_PAGES;
     if !is_roomy {
-        set_options(&[(MINIMAL_PURGE_KIB, 64), (PURGE_DELAY, 10), (COLLECT_EVERY, 200)]);
+        set_options(&[(MI_OPTION_MIN_PURGE_KIB, 64), (MI_OPTION_PURGE_DELAY, 10), (MI_OPTION_COLLECT_INTERVAL, 200)]);
         // A purge that is already scheduled with the delay of `tune` would hold up all later ones.
         return_free_memory();
     } else if Process::current().is_some() {
         // The loop below returns memory sooner, at times when that costs nothing.
-        set_options(&[(MINIMAL_PURGE_KIB, 64), (PURGE_DELAY, 600_000)]);
+        set_options(&[(MI_OPTION_MIN_PURGE_KIB, 64), (MI_OPTION_PURGE_DELAY, 600_000)]);
     }
     allow_huge_pages(is_roomy);
     async move {
@@ -59,12 +59,12 @@ pub(crate) fn keep_within(budget: u64) -> impl Future<Output = ()> {
             tokio::time::sleep(CHECK_INTERVAL).await;
             let Some(process) = Process::current() else { return };
             let cpu = Duration::from_secs_f64(process.cpu_seconds);
-            quiet = if cpu.saturating_sub(std::mem::replace(&mut cpu_before, cpu)) < IDLE_THRESHOLD.1 {
+            quiet = if cpu.saturating_sub(std::mem::replace(&mut cpu_before, cpu)) < IDLE_CHECKS_AND_CPU_TIME.1 {
                 quiet + 1
             } else {
                 0
             };
-            let is_frugal = !is_roomy || quiet >= IDLE_THRESHOLD.0 || process.resident_bytes > budget / 4 * 3;
+            let is_frugal = !is_roomy || quiet >= IDLE_CHECKS_AND_CPU_TIME.0 || process.resident_bytes > budget / 4 * 3;
             allow_huge_pages(!is_frugal);
             if is_frugal {
                 return_free_memory();

@@ -3,7 +3,7 @@
 use crate::command::{
     self, backup, bench, changes, cluster, completions, console, demo, import, manpages, migrate, sql, start, version,
 };
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitStatus, Failure};
 use crate::logging::{self, LogFormat};
 use crate::terminal::{ColorChoice, Terminal};
 use clap::{ArgAction, Args, CommandFactory as _, Parser, Subcommand};
@@ -95,16 +95,16 @@ impl Command {
 
 /// Runs the program.
 pub fn run() -> ExitCode {
-    let line = match crate::config::with_file(&command(), std::env::args_os().collect()) {
+    let line = match crate::config::merge_config_file_args(&command(), std::env::args_os().collect()) {
         Ok(line) => line,
         Err(failure) => {
-            tell(&failure);
+            print_failure(&failure);
             return failure.exit.into();
         }
     };
     let cli = match Cli::try_parse_from(line) {
         Ok(cli) => cli,
-        Err(error) => return usage(&error),
+        Err(error) => return print_usage(&error),
     };
     let terminal = Terminal::detect(cli.global.color);
     let filter = std::env::var("QUORATE_LOG").ok();
@@ -128,25 +128,25 @@ pub fn run() -> ExitCode {
         Command::Version(args) => version::run(&args),
     };
     match done {
-        Ok(()) => Exit::Success.into(),
+        Ok(()) => ExitStatus::Success.into(),
         Err(failure) => {
-            tell(&failure);
+            print_failure(&failure);
             failure.exit.into()
         }
     }
 }
 
 /// Prints clap's output. `--help` and `--version` exit with 0, usage errors with 2.
-fn usage(error: &clap::Error) -> ExitCode {
+fn print_usage(error: &clap::Error) -> ExitCode {
     if let Err(failed) = error.print() {
         tracing::debug!(error = %failed, "the message was not written");
     }
-    if error.use_stderr() { Exit::Usage.into() } else { Exit::Success.into() }
+    if error.use_stderr() { ExitStatus::Usage.into() } else { ExitStatus::Success.into() }
 }
 
-fn tell(failure: &Failure) {
+fn print_failure(failure: &Failure) {
     if !failure.message.is_empty() {
-        crate::terminal::tell(failure);
+        crate::terminal::print_message(failure);
     }
 }
 

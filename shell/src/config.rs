@@ -8,7 +8,7 @@
 //! A key is the long name of a flag. The keys that neither the command line nor the environment has set are appended to
 //! the command line, so that each value is checked in one place.
 
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitStatus, Failure};
 use clap::error::{ContextKind, ContextValue};
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, Command};
@@ -17,12 +17,12 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use toml::{Table, Value};
 
-const NAME: &str = "quorate.toml";
+const CONFIG_FILE_NAME: &str = "quorate.toml";
 /// Flags that apply to one start only, and would be dangerous in a file.
-const ONLY_AS_FLAGS: [&str; 4] = ["config", "help", "new", "trust-loopback"];
+const COMMAND_LINE_ONLY_FLAGS: [&str; 4] = ["config", "help", "new", "trust-loopback"];
 
 /// The command line, with the keys of the file if the command is `start` and has one.
-pub fn with_file(command: &Command, mut line: Vec<OsString>) -> Result<Vec<OsString>, Failure> {
+pub fn merge_config_file_args(command: &Command, mut line: Vec<OsString>) -> Result<Vec<OsString>, Failure> {
     if !line.iter().any(|word| word == "start") {
         return Ok(line);
     }
@@ -32,10 +32,10 @@ pub fn with_file(command: &Command, mut line: Vec<OsString>) -> Result<Vec<OsStr
         return Ok(line);
     };
     let named = given.get_one::<PathBuf>("config");
-    let Some(path) = named.cloned().or_else(|| Some(given.get_one::<PathBuf>("dir")?.join(NAME))) else {
+    let Some(path) = named.cloned().or_else(|| Some(given.get_one::<PathBuf>("dir")?.join(CONFIG_FILE_NAME))) else {
         return Ok(line);
     };
-    let wrong = |why: String| Failure::new(Exit::Usage, format!("{}: {}", path.display(), why.trim_end()));
+    let wrong = |why: String| Failure::new(ExitStatus::Usage, format!("{}: {}", path.display(), why.trim_end()));
     let text = match std::fs::read_to_string(&path) {
         // A directory that cannot be used is for the node to report.
         Err(error) if named.is_none() && (error.kind() == ErrorKind::NotFound || !path.exists()) => return Ok(line),
@@ -43,11 +43,13 @@ pub fn with_file(command: &Command, mut line: Vec<OsString>) -> Result<Vec<OsStr
     };
     let mut flags = Vec::new();
     for (key, value) in text.parse::<Table>().map_err(|error| wrong(error.to_string()))? {
+        let flag = start
+            .get_arguments()
+            .find(|flag| flag.get_long() == Some(&key) && !COMMAND_LINE_ONLY_FLAGS.contains(&key.as_str()));
         let flag =
-            start.get_arguments().find(|flag| flag.get_long() == Some(&key) && !ONLY_AS_FLAGS.contains(&key.as_str()));
-        let flag = flag.ok_or_else(|| wrong(format!("unknown key \"{key}\"")).with_hint(suggestion(command, &key)))?;
-        let words = words(flag, &key, &value, path.parent().unwrap_or(Path::new("."))).map_err(&wrong)?;
-        if let Some(why) = words.iter().find_map(|word| refusal(command, word)) {
+            flag.ok_or_else(|| wrong(format!("unknown key \"{key}\"")).with_hint(unknown_key_hint(command, &key)))?;
+        let words = key_to_args(flag, &key, &value, path.parent().unwrap_or(Path::new("."))).map_err(&wrong)?;
+        if let Some(why) = words.iter().find_map(|word| invalid_value_message(command, word)) {
             return Err(wrong(format!("{key}: {why}")));
         }
         if matches!(given.value_source(flag.get_id().as_str()), None | Some(ValueSource::DefaultValue)) {
@@ -60,14 +62,14 @@ pub fn with_file(command: &Command, mut line: Vec<OsString>) -> Result<Vec<OsStr
 }
 
 /// The flags that a key stands for. Names of files are relative to `folder`.
-fn words(flag: &Arg, key: &str, value: &Value, folder: &Path) -> Result<Vec<String>, String> {
+fn key_to_args(flag: &Arg, key: &str, value: &Value, folder: &Path) -> Result<Vec<String>, String> {
     let is_file = flag.get_value_names().is_some_and(|names| names[0] == "FILE");
     Ok(match (value, flag.get_action()) {
         (Value::Boolean(is_on), ArgAction::SetTrue) => is_on.then(|| format!("--{key}")).into_iter().collect(),
         (_, ArgAction::SetTrue) => return Err(format!("{key} is true or false")),
         (Value::Integer(count @ 0..=9), ArgAction::Count) => (0..*count).map(|_| format!("--{key}")).collect(),
         (Value::Array(all), ArgAction::Append) => {
-            all.iter().map(|value| words(flag, key, value, folder)).collect::<Result<Vec<_>, _>>()?.concat()
+            all.iter().map(|value| key_to_args(flag, key, value, folder)).collect::<Result<Vec<_>, _>>()?.concat()
         }
         (Value::String(name), _) if is_file => vec![format!("--{key}={}", folder.join(name).display())],
         (Value::String(text), _) => vec![format!("--{key}={text}")],
@@ -76,20 +78,21 @@ fn words(flag: &Arg, key: &str, value: &Value, folder: &Path) -> Result<Vec<Stri
     })
 }
 
-fn error_of(command: &Command, word: &str) -> Option<clap::Error> {
+fn flag_parse_error(command: &Command, word: &str) -> Option<clap::Error> {
     command.clone().try_get_matches_from(["quorate", "start", word, "DIR"]).err()
 }
 
 /// The error message for a flag's value; `None` if it is valid.
-fn refusal(command: &Command, word: &str) -> Option<String> {
+fn invalid_value_message(command: &Command, word: &str) -> Option<String> {
     use clap::error::ErrorKind::{InvalidValue, ValueValidation};
-    let error = error_of(command, word).filter(|error| matches!(error.kind(), InvalidValue | ValueValidation))?;
+    let error =
+        flag_parse_error(command, word).filter(|error| matches!(error.kind(), InvalidValue | ValueValidation))?;
     Some(error.to_string().lines().next()?.trim_start_matches("error: ").to_owned())
 }
 
-fn suggestion(command: &Command, key: &str) -> String {
+fn unknown_key_hint(command: &Command, key: &str) -> String {
     let spelled = key.to_lowercase().replace('_', "-");
-    let closest = match error_of(command, &format!("--{spelled}")) {
+    let closest = match flag_parse_error(command, &format!("--{spelled}")) {
         Some(error) if error.kind() == clap::error::ErrorKind::UnknownArgument => {
             match error.get(ContextKind::SuggestedArg) {
                 Some(ContextValue::String(flag)) => Some(flag.trim_start_matches('-').to_owned()),
@@ -112,9 +115,10 @@ mod tests {
     /// The flags that a file adds to `quorate start DIR --cache 1MiB`.
     fn added(file: &str) -> Result<Vec<OsString>, String> {
         let directory = tempfile::tempdir().unwrap();
-        std::fs::write(directory.path().join(NAME), file).unwrap();
+        std::fs::write(directory.path().join(CONFIG_FILE_NAME), file).unwrap();
         let line = ["quorate", "start", directory.path().to_str().unwrap(), "--cache", "1MiB"].map(OsString::from);
-        let whole = with_file(&crate::cli::command(), line.into()).map_err(|failure| failure.to_string())?;
+        let whole =
+            merge_config_file_args(&crate::cli::command(), line.into()).map_err(|failure| failure.to_string())?;
         Ok(whole[5..].to_vec())
     }
 

@@ -6,13 +6,13 @@
 //!   2 wrong usage         5 timed out         10 disk full
 //! ```
 
-use crate::render::harmless;
+use crate::render::sanitize_message;
 use std::fmt;
 use std::process::ExitCode;
 
 /// Why the program ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Exit {
+pub enum ExitStatus {
     /// All was done; a server was drained.
     Success,
     /// A statement or an operation failed.
@@ -37,50 +37,52 @@ pub enum Exit {
     Interrupted,
 }
 
-impl Exit {
+impl ExitStatus {
     /// The number that the operating system sees.
     pub fn code(self) -> u8 {
         match self {
-            Exit::Success => 0,
-            Exit::Failed => 1,
-            Exit::Usage => 2,
-            Exit::NoConnection => 3,
-            Exit::CheckFailed => 4,
-            Exit::TimedOut => 5,
-            Exit::NotDrained => 6,
-            Exit::Fatal => 7,
-            Exit::DiskFull => 10,
-            Exit::Directory => 11,
-            Exit::Interrupted => 130,
+            ExitStatus::Success => 0,
+            ExitStatus::Failed => 1,
+            ExitStatus::Usage => 2,
+            ExitStatus::NoConnection => 3,
+            ExitStatus::CheckFailed => 4,
+            ExitStatus::TimedOut => 5,
+            ExitStatus::NotDrained => 6,
+            ExitStatus::Fatal => 7,
+            ExitStatus::DiskFull => 10,
+            ExitStatus::Directory => 11,
+            ExitStatus::Interrupted => 130,
         }
     }
 
     /// The code for a statement that failed with this SQLSTATE and message.
-    pub fn of_statement(sqlstate: Option<&str>, message: &str) -> Exit {
+    pub fn for_statement_error(sqlstate: Option<&str>, message: &str) -> ExitStatus {
         match sqlstate {
-            Some("57014") if message.contains("timeout") => Exit::TimedOut,
-            Some("57014") => Exit::Interrupted,
-            Some("40001" | "40P01" | "58C00") => Exit::TimedOut,
-            Some("53100") => Exit::DiskFull,
-            Some("XX001") => Exit::Directory,
-            Some(code) if code.starts_with("08") || code.starts_with("28") || code == "53300" => Exit::NoConnection,
-            _ => Exit::Failed,
+            Some("57014") if message.contains("timeout") => ExitStatus::TimedOut,
+            Some("57014") => ExitStatus::Interrupted,
+            Some("40001" | "40P01" | "58C00") => ExitStatus::TimedOut,
+            Some("53100") => ExitStatus::DiskFull,
+            Some("XX001") => ExitStatus::Directory,
+            Some(code) if code.starts_with("08") || code.starts_with("28") || code == "53300" => {
+                ExitStatus::NoConnection
+            }
+            _ => ExitStatus::Failed,
         }
     }
 
     /// The code for a node that could not start.
-    fn of_start(error: &quorate::error::Error) -> Exit {
+    fn for_start_error(error: &quorate::error::Error) -> ExitStatus {
         match error.sqlstate().as_ref().map(|code| code.as_str()) {
-            Some("55006" | "F0000" | "XX001") => Exit::Directory,
-            Some("53100") => Exit::DiskFull,
-            Some(code) if code.starts_with("28") || code.starts_with("08") => Exit::NoConnection,
-            _ => Exit::Failed,
+            Some("55006" | "F0000" | "XX001") => ExitStatus::Directory,
+            Some("53100") => ExitStatus::DiskFull,
+            Some(code) if code.starts_with("28") || code.starts_with("08") => ExitStatus::NoConnection,
+            _ => ExitStatus::Failed,
         }
     }
 }
 
-impl From<Exit> for ExitCode {
-    fn from(exit: Exit) -> ExitCode {
+impl From<ExitStatus> for ExitCode {
+    fn from(exit: ExitStatus) -> ExitCode {
         ExitCode::from(exit.code())
     }
 }
@@ -89,7 +91,7 @@ impl From<Exit> for ExitCode {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
     /// The exit code.
-    pub exit: Exit,
+    pub exit: ExitStatus,
     /// One sentence; empty if the user has seen the reason.
     pub message: String,
     /// Advice for the user.
@@ -98,21 +100,21 @@ pub struct Failure {
 
 impl Failure {
     /// A failure with its reason.
-    pub fn new(exit: Exit, message: impl Into<String>) -> Failure {
+    pub fn new(exit: ExitStatus, message: impl Into<String>) -> Failure {
         Failure { exit, message: message.into(), hint: None }
     }
 
     /// A failure whose reason the user has seen.
-    pub fn told(exit: Exit) -> Failure {
+    pub fn already_reported(exit: ExitStatus) -> Failure {
         Failure::new(exit, "")
     }
 
     /// The failure of a node that stopped itself while it ran.
-    pub fn of_stop(error: &quorate::error::Error) -> Failure {
-        let mut failure = Failure::of_start(error);
+    pub fn from_fatal_node_error(error: &quorate::error::Error) -> Failure {
+        let mut failure = Failure::from_start_error(error);
         failure.message = format!("the node stopped itself: {}", failure.message);
-        if failure.exit == Exit::Failed {
-            failure.exit = Exit::Fatal;
+        if failure.exit == ExitStatus::Failed {
+            failure.exit = ExitStatus::Fatal;
         }
         let hint = "What was acknowledged is safe on the other replicas. The log above says more.";
         failure.hint.get_or_insert_with(|| hint.to_owned());
@@ -127,8 +129,8 @@ impl Failure {
     }
 
     /// The failure of a node that did not start.
-    pub fn of_start(error: &quorate::error::Error) -> Failure {
-        let mut failure = Failure::new(Exit::of_start(error), error.message());
+    pub fn from_start_error(error: &quorate::error::Error) -> Failure {
+        let mut failure = Failure::new(ExitStatus::for_start_error(error), error.message());
         failure.hint = error.hint().map(str::to_owned);
         if let Some(detail) = error.detail() {
             failure.message = format!("{}\n{detail}", failure.message);
@@ -139,9 +141,9 @@ impl Failure {
 
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "error: {}", harmless(&self.message))?;
+        write!(f, "error: {}", sanitize_message(&self.message))?;
         match &self.hint {
-            Some(hint) => write!(f, "\nhint: {}", harmless(hint)),
+            Some(hint) => write!(f, "\nhint: {}", sanitize_message(hint)),
             None => Ok(()),
         }
     }
@@ -154,9 +156,9 @@ impl From<std::io::Error> for Failure {
     fn from(error: std::io::Error) -> Failure {
         match error.kind() {
             // The reader of a pipe has closed it (`| head`).
-            std::io::ErrorKind::BrokenPipe => Failure::told(Exit::Failed),
-            std::io::ErrorKind::StorageFull => Failure::new(Exit::DiskFull, error.to_string()),
-            _ => Failure::new(Exit::Failed, error.to_string()),
+            std::io::ErrorKind::BrokenPipe => Failure::already_reported(ExitStatus::Failed),
+            std::io::ErrorKind::StorageFull => Failure::new(ExitStatus::DiskFull, error.to_string()),
+            _ => Failure::new(ExitStatus::Failed, error.to_string()),
         }
     }
 }
@@ -168,29 +170,32 @@ mod tests {
     #[test]
     fn codes_are_those_of_the_table() {
         let all = [
-            Exit::Success,
-            Exit::Failed,
-            Exit::Usage,
-            Exit::NoConnection,
-            Exit::CheckFailed,
-            Exit::TimedOut,
-            Exit::NotDrained,
-            Exit::Fatal,
-            Exit::DiskFull,
-            Exit::Directory,
-            Exit::Interrupted,
+            ExitStatus::Success,
+            ExitStatus::Failed,
+            ExitStatus::Usage,
+            ExitStatus::NoConnection,
+            ExitStatus::CheckFailed,
+            ExitStatus::TimedOut,
+            ExitStatus::NotDrained,
+            ExitStatus::Fatal,
+            ExitStatus::DiskFull,
+            ExitStatus::Directory,
+            ExitStatus::Interrupted,
         ];
-        assert_eq!(all.map(Exit::code), [0, 1, 2, 3, 4, 5, 6, 7, 10, 11, 130]);
+        assert_eq!(all.map(ExitStatus::code), [0, 1, 2, 3, 4, 5, 6, 7, 10, 11, 130]);
     }
 
     #[test]
     fn statements_fail_by_their_sqlstate() {
-        let of = |code| Exit::of_statement(Some(code), "canceling statement due to user request");
-        assert_eq!(of("42P01"), Exit::Failed);
-        assert_eq!(of("40001"), Exit::TimedOut);
-        assert_eq!(of("08006"), Exit::NoConnection);
-        assert_eq!(of("53100"), Exit::DiskFull);
-        assert_eq!(of("57014"), Exit::Interrupted);
-        assert_eq!(Exit::of_statement(Some("57014"), "canceling statement due to statement timeout"), Exit::TimedOut);
+        let of = |code| ExitStatus::for_statement_error(Some(code), "canceling statement due to user request");
+        assert_eq!(of("42P01"), ExitStatus::Failed);
+        assert_eq!(of("40001"), ExitStatus::TimedOut);
+        assert_eq!(of("08006"), ExitStatus::NoConnection);
+        assert_eq!(of("53100"), ExitStatus::DiskFull);
+        assert_eq!(of("57014"), ExitStatus::Interrupted);
+        assert_eq!(
+            ExitStatus::for_statement_error(Some("57014"), "canceling statement due to statement timeout"),
+            ExitStatus::TimedOut
+        );
     }
 }

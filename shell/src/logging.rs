@@ -17,15 +17,15 @@ pub enum LogFormat {
 }
 
 /// Libraries whose INFO lines are about their internals, which is noise in a node's log.
-const QUIET: [&str; 6] = ["fjall", "lsm_tree", "raft", "quinn", "quinn_proto", "rustls"];
+const NOISY_LIBRARIES: [&str; 6] = ["fjall", "lsm_tree", "raft", "quinn", "quinn_proto", "rustls"];
 /// Hides the warning about a torn end of the Raft log, which every crash leaves. The store detects real damage itself.
-const ANXIOUS: &str = "raft_engine=error";
+const RAFT_ENGINE_LOG_FILTER: &str = "raft_engine=error";
 
 /// A writer to standard error that ignores errors. If the log's disk is full, lines are lost; otherwise the subscriber
 /// would panic in the middle of a task.
-struct RetryingWriter(Stderr);
+struct LossyStderrWriter(Stderr);
 
-impl Write for RetryingWriter {
+impl Write for LossyStderrWriter {
     fn write(&mut self, bytes: &[u8]) -> Result<usize> {
         Ok(self.0.write(bytes).unwrap_or(bytes.len()))
     }
@@ -39,7 +39,9 @@ impl Write for RetryingWriter {
 /// A filter for `level` and above, which passes only warnings or errors of the noisy libraries.
 fn filter_of(level: &str) -> EnvFilter {
     let text = match level {
-        "info" => QUIET.iter().fold(format!("{level},{ANXIOUS}"), |text, target| format!("{text},{target}=warn")),
+        "info" => NOISY_LIBRARIES
+            .iter()
+            .fold(format!("{level},{RAFT_ENGINE_LOG_FILTER}"), |text, target| format!("{text},{target}=warn")),
         // At other levels nothing is hidden: they are quiet already, or were chosen to find a fault.
         _ => level.to_owned(),
     };
@@ -52,7 +54,8 @@ pub fn start(default: &str, filter: Option<&str>, format: LogFormat, terminal: &
         Some(text) => EnvFilter::new(text),
         None => filter_of(default),
     };
-    let builder = tracing_subscriber::fmt().with_env_filter(filter).with_writer(|| RetryingWriter(std::io::stderr()));
+    let builder =
+        tracing_subscriber::fmt().with_env_filter(filter).with_writer(|| LossyStderrWriter(std::io::stderr()));
     let json = match format {
         LogFormat::Auto => !terminal.stderr,
         LogFormat::Text => false,

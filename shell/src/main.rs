@@ -6,6 +6,6 @@ use quorate_cli::allocator::{self, Allocator};
 static ALLOCATOR: Allocator = Allocator;
 
 fn main() -> std::process::ExitCode {
-    allocator::tune();
+    allocator::tune_allocator();
     quorate_cli::run()
 }

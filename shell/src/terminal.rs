@@ -5,7 +5,7 @@ use std::fmt::Display;
 use std::io::{IsTerminal, Write};
 
 /// Prints a message on standard error. Write errors (a full disk, a closed pipe) are ignored, so that the work goes on.
-pub fn tell(text: impl Display) {
+pub fn print_message(text: impl Display) {
     drop(writeln!(std::io::stderr(), "{text}"));
 }
 

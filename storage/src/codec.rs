@@ -1,7 +1,7 @@
 //! The crate's only use of bincode: serializes structs for entries, snapshots, messages and local records.
 //!
 //! Fixed-width little-endian integers, `u64` lengths, enum variants as `u32` (bincode's legacy configuration). Decoding
-//! is bounded: no length field in the input can make it allocate more than [`MAX_BYTES`].
+//! is bounded: no length field in the input can make it allocate more than [`MAX_DECODED_BYTES`].
 //!
 //! Invariant: decoding never panics, whatever the bytes are.
 //! Invariant: trailing bytes after a value are refused, so a value has one encoding.
@@ -12,10 +12,10 @@ use bincode::enc::write::SizeWriter;
 use bincode::{Decode, Encode};
 
 /// The largest value that is decoded, in bytes.
-pub const MAX_BYTES: usize = 64 << 20;
+pub const MAX_DECODED_BYTES: usize = 64 << 20;
 
-const CONFIG: Configuration<LittleEndian, Fixint, Limit<MAX_BYTES>> =
-    bincode::config::legacy().with_limit::<MAX_BYTES>();
+const CONFIG: Configuration<LittleEndian, Fixint, Limit<MAX_DECODED_BYTES>> =
+    bincode::config::legacy().with_limit::<MAX_DECODED_BYTES>();
 
 /// The bytes of `value`.
 pub fn encode<T: Encode>(value: &T) -> Vec<u8> {
@@ -35,7 +35,7 @@ pub fn size<T: Encode>(value: &T) -> usize {
 /// The value whose encoding is `bytes`.
 ///
 /// # Errors
-/// [`Error::Damaged`] if the bytes are not exactly one value of this type, or the value is larger than [`MAX_BYTES`].
+/// [`Error::Damaged`] if the bytes are not exactly one value of this type, or the value is larger than [`MAX_DECODED_BYTES`].
 pub fn decode<T: Decode<()>>(bytes: &[u8]) -> Result<T, Error> {
     let (value, used) = bincode::decode_from_slice::<T, _>(bytes, CONFIG)
         .map_err(|error| Error::Damaged(format!("{} does not decode: {error}", name::<T>())))?;
@@ -80,7 +80,7 @@ mod tests {
     fn a_length_claim_beyond_the_limit_allocates_nothing() {
         let bytes = u64::MAX.to_le_bytes();
         assert!(matches!(decode::<Vec<u8>>(&bytes), Err(Error::Damaged(_))));
-        let bytes = (MAX_BYTES as u64 / 8).to_le_bytes();
+        let bytes = (MAX_DECODED_BYTES as u64 / 8).to_le_bytes();
         assert!(matches!(decode::<Vec<u64>>(&bytes), Err(Error::Damaged(_))));
     }
 

@@ -1,14 +1,14 @@
 //! The limit on open files of the process, and the part of it that storage needs.
 //!
-//! A store that cannot open a file stops. So the layers above must leave it [`reserve`] descriptors: those of the tables that
+//! A store that cannot open a file stops. So the layers above must leave it [`reserved_descriptors`] descriptors: those of the tables that
 //! are kept open, and those of the log, of merges, of snapshots and of scratch files.
 
 use std::io;
 
 /// Table files kept open where the limit allows it.
-const OPEN_TABLES: usize = 256;
+const MAX_OPEN_TABLE_FILES: usize = 256;
 /// Descriptors for all other files of a store.
-const OTHER_DESCRIPTORS: usize = 128;
+const NON_TABLE_DESCRIPTORS: usize = 128;
 
 /// The number of files that this process may have open.
 #[must_use]
@@ -17,14 +17,14 @@ pub fn limit() -> usize {
 }
 
 /// Table files that an engine keeps open under `limit`.
-pub(crate) fn tables(limit: usize) -> usize {
-    (limit / 4).clamp(1, OPEN_TABLES)
+pub(crate) fn open_table_limit(limit: usize) -> usize {
+    (limit / 4).clamp(1, MAX_OPEN_TABLE_FILES)
 }
 
 /// Descriptors that storage needs under `limit`.
 #[must_use]
-pub fn reserve(limit: usize) -> usize {
-    tables(limit) + (limit / 4).min(OTHER_DESCRIPTORS)
+pub fn reserved_descriptors(limit: usize) -> usize {
+    open_table_limit(limit) + (limit / 4).min(NON_TABLE_DESCRIPTORS)
 }
 
 /// Raises the soft limit as far as the system allows, and returns the new one. This concerns the whole process, so only a
@@ -63,7 +63,7 @@ mod tests {
 
     #[test]
     fn storage_takes_at_most_half_of_a_small_limit() {
-        assert_eq!([256, 1024, 1 << 20].map(tables), [64, 256, 256]);
-        assert_eq!([256, 1024, 1 << 20].map(reserve), [128, 384, 384]);
+        assert_eq!([256, 1024, 1 << 20].map(open_table_limit), [64, 256, 256]);
+        assert_eq!([256, 1024, 1 << 20].map(reserved_descriptors), [128, 384, 384]);
     }
 }

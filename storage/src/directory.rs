@@ -40,20 +40,20 @@ use std::path::{Component, Path, PathBuf};
 /// The newest format that this release reads, and the one it writes. See `FORMAT.md`.
 pub const FORMAT_VERSION: u32 = 2;
 /// The third line of FORMAT while the state of format 1 is being copied.
-const CONVERTING: &str = "converting\n";
+const CONVERTING_MARKER: &str = "converting\n";
 
-const LOCK: &str = "LOCK";
-const FORMAT: &str = "FORMAT";
-const STATE: &str = "state";
-const FJALL: &str = "engine";
-const LOG: &str = "log";
-const FORMER: &str = "former";
-const SCRATCH: &str = "scratch";
-const IDENTITY: &str = "identity";
+const LOCK_FILE: &str = "LOCK";
+const FORMAT_FILE: &str = "FORMAT";
+const STATE_DIR: &str = "state";
+const FORMAT1_ENGINE_DIR: &str = "engine";
+const LOG_DIR: &str = "log";
+const SET_ASIDE_DIR: &str = "former";
+const SCRATCH_DIR: &str = "scratch";
+const IDENTITY_DIR: &str = "identity";
 /// The extension of temporary files; leftovers of a crash are overwritten.
-const TEMPORARY: &str = "new";
+const TEMP_FILE_EXTENSION: &str = "new";
 /// Maximum bytes of a format file or a small file.
-const SMALL_FILE_BYTES: u64 = 16 << 20;
+const MAX_SMALL_FILE_BYTES: u64 = 16 << 20;
 const CHECKSUM_BYTES: usize = 4;
 
 /// A data directory that this process owns until the value is dropped.
@@ -74,15 +74,15 @@ impl DataDir {
     pub fn open(path: impl AsRef<Path>) -> Result<DataDir, Error> {
         let path = path.as_ref();
         create_dir(path)?;
-        if !path.join(FORMAT).exists() {
+        if !path.join(FORMAT_FILE).exists() {
             check_unused(path)?;
         }
         let lock = lock(path)?;
-        if !path.join(FORMAT).exists() {
-            keep_private(path);
-            replace_file(&path.join(FORMAT), format_text(FORMAT_VERSION).as_bytes())?;
+        if !path.join(FORMAT_FILE).exists() {
+            restrict_permissions(path);
+            replace_file(&path.join(FORMAT_FILE), format_text(FORMAT_VERSION).as_bytes())?;
         }
-        let is_old = check_format(path, &read_small(&path.join(FORMAT))?)?;
+        let is_old = check_format(path, &read_small(&path.join(FORMAT_FILE))?)?;
         let directory = DataDir { path: path.to_path_buf(), is_old, _lock: lock };
         if !is_old {
             directory.remove_converted()?;
@@ -96,13 +96,13 @@ impl DataDir {
     }
 
     /// Whether [`DataDir::convert`] must run before the engine can be opened.
-    pub fn is_old(&self) -> bool {
+    pub fn needs_conversion(&self) -> bool {
         self.is_old
     }
 
-    /// Where the local engine is; that of format 1 as long as the directory [is old](DataDir::is_old).
+    /// Where the local engine is; that of format 1 as long as the directory [is old](DataDir::needs_conversion).
     pub fn engine(&self) -> PathBuf {
-        self.path.join(if self.is_old { FJALL } else { STATE })
+        self.path.join(if self.is_old { FORMAT1_ENGINE_DIR } else { STATE_DIR })
     }
 
     /// Copies the state of `old`, the engine of format 1, into an engine of format 2. If it is interrupted, the next
@@ -111,25 +111,25 @@ impl DataDir {
     /// # Errors
     /// Any error of the engines. The conversion can be repeated.
     pub fn convert(&mut self, old: &dyn Engine, settings: &EngineSettings) -> Result<(), Error> {
-        let format = self.path.join(FORMAT);
-        replace_file(&format, format!("{}{CONVERTING}", format_text(FORMAT_VERSION)).as_bytes())?;
-        copy(old, &LsmEngine::open(&self.path.join(STATE), settings)?)?;
+        let format = self.path.join(FORMAT_FILE);
+        replace_file(&format, format!("{}{CONVERTING_MARKER}", format_text(FORMAT_VERSION)).as_bytes())?;
+        copy(old, &LsmEngine::open(&self.path.join(STATE_DIR), settings)?)?;
         replace_file(&format, format_text(FORMAT_VERSION).as_bytes())?;
         self.is_old = false;
         self.remove_converted()
     }
 
     fn remove_converted(&self) -> Result<(), Error> {
-        let old = self.path.join(FJALL);
+        let old = self.path.join(FORMAT1_ENGINE_DIR);
         if !old.exists() {
             return Ok(());
         }
-        fs::remove_dir_all(&old).map_err(|error| failed("removing", &old, error))
+        fs::remove_dir_all(&old).map_err(|error| path_io_error("removing", &old, error))
     }
 
     /// Where the Raft log is.
     pub fn log(&self) -> PathBuf {
-        self.path.join(LOG)
+        self.path.join(LOG_DIR)
     }
 
     /// Moves state and log aside, under the former id `node`. If it is interrupted, the next call resumes.
@@ -137,9 +137,9 @@ impl DataDir {
     /// # Errors
     /// An I/O error.
     pub fn set_aside(&self, node: NodeId) -> Result<(), Error> {
-        let former = self.path.join(FORMER);
+        let former = self.path.join(SET_ASIDE_DIR);
         create_dir(&former)?;
-        for name in [STATE, LOG] {
+        for name in [STATE_DIR, LOG_DIR] {
             let (from, to) = (self.path.join(name), former.join(format!("{node}-{name}")));
             if from.exists() {
                 move_files(&from, &to)?;
@@ -152,10 +152,10 @@ impl DataDir {
     ///
     /// # Errors
     /// An I/O error.
-    pub fn delete_former(&self) -> Result<(), Error> {
-        let former = self.path.join(FORMER);
+    pub fn delete_set_aside(&self) -> Result<(), Error> {
+        let former = self.path.join(SET_ASIDE_DIR);
         if former.exists() {
-            fs::remove_dir_all(&former).map_err(|error| failed("removing", &former, error))?;
+            fs::remove_dir_all(&former).map_err(|error| path_io_error("removing", &former, error))?;
         }
         sync_dir(&self.path)
     }
@@ -165,20 +165,20 @@ impl DataDir {
     /// # Errors
     /// An I/O error.
     pub fn scratch(&self) -> Result<ScratchDirectory, Error> {
-        ScratchDirectory::open(self.path.join(SCRATCH))
+        ScratchDirectory::open(self.path.join(SCRATCH_DIR))
     }
 
     /// Copies the files that opening the engine and the log may truncate.
     ///
     /// # Errors
     /// An I/O error.
-    pub fn keep_tails(&self) -> Result<SavedFiles, Error> {
+    pub fn back_up_log_tails(&self) -> Result<SavedFiles, Error> {
         SavedFiles::copy(&self.path, &self.engine(), &self.log())
     }
 
     /// Where certificates and keys are.
     pub fn identity(&self) -> PathBuf {
-        self.path.join(IDENTITY)
+        self.path.join(IDENTITY_DIR)
     }
 
     /// Reads the small file `name` (relative to the directory), or `None` if it was never written.
@@ -188,7 +188,7 @@ impl DataDir {
 
     /// Writes the small file `name` (relative to the directory) durably, replacing an older one as a whole. Only the
     /// owner of the process may read it.
-    pub fn store(&self, name: &str, content: &[u8]) -> Result<(), Error> {
+    pub fn write_small_file(&self, name: &str, content: &[u8]) -> Result<(), Error> {
         let path = self.file(name)?;
         if let Some(parent) = path.parent() {
             create_dir(parent)?;
@@ -210,8 +210,8 @@ impl DataDir {
 /// Moves the files of `from` into `to`. The directory itself stays: it may be a volume of its own, or a link to one.
 fn move_files(from: &Path, to: &Path) -> Result<(), Error> {
     create_dir(to)?;
-    for file in fs::read_dir(from).map_err(|error| failed("reading", from, error))? {
-        let file = file.map_err(|error| failed("reading", from, error))?;
+    for file in fs::read_dir(from).map_err(|error| path_io_error("reading", from, error))? {
+        let file = file.map_err(|error| path_io_error("reading", from, error))?;
         let (old, new) = (file.path(), to.join(file.file_name()));
         let copy = || fs::copy(&old, &new).and_then(|_| File::open(&new)?.sync_all());
         let moved = match fs::rename(&old, &new) {
@@ -219,14 +219,14 @@ fn move_files(from: &Path, to: &Path) -> Result<(), Error> {
             Err(error) if error.kind() == ErrorKind::CrossesDevices => copy().and_then(|()| fs::remove_file(&old)),
             renamed => renamed,
         };
-        moved.map_err(|error| failed("moving", &old, error))?;
+        moved.map_err(|error| path_io_error("moving", &old, error))?;
     }
     sync_dir(to).and_then(|()| sync_dir(from))
 }
 
 /// Makes renames and new files in `path` durable.
 pub fn sync_dir(path: &Path) -> Result<(), Error> {
-    File::open(path).and_then(|dir| dir.sync_all()).map_err(|error| failed("syncing", path, error))
+    File::open(path).and_then(|dir| dir.sync_all()).map_err(|error| path_io_error("syncing", path, error))
 }
 
 /// The content of a small file that [`write_checked`] wrote, or `None` if there is none.
@@ -254,12 +254,16 @@ pub fn write_checked(path: &Path, content: &[u8]) -> Result<(), Error> {
 
 /// Without a format file the directory must be new: empty but for a configuration file, or left by a crash between the first two files.
 fn check_unused(path: &Path) -> Result<(), Error> {
-    let leftovers =
-        [LOCK.to_owned(), format!("{FORMAT}.{TEMPORARY}"), "lost+found".to_owned(), "quorate.toml".to_owned()];
-    for file in fs::read_dir(path).map_err(|error| failed("reading", path, error))? {
-        let name = file.map_err(|error| failed("reading", path, error))?.file_name();
-        if [FJALL, STATE, LOG].iter().any(|ours| name == **ours) && path.join(LOCK).exists() {
-            return Err(Error::Damaged(format!("{} lacks its {FORMAT} file", path.display())));
+    let leftovers = [
+        LOCK_FILE.to_owned(),
+        format!("{FORMAT_FILE}.{TEMP_FILE_EXTENSION}"),
+        "lost+found".to_owned(),
+        "quorate.toml".to_owned(),
+    ];
+    for file in fs::read_dir(path).map_err(|error| path_io_error("reading", path, error))? {
+        let name = file.map_err(|error| path_io_error("reading", path, error))?.file_name();
+        if [FORMAT1_ENGINE_DIR, STATE_DIR, LOG_DIR].iter().any(|ours| name == **ours) && path.join(LOCK_FILE).exists() {
+            return Err(Error::Damaged(format!("{} lacks its {FORMAT_FILE} file", path.display())));
         }
         if !leftovers.iter().any(|ours| name == **ours) {
             return Err(Error::Foreign { dir: path.to_path_buf() });
@@ -270,9 +274,9 @@ fn check_unused(path: &Path) -> Result<(), Error> {
 
 /// Locks `dir` against other processes until the returned file is closed.
 pub(crate) fn lock(dir: &Path) -> Result<File, Error> {
-    let path = dir.join(LOCK);
+    let path = dir.join(LOCK_FILE);
     let open = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(&path);
-    let mut file = open.map_err(|error| failed("opening", &path, error))?;
+    let mut file = open.map_err(|error| path_io_error("opening", &path, error))?;
     match file.try_lock() {
         Ok(()) => {}
         Err(TryLockError::WouldBlock) => {
@@ -281,13 +285,13 @@ pub(crate) fn lock(dir: &Path) -> Result<File, Error> {
             let pid = read.ok().and_then(|_| owner.trim().parse().ok()).unwrap_or(0);
             return Err(Error::Locked { dir: dir.to_path_buf(), pid });
         }
-        Err(TryLockError::Error(error)) => return Err(failed("locking", &path, error)),
+        Err(TryLockError::Error(error)) => return Err(path_io_error("locking", &path, error)),
     }
     let write = |mut file: &File| {
         file.set_len(0)?;
         file.write_all(format!("{}\n", std::process::id()).as_bytes())
     };
-    write(&file).map_err(|error| failed("writing", &path, error))?;
+    write(&file).map_err(|error| path_io_error("writing", &path, error))?;
     Ok(file)
 }
 
@@ -299,7 +303,7 @@ fn format_text(version: u32) -> String {
 /// Checks the format file, and returns whether the state is still in format 1. Newer formats keep the first two lines
 /// and may add their own.
 fn check_format(dir: &Path, bytes: &[u8]) -> Result<bool, Error> {
-    let damaged = || Error::Damaged(format!("{} is not a format file", dir.join(FORMAT).display()));
+    let damaged = || Error::Damaged(format!("{} is not a format file", dir.join(FORMAT_FILE).display()));
     let text = std::str::from_utf8(bytes).map_err(|_| damaged())?;
     let version = text.lines().next().and_then(|line| line.strip_prefix("quorate ")).ok_or_else(damaged)?;
     let found = version.parse::<u32>().map_err(|_| damaged())?;
@@ -311,13 +315,13 @@ fn check_format(dir: &Path, bytes: &[u8]) -> Result<bool, Error> {
     }
     match &text[format_text(found).len()..] {
         "" => Ok(found < FORMAT_VERSION),
-        CONVERTING if found == FORMAT_VERSION => Ok(true),
+        CONVERTING_MARKER if found == FORMAT_VERSION => Ok(true),
         _ => Err(damaged()),
     }
 }
 
 /// Other users of this machine must not read the rows or the cluster's keys.
-fn keep_private(path: &Path) {
+fn restrict_permissions(path: &Path) {
     #[cfg(unix)]
     if let Err(error) = fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(0o700)) {
         tracing::warn!(%error, "others may be able to read {}", path.display());
@@ -330,7 +334,7 @@ fn create_dir(path: &Path) -> Result<(), Error> {
     if path.is_dir() {
         return Ok(());
     }
-    fs::create_dir_all(path).map_err(|error| failed("creating", path, error))?;
+    fs::create_dir_all(path).map_err(|error| path_io_error("creating", path, error))?;
     match path.parent() {
         Some(parent) if parent.is_dir() => sync_dir(parent),
         _ => Ok(()),
@@ -339,9 +343,9 @@ fn create_dir(path: &Path) -> Result<(), Error> {
 
 fn read_small(path: &Path) -> Result<Vec<u8>, Error> {
     let mut bytes = Vec::new();
-    let read = File::open(path).and_then(|file| file.take(SMALL_FILE_BYTES + 1).read_to_end(&mut bytes));
-    read.map_err(|error| failed("reading", path, error))?;
-    if bytes.len() as u64 > SMALL_FILE_BYTES {
+    let read = File::open(path).and_then(|file| file.take(MAX_SMALL_FILE_BYTES + 1).read_to_end(&mut bytes));
+    read.map_err(|error| path_io_error("reading", path, error))?;
+    if bytes.len() as u64 > MAX_SMALL_FILE_BYTES {
         return Err(Error::Damaged(format!("{} is too large", path.display())));
     }
     Ok(bytes)
@@ -350,7 +354,7 @@ fn read_small(path: &Path) -> Result<Vec<u8>, Error> {
 /// Replaces `path` durably by a file with these bytes; a crash leaves the old one or the new one.
 pub(crate) fn replace_file(path: &Path, bytes: &[u8]) -> Result<(), Error> {
     let mut temporary = path.as_os_str().to_owned();
-    temporary.push(format!(".{TEMPORARY}"));
+    temporary.push(format!(".{TEMP_FILE_EXTENSION}"));
     let temporary = PathBuf::from(temporary);
     let write = || {
         let mut options = OpenOptions::new();
@@ -362,11 +366,11 @@ pub(crate) fn replace_file(path: &Path, bytes: &[u8]) -> Result<(), Error> {
         file.sync_all()?;
         fs::rename(&temporary, path)
     };
-    write().map_err(|error| failed("writing", path, error))?;
+    write().map_err(|error| path_io_error("writing", path, error))?;
     path.parent().map_or(Ok(()), sync_dir)
 }
 
-fn failed(doing: &str, path: &Path, error: std::io::Error) -> Error {
+fn path_io_error(doing: &str, path: &Path, error: std::io::Error) -> Error {
     Error::io(format!("{doing} {}", path.display()), error)
 }
 
@@ -427,8 +431,8 @@ mod tests {
             let pairs = |engine: &dyn Engine| engine.scan(Keyspace::Data, &all).collect::<Result<Vec<_>, _>>().unwrap();
             let expected = pairs(&old);
             let mut opened = DataDir::open(path).unwrap();
-            assert_eq!(opened.is_old(), !ends);
-            if opened.is_old() {
+            assert_eq!(opened.needs_conversion(), !ends);
+            if opened.needs_conversion() {
                 opened.convert(&old, &settings).unwrap();
             }
             assert_eq!(fs::read_to_string(path.join("FORMAT")).unwrap(), format_text(2));
@@ -483,8 +487,8 @@ mod tests {
         let base = tempfile::tempdir().unwrap();
         let dir = DataDir::open(base.path().join("data")).unwrap();
         assert_eq!(dir.load("identity/node.key").unwrap(), None);
-        dir.store("identity/node.key", b"first").unwrap();
-        dir.store("identity/node.key", b"second").unwrap();
+        dir.write_small_file("identity/node.key", b"first").unwrap();
+        dir.write_small_file("identity/node.key", b"second").unwrap();
         assert_eq!(dir.load("identity/node.key").unwrap().as_deref(), Some(&b"second"[..]));
         let path = dir.identity().join("node.key");
         let good = fs::read(&path).unwrap();
@@ -497,7 +501,7 @@ mod tests {
         fs::write(&path, b"abc").unwrap();
         assert!(matches!(dir.load("identity/node.key"), Err(Error::Damaged(_))));
         for outside in ["", "../x", "/etc/x", "identity/../../x", "."] {
-            assert!(matches!(dir.store(outside, b"x"), Err(Error::Io { .. })), "{outside}");
+            assert!(matches!(dir.write_small_file(outside, b"x"), Err(Error::Io { .. })), "{outside}");
         }
     }
 }

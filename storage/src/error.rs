@@ -94,7 +94,7 @@ impl Error {
 
     /// The error of every write after this failure. A full disk and damage keep their kind, which tells the operator what
     /// to do: the writer that stops the node is often not the background thread that failed first.
-    pub(crate) fn lasting(&self) -> Error {
+    pub(crate) fn to_sticky_error(&self) -> Error {
         match self {
             Error::DiskFull(_) | Error::Damaged(_) | Error::Poisoned(_) => self.clone(),
             other => Error::Poisoned(other.to_string()),
@@ -109,7 +109,7 @@ mod tests {
 
     #[test]
     fn a_full_disk_stays_the_reason() {
-        assert!(matches!(Error::io("a table", ErrorKind::StorageFull.into()).lasting(), Error::DiskFull(_)));
-        assert!(matches!(Error::io("a table", ErrorKind::BrokenPipe.into()).lasting(), Error::Poisoned(_)));
+        assert!(matches!(Error::io("a table", ErrorKind::StorageFull.into()).to_sticky_error(), Error::DiskFull(_)));
+        assert!(matches!(Error::io("a table", ErrorKind::BrokenPipe.into()).to_sticky_error(), Error::Poisoned(_)));
     }
 }

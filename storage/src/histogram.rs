@@ -61,7 +61,7 @@ impl Histogram {
         for (at, count) in self.counts.iter().enumerate().filter(|(_, count)| **count > 0) {
             let count = *count as f64;
             if rest <= count {
-                let (low, high) = (end(at.saturating_sub(1)), end(at));
+                let (low, high) = (bucket_upper_bound(at.saturating_sub(1)), bucket_upper_bound(at));
                 return Some(low + (high - low).mul_f64(rest / count));
             }
             rest -= count;
@@ -71,18 +71,18 @@ impl Histogram {
 
     /// Coarser buckets, each twice as wide as the one before: the upper bound, and the count since the bound before. The last
     /// has no bound.
-    pub fn octaves(&self) -> impl Iterator<Item = (Option<Duration>, u64)> {
+    pub fn power_of_two_buckets(&self) -> impl Iterator<Item = (Option<Duration>, u64)> {
         // From 32 microseconds to 67 seconds.
         let bounds = (8..=50).step_by(2).map(Some).chain([None]);
         bounds.scan(0, |from, last: Option<usize>| {
             let to = last.map_or(BUCKETS, |last| last + 1);
-            Some((last.map(end), self.counts[std::mem::replace(from, to)..to].iter().sum()))
+            Some((last.map(bucket_upper_bound), self.counts[std::mem::replace(from, to)..to].iter().sum()))
         })
     }
 }
 
 /// The duration at which a bucket ends: 2, 3, 4, 6, 8, 12, ... microseconds.
-fn end(bucket: usize) -> Duration {
+fn bucket_upper_bound(bucket: usize) -> Duration {
     Duration::from_micros((2 + bucket as u64 % 2) << (bucket / 2))
 }
 
@@ -97,9 +97,12 @@ mod tests {
         (1..=1000).for_each(|micros| all.add(Duration::from_micros(micros)));
         let earlier = all.clone();
         assert_eq!(all.quantile(0.5).map(|median| median.as_micros()), Some(501));
-        assert_eq!(all.octaves().next(), Some((Some(Duration::from_micros(32)), 31)));
+        assert_eq!(all.power_of_two_buckets().next(), Some((Some(Duration::from_micros(32)), 31)));
         all.add(Duration::MAX);
-        assert_eq!(all.octaves().last(), Some((None, 1)));
-        assert_eq!((all.octaves().map(|(_, count)| count).sum::<u64>(), all.since(&earlier).count()), (1001, 1));
+        assert_eq!(all.power_of_two_buckets().last(), Some((None, 1)));
+        assert_eq!(
+            (all.power_of_two_buckets().map(|(_, count)| count).sum::<u64>(), all.since(&earlier).count()),
+            (1001, 1)
+        );
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! | thread | the condition | a breach |
 //! |---|---|---|
-//! | of a simulation ([`watch`]), in any build | is evaluated | is recorded, and the node goes on as a release would |
+//! | of a simulation ([`enable_checks`]), in any build | is evaluated | is recorded, and the node goes on as a release would |
 //! | any other, in a debug build | is evaluated | panics |
 //! | any other, in a release build | is skipped, for one load of a thread-local flag | |
 //!
@@ -15,11 +15,11 @@ use std::fmt;
 use std::panic::Location;
 
 /// Maximum breaches that are kept. One bug usually breaks its invariant again and again.
-const MAX_BREACHES: usize = 8;
+const MAX_RECORDED_VIOLATIONS: usize = 8;
 
 std::thread_local! {
-    static IS_WATCHED: Cell<bool> = const { Cell::new(false) };
-    static BREACHES: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) };
+    static CHECKS_ENABLED: Cell<bool> = const { Cell::new(false) };
+    static VIOLATIONS: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) };
 }
 
 /// Asserts an invariant, as [the module](mod@crate::invariant) describes. The message says what has gone wrong.
@@ -29,7 +29,7 @@ macro_rules! invariant {
         if $crate::invariant::is_checked() {
             let holds: bool = $condition;
             if !holds {
-                $crate::invariant::breach(format_args!($($message)+));
+                $crate::invariant::report_violation(format_args!($($message)+));
             }
         }
     };
@@ -38,27 +38,27 @@ macro_rules! invariant {
 /// Whether this thread checks invariants.
 #[inline]
 pub fn is_checked() -> bool {
-    cfg!(debug_assertions) || IS_WATCHED.get()
+    cfg!(debug_assertions) || CHECKS_ENABLED.get()
 }
 
 /// Makes this thread check invariants from now on, and record their breaches.
-pub fn watch() {
-    IS_WATCHED.set(true);
+pub fn enable_checks() {
+    CHECKS_ENABLED.set(true);
 }
 
 /// The breaches that this thread has recorded since the last call, each with its place in the source.
-pub fn take_breaches() -> Vec<String> {
-    BREACHES.take()
+pub fn take_violations() -> Vec<String> {
+    VIOLATIONS.take()
 }
 
 #[doc(hidden)]
 #[cold]
 #[track_caller]
-pub fn breach(message: fmt::Arguments<'_>) {
+pub fn report_violation(message: fmt::Arguments<'_>) {
     let breach = format!("an invariant is broken at {}: {message}", Location::caller());
-    assert!(IS_WATCHED.get(), "{breach}");
-    BREACHES.with_borrow_mut(|breaches| {
-        if breaches.len() < MAX_BREACHES && !breaches.contains(&breach) {
+    assert!(CHECKS_ENABLED.get(), "{breach}");
+    VIOLATIONS.with_borrow_mut(|breaches| {
+        if breaches.len() < MAX_RECORDED_VIOLATIONS && !breaches.contains(&breach) {
             breaches.push(breach);
         }
     });

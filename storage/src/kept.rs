@@ -16,7 +16,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// Where the copies are, inside the data directory; leftovers of a start that died are removed by the next.
-const COPIES: &str = "kept";
+const BACKUP_COPIES_DIR: &str = "kept";
 
 /// Copies of files; dropping this restores them.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ impl SavedFiles {
     /// Copies the journals below `engine` and the newest file of `log`, if there are any. A disk without room for
     /// copies does not keep a node from starting.
     pub(crate) fn copy(directory: &Path, engine: &Path, log: &Path) -> Result<SavedFiles, Error> {
-        let copies = directory.join(COPIES);
+        let copies = directory.join(BACKUP_COPIES_DIR);
         let io = |error| Error::io(format!("copying journals to {}", copies.display()), error);
         if copies.exists() {
             fs::remove_dir_all(&copies).map_err(io)?;
@@ -40,8 +40,9 @@ impl SavedFiles {
         if originals.is_empty() {
             return Ok(kept);
         }
-        let copied = fs::create_dir(&copies)
-            .and_then(|()| originals.iter().try_for_each(|file| fs::copy(file, copy_of(&copies, file)).map(|_| ())));
+        let copied = fs::create_dir(&copies).and_then(|()| {
+            originals.iter().try_for_each(|file| fs::copy(file, backup_path(&copies, file)).map(|_| ()))
+        });
         match copied.map_err(io) {
             Ok(()) => kept.originals = originals,
             Err(error @ Error::DiskFull(_)) => tracing::warn!(%error, "starting without copies of the journals"),
@@ -51,7 +52,7 @@ impl SavedFiles {
     }
 
     /// Drops the copies without restoring them, because any truncation was right.
-    pub fn forget(mut self) {
+    pub fn discard_copies(mut self) {
         self.originals.clear();
     }
 }
@@ -59,7 +60,7 @@ impl SavedFiles {
 impl Drop for SavedFiles {
     fn drop(&mut self) {
         for file in &self.originals {
-            let copy = copy_of(&self.copies, file);
+            let copy = backup_path(&self.copies, file);
             // Sync the copy first: the file that it replaces was durable.
             let synced = fs::File::open(&copy).and_then(|copy| copy.sync_all());
             if let Err(error) = synced.and_then(|()| fs::rename(&copy, file)) {
@@ -75,7 +76,7 @@ impl Drop for SavedFiles {
     }
 }
 
-fn copy_of(copies: &Path, file: &Path) -> PathBuf {
+fn backup_path(copies: &Path, file: &Path) -> PathBuf {
     copies.join(file.file_name().unwrap_or_default())
 }
 
@@ -114,8 +115,8 @@ mod tests {
 
         let kept = SavedFiles::copy(dir.path(), &engine, &log).unwrap();
         cut();
-        kept.forget();
+        kept.discard_copies();
         assert_eq!((read(&journal), read(&newest)), (b"jour".to_vec(), Vec::new()));
-        assert!(!dir.path().join(COPIES).exists());
+        assert!(!dir.path().join(BACKUP_COPIES_DIR).exists());
     }
 }

@@ -35,7 +35,7 @@ pub const CATALOG_PREFIX: u8 = 0x03;
 /// First byte of the keys under which arbiters of three-phase commit keep their records; nothing else lies there.
 pub const ARBITER_PREFIX: u8 = 0x04;
 /// First byte of the keys of named locks.
-pub const NAMED_PREFIX: u8 = 0x06;
+pub const NAMED_LOCK_PREFIX: u8 = 0x06;
 /// Smallest first byte of user tables.
 pub const USER_PREFIX: u8 = 0x10;
 /// End of the keyspace (exclusive, first byte).
@@ -66,10 +66,10 @@ impl Keyspace {
     pub const ALL: [Keyspace; 6] =
         [Keyspace::Data, Keyspace::History, Keyspace::Lock, Keyspace::Record, Keyspace::Local, Keyspace::Values];
     /// The keyspaces that belong to a range by key.
-    pub const BY_KEY: [Keyspace; 5] =
+    pub const RANGE_KEYED: [Keyspace; 5] =
         [Keyspace::Data, Keyspace::History, Keyspace::Lock, Keyspace::Record, Keyspace::Values];
     /// The keyspaces that hold the content of rows, present and past.
-    pub const OF_ROWS: [Keyspace; 3] = [Keyspace::Data, Keyspace::History, Keyspace::Values];
+    pub const ROW_KEYSPACES: [Keyspace; 3] = [Keyspace::Data, Keyspace::History, Keyspace::Values];
 
     /// Stable name on disk.
     pub fn name(self) -> &'static str {
@@ -171,11 +171,11 @@ pub fn prefix_end(prefix: &[u8]) -> Vec<u8> {
 
 /// `key` with 00 written as 00 ff, without a terminator: a lower bound of everything under `key`.
 pub fn escape(key: &[u8]) -> Vec<u8> {
-    escape_before(key, &[])
+    escape_and_append(key, &[])
 }
 
 /// `escape(key)` and then the pieces of `rest`, in one allocation.
-fn escape_before(key: &[u8], rest: &[&[u8]]) -> Vec<u8> {
+fn escape_and_append(key: &[u8], rest: &[&[u8]]) -> Vec<u8> {
     let zeros = key.iter().filter(|byte| **byte == 0).count();
     let mut out = Vec::with_capacity(key.len() + zeros + rest.iter().map(|piece| piece.len()).sum::<usize>());
     escape_into(&mut out, key);
@@ -209,7 +209,7 @@ pub fn escape_terminated(key: &[u8]) -> Vec<u8> {
 
 /// `escape(key) 00 01 | suffix`.
 pub fn escape_with_suffix(key: &[u8], suffix: &[u8]) -> Vec<u8> {
-    escape_before(key, &[&[0, 1], suffix])
+    escape_and_append(key, &[&[0, 1], suffix])
 }
 
 /// Reverses [`escape_terminated`]: the key, and the rest after the terminator. `None` if the bytes are not such a key.

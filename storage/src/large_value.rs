@@ -24,7 +24,7 @@ use bytes::Buf;
 use std::collections::BTreeSet;
 
 /// The first bytes of an envelope. No row, index entry or record of a vector index begins so.
-const MARK: [u8; 5] = [0xff, 0xff, 0xff, 0xff, 1];
+const ENVELOPE_MAGIC: [u8; 5] = [0xff, 0xff, 0xff, 0xff, 1];
 const REFERENCE_BYTES: usize = 16;
 /// The bytes in front of the row in a version of Data (ID and kind), and of History (kind).
 pub(crate) const DATA_HEADER_BYTES: usize = 9;
@@ -74,11 +74,11 @@ impl<'a> LargeRow<'a> {
     /// `None` for any other value.
     #[inline]
     pub fn parse(value: &'a [u8]) -> Option<LargeRow<'a>> {
-        if let [0xff, ..] = value { LargeRow::parse_marked(value) } else { None }
+        if let [0xff, ..] = value { LargeRow::parse_envelope(value) } else { None }
     }
 
-    fn parse_marked(value: &'a [u8]) -> Option<LargeRow<'a>> {
-        let mut rest = value.strip_prefix(&MARK)?;
+    fn parse_envelope(value: &'a [u8]) -> Option<LargeRow<'a>> {
+        let mut rest = value.strip_prefix(&ENVELOPE_MAGIC)?;
         let count = rest.try_get_u32().ok()? as usize;
         let inline_bytes = rest.try_get_u32().ok()? as usize;
         let (references, _) = rest.split_off(..count.checked_mul(REFERENCE_BYTES)?)?.as_chunks();
@@ -94,7 +94,7 @@ impl<'a> LargeRow<'a> {
         let value_bytes =
             |(_, value): &LargeValue<'_>| REFERENCE_BYTES + size_of::<u32>() + value.map_or(0, <[u8]>::len);
         let counts = [values.len(), inline.len()].map(|count| (count as u32).to_be_bytes());
-        let mut out = [&MARK, counts.as_flattened()].concat();
+        let mut out = [&ENVELOPE_MAGIC, counts.as_flattened()].concat();
         out.reserve_exact(inline.len() + values.iter().map(value_bytes).sum::<usize>());
         out.extend(values.iter().flat_map(|(reference, _)| reference.to_bytes()));
         out.extend_from_slice(inline);

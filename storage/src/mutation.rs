@@ -6,14 +6,14 @@
 
 #[cfg(any(test, feature = "mutations"))]
 std::thread_local! {
-    static PLANTED: std::cell::Cell<&'static str> = const { std::cell::Cell::new("") };
+    static PLANTED_BUG: std::cell::Cell<&'static str> = const { std::cell::Cell::new("") };
 }
 
 /// Whether this bug is planted in the current thread's simulation.
 #[cfg(any(test, feature = "mutations"))]
 #[inline]
 pub fn planted(name: &str) -> bool {
-    PLANTED.get() == name
+    PLANTED_BUG.get() == name
 }
 
 /// Whether this bug is planted: never, in a build that is not for tests.
@@ -26,7 +26,7 @@ pub const fn planted(_: &str) -> bool {
 /// Plants a bug in the current thread's simulation from now on; the empty name plants none.
 #[cfg(any(test, feature = "mutations"))]
 pub fn plant(name: &'static str) {
-    PLANTED.set(name);
+    PLANTED_BUG.set(name);
 }
 
 /// Runs `test`, which passes on its own, with the bug planted. A `#[tokio::test]` is such a function too, if it has one thread.
@@ -34,7 +34,7 @@ pub fn plant(name: &'static str) {
 /// # Panics
 /// If the test passes despite the bug.
 #[cfg(any(test, feature = "mutations"))]
-pub fn assert_noticed(name: &'static str, test: fn()) {
+pub fn assert_bug_detected(name: &'static str, test: fn()) {
     plant(name);
     let failed = std::panic::catch_unwind(test).is_err();
     plant("");

@@ -6,7 +6,7 @@
 //!   SpillExtent position and checksum of one block
 //! ```
 //! Invariant: a file has no name, so a statement that is cancelled, fails or is killed leaves nothing behind.
-//! Invariant: spilling leaves the last [`DISK_RESERVE`] bytes of a disk to the log, whose failure would stop the node.
+//! Invariant: spilling leaves the last [`MIN_FREE_DISK_BYTES`] bytes of a disk to the log, whose failure would stop the node.
 
 use crate::Error;
 use crate::scratch::ScratchDirectory;
@@ -17,11 +17,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 /// Free bytes of a disk below which no block is written.
-pub const DISK_RESERVE: u64 = 256 << 20;
+pub const MIN_FREE_DISK_BYTES: u64 = 256 << 20;
 /// An area with simulated faults fails one in this many reads and writes.
-const FAULT_INTERVAL: u32 = 512;
-const WRITING: &str = "writing rows to the scratch directory";
-const READING: &str = "reading rows from the scratch directory";
+const OPS_PER_SIMULATED_FAULT: u32 = 512;
+const WRITE_ERROR_CONTEXT: &str = "writing rows to the scratch directory";
+const READ_ERROR_CONTEXT: &str = "reading rows from the scratch directory";
 
 /// The reason why a block was not written or read. The node keeps running in every case.
 #[derive(Debug, thiserror::Error)]
@@ -58,7 +58,7 @@ impl SpillArea {
     }
 
     /// Sets the quota, in bytes.
-    pub fn limit(&self, quota: u64) {
+    pub fn set_quota(&self, quota: u64) {
         self.quota.store(quota, Relaxed);
     }
 
@@ -86,9 +86,9 @@ impl SpillArea {
         self.used.fetch_update(Relaxed, Relaxed, within).map(drop).map_err(|_| SpillError::Quota(quota))
     }
 
-    fn has_fault(&self) -> bool {
+    fn should_inject_fault(&self) -> bool {
         let draw = self.faults.as_ref().map(|seed| crc32fast::hash(&seed.fetch_add(1, Relaxed).to_le_bytes()));
-        draw.is_some_and(|draw| draw.is_multiple_of(FAULT_INTERVAL))
+        draw.is_some_and(|draw| draw.is_multiple_of(OPS_PER_SIMULATED_FAULT))
     }
 }
 
@@ -104,11 +104,11 @@ pub struct SpillExtent {
 #[derive(Debug)]
 pub struct SpillFile {
     area: Arc<SpillArea>,
-    contents: Mutex<Contents>,
+    contents: Mutex<SpillFileContents>,
 }
 
 #[derive(Debug, Default)]
-struct Contents {
+struct SpillFileContents {
     file: Option<File>,
     /// The blocks, if the area has no directory.
     memory: Vec<u8>,
@@ -125,19 +125,19 @@ impl SpillFile {
         let (offset, length) = (contents.length, block.len() as u64);
         self.area.take(length)?;
         contents.length += length;
-        if self.area.has_fault() {
-            return Err(Error::DiskFull(WRITING.into()).into());
+        if self.area.should_inject_fault() {
+            return Err(Error::DiskFull(WRITE_ERROR_CONTEXT.into()).into());
         }
         if let Some(scratch) = &self.area.scratch {
             let file = match &mut contents.file {
                 Some(file) => file,
                 none => none.insert(scratch.file()?),
             };
-            if free_bytes(file).is_some_and(|free| free < DISK_RESERVE + length) {
-                return Err(Error::DiskFull(WRITING.into()).into());
+            if free_bytes(file).is_some_and(|free| free < MIN_FREE_DISK_BYTES + length) {
+                return Err(Error::DiskFull(WRITE_ERROR_CONTEXT.into()).into());
             }
             let written = file.seek(SeekFrom::Start(offset)).and_then(|_| file.write_all(block));
-            written.map_err(|error| Error::io(WRITING, error))?;
+            written.map_err(|error| Error::io(WRITE_ERROR_CONTEXT, error))?;
         } else {
             contents.memory.resize(offset as usize, 0);
             contents.memory.extend_from_slice(block);
@@ -155,8 +155,8 @@ impl SpillFile {
             Some(file) => file.seek(SeekFrom::Start(extent.offset)).and_then(|_| file.read_exact(&mut block)),
             None => contents.memory.get(extent.offset as usize..).unwrap_or_default().read_exact(&mut block),
         };
-        read.map_err(|error| Error::io(READING, error))?;
-        if let Some(byte) = block.first_mut().filter(|_| self.area.has_fault()) {
+        read.map_err(|error| Error::io(READ_ERROR_CONTEXT, error))?;
+        if let Some(byte) = block.first_mut().filter(|_| self.area.should_inject_fault()) {
             *byte ^= 1;
         }
         if crc32fast::hash(&block) != extent.checksum {

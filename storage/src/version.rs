@@ -22,7 +22,7 @@
 //! (`engine/src/node/membership/version.rs`). This file has the switch that all layers check: one atomic number, shared
 //! by every [`crate::StoreHandle`].
 //!
-//! To add something to what nodes exchange: add a feature under [`NEWEST`], or raise that by one if a release knows it already.
+//! To add something to what nodes exchange: add a feature under [`NEWEST_VERSION`], or raise that by one if a release knows it already.
 //! Understand the addition always, and send it only where [`ClusterVersion::has`] says so: nodes learn of a new version one
 //! after the other. A node's own files and backups follow the same rule: while an upgrade is held, the previous release may
 //! come back to read them.
@@ -33,9 +33,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, Ordering};
 
 /// The version of clusters that have never recorded one.
-pub const OLDEST: u16 = 1;
+pub const OLDEST_VERSION: u16 = 1;
 /// The newest version that this release knows.
-pub const NEWEST: u16 = 6;
+pub const NEWEST_VERSION: u16 = 6;
 
 /// Something that older releases do not understand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -146,7 +146,7 @@ pub enum Feature {
 impl Feature {
     /// The version that switches it on.
     #[must_use]
-    pub const fn since(self) -> u16 {
+    pub const fn min_version(self) -> u16 {
         match self {
             Feature::LockGrants | Feature::Definitions => 2,
             Feature::Planner | Feature::Reductions | Feature::Jobs | Feature::LargeWrites => 3,
@@ -200,10 +200,10 @@ impl Feature {
 
 /// A node's knowledge of its cluster's version. Clones share it.
 #[derive(Clone, Debug)]
-pub struct ClusterVersion(Arc<Versions>);
+pub struct ClusterVersion(Arc<VersionState>);
 
 #[derive(Debug)]
-struct Versions {
+struct VersionState {
     known: u16,
     /// The version to which this node does not agree by itself; 0 if there is none.
     withheld: AtomicU16,
@@ -214,7 +214,7 @@ struct Versions {
 impl Default for ClusterVersion {
     /// The version of a cluster whose nodes are all of this release.
     fn default() -> ClusterVersion {
-        ClusterVersion::new(NEWEST, NEWEST, NEWEST)
+        ClusterVersion::new(NEWEST_VERSION, NEWEST_VERSION, NEWEST_VERSION)
     }
 }
 
@@ -223,13 +223,13 @@ impl ClusterVersion {
     #[must_use]
     pub fn new(known: u16, required: u16, reached: u16) -> ClusterVersion {
         let (required, reached) = (required.into(), reached.into());
-        ClusterVersion(Arc::new(Versions { known, withheld: AtomicU16::new(0), required, reached }))
+        ClusterVersion(Arc::new(VersionState { known, withheld: AtomicU16::new(0), required, reached }))
     }
 
     /// Whether all nodes understand the feature. Costs one load.
     #[must_use]
     pub fn has(&self, feature: Feature) -> bool {
-        self.reached() >= feature.since()
+        self.reached() >= feature.min_version()
     }
 
     /// The version that the cluster has reached, as far as this node has heard.
@@ -246,13 +246,13 @@ impl ClusterVersion {
 
     /// The newest version that this node's release knows.
     #[must_use]
-    pub fn known(&self) -> u16 {
+    pub fn newest_supported(&self) -> u16 {
         self.0.known
     }
 
     /// Makes this node hold the cluster at its present version, until the cluster requires `version`.
-    pub fn withhold(&self, version: u16) {
-        self.0.withheld.store(version.min(self.known()), Ordering::Relaxed);
+    pub fn hold_back_upgrade(&self, version: u16) {
+        self.0.withheld.store(version.min(self.newest_supported()), Ordering::Relaxed);
     }
 
     /// The version at which this node holds the cluster, if it does.
@@ -262,7 +262,7 @@ impl ClusterVersion {
     }
 
     /// Records the versions that the cluster requires and has reached now; older values are ignored.
-    pub fn learn(&self, required: u16, reached: u16) {
+    pub fn update_versions(&self, required: u16, reached: u16) {
         self.0.required.fetch_max(required, Ordering::Relaxed);
         self.0.reached.fetch_max(reached, Ordering::Relaxed);
     }
@@ -274,13 +274,13 @@ mod tests {
 
     #[test]
     fn features_come_with_their_version_and_never_go() {
-        let version = ClusterVersion::new(NEWEST, OLDEST, OLDEST);
+        let version = ClusterVersion::new(NEWEST_VERSION, OLDEST_VERSION, OLDEST_VERSION);
         let seen = version.clone();
         assert!(!seen.has(Feature::LockGrants));
-        version.learn(2, 1);
+        version.update_versions(2, 1);
         assert!(!seen.has(Feature::LockGrants), "not everybody has noted it");
-        version.learn(2, 2);
-        version.learn(1, 1);
+        version.update_versions(2, 2);
+        version.update_versions(1, 1);
         assert!(seen.has(Feature::LockGrants));
         assert_eq!((seen.required(), seen.reached()), (2, 2));
     }

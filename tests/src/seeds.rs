@@ -21,7 +21,7 @@ impl SeedFlags {
         let clock = Runtime::real();
         let (began, limit) = (clock.now(), self.duration);
         // Milliseconds since 1970. A seed takes longer than one, so no later run repeats it.
-        let unnamed = if limit.is_some() { clock.wall() / 1_000..u64::MAX } else { usual };
+        let unnamed = if limit.is_some() { clock.wall_clock_micros() / 1_000..u64::MAX } else { usual };
         let seeds = self.seeds.clone().unwrap_or(unnamed);
         seeds.take_while(move |_| limit.is_none_or(|limit| clock.now() - began < limit))
     }

@@ -14,16 +14,16 @@ mod locks;
 mod merge;
 mod register;
 pub use blob::Blob;
-pub use changes::{ChangedVersion, ChangesResume, ReadChanges};
+pub use changes::{ChangedVersion, ChangesResumePoint, ReadChanges};
 pub use closed_timestamp::ClosedTimestamp;
-pub use locks::{ClaimedLock, HeldLocks, KeepLocks, LockClaim, LockClass, LockExtent, LockTerms, ReservedSpan};
+pub use locks::{ClaimedLock, HeldLocks, LockClaim, LockClass, LockExtent, LockOptions, LockRetention, ReservedSpan};
 pub use merge::{MergeOffer, MergeProposal};
 pub use quorate_base::{LockMode, LockWait};
-pub use register::{Register, RegisterState};
+pub use register::{ParticipantRegister, RegisterState};
 
 use crate::lock::{GrantId, OwnAttempts};
 use crate::oracle::CommitIds;
-use crate::{Attempt, Ballot, ReadSpan, StartId, TxnId};
+use crate::{Attempt, Ballot, ReadSpan, TxnAge, TxnId};
 use bincode::{Decode, Encode};
 use quorate_storage::keys::ARBITER_PREFIX;
 use quorate_storage::large_value::LargeValueRef;
@@ -34,7 +34,7 @@ use quorate_storage::{NodeId, RangeDescriptor, RangeId, Span};
 use std::time::Duration;
 
 /// Maximum number of reads, and of gaps, in a [`Request::ReadWithGaps`].
-pub(crate) const MAX_GAPS: usize = 8;
+pub(crate) const MAX_KEY_GAPS_PER_REQUEST: usize = 8;
 
 /// A request to one range.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -53,7 +53,7 @@ pub struct TxnMeta {
     /// The attempt.
     pub attempt: Attempt,
     /// The transaction's age.
-    pub start: StartId,
+    pub start: TxnAge,
     /// The transaction's S.
     pub read_id: TxnId,
 }
@@ -252,7 +252,7 @@ pub enum Request {
         meta: TxnMeta,
         reads: Vec<Read>,
         lock: (LockMode, LockWait),
-        terms: LockTerms,
+        terms: LockOptions,
         order: u32,
         held: Option<GrantId>,
     },
@@ -287,7 +287,7 @@ pub struct RecordKey {
 
 impl RecordKey {
     /// Whether this is an arbiter's record. No row has such a key.
-    pub(crate) fn is_arbiters(&self) -> bool {
+    pub(crate) fn is_arbiter_record(&self) -> bool {
         self.part_key.first() == Some(&ARBITER_PREFIX)
     }
 }
@@ -329,12 +329,12 @@ pub struct PrepareRequest {
 
 impl PrepareRequest {
     /// The attempts whose latches and intents do not block this prepare.
-    pub(crate) fn own(&self) -> OwnAttempts {
+    pub(crate) fn own_attempts(&self) -> OwnAttempts {
         [self.meta.attempt, self.supersedes.unwrap_or(self.meta.attempt)]
     }
 
     /// The key of this participant's record of the superseded attempt.
-    pub(crate) fn superseded(&self) -> Option<RecordKey> {
+    pub(crate) fn superseded_record(&self) -> Option<RecordKey> {
         let record = |attempt| RecordKey { part_key: self.part_key.clone(), attempt };
         self.supersedes.map(record)
     }
@@ -413,7 +413,7 @@ pub enum Reply {
         index: u64,
     },
     /// The register of a participant.
-    Register(Register),
+    Register(ParticipantRegister),
     /// A key that was read has since been overwritten: the refresh failed.
     ReadInvalid {
         /// The key.
@@ -510,8 +510,8 @@ pub enum Reply {
     Declined,
     // From here on: known since `Feature::Changes`.
     /// Versions ascending by key and descending by ID, and where the next page begins.
-    Changes { versions: Vec<ChangedVersion>, resume: Option<ChangesResume> },
-    /// See [`crate::history::Frontier`].
+    Changes { versions: Vec<ChangedVersion>, resume: Option<ChangesResumePoint> },
+    /// See [`crate::history::ChangeFrontier`].
     Frontier { reached: TxnId, prepared: Option<Attempt> },
     /// Answer to a [`Request::MayAbsorb`], or to a [`Request::Split`] soon after a merge: try again later. Known since
     /// `Feature::Merges`.
@@ -546,7 +546,7 @@ impl Request {
 
 impl Reply {
     /// Whether it answers the request, instead of sending it elsewhere or putting it off.
-    pub(crate) fn is_of_leaseholder(&self) -> bool {
+    pub(crate) fn is_leaseholder_answer(&self) -> bool {
         !matches!(self, Reply::NotLeader { .. } | Reply::NotReady | Reply::EpochMismatch { .. })
     }
 }

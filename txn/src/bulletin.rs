@@ -4,9 +4,9 @@
 //! correct if some have not.
 
 use crate::inspect::OpenTransactions;
-use crate::service::{MAX_BYTES, kind};
-use crate::timing::SERVICE_CALL;
-use crate::transaction::{Client, ClosedGates, Gate};
+use crate::service::{MAX_PAYLOAD_BYTES, kind};
+use crate::timing::SERVICE_CALL_TIMEOUT;
+use crate::transaction::{Client, ClosedGates, ObjectLockGate};
 use crate::{Attempt, TxnId};
 use bincode::{Decode, Encode};
 use bytes::Bytes;
@@ -20,16 +20,16 @@ use std::sync::{Arc, OnceLock};
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub(crate) enum BroadcastMessage {
     /// Marks a gate as closed, and asks for the transactions that have already passed it.
-    Close(Gate),
+    Close(ObjectLockGate),
     /// The catalog has changed at this ID.
     Catalog(TxnId),
     /// Bytes for the node's [`BroadcastListener`].
     Broadcast(Vec<u8>),
     /// As `Close`, for transactions at READ COMMITTED alone. Known since `Feature::Reliance`.
-    Change(Gate),
+    Change(ObjectLockGate),
 }
 
-/// Receives the broadcasts that [`Client::tell_all`] sends. It must not block.
+/// Receives the broadcasts that [`Client::broadcast_to_listeners`] sends. It must not block.
 pub trait BroadcastListener: Send + Sync {
     /// Handles a broadcast, which may be late or a duplicate.
     fn hear(&self, broadcast: &[u8]);
@@ -68,15 +68,15 @@ impl BroadcastReceiver {
 
 impl Client {
     /// Sends a post. Returns the attempts that the nodes named, and whether every node answered.
-    pub(crate) async fn post(&self, post: &BroadcastMessage) -> (Vec<Attempt>, bool) {
+    pub(crate) async fn broadcast_message(&self, post: &BroadcastMessage) -> (Vec<Attempt>, bool) {
         let mut attempts = self.server().bulletin.read(post);
         let Some(transport) = self.router().transport() else { return (attempts, true) };
         let (payload, known) = (Bytes::from(codec::encode(post)), self.version().has(Feature::NamedLocks));
         let calls = transport.reachable().into_iter().map(|(peer, connected)| {
-            let message = (connected && known).then(|| Message { kind: kind::POST, payload: payload.clone() });
+            let message = (connected && known).then(|| Message { kind: kind::MSG_BROADCAST, payload: payload.clone() });
             async move {
-                let answer = transport.call(peer, message?, SERVICE_CALL).await.ok()?;
-                codec::decode::<Vec<Attempt>>(&answer, MAX_BYTES).ok()
+                let answer = transport.call(peer, message?, SERVICE_CALL_TIMEOUT).await.ok()?;
+                codec::decode::<Vec<Attempt>>(&answer, MAX_PAYLOAD_BYTES).ok()
             }
         });
         let answers = join_all(calls).await;
@@ -87,19 +87,19 @@ impl Client {
 
     /// Notifies the reachable nodes of a catalog change that open transactions must notice.
     #[crate::boxed]
-    pub async fn post_catalog(&self, changed_at: TxnId) {
-        self.post(&BroadcastMessage::Catalog(changed_at)).await;
+    pub async fn broadcast_catalog_change(&self, changed_at: TxnId) {
+        self.broadcast_message(&BroadcastMessage::Catalog(changed_at)).await;
     }
 
-    /// The newest catalog change that this node received through [`Client::post_catalog`].
-    pub fn posted_catalog(&self) -> TxnId {
+    /// The newest catalog change that this node received through [`Client::broadcast_catalog_change`].
+    pub fn last_broadcast_catalog_id(&self) -> TxnId {
         TxnId(self.server().bulletin.catalog.load(Ordering::Relaxed))
     }
 
     /// Delivers a broadcast to the listeners of all reachable nodes, and waits until they have it.
     #[crate::boxed]
-    pub async fn tell_all(&self, broadcast: Vec<u8>) {
-        self.post(&BroadcastMessage::Broadcast(broadcast)).await;
+    pub async fn broadcast_to_listeners(&self, broadcast: Vec<u8>) {
+        self.broadcast_message(&BroadcastMessage::Broadcast(broadcast)).await;
     }
 
     /// Whether a broadcast could reach another node.

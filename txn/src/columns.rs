@@ -19,28 +19,28 @@ use std::sync::Arc;
 pub type UsedColumns = Option<Arc<[u32]>>;
 
 /// A pseudo-column (real ones start at 1): the meaning of a catalog definition to the transactions that have used it.
-pub const DEFINITION: u32 = 0;
-/// Follows [`DEFINITION`] in a list: compare only the parts that matter to a transaction that has only locked rows.
+pub const DEFINITION_PSEUDO_COLUMN: u32 = 0;
+/// Follows [`DEFINITION_PSEUDO_COLUMN`] in a list: compare only the parts that matter to a transaction that has only locked rows.
 /// Known since `Feature::Reliance`.
-pub const LOCKED: u32 = 1;
-/// As [`LOCKED`], for a transaction that has written rows.
-pub const WRITTEN: u32 = 2;
+pub const LOCKED_USE_MARKER: u32 = 1;
+/// As [`LOCKED_USE_MARKER`], for a transaction that has written rows.
+pub const WRITTEN_USE_MARKER: u32 = 2;
 
 /// Begins a list whose rest is a filter for [`ValueComparator::passes`]: only a new version that passes it makes the read invalid. Known
 /// since `Feature::LockRules`, like the next two.
-pub(crate) const FILTER: u32 = u32::MAX;
+pub(crate) const FILTER_LIST_MARKER: u32 = u32::MAX;
 /// The list of [`ImpliedLock::Parent`].
-const PARENT: u32 = u32::MAX - 1;
+const PARENT_LOCK_MARKER: u32 = u32::MAX - 1;
 /// Begins the list of [`ImpliedLock::Guard`]; the extent follows.
-const GUARD: u32 = u32::MAX - 2;
+const GUARD_LOCK_MARKER: u32 = u32::MAX - 2;
 
 /// A list may end with some of its columns again, with this bit set. The read depends on them, but needs none of their large values.
 /// To [`ValueComparator`], these are columns that no row has.
-pub const CARRIED: u32 = 1 << 31;
+pub const CARRIED_COLUMN_BIT: u32 = 1 << 31;
 
 /// Whether a read of `columns` needs the large values of a column.
 pub fn needs_column(columns: &UsedColumns, column: u32) -> bool {
-    columns.as_deref().is_none_or(|used| used.contains(&column) && !used.contains(&(column | CARRIED)))
+    columns.as_deref().is_none_or(|used| used.contains(&column) && !used.contains(&(column | CARRIED_COLUMN_BIT)))
 }
 
 /// The lock that a constraint takes at READ COMMITTED. At other levels a read of the key's existence stands for it, and is invalid
@@ -63,29 +63,29 @@ impl ImpliedLock {
 
     pub(crate) fn to_columns(self) -> UsedColumns {
         Some(match self {
-            ImpliedLock::Parent => [PARENT].into(),
-            ImpliedLock::Guard(extent) => [GUARD].into_iter().chain(extent.to_words()).collect(),
+            ImpliedLock::Parent => [PARENT_LOCK_MARKER].into(),
+            ImpliedLock::Guard(extent) => [GUARD_LOCK_MARKER].into_iter().chain(extent.to_column_words()).collect(),
         })
     }
 
     pub(crate) fn of(columns: &[u32]) -> Option<ImpliedLock> {
         match columns {
-            [PARENT] => Some(ImpliedLock::Parent),
-            [GUARD, extent @ ..] => Some(ImpliedLock::Guard(LockExtent::from_words(extent))),
+            [PARENT_LOCK_MARKER] => Some(ImpliedLock::Parent),
+            [GUARD_LOCK_MARKER, extent @ ..] => Some(ImpliedLock::Guard(LockExtent::from_column_words(extent))),
             _ => None,
         }
     }
 }
 
 /// Whether a read of `columns` stays valid although a key has got a new version. `None` is an absent key.
-pub(crate) fn survives(
+pub(crate) fn is_read_still_valid(
     compare: &dyn ValueComparator,
     columns: &[u32],
     before: Option<&[u8]>,
     after: Option<&[u8]>,
 ) -> bool {
     match (columns, before, after) {
-        ([FILTER, filter @ ..], _, after) => {
+        ([FILTER_LIST_MARKER, filter @ ..], _, after) => {
             after.is_none_or(|after| !compare.passes(after, filter)) || planted("filter-passes-nothing")
         }
         (_, Some(before), Some(after)) => {
@@ -108,8 +108,8 @@ pub struct ReadSpan {
 
 impl ReadSpan {
     /// Whether the read depends only on the meaning of definitions in the catalog, which has its own range.
-    pub fn is_of_definition(&self) -> bool {
-        matches!(self.columns.as_deref(), Some([DEFINITION, ..]))
+    pub fn is_definition_read(&self) -> bool {
+        matches!(self.columns.as_deref(), Some([DEFINITION_PSEUDO_COLUMN, ..]))
     }
 
     /// Whether the read stands for a lock, which only the range's leader can check.
@@ -118,7 +118,7 @@ impl ReadSpan {
     }
 
     /// The ID of the oldest of `reads`; `read_id` is the S that they are sent with.
-    pub(crate) fn oldest(reads: &[ReadSpan], read_id: TxnId) -> TxnId {
+    pub(crate) fn oldest_read_id(reads: &[ReadSpan], read_id: TxnId) -> TxnId {
         reads.iter().filter_map(|read| read.since).fold(read_id, TxnId::min)
     }
 }

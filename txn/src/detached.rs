@@ -21,12 +21,12 @@
 //! Invariant: PreCommit is proposed for a detached attempt only at the C of a record in `Committing`.
 
 use crate::commit::ProposedValue;
-use crate::{Attempt, Gate, TxnId};
+use crate::{Attempt, ObjectLockGate, TxnId};
 use bincode::{Decode, Encode};
 use quorate_storage::{Error, codec};
 
 /// The encoding of an empty list of gates. It is left out, which gives the form that earlier releases know.
-const NO_GATES: [u8; 8] = [0; 8];
+const EMPTY_GATE_LIST_ENCODING: [u8; 8] = [0; 8];
 
 /// The progress of a detached attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -53,12 +53,12 @@ pub struct DetachedRecord {
     /// Opaque data of the layer above.
     pub about: Vec<u8>,
     /// The gates that it stays inside of; none before `Feature::LockRules`.
-    pub gates: Vec<Gate>,
+    pub gates: Vec<ObjectLockGate>,
 }
 
 /// The instruction that a record gives about an attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum DetachedVerdict {
+pub enum DetachedDecision {
     /// No outcome yet: a client has still to decide.
     Wait,
     /// The record will either become `Prepared` or be deleted; only a transaction on the record can settle which.
@@ -71,7 +71,7 @@ impl DetachedRecord {
     pub fn encode(&self) -> Vec<u8> {
         let mut bytes = codec::encode(self);
         if self.gates.is_empty() {
-            bytes.truncate(bytes.len() - NO_GATES.len());
+            bytes.truncate(bytes.len() - EMPTY_GATE_LIST_ENCODING.len());
         }
         bytes
     }
@@ -81,17 +81,17 @@ impl DetachedRecord {
     /// # Errors
     /// The bytes are not a valid record.
     pub fn decode(bytes: &[u8]) -> Result<DetachedRecord, Error> {
-        codec::decode(bytes).or_else(|_| codec::decode(&[bytes, &NO_GATES].concat()))
+        codec::decode(bytes).or_else(|_| codec::decode(&[bytes, &EMPTY_GATE_LIST_ENCODING].concat()))
     }
 }
 
 /// Interprets the record stored under an attempt's name for that attempt.
-pub fn verdict(record: Option<&DetachedRecord>, attempt: Attempt) -> DetachedVerdict {
+pub fn verdict(record: Option<&DetachedRecord>, attempt: Attempt) -> DetachedDecision {
     match record.filter(|detached| detached.attempt == attempt).map(|detached| detached.stage) {
-        None => DetachedVerdict::Is(ProposedValue::Abort),
-        Some(DetachedStage::Preparing) => DetachedVerdict::Open,
-        Some(DetachedStage::Prepared(_)) => DetachedVerdict::Wait,
-        Some(DetachedStage::Committing(commit_id)) => DetachedVerdict::Is(ProposedValue::Commit(commit_id)),
+        None => DetachedDecision::Is(ProposedValue::Abort),
+        Some(DetachedStage::Preparing) => DetachedDecision::Open,
+        Some(DetachedStage::Prepared(_)) => DetachedDecision::Wait,
+        Some(DetachedStage::Committing(commit_id)) => DetachedDecision::Is(ProposedValue::Commit(commit_id)),
     }
 }
 
@@ -112,18 +112,20 @@ mod tests {
         };
         let prepared = detached(DetachedStage::Prepared(TxnId(9)));
         assert!(prepared.encode().ends_with(b"who"), "as earlier releases wrote it");
-        for record in [&prepared, &DetachedRecord { gates: vec![Gate { object: 1, level: 2 }], ..prepared.clone() }] {
+        for record in
+            [&prepared, &DetachedRecord { gates: vec![ObjectLockGate { object: 1, level: 2 }], ..prepared.clone() }]
+        {
             assert_eq!(&DetachedRecord::decode(&record.encode()).unwrap(), record);
         }
-        assert_eq!(verdict(Some(&prepared), attempt(7)), DetachedVerdict::Wait);
-        assert_eq!(verdict(Some(&detached(DetachedStage::Preparing)), attempt(7)), DetachedVerdict::Open);
+        assert_eq!(verdict(Some(&prepared), attempt(7)), DetachedDecision::Wait);
+        assert_eq!(verdict(Some(&detached(DetachedStage::Preparing)), attempt(7)), DetachedDecision::Open);
         let committing = detached(DetachedStage::Committing(TxnId(9)));
-        assert_eq!(verdict(Some(&committing), attempt(7)), DetachedVerdict::Is(ProposedValue::Commit(TxnId(9))));
+        assert_eq!(verdict(Some(&committing), attempt(7)), DetachedDecision::Is(ProposedValue::Commit(TxnId(9))));
         assert_eq!(
             verdict(Some(&committing), attempt(8)),
-            DetachedVerdict::Is(ProposedValue::Abort),
+            DetachedDecision::Is(ProposedValue::Abort),
             "the name was given anew"
         );
-        assert_eq!(verdict(None, attempt(7)), DetachedVerdict::Is(ProposedValue::Abort));
+        assert_eq!(verdict(None, attempt(7)), DetachedDecision::Is(ProposedValue::Abort));
     }
 }

@@ -1,22 +1,22 @@
 //! A sample of whole transactions in one range, each with the keys that it has read and written there. It shows which nodes use
 //! which keys, and where the range can be cut without cutting transactions.
 //!
-//! Transactions are chosen by a hash of their [`StartId`], so that all requests of one are seen. A sample that grows too large drops
+//! Transactions are chosen by a hash of their [`TxnAge`], so that all requests of one are seen. A sample that grows too large drops
 //! half of them, so its cost hardly depends on the range's rate.
 
-use crate::StartId;
+use crate::TxnAge;
 use crate::api::{Read, Request, TxnMeta};
 use crate::mvcc::piece;
-use crate::usage::copy_reads;
+use crate::usage::reported_copy_reads;
 use quorate_storage::{NodeId, Span};
 use std::collections::BTreeMap;
 
 /// The most transactions in a sample, and the most spans and keys of all of them.
-const SAMPLE_LIMITS: (usize, usize) = (2_048, 16_384);
+const MAX_SAMPLE_TXNS_AND_KEYS: (usize, usize) = (2_048, 16_384);
 /// The most reads that are kept of one transaction, and the most written keys beside the last.
-const TRANSACTION_LIMITS: (usize, usize) = (64, 32);
+const MAX_TXN_READS_AND_WRITES: (usize, usize) = (64, 32);
 /// Bytes of a key that are kept.
-const KEY_BYTES: usize = 128;
+const SAMPLED_KEY_PREFIX_BYTES: usize = 128;
 
 /// The use that one transaction has made of a range.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -35,7 +35,7 @@ pub struct RangeFootprint {
 
 impl RangeFootprint {
     /// The extent of its writes.
-    pub fn written(&self) -> Option<Span> {
+    pub fn written_span(&self) -> Option<Span> {
         Some(Span::new(self.writes.first()?.clone(), Span::point(self.writes.last()?).end))
     }
 
@@ -44,15 +44,16 @@ impl RangeFootprint {
     }
 
     fn add(&mut self, request: &Request) {
-        self.requests += 1 + copy_reads(request);
+        self.requests += 1 + reported_copy_reads(request);
         if let Some(prepare) = request.prepare() {
-            let spaced = prepare.writes.iter().step_by(prepare.writes.len().div_ceil(TRANSACTION_LIMITS.1).max(1));
-            let keys = spaced.chain(prepare.writes.last()).map(|write| shortened(piece::neighbour(&write.key)));
+            let spaced =
+                prepare.writes.iter().step_by(prepare.writes.len().div_ceil(MAX_TXN_READS_AND_WRITES.1).max(1));
+            let keys = spaced.chain(prepare.writes.last()).map(|write| truncate_key(piece::base_key(&write.key)));
             self.writes = keys.map(<[u8]>::to_vec).collect();
             self.writes.dedup();
             self.commits_alone = matches!(request, Request::CommitOne(_) | Request::CommitOneHolding(..));
-        } else if self.reads.len() < TRANSACTION_LIMITS.0 {
-            self.reads.extend(extent(request));
+        } else if self.reads.len() < MAX_TXN_READS_AND_WRITES.0 {
+            self.reads.extend(read_extent(request));
         }
     }
 }
@@ -62,19 +63,19 @@ impl RangeFootprint {
 pub(crate) struct FootprintSampler {
     /// One transaction in 2 to the power of this is sampled.
     rarity: u32,
-    footprints: BTreeMap<StartId, RangeFootprint>,
+    footprints: BTreeMap<TxnAge, RangeFootprint>,
     /// The sum of their sizes.
     size: usize,
 }
 
-fn is_chosen(StartId { first, .. }: StartId, rarity: u32) -> bool {
+fn is_txn_sampled(TxnAge { first, .. }: TxnAge, rarity: u32) -> bool {
     let mixed = (first.counter ^ first.gateway.rotate_left(40)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     mixed.leading_zeros() >= rarity
 }
 
 impl FootprintSampler {
-    pub(crate) fn note(&mut self, meta: &TxnMeta, request: &Request) {
-        if !is_chosen(meta.start, self.rarity) {
+    pub(crate) fn record_request(&mut self, meta: &TxnMeta, request: &Request) {
+        if !is_txn_sampled(meta.start, self.rarity) {
             return;
         }
         let footprint = self.footprints.entry(meta.start).or_default();
@@ -82,9 +83,9 @@ impl FootprintSampler {
         self.size -= footprint.size();
         footprint.add(request);
         self.size += footprint.size();
-        if self.footprints.len() >= SAMPLE_LIMITS.0 || self.size >= SAMPLE_LIMITS.1 {
+        if self.footprints.len() >= MAX_SAMPLE_TXNS_AND_KEYS.0 || self.size >= MAX_SAMPLE_TXNS_AND_KEYS.1 {
             self.rarity += 1;
-            self.footprints.retain(|start, _| is_chosen(*start, self.rarity));
+            self.footprints.retain(|start, _| is_txn_sampled(*start, self.rarity));
             self.size = self.footprints.values().map(RangeFootprint::size).sum();
         }
     }
@@ -99,20 +100,20 @@ impl FootprintSampler {
     }
 }
 
-fn shortened(key: &[u8]) -> &[u8] {
-    &key[..key.len().min(KEY_BYTES)]
+fn truncate_key(key: &[u8]) -> &[u8] {
+    &key[..key.len().min(SAMPLED_KEY_PREFIX_BYTES)]
 }
 
 /// The smallest span that holds all that a request reads.
-fn extent(request: &Request) -> Option<Span> {
-    let of_span = |span: &Span| match Span::new(shortened(&span.start), shortened(&span.end)) {
+fn read_extent(request: &Request) -> Option<Span> {
+    let of_span = |span: &Span| match Span::new(truncate_key(&span.start), truncate_key(&span.end)) {
         short if short.start < short.end => short,
         short => Span::point(&short.start),
     };
     let of_read = |read: &Read| match read {
-        Read::Get { key } => Span::point(shortened(key)),
+        Read::Get { key } => Span::point(truncate_key(key)),
         // A scan with a limit seldom gets far.
-        Read::Scan { span, limit: 1.., reverse: false } => Span::point(shortened(&span.start)),
+        Read::Scan { span, limit: 1.., reverse: false } => Span::point(truncate_key(&span.start)),
         Read::Scan { span, .. } => of_span(span),
     };
     let join = |one: Span, other: Span| Span::new(one.start.min(other.start), one.end.max(other.end));
@@ -137,10 +138,10 @@ mod tests {
         let mut sampler = FootprintSampler::default();
         for counter in 0..transactions {
             let attempt = Attempt { counter, gateway: 1, ..Attempt::default() };
-            let meta = TxnMeta { attempt, start: StartId { read_id: TxnId(1), first: attempt }, read_id: TxnId(1) };
+            let meta = TxnMeta { attempt, start: TxnAge { read_id: TxnId(1), first: attempt }, read_id: TxnId(1) };
             for key in 0..reads {
                 let reads = vec![Read::Get { key: key.to_be_bytes().into() }];
-                sampler.note(&meta, &Request::Read { meta, reads, lock: None, speculative: false });
+                sampler.record_request(&meta, &Request::Read { meta, reads, lock: None, speculative: false });
             }
         }
         sampler.finish()
@@ -149,9 +150,12 @@ mod tests {
     #[test]
     fn a_sample_stays_small_and_its_transactions_whole() {
         assert_eq!(sample(100, 3).len(), 100);
-        assert!((SAMPLE_LIMITS.0 / 3..SAMPLE_LIMITS.0).contains(&sample(20_000, 1).len()));
+        assert!((MAX_SAMPLE_TXNS_AND_KEYS.0 / 3..MAX_SAMPLE_TXNS_AND_KEYS.0).contains(&sample(20_000, 1).len()));
         let long = sample(1_000, 100);
-        assert!((SAMPLE_LIMITS.1 / 3..SAMPLE_LIMITS.1).contains(&long.iter().map(RangeFootprint::size).sum::<usize>()));
-        assert!(long.iter().all(|it| (it.requests, it.reads.len()) == (100, TRANSACTION_LIMITS.0)));
+        assert!(
+            (MAX_SAMPLE_TXNS_AND_KEYS.1 / 3..MAX_SAMPLE_TXNS_AND_KEYS.1)
+                .contains(&long.iter().map(RangeFootprint::size).sum::<usize>())
+        );
+        assert!(long.iter().all(|it| (it.requests, it.reads.len()) == (100, MAX_TXN_READS_AND_WRITES.0)));
     }
 }

@@ -7,7 +7,7 @@ use crate::api::{LockMode, RecordKey, RegisterState};
 use crate::jobs::{Job, JobStatus};
 pub use crate::redact::shown_statement;
 use crate::trace::CommitPath;
-use crate::transaction::{Gate, Isolation, PassedGates};
+use crate::transaction::{Isolation, ObjectLockGate, PassedGates};
 use crate::{Attempt, TxnId};
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
@@ -21,17 +21,17 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// Maximum number of locks, undecided transactions and waits that a node reports.
-pub(crate) const MAX_REPORTED: usize = 10_000;
+pub(crate) const MAX_REPORTED_ENTRIES: usize = 10_000;
 
 /// One node's report.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Inspection {
+pub struct NodeTxnReport {
     /// The ranges that it leads.
     pub leads: Vec<RangeId>,
     /// Locks of the ranges that it leads, and their waiters.
     pub locks: Vec<LockEntry>,
     /// Undecided transactions with intents in those ranges.
-    pub in_doubt: Vec<InDoubt>,
+    pub in_doubt: Vec<InDoubtAttempt>,
     /// The current statements of its gateway's open transactions.
     pub sessions: Vec<CurrentStatement>,
     /// Commits of its gateway since it started, by commit path and the reason for that path.
@@ -54,7 +54,7 @@ pub struct LockEntry {
 
 /// An attempt that holds intents and is not decided yet, or not everywhere.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct InDoubt {
+pub struct InDoubtAttempt {
     /// The range.
     pub range: RangeId,
     /// The key of the attempt's record in that range.
@@ -84,7 +84,7 @@ pub struct CurrentStatement {
 
 /// The locks and waits that a node knows of. Known since `Feature::Monitoring`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Contention {
+pub struct LockContentionReport {
     /// The locks of the ranges that it leads.
     pub locks: Vec<LockEntry>,
     /// Pairs of a waiter and an attempt that holds its lock or precedes it in the queue.
@@ -92,7 +92,7 @@ pub struct Contention {
     /// The attempts of its gateway, each with its session.
     pub sessions: Vec<(Attempt, i32)>,
     /// The gates that the transactions of its sessions have passed.
-    pub gates: Vec<(i32, Gate)>,
+    pub gates: Vec<(i32, ObjectLockGate)>,
 }
 
 /// The transactions of a gateway that have begun and not ended.
@@ -100,7 +100,7 @@ pub struct Contention {
 pub(crate) struct OpenTransactions {
     runtime: Runtime,
     /// Held for one change or lookup.
-    transactions: Mutex<Slab<Working>>,
+    transactions: Mutex<Slab<OpenTransactionInfo>>,
 }
 
 /// The place of a transaction in [`OpenTransactions`], until it ends.
@@ -108,7 +108,7 @@ pub(crate) struct OpenTransactions {
 pub(crate) struct OpenTransactionEntry(usize);
 
 #[derive(Clone, Debug)]
-struct Working {
+struct OpenTransactionInfo {
     /// The ID at which it began, and the counter of its first attempt.
     age: (TxnId, u64),
     attempt: Attempt,
@@ -120,7 +120,7 @@ struct Working {
     isolation: Isolation,
 }
 
-impl Working {
+impl OpenTransactionInfo {
     /// The names under which ranges know the transaction.
     fn attempts(&self) -> impl Iterator<Item = Attempt> {
         std::iter::once(self.attempt).chain(self.locker)
@@ -134,28 +134,29 @@ impl OpenTransactions {
     }
 
     /// Registers a transaction under its first attempt.
-    pub fn begins(&self, first: Attempt, isolation: Isolation) -> OpenTransactionEntry {
+    pub fn register(&self, first: Attempt, isolation: Isolation) -> OpenTransactionEntry {
         let age = (first.birth, first.counter);
-        let working = Working { age, attempt: first, locker: None, at: None, passed: PassedGates::new(), isolation };
+        let working =
+            OpenTransactionInfo { age, attempt: first, locker: None, at: None, passed: PassedGates::new(), isolation };
         OpenTransactionEntry(self.transactions.lock().insert(working))
     }
 
     /// Records that the transaction continues as `attempt`, with the locks of `locker`.
-    pub fn goes_on(&self, listed: OpenTransactionEntry, attempt: Attempt, locker: Option<Attempt>) {
+    pub fn set_attempt(&self, listed: OpenTransactionEntry, attempt: Attempt, locker: Option<Attempt>) {
         if let Some(working) = self.transactions.lock().get_mut(listed.0) {
             (working.attempt, working.locker) = (attempt, locker);
         }
     }
 
     /// Records the statement that the transaction runs for its session.
-    pub fn works_on(&self, listed: OpenTransactionEntry, job: Arc<Job>) {
+    pub fn set_job(&self, listed: OpenTransactionEntry, job: Arc<Job>) {
         if let Some(working) = self.transactions.lock().get_mut(listed.0) {
             working.at = Some(job);
         }
     }
 
     /// Lets `pass` add to the gates that the transaction has passed.
-    pub fn passes<T>(
+    pub fn update_passed_gates<T>(
         &self,
         listed: OpenTransactionEntry,
         pass: impl FnOnce(&mut PassedGates) -> Option<T>,
@@ -164,14 +165,14 @@ impl OpenTransactions {
     }
 
     /// The attempts of the transactions whose gates and isolation are `wanted`.
-    pub fn passed(&self, wanted: impl Fn(&PassedGates, Isolation) -> bool) -> Vec<Attempt> {
+    pub fn attempts_inside_gates(&self, wanted: impl Fn(&PassedGates, Isolation) -> bool) -> Vec<Attempt> {
         let all = self.transactions.lock();
         let found = all.iter().filter(|(_, working)| wanted(&working.passed, working.isolation));
         found.map(|(_, working)| working.attempt).collect()
     }
 
     /// Unregisters a transaction that has ended. Its place goes to another.
-    pub fn ended(&self, listed: OpenTransactionEntry) {
+    pub fn unregister(&self, listed: OpenTransactionEntry) {
         self.transactions.lock().try_remove(listed.0);
     }
 
@@ -187,7 +188,8 @@ impl OpenTransactions {
     /// The current statements of the transactions that have reported one.
     pub fn list(&self) -> Vec<CurrentStatement> {
         let all = self.transactions.lock();
-        let named = oldest_first(&all).filter_map(|working| Some((working, working.at.as_ref()?))).take(MAX_REPORTED);
+        let named =
+            oldest_first(&all).filter_map(|working| Some((working, working.at.as_ref()?))).take(MAX_REPORTED_ENTRIES);
         let work = |attempt, job: &Job| CurrentStatement {
             attempt,
             session: job.session,
@@ -197,8 +199,8 @@ impl OpenTransactions {
     }
 
     /// Adds the attempts and the gates of the transactions that have named their session.
-    pub fn add_sessions(&self, all: &mut Contention) {
-        for working in oldest_first(&self.transactions.lock()).take(MAX_REPORTED) {
+    pub fn add_sessions(&self, all: &mut LockContentionReport) {
+        for working in oldest_first(&self.transactions.lock()).take(MAX_REPORTED_ENTRIES) {
             let Some(job) = &working.at else { continue };
             all.sessions.extend(working.attempts().map(|attempt| (attempt, job.session)));
             all.gates.extend(working.passed.iter().map(|gate| (job.session, *gate)));
@@ -210,11 +212,11 @@ impl OpenTransactions {
         let jobs: Vec<Arc<Job>> =
             oldest_first(&self.transactions.lock()).filter_map(|working| working.at.clone()).collect();
         let now = self.runtime.now();
-        jobs.iter().filter_map(|job| job.status(now)).take(MAX_REPORTED).collect()
+        jobs.iter().filter_map(|job| job.status(now)).take(MAX_REPORTED_ENTRIES).collect()
     }
 }
 
-fn oldest_first(all: &Slab<Working>) -> impl Iterator<Item = &Working> {
+fn oldest_first(all: &Slab<OpenTransactionInfo>) -> impl Iterator<Item = &OpenTransactionInfo> {
     let mut sorted = Vec::from_iter(all.iter().map(|(_, working)| working));
     sorted.indirect_sort_by_key(|working| working.age);
     sorted.into_iter()
@@ -238,7 +240,7 @@ impl CommitCounters {
             self.read_only.fetch_add(1, Ordering::Relaxed);
             return;
         }
-        let reason = if let CommitPath::ThreePhase { reason, .. } = path { Some(reason.word()) } else { None };
+        let reason = if let CommitPath::ThreePhase { reason, .. } = path { Some(reason.metric_label()) } else { None };
         *self.counts.lock().entry((path.name(), reason)).or_default() += 1;
         self.ranges.fetch_add(path.ranges() as u64, Ordering::Relaxed);
     }

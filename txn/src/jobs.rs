@@ -1,7 +1,7 @@
 //! The progress of a gateway's statements.
 //!
 //! A session registers a [`Job`] with its transaction, and restarts it for each statement. The job is listed while the
-//! transaction is open and a [`JobListing`] of it exists. Its counters are only for display.
+//! transaction is open and a [`JobListingGuard`] of it exists. Its counters are only for display.
 
 use crate::inspect::shown_statement;
 use crate::transaction::CommitProgress;
@@ -23,11 +23,11 @@ pub struct Job {
     rows_read: AtomicU64,
     rows_written: AtomicU64,
     /// Locked for one copy or change.
-    current: Mutex<Current>,
+    current: Mutex<RunningStatement>,
 }
 
 #[derive(Clone, Debug)]
-struct Current {
+struct RunningStatement {
     statement: Arc<str>,
     began: Instant,
     commit: Option<Arc<CommitProgress>>,
@@ -79,18 +79,18 @@ impl Job {
     /// A job that does not run yet.
     pub fn new(session: i32, user: Arc<str>, statement: Arc<str>, began: Instant) -> Arc<Job> {
         let (running, rows_read, rows_written) = Default::default();
-        let current = Mutex::new(Current { statement, began, commit: None, stage: None });
+        let current = Mutex::new(RunningStatement { statement, began, commit: None, stage: None });
         Arc::new(Job { session, user, running, rows_read, rows_written, current })
     }
 
-    /// Whether a [`JobListing`] of it exists, as for a portal whose rows are not all fetched.
+    /// Whether a [`JobListingGuard`] of it exists, as for a portal whose rows are not all fetched.
     pub fn is_running(&self) -> bool {
         self.running.load(Relaxed) > 0
     }
 
     /// Passes a job that is not running to the session's next statement.
     pub fn restart(&self, statement: Arc<str>, began: Instant) {
-        *self.current.lock() = Current { statement, began, commit: None, stage: None };
+        *self.current.lock() = RunningStatement { statement, began, commit: None, stage: None };
         self.rows_read.store(0, Relaxed);
         self.rows_written.store(0, Relaxed);
     }
@@ -101,13 +101,13 @@ impl Job {
     }
 
     /// Lists the job until the result is dropped.
-    pub fn run(self: &Arc<Self>) -> JobListing {
+    pub fn run(self: &Arc<Self>) -> JobListingGuard {
         self.running.fetch_add(1, Relaxed);
-        JobListing(Arc::clone(self))
+        JobListingGuard(Arc::clone(self))
     }
 
     /// Like `run`, for the commit of the job's transaction.
-    pub fn commit(self: &Arc<Self>, progress: Arc<CommitProgress>) -> JobListing {
+    pub fn commit(self: &Arc<Self>, progress: Arc<CommitProgress>) -> JobListingGuard {
         self.current.lock().commit.get_or_insert(progress);
         self.run()
     }
@@ -118,17 +118,17 @@ impl Job {
     }
 
     /// Counts rows that were written.
-    pub fn wrote(&self, rows: usize) {
+    pub fn add_rows_written(&self, rows: usize) {
         self.rows_written.fetch_add(rows as u64, Relaxed);
     }
 
     /// Notes how many ranges of how many a scan has finished; `None` when the scan is over.
-    pub fn scans(&self, ranges: Option<(u64, u64)>) {
+    pub fn set_scan_progress(&self, ranges: Option<(u64, u64)>) {
         self.current.lock().stage = ranges.map(|(done, total)| JobStage { unit: StageUnit::Ranges, done, total });
     }
 
     /// Notes how many of its writes the job has filed in a vector index; `None` when that is over.
-    pub fn files(&self, writes: Option<(u64, u64)>) {
+    pub fn set_vector_index_progress(&self, writes: Option<(u64, u64)>) {
         self.current.lock().stage = writes.map(|(done, total)| JobStage { unit: StageUnit::Writes, done, total });
     }
 
@@ -139,7 +139,8 @@ impl Job {
 
     /// The job's status; `None` if it is not running.
     pub(crate) fn status(&self, now: Instant) -> Option<JobStatus> {
-        let Current { statement, began, commit, stage } = self.is_running().then(|| self.current.lock().clone())?;
+        let RunningStatement { statement, began, commit, stage } =
+            self.is_running().then(|| self.current.lock().clone())?;
         Some(JobStatus {
             session: self.session,
             user: self.user.to_string(),
@@ -150,7 +151,7 @@ impl Job {
             rows_written: self.rows_written.load(Relaxed),
             stage: match commit {
                 Some(commit) => {
-                    commit.committed().map(|(done, total)| JobStage { unit: StageUnit::Writes, done, total })
+                    commit.accepted_and_total().map(|(done, total)| JobStage { unit: StageUnit::Writes, done, total })
                 }
                 None => stage,
             },
@@ -160,9 +161,9 @@ impl Job {
 
 /// Keeps a job listed.
 #[derive(Debug)]
-pub struct JobListing(Arc<Job>);
+pub struct JobListingGuard(Arc<Job>);
 
-impl Deref for JobListing {
+impl Deref for JobListingGuard {
     type Target = Job;
 
     fn deref(&self) -> &Job {
@@ -170,13 +171,13 @@ impl Deref for JobListing {
     }
 }
 
-impl Clone for JobListing {
-    fn clone(&self) -> JobListing {
+impl Clone for JobListingGuard {
+    fn clone(&self) -> JobListingGuard {
         self.0.run()
     }
 }
 
-impl Drop for JobListing {
+impl Drop for JobListingGuard {
     fn drop(&mut self) {
         self.0.running.fetch_sub(1, Relaxed);
     }

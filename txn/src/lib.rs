@@ -51,21 +51,25 @@ mod usage;
 /// For large async functions that other crates await: an unboxed future is compiled again in each of them, with all that it awaits.
 use quorate_derive::boxed;
 
-pub use api::{KeepLocks, LockExtent, LockMode, LockWait};
+pub use api::{LockExtent, LockMode, LockRetention, LockWait};
 pub use bulletin::BroadcastListener;
-pub use columns::{CARRIED, DEFINITION, ImpliedLock, LOCKED, ReadSpan, UsedColumns, WRITTEN, needs_column};
+pub use columns::{
+    CARRIED_COLUMN_BIT, DEFINITION_PSEUDO_COLUMN, ImpliedLock, LOCKED_USE_MARKER, ReadSpan, UsedColumns,
+    WRITTEN_USE_MARKER, needs_column,
+};
 pub use error::{Error, RetryReason};
-pub use ids::{Attempt, Ballot, StartId, TxnId};
+pub use ids::{Attempt, Ballot, TxnAge, TxnId};
 pub use quorate_base::ValueComparator;
 pub use token::{CommitToken, TokenError, TxnStatus};
 pub use trace::{CommitPath, CommitTrace, FallbackReason};
 pub use transaction::{
-    Barrier, CatalogDependency, CatalogUse, Gate, LockScope, LockSharing, NamedLockRequest, SessionLocks,
+    CatalogDependency, CatalogUseKind, GateBarrier, LockScope, LockSharing, NamedLockRequest, ObjectLockGate,
+    SessionLocks,
 };
 pub use transaction::{
-    Client, ClientSetup, CommitProgress, CommitProtocol, Committed, DetachOutcome, FinishOutcome, FirstOperation,
+    Client, ClientSetup, CommitInfo, CommitProgress, CommitProtocol, DetachOutcome, FinishOutcome, FirstOperation,
     Isolation, Page, Scan, SnapshotReader, StatementSnapshot, Transaction, TxnOptions, WriteBatch, WriteMark,
 };
-pub use usage::{MainUser, RangeTraffic};
+pub use usage::{DominantRequester, RangeTraffic};
 
 use quorate_base::{error, ids};

@@ -4,11 +4,11 @@
 //! grammar.
 
 /// Maximum number of characters shown of a statement.
-const MAX_CHARS: usize = 1_000;
+const MAX_SHOWN_STATEMENT_CHARS: usize = 1_000;
 
 /// The part of a statement that other sessions may see.
 pub fn shown_statement(text: &str) -> String {
-    let end = text.char_indices().nth(MAX_CHARS).map_or(text.len(), |(at, _)| at);
+    let end = text.char_indices().nth(MAX_SHOWN_STATEMENT_CHARS).map_or(text.len(), |(at, _)| at);
     without_password(&text[..end]).to_owned()
 }
 
@@ -23,7 +23,7 @@ fn without_password(text: &str) -> &str {
         at += piece.len();
         takes_secret |= begins_definition(previous, word);
         let ends_here = match takes_secret {
-            true => announces_password(word) || rest.starts_with(['\'', '$']) || rest.starts_with("://"),
+            true => is_password_keyword(word) || rest.starts_with(['\'', '$']) || rest.starts_with("://"),
             false => precedes_secret(word) && begins_literal(rest) || has_url_password(rest),
         };
         if ends_here {
@@ -37,13 +37,14 @@ fn without_password(text: &str) -> &str {
 }
 
 fn begins_definition(verb: &str, noun: &str) -> bool {
-    let is_role = ["role", "user", "group"].iter().any(|known| is_near(noun, known));
-    (is_role || is_near(noun, "subscription")) && (is_near(verb, "create") || is_near(verb, "alter"))
-        || is_near(verb, "backup") && is_near(noun, "store")
+    let is_role = ["role", "user", "group"].iter().any(|known| is_similar_word(noun, known));
+    (is_role || is_similar_word(noun, "subscription"))
+        && (is_similar_word(verb, "create") || is_similar_word(verb, "alter"))
+        || is_similar_word(verb, "backup") && is_similar_word(noun, "store")
 }
 
 fn precedes_secret(word: &str) -> bool {
-    word.ends_with("password") || is_near(word, "password") || is_near(word, "connection")
+    word.ends_with("password") || is_similar_word(word, "password") || is_similar_word(word, "connection")
 }
 
 /// Whether `text` follows the scheme of a URL of the form `scheme://user:password@host`.
@@ -53,7 +54,7 @@ fn has_url_password(text: &str) -> bool {
 }
 
 /// Whether `word` is PostgreSQL's keyword for a password, a misspelling of it, or another database's keyword.
-fn announces_password(word: &str) -> bool {
+fn is_password_keyword(word: &str) -> bool {
     word.contains("password")
         || strsim::osa_distance(word, "password") <= 2
         || ["pass", "pwd", "pw", "secret", "identified"].contains(&word)
@@ -64,7 +65,7 @@ fn begins_literal(text: &str) -> bool {
     ["'", "$", "/*", "--", "e'", "n'", "u&'", "%l", "%s"].iter().any(|begin| text.starts_with(begin))
 }
 
-fn is_near(word: &str, known: &str) -> bool {
+fn is_similar_word(word: &str, known: &str) -> bool {
     word.len().abs_diff(known.len()) <= 1 && strsim::osa_distance(word, known) <= 1
 }
 

@@ -14,7 +14,7 @@ use crate::admission::WaitReason;
 use crate::error::{Error, Result};
 use crate::router::NEAR_ROUND_TRIP;
 use crate::tasks::TaskGroup;
-use crate::timing::{SERVICE_CALL, UNAVAILABLE_AFTER};
+use crate::timing::{SERVICE_CALL_TIMEOUT, UNAVAILABLE_AFTER};
 use bincode::{Decode, Encode};
 use bytes::Bytes;
 use quorate_net::{Backoff, Message, PeerId, Runtime, Transport, codec};
@@ -27,36 +27,36 @@ use std::time::Duration;
 /// Kinds of messages between gateways, participants and services.
 pub mod kind {
     /// A [`crate::api::RangeRequest`]; answered by a [`crate::api::Reply`].
-    pub const RANGE: u16 = 0x0201;
+    pub const MSG_RANGE_REQUEST: u16 = 0x0201;
     /// A request to the oracle.
-    pub const ORACLE: u16 = 0x0202;
+    pub const MSG_ORACLE: u16 = 0x0202;
     /// A request to the directory.
-    pub const DIRECTORY: u16 = 0x0203;
+    pub const MSG_DIRECTORY: u16 = 0x0203;
     /// A gateway's heartbeat, which keeps its volatile locks alive.
-    pub const ALIVE: u16 = 0x0204;
-    /// Asks for an [`crate::inspect::Inspection`].
-    pub const INSPECT: u16 = 0x0205;
+    pub const MSG_GATEWAY_HEARTBEAT: u16 = 0x0204;
+    /// Asks for an [`crate::inspect::NodeTxnReport`].
+    pub const MSG_INSPECT: u16 = 0x0205;
     /// Asks for a list of [`crate::jobs::JobStatus`]. Known since `Feature::Jobs`.
-    pub const JOBS: u16 = 0x0210;
+    pub const MSG_LIST_JOBS: u16 = 0x0210;
     /// The leader of r2 asks whether a replica is still in its term: a [`crate::oracle::TermWitness`]; answered by a `bool`.
-    pub const TERM: u16 = 0x0206;
+    pub const MSG_CONFIRM_TERM: u16 = 0x0206;
     /// A node reports its lock waits: a [`crate::deadlock::WaitReport`].
-    pub const WAITS: u16 = 0x0207;
+    pub const MSG_LOCK_WAIT_REPORT: u16 = 0x0207;
     /// Several encoded [`crate::api::RangeRequest`]s; answered by their replies, in order. After a refusal, the unfinished ones
     /// are answered with [`crate::api::Reply::NotReady`].
-    pub const RANGES: u16 = 0x0211;
+    pub const MSG_RANGE_REQUEST_BATCH: u16 = 0x0211;
     /// A broadcast to every node, such as a closed gate. Known since `Feature::NamedLocks`.
-    pub const POST: u16 = 0x0218;
+    pub const MSG_BROADCAST: u16 = 0x0218;
     /// Asks the oracle for the times of IDs. Known since `Feature::Changes`.
-    pub const MARKS: u16 = 0x0220;
+    pub const MSG_TIME_MARKS: u16 = 0x0220;
     /// Asks a node to make its replica durable if that has reached a generation; answered by a `bool`. Known since `Feature::Merges`.
-    pub const FLUSH: u16 = 0x0228;
+    pub const MSG_FLUSH_REPLICA: u16 = 0x0228;
     /// A [`crate::router::PiggybackedRead`]; answered by a [`crate::router::PiggybackedReply`]. Known since `Feature::Visits`.
-    pub const VISIT: u16 = 0x0230;
+    pub const MSG_PIGGYBACKED_READ: u16 = 0x0230;
 }
 
 /// Largest payload of a request or a reply that is decoded.
-pub const MAX_BYTES: usize = 16 << 20;
+pub const MAX_PAYLOAD_BYTES: usize = 16 << 20;
 /// Pauses of a request that is looking for a leader.
 pub const REQUEST_BACKOFF: Backoff = Backoff::new(Duration::from_millis(2), Duration::from_millis(250));
 
@@ -116,12 +116,12 @@ impl std::fmt::Debug for PeerAccess {
 
 impl PeerAccess {
     /// Whether this node was closed or its store failed, so that retries are pointless.
-    pub fn is_over(&self) -> bool {
+    pub fn is_shut_down(&self) -> bool {
         self.tasks.is_closed() || self.store.failure().is_some()
     }
 
     /// The kind of a wait for the answer of a node.
-    pub fn wait_for(&self, node: NodeId) -> WaitReason {
+    pub fn wait_reason_for(&self, node: NodeId) -> WaitReason {
         let round_trip = self.transport.as_ref().and_then(|transport| transport.shortest_round_trip(PeerId(node.0)));
         if round_trip.is_some_and(|round_trip| round_trip <= NEAR_ROUND_TRIP) {
             WaitReason::Work
@@ -131,14 +131,14 @@ impl PeerAccess {
     }
 
     /// The connected peer at index `try_number`, modulo their number.
-    pub fn any(&self, try_number: usize) -> Option<NodeId> {
+    pub fn peer_for_try(&self, try_number: usize) -> Option<NodeId> {
         let connected: Vec<PeerId> =
             self.transport.as_ref()?.reachable().into_iter().filter(|peer| peer.1).map(|peer| peer.0).collect();
         connected.get(try_number.checked_rem(connected.len())?).map(|peer| NodeId(peer.0))
     }
 }
 
-enum Target {
+enum ServiceLocation {
     Here,
     Node(NodeId),
     Unknown,
@@ -174,22 +174,22 @@ impl<S: RangeService> ServiceCaller<S> {
     ///
     /// # Errors
     /// [`Error::Unavailable`] when none did for [`UNAVAILABLE_AFTER`]; [`Error::Stopped`] when the answer is malformed.
-    pub async fn ask(&self, request: &S::Request) -> Result<S::Reply> {
+    pub async fn call_leader(&self, request: &S::Request) -> Result<S::Reply> {
         let runtime = &self.peers.runtime;
         let start = runtime.now();
         let mut backoff = REQUEST_BACKOFF;
         let mut tries = 0;
         loop {
             let answer = match self.target(tries) {
-                Target::Here => self.service.serve(request).await,
-                Target::Node(node) => {
+                ServiceLocation::Here => self.service.serve(request).await,
+                ServiceLocation::Node(node) => {
                     let answer = self.call(node, request).await?;
                     if matches!(answer, ServiceAnswer::Done(_)) && self.hint.load(Ordering::Relaxed) != node.0 {
                         self.hint.store(node.0, Ordering::Relaxed);
                     }
                     answer
                 }
-                Target::Unknown => ServiceAnswer::NotReady,
+                ServiceLocation::Unknown => ServiceAnswer::NotReady,
             };
             tries += 1;
             match answer {
@@ -201,7 +201,7 @@ impl<S: RangeService> ServiceCaller<S> {
                 ServiceAnswer::NotLeader(_) => self.hint.store(0, Ordering::Relaxed),
                 ServiceAnswer::NotReady => {}
             }
-            if runtime.now() - start > UNAVAILABLE_AFTER || self.peers.is_over() {
+            if runtime.now() - start > UNAVAILABLE_AFTER || self.peers.is_shut_down() {
                 return Err(Error::Unavailable(Some(S::RANGE)));
             }
             backoff.wait(runtime).await;
@@ -209,7 +209,7 @@ impl<S: RangeService> ServiceCaller<S> {
     }
 
     /// The other node that seems to lead the service's range.
-    pub(crate) fn led_elsewhere(&self) -> Option<NodeId> {
+    pub(crate) fn remote_leader(&self) -> Option<NodeId> {
         match self.peers.store.view(S::RANGE).map(|view| view.role) {
             Some(Role::Follower(leader)) => leader,
             Some(Role::Leader | Role::Candidate) => None,
@@ -218,19 +218,19 @@ impl<S: RangeService> ServiceCaller<S> {
     }
 
     /// The kind of a wait for the service's answer.
-    pub(crate) fn wait_for_leader(&self) -> WaitReason {
-        self.led_elsewhere().map_or(WaitReason::Work, |leader| self.peers.wait_for(leader))
+    pub(crate) fn leader_wait_reason(&self) -> WaitReason {
+        self.remote_leader().map_or(WaitReason::Work, |leader| self.peers.wait_reason_for(leader))
     }
 
-    fn target(&self, tries: usize) -> Target {
+    fn target(&self, tries: usize) -> ServiceLocation {
         match self.peers.store.view(S::RANGE).map(|view| view.role) {
-            Some(Role::Leader) => return Target::Here,
-            Some(Role::Follower(Some(leader))) if tries < 2 => return Target::Node(leader),
+            Some(Role::Leader) => return ServiceLocation::Here,
+            Some(Role::Follower(Some(leader))) if tries < 2 => return ServiceLocation::Node(leader),
             _ => {}
         }
         match self.hint.load(Ordering::Relaxed) {
-            0 => self.peers.any(tries).map_or(Target::Unknown, Target::Node),
-            hint => Target::Node(NodeId(hint)),
+            0 => self.peers.peer_for_try(tries).map_or(ServiceLocation::Unknown, ServiceLocation::Node),
+            hint => ServiceLocation::Node(NodeId(hint)),
         }
     }
 
@@ -239,10 +239,10 @@ impl<S: RangeService> ServiceCaller<S> {
             return Ok(ServiceAnswer::NotReady);
         };
         let message = Message { kind: S::KIND, payload: Bytes::from(codec::encode(request)) };
-        match transport.call(PeerId(node.0), message, SERVICE_CALL).await {
+        match transport.call(PeerId(node.0), message, SERVICE_CALL_TIMEOUT).await {
             // The node did not take the request: it is still starting, say.
             Ok(bytes) if bytes.is_empty() => Ok(ServiceAnswer::NotLeader(None)),
-            Ok(bytes) => codec::decode(&bytes, MAX_BYTES)
+            Ok(bytes) => codec::decode(&bytes, MAX_PAYLOAD_BYTES)
                 .map_err(|error| Error::Stopped(format!("the answer of {node} cannot be read: {error}"))),
             Err(_) => Ok(ServiceAnswer::NotLeader(None)),
         }
@@ -251,6 +251,6 @@ impl<S: RangeService> ServiceCaller<S> {
 
 /// Answers an encoded request to a service of this node; `None` if the bytes are not one.
 pub async fn serve_encoded<S: RangeService>(service: &S, payload: &[u8]) -> Option<Bytes> {
-    let request: S::Request = codec::decode(payload, MAX_BYTES).ok()?;
+    let request: S::Request = codec::decode(payload, MAX_PAYLOAD_BYTES).ok()?;
     Some(Bytes::from(codec::encode(&service.serve(&request).await)))
 }

@@ -30,7 +30,7 @@ use crate::{Attempt, TxnId};
 use std::fmt;
 use std::str::FromStr;
 
-const PREFIX: &str = "qt1-";
+const TOKEN_TEXT_PREFIX: &str = "qt1-";
 
 /// Names a transaction that is about to commit. `Display` gives its text.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,7 +67,7 @@ impl fmt::Display for TxnStatus {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TokenError {
     /// The text lacks the prefix of tokens.
-    #[error("a token of a commit begins with \"{PREFIX}\"")]
+    #[error("a token of a commit begins with \"{TOKEN_TEXT_PREFIX}\"")]
     Prefix,
     /// Characters were changed, or are missing.
     #[error("the token has been changed or is not complete: its checksum does not match")]
@@ -77,7 +77,7 @@ pub enum TokenError {
 impl fmt::Display for CommitToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let checked = [&attempt_bytes(self.first), self.anchor.as_slice()].concat();
-        f.write_str(PREFIX)?;
+        f.write_str(TOKEN_TEXT_PREFIX)?;
         let checksum = crc32fast::hash(&checked).to_be_bytes();
         checksum.iter().chain(&checked).try_for_each(|byte| write!(f, "{byte:02x}"))
     }
@@ -87,7 +87,7 @@ impl FromStr for CommitToken {
     type Err = TokenError;
 
     fn from_str(text: &str) -> Result<CommitToken, TokenError> {
-        let digits = text.trim().strip_prefix(PREFIX).ok_or(TokenError::Prefix)?;
+        let digits = text.trim().strip_prefix(TOKEN_TEXT_PREFIX).ok_or(TokenError::Prefix)?;
         let bytes = bytes_of(digits).ok_or(TokenError::Checksum)?;
         let (checksum, checked) = bytes.split_first_chunk::<4>().ok_or(TokenError::Checksum)?;
         if crc32fast::hash(checked) != u32::from_be_bytes(*checksum) {

@@ -10,7 +10,7 @@
 //! Invariant: nothing reads it to decide anything.
 
 use crate::api::{RegisterState, Reply};
-use crate::router::{Delivery, SendOutcome, Suspicion};
+use crate::router::{AvailabilityRisk, SendOutcome, SendResult};
 use crate::{Attempt, TxnId};
 use parking_lot::Mutex;
 use quorate_net::Runtime;
@@ -69,7 +69,7 @@ pub enum FallbackReason {
     /// It writes too much, or in too many ranges, for one round; or a commit of its size was too slow for it.
     Size,
     /// One of its ranges may soon be out of reach.
-    Suspicious(RangeId, Suspicion),
+    Suspicious(RangeId, AvailabilityRisk),
     /// Readers or other writers refused its commit ID repeatedly; or once, if it must prove that it has kept its row locks.
     Pushed,
     /// An earlier attempt met a range that had been split or moved.
@@ -82,7 +82,7 @@ pub enum FallbackReason {
 
 impl FallbackReason {
     /// In a word, for counting.
-    pub fn word(self) -> &'static str {
+    pub fn metric_label(self) -> &'static str {
         match self {
             FallbackReason::Size => "size",
             FallbackReason::Suspicious(..) => "suspicion",
@@ -190,11 +190,13 @@ impl fmt::Display for FallbackReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             FallbackReason::Size => write!(f, "it writes more than fits into one round"),
-            FallbackReason::Suspicious(range, Suspicion::LeaderChanged) => {
+            FallbackReason::Suspicious(range, AvailabilityRisk::LeaderChanged) => {
                 write!(f, "the leader of {range} was lost or changed a moment ago")
             }
-            FallbackReason::Suspicious(range, Suspicion::UnderReplicated) => write!(f, "{range} has no voter to spare"),
-            FallbackReason::Suspicious(range, Suspicion::Far) => write!(f, "the leader of {range} is far away"),
+            FallbackReason::Suspicious(range, AvailabilityRisk::UnderReplicated) => {
+                write!(f, "{range} has no voter to spare")
+            }
+            FallbackReason::Suspicious(range, AvailabilityRisk::Far) => write!(f, "the leader of {range} is far away"),
             FallbackReason::Pushed => write!(f, "its commit ID was refused again and again"),
             FallbackReason::Moved => write!(f, "a range was split or moved meanwhile"),
             FallbackReason::Catalog => write!(f, "it changes the catalog"),
@@ -236,7 +238,7 @@ pub(crate) fn count_oracle_request() {
 }
 
 /// Beyond this many steps, the blocks of a large commit are only counted.
-const MAX_BLOCK_STEPS: usize = 8192;
+const MAX_TRACED_BLOCK_STEPS: usize = 8192;
 
 /// Records steps. Clones share one trace.
 #[derive(Clone, Debug)]
@@ -259,25 +261,25 @@ impl StepRecorder {
     }
 
     /// Records a step that began at `at` and has just ended.
-    pub fn note(&self, at: Duration, event: TraceEvent) {
+    pub fn record_step(&self, at: Duration, event: TraceEvent) {
         let took = self.now().saturating_sub(at);
         self.trace.lock().steps.push(TraceStep { at, took, event });
     }
 
     /// Records a participant's answer, or its absence.
-    pub fn answered(&self, at: Duration, phase: RequestPhase, part: (RangeId, &[u8]), delivery: &Delivery) {
-        let (said, index) = said(&delivery.answer);
+    pub fn record_answer(&self, at: Duration, phase: RequestPhase, part: (RangeId, &[u8]), delivery: &SendResult) {
+        let (said, index) = summarize_answer(&delivery.answer);
         let event = TraceEvent::Answered { phase, range: part.0, part_key: part.1.to_vec(), said, index };
         self.trace.lock().messages += 2 * delivery.calls;
         let is_block =
             matches!((phase, said), (RequestPhase::Reserve | RequestPhase::Fill, ParticipantAnswer::Register(_)));
-        if !is_block || self.trace.lock().steps.len() < MAX_BLOCK_STEPS {
-            self.note(at, event);
+        if !is_block || self.trace.lock().steps.len() < MAX_TRACED_BLOCK_STEPS {
+            self.record_step(at, event);
         }
     }
 
     /// Counts a Raft round that the client's answer waits for.
-    pub fn round(&self) {
+    pub fn count_raft_round(&self) {
         self.trace.lock().rounds += 1;
     }
 
@@ -288,7 +290,7 @@ impl StepRecorder {
     }
 }
 
-fn said(answer: &SendOutcome) -> (ParticipantAnswer, u64) {
+fn summarize_answer(answer: &SendOutcome) -> (ParticipantAnswer, u64) {
     match answer {
         SendOutcome::Moved => (ParticipantAnswer::Refused("the range was split or moved"), 0),
         SendOutcome::Unavailable => (ParticipantAnswer::Refused("no answer"), 0),

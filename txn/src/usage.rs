@@ -1,5 +1,5 @@
 //! Counts the requests of a range by the node that sends them: exactly since the node last looked ([`RangeTraffic`]), and by votes for
-//! the whole leadership ([`MainUser`]), which also show the caller of a range that is seldom used.
+//! the whole leadership ([`DominantRequester`]), which also show the caller of a range that is seldom used.
 //!
 //! A request from the current candidate adds a vote; one from another node takes three away, and with none left that
 //! node becomes the candidate. So votes accumulate only if more than three of four requests come from one node, and a
@@ -11,13 +11,13 @@ use quorate_storage::NodeId;
 use std::collections::BTreeMap;
 
 /// The cap on votes: more would add no information, and a node that comes later has to overcome them.
-const MAX_VOTES: u32 = 4096;
+const MAX_MAJORITY_SCORE: u32 = 4096;
 /// The votes that a request from another node takes away.
-const VOTES_AGAINST: u32 = 3;
+const OTHER_NODE_SCORE_PENALTY: u32 = 3;
 
 /// The node that most requests to a range come from.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct MainUser {
+pub struct DominantRequester {
     /// The node that most requests came from.
     pub node: NodeId,
     /// The confidence in `node`; zero before any request.
@@ -26,14 +26,14 @@ pub struct MainUser {
     pub requests: u64,
 }
 
-impl MainUser {
+impl DominantRequester {
     /// Counts a request, and returns its number.
-    pub(crate) fn count(&mut self, from: NodeId) -> u64 {
+    pub(crate) fn record_request(&mut self, from: NodeId) -> u64 {
         self.requests += 1;
         if self.node == from {
-            self.votes = MAX_VOTES.min(self.votes + 1);
-        } else if self.votes >= VOTES_AGAINST {
-            self.votes -= VOTES_AGAINST;
+            self.votes = MAX_MAJORITY_SCORE.min(self.votes + 1);
+        } else if self.votes >= OTHER_NODE_SCORE_PENALTY {
+            self.votes -= OTHER_NODE_SCORE_PENALTY;
         } else {
             (self.node, self.votes) = (from, 1);
         }
@@ -57,7 +57,7 @@ pub struct RangeTraffic {
 /// All that a leader records of its use.
 #[derive(Debug, Default)]
 pub(crate) struct UsageMeter {
-    pub usage: MainUser,
+    pub usage: DominantRequester,
     pub traffic: RangeTraffic,
     pub sampler: Option<Box<FootprintSampler>>,
 }
@@ -72,9 +72,9 @@ impl UsageMeter {
             self.traffic.keys += prepare.writes.len() as u64;
         }
         if let Some(sampler) = &mut self.sampler {
-            sampler.note(meta, request);
+            sampler.record_request(meta, request);
         }
-        self.count(meta, copy_reads(request))
+        self.count(meta, reported_copy_reads(request))
     }
 
     /// Like [`UsageMeter::record`], for a read whose request is built only for a sample.
@@ -86,12 +86,12 @@ impl UsageMeter {
         let from = NodeId(meta.attempt.gateway);
         *self.traffic.requests.entry(from).or_default() += 1 + copy_reads;
         self.traffic.copy_reads += copy_reads;
-        self.usage.count(from)
+        self.usage.record_request(from)
     }
 }
 
 /// The reads in its node's own replica that a request reports.
-pub(crate) fn copy_reads(request: &Request) -> u64 {
+pub(crate) fn reported_copy_reads(request: &Request) -> u64 {
     if let Request::CloseTimestamp { reads, .. } = request { (*reads).into() } else { 0 }
 }
 
@@ -99,10 +99,10 @@ pub(crate) fn copy_reads(request: &Request) -> u64 {
 mod tests {
     use super::*;
 
-    fn after(requests: impl IntoIterator<Item = u64>) -> MainUser {
-        let mut usage = MainUser::default();
+    fn after(requests: impl IntoIterator<Item = u64>) -> DominantRequester {
+        let mut usage = DominantRequester::default();
         for node in requests {
-            usage.count(NodeId(node));
+            usage.record_request(NodeId(node));
         }
         usage
     }
@@ -110,8 +110,11 @@ mod tests {
     #[test]
     fn votes_gather_only_for_a_clear_majority() {
         let of_ten = |others: u64| (0..10_000).map(move |n| if n % 10 < others { 2 } else { 1 });
-        assert_eq!(after(of_ten(0)), MainUser { node: NodeId(1), votes: MAX_VOTES, requests: 10_000 });
-        assert!(after(of_ten(1)).votes > MAX_VOTES - 10);
+        assert_eq!(
+            after(of_ten(0)),
+            DominantRequester { node: NodeId(1), votes: MAX_MAJORITY_SCORE, requests: 10_000 }
+        );
+        assert!(after(of_ten(1)).votes > MAX_MAJORITY_SCORE - 10);
         assert!(after(of_ten(4)).votes < 20, "six of ten");
         assert!(after((0..9000).map(|n| n / 30 % 3)).votes <= 30, "three nodes in turn");
         let moved = after(of_ten(0).chain(std::iter::repeat_n(3, 2400)));

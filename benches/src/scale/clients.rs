@@ -31,8 +31,8 @@ impl Clients {
             );
             clients.tasks.spawn(async move {
                 let mut connection = target.connect(node).await?;
-                let mut share = random.unit();
-                while goes_on(&mut pause, std::mem::replace(&mut share, 1.0)).await {
+                let mut share = random.unit_interval();
+                while pause_unless_stopped(&mut pause, std::mem::replace(&mut share, 1.0)).await {
                     let has_committed = setup.transact(connection.as_mut(), node, &mut random).await?;
                     committed.fetch_add(has_committed.into(), Relaxed);
                 }
@@ -48,7 +48,7 @@ impl Clients {
     }
 
     /// The counter of committed transactions.
-    pub fn committed(&self) -> Arc<AtomicU64> {
+    pub fn commit_counter(&self) -> Arc<AtomicU64> {
         self.committed.clone()
     }
 
@@ -56,12 +56,15 @@ impl Clients {
     ///
     /// # Errors
     /// That of `work`, or of the client.
-    pub async fn during<T>(&mut self, work: impl Future<Output = Result<T, TargetError>>) -> Result<T, TargetError> {
+    pub async fn run_unless_client_fails<T>(
+        &mut self,
+        work: impl Future<Output = Result<T, TargetError>>,
+    ) -> Result<T, TargetError> {
         let mut work = std::pin::pin!(work);
         loop {
             tokio::select! {
                 biased;
-                Some(ended) = self.tasks.join_next() => outcome(ended)?,
+                Some(ended) = self.tasks.join_next() => flatten_join_result(ended)?,
                 done = &mut work => return done,
             }
         }
@@ -74,14 +77,14 @@ impl Clients {
     pub async fn stop(mut self) -> Result<u64, TargetError> {
         self.pause.send_replace(None);
         while let Some(ended) = self.tasks.join_next().await {
-            outcome(ended)?;
+            flatten_join_result(ended)?;
         }
         Ok(self.committed.load(Relaxed))
     }
 }
 
 /// Waits for a `share` of the pause, and returns whether another transaction follows.
-async fn goes_on(pause: &mut watch::Receiver<Option<Duration>>, share: f64) -> bool {
+async fn pause_unless_stopped(pause: &mut watch::Receiver<Option<Duration>>, share: f64) -> bool {
     let whole = *pause.borrow_and_update();
     if let Some(whole) = whole.filter(|whole| !whole.is_zero()) {
         // Either end of the wait will do.
@@ -90,6 +93,6 @@ async fn goes_on(pause: &mut watch::Receiver<Option<Duration>>, share: f64) -> b
     pause.borrow().is_some()
 }
 
-fn outcome(ended: Result<Result<(), TargetError>, JoinError>) -> Result<(), TargetError> {
+fn flatten_join_result(ended: Result<Result<(), TargetError>, JoinError>) -> Result<(), TargetError> {
     ended.map_err(|error| TargetError::new("XX000", error.to_string()))?
 }

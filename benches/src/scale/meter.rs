@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 /// The columns of `quorate.work` that are summed over the nodes, each with its heading in reports.
-pub const COUNTS: &[(&str, &str)] = &[
+pub const WORK_COUNTER_COLUMNS: &[(&str, &str)] = &[
     ("range_requests", "requests"),
     ("remote_requests", "remote"),
     ("oracle_requests", "oracle"),
@@ -29,7 +29,7 @@ pub struct ClusterWork {
     transactions: f64,
     /// By node.
     cpu_seconds: Vec<f64>,
-    /// In the order of [`COUNTS`]; empty for a release that lacks them.
+    /// In the order of [`WORK_COUNTER_COLUMNS`]; empty for a release that lacks them.
     counts: Vec<f64>,
 }
 
@@ -39,7 +39,7 @@ pub struct ClusterWork {
 pub struct TransactionCost {
     /// The CPU seconds of each node.
     pub cpu_seconds: Vec<f64>,
-    /// In the order of [`COUNTS`]; empty for a release that lacks them.
+    /// In the order of [`WORK_COUNTER_COLUMNS`]; empty for a release that lacks them.
     pub counts: Vec<f64>,
     /// The transactions of each second, which tell little where nodes share processors.
     pub rate: f64,
@@ -47,13 +47,13 @@ pub struct TransactionCost {
 
 impl TransactionCost {
     /// The CPU seconds of the busiest node.
-    pub fn busiest(&self) -> f64 {
+    pub fn busiest_node_cpu(&self) -> f64 {
         self.cpu_seconds.iter().copied().fold(0.0, f64::max)
     }
 
     /// The busiest node's CPU time over the mean of all.
     pub fn imbalance(&self) -> f64 {
-        self.busiest() * self.cpu_seconds.len() as f64 / self.cpu_seconds.iter().sum::<f64>()
+        self.busiest_node_cpu() * self.cpu_seconds.len() as f64 / self.cpu_seconds.iter().sum::<f64>()
     }
 }
 
@@ -75,7 +75,7 @@ impl ClusterMeter {
     ///
     /// # Errors
     /// Those of the target; a node does not answer, or restarts.
-    pub async fn idle(&mut self, time: Duration) -> Result<ClusterWork, TargetError> {
+    pub async fn measure_idle_work(&mut self, time: Duration) -> Result<ClusterWork, TargetError> {
         let none = AtomicU64::new(0);
         let before = self.totals(&none).await?;
         sleep(time / 2).await;
@@ -89,8 +89,8 @@ impl ClusterMeter {
     /// The cost of the transactions that are `committed` within `time`, or until there is one.
     ///
     /// # Errors
-    /// As [`ClusterMeter::idle`].
-    pub async fn cost(
+    /// As [`ClusterMeter::measure_idle_work`].
+    pub async fn measure_cost(
         &mut self,
         time: Duration,
         committed: &AtomicU64,
@@ -112,7 +112,7 @@ impl ClusterMeter {
     }
 
     async fn totals(&mut self, committed: &AtomicU64) -> Result<ClusterWork, TargetError> {
-        let rows = self.rows().await?;
+        let rows = self.query_work_rows().await?;
         let cpu_seconds = match &self.clocks {
             Some(clocks) => clocks(),
             None => rows.iter().map(|row| row.first().filter(|cpu| **cpu != Cell::Null).map(Cell::float)).collect(),
@@ -121,14 +121,15 @@ impl ClusterMeter {
         Ok(ClusterWork {
             seconds: self.began.elapsed().as_secs_f64(),
             transactions: committed.load(Relaxed) as f64,
-            cpu_seconds: cpu_seconds.ok_or_else(|| failed("the CPU time of a node is unknown; only Linux tells it"))?,
-            counts: if rows.is_empty() { Vec::new() } else { (1..=COUNTS.len()).map(sum).collect() },
+            cpu_seconds: cpu_seconds
+                .ok_or_else(|| meter_error("the CPU time of a node is unknown; only Linux tells it"))?,
+            counts: if rows.is_empty() { Vec::new() } else { (1..=WORK_COUNTER_COLUMNS.len()).map(sum).collect() },
         })
     }
 
     /// The CPU time and the counts of each node; none if the release lacks them, and the clocks will do.
-    async fn rows(&mut self) -> Result<Vec<Row>, TargetError> {
-        let columns = Vec::from_iter(COUNTS.iter().map(|(column, _)| *column)).join(", ");
+    async fn query_work_rows(&mut self) -> Result<Vec<Row>, TargetError> {
+        let columns = Vec::from_iter(WORK_COUNTER_COLUMNS.iter().map(|(column, _)| *column)).join(", ");
         let sql = format!("SELECT cpu_seconds, {columns} FROM quorate.work ORDER BY node_id");
         let mut answered = 0;
         for _ in 0..MAX_TRIES {
@@ -137,10 +138,10 @@ impl ClusterMeter {
                 Ok(rows) => answered = rows.len(),
                 Err(error) if error.sqlstate != UNDEFINED_TABLE => return Err(error),
                 Err(_) if self.clocks.is_some() => return Ok(Vec::new()),
-                Err(_) => return Err(failed("this server does not report its work; that needs Quorate 0.5.0")),
+                Err(_) => return Err(meter_error("this server does not report its work; that needs Quorate 0.5.0")),
             }
         }
-        Err(failed(format!("{answered} nodes report their work, and {} are to be measured", self.nodes)))
+        Err(meter_error(format!("{answered} nodes report their work, and {} are to be measured", self.nodes)))
     }
 }
 
@@ -148,7 +149,7 @@ impl ClusterWork {
     fn since(&self, before: &ClusterWork) -> Result<ClusterWork, TargetError> {
         let growth = |now: &[f64], then: &[f64]| {
             let each = now.iter().zip(then).map(|(now, then)| (now >= then).then_some(now - then));
-            each.collect::<Option<Vec<f64>>>().ok_or_else(|| failed("a node has restarted while it was measured"))
+            each.collect::<Option<Vec<f64>>>().ok_or_else(|| meter_error("a node has restarted while it was measured"))
         };
         Ok(ClusterWork {
             seconds: self.seconds - before.seconds,
@@ -159,6 +160,6 @@ impl ClusterWork {
     }
 }
 
-fn failed(message: impl Into<String>) -> TargetError {
+fn meter_error(message: impl Into<String>) -> TargetError {
     TargetError::new("55000", message)
 }

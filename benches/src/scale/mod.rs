@@ -15,6 +15,6 @@ mod placement;
 mod workload;
 
 pub use clients::Clients;
-pub use meter::{COUNTS, ClusterMeter, ClusterWork, CpuClocks, TransactionCost};
+pub use meter::{ClusterMeter, ClusterWork, CpuClocks, TransactionCost, WORK_COUNTER_COLUMNS};
 pub use placement::RangePlacement;
 pub use workload::{ScaleWorkload, WorkloadSetup};

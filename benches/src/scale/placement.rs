@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 /// Earlier releases lack the column `copies`.
-const RANGES: &str = "SELECT range_id, format('r%s from %s: leader %s, voters %s, learners %s, copies %s', \
+const RANGES_QUERY: &str = "SELECT range_id, format('r%s from %s: leader %s, voters %s, learners %s, copies %s', \
     range_id, start_key, lease_holder, replicas, learners, to_jsonb(r) -> 'copies') FROM quorate.ranges AS r";
 /// The time between two looks.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -29,7 +29,7 @@ impl RangePlacement {
     /// # Errors
     /// Those of the target.
     pub async fn watch(mut connection: Box<dyn Connection>) -> Result<RangePlacement, TargetError> {
-        let (ranges, now) = (ranges(connection.as_mut()).await?, Instant::now());
+        let (ranges, now) = (query_ranges(connection.as_mut()).await?, Instant::now());
         Ok(RangePlacement { connection, ranges, news: Vec::new(), began: now, changed: now, moves: 0 })
     }
 
@@ -37,8 +37,8 @@ impl RangePlacement {
     ///
     /// # Errors
     /// Those of the target.
-    pub async fn look(&mut self) -> Result<usize, TargetError> {
-        let now = ranges(self.connection.as_mut()).await?;
+    pub async fn poll_changes(&mut self) -> Result<usize, TargetError> {
+        let now = query_ranges(self.connection.as_mut()).await?;
         let gone = self.ranges.keys().filter(|range| !now.contains_key(range)).map(|range| format!("r{range} is gone"));
         let changed = now.iter().filter(|(range, place)| self.ranges.get(range) != Some(place));
         self.news = gone.chain(changed.map(|(_, place)| place.clone())).collect();
@@ -54,7 +54,7 @@ impl RangePlacement {
     ///
     /// # Errors
     /// Those of the target.
-    pub async fn rest(
+    pub async fn wait_until_stable(
         &mut self,
         calm: Duration,
         limit: Duration,
@@ -62,7 +62,7 @@ impl RangePlacement {
     ) -> Result<Option<Duration>, TargetError> {
         while self.changed.elapsed() < calm {
             sleep(POLL_INTERVAL).await;
-            self.look().await?;
+            self.poll_changes().await?;
             tell(self);
             if self.changed - self.began > limit {
                 return Ok(None);
@@ -72,12 +72,12 @@ impl RangePlacement {
     }
 
     /// Describes each range that the last look has found changed.
-    pub fn news(&self) -> &[String] {
+    pub fn latest_changes(&self) -> &[String] {
         &self.news
     }
 
     /// The number of ranges at the last look, with those of the system.
-    pub fn ranges(&self) -> usize {
+    pub fn range_count(&self) -> usize {
         self.ranges.len()
     }
 }
@@ -89,7 +89,7 @@ impl fmt::Display for RangePlacement {
     }
 }
 
-async fn ranges(connection: &mut dyn Connection) -> Result<BTreeMap<i64, String>, TargetError> {
+async fn query_ranges(connection: &mut dyn Connection) -> Result<BTreeMap<i64, String>, TargetError> {
     let place = |row: &Row| Some((row.first()?.int(), row.get(1)?.text().to_owned()));
-    Ok(connection.query(RANGES).await?.iter().filter_map(place).collect())
+    Ok(connection.query(RANGES_QUERY).await?.iter().filter_map(place).collect())
 }

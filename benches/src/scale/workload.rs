@@ -3,20 +3,20 @@
 use super::RangePlacement;
 use crate::target::{Cell, Connection, Isolation, Param, Statement, Target, TargetError};
 use crate::tpcc::random::TerminalRandom;
-use crate::tpcc::transactions::{OrderLine, TransactionAttempt, TransactionInput, other};
+use crate::tpcc::transactions::{OrderLine, TransactionAttempt, TransactionInput, remote_warehouse};
 use crate::tpcc::{self, Cardinalities, LoadProgress, Options, SchemaLayout};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-static READ: Statement = Statement { id: 0, sql: "SELECT note FROM sale WHERE id = $1" };
-static UPDATE: Statement = Statement { id: 1, sql: "UPDATE sale SET amount = amount + 1 WHERE id = $1" };
+static SELECT_SALE: Statement = Statement { id: 0, sql: "SELECT note FROM sale WHERE id = $1" };
+static UPDATE_SALE: Statement = Statement { id: 1, sql: "UPDATE sale SET amount = amount + 1 WHERE id = $1" };
 /// The rows of `sale` at full size, and those that one statement loads.
 const SALE_ROWS: (i64, i64) = (4_000_000, 20_000);
 const ORDER_LINES: usize = 10;
 /// The size in MiB above which a cluster of more than three nodes splits a range.
-const RANGE_SIZE: i64 = 64;
+const RANGE_SPLIT_MIB: i64 = 64;
 /// The time without a split after which loaded tables count as cut, and the longest wait for that.
 const SPLIT_QUIET_TIME: (Duration, Duration) = (Duration::from_secs(8), Duration::from_secs(60));
 
@@ -72,8 +72,8 @@ impl WorkloadSetup {
             nodes,
             clients: if matches!(workload, ScaleWorkload::Orders(_)) { 4 } else { 16 },
             rows: shrunk(SALE_ROWS.0, 1),
-            items: shrunk(Cardinalities::SPECIFIED.items, ORDER_LINES as i64),
-            customers: shrunk(Cardinalities::SPECIFIED.customers, 1),
+            items: shrunk(Cardinalities::TPCC_STANDARD.items, ORDER_LINES as i64),
+            customers: shrunk(Cardinalities::TPCC_STANDARD.customers, 1),
             remote_stock: 1,
             seed: 1,
         }
@@ -98,9 +98,9 @@ impl WorkloadSetup {
     ///
     /// # Errors
     /// Those of the target.
-    pub async fn cut_as_if_full(&self, target: &dyn Target) -> Result<(), TargetError> {
-        let size = (RANGE_SIZE * self.items / Cardinalities::SPECIFIED.items).max(1);
-        if self.workload != ScaleWorkload::Orders(SchemaLayout::Plain) || self.nodes <= 3 || size >= RANGE_SIZE {
+    pub async fn split_as_at_full_size(&self, target: &dyn Target) -> Result<(), TargetError> {
+        let size = (RANGE_SPLIT_MIB * self.items / Cardinalities::TPCC_STANDARD.items).max(1);
+        if self.workload != ScaleWorkload::Orders(SchemaLayout::Plain) || self.nodes <= 3 || size >= RANGE_SPLIT_MIB {
             return Ok(());
         }
         let set = |size: &str| format!("SELECT quorate.set_cluster_setting('range_size', '{size}')");
@@ -108,7 +108,7 @@ impl WorkloadSetup {
         connection.batch(&set(&format!("{size}MB"))).await?;
         RangePlacement::watch(target.connect(0).await?)
             .await?
-            .rest(SPLIT_QUIET_TIME.0, SPLIT_QUIET_TIME.1, |_| ())
+            .wait_until_stable(SPLIT_QUIET_TIME.0, SPLIT_QUIET_TIME.1, |_| ())
             .await?;
         // The load does not shrink with the tables: its new rows and versions would split such ranges for ever.
         connection.batch(&set("auto")).await
@@ -151,12 +151,14 @@ impl WorkloadSetup {
         random: &mut TerminalRandom,
     ) -> Result<bool, TargetError> {
         let done = match self.workload {
-            ScaleWorkload::Reads => connection.run(&READ, &[Param::Int(random.uniform(1, self.rows))]).await.map(drop),
+            ScaleWorkload::Reads => {
+                connection.run(&SELECT_SALE, &[Param::Int(random.uniform(1, self.rows))]).await.map(drop)
+            }
             ScaleWorkload::Updates => {
-                connection.run(&UPDATE, &[Param::Int(random.uniform(1, self.rows))]).await.map(drop)
+                connection.run(&UPDATE_SALE, &[Param::Int(random.uniform(1, self.rows))]).await.map(drop)
             }
             ScaleWorkload::Orders(_) => {
-                let order = self.order(node as i64 + 1, random);
+                let order = self.new_order_input(node as i64 + 1, random);
                 TransactionAttempt { connection: &mut *connection, isolation: Isolation::Serializable, now: 0 }
                     .run(&order)
                     .await
@@ -170,15 +172,19 @@ impl WorkloadSetup {
     }
 
     /// An order whose lines are sorted by item: in small tables, orders would otherwise deadlock.
-    fn order(&self, w: i64, random: &mut TerminalRandom) -> TransactionInput {
+    fn new_order_input(&self, w: i64, random: &mut TerminalRandom) -> TransactionInput {
         let mut items = BTreeSet::new();
         while items.len() < ORDER_LINES.min(self.items as usize) {
             items.insert(random.uniform(1, self.items));
         }
         let (d, c) = (random.uniform(1, 10), random.uniform(1, self.customers));
         let line = |item| {
-            let is_remote = self.nodes > 1 && random.percent(self.remote_stock.into());
-            OrderLine { item, supplier: if is_remote { other(w, self.nodes as i64, random) } else { w }, quantity: 5 }
+            let is_remote = self.nodes > 1 && random.percent_chance(self.remote_stock.into());
+            OrderLine {
+                item,
+                supplier: if is_remote { remote_warehouse(w, self.nodes as i64, random) } else { w },
+                quantity: 5,
+            }
         };
         TransactionInput::NewOrder { w, d, c, lines: items.into_iter().map(line).collect(), rollback: false }
     }

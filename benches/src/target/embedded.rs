@@ -1,6 +1,6 @@
 //! Nodes in this process: sessions without a wire.
 
-use super::{Cell, Connection, LastToken, Param, Row, Statement, Target, TargetError};
+use super::{Cell, Connection, LastCommitToken, Param, Row, Statement, Target, TargetError};
 use quorate::node::Node;
 use quorate::session::{
     ColumnDesc, CommandTag, CopyFormat, CopyRows, ExecuteMode, Gateway, Notice, Prepared, ResultSink, Row as SqlRow,
@@ -33,8 +33,8 @@ impl Target for EmbeddedTarget {
         let gateway = self.gateways[index % self.gateways.len()].clone();
         let params = StartupParams { database: database.to_owned(), ..StartupParams::default() };
         let mut session = Session::new(gateway, params);
-        session.start().await.map_err(error)?;
-        Ok(Box::new(InProcess { session, prepared: Vec::new(), token: LastToken::default() }))
+        session.start().await.map_err(to_target_error)?;
+        Ok(Box::new(EmbeddedConnection { session, prepared: Vec::new(), token: LastCommitToken::default() }))
     }
 
     fn nodes(&self) -> Option<usize> {
@@ -46,28 +46,29 @@ impl Target for EmbeddedTarget {
     }
 }
 
-struct InProcess {
+struct EmbeddedConnection {
     session: Session,
     prepared: Vec<Option<Arc<Prepared>>>,
-    token: LastToken,
+    token: LastCommitToken,
 }
 
 #[async_trait::async_trait]
-impl Connection for InProcess {
+impl Connection for EmbeddedConnection {
     async fn run(&mut self, statement: &'static Statement, params: &[Param]) -> Result<Vec<Row>, TargetError> {
         let prepared = self.prepare(statement).await?;
         let values =
             params.iter().zip(&prepared.param_types).map(|(param, ty)| value(param, ty)).collect::<Result<_, _>>()?;
-        let mut execution = self.session.execute(&prepared, values, ExecuteMode::Autocommit).await.map_err(error)?;
+        let mut execution =
+            self.session.execute(&prepared, values, ExecuteMode::Autocommit).await.map_err(to_target_error)?;
         let mut rows = Vec::new();
         loop {
-            let fetched = self.session.fetch(&mut execution, usize::MAX).await.map_err(error)?;
+            let fetched = self.session.fetch(&mut execution, usize::MAX).await.map_err(to_target_error)?;
             rows.extend(fetched.rows.iter().map(|row| row.iter().map(cell).collect::<Row>()));
             if fetched.done {
                 break;
             }
         }
-        self.session.close(execution).await.map_err(error)?;
+        self.session.close(execution).await.map_err(to_target_error)?;
         Ok(rows)
     }
 
@@ -76,29 +77,29 @@ impl Connection for InProcess {
     }
 
     async fn query(&mut self, sql: &str) -> Result<Vec<Row>, TargetError> {
-        let mut rows = Rows(Vec::new(), self.token.clone());
+        let mut rows = RowCollector(Vec::new(), self.token.clone());
         let outcome = self.session.simple(sql, &mut rows).await;
         // A workload has no use for notices.
         self.session.notices().clear();
-        outcome.map_err(error)?;
+        outcome.map_err(to_target_error)?;
         Ok(rows.0)
     }
 
     async fn notifications(&mut self) -> Result<Vec<Row>, TargetError> {
         let mut rows = Vec::new();
-        while let Some(next) = self.session.notification().map_err(error)? {
+        while let Some(next) = self.session.notification().map_err(to_target_error)? {
             rows.push([next.channel, next.payload].iter().map(|text| cell(&Value::text(&**text))).collect());
         }
         Ok(rows)
     }
 
-    async fn tell_tokens(&mut self, to: LastToken) -> Result<(), TargetError> {
+    async fn tell_tokens(&mut self, to: LastCommitToken) -> Result<(), TargetError> {
         self.token = to;
         self.batch("SET txn_token = on").await
     }
 }
 
-impl InProcess {
+impl EmbeddedConnection {
     async fn prepare(&mut self, statement: &'static Statement) -> Result<Arc<Prepared>, TargetError> {
         if self.prepared.len() <= statement.id {
             self.prepared.resize(statement.id + 1, None);
@@ -106,13 +107,13 @@ impl InProcess {
         if let Some(prepared) = &self.prepared[statement.id] {
             return Ok(prepared.clone());
         }
-        let prepared = self.session.prepare(statement.sql, &[]).await.map_err(error)?;
+        let prepared = self.session.prepare(statement.sql, &[]).await.map_err(to_target_error)?;
         self.prepared[statement.id] = Some(prepared.clone());
         Ok(prepared)
     }
 }
 
-impl Drop for InProcess {
+impl Drop for EmbeddedConnection {
     fn drop(&mut self) {
         if self.session.transaction_status() != TransactionStatus::Idle {
             tracing::trace!("a connection was dropped inside a transaction");
@@ -121,10 +122,10 @@ impl Drop for InProcess {
 }
 
 /// Collects rows, and the token of a COMMIT.
-struct Rows(Vec<Row>, LastToken);
+struct RowCollector(Vec<Row>, LastCommitToken);
 
 #[async_trait::async_trait]
-impl ResultSink for Rows {
+impl ResultSink for RowCollector {
     async fn columns(&mut self, _: &Arc<[ColumnDesc]>, _: &TypeContext) -> Result<(), quorate::Error> {
         Ok(())
     }
@@ -168,7 +169,7 @@ fn value(param: &Param, ty: &Type) -> Result<Value, TargetError> {
         (Param::Int(value), Type::Int4) => Value::Int4(i32::try_from(*value).map_err(out_of_range)?),
         (Param::Int(value), Type::Numeric { .. }) => Value::Numeric(Numeric::from(*value)),
         (Param::Int(value), _) => Value::Int8(*value),
-        (Param::Decimal(value), _) => Value::Numeric(value.to_string().parse().map_err(error)?),
+        (Param::Decimal(value), _) => Value::Numeric(value.to_string().parse().map_err(to_target_error)?),
         (Param::Text(text), Type::Char(_)) => Value::Bpchar(Text::from(text.as_str())),
         (Param::Text(text), _) => Value::Text(Text::from(text.as_str())),
         (Param::Time(micros), Type::Timestamptz(_)) => Value::Timestamptz(*micros),
@@ -190,7 +191,7 @@ fn cell(value: &Value) -> Cell {
     }
 }
 
-fn error(error: quorate::Error) -> TargetError {
+fn to_target_error(error: quorate::Error) -> TargetError {
     let state = error.sqlstate().map_or_else(|| "XX000".to_owned(), |state| state.to_string());
     TargetError::new(state, error.message())
 }

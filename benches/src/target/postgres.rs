@@ -43,12 +43,12 @@ pub struct PostgresTarget {
 impl PostgresTarget {
     /// Connects to `database`, or else to that of the URL.
     async fn open(&self, index: usize, database: Option<&str>) -> Result<Box<dyn Connection>, TargetError> {
-        let mut config: tokio_postgres::Config = self.urls[index % self.urls.len()].parse().map_err(error)?;
+        let mut config: tokio_postgres::Config = self.urls[index % self.urls.len()].parse().map_err(to_target_error)?;
         if let Some(database) = database {
             config.dbname(database);
         }
-        let (client, connection) = config.connect(NoTls).await.map_err(error)?;
-        Ok(Wire::start(client, connection, self.protocol))
+        let (client, connection) = config.connect(NoTls).await.map_err(to_target_error)?;
+        Ok(PostgresConnection::start(client, connection, self.protocol))
     }
 }
 
@@ -108,8 +108,8 @@ impl TlsTarget {
         if let Some(password) = password {
             config.password(password);
         }
-        let (client, connection) = config.connect_raw(stream, NoTls).await.map_err(error)?;
-        Ok(Wire::start(client, connection, self.servers.protocol))
+        let (client, connection) = config.connect_raw(stream, NoTls).await.map_err(to_target_error)?;
+        Ok(PostgresConnection::start(client, connection, self.servers.protocol))
     }
 }
 
@@ -138,7 +138,7 @@ fn without_secrets(url: &str) -> String {
     place.split('?').next().unwrap_or_default().to_owned()
 }
 
-struct Wire {
+struct PostgresConnection {
     client: Client,
     protocol: QueryProtocol,
     prepared: Vec<Option<tokio_postgres::Statement>>,
@@ -146,7 +146,7 @@ struct Wire {
     driver: tokio::task::JoinHandle<()>,
 }
 
-impl Wire {
+impl PostgresConnection {
     fn start(
         client: Client,
         connection: impl Future<Output = Result<(), tokio_postgres::Error>> + Send + 'static,
@@ -157,48 +157,48 @@ impl Wire {
                 tracing::debug!(%error, "connection ended");
             }
         });
-        Box::new(Wire { client, protocol, prepared: Vec::new(), text: String::new(), driver })
+        Box::new(PostgresConnection { client, protocol, prepared: Vec::new(), text: String::new(), driver })
     }
 }
 
-impl Drop for Wire {
+impl Drop for PostgresConnection {
     fn drop(&mut self) {
         self.driver.abort();
     }
 }
 
 #[async_trait::async_trait]
-impl Connection for Wire {
+impl Connection for PostgresConnection {
     async fn run(&mut self, statement: &'static Statement, params: &[Param]) -> Result<Vec<Row>, TargetError> {
         match self.protocol {
             QueryProtocol::Simple => {
                 self.text.clear();
-                inline(statement.sql, params, &mut self.text);
-                simple(&self.client, &self.text).await
+                inline_params(statement.sql, params, &mut self.text);
+                run_simple_query(&self.client, &self.text).await
             }
             QueryProtocol::Extended => {
                 let typed: Vec<(&(dyn ToSql + Sync), Type)> =
                     params.iter().map(|param| (param as &(dyn ToSql + Sync), natural_type(param))).collect();
-                rows(self.client.query_typed(statement.sql, &typed).await.map_err(error)?)
+                convert_rows(self.client.query_typed(statement.sql, &typed).await.map_err(to_target_error)?)
             }
             QueryProtocol::Prepared => {
                 let prepared = self.prepare(statement).await?;
                 let params: Vec<&(dyn ToSql + Sync)> = params.iter().map(|p| p as &(dyn ToSql + Sync)).collect();
-                rows(self.client.query(&prepared, &params).await.map_err(error)?)
+                convert_rows(self.client.query(&prepared, &params).await.map_err(to_target_error)?)
             }
         }
     }
 
     async fn batch(&mut self, sql: &str) -> Result<(), TargetError> {
-        self.client.batch_execute(sql).await.map_err(error)
+        self.client.batch_execute(sql).await.map_err(to_target_error)
     }
 
     async fn query(&mut self, sql: &str) -> Result<Vec<Row>, TargetError> {
-        simple(&self.client, sql).await
+        run_simple_query(&self.client, sql).await
     }
 }
 
-impl Wire {
+impl PostgresConnection {
     async fn prepare(&mut self, statement: &'static Statement) -> Result<tokio_postgres::Statement, TargetError> {
         if self.prepared.len() <= statement.id {
             self.prepared.resize(statement.id + 1, None);
@@ -206,7 +206,7 @@ impl Wire {
         if let Some(prepared) = &self.prepared[statement.id] {
             return Ok(prepared.clone());
         }
-        let prepared = self.client.prepare(statement.sql).await.map_err(error)?;
+        let prepared = self.client.prepare(statement.sql).await.map_err(to_target_error)?;
         self.prepared[statement.id] = Some(prepared.clone());
         Ok(prepared)
     }
@@ -221,8 +221,8 @@ fn natural_type(param: &Param) -> Type {
     }
 }
 
-async fn simple(client: &Client, sql: &str) -> Result<Vec<Row>, TargetError> {
-    let messages = client.simple_query(sql).await.map_err(error)?;
+async fn run_simple_query(client: &Client, sql: &str) -> Result<Vec<Row>, TargetError> {
+    let messages = client.simple_query(sql).await.map_err(to_target_error)?;
     let rows = messages.iter().filter_map(|message| match message {
         SimpleQueryMessage::Row(row) => {
             Some((0..row.len()).map(|at| row.get(at).map_or(Cell::Null, |text| Cell::Text(text.to_owned()))).collect())
@@ -232,12 +232,12 @@ async fn simple(client: &Client, sql: &str) -> Result<Vec<Row>, TargetError> {
     Ok(rows.collect())
 }
 
-fn rows(rows: Vec<tokio_postgres::Row>) -> Result<Vec<Row>, TargetError> {
-    rows.iter().map(|row| (0..row.len()).map(|at| row.try_get(at).map_err(error)).collect()).collect()
+fn convert_rows(rows: Vec<tokio_postgres::Row>) -> Result<Vec<Row>, TargetError> {
+    rows.iter().map(|row| (0..row.len()).map(|at| row.try_get(at).map_err(to_target_error)).collect()).collect()
 }
 
 /// Writes `sql` with `$n` replaced by literals.
-pub(super) fn inline(sql: &str, params: &[Param], out: &mut String) {
+pub(super) fn inline_params(sql: &str, params: &[Param], out: &mut String) {
     let mut rest = sql;
     while let Some(at) = rest.find('$') {
         out.push_str(&rest[..at]);
@@ -252,7 +252,7 @@ pub(super) fn inline(sql: &str, params: &[Param], out: &mut String) {
     out.push_str(rest);
 }
 
-fn error(error: tokio_postgres::Error) -> TargetError {
+fn to_target_error(error: tokio_postgres::Error) -> TargetError {
     match error.as_db_error() {
         Some(db) => {
             let detail = db.detail().map(|detail| format!(" ({detail})")).unwrap_or_default();
@@ -269,7 +269,7 @@ mod tests {
     #[test]
     fn parameters_are_inlined_by_number() {
         let mut text = String::new();
-        inline("select $2, $11, $1 from t", &[Param::Int(7), Param::Text("x".into())], &mut text);
+        inline_params("select $2, $11, $1 from t", &[Param::Int(7), Param::Text("x".into())], &mut text);
         assert_eq!(text, "select 'x', $11, 7 from t");
     }
 }

@@ -190,7 +190,7 @@ impl<'a> FromSql<'a> for Cell {
             Type::INT4 => Cell::Int(i64::from(i32::from_sql(ty, raw)?)),
             Type::INT8 | Type::TIMESTAMP | Type::TIMESTAMPTZ => Cell::Int(i64::from_be_bytes(raw.try_into()?)),
             Type::FLOAT8 => Cell::Float(f64::from_sql(ty, raw)?),
-            Type::NUMERIC => Cell::Float(numeric(raw)?),
+            Type::NUMERIC => Cell::Float(decode_numeric(raw)?),
             Type::BOOL => Cell::Int(i64::from(raw == [1])),
             _ => Cell::Text(std::str::from_utf8(raw)?.to_owned()),
         })
@@ -205,7 +205,7 @@ impl<'a> FromSql<'a> for Cell {
     }
 }
 
-fn numeric(raw: &[u8]) -> Result<f64, Box<dyn Error + Sync + Send>> {
+fn decode_numeric(raw: &[u8]) -> Result<f64, Box<dyn Error + Sync + Send>> {
     let words: Vec<i16> = raw.chunks_exact(2).map(|pair| i16::from_be_bytes([pair[0], pair[1]])).collect();
     let [count, weight, sign, scale, digits @ ..] = words.as_slice() else { return Err("short numeric".into()) };
     if digits.len() != usize::try_from(*count)? {
@@ -228,7 +228,7 @@ mod tests {
         for (units, scale) in [(0, 2), (1, 2), (-12_345, 2), (100_000_000, 2), (1_999, 4), (50_000, 0), (10_000, 4)] {
             let mut out = BytesMut::new();
             put_numeric(Decimal { units, scale }, &mut out);
-            assert_eq!(numeric(&out).unwrap(), Decimal { units, scale }.to_f64(), "{units} / 10^{scale}");
+            assert_eq!(decode_numeric(&out).unwrap(), Decimal { units, scale }.to_f64(), "{units} / 10^{scale}");
         }
     }
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Bytes of SQL text per insert statement.
-const STATEMENT_BYTES: usize = 192 << 10;
+const INSERT_BATCH_BYTES: usize = 192 << 10;
 
 /// The numbers of rows that the specification fixes. With others, only new orders can run.
 #[derive(Debug, Clone, Copy)]
@@ -19,16 +19,16 @@ pub struct Cardinalities {
 }
 
 impl Cardinalities {
-    pub const SPECIFIED: Cardinalities = Cardinalities { items: 100_000, customers: 3_000 };
+    pub const TPCC_STANDARD: Cardinalities = Cardinalities { items: 100_000, customers: 3_000 };
 
     /// The orders of a district that have been delivered.
-    fn delivered(self) -> i64 {
+    fn delivered_orders(self) -> i64 {
         self.customers * 7 / 10
     }
 
     /// The rows of all tables, with ten lines for each order.
     fn rows(self, warehouses: i64) -> i64 {
-        let district = 1 + 13 * self.customers + (self.customers - self.delivered());
+        let district = 1 + 13 * self.customers + (self.customers - self.delivered_orders());
         self.items + warehouses * (1 + self.items + 10 * district)
     }
 }
@@ -49,17 +49,17 @@ impl LoadProgress {
 
 /// Makes the tables and fills them; `options.load_threads` connections at once.
 pub async fn load(target: Arc<dyn Target>, options: &Options, progress: Arc<LoadProgress>) -> Result<(), TargetError> {
-    load_as(target, options, SchemaLayout::Plain, progress).await
+    load_with_layout(target, options, SchemaLayout::Plain, progress).await
 }
 
 /// Like [`load`], in either layout.
-pub async fn load_as(
+pub async fn load_with_layout(
     target: Arc<dyn Target>,
     options: &Options,
     layout: SchemaLayout,
     progress: Arc<LoadProgress>,
 ) -> Result<(), TargetError> {
-    load_sized(target, options, layout, Cardinalities::SPECIFIED, progress).await
+    load_sized(target, options, layout, Cardinalities::TPCC_STANDARD, progress).await
 }
 
 pub async fn load_sized(
@@ -73,7 +73,7 @@ pub async fn load_sized(
     let mut first = target.connect(0).await?;
     schema::create(first.as_mut(), layout, options.warehouses).await?;
     let constants = NurandConstants::load(options.seed);
-    let jobs = Arc::new(parts(options.warehouses));
+    let jobs = Arc::new(load_parts(options.warehouses));
     let next = Arc::new(AtomicU64::new(0));
     let mut workers = tokio::task::JoinSet::new();
     for worker in 0..options.load_threads.max(1) {
@@ -84,7 +84,7 @@ pub async fn load_sized(
             while let Some(part) = jobs.get(next.fetch_add(1, Ordering::Relaxed) as usize) {
                 let random = TerminalRandom::new(seed ^ part.seed(), constants);
                 let (connection, text) = (connection.as_mut(), String::new());
-                Loader { connection, random, size, progress: &progress, text, rows: 0 }.part(*part).await?;
+                Loader { connection, random, size, progress: &progress, text, rows: 0 }.load_part(*part).await?;
             }
             Ok::<(), TargetError>(())
         });
@@ -105,29 +105,29 @@ pub async fn analyze(target: &dyn Target) -> Result<(), TargetError> {
 
 /// A piece of the load that one connection does alone.
 #[derive(Debug, Clone, Copy)]
-enum Part {
+enum LoadPart {
     Items,
     Warehouse(i64),
     Stock(i64),
     District(i64, i64),
 }
 
-impl Part {
+impl LoadPart {
     fn seed(self) -> u64 {
         match self {
-            Part::Items => 1 << 40,
-            Part::Warehouse(w) => (2 << 40) + w as u64,
-            Part::Stock(w) => (3 << 40) + w as u64,
-            Part::District(w, d) => (4 << 40) + (w * 16 + d) as u64,
+            LoadPart::Items => 1 << 40,
+            LoadPart::Warehouse(w) => (2 << 40) + w as u64,
+            LoadPart::Stock(w) => (3 << 40) + w as u64,
+            LoadPart::District(w, d) => (4 << 40) + (w * 16 + d) as u64,
         }
     }
 }
 
-fn parts(warehouses: i64) -> Vec<Part> {
-    let mut parts = vec![Part::Items];
+fn load_parts(warehouses: i64) -> Vec<LoadPart> {
+    let mut parts = vec![LoadPart::Items];
     for w in 1..=warehouses {
-        parts.extend([Part::Warehouse(w), Part::Stock(w)]);
-        parts.extend((1..=10).map(|d| Part::District(w, d)));
+        parts.extend([LoadPart::Warehouse(w), LoadPart::Stock(w)]);
+        parts.extend((1..=10).map(|d| LoadPart::District(w, d)));
     }
     parts
 }
@@ -142,14 +142,14 @@ struct Loader<'a> {
 }
 
 impl Loader<'_> {
-    async fn part(mut self, part: Part) -> Result<(), TargetError> {
+    async fn load_part(mut self, part: LoadPart) -> Result<(), TargetError> {
         match part {
-            Part::Items => self.items().await,
-            Part::Warehouse(w) => self.warehouse(w).await,
-            Part::Stock(w) => self.stock(w).await,
-            Part::District(w, d) => {
-                self.customers(w, d).await?;
-                self.orders(w, d).await
+            LoadPart::Items => self.load_items().await,
+            LoadPart::Warehouse(w) => self.load_warehouse(w).await,
+            LoadPart::Stock(w) => self.load_stock(w).await,
+            LoadPart::District(w, d) => {
+                self.load_customers(w, d).await?;
+                self.load_orders(w, d).await
             }
         }
     }
@@ -167,7 +167,7 @@ impl Loader<'_> {
 
     /// Sends the statement if it is large enough.
     async fn send(&mut self) -> Result<(), TargetError> {
-        if self.text.len() >= STATEMENT_BYTES { self.flush().await } else { Ok(()) }
+        if self.text.len() >= INSERT_BATCH_BYTES { self.flush().await } else { Ok(()) }
     }
 
     async fn flush(&mut self) -> Result<(), TargetError> {
@@ -180,7 +180,7 @@ impl Loader<'_> {
         Ok(())
     }
 
-    async fn items(&mut self) -> Result<(), TargetError> {
+    async fn load_items(&mut self) -> Result<(), TargetError> {
         for i in 1..=self.size.items {
             let (image, name) = (self.random.uniform(1, 10_000), self.random.text(14, 24));
             let (price, data) = (self.random.uniform(100, 10_000), self.random.data());
@@ -191,20 +191,20 @@ impl Loader<'_> {
         self.flush().await
     }
 
-    fn address(&mut self) -> String {
+    fn random_address(&mut self) -> String {
         let r = &mut self.random;
         let (s1, s2, city) = (r.text(10, 20), r.text(10, 20), r.text(10, 20));
         format!("'{s1}','{s2}','{city}','{}','{}'", r.text(2, 2), r.zip())
     }
 
-    async fn warehouse(&mut self, w: i64) -> Result<(), TargetError> {
-        let (name, address) = (self.random.text(6, 10), self.address());
+    async fn load_warehouse(&mut self, w: i64) -> Result<(), TargetError> {
+        let (name, address) = (self.random.text(6, 10), self.random_address());
         let tax = self.random.uniform(0, 2000);
         self.add("warehouse", format_args!("({w},'{name}',{address},0.{tax:04},300000.00)"));
         self.send().await?;
         self.flush().await?;
         for d in 1..=10 {
-            let (name, address) = (self.random.text(6, 10), self.address());
+            let (name, address) = (self.random.text(6, 10), self.random_address());
             let tax = self.random.uniform(0, 2000);
             let next = self.size.customers + 1;
             self.add("district", format_args!("({d},{w},'{name}',{address},0.{tax:04},30000.00,{next})"));
@@ -213,7 +213,7 @@ impl Loader<'_> {
         self.flush().await
     }
 
-    async fn stock(&mut self, w: i64) -> Result<(), TargetError> {
+    async fn load_stock(&mut self, w: i64) -> Result<(), TargetError> {
         for i in 1..=self.size.items {
             let quantity = self.random.uniform(10, 100);
             let mut districts = String::with_capacity(280);
@@ -227,13 +227,13 @@ impl Loader<'_> {
         self.flush().await
     }
 
-    async fn customers(&mut self, w: i64, d: i64) -> Result<(), TargetError> {
+    async fn load_customers(&mut self, w: i64, d: i64) -> Result<(), TargetError> {
         for c in 1..=self.size.customers {
             // The first thousand customers carry every last name once (clause 4.3.3.1).
             let last = if c <= 1000 { last_name(c - 1) } else { self.random.last_name() };
-            let (first, address) = (self.random.text(8, 16), self.address());
+            let (first, address) = (self.random.text(8, 16), self.random_address());
             let (phone, discount) = (self.random.digits(16, 16), self.random.uniform(0, 5000));
-            let credit = if self.random.percent(10) { "BC" } else { "GC" };
+            let credit = if self.random.percent_chance(10) { "BC" } else { "GC" };
             let data = self.random.text(300, 500);
             self.add(
                 "customer",
@@ -253,8 +253,8 @@ impl Loader<'_> {
         self.flush().await
     }
 
-    async fn orders(&mut self, w: i64, d: i64) -> Result<(), TargetError> {
-        let (orders, delivered) = (self.size.customers, self.size.delivered());
+    async fn load_orders(&mut self, w: i64, d: i64) -> Result<(), TargetError> {
+        let (orders, delivered) = (self.size.customers, self.size.delivered_orders());
         let mut customers: Vec<i64> = (1..=orders).collect();
         self.random.shuffle(&mut customers);
         let counts: Vec<i64> = (0..orders).map(|_| self.random.uniform(5, 15)).collect();

@@ -21,9 +21,9 @@ pub(crate) mod transactions;
 
 pub use check::{ConsistencyCondition, TransactionCounts, check};
 pub(crate) use load::{Cardinalities, load_sized};
-pub use load::{LoadProgress, analyze, load, load_as};
-pub use report::{Report, TypeReport};
-pub use run::{LiveCounters, LiveType, RunResults, run, run_procedures};
+pub use load::{LoadProgress, analyze, load, load_with_layout};
+pub use report::{Report, TransactionTypeReport};
+pub use run::{LiveCounters, LiveTypeCounters, RunResults, run, run_procedures};
 pub use schema::{SchemaLayout, TABLES};
 pub use transactions::TransactionKind;
 

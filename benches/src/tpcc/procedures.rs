@@ -6,7 +6,7 @@ use crate::target::Param::{self, Int, Null, Text, Time};
 use crate::target::{Connection, Decimal, TargetError};
 
 /// The SQLSTATE with which a new order refuses an unused item number.
-const RAISED: &str = "P0001";
+const RAISE_EXCEPTION_SQLSTATE: &str = "P0001";
 
 /// Creates or replaces the procedures.
 pub async fn create(connection: &mut dyn Connection) -> Result<(), TargetError> {
@@ -33,11 +33,11 @@ pub async fn call(
             (&sql::CALL_NEW_ORDER, vec![Int(*w), Int(*d), Int(*c), items, suppliers, quantities, Time(now)])
         }
         TransactionInput::Payment { w, d, c_w, c_d, customer, cents } => {
-            let ([id, name], amount) = (named(customer), Param::Decimal(Decimal::cents(*cents)));
+            let ([id, name], amount) = (customer_params(customer), Param::Decimal(Decimal::cents(*cents)));
             (&sql::CALL_PAYMENT, vec![Int(*w), Int(*d), Int(*c_w), Int(*c_d), id, name, amount, Time(now)])
         }
         TransactionInput::OrderStatus { w, d, customer } => {
-            (&sql::CALL_ORDER_STATUS, [[Int(*w), Int(*d)], named(customer)].concat())
+            (&sql::CALL_ORDER_STATUS, [[Int(*w), Int(*d)], customer_params(customer)].concat())
         }
         TransactionInput::Delivery { w, carrier } => (&sql::CALL_DELIVERY, vec![Int(*w), Int(*carrier), Time(now)]),
         TransactionInput::StockLevel { w, d, threshold } => {
@@ -49,7 +49,9 @@ pub async fn call(
             Ok(TransactionOutcome::Committed { delivered: rows.first().map_or(0, |row| row[0].int() as u32) })
         }
         (Ok(_), _) => Ok(TransactionOutcome::Committed { delivered: 0 }),
-        (Err(error), TransactionInput::NewOrder { rollback: true, .. }) if error.sqlstate == RAISED => {
+        (Err(error), TransactionInput::NewOrder { rollback: true, .. })
+            if error.sqlstate == RAISE_EXCEPTION_SQLSTATE =>
+        {
             Ok(TransactionOutcome::RolledBack)
         }
         (Err(error), _) => Err(error),
@@ -57,7 +59,7 @@ pub async fn call(
 }
 
 /// The number and the last name of a customer, of which one is NULL.
-fn named(customer: &CustomerSelector) -> [Param; 2] {
+fn customer_params(customer: &CustomerSelector) -> [Param; 2] {
     match customer {
         CustomerSelector::Id(id) => [Int(*id), Null],
         CustomerSelector::Name(name) => [Null, Text(name.clone())],

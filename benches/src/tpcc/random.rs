@@ -63,12 +63,12 @@ impl TerminalRandom {
     }
 
     /// True with a chance of `percent` in 100.
-    pub fn percent(&mut self, percent: i64) -> bool {
+    pub fn percent_chance(&mut self, percent: i64) -> bool {
         self.uniform(1, 100) <= percent
     }
 
     /// Uniform in `0..1`.
-    pub fn unit(&mut self) -> f64 {
+    pub fn unit_interval(&mut self) -> f64 {
         self.rng.random()
     }
 
@@ -115,7 +115,7 @@ impl TerminalRandom {
     /// Item and stock data: 26..=50 characters, 10 % of them with "ORIGINAL" inside.
     pub fn data(&mut self) -> String {
         let mut data = self.text(26, 50);
-        if self.percent(10) {
+        if self.percent_chance(10) {
             let at = self.uniform(0, data.len() as i64 - 8) as usize;
             data.replace_range(at..at + 8, "ORIGINAL");
         }

@@ -28,7 +28,7 @@ pub struct Report {
     /// Retried attempts as a share of all attempts.
     pub abort_share: f64,
     /// By transaction type.
-    pub types: Vec<TypeReport>,
+    pub types: Vec<TransactionTypeReport>,
     /// Retried failures by SQLSTATE.
     pub retried: BTreeMap<String, u64>,
     /// COMMITs with unknown outcome.
@@ -47,7 +47,7 @@ pub struct Report {
 
 /// One line of the table; latencies in milliseconds.
 #[derive(Debug, Clone, Serialize)]
-pub struct TypeReport {
+pub struct TransactionTypeReport {
     /// The type.
     pub name: &'static str,
     /// Transactions that committed.
@@ -96,7 +96,7 @@ impl Report {
             seconds: results.seconds,
             nopm: results.new_orders_per_minute(),
             abort_share: results.abort_share(),
-            types: types(results),
+            types: type_reports(results),
             retried: results.retried.clone(),
             ambiguous: results.ambiguous,
             conditions: Vec::new(),
@@ -121,8 +121,13 @@ impl Report {
 
     fn judge_latency(&mut self) {
         for (kind, of) in TransactionKind::ALL.into_iter().zip(&self.types) {
-            if of.p90 > kind.limit_seconds() * 1000.0 {
-                self.failures.push(format!("{}: p90 {:.0} ms is above {} s", of.name, of.p90, kind.limit_seconds()));
+            if of.p90 > kind.p90_limit_seconds() * 1000.0 {
+                self.failures.push(format!(
+                    "{}: p90 {:.0} ms is above {} s",
+                    of.name,
+                    of.p90,
+                    kind.p90_limit_seconds()
+                ));
             }
         }
     }
@@ -155,7 +160,7 @@ impl Report {
     }
 }
 
-fn types(results: &RunResults) -> Vec<TypeReport> {
+fn type_reports(results: &RunResults) -> Vec<TransactionTypeReport> {
     let total: u64 = results.types.iter().map(|of| of.committed + of.rolled_back).sum();
     TransactionKind::ALL
         .into_iter()
@@ -163,7 +168,7 @@ fn types(results: &RunResults) -> Vec<TypeReport> {
         .map(|(kind, of)| {
             let done = of.committed + of.rolled_back;
             let at = |quantile: f64| of.latency.value_at_quantile(quantile) as f64 / 1000.0;
-            TypeReport {
+            TransactionTypeReport {
                 name: kind.name(),
                 count: of.committed,
                 mix: done as f64 * 100.0 / total.max(1) as f64,

@@ -12,11 +12,11 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// Microseconds between 1970-01-01 and 2000-01-01.
-const EPOCH_2000: u64 = 946_684_800_000_000;
+const EPOCH_2000_UNIX_MICROS: u64 = 946_684_800_000_000;
 
 /// The results of one type of transaction.
 #[derive(Debug, Clone)]
-pub struct TypeResults {
+pub struct TransactionTypeResults {
     /// Latencies of committed and rolled back executions, microseconds.
     pub latency: Histogram<u64>,
     pub committed: u64,
@@ -32,7 +32,7 @@ pub struct TypeResults {
 #[derive(Debug, Clone)]
 pub struct RunResults {
     /// By type, in the order of [`TransactionKind::ALL`].
-    pub types: Vec<TypeResults>,
+    pub types: Vec<TransactionTypeResults>,
     /// Retried failures by SQLSTATE.
     pub retried: BTreeMap<String, u64>,
     /// COMMITs whose outcome is unknown.
@@ -50,13 +50,13 @@ pub struct RunResults {
 /// Counters of a run in progress, for a display.
 #[derive(Debug, Default)]
 pub struct LiveCounters {
-    types: [LiveType; 5],
+    types: [LiveTypeCounters; 5],
     stop: AtomicBool,
 }
 
 /// Counters of one type.
 #[derive(Debug, Default)]
-pub struct LiveType {
+pub struct LiveTypeCounters {
     /// Committed so far.
     pub committed: AtomicU64,
     /// Retried so far.
@@ -69,7 +69,7 @@ pub struct LiveType {
 
 impl LiveCounters {
     /// Counters by type, in the order of [`TransactionKind::ALL`].
-    pub fn types(&self) -> &[LiveType; 5] {
+    pub fn types(&self) -> &[LiveTypeCounters; 5] {
         &self.types
     }
 
@@ -79,18 +79,18 @@ impl LiveCounters {
     }
 }
 
-impl TypeResults {
-    fn new() -> Result<TypeResults, TargetError> {
+impl TransactionTypeResults {
+    fn new() -> Result<TransactionTypeResults, TargetError> {
         let latency = Histogram::new_with_bounds(1, 3_600_000_000, 3)
             .map_err(|error| TargetError::new("XX000", error.to_string()))?;
-        Ok(TypeResults { latency, committed: 0, rolled_back: 0, retries: 0, errors: BTreeMap::new() })
+        Ok(TransactionTypeResults { latency, committed: 0, rolled_back: 0, retries: 0, errors: BTreeMap::new() })
     }
 }
 
 impl RunResults {
     fn new() -> Result<RunResults, TargetError> {
         Ok(RunResults {
-            types: (0..TransactionKind::ALL.len()).map(|_| TypeResults::new()).collect::<Result<_, _>>()?,
+            types: (0..TransactionKind::ALL.len()).map(|_| TransactionTypeResults::new()).collect::<Result<_, _>>()?,
             retried: BTreeMap::new(),
             ambiguous: 0,
             seconds: 0.0,
@@ -187,11 +187,11 @@ async fn run_terminals(
                 live: &live,
                 deck: Vec::new(),
                 calls,
-                wall_base: wall.saturating_sub(EPOCH_2000) as i64,
+                wall_base: wall.saturating_sub(EPOCH_2000_UNIX_MICROS) as i64,
                 start,
                 measure,
             };
-            terminal.until(end).await
+            terminal.run_until(end).await
         });
     }
     let mut results = RunResults::new()?;
@@ -244,10 +244,10 @@ async fn pause(time: Duration) {
 }
 
 impl Terminal<'_> {
-    async fn until(mut self, end: Instant) -> Result<RunResults, TargetError> {
+    async fn run_until(mut self, end: Instant) -> Result<RunResults, TargetError> {
         while Instant::now() < end && !self.live.stop.load(Ordering::Relaxed) {
             let kind = self.next_kind();
-            let (keying, think) = self.pace(kind);
+            let (keying, think) = self.keying_and_think_times(kind);
             pause(keying).await;
             let input = TransactionInput::draw(kind, self.home, self.options.warehouses, &mut self.random);
             self.execute(kind, &input).await?;
@@ -268,11 +268,11 @@ impl Terminal<'_> {
         self.deck.pop().unwrap_or(TransactionKind::NewOrder)
     }
 
-    fn pace(&mut self, kind: TransactionKind) -> (Duration, Duration) {
+    fn keying_and_think_times(&mut self, kind: TransactionKind) -> (Duration, Duration) {
         let TerminalPacing::Factor(factor) = self.options.pace else { return (Duration::ZERO, Duration::ZERO) };
         let (keying, mean) = kind.pace_seconds();
         // Negative exponential, cut at ten times the mean (clause 5.2.5.4).
-        let think = (-self.random.unit().max(1e-5).ln() * mean).min(10.0 * mean);
+        let think = (-self.random.unit_interval().max(1e-5).ln() * mean).min(10.0 * mean);
         (Duration::from_secs_f64(keying * factor), Duration::from_secs_f64(think * factor))
     }
 
@@ -289,7 +289,7 @@ impl Terminal<'_> {
             };
             match done {
                 Ok(done) => {
-                    self.count(kind, done, began);
+                    self.record_outcome(kind, done, began);
                     break;
                 }
                 Err(error) if error.is_retryable() && tries < self.options.retry_budget => {
@@ -312,7 +312,7 @@ impl Terminal<'_> {
         Ok(())
     }
 
-    fn count(&mut self, kind: TransactionKind, done: TransactionOutcome, began: Instant) {
+    fn record_outcome(&mut self, kind: TransactionKind, done: TransactionOutcome, began: Instant) {
         let latency = began.elapsed().as_micros() as u64;
         if let TransactionOutcome::Committed { delivered } = done {
             self.results.all_deliveries += u64::from(delivered);

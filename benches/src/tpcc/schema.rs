@@ -7,7 +7,7 @@ pub const TABLES: [&str; 9] =
     ["warehouse", "district", "customer", "history", "orders", "new_order", "item", "stock", "order_line"];
 
 /// The column of the warehouse in each of [`TABLES`].
-const WAREHOUSE: [Option<&str>; 9] = [
+const WAREHOUSE_COLUMNS: [Option<&str>; 9] = [
     Some("w_id"),
     Some("d_w_id"),
     Some("c_w_id"),
@@ -30,7 +30,7 @@ pub enum SchemaLayout {
     Partitioned,
 }
 
-const CREATE: [&str; 9] = [
+const CREATE_TABLES: [&str; 9] = [
     "CREATE TABLE warehouse (w_id INT NOT NULL, w_name VARCHAR(10), w_street_1 VARCHAR(20), w_street_2 VARCHAR(20), \
      w_city VARCHAR(20), w_state CHAR(2), w_zip CHAR(9), w_tax DECIMAL(4,4), w_ytd DECIMAL(12,2), PRIMARY KEY (w_id))",
     "CREATE TABLE district (d_id INT NOT NULL, d_w_id INT NOT NULL, d_name VARCHAR(10), d_street_1 VARCHAR(20), \
@@ -85,8 +85,8 @@ pub async fn create(connection: &mut dyn Connection, layout: SchemaLayout, wareh
     for table in TABLES.iter().rev() {
         connection.batch(&format!("DROP TABLE IF EXISTS {table} CASCADE")).await?;
     }
-    let keys = WAREHOUSE.map(|column| column.filter(|_| layout == SchemaLayout::Partitioned));
-    for (statement, key) in CREATE.iter().zip(keys) {
+    let keys = WAREHOUSE_COLUMNS.map(|column| column.filter(|_| layout == SchemaLayout::Partitioned));
+    for (statement, key) in CREATE_TABLES.iter().zip(keys) {
         let partitioning = key.map(|column| format!(" PARTITION BY LIST ({column})")).unwrap_or_default();
         connection.batch(&format!("{statement}{partitioning}")).await?;
     }

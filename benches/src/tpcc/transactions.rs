@@ -1,7 +1,7 @@
 //! The five transactions (clauses 2.4 to 2.8): inputs drawn once, so that a retry repeats the same work.
 
 use super::random::TerminalRandom;
-use super::statements::{self as sql, stock_of};
+use super::statements::{self as sql, stock_query};
 use crate::target::{Cell, Connection, Decimal, Isolation, Param, Row, Statement, TargetError};
 
 /// A number that no item has.
@@ -44,7 +44,7 @@ impl TransactionKind {
     }
 
     /// Limit on the 90th percentile, seconds (clause 5.2.5.3).
-    pub fn limit_seconds(self) -> f64 {
+    pub fn p90_limit_seconds(self) -> f64 {
         if self == TransactionKind::StockLevel { 20.0 } else { 5.0 }
     }
 
@@ -111,11 +111,12 @@ impl TransactionInput {
             TransactionKind::NewOrder => {
                 let count = random.uniform(5, 15);
                 let lines = (0..count).map(|_| OrderLine::draw(w, warehouses, random)).collect();
-                TransactionInput::NewOrder { w, d, c: random.customer(), lines, rollback: random.percent(1) }
+                TransactionInput::NewOrder { w, d, c: random.customer(), lines, rollback: random.percent_chance(1) }
             }
             TransactionKind::Payment => {
-                let remote = warehouses > 1 && random.percent(15);
-                let (c_w, c_d) = if remote { (other(w, warehouses, random), random.uniform(1, 10)) } else { (w, d) };
+                let remote = warehouses > 1 && random.percent_chance(15);
+                let (c_w, c_d) =
+                    if remote { (remote_warehouse(w, warehouses, random), random.uniform(1, 10)) } else { (w, d) };
                 let customer = CustomerSelector::draw(random);
                 TransactionInput::Payment { w, d, c_w, c_d, customer, cents: random.uniform(100, 500_000) }
             }
@@ -130,7 +131,7 @@ impl TransactionInput {
 
 impl CustomerSelector {
     fn draw(random: &mut TerminalRandom) -> CustomerSelector {
-        if random.percent(60) {
+        if random.percent_chance(60) {
             CustomerSelector::Name(random.last_name())
         } else {
             CustomerSelector::Id(random.customer())
@@ -140,14 +141,14 @@ impl CustomerSelector {
 
 impl OrderLine {
     fn draw(w: i64, warehouses: i64, random: &mut TerminalRandom) -> OrderLine {
-        let remote = warehouses > 1 && random.percent(1);
-        let supplier = if remote { other(w, warehouses, random) } else { w };
+        let remote = warehouses > 1 && random.percent_chance(1);
+        let supplier = if remote { remote_warehouse(w, warehouses, random) } else { w };
         OrderLine { item: random.item(), supplier, quantity: random.uniform(1, 10) }
     }
 }
 
 /// Any warehouse but `w`.
-pub fn other(w: i64, warehouses: i64, random: &mut TerminalRandom) -> i64 {
+pub fn remote_warehouse(w: i64, warehouses: i64, random: &mut TerminalRandom) -> i64 {
     let other = random.uniform(1, warehouses - 1);
     if other >= w { other + 1 } else { other }
 }
@@ -167,7 +168,7 @@ use Param::{Int, Text, Time};
 impl TransactionAttempt<'_> {
     /// Runs `input` once. After an error the caller rolls back.
     pub async fn run(&mut self, input: &TransactionInput) -> Result<TransactionOutcome, TargetError> {
-        self.connection.batch(self.isolation.begin()).await?;
+        self.connection.batch(self.isolation.begin_sql()).await?;
         let done = match input {
             TransactionInput::NewOrder { w, d, c, lines, rollback } => {
                 self.new_order(*w, *d, *c, lines, *rollback).await?
@@ -234,7 +235,7 @@ impl TransactionAttempt<'_> {
         line: &OrderLine,
         price: f64,
     ) -> Result<f64, TargetError> {
-        let stock = self.one(stock_of(d), &[Int(line.item), Int(line.supplier)]).await?;
+        let stock = self.one(stock_query(d), &[Int(line.item), Int(line.supplier)]).await?;
         let left = stock[0].int() - line.quantity;
         let left = if left >= 10 { left } else { left + 91 };
         let remote = i64::from(line.supplier != w);
@@ -257,7 +258,7 @@ impl TransactionAttempt<'_> {
     }
 
     /// The customer's number; among several with the same last name, the middle one by first name (clause 2.5.2.2).
-    async fn customer(&mut self, w: i64, d: i64, customer: &CustomerSelector) -> Result<i64, TargetError> {
+    async fn resolve_customer_id(&mut self, w: i64, d: i64, customer: &CustomerSelector) -> Result<i64, TargetError> {
         let name = match customer {
             CustomerSelector::Id(id) => return Ok(*id),
             CustomerSelector::Name(name) => name,
@@ -281,7 +282,7 @@ impl TransactionAttempt<'_> {
         let warehouse = self.one(&sql::WAREHOUSE_ADDRESS, &[Int(w)]).await?;
         self.connection.run(&sql::DISTRICT_PAY, &[Int(w), Int(d), amount.clone()]).await?;
         let district = self.one(&sql::DISTRICT_ADDRESS, &[Int(w), Int(d)]).await?;
-        let c = self.customer(c_w, c_d, customer).await?;
+        let c = self.resolve_customer_id(c_w, c_d, customer).await?;
         let key = [Int(c_w), Int(c_d), Int(c)];
         let row = self.one(&sql::CUSTOMER_PAY_READ, &key).await?;
         let [a, b, e] = key.clone();
@@ -305,7 +306,7 @@ impl TransactionAttempt<'_> {
         d: i64,
         customer: &CustomerSelector,
     ) -> Result<TransactionOutcome, TargetError> {
-        let c = self.customer(w, d, customer).await?;
+        let c = self.resolve_customer_id(w, d, customer).await?;
         self.one(&sql::CUSTOMER_STATUS, &[Int(w), Int(d), Int(c)]).await?;
         let order = self.one(&sql::LAST_ORDER, &[Int(w), Int(d), Int(c)]).await?;
         self.connection.run(&sql::ORDER_LINES, &[Int(w), Int(d), Int(order[0].int())]).await?;

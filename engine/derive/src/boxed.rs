@@ -43,7 +43,7 @@ pub fn expand(function: UnparsedFunction) -> syn::Result<TokenStream> {
         return Err(syn::Error::new_spanned(signature.fn_token, "`boxed` needs an async function"));
     }
     let lifetime = shared_lifetime(&mut signature);
-    for elided in signature.inputs.iter_mut().flat_map(borrows) {
+    for elided in signature.inputs.iter_mut().flat_map(argument_lifetimes) {
         elided.get_or_insert_with(|| lifetime.clone());
     }
     let output = match &signature.output {
@@ -66,7 +66,7 @@ fn shared_lifetime(signature: &mut Signature) -> Lifetime {
     if let Some(declared) = signature.generics.lifetimes().next() {
         return declared.lifetime.clone();
     }
-    if signature.inputs.iter_mut().all(|argument| borrows(argument).is_empty()) {
+    if signature.inputs.iter_mut().all(|argument| argument_lifetimes(argument).is_empty()) {
         return parse_quote!('static);
     }
     signature.generics.params.insert(0, parse_quote!('call));
@@ -74,23 +74,23 @@ fn shared_lifetime(signature: &mut Signature) -> Lifetime {
 }
 
 /// The places for the lifetimes of an argument's outermost references.
-fn borrows(argument: &mut FnArg) -> Vec<&mut Option<Lifetime>> {
+fn argument_lifetimes(argument: &mut FnArg) -> Vec<&mut Option<Lifetime>> {
     match argument {
         FnArg::Receiver(Receiver { reference: Some((_, lifetime)), .. }) => vec![lifetime],
-        FnArg::Receiver(Receiver { ty, .. }) | FnArg::Typed(PatType { ty, .. }) => borrows_in(ty),
+        FnArg::Receiver(Receiver { ty, .. }) | FnArg::Typed(PatType { ty, .. }) => reference_lifetimes(ty),
     }
 }
 
 /// Lifetimes behind a reference stay distinct: they outlive it anyway, and behind `&mut` they cannot be shortened.
-fn borrows_in(ty: &mut Type) -> Vec<&mut Option<Lifetime>> {
+fn reference_lifetimes(ty: &mut Type) -> Vec<&mut Option<Lifetime>> {
     match ty {
         Type::Reference(reference) => vec![&mut reference.lifetime],
-        Type::Tuple(tuple) => tuple.elems.iter_mut().flat_map(borrows_in).collect(),
+        Type::Tuple(tuple) => tuple.elems.iter_mut().flat_map(reference_lifetimes).collect(),
         Type::Path(named) => {
             let last = named.path.segments.last_mut().map(|segment| &mut segment.arguments);
             let Some(PathArguments::AngleBracketed(generic)) = last else { return Vec::new() };
             let nested = generic.args.iter_mut().flat_map(|argument| match argument {
-                GenericArgument::Type(ty) => borrows_in(ty),
+                GenericArgument::Type(ty) => reference_lifetimes(ty),
                 _ => Vec::new(),
             });
             nested.collect()

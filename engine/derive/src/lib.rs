@@ -66,7 +66,7 @@ pub fn derive_send_sync(input: TokenStream) -> TokenStream {
 }
 
 /// The value of `#[quorate(key = "...")]`; any other key is an error.
-fn option(attributes: &[Attribute], key: &str) -> syn::Result<Option<LitStr>> {
+fn attribute_value(attributes: &[Attribute], key: &str) -> syn::Result<Option<LitStr>> {
     let mut found = None;
     for attribute in attributes.iter().filter(|attribute| attribute.path().is_ident("quorate")) {
         attribute.parse_nested_meta(|meta| {

@@ -1,6 +1,6 @@
 //! `FromRow` for structs.
 
-use crate::option;
+use crate::attribute_value;
 use proc_macro2::TokenStream as Tokens;
 use quote::quote;
 use syn::ext::IdentExt as _;
@@ -11,7 +11,7 @@ pub(crate) fn expand(input: &DeriveInput) -> syn::Result<Tokens> {
         return Err(syn::Error::new_spanned(&input.ident, "FromRow can be derived for structs only"));
     };
     let (resolve, build) = match &data.fields {
-        Fields::Named(fields) => named(fields.named.iter())?,
+        Fields::Named(fields) => by_field_name(fields.named.iter())?,
         Fields::Unnamed(fields) => by_position(fields.unnamed.len()),
         Fields::Unit => by_position(0),
     };
@@ -37,7 +37,7 @@ pub(crate) fn expand(input: &DeriveInput) -> syn::Result<Tokens> {
     })
 }
 
-fn named<'a>(fields: impl Iterator<Item = &'a Field> + Clone) -> syn::Result<(Tokens, Tokens)> {
+fn by_field_name<'a>(fields: impl Iterator<Item = &'a Field> + Clone) -> syn::Result<(Tokens, Tokens)> {
     let columns = fields.clone().map(column_name).collect::<syn::Result<Vec<String>>>()?;
     let idents = fields.map(|field| &field.ident);
     let positions = 0..columns.len();
@@ -56,7 +56,7 @@ fn by_position(count: usize) -> (Tokens, Tokens) {
 
 /// The column of a named field.
 fn column_name(field: &Field) -> syn::Result<String> {
-    let renamed = option(&field.attrs, "rename")?.map(|name| name.value());
+    let renamed = attribute_value(&field.attrs, "rename")?.map(|name| name.value());
     let name = renamed.or_else(|| field.ident.as_ref().map(|ident| ident.unraw().to_string()));
     name.ok_or_else(|| syn::Error::new_spanned(field, "the field has no name"))
 }

@@ -1,6 +1,6 @@
 //! `FromValue` and `IntoValue` for enums and for structs around one value.
 
-use crate::option;
+use crate::attribute_value;
 use heck::{ToKebabCase as _, ToLowerCamelCase as _, ToShoutySnakeCase as _, ToSnakeCase as _};
 use proc_macro2::TokenStream as Tokens;
 use quote::quote;
@@ -10,7 +10,7 @@ use syn::{Data, DataEnum, DeriveInput, Error, Fields, Ident, LitStr, Type};
 const INTEGERS: [&str; 10] = ["i8", "i16", "i32", "i64", "isize", "u8", "u16", "u32", "u64", "usize"];
 
 /// How values of a type are stored.
-enum Shape<'a> {
+enum ValueRepresentation<'a> {
     /// Variants and their texts.
     Labels(Vec<&'a Ident>, Vec<String>),
     /// Variants and the type of their discriminants.
@@ -21,8 +21,8 @@ enum Shape<'a> {
 
 pub(crate) fn from_value(input: &DeriveInput) -> syn::Result<Tokens> {
     let option = quote!(::std::option::Option);
-    let body = match shape(input)? {
-        Shape::Labels(variants, labels) => quote! {
+    let body = match representation_of(input)? {
+        ValueRepresentation::Labels(variants, labels) => quote! {
             let label = match &value {
                 ::quorate::Value::Bpchar(padded) => padded.trim_end_matches(' '),
                 other => other.as_str()?,
@@ -32,13 +32,13 @@ pub(crate) fn from_value(input: &DeriveInput) -> syn::Result<Tokens> {
                 _ => #option::None,
             }
         },
-        Shape::Numbers(variants, integer) => quote! {
+        ValueRepresentation::Numbers(variants, integer) => quote! {
             match <#integer as ::quorate::FromValue>::from_value(value)? {
                 #(number if number == Self::#variants as #integer => #option::Some(Self::#variants),)*
                 _ => #option::None,
             }
         },
-        Shape::Wrapper(inner) => quote!(<#inner as ::quorate::FromValue>::from_value(value).map(Self)),
+        ValueRepresentation::Wrapper(inner) => quote!(<#inner as ::quorate::FromValue>::from_value(value).map(Self)),
     };
     let (name, shown) = (&input.ident, input.ident.to_string());
     let (generics, arguments, bounds) = input.generics.split_for_impl();
@@ -54,10 +54,12 @@ pub(crate) fn from_value(input: &DeriveInput) -> syn::Result<Tokens> {
 }
 
 pub(crate) fn into_value(input: &DeriveInput) -> syn::Result<Tokens> {
-    let (stored, value) = match shape(input)? {
-        Shape::Labels(variants, labels) => (quote!(&str), quote!(match self { #(Self::#variants => #labels,)* })),
-        Shape::Numbers(_, integer) => (quote!(#integer), quote!(self as #integer)),
-        Shape::Wrapper(inner) => (quote!(#inner), quote!(self.0)),
+    let (stored, value) = match representation_of(input)? {
+        ValueRepresentation::Labels(variants, labels) => {
+            (quote!(&str), quote!(match self { #(Self::#variants => #labels,)* }))
+        }
+        ValueRepresentation::Numbers(_, integer) => (quote!(#integer), quote!(self as #integer)),
+        ValueRepresentation::Wrapper(inner) => (quote!(#inner), quote!(self.0)),
     };
     let name = &input.ident;
     let (generics, arguments, bounds) = input.generics.split_for_impl();
@@ -74,12 +76,12 @@ pub(crate) fn into_value(input: &DeriveInput) -> syn::Result<Tokens> {
     })
 }
 
-fn shape(input: &DeriveInput) -> syn::Result<Shape<'_>> {
+fn representation_of(input: &DeriveInput) -> syn::Result<ValueRepresentation<'_>> {
     if let Data::Struct(data) = &input.data
         && let Fields::Unnamed(fields) = &data.fields
         && fields.unnamed.len() == 1
     {
-        return Ok(Shape::Wrapper(&fields.unnamed[0].ty));
+        return Ok(ValueRepresentation::Wrapper(&fields.unnamed[0].ty));
     }
     let Data::Enum(data) = &input.data else {
         return Err(Error::new_spanned(&input.ident, "expected an enum, or a struct with one unnamed field"));
@@ -91,25 +93,25 @@ fn shape(input: &DeriveInput) -> syn::Result<Shape<'_>> {
     let reprs = input.attrs.iter().filter(|attribute| attribute.path().is_ident("repr"));
     let mut reprs = reprs.filter_map(|attribute| attribute.parse_args::<Ident>().ok());
     let Some(integer) = reprs.find(|repr| INTEGERS.iter().any(|integer| repr == integer)) else {
-        return Ok(Shape::Labels(variants, labels(input, data)?));
+        return Ok(ValueRepresentation::Labels(variants, labels(input, data)?));
     };
     let mut attributes = input.attrs.iter().chain(data.variants.iter().flat_map(|variant| &variant.attrs));
     match attributes.find(|attribute| attribute.path().is_ident("quorate")) {
         Some(rename) => {
             Err(Error::new_spanned(rename, "an enum with an integer `repr` is stored as numbers, not names"))
         }
-        None => Ok(Shape::Numbers(variants, integer)),
+        None => Ok(ValueRepresentation::Numbers(variants, integer)),
     }
 }
 
 fn labels(input: &DeriveInput, data: &DataEnum) -> syn::Result<Vec<String>> {
-    let rule = option(&input.attrs, "rename_all")?;
+    let rule = attribute_value(&input.attrs, "rename_all")?;
     let mut labels = Vec::new();
     for variant in &data.variants {
         let name = variant.ident.unraw().to_string();
-        let label = match (option(&variant.attrs, "rename")?, &rule) {
+        let label = match (attribute_value(&variant.attrs, "rename")?, &rule) {
             (Some(label), _) => label.value(),
-            (None, Some(rule)) => in_case(&name, rule)?,
+            (None, Some(rule)) => apply_rename_rule(&name, rule)?,
             (None, None) => name,
         };
         if labels.contains(&label) {
@@ -120,7 +122,7 @@ fn labels(input: &DeriveInput, data: &DataEnum) -> syn::Result<Vec<String>> {
     Ok(labels)
 }
 
-fn in_case(name: &str, rule: &LitStr) -> syn::Result<String> {
+fn apply_rename_rule(name: &str, rule: &LitStr) -> syn::Result<String> {
     Ok(match rule.value().as_str() {
         "lowercase" => name.to_lowercase(),
         "UPPERCASE" => name.to_uppercase(),

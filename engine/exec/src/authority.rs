@@ -5,7 +5,7 @@ use quorate_types::error::{Error, Result, SqlState};
 
 /// The source of the current role.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Authority {
+pub enum RoleSource {
     #[default]
     Session,
     /// An owner's role, which the code cannot change.
@@ -15,21 +15,21 @@ pub enum Authority {
     Restricted(RoleId),
 }
 
-/// [`Authority::Definer`] or [`Authority::Restricted`].
-pub type AuthorityMode = fn(RoleId) -> Authority;
+/// [`RoleSource::Definer`] or [`RoleSource::Restricted`].
+pub type RoleSourceConstructor = fn(RoleId) -> RoleSource;
 
-impl Authority {
+impl RoleSource {
     /// The role that replaces the session's, if any.
     pub fn role(self) -> Option<RoleId> {
         match self {
-            Authority::Session => None,
-            Authority::Definer(role) | Authority::Restricted(role) => Some(role),
+            RoleSource::Session => None,
+            RoleSource::Definer(role) | RoleSource::Restricted(role) => Some(role),
         }
     }
 
     /// Fails in a restricted operation, where code cannot do `action`.
     pub fn refuse_restricted(self, action: &str) -> Result<()> {
-        let Authority::Restricted(_) = self else { return Ok(()) };
+        let RoleSource::Restricted(_) = self else { return Ok(()) };
         let message = format!("cannot {action} within security-restricted operation");
         Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message))
     }

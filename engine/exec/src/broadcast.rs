@@ -32,7 +32,7 @@ pub enum Broadcast {
 
 impl Broadcast {
     /// Sends the message to all reachable nodes, and waits until they have it.
-    pub async fn tell(self, client: &Client) {
+    pub async fn send_to_all_nodes(self, client: &Client) {
         let (letter, id) = match self {
             Broadcast::SequenceSet(id) => (b's', id.0),
             Broadcast::EndSessions(id) => (b'd', id.0),
@@ -41,12 +41,14 @@ impl Broadcast {
             Broadcast::ResetCounters(id) => (b'r', id.0),
             Broadcast::ResetStatements => (b'q', 0),
             Broadcast::Analyzed(id) => (b'A', id.0),
-            Broadcast::Notified(id) => return client.tell_all([&b"N"[..], &id.0.to_be_bytes()].concat()).await,
+            Broadcast::Notified(id) => {
+                return client.broadcast_to_listeners([&b"N"[..], &id.0.to_be_bytes()].concat()).await;
+            }
             Broadcast::Jobs => (b'j', 0),
             Broadcast::SequenceChanging(id) => (b'S', id.0),
             Broadcast::Subscriptions => (b'u', 0),
         };
-        client.tell_all([&[letter][..], &id.to_be_bytes()].concat()).await;
+        client.broadcast_to_listeners([&[letter][..], &id.to_be_bytes()].concat()).await;
     }
 
     /// `None` for a broadcast of a later release.

@@ -48,7 +48,7 @@ impl RowChange {
     }
 
     /// Whether the values at these positions stay unchanged.
-    pub(super) fn keeps(&self, places: &[usize]) -> bool {
+    pub(super) fn leaves_unchanged(&self, places: &[usize]) -> bool {
         matches!(self, RowChange::Update { old, new } if places.iter().all(|place| old[*place] == new[*place]))
     }
 }

@@ -9,7 +9,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 /// A condition that fails for so many rows of a sample is not tried further.
-const MAX_ERRORS: usize = 16;
+const MAX_SAMPLE_ERRORS: usize = 16;
 
 /// Evaluates with an environment of its own, which no statement runs in.
 pub struct EstimateEvaluator(RefCell<Env>);
@@ -20,7 +20,7 @@ impl EstimateEvaluator {
     }
 
     /// An evaluator without parameters in the session of a running statement.
-    pub(crate) fn beside(env: &Env) -> EstimateEvaluator {
+    pub(crate) fn for_session_of(env: &Env) -> EstimateEvaluator {
         EstimateEvaluator::new(Env::new(
             Vec::new(),
             env.types.clone(),
@@ -31,7 +31,7 @@ impl EstimateEvaluator {
     }
 
     /// All that the optimizer estimates with, in the session of this evaluator.
-    pub fn into_knowledge(self) -> EstimateInputs {
+    pub fn into_estimate_inputs(self) -> EstimateInputs {
         let source = self.0.borrow().facts.state.statistics.node.clone();
         EstimateInputs { source: Some(source), evaluator: Some(Rc::new(self)) }
     }
@@ -55,7 +55,7 @@ impl ConstantEvaluator for EstimateEvaluator {
             for row in rows {
                 match env.holds(condition, row) {
                     Ok(holds) => passed += usize::from(holds),
-                    Err(_) if failed + 1 == MAX_ERRORS.min(rows.len()) => return None,
+                    Err(_) if failed + 1 == MAX_SAMPLE_ERRORS.min(rows.len()) => return None,
                     Err(_) => failed += 1,
                 }
             }

@@ -10,7 +10,7 @@ use std::collections::HashMap;
 pub type JoinTable<V> = HashMap<Vec<Value>, V, RandomState>;
 
 /// An empty table.
-pub fn table<V>() -> JoinTable<V> {
+pub fn new_join_table<V>() -> JoinTable<V> {
     HashMap::with_hasher(RandomState::with_seeds(1, 2, 3, 4))
 }
 

@@ -6,7 +6,7 @@
 //!
 //!   a cursor from 40   row 1 is deleted, though key 1 has a row; row 2 is at key 1; row 3 is at key 2
 //! ```
-//! A writer leaves a [note](Transaction::note) beside each key that a row moves away from. Notes are kept as long as old versions are,
+//! A writer leaves a [note](Transaction::write_note) beside each key that a row moves away from. Notes are kept as long as old versions are,
 //! so a cursor that can still read its rows can follow them. The fate of a row is the first event at its key since it came there.
 //!
 //! Invariant: a statement that changes no primary key writes no note.
@@ -27,7 +27,7 @@ const MAX_DECODED_BYTES: usize = 1 << 20;
 
 /// The end of a row's stay at a key.
 #[derive(Clone, Debug, Encode, Decode)]
-pub enum KeyDeparture {
+pub enum RowMoveEvent {
     /// The row has this key now.
     Moved(Vec<u8>),
     /// The row is in another partition now.
@@ -38,61 +38,62 @@ pub enum KeyDeparture {
 
 /// A point in the history of a key: a commit, and the number of writes that it had made.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct KeyMoment(TxnId, u64);
+pub struct KeyHistoryPosition(TxnId, u64);
 
-impl KeyMoment {
+impl KeyHistoryPosition {
     /// The moment after all writes of a commit.
-    pub fn after(id: TxnId) -> KeyMoment {
-        KeyMoment(id, u64::MAX)
+    pub fn after(id: TxnId) -> KeyHistoryPosition {
+        KeyHistoryPosition(id, u64::MAX)
     }
 }
 
 /// Notes the changes of primary keys in a batch, before any of its rows is written.
-pub async fn note_moves(txn: &mut Transaction, primary: &IndexLayout, changes: &[RowChange]) -> Result<()> {
+pub async fn record_key_changes(txn: &mut Transaction, primary: &IndexLayout, changes: &[RowChange]) -> Result<()> {
     let time = txn.snapshot().position();
     for change in changes {
-        interrupt::turn(8).await?;
+        interrupt::spend_and_yield(8).await?;
         let RowChange::Update { old, new } = change else { continue };
         let (old, new) = (primary.row_key(old), primary.row_key(new));
         if old == new {
             continue;
         }
         if txn.has_deleted(&new)? {
-            note(txn, &new, time, KeyDeparture::Deleted).await?;
+            record_row_move(txn, &new, time, RowMoveEvent::Deleted).await?;
         }
-        note(txn, &old, time, KeyDeparture::Moved(new)).await?;
+        record_row_move(txn, &old, time, RowMoveEvent::Moved(new)).await?;
     }
     Ok(())
 }
 
 /// Notes that the row of `key` is about to be deleted because it moves to another partition.
-pub async fn note_leaving(txn: &mut Transaction, key: &[u8]) -> Result<()> {
-    note(txn, key, txn.snapshot().position(), KeyDeparture::LeftPartition).await
+pub async fn record_partition_move(txn: &mut Transaction, key: &[u8]) -> Result<()> {
+    record_row_move(txn, key, txn.snapshot().position(), RowMoveEvent::LeftPartition).await
 }
 
-async fn note(txn: &mut Transaction, key: &[u8], time: u64, departure: KeyDeparture) -> Result<()> {
+async fn record_row_move(txn: &mut Transaction, key: &[u8], time: u64, departure: RowMoveEvent) -> Result<()> {
     let bytes = bincode::encode_to_vec((time, departure), standard());
-    txn.note(key, &bytes.map_err(|_| Error::internal("a change of a key cannot be noted"))?);
-    Ok(txn.make_room().await?)
+    txn.write_note(key, &bytes.map_err(|_| Error::internal("a change of a key cannot be noted"))?);
+    Ok(txn.spill_if_needed().await?)
 }
 
 /// For each row, given by a key and a moment at which it was there: its departure from that key up to `upto`, if there was one.
-pub async fn departures(
+pub async fn find_row_moves(
     client: &Client,
-    rows: &[(&[u8], KeyMoment)],
+    rows: &[(&[u8], KeyHistoryPosition)],
     upto: TxnId,
-) -> Result<Vec<Option<(KeyMoment, KeyDeparture)>>> {
+) -> Result<Vec<Option<(KeyHistoryPosition, RowMoveEvent)>>> {
     let mut places: BTreeMap<&[u8], Vec<usize>> = BTreeMap::new();
     rows.iter().enumerate().for_each(|(place, (key, _))| places.entry(key).or_default().push(place));
     // The key of a row is no prefix of another's, so this span holds the row and its notes.
     let spans = places.keys().map(|key| Span::prefix(key)).collect();
-    let first_id = |KeyMoment(id, time): KeyMoment| TxnId(id.0.saturating_sub(u64::from(time < u64::MAX)));
+    let first_id =
+        |KeyHistoryPosition(id, time): KeyHistoryPosition| TxnId(id.0.saturating_sub(u64::from(time < u64::MAX)));
     let after = rows.iter().map(|(_, since)| first_id(*since)).min().unwrap_or(upto);
     let mut scan = ChangeScan::new(ChangeInterval { spans, after, upto, old_values: false }).with_notes();
-    let mut found: Vec<Option<(KeyMoment, KeyDeparture)>> = vec![None; rows.len()];
+    let mut found: Vec<Option<(KeyHistoryPosition, RowMoveEvent)>> = vec![None; rows.len()];
     while let Some(page) = scan.next(client).await? {
         for change in &page {
-            interrupt::turn(1).await?;
+            interrupt::spend_and_yield(1).await?;
             let (key, events) = events_of(change)?;
             for (moment, departure) in events {
                 for &place in places.get(key).into_iter().flatten() {
@@ -107,17 +108,17 @@ pub async fn departures(
 }
 
 /// The key that a version is about, and the departures that it tells of.
-fn events_of(change: &KeyChange) -> Result<(&[u8], Vec<(KeyMoment, KeyDeparture)>)> {
+fn events_of(change: &KeyChange) -> Result<(&[u8], Vec<(KeyHistoryPosition, RowMoveEvent)>)> {
     let Some((key, mut notes)) = change.notes() else {
-        let deletion = change.value.is_none().then(|| (KeyMoment::after(change.id), KeyDeparture::Deleted));
+        let deletion = change.value.is_none().then(|| (KeyHistoryPosition::after(change.id), RowMoveEvent::Deleted));
         return Ok((&change.key, deletion.into_iter().collect()));
     };
     let mut events = Vec::new();
     while !notes.is_empty() {
         let decoded = bincode::decode_from_slice(notes, standard().with_limit::<MAX_DECODED_BYTES>());
         let damaged = |_| Error::new(SqlState::DATA_CORRUPTED, "the note of a changed key is damaged");
-        let ((time, departure), length): ((u64, KeyDeparture), usize) = decoded.map_err(damaged)?;
-        events.push((KeyMoment(change.id, time), departure));
+        let ((time, departure), length): ((u64, RowMoveEvent), usize) = decoded.map_err(damaged)?;
+        events.push((KeyHistoryPosition(change.id, time), departure));
         notes = &notes[length..];
     }
     Ok((key, events))

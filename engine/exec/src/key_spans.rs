@@ -10,7 +10,7 @@ use quorate_types::error::Result;
 use std::borrow::Cow;
 
 /// The spans with every array replaced by its elements. NULLs among them equal nothing.
-pub fn elementwise<'s>(spans: &'s [IndexSpan], env: &Env) -> Result<Cow<'s, [IndexSpan]>> {
+pub fn expand_array_spans<'s>(spans: &'s [IndexSpan], env: &Env) -> Result<Cow<'s, [IndexSpan]>> {
     if spans.iter().all(|span| span.any.is_none()) {
         return Ok(Cow::Borrowed(spans));
     }
@@ -20,7 +20,7 @@ pub fn elementwise<'s>(spans: &'s [IndexSpan], env: &Env) -> Result<Cow<'s, [Ind
             out.push(span.clone());
             continue;
         };
-        let value = env.look(expr, &[])?;
+        let value = env.eval_borrowed(expr, &[])?;
         let Value::Array(array) = &*value else { continue };
         let (before, after) = (&span.equal[..place], &span.equal[place + 1..]);
         for element in array.values().iter().filter(|element| !element.is_null()) {
@@ -70,7 +70,7 @@ fn key_span(layout: &IndexLayout, span: &IndexSpan, env: &Env) -> Result<Option<
     let mut key = Vec::with_capacity(layout.prefix.len() + 10 * layout.columns.len());
     key.extend_from_slice(&layout.prefix);
     for (place, (expr, column)) in span.equal.iter().zip(&layout.columns).enumerate() {
-        let value = env.look(expr, &[])?;
+        let value = env.eval_borrowed(expr, &[])?;
         if value.is_null() && !span.nulls.contains(&place) {
             return Ok(None);
         }
@@ -86,7 +86,7 @@ fn key_span(layout: &IndexLayout, span: &IndexSpan, env: &Env) -> Result<Option<
         (BoundKey::None, BoundKey::None) => return Ok(Some(Span::prefix(&key))),
         other => other,
     };
-    Ok(Some(bounded(&key, lower, upper, column)))
+    Ok(Some(span_between_bounds(&key, lower, upper, column)))
 }
 
 enum BoundKey {
@@ -97,7 +97,7 @@ enum BoundKey {
 
 fn bound_key(prefix: &[u8], bound: &SpanBound, column: &KeyColumn, env: &Env) -> Result<BoundKey> {
     let Some(expr) = bound.value() else { return Ok(BoundKey::None) };
-    let value = env.look(expr, &[])?;
+    let value = env.eval_borrowed(expr, &[])?;
     if value.is_null() {
         return Ok(BoundKey::Null);
     }
@@ -107,7 +107,7 @@ fn bound_key(prefix: &[u8], bound: &SpanBound, column: &KeyColumn, env: &Env) ->
 }
 
 /// The span between two bounds of one column; NULLs are outside.
-fn bounded(prefix: &[u8], lower: BoundKey, upper: BoundKey, column: &KeyColumn) -> Span {
+fn span_between_bounds(prefix: &[u8], lower: BoundKey, upper: BoundKey, column: &KeyColumn) -> Span {
     let mut null = prefix.to_vec();
     column.encode(&mut null, &Value::Null);
     let (first, last) = if column.descending { (upper, lower) } else { (lower, upper) };
@@ -138,7 +138,7 @@ pub fn set_point_key(key: &mut Vec<u8>, layout: &IndexLayout, span: &IndexSpan, 
     key.reserve(layout.prefix.len() + 10 * layout.columns.len());
     key.extend_from_slice(&layout.prefix);
     for (expr, column) in span.equal.iter().zip(&layout.columns) {
-        let value = env.look(expr, &[])?;
+        let value = env.eval_borrowed(expr, &[])?;
         if value.is_null() {
             return Ok(false);
         }

@@ -4,7 +4,7 @@
 //!   Plan ──compile──► Program (shared by executions) ──► PlanRun ──► tree of operators ──► Context { txn, env } ──► Transaction
 //! ```
 //! Operators are pulled: `next` returns a batch of rows or the end. A batch is one page of a scan, so that the cost of an
-//! asynchronous call is paid once for many rows. A plan for one key first tries to do without them, as a [`PointRun`].
+//! asynchronous call is paid once for many rows. A plan for one key first tries to do without them, as a [`PointQueryRunner`].
 //!
 //! The modules form layers. Each uses only modules that stand before it in this table:
 //!
@@ -97,31 +97,31 @@ mod upcalls;
 /// For large async functions that other crates await: an unboxed future is compiled again in each of them, with all that it awaits.
 use quorate_derive::boxed;
 
-pub use authority::Authority;
+pub use authority::RoleSource;
 pub use broadcast::Broadcast;
-pub use catalog::need_named_locks;
-pub use cells::{SessionNotes, VectorIndexes};
+pub use catalog::require_named_locks;
+pub use cells::{SessionVectorNotes, VectorIndexes};
 pub use clock::{pg_to_wall, wall_to_pg};
 pub use ddl::access::password;
-pub use ddl::{CatalogChange, DdlContext, open_abandoned, run_ddl};
+pub use ddl::{CatalogChange, DdlContext, reopen_abandoned_table, run_ddl};
 pub use dml::{Inserter, ReplicatedTable, StreamedChange, begin_copy, finish_copy};
 pub use estimate::EstimateEvaluator;
-pub use eval::{Context, Env, EvalEffects, SessionFacts, SessionSequences};
+pub use eval::{Context, Env, EvalEffects, SessionInfo, SessionSequences};
 pub use keys::ScanLayout;
 pub use locked_rows::LockedRows;
 pub use memory::{MemoryCharge, QueryMemory, SessionMemory};
 pub use notice::{Notice, Severity};
 pub use operator::{RowReader, UndecodedCell, UndecodedRows};
-pub use point::{PointOutcome, PointRun};
+pub use point::{PointQueryOutcome, PointQueryRunner};
 pub use program::{Program, ProgramOp};
-pub use pushdown::RowReduce;
-pub use restore::{CatalogRestore, IndexKey, RowSource, copy_database};
-pub use retry::retry;
+pub use pushdown::SqlPushdownEvaluator;
+pub use restore::{CatalogRestore, RowSource, StorageAndIndexId, copy_database};
+pub use retry::run_txn_with_retries;
 pub use routine::SessionRoutines;
 pub use run::{PlanRun, RunOutcome};
 pub use session_call::{snapshot_id, snapshot_name};
 pub use state::deferred::{DeferredMark, DeferredWork};
-pub use state::lists::{ListedCursor, ListedStatement, SessionLists};
+pub use state::lists::{CursorAndStatementLists, ListedCursor, ListedStatement};
 pub use state::sequences::SequenceCache;
 pub use state::session::SessionState;
 pub use upcalls::Executor;

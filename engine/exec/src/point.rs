@@ -1,4 +1,4 @@
-//! The fused operator of a plan for one key ([`Plan::point`](quorate_planner::plan::Plan::point)): a plain call, without batches,
+//! The fused operator of a plan for one key ([`Plan::as_point_plan`](quorate_planner::plan::Plan::as_point_plan)): a plain call, without batches,
 //! operators or futures.
 //!
 //! ```text
@@ -14,8 +14,8 @@
 
 use crate::Row;
 use crate::change::RowChange;
-use crate::dml::{SingleWriter, WriterBuffers};
-use crate::eval::operands::check_row;
+use crate::dml::{SingleRowWriter, WriterBuffers};
+use crate::eval::operands::check_row_size;
 use crate::eval::{Context, CteSpools, Env};
 use crate::operator::{KeyRead, allows_row, read_key};
 use crate::program::{Program, ProgramNode, ProgramOp};
@@ -26,7 +26,7 @@ use std::mem::take;
 
 /// Runs plans for one key. It keeps its buffers from one statement to the next.
 #[derive(Debug, Default)]
-pub struct PointRun {
+pub struct PointQueryRunner {
     key: Vec<u8>,
     /// The row at the present step.
     row: Row,
@@ -35,15 +35,15 @@ pub struct PointRun {
     pairs: WriterBuffers,
 }
 
-/// The result of a [`PointRun`].
+/// The result of a [`PointQueryRunner`].
 #[derive(Debug)]
-pub struct PointOutcome<'r> {
+pub struct PointQueryOutcome<'r> {
     /// The rows that were returned or changed: 0 or 1.
     pub count: u64,
     row: Option<&'r mut Row>,
 }
 
-impl PointOutcome<'_> {
+impl PointQueryOutcome<'_> {
     /// The row of the query or of RETURNING. The caller may take its values, or swap it for another vector.
     pub fn row(&mut self) -> Option<&mut Row> {
         self.row.as_deref_mut()
@@ -51,15 +51,15 @@ impl PointOutcome<'_> {
 }
 
 /// An idle session must not hold the values.
-impl Drop for PointOutcome<'_> {
+impl Drop for PointQueryOutcome<'_> {
     fn drop(&mut self) {
         self.row.iter_mut().for_each(|row| row.clear());
     }
 }
 
-impl PointRun {
+impl PointQueryRunner {
     /// Runs a whole statement, or declines with `None`; the caller then runs it as a [`PlanRun`](crate::PlanRun), for which `env` is still good, and
-    /// calls [`PlanRun::skip_point`](crate::PlanRun::skip_point).
+    /// calls [`PlanRun::skip_point_query_path`](crate::PlanRun::skip_point_query_path).
     ///
     /// As before a `PlanRun`, the caller has checked the rights and passed the gates, and watches for interrupts. Unlike a `PlanRun`, this
     /// never fails and leaves no [effects](crate::EvalEffects).
@@ -69,8 +69,8 @@ impl PointRun {
         env: &mut Env,
         txn: &mut Transaction,
         client: &Client,
-    ) -> Option<PointOutcome<'_>> {
-        if !program.is_point() || txn.is_deferred() || env.profile.is_some() || interrupt::spend(8).is_err() {
+    ) -> Option<PointQueryOutcome<'_>> {
+        if !program.is_point_query() || txn.is_deferred() || env.profile.is_some() || interrupt::spend(8).is_err() {
             return None;
         }
         let done = self.run_steps(&mut Context { txn, client, env, ctes: &mut CteSpools::default(), program });
@@ -80,28 +80,28 @@ impl PointRun {
             self.row.clear();
         }
         self.pairs.limit_size();
-        Some(PointOutcome { count: u64::from(done?), row: has_row.then_some(&mut self.row) })
+        Some(PointQueryOutcome { count: u64::from(done?), row: has_row.then_some(&mut self.row) })
     }
 
     /// Returns whether there was a row.
     fn run_steps(&mut self, context: &mut Context<'_>) -> Option<bool> {
         let program = context.program;
-        let writer = if program.target.is_some() { Some(SingleWriter::of(context)?) } else { None };
+        let writer = if program.target.is_some() { Some(SingleRowWriter::of(context)?) } else { None };
         let mut read = None;
-        let has_row = self.compute(program.source.as_deref()?, &mut read, context)?;
+        let has_row = self.compute_row(program.source.as_deref()?, &mut read, context)?;
         match (has_row, &writer) {
-            (true, Some(writer)) => self.change(writer, context)?,
-            (true, None) => check_row(&self.row).ok()?,
+            (true, Some(writer)) => self.write_row(writer, context)?,
+            (true, None) => check_row_size(&self.row).ok()?,
             (false, _) => {}
         }
         if let Some((scan, read)) = read {
-            read.count(scan, context.env);
+            read.record_stats(scan, context.env);
         }
         Some(has_row)
     }
 
     /// Sets `self.row` to the row of a tree, and `read` to the read that it took. Returns whether there is one.
-    fn compute<'t>(
+    fn compute_row<'t>(
         &mut self,
         tree: &'t ProgramNode,
         read: &mut Option<(&'t Scan, KeyRead)>,
@@ -115,10 +115,10 @@ impl PointRun {
             }
             ProgramOp::Values(rows) => evaluate(context.env, rows.first()?, &[], &mut self.row).map(|()| true),
             ProgramOp::Limit(limit, ..) if allows_row(limit.as_ref(), context.env) => {
-                self.compute(&tree.inputs[0], read, context)
+                self.compute_row(&tree.inputs[0], read, context)
             }
             ProgramOp::Project(exprs) => {
-                let has_row = self.compute(&tree.inputs[0], read, context)?;
+                let has_row = self.compute_row(&tree.inputs[0], read, context)?;
                 if has_row {
                     evaluate(context.env, exprs, &self.row, &mut self.next)?;
                     std::mem::swap(&mut self.row, &mut self.next);
@@ -130,7 +130,7 @@ impl PointRun {
     }
 
     /// Inserts, updates or deletes `self.row`, and replaces it by the row of RETURNING.
-    fn change(&mut self, writer: &SingleWriter<'_>, context: &mut Context<'_>) -> Option<()> {
+    fn write_row(&mut self, writer: &SingleRowWriter<'_>, context: &mut Context<'_>) -> Option<()> {
         let program = context.program;
         let (mut change, returning) = match &program.plan.body {
             PlanBody::Insert(insert) => (RowChange::Insert(take(&mut self.row)), &insert.returning),
@@ -138,7 +138,7 @@ impl PointRun {
             PlanBody::Update(update) => {
                 self.next.clone_from(&self.row);
                 for (place, expr) in &update.set {
-                    self.next[*place] = context.env.operands.around(|| context.env.eval(expr, &self.row)).ok()?;
+                    self.next[*place] = context.env.operands.scoped(|| context.env.eval(expr, &self.row)).ok()?;
                 }
                 (RowChange::Update { old: take(&mut self.row), new: take(&mut self.next) }, &update.returning)
             }
@@ -156,7 +156,7 @@ impl PointRun {
 
     fn apply(
         &mut self,
-        writer: &SingleWriter<'_>,
+        writer: &SingleRowWriter<'_>,
         change: &mut RowChange,
         returning: Option<&[Expr]>,
         context: &mut Context<'_>,
@@ -164,7 +164,7 @@ impl PointRun {
         writer.check(context, change, &mut self.pairs)?;
         if let Some(exprs) = returning {
             evaluate(context.env, exprs, change.row(), &mut self.row)?;
-            check_row(&self.row).ok()?;
+            check_row_size(&self.row).ok()?;
         }
         writer.write(context, change, &mut self.pairs)
     }
@@ -174,7 +174,7 @@ impl PointRun {
 fn evaluate(env: &Env, exprs: &[Expr], row: &[Value], out: &mut Row) -> Option<()> {
     out.clear();
     out.reserve(exprs.len());
-    env.operands.around(|| {
+    env.operands.scoped(|| {
         for expr in exprs {
             out.push(env.eval(expr, row).ok()?);
         }

@@ -13,10 +13,10 @@ use quorate_storage::keys::CATALOG_PREFIX;
 use quorate_txn::{Client, Scan, Transaction, TxnOptions};
 use quorate_types::error::{Error, Result, SqlState};
 
-const SPACE: u8 = b'B';
+const RECORD_SPACE_PREFIX: u8 = b'B';
 /// The first byte of each value.
-const FORMAT: u8 = 1;
-const MAX_BYTES: usize = 4 << 20;
+const FORMAT_VERSION: u8 = 1;
+const MAX_RECORD_BYTES: usize = 4 << 20;
 
 /// A kind of row.
 pub trait StoredRecord: Encode + Decode<()> {
@@ -25,7 +25,7 @@ pub trait StoredRecord: Encode + Decode<()> {
 
     /// The key of the row with this name or number.
     fn key(suffix: &[u8]) -> Vec<u8> {
-        [[CATALOG_PREFIX, SPACE, Self::LETTER].as_slice(), suffix].concat()
+        [[CATALOG_PREFIX, RECORD_SPACE_PREFIX, Self::LETTER].as_slice(), suffix].concat()
     }
 
     /// The record as it is stored.
@@ -33,12 +33,12 @@ pub trait StoredRecord: Encode + Decode<()> {
     where
         Self: Sized,
     {
-        [vec![FORMAT], codec::encode(self)].concat()
+        [vec![FORMAT_VERSION], codec::encode(self)].concat()
     }
 }
 
 pub(crate) fn decode<T: StoredRecord>(bytes: &[u8]) -> Result<T> {
-    let row = bytes.strip_prefix(&[FORMAT]).and_then(|rest| codec::decode(rest, MAX_BYTES).ok());
+    let row = bytes.strip_prefix(&[FORMAT_VERSION]).and_then(|rest| codec::decode(rest, MAX_RECORD_BYTES).ok());
     let damaged = "the record of a backup store, job or subscription is damaged";
     row.ok_or_else(|| Error::new(SqlState::DATA_CORRUPTED, damaged))
 }
@@ -49,12 +49,12 @@ pub async fn get<T: StoredRecord>(txn: &mut Transaction, suffix: &[u8]) -> Resul
 }
 
 /// All rows of a kind, in the order of their keys.
-pub async fn all<T: StoredRecord>(txn: &mut Transaction) -> Result<Vec<T>> {
-    all_under(txn, &[]).await
+pub async fn read_all_records<T: StoredRecord>(txn: &mut Transaction) -> Result<Vec<T>> {
+    read_records_with_prefix(txn, &[]).await
 }
 
 /// The rows of a kind whose suffix begins with `prefix`.
-pub async fn all_under<T: StoredRecord>(txn: &mut Transaction, prefix: &[u8]) -> Result<Vec<T>> {
+pub async fn read_records_with_prefix<T: StoredRecord>(txn: &mut Transaction, prefix: &[u8]) -> Result<Vec<T>> {
     read_spans(txn, vec![Span::prefix(&T::key(prefix))]).await?.iter().map(|(_, bytes)| decode(bytes)).collect()
 }
 
@@ -73,6 +73,6 @@ pub async fn read_spans(txn: &mut Transaction, spans: Vec<Span>) -> Result<Vec<(
 }
 
 /// Begins a transaction that only reads.
-pub async fn reading(client: &Client) -> Result<Transaction> {
+pub async fn begin_read_only(client: &Client) -> Result<Transaction> {
     Ok(client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?)
 }

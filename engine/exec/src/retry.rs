@@ -8,7 +8,7 @@ use quorate_types::error::{Error, Result};
 const MAX_ATTEMPTS: u32 = 64;
 
 /// Runs a small transaction of its own until it commits.
-pub async fn retry<T>(
+pub async fn run_txn_with_retries<T>(
     client: &Client,
     body: impl for<'t> Fn(&'t mut Transaction) -> BoxFuture<'t, Result<T>>,
 ) -> Result<T> {

@@ -2,13 +2,13 @@
 
 use crate::Row;
 use crate::dml;
-use crate::eval::{Context, CteSpools, Env, abandon, nesting};
-use crate::operator::{CteSpool, Operator, UndecodedRows, give_way, run_init};
-use crate::point::PointRun;
+use crate::eval::{Context, CteSpools, Env, nesting, undo_call_effects};
+use crate::operator::{CteSpool, Operator, UndecodedRows, run_init_plans, yield_in_simulation};
+use crate::point::PointQueryRunner;
 use crate::program::{CalledRoutines, Program};
 use crate::sequence;
 use crate::settings::Settings;
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::plan::PlanBody;
 use quorate_txn::{Client, Transaction};
@@ -50,7 +50,7 @@ impl PlanRun {
                 .then(|| program.plan.clone());
         let ctes = CteSpools::new(program.ctes.iter().map(|_| CteSpool::default()).collect());
         PlanRun {
-            is_point: program.is_point(),
+            is_point: program.is_point_query(),
             program,
             env,
             ctes,
@@ -62,13 +62,13 @@ impl PlanRun {
         }
     }
 
-    /// Declares that a [`PointRun`] has declined the statement, which spares it a second try.
-    pub fn skip_point(&mut self) {
+    /// Declares that a [`PointQueryRunner`] has declined the statement, which spares it a second try.
+    pub fn skip_point_query_path(&mut self) {
         self.is_point = false;
     }
 
     /// Declares that the caller asks for [`PlanRun::take_undecoded`] at the end.
-    pub fn spare_decoding(&mut self) {
+    pub fn allow_undecoded_result(&mut self) {
         self.spares_decoding = matches!(self.program.plan.body, PlanBody::Query(_));
     }
 
@@ -111,12 +111,12 @@ impl PlanRun {
     }
 
     /// Declares that the statement, at READ COMMITTED, may no longer be able to start again as a whole.
-    pub fn retry_steps(&mut self) {
+    pub fn enable_step_retries(&mut self) {
         self.env.nesting.retries_steps = true;
     }
 
     /// Declares that the caller is a cursor, which now wants `count` more rows.
-    pub fn ask_for(&mut self, count: usize) {
+    pub fn set_cursor_fetch_count(&mut self, count: usize) {
         self.env.asked_rows = Some(count as u64);
     }
 
@@ -127,7 +127,7 @@ impl PlanRun {
             Some(catalog).filter(|it| self.program.calls.may_write() && !Arc::ptr_eq(it, &self.env.facts.catalog));
         if catalog.is_some() || !Arc::ptr_eq(settings, &self.env.settings) {
             self.env.settings = settings.clone();
-            nesting::derive(&mut self.env, catalog.cloned());
+            nesting::recompute_derived_state(&mut self.env, catalog.cloned());
         }
     }
 
@@ -137,7 +137,7 @@ impl PlanRun {
     }
 
     /// Rows changed by INSERT, UPDATE or DELETE, or returned by a query so far.
-    pub fn count(&self) -> u64 {
+    pub fn row_count(&self) -> u64 {
         if matches!(self.program.plan.body, PlanBody::Query(_) | PlanBody::CopyTo(_)) {
             self.returned
         } else {
@@ -147,30 +147,34 @@ impl PlanRun {
 
     /// The next rows. INSERT, UPDATE and DELETE run to their end in the first call, and give all rows of RETURNING.
     pub async fn next(&mut self, txn: &mut Transaction, client: &Client) -> Result<RunOutcome> {
-        if txn.is_deferred() { boxed(|| self.step_deferred(txn, client)).await } else { self.step(txn, client).await }
+        if txn.is_deferred() {
+            box_in_place(|| self.step_before_snapshot(txn, client)).await
+        } else {
+            self.step(txn, client).await
+        }
     }
 
     /// Takes a step before S is chosen. Its outcome counts only if the catalog at that S is the one of the plan.
-    async fn step_deferred(&mut self, txn: &mut Transaction, client: &Client) -> Result<RunOutcome> {
+    async fn step_before_snapshot(&mut self, txn: &mut Transaction, client: &Client) -> Result<RunOutcome> {
         if self.env.snapshot.is_some() {
             // This run belongs to an earlier statement.
-            txn.fix_start().await?;
+            txn.resolve_deferred_start().await?;
         }
         self.env.effects.get_mut().revocable = Some(Vec::new());
         let outcome = self.step(txn, client).await;
-        let (fixed, drawn) = (txn.fix_start().await, self.env.effects.get_mut().revocable.take());
+        let (fixed, drawn) = (txn.resolve_deferred_start().await, self.env.effects.get_mut().revocable.take());
         if fixed.is_err() {
-            sequence::give_back(&self.env.facts, drawn.unwrap_or_default());
+            sequence::return_drawn_values(&self.env.facts, drawn.unwrap_or_default());
         }
-        self.env.snapshot = self.env.snapshot.map(|snapshot| txn.resolved(snapshot));
+        self.env.snapshot = self.env.snapshot.map(|snapshot| txn.resolve_snapshot(snapshot));
         fixed.map_err(Error::from).and(outcome)
     }
 
     async fn step(&mut self, txn: &mut Transaction, client: &Client) -> Result<RunOutcome> {
         self.env.profile.iter_mut().for_each(|profile| profile.count_requests(txn));
         let mut outcome = self.advance(txn, client).await;
-        if self.env.nesting.has_called() {
-            outcome = boxed(|| finish(self, txn, client, outcome)).await;
+        if self.env.nesting.has_called_routine() {
+            outcome = box_in_place(|| finish(self, txn, client, outcome)).await;
         }
         if let Err(error) = &outcome {
             self.env.rewind_cursors(error);
@@ -182,9 +186,9 @@ impl PlanRun {
     pub(crate) async fn advance(&mut self, txn: &mut Transaction, client: &Client) -> Result<RunOutcome> {
         if std::mem::take(&mut self.is_point) && !txn.is_deferred() {
             // A routine may run such statements in a loop.
-            interrupt::turn(1).await?;
-            give_way().await;
-            if let Some(outcome) = self.run_point(txn, client) {
+            interrupt::spend_and_yield(1).await?;
+            yield_in_simulation().await;
+            if let Some(outcome) = self.try_point_query(txn, client) {
                 return Ok(outcome);
             }
         }
@@ -196,11 +200,11 @@ impl PlanRun {
             if context.env.snapshot.is_none() {
                 context.env.snapshot = Some(context.txn.snapshot());
             }
-            run_init(&mut context).await?;
+            run_init_plans(&mut context).await?;
             if let (PlanBody::Query(_) | PlanBody::CopyTo(_), Some(source)) = (&program.plan.body, &program.source) {
                 let root = operator.insert(Operator::new(source));
                 if *spares_decoding {
-                    root.spare_decoding();
+                    root.allow_undecoded_result();
                 }
             } else {
                 let (count, rows) = dml::run(&mut context).await?;
@@ -212,7 +216,7 @@ impl PlanRun {
         match operator.next(&mut context).await? {
             Some(rows) => {
                 for row in &rows {
-                    crate::eval::operands::check_row(row)?;
+                    crate::eval::operands::check_row_size(row)?;
                 }
                 *returned += rows.len() as u64;
                 Ok(RunOutcome::Rows(rows))
@@ -221,10 +225,10 @@ impl PlanRun {
         }
     }
 
-    /// Runs the whole statement as a [`PointRun`], unless that declines.
-    fn run_point(&mut self, txn: &mut Transaction, client: &Client) -> Option<RunOutcome> {
+    /// Runs the whole statement as a [`PointQueryRunner`], unless that declines.
+    fn try_point_query(&mut self, txn: &mut Transaction, client: &Client) -> Option<RunOutcome> {
         self.env.snapshot.get_or_insert(txn.snapshot());
-        let mut point = PointRun::default();
+        let mut point = PointQueryRunner::default();
         let mut outcome = point.run(&self.program, &mut self.env, txn, client)?;
         (self.started, self.changed, self.returned) = (true, outcome.count, outcome.count);
         Some(outcome.row().map_or(RunOutcome::Done, |row| RunOutcome::Rows(vec![std::mem::take(row)])))
@@ -233,7 +237,7 @@ impl PlanRun {
 
 impl std::fmt::Debug for PlanRun {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Run").field("started", &self.started).field("count", &self.count()).finish_non_exhaustive()
+        f.debug_struct("Run").field("started", &self.started).field("count", &self.row_count()).finish_non_exhaustive()
     }
 }
 
@@ -261,7 +265,7 @@ async fn finish(
         }
     }
     if outcome.is_err() {
-        abandon(run.env_mut());
+        undo_call_effects(run.env_mut());
     }
     outcome
 }

@@ -3,7 +3,7 @@
 //! Like calls of the cluster they are performed between two evaluations of their row, so each takes effect once.
 
 use crate::broadcast::Broadcast;
-use crate::catalog::need_named_locks;
+use crate::catalog::require_named_locks;
 use crate::cluster::call::SessionCall;
 use crate::eval::Context;
 use crate::notice::Notice;
@@ -16,20 +16,20 @@ use quorate_types::error::{Error, Result, SqlState};
 use std::sync::atomic::Ordering;
 
 /// Names that one session may lock at a time. Each of its commits asks for all of them.
-const MAX_LOCKS: usize = 10_000;
+const MAX_ADVISORY_LOCKS: usize = 10_000;
 
 impl SessionCall {
     /// The type of the future is erased: every evaluation of a row would otherwise contain the oracle's client.
     pub(crate) fn perform<'a>(&'a self, context: &'a mut Context<'_>) -> BoxFuture<'a, Result<Value>> {
-        Box::pin(self.answer(context))
+        Box::pin(self.compute_result(context))
     }
 
-    async fn answer(&self, context: &mut Context<'_>) -> Result<Value> {
+    async fn compute_result(&self, context: &mut Context<'_>) -> Result<Value> {
         let state = context.env.facts.state.clone();
         match self {
             SessionCall::Lock(claim, wait) => lock(context, claim, *wait).await,
             SessionCall::Unlock(name, sharing) => {
-                let held = state.keeper.give_up(name, *sharing);
+                let held = state.keeper.release_claim(name, *sharing);
                 if !held {
                     let mode = if *sharing == LockSharing::Shared { "ShareLock" } else { "ExclusiveLock" };
                     let message = format!("you don't own a lock of type {mode}");
@@ -38,7 +38,7 @@ impl SessionCall {
                 Ok(Value::Bool(held))
             }
             SessionCall::UnlockAll => {
-                state.keeper.give_up_all();
+                state.keeper.release_session_claims();
                 Ok(Value::text(""))
             }
             SessionCall::AssignedId if state.transaction_id().is_none() && !context.txn.has_writes() => Ok(Value::Null),
@@ -52,9 +52,9 @@ impl SessionCall {
             }
             SessionCall::Notify(channel, payload) => context.notify(channel, payload).await.map(|()| Value::text("")),
             SessionCall::SetSequence(id, value, called) => {
-                let counter = sequence::await_change(context.txn, &context.env.facts, *id).await?.counter();
+                let counter = sequence::await_change(context.txn, &context.env.facts, *id).await?.counter_id();
                 sequence::set(context.client, &context.env.facts, counter, *value, *called).await?;
-                Broadcast::SequenceSet(counter).tell(context.client).await;
+                Broadcast::SequenceSet(counter).send_to_all_nodes(context.client).await;
                 Ok(Value::Int8(*value))
             }
             SessionCall::LastValue(id) => {
@@ -62,10 +62,10 @@ impl SessionCall {
                 Ok(last.filter(|last| last.called).map(|last| last.last).into())
             }
             SessionCall::Age(xid) => {
-                Ok(Value::Int4(age(*xid, state.transaction_id().unwrap_or(context.txn.read_id().0))))
+                Ok(Value::Int4(xid_age(*xid, state.transaction_id().unwrap_or(context.txn.read_id().0))))
             }
             SessionCall::ExportSnapshot => {
-                context.txn.keep_snapshot();
+                context.txn.pin_snapshot();
                 Ok(Value::text(snapshot_name(context.txn.read_id())))
             }
         }
@@ -73,18 +73,18 @@ impl SessionCall {
 }
 
 /// The IDs from an `xid`, which is the lower half of one, up to `now`. As in PostgreSQL, 0 to 2 are older than all others.
-fn age(xid: u32, now: u64) -> i32 {
+fn xid_age(xid: u32, now: u64) -> i32 {
     if xid < 3 { i32::MAX } else { (now as u32).wrapping_sub(xid).cast_signed() }
 }
 
 async fn lock(context: &mut Context<'_>, claim: &NamedLockRequest, wait: LockWait) -> Result<Value> {
-    need_named_locks(context.client, "advisory locks")?;
+    require_named_locks(context.client, "advisory locks")?;
     let keeper = &context.env.facts.state.keeper;
-    if keeper.names() >= MAX_LOCKS && !keeper.claims(&claim.name) {
-        let message = format!("a session can hold at most {MAX_LOCKS} advisory locks");
+    if keeper.locked_name_count() >= MAX_ADVISORY_LOCKS && !keeper.has_claim_on(&claim.name) {
+        let message = format!("a session can hold at most {MAX_ADVISORY_LOCKS} advisory locks");
         return Err(Error::new(SqlState::OUT_OF_MEMORY, message).with_hint("Release some, or lock rows instead."));
     }
-    let granted = context.txn.claim(claim, wait).await?;
+    let granted = context.txn.acquire_named_lock(claim, wait).await?;
     context.env.effects.get_mut().has_locked |= granted;
     context.env.effects.get_mut().nested.is_behind |= granted;
     context.env.row_by_row = true;
@@ -92,7 +92,7 @@ async fn lock(context: &mut Context<'_>, claim: &NamedLockRequest, wait: LockWai
 }
 
 /// The name of an advisory lock. One `bigint` and two `integer`s never name the same lock, nor do keys of two databases.
-pub(crate) fn advisory_name(database: DatabaseId, keys: &[Value]) -> Vec<u8> {
+pub(crate) fn advisory_lock_name(database: DatabaseId, keys: &[Value]) -> Vec<u8> {
     let number = |at: usize| keys.get(at).and_then(Value::as_i64).unwrap_or_default();
     let (kind, key) = match keys.len() {
         1 => (b'a', number(0)),
@@ -102,12 +102,12 @@ pub(crate) fn advisory_name(database: DatabaseId, keys: &[Value]) -> Vec<u8> {
 }
 
 /// The claim of an advisory lock function.
-pub(crate) fn advisory_claim(name: Vec<u8>, shared: bool, of_transaction: bool) -> NamedLockRequest {
+pub(crate) fn advisory_lock_request(name: Vec<u8>, shared: bool, of_transaction: bool) -> NamedLockRequest {
     let scope = if of_transaction { LockScope::Transaction } else { LockScope::Session };
-    NamedLockRequest { name, sharing: sharing(shared), scope }
+    NamedLockRequest { name, sharing: lock_sharing(shared), scope }
 }
 
-pub(crate) fn sharing(shared: bool) -> LockSharing {
+pub(crate) fn lock_sharing(shared: bool) -> LockSharing {
     if shared { LockSharing::Shared } else { LockSharing::Exclusive }
 }
 

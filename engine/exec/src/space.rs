@@ -13,7 +13,7 @@
 
 use crate::catalog::store::descriptor_key;
 use crate::dml::record::format::RecordedEntry;
-use crate::history::descriptors;
+use crate::history::descriptors_span;
 use quorate_planner::catalog::Descriptor;
 use quorate_storage::keys::{END_PREFIX, USER_PREFIX};
 use quorate_storage::mutation::planted;
@@ -21,14 +21,14 @@ use quorate_storage::{Feature, Span};
 use quorate_txn::history::{ChangeInterval, ChangeScan};
 use quorate_txn::{Client, Scan, TxnId, TxnOptions};
 use quorate_types::error::Result;
-use quorate_types::row::TableKey;
+use quorate_types::row::TableKeyPrefix;
 use std::collections::BTreeSet;
 
 /// Descriptors that are read at a time.
 const KEYS_PER_REQUEST: usize = 256;
 
 /// Storage IDs, each with the ID of an index.
-type Indexes = BTreeSet<(u32, u32)>;
+type IndexIdSet = BTreeSet<(u32, u32)>;
 
 /// Frees the indexes in this node's replicas that nothing can read any more, and returns their number.
 ///
@@ -39,32 +39,36 @@ pub async fn free_space(client: &Client) -> Result<usize> {
         return Ok(0);
     }
     let mut unused = stored_indexes(client).await?;
-    keep_unlisted(client, &mut unused).await?;
+    retain_dropped_indexes(client, &mut unused).await?;
     if unused.is_empty() {
         return Ok(0);
     }
     let horizon = client.advance_horizon().await?;
-    if horizon == TxnId(0) || !client.fence(&descriptor_key(0), horizon).await? {
+    if horizon == TxnId(0) || !client.fence_old_writers(&descriptor_key(0), horizon).await? {
         return Ok(0);
     }
-    let now = keep_unlisted(client, &mut unused).await?;
-    let mut dropped =
-        ChangeScan::new(ChangeInterval { spans: vec![descriptors()], after: horizon, upto: now, old_values: true })
-            .with_records(true);
+    let now = retain_dropped_indexes(client, &mut unused).await?;
+    let mut dropped = ChangeScan::new(ChangeInterval {
+        spans: vec![descriptors_span()],
+        after: horizon,
+        upto: now,
+        old_values: true,
+    })
+    .with_records(true);
     while let Some(page) = dropped.next(client).await? {
         for change in page.iter().filter(|_| !planted("freed-above-horizon")) {
-            remove_listed(&mut unused, change.old.as_deref())?;
+            remove_live_indexes(&mut unused, change.old.as_deref())?;
             // A slot may need an index that a table has had only in the middle of a transaction.
-            for entry in RecordedEntry::all(change.entries().unwrap_or_default())? {
+            for entry in RecordedEntry::decode_all(change.entries().unwrap_or_default())? {
                 if let RecordedEntry::Edit { before, .. } = entry {
-                    remove_listed(&mut unused, before.as_deref())?;
+                    remove_live_indexes(&mut unused, before.as_deref())?;
                 }
             }
         }
     }
     let mut freed = 0;
     for (storage, index) in unused {
-        let span = TableKey::span(storage, index);
+        let span = TableKeyPrefix::span(storage, index);
         let mut written =
             ChangeScan::new(ChangeInterval { spans: vec![span.clone()], after: horizon, upto: now, old_values: false });
         if written.next(client).await?.is_none() && client.discard(&span, horizon).await? {
@@ -79,37 +83,37 @@ pub async fn free_space(client: &Client) -> Result<usize> {
 ///
 /// # Errors
 /// Those of transactions.
-pub async fn are_of_dropped_indexes(client: &Client, keys: &[&[u8]]) -> Result<Vec<bool>> {
-    let index_of = |key: &&[u8]| TableKey::parse(key).map(|(storage, index, _)| (storage, index));
-    let mut dropped: Indexes = keys.iter().filter_map(index_of).collect();
+pub async fn belong_to_dropped_indexes(client: &Client, keys: &[&[u8]]) -> Result<Vec<bool>> {
+    let index_of = |key: &&[u8]| TableKeyPrefix::parse(key).map(|(storage, index, _)| (storage, index));
+    let mut dropped: IndexIdSet = keys.iter().filter_map(index_of).collect();
     if !dropped.is_empty() {
-        keep_unlisted(client, &mut dropped).await?;
+        retain_dropped_indexes(client, &mut dropped).await?;
     }
     Ok(keys.iter().map(|key| index_of(key).is_none_or(|index| dropped.contains(&index))).collect())
 }
 
 /// One seek for each index.
-async fn stored_indexes(client: &Client) -> Result<Indexes> {
-    let (mut stored, mut rest) = (Indexes::new(), Span::new([USER_PREFIX], [END_PREFIX]));
+async fn stored_indexes(client: &Client) -> Result<IndexIdSet> {
+    let (mut stored, mut rest) = (IndexIdSet::new(), Span::new([USER_PREFIX], [END_PREFIX]));
     while let Some(key) = client.participants().first_key(&rest).map_err(quorate_txn::Error::from)?
-        && let Some((storage, index, _)) = TableKey::parse(&key)
+        && let Some((storage, index, _)) = TableKeyPrefix::parse(&key)
     {
         stored.insert((storage, index));
-        rest.start = TableKey::span(storage, index).end;
+        rest.start = TableKeyPrefix::span(storage, index).end;
         tokio::task::yield_now().await;
     }
     Ok(stored)
 }
 
 /// Removes from `indexes` those that the catalog has now. Returns the ID at which it read the catalog.
-async fn keep_unlisted(client: &Client, indexes: &mut Indexes) -> Result<TxnId> {
+async fn retain_dropped_indexes(client: &Client, indexes: &mut IndexIdSet) -> Result<TxnId> {
     let mut txn = client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
     // The keys of a group do not name their table, so any descriptor may list them.
-    if indexes.iter().any(|(storage, _)| TableKey::is_group(*storage)) {
-        let mut rest = Some(descriptors());
+    if indexes.iter().any(|(storage, _)| TableKeyPrefix::is_group(*storage)) {
+        let mut rest = Some(descriptors_span());
         while let Some(span) = rest.filter(|_| !indexes.is_empty()) {
             let page = txn.scan(Scan { limit: Some(KEYS_PER_REQUEST as u64), ..Scan::all(span) }).await?;
-            page.pairs.iter().try_for_each(|(_, stored)| remove_listed(indexes, Some(stored)))?;
+            page.pairs.iter().try_for_each(|(_, stored)| remove_live_indexes(indexes, Some(stored)))?;
             rest = page.resume;
             tokio::task::yield_now().await;
         }
@@ -119,13 +123,13 @@ async fn keep_unlisted(client: &Client, indexes: &mut Indexes) -> Result<TxnId> 
     for some in tables.chunks(KEYS_PER_REQUEST) {
         let keys = some.iter().map(|table| descriptor_key(*table)).collect();
         for stored in txn.get_many(keys, None).await? {
-            remove_listed(indexes, stored.as_deref())?;
+            remove_live_indexes(indexes, stored.as_deref())?;
         }
     }
     Ok(txn.read_id())
 }
 
-fn remove_listed(indexes: &mut Indexes, stored: Option<&[u8]>) -> Result<()> {
+fn remove_live_indexes(indexes: &mut IndexIdSet, stored: Option<&[u8]>) -> Result<()> {
     if let Some(Descriptor::Table(table)) = stored.map(Descriptor::from_bytes).transpose()? {
         for index in table.all_indexes() {
             indexes.remove(&(table.storage_id(), index.id.0));

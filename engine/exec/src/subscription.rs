@@ -23,11 +23,11 @@ use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeMap;
 
 /// Maximum bytes that are kept of an error.
-const MAX_FAILURE: usize = 4 << 10;
+const MAX_ERROR_TEXT_BYTES: usize = 4 << 10;
 /// How long a job must have failed before that is an alert, in microseconds.
-const ALERT_AFTER: u64 = 60_000_000;
+const ALERT_AFTER_MICROS: u64 = 60_000_000;
 /// The age from which a report is taken for that of a job that does not run. It is the time after which jobs are taken over.
-const STALE_AFTER: u64 = 10_000_000;
+const STALE_AFTER_MICROS: u64 = 10_000_000;
 
 /// A subscription.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -73,12 +73,12 @@ pub struct SubscriptionPosition {
     /// All commits that end at or below it are applied; 0 until the slot has been seen.
     pub applied: u64,
     /// `None` until the stream has moved it.
-    pub trail: Option<AppliedTail>,
+    pub trail: Option<AppliedStreamTail>,
 }
 
 /// The end of the stream that was applied, by which a source with another history is recognized.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct AppliedTail {
+pub struct AppliedStreamTail {
     /// A digest of the names of the stream's publications.
     pub publications: u64,
     /// Between here and [`SubscriptionPosition::applied`], the stream had no commit except `commit`.
@@ -155,31 +155,31 @@ impl StoredRecord for SubscriptionActivity {
 }
 
 impl Subscription {
-    fn suffix(database: DatabaseId, name: &str) -> Vec<u8> {
+    fn key_suffix(database: DatabaseId, name: &str) -> Vec<u8> {
         [database.0.to_be_bytes().as_slice(), name.as_bytes()].concat()
     }
 
     /// The subscription of this name.
     pub async fn get(txn: &mut Transaction, database: DatabaseId, name: &str) -> Result<Option<Subscription>> {
-        records::get(txn, &Subscription::suffix(database, name)).await
+        records::get(txn, &Subscription::key_suffix(database, name)).await
     }
 
     /// Like [`Subscription::get`], and locks the name.
     pub async fn lock(txn: &mut Transaction, database: DatabaseId, name: &str) -> Result<Option<Subscription>> {
-        let key = Subscription::key(&Subscription::suffix(database, name));
+        let key = Subscription::key(&Subscription::key_suffix(database, name));
         txn.get(&key, Some((LockMode::Update, LockWait::Wait))).await?.map(|bytes| records::decode(&bytes)).transpose()
     }
 
     /// Stores it. The commit fails if its database or owner is dropped meanwhile.
     pub fn put(&self, txn: &mut Transaction) {
         for id in [self.database.0, self.owner.0] {
-            txn.must_stay_valid(Span::point(&descriptor_key(id)), &None);
+            txn.require_valid_at_commit(Span::point(&descriptor_key(id)), &None);
         }
-        txn.put(Subscription::key(&Subscription::suffix(self.database, &self.name)), self.to_bytes());
+        txn.put(Subscription::key(&Subscription::key_suffix(self.database, &self.name)), self.to_bytes());
     }
 
     /// Fails unless a role can become its owner.
-    pub fn may_belong_to(&self, role: &Role) -> Result<()> {
+    pub fn check_eligible_owner(&self, role: &Role) -> Result<()> {
         if role.superuser {
             return Ok(());
         }
@@ -190,14 +190,14 @@ impl Subscription {
 
     /// Frees its name, and leaves its other rows.
     pub fn remove_name(&self, txn: &mut Transaction) {
-        txn.delete(Subscription::key(&Subscription::suffix(self.database, &self.name)));
+        txn.delete(Subscription::key(&Subscription::key_suffix(self.database, &self.name)));
     }
 
     /// Removes all its rows.
     pub async fn remove(&self, txn: &mut Transaction) -> Result<()> {
-        self.members(txn).await?.iter().for_each(|member| member.remove(txn));
-        txn.delete_any(SubscriptionPosition::key(&self.id.to_be_bytes()));
-        txn.delete_any(SubscriptionActivity::key(&self.id.to_be_bytes()));
+        self.read_tables(txn).await?.iter().for_each(|member| member.remove(txn));
+        txn.delete_blind(SubscriptionPosition::key(&self.id.to_be_bytes()));
+        txn.delete_blind(SubscriptionActivity::key(&self.id.to_be_bytes()));
         self.remove_name(txn);
         Ok(())
     }
@@ -209,8 +209,8 @@ impl Subscription {
     }
 
     /// Reads the subscription's tables, including those that have been dropped here.
-    pub async fn members(&self, txn: &mut Transaction) -> Result<Vec<SubscribedTable>> {
-        records::all_under(txn, &self.id.to_be_bytes()).await
+    pub async fn read_tables(&self, txn: &mut Transaction) -> Result<Vec<SubscribedTable>> {
+        records::read_records_with_prefix(txn, &self.id.to_be_bytes()).await
     }
 }
 
@@ -234,19 +234,19 @@ impl SubscribedTable {
 
     /// Removes it.
     pub fn remove(&self, txn: &mut Transaction) {
-        txn.delete_any(SubscribedTable::key(&self.suffix()));
+        txn.delete_blind(SubscribedTable::key(&self.suffix()));
     }
 }
 
 impl SubscriptionActivity {
     /// Stores it, in a transaction that has made its job or has checked that it owns it.
     pub fn put(&self, txn: &mut Transaction) {
-        txn.put_any(SubscriptionActivity::key(&self.subscription.to_be_bytes()), self.to_bytes());
+        txn.put_blind(SubscriptionActivity::key(&self.subscription.to_be_bytes()), self.to_bytes());
     }
 
     /// The report as it is shown at a time: one that is too old says nothing but that.
-    fn at(self, now: u64) -> SubscriptionActivity {
-        if now.saturating_sub(self.time) < STALE_AFTER {
+    fn as_shown_at(self, now: u64) -> SubscriptionActivity {
+        if now.saturating_sub(self.time) < STALE_AFTER_MICROS {
             return self;
         }
         let error = Error::new(SqlState::CONNECTION_FAILURE, format!("node {} has the job, and is silent", self.node));
@@ -267,7 +267,7 @@ impl SubscriptionFailure {
         let parts = [("DETAIL", error.detail()), ("CONTEXT", error.context()), ("HINT", error.hint())];
         let parts = parts.into_iter().filter_map(|(label, part)| Some(format!("\n{label}: {}", part?)));
         let mut text: String = std::iter::once(error.message().to_owned()).chain(parts).collect();
-        text.truncate(text.floor_char_boundary(MAX_FAILURE));
+        text.truncate(text.floor_char_boundary(MAX_ERROR_TEXT_BYTES));
         SubscriptionFailure {
             since,
             sqlstate: error.sqlstate().unwrap_or(SqlState::INTERNAL_ERROR).as_str().to_owned(),
@@ -276,7 +276,7 @@ impl SubscriptionFailure {
     }
 
     /// One line without values of rows, for roles that watch the cluster but may not read its tables.
-    pub fn headline(&self) -> String {
+    pub fn redacted_summary(&self) -> String {
         // Messages on invalid data quote them, and those of routines may.
         if ["22", "P0"].iter().any(|class| self.sqlstate.starts_with(class)) {
             return format!("a change cannot be applied (SQLSTATE {})", self.sqlstate);
@@ -295,14 +295,14 @@ pub struct SubscriptionStatus {
 
 impl SubscriptionStatus {
     /// All subscriptions of the cluster.
-    pub async fn all(txn: &mut Transaction, now: u64) -> Result<Vec<SubscriptionStatus>> {
-        let subscriptions: Vec<Subscription> = records::all(txn).await?;
+    pub async fn read_all(txn: &mut Transaction, now: u64) -> Result<Vec<SubscriptionStatus>> {
+        let subscriptions: Vec<Subscription> = records::read_all_records(txn).await?;
         let reports: Vec<SubscriptionActivity> =
-            if subscriptions.is_empty() { Vec::new() } else { records::all(txn).await? };
+            if subscriptions.is_empty() { Vec::new() } else { records::read_all_records(txn).await? };
         let mut reports: BTreeMap<u64, SubscriptionActivity> =
             reports.into_iter().map(|report| (report.job, report)).collect();
         let status = |subscription: Subscription| SubscriptionStatus {
-            activity: subscription.job.and_then(|job| reports.remove(&job)).map(|report| report.at(now)),
+            activity: subscription.job.and_then(|job| reports.remove(&job)).map(|report| report.as_shown_at(now)),
             subscription,
         };
         Ok(subscriptions.into_iter().map(status).collect())
@@ -316,12 +316,12 @@ impl SubscriptionStatus {
     /// The failure, if it needs an operator: the subscription has stopped, or has been failing for long.
     pub fn alert(&self, now: u64) -> Option<&SubscriptionFailure> {
         let has_stopped = self.subscription.failure.is_some();
-        self.failure().filter(|failure| has_stopped || now.saturating_sub(failure.since) >= ALERT_AFTER)
+        self.failure().filter(|failure| has_stopped || now.saturating_sub(failure.since) >= ALERT_AFTER_MICROS)
     }
 }
 
 /// All subscriptions, for a statement on their databases or owners. Its commit fails if they change meanwhile.
-pub(crate) async fn relied_on(txn: &mut Transaction) -> Result<Vec<Subscription>> {
-    txn.must_stay_valid(Span::prefix(&Subscription::key(&[])), &None);
-    records::all(txn).await
+pub(crate) async fn read_all_validated(txn: &mut Transaction) -> Result<Vec<Subscription>> {
+    txn.require_valid_at_commit(Span::prefix(&Subscription::key(&[])), &None);
+    records::read_all_records(txn).await
 }

@@ -3,28 +3,28 @@
 use crate::Row;
 use crate::cluster::call::ClusterCall;
 use crate::cluster::{text, txn_status};
-use crate::eval::{CallHost, Context, Env, HostedCall, NestedFuture, TriggerCall, Upcalls};
+use crate::eval::{CallTransaction, Context, Env, NestedFuture, SessionFunctionCall, TriggerCall, Upcalls};
 use crate::function::{privilege, session};
 use crate::routine::{self, Invocation};
 use crate::sequence;
 use crate::system;
 use futures::future::BoxFuture;
-use quorate_function::hosted::HostedTag;
+use quorate_function::hosted::ExecutorFnTag;
 use quorate_planner::catalog::{CatalogView, SequenceId};
 use quorate_planner::plan::{Expr, RoutineCall};
 use quorate_types::Value;
 use quorate_types::error::Result;
 use std::sync::Arc;
 
-/// The whole executor, as its lower layers see it. A session puts it in its [`SessionFacts`](crate::SessionFacts).
+/// The whole executor, as its lower layers see it. A session puts it in its [`SessionInfo`](crate::SessionInfo).
 pub struct Executor;
 
 impl Upcalls for Executor {
-    fn call_hosted(&self, tag: HostedTag, call: &HostedCall<'_>) -> Result<Value> {
+    fn call_hosted(&self, tag: ExecutorFnTag, call: &SessionFunctionCall<'_>) -> Result<Value> {
         match tag {
-            HostedTag::Session(function) => session::call(function, call),
-            HostedTag::Catalog(function) => system::functions::call(function, call),
-            HostedTag::Privilege(function) => privilege::call(function, call),
+            ExecutorFnTag::Session(function) => session::call(function, call),
+            ExecutorFnTag::Catalog(function) => system::functions::call(function, call),
+            ExecutorFnTag::Privilege(function) => privilege::call(function, call),
         }
     }
 
@@ -51,11 +51,11 @@ impl Upcalls for Executor {
         exprs: &'a [Expr],
         row: &'a [Value],
     ) -> BoxFuture<'a, Result<Row>> {
-        routine::values(context, exprs, row)
+        routine::evaluate_with_calls(context, exprs, row)
     }
 
     fn call_detached(&self, env: &Env, call: &Arc<RoutineCall>, args: &[Expr], row: &[Value]) -> Result<Value> {
-        routine::call_detached(env, call, args, row)
+        routine::call_without_transaction(env, call, args, row)
     }
 
     fn begin_trigger(
@@ -65,7 +65,7 @@ impl Upcalls for Executor {
         variables: Vec<Value>,
         tables: Vec<Value>,
     ) -> Result<Box<dyn TriggerCall>> {
-        Ok(Box::new(Invocation::new(env, call, variables)?.with_tables(tables)))
+        Ok(Box::new(Invocation::new(env, call, variables)?.with_transition_tables(tables)))
     }
 
     fn check_body(&self, env: &Env, catalog: &Arc<CatalogView>, call: RoutineCall) -> Result<()> {
@@ -74,11 +74,15 @@ impl Upcalls for Executor {
 }
 
 impl TriggerCall for Invocation {
-    fn compute<'a>(&'a mut self, host: CallHost<'a>, caller: &'a mut Env) -> NestedFuture<'a, Result<Option<Value>>> {
-        Invocation::compute(self, host, caller)
+    fn compute<'a>(
+        &'a mut self,
+        host: CallTransaction<'a>,
+        caller: &'a mut Env,
+    ) -> NestedFuture<'a, Result<Option<Value>>> {
+        Invocation::run_until_table_access(self, host, caller)
     }
 
-    fn run<'a>(&'a mut self, host: CallHost<'a>, caller: &'a mut Env) -> NestedFuture<'a, Result<Value>> {
+    fn run<'a>(&'a mut self, host: CallTransaction<'a>, caller: &'a mut Env) -> NestedFuture<'a, Result<Value>> {
         Invocation::run(self, host, caller)
     }
 }

@@ -2,9 +2,9 @@
 
 use crate::Call;
 use crate::Volatility::{Immutable, Stable};
-use crate::value::{as_array, same};
+use crate::value::{as_array, is_not_distinct};
 use crate::{Builtin, builtin};
-use quorate_types::budget::{ListBuilder, TextBuilder, ValueBudget, weight};
+use quorate_types::budget::{ListBuilder, TextBuilder, ValueBudget, charged_bytes};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::interrupt;
 use quorate_types::{Array, Dimension, Type, Value};
@@ -13,13 +13,13 @@ use std::sync::Arc;
 
 pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("array_length(array, int4) -> int4", Immutable, |c| {
-        Ok(dimension(c, |dimension| i64::from(dimension.length)))
+        Ok(dimension_property(c, |dimension| i64::from(dimension.length)))
     }),
     builtin("array_upper(array, int4) -> int4", Immutable, |c| {
-        Ok(dimension(c, |it| i64::from(it.lower) + i64::from(it.length) - 1))
+        Ok(dimension_property(c, |it| i64::from(it.lower) + i64::from(it.length) - 1))
     }),
     builtin("array_lower(array, int4) -> int4", Immutable, |c| {
-        Ok(dimension(c, |dimension| i64::from(dimension.lower)))
+        Ok(dimension_property(c, |dimension| i64::from(dimension.lower)))
     }),
     builtin("array_ndims(array) -> int4", Immutable, |c| {
         Ok(match as_array(c.arg(0)).map(|array| array.dimensions().len()) {
@@ -41,7 +41,9 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     .takes_nulls(),
     builtin("array_remove(array, elem) -> array", Immutable, remove).takes_nulls(),
     builtin("array_replace(array, elem, elem) -> array", Immutable, |c| {
-        changed(c, |value, c| Some(if same(value, &c.args[1]) { c.args[2].clone() } else { value.clone() }))
+        filter_map_elements(c, |value, c| {
+            Some(if is_not_distinct(value, &c.args[1]) { c.args[2].clone() } else { value.clone() })
+        })
     })
     .takes_nulls(),
     builtin("array_to_string(array, text, text?) -> text", Stable, array_to_string).takes_nulls(),
@@ -58,11 +60,11 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         let rows = elements(c.arg(0)).iter().zip(1..).map(|(value, place)| [value.clone(), Value::Int4(place)]);
         Ok(ListBuilder::collect(rows.map(|row| Ok(Value::Record(row.into()))))?.finish(Type::Record))
     }),
-    builtin("pg_options_to_table(text[]) -> setof (option_name text, option_value text)", Stable, options),
+    builtin("pg_options_to_table(text[]) -> setof (option_name text, option_value text)", Stable, options_to_table),
 ];
 
 /// Arrays up to this length are searched without being sorted.
-const MAX_LINEAR_SEARCH: usize = 16;
+const MAX_LINEAR_SEARCH_LEN: usize = 16;
 
 /// Whether a function takes the same time for an array of any length.
 pub fn reads_shape_only(function: &Builtin) -> bool {
@@ -82,9 +84,10 @@ pub(crate) fn zip(call: &Call<'_>) -> Result<Value> {
 }
 
 fn subscripts(call: &Call<'_>) -> Result<Value> {
-    let (Some(lower), Some(length)) =
-        (dimension(call, |it| it.lower.into()).as_i64(), dimension(call, |it| it.length.into()).as_i64())
-    else {
+    let (Some(lower), Some(length)) = (
+        dimension_property(call, |it| it.lower.into()).as_i64(),
+        dimension_property(call, |it| it.length.into()).as_i64(),
+    ) else {
         return Ok(Value::Null);
     };
     let subscript = |at: i64| Ok(Value::Int4((lower + if call.flag(2, false) { length - 1 - at } else { at }) as i32));
@@ -92,7 +95,7 @@ fn subscripts(call: &Call<'_>) -> Result<Value> {
 }
 
 /// `name=value` pairs as rows.
-fn options(call: &Call<'_>) -> Result<Value> {
+fn options_to_table(call: &Call<'_>) -> Result<Value> {
     let rows = elements(call.arg(0)).iter().filter_map(Value::as_str).map(|option| {
         let (name, value) = option.split_once('=').map_or((option, None), |(name, value)| (name, Some(value)));
         Ok(Value::Record([name.into(), value.into()].into()))
@@ -101,16 +104,16 @@ fn options(call: &Call<'_>) -> Result<Value> {
 }
 
 /// Whether all elements of `part` are in `whole`, or any of them. NULL is in no array.
-pub fn finds(whole: &Array, part: &Array, all: bool) -> Result<bool> {
+pub fn contains_elements(whole: &Array, part: &Array, all: bool) -> Result<bool> {
     let (mut sorted, mut budget) = (BTreeSet::new(), ValueBudget::default());
-    let is_long = whole.values().len().min(part.values().len()) > MAX_LINEAR_SEARCH;
+    let is_long = whole.values().len().min(part.values().len()) > MAX_LINEAR_SEARCH_LEN;
     for value in whole.values().iter().take_while(|_| is_long) {
         budget.grow(2 * size_of::<&Value>())?;
-        interrupt::spend(4 + crate::value::length(value) / 4)?;
+        interrupt::spend(4 + crate::value::work_bytes(value) / 4)?;
         sorted.insert(value);
     }
     for value in part.values() {
-        interrupt::spend(if is_long { 4 + crate::value::length(value) / 4 } else { whole.values().len() })?;
+        interrupt::spend(if is_long { 4 + crate::value::work_bytes(value) / 4 } else { whole.values().len() })?;
         let found = !value.is_null() && if is_long { sorted.contains(value) } else { whole.values().contains(value) };
         if found != all {
             return Ok(found);
@@ -124,10 +127,10 @@ fn remove(call: &Call<'_>) -> Result<Value> {
         let message = "removing elements from multidimensional arrays is not supported";
         return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message));
     }
-    changed(call, |value, call| (!same(value, &call.args[1])).then(|| value.clone()))
+    filter_map_elements(call, |value, call| (!is_not_distinct(value, &call.args[1])).then(|| value.clone()))
 }
 
-fn dimension(call: &Call<'_>, of: impl Fn(&Dimension) -> i64) -> Value {
+fn dimension_property(call: &Call<'_>, of: impl Fn(&Dimension) -> i64) -> Value {
     let place = usize::try_from(call.int(1) - 1).ok();
     let dimension = as_array(&call.args[0]).zip(place).and_then(|(array, place)| array.dimensions().get(place));
     dimension.map_or(Value::Null, |dimension| Value::Int4(of(dimension) as i32))
@@ -140,18 +143,18 @@ fn positions(call: &Call<'_>) -> Result<Vec<Value>> {
         return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message));
     }
     let lower = array.dimensions().first().map_or(1, |dimension| dimension.lower);
-    let from = call.given(2).and_then(Value::as_i64).unwrap_or(i64::MIN);
+    let from = call.optional_arg(2).and_then(Value::as_i64).unwrap_or(i64::MIN);
     let mut found = ListBuilder::default();
     for (value, place) in array.values().iter().zip(i64::from(lower)..) {
-        interrupt::spend(1 + crate::value::length(value) / 64)?;
-        if place >= from && same(value, call.arg(1)) {
+        interrupt::spend(1 + crate::value::work_bytes(value) / 64)?;
+        if place >= from && is_not_distinct(value, call.arg(1)) {
             found.push(Value::Int4(place as i32))?;
         }
     }
     Ok(found.into_values())
 }
 
-fn changed(call: &Call<'_>, change: impl Fn(&Value, &Call<'_>) -> Option<Value>) -> Result<Value> {
+fn filter_map_elements(call: &Call<'_>, change: impl Fn(&Value, &Call<'_>) -> Option<Value>) -> Result<Value> {
     let Some(array) = call.args.first().and_then(as_array) else { return Ok(Value::Null) };
     let values = array.values().iter().map(|value| interrupt::spend(1).map(|()| change(value, call)));
     let values = ListBuilder::collect(values.filter_map(Result::transpose))?.into_values();
@@ -218,7 +221,7 @@ pub fn prepend(element: &Value, array: &Value, ty: &Type) -> Result<Value> {
 
 /// `array || array` of one shape, or of an array and one of its rows.
 pub fn concat(left: &Value, right: &Value) -> Result<Value> {
-    let _budget = ValueBudget::of(weight(left)? + weight(right)?)?;
+    let _budget = ValueBudget::of(charged_bytes(left)? + charged_bytes(right)?)?;
     let (Some(left), Some(right)) = (as_array(left), as_array(right)) else { return Ok(Value::Null) };
     let values: Vec<Value> = left.values().iter().chain(right.values()).cloned().collect();
     let (a, b) = (left.dimensions(), right.dimensions());

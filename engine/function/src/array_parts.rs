@@ -16,14 +16,14 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("array_fill(elem, int4[], int4[]?) -> array", Immutable, fill).takes_nulls(),
     builtin("array_dims(array) -> text", Immutable, |c| {
         Ok(as_array(c.arg(0)).filter(|array| !array.dimensions().is_empty()).map_or(Value::Null, |array| {
-            let dims = array.dimensions().iter().map(|dim| format!("[{}:{}]", dim.lower, upper(dim)));
+            let dims = array.dimensions().iter().map(|dim| format!("[{}:{}]", dim.lower, upper_bound(dim)));
             text_value(dims.collect::<String>())
         }))
     }),
     builtin("trim_array(array, int4) -> array", Immutable, trim),
 ];
 
-fn upper(dimension: &Dimension) -> i64 {
+fn upper_bound(dimension: &Dimension) -> i64 {
     i64::from(dimension.lower) + i64::from(dimension.length) - 1
 }
 
@@ -31,7 +31,7 @@ fn array_value(array: Array) -> Value {
     Value::Array(Arc::new(array))
 }
 
-fn wrong(message: &'static str) -> Error {
+fn subscript_error(message: &'static str) -> Error {
     Error::new(SqlState::ARRAY_SUBSCRIPT_ERROR, message)
 }
 
@@ -59,7 +59,7 @@ pub(crate) fn slice(call: &Call<'_>) -> Result<Value> {
         let (from, to) = bounds.get(at).copied().unwrap_or((None, None));
         let lower = i64::from(dimension.lower);
         let from = from.unwrap_or(lower).max(lower) - lower;
-        let to = to.unwrap_or(i64::MAX).min(upper(dimension)) - lower;
+        let to = to.unwrap_or(i64::MAX).min(upper_bound(dimension)) - lower;
         if from > to {
             return Ok(empty());
         }
@@ -82,7 +82,7 @@ fn copy_slice(values: &[Value], dimensions: &[Dimension], ranges: &[(usize, usiz
 }
 
 /// The array before an assignment, empty if it is NULL.
-fn target(call: &Call<'_>) -> Array {
+fn assignment_target(call: &Call<'_>) -> Array {
     let element = call.ty.element().cloned().unwrap_or(Type::Unknown);
     as_array(&call.args[0]).cloned().unwrap_or_else(|| Array::new(element, Vec::new()))
 }
@@ -97,7 +97,7 @@ fn subscripts(call: &Call<'_>, from: usize) -> Result<Vec<i64>> {
 }
 
 /// Arrays of one dimension grow to take in `from..=to`, with NULL in the gaps.
-fn grown(array: &Array, from: i64, to: i64) -> Result<(Vec<Value>, i64)> {
+fn extend_to_cover(array: &Array, from: i64, to: i64) -> Result<(Vec<Value>, i64)> {
     let (mut lower, mut values) = match array.dimensions().first() {
         Some(dimension) => (i64::from(dimension.lower), array.values().to_vec()),
         None => (from, Vec::new()),
@@ -122,7 +122,7 @@ fn grown(array: &Array, from: i64, to: i64) -> Result<(Vec<Value>, i64)> {
 
 /// `SET a[2] = value`; arguments are the array, the value and the subscripts.
 pub(crate) fn assign(call: &Call<'_>) -> Result<Value> {
-    let (array, subscripts) = (target(call), subscripts(call, 2)?);
+    let (array, subscripts) = (assignment_target(call), subscripts(call, 2)?);
     let element = array.element_type().clone();
     let dimensions = array.dimensions();
     if dimensions.is_empty() {
@@ -131,10 +131,10 @@ pub(crate) fn assign(call: &Call<'_>) -> Result<Value> {
         return Array::with_dimensions(element, shape.collect(), vec![call.args[1].clone()]).map(array_value);
     }
     if dimensions.len() != subscripts.len() {
-        return Err(wrong("wrong number of array subscripts"));
+        return Err(subscript_error("wrong number of array subscripts"));
     }
     if let [at] = subscripts.as_slice() {
-        let (mut values, lower) = grown(&array, *at, *at)?;
+        let (mut values, lower) = extend_to_cover(&array, *at, *at)?;
         values[(at - lower) as usize] = call.args[1].clone();
         return Ok(array_value(Array::with_lower(element, values, lower as i32)));
     }
@@ -142,7 +142,7 @@ pub(crate) fn assign(call: &Call<'_>) -> Result<Value> {
     for (dimension, subscript) in dimensions.iter().zip(&subscripts) {
         let offset = subscript - i64::from(dimension.lower);
         if !(0..i64::from(dimension.length)).contains(&offset) {
-            return Err(wrong("array subscript out of range"));
+            return Err(subscript_error("array subscript out of range"));
         }
         place = place * dimension.length as usize + offset as usize;
     }
@@ -154,7 +154,7 @@ pub(crate) fn assign(call: &Call<'_>) -> Result<Value> {
 /// `SET a[2:3] = array`; NULL changes nothing.
 pub(crate) fn assign_slice(call: &Call<'_>) -> Result<Value> {
     let Some(source) = as_array(&call.args[1]) else { return Ok(call.args[0].clone()) };
-    let array = target(call);
+    let array = assignment_target(call);
     let Some(bounds) = bounds(call, 2) else {
         let message = "array subscript in assignment must not be null";
         return Err(Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, message));
@@ -166,21 +166,21 @@ pub(crate) fn assign_slice(call: &Call<'_>) -> Result<Value> {
     let (from, to) = match (array.dimensions(), from, to) {
         ([], Some(from), Some(to)) => (*from, *to),
         ([], ..) => {
-            return Err(wrong("array slice subscript must provide both boundaries").with_detail(
+            return Err(subscript_error("array slice subscript must provide both boundaries").with_detail(
                 "When assigning to a slice of an empty array value, slice boundaries must be fully specified.",
             ));
         }
-        ([only], from, to) => (from.unwrap_or(i64::from(only.lower)), to.unwrap_or(upper(only))),
-        _ => return Err(wrong("wrong number of array subscripts")),
+        ([only], from, to) => (from.unwrap_or(i64::from(only.lower)), to.unwrap_or(upper_bound(only))),
+        _ => return Err(subscript_error("wrong number of array subscripts")),
     };
     if from > to {
-        return Err(wrong("upper bound cannot be less than lower bound"));
+        return Err(subscript_error("upper bound cannot be less than lower bound"));
     }
     let count = (to - from + 1) as usize;
     if source.values().len() < count {
-        return Err(wrong("source array too small"));
+        return Err(subscript_error("source array too small"));
     }
-    let (mut values, lower) = grown(&array, from, to)?;
+    let (mut values, lower) = extend_to_cover(&array, from, to)?;
     let start = (from - lower) as usize;
     values[start..start + count].clone_from_slice(&source.values()[..count]);
     Ok(array_value(Array::with_lower(array.element_type().clone(), values, lower as i32)))
@@ -189,14 +189,13 @@ pub(crate) fn assign_slice(call: &Call<'_>) -> Result<Value> {
 /// `array_fill(value, lengths [, lower bounds])`
 fn fill(call: &Call<'_>) -> Result<Value> {
     let numbers = |index: usize| -> Result<Option<Vec<i64>>> {
-        let Some(value) = call.given(index) else { return Ok(None) };
+        let Some(value) = call.optional_arg(index) else { return Ok(None) };
         let refused =
             || Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "dimension array or low bound array cannot be null");
         let array = as_array(value).ok_or_else(refused)?;
         if array.dimensions().len() > 1 {
-            return Err(
-                wrong("wrong number of array subscripts").with_detail("Dimension array must be one dimensional.")
-            );
+            return Err(subscript_error("wrong number of array subscripts")
+                .with_detail("Dimension array must be one dimensional."));
         }
         let missing = || Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "dimension values cannot be null");
         array.values().iter().map(|value| value.as_i64().ok_or_else(missing)).collect::<Result<_>>().map(Some)
@@ -204,7 +203,7 @@ fn fill(call: &Call<'_>) -> Result<Value> {
     let lengths = numbers(1)?.unwrap_or_default();
     let lowers = numbers(2)?;
     if lowers.as_ref().is_some_and(|lowers| lowers.len() != lengths.len()) {
-        return Err(wrong("wrong number of array subscripts")
+        return Err(subscript_error("wrong number of array subscripts")
             .with_detail("Low bound array has different size than dimensions array."));
     }
     let element = call.ty.element().cloned().unwrap_or(Type::Unknown);

@@ -1,6 +1,6 @@
 //! The declaration of a function.
 
-use crate::hosted::HostedTag;
+use crate::hosted::ExecutorFnTag;
 use crate::{Call, Volatility};
 use quorate_types::Value;
 use quorate_types::error::Result;
@@ -17,15 +17,15 @@ pub struct Builtin {
     volatility: Volatility,
     strict: bool,
     setting: Option<&'static str>,
-    body: Body,
+    body: BuiltinBody,
 }
 
 /// The implementation of a function.
 #[derive(Clone, Copy)]
-pub enum Body {
+pub enum BuiltinBody {
     Pure(fn(&Call<'_>) -> Result<Value>),
     /// The executor has the body, since it needs the session or the catalog.
-    Hosted(HostedTag),
+    Hosted(ExecutorFnTag),
     /// The executor makes the rows one by one, with a [`SeriesState`](crate::series::SeriesState).
     Series,
 }
@@ -36,11 +36,11 @@ pub(crate) const fn builtin(
     volatility: Volatility,
     body: fn(&Call<'_>) -> Result<Value>,
 ) -> Builtin {
-    Builtin::new(signatures, volatility, Body::Pure(body))
+    Builtin::new(signatures, volatility, BuiltinBody::Pure(body))
 }
 
 impl Builtin {
-    pub(crate) const fn new(signatures: &'static str, volatility: Volatility, body: Body) -> Builtin {
+    pub(crate) const fn new(signatures: &'static str, volatility: Volatility, body: BuiltinBody) -> Builtin {
         Builtin { text: signatures, volatility, strict: true, setting: None, body }
     }
 
@@ -50,7 +50,7 @@ impl Builtin {
     }
 
     /// Passes the function the value of a setting, after its other arguments.
-    pub(crate) const fn reads(self, setting: &'static str) -> Builtin {
+    pub(crate) const fn with_setting(self, setting: &'static str) -> Builtin {
         Builtin { setting: Some(setting), ..self }
     }
 
@@ -78,15 +78,15 @@ impl Builtin {
         self.volatility == Volatility::Volatile
     }
 
-    pub fn body(&self) -> Body {
+    pub fn body(&self) -> BuiltinBody {
         self.body
     }
 
     /// The tag of a function whose body the executor has.
-    pub fn tag(&self) -> Option<HostedTag> {
+    pub fn tag(&self) -> Option<ExecutorFnTag> {
         match self.body {
-            Body::Hosted(tag) => Some(tag),
-            Body::Pure(_) | Body::Series => None,
+            BuiltinBody::Hosted(tag) => Some(tag),
+            BuiltinBody::Pure(_) | BuiltinBody::Series => None,
         }
     }
 }

@@ -4,7 +4,7 @@ use crate::Volatility::{Immutable, Stable};
 use crate::text::span;
 use crate::{Builtin, Call, builtin, encode, text_value};
 use md5::Md5;
-use quorate_types::budget::{ValueBudget, pieces};
+use quorate_types::budget::{ValueBudget, interruptible_chunks};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Encoding, Value, arith, interrupt};
 use sha2::{Digest, Sha224, Sha256, Sha384, Sha512};
@@ -22,18 +22,22 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         Ok(Value::Int8(c.bytes(0).iter().map(|byte| i64::from(byte.count_ones())).sum()))
     }),
     builtin("substring(bytea, int4, int4?) -> bytea; substr(bytea, int4, int4?) -> bytea", Immutable, |c| {
-        Ok(Value::bytea(part(c.bytes(0), c.int(1), c.given(2).and_then(Value::as_i64))?))
+        Ok(Value::bytea(byte_substring(c.bytes(0), c.int(1), c.optional_arg(2).and_then(Value::as_i64))?))
     }),
     builtin("overlay(bytea, bytea, int4, int4?) -> bytea", Immutable, overlay),
     builtin("position(bytea, bytea) -> int4", Immutable, position),
     builtin("btrim(bytea, bytea) -> bytea", Immutable, |c| Ok(trim(c, true, true))),
     builtin("ltrim(bytea, bytea) -> bytea", Immutable, |c| Ok(trim(c, true, false))),
     builtin("rtrim(bytea, bytea) -> bytea", Immutable, |c| Ok(trim(c, false, true))),
-    builtin("get_byte(bytea, int4) -> int4", Immutable, |c| Ok(Value::Int4(c.bytes(0)[place(c, 1)?].into()))),
-    builtin("get_bit(bytea, int8) -> int4", Immutable, |c| {
-        Ok(Value::Int4((c.bytes(0)[place(c, 8)?] >> (c.int(1) % 8) & 1).into()))
+    builtin("get_byte(bytea, int4) -> int4", Immutable, |c| {
+        Ok(Value::Int4(c.bytes(0)[byte_index_argument(c, 1)?].into()))
     }),
-    builtin("set_byte(bytea, int4, int4) -> bytea", Immutable, |c| Ok(set(c, place(c, 1)?, 0xff, c.int(2) as u8))),
+    builtin("get_bit(bytea, int8) -> int4", Immutable, |c| {
+        Ok(Value::Int4((c.bytes(0)[byte_index_argument(c, 8)?] >> (c.int(1) % 8) & 1).into()))
+    }),
+    builtin("set_byte(bytea, int4, int4) -> bytea", Immutable, |c| {
+        Ok(set(c, byte_index_argument(c, 1)?, 0xff, c.int(2) as u8))
+    }),
     builtin("set_bit(bytea, int8, int4) -> bytea", Immutable, set_bit),
     builtin("md5(text) -> text; md5(bytea) -> text", Immutable, |c| encode::hex(&digest::<Md5>(c)?)),
     builtin("sha224(bytea) -> bytea", Immutable, |c| Ok(Value::bytea(&digest::<Sha224>(c)?))),
@@ -46,12 +50,14 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     }),
     builtin("encode(bytea, text) -> text", Immutable, |c| encode::encode(c.bytes(0), c.text(1))),
     builtin("decode(text, text) -> bytea", Immutable, |c| encode::decode(c.text(0), c.text(1))),
-    builtin("convert_to(text, name) -> bytea", Stable, |c| encoded(c.text(0), c.text(1))),
-    builtin("convert_from(bytea, name) -> text", Stable, |c| decoded(c).map(text_value)),
-    builtin("convert(bytea, name, name) -> bytea", Stable, |c| encoded(&decoded(c)?, c.text(2))),
-    builtin("length(bytea, name) -> int4", Stable, |c| Ok(Value::Int4(decoded(c)?.chars().count() as i32))),
+    builtin("convert_to(text, name) -> bytea", Stable, |c| encode_text(c.text(0), c.text(1))),
+    builtin("convert_from(bytea, name) -> text", Stable, |c| decode_text(c).map(text_value)),
+    builtin("convert(bytea, name, name) -> bytea", Stable, |c| encode_text(&decode_text(c)?, c.text(2))),
+    builtin("length(bytea, name) -> int4", Stable, |c| Ok(Value::Int4(decode_text(c)?.chars().count() as i32))),
     builtin("pg_encoding_to_char(int4) -> name", Stable, |c| {
-        Ok(text_value(usize::try_from(c.int(0)).ok().and_then(|at| ENCODINGS.split(' ').nth(at)).unwrap_or_default()))
+        Ok(text_value(
+            usize::try_from(c.int(0)).ok().and_then(|at| ENCODING_NAMES.split(' ').nth(at)).unwrap_or_default(),
+        ))
     }),
     builtin("pg_char_to_encoding(name) -> int4", Stable, |c| {
         Ok(encoding_number(c.text(0)).map_or(-1, |at| at as i32).into())
@@ -60,13 +66,13 @@ pub(crate) static BUILTINS: &[Builtin] = &[
 ];
 
 /// PostgreSQL's encodings, in the order of their numbers.
-const ENCODINGS: &str = "SQL_ASCII EUC_JP EUC_CN EUC_KR EUC_TW EUC_JIS_2004 UTF8 MULE_INTERNAL LATIN1 LATIN2 LATIN3 LATIN4 \
+const ENCODING_NAMES: &str = "SQL_ASCII EUC_JP EUC_CN EUC_KR EUC_TW EUC_JIS_2004 UTF8 MULE_INTERNAL LATIN1 LATIN2 LATIN3 LATIN4 \
     LATIN5 LATIN6 LATIN7 LATIN8 LATIN9 LATIN10 WIN1256 WIN1258 WIN866 WIN874 KOI8R WIN1251 WIN1252 ISO_8859_5 ISO_8859_6 \
     ISO_8859_7 ISO_8859_8 WIN1250 WIN1253 WIN1254 WIN1255 WIN1257 KOI8U SJIS BIG5 GBK UHC GB18030 JOHAB SHIFT_JIS_2004";
 
 fn encoding_number(name: &str) -> Option<usize> {
     let plain = |name: &str| name.replace(['-', '_'], "").to_ascii_uppercase();
-    let find = |name: &str| ENCODINGS.split(' ').position(|known| plain(known) == plain(name));
+    let find = |name: &str| ENCODING_NAMES.split(' ').position(|known| plain(known) == plain(name));
     find(name).or_else(|| find(Encoding::parse(name)?.name()))
 }
 
@@ -77,19 +83,20 @@ fn encoding(name: &str) -> Result<Encoding> {
     })
 }
 
-fn encoded(text: &str, name: &str) -> Result<Value> {
+fn encode_text(text: &str, name: &str) -> Result<Value> {
     let (encoding, mut bytes, mut budget) = (encoding(name)?, Vec::new(), ValueBudget::default());
     if encoding == Encoding::Utf8 {
         return Ok(Value::bytea(text.as_bytes()));
     }
-    pieces(text).try_for_each(|piece| budget.grow(piece.len()).and_then(|()| encoding.encode(piece, &mut bytes)))?;
+    interruptible_chunks(text)
+        .try_for_each(|piece| budget.grow(piece.len()).and_then(|()| encoding.encode(piece, &mut bytes)))?;
     Ok(Value::bytea(&bytes))
 }
 
-fn decoded(call: &Call<'_>) -> Result<String> {
+fn decode_text(call: &Call<'_>) -> Result<String> {
     let (encoding, mut text, mut budget) = (encoding(call.text(1))?, String::new(), ValueBudget::default());
     // Only in an encoding of single bytes may a piece end anywhere.
-    for piece in call.bytes(0).chunks(if encoding == Encoding::Utf8 { usize::MAX } else { CHUNK_BYTES }) {
+    for piece in call.bytes(0).chunks(if encoding == Encoding::Utf8 { usize::MAX } else { BYTES_PER_CANCEL_CHECK }) {
         budget.reach(text.len() + piece.len())?;
         text.push_str(&encoding.text(piece.to_vec())?);
     }
@@ -97,9 +104,9 @@ fn decoded(call: &Call<'_>) -> Result<String> {
 }
 
 /// Bytes that are processed between two checks for a cancel.
-const CHUNK_BYTES: usize = 8 << 10;
+const BYTES_PER_CANCEL_CHECK: usize = 8 << 10;
 
-fn part(bytes: &[u8], start: i64, length: Option<i64>) -> Result<&[u8]> {
+fn byte_substring(bytes: &[u8], start: i64, length: Option<i64>) -> Result<&[u8]> {
     let (skip, take) = span(start, length)?;
     let rest = bytes.get(skip..).unwrap_or_default();
     Ok(&rest[..take.min(rest.len())])
@@ -107,9 +114,11 @@ fn part(bytes: &[u8], start: i64, length: Option<i64>) -> Result<&[u8]> {
 
 fn overlay(call: &Call<'_>) -> Result<Value> {
     let (bytes, with, start) = (call.bytes(0), call.bytes(1), call.int(2));
-    let length = call.given(3).and_then(Value::as_i64).unwrap_or(with.len() as i64);
+    let length = call.optional_arg(3).and_then(Value::as_i64).unwrap_or(with.len() as i64);
     let _budget = ValueBudget::of(2 * bytes.len() + with.len())?;
-    Ok(Value::bytea(&[part(bytes, 1, Some(start - 1))?, with, part(bytes, start + length, None)?].concat()))
+    Ok(Value::bytea(
+        &[byte_substring(bytes, 1, Some(start - 1))?, with, byte_substring(bytes, start + length, None)?].concat(),
+    ))
 }
 
 fn position(call: &Call<'_>) -> Result<Value> {
@@ -134,7 +143,7 @@ fn trim(call: &Call<'_>, left: bool, right: bool) -> Value {
 }
 
 /// The byte that the second argument points into, when a byte has `units` units.
-fn place(call: &Call<'_>, units: i64) -> Result<usize> {
+fn byte_index_argument(call: &Call<'_>, units: i64) -> Result<usize> {
     let (index, end) = (call.int(1), call.bytes(0).len() as i64 * units);
     if !(0..end).contains(&index) {
         let message = format!("index {index} out of valid range, 0..{}", end - 1);
@@ -150,7 +159,7 @@ fn set(call: &Call<'_>, at: usize, mask: u8, bits: u8) -> Value {
 }
 
 fn set_bit(call: &Call<'_>) -> Result<Value> {
-    let (at, shift) = (place(call, 8)?, call.int(1) % 8);
+    let (at, shift) = (byte_index_argument(call, 8)?, call.int(1) % 8);
     match call.int(2) {
         bit @ (0 | 1) => Ok(set(call, at, 1 << shift, (bit as u8) << shift)),
         _ => Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "new bit must be 0 or 1")),
@@ -159,7 +168,7 @@ fn set_bit(call: &Call<'_>) -> Result<Value> {
 
 fn digest<D: Digest>(call: &Call<'_>) -> Result<Vec<u8>> {
     let mut digest = D::new();
-    for piece in call.bytes(0).chunks(CHUNK_BYTES) {
+    for piece in call.bytes(0).chunks(BYTES_PER_CANCEL_CHECK) {
         interrupt::spend(piece.len() / 4)?;
         digest.update(piece);
     }

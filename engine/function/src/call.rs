@@ -34,7 +34,7 @@ impl<'a> Call<'a> {
     }
 
     /// Argument `index`, if it was given.
-    pub fn given(&self, index: usize) -> Option<&'a Value> {
+    pub fn optional_arg(&self, index: usize) -> Option<&'a Value> {
         self.args.get(index)
     }
 
@@ -53,7 +53,7 @@ impl<'a> Call<'a> {
 
     /// Argument `index` as a boolean; `otherwise` if it is absent.
     pub fn flag(&self, index: usize, otherwise: bool) -> bool {
-        self.given(index).map_or(otherwise, Value::is_true)
+        self.optional_arg(index).map_or(otherwise, Value::is_true)
     }
 
     /// Argument `index` as bytes: those of a bytea, or of a text in UTF-8.
@@ -67,9 +67,9 @@ impl<'a> Call<'a> {
     }
 
     /// Argument `index` in its text format.
-    pub fn shown(&self, index: usize) -> String {
+    pub fn arg_as_text(&self, index: usize) -> String {
         let mut out = String::new();
-        if let Some(value) = self.given(index) {
+        if let Some(value) = self.optional_arg(index) {
             value.write_text(self.arg_type(index), self.types, &mut out);
         }
         out

@@ -7,40 +7,41 @@ use quorate_types::{Value, interrupt};
 
 const BASE64: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 /// The bytes of one line of base64.
-const BASE64_LINE: usize = 57;
+const BASE64_LINE_BYTES: usize = 57;
 
-fn invalid(message: String) -> Error {
+fn invalid_argument_error(message: String) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
 }
 
-fn written(bytes: &[u8], write: impl Fn(&[u8], &mut String)) -> Result<Value> {
+fn encode_with(bytes: &[u8], write: impl Fn(&[u8], &mut String)) -> Result<Value> {
     let mut out = TextBuilder::default();
-    bytes.chunks(BASE64_LINE).try_for_each(|line| out.write(2 * line.len(), |out| write(line, out)))?;
+    bytes.chunks(BASE64_LINE_BYTES).try_for_each(|line| out.write(2 * line.len(), |out| write(line, out)))?;
     Ok(out.finish())
 }
 
 pub(crate) fn hex(bytes: &[u8]) -> Result<Value> {
-    written(bytes, bytea::write_digits)
+    encode_with(bytes, bytea::write_hex)
 }
 
 pub(crate) fn encode(bytes: &[u8], format: &str) -> Result<Value> {
     match format.to_ascii_lowercase().as_str() {
         "hex" => hex(bytes),
-        "base64" => written(bytes, |line, out| {
+        "base64" => encode_with(bytes, |line, out| {
             out.push_str(&base64_encode(line));
-            out.extend((line.len() == BASE64_LINE).then_some('\n'));
+            out.extend((line.len() == BASE64_LINE_BYTES).then_some('\n'));
         }),
-        "escape" => written(bytes, |line, out| bytea::write_escaped(line, |byte| (1..0x80).contains(&byte), out)),
-        _ => Err(invalid(format!("unrecognized encoding: \"{format}\""))),
+        "escape" => encode_with(bytes, |line, out| bytea::write_escaped(line, |byte| (1..0x80).contains(&byte), out)),
+        _ => Err(invalid_argument_error(format!("unrecognized encoding: \"{format}\""))),
     }
 }
 
 pub(crate) fn decode(text: &str, format: &str) -> Result<Value> {
     let bytes = match format.to_ascii_lowercase().as_str() {
         "hex" => bytea::parse_hex(text)?,
-        "base64" => interrupt::guarded(|| base64_decode(text))?.ok_or_else(|| invalid("invalid base64 data".into()))?,
+        "base64" => interrupt::run_abortable(|| base64_decode(text))?
+            .ok_or_else(|| invalid_argument_error("invalid base64 data".into()))?,
         "escape" => bytea::parse_escapes(text)?,
-        _ => return Err(invalid(format!("unrecognized encoding: \"{format}\""))),
+        _ => return Err(invalid_argument_error(format!("unrecognized encoding: \"{format}\""))),
     };
     Ok(Value::bytea(&bytes))
 }
@@ -63,7 +64,7 @@ pub fn base64_decode(text: &str) -> Option<Vec<u8>> {
     let mut out = Vec::with_capacity(text.len() / 4 * 3);
     let (mut bits, mut count) = (0u32, 0);
     for letter in text.bytes().filter(|byte| !byte.is_ascii_whitespace() && *byte != b'=') {
-        let digit = BASE64.iter().position(|known| *known == letter).filter(|_| !interrupt::stopped(2))?;
+        let digit = BASE64.iter().position(|known| *known == letter).filter(|_| !interrupt::should_stop(2))?;
         bits = (bits << 6) | digit as u32;
         count += 6;
         if count >= 8 {

@@ -13,8 +13,8 @@
 //!   Path        the path itself, whose descendants follow it; Paths: those of an array
 //!   Hstore      its keys, and a hash of each pair
 //! ```
-//! Invariant: a value that passes a test has the terms that [`wanted`] asks for. Others may have them too, so the test is
-//! made again on the rows that an index finds, unless [`terms_decide`].
+//! Invariant: a value that passes a test has the terms that [`required_terms`] asks for. Others may have them too, so the test is
+//! made again on the rows that an index finds, unless [`can_skip_recheck`].
 
 pub mod intervals;
 
@@ -27,16 +27,16 @@ use quorate_types::search::{QueryNode, QueryOp, QueryOperand, TsQuery, lexemes};
 use quorate_types::{Json, Text, Value, interrupt, row, stack};
 
 /// The version of the terms. It must be raised when they change, and when an update of the stemmers changes `to_tsvector`.
-pub const TERMS_VERSION: u32 = 1;
+pub const TERM_FORMAT_VERSION: u32 = 1;
 
 /// Longer strings are listed by their first bytes.
-const MAX_TERM: usize = 256;
+const MAX_TERM_BYTES: usize = 256;
 /// Parts of a query that are nested deeper do not narrow the search.
-const MAX_DEPTH: usize = 32;
+const MAX_QUERY_DEPTH: usize = 32;
 
 /// How values are split into terms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum TermClass {
+pub enum TermOpClass {
     Array,
     Jsonb,
     JsonbPath,
@@ -52,7 +52,7 @@ pub enum TermClass {
 
 /// A condition on an indexed value, with one operand unless it says otherwise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum IndexTest {
+pub enum IndexPredicate {
     Contains,
     ContainedBy,
     Overlaps,
@@ -79,24 +79,24 @@ pub enum IndexTest {
     Fits,
 }
 
-impl TermClass {
+impl TermOpClass {
     /// Whether an index of this class narrows the search for a test.
-    pub fn serves(self, test: IndexTest) -> bool {
-        use IndexTest as T;
+    pub fn supports(self, test: IndexPredicate) -> bool {
+        use IndexPredicate as T;
         match self {
-            TermClass::Array => matches!(test, T::Contains | T::ContainedBy | T::Overlaps | T::Equals),
-            TermClass::Jsonb => matches!(test, T::Contains | T::HasAnyKey | T::HasAllKeys),
-            TermClass::JsonbPath => test == T::Contains,
-            TermClass::Vector => test == T::Matches,
-            TermClass::Trigram => matches!(test, T::Like | T::Regex | T::Similar | T::Equals),
-            TermClass::Plain => matches!(test, T::Equals | T::AtLeast | T::AtMost),
-            TermClass::Range if matches!(test, T::Holds | T::Before | T::After) => true,
-            TermClass::Range | TermClass::Network => {
+            TermOpClass::Array => matches!(test, T::Contains | T::ContainedBy | T::Overlaps | T::Equals),
+            TermOpClass::Jsonb => matches!(test, T::Contains | T::HasAnyKey | T::HasAllKeys),
+            TermOpClass::JsonbPath => test == T::Contains,
+            TermOpClass::Vector => test == T::Matches,
+            TermOpClass::Trigram => matches!(test, T::Like | T::Regex | T::Similar | T::Equals),
+            TermOpClass::Plain => matches!(test, T::Equals | T::AtLeast | T::AtMost),
+            TermOpClass::Range if matches!(test, T::Holds | T::Before | T::After) => true,
+            TermOpClass::Range | TermOpClass::Network => {
                 matches!(test, T::Contains | T::ContainedBy | T::Overlaps | T::Equals)
             }
-            TermClass::Path if matches!(test, T::Equals | T::AtLeast | T::AtMost) => true,
-            TermClass::Path | TermClass::Paths => matches!(test, T::Contains | T::ContainedBy | T::Fits),
-            TermClass::Hstore => matches!(test, T::Contains | T::HasAnyKey | T::HasAllKeys),
+            TermOpClass::Path if matches!(test, T::Equals | T::AtLeast | T::AtMost) => true,
+            TermOpClass::Path | TermOpClass::Paths => matches!(test, T::Contains | T::ContainedBy | T::Fits),
+            TermOpClass::Hstore => matches!(test, T::Contains | T::HasAnyKey | T::HasAllKeys),
         }
     }
 }
@@ -127,15 +127,15 @@ impl TermQuery {
     }
 }
 
-fn cut(text: &str) -> Text {
-    Text::new(&text[..text.floor_char_boundary(MAX_TERM)])
+fn truncate_term(text: &str) -> Text {
+    Text::new(&text[..text.floor_char_boundary(MAX_TERM_BYTES)])
 }
 
 /// A value as a term.
-pub fn term(value: &Value) -> Value {
+pub fn value_to_term(value: &Value) -> Value {
     match value {
-        Value::Text(text) if text.len() > MAX_TERM => Value::Text(cut(text)),
-        Value::Bytea(bytes) if bytes.len() > MAX_TERM => Value::bytea(&bytes[..MAX_TERM]),
+        Value::Text(text) if text.len() > MAX_TERM_BYTES => Value::Text(truncate_term(text)),
+        Value::Bytea(bytes) if bytes.len() > MAX_TERM_BYTES => Value::bytea(&bytes[..MAX_TERM_BYTES]),
         other => other.clone(),
     }
 }
@@ -143,39 +143,41 @@ pub fn term(value: &Value) -> Value {
 /// The elements of an array that are not NULL, or a value that is no array.
 fn elements(value: &Value) -> impl Iterator<Item = Value> {
     let all = crate::value::as_array(value).map_or(std::slice::from_ref(value), |array| array.values());
-    all.iter().filter(|element| !element.is_null()).map(term)
+    all.iter().filter(|element| !element.is_null()).map(value_to_term)
 }
 
 /// The terms of a value, each once.
-pub fn terms(class: TermClass, value: &Value) -> Result<Vec<Value>> {
+pub fn extract_terms(class: TermOpClass, value: &Value) -> Result<Vec<Value>> {
     let mut terms = Vec::new();
     match (class, value) {
         (_, Value::Null) => {}
-        (TermClass::Trigram, _) => {
-            return Ok(trigram::distinct(value.as_str().unwrap_or_default())?
+        (TermOpClass::Trigram, _) => {
+            return Ok(trigram::distinct_trigrams(value.as_str().unwrap_or_default())?
                 .into_iter()
                 .map(trigram::value)
                 .collect());
         }
-        (TermClass::Vector, _) => terms.extend(lexemes(value).map(|word| Value::Text(cut(word.text)))),
-        (TermClass::Array, _) => {
+        (TermOpClass::Vector, _) => terms.extend(lexemes(value).map(|word| Value::Text(truncate_term(word.text)))),
+        (TermOpClass::Array, _) => {
             terms.extend(elements(value));
             terms.extend(terms.is_empty().then_some(Value::Null));
         }
-        (TermClass::Jsonb | TermClass::JsonbPath, Value::Jsonb(json)) => {
+        (TermOpClass::Jsonb | TermOpClass::JsonbPath, Value::Jsonb(json)) => {
             hash_scalars(json, FNV_OFFSET, &mut terms);
-            if class == TermClass::Jsonb {
-                terms.extend(top_strings(json));
+            if class == TermOpClass::Jsonb {
+                terms.extend(top_level_strings(json));
             }
         }
-        (TermClass::Range | TermClass::Network, _) => {
+        (TermOpClass::Range | TermOpClass::Network, _) => {
             terms.push(CoveredInterval::of(class, value).map_or(Value::Null, CoveredInterval::term))
         }
-        (TermClass::Paths, _) => terms.extend(elements(value)),
-        (TermClass::Hstore, _) => {
-            terms.extend(HstorePairs::of(value).iter().flat_map(|pair| [Value::Text(cut(pair.0)), hash_pair(pair)]));
+        (TermOpClass::Paths, _) => terms.extend(elements(value)),
+        (TermOpClass::Hstore, _) => {
+            terms.extend(
+                HstorePairs::of(value).iter().flat_map(|pair| [Value::Text(truncate_term(pair.0)), hash_pair(pair)]),
+            );
         }
-        _ => terms.push(term(value)),
+        _ => terms.push(value_to_term(value)),
     }
     interrupt::spend(terms.len())?;
     terms.sort_unstable();
@@ -193,10 +195,10 @@ fn fnv(hash: u64, bytes: &[u8]) -> u64 {
 /// Arrays are not part of a path, since containment ignores positions.
 fn hash_scalars(json: &Json, path: u64, out: &mut Vec<Value>) {
     let hash = match json {
-        Json::Array(all) => return all.iter().for_each(|it| stack::deeper(|| hash_scalars(it, path, out))),
+        Json::Array(all) => return all.iter().for_each(|it| stack::with_enough_stack(|| hash_scalars(it, path, out))),
         Json::Object(pairs) => {
             for (key, value) in pairs {
-                stack::deeper(|| hash_scalars(value, fnv(fnv(path, key.as_bytes()), &[0]), out));
+                stack::with_enough_stack(|| hash_scalars(value, fnv(fnv(path, key.as_bytes()), &[0]), out));
             }
             return;
         }
@@ -218,8 +220,8 @@ fn hash_pair((key, value): (&str, Option<&str>)) -> Value {
 }
 
 /// The paths that begin with these bytes. No path has a byte of 255.
-fn descendants(path: &[u8]) -> TermQuery {
-    let head = &path[..path.len().min(MAX_TERM)];
+fn descendant_paths_query(path: &[u8]) -> TermQuery {
+    let head = &path[..path.len().min(MAX_TERM_BYTES)];
     if head.is_empty() {
         return TermQuery::Anything;
     }
@@ -227,64 +229,72 @@ fn descendants(path: &[u8]) -> TermQuery {
 }
 
 /// The paths with which this one begins, as ranges of one term, since those are read together.
-fn ancestors(path: &[u8]) -> TermQuery {
-    let longest = path.len().min(MAX_TERM);
+fn ancestor_paths_query(path: &[u8]) -> TermQuery {
+    let longest = path.len().min(MAX_TERM_BYTES);
     let ends = (0..=longest).filter(|end| *end == 0 || *end == longest || path[end - 1] == 0);
     TermQuery::any(ends.map(|end| Some(Value::bytea(&path[..end]))).map(|term| TermQuery::Between(term.clone(), term)))
 }
 
-fn top_strings(json: &Json) -> Vec<Value> {
-    let string = |json: &Json| if let Json::String(text) = json { Some(Value::Text(cut(text))) } else { None };
+fn top_level_strings(json: &Json) -> Vec<Value> {
+    let string =
+        |json: &Json| if let Json::String(text) = json { Some(Value::Text(truncate_term(text))) } else { None };
     match json {
-        Json::Object(pairs) => pairs.iter().map(|(key, _)| Value::Text(cut(key))).collect(),
+        Json::Object(pairs) => pairs.iter().map(|(key, _)| Value::Text(truncate_term(key))).collect(),
         Json::Array(all) => all.iter().filter_map(string).collect(),
         scalar => Vec::from_iter(string(scalar)),
     }
 }
 
 /// The terms that a value must have to pass a test that its class serves.
-pub fn wanted(class: TermClass, test: IndexTest, operands: &[Value]) -> Result<TermQuery> {
-    if test == IndexTest::Equals {
-        let each = |operand: &Value| Ok(TermQuery::all(terms(class, operand)?.into_iter().map(TermQuery::Term)));
+pub fn required_terms(class: TermOpClass, test: IndexPredicate, operands: &[Value]) -> Result<TermQuery> {
+    if test == IndexPredicate::Equals {
+        let each =
+            |operand: &Value| Ok(TermQuery::all(extract_terms(class, operand)?.into_iter().map(TermQuery::Term)));
         return Ok(TermQuery::any(operands.iter().filter(|it| !it.is_null()).map(each).collect::<Result<Vec<_>>>()?));
     }
     let Some(operand) = operands.first().filter(|operand| !operand.is_null()) else { return Ok(TermQuery::any([])) };
     let (each, text) = (|| elements(operand).map(TermQuery::Term), operand.as_str().unwrap_or_default());
-    let is_path = matches!(class, TermClass::Path | TermClass::Paths);
+    let is_path = matches!(class, TermOpClass::Path | TermOpClass::Paths);
     Ok(match (test, operand) {
-        _ if matches!(class, TermClass::Range | TermClass::Network) => intervals::wanted(class, test, operand),
-        (IndexTest::Contains, _) if is_path => ancestors(ltree::bytes(operand)),
-        (IndexTest::ContainedBy, _) if is_path => descendants(ltree::bytes(operand)),
-        (IndexTest::Fits, _) => {
+        _ if matches!(class, TermOpClass::Range | TermOpClass::Network) => {
+            intervals::required_terms(class, test, operand)
+        }
+        (IndexPredicate::Contains, _) if is_path => ancestor_paths_query(ltree::bytes(operand)),
+        (IndexPredicate::ContainedBy, _) if is_path => descendant_paths_query(ltree::bytes(operand)),
+        (IndexPredicate::Fits, _) => {
             let all = crate::value::as_array(operand).map_or(std::slice::from_ref(operand), |array| array.values());
             // The operator refuses an array with a NULL.
-            let of = |it: &Value| if it.is_null() { TermQuery::Anything } else { descendants(&lquery::fixed_head(it)) };
+            let of = |it: &Value| {
+                if it.is_null() { TermQuery::Anything } else { descendant_paths_query(&lquery::fixed_prefix(it)) }
+            };
             TermQuery::any(all.iter().map(of))
         }
-        (IndexTest::Contains, _) if class == TermClass::Hstore => {
+        (IndexPredicate::Contains, _) if class == TermOpClass::Hstore => {
             TermQuery::all(HstorePairs::of(operand).iter().map(hash_pair).map(TermQuery::Term))
         }
-        (IndexTest::Holds | IndexTest::Before | IndexTest::After, _) => TermQuery::Anything,
-        (IndexTest::Contains, Value::Jsonb(json)) => match terms(TermClass::JsonbPath, operand)? {
-            none if none.is_empty() && class == TermClass::Jsonb => {
-                TermQuery::all(top_strings(json).into_iter().map(TermQuery::Term))
+        (IndexPredicate::Holds | IndexPredicate::Before | IndexPredicate::After, _) => TermQuery::Anything,
+        (IndexPredicate::Contains, Value::Jsonb(json)) => match extract_terms(TermOpClass::JsonbPath, operand)? {
+            none if none.is_empty() && class == TermOpClass::Jsonb => {
+                TermQuery::all(top_level_strings(json).into_iter().map(TermQuery::Term))
             }
             scalars => TermQuery::all(scalars.into_iter().map(TermQuery::Term)),
         },
-        (IndexTest::Contains | IndexTest::HasAllKeys, _) => TermQuery::all(each()),
-        (IndexTest::Overlaps | IndexTest::HasAnyKey | IndexTest::Equals, _) => TermQuery::any(each()),
-        (IndexTest::ContainedBy, _) => TermQuery::any(each().chain([TermQuery::Term(Value::Null)])),
+        (IndexPredicate::Contains | IndexPredicate::HasAllKeys, _) => TermQuery::all(each()),
+        (IndexPredicate::Overlaps | IndexPredicate::HasAnyKey | IndexPredicate::Equals, _) => TermQuery::any(each()),
+        (IndexPredicate::ContainedBy, _) => TermQuery::any(each().chain([TermQuery::Term(Value::Null)])),
         // Texts that are cut between characters do not keep their order.
-        (IndexTest::AtLeast | IndexTest::AtMost, Value::Text(bound)) if bound.len() > MAX_TERM - 4 => {
+        (IndexPredicate::AtLeast | IndexPredicate::AtMost, Value::Text(bound)) if bound.len() > MAX_TERM_BYTES - 4 => {
             TermQuery::Anything
         }
-        (IndexTest::AtLeast, _) => TermQuery::Between(Some(term(operand)), None),
-        (IndexTest::AtMost, _) => TermQuery::Between(None, Some(term(operand))),
-        (IndexTest::Matches, _) => TsQuery::of(operand)?.root().map_or(TermQuery::any([]), |root| of_query(root, 0)),
-        (IndexTest::Like, _) => all_trigrams(of_like(text)),
-        (IndexTest::Regex, _) => all_trigrams(of_regex(text).unwrap_or_default()),
-        (IndexTest::Similar, _) => {
-            let all: Vec<TermQuery> = terms(class, operand)?.into_iter().map(TermQuery::Term).collect();
+        (IndexPredicate::AtLeast, _) => TermQuery::Between(Some(value_to_term(operand)), None),
+        (IndexPredicate::AtMost, _) => TermQuery::Between(None, Some(value_to_term(operand))),
+        (IndexPredicate::Matches, _) => {
+            TsQuery::of(operand)?.root().map_or(TermQuery::any([]), |root| tsquery_terms(root, 0))
+        }
+        (IndexPredicate::Like, _) => all_trigrams_query(like_trigrams(text)),
+        (IndexPredicate::Regex, _) => all_trigrams_query(regex_trigrams(text).unwrap_or_default()),
+        (IndexPredicate::Similar, _) => {
+            let all: Vec<TermQuery> = extract_terms(class, operand)?.into_iter().map(TermQuery::Term).collect();
             // The margin covers the rounding of a similarity to single precision.
             let needed = (all.len() as f64 * operands.get(1).map_or(0.0, trigram::threshold) * 0.9999).ceil() as usize;
             if needed == 0 { TermQuery::Anything } else { TermQuery::AtLeast(needed, all) }
@@ -292,18 +302,18 @@ pub fn wanted(class: TermClass, test: IndexTest, operands: &[Value]) -> Result<T
     })
 }
 
-/// Whether every value with the [`wanted`] terms passes the test, so that its row need not be read.
-pub fn terms_decide(class: TermClass, test: IndexTest, operands: &[Value]) -> Result<bool> {
+/// Whether every value with the [`required_terms`] terms passes the test, so that its row need not be read.
+pub fn can_skip_recheck(class: TermOpClass, test: IndexPredicate, operands: &[Value]) -> Result<bool> {
     let [operand] = operands else { return Ok(false) };
     let all = crate::value::as_array(operand).map_or(operands, |array| array.values());
     let is_whole_term = |value: &Value| match value {
-        Value::Text(text) => text.len() <= MAX_TERM - 4,
+        Value::Text(text) => text.len() <= MAX_TERM_BYTES - 4,
         other => matches!(other, Value::Int2(_) | Value::Int4(_) | Value::Int8(_) | Value::Uuid(_)),
     };
     Ok(match (class, test) {
-        (TermClass::Vector, IndexTest::Matches) => !operand.is_null() && is_exact(&TsQuery::of(operand)?),
-        (TermClass::Array, IndexTest::Contains | IndexTest::Overlaps)
-        | (TermClass::Jsonb, IndexTest::HasAnyKey | IndexTest::HasAllKeys) => {
+        (TermOpClass::Vector, IndexPredicate::Matches) => !operand.is_null() && is_exact(&TsQuery::of(operand)?),
+        (TermOpClass::Array, IndexPredicate::Contains | IndexPredicate::Overlaps)
+        | (TermOpClass::Jsonb, IndexPredicate::HasAnyKey | IndexPredicate::HasAllKeys) => {
             !all.is_empty() && all.iter().all(is_whole_term)
         }
         _ => false,
@@ -312,8 +322,8 @@ pub fn terms_decide(class: TermClass, test: IndexTest, operands: &[Value]) -> Re
 
 /// Whether the rows with the wanted terms are exactly those that match a query.
 pub(crate) fn is_exact(query: &TsQuery) -> bool {
-    query.size() <= MAX_DEPTH
-        && query.terms().all(|term| term.weights == 0 && !term.prefix && term.text.len() <= MAX_TERM - 4)
+    query.size() <= MAX_QUERY_DEPTH
+        && query.terms().all(|term| term.weights == 0 && !term.prefix && term.text.len() <= MAX_TERM_BYTES - 4)
         && query.root().is_none_or(has_only_and_or)
 }
 
@@ -325,50 +335,50 @@ fn has_only_and_or(operand: QueryOperand<'_>) -> bool {
     }
 }
 
-fn of_query(operand: QueryOperand<'_>, depth: usize) -> TermQuery {
+fn tsquery_terms(operand: QueryOperand<'_>, depth: usize) -> TermQuery {
     match operand.node() {
-        QueryNode::Term(term) if term.prefix => TermQuery::Prefix(cut(&term.text)),
-        QueryNode::Term(term) => TermQuery::Term(Value::Text(cut(&term.text))),
-        QueryNode::Binary(_, op, _) if depth < MAX_DEPTH => {
+        QueryNode::Term(term) if term.prefix => TermQuery::Prefix(truncate_term(&term.text)),
+        QueryNode::Term(term) => TermQuery::Term(Value::Text(truncate_term(&term.text))),
+        QueryNode::Binary(_, op, _) if depth < MAX_QUERY_DEPTH => {
             // A chain of one operator leans to the left, and is as deep as it is long.
             let (mut rest, mut parts) = (operand, Vec::new());
             while let QueryNode::Binary(left, next, right) = rest.node()
                 && (next == QueryOp::Or) == (op == QueryOp::Or)
             {
-                parts.push(of_query(right, depth + 1));
+                parts.push(tsquery_terms(right, depth + 1));
                 rest = left;
             }
-            parts.push(of_query(rest, depth + 1));
+            parts.push(tsquery_terms(rest, depth + 1));
             if op == QueryOp::Or { TermQuery::any(parts) } else { TermQuery::all(parts) }
         }
         QueryNode::Not(_) | QueryNode::Binary(..) => TermQuery::Anything,
     }
 }
 
-fn all_trigrams(mut all: Vec<Trigram>) -> TermQuery {
+fn all_trigrams_query(mut all: Vec<Trigram>) -> TermQuery {
     all.sort_unstable();
     all.dedup();
     TermQuery::all(all.into_iter().map(|it| TermQuery::Term(trigram::value(it))))
 }
 
-fn of_like(pattern: &str) -> Vec<Trigram> {
+fn like_trigrams(pattern: &str) -> Vec<Trigram> {
     let (mut all, mut literal, mut is_start, mut chars) = (Vec::new(), String::new(), true, pattern.chars());
     while let Some(next) = chars.next() {
         match next {
             '\\' => literal.extend(chars.next()),
             '%' | '_' => {
                 let ends = (std::mem::take(&mut is_start), false);
-                trigram::each(&std::mem::take(&mut literal), ends, &mut |it| all.push(it));
+                trigram::for_each_trigram(&std::mem::take(&mut literal), ends, &mut |it| all.push(it));
             }
             other => literal.push(other),
         }
     }
-    trigram::each(&literal, (is_start, true), &mut |it| all.push(it));
+    trigram::for_each_trigram(&literal, (is_start, true), &mut |it| all.push(it));
     all
 }
 
 /// The trigrams of the runs of ASCII letters and digits that every match has; `None` if the pattern is too complex.
-fn of_regex(pattern: &str) -> Option<Vec<Trigram>> {
+fn regex_trigrams(pattern: &str) -> Option<Vec<Trigram>> {
     if pattern.contains(['|', '(']) || pattern.starts_with('*') {
         return None;
     }
@@ -397,8 +407,8 @@ fn of_regex(pattern: &str) -> Option<Vec<Trigram>> {
             }
             _ => {}
         }
-        trigram::each(&std::mem::take(&mut literal), (false, false), &mut |it| all.push(it));
+        trigram::for_each_trigram(&std::mem::take(&mut literal), (false, false), &mut |it| all.push(it));
     }
-    trigram::each(&literal, (false, false), &mut |it| all.push(it));
+    trigram::for_each_trigram(&literal, (false, false), &mut |it| all.push(it));
     Some(all)
 }

@@ -6,11 +6,11 @@
 
 use crate::Volatility::Immutable;
 use crate::json_edit::{self, JsonEdit};
-use crate::json_write::{self, document};
+use crate::json_write::{self, checked_jsonb_value};
 use crate::value::as_array;
 use crate::{Builtin, builtin};
 use crate::{Call, jsonb_text, text_value};
-use quorate_types::budget::{TextBuilder, ValueBudget, json_weight};
+use quorate_types::budget::{TextBuilder, ValueBudget, json_charged_bytes};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::json_text::{self, Parts, parts, shown};
 use quorate_types::{Array, Json, Text, Value, interrupt, stack};
@@ -38,13 +38,13 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     }),
     builtin("jsonb_pretty(jsonb) -> text", Immutable, |c| {
         let mut out = TextBuilder::default();
-        json_edit::write_pretty(&*tree(c.arg(0))?, 0, &mut out)?;
+        json_edit::write_pretty(&*json_tree(c.arg(0))?, 0, &mut out)?;
         Ok(out.finish())
     }),
     builtin(
         "jsonb_set(jsonb_in jsonb, path text[], replacement jsonb, create_if_missing bool = true) -> jsonb",
         Immutable,
-        |c| edited(c, if c.flag(3, true) { JsonEdit::Set } else { JsonEdit::Replace }),
+        |c| edit_at_path(c, if c.flag(3, true) { JsonEdit::Set } else { JsonEdit::Replace }),
     ),
     builtin(
         "jsonb_set_lax(jsonb_in jsonb, path text[], replacement jsonb, create_if_missing bool = true, \
@@ -56,25 +56,31 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin(
         "jsonb_insert(jsonb_in jsonb, path text[], replacement jsonb, insert_after bool = false) -> jsonb",
         Immutable,
-        |c| edited(c, if c.flag(3, false) { JsonEdit::InsertAfter } else { JsonEdit::InsertBefore }),
+        |c| edit_at_path(c, if c.flag(3, false) { JsonEdit::InsertAfter } else { JsonEdit::InsertBefore }),
     ),
     builtin(
         "jsonb_delete(jsonb, text) -> jsonb; jsonb_delete(jsonb, int4) -> jsonb; \
          jsonb_delete(jsonb, text[]) -> jsonb",
         Immutable,
-        |c| tree(c.arg(0)).and_then(|json| json_edit::delete(&json, c.given(1).unwrap_or(&Value::Null))).map(as_jsonb),
+        |c| {
+            json_tree(c.arg(0))
+                .and_then(|json| json_edit::delete(&json, c.optional_arg(1).unwrap_or(&Value::Null)))
+                .map(as_jsonb)
+        },
     ),
-    builtin("jsonb_delete_path(jsonb, text[]) -> jsonb", Immutable, |c| edited(c, JsonEdit::Delete)),
-    builtin("jsonb_exists_any(jsonb, text[]) -> bool", Immutable, |c| exists_all(c, false)),
-    builtin("jsonb_exists_all(jsonb, text[]) -> bool", Immutable, |c| exists_all(c, true)),
+    builtin("jsonb_delete_path(jsonb, text[]) -> jsonb", Immutable, |c| edit_at_path(c, JsonEdit::Delete)),
+    builtin("jsonb_exists_any(jsonb, text[]) -> bool", Immutable, |c| exists_any_or_all(c, false)),
+    builtin("jsonb_exists_all(jsonb, text[]) -> bool", Immutable, |c| exists_any_or_all(c, true)),
     builtin("jsonb_exists(jsonb, text) -> bool", Immutable, |c| exists(c.arg(0), c.arg(1))),
     builtin("jsonb_contains(jsonb, jsonb) -> bool", Immutable, |c| {
-        Ok(contains(&*tree(c.arg(0))?, &*tree(c.arg(1))?)?.into())
+        Ok(contains(&*json_tree(c.arg(0))?, &*json_tree(c.arg(1))?)?.into())
     }),
     builtin("jsonb_contained(jsonb, jsonb) -> bool", Immutable, |c| {
-        Ok(contains(&*tree(c.arg(1))?, &*tree(c.arg(0))?)?.into())
+        Ok(contains(&*json_tree(c.arg(1))?, &*json_tree(c.arg(0))?)?.into())
     }),
-    builtin("jsonb_concat(jsonb, jsonb) -> jsonb", Immutable, |c| concat(&*tree(c.arg(0))?, &*tree(c.arg(1))?)),
+    builtin("jsonb_concat(jsonb, jsonb) -> jsonb", Immutable, |c| {
+        concat(&*json_tree(c.arg(0))?, &*json_tree(c.arg(1))?)
+    }),
 ];
 
 pub(crate) fn as_json(text: impl Into<Text>) -> Value {
@@ -86,14 +92,15 @@ pub(crate) fn as_jsonb(json: Json) -> Value {
 }
 
 /// The first argument, changed at the path in the second with the value in the third.
-fn edited(call: &Call<'_>, edit: JsonEdit) -> Result<Value> {
+fn edit_at_path(call: &Call<'_>, edit: JsonEdit) -> Result<Value> {
     let path = as_array(call.arg(1)).map_or(&[][..], Array::values);
-    let _copy = ValueBudget::of(json_weight(&*tree(call.arg(0))?)?)?;
-    json_edit::edit(tree(call.arg(0))?.as_ref(), path, tree(call.arg(2))?.as_ref(), edit).and_then(document)
+    let _copy = ValueBudget::of(json_charged_bytes(&*json_tree(call.arg(0))?)?)?;
+    json_edit::edit(json_tree(call.arg(0))?.as_ref(), path, json_tree(call.arg(2))?.as_ref(), edit)
+        .and_then(checked_jsonb_value)
 }
 
 /// The tree of a json or jsonb value.
-pub fn tree(value: &Value) -> Result<Arc<Json>> {
+pub fn json_tree(value: &Value) -> Result<Arc<Json>> {
     match value {
         Value::Jsonb(json) => Ok(json.clone()),
         Value::Json(text) => Json::parse(text).map(Arc::new),
@@ -102,7 +109,7 @@ pub fn tree(value: &Value) -> Result<Arc<Json>> {
     }
 }
 
-pub(crate) fn invalid(message: impl Into<std::borrow::Cow<'static, str>>) -> Error {
+pub(crate) fn invalid_argument_error(message: impl Into<std::borrow::Cow<'static, str>>) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
 }
 
@@ -111,15 +118,17 @@ fn array_length(value: &Value) -> Result<Value> {
         Value::Jsonb(json) => match json.as_ref() {
             Json::Array(elements) => Some(elements.len()),
             Json::Object(_) => None,
-            _ => return Err(invalid("cannot get array length of a scalar")),
+            _ => return Err(invalid_argument_error("cannot get array length of a scalar")),
         },
         value => match parts(value.as_str().unwrap_or_default())? {
             Parts::Array(elements) => Some(elements.len()),
             Parts::Object(_) => None,
-            Parts::Scalar(_) => return Err(invalid("cannot get array length of a scalar")),
+            Parts::Scalar(_) => return Err(invalid_argument_error("cannot get array length of a scalar")),
         },
     };
-    length.map(|length| Value::Int4(length as i32)).ok_or_else(|| invalid("cannot get array length of a non-array"))
+    length
+        .map(|length| Value::Int4(length as i32))
+        .ok_or_else(|| invalid_argument_error("cannot get array length of a non-array"))
 }
 
 fn strip_nulls(value: &Value) -> Result<Value> {
@@ -127,21 +136,21 @@ fn strip_nulls(value: &Value) -> Result<Value> {
         Value::Jsonb(json) => Ok(as_jsonb(json_edit::without_nulls(json))),
         value => {
             let mut out = TextBuilder::default();
-            strip_text(value.as_str().unwrap_or_default(), &mut out)?;
+            strip_nulls_in_text(value.as_str().unwrap_or_default(), &mut out)?;
             Ok(as_json(out.into_string()))
         }
     }
 }
 
 /// Keeps the order and duplicate keys, but no blanks.
-fn strip_text(text: &str, out: &mut TextBuilder) -> Result<()> {
+fn strip_nulls_in_text(text: &str, out: &mut TextBuilder) -> Result<()> {
     match parts(text)? {
         Parts::Scalar(text) => out.push(text),
         Parts::Array(elements) => {
             out.push("[")?;
             for (at, element) in elements.into_iter().enumerate() {
                 out.push(if at > 0 { "," } else { "" })?;
-                stack::deeper(|| strip_text(element, out))?;
+                stack::with_enough_stack(|| strip_nulls_in_text(element, out))?;
             }
             out.push("]")
         }
@@ -150,9 +159,9 @@ fn strip_text(text: &str, out: &mut TextBuilder) -> Result<()> {
             let kept = members.into_iter().filter(|(_, value)| json_text::type_name(value) != "null");
             for (at, (key, value)) in kept.enumerate() {
                 out.push(if at > 0 { "," } else { "" })?;
-                json_write::string(&key, out)?;
+                json_write::write_quoted_string(&key, out)?;
                 out.push(":")?;
-                stack::deeper(|| strip_text(value, out))?;
+                stack::with_enough_stack(|| strip_nulls_in_text(value, out))?;
             }
             out.push("}")
         }
@@ -161,16 +170,16 @@ fn strip_text(text: &str, out: &mut TextBuilder) -> Result<()> {
 
 /// `jsonb_set_lax(target, path, value, create, treatment of NULL)`
 fn set_lax(call: &Call<'_>) -> Result<Value> {
-    if [0, 1, 3].iter().any(|index| call.given(*index).is_some_and(Value::is_null)) {
+    if [0, 1, 3].iter().any(|index| call.optional_arg(*index).is_some_and(Value::is_null)) {
         return Ok(Value::Null);
     }
-    let set = if call.given(3).is_none_or(Value::is_true) { JsonEdit::Set } else { JsonEdit::Replace };
-    if call.given(2).is_some_and(|value| !value.is_null()) {
-        return edited(call, set);
+    let set = if call.optional_arg(3).is_none_or(Value::is_true) { JsonEdit::Set } else { JsonEdit::Replace };
+    if call.optional_arg(2).is_some_and(|value| !value.is_null()) {
+        return edit_at_path(call, set);
     }
-    match call.given(4).map_or(Some("use_json_null"), Value::as_str) {
-        Some("use_json_null") => edited(call, set),
-        Some("delete_key") => edited(call, JsonEdit::Delete),
+    match call.optional_arg(4).map_or(Some("use_json_null"), Value::as_str) {
+        Some("use_json_null") => edit_at_path(call, set),
+        Some("delete_key") => edit_at_path(call, JsonEdit::Delete),
         Some("return_target") => Ok(call.args[0].clone()),
         Some("raise_exception") => Err(Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "JSON value must not be null")
             .with_detail("Exception was raised because null_value_treatment is \"raise_exception\".")
@@ -179,31 +188,31 @@ fn set_lax(call: &Call<'_>) -> Result<Value> {
             )),
         _ => {
             let message = "null_value_treatment must be \"delete_key\", \"return_target\", \"use_json_null\", or \"raise_exception\"";
-            Err(invalid(message))
+            Err(invalid_argument_error(message))
         }
     }
 }
 
 /// The new value of a column of which one subscript is set: (old value, path, new part).
 pub(crate) fn assign(call: &Call<'_>) -> Result<Value> {
-    let path = call.given(1).and_then(as_array).map(|path| path.values().to_vec()).unwrap_or_default();
-    let old = if call.args[0].is_null() { None } else { Some(tree(&call.args[0])?) };
-    let with = call.given(2).map_or_else(|| Ok(Arc::new(Json::Null)), tree)?;
-    json_edit::assign(old.as_deref(), &path, &with).and_then(document)
+    let path = call.optional_arg(1).and_then(as_array).map(|path| path.values().to_vec()).unwrap_or_default();
+    let old = if call.args[0].is_null() { None } else { Some(json_tree(&call.args[0])?) };
+    let with = call.optional_arg(2).map_or_else(|| Ok(Arc::new(Json::Null)), json_tree)?;
+    json_edit::assign(old.as_deref(), &path, &with).and_then(checked_jsonb_value)
 }
 
 /// `->`, `->>` (one step), `#>`, `#>>` (a path).
 pub fn get(value: &Value, path: &[Value], as_text: bool) -> Result<Value> {
     match value {
-        Value::Json(text) => get_text(text, path, as_text),
-        value => get_tree(tree(value)?.as_ref(), path, as_text),
+        Value::Json(text) => get_path_in_text(text, path, as_text),
+        value => get_path_in_tree(json_tree(value)?.as_ref(), path, as_text),
     }
 }
 
 /// `->` and `->>`: text is a key and a number is an index, and neither is converted to the other.
-pub fn get_one(value: &Value, step: &Value, as_text: bool) -> Result<Value> {
+pub fn get_by_key_or_index(value: &Value, step: &Value, as_text: bool) -> Result<Value> {
     if let Value::Jsonb(json) = value {
-        return get_each(json, std::slice::from_ref(step), as_text);
+        return get_by_steps(json, std::slice::from_ref(step), as_text);
     }
     let ty = json_text::type_name(value.as_str().unwrap_or_default());
     let fits = if matches!(step, Value::Text(_)) { ty == "object" } else { ty == "array" };
@@ -211,18 +220,18 @@ pub fn get_one(value: &Value, step: &Value, as_text: bool) -> Result<Value> {
 }
 
 /// A chain of `->` on a jsonb, whose last link may be `->>`. Only its result is copied.
-pub fn get_each(root: &Json, steps: &[Value], as_text: bool) -> Result<Value> {
+pub fn get_by_steps(root: &Json, steps: &[Value], as_text: bool) -> Result<Value> {
     let found = steps.iter().try_fold(root, |json, step| match (json, step) {
         (_, Value::Text(key)) => json.get(key),
         (Json::Array(_) | Json::Object(_), _) => json.at(step.as_i64()?),
         // A scalar of jsonb is stored as an array of one.
         _ => matches!(step.as_i64()?, 0 | -1).then_some(json),
     });
-    found.map_or(Ok(Value::Null), |json| get_tree(json, &[], as_text))
+    found.map_or(Ok(Value::Null), |json| get_path_in_tree(json, &[], as_text))
 }
 
 /// A step into an object takes text, one into an array a number; each may be written as the other only in a path.
-fn place_in(step: &Value, length: usize) -> Option<usize> {
+fn array_index_of_step(step: &Value, length: usize) -> Option<usize> {
     let place = index_of(step)?;
     usize::try_from(if place < 0 { place + length as i64 } else { place }).ok()
 }
@@ -234,7 +243,7 @@ pub(crate) fn index_of(step: &Value) -> Option<i64> {
     }
 }
 
-fn get_text(text: &str, path: &[Value], as_text: bool) -> Result<Value> {
+fn get_path_in_text(text: &str, path: &[Value], as_text: bool) -> Result<Value> {
     let mut part = text;
     for step in path {
         let below = match (parts(part)?, step) {
@@ -242,7 +251,9 @@ fn get_text(text: &str, path: &[Value], as_text: bool) -> Result<Value> {
             (Parts::Object(members), Value::Text(key)) => {
                 members.into_iter().rev().find(|(name, _)| name == key.as_str()).map(|(_, value)| value)
             }
-            (Parts::Array(elements), step) => place_in(step, elements.len()).and_then(|at| elements.get(at).copied()),
+            (Parts::Array(elements), step) => {
+                array_index_of_step(step, elements.len()).and_then(|at| elements.get(at).copied())
+            }
             _ => None,
         };
         match below {
@@ -256,12 +267,12 @@ fn get_text(text: &str, path: &[Value], as_text: bool) -> Result<Value> {
     Ok(shown(part.trim())?.map_or(Value::Null, text_value))
 }
 
-fn get_tree(root: &Json, path: &[Value], as_text: bool) -> Result<Value> {
+fn get_path_in_tree(root: &Json, path: &[Value], as_text: bool) -> Result<Value> {
     let mut json = root;
     for step in path {
         let below = match (json, step) {
             (Json::Object(_), Value::Text(key)) => json.get(key),
-            (Json::Array(elements), step) => place_in(step, elements.len()).and_then(|at| elements.get(at)),
+            (Json::Array(elements), step) => array_index_of_step(step, elements.len()).and_then(|at| elements.get(at)),
             _ => None,
         };
         match below {
@@ -277,7 +288,7 @@ pub(crate) fn text_of(json: &Json) -> Result<Value> {
     match json {
         Json::Null => Ok(Value::Null),
         Json::String(text) => Ok(Value::Text(text.clone())),
-        json => out.write(json_weight(json)?, |out| json.write(out)).map(|()| out.finish()),
+        json => out.write(json_charged_bytes(json)?, |out| json.write(out)).map(|()| out.finish()),
     }
 }
 
@@ -287,7 +298,7 @@ pub fn exists(value: &Value, key: &Value) -> Result<Value> {
     if let Value::Json(text) = value {
         return jsonb_text::has_key(text, key).map(Value::Bool);
     }
-    let json = tree(value)?;
+    let json = json_tree(value)?;
     interrupt::spend(if let Json::Array(elements) = &*json { elements.len() } else { 1 })?;
     Ok(Value::Bool(has_key(&json, key)))
 }
@@ -303,9 +314,9 @@ fn has_key(json: &Json, key: &str) -> bool {
 }
 
 /// `?|` and `?&`
-fn exists_all(call: &Call<'_>, all: bool) -> Result<Value> {
-    let keys = call.given(1).and_then(as_array).map_or(&[][..], |keys| keys.values());
-    let document = jsonb_text::for_searches(call.arg(0), keys.len())?;
+fn exists_any_or_all(call: &Call<'_>, all: bool) -> Result<Value> {
+    let keys = call.optional_arg(1).and_then(as_array).map_or(&[][..], |keys| keys.values());
+    let document = jsonb_text::cheapest_form_for_searches(call.arg(0), keys.len())?;
     for key in keys.iter().filter(|key| !key.is_null()) {
         if exists(&document, key)?.is_true() != all {
             return Ok(Value::Bool(!all));
@@ -318,7 +329,7 @@ fn exists_all(call: &Call<'_>, all: bool) -> Result<Value> {
 pub fn contains(whole: &Json, part: &Json) -> Result<bool> {
     match whole {
         Json::Array(whole) if is_scalar(part) => interrupt::spend(whole.len()).map(|()| whole.contains(part)),
-        _ => interrupt::guarded(|| contains_below(whole, part)),
+        _ => interrupt::run_abortable(|| contains_nested(whole, part)),
     }
 }
 
@@ -327,22 +338,23 @@ pub(crate) fn is_scalar(json: &Json) -> bool {
 }
 
 /// With up to so many parts, an array is searched without being sorted.
-const MAX_LINEAR_SEARCH: usize = 16;
+const MAX_LINEAR_SEARCH_LEN: usize = 16;
 
-fn contains_below(whole: &Json, part: &Json) -> bool {
+fn contains_nested(whole: &Json, part: &Json) -> bool {
     match (whole, part) {
         // On a cancel, true ends the search through an array, and the remaining parts then take one step each.
-        _ if interrupt::stopped(1) => true,
+        _ if interrupt::should_stop(1) => true,
         (Json::Object(_), Json::Object(pairs)) => {
-            pairs.iter().all(|(key, part)| whole.get(key).is_some_and(|whole| contains_below(whole, part)))
+            pairs.iter().all(|(key, part)| whole.get(key).is_some_and(|whole| contains_nested(whole, part)))
         }
         (Json::Array(whole), Json::Array(parts)) => {
-            let (is_long, mut scalars) = (parts.len() > MAX_LINEAR_SEARCH, BTreeSet::new());
-            scalars
-                .extend(whole.iter().take_while(|_| is_long && !interrupt::stopped(4)).filter(|json| is_scalar(json)));
+            let (is_long, mut scalars) = (parts.len() > MAX_LINEAR_SEARCH_LEN, BTreeSet::new());
+            scalars.extend(
+                whole.iter().take_while(|_| is_long && !interrupt::should_stop(4)).filter(|json| is_scalar(json)),
+            );
             parts.iter().all(|part| match is_long && is_scalar(part) {
-                true => !interrupt::stopped(4) && scalars.contains(part),
-                false => whole.iter().any(|whole| contains_below(whole, part)),
+                true => !interrupt::should_stop(4) && scalars.contains(part),
+                false => whole.iter().any(|whole| contains_nested(whole, part)),
             })
         }
         (whole, part) => whole == part,
@@ -351,7 +363,7 @@ fn contains_below(whole: &Json, part: &Json) -> bool {
 
 /// `jsonb || jsonb`
 pub fn concat(left: &Json, right: &Json) -> Result<Value> {
-    let _budget = ValueBudget::of(json_weight(left)? + json_weight(right)?)?;
+    let _budget = ValueBudget::of(json_charged_bytes(left)? + json_charged_bytes(right)?)?;
     let joined = match (left, right) {
         (Json::Object(left), Json::Object(right)) => Json::object(left.iter().chain(right).cloned().collect()),
         (left, right) => {
@@ -364,5 +376,5 @@ pub fn concat(left: &Json, right: &Json) -> Result<Value> {
             Json::Array(all)
         }
     };
-    document(joined)
+    checked_jsonb_value(joined)
 }

@@ -1,7 +1,7 @@
 //! Functions that make json and jsonb of SQL values.
 
 use crate::Volatility::{Immutable, Stable};
-use crate::json_write::{self, JsonBuilder, document};
+use crate::json_write::{self, JsonBuilder, checked_jsonb_value};
 use crate::value::as_array;
 use crate::{Builtin, Call, builtin};
 use quorate_types::budget::TextBuilder;
@@ -18,7 +18,9 @@ pub(crate) static BUILTINS: &[Builtin] = &[
             Ok(Value::Json(out.into_string().into()))
         },
     ),
-    builtin("to_jsonb(any) -> jsonb", Stable, |c| document(JsonBuilder::new(c.types).of(c.arg(0), c.arg_type(0))?)),
+    builtin("to_jsonb(any) -> jsonb", Stable, |c| {
+        checked_jsonb_value(JsonBuilder::new(c.types).value_to_tree(c.arg(0), c.arg_type(0))?)
+    }),
     builtin("json_object(text[], text[]?) -> json", Immutable, object_of_arrays),
     builtin("jsonb_object(text[], text[]?) -> jsonb", Immutable, object_of_arrays),
     builtin("json_build_object(any?...) -> json", Stable, build_object).takes_nulls(),
@@ -28,20 +30,20 @@ pub(crate) static BUILTINS: &[Builtin] = &[
 ];
 
 /// A value with its type.
-type Typed<'a> = (&'a Value, &'a Type);
+type TypedValue<'a> = (&'a Value, &'a Type);
 
 /// An object of the call's result type.
-fn object<'a>(call: &Call<'_>, pairs: impl Iterator<Item = [Typed<'a>; 2]>) -> Result<Value> {
+fn object<'a>(call: &Call<'_>, pairs: impl Iterator<Item = [TypedValue<'a>; 2]>) -> Result<Value> {
     if *call.ty == Type::Jsonb {
         let mut trees = JsonBuilder::new(call.types);
-        let pairs = pairs.map(|[key, value]| Ok((trees.key(key.0, key.1)?, trees.of(value.0, value.1)?)));
-        return document(Json::object(pairs.collect::<Result<_>>()?));
+        let pairs = pairs.map(|[key, value]| Ok((trees.key(key.0, key.1)?, trees.value_to_tree(value.0, value.1)?)));
+        return checked_jsonb_value(Json::object(pairs.collect::<Result<_>>()?));
     }
     let mut out = TextBuilder::default();
     out.push("{")?;
     for (at, [key, value]) in pairs.enumerate() {
         out.push(if at > 0 { ", " } else { "" })?;
-        json_write::string(&json_write::key(key.0, key.1, call.types)?, &mut out)?;
+        json_write::write_quoted_string(&json_write::key(key.0, key.1, call.types)?, &mut out)?;
         out.push(" : ")?;
         json_write::write(value.0, value.1, call.types, false, &mut out)?;
     }
@@ -67,8 +69,8 @@ fn build_array(call: &Call<'_>) -> Result<Value> {
     let elements = call.args.iter().enumerate();
     if *call.ty == Type::Jsonb {
         let mut trees = JsonBuilder::new(call.types);
-        let elements = elements.map(|(at, value)| trees.of(value, call.arg_type(at)));
-        return document(Json::Array(elements.collect::<Result<_>>()?));
+        let elements = elements.map(|(at, value)| trees.value_to_tree(value, call.arg_type(at)));
+        return checked_jsonb_value(Json::Array(elements.collect::<Result<_>>()?));
     }
     let mut out = TextBuilder::default();
     out.push("[")?;

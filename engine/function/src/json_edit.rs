@@ -1,6 +1,6 @@
 //! Changes within jsonb: `jsonb_set`, `jsonb_insert`, `-`, `#-`, and assignment to a subscript.
 
-use quorate_types::budget::{TextBuilder, ValueBudget, json_weight};
+use quorate_types::budget::{TextBuilder, ValueBudget, json_charged_bytes};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Json, Text, Value, interrupt};
 use std::collections::BTreeSet;
@@ -28,7 +28,7 @@ pub fn edit(json: &Json, path: &[Value], with: &Json, edit: JsonEdit) -> Result<
     }
     let mut json = json.clone();
     if !path.is_empty() {
-        step(&mut json, path, 0, with, edit)?;
+        edit_at_depth(&mut json, path, 0, with, edit)?;
     }
     Ok(json)
 }
@@ -37,14 +37,14 @@ fn is_container(json: &Json) -> bool {
     matches!(json, Json::Array(_) | Json::Object(_))
 }
 
-fn step(json: &mut Json, path: &[Value], depth: usize, with: &Json, edit: JsonEdit) -> Result<()> {
+fn edit_at_depth(json: &mut Json, path: &[Value], depth: usize, with: &Json, edit: JsonEdit) -> Result<()> {
     let Some(key) = path[depth].as_str() else {
         let message = format!("path element at position {} is null", depth + 1);
         return Err(Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, message));
     };
     let is_last = depth + 1 == path.len();
     let below = match json {
-        Json::Object(pairs) if is_last => return member(pairs, key, with, edit),
+        Json::Object(pairs) if is_last => return edit_object_member(pairs, key, with, edit),
         Json::Object(pairs) => pairs.iter_mut().find(|(name, _)| name.as_str() == key).map(|(_, member)| member),
         Json::Array(elements) => {
             let place = key.trim().parse::<i32>().map(i64::from).map_err(|_| {
@@ -53,17 +53,17 @@ fn step(json: &mut Json, path: &[Value], depth: usize, with: &Json, edit: JsonEd
             })?;
             let place = if place < 0 { place + elements.len() as i64 } else { place };
             if is_last {
-                element(elements, place, with, edit);
+                edit_array_element(elements, place, with, edit);
                 return Ok(());
             }
             usize::try_from(place).ok().and_then(|place| elements.get_mut(place))
         }
         _ => None,
     };
-    below.map_or(Ok(()), |below| step(below, path, depth + 1, with, edit))
+    below.map_or(Ok(()), |below| edit_at_depth(below, path, depth + 1, with, edit))
 }
 
-fn member(pairs: &mut Vec<(Text, Json)>, key: &str, with: &Json, edit: JsonEdit) -> Result<()> {
+fn edit_object_member(pairs: &mut Vec<(Text, Json)>, key: &str, with: &Json, edit: JsonEdit) -> Result<()> {
     match (pairs.binary_search_by(|(name, _)| (name.len(), name.as_str()).cmp(&(key.len(), key))), edit) {
         (Ok(_), JsonEdit::InsertBefore | JsonEdit::InsertAfter) => {
             return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "cannot replace existing key")
@@ -77,7 +77,7 @@ fn member(pairs: &mut Vec<(Text, Json)>, key: &str, with: &Json, edit: JsonEdit)
     Ok(())
 }
 
-fn element(elements: &mut Vec<Json>, place: i64, with: &Json, edit: JsonEdit) {
+fn edit_array_element(elements: &mut Vec<Json>, place: i64, with: &Json, edit: JsonEdit) {
     match (usize::try_from(place).ok().filter(|place| *place < elements.len()), edit) {
         (Some(place), JsonEdit::Delete) => drop(elements.remove(place)),
         (Some(place), JsonEdit::InsertBefore) => elements.insert(place, with.clone()),
@@ -145,7 +145,7 @@ pub fn assign(json: Option<&Json>, path: &[Value], with: &Json) -> Result<Json> 
 }
 
 /// Maximum elements that an assignment may add.
-const MAX_GAP: i64 = 10_000_000;
+const MAX_PADDING_ELEMENTS: i64 = 10_000_000;
 
 fn assign_element(mut elements: Vec<Json>, place: i64, rest: &[Value], with: &Json) -> Result<Json> {
     let at = if place < 0 { place + elements.len() as i64 } else { place };
@@ -153,7 +153,7 @@ fn assign_element(mut elements: Vec<Json>, place: i64, rest: &[Value], with: &Js
         let message = format!("path element at position 1 is out of range: {place}");
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
     }
-    if at > elements.len() as i64 + MAX_GAP {
+    if at > elements.len() as i64 + MAX_PADDING_ELEMENTS {
         return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "jsonb array would be too long"));
     }
     let at = at as usize;
@@ -188,7 +188,7 @@ pub fn write_pretty(json: &Json, depth: usize, out: &mut TextBuilder) -> Result<
             out.push("{")?;
             for (at, (key, member)) in pairs.iter().enumerate() {
                 line(if at > 0 { ",\n" } else { "\n" }, depth + 1, out)?;
-                crate::json_write::string(key, out)?;
+                crate::json_write::write_quoted_string(key, out)?;
                 out.push(": ")?;
                 write_pretty(member, depth + 1, out)?;
             }
@@ -202,6 +202,6 @@ pub fn write_pretty(json: &Json, depth: usize, out: &mut TextBuilder) -> Result<
             }
             line("\n", depth, out).and_then(|()| out.push("]"))
         }
-        scalar => out.write(json_weight(scalar)?, |out| scalar.write(out)),
+        scalar => out.write(json_charged_bytes(scalar)?, |out| scalar.write(out)),
     }
 }

@@ -22,11 +22,11 @@ pub(crate) fn is_json(call: &Call<'_>) -> Result<Value> {
         Json::check(text)?;
         Ok(is_wanted(json_text::type_name(text)) && (!call.flag(2, false) || json_text::has_unique_keys(text)?))
     };
-    unless_malformed(test()).map(Value::Bool)
+    false_if_malformed(test()).map(Value::Bool)
 }
 
 /// Turns an error in the data into false. A cancel, or an exceeded limit, stays an error.
-fn unless_malformed(outcome: Result<bool>) -> Result<bool> {
+fn false_if_malformed(outcome: Result<bool>) -> Result<bool> {
     match outcome {
         Err(error) if error.sqlstate().is_some_and(|state| state.as_str().starts_with("22")) => Ok(false),
         other => other,

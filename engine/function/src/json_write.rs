@@ -5,7 +5,7 @@
 //!  json_agg, json_build_array   [1, 2]                 json_object_agg       { "a" : 1, "b" : 2 }
 //! ```
 
-use quorate_types::budget::{self, TextBuilder, ValueBudget, json_weight, weight};
+use quorate_types::budget::{self, TextBuilder, ValueBudget, charged_bytes, json_charged_bytes};
 use quorate_types::datetime::{write_date, write_timestamp, write_timestamptz};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::json::{check_depth, write_string};
@@ -14,7 +14,7 @@ use quorate_types::{Dimension, Json, Numeric, Text, TextStyle, Type, TypeContext
 use std::sync::Arc;
 
 /// Appends a quoted string.
-pub fn string(text: &str, out: &mut TextBuilder) -> Result<()> {
+pub fn write_quoted_string(text: &str, out: &mut TextBuilder) -> Result<()> {
     out.write(text.len(), |out| write_string(text, out))
 }
 
@@ -23,8 +23,10 @@ pub fn write(value: &Value, ty: &Type, types: &TypeContext, pretty: bool, out: &
     let separator = if pretty { ",\n " } else { "," };
     match value {
         Value::Null => out.push("null"),
-        _ if is_text(ty) => string(&budget::text_of(value, ty, types)?, out),
-        _ if ty.is_hstore() => hstore::to_json(value).and_then(|json| out.write(weight(value)?, |out| json.write(out))),
+        _ if is_written_as_text(ty) => write_quoted_string(&budget::to_text_within_budget(value, ty, types)?, out),
+        _ if ty.is_hstore() => {
+            hstore::to_json(value).and_then(|json| out.write(charged_bytes(value)?, |out| json.write(out)))
+        }
         Value::Bool(value) => out.push(if *value { "true" } else { "false" }),
         Value::Json(_) | Value::Jsonb(_) | Value::Int2(_) | Value::Int4(_) | Value::Int8(_) => {
             out.push_value(value, ty, types)
@@ -32,7 +34,7 @@ pub fn write(value: &Value, ty: &Type, types: &TypeContext, pretty: bool, out: &
         Value::Numeric(_) | Value::Float4(_) | Value::Float8(_) => {
             let text = value.to_text(types);
             let is_finite = text.bytes().any(|byte| byte.is_ascii_digit());
-            if is_finite { out.push(&text) } else { string(&text, out) }
+            if is_finite { out.push(&text) } else { write_quoted_string(&text, out) }
         }
         Value::Array(array) => {
             write_dimension(array.values(), array.dimensions(), &element_of(ty, array), types, separator, out)
@@ -43,23 +45,26 @@ pub fn write(value: &Value, ty: &Type, types: &TypeContext, pretty: bool, out: &
             for (at, field) in fields.iter().enumerate() {
                 out.push(if at > 0 { separator } else { "" })?;
                 let (name, ty) = named_field(ty, at, field);
-                string(&name, out)?;
+                write_quoted_string(&name, out)?;
                 out.push(":")?;
-                stack::deeper(|| write(field, &ty, types, false, out))?;
+                stack::with_enough_stack(|| write(field, &ty, types, false, out))?;
             }
             out.push("}")
         }
-        other => string(&text_of(other, ty, types)?, out),
+        other => write_quoted_string(&text_of(other, ty, types)?, out),
     }
 }
 
 /// Whether values of a type become their text form, whatever they are stored as. An `hstore` becomes an object.
-fn is_text(ty: &Type) -> bool {
+fn is_written_as_text(ty: &Type) -> bool {
     ty.base().base_type().is_some() && !ty.is_hstore()
 }
 
 /// The rows of the first dimension, and the dimensions of each.
-fn rows<'a>(values: &'a [Value], dimensions: &'a [Dimension]) -> (std::slice::Chunks<'a, Value>, &'a [Dimension]) {
+fn split_first_dimension<'a>(
+    values: &'a [Value],
+    dimensions: &'a [Dimension],
+) -> (std::slice::Chunks<'a, Value>, &'a [Dimension]) {
     let (length, rest) = dimensions.split_first().map_or((1, dimensions), |(first, rest)| (first.length, rest));
     (values.chunks((values.len() / length.max(1) as usize).max(1)), rest)
 }
@@ -73,7 +78,7 @@ fn write_dimension(
     out: &mut TextBuilder,
 ) -> Result<()> {
     out.push("[")?;
-    let (rows, rest) = rows(values, dimensions);
+    let (rows, rest) = split_first_dimension(values, dimensions);
     for (at, row) in rows.enumerate() {
         out.push(if at > 0 { separator } else { "" })?;
         match rest {
@@ -100,7 +105,7 @@ pub fn named_field(ty: &Type, at: usize, field: &Value) -> (String, Type) {
 /// A value as the key of an object.
 pub fn key(value: &Value, ty: &Type, types: &TypeContext) -> Result<String> {
     match value {
-        _ if is_text(ty) => budget::text_of(value, ty, types),
+        _ if is_written_as_text(ty) => budget::to_text_within_budget(value, ty, types),
         _ if ty.is_hstore()
             || matches!(value, Value::Array(_) | Value::Record(_) | Value::Json(_) | Value::Jsonb(_)) =>
         {
@@ -130,13 +135,13 @@ pub fn text_of(value: &Value, ty: &Type, types: &TypeContext) -> Result<String> 
                 out.push_str(":00");
             }
         }
-        other => return budget::text_of(other, ty, types),
+        other => return budget::to_text_within_budget(other, ty, types),
     }
     Ok(out)
 }
 
 /// A jsonb value of a tree that may have become deeper than its parts.
-pub fn document(json: Json) -> Result<Value> {
+pub fn checked_jsonb_value(json: Json) -> Result<Value> {
     check_depth(&json)?;
     Ok(Value::Jsonb(Arc::new(json)))
 }
@@ -159,10 +164,12 @@ impl<'a> JsonBuilder<'a> {
     }
 
     /// A value of type `ty` as a tree.
-    pub fn of(&mut self, value: &Value, ty: &Type) -> Result<Json> {
+    pub fn value_to_tree(&mut self, value: &Value, ty: &Type) -> Result<Json> {
         let json = match value {
             Value::Null => Json::Null,
-            _ if is_text(ty) => Json::String(Text::from(budget::text_of(value, ty, self.types)?)),
+            _ if is_written_as_text(ty) => {
+                Json::String(Text::from(budget::to_text_within_budget(value, ty, self.types)?))
+            }
             _ if ty.is_hstore() => hstore::to_json(value)?,
             Value::Bool(value) => Json::Bool(*value),
             Value::Numeric(number) if number.is_finite() => Json::Number(number.clone()),
@@ -176,34 +183,38 @@ impl<'a> JsonBuilder<'a> {
             }
             Value::Json(text) => Json::parse(text)?,
             Value::Jsonb(json) => {
-                return self.budget.grow(size_of::<Json>() + weight(value)?).map(|()| (**json).clone());
+                return self.budget.grow(size_of::<Json>() + charged_bytes(value)?).map(|()| (**json).clone());
             }
             Value::Array(array) => {
-                return self.dimension(array.values(), array.dimensions(), &element_of(ty, array));
+                return self.dimension_to_tree(array.values(), array.dimensions(), &element_of(ty, array));
             }
-            Value::Record(fields) => return stack::deeper(|| self.record(fields, ty)),
+            Value::Record(fields) => return stack::with_enough_stack(|| self.record_to_tree(fields, ty)),
             other => Json::String(Text::from(text_of(other, ty, self.types)?)),
         };
-        self.budget.grow(size_of::<Json>() + json_weight(&json)?)?;
+        self.budget.grow(size_of::<Json>() + json_charged_bytes(&json)?)?;
         Ok(json)
     }
 
-    fn record(&mut self, fields: &[Value], ty: &Type) -> Result<Json> {
+    fn record_to_tree(&mut self, fields: &[Value], ty: &Type) -> Result<Json> {
         let ty = &*quorate_types::record_types::row_type(fields, ty, self.types);
         let mut pairs = Vec::with_capacity(fields.len());
         for (at, field) in fields.iter().enumerate() {
             let (name, ty) = named_field(ty, at, field);
             self.budget.grow(2 * size_of::<Json>() + name.len())?;
-            pairs.push((Text::from(name), self.of(field, &ty)?));
+            pairs.push((Text::from(name), self.value_to_tree(field, &ty)?));
         }
         Ok(Json::object(pairs))
     }
 
-    fn dimension(&mut self, values: &[Value], dimensions: &[Dimension], element: &Type) -> Result<Json> {
+    fn dimension_to_tree(&mut self, values: &[Value], dimensions: &[Dimension], element: &Type) -> Result<Json> {
         self.budget.grow(size_of::<Json>())?;
-        let (rows, rest) = rows(values, dimensions);
+        let (rows, rest) = split_first_dimension(values, dimensions);
         let row = |row: &[Value]| {
-            if rest.is_empty() { self.of(&row[0], element) } else { self.dimension(row, rest, element) }
+            if rest.is_empty() {
+                self.value_to_tree(&row[0], element)
+            } else {
+                self.dimension_to_tree(row, rest, element)
+            }
         };
         rows.map(row).collect::<Result<_>>().map(Json::Array)
     }

@@ -3,7 +3,7 @@
 //! ```text
 //!   {"id": 7, "ship": {"zone": 3}, "lines": [...]} -> 'ship' ->> 'zone'      skips `7`, and never sees the lines
 //! ```
-//! A scan passes such a document as a [`Value::Json`], and only to the expressions that [`takes_text`] and the executor name. The
+//! A scan passes such a document as a [`Value::Json`], and only to the expressions that [`accepts_unparsed_jsonb`] and the executor name. The
 //! text is canonical, so keys are unique and have one spelling. A position in it is the rest of the text from there.
 //!
 //! Invariant: each function has the result of its namesake in `json` on the tree of the text.
@@ -15,10 +15,10 @@ use quorate_types::json_text::{first_value, items, plain_string, shown};
 use quorate_types::{Json, Value, interrupt, write_json_string};
 
 /// With more parts than this, one parse is cheaper than a search of the text for each.
-const MAX_SEARCHES: usize = 8;
+const MAX_TEXT_SEARCHES: usize = 8;
 
 /// Whether the first argument of a function may be an unparsed document.
-pub fn takes_text(function: Function) -> bool {
+pub fn accepts_unparsed_jsonb(function: Function) -> bool {
     let name = function.name();
     name.starts_with("jsonb_path_")
         || name.starts_with("jsonb_exists")
@@ -29,7 +29,7 @@ pub fn takes_text(function: Function) -> bool {
 }
 
 /// Counts the steps of one search.
-fn spend_on(text: &str) -> Result<()> {
+fn count_search_steps(text: &str) -> Result<()> {
     interrupt::spend(1 + text.len() / 64)
 }
 
@@ -70,9 +70,9 @@ fn value_at(at: Option<&str>, as_text: bool) -> Result<Value> {
     plain_string(value).map_or_else(|| shown(value).map(Value::from), |plain| Ok(plain.into()))
 }
 
-/// See [`json::get_each`].
-pub fn get_each(text: &str, steps: &[Value], as_text: bool) -> Result<Value> {
-    spend_on(text)?;
+/// See [`json::get_by_steps`].
+pub fn get_by_steps(text: &str, steps: &[Value], as_text: bool) -> Result<Value> {
+    count_search_steps(text)?;
     let found = steps.iter().try_fold(text, |at, step| match (at.as_bytes().first()?, step) {
         (_, Value::Text(key)) => member(at, key),
         (b'[', _) => element(at, step.as_i64()?),
@@ -85,7 +85,7 @@ pub fn get_each(text: &str, steps: &[Value], as_text: bool) -> Result<Value> {
 /// Like [`json::get`], for a jsonb in either form.
 pub fn get(document: &Value, path: &[Value], as_text: bool) -> Result<Value> {
     let Value::Json(text) = document else { return json::get(document, path, as_text) };
-    spend_on(text)?;
+    count_search_steps(text)?;
     let found = path.iter().try_fold(text.as_str(), |at, step| match step {
         _ if at.starts_with('[') => element(at, index_of(step)?),
         Value::Text(key) => member(at, key),
@@ -96,7 +96,7 @@ pub fn get(document: &Value, path: &[Value], as_text: bool) -> Result<Value> {
 
 /// `?`
 pub(crate) fn has_key(text: &str, key: &str) -> Result<bool> {
-    spend_on(text)?;
+    count_search_steps(text)?;
     Ok(match text.as_bytes().first() {
         Some(b'{') => member(text, key).is_some(),
         Some(b'[') => items(text).any(is_string(key)),
@@ -105,18 +105,18 @@ pub(crate) fn has_key(text: &str, key: &str) -> Result<bool> {
 }
 
 /// The document in the form that is cheapest for so many searches.
-pub(crate) fn for_searches(document: &Value, searches: usize) -> Result<Value> {
-    if searches > MAX_SEARCHES { json::tree(document).map(Value::Jsonb) } else { Ok(document.clone()) }
+pub(crate) fn cheapest_form_for_searches(document: &Value, searches: usize) -> Result<Value> {
+    if searches > MAX_TEXT_SEARCHES { json::json_tree(document).map(Value::Jsonb) } else { Ok(document.clone()) }
 }
 
 /// See [`json::contains`].
 pub fn contains(text: &str, part: &Json) -> Result<bool> {
-    let mut searches = MAX_SEARCHES;
+    let mut searches = MAX_TEXT_SEARCHES;
     if json::is_scalar(part) || !is_small(part, &mut searches) {
         return json::contains(&Json::parse(text)?, part);
     }
-    spend_on(text)?;
-    contains_below(text, part)
+    count_search_steps(text)?;
+    contains_nested(text, part)
 }
 
 /// Whether it has at most `room` members and elements on all levels.
@@ -134,7 +134,7 @@ fn is_small(json: &Json, room: &mut usize) -> bool {
     }
 }
 
-fn contains_below(at: &str, part: &Json) -> Result<bool> {
+fn contains_nested(at: &str, part: &Json) -> Result<bool> {
     interrupt::spend(1)?;
     match (at.as_bytes().first(), part) {
         (Some(b'{'), Json::Object(pairs)) => all(pairs.iter().map(|(key, part)| any_contains(member(at, key), part))),
@@ -150,6 +150,6 @@ fn all(mut tests: impl Iterator<Item = Result<bool>>) -> Result<bool> {
 }
 
 fn any_contains<'t>(candidates: impl IntoIterator<Item = &'t str>, part: &Json) -> Result<bool> {
-    let mut tests = candidates.into_iter().map(|at| contains_below(at, part));
+    let mut tests = candidates.into_iter().map(|at| contains_nested(at, part));
     tests.find(|test| !matches!(test, Ok(false))).unwrap_or(Ok(false))
 }

@@ -54,9 +54,9 @@ mod trigonometry;
 pub mod value;
 mod volatility;
 
-pub use builtin::{Body, Builtin, Function};
+pub use builtin::{Builtin, BuiltinBody, Function};
 pub use call::Call;
-pub use postgres::refused::{refusal, refused_signatures};
+pub use postgres::refused::{unsupported_function_error, unsupported_signatures};
 pub use postgres::{is_in_postgres, is_sql_json};
 pub use signature::{Param, Signature, names, signatures};
 pub use time::{is_finite, time_of_day};
@@ -66,7 +66,7 @@ use builtin::builtin;
 use value::text_value;
 
 /// The tables of functions, each with its heading in the manual.
-pub static FAMILIES: &[(&str, &[Builtin])] = &[
+pub static FUNCTION_FAMILIES: &[(&str, &[Builtin])] = &[
     ("Text and bytea", text::BUILTINS),
     ("Text and bytea", bytes::BUILTINS),
     ("Text and bytea", quote::BUILTINS),
@@ -98,9 +98,9 @@ pub static FAMILIES: &[(&str, &[Builtin])] = &[
     ("Extensions", extension::trigram::BUILTINS),
     ("Extensions", extension::unaccent::BUILTINS),
     ("Extensions", extension::uuid::BUILTINS),
-    ("Vectors", extension::vector::OF_VECTOR),
-    ("Vectors", extension::vector::OF_HALFVEC),
-    ("Vectors", extension::vector::OTHERS),
+    ("Vectors", extension::vector::VECTOR_BUILTINS),
+    ("Vectors", extension::vector::HALFVEC_BUILTINS),
+    ("Vectors", extension::vector::OTHER_BUILTINS),
     ("Catalog", postgres::BUILTINS),
     ("Session, sequences and cluster", hosted::session::BUILTINS),
     ("Catalog", hosted::catalog::BUILTINS),

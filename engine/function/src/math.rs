@@ -6,16 +6,18 @@ use crate::{Builtin, builtin};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Numeric, Type, Value, arith, cast, interrupt};
 
-pub(crate) fn out_of_range(what: &'static str) -> Error {
+pub(crate) fn out_of_range_error(what: &'static str) -> Error {
     Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, what)
 }
 
 pub(crate) const LEAST: Builtin =
-    builtin("least(same, same?...) -> same", Immutable, |c| Ok(best(c.args, std::cmp::Ordering::is_lt))).takes_nulls();
-
-pub(crate) const GREATEST: Builtin =
-    builtin("greatest(same, same?...) -> same", Immutable, |c| Ok(best(c.args, std::cmp::Ordering::is_gt)))
+    builtin("least(same, same?...) -> same", Immutable, |c| Ok(least_or_greatest(c.args, std::cmp::Ordering::is_lt)))
         .takes_nulls();
+
+pub(crate) const GREATEST: Builtin = builtin("greatest(same, same?...) -> same", Immutable, |c| {
+    Ok(least_or_greatest(c.args, std::cmp::Ordering::is_gt))
+})
+.takes_nulls();
 
 pub(crate) static BUILTINS: &[Builtin] = &[
     builtin(
@@ -33,15 +35,15 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         rounded(c.arg(0), Numeric::floor, f64::floor)
     }),
     builtin("round(float8) -> float8; round(numeric, int4?) -> numeric", Immutable, |c| {
-        digits(c, Numeric::round, f64::round_ties_even)
+        round_to_digits(c, Numeric::round, f64::round_ties_even)
     }),
     builtin("trunc(float8) -> float8; trunc(numeric, int4?) -> numeric", Immutable, |c| {
-        digits(c, Numeric::trunc, f64::trunc)
+        round_to_digits(c, Numeric::trunc, f64::trunc)
     }),
     builtin("sqrt(float8) -> float8; sqrt(numeric) -> numeric", Immutable, |c| sqrt(c.arg(0))),
     builtin("cbrt(float8) -> float8", Immutable, |c| Ok(Value::Float8(c.float(0).cbrt()))),
     builtin("exp(float8) -> float8; exp(numeric) -> numeric", Immutable, |c| {
-        exact_or(c.arg(0), Numeric::exp, f64::exp)
+        apply_numeric_or_float(c.arg(0), Numeric::exp, f64::exp)
     }),
     builtin("ln(float8) -> float8; ln(numeric) -> numeric", Immutable, |c| ln(c.arg(0))),
     builtin(
@@ -69,24 +71,27 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("sign(float8) -> float8; sign(numeric) -> numeric", Immutable, |c| Ok(sign(c.arg(0)))),
     builtin("pi() -> float8", Immutable, |_| Ok(Value::Float8(std::f64::consts::PI))),
     builtin("gcd(int4, int4) -> int4; gcd(int8, int8) -> int8; gcd(numeric, numeric) -> numeric", Immutable, |c| {
-        divisor(c, gcd)
+        gcd_or_lcm(c, gcd)
     }),
     builtin("lcm(int4, int4) -> int4; lcm(int8, int8) -> int8; lcm(numeric, numeric) -> numeric", Immutable, |c| {
-        divisor(c, lcm)
+        gcd_or_lcm(c, lcm)
     }),
-    builtin("scale(numeric) -> int4", Immutable, |c| Ok(finite(c).map(|number| i32::from(number.scale())).into())),
+    builtin("scale(numeric) -> int4", Immutable, |c| {
+        Ok(finite_numeric_argument(c).map(|number| i32::from(number.scale())).into())
+    }),
     builtin("min_scale(numeric) -> int4", Immutable, |c| {
-        Ok(finite(c).map(|number| i32::from(number.min_scale())).into())
+        Ok(finite_numeric_argument(c).map(|number| i32::from(number.min_scale())).into())
     }),
     builtin("trim_scale(numeric) -> numeric", Immutable, |c| {
-        finite(c).map_or(Ok(c.arg(0).clone()), |number| number.trunc(number.min_scale().into()).map(Value::Numeric))
+        finite_numeric_argument(c)
+            .map_or(Ok(c.arg(0).clone()), |number| number.trunc(number.min_scale().into()).map(Value::Numeric))
     }),
     builtin(
         "width_bucket(float8, float8, float8, int4) -> int4; width_bucket(numeric, numeric, numeric, int4) -> int4",
         Immutable,
         width_bucket,
     ),
-    builtin("width_bucket(elem, array) -> int4", Immutable, bucket_among),
+    builtin("width_bucket(elem, array) -> int4", Immutable, bucket_by_thresholds),
     builtin("pg_size_pretty(int8) -> text; pg_size_pretty(numeric) -> text", Immutable, size_pretty),
     builtin("pg_size_bytes(text) -> int8", Immutable, size_bytes),
     builtin("factorial(int8) -> numeric", Immutable, |c| factorial(c.int(0))),
@@ -102,7 +107,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     .takes_nulls(),
 ];
 
-fn best(args: &[Value], better: fn(std::cmp::Ordering) -> bool) -> Value {
+fn least_or_greatest(args: &[Value], better: fn(std::cmp::Ordering) -> bool) -> Value {
     let mut values = args.iter().filter(|value| !value.is_null());
     let Some(mut best) = values.next() else { return Value::Null };
     for value in values {
@@ -120,7 +125,11 @@ fn rounded(value: &Value, exact: fn(&Numeric) -> Result<Numeric>, float: fn(f64)
     }
 }
 
-fn digits(call: &Call<'_>, exact: fn(&Numeric, i32) -> Result<Numeric>, float: fn(f64) -> f64) -> Result<Value> {
+fn round_to_digits(
+    call: &Call<'_>,
+    exact: fn(&Numeric, i32) -> Result<Numeric>,
+    float: fn(f64) -> f64,
+) -> Result<Value> {
     match call.args.first() {
         Some(Value::Numeric(number)) => {
             let digits = call.int(1).clamp(-2_000, 2_000) as i32;
@@ -130,21 +139,25 @@ fn digits(call: &Call<'_>, exact: fn(&Numeric, i32) -> Result<Numeric>, float: f
     }
 }
 
-fn exact_or(value: &Value, exact: fn(&Numeric) -> Result<Numeric>, float: fn(f64) -> f64) -> Result<Value> {
+fn apply_numeric_or_float(
+    value: &Value,
+    exact: fn(&Numeric) -> Result<Numeric>,
+    float: fn(f64) -> f64,
+) -> Result<Value> {
     match value {
         Value::Numeric(number) => exact(number).map(Value::Numeric),
         other => {
             let argument = other.as_f64().unwrap_or_default();
             let result = float(argument);
             if result.is_infinite() && argument.is_finite() {
-                return Err(out_of_range("value out of range: overflow"));
+                return Err(out_of_range_error("value out of range: overflow"));
             }
             Ok(Value::Float8(result))
         }
     }
 }
 
-fn positive(value: &Value) -> Option<Result<()>> {
+fn check_log_argument(value: &Value) -> Option<Result<()>> {
     // The nearest double of a small numeric is zero.
     let number = if let Value::Numeric(number) = value { number.signum().into() } else { value.as_f64()? };
     let refuse = |text| Some(Err(Error::new(SqlState::INVALID_ARGUMENT_FOR_LOG, text)));
@@ -162,19 +175,19 @@ fn sqrt(value: &Value) -> Result<Value> {
             "cannot take square root of a negative number",
         ));
     }
-    exact_or(value, Numeric::sqrt, f64::sqrt)
+    apply_numeric_or_float(value, Numeric::sqrt, f64::sqrt)
 }
 
 fn ln(value: &Value) -> Result<Value> {
-    if let Some(checked) = positive(value) {
+    if let Some(checked) = check_log_argument(value) {
         checked?;
     }
-    exact_or(value, Numeric::ln, f64::ln)
+    apply_numeric_or_float(value, Numeric::ln, f64::ln)
 }
 
 fn log(call: &Call<'_>) -> Result<Value> {
     for value in call.args {
-        if let Some(checked) = positive(value) {
+        if let Some(checked) = check_log_argument(value) {
             checked?;
         }
     }
@@ -202,7 +215,7 @@ pub fn power(left: &Value, right: &Value) -> Result<Value> {
     }
     let result = base.powf(exponent);
     if result.is_infinite() && base.is_finite() && exponent.is_finite() {
-        return Err(out_of_range("value out of range: overflow"));
+        return Err(out_of_range_error("value out of range: overflow"));
     }
     Ok(Value::Float8(result))
 }
@@ -218,13 +231,13 @@ fn sign(value: &Value) -> Value {
     }
 }
 
-fn finite(call: &Call<'_>) -> Option<Numeric> {
+fn finite_numeric_argument(call: &Call<'_>) -> Option<Numeric> {
     call.number(0).filter(Numeric::is_finite)
 }
 
 /// `gcd` or `lcm`, in the type of the result.
-fn divisor(call: &Call<'_>, of: fn(Numeric, Numeric) -> Result<Numeric>) -> Result<Value> {
-    let (Some(left), Some(right)) = (finite(call), call.number(1).filter(Numeric::is_finite)) else {
+fn gcd_or_lcm(call: &Call<'_>, of: fn(Numeric, Numeric) -> Result<Numeric>) -> Result<Value> {
+    let (Some(left), Some(right)) = (finite_numeric_argument(call), call.number(1).filter(Numeric::is_finite)) else {
         return Ok(Value::Numeric(Numeric::NAN));
     };
     let result = of(left.abs(), right.abs())?.round(left.scale().max(right.scale()).into())?;
@@ -258,12 +271,12 @@ fn width_bucket(call: &Call<'_>) -> Result<Value> {
         () if direction.is_eq() => return refuse("lower bound cannot equal upper bound"),
         () if low.compare(operand) == direction => 0,
         () if high.compare(operand) != direction => count + 1,
-        () => 1 + bucket_inside(call)?.min(count - 1),
+        () => 1 + bucket_within_bounds(call)?.min(count - 1),
     };
-    i32::try_from(bucket).map(Value::Int4).map_err(|_| out_of_range("integer out of range"))
+    i32::try_from(bucket).map(Value::Int4).map_err(|_| out_of_range_error("integer out of range"))
 }
 
-fn bucket_inside(call: &Call<'_>) -> Result<i64> {
+fn bucket_within_bounds(call: &Call<'_>) -> Result<i64> {
     let [Some(operand), Some(low), Some(high), Some(count)] = [0, 1, 2, 3].map(|at| call.number(at)) else {
         // Halves cannot overflow when they are subtracted.
         let [operand, low, high] = [0, 1, 2].map(|at| call.float(at) / 2.0);
@@ -273,7 +286,7 @@ fn bucket_inside(call: &Call<'_>) -> Result<i64> {
 }
 
 /// `width_bucket(operand, thresholds)`
-fn bucket_among(call: &Call<'_>) -> Result<Value> {
+fn bucket_by_thresholds(call: &Call<'_>) -> Result<Value> {
     let Value::Array(thresholds) = call.arg(1) else { return Ok(Value::Null) };
     if thresholds.dimensions().len() > 1 {
         return Err(Error::new(SqlState::ARRAY_SUBSCRIPT_ERROR, "thresholds must be one-dimensional array"));
@@ -311,10 +324,10 @@ fn size_bytes(call: &Call<'_>) -> Result<Value> {
 
 fn factorial(n: i64) -> Result<Value> {
     if n < 0 {
-        return Err(out_of_range("factorial of a negative number is undefined"));
+        return Err(out_of_range_error("factorial of a negative number is undefined"));
     }
     if n > 32_177 {
-        return Err(out_of_range("value overflows numeric format"));
+        return Err(out_of_range_error("value overflows numeric format"));
     }
     let mut product = Numeric::from(1i64);
     for factor in 2..=n {

@@ -9,14 +9,15 @@ use crate::Volatility::Immutable;
 use crate::{Builtin, builtin};
 use quorate_types::{Value, row};
 
-const SEED: u64 = 0x7A5B_2236_7996_DCFD;
+const HASH_PARTITION_SEED: u64 = 0x7A5B_2236_7996_DCFD;
 
 /// The remainder of the hash of a key, given the modulus first. The optimizer prunes partitions with it.
-pub static REMAINDER: Builtin = builtin("partition_remainder(int8, any...) -> int8", Immutable, |c| {
-    let remainder = hash_of_key(&c.args[1..]).checked_rem(c.int(0).cast_unsigned());
-    Ok(remainder.map_or(Value::Null, |remainder| Value::Int8(remainder.cast_signed())))
-})
-.takes_nulls();
+pub static PARTITION_REMAINDER_BUILTIN: Builtin =
+    builtin("partition_remainder(int8, any...) -> int8", Immutable, |c| {
+        let remainder = hash_of_key(&c.args[1..]).checked_rem(c.int(0).cast_unsigned());
+        Ok(remainder.map_or(Value::Null, |remainder| Value::Int8(remainder.cast_signed())))
+    })
+    .takes_nulls();
 
 /// The hash of the values of a partition key. NULLs do not count.
 pub fn hash_of_key(values: &[Value]) -> u64 {
@@ -26,7 +27,7 @@ pub fn hash_of_key(values: &[Value]) -> u64 {
 }
 
 /// Like [`hash_of_key`], for tables from before cluster version 5: there a `citext` counts with its spelling.
-pub fn hash_of_spellings(values: &[Value]) -> u64 {
+pub fn legacy_hash_of_key(values: &[Value]) -> u64 {
     let spelled = |value: &Value| match value {
         Value::Bpchar(text) => Value::text(text.trim_end_matches(' ')),
         other => other.clone(),
@@ -36,16 +37,16 @@ pub fn hash_of_spellings(values: &[Value]) -> u64 {
 
 fn hash_of(value: &Value) -> u64 {
     match value {
-        Value::Bool(value) => of_integer(i64::from(*value)),
-        Value::Int2(value) => of_integer(i64::from(*value)),
-        Value::Int4(value) | Value::Date(value) => of_integer(i64::from(*value)),
+        Value::Bool(value) => hash_integer(i64::from(*value)),
+        Value::Int2(value) => hash_integer(i64::from(*value)),
+        Value::Int4(value) | Value::Date(value) => hash_integer(i64::from(*value)),
         Value::Int8(value) | Value::Time(value) | Value::Timestamp(value) | Value::Timestamptz(value) => {
-            of_integer(*value)
+            hash_integer(*value)
         }
-        Value::Oid(value) => of_integer(i64::from(*value)),
-        Value::Float4(value) => of_float(f64::from(*value)),
-        Value::Float8(value) => of_float(*value),
-        Value::Numeric(value) => of_decimal(&value.to_string()),
+        Value::Oid(value) => hash_integer(i64::from(*value)),
+        Value::Float4(value) => hash_float(f64::from(*value)),
+        Value::Float8(value) => hash_float(*value),
+        Value::Numeric(value) => hash_decimal(&value.to_string()),
         Value::Text(_) => lookup3(value.as_str().unwrap_or_default().as_bytes()),
         // A `citext` begins with its lower case, up to a NUL.
         Value::Bpchar(text) => lookup3(text.split_once('\0').map_or(text.trim_end_matches(' '), |it| it.0).as_bytes()),
@@ -60,24 +61,24 @@ fn hash_of(value: &Value) -> u64 {
 }
 
 /// Equal integers of all widths have one hash.
-fn of_integer(value: i64) -> u64 {
+fn hash_integer(value: i64) -> u64 {
     let high = (value >> 32) as u32;
     lookup3(&(value as u32 ^ if value < 0 { !high } else { high }).to_le_bytes())
 }
 
-fn of_float(value: f64) -> u64 {
+fn hash_float(value: f64) -> u64 {
     match value {
-        0.0 => SEED,
+        0.0 => HASH_PARTITION_SEED,
         _ if value.is_nan() => lookup3(&f64::NAN.to_le_bytes()),
         _ => lookup3(&value.to_le_bytes()),
     }
 }
 
 /// A decimal number by its digits in base 10,000, without zeros at either end, and the weight of the first.
-fn of_decimal(text: &str) -> u64 {
+fn hash_decimal(text: &str) -> u64 {
     let text = text.trim_start_matches('-');
     if !text.starts_with(|first: char| first.is_ascii_digit()) {
-        return SEED;
+        return HASH_PARTITION_SEED;
     }
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let (before, after) = (whole.len().next_multiple_of(4), fraction.len().next_multiple_of(4));
@@ -86,7 +87,7 @@ fn of_decimal(text: &str) -> u64 {
     let digits: Vec<u16> = padded.as_bytes().chunks(4).map(digit).collect();
     let (Some(first), Some(last)) = (digits.iter().position(|it| *it != 0), digits.iter().rposition(|it| *it != 0))
     else {
-        return SEED - 1;
+        return HASH_PARTITION_SEED - 1;
     };
     let bytes: Vec<u8> = digits[first..=last].iter().flat_map(|digit| digit.to_le_bytes()).collect();
     lookup3(&bytes) ^ ((before / 4) as i64 - 1 - first as i64).cast_unsigned()
@@ -94,7 +95,7 @@ fn of_decimal(text: &str) -> u64 {
 
 pub(crate) fn lookup3(bytes: &[u8]) -> u64 {
     let mut state = [0x9e37_79b9_u32.wrapping_add(bytes.len() as u32).wrapping_add(3_923_095); 3];
-    add(&mut state, [(SEED >> 32) as u32, SEED as u32, 0]);
+    add(&mut state, [(HASH_PARTITION_SEED >> 32) as u32, HASH_PARTITION_SEED as u32, 0]);
     mix(&mut state);
     let (blocks, rest) = bytes.as_chunks::<12>();
     for block in blocks {

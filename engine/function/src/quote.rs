@@ -22,7 +22,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("is_normalized(text, text?) -> bool", Immutable, |c| Ok((normalized(c)?.as_str() == c.text(0)).into())),
 ];
 
-fn invalid(message: impl Into<Cow<'static, str>>) -> Error {
+fn invalid_argument_error(message: impl Into<Cow<'static, str>>) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
 }
 
@@ -42,7 +42,7 @@ fn literal(text: Option<&str>) -> Result<String> {
 }
 
 /// The state of expanding a template of `format`. A specifier is `%[position$][-][width | * | *position$]type`.
-struct Template<'a, 'c> {
+struct FormatExpander<'a, 'c> {
     call: &'a Call<'c>,
     rest: &'a str,
     /// The argument that a specifier without a position takes.
@@ -51,7 +51,7 @@ struct Template<'a, 'c> {
 
 fn format(call: &Call<'_>) -> Result<Value> {
     let Some(rest) = call.arg(0).as_str() else { return Ok(Value::Null) };
-    let (mut template, mut out) = (Template { call, rest, next: 1 }, TextBuilder::default());
+    let (mut template, mut out) = (FormatExpander { call, rest, next: 1 }, TextBuilder::default());
     while let Some((plain, rest)) = template.rest.split_once('%') {
         out.push(plain)?;
         template.rest = rest;
@@ -61,7 +61,7 @@ fn format(call: &Call<'_>) -> Result<Value> {
     Ok(out.finish())
 }
 
-impl Template<'_, '_> {
+impl FormatExpander<'_, '_> {
     fn eat(&mut self, mark: char) -> bool {
         self.rest.strip_prefix(mark).map(|rest| self.rest = rest).is_some()
     }
@@ -77,7 +77,9 @@ impl Template<'_, '_> {
     fn position(&mut self) -> Result<Option<usize>> {
         let start = self.rest;
         match self.number()? {
-            Some(0) if self.eat('$') => Err(invalid("format specifies argument 0, but arguments are numbered from 1")),
+            Some(0) if self.eat('$') => {
+                Err(invalid_argument_error("format specifies argument 0, but arguments are numbered from 1"))
+            }
             Some(place) if self.eat('$') => Ok(Some(place as usize)),
             _ => {
                 self.rest = start;
@@ -90,8 +92,11 @@ impl Template<'_, '_> {
     fn argument(&mut self, position: Option<usize>) -> Result<Option<String>> {
         let place = position.unwrap_or(self.next);
         self.next = place + 1;
-        let value = self.call.given(place).ok_or_else(|| invalid("too few arguments for format()"))?;
-        (!value.is_null()).then(|| budget::text_of(value, self.call.arg_type(place), self.call.types)).transpose()
+        let value =
+            self.call.optional_arg(place).ok_or_else(|| invalid_argument_error("too few arguments for format()"))?;
+        (!value.is_null())
+            .then(|| budget::to_text_within_budget(value, self.call.arg_type(place), self.call.types))
+            .transpose()
     }
 
     fn specifier(&mut self, out: &mut TextBuilder) -> Result<()> {
@@ -106,9 +111,10 @@ impl Template<'_, '_> {
         } else {
             self.number()?.map(i64::from)
         };
-        let kind = self.rest.chars().next().ok_or_else(|| invalid("unterminated format() type specifier"))?;
+        let kind =
+            self.rest.chars().next().ok_or_else(|| invalid_argument_error("unterminated format() type specifier"))?;
         if !matches!(kind, 's' | 'I' | 'L') || !self.eat(kind) {
-            return Err(invalid(format!("unrecognized format() type specifier \"{kind}\"")));
+            return Err(invalid_argument_error(format!("unrecognized format() type specifier \"{kind}\"")));
         }
         let text = match (kind, self.argument(position)?) {
             ('s', text) => text.unwrap_or_default(),
@@ -130,7 +136,7 @@ impl Template<'_, '_> {
 
 /// The parts of a qualified name. Unless it is strict, anything may follow the last.
 fn parse_ident(call: &Call<'_>) -> Result<Value> {
-    let wrong = || invalid(format!("string is not a valid identifier: \"{}\"", call.text(0)));
+    let wrong = || invalid_argument_error(format!("string is not a valid identifier: \"{}\"", call.text(0)));
     let (mut parts, mut rest) = (ListBuilder::default(), call.text(0));
     loop {
         let (name, after) = identifier(rest.trim_ascii_start()).ok_or_else(wrong)?;
@@ -176,7 +182,8 @@ fn unistr(call: &Call<'_>) -> Result<Value> {
             (code, after) = (0x10000 + ((code - 0xd800) << 10) + (low - 0xdc00), behind);
         }
         let character = char::from_u32(code).filter(|character| *character != '\0');
-        let character = character.ok_or_else(|| invalid(format!("invalid Unicode code point: {code:04X}")))?;
+        let character =
+            character.ok_or_else(|| invalid_argument_error(format!("invalid Unicode code point: {code:04X}")))?;
         out.push(character.encode_utf8(&mut [0; 4]))?;
         rest = after;
     }
@@ -194,16 +201,16 @@ fn code_point(text: &str) -> Option<(u32, &str)> {
 fn normalized(call: &Call<'_>) -> Result<TextBuilder> {
     // The library keeps a run of combining marks in memory, at eight bytes each.
     let _marks = ValueBudget::of(if call.text(0).is_ascii() { 0 } else { 4 * call.text(0).len() })?;
-    let source = call.text(0).chars().take_while(|_| !interrupt::stopped(4));
-    let form = call.given(1).map_or("NFC", |_| call.text(1));
+    let source = call.text(0).chars().take_while(|_| !interrupt::should_stop(4));
+    let form = call.optional_arg(1).map_or("NFC", |_| call.text(1));
     let mut characters: Box<dyn Iterator<Item = char>> = match form.to_ascii_uppercase().as_str() {
         "NFC" => Box::new(source.nfc()),
         "NFD" => Box::new(source.nfd()),
         "NFKC" => Box::new(source.nfkc()),
         "NFKD" => Box::new(source.nfkd()),
-        _ => return Err(invalid(format!("invalid normalization form: {form}"))),
+        _ => return Err(invalid_argument_error(format!("invalid normalization form: {form}"))),
     };
     let mut out = TextBuilder::default();
-    interrupt::guarded(|| characters.try_for_each(|character| out.push(character.encode_utf8(&mut [0; 4]))))??;
+    interrupt::run_abortable(|| characters.try_for_each(|character| out.push(character.encode_utf8(&mut [0; 4]))))??;
     Ok(out)
 }

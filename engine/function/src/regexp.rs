@@ -59,7 +59,7 @@ fn pattern(call: &Call<'_>, index: usize, function: &str) -> Result<Arc<Pattern>
 
 /// The escape character in argument `index`, a backslash if it is absent.
 fn escape(call: &Call<'_>, index: usize) -> Result<Option<char>> {
-    match call.given(index).and_then(Value::as_str) {
+    match call.optional_arg(index).and_then(Value::as_str) {
         Some(escape) => like::escape_char(escape),
         None => Ok(Some('\\')),
     }
@@ -80,7 +80,7 @@ fn like_escape(pattern: &str, escape: Option<char>) -> Result<Value> {
 }
 
 /// The text of a group; `None` if there is no match, no such group, or it took no part.
-fn part<'t>(text: &'t str, found: Option<&RegexMatch>, group: usize) -> Option<&'t str> {
+fn group_text<'t>(text: &'t str, found: Option<&RegexMatch>, group: usize) -> Option<&'t str> {
     let (start, end) = found?.get(group).copied().flatten()?;
     text.get(start..end)
 }
@@ -89,7 +89,7 @@ fn part<'t>(text: &'t str, found: Option<&RegexMatch>, group: usize) -> Option<&
 fn substring(call: &Call<'_>, pattern: &str) -> Result<Value> {
     let found = call.regexes.get(pattern, RegexFlags::default())?.find_at(call.text(0), 0)?;
     let group = found.as_ref().map_or(0, |found| usize::from(found.len() > 1));
-    Ok(part(call.text(0), found.as_ref(), group).into())
+    Ok(group_text(call.text(0), found.as_ref(), group).into())
 }
 
 /// The groups of a match, or the whole match if there are none.
@@ -131,8 +131,8 @@ fn split(call: &Call<'_>, function: &str) -> Result<Value> {
 }
 
 /// An integer argument that counts from `least`; `otherwise` if it is absent.
-fn counting(call: &Call<'_>, index: usize, name: &str, least: i64, otherwise: i64) -> Result<usize> {
-    let number = call.given(index).and_then(Value::as_i64).unwrap_or(otherwise);
+fn int_argument_at_least(call: &Call<'_>, index: usize, name: &str, least: i64, otherwise: i64) -> Result<usize> {
+    let number = call.optional_arg(index).and_then(Value::as_i64).unwrap_or(otherwise);
     let fits = usize::try_from(number).ok().filter(|_| number >= least);
     fits.ok_or_else(|| {
         let message = format!("invalid value for parameter \"{name}\": {number}");
@@ -141,7 +141,7 @@ fn counting(call: &Call<'_>, index: usize, name: &str, least: i64, otherwise: i6
 }
 
 /// The byte at which character `start` begins, counted from 1; `None` beyond the end.
-fn byte_of(text: &str, start: usize) -> Option<usize> {
+fn byte_offset_of_char(text: &str, start: usize) -> Option<usize> {
     let skipped = start - 1;
     text.char_indices().map(|(at, _)| at).chain([text.len()]).nth(skipped)
 }
@@ -150,16 +150,16 @@ fn byte_of(text: &str, start: usize) -> Option<usize> {
 fn replace(call: &Call<'_>) -> Result<Value> {
     let text = call.text(0);
     let last = call.args.len() - 1;
-    let letters = if last >= 3 { call.given(last).and_then(Value::as_str).unwrap_or_default() } else { "" };
+    let letters = if last >= 3 { call.optional_arg(last).and_then(Value::as_str).unwrap_or_default() } else { "" };
     let flags = RegexFlags::parse(letters)?;
-    let has_number = |index: usize| call.given(index).is_some_and(|value| value.as_i64().is_some());
-    let start = if has_number(3) { counting(call, 3, "start", 1, 1)? } else { 1 };
+    let has_number = |index: usize| call.optional_arg(index).is_some_and(|value| value.as_i64().is_some());
+    let start = if has_number(3) { int_argument_at_least(call, 3, "start", 1, 1)? } else { 1 };
     let wanted = match has_number(4) {
-        true => counting(call, 4, "n", 0, 1)?,
+        true => int_argument_at_least(call, 4, "n", 0, 1)?,
         false => usize::from(!flags.global),
     };
     let pattern = call.regexes.get(call.text(1), RegexFlags { global: false, ..flags })?;
-    let Some(start) = byte_of(text, start) else { return Ok(text_value(text)) };
+    let Some(start) = byte_offset_of_char(text, start) else { return Ok(text_value(text)) };
     let (mut out, mut from) = (TextBuilder::default(), 0);
     for (place, found) in pattern.matches(text, start).enumerate() {
         let found = found?;
@@ -191,7 +191,7 @@ fn push_replacement(with: &str, text: &str, found: &RegexMatch, out: &mut TextBu
         };
         rest = after;
         match (group, next) {
-            (Some(group), _) => out.push(part(text, Some(found), group).unwrap_or_default())?,
+            (Some(group), _) => out.push(group_text(text, Some(found), group).unwrap_or_default())?,
             (None, Some('\\')) => out.push("\\")?,
             (None, _) => {
                 out.push("\\")?;
@@ -204,9 +204,9 @@ fn push_replacement(with: &str, text: &str, found: &RegexMatch, out: &mut TextBu
 }
 
 fn count(call: &Call<'_>) -> Result<Value> {
-    let start = counting(call, 2, "start", 1, 1)?;
+    let start = int_argument_at_least(call, 2, "start", 1, 1)?;
     let pattern = pattern(call, 3, "regexp_count")?;
-    let Some(start) = byte_of(call.text(0), start) else { return Ok(Value::Int4(0)) };
+    let Some(start) = byte_offset_of_char(call.text(0), start) else { return Ok(Value::Int4(0)) };
     let mut count = 0;
     for found in pattern.matches(call.text(0), start) {
         found?;
@@ -217,7 +217,7 @@ fn count(call: &Call<'_>) -> Result<Value> {
 
 /// Match `n` from character `start`.
 fn nth_match(call: &Call<'_>, pattern: &Pattern, start: usize, n: usize) -> Result<Option<RegexMatch>> {
-    match byte_of(call.text(0), start) {
+    match byte_offset_of_char(call.text(0), start) {
         Some(start) => pattern.matches(call.text(0), start).nth(n - 1).transpose(),
         None => Ok(None),
     }
@@ -225,15 +225,15 @@ fn nth_match(call: &Call<'_>, pattern: &Pattern, start: usize, n: usize) -> Resu
 
 /// `regexp_instr(text, pattern [, start [, n [, endoption [, flags [, group]]]]])`: a position from 1, or 0.
 fn position(call: &Call<'_>) -> Result<Value> {
-    let start = counting(call, 2, "start", 1, 1)?;
-    let n = counting(call, 3, "n", 1, 1)?;
-    let end = counting(call, 4, "endoption", 0, 0)?;
+    let start = int_argument_at_least(call, 2, "start", 1, 1)?;
+    let n = int_argument_at_least(call, 3, "n", 1, 1)?;
+    let end = int_argument_at_least(call, 4, "endoption", 0, 0)?;
     if end > 1 {
         let message = format!("invalid value for parameter \"endoption\": {end}");
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
     }
     let pattern = pattern(call, 5, "regexp_instr")?;
-    let group = counting(call, 6, "subexpr", 0, 0)?;
+    let group = int_argument_at_least(call, 6, "subexpr", 0, 0)?;
     let found = nth_match(call, &pattern, start, n)?;
     let place = found.and_then(|found| found.get(group).copied().flatten());
     let place =
@@ -243,15 +243,15 @@ fn position(call: &Call<'_>) -> Result<Value> {
 
 /// `regexp_substr(text, pattern [, start [, n [, flags [, group]]]])`
 fn substr(call: &Call<'_>) -> Result<Value> {
-    let start = counting(call, 2, "start", 1, 1)?;
-    let n = counting(call, 3, "n", 1, 1)?;
+    let start = int_argument_at_least(call, 2, "start", 1, 1)?;
+    let n = int_argument_at_least(call, 3, "n", 1, 1)?;
     let pattern = pattern(call, 4, "regexp_substr")?;
-    let group = counting(call, 5, "subexpr", 0, 0)?;
+    let group = int_argument_at_least(call, 5, "subexpr", 0, 0)?;
     let found = nth_match(call, &pattern, start, n)?;
-    Ok(part(call.text(0), found.as_ref(), group).into())
+    Ok(group_text(call.text(0), found.as_ref(), group).into())
 }
 
-/// See [`MATCH_ARRAY`](crate::syntax::MATCH_ARRAY).
+/// See [`MATCH_PATTERN_ARRAY`](crate::syntax::MATCH_PATTERN_ARRAY).
 pub(crate) fn match_array(call: &Call<'_>) -> Result<Value> {
     let [regex, fold, negated, all] = [2, 3, 4, 5].map(|index| call.flag(index, false));
     let (Some(text), Some(array)) = (call.args[0].as_str(), as_array(&call.args[1])) else { return Ok(Value::Null) };
@@ -260,10 +260,10 @@ pub(crate) fn match_array(call: &Call<'_>) -> Result<Value> {
         quorate_types::interrupt::spend(1 + text.len() / 64)?;
         let found = match pattern.as_str() {
             None => None,
-            Some(pattern) if regex => Some(call.regexes.is_match(pattern, RegexFlags::folding(fold), text)?),
+            Some(pattern) if regex => Some(call.regexes.is_match(pattern, RegexFlags::with_ignore_case(fold), text)?),
             Some(pattern) => Some(like::like(text, pattern, Some('\\'), fold)?),
         };
         truths.push(found.map(|found| found != negated));
     }
-    Ok(crate::value::quantify(truths.into_iter(), all))
+    Ok(crate::value::fold_any_or_all(truths.into_iter(), all))
 }

@@ -1,7 +1,7 @@
 //! `generate_series`, value by value, so that a long series takes no memory.
 
 use crate::Volatility::{Immutable, Stable};
-use crate::{Body, Builtin};
+use crate::{Builtin, BuiltinBody};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Interval, Numeric, TypeContext, Value, arith};
 
@@ -11,9 +11,13 @@ pub(crate) static BUILTINS: &[Builtin] = &[
          generate_series(numeric, numeric, numeric?) -> setof numeric; \
          generate_series(timestamp, timestamp, interval) -> setof timestamp",
         Immutable,
-        Body::Series,
+        BuiltinBody::Series,
     ),
-    Builtin::new("generate_series(timestamptz, timestamptz, interval) -> setof timestamptz", Stable, Body::Series),
+    Builtin::new(
+        "generate_series(timestamptz, timestamptz, interval) -> setof timestamptz",
+        Stable,
+        BuiltinBody::Series,
+    ),
 ];
 
 /// The state of a running series.
@@ -34,7 +38,7 @@ impl SeriesState {
         for (what, value) in [("start value", Some(start)), ("stop value", Some(stop)), ("step size", args.get(2))] {
             check_finite(what, value)?;
         }
-        let step = args.get(2).cloned().unwrap_or_else(|| one(start));
+        let step = args.get(2).cloned().unwrap_or_else(|| default_step(start));
         if !crate::is_finite(&step) {
             return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "step size cannot be infinite"));
         }
@@ -81,7 +85,7 @@ fn check_finite(what: &str, value: Option<&Value>) -> Result<()> {
     }
 }
 
-fn one(start: &Value) -> Value {
+fn default_step(start: &Value) -> Value {
     match start {
         Value::Int4(_) => Value::Int4(1),
         Value::Numeric(_) => Value::Numeric(Numeric::ONE),

@@ -1,6 +1,6 @@
 //! Signatures, read from the declarations when the first function is looked up.
 
-use crate::{Builtin, FAMILIES, Function};
+use crate::{Builtin, FUNCTION_FAMILIES, Function};
 use quorate_types::Type;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -102,19 +102,19 @@ impl Param {
             "range" => Param::Range,
             "multirange" => Param::Multirange,
             "same" => Param::Same,
-            other => Param::Fixed(Type::by_name(other).or_else(|| of_extension(other)).unwrap_or(Type::Unknown)),
+            other => Param::Fixed(Type::by_name(other).or_else(|| extension_type(other)).unwrap_or(Type::Unknown)),
         }
     }
 }
 
-fn of_extension(word: &str) -> Option<Type> {
-    let (_, ty) = quorate_types::named::base::of_extension(word.trim_end_matches("[]"))?;
+fn extension_type(word: &str) -> Option<Type> {
+    let (_, ty) = quorate_types::named::base::find_extension_type(word.trim_end_matches("[]"))?;
     Some(if word.ends_with("[]") { Type::array_of(ty) } else { ty })
 }
 
-static BY_NAME: LazyLock<BTreeMap<&'static str, Vec<Signature>>> = LazyLock::new(|| {
+static SIGNATURES_BY_NAME: LazyLock<BTreeMap<&'static str, Vec<Signature>>> = LazyLock::new(|| {
     let mut by_name: BTreeMap<&'static str, Vec<Signature>> = BTreeMap::new();
-    for signature in FAMILIES.iter().flat_map(|(_, table)| *table).flat_map(Builtin::signatures) {
+    for signature in FUNCTION_FAMILIES.iter().flat_map(|(_, table)| *table).flat_map(Builtin::signatures) {
         by_name.entry(signature.name).or_default().push(signature);
     }
     by_name
@@ -122,10 +122,10 @@ static BY_NAME: LazyLock<BTreeMap<&'static str, Vec<Signature>>> = LazyLock::new
 
 /// The signatures of a name, in the order of their declarations.
 pub fn signatures(name: &str) -> Option<&'static [Signature]> {
-    BY_NAME.get(name).map(Vec::as_slice)
+    SIGNATURES_BY_NAME.get(name).map(Vec::as_slice)
 }
 
 /// The names of all functions.
 pub fn names() -> impl Iterator<Item = &'static str> {
-    BY_NAME.keys().copied()
+    SIGNATURES_BY_NAME.keys().copied()
 }

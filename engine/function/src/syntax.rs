@@ -1,7 +1,7 @@
 //! Functions that the binder calls for forms of SQL's syntax. No name finds them, and the binder gives the types.
 
 use crate::Volatility::{Immutable, Stable};
-use crate::hosted::{SessionFn, session};
+use crate::hosted::{SessionFn, session_builtin};
 use crate::{Builtin, Call, array, array_parts, builtin, json, math, regexp, time};
 use quorate_types::datetime::is_infinite_date;
 use quorate_types::error::{Error, Result, SqlState};
@@ -16,13 +16,13 @@ pub static LOCALTIME: Builtin = builtin("localtime() -> time", Stable, |c| time:
 pub static CURRENT_TIME: Builtin = builtin("current_time() -> timetz", Stable, |c| {
     Ok(quorate_types::named::base::timetz::TimeTz::at(c.types.now, &c.types.zone).value())
 });
-pub static CURRENT_USER: Builtin = session("current_user() -> name", Stable, SessionFn::CurrentUser);
-pub static SESSION_USER: Builtin = session("session_user() -> name", Stable, SessionFn::SessionUser);
-pub static CURRENT_CATALOG: Builtin = session("current_database() -> name", Stable, SessionFn::CurrentDatabase);
-pub static CURRENT_SCHEMA: Builtin = session("current_schema() -> name", Stable, SessionFn::CurrentSchema);
+pub static CURRENT_USER: Builtin = session_builtin("current_user() -> name", Stable, SessionFn::CurrentUser);
+pub static SESSION_USER: Builtin = session_builtin("session_user() -> name", Stable, SessionFn::SessionUser);
+pub static CURRENT_CATALOG: Builtin = session_builtin("current_database() -> name", Stable, SessionFn::CurrentDatabase);
+pub static CURRENT_SCHEMA: Builtin = session_builtin("current_schema() -> name", Stable, SessionFn::CurrentSchema);
 
 /// One column of the key of a cursor's current row, by the cursor, the table, and the position in its primary key.
-pub static CURRENT_OF: Builtin = session("current_of(text, oid, int4) -> any", Stable, SessionFn::CurrentOf);
+pub static CURRENT_OF: Builtin = session_builtin("current_of(text, oid, int4) -> any", Stable, SessionFn::CurrentOf);
 
 pub static LEAST: Builtin = math::LEAST;
 pub static GREATEST: Builtin = math::GREATEST;
@@ -53,7 +53,8 @@ fn rounded_date(call: &Call<'_>, wrong: Ordering, step: i32) -> Result<Value> {
 pub static VARIADIC: Builtin = builtin("variadic(array) -> array", Immutable, |c| Ok(c.arg(0).clone())).takes_nulls();
 
 /// `unnest` of several arrays in FROM.
-pub static UNNEST_ALL: Builtin = builtin("unnest(any, any...) -> setof record", Immutable, array::zip).takes_nulls();
+pub static UNNEST_MULTIPLE: Builtin =
+    builtin("unnest(any, any...) -> setof record", Immutable, array::zip).takes_nulls();
 
 pub static NULLIF: Builtin = builtin("nullif(same, same) -> same", Immutable, |c| {
     let (left, right) = (c.arg(0), c.arg(1));
@@ -69,7 +70,7 @@ pub static ROW_FIELD: Builtin = builtin("row_field(record, int4) -> any", Immuta
 });
 
 /// `text LIKE ANY (array)`, `text !~ ALL (array)` and their relatives.
-pub static MATCH_ARRAY: Builtin = builtin(
+pub static MATCH_PATTERN_ARRAY: Builtin = builtin(
     "match_array(input text, patterns text[], regex bool, fold bool, negated bool, all bool) -> bool",
     Immutable,
     regexp::match_array,
@@ -133,9 +134,9 @@ pub static SORT_KEY: Builtin = builtin("sort_key(any, any) -> bytea", Immutable,
 });
 
 /// The string that a sort key was made of, or the array of them.
-pub static SORTED_TEXT: Builtin = builtin("sorted_text(any) -> text", Immutable, |c| {
+pub static TEXT_OF_SORT_KEY: Builtin = builtin("sorted_text(any) -> text", Immutable, |c| {
     let text = |key: &Value| match key {
-        Value::Bytea(key) => Ok(quorate_types::collation::text_of_key(key).into()),
+        Value::Bytea(key) => Ok(quorate_types::collation::text_from_sort_key(key).into()),
         _ => Ok(Value::Null),
     };
     match c.arg(0) {

@@ -2,7 +2,7 @@
 
 use crate::Volatility::{Immutable, Stable};
 use crate::{Builtin, Call, builtin, text_value};
-use quorate_types::budget::{ListBuilder, TextBuilder, ValueBudget, pieces};
+use quorate_types::budget::{ListBuilder, TextBuilder, ValueBudget, interruptible_chunks};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value, interrupt};
 use std::collections::BTreeMap;
@@ -14,14 +14,14 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         Immutable,
         length,
     ),
-    builtin("lower(text) -> text", Immutable, |c| changed(c, |piece, out| out.push_str(&piece.to_lowercase()))),
-    builtin("upper(text) -> text", Immutable, |c| changed(c, |piece, out| out.extend(piece.chars().map(upper)))),
+    builtin("lower(text) -> text", Immutable, |c| rewrite_text(c, |piece, out| out.push_str(&piece.to_lowercase()))),
+    builtin("upper(text) -> text", Immutable, |c| rewrite_text(c, |piece, out| out.extend(piece.chars().map(upper)))),
     builtin("initcap(text) -> text", Immutable, initcap),
     builtin("btrim(text, text?) -> text", Immutable, |c| trim(c, true, true)),
     builtin("ltrim(text, text?) -> text", Immutable, |c| trim(c, true, false)),
     builtin("rtrim(text, text?) -> text", Immutable, |c| trim(c, false, true)),
     builtin("substring(text, int4, int4?) -> text; substr(text, int4, int4?) -> text", Immutable, |c| {
-        let (skip, take) = span(c.int(1), c.given(2).and_then(Value::as_i64))?;
+        let (skip, take) = span(c.int(1), c.optional_arg(2).and_then(Value::as_i64))?;
         Ok(text_value(split_at(split_at(c.text(0), skip).1, take).0))
     }),
     builtin("strpos(text, text) -> int4; position(text, text) -> int4", Immutable, |c| {
@@ -30,12 +30,12 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("replace(text, text, text) -> text", Immutable, replace),
     builtin("translate(text, text, text) -> text", Immutable, translate),
     builtin("overlay(text, text, int4, int4?) -> text", Immutable, overlay),
-    builtin("concat(any?...) -> text", Stable, |c| join(c, 0, "")).takes_nulls(),
+    builtin("concat(any?...) -> text", Stable, |c| join_arguments(c, 0, "")).takes_nulls(),
     builtin("concat_ws(text, any?...) -> text", Stable, |c| {
-        c.arg(0).as_str().map_or(Ok(Value::Null), |by| join(c, 1, by))
+        c.arg(0).as_str().map_or(Ok(Value::Null), |by| join_arguments(c, 1, by))
     })
     .takes_nulls(),
-    builtin("left(text, int4) -> text", Immutable, |c| Ok(text_value(split_at(c.text(0), wanted(c)).0))),
+    builtin("left(text, int4) -> text", Immutable, |c| Ok(text_value(split_at(c.text(0), chars_to_keep(c)).0))),
     builtin("right(text, int4) -> text", Immutable, right),
     builtin("lpad(text, int4, text?) -> text", Immutable, |c| pad(c, true)),
     builtin("rpad(text, int4, text?) -> text", Immutable, |c| pad(c, false)),
@@ -66,7 +66,7 @@ fn length(call: &Call<'_>) -> Result<Value> {
 }
 
 /// The first argument, rewritten piece by piece.
-fn changed(call: &Call<'_>, change: impl FnMut(&str, &mut String)) -> Result<Value> {
+fn rewrite_text(call: &Call<'_>, change: impl FnMut(&str, &mut String)) -> Result<Value> {
     let mut out = TextBuilder::default();
     out.push_changed(call.text(0), change)?;
     Ok(out.finish())
@@ -80,7 +80,7 @@ fn upper(character: char) -> char {
 
 fn initcap(call: &Call<'_>) -> Result<Value> {
     let mut inside = false;
-    changed(call, |piece, out| {
+    rewrite_text(call, |piece, out| {
         for character in piece.chars() {
             if inside {
                 out.extend(character.to_lowercase())
@@ -95,7 +95,7 @@ fn initcap(call: &Call<'_>) -> Result<Value> {
 /// Splits a text after `count` characters.
 fn split_at(text: &str, count: usize) -> (&str, &str) {
     let (mut left, mut at) = (count, 0);
-    for piece in pieces(text).take_while(|_| count < text.len()) {
+    for piece in interruptible_chunks(text).take_while(|_| count < text.len()) {
         match piece.chars().count() {
             all if all <= left => (left, at) = (left - all, at + piece.len()),
             _ => return text.split_at(at + piece.char_indices().nth(left).map_or(0, |(at, _)| at)),
@@ -114,19 +114,20 @@ pub(crate) fn span(start: i64, length: Option<i64>) -> Result<(usize, usize)> {
 }
 
 /// The characters that `left` and `right` keep: all but |n| for a negative n.
-fn wanted(call: &Call<'_>) -> usize {
+fn chars_to_keep(call: &Call<'_>) -> usize {
     usize::try_from(call.int(1))
         .unwrap_or_else(|_| call.text(0).chars().count().saturating_sub(call.int(1).unsigned_abs() as usize))
 }
 
 fn right(call: &Call<'_>) -> Result<Value> {
     // In PostgreSQL, the least integer is its own opposite.
-    let kept = if call.int(1) == i64::from(i32::MIN) { usize::MAX } else { wanted(call) };
+    let kept = if call.int(1) == i64::from(i32::MIN) { usize::MAX } else { chars_to_keep(call) };
     Ok(text_value(split_at(call.text(0), call.text(0).chars().count().saturating_sub(kept)).1))
 }
 
 fn pad(call: &Call<'_>, on_left: bool) -> Result<Value> {
-    let (length, fill) = (usize::try_from(call.int(1)).unwrap_or(0), call.given(2).map_or(" ", |_| call.text(2)));
+    let (length, fill) =
+        (usize::try_from(call.int(1)).unwrap_or(0), call.optional_arg(2).map_or(" ", |_| call.text(2)));
     let text = split_at(call.text(0), length).0;
     let (missing, each) = (length - text.chars().count(), fill.chars().count().max(1));
     let mut out = TextBuilder::default();
@@ -138,7 +139,7 @@ fn pad(call: &Call<'_>, on_left: bool) -> Result<Value> {
 }
 
 /// Each character of `from` with its counterpart in `to`, if there is one. Of equal characters the first counts.
-fn counterparts(from: &str, to: &str) -> Result<BTreeMap<char, Option<char>>> {
+fn translation_map(from: &str, to: &str) -> Result<BTreeMap<char, Option<char>>> {
     let (mut pairs, mut to) = (BTreeMap::new(), to.chars());
     for character in from.chars() {
         interrupt::spend(2)?;
@@ -148,17 +149,17 @@ fn counterparts(from: &str, to: &str) -> Result<BTreeMap<char, Option<char>>> {
 }
 
 fn trim(call: &Call<'_>, left: bool, right: bool) -> Result<Value> {
-    let set = counterparts(call.given(1).map_or(" ", |_| call.text(1)), "")?;
-    let goes = |character: char| set.contains_key(&character) && !interrupt::stopped(1);
-    interrupt::guarded(|| {
+    let set = translation_map(call.optional_arg(1).map_or(" ", |_| call.text(1)), "")?;
+    let goes = |character: char| set.contains_key(&character) && !interrupt::should_stop(1);
+    interrupt::run_abortable(|| {
         let text = if left { call.text(0).trim_start_matches(goes) } else { call.text(0) };
         text_value(if right { text.trim_end_matches(goes) } else { text })
     })
 }
 
 fn translate(call: &Call<'_>) -> Result<Value> {
-    let pairs = counterparts(call.text(1), call.text(2))?;
-    changed(call, |piece, out| out.extend(piece.chars().filter_map(|c| pairs.get(&c).copied().unwrap_or(Some(c)))))
+    let pairs = translation_map(call.text(1), call.text(2))?;
+    rewrite_text(call, |piece, out| out.extend(piece.chars().filter_map(|c| pairs.get(&c).copied().unwrap_or(Some(c)))))
 }
 
 fn replace(call: &Call<'_>) -> Result<Value> {
@@ -175,7 +176,7 @@ fn replace(call: &Call<'_>) -> Result<Value> {
 
 fn reverse(call: &Call<'_>) -> Result<Value> {
     let mut out = TextBuilder::default();
-    for piece in Vec::from_iter(pieces(call.text(0))).into_iter().rev() {
+    for piece in Vec::from_iter(interruptible_chunks(call.text(0))).into_iter().rev() {
         out.write(piece.len(), |out| out.extend(piece.chars().rev()))?;
     }
     Ok(out.finish())
@@ -183,7 +184,7 @@ fn reverse(call: &Call<'_>) -> Result<Value> {
 
 /// `overlay(text placing with from start for length)`
 fn overlay(call: &Call<'_>) -> Result<Value> {
-    let length = call.given(3).and_then(Value::as_i64).unwrap_or_else(|| call.text(1).chars().count() as i64);
+    let length = call.optional_arg(3).and_then(Value::as_i64).unwrap_or_else(|| call.text(1).chars().count() as i64);
     let (head, tail) = (span(1, Some(call.int(2) - 1))?.1, span(call.int(2) + length, None)?.0);
     let mut out = TextBuilder::default();
     [split_at(call.text(0), head).0, call.text(1), split_at(call.text(0), tail).1]
@@ -193,7 +194,7 @@ fn overlay(call: &Call<'_>) -> Result<Value> {
 }
 
 /// The text forms of the arguments from `from` on that are not NULL.
-fn join(call: &Call<'_>, from: usize, separator: &str) -> Result<Value> {
+fn join_arguments(call: &Call<'_>, from: usize, separator: &str) -> Result<Value> {
     let mut out = TextBuilder::default();
     for (count, at) in (from..call.args.len()).filter(|at| !call.arg(*at).is_null()).enumerate() {
         out.push(if count > 0 { separator } else { "" })?;
@@ -209,8 +210,8 @@ fn split_part(call: &Call<'_>) -> Result<Value> {
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "field position must not be zero"));
     }
     let most = if delimiter.is_empty() { 1 } else { usize::MAX };
-    let fields = || text.splitn(most, delimiter).take_while(|_| !interrupt::stopped(2));
-    interrupt::guarded(|| {
+    let fields = || text.splitn(most, delimiter).take_while(|_| !interrupt::should_stop(2));
+    interrupt::run_abortable(|| {
         let place = if place > 0 { place - 1 } else { fields().count() as i64 + place };
         text_value(usize::try_from(place).ok().and_then(|place| fields().nth(place)).unwrap_or_default())
     })

@@ -1,7 +1,7 @@
 //! Functions of dates and times.
 
 use crate::Volatility::{Immutable, Stable};
-use crate::to_char::{self, Digits};
+use crate::to_char::{self, NumberToFormat};
 use crate::{Builtin, builtin};
 use crate::{Call, text_value};
 use quorate_sort::IndirectSort;
@@ -29,7 +29,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         to_char::to_number(c.text(0), c.text(1), c.types).map(|number| number.unwrap_or(Value::Null))
     }),
     builtin("to_date(text, text) -> date", Stable, |c| {
-        to_char::read_moment(c.text(0), c.text(1)).and_then(|moment| {
+        to_char::parse_datetime(c.text(0), c.text(1)).and_then(|moment| {
             cast(&Value::Timestamp(moment.local), &Type::TIMESTAMP, &Type::Date, CastKind::Explicit, c.types)
         })
     }),
@@ -40,19 +40,26 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         "date_part(text, timestamp) -> float8; date_part(text, date) -> float8; date_part(text, time) -> float8; \
          date_part(text, interval) -> float8",
         Immutable,
-        |c| moment(c, 1).and_then(|moment| Ok(extract_f64(c.text(0), moment)?.map_or(Value::Null, Value::Float8))),
+        |c| {
+            datetime_argument(c, 1)
+                .and_then(|moment| Ok(extract_f64(c.text(0), moment)?.map_or(Value::Null, Value::Float8)))
+        },
     ),
     builtin("date_part(text, timestamptz) -> float8", Stable, |c| {
-        moment(c, 1).and_then(|moment| Ok(extract_f64(c.text(0), moment)?.map_or(Value::Null, Value::Float8)))
+        datetime_argument(c, 1)
+            .and_then(|moment| Ok(extract_f64(c.text(0), moment)?.map_or(Value::Null, Value::Float8)))
     }),
     builtin(
         "extract(text, timestamp) -> numeric; extract(text, date) -> numeric; extract(text, time) -> numeric; \
          extract(text, interval) -> numeric",
         Immutable,
-        |c| moment(c, 1).and_then(|moment| Ok(extract(c.text(0), moment)?.map_or(Value::Null, Value::Numeric))),
+        |c| {
+            datetime_argument(c, 1)
+                .and_then(|moment| Ok(extract(c.text(0), moment)?.map_or(Value::Null, Value::Numeric)))
+        },
     ),
     builtin("extract(text, timestamptz) -> numeric", Stable, |c| {
-        moment(c, 1).and_then(|moment| Ok(extract(c.text(0), moment)?.map_or(Value::Null, Value::Numeric)))
+        datetime_argument(c, 1).and_then(|moment| Ok(extract(c.text(0), moment)?.map_or(Value::Null, Value::Numeric)))
     }),
     builtin("date_trunc(text, timestamp) -> timestamp; date_trunc(text, interval) -> interval", Immutable, date_trunc),
     builtin(
@@ -123,9 +130,9 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         overlaps,
     )
     .takes_nulls(),
-    builtin("justify_days(interval) -> interval", Immutable, |c| interval(c, Interval::justify_days)),
-    builtin("justify_hours(interval) -> interval", Immutable, |c| interval(c, Interval::justify_hours)),
-    builtin("justify_interval(interval) -> interval", Immutable, |c| interval(c, Interval::justify_interval)),
+    builtin("justify_days(interval) -> interval", Immutable, |c| map_interval(c, Interval::justify_days)),
+    builtin("justify_hours(interval) -> interval", Immutable, |c| map_interval(c, Interval::justify_hours)),
+    builtin("justify_interval(interval) -> interval", Immutable, |c| map_interval(c, Interval::justify_interval)),
 ];
 
 /// Now, in the session's zone, as a value of another type.
@@ -134,7 +141,7 @@ pub(crate) fn local_now(call: &Call<'_>, ty: &Type) -> Result<Value> {
     cast(&now, &Type::TIMESTAMPTZ, ty, CastKind::Explicit, call.types)
 }
 
-fn moment<'a>(call: &'a Call<'_>, index: usize) -> Result<Moment<'a>> {
+fn datetime_argument<'a>(call: &'a Call<'_>, index: usize) -> Result<Moment<'a>> {
     match &call.args[index] {
         Value::Date(days) => Ok(Moment::Date(*days)),
         Value::Time(micros) => Ok(Moment::Time(*micros)),
@@ -150,7 +157,7 @@ fn date_trunc(call: &Call<'_>) -> Result<Value> {
     match &call.args[1] {
         Value::Timestamp(micros) => trunc_timestamp(unit, *micros).map(Value::Timestamp),
         Value::Timestamptz(micros) => {
-            let zone = match call.given(2) {
+            let zone = match call.optional_arg(2) {
                 Some(zone) => Zone::by_name(zone.as_str().unwrap_or_default())?,
                 None => call.types.zone.clone(),
             };
@@ -243,7 +250,7 @@ pub fn is_finite(value: &Value) -> bool {
     }
 }
 
-fn interval(call: &Call<'_>, change: impl Fn(Interval) -> Result<Interval>) -> Result<Value> {
+fn map_interval(call: &Call<'_>, change: impl Fn(Interval) -> Result<Interval>) -> Result<Value> {
     match call.args.first() {
         Some(Value::Interval(interval)) => change(*interval).map(Value::Interval),
         _ => Ok(Value::Null),
@@ -270,7 +277,7 @@ fn to_timestamp(call: &Call<'_>) -> Result<Value> {
             .map(Value::Timestamptz)
             .ok_or_else(datetime::timestamp_out_of_range);
     }
-    let moment = to_char::read_moment(call.text(0), call.text(1))?;
+    let moment = to_char::parse_datetime(call.text(0), call.text(1))?;
     match moment.offset {
         Some(seconds) => local_to_utc(moment.local, &Zone::fixed(seconds)?).map(Value::Timestamptz),
         None => local_to_utc(moment.local, &call.types.zone).map(Value::Timestamptz),
@@ -295,9 +302,9 @@ fn to_char(call: &Call<'_>) -> Result<Value> {
         }
         Value::Interval(interval) if interval.is_infinite() => return Ok(Value::Null),
         Value::Interval(interval) => return to_char::interval_to_char(*interval, format).map(text_value),
-        Value::Float8(number) => Digits::Float(*number, 15),
-        Value::Float4(number) => Digits::Float(f64::from(*number), 6),
-        _ => Digits::Exact(call.number(0).unwrap_or_default()),
+        Value::Float8(number) => NumberToFormat::Float(*number, 15),
+        Value::Float4(number) => NumberToFormat::Float(f64::from(*number), 6),
+        _ => NumberToFormat::Exact(call.number(0).unwrap_or_default()),
     };
     to_char::number_to_char(&number, format).map(text_value)
 }
@@ -373,7 +380,7 @@ fn date_bin(call: &Call<'_>) -> Result<Value> {
 /// `make_timestamptz(year, month, day, hour, minute, second [, zone])`
 fn make_timestamptz(call: &Call<'_>) -> Result<Value> {
     let Value::Timestamp(local) = make_timestamp(call)? else { return Ok(Value::Null) };
-    let zone = match call.given(6).and_then(Value::as_str) {
+    let zone = match call.optional_arg(6).and_then(Value::as_str) {
         Some(zone) => Zone::of_timestamp(zone)?,
         None => call.types.zone.clone(),
     };

@@ -1,7 +1,7 @@
 //! Angles in radians and in degrees, and hyperbolic functions.
 
 use crate::Volatility::Immutable;
-use crate::math::out_of_range;
+use crate::math::out_of_range_error;
 use crate::{Builtin, Call, builtin};
 use quorate_types::Value;
 use quorate_types::error::Result;
@@ -40,7 +40,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
 /// An argument for which the function has no value is an error.
 fn apply(call: &Call<'_>, function: fn(f64) -> f64) -> Result<Value> {
     match function(call.float(0)) {
-        result if result.is_nan() && !call.float(0).is_nan() => Err(out_of_range("input is out of range")),
+        result if result.is_nan() && !call.float(0).is_nan() => Err(out_of_range_error("input is out of range")),
         result => Ok(Value::Float8(result)),
     }
 }

@@ -11,7 +11,7 @@ pub fn as_array(value: &Value) -> Option<&Array> {
 }
 
 /// Whether two values are not distinct: NULL is not distinct from NULL.
-pub fn same(left: &Value, right: &Value) -> bool {
+pub fn is_not_distinct(left: &Value, right: &Value) -> bool {
     match (left.is_null(), right.is_null()) {
         (true, true) => true,
         (false, false) => left.compare(right).is_eq(),
@@ -20,7 +20,7 @@ pub fn same(left: &Value, right: &Value) -> bool {
 }
 
 /// ANY (or ALL) over truth values.
-pub fn quantify(values: impl Iterator<Item = Option<bool>>, all: bool) -> Value {
+pub fn fold_any_or_all(values: impl Iterator<Item = Option<bool>>, all: bool) -> Value {
     let mut unknown = false;
     for value in values {
         match value {
@@ -33,7 +33,7 @@ pub fn quantify(values: impl Iterator<Item = Option<bool>>, all: bool) -> Value 
 }
 
 /// The work of processing a value, measured in bytes.
-pub fn length(value: &Value) -> usize {
+pub fn work_bytes(value: &Value) -> usize {
     match value {
         Value::Text(text) | Value::Bpchar(text) | Value::Json(text) => text.len(),
         Value::Bytea(bytes) => bytes.len(),

@@ -20,8 +20,8 @@ impl Volatility {
         let is_stable = match (from.element(), to.element()) {
             _ if from.same_base(to) => false,
             (Some(from), Some(to)) => return Volatility::of_cast(from, to),
-            _ if from.is_string() => has_stable_text(to),
-            _ if to.is_string() => has_stable_text(from) && !matches!(from, Type::Time(_)),
+            _ if from.is_string() => text_depends_on_session(to),
+            _ if to.is_string() => text_depends_on_session(from) && !matches!(from, Type::Time(_)),
             _ => is_zoned(from) || is_zoned(to),
         };
         if is_stable { Volatility::Stable } else { Volatility::Immutable }
@@ -29,7 +29,7 @@ impl Volatility {
 }
 
 /// Whether the text form of a type depends on settings or on the catalog.
-fn has_stable_text(ty: &Type) -> bool {
+fn text_depends_on_session(ty: &Type) -> bool {
     matches!(ty.category(), Category::Array | Category::DateTime | Category::Timespan | Category::Pseudo)
         || ty.labels().is_some()
         || ty.range_type().is_some()

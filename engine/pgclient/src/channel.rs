@@ -13,9 +13,9 @@ use std::{fmt, io};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 /// Maximum size of a message in PostgreSQL, in bytes.
-pub(crate) const MAX_MESSAGE: usize = 1 << 30;
+pub(crate) const MAX_MESSAGE_BYTES: usize = 1 << 30;
 /// The room for one read, in bytes. Without it, reads shrink while earlier messages keep the buffer alive.
-const READ_SIZE: usize = 64 << 10;
+const READ_BUFFER_BYTES: usize = 64 << 10;
 
 /// One row: text as the server writes it; none for NULL.
 pub type Row = Vec<Option<String>>;
@@ -66,8 +66,8 @@ impl MessageChannel {
             if let Some(frame) = take_frame(&mut self.incoming, self.max_message)? {
                 return Ok(frame);
             }
-            if self.incoming.capacity() - self.incoming.len() < READ_SIZE / 8 {
-                self.incoming.reserve(READ_SIZE);
+            if self.incoming.capacity() - self.incoming.len() < READ_BUFFER_BYTES / 8 {
+                self.incoming.reserve(READ_BUFFER_BYTES);
             }
             if self.socket.read_buf(&mut self.incoming).await? == 0 {
                 return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the server closed the connection"));
@@ -76,7 +76,7 @@ impl MessageChannel {
     }
 
     /// The body of the next message, if it has this tag and has arrived. A wrong length is left for `receive`.
-    pub(crate) fn buffered(&mut self, tag: u8) -> Option<Bytes> {
+    pub(crate) fn take_buffered(&mut self, tag: u8) -> Option<Bytes> {
         if self.incoming.first() != Some(&tag) {
             return None;
         }
@@ -95,8 +95,8 @@ fn take_frame(incoming: &mut BytesMut, limit: usize) -> io::Result<Option<Frame>
     let Some(header) = incoming.first_chunk::<5>() else { return Ok(None) };
     let [tag, length @ ..] = *header;
     let length = usize::try_from(i32::from_be_bytes(length)).unwrap_or(0);
-    if !(4..=MAX_MESSAGE).contains(&length) {
-        return Err(broken("a message has an impossible length"));
+    if !(4..=MAX_MESSAGE_BYTES).contains(&length) {
+        return Err(protocol_error("a message has an impossible length"));
     }
     if length > limit {
         let message = format!("the server sends a message of {length} bytes, and the limit is {limit}");
@@ -110,7 +110,7 @@ fn take_frame(incoming: &mut BytesMut, limit: usize) -> io::Result<Option<Frame>
     Ok(Some(Frame { tag, body: MessageBody(message) }))
 }
 
-fn broken(why: &str) -> io::Error {
+fn protocol_error(why: &str) -> io::Error {
     io::Error::new(io::ErrorKind::Unsupported, format!("the server does not speak the protocol: {why}"))
 }
 
@@ -120,20 +120,20 @@ pub struct MessageBody(Bytes);
 
 impl MessageBody {
     pub fn u8(&mut self) -> io::Result<u8> {
-        self.0.try_get_u8().map_err(|_| broken("a message is too short"))
+        self.0.try_get_u8().map_err(|_| protocol_error("a message is too short"))
     }
 
     pub fn i16(&mut self) -> io::Result<i16> {
-        self.0.try_get_i16().map_err(|_| broken("a message is too short"))
+        self.0.try_get_i16().map_err(|_| protocol_error("a message is too short"))
     }
 
     pub fn i32(&mut self) -> io::Result<i32> {
-        self.0.try_get_i32().map_err(|_| broken("a message is too short"))
+        self.0.try_get_i32().map_err(|_| protocol_error("a message is too short"))
     }
 
     pub fn bytes(&mut self, length: usize) -> io::Result<Bytes> {
         if length > self.0.len() {
-            return Err(broken("a message is too short"));
+            return Err(protocol_error("a message is too short"));
         }
         Ok(self.0.split_to(length))
     }
@@ -149,26 +149,26 @@ impl MessageBody {
 
     /// A string with its zero byte.
     pub fn text(&mut self) -> io::Result<String> {
-        let end = self.0.iter().position(|byte| *byte == 0).ok_or_else(|| broken("a string has no end"))?;
+        let end = self.0.iter().position(|byte| *byte == 0).ok_or_else(|| protocol_error("a string has no end"))?;
         let text = String::from_utf8_lossy(&self.bytes(end)?).into_owned();
         self.0.advance(1);
         Ok(text)
     }
 
     /// The fields of an ErrorResponse or NoticeResponse.
-    pub fn fields(mut self) -> io::Result<Vec<(u8, String)>> {
+    pub fn read_error_fields(mut self) -> io::Result<Vec<(u8, String)>> {
         let mut fields = Vec::new();
         loop {
             match self.u8()? {
                 0 => return Ok(fields),
-                _ if fields.len() > usize::from(u8::MAX) => return Err(broken("an error repeats its fields")),
+                _ if fields.len() > usize::from(u8::MAX) => return Err(protocol_error("an error repeats its fields")),
                 field => fields.push((field, self.text()?)),
             }
         }
     }
 
     /// A RowDescription.
-    pub fn columns(mut self) -> io::Result<Vec<FieldDescription>> {
+    pub fn read_row_description(mut self) -> io::Result<Vec<FieldDescription>> {
         let count = self.i16()?;
         (0..count)
             .map(|_| {
@@ -184,7 +184,7 @@ impl MessageBody {
     }
 
     /// A DataRow.
-    pub fn row(mut self) -> io::Result<Row> {
+    pub fn read_data_row(mut self) -> io::Result<Row> {
         let count = self.i16()?;
         (0..count)
             .map(|_| match usize::try_from(self.i32()?) {
@@ -215,24 +215,24 @@ mod tests {
 
     #[test]
     fn rows_hold_texts_and_nulls() {
-        let row = body(b"\0\x02\0\0\0\x02hi\xff\xff\xff\xff").row().unwrap();
+        let row = body(b"\0\x02\0\0\0\x02hi\xff\xff\xff\xff").read_data_row().unwrap();
         assert_eq!(row, vec![Some("hi".to_owned()), None]);
-        assert!(body(b"\0\x01\0\0\0\x09hi").row().is_err());
-        assert!(body(b"\x7f\xff").row().is_err());
+        assert!(body(b"\0\x01\0\0\0\x09hi").read_data_row().is_err());
+        assert!(body(b"\x7f\xff").read_data_row().is_err());
     }
 
     #[test]
     fn columns_have_names_and_types() {
         let bytes = b"\0\x01id\0\0\0\0\0\0\0\0\0\0\x14\0\x08\xff\xff\xff\xff\0\0";
-        let columns = body(bytes).columns().unwrap();
+        let columns = body(bytes).read_row_description().unwrap();
         assert_eq!((columns[0].name.as_str(), columns[0].type_oid), ("id", 20));
-        assert!(body(b"\0\x01id").columns().is_err());
+        assert!(body(b"\0\x01id").read_row_description().is_err());
     }
 
     #[test]
     fn error_fields_end_with_a_zero() {
-        let fields = body(b"SERROR\0C42P01\0\0").fields().unwrap();
+        let fields = body(b"SERROR\0C42P01\0\0").read_error_fields().unwrap();
         assert_eq!(fields, vec![(b'S', "ERROR".to_owned()), (b'C', "42P01".to_owned())]);
-        assert!(body(b"SERROR\0").fields().is_err());
+        assert!(body(b"SERROR\0").read_error_fields().is_err());
     }
 }

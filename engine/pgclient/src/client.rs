@@ -14,7 +14,7 @@ use bytes::Bytes;
 use postgres_protocol::message::frontend;
 
 /// Maximum memory for the rows of a query, in bytes. More is read through COPY.
-const MAX_RESULT: usize = 256 << 20;
+const MAX_RESULT_BYTES: usize = 256 << 20;
 
 /// A session with a server. Dropping it closes the connection.
 #[derive(Debug)]
@@ -24,13 +24,13 @@ pub struct Client {
     process_id: i32,
     secret: i32,
     server_version: u32,
-    state: State,
+    state: ClientState,
     /// The first error of the query under way, which is reported at its ReadyForQuery.
     failed: Option<Error>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum State {
+enum ClientState {
     Ready,
     /// An answer is incomplete. Between two calls, this means that the first was dropped or lost the connection.
     Busy,
@@ -48,7 +48,7 @@ impl Client {
         parameters: Vec<(&str, &str)>,
         mut login: Authentication<'_>,
     ) -> Result<Client, Error> {
-        frontend::startup_message(parameters, &mut channel.outgoing).map_err(unsendable)?;
+        frontend::startup_message(parameters, &mut channel.outgoing).map_err(unsendable_message_error)?;
         let (mut process_id, mut secret, mut server_version) = (0, 0, 0);
         loop {
             channel.flush().await?;
@@ -63,13 +63,13 @@ impl Client {
                         server_version = major.parse().unwrap_or(0);
                     }
                 }
-                b'E' => return Err(Error::of_fields(frame.body.fields()?)),
+                b'E' => return Err(Error::of_fields(frame.body.read_error_fields()?)),
                 b'Z' if login.is_accepted() => break,
                 b'Z' => return Err(Error::refused("the server has skipped authentication")),
                 _ => {}
             }
         }
-        Ok(Client { channel, place, process_id, secret, server_version, state: State::Ready, failed: None })
+        Ok(Client { channel, place, process_id, secret, server_version, state: ClientState::Ready, failed: None })
     }
 
     /// Runs statements, and returns the rows of all of them as text.
@@ -80,10 +80,10 @@ impl Client {
             match frame.tag {
                 b'D' => {
                     size += frame.body.bytes_left().len();
-                    let row = frame.body.row()?;
+                    let row = frame.body.read_data_row()?;
                     size += (1 + row.len()) * size_of::<Row>();
-                    if size > MAX_RESULT {
-                        let message = format!("a result has more than {MAX_RESULT} bytes");
+                    if size > MAX_RESULT_BYTES {
+                        let message = format!("a result has more than {MAX_RESULT_BYTES} bytes");
                         return Err(Error::new(ErrorKind::TooLarge, message));
                     }
                     rows.push(row);
@@ -110,7 +110,7 @@ impl Client {
         while let Some(frame) = self.next().await? {
             match frame.tag {
                 tag if tag == response => {
-                    self.state = State::Copying { sends: response == b'W' };
+                    self.state = ClientState::Copying { sends: response == b'W' };
                     return Ok(());
                 }
                 b'G' | b'H' | b'W' => break,
@@ -126,18 +126,18 @@ impl Client {
     pub async fn receive(&mut self) -> Result<Option<Bytes>, Error> {
         loop {
             match self.state {
-                State::Ready => return Ok(None),
-                State::Busy => return Err(out_of_step()),
+                ClientState::Ready => return Ok(None),
+                ClientState::Busy => return Err(out_of_sync_error()),
                 // The server waits for the CopyDone, if one is buffered. It may not read while it sends data, though,
                 // so other messages are left to `send`.
-                State::Copying { sends: false } => self.channel.flush().await?,
-                State::Copying { sends: true } => {}
+                ClientState::Copying { sends: false } => self.channel.flush().await?,
+                ClientState::Copying { sends: true } => {}
             }
             match self.next().await? {
                 Some(Frame { tag: b'd', body }) => return Ok(Some(body.rest())),
                 Some(Frame { tag: b'c', .. }) => self.stop_sending(),
                 // A server that shuts down completes the command without ending the copy.
-                Some(Frame { tag: b'C', .. }) => self.state = State::Copying { sends: false },
+                Some(Frame { tag: b'C', .. }) => self.state = ClientState::Copying { sends: false },
                 _ => {}
             }
         }
@@ -145,18 +145,18 @@ impl Client {
 
     /// The content of the next CopyData, if it has arrived already.
     pub fn receive_buffered(&mut self) -> Option<Bytes> {
-        matches!(self.state, State::Copying { .. }).then(|| self.channel.buffered(b'd')).flatten()
+        matches!(self.state, ClientState::Copying { .. }).then(|| self.channel.take_buffered(b'd')).flatten()
     }
 
     /// Sends one CopyData. If the future is dropped, the next call sends the rest.
     pub async fn send(&mut self, data: &[u8]) -> Result<(), Error> {
         match self.state {
-            State::Copying { sends: true } => {}
+            ClientState::Copying { sends: true } => {}
             // The server is ending the copy, and `receive` tells why.
-            State::Copying { sends: false } => return Ok(()),
-            State::Ready | State::Busy => return Err(out_of_step()),
+            ClientState::Copying { sends: false } => return Ok(()),
+            ClientState::Ready | ClientState::Busy => return Err(out_of_sync_error()),
         }
-        frontend::CopyData::new(data).map_err(unsendable)?.write(&mut self.channel.outgoing);
+        frontend::CopyData::new(data).map_err(unsendable_message_error)?.write(&mut self.channel.outgoing);
         Ok(self.channel.flush().await?)
     }
 
@@ -168,15 +168,15 @@ impl Client {
     }
 
     fn stop_sending(&mut self) {
-        if self.state == (State::Copying { sends: true }) {
+        if self.state == (ClientState::Copying { sends: true }) {
             frontend::copy_done(&mut self.channel.outgoing);
-            self.state = State::Copying { sends: false };
+            self.state = ClientState::Copying { sends: false };
         }
     }
 
     /// Tells the server that the session ends.
     pub async fn close(&mut self) {
-        self.state = State::Busy;
+        self.state = ClientState::Busy;
         frontend::terminate(&mut self.channel.outgoing);
         if let Err(error) = self.channel.flush().await {
             tracing::debug!(%error, "the server was gone before the end");
@@ -184,14 +184,14 @@ impl Client {
     }
 
     async fn ask(&mut self, sql: &str) -> Result<(), Error> {
-        if self.state != State::Ready {
-            return Err(out_of_step());
+        if self.state != ClientState::Ready {
+            return Err(out_of_sync_error());
         }
         if sql.contains('\0') {
             return Err(Error::refused("a statement holds a zero byte"));
         }
-        self.state = State::Busy;
-        frontend::query(sql, &mut self.channel.outgoing).map_err(unsendable)?;
+        self.state = ClientState::Busy;
+        frontend::query(sql, &mut self.channel.outgoing).map_err(unsendable_message_error)?;
         Ok(self.channel.flush().await?)
     }
 
@@ -201,23 +201,23 @@ impl Client {
             let frame = match self.channel.receive().await {
                 Ok(frame) => frame,
                 Err(error) => {
-                    self.state = State::Busy;
+                    self.state = ClientState::Busy;
                     return Err(self.failed.take().unwrap_or_else(|| error.into()));
                 }
             };
             match frame.tag {
                 b'Z' => {
-                    self.state = State::Ready;
+                    self.state = ClientState::Ready;
                     return self.failed.take().map_or(Ok(None), Err);
                 }
                 b'E' => {
-                    let error = Error::of_fields(frame.body.fields()?);
+                    let error = Error::of_fields(frame.body.read_error_fields()?);
                     if error.is_fatal() {
-                        self.state = State::Busy;
+                        self.state = ClientState::Busy;
                         return Err(error);
                     }
-                    if self.state != State::Busy {
-                        self.state = State::Copying { sends: false };
+                    if self.state != ClientState::Busy {
+                        self.state = ClientState::Copying { sends: false };
                     }
                     self.failed.get_or_insert(error);
                 }
@@ -232,7 +232,7 @@ impl Client {
     }
 
     /// The server, as `host:port`.
-    pub fn place(&self) -> &str {
+    pub fn server_address(&self) -> &str {
         &self.place
     }
 
@@ -247,15 +247,15 @@ impl Client {
     }
 
     /// The number that a request to cancel must show.
-    pub fn secret(&self) -> i32 {
+    pub fn cancel_key(&self) -> i32 {
         self.secret
     }
 }
 
-fn out_of_step() -> Error {
+fn out_of_sync_error() -> Error {
     Error::new(ErrorKind::Lost, "the connection to the server was given up in the middle of an answer")
 }
 
-fn unsendable(error: std::io::Error) -> Error {
+fn unsendable_message_error(error: std::io::Error) -> Error {
     Error::refused(format!("a message cannot be sent: {error}"))
 }

@@ -1,8 +1,8 @@
 //! From a connection string to a session: which servers are tried, as which role, and which of them will do.
 
-use crate::channel::{MAX_MESSAGE, MessageChannel};
+use crate::channel::{MAX_MESSAGE_BYTES, MessageChannel};
 use crate::client::Client;
-use crate::conninfo::{Conninfo, EnvReader, file_at_home, password_in};
+use crate::conninfo::{Conninfo, EnvReader, file_or_home_default, lookup_passfile_password};
 use crate::dial::{ByteStream, SocketDialer};
 use crate::error::{Error, ErrorKind};
 use crate::login::{AuthRequirements, Authentication};
@@ -53,7 +53,7 @@ pub struct Config {
     warn: fn(&str),
     tls: TlsOptions,
     demands: AuthRequirements,
-    wanted: Wanted,
+    wanted: TargetSessionAttrs,
     timeout: Duration,
     max_message: usize,
 }
@@ -69,14 +69,14 @@ struct Server {
 
 /// `target_session_attrs`. `prefer-standby` takes any.
 #[derive(Clone, Copy, Debug)]
-enum Wanted {
+enum TargetSessionAttrs {
     Any,
     ReadOnly(bool),
     Standby(bool),
 }
 
 impl Server {
-    fn all(info: &Conninfo, default_port: u16) -> Result<Vec<Server>, String> {
+    fn list_from_conninfo(info: &Conninfo, default_port: u16) -> Result<Vec<Server>, String> {
         let list = |keyword| -> Vec<&str> { info.get(keyword).into_iter().flat_map(|list| list.split(',')).collect() };
         let (hosts, addresses, ports) = (list("host"), list("hostaddr"), list("port"));
         let count = hosts.len().max(addresses.len()).max(1);
@@ -100,7 +100,7 @@ impl Server {
         (0..count).map(server).collect()
     }
 
-    fn place(&self) -> String {
+    fn host_and_port(&self) -> String {
         let Server { address, port, .. } = self;
         if address.contains(':') { format!("[{address}]:{port}") } else { format!("{address}:{port}") }
     }
@@ -116,16 +116,16 @@ impl Config {
     ) -> Result<Config, String> {
         let info = match environment {
             Some(environment) => Conninfo::read(text, environment)?,
-            None => Conninfo::read_alone(text)?,
+            None => Conninfo::parse_standalone(text)?,
         };
         let environment = environment.unwrap_or(&|_| None);
         let wanted = [
-            ("any", Wanted::Any),
-            ("read-write", Wanted::ReadOnly(false)),
-            ("read-only", Wanted::ReadOnly(true)),
-            ("primary", Wanted::Standby(false)),
-            ("standby", Wanted::Standby(true)),
-            ("prefer-standby", Wanted::Any),
+            ("any", TargetSessionAttrs::Any),
+            ("read-write", TargetSessionAttrs::ReadOnly(false)),
+            ("read-only", TargetSessionAttrs::ReadOnly(true)),
+            ("primary", TargetSessionAttrs::Standby(false)),
+            ("standby", TargetSessionAttrs::Standby(true)),
+            ("prefer-standby", TargetSessionAttrs::Any),
         ];
         let name = info.get("application_name").or(info.get("fallback_application_name"));
         let passed = ["options", "replication"].into_iter().filter_map(|word| Some((word, info.get(word)?)));
@@ -138,19 +138,20 @@ impl Config {
         };
         let user = info.get("user").unwrap_or(defaults.user);
         Ok(Config {
-            servers: Server::all(&info, defaults.port)?,
-            is_balanced: info.choice("load_balance_hosts", &[("disable", false), ("random", true)])? == Some(true),
+            servers: Server::list_from_conninfo(&info, defaults.port)?,
+            is_balanced: info.parse_choice("load_balance_hosts", &[("disable", false), ("random", true)])?
+                == Some(true),
             user: user.to_owned(),
             database: info.get("dbname").or(defaults.database).unwrap_or(user).to_owned(),
             parameters: passed.chain(own).map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
             password: info.get("password").map(Vec::from),
-            password_file: file_at_home(info.get("passfile").map(str::to_owned), ".pgpass", environment),
+            password_file: file_or_home_default(info.get("passfile").map(str::to_owned), ".pgpass", environment),
             warn: |warning| tracing::warn!("{warning}"),
             tls: TlsOptions::of(&info, environment)?,
             demands: AuthRequirements::of(&info)?,
-            wanted: info.choice("target_session_attrs", &wanted)?.unwrap_or(Wanted::Any),
+            wanted: info.parse_choice("target_session_attrs", &wanted)?.unwrap_or(TargetSessionAttrs::Any),
             timeout,
-            max_message: MAX_MESSAGE,
+            max_message: MAX_MESSAGE_BYTES,
         })
     }
 
@@ -189,7 +190,7 @@ impl Config {
     /// Draws the order of `load_balance_hosts=random` once, for all later connections.
     #[must_use]
     pub fn with_fixed_order(self, runtime: &Runtime) -> Config {
-        Config { servers: self.order(runtime), is_balanced: false, ..self }
+        Config { servers: self.servers_in_order(runtime), is_balanced: false, ..self }
     }
 
     /// The role that logs in.
@@ -204,7 +205,7 @@ impl Config {
 
     /// The servers, as `host:port,host:port`.
     pub fn describe(&self) -> String {
-        self.servers.iter().map(Server::place).collect::<Vec<_>>().join(",")
+        self.servers.iter().map(Server::host_and_port).collect::<Vec<_>>().join(",")
     }
 
     /// Whether plain text is ruled out.
@@ -217,9 +218,9 @@ impl Config {
         self.password.is_some()
     }
 
-    /// The password for the server at [`Client::place`]: the given one, or that of the password file.
-    pub fn password_at(&self, place: &str) -> Option<Vec<u8>> {
-        self.password(self.servers.iter().find(|server| server.place() == place)?)
+    /// The password for the server at [`Client::server_address`]: the given one, or that of the password file.
+    pub fn password_for_address(&self, place: &str) -> Option<Vec<u8>> {
+        self.password(self.servers.iter().find(|server| server.host_and_port() == place)?)
     }
 
     fn password(&self, server: &Server) -> Option<Vec<u8>> {
@@ -230,11 +231,12 @@ impl Config {
                 return None;
             }
             let text = std::fs::read_to_string(file).ok()?;
-            password_in(&text, [&server.host, &server.port.to_string(), &self.database, &self.user]).map(Vec::from)
+            lookup_passfile_password(&text, [&server.host, &server.port.to_string(), &self.database, &self.user])
+                .map(Vec::from)
         })
     }
 
-    fn order(&self, runtime: &Runtime) -> Vec<Server> {
+    fn servers_in_order(&self, runtime: &Runtime) -> Vec<Server> {
         let mut servers = self.servers.clone();
         if self.is_balanced {
             servers.sort_by_cached_key(|_| runtime.random_u64());
@@ -244,12 +246,14 @@ impl Config {
 
     /// A session with the first server that answers and is of the wanted kind. A refused login ends the search.
     pub async fn connect(&self, dial: &dyn SocketDialer, runtime: &Runtime) -> Result<Client, Error> {
-        let mut last = no_host();
-        for server in self.order(runtime) {
-            let late = || format!("cannot connect to {}: no answer in {:?}", server.place(), self.timeout);
-            let started = runtime.timeout(self.timeout, Box::pin(self.start_at(&server, dial))).await;
+        let mut last = no_host_error();
+        for server in self.servers_in_order(runtime) {
+            let late = || format!("cannot connect to {}: no answer in {:?}", server.host_and_port(), self.timeout);
+            let started = runtime.timeout(self.timeout, Box::pin(self.start_session_at(&server, dial))).await;
             match started.unwrap_or_else(|| Err(Error::new(ErrorKind::Lost, late()))) {
-                Err(error) if error.is_lost() || error.kind == ErrorKind::Protocol || error.sqlstate == "08006" => {
+                Err(error)
+                    if error.is_connection_lost() || error.kind == ErrorKind::Protocol || error.sqlstate == "08006" =>
+                {
                     last = error;
                 }
                 started => return started,
@@ -261,43 +265,45 @@ impl Config {
     /// A connection to the first server and the password there, for another client of the protocol. It is encrypted as
     /// the connection string wants it.
     pub async fn dial(&self, dial: &dyn SocketDialer) -> Result<(Box<dyn ByteStream>, Option<Vec<u8>>), Error> {
-        let server = self.servers.first().ok_or_else(no_host)?;
-        Ok((self.secured(server, dial).await?.stream, self.password(server)))
+        let server = self.servers.first().ok_or_else(no_host_error)?;
+        Ok((self.open_secured_socket(server, dial).await?.stream, self.password(server)))
     }
 
-    async fn secured(&self, server: &Server, dial: &dyn SocketDialer) -> Result<SecuredSocket, Error> {
+    async fn open_secured_socket(&self, server: &Server, dial: &dyn SocketDialer) -> Result<SecuredSocket, Error> {
         let socket = dial.dial(&server.address, server.port).await.map_err(|error| {
             let is_absent = error.kind() == io::ErrorKind::ConnectionRefused;
             let kind = if is_absent { ErrorKind::Absent } else { ErrorKind::Lost };
-            Error::new(kind, format!("cannot connect to {}: {error}", server.place()))
+            Error::new(kind, format!("cannot connect to {}: {error}", server.host_and_port()))
         })?;
         self.tls.secure(socket, &server.host).await
     }
 
-    async fn start_at(&self, server: &Server, dial: &dyn SocketDialer) -> Result<Client, Error> {
-        let secured = self.secured(server, dial).await?;
+    async fn start_session_at(&self, server: &Server, dial: &dyn SocketDialer) -> Result<Client, Error> {
+        let secured = self.open_secured_socket(server, dial).await?;
         let login = Authentication::new(&self.demands, &self.user, self.password(server), secured.binding);
         let further = self.parameters.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let parameters = [("user", &*self.user), ("database", &*self.database)].into_iter().chain(further).collect();
         let channel = MessageChannel::new(secured.stream, self.max_message);
-        let mut client = Client::start(channel, server.place(), parameters, login).await?;
+        let mut client = Client::start(channel, server.host_and_port(), parameters, login).await?;
         let (question, wanted, kinds) = match self.wanted {
-            Wanted::Any => return Ok(client),
-            Wanted::ReadOnly(wanted) => ("SHOW transaction_read_only", wanted, ["read-write", "read-only"]),
-            Wanted::Standby(wanted) => ("SELECT pg_catalog.pg_is_in_recovery()", wanted, ["a primary", "a standby"]),
+            TargetSessionAttrs::Any => return Ok(client),
+            TargetSessionAttrs::ReadOnly(wanted) => ("SHOW transaction_read_only", wanted, ["read-write", "read-only"]),
+            TargetSessionAttrs::Standby(wanted) => {
+                ("SELECT pg_catalog.pg_is_in_recovery()", wanted, ["a primary", "a standby"])
+            }
         };
         let answer = client.query(question).await?.into_iter().flatten().flatten().next();
         if matches!(answer.as_deref(), Some("on" | "t")) == wanted {
             return Ok(client);
         }
         client.close().await;
-        let (place, kind) = (server.place(), kinds[usize::from(wanted)]);
+        let (place, kind) = (server.host_and_port(), kinds[usize::from(wanted)]);
         // A failover may give the server the wanted role at any time.
         let message = format!("the session at {place} is not {kind}, which target_session_attrs asks for");
         Err(Error::new(ErrorKind::Lost, message))
     }
 }
 
-fn no_host() -> Error {
+fn no_host_error() -> Error {
     Error::refused("no host was given")
 }

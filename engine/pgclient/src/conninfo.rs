@@ -94,7 +94,7 @@ impl Conninfo {
     }
 
     /// Reads a URL or pairs that name no service and no password file.
-    pub fn read_alone(text: &str) -> Result<Conninfo, String> {
+    pub fn parse_standalone(text: &str) -> Result<Conninfo, String> {
         let info = Conninfo::of_text(text)?;
         match ["service", "passfile"].into_iter().find(|keyword| info.get(keyword).is_some()) {
             Some(keyword) => Err(format!("{keyword} is not supported here; give all values in the connection string")),
@@ -106,7 +106,7 @@ impl Conninfo {
     pub fn read(text: &str, environment: EnvReader<'_>) -> Result<Conninfo, String> {
         let mut info = Conninfo::of_text(text)?;
         if let Some(service) = info.get("service").map(str::to_owned).or_else(|| environment("PGSERVICE")) {
-            let file = file_at_home(environment("PGSERVICEFILE"), ".pg_service.conf", environment);
+            let file = file_or_home_default(environment("PGSERVICEFILE"), ".pg_service.conf", environment);
             let text = file.and_then(|file| std::fs::read_to_string(file).ok()).unwrap_or_default();
             info.0 = Conninfo::of_service(&text, &service)?.0.into_iter().chain(info.0).collect();
         }
@@ -150,7 +150,7 @@ impl Conninfo {
     }
 
     /// Maps the value of `keyword` to one of `words`.
-    pub(crate) fn choice<T: Copy>(&self, keyword: &str, words: &[(&str, T)]) -> Result<Option<T>, String> {
+    pub(crate) fn parse_choice<T: Copy>(&self, keyword: &str, words: &[(&str, T)]) -> Result<Option<T>, String> {
         let Some(value) = self.get(keyword) else { return Ok(None) };
         let found = words.iter().find(|(word, _)| *word == value).map(|(_, meaning)| Some(*meaning));
         found.ok_or_else(|| {
@@ -175,7 +175,7 @@ impl Conninfo {
             let pair = rest.split_once('=').map(|(word, value)| (word.trim_end(), value.trim_start()));
             let pair = pair.filter(|(word, _)| !word.contains(char::is_whitespace));
             let (word, text) = pair.ok_or("a keyword lacks its \"=\"; a value with spaces needs single quotes")?;
-            let (value, behind) = value_of(text)?;
+            let (value, behind) = split_first_value(text)?;
             self.set(word, value)?;
             rest = behind.trim_start();
         }
@@ -192,17 +192,17 @@ impl Conninfo {
         let (hosts, ports) = (hosts.join(","), ports.join(","));
         let parts = [("user", user), ("password", password), ("host", &hosts), ("port", &ports), ("dbname", database)];
         for (keyword, text) in parts.into_iter().filter(|(_, text)| !text.trim_matches(',').is_empty()) {
-            self.0.insert(keyword, decoded(text)?);
+            self.0.insert(keyword, percent_decode(text)?);
         }
         for option in options.split('&').filter(|option| !option.is_empty()) {
             match option.split_once('=').ok_or("an option of the URL lacks its \"=\"")? {
                 // The word may be a part of a password that has a raw `/` and `?`.
-                (word, _) if options.contains('@') && word != "ssl" && keyword(&decoded(word)?).is_none() => {
+                (word, _) if options.contains('@') && word != "ssl" && keyword(&percent_decode(word)?).is_none() => {
                     return Err("an option of the URL is unknown, or its password is not percent-encoded".to_owned());
                 }
                 // As JDBC writes it.
                 ("ssl", "true") => self.set("sslmode", "require".to_owned())?,
-                (word, value) => self.set(&decoded(word)?, decoded(value)?)?,
+                (word, value) => self.set(&percent_decode(word)?, percent_decode(value)?)?,
             }
         }
         Ok(())
@@ -223,12 +223,12 @@ impl Conninfo {
 }
 
 /// The named file, or else the file `name` in the home directory.
-pub(crate) fn file_at_home(named: Option<String>, name: &str, environment: EnvReader<'_>) -> Option<PathBuf> {
+pub(crate) fn file_or_home_default(named: Option<String>, name: &str, environment: EnvReader<'_>) -> Option<PathBuf> {
     named.map(PathBuf::from).or_else(|| Some(PathBuf::from(environment("HOME")?).join(name)))
 }
 
 /// Splits `text` into its first value and the rest.
-fn value_of(text: &str) -> Result<(String, &str), String> {
+fn split_first_value(text: &str) -> Result<(String, &str), String> {
     let quoted = text.strip_prefix('\'');
     let (mut value, mut chars) = (String::new(), quoted.unwrap_or(text).chars());
     loop {
@@ -260,13 +260,13 @@ fn split_port(server: &str) -> (&str, &str) {
     }
 }
 
-fn decoded(text: &str) -> Result<String, String> {
+fn percent_decode(text: &str) -> Result<String, String> {
     let text = percent_decode_str(text).decode_utf8().map_err(|_| "a part of the URL is not UTF-8")?;
     Ok(text.into_owned())
 }
 
 /// The password that the text of a password file has for host, port, database and user.
-pub(crate) fn password_in(file: &str, wanted: [&str; 4]) -> Option<String> {
+pub(crate) fn lookup_passfile_password(file: &str, wanted: [&str; 4]) -> Option<String> {
     file.lines().filter(|line| !line.starts_with('#')).find_map(|line| {
         let (mut fields, mut chars) = (vec![String::new()], line.chars());
         while let Some(c) = chars.next() {
@@ -346,7 +346,7 @@ mod tests {
         assert_eq!(["host", "port", "user"].map(|word| info.get(word)), [Some("db"), Some("1"), None]);
         assert!(Conninfo::of_service(file, "none").is_err());
         let file = "#db:*:*:*:no\ndb:1:*:bob:no\n*:7432:*:ann:a\\:b\n";
-        assert_eq!(password_in(file, ["db", "7432", "shop", "ann"]).as_deref(), Some("a:b"));
-        assert_eq!(password_in(file, ["db", "1", "shop", "ann"]), None);
+        assert_eq!(lookup_passfile_password(file, ["db", "7432", "shop", "ann"]).as_deref(), Some("a:b"));
+        assert_eq!(lookup_passfile_password(file, ["db", "1", "shop", "ann"]), None);
     }
 }

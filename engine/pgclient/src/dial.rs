@@ -8,7 +8,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
 /// The silence after which the kernel asks whether the server's machine is still there.
-const KEEPALIVE: Duration = Duration::from_secs(30);
+const TCP_KEEPALIVE_IDLE: Duration = Duration::from_secs(30);
 
 /// Bytes in both directions.
 pub trait ByteStream: AsyncRead + AsyncWrite + Send + Sync + Unpin {}
@@ -30,7 +30,7 @@ pub struct TcpDialer;
 impl SocketDialer for TcpDialer {
     async fn dial(&self, host: &str, port: u16) -> io::Result<Box<dyn ByteStream>> {
         let socket = TcpStream::connect((host, port)).await?;
-        let keepalive = TcpKeepalive::new().with_time(KEEPALIVE).with_interval(KEEPALIVE / 3);
+        let keepalive = TcpKeepalive::new().with_time(TCP_KEEPALIVE_IDLE).with_interval(TCP_KEEPALIVE_IDLE / 3);
         // Statements are small and wait for each other.
         if let Err(error) = socket.set_nodelay(true).and(SockRef::from(&socket).set_tcp_keepalive(&keepalive)) {
             tracing::debug!(%error, "an option of the socket is not set");

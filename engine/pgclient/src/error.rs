@@ -81,7 +81,7 @@ impl Error {
     }
 
     /// Whether the connection failed, and not the request.
-    pub fn is_lost(&self) -> bool {
+    pub fn is_connection_lost(&self) -> bool {
         matches!(self.kind, ErrorKind::Absent | ErrorKind::Lost)
     }
 

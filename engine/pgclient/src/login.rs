@@ -13,18 +13,18 @@ use postgres_protocol::authentication::sasl::{ChannelBinding, SCRAM_SHA_256, SCR
 use postgres_protocol::message::frontend;
 use std::io;
 
-const METHODS: [&str; 6] = ["none", "password", "md5", "scram-sha-256", "gss", "sspi"];
+const AUTH_METHODS: [&str; 6] = ["none", "password", "md5", "scram-sha-256", "gss", "sspi"];
 
 /// The demands of a connection string on authentication.
 #[derive(Clone, Debug)]
 pub(crate) struct AuthRequirements {
-    binding: Binding,
+    binding: ChannelBindingMode,
     /// The methods that `require_auth` allows.
     methods: Vec<&'static str>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Binding {
+enum ChannelBindingMode {
     Disable,
     Prefer,
     Require,
@@ -32,22 +32,29 @@ enum Binding {
 
 impl AuthRequirements {
     pub(crate) fn of(info: &Conninfo) -> Result<AuthRequirements, String> {
-        let words = [("disable", Binding::Disable), ("prefer", Binding::Prefer), ("require", Binding::Require)];
-        let binding = info.choice("channel_binding", &words)?.unwrap_or(Binding::Prefer);
+        let words = [
+            ("disable", ChannelBindingMode::Disable),
+            ("prefer", ChannelBindingMode::Prefer),
+            ("require", ChannelBindingMode::Require),
+        ];
+        let binding = info.parse_choice("channel_binding", &words)?.unwrap_or(ChannelBindingMode::Prefer);
         let listed: Vec<&str> = info.get("require_auth").into_iter().flat_map(|list| list.split(',')).collect();
         let excludes = listed.iter().all(|word| word.starts_with('!'));
         let named: Vec<&str> = listed.iter().map(|word| &word[usize::from(excludes)..]).collect();
-        if !named.iter().all(|word| METHODS.contains(word)) {
-            return Err(format!("require_auth lists some of {}, all or none of them with \"!\"", METHODS.join(", ")));
+        if !named.iter().all(|word| AUTH_METHODS.contains(word)) {
+            return Err(format!(
+                "require_auth lists some of {}, all or none of them with \"!\"",
+                AUTH_METHODS.join(", ")
+            ));
         }
         Ok(AuthRequirements {
             binding,
-            methods: METHODS.into_iter().filter(|word| named.contains(word) != excludes).collect(),
+            methods: AUTH_METHODS.into_iter().filter(|word| named.contains(word) != excludes).collect(),
         })
     }
 
-    fn allow(&self, method: &str, is_bound: bool) -> Result<(), Error> {
-        if self.binding == Binding::Require && !is_bound {
+    fn check_method_allowed(&self, method: &str, is_bound: bool) -> Result<(), Error> {
+        if self.binding == ChannelBindingMode::Require && !is_bound {
             let message = "channel_binding=require, but the server does not ask for a password that is bound to TLS";
             return Err(Error::refused(message));
         }
@@ -65,10 +72,10 @@ pub(crate) struct Authentication<'a> {
     password: Option<Vec<u8>>,
     /// The hash of the server's certificate.
     certificate: Option<Vec<u8>>,
-    stage: Stage,
+    stage: AuthStage,
 }
 
-enum Stage {
+enum AuthStage {
     Unasked,
     Scram(Box<ScramSha256>),
     Answered,
@@ -82,63 +89,66 @@ impl<'a> Authentication<'a> {
         password: Option<Vec<u8>>,
         certificate: Option<Vec<u8>>,
     ) -> Authentication<'a> {
-        Authentication { demands, user, password, certificate, stage: Stage::Unasked }
+        Authentication { demands, user, password, certificate, stage: AuthStage::Unasked }
     }
 
     pub(crate) fn is_accepted(&self) -> bool {
-        matches!(self.stage, Stage::Accepted)
+        matches!(self.stage, AuthStage::Accepted)
     }
 
     /// Takes an Authentication message, and writes the answer if it needs one.
     pub(crate) fn answer(&mut self, frame: &mut Frame, out: &mut BytesMut) -> Result<(), Error> {
         let request = frame.body.i32()?;
-        self.stage = match (request, std::mem::replace(&mut self.stage, Stage::Unasked)) {
-            (0, Stage::Unasked) => self.demands.allow("none", false).map(|()| Stage::Accepted)?,
-            (0, Stage::Answered) => Stage::Accepted,
-            (3, Stage::Unasked) => {
-                frontend::password_message(self.password("password", false)?, out).map_err(failed)?;
-                Stage::Answered
+        self.stage = match (request, std::mem::replace(&mut self.stage, AuthStage::Unasked)) {
+            (0, AuthStage::Unasked) => {
+                self.demands.check_method_allowed("none", false).map(|()| AuthStage::Accepted)?
             }
-            (5, Stage::Unasked) => {
+            (0, AuthStage::Answered) => AuthStage::Accepted,
+            (3, AuthStage::Unasked) => {
+                frontend::password_message(self.password("password", false)?, out).map_err(auth_failed_error)?;
+                AuthStage::Answered
+            }
+            (5, AuthStage::Unasked) => {
                 let salt = frame.body.i32()?.to_be_bytes();
                 let hash = md5_hash(self.user.as_bytes(), self.password("md5", false)?, salt);
-                frontend::password_message(hash.as_bytes(), out).map_err(failed)?;
-                Stage::Answered
+                frontend::password_message(hash.as_bytes(), out).map_err(auth_failed_error)?;
+                AuthStage::Answered
             }
-            (10, Stage::Unasked) => self.begin_scram(&frame.body.bytes_left(), out)?,
-            (11, Stage::Scram(mut scram)) => {
-                scram.update(&frame.body.bytes_left()).map_err(failed)?;
-                frontend::sasl_response(scram.message(), out).map_err(failed)?;
-                Stage::Scram(scram)
+            (10, AuthStage::Unasked) => self.begin_scram(&frame.body.bytes_left(), out)?,
+            (11, AuthStage::Scram(mut scram)) => {
+                scram.update(&frame.body.bytes_left()).map_err(auth_failed_error)?;
+                frontend::sasl_response(scram.message(), out).map_err(auth_failed_error)?;
+                AuthStage::Scram(scram)
             }
-            (12, Stage::Scram(mut scram)) => {
-                scram.finish(&frame.body.bytes_left()).map(|()| Stage::Answered).map_err(failed)?
+            (12, AuthStage::Scram(mut scram)) => {
+                scram.finish(&frame.body.bytes_left()).map(|()| AuthStage::Answered).map_err(auth_failed_error)?
             }
             _ => return Err(Error::refused("the server's authentication is not supported, or out of order")),
         };
         Ok(())
     }
 
-    fn begin_scram(&self, offered: &[u8], out: &mut BytesMut) -> Result<Stage, Error> {
+    fn begin_scram(&self, offered: &[u8], out: &mut BytesMut) -> Result<AuthStage, Error> {
         let can_bind = offered.split(|byte| *byte == 0).any(|name| name == SCRAM_SHA_256_PLUS.as_bytes());
-        let (name, binding) = match self.certificate.clone().filter(|_| self.demands.binding != Binding::Disable) {
-            Some(hash) if can_bind => (SCRAM_SHA_256_PLUS, ChannelBinding::tls_server_end_point(hash)),
-            Some(_) => (SCRAM_SHA_256, ChannelBinding::unrequested()),
-            None => (SCRAM_SHA_256, ChannelBinding::unsupported()),
-        };
+        let (name, binding) =
+            match self.certificate.clone().filter(|_| self.demands.binding != ChannelBindingMode::Disable) {
+                Some(hash) if can_bind => (SCRAM_SHA_256_PLUS, ChannelBinding::tls_server_end_point(hash)),
+                Some(_) => (SCRAM_SHA_256, ChannelBinding::unrequested()),
+                None => (SCRAM_SHA_256, ChannelBinding::unsupported()),
+            };
         let scram = ScramSha256::new(self.password("scram-sha-256", name == SCRAM_SHA_256_PLUS)?, binding);
-        frontend::sasl_initial_response(name, scram.message(), out).map_err(failed)?;
-        Ok(Stage::Scram(Box::new(scram)))
+        frontend::sasl_initial_response(name, scram.message(), out).map_err(auth_failed_error)?;
+        Ok(AuthStage::Scram(Box::new(scram)))
     }
 
     /// The password, if the connection string allows sending it by this method.
     fn password(&self, method: &str, is_bound: bool) -> Result<&[u8], Error> {
-        self.demands.allow(method, is_bound)?;
+        self.demands.check_method_allowed(method, is_bound)?;
         self.password.as_deref().ok_or_else(|| Error::new(ErrorKind::NoPassword, "the server wants a password"))
     }
 }
 
-fn failed(error: io::Error) -> Error {
+fn auth_failed_error(error: io::Error) -> Error {
     Error::refused(format!("authentication failed: {error}"))
 }
 
@@ -152,7 +162,7 @@ mod tests {
         let allowed = |text: &str| {
             let demands = demands(text).unwrap();
             [("none", false), ("password", false), ("scram-sha-256", false), ("scram-sha-256", true)]
-                .map(|(method, is_bound)| demands.allow(method, is_bound).is_ok())
+                .map(|(method, is_bound)| demands.check_method_allowed(method, is_bound).is_ok())
         };
         assert_eq!(allowed(""), [true; 4]);
         assert_eq!(allowed("channel_binding=require"), [false, false, false, true]);

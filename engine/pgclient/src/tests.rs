@@ -42,12 +42,12 @@ async fn a_refusal_leaves_the_session_usable_and_a_shutdown_does_not() {
         (b'E', b"SSCHWERWIEGEND\0VFATAL\0C57P01\0Mshutdown\0\0"),
     ])
     .await;
-    assert_eq!((client.place(), client.server_version()), ("up:5432", 18));
+    assert_eq!((client.server_address(), client.server_version()), ("up:5432", 18));
     let error = client.query("a").await.unwrap_err();
     assert_eq!((error.kind, &*error.sqlstate, error.hint.as_deref()), (ErrorKind::Refused, "42P01", Some("make it")));
     assert_eq!(client.query("b").await.unwrap(), [[Some("1".to_owned())]]);
-    assert!(client.query("c").await.unwrap_err().is_lost());
-    assert!(client.query("d").await.unwrap_err().is_lost());
+    assert!(client.query("c").await.unwrap_err().is_connection_lost());
+    assert!(client.query("d").await.unwrap_err().is_connection_lost());
 }
 
 #[tokio::test]
@@ -77,6 +77,6 @@ fn a_string_that_stands_alone_names_no_file_of_secrets() {
     let parse = |text| Config::parse(text, ConnectionDefaults::POSTGRES, None);
     let config = parse("postgresql://ann:5432@a:1,[::1]").unwrap();
     assert_eq!((&*config.describe(), config.database()), ("a:1,[::1]:5432", "ann"));
-    assert_eq!(config.password_at("a:1").as_deref(), Some(&b"5432"[..]));
+    assert_eq!(config.password_for_address("a:1").as_deref(), Some(&b"5432"[..]));
     assert!(parse("service=shop").is_err() && parse("passfile=/etc/passwords").is_err());
 }

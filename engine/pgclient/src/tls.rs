@@ -14,11 +14,11 @@
 //!
 //! Whatever is checked, a password proves that both sides see the same certificate ([`SecuredSocket::binding`]).
 
-use crate::conninfo::{Conninfo, EnvReader, file_at_home};
+use crate::conninfo::{Conninfo, EnvReader, file_or_home_default};
 use crate::dial::ByteStream;
 use crate::error::{Error, ErrorKind};
 use postgres_protocol::message::frontend;
-use quorate_net::trust::{Trust, system_bundle};
+use quorate_net::trust::{ServerCertPolicy, system_ca_bundle};
 use ring::digest::{Algorithm, SHA256, SHA384, SHA512, digest};
 use rustls::ClientConfig;
 use rustls::pki_types::pem::PemObject;
@@ -29,14 +29,14 @@ use std::sync::Arc;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio_rustls::TlsConnector;
 
-const PROTOCOL: &[u8] = b"postgresql";
+const ALPN_PROTOCOL: &[u8] = b"postgresql";
 /// Maximum bytes of a file of authorities. A node reads the file that a statement names.
-const LARGEST_ROOTS: u64 = 16 << 20;
+const MAX_ROOT_CERT_FILE_BYTES: u64 = 16 << 20;
 
 /// The TLS options of a connection string.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct TlsOptions {
-    mode: Mode,
+    mode: SslMode,
     direct: bool,
     root: Option<PathBuf>,
     /// Whether TLS 1.2 and TLS 1.3 are ruled out.
@@ -44,7 +44,7 @@ pub(crate) struct TlsOptions {
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum Mode {
+enum SslMode {
     Disable,
     #[default]
     Prefer,
@@ -64,31 +64,31 @@ impl TlsOptions {
     /// Takes what concerns encryption from a connection string, and refuses demands that cannot be met.
     pub(crate) fn of(info: &Conninfo, environment: EnvReader<'_>) -> Result<TlsOptions, String> {
         let of_system = info.get("sslrootcert") == Some("system");
-        let mode = match info.choice("sslmode", &Mode::WORDS)? {
-            None | Some(Mode::VerifyFull) if of_system => Mode::VerifyFull,
+        let mode = match info.parse_choice("sslmode", &SslMode::SSLMODE_NAMES)? {
+            None | Some(SslMode::VerifyFull) if of_system => SslMode::VerifyFull,
             Some(_) if of_system => return Err("sslrootcert=system needs sslmode=verify-full".to_owned()),
-            None if info.get("requiressl") == Some("1") => Mode::Require,
+            None if info.get("requiressl") == Some("1") => SslMode::Require,
             mode => mode.unwrap_or_default(),
         };
         let root = match info.get("sslrootcert") {
             Some("system") => {
-                environment("SSL_CERT_FILE").map(PathBuf::from).or_else(|| system_bundle().map(PathBuf::from))
+                environment("SSL_CERT_FILE").map(PathBuf::from).or_else(|| system_ca_bundle().map(PathBuf::from))
             }
             Some(file) => Some(file.into()),
-            None => file_at_home(None, ".postgresql/root.crt", environment).filter(|file| file.exists()),
+            None => file_or_home_default(None, ".postgresql/root.crt", environment).filter(|file| file.exists()),
         };
-        let direct = info.choice("sslnegotiation", &[("postgres", false), ("direct", true)])? == Some(true);
-        if direct && mode < Mode::Require {
+        let direct = info.parse_choice("sslnegotiation", &[("postgres", false), ("direct", true)])? == Some(true);
+        if direct && mode < SslMode::Require {
             return Err("sslnegotiation=direct needs sslmode=require or more".to_owned());
         }
         let minors = [("TLSv1", 0), ("TLSv1.1", 1), ("TLSv1.2", 2), ("TLSv1.3", 3)];
-        let least = info.choice("ssl_min_protocol_version", &minors)?.unwrap_or(0);
-        let most = info.choice("ssl_max_protocol_version", &minors[2..])?.unwrap_or(3);
+        let least = info.parse_choice("ssl_min_protocol_version", &minors)?.unwrap_or(0);
+        let most = info.parse_choice("ssl_max_protocol_version", &minors[2..])?.unwrap_or(3);
         let unmet = [
             (info.get("gssencmode") == Some("require"), "gssencmode=require: GSSAPI is not supported"),
             (info.get("sslcertmode") == Some("require"), "sslcertmode=require: client certificates are not supported"),
             (
-                mode >= Mode::Require && info.get("sslcrl").or(info.get("sslcrldir")).is_some(),
+                mode >= SslMode::Require && info.get("sslcrl").or(info.get("sslcrldir")).is_some(),
                 "sslcrl and sslcrldir: lists of revoked certificates are not supported",
             ),
         ];
@@ -100,7 +100,7 @@ impl TlsOptions {
 
     /// Whether plain text is ruled out.
     pub(crate) fn is_required(&self) -> bool {
-        self.mode >= Mode::Require
+        self.mode >= SslMode::Require
     }
 
     /// Performs the TLS handshake with `host`, if the mode asks for TLS and the server offers it.
@@ -110,7 +110,7 @@ impl TlsOptions {
             let kind = if error.kind() == io::ErrorKind::InvalidData { ErrorKind::Refused } else { ErrorKind::Lost };
             Error::new(kind, format!("no TLS connection to {host}: {error}"))
         };
-        if self.mode == Mode::Disable {
+        if self.mode == SslMode::Disable {
             return Ok(SecuredSocket { stream: socket, binding: None });
         }
         if !self.direct {
@@ -124,7 +124,7 @@ impl TlsOptions {
                     let message = format!("{host} answers the question for TLS with an error");
                     return Err(Error::new(ErrorKind::Lost, message));
                 }
-                _ if self.mode == Mode::Prefer => return Ok(SecuredSocket { stream: socket, binding: None }),
+                _ if self.mode == SslMode::Prefer => return Ok(SecuredSocket { stream: socket, binding: None }),
                 _ => return Err(Error::refused(format!("{host} does not offer TLS, which sslmode asks for"))),
             }
         }
@@ -133,53 +133,54 @@ impl TlsOptions {
         let name = name.map_err(|_| Error::refused(format!("\"{host}\" is no host name")))?;
         let stream = TlsConnector::from(Arc::new(config)).connect(name, socket).await.map_err(broken)?;
         let shown = stream.get_ref().1.peer_certificates().and_then(|chain| chain.first());
-        let binding = shown.and_then(hash_of);
+        let binding = shown.and_then(channel_binding_hash);
         Ok(SecuredSocket { stream: Box::new(stream), binding })
     }
 
     fn config(&self) -> Result<ClientConfig, String> {
         let trust = match &self.root {
-            Some(path) if self.mode == Mode::VerifyFull => read(path)?,
-            Some(path) if self.mode >= Mode::Require => read(path)?.for_any_name(),
-            None if self.mode >= Mode::VerifyCa => {
+            Some(path) if self.mode == SslMode::VerifyFull => read(path)?,
+            Some(path) if self.mode >= SslMode::Require => read(path)?.without_name_check(),
+            None if self.mode >= SslMode::VerifyCa => {
                 let source = "`quorate cluster ca` prints that of a cluster";
                 return Err(format!("sslmode=verify-ca and verify-full need sslrootcert=FILE; {source}"));
             }
-            _ => Trust::any(),
+            _ => ServerCertPolicy::accept_any(),
         };
         let versions = [&rustls::version::TLS12, &rustls::version::TLS13].into_iter().zip(self.excluded);
         let versions: Vec<_> = versions.filter_map(|(version, excluded)| (!excluded).then_some(version)).collect();
         let mut config = trust.into_config(&versions).map_err(|error| error.to_string())?;
-        config.alpn_protocols = vec![PROTOCOL.to_vec()];
+        config.alpn_protocols = vec![ALPN_PROTOCOL.to_vec()];
         Ok(config)
     }
 }
 
-impl Mode {
-    const WORDS: [(&str, Mode); 6] = [
-        ("disable", Mode::Disable),
-        ("allow", Mode::Prefer),
-        ("prefer", Mode::Prefer),
-        ("require", Mode::Require),
-        ("verify-ca", Mode::VerifyCa),
-        ("verify-full", Mode::VerifyFull),
+impl SslMode {
+    const SSLMODE_NAMES: [(&str, SslMode); 6] = [
+        ("disable", SslMode::Disable),
+        ("allow", SslMode::Prefer),
+        ("prefer", SslMode::Prefer),
+        ("require", SslMode::Require),
+        ("verify-ca", SslMode::VerifyCa),
+        ("verify-full", SslMode::VerifyFull),
     ];
 }
 
-fn read(path: &Path) -> Result<Trust, String> {
+fn read(path: &Path) -> Result<ServerCertPolicy, String> {
     let failed = |why: String| format!("sslrootcert={}: {why}", path.display());
     let mut text = Vec::new();
-    let read = std::fs::File::open(path).and_then(|file| file.take(LARGEST_ROOTS + 1).read_to_end(&mut text));
-    if read.map_err(|error| failed(error.to_string()))? as u64 > LARGEST_ROOTS {
-        return Err(failed(format!("it is larger than {} MiB", LARGEST_ROOTS >> 20)));
+    let read =
+        std::fs::File::open(path).and_then(|file| file.take(MAX_ROOT_CERT_FILE_BYTES + 1).read_to_end(&mut text));
+    if read.map_err(|error| failed(error.to_string()))? as u64 > MAX_ROOT_CERT_FILE_BYTES {
+        return Err(failed(format!("it is larger than {} MiB", MAX_ROOT_CERT_FILE_BYTES >> 20)));
     }
     let all: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&text).collect();
     let all = all.map_err(|error| failed(error.to_string()))?;
-    Trust::of(all).ok_or_else(|| failed("there is no certificate in it".to_owned()))
+    ServerCertPolicy::from_certificates(all).ok_or_else(|| failed("there is no certificate in it".to_owned()))
 }
 
 /// The hash that the certificate's own signature uses, SHA-256 in place of weaker ones; none if it uses none.
-fn hash_of(certificate: &CertificateDer<'_>) -> Option<Vec<u8>> {
+fn channel_binding_hash(certificate: &CertificateDer<'_>) -> Option<Vec<u8>> {
     let (_, parsed) = x509_parser::parse_x509_certificate(certificate).ok()?;
     let algorithm: &Algorithm = match parsed.signature_algorithm.algorithm.to_id_string().as_str() {
         // ECDSA and RSA with SHA-256, RSA with SHA-1 and MD5.
@@ -200,8 +201,8 @@ mod tests {
         let of = |text: &str| TlsOptions::of(&Conninfo::read(text, &|_| None)?, &|_| None);
         let tls = of("sslmode=verify-full sslrootcert=/tmp/ca.crt sslcert=unused ssl_min_protocol_version=TLSv1.3");
         let root = Some("/tmp/ca.crt".into());
-        assert_eq!(tls, Ok(TlsOptions { mode: Mode::VerifyFull, direct: false, root, excluded: [true, false] }));
-        assert_eq!(of("sslrootcert=system").unwrap().mode, Mode::VerifyFull);
+        assert_eq!(tls, Ok(TlsOptions { mode: SslMode::VerifyFull, direct: false, root, excluded: [true, false] }));
+        assert_eq!(of("sslrootcert=system").unwrap().mode, SslMode::VerifyFull);
         for (options, why) in [
             ("sslmode=full", "one of: disable, allow"),
             ("sslnegotiation=direct", "needs sslmode=require"),
@@ -213,7 +214,7 @@ mod tests {
             let told = of(options).unwrap_err();
             assert!(told.contains(why), "{told}");
         }
-        let unchecked = TlsOptions { mode: Mode::VerifyCa, ..TlsOptions::default() }.config().unwrap_err();
+        let unchecked = TlsOptions { mode: SslMode::VerifyCa, ..TlsOptions::default() }.config().unwrap_err();
         assert!(unchecked.contains("need sslrootcert"), "{unchecked}");
         assert!(read(Path::new("/dev/zero")).unwrap_err().contains("larger than"));
     }

@@ -3,7 +3,7 @@
 use crate::binder::{self, BindContext};
 use crate::catalog::TableId;
 use crate::optimizer::{OptimizerOptions, optimize};
-use crate::parser::plpgsql::SqlPurpose;
+use crate::parser::plpgsql::EmbeddedSqlKind;
 use crate::parser::{ExplainOptions, Statement, StatementKind};
 use crate::plan::analysis::height;
 use crate::plan::bound::{BoundPlan, BoundStatement};
@@ -16,11 +16,11 @@ use std::sync::Arc;
 
 /// Binds and plans a statement that depends on the catalog. For `EXPLAIN`, plans the explained statement.
 pub fn plan(statement: &Statement, context: BindContext<'_>, options: OptimizerOptions) -> Result<Plan> {
-    plan_with(statement, context, options, &[], &EstimateInputs::default())
+    plan_with_statistics(statement, context, options, &[], &EstimateInputs::default())
 }
 
 /// Wraps a plan in one that explains it.
-pub fn explained(plan: Plan, options: ExplainOptions) -> Plan {
+pub fn wrap_in_explain(plan: Plan, options: ExplainOptions) -> Plan {
     let ty = if options.is_json() { Type::Json } else { Type::Text };
     Plan {
         room: plan.room,
@@ -39,24 +39,28 @@ pub fn explained(plan: Plan, options: ExplainOptions) -> Plan {
 }
 
 /// Like [`plan`], with statistics. If `values` are given for the parameters, the plan is right for these alone.
-pub fn plan_with(
+pub fn plan_with_statistics(
     statement: &Statement,
     context: BindContext<'_>,
     options: OptimizerOptions,
     values: &[Value],
     knowledge: &EstimateInputs,
 ) -> Result<Plan> {
-    metered(statement, context, || make_plan(statement, context, options, values, knowledge))
+    with_resource_limits(statement, context, || make_plan(statement, context, options, values, knowledge))
 }
 
 /// Runs the binder and the optimizer within the time and memory of the statement.
-fn metered<T>(statement: &Statement, context: BindContext<'_>, work: impl FnOnce() -> Result<T>) -> Result<T> {
-    let room = statement.room.max(context.catalog.room());
+fn with_resource_limits<T>(
+    statement: &Statement,
+    context: BindContext<'_>,
+    work: impl FnOnce() -> Result<T>,
+) -> Result<T> {
+    let room = statement.room.max(context.catalog.stored_expr_stack());
     room.with_text(statement.end.saturating_sub(statement.start)).provide(|| meter::run(work))
 }
 
 /// Optimizes a statement with the stack that its bound trees need.
-fn optimized(
+fn optimize_with_stack(
     bound: BoundStatement,
     least: StackAllowance,
     options: OptimizerOptions,
@@ -65,7 +69,7 @@ fn optimized(
 ) -> Result<Plan> {
     let least = least.plus(bound.room);
     least.provide(|| {
-        let room = height::room(&bound.bound, &bound.ctes)?.max(least);
+        let room = height::required_stack(&bound.bound, &bound.ctes)?.max(least);
         room.descend(|| optimize(bound, options, values, knowledge, room))
     })
 }
@@ -77,17 +81,18 @@ fn make_plan(
     values: &[Value],
     knowledge: &EstimateInputs,
 ) -> Result<Plan> {
-    let least = statement.room.max(context.catalog.room());
+    let least = statement.room.max(context.catalog.stored_expr_stack());
     if let StatementKind::Explain { options: shown, statement } = &statement.kind {
-        return Ok(explained(make_plan(statement, context, options, values, knowledge)?, *shown));
+        return Ok(wrap_in_explain(make_plan(statement, context, options, values, knowledge)?, *shown));
     }
     if let StatementKind::Declare { name, hold, scroll, statement } = &statement.kind {
         let mut bound = binder::bind(statement, context)?;
         let (keys, locks) = match &mut bound.bound {
-            BoundPlan::Query(query) => least.plus(bound.room).provide(|| binder::add_keys(query)),
+            BoundPlan::Query(query) => least.plus(bound.room).provide(|| binder::append_cursor_keys(query)),
             _ => (Vec::new(), false),
         };
-        let plan = optimized(bound, least, OptimizerOptions { is_cursor: true, ..options }, values, knowledge)?;
+        let plan =
+            optimize_with_stack(bound, least, OptimizerOptions { is_cursor: true, ..options }, values, knowledge)?;
         let (needs, room) = (plan.needs.clone(), plan.room);
         if !matches!(plan.body, PlanBody::Query(_)) {
             return Err(Error::new(SqlState::INVALID_CURSOR_DEFINITION, "DECLARE CURSOR takes a query"));
@@ -113,7 +118,7 @@ fn make_plan(
             choices,
         });
     }
-    let mut plan = optimized(binder::bind(statement, context)?, least, options, values, knowledge)?;
+    let mut plan = optimize_with_stack(binder::bind(statement, context)?, least, options, values, knowledge)?;
     if let (PlanBody::CopyFrom(copy), StatementKind::Copy(source)) = (&mut plan.body, &statement.kind) {
         copy.format = source.format.clone();
     }
@@ -130,9 +135,9 @@ pub fn plan_arguments(execute: &Statement, types: &[Type], context: BindContext<
     } else {
         &[]
     };
-    metered(execute, context, || {
+    with_resource_limits(execute, context, || {
         let bound = binder::bind_arguments(args, types, context)?;
-        optimized(bound, execute.room, OptimizerOptions::default(), &[], &EstimateInputs::default())
+        optimize_with_stack(bound, execute.room, OptimizerOptions::default(), &[], &EstimateInputs::default())
     })
 }
 
@@ -148,7 +153,7 @@ pub struct RoutinePlan {
 /// Plans a statement of a routine's body.
 pub fn plan_in_routine<'a>(
     statement: &Statement,
-    purpose: SqlPurpose,
+    purpose: EmbeddedSqlKind,
     context: BindContext<'a>,
     variables: &'a binder::VisibleVariables<'a>,
     options: OptimizerOptions,
@@ -156,20 +161,26 @@ pub fn plan_in_routine<'a>(
 ) -> Result<RoutinePlan> {
     if let StatementKind::Explain { options: shown, statement } = &statement.kind {
         let plan = plan_in_routine(statement, purpose, context, variables, options, knowledge)?.plan;
-        return Ok(RoutinePlan { plan: explained(plan, *shown), value: None, keys: Vec::new() });
+        return Ok(RoutinePlan { plan: wrap_in_explain(plan, *shown), value: None, keys: Vec::new() });
     }
-    metered(statement, context, || {
+    with_resource_limits(statement, context, || {
         let (mut bound, value) = binder::bind_in_routine(statement, purpose, context, variables)?;
         let (mut keys, mut options) = (Vec::new(), options);
-        if let (SqlPurpose::Cursor, BoundPlan::Query(query)) = (purpose, &mut bound.bound) {
+        if let (EmbeddedSqlKind::Cursor, BoundPlan::Query(query)) = (purpose, &mut bound.bound) {
             options.is_cursor = true;
             let width = query.columns.len();
-            match binder::add_keys(query) {
+            match binder::append_cursor_keys(query) {
                 (added, true) => keys = added,
                 (_, false) => query.columns.truncate(width),
             }
         }
-        let plan = optimized(bound, statement.room.max(context.catalog.room()), options, &[], knowledge)?;
+        let plan = optimize_with_stack(
+            bound,
+            statement.room.max(context.catalog.stored_expr_stack()),
+            options,
+            &[],
+            knowledge,
+        )?;
         Ok(RoutinePlan { plan, value, keys })
     })
 }

@@ -11,7 +11,7 @@
 use std::cmp::Ordering;
 
 /// The indexes of a slice up to this length are kept on the stack.
-const MAX_ON_STACK: usize = 32;
+const MAX_INDEXES_ON_STACK: usize = 32;
 
 /// Stable sorts for all code that does not sort rows or keys in bulk.
 pub trait IndirectSort<T> {
@@ -62,8 +62,8 @@ impl<T, F: FnMut(&T, &T) -> Ordering> Sortable for OrderedSlice<'_, T, F> {
 }
 
 fn sort(len: usize, items: &mut dyn Sortable) {
-    let sources: &mut [usize] = if len <= MAX_ON_STACK {
-        &mut std::array::from_fn::<_, MAX_ON_STACK, _>(|index| index)[..len]
+    let sources: &mut [usize] = if len <= MAX_INDEXES_ON_STACK {
+        &mut std::array::from_fn::<_, MAX_INDEXES_ON_STACK, _>(|index| index)[..len]
     } else {
         &mut Vec::from_iter(0..len)
     };
@@ -94,7 +94,7 @@ mod tests {
 
     #[test]
     fn items_are_sorted_and_ties_keep_their_order() {
-        for len in (0..3 * MAX_ON_STACK).chain([5_000]) {
+        for len in (0..3 * MAX_INDEXES_ON_STACK).chain([5_000]) {
             for keys in [1, 2, 7, 10_007] {
                 let mut items: Vec<_> = (0..len).map(|index| ((index + len) * 7_919 % keys, index)).collect();
                 let mut expected = items.clone();

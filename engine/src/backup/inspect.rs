@@ -1,9 +1,9 @@
 //! Work on a store that needs no cluster: list, verify, expire.
 
-use super::format::archive::{Archive, PIECES};
+use super::format::archive::{Archive, PIECES_FOLDER};
 use super::format::chain::{BackupChain, ManifestName};
 use super::format::manifest::DataFile;
-use super::read::{MANIFESTS_AHEAD, missing_manifest, read_piece};
+use super::read::{MANIFEST_READ_CONCURRENCY, missing_manifest_error, read_piece};
 use super::{Expiry, Verification, Window};
 use crate::error::{Error, Result, SqlState};
 use futures::StreamExt;
@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 /// The age in microseconds from which a piece without a manifest cannot belong to a backup that is still being written.
-const ORPHAN_AGE_MICROS: u64 = 2 * 86_400_000_000;
+const MIN_ORPHAN_AGE_MICROS: u64 = 2 * 86_400_000_000;
 
 /// The intervals that can be restored, the oldest first.
 pub(crate) async fn list(archive: &Archive) -> Result<Vec<Window>> {
@@ -41,12 +41,12 @@ pub(crate) async fn verify(archive: &Arc<Archive>, progress: &(dyn Fn(u64, u64) 
         chains.iter().flat_map(|(_, chain)| &chain.links).fold(0u64, |sum, link| sum.saturating_add(link.bytes));
     for (source, chain) in &chains {
         for gap in chain.gaps() {
-            found.note(missing_manifest(archive, source, gap))?;
+            found.record_damage(missing_manifest_error(archive, source, gap))?;
         }
         for link in &chain.links {
-            let pieces = match archive.manifest(source, *link).await {
+            let pieces = match archive.read_manifest(source, *link).await {
                 Ok(manifest) => manifest.pieces,
-                Err(error) => found.note(error).map(|()| Vec::new())?,
+                Err(error) => found.record_damage(error).map(|()| Vec::new())?,
             };
             found.manifests += 1;
             let mut within = 0u64;
@@ -54,7 +54,7 @@ pub(crate) async fn verify(archive: &Arc<Archive>, progress: &(dyn Fn(u64, u64) 
                 (found.pieces, within) = (found.pieces + 1, within.saturating_add(piece.bytes));
                 match read_piece(archive.clone(), source.clone(), piece).await {
                     Ok(versions) => found.rows += versions.len() as u64,
-                    Err(error) => found.note(error)?,
+                    Err(error) => found.record_damage(error)?,
                 }
                 progress(done.saturating_add(within), total);
             }
@@ -69,13 +69,13 @@ pub(crate) async fn verify(archive: &Arc<Archive>, progress: &(dyn Fn(u64, u64) 
 
 /// Fails unless the manifests on the path to a backup are intact, and their pieces exist. The pieces are not read.
 #[crate::boxed]
-pub(super) async fn audit(archive: &Archive, source: &str, path: Vec<ManifestName>) -> Result<()> {
-    let stored = archive.list(&format!("{source}/{PIECES}")).await?;
-    let reads: Vec<_> = path.into_iter().map(|link| archive.manifest(source, link)).collect();
-    let mut manifests = futures::stream::iter(reads).buffered(MANIFESTS_AHEAD);
+pub(super) async fn check_backup_path(archive: &Archive, source: &str, path: Vec<ManifestName>) -> Result<()> {
+    let stored = archive.list(&format!("{source}/{PIECES_FOLDER}")).await?;
+    let reads: Vec<_> = path.into_iter().map(|link| archive.read_manifest(source, link)).collect();
+    let mut manifests = futures::stream::iter(reads).buffered(MANIFEST_READ_CONCURRENCY);
     while let Some(manifest) = manifests.next().await {
         if let Some(piece) = manifest?.pieces.iter().find(|piece| stored.binary_search(&piece.name).is_err()) {
-            return Err(archive.damaged(&piece.path(source), "is missing"));
+            return Err(archive.damaged_object_error(&piece.path(source), "is missing"));
         }
     }
     Ok(())
@@ -83,7 +83,7 @@ pub(super) async fn audit(archive: &Archive, source: &str, path: Vec<ManifestNam
 
 impl Verification {
     /// Damage is a finding; any other error ends the verification.
-    fn note(&mut self, error: Error) -> Result<()> {
+    fn record_damage(&mut self, error: Error) -> Result<()> {
         if !error.is(SqlState::DATA_CORRUPTED) {
             return Err(error);
         }
@@ -115,7 +115,7 @@ pub(super) async fn expire_source(
     keep: Option<Duration>,
     seek_orphans: bool,
 ) -> Result<Expiry> {
-    let now = archive.runtime.wall();
+    let now = archive.runtime.wall_clock_micros();
     let since = keep.map_or(0, |keep| now.saturating_sub(u64::try_from(keep.as_micros()).unwrap_or(u64::MAX)));
     let (expired, mut expiry) = (chain.expired(now, since), Expiry::default());
     // Delete the newest first, and manifests before pieces, so that an interrupted expiry leaves no gap.
@@ -129,10 +129,10 @@ pub(super) async fn expire_source(
     let ends = |link: &ManifestName| (link.upto, link.after);
     let gone: BTreeSet<_> = expired.iter().map(ends).collect();
     let kept: BTreeSet<_> = archive.chain(source).await?.links.iter().map(ends).collect();
-    for name in archive.list(&format!("{source}/{PIECES}")).await? {
+    for name in archive.list(&format!("{source}/{PIECES_FOLDER}")).await? {
         let Some((of, begun)) = DataFile::origin(&name).filter(|(of, _)| !kept.contains(of)) else { continue };
-        if gone.contains(&of) || now.saturating_sub(begun) > ORPHAN_AGE_MICROS {
-            archive.delete(&format!("{source}/{PIECES}/{name}")).await?;
+        if gone.contains(&of) || now.saturating_sub(begun) > MIN_ORPHAN_AGE_MICROS {
+            archive.delete(&format!("{source}/{PIECES_FOLDER}/{name}")).await?;
             expiry.pieces += 1;
         }
     }

@@ -48,7 +48,7 @@ pub(crate) use format::archive::{Archive, ArchiveAccess};
 pub(crate) use format::chain::successor_of;
 pub use options::{BackupOptions, BackupReport, Expiry, RestoreOptions, RestoreReport, Store, Verification, Window};
 pub(crate) use series::{BackupResult, SeriesWriter};
-pub(crate) use store::objects::{StoreLocation, shown_url};
+pub(crate) use store::objects::{StoreLocation, display_url};
 #[doc(hidden)]
 pub use store::relay::RelayClient;
 pub(crate) use store::relay::StoreRelays;

@@ -2,49 +2,49 @@
 
 use super::format::archive::{Archive, ArchiveAccess};
 use super::inspect;
-use super::store::objects::invalid;
+use super::store::objects::invalid_store_error;
 use crate::error::Result;
-use quorate_exec::backup::records::NamedStore;
+use quorate_exec::backup::records::NamedBackupStore;
 use quorate_net::Runtime;
 use quorate_planner::catalog::parse_qualified;
-use quorate_planner::catalog::stored::quoted;
-use quorate_planner::parser::maintenance::{S3Credentials, Secret, StoreSpec};
+use quorate_planner::catalog::stored::quote_string_literal;
+use quorate_planner::parser::maintenance::{BackupStoreSpec, S3Credentials, Secret};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 /// A location for backups: a directory, or `s3://bucket/prefix` with the feature `s3`.
 #[derive(Clone, Debug)]
-pub struct Store(StoreSpec);
+pub struct Store(BackupStoreSpec);
 
 impl Store {
     /// The store at a path or URL.
     pub fn new(url: impl Into<String>) -> Store {
-        Store(StoreSpec { url: url.into(), ..StoreSpec::default() })
+        Store(BackupStoreSpec { url: url.into(), ..BackupStoreSpec::default() })
     }
 
     /// Encrypts a new store with this password, or opens an encrypted one. Without it, nothing can be restored.
     #[must_use]
     pub fn key(self, password: impl Into<String>) -> Store {
-        Store(StoreSpec { key: Some(Secret(password.into())), ..self.0 })
+        Store(BackupStoreSpec { key: Some(Secret(password.into())), ..self.0 })
     }
 
     /// The address of an S3-compatible service, such as `https://minio.example.com:9000`.
     #[must_use]
     pub fn endpoint(self, url: impl Into<String>) -> Store {
-        Store(StoreSpec { endpoint: Some(url.into()), ..self.0 })
+        Store(BackupStoreSpec { endpoint: Some(url.into()), ..self.0 })
     }
 
     /// The region of the bucket; `us-east-1` by default.
     #[must_use]
     pub fn region(self, region: impl Into<String>) -> Store {
-        Store(StoreSpec { region: Some(region.into()), ..self.0 })
+        Store(BackupStoreSpec { region: Some(region.into()), ..self.0 })
     }
 
     /// The authorities that may certify the service, as PEM, instead of the system's.
     #[must_use]
     pub fn certificate(self, pem: impl Into<String>) -> Store {
-        Store(StoreSpec { certificate: Some(pem.into()), ..self.0 })
+        Store(BackupStoreSpec { certificate: Some(pem.into()), ..self.0 })
     }
 
     /// The access key that signs requests, with the session token of a temporary one.
@@ -52,19 +52,19 @@ impl Store {
     pub fn credentials(self, key_id: impl Into<String>, secret: impl Into<String>, token: Option<String>) -> Store {
         let keys =
             S3Credentials::Keys { user: key_id.into(), password: Secret(secret.into()), token: token.map(Secret) };
-        Store(StoreSpec { credentials: Some(keys), ..self.0 })
+        Store(BackupStoreSpec { credentials: Some(keys), ..self.0 })
     }
 
     /// Takes credentials from the machine's metadata service: at this address, or else at EC2's.
     #[must_use]
     pub fn instance_credentials(self, service: Option<String>) -> Store {
-        Store(StoreSpec { credentials: Some(S3Credentials::Instance(service)), ..self.0 })
+        Store(BackupStoreSpec { credentials: Some(S3Credentials::Instance(service)), ..self.0 })
     }
 
     /// Declares that all nodes see the same directory, so that any of them may continue a job.
     #[must_use]
     pub fn shared(self) -> Store {
-        Store(StoreSpec { shared: true, ..self.0 })
+        Store(BackupStoreSpec { shared: true, ..self.0 })
     }
 
     /// The intervals that can be restored, the oldest first. It needs no key.
@@ -95,27 +95,32 @@ impl Store {
     }
 
     async fn open(&self, access: ArchiveAccess) -> Result<Arc<Archive>> {
-        let store = NamedStore { name: String::new(), spec: self.0.clone(), id: None, node: None };
+        let store = NamedBackupStore { name: String::new(), spec: self.0.clone(), id: None, node: None };
         Archive::open(&store, access, &Runtime::real(), None).await
     }
 
     fn sql(&self) -> String {
-        let StoreSpec { url, endpoint, region, certificate, credentials, key, shared } = &self.0;
-        let mut sql = quoted(url);
-        sql += &(clause("ENDPOINT", endpoint) + &clause("REGION", region) + &clause("CERTIFICATE", certificate));
+        let BackupStoreSpec { url, endpoint, region, certificate, credentials, key, shared } = &self.0;
+        let mut sql = quote_string_literal(url);
+        sql += &(optional_clause("ENDPOINT", endpoint)
+            + &optional_clause("REGION", region)
+            + &optional_clause("CERTIFICATE", certificate));
         sql += if *shared { " SHARED" } else { "" };
-        let secret = |word, secret: &Option<Secret>| clause(word, &secret.clone().map(|secret| secret.0));
+        let secret = |word, secret: &Option<Secret>| optional_clause(word, &secret.clone().map(|secret| secret.0));
         match credentials {
             Some(S3Credentials::Keys { user, password, token }) => {
                 sql += &format!(
                     " USER {} PASSWORD {}{}",
-                    quoted(user),
-                    quoted(&password.0),
+                    quote_string_literal(user),
+                    quote_string_literal(&password.0),
                     secret("TOKEN PASSWORD", token)
                 );
             }
             Some(S3Credentials::Instance(service)) => {
-                sql += &format!(" INSTANCE CREDENTIALS {}", service.as_deref().map(quoted).unwrap_or_default());
+                sql += &format!(
+                    " INSTANCE CREDENTIALS {}",
+                    service.as_deref().map(quote_string_literal).unwrap_or_default()
+                );
             }
             None => {}
         }
@@ -147,11 +152,11 @@ impl From<&Store> for Store {
     }
 }
 
-fn clause(words: &str, text: &Option<String>) -> String {
-    text.as_ref().map(|text| format!(" {words} {}", quoted(text))).unwrap_or_default()
+fn optional_clause(words: &str, text: &Option<String>) -> String {
+    text.as_ref().map(|text| format!(" {words} {}", quote_string_literal(text))).unwrap_or_default()
 }
 
-fn identifier(name: &str) -> String {
+fn quote_identifier(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 
@@ -203,9 +208,11 @@ impl BackupOptions {
     #[doc(hidden)]
     #[must_use]
     pub fn sql(&self, store: &Store) -> String {
-        let database = self.database.as_ref().map(|name| format!(" DATABASE {}", identifier(name))).unwrap_or_default();
-        let time =
-            |words, time: Option<Duration>| clause(words, &time.map(|time| format!("{} seconds", time.as_secs_f64())));
+        let database =
+            self.database.as_ref().map(|name| format!(" DATABASE {}", quote_identifier(name))).unwrap_or_default();
+        let time = |words, time: Option<Duration>| {
+            optional_clause(words, &time.map(|time| format!("{} seconds", time.as_secs_f64())))
+        };
         let mode = if self.stop {
             " STOP"
         } else if self.full {
@@ -213,7 +220,8 @@ impl BackupOptions {
         } else {
             ""
         };
-        let times = clause("AS OF SYSTEM TIME", &self.as_of) + &time("EVERY", self.every) + &time("KEEP", self.keep);
+        let times =
+            optional_clause("AS OF SYSTEM TIME", &self.as_of) + &time("EVERY", self.every) + &time("KEEP", self.keep);
         format!("BACKUP{database} INTO {}{mode}{times}", store.sql())
     }
 }
@@ -263,17 +271,19 @@ impl RestoreOptions {
     #[doc(hidden)]
     pub fn sql(&self, store: &Store) -> Result<String> {
         let what = match (&self.database, &self.table) {
-            (Some(name), _) => format!("DATABASE {}", identifier(name)),
+            (Some(name), _) => format!("DATABASE {}", quote_identifier(name)),
             (_, Some(name)) => {
-                let parts =
-                    parse_qualified(name).ok_or_else(|| invalid(format!("\"{name}\" is no name of a table")))?;
-                format!("TABLE {}", parts.iter().map(|part| identifier(part)).collect::<Vec<_>>().join("."))
+                let parts = parse_qualified(name)
+                    .ok_or_else(|| invalid_store_error(format!("\"{name}\" is no name of a table")))?;
+                format!("TABLE {}", parts.iter().map(|part| quote_identifier(part)).collect::<Vec<_>>().join("."))
             }
-            _ if self.rename.is_some() => return Err(invalid("only a database or a table can get another name")),
+            _ if self.rename.is_some() => {
+                return Err(invalid_store_error("only a database or a table can get another name"));
+            }
             _ => "CLUSTER".to_owned(),
         };
-        let rename = self.rename.as_ref().map(|name| format!(" AS {}", identifier(name))).unwrap_or_default();
-        let state = clause("SOURCE", &self.source) + &clause("AS OF SYSTEM TIME", &self.as_of);
+        let rename = self.rename.as_ref().map(|name| format!(" AS {}", quote_identifier(name))).unwrap_or_default();
+        let state = optional_clause("SOURCE", &self.source) + &optional_clause("AS OF SYSTEM TIME", &self.as_of);
         Ok(format!("RESTORE {what} FROM {}{state}{rename}", store.sql()))
     }
 }

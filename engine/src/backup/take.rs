@@ -8,49 +8,51 @@ use super::format::chain::ManifestName;
 use super::format::manifest::{Manifest, PieceWriter};
 use crate::error::Result;
 use crate::job::OwnedJob;
-use quorate_exec::IndexKey;
-use quorate_exec::backup::image::{SavedKey, counters_span, read_spans, saved_spans};
-use quorate_exec::backup::records::reading;
+use quorate_exec::StorageAndIndexId;
+use quorate_exec::backup::image::{SavedKeyKind, read_spans, saved_spans, sequence_states_span};
+use quorate_exec::backup::records::begin_read_only;
 use quorate_exec::cluster::ClusterInfo;
 use quorate_net::codec;
-use quorate_planner::catalog::{Descriptor, id_within};
+use quorate_planner::catalog::{Descriptor, base_id_of_oid};
 use quorate_sort::IndirectSort;
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_txn::history::{ChangeInterval, ChangeScan};
 use quorate_txn::{ReadSpan, Scan, TxnId};
-use quorate_types::row::{TableKey, plain_row};
+use quorate_types::row::{TableKeyPrefix, to_inline_row};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 /// The precision with which a time is turned into an ID.
-pub(super) const MARK_SPACING: Duration = Duration::from_millis(100);
+pub(super) const TIME_MARK_INTERVAL: Duration = Duration::from_millis(100);
 /// Maximum number of parents between an object and its database.
-const MAX_ANCESTORS: usize = 8;
+const MAX_OBJECT_ANCESTORS: usize = 8;
 
 /// Decides which rows of the catalog, and which tables, belong in a backup.
 #[derive(Default)]
-struct Contents {
+struct BackupContentFilter {
     database: Option<u32>,
     /// The parent of each object, and the holder of each index and constraint.
     parents: BTreeMap<u32, u32>,
     temporary: BTreeSet<u32>,
     roles: BTreeSet<u32>,
     /// The primary indexes, each with its table and the first ID at which it was seen.
-    indexes: BTreeMap<IndexKey, (u32, u64)>,
+    indexes: BTreeMap<StorageAndIndexId, (u32, u64)>,
 }
 
-impl Contents {
-    fn note(&mut self, key: &[u8], id: u64, value: Option<&[u8]>) -> Result<()> {
-        let (Some(SavedKey::Descriptor(own)), Some(value)) = (SavedKey::parse(key), value) else { return Ok(()) };
+impl BackupContentFilter {
+    fn add_catalog_row(&mut self, key: &[u8], id: u64, value: Option<&[u8]>) -> Result<()> {
+        let (Some(SavedKeyKind::Descriptor(own)), Some(value)) = (SavedKeyKind::parse(key), value) else {
+            return Ok(());
+        };
         let descriptor = Descriptor::from_bytes(value)?;
         self.parents.insert(own, descriptor.name().parent);
-        self.parents.extend(descriptor.members().into_iter().map(|member| (member, own)));
+        self.parents.extend(descriptor.index_and_constraint_ids().into_iter().map(|member| (member, own)));
         match &descriptor {
             Descriptor::Schema(schema) => self.temporary.extend(schema.node.map(|_| own)),
             Descriptor::Role(_) => self.roles.extend([own]),
-            Descriptor::Table(table) if table.plain_view().is_none() && table.partitioning.is_none() => {
+            Descriptor::Table(table) if table.non_materialized_view().is_none() && table.partitioning.is_none() => {
                 self.indexes.entry((table.storage_id(), table.primary.id.0)).or_insert((own, id));
             }
             _ => {}
@@ -59,17 +61,18 @@ impl Contents {
     }
 
     fn has_object(&self, id: u32) -> bool {
-        let ancestors = || std::iter::successors(Some(id), |id| self.parents.get(id).copied()).take(MAX_ANCESTORS);
+        let ancestors =
+            || std::iter::successors(Some(id), |id| self.parents.get(id).copied()).take(MAX_OBJECT_ANCESTORS);
         let is_inside = |database| self.roles.contains(&id) || ancestors().any(|id| id == database);
         self.database.is_none_or(is_inside) && !ancestors().any(|id| self.temporary.contains(&id))
     }
 
     /// A counter is written before its descriptor, so all counters are saved.
     fn has_key(&self, key: &[u8]) -> bool {
-        match SavedKey::parse(key) {
-            Some(SavedKey::Descriptor(id) | SavedKey::Record(id)) => self.has_object(id),
-            Some(SavedKey::Comment(oid, _)) => self.has_object(id_within(oid)),
-            Some(SavedKey::NextId | SavedKey::Counter(_)) => true,
+        match SavedKeyKind::parse(key) {
+            Some(SavedKeyKind::Descriptor(id) | SavedKeyKind::Record(id)) => self.has_object(id),
+            Some(SavedKeyKind::Comment(oid, _)) => self.has_object(base_id_of_oid(oid)),
+            Some(SavedKeyKind::NextId | SavedKeyKind::Counter(_)) => true,
             None => false,
         }
     }
@@ -78,7 +81,7 @@ impl Contents {
     fn spans(&self) -> BTreeMap<u64, Vec<Span>> {
         let mut spans: BTreeMap<u64, Vec<Span>> = BTreeMap::new();
         for ((storage, index), (_, since)) in self.indexes.iter().filter(|(_, (table, _))| self.has_object(*table)) {
-            spans.entry(*since).or_default().push(TableKey::span(*storage, *index));
+            spans.entry(*since).or_default().push(TableKeyPrefix::span(*storage, *index));
         }
         spans
     }
@@ -112,23 +115,26 @@ impl BackupTask<'_> {
         manifest.link.bytes =
             manifest.pieces.iter().map(|piece| piece.bytes).sum::<u64>() + catalog.sum::<usize>() as u64;
         self.archive.write(&manifest.link.path(self.source), codec::encode(&manifest)).await?;
-        self.archive.confirm().await?;
+        self.archive.check_store_present().await?;
         Ok(Some(manifest))
     }
 
     async fn read(&self, link: ManifestName, pieces: &mut PieceWriter) -> Result<Manifest> {
         let (client, first) = (&self.job.client, if link.is_base() { link.upto } else { link.after });
         let start = read_spans(&mut client.begin_as_of(TxnId(first)).await?, saved_spans()).await?;
-        let mut contents = Contents { database: self.database, ..Contents::default() };
-        start.iter().try_for_each(|(key, value)| contents.note(key, first, Some(value)))?;
+        let mut contents = BackupContentFilter { database: self.database, ..BackupContentFilter::default() };
+        start.iter().try_for_each(|(key, value)| contents.add_catalog_row(key, first, Some(value)))?;
 
         let mut manifest = Manifest { version: client.version().reached(), link, ..Manifest::default() };
         if link.is_base() {
             manifest.catalog = start.iter().map(|(key, value)| (key.to_vec(), first, Some(value.to_vec()))).collect();
         } else {
             manifest.catalog = self.catalog_changes(link).await?;
-            manifest.catalog.iter().try_for_each(|(key, id, value)| contents.note(key, *id, value.as_deref()))?;
-            let marks = client.time_marks(TxnId(link.after), TxnId(link.upto), MARK_SPACING).await?;
+            manifest
+                .catalog
+                .iter()
+                .try_for_each(|(key, id, value)| contents.add_catalog_row(key, *id, value.as_deref()))?;
+            let marks = client.time_marks(TxnId(link.after), TxnId(link.upto), TIME_MARK_INTERVAL).await?;
             manifest.marks = marks.0.into_iter().map(|(time, id)| (time, id.0)).collect();
         }
         manifest.catalog.retain(|(key, ..)| contents.has_key(key));
@@ -139,7 +145,7 @@ impl BackupTask<'_> {
             }
             self.copy_changes(spans, since, link.upto, pieces).await?;
         }
-        let fresh = read_spans(&mut reading(client).await?, vec![counters_span()]).await?;
+        let fresh = read_spans(&mut begin_read_only(client).await?, vec![sequence_states_span()]).await?;
         let moved = fresh.into_iter().filter(|pair| start.binary_search(pair).is_err());
         manifest.counters = moved.map(|(key, value)| (key.to_vec(), value.to_vec())).collect();
         manifest.settings = self.settings().await?;
@@ -162,22 +168,22 @@ impl BackupTask<'_> {
     async fn copy_rows(&self, spans: &[Span], id: u64, pieces: &mut PieceWriter) -> Result<()> {
         let mut txn = self.job.client.begin_as_of(TxnId(id)).await?;
         let reads = spans.iter().map(|span| ReadSpan { span: span.clone(), columns: None, since: None }).collect();
-        let parts = self.job.client.router().cut(reads).await?;
+        let parts = self.job.client.router().split_by_range(reads).await?;
         let total = parts.len();
         for (done, (_, part)) in parts.into_iter().enumerate() {
-            self.job.stage(done, total, "ranges");
+            self.job.set_stage(done, total, "ranges");
             let mut rest = Some(part.span);
             while let Some(span) = rest {
                 let page = txn.scan(Scan::all(span)).await?;
                 for (key, value) in &page.pairs {
-                    pieces.push(key, id, Some(&plain_row(value, &|_| true)?));
+                    pieces.push(key, id, Some(&to_inline_row(value, &|_| true)?));
                 }
-                self.job.report(|heartbeat| heartbeat.rows_read += page.pairs.len() as u64);
+                self.job.update_progress(|heartbeat| heartbeat.rows_read += page.pairs.len() as u64);
                 pieces.make_room().await?;
                 rest = page.resume;
             }
         }
-        self.job.report(|heartbeat| heartbeat.stage = None);
+        self.job.update_progress(|heartbeat| heartbeat.stage = None);
         Ok(())
     }
 
@@ -187,10 +193,10 @@ impl BackupTask<'_> {
         while let Some(page) = scan.next(&self.job.client).await? {
             let saved = page.iter().filter(|it| it.value.is_some() || !planted("backup-skips-deletions"));
             for change in saved {
-                let row = change.value.as_deref().map(|row| plain_row(row, &|_| true)).transpose()?;
+                let row = change.value.as_deref().map(|row| to_inline_row(row, &|_| true)).transpose()?;
                 pieces.push(&change.key, change.id.0, row.as_deref());
             }
-            self.job.report(|heartbeat| heartbeat.rows_read += page.len() as u64);
+            self.job.update_progress(|heartbeat| heartbeat.rows_read += page.len() as u64);
             pieces.make_room().await?;
         }
         Ok(())

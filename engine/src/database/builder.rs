@@ -112,7 +112,7 @@ impl Builder {
     /// As [`Database::open`].
     #[cfg(feature = "blocking")]
     pub fn open_blocking(self) -> Result<super::blocking::Database> {
-        super::blocking::Database::of(self)
+        super::blocking::Database::from_builder(self)
     }
 
     /// Opens the database.
@@ -126,12 +126,12 @@ impl Builder {
             None => NodeOptions::memory(),
         };
         options.cluster.retention = self.retention;
-        let budget = self.max_memory.map_or_else(|| MemoryBudget::of_options(&options), MemoryBudget::of);
+        let budget = self.max_memory.map_or_else(|| MemoryBudget::from_options(&options), MemoryBudget::of);
         let budget = budget.with(self.cache_bytes, self.query_memory, self.txn_memory);
         let node = Node::start_real(options, budget, self.holds_version).await?;
         if let Some(bytes) = self.query_disk {
             node.limit_query_disk(bytes);
         }
-        Ok(Database::on(&node, true, self.user, self.database))
+        Ok(Database::on_node(&node, true, self.user, self.database))
     }
 }

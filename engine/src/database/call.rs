@@ -32,7 +32,7 @@ impl ConnectionCall {
     pub(super) async fn lock(&self, sql: &str) -> Result<MutexGuard<'_, ConnectionState>> {
         let inner = self.connection.lock().await?;
         if self.in_transaction && inner.status() == TransactionStatus::Idle && !begins_block(sql) {
-            return Err(ended());
+            return Err(transaction_ended_error());
         }
         Ok(inner)
     }
@@ -50,7 +50,7 @@ impl ConnectionCall {
             inner.run(&self.connection.watch, source, &mut buffers).await.and_then(|()| self.check_pooled(&inner));
         drop(inner);
         let result = ran.and_then(|()| read(&mut buffers.outcome));
-        self.connection.keep(buffers);
+        self.connection.recycle_buffers(buffers);
         self.end();
         result
     }
@@ -58,9 +58,9 @@ impl ConnectionCall {
     /// Refuses statements that change their session on a pooled connection, since the next call may get another connection.
     fn check_pooled(&self, inner: &ConnectionState) -> Result<()> {
         if self.home.is_some() && inner.status() != TransactionStatus::Idle {
-            return Err(open_block());
+            return Err(open_block_error());
         }
-        if self.home.is_some() && inner.is_touched() {
+        if self.home.is_some() && inner.has_session_changes() {
             let hint = "Use Database::session, whose calls share one session.";
             return Err(Error::unsupported(
                 "this statement changes a session, and calls on a database share none",
@@ -72,13 +72,13 @@ impl ConnectionCall {
 
     /// Runs a text with any number of statements.
     #[crate::boxed]
-    pub(super) async fn batch(self, sql: &str) -> Result<()> {
+    pub(super) async fn run_batch(self, sql: &str) -> Result<()> {
         let mut inner = self.lock(sql).await?;
-        let outcome = self.connection.watch.run(pin!(inner.batch(sql))).await;
+        let outcome = self.connection.watch.run(pin!(inner.run_batch(sql))).await;
         let open = self.home.is_some() && inner.status() != TransactionStatus::Idle;
         drop(inner);
         self.end();
-        if open && outcome.is_ok() { Err(open_block()) } else { outcome }
+        if open && outcome.is_ok() { Err(open_block_error()) } else { outcome }
     }
 
     /// Starts a statement whose rows come later.
@@ -88,7 +88,7 @@ impl ConnectionCall {
         let started = inner.start(&self.connection.watch, source, &mut buffers.arguments).await;
         let context = started.as_ref().ok().and_then(|execution| inner.text_context(execution));
         drop(inner);
-        self.connection.keep(buffers);
+        self.connection.recycle_buffers(buffers);
         match started {
             Ok(execution) => Rows::new(self, execution, context),
             Err(error) => {
@@ -101,13 +101,13 @@ impl ConnectionCall {
     /// Ends the call, and returns a pooled connection to its pool.
     pub(super) fn end(self) {
         if let Some(pool) = self.home {
-            pool.give_back(self.connection);
+            pool.return_connection(self.connection);
         }
     }
 }
 
 /// The error for a call after an SQL COMMIT or ROLLBACK has ended the transaction: the call would run outside of it.
-pub(super) fn ended() -> Error {
+pub(super) fn transaction_ended_error() -> Error {
     Error::new(SqlState::NO_ACTIVE_SQL_TRANSACTION, "the transaction was ended by a statement of its own")
         .with_hint("Begin another one.")
 }
@@ -117,7 +117,7 @@ fn begins_block(sql: &str) -> bool {
     word.eq_ignore_ascii_case("begin") || word.eq_ignore_ascii_case("start")
 }
 
-fn open_block() -> Error {
+fn open_block_error() -> Error {
     let hint = "Use Database::transaction or Database::begin.";
     Error::unsupported("a transaction block cannot stay open after a call on a database", hint)
 }
@@ -131,7 +131,7 @@ macro_rules! statement_methods {
             /// # Errors
             /// The statement failed, or its parameters do not fit.
             pub async fn execute(&self, sql: impl ToStatement, params: impl Params) -> Result<u64> {
-                self.call().await?.run(StatementSource::of(&sql), params, |outcome| Ok(outcome.affected)).await
+                self.begin_call().await?.run(StatementSource::of(&sql), params, |outcome| Ok(outcome.affected)).await
             }
 
             /// Starts a query whose rows are streamed. Dropping them cancels the query.
@@ -139,7 +139,7 @@ macro_rules! statement_methods {
             /// # Errors
             /// The query failed, its parameters do not fit, or its columns are not those of `T`.
             pub async fn query<T: FromRow>(&self, sql: impl ToStatement, params: impl Params) -> Result<Rows<T>> {
-                self.call().await?.stream(StatementSource::of(&sql), params).await
+                self.begin_call().await?.stream(StatementSource::of(&sql), params).await
             }
 
             /// Runs a query and returns all of its rows.
@@ -147,7 +147,7 @@ macro_rules! statement_methods {
             /// # Errors
             /// As for `query`; [`ErrorKind::Decode`](crate::error::ErrorKind::Decode) if a value does not fit.
             pub async fn query_all<T: FromRow>(&self, sql: impl ToStatement, params: impl Params) -> Result<Vec<T>> {
-                self.call().await?.run(StatementSource::of(&sql), params, StatementOutcome::all).await
+                self.begin_call().await?.run(StatementSource::of(&sql), params, StatementOutcome::all).await
             }
 
             /// Runs a query and returns its only row.
@@ -156,7 +156,7 @@ macro_rules! statement_methods {
             /// As for `query_all`; [`ErrorKind::NoRows`](crate::error::ErrorKind::NoRows),
             /// [`ErrorKind::TooManyRows`](crate::error::ErrorKind::TooManyRows).
             pub async fn query_one<T: FromRow>(&self, sql: impl ToStatement, params: impl Params) -> Result<T> {
-                self.call().await?.run(StatementSource::of(&sql), params, StatementOutcome::one).await
+                self.begin_call().await?.run(StatementSource::of(&sql), params, StatementOutcome::one).await
             }
 
             /// Runs a query and returns its only row, if it has one.
@@ -164,7 +164,7 @@ macro_rules! statement_methods {
             /// # Errors
             /// As for `query_all`; [`ErrorKind::TooManyRows`](crate::error::ErrorKind::TooManyRows).
             pub async fn query_opt<T: FromRow>(&self, sql: impl ToStatement, params: impl Params) -> Result<Option<T>> {
-                self.call().await?.run(StatementSource::of(&sql), params, StatementOutcome::optional).await
+                self.begin_call().await?.run(StatementSource::of(&sql), params, StatementOutcome::optional).await
             }
 
             /// Runs a text of several statements, without parameters, as one transaction unless it says otherwise.
@@ -172,7 +172,7 @@ macro_rules! statement_methods {
             /// # Errors
             /// The first statement that failed; nothing of its transaction happened.
             pub async fn batch(&self, sql: &str) -> Result<()> {
-                self.call().await?.batch(sql).await
+                self.begin_call().await?.run_batch(sql).await
             }
 
             /// Parses and analyses a statement, to learn its parameters and columns and to find its errors early.
@@ -182,7 +182,7 @@ macro_rules! statement_methods {
             /// # Errors
             /// The statement is invalid.
             pub async fn prepare(&self, sql: &str) -> Result<Statement> {
-                let call = self.call().await?;
+                let call = self.begin_call().await?;
                 let numbered = super::named::NumberedSql::of(sql);
                 let prepared = call.connection.lock().await?.prepare(&numbered.sql).await;
                 call.end();
@@ -196,7 +196,7 @@ macro_rules! statement_methods {
             /// The text is not such a COPY, `data` cannot be read, or a line is refused
             /// ([`Error::context`](crate::Error::context) names it). No row is kept then.
             pub async fn copy_in(&self, sql: &str, data: impl tokio::io::AsyncRead) -> Result<u64> {
-                self.call().await?.copy_in(sql, data).await
+                self.begin_call().await?.copy_in(sql, data).await
             }
 
             /// Runs `COPY ... TO STDOUT` into `out`, such as a `&mut Vec<u8>` or a `tokio::fs::File`, flushes it, and returns
@@ -205,7 +205,7 @@ macro_rules! statement_methods {
             /// # Errors
             /// The text is not such a COPY, its query failed, or `out` cannot be written.
             pub async fn copy_out(&self, sql: &str, out: impl tokio::io::AsyncWrite) -> Result<u64> {
-                self.call().await?.copy_out(sql, out).await
+                self.begin_call().await?.copy_out(sql, out).await
             }
         }
     };

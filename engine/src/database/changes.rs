@@ -8,10 +8,11 @@ use quorate_types::{Json, Value};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-const CHANGES: &str = "SELECT commit_id, time, schema_name, table_name, op, key, old, new FROM quorate.changes($1, $2)";
-const WAIT: &str = "SELECT quorate.wait_for_changes($1)";
-const LOOK: &str = "SELECT quorate.wait_for_changes($1, '0')";
-const ADVANCE: &str = "SELECT quorate.advance_cursor($1, $2)";
+const CHANGES_SQL: &str =
+    "SELECT commit_id, time, schema_name, table_name, op, key, old, new FROM quorate.changes($1, $2)";
+const WAIT_FOR_CHANGES_SQL: &str = "SELECT quorate.wait_for_changes($1)";
+const POLL_CHANGES_SQL: &str = "SELECT quorate.wait_for_changes($1, '0')";
+const ADVANCE_CURSOR_SQL: &str = "SELECT quorate.advance_cursor($1, $2)";
 /// How often a cursor advances over commits that hold nothing for its reader, so that quiet tables keep no history.
 const ADVANCE_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -106,12 +107,12 @@ pub struct Changes {
     is_pending: bool,
     /// When the cursor was last written.
     advanced: Instant,
-    reading: Option<Reading>,
+    reading: Option<IntervalReader>,
 }
 
 /// An interval that is being read.
 #[derive(Debug)]
-struct Reading {
+struct IntervalReader {
     rows: Rows<Row>,
     upto: u64,
     /// The commit whose end has not been seen yet.
@@ -180,7 +181,7 @@ impl Changes {
     /// 72000 if the history at the position is no longer kept; any error of a query.
     pub async fn next(&mut self) -> Result<Commit> {
         loop {
-            if let Some(commit) = self.poll(WAIT).await? {
+            if let Some(commit) = self.poll(WAIT_FOR_CHANGES_SQL).await? {
                 return Ok(commit);
             }
         }
@@ -191,7 +192,7 @@ impl Changes {
     /// # Errors
     /// As [`Changes::next`].
     pub async fn try_next(&mut self) -> Result<Option<Commit>> {
-        self.poll(LOOK).await
+        self.poll(POLL_CHANGES_SQL).await
     }
 
     /// The ID up to which all transactions have been returned; [`Cursor::After`] with it continues from here.
@@ -209,7 +210,7 @@ impl Changes {
             return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "this feed has no named cursor"));
         };
         self.advanced = self.db.pool.runtime.now();
-        self.db.execute(ADVANCE, (name.as_str(), self.position)).await?;
+        self.db.execute(ADVANCE_CURSOR_SQL, (name.as_str(), self.position)).await?;
         self.is_pending = false;
         Ok(())
     }
@@ -229,8 +230,8 @@ impl Changes {
         }
         let upto: u64 = self.db.query_one(wait, (self.position,)).await?;
         if upto > self.position {
-            let rows = self.db.query(CHANGES, (self.position, upto)).await?;
-            self.reading = Some(Reading { rows, upto, open: None });
+            let rows = self.db.query(CHANGES_SQL, (self.position, upto)).await?;
+            self.reading = Some(IntervalReader { rows, upto, open: None });
         }
         self.read().await
     }
@@ -247,7 +248,7 @@ impl Changes {
     }
 }
 
-impl Reading {
+impl IntervalReader {
     async fn next(&mut self) -> Result<Option<Commit>> {
         while let Some(row) = self.rows.next().await? {
             let (id, change) = (row.get(0)?, change_of(&row)?);

@@ -18,7 +18,7 @@ use super::statement::StatementSource;
 use crate::error::{Error, ErrorKind, Result, SqlState};
 use crate::session::{
     CancelHandle, ColumnDesc, CommandTag, CopyFormat, CopyRows, ExecuteMode, Execution, Gateway, Notice, Prepared,
-    ResultSink, Session, StartedStatement, TransactionStatus, failed_transaction,
+    ResultSink, Session, StartedStatement, TransactionStatus, failed_transaction_error,
 };
 use crate::sql::types::{Type, TypeContext, Value};
 use async_trait::async_trait;
@@ -29,7 +29,7 @@ use std::sync::Arc;
 use tokio::sync::{Mutex, MutexGuard};
 
 /// Notices of batches that a session keeps until they are asked for; older ones are dropped.
-const KEEP_NOTICES: usize = 10_000;
+const MAX_BUFFERED_NOTICES: usize = 10_000;
 
 /// A session that calls take turns on.
 pub(super) struct Connection {
@@ -61,24 +61,24 @@ pub(super) struct ConnectionState {
     /// Whether the session has state that outlives its transaction, which the next user of a pooled connection must not see.
     touched: bool,
     /// The reason why the transaction block cannot commit, or was rolled back; `None` while it can commit.
-    failure: Option<Box<Failure>>,
+    failure: Option<Box<BlockFailure>>,
 }
 
 /// An error that a later COMMIT reports.
-struct Failure {
+struct BlockFailure {
     sqlstate: Option<SqlState>,
     message: String,
     txn_token: Option<String>,
 }
 
-impl Failure {
-    fn of(error: &Error) -> Box<Failure> {
+impl BlockFailure {
+    fn of(error: &Error) -> Box<BlockFailure> {
         let txn_token = error.txn_token().map(str::to_owned);
-        Box::new(Failure { sqlstate: error.sqlstate(), message: error.message().to_owned(), txn_token })
+        Box::new(BlockFailure { sqlstate: error.sqlstate(), message: error.message().to_owned(), txn_token })
     }
 
     /// A copy of the error, if it calls for action on the transaction: run it again, or find out how it ended.
-    fn decisive(&self) -> Option<Error> {
+    fn retryable_or_ambiguous(&self) -> Option<Error> {
         let state = self.sqlstate.filter(|state| state.is_retryable() || state.is_ambiguous())?;
         let error = Error::new(state, self.message.clone());
         Some(match &self.txn_token {
@@ -116,7 +116,7 @@ impl Connection {
     }
 
     /// Empties the buffers of a call, and keeps them for the next.
-    pub(super) fn keep(&self, mut buffers: Box<CallBuffers>) {
+    pub(super) fn recycle_buffers(&self, mut buffers: Box<CallBuffers>) {
         buffers.arguments.clear();
         buffers.outcome.clear();
         *self.spare.lock() = Some(buffers);
@@ -152,8 +152,8 @@ impl Connection {
 
     /// The failure after which the whole transaction should be run again, or its outcome be looked up. Also works after
     /// a call that was cancelled halfway.
-    pub(super) async fn decisive_failure(&self) -> Option<Error> {
-        self.inner.lock().await.decisive_failure()
+    pub(super) async fn retryable_or_ambiguous_error(&self) -> Option<Error> {
+        self.inner.lock().await.retryable_or_ambiguous_error()
     }
 
     /// Abandons an execution; the next call closes it.
@@ -180,29 +180,29 @@ impl ConnectionState {
     }
 
     fn is_clean(&self) -> bool {
-        !self.busy && !self.touched && self.session.is_at_rest() && !self.session.has_settings()
+        !self.busy && !self.touched && self.session.has_nothing_open() && !self.session.has_session_local_state()
     }
 
     pub(super) fn status(&self) -> TransactionStatus {
         self.session.transaction_status()
     }
 
-    /// See [`Session::has_kept_block`].
+    /// See [`Session::last_block_was_not_rolled_back`].
     pub(super) fn has_kept_block(&self) -> bool {
-        self.session.has_kept_block()
+        self.session.last_block_was_not_rolled_back()
     }
 
-    /// See [`Connection::decisive_failure`].
-    pub(super) fn decisive_failure(&self) -> Option<Error> {
-        self.failure.as_ref().and_then(|failure| failure.decisive())
+    /// See [`Connection::retryable_or_ambiguous_error`].
+    pub(super) fn retryable_or_ambiguous_error(&self) -> Option<Error> {
+        self.failure.as_ref().and_then(|failure| failure.retryable_or_ambiguous())
     }
 
     /// The reason why the failed block cannot commit.
-    pub(super) fn failure(&self) -> Error {
-        let aborted = failed_transaction();
+    pub(super) fn block_failure_error(&self) -> Error {
+        let aborted = failed_transaction_error();
         match &self.failure {
             Some(failure) => failure
-                .decisive()
+                .retryable_or_ambiguous()
                 .unwrap_or_else(|| aborted.with_detail(format!("A statement failed before: {}.", failure.message))),
             None => aborted,
         }
@@ -210,11 +210,11 @@ impl ConnectionState {
 
     /// Ends a call. Only the session knows whether its block can commit, since a rollback to a savepoint clears a
     /// failure.
-    fn settle<T>(&mut self, outcome: Result<T>) -> Result<T> {
+    fn finish_call<T>(&mut self, outcome: Result<T>) -> Result<T> {
         self.busy = false;
         match &outcome {
             _ if self.status() == TransactionStatus::Open => self.failure = None,
-            Err(error) if self.failure.is_none() => self.failure = Some(Failure::of(error)),
+            Err(error) if self.failure.is_none() => self.failure = Some(BlockFailure::of(error)),
             _ => {}
         }
         outcome
@@ -229,10 +229,10 @@ impl ConnectionState {
     pub(super) async fn confirm(&mut self) -> Result<()> {
         self.busy = true;
         let confirmed = self.session.confirm().await;
-        self.settle(confirmed)
+        self.finish_call(confirmed)
     }
 
-    pub(super) fn is_touched(&self) -> bool {
+    pub(super) fn has_session_changes(&self) -> bool {
         self.touched
     }
 
@@ -240,16 +240,16 @@ impl ConnectionState {
     pub(super) async fn prepare(&mut self, sql: &str) -> Result<Arc<Prepared>> {
         let known = match self.statements.get(StatementSource::text(sql), &[], &self.session) {
             Some(known) => known,
-            None => self.prepare_anew(sql, &[]).await?,
+            None => self.prepare_uncached(sql, &[]).await?,
         };
         Ok(known.prepared.clone())
     }
 
     #[crate::boxed]
-    async fn prepare_anew(&mut self, sql: &str, values: &[Value]) -> Result<Arc<CachedStatement>> {
+    async fn prepare_uncached(&mut self, sql: &str, values: &[Value]) -> Result<Arc<CachedStatement>> {
         self.busy = true;
         let known = self.analyse(sql, values).await;
-        let known = Arc::new(self.settle(known)?);
+        let known = Arc::new(self.finish_call(known)?);
         self.statements.put(known.clone());
         Ok(known)
     }
@@ -275,12 +275,12 @@ impl ConnectionState {
             Either::Left(result) => result.into_inner(),
             Either::Right(mut rest) => watch.run(Pin::new(&mut rest)).await,
         };
-        let execution = self.settle(started)?;
+        let execution = self.finish_call(started)?;
         if execution.is_copy() {
             return Err(self.refuse_copy(execution).await);
         }
         if execution.columns().is_none() {
-            self.note(execution.tag());
+            self.note_command_tag(execution.tag());
         }
         Ok(execution)
     }
@@ -293,11 +293,11 @@ impl ConnectionState {
         let wanted = numbered.as_ref().map_or(source, |numbered| StatementSource::text(&numbered.sql));
         let values = &mut arguments.values;
         match self.statements.get(wanted, values, &self.session) {
-            Some(known) => self.start_known(known, values),
+            Some(known) => self.start_cached(known, values),
             None => Either::Right(Box::pin(async move {
                 let sql = numbered.as_ref().map_or(source.sql, |numbered| &numbered.sql);
-                let known = self.prepare_anew(sql, values).await?;
-                self.start_known(known, values).await
+                let known = self.prepare_uncached(sql, values).await?;
+                self.start_cached(known, values).await
             })),
         }
     }
@@ -305,15 +305,15 @@ impl ConnectionState {
     /// Puts named arguments in the order of their numbers, and returns the text with those.
     fn number_arguments(&mut self, sql: &str, arguments: &mut Arguments) -> Result<Option<Arc<NumberedSql>>> {
         let Some(names) = arguments.names.take() else { return Ok(None) };
-        let numbered = self.statements.numbered(sql);
-        arguments.values = numbered.arrange(&names, std::mem::take(&mut arguments.values))?;
+        let numbered = self.statements.numbered_sql(sql);
+        arguments.values = numbered.order_named_values(&names, std::mem::take(&mut arguments.values))?;
         Ok(Some(numbered))
     }
 
-    fn start_known<'s>(&'s mut self, known: Arc<CachedStatement>, values: &'s mut [Value]) -> StartedStatement<'s> {
+    fn start_cached<'s>(&'s mut self, known: Arc<CachedStatement>, values: &'s mut [Value]) -> StartedStatement<'s> {
         let prepared = &self.current.insert(known).prepared;
         if let Err(error) =
-            params::fit(values, &prepared.param_types, &prepared.parameters, || self.session.type_context())
+            params::coerce_params(values, &prepared.param_types, &prepared.parameters, || self.session.type_context())
         {
             return Either::Left(ready(Err(error)));
         }
@@ -327,9 +327,9 @@ impl ConnectionState {
         match execution.take_copy_in() {
             Some(copy) => {
                 self.session.copy_abort(copy).await;
-                no_copy()
+                copy_not_allowed_error()
             }
-            None => self.close(execution).await.err().unwrap_or_else(no_copy),
+            None => self.close(execution).await.err().unwrap_or_else(copy_not_allowed_error),
         }
     }
 
@@ -337,7 +337,7 @@ impl ConnectionState {
     pub(super) async fn fetch(&mut self, execution: &mut Execution, max_rows: usize) -> Result<crate::session::Fetch> {
         self.busy = true;
         let fetched = self.session.fetch(execution, max_rows).await;
-        self.settle(fetched)
+        self.finish_call(fetched)
     }
 
     /// Runs a statement to its end, and leaves its result in `buffers`.
@@ -361,7 +361,7 @@ impl ConnectionState {
         let prepared = self.prepare(sql).await?;
         self.busy = true;
         let executed = self.session.start_statement(&prepared, &[], ExecuteMode::Autocommit).await;
-        self.settle(executed).map(drop)
+        self.finish_call(executed).map(drop)
     }
 
     /// Takes the result of an execution that is over.
@@ -394,16 +394,16 @@ impl ConnectionState {
     }
 
     /// Runs a text with any number of statements, and discards their results.
-    pub(super) async fn batch(&mut self, sql: &str) -> Result<()> {
-        let mut sink = Discard::default();
+    pub(super) async fn run_batch(&mut self, sql: &str) -> Result<()> {
+        let mut sink = DiscardingSink::default();
         self.busy = true;
         let outcome = self.session.simple(sql, &mut sink).await;
-        let outcome = self.settle(outcome);
-        self.absorb(sink);
+        let outcome = self.finish_call(outcome);
+        self.absorb_tags_and_notices(sink);
         match outcome? {
             Some(copy) => {
                 self.session.copy_abort(copy).await;
-                Err(no_copy())
+                Err(copy_not_allowed_error())
             }
             None => Ok(()),
         }
@@ -413,23 +413,23 @@ impl ConnectionState {
     pub(super) async fn close(&mut self, execution: Execution) -> Result<()> {
         self.busy = true;
         let closed = self.session.close(execution).await;
-        self.settle(closed)
+        self.finish_call(closed)
     }
 
     /// Takes the pending notices.
-    pub(super) fn notices(&mut self) -> Vec<Notice> {
+    pub(super) fn take_notices(&mut self) -> Vec<Notice> {
         let mut notices = std::mem::take(&mut self.notices);
         notices.append(&mut self.session.notices());
         notices
     }
 
     /// Takes over the tags and notices that the statements of a text left in their sink.
-    fn absorb(&mut self, mut sink: Discard) {
+    fn absorb_tags_and_notices(&mut self, mut sink: DiscardingSink) {
         for tag in &sink.tags {
-            self.note(tag);
+            self.note_command_tag(tag);
         }
         self.notices.append(&mut sink.notices);
-        self.notices.drain(..self.notices.len().saturating_sub(KEEP_NOTICES));
+        self.notices.drain(..self.notices.len().saturating_sub(MAX_BUFFERED_NOTICES));
     }
 
     pub(super) fn text_context(&self, execution: &Execution) -> TextContext {
@@ -441,7 +441,7 @@ impl ConnectionState {
         depends.then(|| Arc::new(self.session.type_context()))
     }
 
-    fn note(&mut self, tag: &CommandTag) {
+    fn note_command_tag(&mut self, tag: &CommandTag) {
         self.touched |= matches!(
             tag.verb.as_ref(),
             "SET" | "RESET" | "PREPARE" | "DEALLOCATE" | "DEALLOCATE ALL" | "DISCARD ALL" | "LISTEN" | "DECLARE CURSOR"
@@ -449,20 +449,20 @@ impl ConnectionState {
     }
 }
 
-fn no_copy() -> Error {
+fn copy_not_allowed_error() -> Error {
     let hint = "Use copy_in or copy_out.";
     Error::unsupported("this call has no place for the data of a COPY", hint)
 }
 
 /// Drops rows; keeps tags and notices.
 #[derive(Default)]
-struct Discard {
+struct DiscardingSink {
     tags: Vec<CommandTag>,
     notices: Vec<Notice>,
 }
 
 #[async_trait]
-impl ResultSink for Discard {
+impl ResultSink for DiscardingSink {
     async fn columns(&mut self, _columns: &Arc<[ColumnDesc]>, _context: &TypeContext) -> Result<()> {
         Ok(())
     }
@@ -481,11 +481,11 @@ impl ResultSink for Discard {
     }
 
     async fn copy_out(&mut self, _format: CopyFormat, _columns: usize) -> Result<()> {
-        Err(no_copy())
+        Err(copy_not_allowed_error())
     }
 
     async fn copy_data(&mut self, _rows: CopyRows) -> Result<()> {
-        Err(no_copy())
+        Err(copy_not_allowed_error())
     }
 
     async fn notice(&mut self, notice: &Notice) -> Result<()> {

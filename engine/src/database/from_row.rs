@@ -1,7 +1,7 @@
 //! Rows to Rust types: tuples, scalars, and structs by `#[derive(FromRow)]`.
 
 use super::from_value::FromValue;
-use super::row::{ColumnIndex, Fields, Row, no_column};
+use super::row::{ColumnIndex, Fields, Row, no_column_error};
 use crate::error::{Error, ErrorKind, Result};
 use crate::session::ColumnDesc;
 use smallvec::SmallVec;
@@ -16,7 +16,7 @@ impl ColumnMap {
     /// # Errors
     /// [`ErrorKind::Decode`] if one is missing.
     pub fn by_name(columns: &[ColumnDesc], names: &[&str]) -> Result<ColumnMap> {
-        let find = |name: &&str| name.position(columns).ok_or_else(|| no_column(&name.shown(), columns));
+        let find = |name: &&str| name.position(columns).ok_or_else(|| no_column_error(&name.shown(), columns));
         names.iter().map(find).collect::<Result<_>>().map(ColumnMap)
     }
 

@@ -106,7 +106,7 @@ macro_rules! integers {
 
             #[inline]
             fn from_value(value: Value) -> Option<$rust> {
-                $rust::try_from(integer(&value)?).ok()
+                $rust::try_from(as_exact_integer(&value)?).ok()
             }
         }
     )* };
@@ -118,7 +118,7 @@ impl FromValue for u8 {
     const NAME: &'static str = "u8";
 
     fn from_value(value: Value) -> Option<u8> {
-        u8::try_from(integer(&value)?).ok()
+        u8::try_from(as_exact_integer(&value)?).ok()
     }
 
     fn vec_from_bytea(bytes: &[u8]) -> Option<Vec<u8>> {
@@ -128,14 +128,14 @@ impl FromValue for u8 {
 
 /// The value as an integer, if it is exactly one.
 #[inline]
-fn integer(value: &Value) -> Option<i128> {
+fn as_exact_integer(value: &Value) -> Option<i128> {
     match value {
-        Value::Numeric(number) => whole(number),
+        Value::Numeric(number) => numeric_as_integer(number),
         other => other.as_i64().map(i128::from),
     }
 }
 
-fn whole(number: &Numeric) -> Option<i128> {
+fn numeric_as_integer(number: &Numeric) -> Option<i128> {
     let text = number.to_string();
     let (digits, fraction) = text.split_once('.').unwrap_or((&text, ""));
     if fraction.bytes().all(|digit| digit == b'0') { digits.parse().ok() } else { None }
@@ -160,7 +160,7 @@ impl FromValue for f32 {
     }
 
     fn vec_from_text(text: &str) -> Option<Vec<f32>> {
-        quorate_types::named::base::vector::singles(text).ok()
+        quorate_types::named::base::vector::parse_f32_elements(text).ok()
     }
 }
 

@@ -59,7 +59,7 @@ impl Database {
     }
 
     /// A handle that owns its node (`owned`) or borrows it.
-    pub(super) fn on(node: &Node, owned: bool, user: String, database: String) -> Database {
+    pub(super) fn on_node(node: &Node, owned: bool, user: String, database: String) -> Database {
         Database { pool: Arc::new(ConnectionPool::new(node, owned, user, database)) }
     }
 
@@ -85,7 +85,7 @@ impl Database {
     /// ```
     #[must_use]
     pub fn as_role(&self, role: impl Into<String>) -> Database {
-        Database { pool: self.pool.of_role(role.into()) }
+        Database { pool: self.pool.for_role(role.into()) }
     }
 
     /// Begins a transaction with the default options; see [`Database::transaction`] for one that retries automatically.
@@ -101,7 +101,7 @@ impl Database {
     /// # Errors
     /// As [`Database::begin`].
     pub async fn begin_with(&self, options: &TxOptions) -> Result<Transaction> {
-        Transaction::begin(self.call().await?, options, 1).await
+        Transaction::begin(self.begin_call().await?, options, 1).await
     }
 
     /// Opens a dedicated session, whose calls share settings and prepared statements.
@@ -115,7 +115,7 @@ impl Database {
     /// The node underneath, if this handle opened one.
     #[must_use]
     pub fn node(&self) -> Option<Node> {
-        self.pool.node()
+        self.pool.owned_node()
     }
 
     /// The metrics of the node underneath, for the program's own monitoring.
@@ -123,7 +123,7 @@ impl Database {
     /// # Errors
     /// The database is closed.
     pub async fn metrics(&self) -> Result<crate::node::Metrics> {
-        Ok(self.pool.host()?.metrics().await)
+        Ok(self.pool.host_node()?.metrics().await)
     }
 
     /// Ends all use of the database and, if this handle opened it, stops its node: everything is on disk, and no thread,
@@ -135,7 +135,7 @@ impl Database {
         self.pool.close().await
     }
 
-    pub(super) async fn call(&self) -> Result<ConnectionCall> {
+    pub(super) async fn begin_call(&self) -> Result<ConnectionCall> {
         Ok(ConnectionCall { connection: self.pool.take().await?, home: Some(self.pool.clone()), in_transaction: false })
     }
 }

@@ -114,7 +114,7 @@ impl NumberedSql {
     }
 
     /// Puts named values in the order of their numbers. Each name of the text must be given once, and no other.
-    pub(super) fn arrange(&self, names: &[Cow<'static, str>], values: Vec<Value>) -> Result<Vec<Value>> {
+    pub(super) fn order_named_values(&self, names: &[Cow<'static, str>], values: Vec<Value>) -> Result<Vec<Value>> {
         let wrong = |message: String| Error::of_kind(ErrorKind::Params, message);
         if self.names.is_empty() {
             // A syntax error may be what hides the names.

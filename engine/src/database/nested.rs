@@ -22,7 +22,7 @@ use std::time::Duration;
 use tokio::task::futures::TaskLocalFuture;
 
 /// The pause between two checks of the locks.
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const LOCK_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Identifies a session among those of all databases of the process.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -31,11 +31,11 @@ pub(super) struct SessionId {
     process_id: i32,
 }
 
-type Sessions = SmallVec<[SessionId; 2]>;
+type SessionIds = SmallVec<[SessionId; 2]>;
 
 tokio::task_local! {
     /// The sessions of the transactions whose closures the running code is inside.
-    static ENCLOSING: Sessions;
+    static ENCLOSING_SESSIONS: SessionIds;
 }
 
 /// Watches the calls of one connection.
@@ -51,33 +51,34 @@ impl NestedCallDetector {
     }
 
     /// Runs the closure of this connection's transaction, both the call and the future that it returns.
-    pub(super) fn enclose<F: Future>(&self, closure: impl FnOnce() -> F) -> TaskLocalFuture<Sessions, F> {
-        let mut sessions = ENCLOSING.try_with(Sessions::clone).unwrap_or_default();
+    pub(super) fn run_enclosed<F: Future>(&self, closure: impl FnOnce() -> F) -> TaskLocalFuture<SessionIds, F> {
+        let mut sessions = ENCLOSING_SESSIONS.try_with(SessionIds::clone).unwrap_or_default();
         sessions.push(self.id);
-        let future = ENCLOSING.sync_scope(sessions.clone(), closure);
-        ENCLOSING.scope(sessions, future)
+        let future = ENCLOSING_SESSIONS.sync_scope(sessions.clone(), closure);
+        ENCLOSING_SESSIONS.scope(sessions, future)
     }
 
     /// Runs a call of this connection; cancels it if it waits for a transaction that encloses it.
     pub(super) async fn run<T>(&self, call: Pin<&mut impl Future<Output = Result<T>>>) -> Result<T> {
-        let others = |sessions: &Sessions| sessions.iter().copied().filter(|id| *id != self.id).collect();
-        let enclosing: Sessions = ENCLOSING.try_with(others).unwrap_or_default();
+        let others = |sessions: &SessionIds| sessions.iter().copied().filter(|id| *id != self.id).collect();
+        let enclosing: SessionIds = ENCLOSING_SESSIONS.try_with(others).unwrap_or_default();
         if enclosing.is_empty() {
             return call.await;
         }
-        match select(call, self.until_stuck(enclosing)).await {
+        match select(call, self.wait_for_self_deadlock(enclosing)).await {
             Either::Left((outcome, _)) => outcome,
             Either::Right(((), call)) => {
                 self.cancel.cancel();
-                call.await.map_err(|error| if error.is(SqlState::QUERY_CANCELED) { stuck() } else { error })
+                call.await
+                    .map_err(|error| if error.is(SqlState::QUERY_CANCELED) { self_deadlock_error() } else { error })
             }
         }
     }
 
     #[crate::boxed]
-    async fn until_stuck(&self, enclosing: Sessions) {
+    async fn wait_for_self_deadlock(&self, enclosing: SessionIds) {
         loop {
-            self.gateway.runtime.sleep(LOOK_EVERY).await;
+            self.gateway.runtime.sleep(LOCK_CHECK_INTERVAL).await;
             if self.waits_for(&enclosing).await {
                 return;
             }
@@ -118,7 +119,7 @@ fn blockers(locks: &[&LockEntry], waiter: Attempt) -> impl Iterator<Item = Attem
 }
 
 /// The error for such a call. Not 40P01: that would run the closure again, with the same result.
-fn stuck() -> Error {
+fn self_deadlock_error() -> Error {
     Error::new(SqlState::LOCK_NOT_AVAILABLE, "this call waits for a lock of the transaction whose closure makes it")
         .with_detail(
             "A call on the database is a separate transaction, and the lock is kept until the closure returns.",

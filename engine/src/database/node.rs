@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 /// The pause between two polls of the ranges.
-const REPLICA_POLL: Duration = Duration::from_millis(20);
+const REPLICA_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Options for starting a [`Node`]; created by [`Node::builder`] or [`Node::in_memory`].
 #[derive(Clone, Debug)]
@@ -53,7 +53,7 @@ impl Node {
     /// The database through this node. Closing the handle does not stop the node.
     #[must_use]
     pub fn db(&self) -> Database {
-        Database::on(self, false, "root".to_owned(), "postgres".to_owned())
+        Database::on_node(self, false, "root".to_owned(), "postgres".to_owned())
     }
 
     /// Waits until every range has `count` voting replicas, so that the cluster survives the loss of a minority of them. Of an even
@@ -72,7 +72,7 @@ impl Node {
             {
                 return Ok(());
             }
-            gateway.runtime.sleep(REPLICA_POLL).await;
+            gateway.runtime.sleep(REPLICA_POLL_INTERVAL).await;
         }
     }
 }
@@ -168,7 +168,7 @@ impl NodeBuilder {
                 .map_err(|error| Error::of_kind(ErrorKind::Config, format!("{error}")).with_source(error))?;
             options = options.joining(token);
         }
-        let budget = self.max_memory.map_or_else(|| MemoryBudget::of_options(&options), MemoryBudget::of);
+        let budget = self.max_memory.map_or_else(|| MemoryBudget::from_options(&options), MemoryBudget::of);
         let budget = budget.with(self.cache_bytes, self.query_memory, self.txn_memory);
         Node::start_real(options, budget, self.holds_version).await
     }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The pause between two checks that the database is not closed.
-const STILL_OPEN: Duration = Duration::from_millis(500);
+const CLOSED_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The notifications on some channels, from all nodes and in the order of their commits. Dropping it stops listening.
 pub struct Notifications {
@@ -75,7 +75,7 @@ impl Notifications {
             if let Some(notification) = self.inbox.take()? {
                 return Ok(notification);
             }
-            if self.runtime.timeout(STILL_OPEN, self.inbox.filled()).await.is_none() {
+            if self.runtime.timeout(CLOSED_CHECK_INTERVAL, self.inbox.wait_until_nonempty()).await.is_none() {
                 self.db.pool.gateway()?;
             }
         }

@@ -28,7 +28,7 @@ pub(super) struct StatementOutcome {
 impl StatementOutcome {
     /// Adds a batch, before the next is fetched or with `is_last`.
     pub(super) fn push(&mut self, mut rows: Vec<Row>, is_last: bool) {
-        let width = self.width();
+        let width = self.column_count();
         if is_last || width == 0 {
             return self.rows.append(&mut rows);
         }
@@ -50,7 +50,7 @@ impl StatementOutcome {
         }
     }
 
-    fn width(&self) -> usize {
+    fn column_count(&self) -> usize {
         self.columns.as_ref().map_or(0, |columns| columns.len())
     }
 
@@ -58,13 +58,13 @@ impl StatementOutcome {
         if let Some(rows) = &self.undecoded {
             return rows.count();
         }
-        self.rows.len() + self.earlier.iter().map(|values| values.len() / self.width()).sum::<usize>()
+        self.rows.len() + self.earlier.iter().map(|values| values.len() / self.column_count()).sum::<usize>()
     }
 
     /// Reads all rows as `T`.
     pub(super) fn all<T: FromRow>(&mut self) -> Result<Vec<T>> {
         let mut all = Vec::with_capacity(self.len());
-        self.each(|row| all.push(row))?;
+        self.for_each_row(|row| all.push(row))?;
         Ok(all)
     }
 
@@ -73,7 +73,7 @@ impl StatementOutcome {
         let mut only = None;
         match self.len() {
             0 if self.columns.is_some() => {}
-            0 | 1 => self.each(|row| only = Some(row))?,
+            0 | 1 => self.for_each_row(|row| only = Some(row))?,
             count => {
                 let message = format!("the query returned {count} rows, but one is wanted");
                 return Err(Error::of_kind(ErrorKind::TooManyRows, message));
@@ -87,8 +87,8 @@ impl StatementOutcome {
         self.optional()?.ok_or_else(|| Error::of_kind(ErrorKind::NoRows, "the query returned no rows"))
     }
 
-    fn each<T: FromRow>(&mut self, mut take: impl FnMut(T)) -> Result<()> {
-        let columns = self.columns.as_ref().ok_or_else(no_rows_at_all)?;
+    fn for_each_row<T: FromRow>(&mut self, mut take: impl FnMut(T)) -> Result<()> {
+        let columns = self.columns.as_ref().ok_or_else(no_result_set_error)?;
         let (map, context) = (T::resolve(columns)?, &self.context);
         if let Some(rows) = &self.undecoded {
             let mut reader = rows.reader();
@@ -110,6 +110,6 @@ impl StatementOutcome {
     }
 }
 
-fn no_rows_at_all() -> Error {
+fn no_result_set_error() -> Error {
     Error::of_kind(ErrorKind::NoRows, "the statement returns no rows; use execute")
 }

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 /// A connection keeps room for so many parameters between calls.
-const KEPT_VALUES: usize = 64;
+const MAX_RETAINED_PARAM_CAPACITY: usize = 64;
 
 /// The parameters of a statement: `()`, tuples of up to 16, arrays, slices, vectors, and [`params!`](crate::params) for names.
 ///
@@ -48,7 +48,7 @@ impl Arguments {
     pub(super) fn clear(&mut self) {
         self.names = None;
         self.values.clear();
-        self.values.shrink_to(KEPT_VALUES);
+        self.values.shrink_to(MAX_RETAINED_PARAM_CAPACITY);
     }
 }
 
@@ -108,7 +108,7 @@ tuples! {
 }
 
 /// Turns the given values into values of the types that a statement wants. `declared` are those types as the engine knows them.
-pub(super) fn fit(
+pub(super) fn coerce_params(
     values: &mut [Value],
     types: &[Type],
     declared: &[quorate_types::Type],
@@ -121,10 +121,10 @@ pub(super) fn fit(
     for (index, (value, ty)) in values.iter_mut().zip(types).enumerate() {
         // A vector is text outside the engine, but the session also makes one of an array.
         let is_vector = || declared.get(index).is_some_and(|ty| ty.vector_precision().is_some());
-        if !(is_exactly(value, ty) || matches!(value, Value::Array(_)) && is_vector()) {
-            *value = match widened(value, ty) {
+        if !(has_exact_type(value, ty) || matches!(value, Value::Array(_)) && is_vector()) {
+            *value = match widen_integer(value, ty) {
                 Some(wide) => wide,
-                None => fit_one(index, std::mem::take(value), ty, &context())?,
+                None => coerce_param(index, std::mem::take(value), ty, &context())?,
             };
         }
     }
@@ -132,7 +132,7 @@ pub(super) fn fit(
 }
 
 /// Whether the value already has exactly this type, so that no conversion needs to be looked up.
-fn is_exactly(value: &Value, ty: &Type) -> bool {
+fn has_exact_type(value: &Value, ty: &Type) -> bool {
     matches!(
         (value, ty),
         (Value::Null, _)
@@ -148,7 +148,7 @@ fn is_exactly(value: &Value, ty: &Type) -> bool {
 }
 
 /// An integer as one of a wider type, which needs nothing of the session.
-fn widened(value: &Value, ty: &Type) -> Option<Value> {
+fn widen_integer(value: &Value, ty: &Type) -> Option<Value> {
     match (value, ty) {
         (&Value::Int4(value), Type::Int8) => Some(Value::Int8(value.into())),
         (&Value::Int2(value), Type::Int4) => Some(Value::Int4(value.into())),
@@ -157,8 +157,8 @@ fn widened(value: &Value, ty: &Type) -> Option<Value> {
     }
 }
 
-fn fit_one(index: usize, value: Value, ty: &Type, context: &TypeContext) -> Result<Value> {
-    if let Some(wide) = widened(&value, ty) {
+fn coerce_param(index: usize, value: Value, ty: &Type, context: &TypeContext) -> Result<Value> {
+    if let Some(wide) = widen_integer(&value, ty) {
         return Ok(wide);
     }
     match (value, ty) {
@@ -166,16 +166,16 @@ fn fit_one(index: usize, value: Value, ty: &Type, context: &TypeContext) -> Resu
         (value @ (Value::Text(_) | Value::Record(_)), Type::Row(_)) => Ok(value),
         (Value::Text(text), ty) => Value::parse(&text, ty, context),
         (Value::Null, _) => Ok(Value::Null),
-        (Value::Array(array), Type::Array(element)) => fit_array(index, &array, element, context),
+        (Value::Array(array), Type::Array(element)) => coerce_array_param(index, &array, element, context),
         (Value::Bytea(bytes), Type::Array(element)) if element.is_number() => {
             let numbers = Array::new(Type::Int2, bytes.iter().map(IntoValue::into_value).collect());
-            fit_array(index, &numbers, element, context)
+            coerce_array_param(index, &numbers, element, context)
         }
         (value, ty) => {
             check_range(&value)?;
             let from = value.natural_type();
             if !can_cast(&from, ty, CastKind::Assignment) {
-                return Err(misfit(index, &from, ty));
+                return Err(param_type_error(index, &from, ty));
             }
             cast(&value, &from, ty, CastKind::Assignment, context)
         }
@@ -183,13 +183,13 @@ fn fit_one(index: usize, value: Value, ty: &Type, context: &TypeContext) -> Resu
 }
 
 /// Fits each element as a parameter of its own. Vectors of vectors become arrays of several dimensions.
-fn fit_array(index: usize, array: &Array, element: &Type, context: &TypeContext) -> Result<Value> {
+fn coerce_array_param(index: usize, array: &Array, element: &Type, context: &TypeContext) -> Result<Value> {
     let fitted = if matches!(array.element_type(), Type::Array(_)) {
         let row = Type::array_of(element.clone());
-        let rows = array.values().iter().map(|value| fit_one(index, value.clone(), &row, context));
+        let rows = array.values().iter().map(|value| coerce_param(index, value.clone(), &row, context));
         Array::from_rows(element.clone(), &rows.collect::<Result<Vec<_>>>()?)?
     } else {
-        array.map(element.clone(), |value| fit_one(index, value.clone(), element, context))?
+        array.map(element.clone(), |value| coerce_param(index, value.clone(), element, context))?
     };
     Ok(Value::Array(Arc::new(fitted)))
 }
@@ -207,7 +207,7 @@ fn check_range(value: &Value) -> Result<()> {
     }
 }
 
-fn misfit(index: usize, from: &Type, to: &Type) -> Error {
+fn param_type_error(index: usize, from: &Type, to: &Type) -> Error {
     let message = format!("parameter ${} is of type {}, but {} is wanted", index + 1, from.sql_name(), to.sql_name());
     Error::of_kind(ErrorKind::Params, message)
 }
@@ -218,7 +218,8 @@ mod tests {
 
     fn fitted(value: impl IntoValue, ty: Type) -> std::result::Result<String, String> {
         let mut values = [value.into_value()];
-        fit(&mut values, std::slice::from_ref(&ty), &[], TypeContext::default).map_err(|error| error.to_string())?;
+        coerce_params(&mut values, std::slice::from_ref(&ty), &[], TypeContext::default)
+            .map_err(|error| error.to_string())?;
         let mut text = String::new();
         values[0].write_text(&ty, &TypeContext::default(), &mut text);
         Ok(text)
@@ -242,7 +243,7 @@ mod tests {
             Err("ERROR 22P02: invalid input syntax for type integer: \"x\"".to_owned())
         );
         assert_eq!(fitted(true, Type::Int8), Err("parameter $1 is of type boolean, but bigint is wanted".to_owned()));
-        let error = fit(&mut [], &[Type::Int4], &[], TypeContext::default).unwrap_err();
+        let error = coerce_params(&mut [], &[Type::Int4], &[], TypeContext::default).unwrap_err();
         assert_eq!(error.message(), "the statement has 1 parameters, but 0 were given");
         assert_eq!(error.kind(), ErrorKind::Params);
     }

@@ -9,7 +9,7 @@ use quorate_net::runtime::Runtime;
 use std::sync::{Arc, Weak};
 
 /// Maximum number of idle connections that are kept.
-const KEEP_LINES: usize = 64;
+const MAX_IDLE_CONNECTIONS: usize = 64;
 
 /// The state that all clones of a [`super::Database`] share.
 pub(super) struct ConnectionPool {
@@ -17,11 +17,11 @@ pub(super) struct ConnectionPool {
     user: String,
     database: String,
     /// Held for moments only.
-    state: Mutex<State>,
+    state: Mutex<PoolState>,
 }
 
 #[derive(Default)]
-struct State {
+struct PoolState {
     /// Gone once the database is closed.
     gateway: Option<Arc<Gateway>>,
     /// The node, if it belongs to this database.
@@ -39,18 +39,22 @@ impl ConnectionPool {
         let gateway = node.gateway();
         let runtime = gateway.runtime.clone();
         let (host, node) = (Some(node.clone()), owned.then(|| node.clone()));
-        let state = Mutex::new(State { gateway: Some(gateway), node, host, ..State::default() });
+        let state = Mutex::new(PoolState { gateway: Some(gateway), node, host, ..PoolState::default() });
         ConnectionPool { runtime, user, database, state }
     }
 
     /// A pool for another role on the same node, which it does not own.
-    pub(super) fn of_role(&self, user: String) -> Arc<ConnectionPool> {
+    pub(super) fn for_role(&self, user: String) -> Arc<ConnectionPool> {
         let mut state = self.state.lock();
         let pool = Arc::new(ConnectionPool {
             runtime: self.runtime.clone(),
             user,
             database: self.database.clone(),
-            state: Mutex::new(State { gateway: state.gateway.clone(), host: state.host.clone(), ..State::default() }),
+            state: Mutex::new(PoolState {
+                gateway: state.gateway.clone(),
+                host: state.host.clone(),
+                ..PoolState::default()
+            }),
         });
         state.of_roles.retain(|pool| pool.strong_count() > 0);
         state.of_roles.push(Arc::downgrade(&pool));
@@ -82,16 +86,16 @@ impl ConnectionPool {
 
     /// The gateway from which this database's sessions are made.
     pub(super) fn gateway(&self) -> Result<Arc<Gateway>> {
-        self.state.lock().gateway.clone().ok_or_else(closed)
+        self.state.lock().gateway.clone().ok_or_else(database_closed_error)
     }
 
     /// Takes a connection back if it is clean; otherwise drops it, which rolls back its transaction.
-    pub(super) fn give_back(&self, mut connection: Arc<Connection>) {
+    pub(super) fn return_connection(&self, mut connection: Arc<Connection>) {
         if !Arc::get_mut(&mut connection).is_some_and(Connection::recycle) {
             return;
         }
         let mut state = self.state.lock();
-        if state.gateway.is_some() && state.idle.len() < KEEP_LINES {
+        if state.gateway.is_some() && state.idle.len() < MAX_IDLE_CONNECTIONS {
             state.idle.push(connection);
         }
     }
@@ -117,16 +121,16 @@ impl ConnectionPool {
     }
 
     /// The node that the database runs on.
-    pub(super) fn host(&self) -> Result<Node> {
-        self.state.lock().host.clone().ok_or_else(closed)
+    pub(super) fn host_node(&self) -> Result<Node> {
+        self.state.lock().host.clone().ok_or_else(database_closed_error)
     }
 
     /// The node that the database owns.
-    pub(super) fn node(&self) -> Option<Node> {
+    pub(super) fn owned_node(&self) -> Option<Node> {
         self.state.lock().node.clone()
     }
 }
 
-fn closed() -> Error {
+fn database_closed_error() -> Error {
     Error::of_kind(ErrorKind::Closed, "the database is closed")
 }

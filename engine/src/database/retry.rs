@@ -14,7 +14,7 @@
 //! never are, and its error is returned to the caller only after those reads are confirmed. The exception is a call
 //! that the closure dropped halfway, after which its session answers nothing.
 //!
-//! If a commit's outcome is unknown, the deciding ranges are asked by its token until they answer, for [`RESOLVE_TIMEOUT`] at
+//! If a commit's outcome is unknown, the deciding ranges are asked by its token until they answer, for [`COMMIT_RESOLVE_TIMEOUT`] at
 //! most. A committed attempt is done; an aborted one is run again.
 
 use super::handle::Database;
@@ -26,12 +26,12 @@ use quorate_txn::{CommitToken, Error as TxnError, TxnStatus};
 use std::sync::Arc;
 use std::time::Duration;
 
-const BACKOFF: Backoff = Backoff::new(Duration::from_millis(1), MAX_PAUSE);
-const MAX_PAUSE: Duration = Duration::from_millis(100);
+const RETRY_BACKOFF: Backoff = Backoff::new(Duration::from_millis(1), MAX_RETRY_PAUSE);
+const MAX_RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// How long the unknown outcome of a commit is looked up.
-const RESOLVE_TIMEOUT: Duration = Duration::from_secs(20);
+const COMMIT_RESOLVE_TIMEOUT: Duration = Duration::from_secs(20);
 /// The number of retries that is worth a warning.
-const MANY_ATTEMPTS: u32 = 5;
+const RETRY_WARNING_THRESHOLD: u32 = 5;
 
 /// An async closure whose future has a name, so that it can be required to be `Send`. Implemented for all closures that
 /// return futures; there is no need to implement it.
@@ -143,7 +143,7 @@ impl TxOptions {
         }
     }
 
-    fn retries(&self, error: &Error) -> bool {
+    fn should_retry(&self, error: &Error) -> bool {
         error.is_retryable() || self.idempotent && error.is_ambiguous()
     }
 }
@@ -207,16 +207,19 @@ impl Database {
         let until = runtime.now() + options.deadline;
         let mut attempt = 1;
         loop {
-            let (error, kept) = match self.attempt(&options, attempt, &f).await {
+            let (error, kept) = match self.run_attempt(&options, attempt, &f).await {
                 Ok(value) => return Ok(value),
                 Err((error, kept)) => (error.with_attempts(attempt), kept),
             };
-            let pause = BACKOFF.after(attempt - 1).full_jitter(runtime.random_u64());
-            if kept || !options.retries(&error) || attempt >= options.max_attempts || late(runtime.now(), pause, until)
+            let pause = RETRY_BACKOFF.after_failures(attempt - 1).full_jitter(runtime.random_u64());
+            if kept
+                || !options.should_retry(&error)
+                || attempt >= options.max_attempts
+                || would_miss_deadline(runtime.now(), pause, until)
             {
                 return Err(error);
             }
-            tell(&options, &error, attempt);
+            report_retry(&options, &error, attempt);
             runtime.sleep(pause).await;
             attempt += 1;
         }
@@ -224,23 +227,23 @@ impl Database {
 
     /// Runs one attempt. If a retryable failure kept it from committing, that is its error. The flag beside the error
     /// says whether the closure has committed by itself.
-    async fn attempt<T, F>(&self, options: &TxOptions, attempt: u32, f: &F) -> Result<T, (Error, bool)>
+    async fn run_attempt<T, F>(&self, options: &TxOptions, attempt: u32, f: &F) -> Result<T, (Error, bool)>
     where
         for<'r> F: AsyncFn(&'r Transaction) -> Result<T> + AsyncFunc<&'r Transaction, Result<T>, Fut: Send>,
     {
         let tx = self.begin_speculative(options, attempt).await.map_err(|error| (error, false))?;
         let inside = &tx;
-        match tx.watch().enclose(move || call(f, inside)).await {
+        match tx.nested_call_detector().run_enclosed(move || call_closure(f, inside)).await {
             Ok(value) => {
                 let ended = match tx.commit().await {
-                    Err(error) if error.is_ambiguous() => self.resolve(error).await,
+                    Err(error) if error.is_ambiguous() => self.resolve_ambiguous_commit(error).await,
                     ended => ended,
                 };
                 ended.map(|()| value).map_err(|error| (error, false))
             }
             Err(error) => {
-                let error = tx.confirm().await.err().unwrap_or(error);
-                let (cause, kept) = (tx.decisive_failure().await, tx.is_kept().await);
+                let error = tx.confirm_speculative_reads().await.err().unwrap_or(error);
+                let (cause, kept) = (tx.retryable_or_ambiguous_error().await, tx.is_committed_or_prepared().await);
                 if let Err(rollback) = tx.rollback().await {
                     tracing::debug!(%rollback, "a failed transaction was dropped instead of rolled back");
                 }
@@ -251,8 +254,8 @@ impl Database {
     }
 
     async fn begin_speculative(&self, options: &TxOptions, attempt: u32) -> Result<Transaction> {
-        let tx = Transaction::begin(self.call().await?, options, attempt).await?;
-        tx.speculate().await?;
+        let tx = Transaction::begin(self.begin_call().await?, options, attempt).await?;
+        tx.allow_speculative_reads().await?;
         Ok(tx)
     }
 }
@@ -260,11 +263,11 @@ impl Database {
 impl Database {
     /// Finds out how a commit ended. If that is not possible, the error is still ambiguous.
     #[crate::boxed]
-    async fn resolve(&self, unknown: Error) -> Result<()> {
+    async fn resolve_ambiguous_commit(&self, unknown: Error) -> Result<()> {
         let Some(Ok(token)) = unknown.txn_token().map(str::parse::<CommitToken>) else { return Err(unknown) };
         // A database that was closed meanwhile cannot be asked.
         let (Ok(gateway), runtime) = (self.pool.gateway(), &self.pool.runtime) else { return Err(unknown) };
-        let until = runtime.now() + RESOLVE_TIMEOUT;
+        let until = runtime.now() + COMMIT_RESOLVE_TIMEOUT;
         loop {
             match gateway.client.status(&token).await {
                 Ok(TxnStatus::Committed(_)) => return Ok(()),
@@ -272,7 +275,7 @@ impl Database {
                     let message = "the transaction was aborted while its commit was under way";
                     return Err(Error::new(SqlState::SERIALIZATION_FAILURE, message).with_source(unknown));
                 }
-                Err(TxnError::Ambiguous) if runtime.now() < until => runtime.sleep(MAX_PAUSE).await,
+                Err(TxnError::Ambiguous) if runtime.now() < until => runtime.sleep(MAX_RETRY_PAUSE).await,
                 Ok(TxnStatus::Expired) | Err(_) => return Err(unknown),
             }
         }
@@ -280,19 +283,19 @@ impl Database {
 }
 
 /// Calls through [`AsyncFunc`], whose future is known to be `Send`.
-fn call<'r, T, F>(f: &F, tx: &'r Transaction) -> <F as AsyncFunc<&'r Transaction, Result<T>>>::Fut
+fn call_closure<'r, T, F>(f: &F, tx: &'r Transaction) -> <F as AsyncFunc<&'r Transaction, Result<T>>>::Fut
 where
     F: AsyncFunc<&'r Transaction, Result<T>>,
 {
     f(tx)
 }
 
-fn late(now: Instant, pause: Duration, until: Instant) -> bool {
+fn would_miss_deadline(now: Instant, pause: Duration, until: Instant) -> bool {
     now + pause >= until
 }
 
-fn tell(options: &TxOptions, error: &Error, attempt: u32) {
-    if attempt > MANY_ATTEMPTS {
+fn report_retry(options: &TxOptions, error: &Error, attempt: u32) {
+    if attempt > RETRY_WARNING_THRESHOLD {
         tracing::warn!(attempt, %error, "a transaction is run again, and was many times before");
     } else {
         tracing::debug!(attempt, %error, "a transaction is run again");
@@ -311,11 +314,11 @@ mod tests {
         let db = Database::in_memory().await.unwrap();
         let [committed, never] = crate::database::tests::tokens(&db).await;
         let unknown = || Error::new(SqlState::STATEMENT_COMPLETION_UNKNOWN, "the outcome of the commit is unknown");
-        assert!(db.resolve(unknown().with_txn_token(committed)).await.is_ok());
-        let aborted = db.resolve(unknown().with_txn_token(never)).await.unwrap_err();
-        assert!(TxOptions::default().retries(&aborted) && !aborted.is_ambiguous(), "{aborted:?}");
-        let stays = db.resolve(unknown()).await.unwrap_err();
-        assert!(stays.is_ambiguous() && !TxOptions::default().retries(&stays), "{stays:?}");
+        assert!(db.resolve_ambiguous_commit(unknown().with_txn_token(committed)).await.is_ok());
+        let aborted = db.resolve_ambiguous_commit(unknown().with_txn_token(never)).await.unwrap_err();
+        assert!(TxOptions::default().should_retry(&aborted) && !aborted.is_ambiguous(), "{aborted:?}");
+        let stays = db.resolve_ambiguous_commit(unknown()).await.unwrap_err();
+        assert!(stays.is_ambiguous() && !TxOptions::default().should_retry(&stays), "{stays:?}");
         db.close().await.unwrap();
     }
 }

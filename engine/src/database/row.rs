@@ -64,7 +64,7 @@ impl Row {
     /// # Errors
     /// [`ErrorKind::Decode`] if there is no such column or its value is not a `T`.
     pub fn get<T: FromValue>(&self, index: impl ColumnIndex) -> Result<T> {
-        let at = find(&index, &self.columns, self.values.len())?;
+        let at = find_column(&index, &self.columns, self.values.len())?;
         decode(&self.values[at], &self.columns[at], self.context.as_deref())
     }
 
@@ -100,12 +100,12 @@ impl Row {
 #[derive(Debug)]
 pub struct Fields<'a> {
     columns: &'a Arc<[ColumnDesc]>,
-    source: Source<'a>,
+    source: FieldSource<'a>,
     context: &'a TextContext,
 }
 
 #[derive(Debug)]
-enum Source<'a> {
+enum FieldSource<'a> {
     Values(&'a mut Vec<Value>),
     Stored(&'a RowReader<'a>),
 }
@@ -117,7 +117,7 @@ impl<'a> Fields<'a> {
         values: &'a mut Vec<Value>,
         context: &'a TextContext,
     ) -> Fields<'a> {
-        Fields { columns, source: Source::Values(values), context }
+        Fields { columns, source: FieldSource::Values(values), context }
     }
 
     /// The row at which a reader stands.
@@ -127,7 +127,7 @@ impl<'a> Fields<'a> {
         reader: &'a RowReader<'a>,
         context: &'a TextContext,
     ) -> Fields<'a> {
-        Fields { columns, source: Source::Stored(reader), context }
+        Fields { columns, source: FieldSource::Stored(reader), context }
     }
 
     /// As [`Row::take`].
@@ -138,19 +138,21 @@ impl<'a> Fields<'a> {
     pub fn take<T: FromValue>(&mut self, index: impl ColumnIndex) -> Result<T> {
         let (columns, context) = (&self.columns[..], self.context.as_deref());
         match &mut self.source {
-            Source::Values(values) => {
-                let at = find(&index, columns, values.len())?;
+            FieldSource::Values(values) => {
+                let at = find_column(&index, columns, values.len())?;
                 decode(&std::mem::take(&mut values[at]), &columns[at], context)
             }
-            Source::Stored(reader) => {
-                let at = find(&index, columns, columns.len())?;
+            FieldSource::Stored(reader) => {
+                let at = find_column(&index, columns, columns.len())?;
                 let read = match reader.cell(at)? {
                     UndecodedCell::Text(text) => T::from_text(text, &columns[at].ty, context),
                     UndecodedCell::Value(value) => T::from_column(value, &columns[at].ty, context),
                 };
                 match read {
                     Some(read) => Ok(read),
-                    None => Err(misfit(&reader.cell(at)?.into(), &columns[at], context, &T::full_type_name())),
+                    None => {
+                        Err(column_type_error(&reader.cell(at)?.into(), &columns[at], context, &T::full_type_name()))
+                    }
                 }
             }
         }
@@ -158,8 +160,8 @@ impl<'a> Fields<'a> {
 
     pub(super) fn into_row(self) -> Result<Row> {
         let values = match self.source {
-            Source::Values(values) => std::mem::take(values),
-            Source::Stored(reader) => {
+            FieldSource::Values(values) => std::mem::take(values),
+            FieldSource::Stored(reader) => {
                 (0..self.columns.len()).map(|at| reader.cell(at).map(Value::from)).collect::<Result<_>>()?
             }
         };
@@ -168,19 +170,19 @@ impl<'a> Fields<'a> {
 }
 
 #[inline]
-fn find(index: &impl ColumnIndex, columns: &[ColumnDesc], width: usize) -> Result<usize> {
-    index.position(columns).filter(|at| *at < width).ok_or_else(|| no_column(&index.shown(), columns))
+fn find_column(index: &impl ColumnIndex, columns: &[ColumnDesc], width: usize) -> Result<usize> {
+    index.position(columns).filter(|at| *at < width).ok_or_else(|| no_column_error(&index.shown(), columns))
 }
 
 #[inline]
 fn decode<T: FromValue>(value: &Value, column: &ColumnDesc, context: Option<&TypeContext>) -> Result<T> {
     // The error shows the value. Its clone shares what it has on the heap.
     T::from_column(value.clone(), &column.ty, context)
-        .ok_or_else(|| misfit(value, column, context, &T::full_type_name()))
+        .ok_or_else(|| column_type_error(value, column, context, &T::full_type_name()))
 }
 
 #[cold]
-fn misfit(value: &Value, column: &ColumnDesc, context: Option<&TypeContext>, wanted: &str) -> Error {
+fn column_type_error(value: &Value, column: &ColumnDesc, context: Option<&TypeContext>, wanted: &str) -> Error {
     let shown = describe(value.is_null(), &column.ty);
     let message = format!("column \"{}\" is {shown}, which is no {wanted}", column.name);
     let error = Error::of_kind(ErrorKind::Decode, message).with_column(&*column.name);
@@ -191,7 +193,7 @@ fn misfit(value: &Value, column: &ColumnDesc, context: Option<&TypeContext>, wan
 }
 
 /// The error for a column that the result does not have.
-pub(super) fn no_column(shown: &str, columns: &[ColumnDesc]) -> Error {
+pub(super) fn no_column_error(shown: &str, columns: &[ColumnDesc]) -> Error {
     let names: Vec<&str> = columns.iter().map(|column| &*column.name).collect();
     Error::of_kind(ErrorKind::Decode, format!("the result has no column {shown}"))
         .with_detail(format!("Its columns are: {}.", names.join(", ")))

@@ -31,12 +31,12 @@ pub struct Rows<T = Row> {
     context: TextContext,
     batch: std::vec::IntoIter<Vec<Value>>,
     /// `None` once the last row was fetched or the query failed.
-    rest: Option<Rest>,
+    rest: Option<UnfetchedRows>,
     row: PhantomData<fn() -> T>,
 }
 
 /// The part of the result that is not fetched yet.
-struct Rest {
+struct UnfetchedRows {
     call: ConnectionCall,
     execution: Execution,
 }
@@ -49,7 +49,7 @@ impl<T: FromRow> Rows<T> {
             context,
             map: ColumnMap::default(),
             batch: Vec::new().into_iter(),
-            rest: Some(Rest { call, execution }),
+            rest: Some(UnfetchedRows { call, execution }),
             row: PhantomData,
         };
         rows.map = T::resolve(&rows.columns)?;
@@ -102,7 +102,7 @@ impl<T> Rows<T> {
 
 impl<T> Drop for Rows<T> {
     fn drop(&mut self) {
-        if let Some(Rest { call, execution }) = self.rest.take() {
+        if let Some(UnfetchedRows { call, execution }) = self.rest.take() {
             match call.home {
                 Some(_) => drop(execution),
                 None => call.connection.abandon(execution),

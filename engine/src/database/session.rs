@@ -33,7 +33,7 @@ impl Session {
     /// # Errors
     /// A call was cancelled halfway.
     pub async fn notices(&self) -> Result<Vec<Notice>> {
-        Ok(self.connection.lock().await?.notices())
+        Ok(self.connection.lock().await?.take_notices())
     }
 
     /// The state of the session's transaction.
@@ -48,7 +48,7 @@ impl Session {
         Ok(self.connection.lock().await?.inbox())
     }
 
-    async fn call(&self) -> Result<ConnectionCall> {
+    async fn begin_call(&self) -> Result<ConnectionCall> {
         Ok(ConnectionCall { connection: self.connection.clone(), home: None, in_transaction: false })
     }
 }

@@ -10,7 +10,7 @@
 //! Invariant: only the session knows whether the transaction is open, failed or over; no copy of that state is kept
 //! here.
 
-use super::call::{ConnectionCall, ended, statement_methods};
+use super::call::{ConnectionCall, statement_methods, transaction_ended_error};
 use super::from_row::FromRow;
 use super::nested::NestedCallDetector;
 use super::outcome::StatementOutcome;
@@ -26,11 +26,11 @@ use crate::session::TransactionStatus;
 pub struct Transaction {
     call: ConnectionCall,
     attempt: u32,
-    guard: Guard,
+    guard: OpenTransactionGuard,
 }
 
 /// Warns of a transaction that is dropped while it is open.
-struct Guard {
+struct OpenTransactionGuard {
     over: bool,
 }
 
@@ -38,18 +38,18 @@ impl Transaction {
     #[crate::boxed]
     pub(super) async fn begin(call: ConnectionCall, options: &TxOptions, attempt: u32) -> Result<Transaction> {
         call.connection.lock().await?.command(options.begin_statement()).await?;
-        Ok(Transaction { call, attempt, guard: Guard { over: false } })
+        Ok(Transaction { call, attempt, guard: OpenTransactionGuard { over: false } })
     }
 
-    pub(super) fn watch(&self) -> &NestedCallDetector {
+    pub(super) fn nested_call_detector(&self) -> &NestedCallDetector {
         &self.call.connection.watch
     }
 
     /// A second handle for statements; ending the transaction is left to the first.
     #[cfg(feature = "blocking")]
-    pub(super) fn share(&self) -> Transaction {
+    pub(super) fn second_handle(&self) -> Transaction {
         let call = ConnectionCall { connection: self.call.connection.clone(), home: None, in_transaction: true };
-        Transaction { call, attempt: self.attempt, guard: Guard { over: true } }
+        Transaction { call, attempt: self.attempt, guard: OpenTransactionGuard { over: true } }
     }
 
     /// The number of this attempt of the closure, from 1.
@@ -85,15 +85,15 @@ impl Transaction {
     async fn try_rollback(&self) -> Result<()> {
         let mut inner = self.call.connection.lock().await?;
         match inner.status() {
-            TransactionStatus::Idle if inner.has_kept_block() => Err(ended()),
+            TransactionStatus::Idle if inner.has_kept_block() => Err(transaction_ended_error()),
             TransactionStatus::Idle => Ok(()),
             _ => inner.command("ROLLBACK").await,
         }
     }
 
-    /// Allows speculative reads: nothing read may leave the closure before the commit or [`Transaction::confirm`] has
+    /// Allows speculative reads: nothing read may leave the closure before the commit or [`Transaction::confirm_speculative_reads`] has
     /// succeeded.
-    pub(super) async fn speculate(&self) -> Result<()> {
+    pub(super) async fn allow_speculative_reads(&self) -> Result<()> {
         self.call.connection.lock().await?.speculate();
         Ok(())
     }
@@ -101,7 +101,7 @@ impl Transaction {
     /// Confirms that the rows read are committed. After a call that was cancelled halfway this can no longer be
     /// checked.
     #[crate::boxed]
-    pub(super) async fn confirm(&self) -> Result<()> {
+    pub(super) async fn confirm_speculative_reads(&self) -> Result<()> {
         match self.call.connection.lock().await {
             Ok(mut inner) => inner.confirm().await,
             Err(_) => Ok(()),
@@ -109,12 +109,12 @@ impl Transaction {
     }
 
     /// The failure for which the whole transaction should be run again, if the caller swallowed or wrapped it.
-    pub(super) async fn decisive_failure(&self) -> Option<Error> {
-        self.call.connection.decisive_failure().await
+    pub(super) async fn retryable_or_ambiguous_error(&self) -> Option<Error> {
+        self.call.connection.retryable_or_ambiguous_error().await
     }
 
     /// Whether a COMMIT or PREPARE TRANSACTION of the caller's own has ended it.
-    pub(super) async fn is_kept(&self) -> bool {
+    pub(super) async fn is_committed_or_prepared(&self) -> bool {
         match self.call.connection.lock().await {
             Ok(inner) => inner.status() == TransactionStatus::Idle && inner.has_kept_block(),
             Err(_) => false,
@@ -126,25 +126,25 @@ impl Transaction {
         match inner.status() {
             TransactionStatus::Open => inner.command("COMMIT").await,
             TransactionStatus::Failed => {
-                let failure = inner.failure();
+                let failure = inner.block_failure_error();
                 inner.command("ROLLBACK").await?;
                 Err(failure)
             }
             TransactionStatus::Idle if inner.has_kept_block() => Ok(()),
-            TransactionStatus::Idle => {
-                Err(inner.decisive_failure().unwrap_or_else(|| ended().with_detail("It was rolled back.")))
-            }
+            TransactionStatus::Idle => Err(inner
+                .retryable_or_ambiguous_error()
+                .unwrap_or_else(|| transaction_ended_error().with_detail("It was rolled back."))),
         }
     }
 
-    async fn call(&self) -> Result<ConnectionCall> {
+    async fn begin_call(&self) -> Result<ConnectionCall> {
         Ok(ConnectionCall { connection: self.call.connection.clone(), home: None, in_transaction: true })
     }
 }
 
 statement_methods!(Transaction);
 
-impl Drop for Guard {
+impl Drop for OpenTransactionGuard {
     fn drop(&mut self) {
         if !self.over {
             tracing::warn!("a transaction was dropped without commit or rollback; it is rolled back");

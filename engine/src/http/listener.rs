@@ -13,7 +13,7 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use quorate_net::runtime::Runtime;
-use quorate_types::interrupt::{SHORT_REQUEST, share_thread};
+use quorate_types::interrupt::{LONG_WORK_THRESHOLD, allow_thread_handover};
 use std::convert::Infallible;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -27,9 +27,9 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 /// How long a client may take for its handshake, and for the head of each request.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Pause after the system refused a connection.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+const ACCEPT_RETRY_PAUSE: Duration = Duration::from_millis(50);
 /// The first byte of TLS.
-const TLS_HANDSHAKE: u8 = 0x16;
+const TLS_HANDSHAKE_BYTE: u8 = 0x16;
 
 /// Serves `/metrics`, `/livez`, `/readyz` and the console of a node, until it is dropped.
 ///
@@ -58,7 +58,7 @@ pub(super) enum HostNode {
 }
 
 /// The state that the connections of a listener share.
-pub(super) struct SiteState {
+pub(super) struct HttpListenerState {
     pub(super) runtime: Runtime,
     pub(super) host: HostNode,
     /// Host names by which visitors may come.
@@ -69,7 +69,7 @@ pub(super) struct SiteState {
     certificates: Option<ServerCertificates>,
 }
 
-impl SiteState {
+impl HttpListenerState {
     pub(super) fn node(&self) -> Option<Node> {
         match &self.host {
             HostNode::Node(node) => Some(node.clone()),
@@ -133,13 +133,13 @@ impl HttpListener {
         host: HostNode,
         names: Vec<String>,
         certificates: Option<ServerCertificates>,
-    ) -> Result<(TcpListener, Arc<SiteState>, ConsoleKey)> {
+    ) -> Result<(TcpListener, Arc<HttpListenerState>, ConsoleKey)> {
         let socket = TcpListener::bind(address).await.map_err(|error| {
             Error::of_kind(ErrorKind::Io, format!("cannot listen for HTTP on {address}: {error}")).with_source(error)
         })?;
         let (address, runtime) = (socket.local_addr()?, Runtime::real());
         let key = ConsoleKey::new(local_url(address), runtime.random_bytes());
-        let site = Arc::new(SiteState {
+        let site = Arc::new(HttpListenerState {
             logins: ConsoleLogins::new(runtime.clone(), key.clone(), address.port()),
             probes: HealthProbes::default(),
             is_loopback: address.ip().to_canonical().is_loopback(),
@@ -176,7 +176,7 @@ fn local_url(address: SocketAddr) -> String {
 }
 
 /// Connections are tasks, so that a page which is being made delays no health check. They end with this one.
-async fn accept_all(socket: TcpListener, site: Arc<SiteState>) -> Infallible {
+async fn accept_all(socket: TcpListener, site: Arc<HttpListenerState>) -> Infallible {
     let (slots, stop) = (ConnectionSlots::default(), CancellationToken::new());
     let _stop = stop.clone().drop_guard();
     loop {
@@ -184,22 +184,22 @@ async fn accept_all(socket: TcpListener, site: Arc<SiteState>) -> Infallible {
             Ok((stream, from)) => {
                 let close = stop.child_token();
                 let served = serve(stream, from, site.clone(), slots.take(close.clone()));
-                let served = share_thread(close.run_until_cancelled_owned(served));
-                drop(site.runtime.spawn(site.runtime.demote_after(SHORT_REQUEST, served)));
+                let served = allow_thread_handover(close.run_until_cancelled_owned(served));
+                drop(site.runtime.spawn(site.runtime.offload_after(LONG_WORK_THRESHOLD, served)));
                 // Yield before the next accept, so that the new connection reads its request and a closed one frees its
                 // descriptor.
                 tokio::task::yield_now().await;
             }
             Err(error) => {
                 tracing::warn!(%error, "an HTTP connection could not be accepted");
-                site.runtime.sleep(ACCEPT_PAUSE).await;
+                site.runtime.sleep(ACCEPT_RETRY_PAUSE).await;
             }
         }
     }
 }
 
-async fn serve(socket: TcpStream, from: SocketAddr, site: Arc<SiteState>, slot: ConnectionSlot) {
-    let stream = match site.runtime.timeout(HEADER_TIMEOUT, secure(socket, &site)).await {
+async fn serve(socket: TcpStream, from: SocketAddr, site: Arc<HttpListenerState>, slot: ConnectionSlot) {
+    let stream = match site.runtime.timeout(HEADER_TIMEOUT, accept_optional_tls(socket, &site)).await {
         Some(Ok(stream)) => stream,
         Some(Err(error)) => return tracing::debug!(%from, %error, "an HTTP client got no TLS"),
         None => return,
@@ -207,7 +207,7 @@ async fn serve(socket: TcpStream, from: SocketAddr, site: Arc<SiteState>, slot: 
     let visitor = HttpPeer { from: from.ip().to_canonical(), uses_tls: matches!(stream, Either::Right(_)) };
     let service = service_fn(|request| async {
         slot.set_busy(true);
-        let answer = routes::answer(&site, visitor, request).await;
+        let answer = routes::handle_request(&site, visitor, request).await;
         slot.set_busy(false);
         Ok::<_, Infallible>(answer)
     });
@@ -220,17 +220,18 @@ async fn serve(socket: TcpStream, from: SocketAddr, site: Arc<SiteState>, slot: 
 
 /// Runs a TLS handshake if the client begins one. One port serves both, since the probes of orchestrators speak plain
 /// HTTP.
-async fn secure(
+async fn accept_optional_tls(
     socket: TcpStream,
-    site: &SiteState,
+    site: &HttpListenerState,
 ) -> io::Result<Either<TcpStream, tokio_rustls::server::TlsStream<TcpStream>>> {
     socket.set_nodelay(true)?;
     let mut first = [0];
     socket.peek(&mut first).await?;
-    let Some(certificates) = site.certificates.as_ref().filter(|_| first == [TLS_HANDSHAKE]) else {
+    let Some(certificates) = site.certificates.as_ref().filter(|_| first == [TLS_HANDSHAKE_BYTE]) else {
         return Ok(Either::Left(socket));
     };
-    let shown = certificates.shown(socket.local_addr()?.ip().to_canonical()).await.map_err(io::Error::other)?;
+    let shown =
+        certificates.certificate_for(socket.local_addr()?.ip().to_canonical()).await.map_err(io::Error::other)?;
     let mut config = rustls::ServerConfig::clone(shown.acceptor.config());
     config.alpn_protocols = vec![b"http/1.1".to_vec()];
     TlsAcceptor::from(Arc::new(config)).accept(socket).await.map(Either::Right)

@@ -58,15 +58,15 @@ impl ConsoleLogins {
     }
 
     /// The cookie of a new login as `root`, if the ticket is good and unused.
-    pub(super) fn by_ticket(&self, text: &str) -> Option<String> {
+    pub(super) fn log_in_by_ticket(&self, text: &str) -> Option<String> {
         let ticket = self.key.check(text, &self.runtime)?;
         let mut used = self.used.lock();
-        used.retain(|ticket| !ticket.is_over(&self.runtime));
+        used.retain(|ticket| !ticket.is_expired(&self.runtime));
         used.insert(ticket).then(|| self.open("root", "postgres", None))
     }
 
     /// The cookie of a new login, if the password is that of the role.
-    pub(super) async fn by_password(
+    pub(super) async fn log_in_by_password(
         &self,
         gateway: &Gateway,
         from: IpAddr,
@@ -84,31 +84,31 @@ impl ConsoleLogins {
         name: &str,
         given: &str,
     ) -> Option<(Arc<CatalogView>, Arc<Role>)> {
-        self.attempts.turn(from, name).await;
+        self.attempts.throttle_attempt(from, name).await;
         let view = catalog(gateway).await?;
-        let role = self.admitted(&view, name);
+        let role = self.role_allowed_to_log_in(&view, name);
         let (role, given) = (role.cloned(), given.to_owned());
         let verifier = role.as_ref().and_then(|role| role.verifier.clone());
         let fits = move || match verifier {
-            Some(verifier) => password::is_of(&verifier, &given),
+            Some(verifier) => password::matches_password(&verifier, &given),
             None => {
                 // Do the same work for a role that has no password or does not exist, so that timing reveals nothing.
                 drop(password::verifier_of(&given, [0; SALT_BYTES]));
                 false
             }
         };
-        if self.runtime.blocking(fits).await != Some(true) {
-            self.attempts.failed(from, name);
+        if self.runtime.run_blocking(fits).await != Some(true) {
+            self.attempts.record_failure(from, name);
             tracing::info!(role = name, %from, "a login over HTTP was refused");
             return None;
         }
-        self.attempts.succeeded(from, name);
+        self.attempts.record_success(from, name);
         Some((view, role?))
     }
 
     /// The role of this name, if it may log in with a password now.
-    fn admitted<'v>(&self, view: &'v CatalogView, name: &str) -> Option<&'v Arc<Role>> {
-        let now = wall_to_pg(self.runtime.wall());
+    fn role_allowed_to_log_in<'v>(&self, view: &'v CatalogView, name: &str) -> Option<&'v Arc<Role>> {
+        let now = wall_to_pg(self.runtime.wall_clock_micros());
         view.role_named(name).filter(|role| role.login && role.record.valid_until.is_none_or(|until| until >= now))
     }
 
@@ -127,8 +127,8 @@ impl ConsoleLogins {
         let login = self.known.lock().get(cookie).filter(|login| login.until > self.runtime.now()).cloned()?;
         if login.verifier.is_some() {
             let view = catalog(gateway?).await?;
-            if self.admitted(&view, &login.role).is_none_or(|role| role.verifier != login.verifier) {
-                self.end(&login);
+            if self.role_allowed_to_log_in(&view, &login.role).is_none_or(|role| role.verifier != login.verifier) {
+                self.log_out(&login);
                 return None;
             }
         }
@@ -141,7 +141,7 @@ impl ConsoleLogins {
         }
     }
 
-    pub(super) fn end(&self, login: &ConsoleLogin) {
+    pub(super) fn log_out(&self, login: &ConsoleLogin) {
         self.known.lock().pop(&login.cookie);
     }
 }

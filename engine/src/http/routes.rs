@@ -1,7 +1,7 @@
 //! From a request to its answer: the checks that every request passes, and the paths.
 
 use super::console::{self, FormFields};
-use super::listener::{HostNode, SiteState};
+use super::listener::{HostNode, HttpListenerState};
 use super::logins::ConsoleLogin;
 use super::probes;
 use bytes::Bytes;
@@ -17,12 +17,12 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 /// Maximum bytes of a form.
-const FORM_BYTES: usize = 64 << 10;
+const MAX_FORM_BYTES: usize = 64 << 10;
 /// How long a client may take to send a form.
 const FORM_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The headers of every answer.
-const HEADERS: [(HeaderName, &str); 4] = [
+const COMMON_RESPONSE_HEADERS: [(HeaderName, &str); 4] = [
     (
         header::CONTENT_SECURITY_POLICY,
         "default-src 'self'; frame-ancestors 'none'; base-uri 'none'; form-action 'self'",
@@ -41,113 +41,134 @@ pub(super) struct HttpPeer {
     pub(super) uses_tls: bool,
 }
 
-pub(super) fn answer(site: &SiteState, visitor: HttpPeer, request: Request<Incoming>) -> BoxFuture<'_, HttpResponse> {
+pub(super) fn handle_request(
+    site: &HttpListenerState,
+    visitor: HttpPeer,
+    request: Request<Incoming>,
+) -> BoxFuture<'_, HttpResponse> {
     Box::pin(async move {
         let answer = route(site, visitor, request).await;
-        HEADERS.into_iter().fold(answer, |answer, (name, value)| with_header(answer, name, value))
+        COMMON_RESPONSE_HEADERS.into_iter().fold(answer, |answer, (name, value)| with_header(answer, name, value))
     })
 }
 
-async fn route(site: &SiteState, visitor: HttpPeer, request: Request<Incoming>) -> HttpResponse {
+async fn route(site: &HttpListenerState, visitor: HttpPeer, request: Request<Incoming>) -> HttpResponse {
     let (head, body) = request.into_parts();
     let (path, node) = (head.uri.path(), site.node());
     match (path, &node) {
-        ("/livez" | "/healthz", Some(node)) => return probes::live(node),
-        ("/readyz", Some(node)) => return probes::ready(site, node, head.uri.query().unwrap_or_default()).await,
-        _ if matches!(site.host, HostNode::Starting) => return probes::starting(path),
+        ("/livez" | "/healthz", Some(node)) => return probes::liveness_response(node),
+        ("/readyz", Some(node)) => {
+            return probes::readiness_response(site, node, head.uri.query().unwrap_or_default()).await;
+        }
+        _ if matches!(site.host, HostNode::Starting) => return probes::starting_response(path),
         _ => {}
     }
     if !visitor.uses_tls && !visitor.from.is_loopback() {
-        return plain(StatusCode::FORBIDDEN, "Other machines need TLS: use https:// with the same host and port.");
+        return text_response(
+            StatusCode::FORBIDDEN,
+            "Other machines need TLS: use https:// with the same host and port.",
+        );
     }
-    if !is_our_name(field(&head, header::HOST), &site.names) {
-        return plain(
+    if !is_own_host_name(header_value(&head, header::HOST), &site.names) {
+        return text_response(
             StatusCode::MISDIRECTED_REQUEST,
             "This is not a name of the node. Start it with --sql-name NAME.",
         );
     }
     let gateway = node.as_ref().map(crate::Node::gateway);
-    let login = site.logins.find(field(&head, header::COOKIE), gateway.as_deref()).await;
+    let login = site.logins.find(header_value(&head, header::COOKIE), gateway.as_deref()).await;
     match (&head.method, path, &node, login) {
         (&Method::POST, _, _, login) => post(site, visitor, &head, body, login).await,
         (&Method::GET | &Method::HEAD, "/metrics", Some(node), _) => {
-            probes::metrics(site, node, visitor, field(&head, header::AUTHORIZATION)).await
+            probes::metrics(site, node, visitor, header_value(&head, header::AUTHORIZATION)).await
         }
         (&Method::GET | &Method::HEAD, _, _, login) => get(site, &head, login).await,
-        _ => with_header(plain(StatusCode::METHOD_NOT_ALLOWED, "Use GET or POST."), header::ALLOW, "GET, HEAD, POST"),
+        _ => with_header(
+            text_response(StatusCode::METHOD_NOT_ALLOWED, "Use GET or POST."),
+            header::ALLOW,
+            "GET, HEAD, POST",
+        ),
     }
 }
 
-async fn get(site: &SiteState, head: &Parts, login: Option<ConsoleLogin>) -> HttpResponse {
+async fn get(site: &HttpListenerState, head: &Parts, login: Option<ConsoleLogin>) -> HttpResponse {
     let path = head.uri.path();
     if let Some((kind, content)) = console::asset(path) {
-        return with_type(StatusCode::OK, kind, content);
+        return response_with_type(StatusCode::OK, kind, content);
     }
     if path == "/login" {
-        return html(StatusCode::OK, console::login_page(None));
+        return html_response(StatusCode::OK, console::login_page(None));
     }
-    let Some(page) = console::PageKind::at(path) else { return plain(StatusCode::NOT_FOUND, "There is no such page.") };
-    let Some(login) = login else { return see("/login") };
+    let Some(page) = console::PageKind::from_path(path) else {
+        return text_response(StatusCode::NOT_FOUND, "There is no such page.");
+    };
+    let Some(login) = login else { return redirect_response("/login") };
     let fields = FormFields::parse(head.uri.query().unwrap_or_default().as_bytes());
     site.logins.set_outcome(&login, None);
-    html(StatusCode::OK, console::page(site, page, &login, fields).await)
+    html_response(StatusCode::OK, console::page(site, page, &login, fields).await)
 }
 
 async fn post(
-    site: &SiteState,
+    site: &HttpListenerState,
     visitor: HttpPeer,
     head: &Parts,
     body: Incoming,
     login: Option<ConsoleLogin>,
 ) -> HttpResponse {
     // The scheme may differ behind a proxy that ends TLS.
-    if field(head, header::ORIGIN).split_once("://").map(|(_, host)| host) != Some(field(head, header::HOST)) {
-        return plain(StatusCode::FORBIDDEN, "This request does not come from the console's own pages.");
+    if header_value(head, header::ORIGIN).split_once("://").map(|(_, host)| host)
+        != Some(header_value(head, header::HOST))
+    {
+        return text_response(StatusCode::FORBIDDEN, "This request does not come from the console's own pages.");
     }
-    let form = match site.runtime.timeout(FORM_TIMEOUT, Limited::new(body, FORM_BYTES).collect()).await {
+    let form = match site.runtime.timeout(FORM_TIMEOUT, Limited::new(body, MAX_FORM_BYTES).collect()).await {
         Some(Ok(form)) => FormFields::parse(&form.to_bytes()),
-        _ => return plain(StatusCode::PAYLOAD_TOO_LARGE, "The form is too large, or did not arrive."),
+        _ => return text_response(StatusCode::PAYLOAD_TOO_LARGE, "The form is too large, or did not arrive."),
     };
     if head.uri.path() == "/login" {
         return log_in(site, visitor, &form).await;
     }
     let Some(login) = login.filter(|login| login.token == form.get("token")) else {
-        return plain(StatusCode::FORBIDDEN, "This form is not of your login. Load the page again.");
+        return text_response(StatusCode::FORBIDDEN, "This form is not of your login. Load the page again.");
     };
     match head.uri.path() {
         "/logout" => {
-            site.logins.end(&login);
-            see("/login")
+            site.logins.log_out(&login);
+            redirect_response("/login")
         }
-        "/plan" => html(StatusCode::OK, console::page(site, console::PageKind::Plan, &login, form).await),
+        "/plan" => html_response(StatusCode::OK, console::page(site, console::PageKind::Plan, &login, form).await),
         "/action" => {
-            site.logins.set_outcome(&login, Some(console::act(site, &login, &form).await));
-            see(console::PageKind::at(form.get("back")).unwrap_or(console::PageKind::Overview).path())
+            site.logins.set_outcome(&login, Some(console::run_action(site, &login, &form).await));
+            redirect_response(
+                console::PageKind::from_path(form.get("back")).unwrap_or(console::PageKind::Overview).path(),
+            )
         }
-        _ => plain(StatusCode::NOT_FOUND, "There is no such action."),
+        _ => text_response(StatusCode::NOT_FOUND, "There is no such action."),
     }
 }
 
-async fn log_in(site: &SiteState, visitor: HttpPeer, form: &FormFields) -> HttpResponse {
+async fn log_in(site: &HttpListenerState, visitor: HttpPeer, form: &FormFields) -> HttpResponse {
     let (cookie, refusal) = match (form.get("ticket"), site.node()) {
         ("", Some(node)) => {
             let given = ["role", "database", "password"].map(|name| form.get(name));
             (
-                site.logins.by_password(&node.gateway(), visitor.from, given).await,
+                site.logins.log_in_by_password(&node.gateway(), visitor.from, given).await,
                 "This role does not log in with this password.",
             )
         }
-        (ticket, _) => (site.logins.by_ticket(ticket), "This address has been used, or is older than ten minutes."),
+        (ticket, _) => {
+            (site.logins.log_in_by_ticket(ticket), "This address has been used, or is older than ten minutes.")
+        }
     };
-    let Some(cookie) = cookie else { return html(StatusCode::FORBIDDEN, console::login_page(Some(refusal))) };
+    let Some(cookie) = cookie else { return html_response(StatusCode::FORBIDDEN, console::login_page(Some(refusal))) };
     let secure = if visitor.uses_tls { "; Secure" } else { "" };
     let cookie = format!("{}={cookie}; Path=/; HttpOnly; SameSite=Strict{secure}", site.logins.cookie_name);
-    with_header(see("/"), header::SET_COOKIE, &cookie)
+    with_header(redirect_response("/"), header::SET_COOKIE, &cookie)
 }
 
 /// Whether a Host header names this node. A page of another site can reach it only under that site's name, by making the name
 /// resolve to this machine; addresses are therefore safe.
-fn is_our_name(host: &str, names: &[String]) -> bool {
+fn is_own_host_name(host: &str, names: &[String]) -> bool {
     let Ok(authority) = host.parse::<Authority>() else { return false };
     let host = authority.host().to_ascii_lowercase();
     let fits = |name: &String| match name.strip_prefix("*.") {
@@ -157,11 +178,11 @@ fn is_our_name(host: &str, names: &[String]) -> bool {
     host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok() || host == "localhost" || names.iter().any(fits)
 }
 
-fn field(head: &Parts, name: HeaderName) -> &str {
+fn header_value(head: &Parts, name: HeaderName) -> &str {
     head.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
 }
 
-pub(super) fn with_type(status: StatusCode, kind: &str, body: impl Into<Bytes>) -> HttpResponse {
+pub(super) fn response_with_type(status: StatusCode, kind: &str, body: impl Into<Bytes>) -> HttpResponse {
     let mut answer = Response::new(Full::new(body.into()));
     *answer.status_mut() = status;
     with_header(answer, header::CONTENT_TYPE, kind)
@@ -172,14 +193,14 @@ pub(super) fn with_header(mut answer: HttpResponse, name: HeaderName, value: &st
     answer
 }
 
-pub(super) fn plain(status: StatusCode, text: &str) -> HttpResponse {
-    with_type(status, "text/plain; charset=utf-8", format!("{text}\n"))
+pub(super) fn text_response(status: StatusCode, text: &str) -> HttpResponse {
+    response_with_type(status, "text/plain; charset=utf-8", format!("{text}\n"))
 }
 
-fn html(status: StatusCode, page: Markup) -> HttpResponse {
-    with_type(status, "text/html; charset=utf-8", page.into_string())
+fn html_response(status: StatusCode, page: Markup) -> HttpResponse {
+    response_with_type(status, "text/html; charset=utf-8", page.into_string())
 }
 
-fn see(path: &str) -> HttpResponse {
-    with_header(plain(StatusCode::SEE_OTHER, path), header::LOCATION, path)
+fn redirect_response(path: &str) -> HttpResponse {
+    with_header(text_response(StatusCode::SEE_OTHER, path), header::LOCATION, path)
 }

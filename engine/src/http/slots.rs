@@ -11,16 +11,16 @@ pub(super) const MAX_CONNECTIONS: usize = 128;
 
 /// The mutex is held for one pass over the connections.
 #[derive(Clone, Default)]
-pub(super) struct ConnectionSlots(Arc<Mutex<Open>>);
+pub(super) struct ConnectionSlots(Arc<Mutex<OpenConnections>>);
 
 #[derive(Default)]
-struct Open {
+struct OpenConnections {
     /// Counts events, which gives connections their ids and their order of use.
     clock: u64,
-    by_id: BTreeMap<u64, Entry>,
+    by_id: BTreeMap<u64, ConnectionEntry>,
 }
 
-struct Entry {
+struct ConnectionEntry {
     used: u64,
     /// A request is being answered.
     is_busy: bool,
@@ -47,7 +47,7 @@ impl ConnectionSlots {
         }
         open.clock += 1;
         let id = open.clock;
-        open.by_id.insert(id, Entry { used: id, is_busy: false, close });
+        open.by_id.insert(id, ConnectionEntry { used: id, is_busy: false, close });
         ConnectionSlot { slots: self.clone(), id }
     }
 }
@@ -55,7 +55,7 @@ impl ConnectionSlots {
 impl ConnectionSlot {
     /// Notes that the answer to a request has begun, or is ready.
     pub(super) fn set_busy(&self, is_busy: bool) {
-        let Open { clock, by_id } = &mut *self.slots.0.lock();
+        let OpenConnections { clock, by_id } = &mut *self.slots.0.lock();
         *clock += 1;
         if let Some(entry) = by_id.get_mut(&self.id) {
             (entry.used, entry.is_busy) = (*clock, is_busy);

@@ -13,7 +13,7 @@ use std::fmt;
 use std::str::FromStr;
 
 /// Seconds for which an address is valid.
-const VALIDITY_SECONDS: u32 = 600;
+const TICKET_VALIDITY_SECONDS: u32 = 600;
 
 /// The address of a console, and the secret that opens it. Its text form holds the secret.
 #[derive(Clone)]
@@ -41,35 +41,36 @@ impl ConsoleKey {
     #[must_use]
     pub fn login_url(&self) -> String {
         let runtime = Runtime::real();
-        let ticket = [(seconds(&runtime) + VALIDITY_SECONDS).to_be_bytes(), runtime.random_bytes()].concat();
-        format!("{}/login#{}{}", self.url, hex(&ticket), hex(&self.tag(&ticket)))
+        let ticket =
+            [(unix_seconds_now(&runtime) + TICKET_VALIDITY_SECONDS).to_be_bytes(), runtime.random_bytes()].concat();
+        format!("{}/login#{}{}", self.url, hex(&ticket), hex(&self.ticket_mac(&ticket)))
     }
 
     pub(super) fn check(&self, text: &str, runtime: &Runtime) -> Option<LoginTicket> {
         let bytes = from_hex(text)?;
         let (ticket, tag) = bytes.split_first_chunk()?;
         // Compare the HMACs of both tags, so that the time taken reveals nothing.
-        hmac::verify(&self.hmac(), tag, hmac::sign(&self.hmac(), &self.tag(ticket)).as_ref()).ok()?;
-        Some(LoginTicket(*ticket)).filter(|ticket| !ticket.is_over(runtime))
+        hmac::verify(&self.hmac(), tag, hmac::sign(&self.hmac(), &self.ticket_mac(ticket)).as_ref()).ok()?;
+        Some(LoginTicket(*ticket)).filter(|ticket| !ticket.is_expired(runtime))
     }
 
     fn hmac(&self) -> hmac::Key {
         hmac::Key::new(hmac::HMAC_SHA256, &self.secret)
     }
 
-    fn tag(&self, ticket: &[u8]) -> Vec<u8> {
+    fn ticket_mac(&self, ticket: &[u8]) -> Vec<u8> {
         hmac::sign(&self.hmac(), ticket).as_ref()[..16].to_vec()
     }
 }
 
 impl LoginTicket {
-    pub(super) fn is_over(self, runtime: &Runtime) -> bool {
-        self.0[..4] < seconds(runtime).to_be_bytes()[..]
+    pub(super) fn is_expired(self, runtime: &Runtime) -> bool {
+        self.0[..4] < unix_seconds_now(runtime).to_be_bytes()[..]
     }
 }
 
-fn seconds(runtime: &Runtime) -> u32 {
-    u32::try_from(runtime.wall() / 1_000_000).unwrap_or(u32::MAX - VALIDITY_SECONDS)
+fn unix_seconds_now(runtime: &Runtime) -> u32 {
+    u32::try_from(runtime.wall_clock_micros() / 1_000_000).unwrap_or(u32::MAX - TICKET_VALIDITY_SECONDS)
 }
 
 pub(super) fn hex(bytes: &[u8]) -> String {

@@ -17,9 +17,9 @@ pub(crate) use runner::{JobRunner, run_jobs};
 use crate::error::{Error, Result, SqlState};
 use crate::session::Gateway;
 use parking_lot::Mutex;
-use quorate_exec::backup::records::{self, JobHeartbeat, JobState, LastJob, StoredJob, StoredRecord};
+use quorate_exec::backup::records::{self, JobHeartbeat, JobState, LastJobId, StoredJob, StoredRecord};
 use quorate_exec::subscription::SubscriptionActivity;
-use quorate_exec::{Broadcast, Notice, retry};
+use quorate_exec::{Broadcast, Notice, run_txn_with_retries};
 use quorate_net::Runtime;
 use quorate_txn::history::holds;
 use quorate_txn::{Client, Transaction};
@@ -31,11 +31,11 @@ use std::time::Duration;
 const TAKEOVER_TIMEOUT: Duration = Duration::from_secs(10);
 /// The pause between two heartbeats while the progress changes, and the number of such pauses if it does not.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
-const IDLE_BEATS: u32 = 5;
+const IDLE_HEARTBEAT_PERIODS: u32 = 5;
 /// The number of pauses after which all nodes are reminded that there are jobs.
-const REMINDER_PERIODS: u32 = 40;
+const JOB_REMINDER_PERIODS: u32 = 40;
 /// Maximum number of jobs that ended without a client and are still shown.
-const MAX_ENDED: usize = 20;
+const MAX_FINISHED_JOBS_SHOWN: usize = 20;
 
 /// A store's error while a request waits to be retried. The lock is held for one access.
 pub(crate) type TransientError = Arc<Mutex<Option<String>>>;
@@ -49,12 +49,12 @@ pub(crate) struct JobOwnership {
 
 impl JobOwnership {
     /// The name of the job's hold on history.
-    pub(crate) fn hold(self) -> String {
-        hold_of(self.id)
+    pub(crate) fn history_hold_name(self) -> String {
+        job_hold_name(self.id)
     }
 
     /// Reads the job's row, and fails unless it is still ours.
-    pub(crate) async fn fence(self, txn: &mut Transaction) -> Result<StoredJob> {
+    pub(crate) async fn check_still_owned(self, txn: &mut Transaction) -> Result<StoredJob> {
         match records::get::<StoredJob>(txn, &self.id.to_be_bytes()).await? {
             Some(job) if job.epoch == self.epoch => Ok(job),
             Some(job) => {
@@ -65,20 +65,20 @@ impl JobOwnership {
         }
     }
 
-    /// Whether an error of [`JobOwnership::fence`] says that the job is no longer ours.
-    pub(crate) fn is_over(error: &Error) -> bool {
+    /// Whether an error of [`JobOwnership::check_still_owned`] says that the job is no longer ours.
+    pub(crate) fn is_ownership_lost(error: &Error) -> bool {
         error.is(SqlState::QUERY_CANCELED) || error.is(SqlState::OBJECT_IN_USE)
     }
 
     /// Ends the job with the commit of `txn`. `outcome` is kept for SHOW JOBS.
     pub(crate) async fn end(self, txn: &mut Transaction, outcome: Option<JobState>) -> Result<()> {
-        let job = self.fence(txn).await?;
+        let job = self.check_still_owned(txn).await?;
         let Some(work) = outcome else {
             remove(txn, self.id);
             return Ok(());
         };
-        holds::release(txn, &self.hold());
-        put(txn, &StoredJob { work, epoch: job.epoch + 1, ..job });
+        holds::release(txn, &self.history_hold_name());
+        put_job(txn, &StoredJob { work, epoch: job.epoch + 1, ..job });
         Ok(())
     }
 }
@@ -104,12 +104,12 @@ impl OwnedJob {
     /// Stores a new job, which the statement of `session` runs.
     pub(crate) async fn create(gateway: &Gateway, job: StoredJob, session: i32) -> Result<OwnedJob> {
         let client = &gateway.client;
-        let created = retry(client, |txn| Box::pin(insert(txn, job.clone(), Some(session)))).await;
+        let created = run_txn_with_retries(client, |txn| Box::pin(insert(txn, job.clone(), Some(session)))).await;
         let job = created.map(|created| OwnedJob::new(client, &created, Some(session)));
         if let Ok(job) = &job {
-            gateway.jobs.note_attended(job);
+            gateway.jobs.note_client_attached(job);
         }
-        Broadcast::Jobs.tell(client).await;
+        Broadcast::Jobs.send_to_all_nodes(client).await;
         job
     }
 
@@ -117,12 +117,12 @@ impl OwnedJob {
     pub(crate) async fn claim(client: &Client, seen: &StoredJob) -> Result<Option<OwnedJob>> {
         let (node, incarnation) = (client.router().node().0, Some(client.incarnation()));
         let claimed = StoredJob { epoch: seen.epoch + 1, node, incarnation, ..seen.clone() };
-        let is_ours = retry(client, |txn| {
+        let is_ours = run_txn_with_retries(client, |txn| {
             let (seen, claimed) = (seen.clone(), claimed.clone());
             Box::pin(async move {
                 let is_unchanged = records::get::<StoredJob>(txn, &seen.id.to_be_bytes()).await? == Some(seen);
                 if is_unchanged {
-                    put(txn, &claimed);
+                    put_job(txn, &claimed);
                 }
                 Ok(is_unchanged)
             })
@@ -145,31 +145,31 @@ impl OwnedJob {
     }
 
     /// Changes the progress that SHOW JOBS shows.
-    pub(crate) fn report(&self, change: impl FnOnce(&mut JobHeartbeat)) {
+    pub(crate) fn update_progress(&self, change: impl FnOnce(&mut JobHeartbeat)) {
         change(&mut self.heartbeat.lock());
     }
 
     /// Changes the report that the views on subscriptions show.
-    pub(crate) fn show(&self, change: impl FnOnce(&mut SubscriptionActivity)) {
+    pub(crate) fn update_subscription_activity(&self, change: impl FnOnce(&mut SubscriptionActivity)) {
         change(self.activity.lock().get_or_insert_default());
     }
 
     /// Shows the job as retrying whenever a request to its store waits for a retry.
-    pub(crate) fn watch(&self, trouble: Option<TransientError>) {
+    pub(crate) fn track_transient_error(&self, trouble: Option<TransientError>) {
         *self.trouble.lock() = trouble;
     }
 
-    pub(crate) fn stage(&self, done: usize, total: usize, unit: &str) {
-        self.report(|heartbeat| heartbeat.stage = Some((done as u64, total as u64, unit.to_owned())));
+    pub(crate) fn set_stage(&self, done: usize, total: usize, unit: &str) {
+        self.update_progress(|heartbeat| heartbeat.stage = Some((done as u64, total as u64, unit.to_owned())));
     }
 
-    /// Keeps a notice for the client, or for [`OwnedJob::attempted`].
-    pub(crate) fn tell(&self, notice: Notice) {
+    /// Keeps a notice for the client, or for [`OwnedJob::report_attempt`].
+    pub(crate) fn push_notice(&self, notice: Notice) {
         self.notices.lock().push(notice);
     }
 
     pub(crate) fn warn(&self, message: String) {
-        self.tell(Notice::warning(SqlState::WARNING, message));
+        self.push_notice(Notice::warning(SqlState::WARNING, message));
     }
 
     pub(crate) fn take_notices(&self) -> Vec<Notice> {
@@ -177,7 +177,7 @@ impl OwnedJob {
     }
 
     /// Shows and logs the problems of an attempt that no client waits for, each only once while it lasts.
-    pub(crate) fn attempted(&self, error: Option<Error>) {
+    pub(crate) fn report_attempt(&self, error: Option<Error>) {
         let warning = self.take_notices().pop().map(|notice| notice.message);
         let trouble = error.map(|error| error.message().to_owned()).or(warning);
         let before = std::mem::replace(&mut self.heartbeat.lock().error, trouble.clone());
@@ -190,13 +190,13 @@ impl OwnedJob {
     pub(crate) async fn supervise<T>(&self, work: impl Future<Output = Result<T>>) -> Result<T> {
         tokio::select! {
             biased;
-            lost = self.beat() => Err(lost),
+            lost = self.heartbeat_loop() => Err(lost),
             result = work => result,
         }
     }
 
     #[crate::boxed]
-    async fn beat(&self) -> Error {
+    async fn heartbeat_loop(&self) -> Error {
         let (tenure, mut written, mut pauses) = (self.tenure, JobHeartbeat::default(), 0u32);
         loop {
             self.runtime.sleep(HEARTBEAT_INTERVAL).await;
@@ -204,16 +204,19 @@ impl OwnedJob {
             let mut heartbeat = self.heartbeat.lock().clone();
             heartbeat.error =
                 self.trouble.lock().as_ref().and_then(|trouble| trouble.lock().clone()).or(heartbeat.error);
-            if heartbeat == written && pauses % IDLE_BEATS != 0 {
+            if heartbeat == written && pauses % IDLE_HEARTBEAT_PERIODS != 0 {
                 continue;
             }
-            let bytes = JobHeartbeat { beat: self.runtime.wall(), ..heartbeat.clone() }.to_bytes();
-            let activity =
-                self.activity.lock().clone().map(|it| SubscriptionActivity { time: self.runtime.wall(), ..it });
-            let beaten = retry(&self.client, |txn| {
+            let bytes = JobHeartbeat { beat: self.runtime.wall_clock_micros(), ..heartbeat.clone() }.to_bytes();
+            let activity = self
+                .activity
+                .lock()
+                .clone()
+                .map(|it| SubscriptionActivity { time: self.runtime.wall_clock_micros(), ..it });
+            let beaten = run_txn_with_retries(&self.client, |txn| {
                 let (bytes, activity) = (bytes.clone(), activity.clone());
                 Box::pin(async move {
-                    tenure.fence(txn).await?;
+                    tenure.check_still_owned(txn).await?;
                     txn.put(JobHeartbeat::key(&tenure.id.to_be_bytes()), bytes);
                     activity.iter().for_each(|activity| activity.put(txn));
                     Ok(())
@@ -221,22 +224,22 @@ impl OwnedJob {
             });
             match beaten.await {
                 Ok(()) => written = heartbeat,
-                Err(error) if JobOwnership::is_over(&error) => return error,
+                Err(error) if JobOwnership::is_ownership_lost(&error) => return error,
                 Err(error) => tracing::debug!(job = tenure.id, %error, "a heartbeat was not written"),
             }
-            if pauses % REMINDER_PERIODS == 0 {
-                Broadcast::Jobs.tell(&self.client).await;
+            if pauses % JOB_REMINDER_PERIODS == 0 {
+                Broadcast::Jobs.send_to_all_nodes(&self.client).await;
             }
         }
     }
 
     fn outcome(&self, error: Option<&Error>) -> Option<JobState> {
-        let ended = || JobState::Ended(self.runtime.wall(), error.map(|error| error.message().to_owned()));
+        let ended = || JobState::Ended(self.runtime.wall_clock_micros(), error.map(|error| error.message().to_owned()));
         self.heartbeat.lock().session.is_none().then(ended)
     }
 
     /// Ends the job with the commit of `txn`, as a success.
-    pub(crate) async fn end_with(&self, txn: &mut Transaction) -> Result<()> {
+    pub(crate) async fn finish_with_commit(&self, txn: &mut Transaction) -> Result<()> {
         self.tenure.end(txn, self.outcome(None)).await
     }
 
@@ -244,25 +247,25 @@ impl OwnedJob {
     pub(crate) async fn end(&self, error: Option<&Error>, is_stopping: bool) {
         self.is_attended.store(false, Ordering::Relaxed);
         if !is_stopping {
-            end(self.client.clone(), self.tenure, self.outcome(error)).await;
+            end_job(self.client.clone(), self.tenure, self.outcome(error)).await;
         }
     }
 
     /// Hands a continuous backup over to the runners, replacing the jobs that `replaces` selects.
     pub(crate) async fn hand_over(&self, replaces: fn(&StoredJob, &StoredJob) -> bool) -> Result<()> {
         let tenure = self.tenure;
-        retry(&self.client, |txn| {
+        run_txn_with_retries(&self.client, |txn| {
             Box::pin(async move {
-                let job = tenure.fence(txn).await?;
-                let others = records::all::<StoredJob>(txn).await?;
+                let job = tenure.check_still_owned(txn).await?;
+                let others = records::read_all_records::<StoredJob>(txn).await?;
                 others.iter().filter(|it| it.id != job.id && replaces(&job, it)).for_each(|it| remove(txn, it.id));
-                put(txn, &StoredJob { epoch: job.epoch + 1, incarnation: None, needs_client: false, ..job });
+                put_job(txn, &StoredJob { epoch: job.epoch + 1, incarnation: None, needs_client: false, ..job });
                 Ok(())
             })
         })
         .await?;
         self.is_attended.store(false, Ordering::Relaxed);
-        Broadcast::Jobs.tell(&self.client).await;
+        Broadcast::Jobs.send_to_all_nodes(&self.client).await;
         Ok(())
     }
 }
@@ -270,13 +273,13 @@ impl OwnedJob {
 impl Drop for OwnedJob {
     fn drop(&mut self) {
         if *self.is_attended.get_mut() {
-            self.runtime.try_spawn(end(self.client.clone(), self.tenure, None));
+            self.runtime.try_spawn(end_job(self.client.clone(), self.tenure, None));
         }
     }
 }
 
-async fn end(client: Client, tenure: JobOwnership, outcome: Option<JobState>) {
-    if let Err(error) = retry(&client, |txn| Box::pin(tenure.end(txn, outcome.clone()))).await {
+async fn end_job(client: Client, tenure: JobOwnership, outcome: Option<JobState>) {
+    if let Err(error) = run_txn_with_retries(&client, |txn| Box::pin(tenure.end(txn, outcome.clone()))).await {
         tracing::debug!(job = tenure.id, %error, "the job has ended already, or is left to another node");
     }
 }
@@ -287,13 +290,13 @@ pub(crate) async fn enqueue(txn: &mut Transaction, job: StoredJob) -> Result<u64
 }
 
 async fn insert(txn: &mut Transaction, job: StoredJob, session: Option<i32>) -> Result<StoredJob> {
-    let id = records::get::<LastJob>(txn, &[]).await?.unwrap_or_default().0 + 1;
-    txn.put(LastJob::key(&[]), LastJob(id).to_bytes());
-    let known = records::all::<StoredJob>(txn).await?;
+    let id = records::get::<LastJobId>(txn, &[]).await?.unwrap_or_default().0 + 1;
+    txn.put(LastJobId::key(&[]), LastJobId(id).to_bytes());
+    let known = records::read_all_records::<StoredJob>(txn).await?;
     let ended = known.iter().rev().filter(|known| matches!(known.work, JobState::Ended(..)));
-    ended.skip(MAX_ENDED).for_each(|old| remove(txn, old.id));
+    ended.skip(MAX_FINISHED_JOBS_SHOWN).for_each(|old| remove(txn, old.id));
     let job = StoredJob { id, ..job };
-    put(txn, &job);
+    put_job(txn, &job);
     txn.put(
         JobHeartbeat::key(&id.to_be_bytes()),
         JobHeartbeat { job: id, session, ..JobHeartbeat::default() }.to_bytes(),
@@ -301,17 +304,17 @@ async fn insert(txn: &mut Transaction, job: StoredJob, session: Option<i32>) -> 
     Ok(job)
 }
 
-fn hold_of(job: u64) -> String {
+fn job_hold_name(job: u64) -> String {
     format!("job:{job}")
 }
 
-fn put(txn: &mut Transaction, job: &StoredJob) {
+fn put_job(txn: &mut Transaction, job: &StoredJob) {
     txn.put(StoredJob::key(&job.id.to_be_bytes()), job.to_bytes());
 }
 
 /// Removes a job with its hold. Its owner notices at the next heartbeat.
 pub(crate) fn remove(txn: &mut Transaction, id: u64) {
     txn.delete(StoredJob::key(&id.to_be_bytes()));
-    txn.delete_any(JobHeartbeat::key(&id.to_be_bytes()));
-    holds::release(txn, &hold_of(id));
+    txn.delete_blind(JobHeartbeat::key(&id.to_be_bytes()));
+    holds::release(txn, &job_hold_name(id));
 }

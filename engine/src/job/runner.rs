@@ -9,7 +9,7 @@ use crate::backup::StoreRelays;
 use crate::backup::statement::work::{self, store_of};
 use crate::error::Result;
 use crate::session::cancel::StopHandle;
-use crate::session::cancel::unless_stopped;
+use crate::session::cancel::run_with_cancel_and_timeout;
 use crate::session::{ClusterInfo, Gateway};
 use futures::StreamExt;
 use futures::future::BoxFuture;
@@ -30,7 +30,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Attempts at a job that no client waits for, while ranges are unavailable.
 const MAX_ATTEMPTS: u32 = 30;
 /// The polls for a job that a statement has announced before its commit.
-const EXPECTED_POLLS: u32 = 15;
+const MAX_POLLS_FOR_ANNOUNCED_JOB: u32 = 15;
 
 /// The part of a gateway that concerns durable jobs.
 #[derive(Default)]
@@ -53,39 +53,40 @@ pub(crate) struct JobRunner {
 impl JobRunner {
     /// Acts on the news that a statement changes subscriptions.
     pub(crate) fn expect_subscriptions(&self) {
-        self.expected.store(EXPECTED_POLLS, Ordering::Relaxed);
+        self.expected.store(MAX_POLLS_FOR_ANNOUNCED_JOB, Ordering::Relaxed);
         self.changed.notify_waiters();
         self.wake.notify_one();
     }
 
-    pub(super) fn note_attended(&self, job: &OwnedJob) {
+    pub(super) fn note_client_attached(&self, job: &OwnedJob) {
         let mut attended = self.attended.lock();
         attended.retain(|_, presence| presence.strong_count() > 0);
         attended.insert(job.tenure.id, Arc::downgrade(&job.presence));
     }
 
-    fn is_attended(&self, id: u64) -> bool {
+    fn has_attached_client(&self, id: u64) -> bool {
         self.attended.lock().get(&id).is_some_and(|presence| presence.strong_count() > 0)
     }
 
-    fn is_expecting(&self) -> bool {
+    fn expects_announced_job(&self) -> bool {
         // Only the runner counts down.
         self.expected.load(Ordering::Relaxed) > 0 && self.expected.fetch_sub(1, Ordering::Relaxed) > 0
     }
 
-    pub(crate) fn dial(&self) -> Arc<dyn SocketDialer> {
+    pub(crate) fn dialer(&self) -> Arc<dyn SocketDialer> {
         self.dial.lock().clone().unwrap_or_else(|| Arc::new(TcpDialer))
     }
 
-    pub(crate) fn dial_through(&self, dial: Arc<dyn SocketDialer>) {
+    pub(crate) fn set_dialer(&self, dial: Arc<dyn SocketDialer>) {
         *self.dial.lock() = Some(dial);
     }
 }
 
 impl StopHandle {
     /// Runs work of a job until it is done, the statement is cancelled, or the job is no longer ours.
-    pub(crate) async fn watch<T>(&mut self, job: &OwnedJob, work: BoxFuture<'_, Result<T>>) -> Result<T> {
-        unless_stopped(&self.cancel, &job.runtime, &mut self.left, std::pin::pin!(job.supervise(work))).await
+    pub(crate) async fn run_until_stopped<T>(&mut self, job: &OwnedJob, work: BoxFuture<'_, Result<T>>) -> Result<T> {
+        run_with_cancel_and_timeout(&self.cancel, &job.runtime, &mut self.left, std::pin::pin!(job.supervise(work)))
+            .await
     }
 }
 
@@ -95,9 +96,9 @@ pub(crate) async fn run_jobs(gateway: Weak<Gateway>) {
     let Some(strong) = gateway.upgrade() else { return };
     let (jobs, client, cluster) = (strong.jobs.clone(), strong.client.clone(), Arc::downgrade(&strong.cluster));
     drop(strong);
-    let runner = Runner { client, gateway, cluster, jobs: jobs.clone() };
+    let runner = JobPollLoop { client, gateway, cluster, jobs: jobs.clone() };
     let (mut running, mut owned) = (FuturesUnordered::<BoxFuture<'_, u64>>::new(), BTreeSet::<u64>::new());
-    let (mut heard, mut has_jobs) = (Heard::new(), false);
+    let (mut heard, mut has_jobs) = (ObservedHeartbeats::new(), false);
     loop {
         let (runtime, skipped, polls) = (runner.client.router().runtime(), owned.clone(), has_jobs);
         let look = async {
@@ -106,7 +107,7 @@ pub(crate) async fn run_jobs(gateway: Weak<Gateway>) {
             } else {
                 jobs.wake.notified().await;
             }
-            runner.look(&skipped, &mut heard).await
+            runner.claim_due_jobs(&skipped, &mut heard).await
         };
         let mut look = std::pin::pin!(look);
         let looked = loop {
@@ -125,7 +126,7 @@ pub(crate) async fn run_jobs(gateway: Weak<Gateway>) {
                 Some(Vec::new())
             }
         };
-        has_jobs = jobs.is_expecting() || claimed.is_some();
+        has_jobs = jobs.expects_announced_job() || claimed.is_some();
         for (job, stored) in claimed.into_iter().flatten() {
             owned.insert(stored.id);
             running.push(runner.run(job, stored));
@@ -133,7 +134,7 @@ pub(crate) async fn run_jobs(gateway: Weak<Gateway>) {
     }
 }
 
-struct Runner {
+struct JobPollLoop {
     client: Client,
     gateway: Weak<Gateway>,
     cluster: Weak<dyn ClusterInfo>,
@@ -141,17 +142,21 @@ struct Runner {
 }
 
 /// For each job, its epoch and heartbeat, and when this node first saw them.
-type Heard = BTreeMap<u64, ((u64, u64), Instant)>;
+type ObservedHeartbeats = BTreeMap<u64, ((u64, u64), Instant)>;
 
-impl Runner {
+impl JobPollLoop {
     /// Claims the jobs that need an owner; `None` if no job is running anywhere.
-    async fn look(&self, owned: &BTreeSet<u64>, heard: &mut Heard) -> Result<Option<Vec<(OwnedJob, StoredJob)>>> {
+    async fn claim_due_jobs(
+        &self,
+        owned: &BTreeSet<u64>,
+        heard: &mut ObservedHeartbeats,
+    ) -> Result<Option<Vec<(OwnedJob, StoredJob)>>> {
         let mut jobs = records::jobs(&self.client).await?;
         jobs.retain(|(job, _)| !matches!(job.work, JobState::Ended(..)));
         heard.retain(|id, _| jobs.iter().any(|(job, _)| job.id == *id));
         let mut claimed = Vec::new();
         for (job, heartbeat) in &jobs {
-            if !owned.contains(&job.id) && self.is_due(job, heartbeat, heard) {
+            if !owned.contains(&job.id) && self.needs_new_owner(job, heartbeat, heard) {
                 match OwnedJob::claim(&self.client, job).await {
                     Ok(ours) => claimed.extend(ours.map(|ours| (ours, job.clone()))),
                     Err(error) => tracing::debug!(job = job.id, %error, "a job was not taken over"),
@@ -161,7 +166,7 @@ impl Runner {
         Ok((!jobs.is_empty()).then_some(claimed))
     }
 
-    fn is_due(&self, job: &StoredJob, heartbeat: &JobHeartbeat, heard: &mut Heard) -> bool {
+    fn needs_new_owner(&self, job: &StoredJob, heartbeat: &JobHeartbeat, heard: &mut ObservedHeartbeats) -> bool {
         let router = self.client.router();
         let (now, here, sign) = (router.runtime().now(), router.node().0, (job.epoch, heartbeat.beat));
         let since = heard.get(&job.id).filter(|(known, _)| *known == sign).map_or(now, |(_, since)| *since);
@@ -169,7 +174,8 @@ impl Runner {
         let is_orphan = job.node == here && job.incarnation != Some(self.client.incarnation());
         let is_reachable =
             job.needs_client || store_of(job).and_then(|store| store.node).is_none_or(|node| node == here);
-        let is_abandoned = now.saturating_duration_since(since) >= TAKEOVER_TIMEOUT && !self.jobs.is_attended(job.id);
+        let is_abandoned =
+            now.saturating_duration_since(since) >= TAKEOVER_TIMEOUT && !self.jobs.has_attached_client(job.id);
         is_reachable && (is_orphan || is_abandoned)
     }
 
@@ -184,9 +190,9 @@ impl Runner {
         let mut attempt = 0;
         let outcome = loop {
             attempt += 1;
-            match work::attempt(&self.gateway, &self.cluster, &job, &stored).await {
+            match work::run_background_attempt(&self.gateway, &self.cluster, &job, &stored).await {
                 Err(error) if attempt < MAX_ATTEMPTS && (error.is_retryable() || error.is_ambiguous()) => {
-                    job.attempted(Some(error));
+                    job.report_attempt(Some(error));
                     job.runtime.sleep(POLL_INTERVAL).await;
                 }
                 outcome => break outcome,
@@ -225,11 +231,11 @@ mod tests {
         };
         let job = OwnedJob::create(&gateway, stored.clone(), 1).await.unwrap();
         let stored = StoredJob { id: job.tenure.id, ..stored };
-        let runner = Runner { client, gateway: Arc::downgrade(&gateway), cluster, jobs };
-        let mut heard = Heard::from([(stored.id, ((0, 0), gateway.runtime.now() - TAKEOVER_TIMEOUT))]);
-        assert!(!runner.is_due(&stored, &JobHeartbeat::default(), &mut heard));
+        let runner = JobPollLoop { client, gateway: Arc::downgrade(&gateway), cluster, jobs };
+        let mut heard = ObservedHeartbeats::from([(stored.id, ((0, 0), gateway.runtime.now() - TAKEOVER_TIMEOUT))]);
+        assert!(!runner.needs_new_owner(&stored, &JobHeartbeat::default(), &mut heard));
         drop(job);
-        assert!(runner.is_due(&stored, &JobHeartbeat::default(), &mut heard));
+        assert!(runner.needs_new_owner(&stored, &JobHeartbeat::default(), &mut heard));
         node.shutdown().await.unwrap();
     }
 }

@@ -9,14 +9,14 @@ use crate::error::{Error, Result, SqlState};
 use quorate_exec::cluster::SettingStatus;
 use quorate_storage::Feature;
 
-pub(super) const NAME: &str = "default_transaction_isolation";
-const DESCRIPTION: &str = "Isolation level of new sessions: serializable, repeatable read or read committed.";
+pub(super) const SETTING_NAME: &str = "default_transaction_isolation";
+const SETTING_DESCRIPTION: &str = "Isolation level of new sessions: serializable, repeatable read or read committed.";
 /// A level is stored as its position here. The first is the default.
 const LEVELS: [&str; 3] = ["serializable", "repeatable read", "read committed"];
 
 /// A node's knowledge of the setting.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct DefaultLevel {
+pub(super) struct DefaultIsolationSetting {
     /// The cluster's value, if it has one.
     stored: Option<u64>,
     /// Whether `stored` was read since the node started.
@@ -29,8 +29,8 @@ pub(super) struct DefaultLevel {
 pub(super) fn parse(text: &str) -> Result<Option<u64>> {
     let words = text.to_ascii_lowercase().replace(['-', '_'], " ");
     let place = LEVELS.iter().position(|level| *level == words || words == "default").ok_or_else(|| {
-        let message = format!("invalid value for cluster setting \"{NAME}\": \"{text}\"");
-        Error::new(SqlState::INVALID_PARAMETER_VALUE, message).with_hint(DESCRIPTION)
+        let message = format!("invalid value for cluster setting \"{SETTING_NAME}\": \"{text}\"");
+        Error::new(SqlState::INVALID_PARAMETER_VALUE, message).with_hint(SETTING_DESCRIPTION)
     })?;
     Ok(Some(place as u64))
 }
@@ -53,50 +53,50 @@ impl Node {
 
 impl NodeInner {
     /// Takes the level from settings that have just been read from the cluster.
-    pub(super) fn adopt_level(&self, stored: &ClusterSettingValues) {
+    pub(super) fn adopt_default_isolation(&self, stored: &ClusterSettingValues) {
         let mut level = self.default_level.lock();
         // The value is never removed, so a read without one may only be older.
-        (level.stored, level.is_read) = (stored.get(NAME).copied().or(level.stored), true);
+        (level.stored, level.is_read) = (stored.get(SETTING_NAME).copied().or(level.stored), true);
     }
 
     /// The level of new sessions, unless it is the built-in one.
-    pub(super) async fn level_of_sessions(&self) -> Result<Option<&'static str>> {
+    pub(super) async fn isolation_for_new_sessions(&self) -> Result<Option<&'static str>> {
         if !self.default_level.lock().is_read {
-            self.adopt_level(&self.membership.settings().await?);
+            self.adopt_default_isolation(&self.membership.settings().await?);
         }
-        Ok(Some(self.level()).filter(|level| *level != LEVELS[0]))
+        Ok(Some(self.effective_isolation_level()).filter(|level| *level != LEVELS[0]))
     }
 
-    fn level(&self) -> &'static str {
+    fn effective_isolation_level(&self) -> &'static str {
         let level = *self.default_level.lock();
         show(level.stored.or(level.own))
     }
 
-    pub(super) fn level_status(&self) -> SettingStatus {
+    pub(super) fn isolation_setting_status(&self) -> SettingStatus {
         SettingStatus {
-            name: NAME,
-            value: self.level().to_owned(),
+            name: SETTING_NAME,
+            value: self.effective_isolation_level().to_owned(),
             default: LEVELS[0].to_owned(),
-            description: DESCRIPTION,
+            description: SETTING_DESCRIPTION,
         }
     }
 
     /// Makes this node's level the cluster's if that has none, and warns if they differ.
-    pub(super) async fn offer_level(&self) -> Result<()> {
+    pub(super) async fn propose_default_isolation(&self) -> Result<()> {
         let own = self.default_level.lock().own;
         let Some(own) = own.filter(|_| self.running.store.version().has(Feature::DefaultIsolation)) else {
             return Ok(());
         };
         let offer = |stored: ClusterSettingValues| -> ClusterSettingValues {
-            [(NAME.to_owned(), own)].into_iter().chain(stored).collect()
+            [(SETTING_NAME.to_owned(), own)].into_iter().chain(stored).collect()
         };
-        self.adopt_level(&self.membership.change_settings(offer).await?);
+        self.adopt_default_isolation(&self.membership.change_settings(offer).await?);
         self.default_level.lock().own = None;
-        let (own, stored) = (show(Some(own)), self.level());
+        let (own, stored) = (show(Some(own)), self.effective_isolation_level());
         if own != stored {
             tracing::warn!(
-                "this node was started with {NAME} {own}, but the cluster's {stored} holds; \
-                 to change it: quorate cluster settings --set '{NAME}={own}' TARGET"
+                "this node was started with {SETTING_NAME} {own}, but the cluster's {stored} holds; \
+                 to change it: quorate cluster settings --set '{SETTING_NAME}={own}' TARGET"
             );
         }
         Ok(())

@@ -9,7 +9,7 @@ use super::snapshots;
 use super::start::running::NodeTasks;
 use quorate_net::runtime::Runtime;
 use quorate_net::{PeerId, RelayTransport, Transport};
-use quorate_storage::store::{EffectSink, LogPositions, RaftMessage, StoreNotice, Urgency};
+use quorate_storage::store::{EffectSink, LogPositions, RaftMessage, SendPriority, StoreNotice};
 use quorate_storage::{ClusterVersion, Engine, NodeId, StoreHandle};
 use quorate_txn::participant::Participants;
 use std::collections::BTreeMap;
@@ -47,8 +47,9 @@ impl NodeEffectSink {
 }
 
 impl EffectSink for NodeEffectSink {
-    fn send(&mut self, to: NodeId, urgency: Urgency, messages: Vec<RaftMessage>) {
-        self.transport.send(PeerId(to.0), gate::envelope(to, urgency, &messages, &self.positions, &self.version));
+    fn send(&mut self, to: NodeId, urgency: SendPriority, messages: Vec<RaftMessage>) {
+        self.transport
+            .send(PeerId(to.0), gate::encode_raft_envelope(to, urgency, &messages, &self.positions, &self.version));
     }
 
     fn notice(&mut self, notice: StoreNotice) {
@@ -65,7 +66,7 @@ impl EffectSink for NodeEffectSink {
 }
 
 /// Acts on the store's notices.
-pub(super) struct NoticeHandler {
+pub(super) struct StoreNoticeHandler {
     pub(super) engine: Arc<dyn Engine>,
     pub(super) monitor: Arc<quorate_exec::monitor::Monitor>,
     pub(super) store: StoreHandle,
@@ -74,22 +75,25 @@ pub(super) struct NoticeHandler {
     pub(super) runtime: Runtime,
 }
 
-impl NoticeHandler {
+impl StoreNoticeHandler {
     pub(super) async fn run(self, mut notices: UnboundedReceiver<StoreNotice>, participants: Arc<Participants>) {
         let mut turns = BTreeMap::new();
         while let Some(notice) = notices.recv().await {
             match notice {
                 StoreNotice::Role(change) => {
                     tracing::debug!(range = %change.range, term = change.term, role = ?change.role, "role changed");
-                    participants.on_role(change.range);
+                    participants.on_role_change(change.range);
                     if change.role == quorate_storage::Role::Leader {
                         self.monitor.elections.fetch_add(1, std::sync::atomic::Ordering::Relaxed);
-                        self.monitor.history.event("leader", format!("leads {} in term {}", change.range, change.term));
+                        self.monitor
+                            .history
+                            .record_event("leader", format!("leads {} in term {}", change.range, change.term));
                     }
                 }
                 StoreNotice::SnapshotWanted(request) => {
-                    let turns =
-                        turns.entry(request.node).or_insert_with(|| Arc::new(Semaphore::new(snapshots::MAX_SNAPSHOTS)));
+                    let turns = turns
+                        .entry(request.node)
+                        .or_insert_with(|| Arc::new(Semaphore::new(snapshots::MAX_INCOMING_SNAPSHOTS)));
                     let (engine, store, transport) = (self.engine.clone(), self.store.clone(), self.transport.clone());
                     self.tasks.spawn(snapshots::send(
                         request,
@@ -103,8 +107,8 @@ impl NoticeHandler {
                 StoreNotice::LogDurable(_) => {}
                 StoreNotice::Removed(range) => {
                     tracing::info!(%range, "a replica was removed");
-                    self.monitor.history.event("replica", format!("holds {range} no more"));
-                    participants.on_role(range);
+                    self.monitor.history.record_event("replica", format!("holds {range} no more"));
+                    participants.on_role_change(range);
                 }
             }
         }

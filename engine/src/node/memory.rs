@@ -6,16 +6,16 @@
 use super::start::machine;
 use super::{Node, NodeInner, NodeOptions};
 use crate::error::{Error, Result, SqlState};
-use quorate_exec::monitor::MemoryPart;
+use quorate_exec::monitor::MemoryComponent;
 
 const MIB: u64 = 1 << 20;
 /// The memory that is not shared out: code, stacks, connections, the catalog and statistics.
 const RESERVED_BYTES: u64 = 64 * MIB;
 /// The memory that the cache leaves of its share to the allocator's free blocks. They are about half as much as the
 /// blocks in use, which a small budget has no other room for.
-const FREE_BLOCKS: u64 = 24 * MIB;
+const ALLOCATOR_SLACK_BYTES: u64 = 24 * MIB;
 /// The memory of a replica without its caches: its Raft group, its descriptor and its entries in the store's tables.
-const REPLICA_BYTES: u64 = 16 << 10;
+const REPLICA_OVERHEAD_BYTES: u64 = 16 << 10;
 
 /// The memory that a node may use, in bytes, and the shares that can be chosen; see [`Node::start_within`].
 ///
@@ -45,8 +45,8 @@ impl MemoryBudget {
     /// Shares out `total` bytes.
     #[must_use]
     pub fn of(total: u64) -> MemoryBudget {
-        let shared = shared(total);
-        let cache = (shared / 4).saturating_sub(FREE_BLOCKS).max(8 * MIB);
+        let shared = distributable_bytes(total);
+        let cache = (shared / 4).saturating_sub(ALLOCATOR_SLACK_BYTES).max(8 * MIB);
         MemoryBudget { total, cache, queries: shared / 4, transactions: shared / 8 }
     }
 
@@ -54,13 +54,14 @@ impl MemoryBudget {
     /// statements and transactions are refused only beyond their limits in [`NodeOptions::memory`].
     #[must_use]
     pub fn of_machine() -> MemoryBudget {
-        let own = MemoryBudget::of(machine::memory().max(MemoryBudget::LEAST));
-        let transactions = own.transactions.max(quorate_txn::transaction::WRITE_MEMORY.min(own.total / 2));
+        let own = MemoryBudget::of(machine::memory_limit_bytes().max(MemoryBudget::LEAST));
+        let transactions =
+            own.transactions.max(quorate_txn::transaction::DEFAULT_WRITE_MEMORY_BYTES.min(own.total / 2));
         MemoryBudget { queries: own.total / 4, transactions, ..own }
     }
 
     /// The budget of a node that was given only `options`.
-    pub(crate) fn of_options(options: &NodeOptions) -> MemoryBudget {
+    pub(crate) fn from_options(options: &NodeOptions) -> MemoryBudget {
         let machine = MemoryBudget::of_machine();
         let queries = options.query_memory.unwrap_or(machine.queries);
         MemoryBudget { cache: options.cache_bytes, queries, transactions: options.txn_memory, ..machine }
@@ -80,9 +81,16 @@ impl MemoryBudget {
     /// Whether the shares together are more than there is to share out.
     #[must_use]
     pub fn is_overdrawn(&self) -> bool {
-        let shares =
-            [self.cache, self.queries, self.transactions, self.memtables(), self.log(), self.ranges(), self.plans()];
-        shares.into_iter().fold(0, u64::saturating_add) > shared(self.total)
+        let shares = [
+            self.cache,
+            self.queries,
+            self.transactions,
+            self.memtable_bytes(),
+            self.log_bytes(),
+            self.range_memory_bytes(),
+            self.plan_cache_bytes(),
+        ];
+        shares.into_iter().fold(0, u64::saturating_add) > distributable_bytes(self.total)
     }
 
     pub(super) fn check(&self) -> Result<()> {
@@ -93,54 +101,54 @@ impl MemoryBudget {
         Err(Error::new(SqlState::CONFIG_FILE_ERROR, message))
     }
 
-    fn memtables(&self) -> u64 {
-        (shared(self.total) / 6).min(256 * MIB)
+    fn memtable_bytes(&self) -> u64 {
+        (distributable_bytes(self.total) / 6).min(256 * MIB)
     }
 
     /// The writes after which a memtable is flushed: there are two, and each takes up to twice as much.
     pub(super) fn flush_bytes(&self) -> u64 {
-        self.memtables() / 4
+        self.memtable_bytes() / 4
     }
 
-    pub(super) fn log(&self) -> u64 {
-        (shared(self.total) / 64).min(16 * MIB)
+    pub(super) fn log_bytes(&self) -> u64 {
+        (distributable_bytes(self.total) / 64).min(16 * MIB)
     }
 
-    pub(super) fn ranges(&self) -> u64 {
-        (shared(self.total) / 16).min(512 * MIB)
+    pub(super) fn range_memory_bytes(&self) -> u64 {
+        (distributable_bytes(self.total) / 16).min(512 * MIB)
     }
 
-    pub(super) fn plans(&self) -> u64 {
-        (shared(self.total) / 32).min(64 * MIB)
+    pub(super) fn plan_cache_bytes(&self) -> u64 {
+        (distributable_bytes(self.total) / 32).min(64 * MIB)
     }
 
     /// The bytes of values in the sample of a table. With its rows and its summary it takes twice as much, for seconds. The cached
     /// centroids of vector indexes have the same limit, and so has the sample that such an index is trained on.
-    pub(super) fn sample(&self) -> u64 {
-        shared(self.total) / 48
+    pub(super) fn table_sample_bytes(&self) -> u64 {
+        distributable_bytes(self.total) / 48
     }
 }
 
-fn shared(total: u64) -> u64 {
+fn distributable_bytes(total: u64) -> u64 {
     total.saturating_sub(RESERVED_BYTES)
 }
 
 impl NodeInner {
     /// The use of memory by part. On Linux the parts add up to the resident size of the process, by the one named `other`.
-    pub(super) fn memory_parts(&self) -> Vec<MemoryPart> {
+    pub(super) fn memory_parts(&self) -> Vec<MemoryComponent> {
         let (budget, running, engine) = (&self.budget, &self.running, self.engine.memory());
         let gateway = self.gateway.get().and_then(std::sync::Weak::upgrade);
         let (plans, queries) = gateway.map_or((0, 0), |gateway| (gateway.plans.bytes(), gateway.memory.used()));
-        let replicas = running.store.all_views().len() as u64 * REPLICA_BYTES;
-        let part = |name: &str, bytes, share| MemoryPart { name: name.to_owned(), bytes, share };
+        let replicas = running.store.all_views().len() as u64 * REPLICA_OVERHEAD_BYTES;
+        let part = |name: &str, bytes, share| MemoryComponent { name: name.to_owned(), bytes, share };
         let on_disk = |share| running.client.scratch().map(|_| share);
         let mut parts = vec![
             part("cache", engine.cache, on_disk(budget.cache)),
-            part("memtables", engine.memtables, on_disk(budget.memtables())),
-            part("log", running.log.upgrade().map_or(0, |log| log.memory()), on_disk(budget.log())),
+            part("memtables", engine.memtables, on_disk(budget.memtable_bytes())),
+            part("log", running.log.upgrade().map_or(0, |log| log.memory()), on_disk(budget.log_bytes())),
             part("replicas", replicas, None),
-            part("ranges", running.participants.memory(), Some(budget.ranges())),
-            part("plans", plans, Some(budget.plans())),
+            part("ranges", running.participants.memory(), Some(budget.range_memory_bytes())),
+            part("plans", plans, Some(budget.plan_cache_bytes())),
             part("queries", queries, Some(budget.queries)),
             part("transactions", running.client.written_bytes(), Some(budget.transactions)),
         ];

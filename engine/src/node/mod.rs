@@ -126,10 +126,10 @@ pub(crate) struct NodeInner {
     /// The settings in effect. Held for a copy.
     settings: Mutex<ClusterSettings>,
     /// Held for moments only.
-    passwords: Mutex<passwords::ListenerPasswords>,
+    passwords: Mutex<passwords::ListenerAuthState>,
     /// Held for a copy.
-    default_level: Mutex<isolation::DefaultLevel>,
-    stranger: watch::Receiver<Option<health::warnings::ForeignDial>>,
+    default_level: Mutex<isolation::DefaultIsolationSetting>,
+    stranger: watch::Receiver<Option<health::warnings::ForeignClusterDial>>,
     locality: Locality,
     /// See [`NodeOptions::peers`].
     peers: BTreeMap<u64, SocketAddr>,
@@ -137,7 +137,7 @@ pub(crate) struct NodeInner {
     loads: placement::LoadBalancer,
     scrubber: health::damage::Scrubber,
     #[cfg(feature = "http")]
-    catch_up: health::catch_up::CatchUp,
+    catch_up: health::catch_up::CatchUpStatus,
     engine: Arc<dyn quorate_storage::Engine>,
     monitor: Arc<quorate_exec::monitor::Monitor>,
     /// Held for a copy.
@@ -166,7 +166,7 @@ impl Node {
     /// # Errors
     /// The data directory is in use, newer or damaged; the address is taken; the join was refused.
     pub async fn start(options: NodeOptions) -> Result<Node> {
-        let budget = MemoryBudget::of_options(&options);
+        let budget = MemoryBudget::from_options(&options);
         Node::start_within(options, budget).await
     }
 
@@ -200,12 +200,20 @@ impl Node {
         list: &MemberList,
         holds: bool,
     ) -> Result<Node> {
-        start::start_release(options, budget, quorate_storage::version::NEWEST, holds, Some(list), Runtime::real())
-            .await
+        start::start_as_release(
+            options,
+            budget,
+            quorate_storage::version::NEWEST_VERSION,
+            holds,
+            Some(list),
+            Runtime::real(),
+        )
+        .await
     }
 
     pub(crate) async fn start_real(options: NodeOptions, budget: MemoryBudget, holds: bool) -> Result<Node> {
-        start::start_release(options, budget, quorate_storage::version::NEWEST, holds, None, Runtime::real()).await
+        start::start_as_release(options, budget, quorate_storage::version::NEWEST_VERSION, holds, None, Runtime::real())
+            .await
     }
 
     /// Ends the hold of an upgrade on all nodes, and waits for the new cluster version. The previous release cannot come back
@@ -215,7 +223,7 @@ impl Node {
     /// 55000 if a member is down or runs an older release.
     #[crate::boxed]
     pub async fn finalize_upgrade(&self) -> Result<()> {
-        self.inner.finalize("newest").await
+        self.inner.finalize_cluster_version("newest").await
     }
 
     /// The node's id; 1 is the node that created the cluster.
@@ -252,7 +260,7 @@ impl Node {
     /// Sets the bytes of disk for the rows that statements cannot keep in memory; 32 GiB by default. A statement that needs more
     /// fails with 53400.
     pub fn limit_query_disk(&self, bytes: u64) {
-        self.gateway.memory.spill_area().limit(bytes);
+        self.gateway.memory.spill_area().set_quota(bytes);
     }
 
     /// Sets the number of running statements beyond which new transactions wait; 16 for each processor by default. With 0, none
@@ -275,7 +283,7 @@ impl Node {
     #[crate::boxed]
     pub async fn announce(&self, sql_address: Option<String>) -> Result<()> {
         *self.inner.sql_address.lock() = sql_address;
-        self.inner.announce().await
+        self.inner.publish_own_addresses().await
     }
 
     /// Sets the `HOST:PORT` that other nodes look up while they cannot reach this one, so that its address may change. It is kept
@@ -290,7 +298,7 @@ impl Node {
     /// The node has no network, or the catalog cannot be written now.
     #[crate::boxed]
     pub async fn create_join_token(&self) -> Result<JoinToken> {
-        self.inner.membership.create_token(self.inner.announced()).await
+        self.inner.membership.create_token(self.inner.announced_addresses()).await
     }
 
     /// Whether any token made before may still be used.
@@ -316,7 +324,7 @@ impl Node {
 
     /// Waits for a commit to be held, and returns its transaction; `None` once nothing is to be held.
     pub async fn held_commit(&self) -> Option<String> {
-        let held = self.gateway.client.coordinator().commit_pause().paused().await;
+        let held = self.gateway.client.coordinator().commit_pause().wait_until_paused().await;
         held.map(|attempt| attempt.to_string())
     }
 
@@ -328,20 +336,20 @@ impl Node {
     /// How long the ranges that this node leads keep rows after they were changed or deleted, from now on
     /// ([`NodeOptions::retention`]); `None`: for ever.
     pub fn retain(&self, retention: Option<std::time::Duration>) {
-        self.gateway.client.retain(retention);
+        self.gateway.client.set_retention(retention);
     }
 
     /// After how long a silent node counts as dead for this one, from now on and until the cluster's
     /// setting `dead_node_timeout` changes. It matters while this node is the planner.
     pub fn replace_after(&self, silence: std::time::Duration) {
-        self.inner.members.replace_after(silence);
+        self.inner.members.set_dead_node_timeout(silence);
     }
 
     /// Gives the leadership of a range to another node, if both are able to. The locks held in the range are kept.
     #[crate::boxed]
     pub async fn hand_over(&self, range: u64, to: u64) {
         let (range, to) = (quorate_storage::RangeId(range), quorate_storage::NodeId(to));
-        if self.inner.running.participants.hand_over(range).await {
+        if self.inner.running.participants.prepare_lock_transfer(range).await {
             self.inner.running.store.send(quorate_storage::store::StoreEvent::TransferLeader { range, to });
         }
     }
@@ -390,8 +398,8 @@ impl Node {
 
     /// Resolves when the node has stopped itself after a failure.
     pub async fn failed(&self) -> Error {
-        let failure = self.inner.running.store.failed().await;
-        self.inner.gate.linger().await;
+        let failure = self.inner.running.store.wait_for_failure().await;
+        self.inner.gate.wait_for_peer_greetings().await;
         start::storage::storage_error(failure)
     }
 
@@ -400,7 +408,7 @@ impl Node {
     /// node has a new id afterwards.
     #[must_use]
     pub fn wants_restart(&self) -> bool {
-        self.inner.note_failure().unwrap_or(false)
+        self.inner.record_store_failure().unwrap_or(false)
     }
 
     /// Hands leaderships over, makes the engine durable, and ends every task and thread of the node. Its directory can be
@@ -410,9 +418,9 @@ impl Node {
     /// The failure that had stopped the store earlier, if any.
     #[crate::boxed]
     pub async fn shutdown(&self) -> Result<()> {
-        self.inner.put_in_order().await;
-        self.inner.hand_over().await;
-        self.inner.let_answer_leave().await;
+        self.inner.prepare_for_shutdown().await;
+        self.inner.transfer_all_leaderships().await;
+        self.inner.wait_for_drain_reply().await;
         self.inner.running.stop().await;
         match self.failure() {
             Some(failure) => Err(failure),

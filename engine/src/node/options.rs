@@ -1,10 +1,10 @@
 //! The options of a node.
 
-use super::membership::forming::Candidacy;
+use super::membership::forming::CandidacyRecord;
 use super::membership::rejoin::{RejoinRecord, RejoinStage};
 use super::membership::version::StoredVersion;
 use super::settings::ClusterSettingValues;
-use super::start::storage::ClusterFacts;
+use super::start::storage::CachedClusterInfo;
 use super::{ClusterSettings, Locality};
 use parking_lot::Mutex;
 use quorate_net::identity::Identity;
@@ -38,21 +38,21 @@ pub struct MemoryStorage {
     /// Replaced by a crash only.
     parts: Mutex<(Arc<MemoryEngine>, Arc<MemoryLog>)>,
     /// Held for moments only.
-    pub(super) facts: Mutex<DirectoryFacts>,
+    pub(super) facts: Mutex<DataDirMetadata>,
 }
 
 /// The facts that a data directory keeps in small files.
 #[derive(Clone, Debug, Default)]
-pub(super) struct DirectoryFacts {
+pub(super) struct DataDirMetadata {
     pub(super) node: Option<NodeId>,
     pub(super) identity: Option<Identity>,
-    pub(super) cluster: ClusterFacts,
+    pub(super) cluster: CachedClusterInfo,
     pub(super) noted: Option<StoredVersion>,
     pub(super) withheld: u16,
     pub(super) settings: ClusterSettingValues,
     pub(super) names: super::start::storage::MemberAddresses,
     pub(super) rejoin: RejoinRecord,
-    pub(super) candidacy: Option<Candidacy>,
+    pub(super) candidacy: Option<CandidacyRecord>,
 }
 
 impl Default for MemoryStorage {
@@ -66,7 +66,8 @@ impl MemoryStorage {
     /// An empty disk that can lose unsynced writes.
     #[must_use]
     pub fn with_crashes() -> MemoryStorage {
-        let parts = (Arc::new(MemoryEngine::with_crashes().coarse()), Arc::new(MemoryLog::new()));
+        let parts =
+            (Arc::new(MemoryEngine::with_crash_tracking().with_coarse_crash_states()), Arc::new(MemoryLog::new()));
         MemoryStorage { parts: Mutex::new(parts), facts: Mutex::default() }
     }
 
@@ -74,7 +75,7 @@ impl MemoryStorage {
     /// The node that used it must have stopped.
     pub fn crash(&self) {
         let mut parts = self.parts.lock();
-        *parts = (Arc::new(parts.0.crash(0).coarse()), Arc::new(parts.1.crash()));
+        *parts = (Arc::new(parts.0.crash(0).with_coarse_crash_states()), Arc::new(parts.1.crash()));
     }
 
     /// A copy of the small files, without engine and log: for simulated nodes, which are given those.
@@ -88,7 +89,7 @@ impl MemoryStorage {
     #[doc(hidden)]
     #[must_use]
     pub fn with_data(&self, node: u64, engine: MemoryEngine, log: MemoryLog) -> MemoryStorage {
-        let facts = DirectoryFacts { node: Some(NodeId(node)), ..self.facts.lock().clone() };
+        let facts = DataDirMetadata { node: Some(NodeId(node)), ..self.facts.lock().clone() };
         MemoryStorage { parts: Mutex::new((Arc::new(engine), Arc::new(log))), facts: Mutex::new(facts) }
     }
 
@@ -143,7 +144,7 @@ impl Network {
 
     /// Replaces port 0 by a fixed port. A joining node announces its port before it listens, and a restarted one is
     /// expected where it `listened`.
-    pub(super) fn settled(mut self, listened: Option<SocketAddr>) -> Network {
+    pub(super) fn with_fixed_port(mut self, listened: Option<SocketAddr>) -> Network {
         if self.listen.port() == 0 {
             let former = listened.map(|address| SocketAddr::new(self.listen.ip(), address.port()));
             let free = |address| UdpSocket::bind(address).and_then(|socket| socket.local_addr()).ok();
@@ -154,7 +155,7 @@ impl Network {
 }
 
 /// Bytes that the statements of a node may spill to its disk, until [`Node::limit_query_disk`](super::Node::limit_query_disk).
-pub(super) const QUERY_DISK: u64 = 32 << 30;
+pub(super) const DEFAULT_SPILL_LIMIT_BYTES: u64 = 32 << 30;
 
 /// Everything that decides how a node starts.
 #[derive(Clone, Debug)]
@@ -195,7 +196,7 @@ impl NodeOptions {
             join: None,
             cache_bytes: 128 << 20,
             retention: DEFAULT_RETENTION,
-            txn_memory: quorate_txn::transaction::WRITE_MEMORY,
+            txn_memory: quorate_txn::transaction::DEFAULT_WRITE_MEMORY_BYTES,
             query_memory: None,
             leases: true,
             cluster: ClusterSettings::default(),

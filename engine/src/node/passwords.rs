@@ -12,12 +12,12 @@ use quorate_exec::cluster::{SettingStatus, TrustPolicy};
 use quorate_storage::{Feature, NodeId};
 use std::collections::BTreeMap;
 
-pub(super) const NAME: &str = "require_password";
-const DESCRIPTION: &str = "Whether every node asks clients for passwords: on or off.";
+pub(super) const SETTING_NAME: &str = "require_password";
+const SETTING_DESCRIPTION: &str = "Whether every node asks clients for passwords: on or off.";
 
 /// A node's knowledge of its own listeners.
 #[derive(Debug, Default)]
-pub(super) struct ListenerPasswords {
+pub(super) struct ListenerAuthState {
     /// The trust of the most trusting listener; `None` without a listener.
     trust: Option<TrustPolicy>,
     /// The warning that was logged last.
@@ -30,7 +30,7 @@ pub(super) fn parse(text: &str) -> Result<Option<u64>> {
         "on" | "true" | "yes" | "1" => Ok(Some(1)),
         "off" | "false" | "no" | "0" | "default" => Ok(None),
         _ => {
-            let message = format!("invalid value for cluster setting \"{NAME}\": \"{text}\"");
+            let message = format!("invalid value for cluster setting \"{SETTING_NAME}\": \"{text}\"");
             Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message).with_hint("It is on or off."))
         }
     }
@@ -38,7 +38,7 @@ pub(super) fn parse(text: &str) -> Result<Option<u64>> {
 
 /// Names the nodes that admit clients without a password although the setting or other nodes ask for one. `nodes` has each
 /// [`TrustPolicy`] as it is stored.
-fn warning(nodes: &BTreeMap<NodeId, u8>, is_required: bool) -> Option<String> {
+fn passwordless_nodes_warning(nodes: &BTreeMap<NodeId, u8>, is_required: bool) -> Option<String> {
     let asks = |trust: u8| trust == TrustPolicy::Never as u8 || is_required && trust == TrustPolicy::AsTheCluster as u8;
     let open: Vec<String> = nodes.iter().filter(|(_, it)| !asks(**it)).map(|(node, _)| node.0.to_string()).collect();
     let named = match open.as_slice() {
@@ -48,8 +48,10 @@ fn warning(nodes: &BTreeMap<NodeId, u8>, is_required: bool) -> Option<String> {
         several => format!("nodes {} admit", several.join(", ")),
     };
     let remedy = match is_required {
-        true => format!("although {NAME} is on. Start without --trust-loopback again"),
-        false => format!("although others ask for one. To close all: quorate cluster settings --set {NAME}=on TARGET"),
+        true => format!("although {SETTING_NAME} is on. Start without --trust-loopback again"),
+        false => format!(
+            "although others ask for one. To close all: quorate cluster settings --set {SETTING_NAME}=on TARGET"
+        ),
     };
     Some(format!("{named} local clients to the whole cluster without a password, {remedy}"))
 }
@@ -58,25 +60,25 @@ impl NodeInner {
     pub(super) async fn password_setting(&self) -> Result<bool> {
         let stored = self.membership.settings().await?;
         // The session that is logging in gets the newest level without a request of its own.
-        self.adopt_level(&stored);
-        Ok(stored.contains_key(NAME))
+        self.adopt_default_isolation(&stored);
+        Ok(stored.contains_key(SETTING_NAME))
     }
 
-    pub(super) fn note_own_listener(&self, trust: TrustPolicy) {
+    pub(super) fn record_listener_trust(&self, trust: TrustPolicy) {
         let mut passwords = self.passwords.lock();
         passwords.trust = passwords.trust.max(Some(trust));
     }
 
     /// Refuses to switch the setting on while a node would ignore it, or no superuser could log in afterwards.
-    pub(super) async fn may_require_passwords(&self) -> Result<()> {
-        self.needs(Feature::Passwords, NAME)?;
+    pub(super) async fn check_can_require_passwords(&self) -> Result<()> {
+        self.require_feature(Feature::Passwords, SETTING_NAME)?;
         let mut txn = self.running.client.begin(quorate_txn::TxnOptions::default()).await?;
-        let catalog = quorate_exec::catalog::CatalogCache::new().at(&txn).await;
+        let catalog = quorate_exec::catalog::CatalogCache::new().catalog_for(&txn).await;
         txn.rollback().await;
         if catalog?.roles().any(|role| role.superuser && role.login && role.verifier.is_some()) {
             return Ok(());
         }
-        let message = format!("{NAME} needs a superuser with a password");
+        let message = format!("{SETTING_NAME} needs a superuser with a password");
         Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
             .with_hint("Set one first: ALTER ROLE root PASSWORD '...'."))
     }
@@ -84,13 +86,13 @@ impl NodeInner {
     /// Notes this node's trust in the catalog, and compares it with that of the others.
     pub(super) async fn password_warning(&self) -> Result<Option<String>> {
         let own = self.passwords.lock().trust.map(|trust| (self.id, trust as u8));
-        let (mut nodes, settings) = self.membership.trust_of_listeners(own).await?;
+        let (mut nodes, settings) = self.membership.exchange_listener_trust(own).await?;
         nodes.retain(|node, _| !self.members.has_removed(*node));
-        Ok(warning(&nodes, settings.contains_key(NAME)))
+        Ok(passwordless_nodes_warning(&nodes, settings.contains_key(SETTING_NAME)))
     }
 
     /// Logs the warning when it changes, if this node has clients.
-    pub(super) async fn compare_listeners(&self) -> Result<()> {
+    pub(super) async fn log_password_warning_change(&self) -> Result<()> {
         if self.passwords.lock().trust.is_none() {
             return Ok(());
         }
@@ -104,7 +106,12 @@ impl NodeInner {
 
     pub(super) async fn password_status(&self) -> Result<SettingStatus> {
         let value = if self.password_setting().await? { "on" } else { "off" };
-        Ok(SettingStatus { name: NAME, value: value.to_owned(), default: "off".to_owned(), description: DESCRIPTION })
+        Ok(SettingStatus {
+            name: SETTING_NAME,
+            value: value.to_owned(),
+            default: "off".to_owned(),
+            description: SETTING_DESCRIPTION,
+        })
     }
 }
 
@@ -123,7 +130,7 @@ mod tests {
             ([Never, AsTheCluster, Always], true, Some("node 3 admits")),
         ] {
             let nodes = (1..).map(NodeId).zip(trusts.map(|trust| trust as u8)).collect();
-            let told = warning(&nodes, is_required);
+            let told = passwordless_nodes_warning(&nodes, is_required);
             assert_eq!(told.as_deref().and_then(|text| text.split(" local").next()), named, "{trusts:?}");
         }
     }

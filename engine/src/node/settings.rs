@@ -32,7 +32,7 @@ pub struct ClusterSettings {
 /// The values that are set, by name, each in its unit. Names of later releases are kept as they are.
 pub(super) type ClusterSettingValues = BTreeMap<String, u64>;
 
-struct Definition {
+struct ClusterSettingDefinition {
     name: &'static str,
     unit: SettingUnit,
     /// `None` is shown as `auto`.
@@ -41,15 +41,15 @@ struct Definition {
     description: &'static str,
 }
 
-const DEFINITIONS: [Definition; 4] = [
-    Definition {
+const DEFINITIONS: [ClusterSettingDefinition; 4] = [
+    ClusterSettingDefinition {
         name: "replication_factor",
         unit: SettingUnit::None,
         default: Some(REPLICATION_FACTOR as u64),
         allows: |factor| matches!(factor, 1 | 3 | 5),
         description: "Replicas of each range: 1, 3 or 5.",
     },
-    Definition {
+    ClusterSettingDefinition {
         name: "retention",
         unit: SettingUnit::Milliseconds,
         default: Some(DEFAULT_RETENTION.as_millis() as u64),
@@ -57,7 +57,7 @@ const DEFINITIONS: [Definition; 4] = [
         allows: |millis| (20_000..=90 * DAY_MS).contains(&millis),
         description: "How long changed and deleted rows are kept: 20s to 90d.",
     },
-    Definition {
+    ClusterSettingDefinition {
         name: "dead_node_timeout",
         unit: SettingUnit::Milliseconds,
         default: Some(DEAD_NODE_TIMEOUT.as_millis() as u64),
@@ -65,7 +65,7 @@ const DEFINITIONS: [Definition; 4] = [
         allows: |millis| millis >= 5_000,
         description: "Silence after which the replicas of a node are replaced: 5s or more.",
     },
-    Definition {
+    ClusterSettingDefinition {
         name: "range_size",
         unit: SettingUnit::Bytes,
         default: None,
@@ -75,38 +75,38 @@ const DEFINITIONS: [Definition; 4] = [
 ];
 
 /// Defined separately because [`ClusterSettings`] was released without it.
-const HOLD_LIMIT: Definition = Definition {
+const HOLD_LIMIT_SETTING: ClusterSettingDefinition = ClusterSettingDefinition {
     name: "hold_limit",
     unit: SettingUnit::Milliseconds,
-    default: Some(quorate_txn::participant::HOLD_LIMIT.as_millis() as u64),
+    default: Some(quorate_txn::participant::DEFAULT_HOLD_AGE_LIMIT.as_millis() as u64),
     allows: |millis| (20_000..=90 * DAY_MS).contains(&millis),
     description: "How long cursors and backups may keep history: 20s to 90d.",
 };
 
 /// The stored value of a setting that is `off`.
-const OFF: u64 = u64::MAX;
+const SETTING_OFF_VALUE: u64 = u64::MAX;
 
-const MERGE_AFTER: Definition = Definition {
+const MERGE_AFTER_SETTING: ClusterSettingDefinition = ClusterSettingDefinition {
     name: "merge_after",
     unit: SettingUnit::Milliseconds,
-    default: Some(super::placement::MERGE_AFTER.as_millis() as u64),
-    allows: |millis| millis <= 90 * DAY_MS || millis == OFF,
+    default: Some(super::placement::DEFAULT_MERGE_AFTER.as_millis() as u64),
+    allows: |millis| millis <= 90 * DAY_MS || millis == SETTING_OFF_VALUE,
     description: "How long a small range must be idle before it is merged: 0 to 90d, or off.",
 };
 
-const INLINE_ROW_SIZE: Definition = Definition {
+const INLINE_ROW_SIZE_SETTING: ClusterSettingDefinition = ClusterSettingDefinition {
     name: "inline_row_size",
     unit: SettingUnit::Bytes,
-    default: Some(quorate_txn::transaction::INLINE_ROW_SIZE),
+    default: Some(quorate_txn::transaction::DEFAULT_INLINE_ROW_BYTES),
     allows: |bytes| bytes <= 8 << 20,
     description: "Size of a row above which its large values are stored apart: 0 to 8MB.",
 };
 
-impl Definition {
+impl ClusterSettingDefinition {
     fn show(&self, value: Option<u64>) -> String {
         match value {
             None => "auto".to_owned(),
-            Some(OFF) => "off".to_owned(),
+            Some(SETTING_OFF_VALUE) => "off".to_owned(),
             Some(value) => self.unit.show(value as f64),
         }
     }
@@ -116,7 +116,7 @@ impl Definition {
         SettingStatus { name: self.name, value, default, description: self.description }
     }
 
-    fn invalid(&self, text: &str) -> Error {
+    fn invalid_value_error(&self, text: &str) -> Error {
         let message = format!("invalid value for cluster setting \"{}\": \"{text}\"", self.name);
         Error::new(SqlState::INVALID_PARAMETER_VALUE, message).with_hint(self.description)
     }
@@ -124,28 +124,28 @@ impl Definition {
 
 /// The value to store for `text`. `default` is stored too where it is a number, so that no node's flag replaces it.
 pub(super) fn parse(name: &str, text: &str) -> Result<Option<u64>> {
-    let all = || DEFINITIONS.into_iter().chain([HOLD_LIMIT, MERGE_AFTER, INLINE_ROW_SIZE]);
+    let all = || DEFINITIONS.into_iter().chain([HOLD_LIMIT_SETTING, MERGE_AFTER_SETTING, INLINE_ROW_SIZE_SETTING]);
     let Some(definition) = all().find(|definition| definition.name == name) else {
         let names = all().map(|definition| definition.name).collect::<Vec<_>>().join(", ");
         return Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("unrecognized cluster setting \"{name}\""))
             .with_hint(format!(
                 "The settings are: {names}, {}, {}, {}.",
-                super::isolation::NAME,
-                super::placement::preference::NAME,
-                super::passwords::NAME
+                super::isolation::SETTING_NAME,
+                super::placement::preference::SETTING_NAME,
+                super::passwords::SETTING_NAME
             )));
     };
     if text.eq_ignore_ascii_case("default") || text == definition.show(definition.default) {
         return Ok(definition.default);
     }
-    if definition.name == MERGE_AFTER.name && text.eq_ignore_ascii_case("off") {
-        return Ok(Some(OFF));
+    if definition.name == MERGE_AFTER_SETTING.name && text.eq_ignore_ascii_case("off") {
+        return Ok(Some(SETTING_OFF_VALUE));
     }
     // Flags write MiB where PostgreSQL writes MB.
-    let is_count = |number: &f64| number.fract() == 0.0 && (0.0..OFF as f64).contains(number);
+    let is_count = |number: &f64| number.fract() == 0.0 && (0.0..SETTING_OFF_VALUE as f64).contains(number);
     let number = definition.unit.read(&text.replace("iB", "B")).ok().filter(is_count);
     let value = number.map(|number| number as u64).filter(|value| (definition.allows)(*value));
-    value.map(Some).ok_or_else(|| definition.invalid(text))
+    value.map(Some).ok_or_else(|| definition.invalid_value_error(text))
 }
 
 impl ClusterSettings {
@@ -160,14 +160,16 @@ impl ClusterSettings {
         }
     }
 
-    fn defined(&self) -> impl Iterator<Item = (Definition, Option<u64>)> + use<> {
+    fn definitions_with_values(&self) -> impl Iterator<Item = (ClusterSettingDefinition, Option<u64>)> + use<> {
         let millis = |time: Option<Duration>| time.map(|time| u64::try_from(time.as_millis()).unwrap_or(u64::MAX));
         let factor = self.replication_factor.map(u64::from);
         DEFINITIONS.into_iter().zip([factor, millis(self.retention), millis(self.dead_node_timeout), self.range_size])
     }
 
     pub(super) fn values(&self) -> ClusterSettingValues {
-        self.defined().filter_map(|(definition, value)| Some((definition.name.to_owned(), value?))).collect()
+        self.definitions_with_values()
+            .filter_map(|(definition, value)| Some((definition.name.to_owned(), value?)))
+            .collect()
     }
 
     /// Checks that each value is within its bounds.
@@ -175,8 +177,8 @@ impl ClusterSettings {
     /// # Errors
     /// 22023, with the bounds as its hint.
     pub fn check(&self) -> Result<()> {
-        let invalid = self.defined().find(|(definition, value)| !value.is_none_or(definition.allows));
-        invalid.map_or(Ok(()), |(definition, value)| Err(definition.invalid(&definition.show(value))))
+        let invalid = self.definitions_with_values().find(|(definition, value)| !value.is_none_or(definition.allows));
+        invalid.map_or(Ok(()), |(definition, value)| Err(definition.invalid_value_error(&definition.show(value))))
     }
 
     pub(super) fn replication_factor(&self) -> usize {
@@ -187,8 +189,8 @@ impl ClusterSettings {
         self.dead_node_timeout.unwrap_or(DEAD_NODE_TIMEOUT)
     }
 
-    pub(super) fn shown(&self) -> Vec<SettingStatus> {
-        self.defined().map(|(definition, value)| definition.status(value)).collect()
+    pub(super) fn setting_statuses(&self) -> Vec<SettingStatus> {
+        self.definitions_with_values().map(|(definition, value)| definition.status(value)).collect()
     }
 }
 
@@ -199,44 +201,45 @@ impl NodeInner {
     }
 
     /// The rows of the settings that [`ClusterSettings`] was released without.
-    pub(super) fn later_settings(&self) -> [SettingStatus; 3] {
+    pub(super) fn extra_setting_statuses(&self) -> [SettingStatus; 3] {
         let millis = |time: Duration| u64::try_from(time.as_millis()).ok();
-        let hold_limit = millis(self.running.client.participants().hold_limit());
+        let hold_limit = millis(self.running.client.participants().hold_age_limit());
         [
-            HOLD_LIMIT.status(hold_limit),
-            MERGE_AFTER.status(self.sizes.merge_after().map_or(Some(OFF), millis)),
-            INLINE_ROW_SIZE.status(Some(self.running.client.inline_row_size())),
+            HOLD_LIMIT_SETTING.status(hold_limit),
+            MERGE_AFTER_SETTING.status(self.sizes.merge_after().map_or(Some(SETTING_OFF_VALUE), millis)),
+            INLINE_ROW_SIZE_SETTING.status(Some(self.running.client.inline_row_size())),
         ]
     }
 
     /// Puts the cluster's values into effect; this node's own fill the gaps. Without a network its own come first.
     pub(super) fn adopt_settings(&self, stored: &ClusterSettingValues) {
-        let hold_limit = stored.get(HOLD_LIMIT.name).copied().or(HOLD_LIMIT.default);
-        self.running.client.limit_holds(Duration::from_millis(hold_limit.unwrap_or_default()));
-        let merge_after = stored.get(MERGE_AFTER.name).copied().or(MERGE_AFTER.default);
-        self.sizes.set_merge_after(merge_after.filter(|millis| *millis != OFF).map(Duration::from_millis));
-        let inline_row_size = stored.get(INLINE_ROW_SIZE.name).copied().or(INLINE_ROW_SIZE.default);
+        let hold_limit = stored.get(HOLD_LIMIT_SETTING.name).copied().or(HOLD_LIMIT_SETTING.default);
+        self.running.client.set_hold_age_limit(Duration::from_millis(hold_limit.unwrap_or_default()));
+        let merge_after = stored.get(MERGE_AFTER_SETTING.name).copied().or(MERGE_AFTER_SETTING.default);
+        self.sizes
+            .set_merge_after(merge_after.filter(|millis| *millis != SETTING_OFF_VALUE).map(Duration::from_millis));
+        let inline_row_size = stored.get(INLINE_ROW_SIZE_SETTING.name).copied().or(INLINE_ROW_SIZE_SETTING.default);
         self.running.client.set_inline_row_size(inline_row_size.unwrap_or_default());
         let (own, stored) = (self.own_settings.values(), stored.clone());
         let layers = if self.running.transport.is_some() { [own, stored] } else { [stored, own] };
         let new = ClusterSettings::of(&layers.into_iter().flatten().collect());
         let old = std::mem::replace(&mut *self.settings.lock(), new);
         if new.retention != old.retention {
-            self.running.client.retain(Some(new.retention.unwrap_or(DEFAULT_RETENTION)));
+            self.running.client.set_retention(Some(new.retention.unwrap_or(DEFAULT_RETENTION)));
         }
         if new.dead_node_timeout != old.dead_node_timeout {
-            self.members.replace_after(new.dead_node_timeout());
+            self.members.set_dead_node_timeout(new.dead_node_timeout());
         }
     }
 
     /// Makes this node's values the cluster's where it has none, and warns of those that differ.
-    pub(super) async fn offer_settings(&self) -> Result<()> {
+    pub(super) async fn propose_settings(&self) -> Result<()> {
         let own = self.own_settings.values();
         if own.is_empty() {
             return Ok(());
         }
         let stored = self.membership.change_settings(|stored| own.clone().into_iter().chain(stored).collect()).await?;
-        for (definition, own) in self.own_settings.defined() {
+        for (definition, own) in self.own_settings.definitions_with_values() {
             let (name, stored) = (definition.name, stored.get(definition.name).copied());
             if own.is_some() && own != stored {
                 let (own, stored) = (definition.show(own), definition.show(stored));
@@ -261,7 +264,7 @@ mod tests {
             ("range_size", "8MiB", Some(8 << 20)),
             ("range_size", "auto", None),
             ("merge_after", "0", Some(0)),
-            ("merge_after", "OFF", Some(OFF)),
+            ("merge_after", "OFF", Some(SETTING_OFF_VALUE)),
             ("replication_factor", "default", Some(3)),
         ] {
             assert_eq!(parse(name, text).unwrap(), value);

@@ -17,25 +17,25 @@ use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// Kind of a bulk transfer that carries a snapshot.
-pub(crate) const RAFT_SNAPSHOT: u16 = 0x0101;
+pub(crate) const MSG_RAFT_SNAPSHOT: u16 = 0x0101;
 /// Maximum number of snapshots that a node receives at a time.
-pub(super) const MAX_SNAPSHOTS: usize = 2;
+pub(super) const MAX_INCOMING_SNAPSHOTS: usize = 2;
 /// Maximum bytes of one snapshot on a node without a disk.
-const MAX_IN_MEMORY: usize = 2 << 30;
+const MAX_IN_MEMORY_SNAPSHOT_BYTES: usize = 2 << 30;
 /// The pause before a snapshot is retried for which the receiver had no space. It may never fit.
-const NO_ROOM_PAUSE: Duration = Duration::from_secs(30);
+const NO_SPACE_RETRY_PAUSE: Duration = Duration::from_secs(30);
 /// The pause before a snapshot is retried for which the receiver was too busy.
-const BUSY_PAUSE: Duration = Duration::from_millis(50);
+const BUSY_RETRY_PAUSE: Duration = Duration::from_millis(50);
 /// After a chunk the sender rests this many times as long as reading it took, so that a copy leaves both nodes to their clients.
-const REST_FACTOR: u32 = 8;
+const CHUNK_PAUSE_TO_READ_RATIO: u32 = 8;
 /// The receiver's answer when the store accepted the snapshot.
-const TAKEN: &[u8] = b"taken";
+const REPLY_ACCEPTED: &[u8] = b"taken";
 /// The receiver's answer when the store did not want the snapshot.
-const REFUSED: &[u8] = b"refused";
+const REPLY_REFUSED: &[u8] = b"refused";
 /// The receiver's answer when there is no space for the snapshot, at least for now.
-const NO_ROOM: &[u8] = b"no room";
+const REPLY_NO_SPACE: &[u8] = b"no room";
 /// The receiver's answer when it is busy with other snapshots.
-const BUSY: &[u8] = b"busy";
+const REPLY_BUSY: &[u8] = b"busy";
 
 /// Sends the wanted snapshot and tells the store how it went. Snapshots for the same node share `turns`.
 pub(crate) async fn send(
@@ -66,7 +66,7 @@ async fn send_chunks(
 ) -> Result<bool, NetError> {
     let opened = {
         let request = request.clone();
-        blocking(runtime, move || {
+        run_blocking(runtime, move || {
             SnapshotReader::open(engine.view(), request.range, request.from, request.to, request.term)
         })
         .await?
@@ -74,41 +74,41 @@ async fn send_chunks(
     let Some(reader) = opened.map_err(|error| NetError::Cancelled(error.to_string()))? else {
         return Ok(false);
     };
-    let mut chunks = ReaderChunks { reader: Some(reader), runtime: runtime.clone() };
-    let answer = transport.send_bulk(PeerId(request.node.0), RAFT_SNAPSHOT, Bytes::new(), &mut chunks).await?;
+    let mut chunks = SnapshotChunkSource { reader: Some(reader), runtime: runtime.clone() };
+    let answer = transport.send_bulk(PeerId(request.node.0), MSG_RAFT_SNAPSHOT, Bytes::new(), &mut chunks).await?;
     // Drop the reader before pausing: it holds a view of the engine.
     drop(chunks);
-    if answer == BUSY {
-        runtime.sleep(BUSY_PAUSE).await;
-    } else if answer == NO_ROOM {
+    if answer == REPLY_BUSY {
+        runtime.sleep(BUSY_RETRY_PAUSE).await;
+    } else if answer == REPLY_NO_SPACE {
         tracing::warn!(range = %request.range, node = %request.node, "the receiver has no room for a snapshot");
         // Give up the turn during the pause, since smaller snapshots may fit.
         drop(turn);
-        runtime.sleep(NO_ROOM_PAUSE).await;
+        runtime.sleep(NO_SPACE_RETRY_PAUSE).await;
     }
-    Ok(answer == TAKEN)
+    Ok(answer == REPLY_ACCEPTED)
 }
 
-struct ReaderChunks {
+struct SnapshotChunkSource {
     reader: Option<SnapshotReader>,
     runtime: Runtime,
 }
 
 #[async_trait::async_trait]
-impl ChunkSource for ReaderChunks {
+impl ChunkSource for SnapshotChunkSource {
     async fn next(&mut self) -> Result<Option<Bytes>, NetError> {
         let Some(mut reader) = self.reader.take() else {
             return Ok(None);
         };
         let began = self.runtime.now();
-        let (reader, chunk) = blocking(&self.runtime, move || {
+        let (reader, chunk) = run_blocking(&self.runtime, move || {
             let chunk = reader.next_chunk();
             (reader, chunk)
         })
         .await?;
         let chunk = chunk.map_err(|error| NetError::Cancelled(error.to_string()))?;
         self.reader = Some(reader);
-        let rest = ((self.runtime.now() - began) * REST_FACTOR).min(BUSY_PAUSE);
+        let rest = ((self.runtime.now() - began) * CHUNK_PAUSE_TO_READ_RATIO).min(BUSY_RETRY_PAUSE);
         if !rest.is_zero() {
             self.runtime.sleep(rest).await;
         }
@@ -116,11 +116,11 @@ impl ChunkSource for ReaderChunks {
     }
 }
 
-async fn blocking<T: Send + 'static>(
+async fn run_blocking<T: Send + 'static>(
     runtime: &Runtime,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, NetError> {
-    runtime.blocking(work).await.ok_or_else(|| NetError::Cancelled("reading a snapshot panicked".into()))
+    runtime.run_blocking(work).await.ok_or_else(|| NetError::Cancelled("reading a snapshot panicked".into()))
 }
 
 /// Receives snapshots, a few at a time.
@@ -139,23 +139,23 @@ impl SnapshotReceiver {
         scratch: Option<Arc<ScratchDirectory>>,
         runtime: Runtime,
     ) -> SnapshotReceiver {
-        SnapshotReceiver { store, scratch, runtime, places: Arc::new(Semaphore::new(MAX_SNAPSHOTS)) }
+        SnapshotReceiver { store, scratch, runtime, places: Arc::new(Semaphore::new(MAX_INCOMING_SNAPSHOTS)) }
     }
 
     /// Gathers a snapshot from a peer and gives it to the store. Returns the answer for the sender.
     pub(crate) async fn receive(&self, from: PeerId, chunks: &mut dyn ChunkStream) -> Bytes {
-        match self.gather(chunks).await {
-            Ok(Gathered::Whole(snapshot)) => {
+        match self.assemble_snapshot(chunks).await {
+            Ok(SnapshotAssemblyOutcome::Whole(snapshot)) => {
                 let taken = self.store.install_snapshot(*snapshot).await;
-                Bytes::from_static(if taken { TAKEN } else { REFUSED })
+                Bytes::from_static(if taken { REPLY_ACCEPTED } else { REPLY_REFUSED })
             }
-            Ok(Gathered::Unwanted) => Bytes::from_static(REFUSED),
-            Ok(Gathered::Busy) => Bytes::from_static(BUSY),
-            Ok(Gathered::NoRoom(error)) => {
+            Ok(SnapshotAssemblyOutcome::Unwanted) => Bytes::from_static(REPLY_REFUSED),
+            Ok(SnapshotAssemblyOutcome::Busy) => Bytes::from_static(REPLY_BUSY),
+            Ok(SnapshotAssemblyOutcome::NoRoom(error)) => {
                 tracing::warn!(%from, %error, "a snapshot was not taken");
-                Bytes::from_static(NO_ROOM)
+                Bytes::from_static(REPLY_NO_SPACE)
             }
-            Ok(Gathered::Incomplete) => Bytes::from_static(b"incomplete"),
+            Ok(SnapshotAssemblyOutcome::Incomplete) => Bytes::from_static(b"incomplete"),
             Err(error) => {
                 tracing::warn!(%from, %error, "a snapshot was dropped");
                 Bytes::from_static(b"damaged")
@@ -163,20 +163,20 @@ impl SnapshotReceiver {
         }
     }
 
-    async fn gather(&self, chunks: &mut dyn ChunkStream) -> Result<Gathered, String> {
-        let Ok(place) = self.places.clone().try_acquire_owned() else { return Ok(Gathered::Busy) };
+    async fn assemble_snapshot(&self, chunks: &mut dyn ChunkStream) -> Result<SnapshotAssemblyOutcome, String> {
+        let Ok(place) = self.places.clone().try_acquire_owned() else { return Ok(SnapshotAssemblyOutcome::Busy) };
         let (limit, spool) = match &self.scratch {
-            None => (MAX_IN_MEMORY, Ok(Spool::default())),
+            None => (MAX_IN_MEMORY_SNAPSHOT_BYTES, Ok(Spool::default())),
             Some(scratch) => (usize::MAX, scratch.spool()),
         };
         let mut writer = match spool {
             Ok(spool) => SnapshotWriter::new(limit, spool),
-            Err(error) => return Ok(Gathered::NoRoom(error.to_string())),
+            Err(error) => return Ok(SnapshotAssemblyOutcome::NoRoom(error.to_string())),
         };
         while let Some(chunk) = chunks.next().await.map_err(|error| error.to_string())? {
             let begins = writer.header().is_none();
             let pushed;
-            (writer, pushed) = blocking(&self.runtime, move || {
+            (writer, pushed) = run_blocking(&self.runtime, move || {
                 let pushed = writer.push(&chunk);
                 (writer, pushed)
             })
@@ -186,24 +186,24 @@ impl SnapshotReceiver {
                 Ok(None) => {}
                 Ok(Some(mut snapshot)) => {
                     snapshot.room = Some(place);
-                    return Ok(Gathered::Whole(Box::new(snapshot)));
+                    return Ok(SnapshotAssemblyOutcome::Whole(Box::new(snapshot)));
                 }
                 Err(error @ (SnapshotError::TooLarge(_) | SnapshotError::NoRoom(_))) => {
-                    return Ok(Gathered::NoRoom(error.to_string()));
+                    return Ok(SnapshotAssemblyOutcome::NoRoom(error.to_string()));
                 }
                 Err(error) => return Err(error.to_string()),
             }
             if let Some(header) = writer.header().filter(|_| begins)
                 && !self.store.offer_snapshot(header.clone()).await
             {
-                return Ok(Gathered::Unwanted);
+                return Ok(SnapshotAssemblyOutcome::Unwanted);
             }
         }
-        Ok(Gathered::Incomplete)
+        Ok(SnapshotAssemblyOutcome::Incomplete)
     }
 }
 
-enum Gathered {
+enum SnapshotAssemblyOutcome {
     Whole(Box<RaftSnapshot>),
     /// The store does not want what the header announces; the rest was not received.
     Unwanted,
@@ -249,7 +249,7 @@ mod tests {
         let mut inbox = opened.inbox;
         let mut torn = ChunkList::from_iter([Bytes::from(vec![0; 100])]);
         assert_eq!(receiver.receive(PeerId(2), &mut torn).await, b"damaged"[..]);
-        assert_eq!(receiver.places.available_permits(), MAX_SNAPSHOTS);
+        assert_eq!(receiver.places.available_permits(), MAX_INCOMING_SNAPSHOTS);
         let taking = async {
             loop {
                 inbox.ready().await;
@@ -266,11 +266,11 @@ mod tests {
             }
         };
         let (answer, snapshot) = futures::join!(receiver.receive(PeerId(2), &mut chunks), taking);
-        assert_eq!(answer, TAKEN);
-        assert_eq!(receiver.places.available_permits(), MAX_SNAPSHOTS - 1);
-        let taken = receiver.places.clone().try_acquire_many_owned(MAX_SNAPSHOTS as u32 - 1);
-        assert_eq!(receiver.receive(PeerId(2), &mut ChunkList::default()).await, BUSY);
+        assert_eq!(answer, REPLY_ACCEPTED);
+        assert_eq!(receiver.places.available_permits(), MAX_INCOMING_SNAPSHOTS - 1);
+        let taken = receiver.places.clone().try_acquire_many_owned(MAX_INCOMING_SNAPSHOTS as u32 - 1);
+        assert_eq!(receiver.receive(PeerId(2), &mut ChunkList::default()).await, REPLY_BUSY);
         drop((snapshot, taken));
-        assert_eq!(receiver.places.available_permits(), MAX_SNAPSHOTS);
+        assert_eq!(receiver.places.available_permits(), MAX_INCOMING_SNAPSHOTS);
     }
 }

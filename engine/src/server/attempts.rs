@@ -12,22 +12,22 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// The number of failures that cause no delay.
-const FREE_FAILURES: u32 = 3;
+const MAX_UNDELAYED_FAILURES: u32 = 3;
 /// The pause between two turns after the next failure; it doubles with each further one.
-const FIRST_PAUSE: Duration = Duration::from_millis(250);
+const INITIAL_LOGIN_DELAY: Duration = Duration::from_millis(250);
 /// The longest pause between two turns.
-const MAX_PAUSE: Duration = Duration::from_secs(8);
+const MAX_LOGIN_DELAY: Duration = Duration::from_secs(8);
 /// Maximum number of remembered pairs of address and role.
-const REMEMBERED: NonZeroUsize = NonZeroUsize::MIN.saturating_add(9_999);
+const MAX_TRACKED_LOGIN_SOURCES: NonZeroUsize = NonZeroUsize::MIN.saturating_add(9_999);
 
 /// Recent failed logins.
 pub(crate) struct FailedLogins {
     runtime: Runtime,
     /// Held for moments only.
-    failed: Mutex<LruCache<(IpAddr, String), Failed>>,
+    failed: Mutex<LruCache<(IpAddr, String), LoginFailureRecord>>,
 }
 
-struct Failed {
+struct LoginFailureRecord {
     failures: u32,
     /// The next turn that is free.
     turn: Instant,
@@ -35,16 +35,16 @@ struct Failed {
 
 impl FailedLogins {
     pub(crate) fn new(runtime: Runtime) -> FailedLogins {
-        FailedLogins { runtime, failed: Mutex::new(LruCache::new(REMEMBERED)) }
+        FailedLogins { runtime, failed: Mutex::new(LruCache::new(MAX_TRACKED_LOGIN_SOURCES)) }
     }
 
     /// Waits for the turn of an attempt.
-    pub(crate) async fn turn(&self, from: IpAddr, role: &str) {
+    pub(crate) async fn throttle_attempt(&self, from: IpAddr, role: &str) {
         let now = self.runtime.now();
         let turn = match self.failed.lock().get_mut(&key(from, role)) {
-            Some(failed) if failed.failures >= FREE_FAILURES => {
+            Some(failed) if failed.failures >= MAX_UNDELAYED_FAILURES => {
                 let turn = failed.turn.max(now);
-                failed.turn = turn + pause(failed.failures);
+                failed.turn = turn + login_delay(failed.failures);
                 turn
             }
             _ => return,
@@ -53,16 +53,16 @@ impl FailedLogins {
     }
 
     /// Records a wrong password.
-    pub(crate) fn failed(&self, from: IpAddr, role: &str) {
+    pub(crate) fn record_failure(&self, from: IpAddr, role: &str) {
         let now = self.runtime.now();
         let mut all = self.failed.lock();
-        let failed = all.get_or_insert_mut(key(from, role), || Failed { failures: 0, turn: now });
+        let failed = all.get_or_insert_mut(key(from, role), || LoginFailureRecord { failures: 0, turn: now });
         failed.failures = failed.failures.saturating_add(1);
-        failed.turn = failed.turn.max(now + pause(failed.failures));
+        failed.turn = failed.turn.max(now + login_delay(failed.failures));
     }
 
     /// Records a successful login.
-    pub(crate) fn succeeded(&self, from: IpAddr, role: &str) {
+    pub(crate) fn record_success(&self, from: IpAddr, role: &str) {
         self.failed.lock().pop(&key(from, role));
     }
 }
@@ -72,10 +72,10 @@ fn key(from: IpAddr, role: &str) -> (IpAddr, String) {
     (from, role.chars().take(64).collect())
 }
 
-fn pause(failures: u32) -> Duration {
-    match failures.checked_sub(FREE_FAILURES) {
+fn login_delay(failures: u32) -> Duration {
+    match failures.checked_sub(MAX_UNDELAYED_FAILURES) {
         None => Duration::ZERO,
-        Some(more) => FIRST_PAUSE.saturating_mul(1 << more.min(16)).min(MAX_PAUSE),
+        Some(more) => INITIAL_LOGIN_DELAY.saturating_mul(1 << more.min(16)).min(MAX_LOGIN_DELAY),
     }
 }
 
@@ -88,7 +88,7 @@ mod tests {
     /// Milliseconds until the turn of an attempt comes.
     async fn wait(attempts: &FailedLogins, role: &str) -> u128 {
         let begin = attempts.runtime.now();
-        attempts.turn(FROM, role).await;
+        attempts.throttle_attempt(FROM, role).await;
         (attempts.runtime.now() - begin).as_millis()
     }
 
@@ -98,11 +98,11 @@ mod tests {
         let mut waits = Vec::new();
         for _ in 0..11 {
             waits.push(wait(&attempts, "ann").await);
-            attempts.failed(FROM, "ann");
+            attempts.record_failure(FROM, "ann");
         }
         assert_eq!(waits, [0, 0, 0, 250, 500, 1_000, 2_000, 4_000, 8_000, 8_000, 8_000]);
         assert_eq!(wait(&attempts, "bob").await, 0, "another role");
-        attempts.succeeded(FROM, "ann");
+        attempts.record_success(FROM, "ann");
         assert_eq!(wait(&attempts, "ann").await, 0);
     }
 
@@ -110,7 +110,7 @@ mod tests {
     async fn attempts_at_once_take_turns() {
         let attempts = FailedLogins::new(Runtime::seeded(1));
         for _ in 0..4 {
-            attempts.failed(FROM, "ann");
+            attempts.record_failure(FROM, "ann");
         }
         let all = [(); 3].map(|()| wait(&attempts, "ann"));
         let mut waits = futures::future::join_all(all).await;

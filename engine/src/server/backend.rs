@@ -24,7 +24,7 @@ use pgwire::messages::startup::{Authentication, BackendKeyData, NegotiateProtoco
 use quorate_types::Type;
 
 /// The version of the protocol that is spoken: 3.0.
-const PROTOCOL: i32 = 3 << 16;
+const PROTOCOL_VERSION: i32 = 3 << 16;
 
 /// A message without a body.
 #[derive(Clone, Copy)]
@@ -48,25 +48,25 @@ pub(super) enum ErrorSeverity {
 }
 
 impl MessageWriter {
-    pub(super) fn bare(&mut self, message: EmptyMessage) {
+    pub(super) fn empty_message(&mut self, message: EmptyMessage) {
         self.buffer.extend_from_slice(&[message as u8, 0, 0, 0, 4]);
     }
 
-    pub(super) fn ready(&mut self, status: TransactionStatus) {
+    pub(super) fn ready_for_query(&mut self, status: TransactionStatus) {
         let status = match status {
             TransactionStatus::Idle => b'I',
             TransactionStatus::Open => b'T',
             TransactionStatus::Failed => b'E',
         };
         self.buffer.extend_from_slice(&[MESSAGE_TYPE_BYTE_READY_FOR_QUERY, 0, 0, 0, 5, status]);
-        self.want();
+        self.request_flush();
     }
 
-    pub(super) fn complete(&mut self, tag: &CommandTag) {
-        let at = self.begin(MESSAGE_TYPE_BYTE_COMMAND_COMPLETE);
+    pub(super) fn command_complete(&mut self, tag: &CommandTag) {
+        let at = self.begin_message(MESSAGE_TYPE_BYTE_COMMAND_COMPLETE);
         self.buffer.extend_from_slice(tag.verb.as_bytes());
         if let Some(rows) = tag.rows {
-            self.buffer.extend_from_slice(tag.before_count().as_bytes());
+            self.buffer.extend_from_slice(tag.count_prefix().as_bytes());
             self.put_decimal(rows);
         }
         self.buffer.push(0);
@@ -83,7 +83,7 @@ impl MessageWriter {
     /// The RowDescription of a statement, or NoData.
     pub(super) fn describe_rows(&mut self, statement: &ProtocolStatement, formats: &WireFormats) {
         let described = statement.prepared.as_ref().and_then(|it| Some((it.columns.as_ref()?, &it.declared)));
-        let Some((columns, declared)) = described else { return self.bare(EmptyMessage::NoData) };
+        let Some((columns, declared)) = described else { return self.empty_message(EmptyMessage::NoData) };
         let mut kept = statement.description.lock();
         if let Some(known) = kept.as_ref().filter(|known| known.formats == *formats && known.encoding == self.encoding)
         {
@@ -96,7 +96,7 @@ impl MessageWriter {
     }
 
     pub(super) fn row_description(&mut self, columns: &[ColumnDesc], declared: &DeclaredTypes, formats: &WireFormats) {
-        let at = self.begin(MESSAGE_TYPE_BYTE_ROW_DESCRITION);
+        let at = self.begin_message(MESSAGE_TYPE_BYTE_ROW_DESCRITION);
         self.put_u16(columns.len());
         for (index, column) in columns.iter().enumerate() {
             let ty = column_type(column, declared, index);
@@ -117,7 +117,7 @@ impl MessageWriter {
 
     pub(super) fn copy_in(&mut self, binary: bool, columns: usize) -> ConnectionResult<()> {
         let (count, formats) = copy_formats(binary, columns);
-        self.want();
+        self.request_flush();
         self.message(&CopyInResponse::new(i8::from(binary), count, formats))
     }
 
@@ -129,16 +129,16 @@ impl MessageWriter {
     /// One CopyData per row, as PostgreSQL sends them. The session has encoded them.
     pub(super) async fn copy_rows(&mut self, rows: &CopyRows) -> ConnectionResult<Result<(), Error>> {
         for row in rows.iter() {
-            let at = self.begin(MESSAGE_TYPE_BYTE_COPY_DATA);
+            let at = self.begin_message(MESSAGE_TYPE_BYTE_COPY_DATA);
             self.buffer.extend_from_slice(row);
             self.finish(at);
             if self.is_full()
-                && let Err(error) = self.relieve().await?
+                && let Err(error) = self.flush_buffered_rows().await?
             {
                 return Ok(Err(error));
             }
         }
-        Ok(self.check_row())
+        Ok(self.check_row_encoding())
     }
 
     /// Sends an error. `sql` is the text that the error's position refers to.
@@ -147,7 +147,7 @@ impl MessageWriter {
             ErrorSeverity::Error => "ERROR",
             ErrorSeverity::Fatal => "FATAL",
         };
-        let mut fields = head(severity, &code_of(error), error.message());
+        let mut fields = base_error_fields(severity, &sqlstate_of(error), error.message());
         let position = sql.and_then(|sql| error.char_position(sql)).map(|position| position.to_string());
         let optional = [
             (b'D', error.detail()),
@@ -162,24 +162,24 @@ impl MessageWriter {
             (b'R', error.routine()),
         ];
         for (code, text) in optional {
-            fields.extend(text.map(|text| (code, clean(text))));
+            fields.extend(text.map(|text| (code, without_nul_bytes(text))));
         }
-        self.want();
-        self.fields(MESSAGE_TYPE_BYTE_ERROR_RESPONSE, &fields);
+        self.request_flush();
+        self.put_error_fields(MESSAGE_TYPE_BYTE_ERROR_RESPONSE, &fields);
         Ok(())
     }
 
     pub(super) fn notice(&mut self, notice: &Notice) -> ConnectionResult<()> {
-        let mut fields = head(notice.severity.as_str(), notice.sqlstate.as_str(), &notice.message);
-        fields.extend(notice.detail.as_deref().map(|detail| (b'D', clean(detail))));
-        fields.extend(notice.hint.as_deref().map(|hint| (b'H', clean(hint))));
-        self.fields(MESSAGE_TYPE_BYTE_NOTICE_RESPONSE, &fields);
+        let mut fields = base_error_fields(notice.severity.as_str(), notice.sqlstate.as_str(), &notice.message);
+        fields.extend(notice.detail.as_deref().map(|detail| (b'D', without_nul_bytes(detail))));
+        fields.extend(notice.hint.as_deref().map(|hint| (b'H', without_nul_bytes(hint))));
+        self.put_error_fields(MESSAGE_TYPE_BYTE_NOTICE_RESPONSE, &fields);
         Ok(())
     }
 
     /// The fields of an error or notice, each after its type letter.
-    fn fields(&mut self, kind: u8, fields: &[(u8, String)]) {
-        let at = self.begin(kind);
+    fn put_error_fields(&mut self, kind: u8, fields: &[(u8, String)]) {
+        let at = self.begin_message(kind);
         for (letter, text) in fields {
             self.buffer.push(*letter);
             self.put_string(text);
@@ -189,27 +189,27 @@ impl MessageWriter {
     }
 
     pub(super) fn parameter_status(&mut self, name: &str, value: &str) -> ConnectionResult<()> {
-        self.message(&ParameterStatus::new(name.to_owned(), clean(value)))
+        self.message(&ParameterStatus::new(name.to_owned(), without_nul_bytes(value)))
     }
 
     /// Sends the token of the next COMMIT. It is flushed at once, since the connection may be lost during the commit.
-    pub(super) async fn token(&mut self, token: &str) -> ConnectionResult<()> {
+    pub(super) async fn send_commit_token(&mut self, token: &str) -> ConnectionResult<()> {
         self.parameter_status("txn_token", token)?;
         // Clearing an old token can wait for the answer.
         if token.is_empty() { Ok(()) } else { self.flush().await }
     }
 
     pub(super) fn notification(&mut self, notification: &crate::session::Notification) -> ConnectionResult<()> {
-        let (channel, payload) = (clean(&notification.channel), clean(&notification.payload));
+        let (channel, payload) = (without_nul_bytes(&notification.channel), without_nul_bytes(&notification.payload));
         self.message(&pgwire::messages::response::NotificationResponse::new(notification.process_id, channel, payload))
     }
 
-    pub(super) fn authenticated(&mut self) -> ConnectionResult<()> {
+    pub(super) fn authentication_ok(&mut self) -> ConnectionResult<()> {
         self.message(&Authentication::Ok)
     }
 
     /// Asks the client to authenticate with one of these mechanisms.
-    pub(super) fn sasl(&mut self, mechanisms: &[&str]) -> ConnectionResult<()> {
+    pub(super) fn authentication_sasl(&mut self, mechanisms: &[&str]) -> ConnectionResult<()> {
         self.message(&Authentication::SASL(mechanisms.iter().map(|name| (*name).to_owned()).collect()))
     }
 
@@ -222,13 +222,13 @@ impl MessageWriter {
     }
 
     /// Sends the key that a CancelRequest must name.
-    pub(super) fn key_data(&mut self, process_id: i32, secret: i32) -> ConnectionResult<()> {
+    pub(super) fn backend_key_data(&mut self, process_id: i32, secret: i32) -> ConnectionResult<()> {
         self.message(&BackendKeyData::new(process_id, SecretKey::I32(secret)))
     }
 
     /// Sends the protocol version that is spoken, and the requested options that are not supported.
-    pub(super) fn negotiate(&mut self, unsupported: Vec<String>) -> ConnectionResult<()> {
-        self.message(&NegotiateProtocolVersion::new(PROTOCOL, unsupported))
+    pub(super) fn negotiate_protocol_version(&mut self, unsupported: Vec<String>) -> ConnectionResult<()> {
+        self.message(&NegotiateProtocolVersion::new(PROTOCOL_VERSION, unsupported))
     }
 
     fn message(&mut self, message: &impl pgwire::messages::Message) -> ConnectionResult<()> {
@@ -239,7 +239,7 @@ impl MessageWriter {
     }
 
     /// Begins a message; returns where its length goes.
-    pub(super) fn begin(&mut self, kind: u8) -> usize {
+    pub(super) fn begin_message(&mut self, kind: u8) -> usize {
         self.buffer.extend_from_slice(&[kind, 0, 0, 0, 0]);
         self.buffer.len() - 4
     }
@@ -269,16 +269,21 @@ fn copy_formats(binary: bool, columns: usize) -> (i16, Vec<i16>) {
     (count, vec![i16::from(binary); usize::from(count.unsigned_abs())])
 }
 
-fn head(severity: &str, code: &str, message: &str) -> Vec<(u8, String)> {
-    vec![(b'S', severity.to_owned()), (b'V', severity.to_owned()), (b'C', code.to_owned()), (b'M', clean(message))]
+fn base_error_fields(severity: &str, code: &str, message: &str) -> Vec<(u8, String)> {
+    vec![
+        (b'S', severity.to_owned()),
+        (b'V', severity.to_owned()),
+        (b'C', code.to_owned()),
+        (b'M', without_nul_bytes(message)),
+    ]
 }
 
 /// Makes a text fit for the protocol, whose strings end with a zero byte and so cannot contain one.
-fn clean(text: &str) -> String {
+fn without_nul_bytes(text: &str) -> String {
     text.replace('\0', "")
 }
 
-fn code_of(error: &Error) -> String {
+fn sqlstate_of(error: &Error) -> String {
     let by_kind = || match error.kind() {
         ErrorKind::Io => SqlState::IO_ERROR,
         ErrorKind::Config => SqlState::CONFIG_FILE_ERROR,

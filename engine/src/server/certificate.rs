@@ -28,7 +28,7 @@ use tokio::time::Instant;
 use tokio_rustls::TlsAcceptor;
 
 /// The protocol's name in TLS (ALPN).
-pub(super) const PROTOCOL: &[u8] = b"postgresql";
+pub(super) const ALPN_PROTOCOL: &[u8] = b"postgresql";
 /// How often the operator's files are checked.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause before a failed replacement of the cluster's certificate is retried.
@@ -39,20 +39,20 @@ const MAX_ADDRESSES: usize = 64;
 /// Where the certificate comes from, and the one that is shown now.
 pub(crate) struct ServerCertificates {
     gateway: Arc<Gateway>,
-    source: Source,
+    source: CertificateSource,
     /// Held for moments only.
-    state: Mutex<State>,
+    state: Mutex<CertificateState>,
     /// Held while a new certificate is made.
     making: tokio::sync::Mutex<()>,
 }
 
-enum Source {
+enum CertificateSource {
     /// The cluster's authority, with the names by which clients connect.
     Cluster(Vec<String>),
     Files(CertificateFiles),
 }
 
-struct State {
+struct CertificateState {
     shown: Option<Arc<LoadedCertificate>>,
     /// When a new certificate may be due.
     due: Instant,
@@ -75,23 +75,23 @@ impl ServerCertificates {
         let config = |error: &dyn std::fmt::Display| Error::of_kind(ErrorKind::Config, error.to_string());
         options.names.iter().try_for_each(|name| check_server_name(name)).map_err(|error| config(&error))?;
         let source = match &options.certificate {
-            Some(files) => Source::Files(files.clone()),
-            None if gateway.cluster.has_authority() => Source::Cluster(options.names.clone()),
+            Some(files) => CertificateSource::Files(files.clone()),
+            None if gateway.cluster.has_authority() => CertificateSource::Cluster(options.names.clone()),
             None => return Ok(None),
         };
-        let state = Mutex::new(State { shown: None, due: gateway.runtime.now(), complaint: None });
+        let state = Mutex::new(CertificateState { shown: None, due: gateway.runtime.now(), complaint: None });
         let certificates =
             ServerCertificates { gateway: gateway.clone(), source, state, making: tokio::sync::Mutex::default() };
-        if let Source::Files(files) = &certificates.source {
+        if let CertificateSource::Files(files) = &certificates.source {
             let shown = certificates.read(files, None).await?;
-            certificates.keep(shown, RELOAD_INTERVAL);
+            certificates.cache_certificate(shown, RELOAD_INTERVAL);
         }
         Ok(Some(certificates))
     }
 
     /// The certificate for a client that has come to the address `at` of this machine.
-    pub(crate) async fn shown(&self, at: IpAddr) -> Result<Arc<LoadedCertificate>> {
-        if let Some(shown) = self.good(at) {
+    pub(crate) async fn certificate_for(&self, at: IpAddr) -> Result<Arc<LoadedCertificate>> {
+        if let Some(shown) = self.cached_if_fresh(at) {
             return Ok(shown);
         }
         let former = self.state.lock().shown.clone();
@@ -102,17 +102,17 @@ impl ServerCertificates {
                 Err(_) => return Ok(former.clone()),
             },
         };
-        if let Some(shown) = self.good(at) {
+        if let Some(shown) = self.cached_if_fresh(at) {
             return Ok(shown);
         }
         let (made, again) = match &self.source {
-            Source::Cluster(names) => (self.issue(names, at, former.as_deref()).await, SERVER_VALIDITY / 3),
-            Source::Files(files) => (self.read(files, former.clone()).await, RELOAD_INTERVAL),
+            CertificateSource::Cluster(names) => (self.issue(names, at, former.as_deref()).await, SERVER_VALIDITY / 3),
+            CertificateSource::Files(files) => (self.read(files, former.clone()).await, RELOAD_INTERVAL),
         };
         match (made, former) {
-            (Ok(shown), _) => Ok(self.keep(shown, again)),
+            (Ok(shown), _) => Ok(self.cache_certificate(shown, again)),
             (Err(error), Some(former)) => {
-                self.complain(&error, again.min(RETRY_PAUSE));
+                self.log_reload_failure(&error, again.min(RETRY_PAUSE));
                 Ok(former)
             }
             (Err(error), None) => Err(error),
@@ -120,23 +120,23 @@ impl ServerCertificates {
     }
 
     /// The current certificate, unless a new one is due.
-    fn good(&self, at: IpAddr) -> Option<Arc<LoadedCertificate>> {
+    fn cached_if_fresh(&self, at: IpAddr) -> Option<Arc<LoadedCertificate>> {
         let state = self.state.lock();
         let fits = |shown: &&Arc<LoadedCertificate>| match self.source {
-            Source::Cluster(_) => shown.addresses.contains(&at) || shown.addresses.len() >= MAX_ADDRESSES,
-            Source::Files(_) => true,
+            CertificateSource::Cluster(_) => shown.addresses.contains(&at) || shown.addresses.len() >= MAX_ADDRESSES,
+            CertificateSource::Files(_) => true,
         };
         let is_due = self.gateway.runtime.now() >= state.due;
         state.shown.as_ref().filter(fits).filter(|_| !is_due).cloned()
     }
 
-    fn keep(&self, shown: Arc<LoadedCertificate>, again: Duration) -> Arc<LoadedCertificate> {
+    fn cache_certificate(&self, shown: Arc<LoadedCertificate>, again: Duration) -> Arc<LoadedCertificate> {
         let due = self.gateway.runtime.now() + again;
-        *self.state.lock() = State { shown: Some(shown.clone()), due, complaint: None };
+        *self.state.lock() = CertificateState { shown: Some(shown.clone()), due, complaint: None };
         shown
     }
 
-    fn complain(&self, error: &Error, again: Duration) {
+    fn log_reload_failure(&self, error: &Error, again: Duration) {
         let mut state = self.state.lock();
         state.due = self.gateway.runtime.now() + again;
         let complaint = Some(error.to_string());
@@ -190,7 +190,7 @@ async fn text(path: &Path) -> Result<String> {
 
 impl LoadedCertificate {
     fn new(from: ServerCertificate, addresses: BTreeSet<IpAddr>) -> Result<LoadedCertificate> {
-        let config = config(&from).map_err(|error| Error::of_kind(ErrorKind::Config, error.to_string()))?;
+        let config = build_tls_config(&from).map_err(|error| Error::of_kind(ErrorKind::Config, error.to_string()))?;
         let mut binding = ScramServerAuth::new();
         let binding = match binding.configure_certificate(from.certificate_pem.as_bytes()) {
             Ok(()) => Some(binding),
@@ -204,7 +204,9 @@ impl LoadedCertificate {
 }
 
 /// TLS 1.2 and 1.3, without resumption: every connection costs the same, and none depends on an older one.
-fn config(from: &ServerCertificate) -> std::result::Result<ServerConfig, Box<dyn std::error::Error + Send + Sync>> {
+fn build_tls_config(
+    from: &ServerCertificate,
+) -> std::result::Result<ServerConfig, Box<dyn std::error::Error + Send + Sync>> {
     let chain =
         CertificateDer::pem_slice_iter(from.certificate_pem.as_bytes()).collect::<std::result::Result<Vec<_>, _>>()?;
     if chain.is_empty() {
@@ -215,7 +217,7 @@ fn config(from: &ServerCertificate) -> std::result::Result<ServerConfig, Box<dyn
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let builder = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
     let mut config = builder.with_no_client_auth().with_single_cert(chain, key)?;
-    config.alpn_protocols = vec![PROTOCOL.to_vec()];
+    config.alpn_protocols = vec![ALPN_PROTOCOL.to_vec()];
     config.session_storage = Arc::new(NoServerSessionStorage {});
     config.send_tls13_tickets = 0;
     Ok(config)

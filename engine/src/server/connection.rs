@@ -12,16 +12,16 @@
 //! Invariant: output is written before the connection waits for input that the client sends only after reading it.
 
 use super::backend::{EmptyMessage, ErrorSeverity};
-use super::encoding::{Encoding, translate};
+use super::encoding::{Encoding, transcode_to_utf8};
 use super::ending::{ConnectionResult, Disconnect};
 use super::extended::ExtendedResult;
-use super::frontend::{self, ExecuteMessage, violation};
-use super::input::{Frame, HEAD_BYTES, MessageReader};
+use super::frontend::{self, ExecuteMessage, protocol_violation_error};
+use super::input::{Frame, MESSAGE_HEADER_BYTES, MessageReader};
 use super::output::MessageWriter;
 use super::portal::PreparedObjects;
 use super::registry::RegistryEntry;
 use crate::error::{Error, SqlState};
-use crate::session::{CursorProgress, Session, TransactionStatus, terminated};
+use crate::session::{CursorProgress, Session, TransactionStatus, session_terminated_error};
 use crate::sql::types::{TypeContext, Value};
 use bytes::{Buf as _, BytesMut};
 use futures::future::BoxFuture;
@@ -38,10 +38,10 @@ use std::time::Duration;
 
 const MESSAGE_TYPE_BYTE_FUNCTION_CALL: u8 = b'F';
 /// How long a session that is being drained waits for its client's next request.
-const NEXT_REQUEST: Duration = Duration::from_millis(250);
+const DRAIN_IDLE_GRACE: Duration = Duration::from_millis(250);
 
 /// Resolves with the reason if a COPY is stopped while it waits for data.
-type Stopped<'a> = Pin<&'a mut (dyn Future<Output = Error> + Send)>;
+type CopyStopSignal<'a> = Pin<&'a mut (dyn Future<Output = Error> + Send)>;
 
 /// The end of a wait for the client.
 pub(super) enum ClientEvent {
@@ -79,12 +79,18 @@ impl ClientConnection {
         seat: Arc<RegistryEntry>,
         replicates: bool,
     ) -> ClientConnection {
-        session.exchange_stored_values();
+        session.enable_stored_value_exchange();
         output.statement = session.cancel_handle();
-        let (drained, terminated) =
-            (seat.clone().until(RegistryEntry::is_draining), seat.clone().until(RegistryEntry::is_terminating));
+        let (drained, terminated) = (
+            seat.clone().wait_until(RegistryEntry::is_draining),
+            seat.clone().wait_until(RegistryEntry::is_terminating),
+        );
         ClientConnection {
-            alarms: FuturesUnordered::from_iter([session.must_end().boxed(), drained.boxed(), terminated.boxed()]),
+            alarms: FuturesUnordered::from_iter([
+                session.wait_for_end_reason().boxed(),
+                drained.boxed(),
+                terminated.boxed(),
+            ]),
             input,
             output,
             session,
@@ -115,21 +121,21 @@ impl ClientConnection {
     }
 
     async fn run(&mut self) -> ConnectionResult<()> {
-        self.ready()?;
+        self.send_ready_for_query()?;
         loop {
-            let mut unread = self.input.lend();
-            let execute = self.answer_in_place(&mut unread);
-            self.input.give_back(unread);
+            let mut unread = self.input.take_buffer();
+            let execute = self.answer_buffered_messages(&mut unread);
+            self.input.restore_buffer(unread);
             if let Some(message) = execute? {
                 // One read of the socket may bring hundreds of statements that never wait.
                 tokio::task::coop::consume_budget().await;
                 let outcome = self.execute(message).await?;
-                self.report(outcome)?;
+                self.report_if_failed(outcome)?;
             } else if self.output.is_full() {
                 self.output.flush().await?;
             } else if self.input.peek().is_none() && self.awaits_only_client() {
-                self.session.release_statement();
-                self.output.flush_wanted().await?;
+                self.session.end_shared_statement();
+                self.output.flush_if_requested().await?;
                 poll_fn(|task| self.poll_client(task)).await?;
             } else {
                 let ClientEvent::Frame(frame) = self.next_frame(None).await? else { return Ok(()) };
@@ -139,13 +145,13 @@ impl ClientConnection {
     }
 
     /// Answers the first messages of `unread` as long as that needs no wait. Returns an Execute of the unnamed portal, if it has come to one.
-    fn answer_in_place(&mut self, unread: &mut BytesMut) -> ConnectionResult<Option<ExecuteMessage<'static>>> {
+    fn answer_buffered_messages(&mut self, unread: &mut BytesMut) -> ConnectionResult<Option<ExecuteMessage<'static>>> {
         while !self.skipping
             && !self.output.is_full()
             && self.output.encoding == Encoding::Utf8
-            && let Some((kind, body)) = self.input.first_frame(unread)?
+            && let Some((kind, body)) = self.input.peek_first_frame(unread)?
         {
-            let length = HEAD_BYTES + body.len();
+            let length = MESSAGE_HEADER_BYTES + body.len();
             let is_answered = match kind {
                 extendedquery::MESSAGE_TYPE_BYTE_BIND => self.bind_now(body),
                 extendedquery::MESSAGE_TYPE_BYTE_DESCRIBE => self.describe(body)?.is_ok(),
@@ -184,36 +190,42 @@ impl ClientConnection {
 
     /// Waits for the next message. A COPY waits until it is `stopped`; between statements the session's idle time-out
     /// applies.
-    pub(super) async fn next_frame(&mut self, mut stopped: Option<Stopped<'_>>) -> ConnectionResult<ClientEvent> {
+    pub(super) async fn next_frame(
+        &mut self,
+        mut stopped: Option<CopyStopSignal<'_>>,
+    ) -> ConnectionResult<ClientEvent> {
         let idle = stopped.is_none();
         loop {
-            if let Some(frame) = self.input.frame()? {
+            if let Some(frame) = self.input.take_frame()? {
                 let goodbye = frame.kind == terminate::MESSAGE_TYPE_BYTE_TERMINATE;
                 return Ok(if goodbye {
                     ClientEvent::Goodbye
                 } else {
-                    ClientEvent::Frame(translate(self.output.encoding, frame))
+                    ClientEvent::Frame(transcode_to_utf8(self.output.encoding, frame))
                 });
             }
-            self.session.release_statement();
-            self.output.flush_wanted().await?;
+            self.session.end_shared_statement();
+            self.output.flush_if_requested().await?;
             let outside = self.session.transaction_status() == TransactionStatus::Idle;
             let free = !self.pipelined && outside;
             let limit = self.session.idle_limit().filter(|_| idle && (free || !outside));
-            let ending = self.session.end_reason().or_else(|| (!free && self.seat.is_terminating()).then(terminated));
+            let ending = self
+                .session
+                .end_reason()
+                .or_else(|| (!free && self.seat.is_terminating()).then(session_terminated_error));
             tokio::select! {
                 biased;
                 Some(why) = OptionFuture::from(stopped.as_mut()) => return Ok(ClientEvent::Stopped(why)),
                 filled = self.input.fill() => filled?,
                 Some(why) = ready(ending) => return Err(Disconnect::Fatal(why)),
-                () = self.session.notified(), if idle && free => {
+                () = self.session.wait_for_notification(), if idle && free => {
                     self.send_notifications()?;
                     self.output.flush().await?;
                 }
                 () = ready(()), if free && self.seat.is_draining() => break,
                 Some(()) = self.alarms.next() => {}
                 () = self.session.pause(limit.unwrap_or_default()), if limit.is_some() => {
-                    return Err(Disconnect::Fatal(idle_for_too_long(outside)));
+                    return Err(Disconnect::Fatal(idle_timeout_error(outside)));
                 }
             }
         }
@@ -222,9 +234,9 @@ impl ClientConnection {
         tokio::select! {
             biased;
             filled = self.input.fill() => filled?,
-            () = self.session.pause(NEXT_REQUEST) => {}
+            () = self.session.pause(DRAIN_IDLE_GRACE) => {}
         }
-        Err(Disconnect::Fatal(terminated()))
+        Err(Disconnect::Fatal(session_terminated_error()))
     }
 
     async fn dispatch(&mut self, frame: Frame) -> ConnectionResult<()> {
@@ -234,15 +246,15 @@ impl ClientConnection {
                 | extendedquery::MESSAGE_TYPE_BYTE_DESCRIBE
                 | extendedquery::MESSAGE_TYPE_BYTE_EXECUTE
         ) {
-            self.session.release_statement();
+            self.session.end_shared_statement();
         }
         match frame.kind {
             extendedquery::MESSAGE_TYPE_BYTE_SYNC => return self.sync().await,
             _ if self.skipping => return Ok(()),
-            simplequery::MESSAGE_TYPE_BYTE_QUERY => return self.query(&frame.body).await,
+            simplequery::MESSAGE_TYPE_BYTE_QUERY => return self.handle_simple_query(&frame.body).await,
             MESSAGE_TYPE_BYTE_FUNCTION_CALL => return self.call_function(&frame.body).await,
             extendedquery::MESSAGE_TYPE_BYTE_FLUSH => {
-                self.output.want();
+                self.output.request_flush();
                 return Ok(());
             }
             copy::MESSAGE_TYPE_BYTE_COPY_DATA
@@ -250,12 +262,12 @@ impl ClientConnection {
             | copy::MESSAGE_TYPE_BYTE_COPY_FAIL => return Ok(()),
             _ => {}
         }
-        let outcome = self.extended(&frame).await?;
-        self.report(outcome)
+        let outcome = self.handle_extended_message(&frame).await?;
+        self.report_if_failed(outcome)
     }
 
     /// Sends the error of a message of the extended protocol, if it has failed.
-    fn report(&mut self, outcome: ExtendedResult) -> ConnectionResult<()> {
+    fn report_if_failed(&mut self, outcome: ExtendedResult) -> ConnectionResult<()> {
         let Err(failure) = outcome else { return Ok(()) };
         self.send_notices()?;
         self.output.error(ErrorSeverity::Error, &failure.error, failure.sql.as_deref())?;
@@ -267,10 +279,10 @@ impl ClientConnection {
     /// Commits the pipeline's work, or reports why it cannot.
     async fn sync(&mut self) -> ConnectionResult<()> {
         if self.pipelined || self.skipping {
-            self.end_implicit().await?;
+            self.end_implicit_transaction().await?;
         }
         self.drop_portals_outside_of_transactions().await?;
-        self.ready()
+        self.send_ready_for_query()
     }
 
     /// Like `sync`; `false` if a transaction must be ended or a portal closed.
@@ -279,15 +291,15 @@ impl ClientConnection {
         if self.pipelined || is_idle && (self.names.has_named_portals() || self.names.is_unnamed_running()) {
             return Ok(false);
         }
-        self.session.release_statement();
+        self.session.end_shared_statement();
         if is_idle {
             self.names.remove_portal("");
         }
-        self.ready().map(|()| true)
+        self.send_ready_for_query().map(|()| true)
     }
 
     /// Ends the implicit transaction of a pipeline, if there is one.
-    pub(super) async fn end_implicit(&mut self) -> ConnectionResult<()> {
+    pub(super) async fn end_implicit_transaction(&mut self) -> ConnectionResult<()> {
         self.pipelined = false;
         self.skipping = false;
         match self.session.sync().await {
@@ -297,7 +309,7 @@ impl ClientConnection {
     }
 
     /// Sends ReadyForQuery, after everything else that has changed besides results.
-    pub(super) fn ready(&mut self) -> ConnectionResult<()> {
+    pub(super) fn send_ready_for_query(&mut self) -> ConnectionResult<()> {
         self.send_notices()?;
         for (name, value) in self.session.changed_parameters() {
             if name == "client_encoding" {
@@ -309,8 +321,8 @@ impl ClientConnection {
             self.output.parameter_status("txn_token", &token)?;
         }
         self.send_notifications()?;
-        self.output.ready(self.session.transaction_status());
-        long_work::restart();
+        self.output.ready_for_query(self.session.transaction_status());
+        long_work::reset_allowance();
         Ok(())
     }
 
@@ -357,18 +369,18 @@ impl ClientConnection {
         }
     }
 
-    pub(super) fn bare(&mut self, message: EmptyMessage) {
-        self.output.bare(message);
+    pub(super) fn send_empty_message(&mut self, message: EmptyMessage) {
+        self.output.empty_message(message);
     }
 }
 
 /// Tells the client why its connection ends.
-pub(super) async fn farewell(output: &mut MessageWriter, error: &Error) -> ConnectionResult<()> {
+pub(super) async fn send_fatal_error(output: &mut MessageWriter, error: &Error) -> ConnectionResult<()> {
     output.error(ErrorSeverity::Fatal, error, None)?;
     output.close().await
 }
 
-fn idle_for_too_long(outside: bool) -> Error {
+fn idle_timeout_error(outside: bool) -> Error {
     let (state, limit) = match outside {
         true => (SqlState::IDLE_SESSION_TIMEOUT, "idle-session timeout"),
         false => (SqlState::IDLE_IN_TRANSACTION_SESSION_TIMEOUT, "idle-in-transaction timeout"),
@@ -377,6 +389,6 @@ fn idle_for_too_long(outside: bool) -> Error {
 }
 
 /// The error for a message type that is not valid in any state.
-pub(super) fn unknown_message(kind: u8) -> Disconnect {
-    Disconnect::Fatal(violation(format!("invalid frontend message type {kind}")))
+pub(super) fn unknown_message_error(kind: u8) -> Disconnect {
+    Disconnect::Fatal(protocol_violation_error(format!("invalid frontend message type {kind}")))
 }

@@ -15,23 +15,25 @@ pub(super) const MAX_EXCESS_CONNECTIONS: usize = 16;
 /// program that serves many clients calls it before it starts its node.
 #[must_use]
 pub fn raise_file_limit() -> usize {
-    bound(descriptors::raise_limit())
+    max_clients_for_fd_limit(descriptors::raise_limit())
 }
 
-fn bound(limit: usize) -> usize {
-    limit.saturating_sub(descriptors::reserve(limit) + MAX_EXCESS_CONNECTIONS)
+fn max_clients_for_fd_limit(limit: usize) -> usize {
+    limit.saturating_sub(descriptors::reserved_descriptors(limit) + MAX_EXCESS_CONNECTIONS)
 }
 
 /// The number of clients that the descriptor limit still allowed when one connected, including that one.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct DescriptorAllowance(usize);
+pub(super) struct FdClientAllowance(usize);
 
-impl DescriptorAllowance {
+impl FdClientAllowance {
     /// For a client that takes no descriptor.
-    pub(super) const UNLIMITED: DescriptorAllowance = DescriptorAllowance(usize::MAX);
+    pub(super) const UNLIMITED: FdClientAllowance = FdClientAllowance(usize::MAX);
 
-    pub(super) fn at(socket: &TcpStream) -> DescriptorAllowance {
-        DescriptorAllowance(bound(descriptors::limit()).saturating_sub(socket.as_raw_fd().unsigned_abs() as usize))
+    pub(super) fn for_socket(socket: &TcpStream) -> FdClientAllowance {
+        FdClientAllowance(
+            max_clients_for_fd_limit(descriptors::limit()).saturating_sub(socket.as_raw_fd().unsigned_abs() as usize),
+        )
     }
 
     pub(super) fn is_used_up(self) -> bool {

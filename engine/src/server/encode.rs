@@ -19,7 +19,7 @@ impl MessageWriter {
         formats: &WireFormats,
         ctx: &TypeContext,
     ) {
-        let at = self.begin(MESSAGE_TYPE_BYTE_DATA_ROW);
+        let at = self.begin_message(MESSAGE_TYPE_BYTE_DATA_ROW);
         self.put_u16(row.len());
         for (index, (value, column)) in row.iter().zip(columns).enumerate() {
             self.value(value, &column_type(column, declared, index), formats.get(index), ctx);
@@ -40,16 +40,16 @@ impl MessageWriter {
     ) -> Result<()> {
         let mut reader = rows.reader();
         while reader.advance()? {
-            let at = self.begin(MESSAGE_TYPE_BYTE_DATA_ROW);
+            let at = self.begin_message(MESSAGE_TYPE_BYTE_DATA_ROW);
             self.put_u16(columns.len());
             let written = columns.iter().enumerate().try_for_each(|(index, column)| {
                 match reader.cell(index)? {
-                    UndecodedCell::Text(text) => self.sized(text),
+                    UndecodedCell::Text(text) => self.put_length_prefixed(text),
                     UndecodedCell::Value(value) => {
                         self.value(&value, &column_type(column, &None, index), formats.get(index), ctx)
                     }
                 }
-                self.check_row()
+                self.check_row_encoding()
             });
             self.finish(at);
             written.inspect_err(|_| self.buffer.truncate(at - 1))?;
@@ -72,18 +72,20 @@ impl MessageWriter {
     fn text_value(&mut self, value: &Value, ty: &Type, ctx: &TypeContext) {
         match value {
             Value::Null => self.buffer.extend_from_slice(&(-1i32).to_be_bytes()),
-            Value::Text(text) | Value::Json(text) | Value::Bpchar(text) if ty.form().is_none() => self.sized(text),
+            Value::Text(text) | Value::Json(text) | Value::Bpchar(text) if ty.form().is_none() => {
+                self.put_length_prefixed(text)
+            }
             _ => {
                 let mut text = std::mem::take(&mut self.scratch);
                 text.clear();
                 value.write_text(ty, ctx, &mut text);
-                self.sized(&text);
+                self.put_length_prefixed(&text);
                 self.scratch = text;
             }
         }
     }
 
-    fn sized(&mut self, text: &str) {
+    fn put_length_prefixed(&mut self, text: &str) {
         if self.encoding == Encoding::Utf8 {
             self.buffer.extend_from_slice(&(text.len() as u32).to_be_bytes());
             return self.buffer.extend_from_slice(text.as_bytes());
@@ -99,7 +101,7 @@ impl MessageWriter {
 }
 
 /// Whether the text of such values depends on more of the session than its style.
-pub(super) fn needs_context(ty: &Type) -> bool {
+pub(super) fn needs_type_context(ty: &Type) -> bool {
     !matches!(
         ty,
         Type::Bool

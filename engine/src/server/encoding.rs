@@ -15,11 +15,11 @@ use bytes::Bytes;
 use pgwire::messages::{copy, extendedquery, simplequery};
 
 /// The message with its texts in UTF-8. A malformed one is left unchanged, for its parser to refuse.
-pub(super) fn translate(encoding: Encoding, frame: Frame) -> Frame {
+pub(super) fn transcode_to_utf8(encoding: Encoding, frame: Frame) -> Frame {
     let texts = match frame.kind {
         _ if encoding == Encoding::Utf8 => return frame,
         extendedquery::MESSAGE_TYPE_BYTE_BIND => {
-            return match translate_bind(encoding, &frame.body) {
+            return match transcode_bind(encoding, &frame.body) {
                 Some(body) => Frame { body: body.into(), ..frame },
                 None => frame,
             };
@@ -40,7 +40,7 @@ pub(super) fn translate(encoding: Encoding, frame: Frame) -> Frame {
     Frame { kind: frame.kind, body: Bytes::from(body) }
 }
 
-fn translate_bind(encoding: Encoding, body: &[u8]) -> Option<Vec<u8>> {
+fn transcode_bind(encoding: Encoding, body: &[u8]) -> Option<Vec<u8>> {
     let mut out = Vec::with_capacity(body.len() * 2);
     let names = body.iter().enumerate().filter(|(_, byte)| **byte == 0).nth(1)?.0 + 1;
     encoding.decode(&body[..names], &mut out);
@@ -82,6 +82,6 @@ mod tests {
         let body = b"p\0s\0\0\x02\0\0\0\x01\0\x03\0\0\0\x01\xe9\0\0\0\x01\xe9\xff\xff\xff\xff\0\0";
         let frame = Frame { kind: b'B', body: Bytes::from_static(body) };
         let expected = b"p\0s\0\0\x02\0\0\0\x01\0\x03\0\0\0\x02\xc3\xa9\0\0\0\x01\xe9\xff\xff\xff\xff\0\0";
-        assert_eq!(&translate(Encoding::Latin1, frame).body[..], expected);
+        assert_eq!(&transcode_to_utf8(Encoding::Latin1, frame).body[..], expected);
     }
 }

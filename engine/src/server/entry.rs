@@ -10,14 +10,14 @@
 //! password.
 
 use super::certificate::{LoadedCertificate, ServerCertificates};
-use super::connection::{ClientConnection, farewell};
-use super::descriptors::DescriptorAllowance;
+use super::connection::{ClientConnection, send_fatal_error};
+use super::descriptors::FdClientAllowance;
 use super::ending::{ConnectionResult, Disconnect};
 use super::input::MessageReader;
 use super::options::ServerOptions;
 use super::output::MessageWriter;
 use super::password::{PasswordAuthenticator, UnverifiedLogin};
-use super::registry::{ConnectionRegistry, SeatGuard};
+use super::registry::{ConnectionRegistry, RegistrationGuard};
 use super::socket::split;
 use super::startup::{ConnectionPurpose, NewClient, StartupParameters};
 use crate::error::{Error, SqlState};
@@ -33,10 +33,10 @@ use tokio::net::TcpStream;
 use tokio::time::Instant;
 
 /// How long a client may be silent before TCP keep-alive probes begin: up to nine, at a sixth of this interval.
-const KEEPALIVE: Duration = Duration::from_secs(60);
+const TCP_KEEPALIVE_IDLE: Duration = Duration::from_secs(60);
 
 /// The end of a connection that has no address.
-const NOWHERE: SocketAddr = SocketAddr::new(IpAddr::V4(std::net::Ipv4Addr::UNSPECIFIED), 0);
+const UNSPECIFIED_ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(std::net::Ipv4Addr::UNSPECIFIED), 0);
 
 /// The state needed to admit clients.
 pub(super) struct ClientAdmission {
@@ -52,21 +52,21 @@ pub(super) struct ClientAdmission {
 }
 
 /// A client that has sent its startup request.
-struct Client {
+struct ConnectingClient {
     from: IpAddr,
     /// The client's end of the connection, and the server's.
     ends: [SocketAddr; 2],
     shown: Option<Arc<LoadedCertificate>>,
     /// The deadline for authentication.
     deadline: Instant,
-    room: DescriptorAllowance,
+    room: FdClientAllowance,
 }
 
 /// A connection whose session has started.
-struct Opened {
+struct OpenedConnection {
     input: MessageReader,
     session: Session,
-    place: SeatGuard,
+    place: RegistrationGuard,
     replicates: bool,
 }
 
@@ -83,35 +83,35 @@ pub async fn serve_simulated(gateway: Arc<Gateway>, stream: Box<dyn quorate_pgcl
         certificates: None,
         passwords,
         trust: TrustPolicy::Always,
-        address: NOWHERE.ip(),
+        address: UNSPECIFIED_ADDRESS.ip(),
     };
-    quorate_types::interrupt::share_thread(entry.receive(
+    quorate_types::interrupt::allow_thread_handover(entry.receive(
         NewClient::local(stream),
-        [NOWHERE; 2],
-        DescriptorAllowance::UNLIMITED,
+        [UNSPECIFIED_ADDRESS; 2],
+        FdClientAllowance::UNLIMITED,
     ))
     .await;
 }
 
 impl ClientAdmission {
     /// Serves a client until either side ends the connection.
-    pub(super) async fn serve(&self, socket: TcpStream, room: DescriptorAllowance) {
+    pub(super) async fn serve(&self, socket: TcpStream, room: FdClientAllowance) {
         if let Err(error) = socket.set_nodelay(true) {
             tracing::debug!(%error, "TCP_NODELAY was refused");
         }
         // A client that has lost power says nothing; its locks are free again after two and a half minutes.
-        let alive = TcpKeepalive::new().with_time(KEEPALIVE).with_interval(KEEPALIVE / 6);
+        let alive = TcpKeepalive::new().with_time(TCP_KEEPALIVE_IDLE).with_interval(TCP_KEEPALIVE_IDLE / 6);
         if let Err(error) = SockRef::from(&socket).set_tcp_keepalive(&alive) {
             tracing::debug!(%error, "SO_KEEPALIVE was refused");
         }
-        let ends = [socket.peer_addr(), socket.local_addr()].map(|address| address.unwrap_or(NOWHERE));
+        let ends = [socket.peer_addr(), socket.local_addr()].map(|address| address.unwrap_or(UNSPECIFIED_ADDRESS));
         match NewClient::new(socket) {
             Ok(arrival) => self.receive(arrival, ends, room).await,
             Err(_) => tracing::debug!("a client was gone at once"),
         }
     }
 
-    async fn receive(&self, mut arrival: NewClient, ends: [SocketAddr; 2], room: DescriptorAllowance) {
+    async fn receive(&self, mut arrival: NewClient, ends: [SocketAddr; 2], room: FdClientAllowance) {
         let (runtime, timeout) = (&self.gateway.runtime, self.options.startup_timeout);
         let deadline = runtime.now() + timeout;
         let Some(purpose) = runtime.timeout(timeout, arrival.negotiate(self.certificates.as_ref())).await else {
@@ -120,7 +120,7 @@ impl ClientAdmission {
         let Some(socket) = arrival.socket else { return };
         let (read, write) = split(socket);
         let (input, mut output) = (MessageReader::new(read, self.options.max_message_bytes), MessageWriter::new(write));
-        let client = Client { from: arrival.from, ends, shown: arrival.shown, deadline, room };
+        let client = ConnectingClient { from: arrival.from, ends, shown: arrival.shown, deadline, room };
         let opened = match purpose {
             Ok(ConnectionPurpose::Session(wish)) => self.open(wish, &client, input, &mut output).await.map(Some),
             Ok(ConnectionPurpose::Cancel { process_id, secret }) => {
@@ -132,12 +132,12 @@ impl ClientAdmission {
         };
         match opened {
             Ok(None) => {}
-            Ok(Some(Opened { input, session, place, replicates })) => {
+            Ok(Some(OpenedConnection { input, session, place, replicates })) => {
                 ClientConnection::new(input, output, session, place.seat.clone(), replicates).serve().await;
             }
             Err(Disconnect::Gone) => {}
             Err(Disconnect::Fatal(error)) => {
-                if farewell(&mut output, &error).await.is_err() {
+                if send_fatal_error(&mut output, &error).await.is_err() {
                     tracing::debug!("a refused client was gone");
                 }
             }
@@ -147,12 +147,12 @@ impl ClientAdmission {
     async fn open(
         &self,
         wish: StartupParameters,
-        client: &Client,
+        client: &ConnectingClient,
         mut input: MessageReader,
         output: &mut MessageWriter,
-    ) -> ConnectionResult<Opened> {
+    ) -> ConnectionResult<OpenedConnection> {
         if wish.newer_minor || !wish.unsupported.is_empty() {
-            output.negotiate(wish.unsupported)?;
+            output.negotiate_protocol_version(wish.unsupported)?;
         }
         client.room.check(0).map_err(Disconnect::Fatal)?;
         let (user, database, settings) = (wish.user, wish.database, wish.settings);
@@ -161,40 +161,46 @@ impl ClientAdmission {
         if self.needs_password().await.map_err(Disconnect::Fatal)? {
             self.check(&user, client, &session, &mut input, output).await?;
         }
-        output.authenticated()?;
+        output.authentication_ok()?;
         let [own, server] = client.ends;
         let from = SocketAddr::new(client.from, own.port());
         session.set_peer(
             ClientPeer { client: from, server_port: server.port(), uses_tls: client.shown.is_some() },
             server.ip(),
         );
-        session.tell("listen_addresses", self.address.to_string());
-        session.tell("port", server.port().to_string());
-        session.tell(
+        session.set_reported_parameter("listen_addresses", self.address.to_string());
+        session.set_reported_parameter("port", server.port().to_string());
+        session.set_reported_parameter(
             "authentication_timeout",
             SettingUnit::Seconds.show(self.options.startup_timeout.as_secs_f64().ceil()),
         );
-        session.tell("ssl", if self.certificates.is_some() { "on" } else { "off" });
-        session.tell("max_connections", self.options.max_connections.to_string());
-        session.tell("superuser_reserved_connections", self.options.reserved().to_string());
+        session.set_reported_parameter("ssl", if self.certificates.is_some() { "on" } else { "off" });
+        session.set_reported_parameter("max_connections", self.options.max_connections.to_string());
+        session.set_reported_parameter(
+            "superuser_reserved_connections",
+            self.options.superuser_reserved_sessions().to_string(),
+        );
         session.start().await.map_err(Disconnect::Fatal)?;
         if wish.replicates {
-            session.permit_replication().map_err(Disconnect::Fatal)?;
+            session.check_replication_privilege().map_err(Disconnect::Fatal)?;
         }
-        let standing = session.standing();
-        client.room.check(if standing.superuser { 0 } else { self.options.reserved() }).map_err(Disconnect::Fatal)?;
-        let entered = self.registry.enter(standing, session.cancel_handle(), &self.gateway.runtime);
+        let standing = session.connection_limit_info();
+        client
+            .room
+            .check(if standing.superuser { 0 } else { self.options.superuser_reserved_sessions() })
+            .map_err(Disconnect::Fatal)?;
+        let entered = self.registry.register(standing, session.cancel_handle(), &self.gateway.runtime);
         let place = entered.map_err(Disconnect::Fatal)?;
         let (process_id, secret) = session.key();
-        output.key_data(process_id, secret)?;
-        Ok(Opened { input, session, place, replicates: wish.replicates })
+        output.backend_key_data(process_id, secret)?;
+        Ok(OpenedConnection { input, session, place, replicates: wish.replicates })
     }
 
     async fn needs_password(&self) -> Result<bool, Error> {
         match self.trust {
             TrustPolicy::Never => Ok(true),
             TrustPolicy::AsTheCluster => {
-                self.gateway.cluster.requires_password().await.map_err(|error| self.gateway.told(error))
+                self.gateway.cluster.requires_password().await.map_err(|error| self.gateway.client_facing_error(error))
             }
             TrustPolicy::Always => Ok(false),
         }
@@ -204,7 +210,7 @@ impl ClientAdmission {
     async fn check(
         &self,
         role: &str,
-        client: &Client,
+        client: &ConnectingClient,
         session: &Session,
         input: &mut MessageReader,
         output: &mut MessageWriter,

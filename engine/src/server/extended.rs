@@ -4,10 +4,10 @@
 //! as none of its rows was sent. Any other statement shares one implicit transaction with its neighbours until Sync.
 
 use super::backend::EmptyMessage;
-use super::connection::{ClientConnection, unknown_message};
+use super::connection::{ClientConnection, unknown_message_error};
 use super::ending::ConnectionResult;
 use super::frontend::{
-    self, BindMessage, DescribeTarget, ExecuteMessage, ParseMessage, WireFormat, WireFormats, violation,
+    self, BindMessage, DescribeTarget, ExecuteMessage, ParseMessage, WireFormat, WireFormats, protocol_violation_error,
 };
 use super::input::Frame;
 use super::params;
@@ -15,7 +15,7 @@ use super::portal::{Portal, ProtocolStatement, is_blank};
 use super::simple::StatementEffects;
 use crate::error::{Error, Result, SqlState};
 use crate::session::{
-    CommandTag, CursorProgress, ExecuteMode, Execution, Fetch, TransactionStatus, failed_transaction,
+    CommandTag, CursorProgress, ExecuteMode, Execution, Fetch, TransactionStatus, failed_transaction_error,
 };
 use futures::future::Either;
 use pgwire::messages::extendedquery;
@@ -26,7 +26,7 @@ use std::sync::Arc;
 /// Rows that are taken from a session at once when the client wants all of them.
 const BATCH_ROWS: usize = 1024;
 /// A connection keeps room for so many parameters between statements.
-const KEPT_PARAMS: usize = 64;
+const MAX_RETAINED_PARAM_CAPACITY: usize = 64;
 
 /// A statement that failed, and the text that the error's position refers to.
 pub(super) struct StatementFailure {
@@ -44,7 +44,7 @@ pub(super) type ExtendedResult = std::result::Result<(), StatementFailure>;
 
 impl ClientConnection {
     /// Handles one message of the extended protocol, apart from Sync and Flush.
-    pub(super) async fn extended(&mut self, frame: &Frame) -> ConnectionResult<ExtendedResult> {
+    pub(super) async fn handle_extended_message(&mut self, frame: &Frame) -> ConnectionResult<ExtendedResult> {
         let body = &frame.body[..];
         match frame.kind {
             extendedquery::MESSAGE_TYPE_BYTE_PARSE => Ok(self.parse(body).await),
@@ -53,18 +53,18 @@ impl ClientConnection {
             extendedquery::MESSAGE_TYPE_BYTE_EXECUTE => match frontend::execute(body) {
                 Ok(message) => self.execute(message).await,
                 Err(error) => {
-                    self.session.release_statement();
+                    self.session.end_shared_statement();
                     Ok(Err(error.into()))
                 }
             },
             extendedquery::MESSAGE_TYPE_BYTE_CLOSE => Ok(self.close(body).await),
-            other => Err(unknown_message(other)),
+            other => Err(unknown_message_error(other)),
         }
     }
 
     async fn parse(&mut self, body: &[u8]) -> ExtendedResult {
         let ParseMessage { name, sql, types } = frontend::parse(body)?;
-        self.session.hold_statement();
+        self.session.begin_shared_statement();
         if name.is_empty() {
             // The unnamed statement is dropped even if the new one fails.
             self.names.remove_statement("");
@@ -77,7 +77,7 @@ impl ClientConnection {
                 let is_open = matches!(oid, 0 | oid::UNKNOWN);
                 declared.push(if is_open { None } else { Some(self.session.declared_type(oid).await?) });
             }
-            let prepared = self.session.prepare_declared(sql, declared).await;
+            let prepared = self.session.prepare_with_declared_types(sql, declared).await;
             let prepared = prepared.map_err(|error| StatementFailure { error, sql: Some(sql.into()) })?;
             if !name.is_empty() {
                 self.session.keep_statement(name, prepared.clone())?;
@@ -85,7 +85,7 @@ impl ClientConnection {
             ProtocolStatement::new(prepared)
         };
         self.names.add_statement(name, statement)?;
-        self.bare(EmptyMessage::ParseComplete);
+        self.send_empty_message(EmptyMessage::ParseComplete);
         Ok(())
     }
 
@@ -95,35 +95,36 @@ impl ClientConnection {
         if !bind.portal.is_empty() || self.names.is_unnamed_running() {
             return false;
         }
-        let Ok(statement) = self.bound_statement(&bind) else { return false };
-        if statement.prepared.as_ref().is_some_and(|prepared| self.session.is_outdated(prepared)) {
+        let Ok(statement) = self.begin_bound_statement(&bind) else { return false };
+        if statement.prepared.as_ref().is_some_and(|prepared| self.session.needs_revalidation(prepared)) {
             return false;
         }
-        let Ok(portal) = self.portal("", &bind, statement) else { return false };
+        let Ok(portal) = self.create_portal("", &bind, statement) else { return false };
         self.names.add_portal("", portal);
-        self.bare(EmptyMessage::BindComplete);
+        self.send_empty_message(EmptyMessage::BindComplete);
         true
     }
 
     /// Begins the statement that a Bind names.
-    fn bound_statement(&mut self, bind: &BindMessage<'_>) -> Result<Arc<ProtocolStatement>> {
-        self.session.hold_statement();
+    fn begin_bound_statement(&mut self, bind: &BindMessage<'_>) -> Result<Arc<ProtocolStatement>> {
+        self.session.begin_shared_statement();
         let statement = self.names.statement(bind.statement, &self.session)?;
-        let again = statement.prepared.as_ref().and_then(|prepared| self.session.described_again(prepared));
+        let again = statement.prepared.as_ref().and_then(|prepared| self.session.redescribe_session_command(prepared));
         Ok(again.map_or(statement, |prepared| Arc::new(ProtocolStatement::new(prepared))))
     }
 
     async fn bind(&mut self, body: &[u8]) -> ExtendedResult {
         let bind = frontend::bind(body)?;
-        let statement = self.bound_statement(&bind)?;
-        if let Some(prepared) = statement.prepared.as_ref().filter(|prepared| self.session.is_outdated(prepared)) {
+        let statement = self.begin_bound_statement(&bind)?;
+        if let Some(prepared) = statement.prepared.as_ref().filter(|prepared| self.session.needs_revalidation(prepared))
+        {
             self.session.revalidate(prepared).await?;
         }
-        let mut portal = match self.portal(bind.portal, &bind, statement.clone()) {
+        let mut portal = match self.create_portal(bind.portal, &bind, statement.clone()) {
             // The label of an enum may be newer than the catalog that this node has read.
             Err(_) if statement.prepared.as_ref().is_some_and(|it| it.parameters.iter().any(Type::has_named)) => {
-                self.session.read_catalog().await?;
-                self.portal(bind.portal, &bind, statement)?
+                self.session.refresh_catalog().await?;
+                self.create_portal(bind.portal, &bind, statement)?
             }
             other => other?,
         };
@@ -133,11 +134,16 @@ impl ClientConnection {
         if let Some(old) = self.names.add_portal(bind.portal, portal) {
             self.close_portal(old.progress).await;
         }
-        self.bare(EmptyMessage::BindComplete);
+        self.send_empty_message(EmptyMessage::BindComplete);
         Ok(())
     }
 
-    fn portal(&mut self, name: &str, bind: &BindMessage<'_>, statement: Arc<ProtocolStatement>) -> Result<Portal> {
+    fn create_portal(
+        &mut self,
+        name: &str,
+        bind: &BindMessage<'_>,
+        statement: Arc<ProtocolStatement>,
+    ) -> Result<Portal> {
         let own = statement.params_need_context.then(|| self.session.type_context());
         let context = own.as_ref().unwrap_or(&self.plain);
         let prepared = statement.prepared.as_ref();
@@ -145,11 +151,11 @@ impl ClientConnection {
         let values =
             params::decode(bind, &types, self.output.encoding, context, std::mem::take(&mut self.spare_params))?;
         if let Some(columns) = prepared.and_then(|prepared| prepared.columns.as_ref()).map(|columns| columns.len())
-            && let Some(formats) = bind.result_formats.count()
+            && let Some(formats) = bind.result_formats.explicit_count()
             && formats != columns
         {
             let message = format!("bind message has {formats} result formats but query has {columns} columns");
-            return Err(violation(message));
+            return Err(protocol_violation_error(message));
         }
         tracing::trace!(portal = name, "bound");
         Ok(Portal { statement, formats: bind.result_formats.clone(), progress: CursorProgress::Bound(values) })
@@ -157,7 +163,7 @@ impl ClientConnection {
 
     /// Describe. If it fails, it has written nothing.
     pub(super) fn describe(&mut self, body: &[u8]) -> ConnectionResult<ExtendedResult> {
-        let target = match frontend::target(body) {
+        let target = match frontend::parse_describe_target(body) {
             Ok(target) => target,
             Err(error) => return Ok(Err(error.into())),
         };
@@ -180,7 +186,7 @@ impl ClientConnection {
                 Some(columns) => {
                     self.output.row_description(
                         &columns,
-                        &declared.and_then(|name| self.session.cursor_declared(name)),
+                        &declared.and_then(|name| self.session.cursor_declared_types(name)),
                         &WireFormats::All(WireFormat::Text),
                     );
                     return Ok(Ok(()));
@@ -197,7 +203,7 @@ impl ClientConnection {
     }
 
     async fn close(&mut self, body: &[u8]) -> ExtendedResult {
-        match frontend::target(body)? {
+        match frontend::parse_describe_target(body)? {
             DescribeTarget::Statement(name) => {
                 self.session.forget_statement(name);
                 self.names.remove_statement(name);
@@ -211,15 +217,15 @@ impl ClientConnection {
                 }
             }
         }
-        self.bare(EmptyMessage::CloseComplete);
+        self.send_empty_message(EmptyMessage::CloseComplete);
         Ok(())
     }
 
     pub(super) async fn execute(&mut self, message: ExecuteMessage<'_>) -> ConnectionResult<ExtendedResult> {
-        self.session.hold_statement();
+        self.session.begin_shared_statement();
         let outcome = match self.take(&message) {
             Ok(run) if run.statement.prepared.is_none() => {
-                self.bare(EmptyMessage::EmptyQueryResponse);
+                self.send_empty_message(EmptyMessage::EmptyQueryResponse);
                 Ok(())
             }
             Ok(mut run) => {
@@ -237,12 +243,12 @@ impl ClientConnection {
             }
             Err(error) => Err(error.into()),
         };
-        self.session.release_statement();
+        self.session.end_shared_statement();
         Ok(outcome)
     }
 
     /// Takes a portal's work out of it; the unfinished rest is put back later.
-    fn take<'a>(&mut self, message: &ExecuteMessage<'a>) -> Result<Run<'a>> {
+    fn take<'a>(&mut self, message: &ExecuteMessage<'a>) -> Result<RunningPortal<'a>> {
         let name = message.portal;
         let has_failed = self.session.transaction_status() == TransactionStatus::Failed;
         let portal = self.names.portal(name, &mut self.session)?;
@@ -253,13 +259,13 @@ impl ClientConnection {
             _ => false,
         };
         if has_failed && !matches!(portal.progress, CursorProgress::Bound(_)) {
-            return Err(failed_transaction());
+            return Err(failed_transaction_error());
         }
         if over {
             let message = format!("portal \"{name}\" cannot be run");
             return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
         }
-        Ok(Run {
+        Ok(RunningPortal {
             name,
             statement: portal.statement.clone(),
             formats: portal.formats.clone(),
@@ -270,24 +276,30 @@ impl ClientConnection {
     /// Execute of a cursor that DECLARE has made.
     async fn run_cursor(&mut self, message: &ExecuteMessage<'_>) -> ConnectionResult<Result<()>> {
         if self.session.transaction_status() == TransactionStatus::Failed {
-            return Ok(Err(failed_transaction()));
+            return Ok(Err(failed_transaction_error()));
         }
         let count = i64::try_from(message.max_rows).ok().filter(|count| *count > 0).unwrap_or(i64::MAX);
         let fetching = self.session.fetch_cursor(message.portal, FetchDirection::Rows(count), false);
-        let mut execution = match self.input.attended(&self.seat, fetching).await {
+        let mut execution = match self.input.run_cancelling_on_disconnect(&self.seat, fetching).await {
             Ok(execution) => execution,
             Err(error) => return Ok(Err(error)),
         };
         let statement = ProtocolStatement { rows_need_context: true, ..ProtocolStatement::empty() };
         let formats = WireFormats::All(WireFormat::Text);
-        let rows = Rows { name: message.portal, statement: &statement, formats: &formats, max_rows: 0, resumed: false };
+        let rows = RowOutputFormat {
+            name: message.portal,
+            statement: &statement,
+            formats: &formats,
+            max_rows: 0,
+            resumed: false,
+        };
         Ok(self.send_rows(&mut execution, &rows).await?.map(|(sent, _)| match sent > 0 && sent == message.max_rows {
-            true => self.bare(EmptyMessage::PortalSuspended),
-            false => self.output.complete(&CommandTag::counted("SELECT", sent as u64)),
+            true => self.send_empty_message(EmptyMessage::PortalSuspended),
+            false => self.output.command_complete(&CommandTag::counted("SELECT", sent as u64)),
         }))
     }
 
-    async fn run_portal(&mut self, run: &mut Run<'_>, max_rows: usize) -> ConnectionResult<Result<()>> {
+    async fn run_portal(&mut self, run: &mut RunningPortal<'_>, max_rows: usize) -> ConnectionResult<Result<()>> {
         let before = self.session.transaction_status();
         let resumed = matches!(run.progress, CursorProgress::Running(_));
         let mut execution = match (std::mem::replace(&mut run.progress, CursorProgress::Taken), &run.statement.prepared)
@@ -299,13 +311,13 @@ impl ClientConnection {
             }
             (CursorProgress::Taken, _) | (CursorProgress::Bound(_), None) => return Ok(Ok(())),
             (CursorProgress::Bound(params), Some(prepared)) => {
-                let mode = self.mode();
+                let mode = self.execute_mode();
                 if let Some(token) = self.session.token_before(prepared) {
-                    Box::pin(self.output.token(&token)).await?;
+                    Box::pin(self.output.send_commit_token(&token)).await?;
                 }
                 let started = match self.session.start_statement(prepared, &params, mode) {
                     Either::Left(result) => result.into_inner(),
-                    Either::Right(rest) => self.input.attended(&self.seat, rest).await,
+                    Either::Right(rest) => self.input.run_cancelling_on_disconnect(&self.seat, rest).await,
                 };
                 self.recycle_params(params);
                 match started {
@@ -314,13 +326,14 @@ impl ClientConnection {
                 }
             }
         };
-        let rows = Rows { name: run.name, statement: &run.statement, formats: &run.formats, max_rows, resumed };
+        let rows =
+            RowOutputFormat { name: run.name, statement: &run.statement, formats: &run.formats, max_rows, resumed };
         let outcome = if execution.is_copy() {
-            Box::pin(self.copy(execution)).await?
+            Box::pin(self.run_copy(execution)).await?
         } else {
             let sent = self.send_rows(&mut execution, &rows).await?;
             match sent {
-                Ok((sent, done)) => Ok(self.end_rows(execution, &rows, sent, done)?),
+                Ok((sent, done)) => Ok(self.finish_or_suspend_portal(execution, &rows, sent, done)?),
                 Err(error) => Err(error),
             }
         };
@@ -331,14 +344,14 @@ impl ClientConnection {
     }
 
     fn recycle_params(&mut self, mut params: Vec<Value>) {
-        if params.capacity() <= KEPT_PARAMS {
+        if params.capacity() <= MAX_RETAINED_PARAM_CAPACITY {
             params.clear();
             self.spare_params = params;
         }
     }
 
     /// Whether the statement about to run is alone in its transaction.
-    fn mode(&mut self) -> ExecuteMode {
+    fn execute_mode(&mut self) -> ExecuteMode {
         if !self.pipelined && self.input.peek() == Some(extendedquery::MESSAGE_TYPE_BYTE_SYNC) {
             return ExecuteMode::Autocommit;
         }
@@ -347,9 +360,9 @@ impl ClientConnection {
     }
 
     /// Takes or sends the data of a COPY.
-    async fn copy(&mut self, mut execution: Execution) -> ConnectionResult<Result<()>> {
+    async fn run_copy(&mut self, mut execution: Execution) -> ConnectionResult<Result<()>> {
         if let Some(copy) = execution.take_copy_in() {
-            return self.feed(copy).await;
+            return self.feed_copy_in(copy).await;
         }
         if let Some((_, columns)) = execution.copy_out() {
             self.output.copy_out(execution.copies_binary(), columns)?;
@@ -358,11 +371,17 @@ impl ClientConnection {
     }
 
     /// Ends or suspends a portal of which `sent` rows have just been sent.
-    fn end_rows(&mut self, execution: Execution, rows: &Rows<'_>, sent: usize, done: bool) -> ConnectionResult<()> {
+    fn finish_or_suspend_portal(
+        &mut self,
+        execution: Execution,
+        rows: &RowOutputFormat<'_>,
+        sent: usize,
+        done: bool,
+    ) -> ConnectionResult<()> {
         // Reaching the row limit suspends the portal, even if no row is left.
         if !done || sent > 0 && sent == rows.max_rows {
-            self.bare(EmptyMessage::PortalSuspended);
-            self.put_back(rows.name, CursorProgress::Running(Box::new(execution)));
+            self.send_empty_message(EmptyMessage::PortalSuspended);
+            self.restore_portal_progress(rows.name, CursorProgress::Running(Box::new(execution)));
             return Ok(());
         }
         self.send_notices()?;
@@ -374,7 +393,7 @@ impl ClientConnection {
     async fn send_rows(
         &mut self,
         execution: &mut Execution,
-        rows: &Rows<'_>,
+        rows: &RowOutputFormat<'_>,
     ) -> ConnectionResult<Result<(usize, bool)>> {
         let Some(columns) = execution.columns().cloned() else { return Ok(Ok((0, true))) };
         let own = rows.statement.rows_need_context.then(|| self.session.type_context());
@@ -385,7 +404,7 @@ impl ClientConnection {
             let context = own.as_ref().unwrap_or(&self.plain);
             let mut written = self.output.undecoded_rows(&all, &columns, rows.formats, context);
             if written.is_ok() && self.output.is_full() {
-                written = self.output.relieve().await?;
+                written = self.output.flush_buffered_rows().await?;
             }
             return Ok(written.map(|()| (all.count(), true)));
         }
@@ -404,11 +423,11 @@ impl ClientConnection {
             let context: &TypeContext = own.as_ref().unwrap_or(&self.plain);
             for row in &fetch.rows {
                 self.output.data_row(row, &columns, &execution.declared, rows.formats, context);
-                if let Err(error) = self.output.check_row() {
+                if let Err(error) = self.output.check_row_encoding() {
                     return Ok(Err(error));
                 }
                 if self.output.is_full()
-                    && let Err(error) = self.output.relieve().await?
+                    && let Err(error) = self.output.flush_buffered_rows().await?
                 {
                     return Ok(Err(error));
                 }
@@ -421,33 +440,33 @@ impl ClientConnection {
     }
 
     async fn fetch(&mut self, execution: &mut Execution, max_rows: usize) -> Result<Fetch> {
-        self.session.follow_deadline(execution);
-        self.input.attended(&self.seat, self.session.fetch(execution, max_rows)).await
+        self.session.sync_stream_deadline(execution);
+        self.input.run_cancelling_on_disconnect(&self.seat, self.session.fetch(execution, max_rows)).await
     }
 
     /// Ends a portal. `sent` is the count for the tag of a resumed portal: only the rows of this Execute.
     fn finish(&mut self, name: &str, tag: &CommandTag, sent: Option<usize>) {
         match sent {
             Some(sent) if tag.rows.is_some() => {
-                self.output.complete(&CommandTag { rows: Some(sent as u64), ..tag.clone() });
+                self.output.command_complete(&CommandTag { rows: Some(sent as u64), ..tag.clone() });
             }
-            _ => self.output.complete(tag),
+            _ => self.output.command_complete(tag),
         }
-        self.put_back(name, CursorProgress::Done(tag.clone()));
+        self.restore_portal_progress(name, CursorProgress::Done(tag.clone()));
         let mut effects = StatementEffects::default();
-        effects.note(tag);
+        effects.record_statement(tag);
         if effects.forget_statements {
-            self.names.follow(&self.session);
+            self.names.sync_deallocations(&self.session);
         }
     }
 
-    fn put_back(&mut self, name: &str, progress: CursorProgress) {
+    fn restore_portal_progress(&mut self, name: &str, progress: CursorProgress) {
         if let Ok(portal) = self.names.portal(name, &mut self.session) {
             *portal.progress = progress;
         }
     }
 
-    async fn feed(&mut self, copy: crate::session::CopyIn) -> ConnectionResult<Result<()>> {
+    async fn feed_copy_in(&mut self, copy: crate::session::CopyIn) -> ConnectionResult<Result<()>> {
         Ok(match self.copy_in(copy).await? {
             Ok((None, _)) => Ok(()),
             Ok((Some(next), _)) => {
@@ -469,16 +488,16 @@ impl ClientConnection {
                 Ok(None) => break,
                 Err(error) => return Ok(Err(error)),
             }
-            self.session.follow_deadline(&execution);
+            self.session.sync_stream_deadline(&execution);
         }
-        self.bare(EmptyMessage::CopyDone);
-        self.output.complete(execution.tag());
+        self.send_empty_message(EmptyMessage::CopyDone);
+        self.output.command_complete(execution.tag());
         Ok(Ok(()))
     }
 }
 
 /// A portal taken to be run.
-struct Run<'a> {
+struct RunningPortal<'a> {
     name: &'a str,
     statement: Arc<ProtocolStatement>,
     formats: WireFormats,
@@ -486,7 +505,7 @@ struct Run<'a> {
 }
 
 /// How rows are sent.
-struct Rows<'a> {
+struct RowOutputFormat<'a> {
     name: &'a str,
     statement: &'a ProtocolStatement,
     formats: &'a WireFormats,

@@ -8,8 +8,8 @@ use quorate_exec::password;
 use quorate_net::runtime::Runtime;
 
 /// Letters and digits that are not mistaken for each other; 32 of them.
-const LETTERS: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";
-const LENGTH: usize = 24;
+const PASSWORD_ALPHABET: &[u8; 32] = b"abcdefghijkmnpqrstuvwxyz23456789";
+const PASSWORD_LENGTH: usize = 24;
 /// Attempts before a conflict is reported.
 const MAX_ATTEMPTS: u32 = 20;
 
@@ -25,12 +25,12 @@ impl Listener {
             return Ok(None);
         }
         let (gateway, first) = self.first();
-        let first = first.get_or_init(|| draw(&gateway.runtime));
+        let first = first.get_or_init(|| generate_password(&gateway.runtime));
         let mut session = Session::new(gateway.clone(), StartupParams::default());
         session.start().await?;
         let mut attempts = 1;
         let is_set = loop {
-            match offer(&mut session, first, &gateway.runtime).await {
+            match set_root_password_if_unset(&mut session, first, &gateway.runtime).await {
                 Err(error) if error.is_retryable() && attempts < MAX_ATTEMPTS => attempts += 1,
                 done => break done?,
             }
@@ -41,14 +41,14 @@ impl Listener {
     }
 }
 
-fn draw(runtime: &Runtime) -> String {
-    let bytes: [u8; LENGTH] = runtime.random_bytes();
-    bytes.iter().map(|byte| char::from(LETTERS[usize::from(byte % 32)])).collect()
+fn generate_password(runtime: &Runtime) -> String {
+    let bytes: [u8; PASSWORD_LENGTH] = runtime.random_bytes();
+    bytes.iter().map(|byte| char::from(PASSWORD_ALPHABET[usize::from(byte % 32)])).collect()
 }
 
 /// Makes `first` the password of `root` if that has none, and returns whether it is the password now. This is one
 /// transaction, since other nodes may start at the same moment.
-async fn offer(session: &mut Session, first: &str, runtime: &Runtime) -> Result<bool> {
+async fn set_root_password_if_unset(session: &mut Session, first: &str, runtime: &Runtime) -> Result<bool> {
     run(session, "BEGIN ISOLATION LEVEL SERIALIZABLE").await?;
     let rows = run(session, "SELECT rolpassword FROM pg_authid WHERE rolname = 'root'").await?;
     let is_set = match rows.first().and_then(|row| row.first()) {
@@ -58,7 +58,7 @@ async fn offer(session: &mut Session, first: &str, runtime: &Runtime) -> Result<
             run(session, &format!("ALTER ROLE root PASSWORD '{verifier}'")).await?;
             true
         }
-        Some(present) => present.as_str().is_some_and(|verifier| password::is_of(verifier, first)),
+        Some(present) => present.as_str().is_some_and(|verifier| password::matches_password(verifier, first)),
         None => return Err(Error::internal("there is no role root")),
     };
     run(session, "COMMIT").await?;

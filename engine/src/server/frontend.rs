@@ -79,7 +79,7 @@ impl WireFormats {
     }
 
     /// How many formats were given, if not one for all.
-    pub(super) fn count(&self) -> Option<usize> {
+    pub(super) fn explicit_count(&self) -> Option<usize> {
         match self {
             WireFormats::All(_) => None,
             WireFormats::Each(formats) => Some(formats.len()),
@@ -87,121 +87,121 @@ impl WireFormats {
     }
 }
 
-pub(super) fn query(body: &[u8]) -> Result<&str> {
-    let mut reader = Reader(body);
+pub(super) fn parse_query(body: &[u8]) -> Result<&str> {
+    let mut reader = MessageBodyReader(body);
     let sql = reader.string()?;
-    reader.end(sql)
+    reader.expect_end(sql)
 }
 
 pub(super) fn parse(body: &[u8]) -> Result<ParseMessage<'_>> {
-    let mut reader = Reader(body);
+    let mut reader = MessageBodyReader(body);
     let (name, sql) = (reader.string()?, reader.string()?);
-    let count = reader.count(4)?;
+    let count = reader.read_item_count(4)?;
     let types = (0..count).map(|_| reader.u32()).collect::<Result<_>>()?;
-    reader.end(ParseMessage { name, sql, types })
+    reader.expect_end(ParseMessage { name, sql, types })
 }
 
 pub(super) fn bind(body: &[u8]) -> Result<BindMessage<'_>> {
-    let mut reader = Reader(body);
+    let mut reader = MessageBodyReader(body);
     let (portal, statement) = (reader.string()?, reader.string()?);
     let param_formats = reader.formats()?;
-    let count = reader.count(4)?;
+    let count = reader.read_item_count(4)?;
     let mut params = Params::with_capacity(count);
     for _ in 0..count {
         params.push(reader.value()?);
     }
     let result_formats = reader.formats()?;
-    reader.end(BindMessage { portal, statement, param_formats, params, result_formats })
+    reader.expect_end(BindMessage { portal, statement, param_formats, params, result_formats })
 }
 
-pub(super) fn target(body: &[u8]) -> Result<DescribeTarget<'_>> {
-    let mut reader = Reader(body);
+pub(super) fn parse_describe_target(body: &[u8]) -> Result<DescribeTarget<'_>> {
+    let mut reader = MessageBodyReader(body);
     let kind = reader.u8()?;
     let name = reader.string()?;
     match kind {
-        b'S' => reader.end(DescribeTarget::Statement(name)),
-        b'P' => reader.end(DescribeTarget::Portal(name)),
-        other => Err(violation(format!("invalid message subtype {other}"))),
+        b'S' => reader.expect_end(DescribeTarget::Statement(name)),
+        b'P' => reader.expect_end(DescribeTarget::Portal(name)),
+        other => Err(protocol_violation_error(format!("invalid message subtype {other}"))),
     }
 }
 
 pub(super) fn execute(body: &[u8]) -> Result<ExecuteMessage<'_>> {
-    let mut reader = Reader(body);
+    let mut reader = MessageBodyReader(body);
     let portal = reader.string()?;
     let max_rows = usize::try_from(reader.u32()? as i32).unwrap_or(0);
-    reader.end(ExecuteMessage { portal, max_rows })
+    reader.expect_end(ExecuteMessage { portal, max_rows })
 }
 
-pub(super) fn function_call(body: &[u8]) -> Result<FunctionCall<'_>> {
-    let mut reader = Reader(body);
+pub(super) fn parse_function_call(body: &[u8]) -> Result<FunctionCall<'_>> {
+    let mut reader = MessageBodyReader(body);
     let function = reader.u32()?;
     let formats = reader.formats()?;
-    let count = reader.count(4)?;
+    let count = reader.read_item_count(4)?;
     let arguments = (0..count).map(|_| reader.value()).collect::<Result<_>>()?;
     let result_format = reader.format()?;
-    reader.end(FunctionCall { function, formats, arguments, result_format })
+    reader.expect_end(FunctionCall { function, formats, arguments, result_format })
 }
 
-pub(super) fn copy_fail(body: &[u8]) -> Result<&str> {
-    query(body)
+pub(super) fn parse_copy_fail(body: &[u8]) -> Result<&str> {
+    parse_query(body)
 }
 
 /// `SASLInitialResponse`: the mechanism, and its first message.
-pub(super) fn sasl_initial(body: &[u8]) -> Result<(&str, &[u8])> {
-    let mut reader = Reader(body);
+pub(super) fn parse_sasl_initial_response(body: &[u8]) -> Result<(&str, &[u8])> {
+    let mut reader = MessageBodyReader(body);
     let (mechanism, first) = (reader.string()?, reader.value()?);
-    reader.end((mechanism, first.unwrap_or_default()))
+    reader.expect_end((mechanism, first.unwrap_or_default()))
 }
 
 /// The pairs of a StartupMessage, which end with an empty name.
-pub(super) fn startup_pairs(body: &[u8]) -> Result<Vec<(&str, &str)>> {
-    let mut reader = Reader(body);
+pub(super) fn parse_startup_pairs(body: &[u8]) -> Result<Vec<(&str, &str)>> {
+    let mut reader = MessageBodyReader(body);
     let mut pairs = Vec::new();
     loop {
         match reader.string()? {
-            "" => return reader.end(pairs),
+            "" => return reader.expect_end(pairs),
             name => pairs.push((name, reader.string()?)),
         }
     }
 }
 
 /// The unread rest of a message body.
-struct Reader<'a>(&'a [u8]);
+struct MessageBodyReader<'a>(&'a [u8]);
 
-impl<'a> Reader<'a> {
+impl<'a> MessageBodyReader<'a> {
     fn take(&mut self, length: usize) -> Result<&'a [u8]> {
-        let (taken, rest) = self.0.split_at_checked(length).ok_or_else(short)?;
+        let (taken, rest) = self.0.split_at_checked(length).ok_or_else(truncated_message_error)?;
         self.0 = rest;
         Ok(taken)
     }
 
-    fn chunk<const N: usize>(&mut self) -> Result<[u8; N]> {
-        let (taken, rest) = self.0.split_first_chunk().ok_or_else(short)?;
+    fn read_array<const N: usize>(&mut self) -> Result<[u8; N]> {
+        let (taken, rest) = self.0.split_first_chunk().ok_or_else(truncated_message_error)?;
         self.0 = rest;
         Ok(*taken)
     }
 
     fn u8(&mut self) -> Result<u8> {
-        self.chunk::<1>().map(|[byte]| byte)
+        self.read_array::<1>().map(|[byte]| byte)
     }
 
     fn u16(&mut self) -> Result<u16> {
-        self.chunk().map(u16::from_be_bytes)
+        self.read_array().map(u16::from_be_bytes)
     }
 
     fn u32(&mut self) -> Result<u32> {
-        self.chunk().map(u32::from_be_bytes)
+        self.read_array().map(u32::from_be_bytes)
     }
 
     /// A count of items that take at least `size` bytes each.
-    fn count(&mut self, size: usize) -> Result<usize> {
+    fn read_item_count(&mut self, size: usize) -> Result<usize> {
         let count = usize::from(self.u16()?);
-        if count * size > self.0.len() { Err(short()) } else { Ok(count) }
+        if count * size > self.0.len() { Err(truncated_message_error()) } else { Ok(count) }
     }
 
     fn string(&mut self) -> Result<&'a str> {
         let string = std::ffi::CStr::from_bytes_until_nul(self.0);
-        let bytes = string.map_err(|_| violation("invalid string in message"))?.to_bytes();
+        let bytes = string.map_err(|_| protocol_violation_error("invalid string in message"))?.to_bytes();
         self.0 = &self.0[bytes.len() + 1..];
         utf8(bytes)
     }
@@ -209,12 +209,12 @@ impl<'a> Reader<'a> {
     fn value(&mut self) -> Result<Option<&'a [u8]>> {
         match self.u32()? as i32 {
             -1 => Ok(None),
-            length => self.take(usize::try_from(length).map_err(|_| short())?).map(Some),
+            length => self.take(usize::try_from(length).map_err(|_| truncated_message_error())?).map(Some),
         }
     }
 
     fn formats(&mut self) -> Result<WireFormats> {
-        let count = self.count(2)?;
+        let count = self.read_item_count(2)?;
         match count {
             0 => Ok(WireFormats::All(WireFormat::Text)),
             1 => Ok(WireFormats::All(self.format()?)),
@@ -239,8 +239,8 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn end<T>(self, message: T) -> Result<T> {
-        if self.0.is_empty() { Ok(message) } else { Err(violation("invalid message format")) }
+    fn expect_end<T>(self, message: T) -> Result<T> {
+        if self.0.is_empty() { Ok(message) } else { Err(protocol_violation_error("invalid message format")) }
     }
 }
 
@@ -255,12 +255,12 @@ pub(super) fn utf8(bytes: &[u8]) -> Result<&str> {
     })
 }
 
-fn short() -> Error {
-    violation("insufficient data left in message")
+fn truncated_message_error() -> Error {
+    protocol_violation_error("insufficient data left in message")
 }
 
 /// The error for a client that violates the protocol.
-pub(super) fn violation(message: impl Into<std::borrow::Cow<'static, str>>) -> Error {
+pub(super) fn protocol_violation_error(message: impl Into<std::borrow::Cow<'static, str>>) -> Error {
     Error::new(SqlState::PROTOCOL_VIOLATION, message)
 }
 
@@ -284,24 +284,24 @@ mod tests {
         let message = |error: Error| (error.sqlstate().map(|code| code.to_string()), error.message().to_owned());
         let told = |code: &str, text: &str| (Some(code.to_owned()), text.to_owned());
         let invalid = "invalid byte sequence for encoding \"UTF8\": 0xff";
-        assert_eq!(message(query(b"a\xff\0").unwrap_err()), told("22021", invalid));
-        assert_eq!(message(query(b"a").unwrap_err()), told("08P01", "invalid string in message"));
-        assert_eq!(message(query(b"a\0b").unwrap_err()), told("08P01", "invalid message format"));
+        assert_eq!(message(parse_query(b"a\xff\0").unwrap_err()), told("22021", invalid));
+        assert_eq!(message(parse_query(b"a").unwrap_err()), told("08P01", "invalid string in message"));
+        assert_eq!(message(parse_query(b"a\0b").unwrap_err()), told("08P01", "invalid message format"));
         assert_eq!(message(parse(b"\0\0\xff\xff").unwrap_err()), told("08P01", "insufficient data left in message"));
-        assert_eq!(message(target(b"X\0").unwrap_err()), told("08P01", "invalid message subtype 88"));
+        assert_eq!(message(parse_describe_target(b"X\0").unwrap_err()), told("08P01", "invalid message subtype 88"));
     }
 
     proptest! {
         #[test]
         fn arbitrary_bodies_never_panic(body: Vec<u8>) {
-            prop_assert!(query(&body).is_err() || body.last() == Some(&0));
+            prop_assert!(parse_query(&body).is_err() || body.last() == Some(&0));
             prop_assert!(parse(&body).is_err() || body.len() >= 4);
             prop_assert!(bind(&body).is_err() || body.len() >= 8);
-            prop_assert!(target(&body).is_err() || body.len() >= 2);
+            prop_assert!(parse_describe_target(&body).is_err() || body.len() >= 2);
             prop_assert!(execute(&body).is_err() || body.len() >= 5);
-            prop_assert!(function_call(&body).is_err() || body.len() >= 10);
-            prop_assert!(sasl_initial(&body).is_err() || body.len() >= 5);
-            prop_assert!(startup_pairs(&body).is_err() || body.last() == Some(&0));
+            prop_assert!(parse_function_call(&body).is_err() || body.len() >= 10);
+            prop_assert!(parse_sasl_initial_response(&body).is_err() || body.len() >= 5);
+            prop_assert!(parse_startup_pairs(&body).is_err() || body.last() == Some(&0));
         }
     }
 }

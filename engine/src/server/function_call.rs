@@ -6,10 +6,10 @@
 
 use super::connection::ClientConnection;
 use super::ending::ConnectionResult;
-use super::frontend::{self, FunctionCall, violation};
+use super::frontend::{self, FunctionCall, protocol_violation_error};
 use super::params;
 use crate::error::{Error, Result, SqlState};
-use crate::session::{ExecuteMode, TransactionStatus, column_type, failed_transaction};
+use crate::session::{ExecuteMode, TransactionStatus, column_type, failed_transaction_error};
 use quorate_types::{Type, Value};
 
 const MESSAGE_TYPE_BYTE_FUNCTION_CALL_RESPONSE: u8 = b'V';
@@ -17,26 +17,26 @@ const MESSAGE_TYPE_BYTE_FUNCTION_CALL_RESPONSE: u8 = b'V';
 impl ClientConnection {
     /// Calls a function and sends its result or error, up to ReadyForQuery.
     pub(super) async fn call_function(&mut self, body: &[u8]) -> ConnectionResult<()> {
-        let called = match frontend::function_call(body) {
+        let called = match frontend::parse_function_call(body) {
             Ok(call) => Box::pin(self.evaluate(&call)).await.map(|result| (call, result)),
             Err(error) => Err(error),
         };
         let succeeded = match called {
             Ok((call, (ty, value))) => {
                 let context = self.session.type_context();
-                let at = self.output.begin(MESSAGE_TYPE_BYTE_FUNCTION_CALL_RESPONSE);
+                let at = self.output.begin_message(MESSAGE_TYPE_BYTE_FUNCTION_CALL_RESPONSE);
                 self.output.value(&value, &ty, call.result_format, &context);
                 self.output.finish(at);
                 true
             }
-            Err(error) => self.fail_text(&error, None)?,
+            Err(error) => self.fail_simple_query(&error, None)?,
         };
-        self.end_text(succeeded).await
+        self.finish_simple_query(succeeded).await
     }
 
     async fn evaluate(&mut self, call: &FunctionCall<'_>) -> Result<(Type, Value)> {
         if self.session.transaction_status() == TransactionStatus::Failed {
-            return Err(failed_transaction());
+            return Err(failed_transaction_error());
         }
         let name = self.session.function_name(call.function).ok_or_else(|| {
             let message = format!("function with OID {} does not exist", call.function);
@@ -58,7 +58,7 @@ impl ClientConnection {
             (Some(value), [column]) if rows.is_empty() => {
                 Ok((column_type(column, &execution.declared, 0).into_owned(), value))
             }
-            _ => Err(violation("a function that is called by its OID returns one value")),
+            _ => Err(protocol_violation_error("a function that is called by its OID returns one value")),
         }
     }
 }

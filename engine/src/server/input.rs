@@ -18,13 +18,13 @@ use std::time::Duration;
 use tokio::io::AsyncReadExt;
 
 /// The bytes of a message before its body.
-pub(super) const HEAD_BYTES: usize = 5;
+pub(super) const MESSAGE_HEADER_BYTES: usize = 5;
 /// Minimum bytes that a read requests from the socket.
-const READ_BYTES: usize = 8 << 10;
+const MIN_READ_BYTES: usize = 8 << 10;
 /// Longest startup packet and longest message of the small kinds, as in PostgreSQL.
-pub(super) const SMALL_MESSAGE_BYTES: usize = 10_000;
+pub(super) const MAX_SMALL_MESSAGE_BYTES: usize = 10_000;
 /// A buffer larger than this is freed while the connection is idle.
-const KEEP_BYTES: usize = 64 << 10;
+const MAX_RETAINED_BUFFER_BYTES: usize = 64 << 10;
 
 /// The incoming half of a connection.
 pub(super) struct MessageReader {
@@ -43,32 +43,32 @@ pub(super) struct Frame {
 
 impl MessageReader {
     pub(super) fn new(half: SocketReader, max_message_bytes: usize) -> MessageReader {
-        MessageReader { half, buffer: BytesMut::with_capacity(READ_BYTES), max_message_bytes }
+        MessageReader { half, buffer: BytesMut::with_capacity(MIN_READ_BYTES), max_message_bytes }
     }
 
     /// Takes the next message, if all of it has arrived.
-    pub(super) fn frame(&mut self) -> ConnectionResult<Option<Frame>> {
-        let Some((kind, length)) = self.first_frame(&self.buffer)?.map(|(kind, body)| (kind, body.len())) else {
+    pub(super) fn take_frame(&mut self) -> ConnectionResult<Option<Frame>> {
+        let Some((kind, length)) = self.peek_first_frame(&self.buffer)?.map(|(kind, body)| (kind, body.len())) else {
             return Ok(None);
         };
-        self.buffer.advance(HEAD_BYTES);
+        self.buffer.advance(MESSAGE_HEADER_BYTES);
         Ok(Some(Frame { kind, body: self.buffer.split_to(length).freeze() }))
     }
 
     /// The type and the body of the first message in `bytes`, if all of it is there.
-    pub(super) fn first_frame<'b>(&self, bytes: &'b [u8]) -> ConnectionResult<Option<(u8, &'b [u8])>> {
+    pub(super) fn peek_first_frame<'b>(&self, bytes: &'b [u8]) -> ConnectionResult<Option<(u8, &'b [u8])>> {
         let Some((&kind, rest)) = bytes.split_first() else { return Ok(None) };
-        let Some(length) = length_of(rest) else { return Ok(None) };
-        let limit = if is_large_kind(kind) { self.max_message_bytes } else { SMALL_MESSAGE_BYTES };
-        Ok(rest.get(4..checked(length, 4, limit)?).map(|body| (kind, body)))
+        let Some(length) = message_length(rest) else { return Ok(None) };
+        let limit = if allows_large_body(kind) { self.max_message_bytes } else { MAX_SMALL_MESSAGE_BYTES };
+        Ok(rest.get(4..check_length(length, 4, limit)?).map(|body| (kind, body)))
     }
 
-    /// Lends the buffer, so that messages can be read in place. The caller [gives the rest back](MessageReader::give_back) before it waits.
-    pub(super) fn lend(&mut self) -> BytesMut {
+    /// Lends the buffer, so that messages can be read in place. The caller [gives the rest back](MessageReader::restore_buffer) before it waits.
+    pub(super) fn take_buffer(&mut self) -> BytesMut {
         std::mem::take(&mut self.buffer)
     }
 
-    pub(super) fn give_back(&mut self, unread: BytesMut) {
+    pub(super) fn restore_buffer(&mut self, unread: BytesMut) {
         self.buffer = unread;
     }
 
@@ -83,10 +83,10 @@ impl MessageReader {
     }
 
     pub(super) fn poll_fill(&mut self, task: &mut Context<'_>) -> Poll<ConnectionResult<()>> {
-        if self.buffer.is_empty() && self.buffer.capacity() > KEEP_BYTES {
-            self.buffer = BytesMut::with_capacity(READ_BYTES);
+        if self.buffer.is_empty() && self.buffer.capacity() > MAX_RETAINED_BUFFER_BYTES {
+            self.buffer = BytesMut::with_capacity(MIN_READ_BYTES);
         }
-        self.buffer.reserve(READ_BYTES.max(self.buffer.len() / 2));
+        self.buffer.reserve(MIN_READ_BYTES.max(self.buffer.len() / 2));
         let count = ready!(pin!(self.half.read_buf(&mut self.buffer)).poll(task))?;
         Poll::Ready(if count == 0 { Err(Disconnect::Gone) } else { Ok(()) })
     }
@@ -97,12 +97,16 @@ const DISCONNECT_GRACE: Duration = Duration::from_millis(50);
 
 impl MessageReader {
     /// Runs `work` for the client; cancels it if the client leaves meanwhile.
-    pub(super) async fn attended<T>(&mut self, seat: &RegistryEntry, work: impl Future<Output = T>) -> T {
+    pub(super) async fn run_cancelling_on_disconnect<T>(
+        &mut self,
+        seat: &RegistryEntry,
+        work: impl Future<Output = T>,
+    ) -> T {
         let mut work = pin!(work);
         tokio::select! {
             biased;
             done = &mut work => return done,
-            () = self.left() => {}
+            () = self.wait_for_disconnect() => {}
         }
         tokio::select! {
             biased;
@@ -114,8 +118,8 @@ impl MessageReader {
 
     /// Waits until the client has closed the connection. Input that arrives meanwhile is buffered up to a limit; the
     /// rest stays in the socket.
-    async fn left(&mut self) {
-        while self.buffer.len() < KEEP_BYTES {
+    async fn wait_for_disconnect(&mut self) {
+        while self.buffer.len() < MAX_RETAINED_BUFFER_BYTES {
             if self.fill().await.is_err() {
                 return;
             }
@@ -124,19 +128,19 @@ impl MessageReader {
     }
 }
 
-fn length_of(bytes: &[u8]) -> Option<i32> {
+fn message_length(bytes: &[u8]) -> Option<i32> {
     bytes.first_chunk().map(|length| i32::from_be_bytes(*length))
 }
 
 /// Checks that a length that a client claims lies in these bounds.
-pub(super) fn checked(length: i32, least: usize, most: usize) -> ConnectionResult<usize> {
+pub(super) fn check_length(length: i32, least: usize, most: usize) -> ConnectionResult<usize> {
     match usize::try_from(length) {
         Ok(length) if (least..=most).contains(&length) => Ok(length),
         _ => Err(Disconnect::Fatal(Error::new(SqlState::PROTOCOL_VIOLATION, "invalid message length"))),
     }
 }
 
-fn is_large_kind(kind: u8) -> bool {
+fn allows_large_body(kind: u8) -> bool {
     matches!(
         kind,
         simplequery::MESSAGE_TYPE_BYTE_QUERY

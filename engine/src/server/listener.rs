@@ -4,7 +4,7 @@
 //! finish within a grace period; then what runs is cancelled; then tasks that still live are dropped.
 
 use super::certificate::ServerCertificates;
-use super::descriptors::{self, DescriptorAllowance};
+use super::descriptors::{self, FdClientAllowance};
 use super::entry::ClientAdmission;
 use super::options::ServerOptions;
 use super::password::PasswordAuthenticator;
@@ -15,7 +15,7 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use quorate_exec::cluster::TrustPolicy;
 use quorate_net::runtime::JoinHandle;
-use quorate_types::interrupt::SHORT_REQUEST;
+use quorate_types::interrupt::LONG_WORK_THRESHOLD;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -24,21 +24,21 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
 /// Connections beyond the bound of sessions that may wait to be refused, or carry cancel requests.
-const SPARE_CONNECTIONS: usize = 64;
+const MAX_SPARE_CONNECTIONS: usize = 64;
 /// How long cancelled sessions have to tell their clients.
 const SHUTDOWN_GRACE: Duration = Duration::from_secs(1);
 /// Pause after the system refused a connection (out of file handles, say).
-const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
+const ACCEPT_RETRY_PAUSE: Duration = Duration::from_millis(50);
 
 /// A listener for PostgreSQL clients. Dropping it ends the connections; [`Listener::shutdown`] does so gracefully.
 pub struct Listener {
     address: SocketAddr,
-    shared: Arc<Shared>,
+    shared: Arc<ListenerState>,
     task: Option<JoinHandle<()>>,
 }
 
 #[derive(quorate_derive::SendSync)]
-struct Shared {
+struct ListenerState {
     entry: ClientAdmission,
     first_password: OnceLock<String>,
     sockets: Arc<Semaphore>,
@@ -82,8 +82,8 @@ impl Listener {
 
     fn serve(socket: TcpListener, entry: ClientAdmission) -> Result<Listener> {
         let address = socket.local_addr()?;
-        let shared = Arc::new(Shared {
-            sockets: Arc::new(Semaphore::new(entry.options.max_connections.saturating_add(SPARE_CONNECTIONS))),
+        let shared = Arc::new(ListenerState {
+            sockets: Arc::new(Semaphore::new(entry.options.max_connections.saturating_add(MAX_SPARE_CONNECTIONS))),
             surplus: Arc::new(Semaphore::new(descriptors::MAX_EXCESS_CONNECTIONS)),
             entry,
             first_password: OnceLock::new(),
@@ -142,9 +142,9 @@ impl Listener {
 #[cfg(test)]
 impl Listener {
     /// A seat for a session without a connection.
-    pub(super) fn place(&self, session: &crate::session::Session) -> super::registry::SeatGuard {
+    pub(super) fn register_session(&self, session: &crate::session::Session) -> super::registry::RegistrationGuard {
         let ClientAdmission { registry, gateway, .. } = &self.shared.entry;
-        let place = registry.enter(session.standing(), session.cancel_handle(), &gateway.runtime);
+        let place = registry.register(session.connection_limit_info(), session.cancel_handle(), &gateway.runtime);
         place.unwrap_or_else(|error| panic!("{error}"))
     }
 }
@@ -174,7 +174,7 @@ fn bind_error(address: SocketAddr, error: std::io::Error) -> Error {
 }
 
 /// Accepts until told to stop, then waits for the connections. Owns their tasks.
-async fn accept_all(socket: TcpListener, shared: Arc<Shared>) {
+async fn accept_all(socket: TcpListener, shared: Arc<ListenerState>) {
     let mut connections = FuturesUnordered::new();
     loop {
         tokio::select! {
@@ -210,7 +210,7 @@ fn log_panic(ended: std::result::Result<(), tokio::task::JoinError>) {
 }
 
 /// Accepts one connection and starts its task.
-async fn accept(socket: &TcpListener, shared: &Arc<Shared>) -> Option<JoinHandle<()>> {
+async fn accept(socket: &TcpListener, shared: &Arc<ListenerState>) -> Option<JoinHandle<()>> {
     let runtime = &shared.entry.gateway.runtime;
     let permit = shared.sockets.clone().acquire_owned().await.ok()?;
     let surplus = shared.surplus.clone().acquire_owned().await.ok()?;
@@ -218,15 +218,15 @@ async fn accept(socket: &TcpListener, shared: &Arc<Shared>) -> Option<JoinHandle
         Ok((stream, _)) => stream,
         Err(error) => {
             tracing::warn!(%error, "a connection could not be accepted");
-            runtime.sleep(ACCEPT_PAUSE).await;
+            runtime.sleep(ACCEPT_RETRY_PAUSE).await;
             return None;
         }
     };
-    let (shared, room) = (shared.clone(), DescriptorAllowance::at(&stream));
+    let (shared, room) = (shared.clone(), FdClientAllowance::for_socket(&stream));
     let surplus = room.is_used_up().then_some(surplus);
     let served = async move {
-        quorate_types::interrupt::share_thread(shared.entry.serve(stream, room)).await;
+        quorate_types::interrupt::allow_thread_handover(shared.entry.serve(stream, room)).await;
         drop((permit, surplus));
     };
-    Some(runtime.spawn(runtime.demote_after(SHORT_REQUEST, served)))
+    Some(runtime.spawn(runtime.offload_after(LONG_WORK_THRESHOLD, served)))
 }

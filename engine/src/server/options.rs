@@ -100,7 +100,7 @@ impl ServerOptions {
     }
 
     /// Sessions that are kept for superusers.
-    pub(super) fn reserved(&self) -> usize {
+    pub(super) fn superuser_reserved_sessions(&self) -> usize {
         self.reserved_connections.min(self.max_connections.saturating_sub(1) / 2)
     }
 }

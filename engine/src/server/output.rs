@@ -8,9 +8,9 @@ use crate::session::CancelHandle;
 use tokio::io::AsyncWriteExt;
 
 /// A buffer that has grown to this is written although more follows.
-const WRITE_BYTES: usize = 64 << 10;
+const FLUSH_THRESHOLD_BYTES: usize = 64 << 10;
 /// A buffer larger than this is freed once it is written.
-const KEEP_BYTES: usize = 128 << 10;
+const MAX_RETAINED_BUFFER_BYTES: usize = 128 << 10;
 
 /// The outgoing half of a connection.
 pub(super) struct MessageWriter {
@@ -42,17 +42,17 @@ impl MessageWriter {
     }
 
     /// The error of the last row, if it could not be written in the client's encoding.
-    pub(super) fn check_row(&mut self) -> Result<(), Error> {
+    pub(super) fn check_row_encoding(&mut self) -> Result<(), Error> {
         self.untranslatable.take().map_or(Ok(()), Err)
     }
 
     /// Notes that the client waits for the buffered output, so that it is written before the next wait for input.
-    pub(super) fn want(&mut self) {
+    pub(super) fn request_flush(&mut self) {
         self.wanted = true;
     }
 
     /// Writes the buffer if the client waits for it.
-    pub(super) async fn flush_wanted(&mut self) -> ConnectionResult<()> {
+    pub(super) async fn flush_if_requested(&mut self) -> ConnectionResult<()> {
         if self.wanted { self.flush().await } else { Ok(()) }
     }
 
@@ -65,7 +65,7 @@ impl MessageWriter {
         self.half.write_all(&self.buffer).await?;
         self.half.flush().await?;
         self.buffer.clear();
-        if self.buffer.capacity() > KEEP_BYTES {
+        if self.buffer.capacity() > MAX_RETAINED_BUFFER_BYTES {
             self.buffer = Vec::with_capacity(4 << 10);
         }
         Ok(())
@@ -73,13 +73,13 @@ impl MessageWriter {
 
     /// Whether the buffer should be written although more follows.
     pub(super) fn is_full(&self) -> bool {
-        self.buffer.len() >= WRITE_BYTES
+        self.buffer.len() >= FLUSH_THRESHOLD_BYTES
     }
 
     /// Writes rows that fill the buffer. A slow reader uses up the statement's time, so the statement may have to end.
-    pub(super) async fn relieve(&mut self) -> ConnectionResult<Result<(), Error>> {
+    pub(super) async fn flush_buffered_rows(&mut self) -> ConnectionResult<Result<(), Error>> {
         self.flush().await?;
-        Ok(self.statement.check_sending())
+        Ok(self.statement.check_may_send_rows())
     }
 
     /// Shuts the socket down.

@@ -15,7 +15,7 @@
 use super::attempts::FailedLogins;
 use super::certificate::LoadedCertificate;
 use super::ending::{ConnectionResult, Disconnect};
-use super::frontend::{sasl_initial, violation};
+use super::frontend::{parse_sasl_initial_response, protocol_violation_error};
 use super::input::{Frame, MessageReader};
 use super::output::MessageWriter;
 use crate::error::{Error, Result, SqlState};
@@ -30,8 +30,8 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use tokio::sync::OnceCell;
 
-const PLAIN: &str = "SCRAM-SHA-256";
-const BOUND: &str = "SCRAM-SHA-256-PLUS";
+const SCRAM_MECHANISM: &str = "SCRAM-SHA-256";
+const SCRAM_PLUS_MECHANISM: &str = "SCRAM-SHA-256-PLUS";
 
 /// Asks clients for passwords.
 pub(super) struct PasswordAuthenticator {
@@ -63,39 +63,40 @@ impl PasswordAuthenticator {
         input: &mut MessageReader,
         output: &mut MessageWriter,
     ) -> ConnectionResult<()> {
-        let told = |error| Disconnect::Fatal(self.gateway.told(error));
-        let invented = self.invented(claim.role).await.map_err(told)?;
-        let verifier = session.verifier().await.map_err(told)?;
+        let told = |error| Disconnect::Fatal(self.gateway.client_facing_error(error));
+        let invented = self.mock_scram_secret(claim.role).await.map_err(told)?;
+        let verifier = session.password_verifier().await.map_err(told)?;
         let secret = verifier.as_deref().and_then(password::read).unwrap_or(invented);
 
         let binding = claim.shown.and_then(|shown| shown.binding.clone());
-        let mechanisms: &[&str] = if binding.is_some() { &[BOUND, PLAIN] } else { &[PLAIN] };
-        output.sasl(mechanisms)?;
+        let mechanisms: &[&str] =
+            if binding.is_some() { &[SCRAM_PLUS_MECHANISM, SCRAM_MECHANISM] } else { &[SCRAM_MECHANISM] };
+        output.authentication_sasl(mechanisms)?;
         output.flush().await?;
-        let frame = response(input).await?;
-        let first = first_message(&frame.body, mechanisms).map_err(Disconnect::Fatal)?;
+        let frame = read_auth_response(input).await?;
+        let first = parse_client_first_message(&frame.body, mechanisms).map_err(Disconnect::Fatal)?;
         let begun = binding.unwrap_or_default().on_client_first_message_with_secret(first, secret);
-        let (challenge, proof) = begun.map_err(|error| Disconnect::Fatal(refusal(claim, &error)))?;
+        let (challenge, proof) = begun.map_err(|error| Disconnect::Fatal(authentication_error(claim, &error)))?;
         output.sasl_continue(challenge)?;
         output.flush().await?;
 
-        let frame = response(input).await?;
-        self.attempts.turn(claim.from, claim.role).await;
+        let frame = read_auth_response(input).await?;
+        self.attempts.throttle_attempt(claim.from, claim.role).await;
         match proof.on_client_final_message(&frame.body) {
             Ok(last) => {
-                self.attempts.succeeded(claim.from, claim.role);
+                self.attempts.record_success(claim.from, claim.role);
                 output.sasl_final(last)
             }
             Err(error) => {
-                self.attempts.failed(claim.from, claim.role);
+                self.attempts.record_failure(claim.from, claim.role);
                 tracing::info!(role = claim.role, from = %claim.from, "a login was refused");
-                Err(Disconnect::Fatal(refusal(claim, &error)))
+                Err(Disconnect::Fatal(authentication_error(claim, &error)))
             }
         }
     }
 
     /// A fake verifier for a role that has none; no password matches it.
-    async fn invented(&self, role: &str) -> Result<ScramSecret> {
+    async fn mock_scram_secret(&self, role: &str) -> Result<ScramSecret> {
         let secret = async {
             let secret = self.gateway.cluster.shared_secret().await?;
             Ok::<_, Error>(hmac::Key::new(hmac::HMAC_SHA256, &secret))
@@ -108,15 +109,15 @@ impl PasswordAuthenticator {
 }
 
 /// The next message, which must answer the last authentication request.
-async fn response(input: &mut MessageReader) -> ConnectionResult<Frame> {
+async fn read_auth_response(input: &mut MessageReader) -> ConnectionResult<Frame> {
     loop {
-        match input.frame()? {
+        match input.take_frame()? {
             Some(frame) if frame.kind == MESSAGE_TYPE_BYTE_PASSWORD_MESSAGE_FAMILY => return Ok(frame),
             // A client without a password disconnects, prompts its user, and connects again.
             Some(frame) if frame.kind == terminate::MESSAGE_TYPE_BYTE_TERMINATE => return Err(Disconnect::Gone),
             Some(frame) => {
                 let message = format!("expected SASL response, got message type {}", frame.kind);
-                return Err(Disconnect::Fatal(violation(message)));
+                return Err(Disconnect::Fatal(protocol_violation_error(message)));
             }
             None => input.fill().await?,
         }
@@ -124,16 +125,16 @@ async fn response(input: &mut MessageReader) -> ConnectionResult<Frame> {
 }
 
 /// The client's first message of SCRAM, whose form must be that of the mechanism.
-fn first_message<'a>(body: &'a [u8], mechanisms: &[&str]) -> Result<&'a [u8]> {
-    let (mechanism, first) = sasl_initial(body)?;
+fn parse_client_first_message<'a>(body: &'a [u8], mechanisms: &[&str]) -> Result<&'a [u8]> {
+    let (mechanism, first) = parse_sasl_initial_response(body)?;
     if !mechanisms.contains(&mechanism) {
-        return Err(violation("client selected an invalid SASL authentication mechanism"));
+        return Err(protocol_violation_error("client selected an invalid SASL authentication mechanism"));
     }
-    if first.starts_with(b"p=") != (mechanism == BOUND) {
-        return Err(violation("malformed SCRAM message")
+    if first.starts_with(b"p=") != (mechanism == SCRAM_PLUS_MECHANISM) {
+        return Err(protocol_violation_error("malformed SCRAM message")
             .with_detail(format!("The client selected {mechanism}, and its message does not fit that.")));
     }
-    if first.starts_with(b"y") && mechanisms.contains(&BOUND) {
+    if first.starts_with(b"y") && mechanisms.contains(&SCRAM_PLUS_MECHANISM) {
         let detail = "The client supports SCRAM channel binding but thinks the server does not. \
                       However, this server does support channel binding.";
         let message = "SCRAM channel binding negotiation error";
@@ -142,7 +143,7 @@ fn first_message<'a>(body: &'a [u8], mechanisms: &[&str]) -> Result<&'a [u8]> {
     Ok(first)
 }
 
-fn refusal(claim: &UnverifiedLogin<'_>, error: &PgWireError) -> Error {
+fn authentication_error(claim: &UnverifiedLogin<'_>, error: &PgWireError) -> Error {
     match error {
         PgWireError::InvalidPassword(_) => {
             let message = format!("password authentication failed for user \"{}\"", claim.role);
@@ -151,6 +152,6 @@ fn refusal(claim: &UnverifiedLogin<'_>, error: &PgWireError) -> Error {
         PgWireError::InvalidScramMessage(why) if why.starts_with("Channel binding") => {
             Error::new(SqlState::INVALID_AUTHORIZATION_SPECIFICATION, "SCRAM channel binding check failed")
         }
-        _ => violation("malformed SCRAM message"),
+        _ => protocol_violation_error("malformed SCRAM message"),
     }
 }

@@ -8,7 +8,7 @@
 //!    unnamed    Bind      the next Bind             the next simple query
 //! ```
 
-use super::encode::needs_context;
+use super::encode::needs_type_context;
 use super::encoding::Encoding;
 use super::frontend::WireFormats;
 use crate::error::{Error, Result, SqlState};
@@ -54,9 +54,16 @@ impl ProtocolStatement {
     pub(super) fn new(prepared: Arc<Prepared>) -> ProtocolStatement {
         ProtocolStatement {
             // Reading 'now' as a timestamp needs the session, although writing a timestamp does not.
-            params_need_context: prepared.parameters.iter().any(|ty| needs_context(ty) || *ty == Type::Timestamp(None)),
+            params_need_context: prepared
+                .parameters
+                .iter()
+                .any(|ty| needs_type_context(ty) || *ty == Type::Timestamp(None)),
             rows_need_context: prepared.declared.is_some()
-                || prepared.columns.iter().flat_map(|columns| columns.iter()).any(|c| needs_context(&(&c.ty).into())),
+                || prepared
+                    .columns
+                    .iter()
+                    .flat_map(|columns| columns.iter())
+                    .any(|c| needs_type_context(&(&c.ty).into())),
             prepared: Some(prepared),
             description: Mutex::default(),
         }
@@ -120,7 +127,7 @@ impl PreparedObjects {
     }
 
     /// Forgets the named statements that the session has dropped by DEALLOCATE or DISCARD ALL.
-    pub(super) fn follow(&mut self, session: &Session) {
+    pub(super) fn sync_deallocations(&mut self, session: &Session) {
         self.statements.retain(|name, statement| {
             let Some(prepared) = &statement.prepared else { return true };
             name.is_empty() || session.kept_statement(name).is_some_and(|kept| Arc::ptr_eq(kept, prepared))

@@ -1,10 +1,10 @@
 //! Open connections: their limits, and draining.
 //!
-//! Invariant: a seat is in the registry exactly as long as its connection holds its [`SeatGuard`].
+//! Invariant: a seat is in the registry exactly as long as its connection holds its [`RegistrationGuard`].
 
 use super::options::ServerOptions;
 use crate::error::{Error, SqlState};
-use crate::session::{CancelHandle, LoginFacts};
+use crate::session::{CancelHandle, ConnectionLimitInfo};
 use parking_lot::Mutex;
 use quorate_net::runtime::Runtime;
 use std::collections::BTreeMap;
@@ -18,11 +18,11 @@ pub(super) struct ConnectionRegistry {
     limit: usize,
     reserved: usize,
     /// Held for moments only.
-    seats: Mutex<Seats>,
+    seats: Mutex<RegisteredSessions>,
 }
 
 #[derive(Default)]
-struct Seats {
+struct RegisteredSessions {
     last: u64,
     by_number: BTreeMap<u64, Arc<RegistryEntry>>,
     draining: bool,
@@ -30,7 +30,7 @@ struct Seats {
 
 /// One connection's entry in the registry, by which it can be drained or ended.
 pub(super) struct RegistryEntry {
-    standing: LoginFacts,
+    standing: ConnectionLimitInfo,
     cancel: CancelHandle,
     runtime: Runtime,
     draining: AtomicBool,
@@ -40,7 +40,7 @@ pub(super) struct RegistryEntry {
 }
 
 /// An occupied seat; freed when this is dropped.
-pub(super) struct SeatGuard {
+pub(super) struct RegistrationGuard {
     pub(super) seat: Arc<RegistryEntry>,
     number: u64,
     registry: Arc<ConnectionRegistry>,
@@ -48,16 +48,20 @@ pub(super) struct SeatGuard {
 
 impl ConnectionRegistry {
     pub(super) fn new(options: &ServerOptions) -> ConnectionRegistry {
-        ConnectionRegistry { limit: options.max_connections, reserved: options.reserved(), seats: Mutex::default() }
+        ConnectionRegistry {
+            limit: options.max_connections,
+            reserved: options.superuser_reserved_sessions(),
+            seats: Mutex::default(),
+        }
     }
 
     /// Takes a seat for a session, if one is free for it.
-    pub(super) fn enter(
+    pub(super) fn register(
         self: &Arc<Self>,
-        standing: LoginFacts,
+        standing: ConnectionLimitInfo,
         cancel: CancelHandle,
         runtime: &Runtime,
-    ) -> Result<SeatGuard, Error> {
+    ) -> Result<RegistrationGuard, Error> {
         let mut seats = self.seats.lock();
         if seats.draining {
             return Err(Error::new(SqlState::CANNOT_CONNECT_NOW, "the database system is shutting down"));
@@ -69,10 +73,10 @@ impl ConnectionRegistry {
         let seat =
             Arc::new(RegistryEntry { standing, cancel, runtime: runtime.clone(), draining, terminating, changed });
         seats.by_number.insert(number, seat.clone());
-        Ok(SeatGuard { seat, number, registry: self.clone() })
+        Ok(RegistrationGuard { seat, number, registry: self.clone() })
     }
 
-    fn check(&self, seats: &Seats, standing: &LoginFacts) -> Result<(), Error> {
+    fn check(&self, seats: &RegisteredSessions, standing: &ConnectionLimitInfo) -> Result<(), Error> {
         let full = |message: String| Err(Error::new(SqlState::TOO_MANY_CONNECTIONS, message));
         let free = self.limit.saturating_sub(seats.by_number.len());
         if free == 0 {
@@ -129,7 +133,7 @@ impl RegistryEntry {
     }
 
     /// Waits until one of those two holds.
-    pub(super) async fn until(self: Arc<Self>, holds: fn(&RegistryEntry) -> bool) {
+    pub(super) async fn wait_until(self: Arc<Self>, holds: fn(&RegistryEntry) -> bool) {
         loop {
             let changed = self.changed.notified();
             if holds(&self) {
@@ -146,7 +150,7 @@ impl RegistryEntry {
     }
 }
 
-impl Drop for SeatGuard {
+impl Drop for RegistrationGuard {
     fn drop(&mut self) {
         self.registry.seats.lock().by_number.remove(&self.number);
     }
@@ -160,9 +164,13 @@ mod tests {
         Arc::new(ConnectionRegistry::new(&ServerOptions::default().with_max_connections(max_connections)))
     }
 
-    fn enter(registry: &Arc<ConnectionRegistry>, role: &str, limit: Option<usize>) -> Result<SeatGuard, String> {
-        let standing = LoginFacts { role: role.into(), superuser: role == "root", limit };
-        registry.enter(standing, CancelHandle::default(), &Runtime::seeded(1)).map_err(|error| error.to_string())
+    fn enter(
+        registry: &Arc<ConnectionRegistry>,
+        role: &str,
+        limit: Option<usize>,
+    ) -> Result<RegistrationGuard, String> {
+        let standing = ConnectionLimitInfo { role: role.into(), superuser: role == "root", limit };
+        registry.register(standing, CancelHandle::default(), &Runtime::seeded(1)).map_err(|error| error.to_string())
     }
 
     #[test]
@@ -178,7 +186,7 @@ mod tests {
     #[test]
     fn the_last_seats_are_for_superusers() {
         let registry = registry(8);
-        let mut places: Vec<SeatGuard> = (0..5).map(|_| enter(&registry, "ann", None).unwrap()).collect();
+        let mut places: Vec<RegistrationGuard> = (0..5).map(|_| enter(&registry, "ann", None).unwrap()).collect();
         let reserved = "ERROR 53300: remaining connection slots are reserved for non-replication superuser connections";
         assert_eq!(enter(&registry, "ann", None).err().unwrap(), reserved);
         places.extend((0..3).map(|_| enter(&registry, "root", None).unwrap()));

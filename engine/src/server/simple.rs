@@ -11,39 +11,40 @@ use crate::session::{ColumnDesc, CommandTag, CopyFormat, CopyRows, DeclaredTypes
 use crate::sql::types::TypeContext;
 use async_trait::async_trait;
 use quorate_exec::UndecodedRows;
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use std::sync::Arc;
 
-const TEXT: WireFormats = WireFormats::All(WireFormat::Text);
+const ALL_TEXT_FORMATS: WireFormats = WireFormats::All(WireFormat::Text);
 
 impl ClientConnection {
     /// Runs a text and sends its results, up to ReadyForQuery.
-    pub(super) async fn query(&mut self, body: &[u8]) -> ConnectionResult<()> {
+    pub(super) async fn handle_simple_query(&mut self, body: &[u8]) -> ConnectionResult<()> {
         self.names.remove_statement("");
         if let Some(portal) = self.names.remove_portal("") {
             self.close_portal(portal.progress).await;
         }
-        let succeeded = match frontend::query(body) {
-            Ok(sql) if self.replicates && is_command(sql) => boxed(|| self.run_command(sql)).await?,
-            Ok(sql) => self.run_text(sql).await?,
-            Err(error) => self.fail_text(&error, None)?,
+        let succeeded = match frontend::parse_query(body) {
+            Ok(sql) if self.replicates && is_command(sql) => box_in_place(|| self.run_command(sql)).await?,
+            Ok(sql) => self.run_query_string(sql).await?,
+            Err(error) => self.fail_simple_query(&error, None)?,
         };
-        self.end_text(succeeded).await
+        self.finish_simple_query(succeeded).await
     }
 
     /// The end of a text or of a function call: nothing implicit stays open.
-    pub(super) async fn end_text(&mut self, succeeded: bool) -> ConnectionResult<()> {
+    pub(super) async fn finish_simple_query(&mut self, succeeded: bool) -> ConnectionResult<()> {
         if self.pipelined || !succeeded {
-            self.end_implicit().await?;
+            self.end_implicit_transaction().await?;
         }
         self.drop_portals_outside_of_transactions().await?;
-        self.ready()
+        self.send_ready_for_query()
     }
 
     /// Runs a text. Returns whether all of it succeeded.
-    async fn run_text(&mut self, sql: &str) -> ConnectionResult<bool> {
+    async fn run_query_string(&mut self, sql: &str) -> ConnectionResult<bool> {
         let mut sink = MessageSink::new(&mut self.output, true);
-        let mut outcome = self.input.attended(&self.seat, self.session.simple(sql, &mut sink)).await;
+        let mut outcome =
+            self.input.run_cancelling_on_disconnect(&self.seat, self.session.simple(sql, &mut sink)).await;
         let mut effects = sink.into_effects()?;
         while let Ok(Some(copy)) = outcome {
             match Box::pin(self.copy_in(copy)).await? {
@@ -55,15 +56,15 @@ impl ClientConnection {
             }
         }
         if effects.forget_statements {
-            self.names.follow(&self.session);
+            self.names.sync_deallocations(&self.session);
         }
         match outcome {
             Ok(_) => Ok(true),
-            Err(error) => self.fail_text(&error, Some(sql)),
+            Err(error) => self.fail_simple_query(&error, Some(sql)),
         }
     }
 
-    pub(super) fn fail_text(&mut self, error: &Error, sql: Option<&str>) -> ConnectionResult<bool> {
+    pub(super) fn fail_simple_query(&mut self, error: &Error, sql: Option<&str>) -> ConnectionResult<bool> {
         self.send_notices()?;
         self.output.error(ErrorSeverity::Error, error, sql)?;
         self.session.fail();
@@ -95,7 +96,7 @@ pub(super) struct StatementEffects {
 
 impl StatementEffects {
     /// Records the effects of a finished statement.
-    pub(super) fn note(&mut self, tag: &CommandTag) {
+    pub(super) fn record_statement(&mut self, tag: &CommandTag) {
         self.forget_statements |= matches!(tag.verb.as_ref(), "DEALLOCATE" | "DEALLOCATE ALL" | "DISCARD ALL");
     }
 
@@ -141,7 +142,7 @@ impl ResultSink for MessageSink<'_> {
 
     async fn columns(&mut self, columns: &Arc<[ColumnDesc]>, context: &TypeContext) -> Result<(), Error> {
         if self.describe {
-            self.output.row_description(columns, &self.declared, &TEXT);
+            self.output.row_description(columns, &self.declared, &ALL_TEXT_FORMATS);
         }
         self.columns = Some(columns.clone());
         self.context = context.clone();
@@ -153,10 +154,10 @@ impl ResultSink for MessageSink<'_> {
             return Err(Error::internal("rows came before their columns"));
         };
         for row in rows {
-            self.output.data_row(&row, &columns, &self.declared, &TEXT, &self.context);
-            self.output.check_row()?;
+            self.output.data_row(&row, &columns, &self.declared, &ALL_TEXT_FORMATS, &self.context);
+            self.output.check_row_encoding()?;
             if self.output.is_full() {
-                let flow = self.output.relieve().await;
+                let flow = self.output.flush_buffered_rows().await;
                 self.check(flow)??;
             }
         }
@@ -165,9 +166,9 @@ impl ResultSink for MessageSink<'_> {
 
     async fn undecoded_rows(&mut self, rows: UndecodedRows) -> Result<(), Error> {
         let columns = self.columns.as_ref().ok_or_else(|| Error::internal("rows came before their columns"))?;
-        self.output.undecoded_rows(&rows, columns, &TEXT, &self.context)?;
+        self.output.undecoded_rows(&rows, columns, &ALL_TEXT_FORMATS, &self.context)?;
         if self.output.is_full() {
-            let flow = self.output.relieve().await;
+            let flow = self.output.flush_buffered_rows().await;
             self.check(flow)??;
         }
         Ok(())
@@ -175,16 +176,16 @@ impl ResultSink for MessageSink<'_> {
 
     async fn complete(&mut self, tag: &CommandTag) -> Result<(), Error> {
         if std::mem::take(&mut self.copying) {
-            self.output.bare(EmptyMessage::CopyDone);
+            self.output.empty_message(EmptyMessage::CopyDone);
         }
         self.columns = None;
-        self.effects.note(tag);
-        self.output.complete(tag);
+        self.effects.record_statement(tag);
+        self.output.command_complete(tag);
         Ok(())
     }
 
     async fn empty(&mut self) -> Result<(), Error> {
-        self.output.bare(EmptyMessage::EmptyQueryResponse);
+        self.output.empty_message(EmptyMessage::EmptyQueryResponse);
         Ok(())
     }
 
@@ -209,7 +210,7 @@ impl ResultSink for MessageSink<'_> {
     }
 
     async fn token(&mut self, token: &str) -> Result<(), Error> {
-        let flow = self.output.token(token).await;
+        let flow = self.output.send_commit_token(token).await;
         self.check(flow)
     }
 }

@@ -6,14 +6,14 @@ use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio_util::either::Either;
 
 /// Any other than a plain socket, whose halves need no lock.
-type Layered = Box<dyn quorate_pgclient::ByteStream>;
+type BoxedByteStream = Box<dyn quorate_pgclient::ByteStream>;
 
 /// A socket that is not split.
-pub(super) type Socket = Either<TcpStream, Layered>;
+pub(super) type Socket = Either<TcpStream, BoxedByteStream>;
 /// The half that is read.
-pub(super) type SocketReader = Either<OwnedReadHalf, ReadHalf<Layered>>;
+pub(super) type SocketReader = Either<OwnedReadHalf, ReadHalf<BoxedByteStream>>;
 /// The half that is written. TLS keeps what it cannot send at once: it has to be flushed.
-pub(super) type SocketWriter = Either<OwnedWriteHalf, WriteHalf<Layered>>;
+pub(super) type SocketWriter = Either<OwnedWriteHalf, WriteHalf<BoxedByteStream>>;
 
 /// Splits a socket into its halves.
 pub(super) fn split(socket: Socket) -> (SocketReader, SocketWriter) {

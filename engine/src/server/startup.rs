@@ -8,10 +8,10 @@
 //!          StartupMessage 3.x          NegotiateProtocolVersion if x > 0 or `_pq_.` options are asked for
 //! ```
 
-use super::certificate::{LoadedCertificate, PROTOCOL, ServerCertificates};
+use super::certificate::{ALPN_PROTOCOL, LoadedCertificate, ServerCertificates};
 use super::ending::{ConnectionResult, Disconnect};
-use super::frontend::{startup_pairs, violation};
-use super::input::{SMALL_MESSAGE_BYTES, checked};
+use super::frontend::{parse_startup_pairs, protocol_violation_error};
+use super::input::{MAX_SMALL_MESSAGE_BYTES, check_length};
 use super::socket::Socket;
 use crate::error::{Error, Result, SqlState};
 use bytes::{Buf, Bytes};
@@ -87,18 +87,18 @@ impl NewClient {
         if let Some(certificates) = certificates
             && self.begins_tls().await?
         {
-            self.secure(certificates.shown(self.at).await.map_err(Disconnect::Fatal)?, true).await?;
+            self.accept_tls(certificates.certificate_for(self.at).await.map_err(Disconnect::Fatal)?, true).await?;
         }
         let (mut ssl_asked, mut gss_asked) = (self.shown.is_some(), self.shown.is_some());
         loop {
-            let mut packet = self.packet().await?;
+            let mut packet = self.read_packet().await?;
             match (packet.get_i32(), certificates) {
                 (SSL_REQUEST, Some(certificates)) if !ssl_asked => {
                     (ssl_asked, gss_asked) = (true, true);
-                    match certificates.shown(self.at).await {
+                    match certificates.certificate_for(self.at).await {
                         Ok(shown) => {
-                            self.answer(SslResponse::BYTE_ACCEPT).await?;
-                            self.secure(shown, false).await?;
+                            self.send_reply_byte(SslResponse::BYTE_ACCEPT).await?;
+                            self.accept_tls(shown, false).await?;
                             continue;
                         }
                         // The first certificate needs a majority. Clients do not show an error that is sent instead of
@@ -111,10 +111,12 @@ impl NewClient {
                 (GSSENC_REQUEST, _) if !gss_asked => gss_asked = true,
                 (CANCEL_REQUEST, _) => return cancel(packet),
                 (version, _) => {
-                    return wish(version, &packet).map(ConnectionPurpose::Session).map_err(Disconnect::Fatal);
+                    return parse_startup_parameters(version, &packet)
+                        .map(ConnectionPurpose::Session)
+                        .map_err(Disconnect::Fatal);
                 }
             }
-            self.answer(SslResponse::BYTE_REFUSE).await?;
+            self.send_reply_byte(SslResponse::BYTE_REFUSE).await?;
         }
     }
 
@@ -128,10 +130,10 @@ impl NewClient {
 
     /// Runs the TLS handshake. A client that began it without an SSLRequest must name the protocol by ALPN, since its
     /// bytes could otherwise be meant for a server of another protocol.
-    async fn secure(&mut self, shown: Arc<LoadedCertificate>, direct: bool) -> ConnectionResult<()> {
+    async fn accept_tls(&mut self, shown: Arc<LoadedCertificate>, direct: bool) -> ConnectionResult<()> {
         let Some(Either::Left(plain)) = self.socket.take() else { return Err(Disconnect::Gone) };
         let secured = shown.acceptor.accept(plain).await?;
-        if direct && secured.get_ref().1.alpn_protocol() != Some(PROTOCOL) {
+        if direct && secured.get_ref().1.alpn_protocol() != Some(ALPN_PROTOCOL) {
             tracing::debug!(from = %self.from, "a client began TLS at once without naming the protocol (ALPN)");
             return Err(Disconnect::Gone);
         }
@@ -141,15 +143,15 @@ impl NewClient {
     }
 
     /// The body of the next packet, of at least four bytes.
-    async fn packet(&mut self) -> ConnectionResult<Bytes> {
+    async fn read_packet(&mut self) -> ConnectionResult<Bytes> {
         let Some(socket) = &mut self.socket else { return Err(Disconnect::Gone) };
-        let length = checked(socket.read_i32().await?, 8, SMALL_MESSAGE_BYTES)?;
+        let length = check_length(socket.read_i32().await?, 8, MAX_SMALL_MESSAGE_BYTES)?;
         let mut packet = vec![0; length - 4];
         socket.read_exact(&mut packet).await?;
         Ok(packet.into())
     }
 
-    async fn answer(&mut self, answer: u8) -> ConnectionResult<()> {
+    async fn send_reply_byte(&mut self, answer: u8) -> ConnectionResult<()> {
         let Some(socket) = &mut self.socket else { return Err(Disconnect::Gone) };
         socket.write_all(&[answer]).await?;
         Ok(socket.flush().await?)
@@ -158,19 +160,19 @@ impl NewClient {
 
 fn cancel(mut packet: Bytes) -> ConnectionResult<ConnectionPurpose> {
     if packet.len() != 8 {
-        return Err(Disconnect::Fatal(violation("invalid length of cancel request")));
+        return Err(Disconnect::Fatal(protocol_violation_error("invalid length of cancel request")));
     }
     Ok(ConnectionPurpose::Cancel { process_id: packet.get_i32(), secret: packet.get_i32() })
 }
 
-fn wish(version: i32, body: &[u8]) -> Result<StartupParameters> {
+fn parse_startup_parameters(version: i32, body: &[u8]) -> Result<StartupParameters> {
     let (major, minor) = ((version >> 16) as u16, version as u16);
     if major != PROTOCOL_MAJOR {
         let message = format!("unsupported frontend protocol {major}.{minor}: server supports 3.0 to 3.0");
         return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message));
     }
     let mut wish = StartupParameters { newer_minor: minor > 0, ..StartupParameters::default() };
-    for (name, value) in startup_pairs(body)? {
+    for (name, value) in parse_startup_pairs(body)? {
         wish.take(name, value)?;
     }
     if wish.user.is_empty() {
@@ -188,11 +190,13 @@ impl StartupParameters {
         match name {
             "user" => value.clone_into(&mut self.user),
             "database" => value.clone_into(&mut self.database),
-            "options" => options(value)?.into_iter().try_for_each(|(name, value)| self.set(name, value))?,
+            "options" => {
+                parse_startup_options(value)?.into_iter().try_for_each(|(name, value)| self.set(name, value))?
+            }
             "replication" if value == "database" => self.replicates = true,
-            "replication" => match quorate_exec::settings::boolean(value) {
+            "replication" => match quorate_exec::settings::parse_boolean(value) {
                 Some(false) => self.replicates = false,
-                Some(true) => return Err(super::replication::no_physical()),
+                Some(true) => return Err(super::replication::physical_replication_error()),
                 None => {
                     let message = format!("invalid value for parameter \"replication\": \"{value}\"");
                     return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
@@ -216,8 +220,8 @@ impl StartupParameters {
 }
 
 /// `-c name=value`, `-cname=value` and `--name=value`, separated by blanks; a backslash protects the next character.
-fn options(text: &str) -> Result<Vec<(String, String)>> {
-    let words = words(text);
+fn parse_startup_options(text: &str) -> Result<Vec<(String, String)>> {
+    let words = split_option_words(text);
     let mut words = words.iter().map(String::as_str);
     let mut settings = Vec::new();
     while let Some(word) = words.next() {
@@ -235,7 +239,7 @@ fn options(text: &str) -> Result<Vec<(String, String)>> {
     Ok(settings)
 }
 
-fn words(text: &str) -> Vec<String> {
+fn split_option_words(text: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut characters = text.chars();
     while let Some(character) = characters.next() {
@@ -256,7 +260,11 @@ mod tests {
 
     #[test]
     fn reads_a_startup_message() {
-        let wish = wish(0x0003_0000, b"user\0ann\0application_name\0psql\0options\0-c a=b\\ c --d-e=f\0\0").unwrap();
+        let wish = parse_startup_parameters(
+            0x0003_0000,
+            b"user\0ann\0application_name\0psql\0options\0-c a=b\\ c --d-e=f\0\0",
+        )
+        .unwrap();
         let settings = [("application_name", "psql"), ("a", "b c"), ("d_e", "f")];
         let expected = StartupParameters {
             user: "ann".to_owned(),
@@ -269,7 +277,7 @@ mod tests {
 
     #[test]
     fn refuses_what_it_does_not_speak() {
-        let message = |version, body: &[u8]| wish(version, body).unwrap_err().to_string();
+        let message = |version, body: &[u8]| parse_startup_parameters(version, body).unwrap_err().to_string();
         let old = "ERROR 0A000: unsupported frontend protocol 2.0: server supports 3.0 to 3.0";
         assert_eq!(message(0x0002_0000, b"\0"), old);
         assert_eq!(message(0x0003_0000, b"\0"), "ERROR 28000: no PostgreSQL user name specified in startup packet");

@@ -11,7 +11,7 @@ use super::{Prepared, Session, TransactionStatus};
 use crate::error::{Error, SqlState};
 use quorate_exec::monitor::{ActivityState, FinishedStatement, SlowStatement, StatementStats};
 use quorate_net::runtime::Instant;
-use quorate_txn::Gate;
+use quorate_txn::ObjectLockGate;
 use std::sync::Arc;
 
 /// The statement that a session is measuring.
@@ -19,12 +19,12 @@ use std::sync::Arc;
 pub(super) struct StatementMeasurement {
     /// The time at which the current text was shown, until its first statement begins.
     shown: Option<Instant>,
-    running: Option<Running>,
+    running: Option<MeasuredStatement>,
     /// The session's statements stay out of all counters.
     is_off: bool,
 }
 
-struct Running {
+struct MeasuredStatement {
     shape: Arc<StatementStats>,
     began: Instant,
     so_far: FinishedStatement,
@@ -37,7 +37,7 @@ struct Running {
 impl Session {
     /// Keeps the session's statements out of the counters: those of the console would crowd out the ones that it shows.
     #[cfg(feature = "http")]
-    pub(crate) fn leave_uncounted(&mut self) {
+    pub(crate) fn exclude_from_statistics(&mut self) {
         self.measure.is_off = true;
     }
 
@@ -47,37 +47,42 @@ impl Session {
     }
 
     /// Shows the text that the session begins to work on, which its statements may not repeat verbatim.
-    pub(super) fn show_text(&mut self, text: &str) {
+    pub(super) fn publish_query_text(&mut self, text: &str) {
         if self.measure.running.is_some() {
-            self.end_open(Ok(0));
+            self.end_open_measurement(Ok(0));
         }
         let now = self.gateway.runtime.now();
-        self.state.activity.begin(text, now);
+        self.state.activity.begin_statement(text, now);
         self.measure.shown = Some(now);
     }
 
     /// Begins to measure a statement. One that runs another, as EXECUTE does, is replaced by that.
-    pub(super) fn begin_measure(&mut self, prepared: &Prepared) {
+    pub(super) fn begin_measurement(&mut self, prepared: &Prepared) {
         if self.measure.shown.is_none() {
-            self.show_text(&prepared.sql);
+            self.publish_query_text(&prepared.sql);
         }
         let Some(began) = self.measure.shown.take().filter(|_| !self.measure.is_off) else { return };
         let text = prepared.sql.get(prepared.statement.start..prepared.statement.end).unwrap_or(&prepared.sql);
         let (role, database) = (self.identity.current_role().0, self.database_id.0);
-        let shape = self.gateway.monitor.shapes.of(&prepared.shape, text, role, database);
-        self.measure.running =
-            Some(Running { shape, began, so_far: FinishedStatement::default(), is_open: false, stream: None });
+        let shape = self.gateway.monitor.shapes.stats_for(&prepared.shape, text, role, database);
+        self.measure.running = Some(MeasuredStatement {
+            shape,
+            began,
+            so_far: FinishedStatement::default(),
+            is_open: false,
+            stream: None,
+        });
     }
 
     /// When the running statement began, if it is measured.
-    pub(super) fn began(&self) -> Option<Instant> {
+    pub(super) fn statement_start_time(&self) -> Option<Instant> {
         self.measure.running.as_ref().map(|running| running.began)
     }
 
     /// Notes that the running statement uses the tables behind these gates.
-    pub(super) fn note_tables(&self, gates: &[Gate]) {
+    pub(super) fn record_tables_used(&self, gates: &[ObjectLockGate]) {
         if let Some(running) = &self.measure.running {
-            running.shape.uses(gates.iter().map(|gate| gate.object));
+            running.shape.record_relations(gates.iter().map(|gate| gate.object));
         }
     }
 
@@ -96,50 +101,50 @@ impl Session {
         }
         let history = &self.gateway.monitor.history;
         let now = history.now();
-        if history.wants_commit(now) {
-            history.commits.push(last.sample(now, self.process_id));
+        if history.should_sample_commit(now) {
+            history.commits.push(last.to_commit_sample(now, self.process_id));
         }
     }
 
     /// Notes the result of the call that began the statement.
-    pub(super) fn measured(&mut self, result: &Result<Execution, Error>) {
+    pub(super) fn record_statement_result(&mut self, result: &Result<Execution, Error>) {
         match (result, &mut self.measure.running) {
             (Ok(execution), Some(running)) if !execution.is_over() => {
                 (running.is_open, running.stream) = (true, execution.stream);
             }
-            (Ok(execution), _) => self.end_measure(Ok(execution.tag().rows.unwrap_or(0))),
-            (Err(error), _) => self.end_measure(Err(error)),
+            (Ok(execution), _) => self.end_measurement(Ok(execution.tag().rows.unwrap_or(0))),
+            (Err(error), _) => self.end_measurement(Err(error)),
         }
     }
 
     /// Ends the measurement of the open statement, if there is one, with this number of rows.
-    pub(super) fn end_open(&mut self, rows: Result<u64, &Error>) {
+    pub(super) fn end_open_measurement(&mut self, rows: Result<u64, &Error>) {
         if self.measure.running.as_ref().is_some_and(|running| running.is_open) {
-            self.end_measure(rows);
+            self.end_measurement(rows);
         }
     }
 
     /// Ends the measurement of the open statement, if it belongs to this stream.
-    pub(super) fn end_stream(&mut self, stream: u64, rows: Result<u64, &Error>) {
+    pub(super) fn end_stream_measurement(&mut self, stream: u64, rows: Result<u64, &Error>) {
         if self.measure.running.as_ref().is_some_and(|running| running.stream == Some(stream)) {
-            self.end_measure(rows);
+            self.end_measurement(rows);
         }
     }
 
     /// Shows the state of the transaction after something other than a statement has changed it, or a text has run none.
-    pub(super) fn show_state(&mut self) {
+    pub(super) fn publish_transaction_state(&mut self) {
         if self.measure.running.is_none() {
             self.measure.shown = None;
-            self.end_measure(Ok(0));
+            self.end_measurement(Ok(0));
         }
     }
 
     /// Whether a text is shown of which no statement has run.
-    pub(super) fn shows_text(&self) -> bool {
+    pub(super) fn has_unexecuted_query_text(&self) -> bool {
         self.measure.shown.is_some()
     }
 
-    fn end_measure(&mut self, rows: Result<u64, &Error>) {
+    fn end_measurement(&mut self, rows: Result<u64, &Error>) {
         let state = match self.transaction_status() {
             TransactionStatus::Idle => ActivityState::Idle,
             TransactionStatus::Open => ActivityState::InTransaction,
@@ -147,8 +152,8 @@ impl Session {
         };
         let transaction = self.block.as_ref().filter(|block| block.explicit).map(|block| block.now);
         let now = self.gateway.runtime.now();
-        let Some(Running { shape, began, so_far, .. }) = self.measure.running.take() else {
-            return self.state.activity.rest(state, transaction, now, None);
+        let Some(MeasuredStatement { shape, began, so_far, .. }) = self.measure.running.take() else {
+            return self.state.activity.mark_idle(state, transaction, now, None);
         };
         let finished = FinishedStatement {
             took: now - began,
@@ -157,15 +162,15 @@ impl Session {
             error: rows.err().map(|error| error.sqlstate().unwrap_or(SqlState::INTERNAL_ERROR)),
             ..so_far
         };
-        shape.count(&finished);
-        self.state.activity.rest(state, transaction, now, Some((shape.query_id(), &finished)));
+        shape.record_execution(&finished);
+        self.state.activity.mark_idle(state, transaction, now, Some((shape.query_id(), &finished)));
         if self.settings.derived().slow_after.is_some_and(|limit| finished.took >= limit) {
-            self.log_slow(&shape, &finished);
+            self.log_slow_statement(&shape, &finished);
         }
     }
 
     #[cold]
-    fn log_slow(&self, shape: &StatementStats, finished: &FinishedStatement) {
+    fn log_slow_statement(&self, shape: &StatementStats, finished: &FinishedStatement) {
         let last = self.last_commit.as_ref().filter(|_| finished.path.is_some());
         let commit_id = last.and_then(|last| last.committed.commit_id).map(|id| id.0);
         let sqlstate = finished.error.map(|state| state.as_str().to_owned());

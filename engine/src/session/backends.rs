@@ -19,7 +19,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 /// Bits of a process id that count sessions.
-const SESSION_BITS: u32 = 16;
+const PID_SESSION_BITS: u32 = 16;
 /// The number of node ids that process ids can distinguish.
 const MAX_NODES: u64 = (1 << 15) - 1;
 
@@ -27,24 +27,24 @@ const MAX_NODES: u64 = (1 << 15) - 1;
 const SECRET_RANDOM_STREAM: u64 = 0xbac_4e2d;
 
 /// The part of process ids that names a node.
-fn part_of(node: u64) -> i32 {
+fn pid_node_part(node: u64) -> i32 {
     i32::try_from(node.saturating_sub(1) % MAX_NODES + 1).unwrap_or(0)
 }
 
 /// Whether a node may have given out a process id.
 #[must_use]
 pub fn gives_out(node: u64, process_id: i32) -> bool {
-    process_id >> SESSION_BITS == part_of(node)
+    process_id >> PID_SESSION_BITS == pid_node_part(node)
 }
 
 /// The sessions of a node.
 pub(crate) struct Backends {
     node: u64,
     /// Held for moments only.
-    known: Mutex<Known>,
+    known: Mutex<BackendTable>,
 }
 
-struct Known {
+struct BackendTable {
     secrets: StdRng,
     last: u16,
     by_number: HashMap<u16, (i32, CancelHandle)>,
@@ -61,12 +61,12 @@ pub(crate) struct Backend {
 
 impl Backends {
     pub(super) fn new(node: u64, runtime: &Runtime) -> Backends {
-        let known = Known { secrets: runtime.rng(SECRET_RANDOM_STREAM), last: 0, by_number: HashMap::new() };
+        let known = BackendTable { secrets: runtime.rng(SECRET_RANDOM_STREAM), last: 0, by_number: HashMap::new() };
         Backends { node, known: Mutex::new(known) }
     }
 
     /// Gives a session its number; `None` if all are taken.
-    pub(super) fn enter(self: &Arc<Self>, cancel: CancelHandle) -> Option<Backend> {
+    pub(super) fn register(self: &Arc<Self>, cancel: CancelHandle) -> Option<Backend> {
         let mut known = self.known.lock();
         if known.by_number.len() > usize::from(u16::MAX) {
             return None;
@@ -79,17 +79,17 @@ impl Backends {
         }
         let (number, secret) = (known.last, known.secrets.next_u32() as i32);
         known.by_number.insert(number, (secret, cancel));
-        let process_id = part_of(self.node) << SESSION_BITS | i32::from(number);
+        let process_id = pid_node_part(self.node) << PID_SESSION_BITS | i32::from(number);
         Some(Backend { process_id, secret, backends: self.clone() })
     }
 
     /// Ends the sessions of a database.
-    pub(super) fn expel(&self, database: DatabaseId) {
-        self.known.lock().by_number.values().for_each(|(_, cancel)| cancel.expel_from(database));
+    pub(super) fn terminate_database_sessions(&self, database: DatabaseId) {
+        self.known.lock().by_number.values().for_each(|(_, cancel)| cancel.end_session_if_in_database(database));
     }
 
     /// The handle of the session with this process id, if it is one of this node.
-    pub(super) fn handle(&self, process_id: i32) -> Option<CancelHandle> {
+    pub(super) fn cancel_handle(&self, process_id: i32) -> Option<CancelHandle> {
         let known = self.known.lock().by_number.get(&(process_id as u16)).map(|(_, cancel)| cancel.clone());
         known.filter(|_| gives_out(self.node, process_id))
     }
@@ -121,7 +121,7 @@ mod tests {
     #[test]
     fn numbers_name_their_node_and_are_used_again() {
         let [first, second] = [1, 2].map(backends);
-        let enter = |backends: &Arc<Backends>| backends.enter(CancelHandle::default());
+        let enter = |backends: &Arc<Backends>| backends.register(CancelHandle::default());
         let (one, other) = (enter(&first).unwrap(), enter(&second).unwrap());
         assert_eq!((one.process_id, other.process_id), (0x1_0001, 0x2_0001));
         assert!(gives_out(1, one.process_id) && !gives_out(2, one.process_id));
@@ -138,7 +138,7 @@ mod tests {
     fn only_the_right_secret_cancels() {
         let backends = backends(3);
         let handle = CancelHandle::default();
-        let backend = backends.enter(handle.clone()).unwrap();
+        let backend = backends.register(handle.clone()).unwrap();
         backends.cancel(backend.process_id, backend.secret ^ 1);
         backends.cancel(backend.process_id & 0xffff, backend.secret);
         assert!(!handle.is_requested());

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use quorate_net::Runtime;
 use quorate_net::runtime::Instant;
 use quorate_planner::catalog::DatabaseId;
-use quorate_types::interrupt::{Interrupt, InterruptSignals, canceled};
+use quorate_types::interrupt::{Interrupt, InterruptSignals, query_canceled_error};
 use std::future::poll_fn;
 use std::pin::{Pin, pin};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -19,11 +19,11 @@ use tokio::sync::Notify;
 /// Cancels a session's running statement. Cheap to clone; outlives the session harmlessly.
 #[derive(Clone, Debug, Default)]
 pub struct CancelHandle {
-    inner: Arc<Inner>,
+    inner: Arc<CancelState>,
 }
 
 #[derive(Debug, Default)]
-struct Inner {
+struct CancelState {
     signals: Arc<InterruptSignals>,
     /// The session ends, too.
     ends: AtomicBool,
@@ -51,19 +51,19 @@ impl CancelHandle {
         self.cancel();
     }
 
-    pub(super) fn belongs_to(&self, database: DatabaseId) {
+    pub(super) fn set_database(&self, database: DatabaseId) {
         self.inner.database.get_or_init(|| database);
     }
 
     /// Ends the session if it is one of this database.
-    pub(super) fn expel_from(&self, database: DatabaseId) {
+    pub(super) fn end_session_if_in_database(&self, database: DatabaseId) {
         if self.inner.database.get() == Some(&database) {
-            self.expel();
+            self.end_session();
         }
     }
 
     /// Ends the session, even if it is idle.
-    pub(super) fn expel(&self) {
+    pub(super) fn end_session(&self) {
         self.inner.expelled.store(true, Ordering::Release);
         self.terminate();
     }
@@ -80,7 +80,11 @@ impl CancelHandle {
 
     /// Why the running statement has been cancelled.
     pub(super) fn reason(&self) -> Error {
-        if self.inner.ends.load(Ordering::Acquire) { terminated() } else { canceled("user request") }
+        if self.inner.ends.load(Ordering::Acquire) {
+            session_terminated_error()
+        } else {
+            query_canceled_error("user request")
+        }
     }
 
     /// Clears an older cancel request when a statement begins.
@@ -89,7 +93,7 @@ impl CancelHandle {
         self.inner.has_committed.store(false, Ordering::Relaxed);
     }
 
-    pub(super) fn stop_sending_at(&self, deadline: Option<(Runtime, Instant)>) {
+    pub(super) fn set_send_deadline(&self, deadline: Option<(Runtime, Instant)>) {
         *self.inner.deadline.lock() = deadline;
     }
 
@@ -100,7 +104,7 @@ impl CancelHandle {
     }
 
     /// Fails if no more rows of the running statement are to be sent.
-    pub(crate) fn check_sending(&self) -> Result<(), Error> {
+    pub(crate) fn check_may_send_rows(&self) -> Result<(), Error> {
         if self.inner.has_committed.load(Ordering::Relaxed) {
             return Ok(());
         }
@@ -108,13 +112,13 @@ impl CancelHandle {
             return Err(self.reason());
         }
         match &*self.inner.deadline.lock() {
-            Some((runtime, at)) if runtime.now() >= *at => Err(canceled("statement timeout")),
+            Some((runtime, at)) if runtime.now() >= *at => Err(query_canceled_error("statement timeout")),
             _ => Ok(()),
         }
     }
 
     /// Waits for a cancel request, and returns its reason.
-    pub(super) async fn requested(&self) -> Error {
+    pub(super) async fn wait_for_cancel(&self) -> Error {
         loop {
             let wake = self.inner.wake.notified();
             if self.is_requested() {
@@ -126,7 +130,7 @@ impl CancelHandle {
 }
 
 /// The error of a session that is terminated.
-pub(crate) fn terminated() -> Error {
+pub(crate) fn session_terminated_error() -> Error {
     Error::new(SqlState::ADMIN_SHUTDOWN, "terminating connection due to administrator command")
 }
 
@@ -134,11 +138,11 @@ impl Session {
     /// The reason why the session can run no more statements, if there is one.
     pub(crate) fn end_reason(&self) -> Option<Error> {
         let expelled = self.cancel.inner.expelled.load(Ordering::Acquire);
-        expelled.then(terminated).or_else(|| self.state.keeper.is_lost().then(lock_lost))
+        expelled.then(session_terminated_error).or_else(|| self.state.keeper.is_lost().then(lock_lost_error))
     }
 
     /// Waits until there is such a reason.
-    pub(crate) fn must_end(&self) -> impl Future<Output = ()> + use<> {
+    pub(crate) fn wait_for_end_reason(&self) -> impl Future<Output = ()> + use<> {
         let (cancel, keeper) = (self.cancel.clone(), self.state.keeper.clone());
         async move {
             loop {
@@ -149,20 +153,20 @@ impl Session {
                 tokio::select! {
                     biased;
                     () = wake => {}
-                    () = keeper.lost() => return,
+                    () = keeper.await_lost() => return,
                 }
             }
         }
     }
 }
 
-fn lock_lost() -> Error {
+fn lock_lost_error() -> Error {
     Error::new(SqlState::ADMIN_SHUTDOWN, "terminating connection because an advisory lock was lost")
         .with_detail("This node was silent for too long, and another session has taken the lock over.")
 }
 
 /// Runs `work` unless it is cancelled or takes longer than the time `left`, from which its duration is subtracted.
-pub(crate) async fn unless_stopped<T>(
+pub(crate) async fn run_with_cancel_and_timeout<T>(
     cancel: &CancelHandle,
     runtime: &Runtime,
     left: &mut Option<Duration>,
@@ -170,7 +174,7 @@ pub(crate) async fn unless_stopped<T>(
 ) -> Result<T, Error> {
     // Check for a spent budget first: work that is ready at its first poll finishes before any timer fires.
     if left.is_some_and(|left| left.is_zero()) {
-        return Err(canceled("statement timeout"));
+        return Err(query_canceled_error("statement timeout"));
     }
     let began = left.map(|_| runtime.now());
     let deadline = began.zip(*left).map(|(began, left)| began + left);
@@ -178,8 +182,8 @@ pub(crate) async fn unless_stopped<T>(
     let mut stopped = pin!(async {
         tokio::select! {
             biased;
-            why = cancel.requested() => why,
-            Some(()) = OptionFuture::from(deadline.map(|at| runtime.sleep_until(at))) => canceled("statement timeout"),
+            why = cancel.wait_for_cancel() => why,
+            Some(()) = OptionFuture::from(deadline.map(|at| runtime.sleep_until(at))) => query_canceled_error("statement timeout"),
         }
     });
     let mut has_waited = false;
@@ -198,7 +202,7 @@ pub(crate) async fn unless_stopped<T>(
         }
     })
     .await;
-    let result = result.map_err(|error| told_why(error, cancel));
+    let result = result.map_err(|error| with_cancel_reason(error, cancel));
     if let (Some(left), Some(began)) = (left, began) {
         *left = left.saturating_sub(runtime.now() - began);
     }
@@ -206,7 +210,7 @@ pub(crate) async fn unless_stopped<T>(
 }
 
 /// Adds the reason to the error of work that noticed the cancellation by itself.
-pub(super) fn told_why(error: Error, cancel: &CancelHandle) -> Error {
+pub(super) fn with_cancel_reason(error: Error, cancel: &CancelHandle) -> Error {
     if error.is(SqlState::QUERY_CANCELED) && cancel.is_requested() { cancel.reason() } else { error }
 }
 

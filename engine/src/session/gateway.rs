@@ -48,12 +48,12 @@ pub struct Gateway {
     pub(super) sequences: Arc<SequenceCache>,
     /// When the node started, in microseconds since 2000.
     pub(super) started: i64,
-    /// Whether a task of [`Gateway::read_catalog_later`] runs.
+    /// Whether a task of [`Gateway::read_catalog_in_background`] runs.
     is_reading_catalog: AtomicBool,
 }
 
 /// Acts on the broadcasts of the sessions of all nodes.
-struct Words {
+struct BroadcastHandler {
     statistics: Arc<StatisticsCache>,
     hub: std::sync::Weak<NotificationHub>,
     jobs: Arc<crate::job::JobRunner>,
@@ -62,23 +62,25 @@ struct Words {
     monitor: std::sync::Weak<Monitor>,
 }
 
-impl BroadcastListener for Words {
+impl BroadcastListener for BroadcastHandler {
     fn hear(&self, broadcast: &[u8]) {
         match Broadcast::from_bytes(broadcast) {
-            Some(Broadcast::SequenceSet(id)) => self.sequences.forget(id),
+            Some(Broadcast::SequenceSet(id)) => self.sequences.invalidate(id),
             Some(Broadcast::SequenceChanging(id)) => self.sequences.suspend(id),
             Some(Broadcast::Jobs) => self.jobs.wake.notify_one(),
             Some(Broadcast::Subscriptions) => self.jobs.expect_subscriptions(),
-            Some(Broadcast::EndSessions(database)) => self.backends.expel(database),
-            Some(Broadcast::Cancel(pid)) => self.backends.handle(pid).into_iter().for_each(|session| session.cancel()),
+            Some(Broadcast::EndSessions(database)) => self.backends.terminate_database_sessions(database),
+            Some(Broadcast::Cancel(pid)) => {
+                self.backends.cancel_handle(pid).into_iter().for_each(|session| session.cancel())
+            }
             Some(Broadcast::Terminate(pid)) => {
-                self.backends.handle(pid).into_iter().for_each(|session| session.expel())
+                self.backends.cancel_handle(pid).into_iter().for_each(|session| session.end_session())
             }
             Some(Broadcast::ResetCounters(id)) => {
                 self.monitor.upgrade().into_iter().for_each(|all| all.reset_counters(id.0))
             }
-            Some(Broadcast::Analyzed(_)) => self.statistics.outdate(),
-            Some(Broadcast::Notified(id)) => self.hub.upgrade().into_iter().for_each(|hub| hub.hear(id)),
+            Some(Broadcast::Analyzed(_)) => self.statistics.mark_stale(),
+            Some(Broadcast::Notified(id)) => self.hub.upgrade().into_iter().for_each(|hub| hub.on_notifying_commit(id)),
             Some(Broadcast::ResetStatements) => self.monitor.upgrade().into_iter().for_each(|all| all.shapes.reset()),
             None => tracing::debug!("a broadcast of another node cannot be read"),
         }
@@ -94,7 +96,7 @@ impl Gateway {
         let backends = Arc::new(Backends::new(cluster.node_id(), &runtime));
         let monitor = cluster.monitor().unwrap_or_else(|| Arc::new(Monitor::new(runtime.clone())));
         let hub = NotificationHub::new(client.clone(), runtime.clone(), cluster.node_id());
-        let words = Words {
+        let words = BroadcastHandler {
             hub: Arc::downgrade(&hub),
             statistics: statistics.clone(),
             jobs: jobs.clone(),
@@ -107,7 +109,7 @@ impl Gateway {
             hub,
             jobs,
             monitor,
-            started: wall_to_pg(runtime.wall()),
+            started: wall_to_pg(runtime.wall_clock_micros()),
             backends,
             vectors: Arc::new(VectorIndexes::new(client.clone(), runtime.clone())),
             client,
@@ -126,14 +128,14 @@ impl Gateway {
     /// The catalog as a transaction that begins now sees it.
     pub(crate) async fn current_catalog(&self) -> Result<Arc<CatalogView>, Error> {
         let mut txn = self.client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
-        let view = self.catalog.at(&txn).await;
+        let view = self.catalog.catalog_for(&txn).await;
         txn.rollback().await;
         view
     }
 
     /// Reads the catalog in the background after a client has given up. Otherwise a timeout that is shorter than the read
     /// would fail every statement.
-    pub(super) fn read_catalog_later(self: &Arc<Self>) {
+    pub(super) fn read_catalog_in_background(self: &Arc<Self>) {
         if self.is_reading_catalog.swap(true, Ordering::AcqRel) {
             return;
         }
@@ -157,7 +159,7 @@ impl Gateway {
 
     /// The error as a client should see it: with the reason if this node stopped itself, or with the nodes that are
     /// missing.
-    pub(crate) fn told(&self, error: Error) -> Error {
+    pub(crate) fn client_facing_error(&self, error: Error) -> Error {
         if error.is(SqlState::RANGE_UNAVAILABLE) || error.is(SqlState::IO_ERROR) {
             return self.cluster.failure().unwrap_or_else(|| match self.cluster.outage() {
                 Some(outage) if error.is(SqlState::RANGE_UNAVAILABLE) && error.detail().is_none() => {

@@ -7,20 +7,20 @@
 //! change, so that a role may be renamed meanwhile. Rights are those of the newest catalog (`transaction/rights.rs`): a
 //! revocation applies from the next statement on, also to reads of the past.
 //!
-//! Invariant: each statement that is planned passes [`Session::permit`] before it runs, or has passed it under the same stamp
+//! Invariant: each statement that is planned passes [`Session::check_plan_privileges`] before it runs, or has passed it under the same stamp
 //! (`statement/stamp.rs`).
 
 use super::Session;
 use crate::error::{Error, SqlState};
-use quorate_exec::settings::SettingRole;
-use quorate_exec::{Authority, Notice};
+use quorate_exec::settings::SettingPermissions;
+use quorate_exec::{Notice, RoleSource};
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{ActingRole, CatalogView, DatabaseId, Ownership, Role, RoleId, SearchPath};
 use std::sync::{Arc, Weak};
 
 /// Settings that name a role.
-const ROLE: &str = "role";
-const AUTHORIZATION: &str = "session_authorization";
+const ROLE_SETTING: &str = "role";
+const SESSION_AUTHORIZATION_SETTING: &str = "session_authorization";
 
 /// The roles of a session.
 pub(crate) struct SessionRoles {
@@ -61,11 +61,11 @@ impl SessionRoles {
     }
 
     /// The current role as it changes settings outside of a transaction.
-    pub(super) fn setter<'s>(&'s self, rights: &'s CatalogView, database: DatabaseId) -> SettingRole<'s> {
+    pub(super) fn setting_role<'s>(&'s self, rights: &'s CatalogView, database: DatabaseId) -> SettingPermissions<'s> {
         let roles = (self.login, self.session_role());
-        SettingRole {
+        SettingPermissions {
             actor: &self.actor,
-            authority: Authority::Session,
+            authority: RoleSource::Session,
             rights,
             roles,
             database,
@@ -86,11 +86,11 @@ impl SessionRoles {
 
 impl Session {
     /// Updates the session's privileges if the catalog that its transaction sees has changed.
-    pub(super) fn know_rights(&mut self) {
+    pub(super) fn refresh_privileges(&mut self) {
         let Some(view) = self.rights_view() else { return };
         if self.identity.seen.as_ptr() != Arc::as_ptr(view) {
             let view = view.clone();
-            self.identify(&view);
+            self.resolve_roles_and_path(&view);
         }
     }
 
@@ -98,16 +98,16 @@ impl Session {
     pub(super) fn settings_changed(&mut self) {
         self.state.activity.set_application(self.settings.get("application_name").unwrap_or_default());
         if let Some(view) = self.rights_view().cloned().or_else(|| self.gateway.catalog.latest()) {
-            self.identify(&view);
+            self.resolve_roles_and_path(&view);
         }
         self.environment.release_settings();
     }
 
     /// Looks up the roles, their rights, and the search path.
-    pub(super) fn identify(&mut self, view: &Arc<CatalogView>) {
+    pub(super) fn resolve_roles_and_path(&mut self, view: &Arc<CatalogView>) {
         let identity = &mut self.identity;
         let role = |setting| self.settings.get(setting).unwrap_or_default().to_owned();
-        let (session, current) = (role(AUTHORIZATION), role(ROLE));
+        let (session, current) = (role(SESSION_AUTHORIZATION_SETTING), role(ROLE_SETTING));
         if session != identity.session.0
             && let Some(role) = view.role_named(&session)
         {
@@ -127,11 +127,11 @@ impl Session {
         if self.settings.get("is_superuser") != Some(is_superuser) {
             Arc::make_mut(&mut self.settings).set_fixed("is_superuser", is_superuser);
         }
-        self.find_path(view);
+        self.compute_search_path(view);
     }
 
     /// Computes the search path, silently leaving out the schemas that the role may not use.
-    fn find_path(&mut self, view: &CatalogView) {
+    fn compute_search_path(&mut self, view: &CatalogView) {
         let schemas = view.usable_schemas(&self.identity.actor, self.database_id, &self.settings.derived().search_path);
         if self.path.schemas != schemas || self.path.database != self.database_id {
             self.path = Arc::new(SearchPath { database: self.database_id, schemas, ..*self.path });
@@ -141,7 +141,7 @@ impl Session {
     /// Takes the options of the connection, with the rights of the role that has logged in.
     pub(super) fn apply_options(&mut self, view: &CatalogView, options: Vec<(String, String)>) -> Result<(), Error> {
         for (name, value) in options {
-            self.identity.setter(view, self.database_id).allow(&name, Some(&value))?;
+            self.identity.setting_role(view, self.database_id).check_change_allowed(&name, Some(&value))?;
             Arc::make_mut(&mut self.settings).set_default(&name, &value)?;
         }
         Ok(())
@@ -166,7 +166,9 @@ impl Session {
         for (name, value) in all {
             let who = (role.id, role.id);
             let may_be = match name.as_str() {
-                ROLE | AUTHORIZATION if value != "none" => view.role_to_become(name, value, who, database).map(|_| ()),
+                ROLE_SETTING | SESSION_AUTHORIZATION_SETTING if value != "none" => {
+                    view.resolve_set_role(name, value, who, database).map(|_| ())
+                }
                 _ => Ok(()),
             };
             let settings = Arc::make_mut(&mut self.settings);
@@ -179,7 +181,12 @@ impl Session {
     }
 
     /// 42501 unless the role may connect to the database.
-    pub(super) fn may_connect(&self, view: &CatalogView, role: &Role, database: DatabaseId) -> Result<(), Error> {
+    pub(super) fn check_connect_privilege(
+        &self,
+        view: &CatalogView,
+        role: &Role,
+        database: DatabaseId,
+    ) -> Result<(), Error> {
         let actor = ActingRole::new(view, database, role.id);
         if actor.rights_on(view, ObjectClass::Database, database.0).has(Rights::CONNECT) {
             return Ok(());

@@ -9,8 +9,8 @@ impl Session {
     /// Runs LISTEN or UNLISTEN.
     pub(super) async fn listen(&mut self, change: ListenChange, mode: ExecuteMode) -> Result<CommandTag, Error> {
         let tag = CommandTag::new(if matches!(change, ListenChange::On(_)) { "LISTEN" } else { "UNLISTEN" });
-        self.end_left_statement().await?;
-        self.state.channels.change(self.database_id, change)?;
+        self.commit_abandoned_statement().await?;
+        self.state.channels.queue_listen_change(self.database_id, change)?;
         if self.block.is_none() {
             self.open_block(false, Default::default());
             if mode == ExecuteMode::Autocommit {
@@ -30,15 +30,15 @@ impl Session {
 
     /// Whether a notification could be handed to the client before its next statement.
     pub(crate) fn awaits_notifications(&self) -> bool {
-        self.block.is_none() && self.state.channels.listens()
+        self.block.is_none() && self.state.channels.is_listening()
     }
 
     /// Returns when [`Session::notification`] has something to return.
-    pub(crate) async fn notified(&self) {
+    pub(crate) async fn wait_for_notification(&self) {
         if !self.awaits_notifications() {
             return std::future::pending().await;
         }
-        self.inbox().filled().await;
+        self.inbox().wait_until_nonempty().await;
     }
 
     pub(crate) fn inbox(&self) -> &Arc<NotificationInbox> {

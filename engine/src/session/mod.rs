@@ -69,21 +69,21 @@ pub(crate) use backends::Backends;
 #[doc(hidden)]
 pub use backends::gives_out;
 pub use cancel::CancelHandle;
-pub(crate) use cancel::terminated;
+pub(crate) use cancel::session_terminated_error;
 pub use copy::CopyIn;
 pub(crate) use copy::apply::ChangeApplier;
 pub use copy::out::CopyRows;
 pub(crate) use cursor::CursorProgress;
 pub use gateway::{ClusterInfo, Gateway, NodeStatus, RangeStatus};
-pub(crate) use login::LoginFacts;
+pub(crate) use login::ConnectionLimitInfo;
 pub(crate) use quorate_exec::StreamedChange;
 pub use quorate_exec::notify::Notification;
 pub use result::{ColumnDesc, CommandTag, CopyFormat, Fetch, Notice, ResultSink, Row, Severity};
-pub(crate) use sender::{NewSlot, SnapshotUse};
+pub(crate) use sender::{CreateSlotRequest, SlotSnapshotAction};
 pub use state::{Session, StartupParams, TransactionStatus};
 pub(crate) use statement::declared::{DeclaredTypes, column_type};
 pub use statement::execution::{ExecuteMode, Execution};
-pub(crate) use statement::execution::{StartedStatement, failed_transaction};
+pub(crate) use statement::execution::{StartedStatement, failed_transaction_error};
 pub use statement::prepared::Prepared;
 
 #[cfg(test)]

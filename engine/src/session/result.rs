@@ -41,7 +41,7 @@ impl CommandTag {
     }
 
     /// The text between verb and count. That of INSERT has the OID of the new row, which is always 0.
-    pub(crate) fn before_count(&self) -> &'static str {
+    pub(crate) fn count_prefix(&self) -> &'static str {
         if self.verb == "INSERT" { " 0 " } else { " " }
     }
 
@@ -57,7 +57,7 @@ impl CommandTag {
 impl fmt::Display for CommandTag {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.rows {
-            Some(rows) => write!(f, "{}{}{rows}", self.verb, self.before_count()),
+            Some(rows) => write!(f, "{}{}{rows}", self.verb, self.count_prefix()),
             None => f.write_str(&self.verb),
         }
     }

@@ -4,11 +4,13 @@
 //! statements of a pipeline or of a text share one transaction, which the first of them opens.
 
 use super::statement::execution::{ExecuteMode, Execution};
-use super::statement::prepared::describe;
+use super::statement::prepared::describe_columns;
 use super::transaction::begin::BeginPurpose;
 use super::{ColumnDesc, CommandTag, Notice, Row, Session};
 use crate::error::{Error, SqlState};
-use quorate_exec::settings::{SettingRole, boolean, joined, may_read, names, needs_rights, unknown_setting};
+use quorate_exec::settings::{
+    SettingPermissions, check_may_read, join_list_value, names, needs_rights, parse_boolean, unknown_setting_error,
+};
 use quorate_planner::catalog::{ActingRole, CatalogView};
 use quorate_planner::parser::{IsolationLevel, TransactionModes};
 use quorate_planner::plan::OutputColumn;
@@ -17,7 +19,7 @@ use std::sync::Arc;
 
 impl Session {
     /// Whether a statement runs in a transaction that goes on after it; the first of a pipeline opens one.
-    pub(super) fn shares_transaction(&mut self, mode: ExecuteMode) -> bool {
+    pub(super) fn transaction_outlives_statement(&mut self, mode: ExecuteMode) -> bool {
         if self.block.is_none() && mode != ExecuteMode::Autocommit {
             self.open_block(false, TransactionModes::default());
         }
@@ -39,7 +41,7 @@ impl Session {
         if !session {
             self.warn_outside_of_blocks("SET TRANSACTION", mode);
         }
-        let shared = self.shares_transaction(mode);
+        let shared = self.transaction_outlives_statement(mode);
         if session {
             let settings = Arc::make_mut(&mut self.settings);
             if let Some(level) = modes.isolation {
@@ -76,14 +78,14 @@ impl Session {
         mode: ExecuteMode,
     ) -> Result<CommandTag, Error> {
         if matches!(name, "transaction_isolation" | "transaction_read_only" | "transaction_deferrable") {
-            let modes = transaction_setting(name, value)?;
-            return match self.shares_transaction(mode) {
+            let modes = setting_as_transaction_modes(name, value)?;
+            return match self.transaction_outlives_statement(mode) {
                 true => self.set_transaction(modes, false, mode),
                 false => Ok(CommandTag::new("SET")),
             };
         }
         if needs_rights(name) {
-            self.follow_rights(BeginPurpose::Statement, self.gateway.runtime.now()).await?;
+            self.refresh_rights(BeginPurpose::Statement, self.gateway.runtime.now()).await?;
         }
         let rights = match self.rights_view().cloned() {
             None if needs_rights(name) => Some(self.catalog_for_statement().await?),
@@ -92,7 +94,7 @@ impl Session {
         if local {
             self.warn_outside_of_blocks("SET LOCAL", mode);
         }
-        let value = value.map(|values| joined(name, values)).transpose()?;
+        let value = value.map(|values| join_list_value(name, values)).transpose()?;
         self.change_setting(rights, (name, value.as_deref()), local, mode).map(|()| CommandTag::new("SET"))
     }
 
@@ -100,7 +102,7 @@ impl Session {
         match name {
             Some(name) => self.change_setting(self.rights_view().cloned(), (name, None), false, mode)?,
             None => {
-                let shared = self.shares_transaction(mode);
+                let shared = self.transaction_outlives_statement(mode);
                 Arc::make_mut(&mut self.settings).reset_all(shared)?;
                 self.settings_changed();
             }
@@ -118,10 +120,10 @@ impl Session {
     ) -> Result<(), Error> {
         let rights = rights.or_else(|| self.gateway.catalog.latest()).unwrap_or_default();
         if needs_rights(name) {
-            self.identify(&rights);
+            self.resolve_roles_and_path(&rights);
         }
-        let in_transaction = self.shares_transaction(mode);
-        let setter = SettingRole { in_transaction, ..self.identity.setter(&rights, self.database_id) };
+        let in_transaction = self.transaction_outlives_statement(mode);
+        let setter = SettingPermissions { in_transaction, ..self.identity.setting_role(&rights, self.database_id) };
         setter.set(Arc::make_mut(&mut self.settings), name, value, local)?;
         self.settings_changed();
         Ok(())
@@ -133,15 +135,16 @@ impl Session {
         let actor = ActingRole::new(&rights, self.database_id, self.identity.current_role());
         let rows: Vec<Row> = match name {
             Some(name) => {
-                may_read(&actor, name)?;
-                let value = self.setting(name).ok_or_else(|| unknown_setting(name))?;
+                check_may_read(&actor, name)?;
+                let value = self.setting(name).ok_or_else(|| unknown_setting_error(name))?;
                 vec![vec![text(&value)]]
             }
             None => {
                 let row = |name: &'static str, about| {
                     vec![text(name), text(&self.setting(name).unwrap_or_default()), text(about)]
                 };
-                let shown = self.settings.all().filter(|(definition, _)| may_read(&actor, definition.name).is_ok());
+                let shown =
+                    self.settings.all().filter(|(definition, _)| check_may_read(&actor, definition.name).is_ok());
                 shown.map(|(definition, _)| row(definition.name, definition.about)).collect()
             }
         };
@@ -150,7 +153,7 @@ impl Session {
 }
 
 /// `SET transaction_isolation = ...` is SET TRANSACTION in another form.
-fn transaction_setting(name: &str, value: Option<&[String]>) -> Result<TransactionModes, Error> {
+fn setting_as_transaction_modes(name: &str, value: Option<&[String]>) -> Result<TransactionModes, Error> {
     use IsolationLevel as L;
     let text = value.and_then(|values| values.first()).map(|value| value.to_ascii_lowercase()).unwrap_or_default();
     let refuse = |message: String| Error::new(SqlState::INVALID_PARAMETER_VALUE, message);
@@ -159,7 +162,7 @@ fn transaction_setting(name: &str, value: Option<&[String]>) -> Result<Transacti
         let flag = if name == "transaction_read_only" { &mut modes.read_only } else { &mut modes.deferrable };
         let message = || refuse(format!("parameter \"{name}\" requires a Boolean value"));
         // DEFAULT is off.
-        *flag = Some(value.is_some() && boolean(&text).ok_or_else(message)?);
+        *flag = Some(value.is_some() && parse_boolean(&text).ok_or_else(message)?);
         return Ok(modes);
     }
     let levels = [L::Serializable, L::RepeatableRead, L::ReadCommitted, L::ReadUncommitted];
@@ -178,8 +181,8 @@ pub(super) fn show_columns(name: Option<&str>) -> Arc<[ColumnDesc]> {
     match name {
         Some(name) => {
             let known = names().find(|known| known.eq_ignore_ascii_case(name));
-            describe(&[column(known.unwrap_or(name))])
+            describe_columns(&[column(known.unwrap_or(name))])
         }
-        None => describe(&[column("name"), column("setting"), column("description")]),
+        None => describe_columns(&[column("name"), column("setting"), column("description")]),
     }
 }

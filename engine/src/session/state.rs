@@ -4,11 +4,11 @@ use super::activity::StatementMeasurement;
 use super::backends::Backend;
 use super::cursor::SqlCursor;
 use super::identity::SessionRoles;
-use super::login::too_many;
+use super::login::too_many_sessions_error;
 use super::statement::environment::EnvCache;
 use super::statement::named::NamedStatement;
-use super::statement::stamp::StampedPlans;
-use super::temporary::TemporarySchema;
+use super::statement::stamp::ValidatedPlanCache;
+use super::temporary::TemporarySchemaGuard;
 use super::transaction::block::TransactionBlock;
 use super::transaction::commit_trace::LastCommit;
 use super::{CancelHandle, Gateway, Notice, Row};
@@ -18,7 +18,9 @@ use quorate_exec::catalog::store;
 use quorate_exec::monitor::SessionActivity;
 use quorate_exec::settings::Settings;
 use quorate_exec::statistics::SessionStatistics;
-use quorate_exec::{PointRun, SessionLists, SessionMemory, SessionRoutines, SessionSequences, SessionState};
+use quorate_exec::{
+    CursorAndStatementLists, PointQueryRunner, SessionMemory, SessionRoutines, SessionSequences, SessionState,
+};
 use quorate_net::runtime::Instant;
 use quorate_planner::catalog::{CatalogView, DatabaseId, SearchPath};
 use quorate_storage::mutation::planted;
@@ -83,7 +85,7 @@ pub struct Session {
     pub(super) controls: super::statement::controls::ControlStatementCache,
     pub(crate) notices: Vec<Notice>,
     /// The cursors and statements as the running statement sees them, if it may look.
-    pub(super) lists: Option<Arc<SessionLists>>,
+    pub(super) lists: Option<Arc<CursorAndStatementLists>>,
     /// Cursors of DECLARE, and named portals.
     pub(super) cursors: BTreeMap<String, SqlCursor>,
     pub(crate) cancel: CancelHandle,
@@ -98,10 +100,10 @@ pub struct Session {
     pub(super) measure: StatementMeasurement,
     pub(super) memory: Arc<SessionMemory>,
     pub(crate) path: Arc<SearchPath>,
-    pub(super) temporary: Option<TemporarySchema>,
+    pub(super) temporary: Option<TemporarySchemaGuard>,
     pub(super) environment: EnvCache,
-    pub(super) stamped: StampedPlans,
-    pub(super) point: PointRun,
+    pub(super) stamped: ValidatedPlanCache,
+    pub(super) point: PointQueryRunner,
     /// The list of rows of an earlier result, with at most one empty row, for the next result to fill.
     pub(super) spare_rows: Vec<Row>,
     /// The settings that were last reported to the client.
@@ -136,11 +138,11 @@ impl Session {
         gateway.cluster.presets().into_iter().for_each(|(name, value)| settings.set_fixed(name, value));
         let path = SearchPath::new(DatabaseId::default(), Vec::new());
         let cancel = CancelHandle::default();
-        let memory = gateway.memory.session();
+        let memory = gateway.memory.new_session_account();
         cancel.signals().charge_to(memory.clone());
         settings.charge_to(memory.clone());
         let enters = params.process_id == 0;
-        let backend = enters.then(|| gateway.backends.enter(cancel.clone())).flatten();
+        let backend = enters.then(|| gateway.backends.register(cancel.clone())).flatten();
         let process_id = backend.as_ref().map_or(params.process_id, |backend| backend.process_id);
         let user: Arc<str> = params.user.into();
         Session {
@@ -151,7 +153,7 @@ impl Session {
                 gateway.client.clone(),
                 SessionActivity::new(gateway.monitor.clone()),
                 SessionStatistics::new(gateway.statistics.clone()),
-                quorate_exec::SessionNotes::new(gateway.vectors.clone()),
+                quorate_exec::SessionVectorNotes::new(gateway.vectors.clone()),
                 gateway.hub.clone(),
                 Box::<SessionRoutines>::default(),
             )),
@@ -177,8 +179,8 @@ impl Session {
             path: Arc::new(path),
             temporary: None,
             environment: EnvCache::default(),
-            stamped: StampedPlans::default(),
-            point: PointRun::default(),
+            stamped: ValidatedPlanCache::default(),
+            point: PointQueryRunner::default(),
             spare_rows: Vec::new(),
             told: None,
             last_commit: None,
@@ -195,14 +197,14 @@ impl Session {
     #[crate::boxed]
     pub async fn start(&mut self) -> Result<(), Error> {
         if self.process_id == 0 {
-            return Err(too_many());
+            return Err(too_many_sessions_error());
         }
         let unread = || {
-            self.gateway.read_catalog_later();
+            self.gateway.read_catalog_in_background();
             Err(Error::new(SqlState::RANGE_UNAVAILABLE, "the catalog cannot be read"))
         };
         let read = self.gateway.runtime.timeout(LOGIN_TIMEOUT, self.current_catalog()).await;
-        let mut view = read.unwrap_or_else(unread).map_err(|error| self.gateway.told(error))?;
+        let mut view = read.unwrap_or_else(unread).map_err(|error| self.gateway.client_facing_error(error))?;
         if view.databases().next().is_none() {
             store::bootstrap(&self.gateway.client).await?;
             view = self.current_catalog().await?;
@@ -225,13 +227,13 @@ impl Session {
         let database = view.database_named(&self.database).ok_or_else(|| {
             Error::new(SqlState::INVALID_CATALOG_NAME, format!("database \"{}\" does not exist", self.database))
         })?;
-        self.may_connect(&view, &role, database.id)?;
+        self.check_connect_privilege(&view, &role, database.id)?;
         self.database_id = database.id;
         if *self.database != *database.name {
             // The client's name was longer than names can be.
             self.database = database.name.as_str().into();
         }
-        self.cancel.belongs_to(database.id);
+        self.cancel.set_database(database.id);
         self.identity = SessionRoles::of(&role, &view, database.id);
         let version = self.gateway.client.version().reached().to_string();
         Arc::make_mut(&mut self.settings).set_fixed("cluster_version", version);
@@ -242,7 +244,7 @@ impl Session {
         let options = std::mem::take(&mut self.startup);
         self.apply_options(&view, options)?;
         self.settings_changed();
-        self.state.activity.enter(self.process_id, role.id.0, database.id.0, &self.state.keeper);
+        self.state.activity.register_session(self.process_id, role.id.0, database.id.0, &self.state.keeper);
         Ok(())
     }
 
@@ -254,11 +256,11 @@ impl Session {
     /// Rolls back any open transaction and releases everything. Dropping a session does the same a little later.
     #[crate::boxed]
     pub async fn end(&mut self) {
-        self.state.keeper.give_up_all();
-        self.abandon().await;
+        self.state.keeper.release_session_claims();
+        self.roll_back_if_open().await;
         quorate_exec::history::slots::drop_temporary(&self.state).await;
         self.prepared.clear();
-        self.state.channels.leave_all();
+        self.state.channels.unlisten_all();
         self.temporary = None;
         self.cursors.clear();
     }
@@ -273,18 +275,18 @@ impl Session {
     }
 
     /// Whether the last transaction block that ended was committed or prepared, rather than rolled back.
-    pub(crate) fn has_kept_block(&self) -> bool {
+    pub(crate) fn last_block_was_not_rolled_back(&self) -> bool {
         self.has_kept_block
     }
 
     /// Whether nothing at all is open, not even an implicit transaction or an advisory lock.
-    pub(crate) fn is_at_rest(&self) -> bool {
-        self.block.is_none() && self.state.keeper.names() == 0 && self.end_reason().is_none()
+    pub(crate) fn has_nothing_open(&self) -> bool {
+        self.block.is_none() && self.state.keeper.locked_name_count() == 0 && self.end_reason().is_none()
     }
 
     /// Whether anything was set for the session, by SET or `set_config`, or it has temporary objects or listens.
-    pub(crate) fn has_settings(&self) -> bool {
-        self.settings.are_set() || self.temporary.is_some() || self.state.channels.listens()
+    pub(crate) fn has_session_local_state(&self) -> bool {
+        self.settings.has_changed_settings() || self.temporary.is_some() || self.state.channels.is_listening()
     }
 
     /// Discards a cancel request that came while nothing ran.
@@ -343,7 +345,7 @@ impl Session {
             && self.job_attempt != Some(txn.attempt())
         {
             self.job_attempt = Some(txn.attempt());
-            txn.works_on(self.job.clone());
+            txn.set_job(self.job.clone());
         }
     }
 

@@ -35,14 +35,14 @@ impl TemporarySchemas {
 
 /// A session's hold on its temporary schema.
 #[derive(Debug)]
-pub(super) struct TemporarySchema {
+pub(super) struct TemporarySchemaGuard {
     schema: SchemaId,
     all: Arc<TemporarySchemas>,
     /// The serial number of the last transaction that used a relation in it.
     used_in: u64,
 }
 
-impl Drop for TemporarySchema {
+impl Drop for TemporarySchemaGuard {
     fn drop(&mut self) {
         self.all.held.lock().remove(&self.schema);
         self.all.released.notify_one();
@@ -51,19 +51,19 @@ impl Drop for TemporarySchema {
 
 impl Session {
     /// Switches the open transaction to the catalog that its DDL has made.
-    pub(crate) fn adopt(&mut self, change: &mut CatalogChange) {
+    pub(crate) fn adopt_catalog_change(&mut self, change: &mut CatalogChange) {
         if let (Some(block), Some(view)) = (&mut self.block, change.view.take()) {
-            block.change_view(view);
+            block.switch_to_ddl_catalog(view);
         }
         let Some(schema) = change.temporary else { return };
         let all = self.gateway.temporaries.clone();
         all.held.lock().insert(schema);
-        self.temporary = Some(TemporarySchema { schema, all, used_in: self.serial });
+        self.temporary = Some(TemporarySchemaGuard { schema, all, used_in: self.serial });
         self.path = Arc::new(SearchPath { temporary: Some(schema), ..self.path.as_ref().clone() });
     }
 
     /// Notes whether a plan uses a temporary relation.
-    pub(super) fn note_temporary(&mut self, plan: &Plan) {
+    pub(super) fn note_temporary_table_use(&mut self, plan: &Plan) {
         let Some(temporary) = &mut self.temporary else { return };
         let Some(view) = self.block.as_ref().and_then(|block| block.view.as_ref()) else { return };
         let is_temporary = |id| view.relation(id).is_some_and(|relation| relation.schema() == temporary.schema);
@@ -77,7 +77,7 @@ impl Session {
     }
 
     /// Refuses PREPARE TRANSACTION after a use of temporary tables: the transaction would outlive them.
-    pub(super) fn refuse_temporary(&self) -> Result<(), Error> {
+    pub(super) fn refuse_prepare_after_temp_use(&self) -> Result<(), Error> {
         if self.temporary.as_ref().is_none_or(|temporary| temporary.used_in != self.serial) {
             return Ok(());
         }
@@ -87,14 +87,14 @@ impl Session {
 
     /// Carries out ON COMMIT. If that fails, the transaction is rolled back.
     #[crate::boxed]
-    pub(super) async fn end_temporary_tables(&mut self, schema: SchemaId) -> Result<(), Error> {
+    pub(super) async fn run_on_commit_actions(&mut self, schema: SchemaId) -> Result<(), Error> {
         let writing = self.block.as_ref().filter(|block| block.txn.as_ref().is_some_and(|txn| txn.has_writes()));
-        if writing.and_then(|block| block.view.as_ref()?.ending_with_commit(schema).next()).is_none() {
+        if writing.and_then(|block| block.view.as_ref()?.tables_with_on_commit_action(schema).next()).is_none() {
             return Ok(());
         }
-        let ended = self.run_own(&Ddl::OnCommit { schema }).await;
+        let ended = self.run_internal_ddl(&Ddl::OnCommit { schema }).await;
         if ended.is_err() {
-            self.abandon().await;
+            self.roll_back_if_open().await;
         }
         ended
     }
@@ -104,11 +104,11 @@ impl Session {
     pub(super) async fn discard_temporary(&mut self, mode: ExecuteMode) -> Result<(), Error> {
         let Some(schema) = self.path.temporary else { return Ok(()) };
         let ddl = Ddl::DiscardTemporary { schema, whole: false };
-        if !self.shares_transaction(mode) {
-            return self.run_alone(&ddl).await;
+        if !self.transaction_outlives_statement(mode) {
+            return self.run_ddl_in_own_transaction(&ddl).await;
         }
         self.ensure_transaction().await?;
-        self.run_own(&ddl).await?;
+        self.run_internal_ddl(&ddl).await?;
         self.block.iter_mut().for_each(|block| block.statements += 1);
         Ok(())
     }
@@ -119,39 +119,39 @@ impl Session {
         // This session has no client, so it takes no process id.
         let mut session = Session::new(gateway, StartupParams { process_id: -1, ..StartupParams::default() });
         session.database_id = schema.database;
-        session.run_alone(&Ddl::DiscardTemporary { schema: schema.id, whole: true }).await
+        session.run_ddl_in_own_transaction(&Ddl::DiscardTemporary { schema: schema.id, whole: true }).await
     }
 
-    async fn run_alone(&mut self, ddl: &Ddl) -> Result<(), Error> {
+    async fn run_ddl_in_own_transaction(&mut self, ddl: &Ddl) -> Result<(), Error> {
         self.open_block(false, parser::TransactionModes { read_only: Some(false), ..Default::default() });
         let done = match self.ensure_transaction().await {
-            Ok(()) => self.run_own(ddl).await,
+            Ok(()) => self.run_internal_ddl(ddl).await,
             Err(error) => Err(error),
         };
         if done.is_ok() {
             return self.commit_block().await;
         }
-        self.abandon().await;
+        self.roll_back_if_open().await;
         done
     }
 
     /// A run that gives a context to work without a plan, in the open transaction. Any program will do.
-    pub(crate) fn bare_run(&mut self) -> Result<PlanRun, Error> {
+    pub(crate) fn empty_plan_run(&mut self) -> Result<PlanRun, Error> {
         let env = self.env(Vec::new())?;
         let (catalog, path, sql) = (&*env.facts.catalog, &*self.path, "SELECT");
         let context = BindContext { catalog, path, sql, parameters: &[], literals: false, actor: None };
-        let statement = parser::parse(sql)?.pop().unwrap_or_else(parser::Statement::nothing);
+        let statement = parser::parse(sql)?.pop().unwrap_or_else(parser::Statement::empty);
         let plan = compile::plan(&statement, context, optimizer::OptimizerOptions::default())?;
         Ok(PlanRun::new(Arc::new(Program::new(Arc::new(plan))?), env))
     }
 
     /// Runs internal DDL, which no statement has asked for, in the open transaction.
-    async fn run_own(&mut self, ddl: &Ddl) -> Result<(), Error> {
-        let mut run = self.bare_run()?;
+    async fn run_internal_ddl(&mut self, ddl: &Ddl) -> Result<(), Error> {
+        let mut run = self.empty_plan_run()?;
         let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
         let context = run.context(txn.ok_or_else(|| Error::internal("no transaction is open"))?, &self.gateway.client);
         let mut change = run_ddl(&mut DdlContext { context, in_block: true }, ddl).await?;
-        self.adopt(&mut change);
+        self.adopt_catalog_change(&mut change);
         Ok(())
     }
 }

@@ -1,9 +1,9 @@
 //! The changes that statements and a recovery make to the stored rows of a subscription.
 
-use super::source::{BEGIN_ANEW, SourceTable, unfit};
+use super::source::{RECREATE_SUBSCRIPTION_HINT, SourceTable, unusable_source_error};
 use crate::error::{Error, Result, SqlState};
 use crate::job;
-use quorate_exec::backup::records::{JobState, StoredJob, SubscriptionWork};
+use quorate_exec::backup::records::{JobState, StoredJob, SubscriptionJobParams};
 use quorate_exec::records;
 use quorate_exec::subscription::{
     SubscribedTable, Subscription, SubscriptionActivity, SubscriptionFailure, SubscriptionPosition,
@@ -50,12 +50,12 @@ impl SubscriptionEdit {
         }
         let Some(mut after) = self.after.clone() else { return Ok(()) };
         if Subscription::lock(txn, after.database, &after.name).await?.is_some() {
-            return Err(taken(&after.name));
+            return Err(duplicate_subscription_error(&after.name));
         }
         self.start.iter().for_each(|start| start.put(txn));
         if let Some(listing) = &self.listing {
             after.refreshed = listing.position;
-            refresh(txn, view, &after, listing).await?;
+            refresh_subscribed_tables(txn, view, &after, listing).await?;
         }
         after.job = None;
         if self.enabled {
@@ -81,20 +81,25 @@ fn job_of(subscription: &Subscription, view: &CatalogView, node: u64, now: u64) 
         database: view.database(*database).map(|database| database.name.clone()).unwrap_or_default(),
         statement: format!("CREATE SUBSCRIPTION {}", quote_ident(name)),
         created: now,
-        work: JobState::Subscription(SubscriptionWork { id: *id, database: database.0, name: name.clone() }),
+        work: JobState::Subscription(SubscriptionJobParams { id: *id, database: database.0, name: name.clone() }),
     }
 }
 
 /// Makes the members those of the listing. A table stays a member under any name, on either side.
-async fn refresh(txn: &mut Transaction, view: &CatalogView, of: &Subscription, listing: &TableListing) -> Result<()> {
+async fn refresh_subscribed_tables(
+    txn: &mut Transaction,
+    view: &CatalogView,
+    of: &Subscription,
+    listing: &TableListing,
+) -> Result<()> {
     let stays =
         |member: &SubscribedTable| listing.tables.contains_key(&member.remote) && view.table(member.table).is_some();
     let (kept, gone): (Vec<SubscribedTable>, Vec<SubscribedTable>) =
-        of.members(txn).await?.into_iter().partition(stays);
+        of.read_tables(txn).await?.into_iter().partition(stays);
     gone.iter().for_each(|member| member.remove(txn));
     let (known, mut used): (BTreeSet<u32>, BTreeSet<TableId>) = kept.iter().map(|it| (it.remote, it.table)).unzip();
     for published in listing.tables.values().filter(|published| !known.contains(&published.id)) {
-        let table = target_of(view, of.database, published)?;
+        let table = local_table_for(view, of.database, published)?;
         if !used.insert(table) {
             let SourceTable { schema, name, .. } = published;
             let message = format!("table \"{schema}.{name}\" already takes the changes of another table");
@@ -108,7 +113,7 @@ async fn refresh(txn: &mut Transaction, view: &CatalogView, of: &Subscription, l
 }
 
 /// The table that has the name of a published one.
-pub(super) fn target_of(view: &CatalogView, database: DatabaseId, published: &SourceTable) -> Result<TableId> {
+pub(super) fn local_table_for(view: &CatalogView, database: DatabaseId, published: &SourceTable) -> Result<TableId> {
     let SourceTable { schema, name, .. } = published;
     let no_schema = || Error::new(SqlState::INVALID_SCHEMA_NAME, format!("schema \"{schema}\" does not exist"));
     match view.relation_in(view.schema_named(database, schema).ok_or_else(no_schema)?, name) {
@@ -123,7 +128,7 @@ pub(super) fn target_of(view: &CatalogView, database: DatabaseId, published: &So
 }
 
 /// Disables the subscription of a job that is being cancelled.
-pub(crate) async fn forget_job(txn: &mut Transaction, job: &StoredJob) -> Result<()> {
+pub(crate) async fn disable_job_subscription(txn: &mut Transaction, job: &StoredJob) -> Result<()> {
     if let JobState::Subscription(work) = &job.work
         && let Some(subscription) = Subscription::lock(txn, DatabaseId(work.database), &work.name).await?
     {
@@ -134,16 +139,17 @@ pub(crate) async fn forget_job(txn: &mut Transaction, job: &StoredJob) -> Result
 
 /// Stops all subscriptions after a recovery that may have lost commits. Their slots need not show it: a position and the
 /// rows that were committed with it lie in different ranges, of which either may be the older one.
-pub(crate) async fn stop_after_loss(txn: &mut Transaction, now: u64) -> Result<()> {
-    let error = unfit("the cluster was recovered, and may have lost changes that were applied".to_owned());
-    let failure = SubscriptionFailure::new(&error.with_hint(BEGIN_ANEW), now);
-    for subscription in records::all::<Subscription>(txn).await? {
+pub(crate) async fn stop_all_after_data_loss(txn: &mut Transaction, now: u64) -> Result<()> {
+    let error =
+        unusable_source_error("the cluster was recovered, and may have lost changes that were applied".to_owned());
+    let failure = SubscriptionFailure::new(&error.with_hint(RECREATE_SUBSCRIPTION_HINT), now);
+    for subscription in records::read_all_records::<Subscription>(txn).await? {
         subscription.job.into_iter().for_each(|id| job::remove(txn, id));
         Subscription { job: None, failure: Some(failure.clone()), ..subscription }.put(txn);
     }
     Ok(())
 }
 
-pub(super) fn taken(name: &str) -> Error {
+pub(super) fn duplicate_subscription_error(name: &str) -> Error {
     Error::new(SqlState::DUPLICATE_OBJECT, format!("subscription \"{name}\" already exists"))
 }

@@ -4,7 +4,7 @@
 //! status, so the source waits for as long as a commit takes.
 
 use super::replay::{AppliedPrefix, StableDigest};
-use super::source::{answer, of_source, silent};
+use super::source::{await_source_reply, source_error, source_timeout_error};
 use super::worker::SOURCE_TIMEOUT;
 use crate::error::{Error, Result, SqlState};
 use crate::job::OwnedJob;
@@ -13,7 +13,9 @@ use parking_lot::Mutex;
 use quorate_exec::subscription::CommitFingerprint;
 use quorate_exec::{pg_to_wall, wall_to_pg};
 use quorate_pgclient::Client;
-use quorate_pgclient::replication::{Change, FromSender, Lsn, MalformedMessage, Message, Relation, StandbyStatus};
+use quorate_pgclient::replication::{
+    Change, Lsn, MalformedMessage, Message, Relation, StandbyStatus, WalSenderMessage,
+};
 use quorate_storage::mutation::planted;
 use smallvec::SmallVec;
 use std::collections::{BTreeMap, VecDeque};
@@ -24,8 +26,8 @@ use tokio::sync::Notify;
 
 /// The queue is full with so many events, or with messages of so many bytes. That also bounds a commit, unless one source
 /// transaction is larger.
-const MAX_EVENTS: usize = 5_000;
-const MAX_BYTES: usize = 4 << 20;
+const MAX_QUEUED_EVENTS: usize = 5_000;
+const MAX_QUEUED_BYTES: usize = 4 << 20;
 /// The pause between two reports to the source. Each asks for a keepalive, which brings the source's position.
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);
 
@@ -41,7 +43,7 @@ pub(super) enum StreamEvent {
 
 impl StreamEvent {
     /// The position that is reached with this event, if no transaction is open after it.
-    pub(super) fn end(&self) -> Option<Lsn> {
+    pub(super) fn end_lsn(&self) -> Option<Lsn> {
         match self {
             StreamEvent::Change { .. } => None,
             StreamEvent::Commit { end, .. } | StreamEvent::Idle(end) => Some(*end),
@@ -50,7 +52,7 @@ impl StreamEvent {
 }
 
 #[derive(Default)]
-struct Queue {
+struct StreamEventQueue {
     /// Each with the size of its message.
     events: VecDeque<(StreamEvent, usize)>,
     bytes: usize,
@@ -60,16 +62,16 @@ struct Queue {
     unstored: VecDeque<(Lsn, u64)>,
 }
 
-impl Queue {
+impl StreamEventQueue {
     fn is_full(&self) -> bool {
-        self.events.len() >= MAX_EVENTS || self.bytes >= MAX_BYTES
+        self.events.len() >= MAX_QUEUED_EVENTS || self.bytes >= MAX_QUEUED_BYTES
     }
 }
 
 /// The queue between the two sides.
 pub(super) struct StreamInbox {
     /// Held for one change.
-    queue: Mutex<Queue>,
+    queue: Mutex<StreamEventQueue>,
     /// Notified when there may be something to take.
     filled: Notify,
     /// Notified when events were taken, or a position was stored.
@@ -79,7 +81,7 @@ pub(super) struct StreamInbox {
 impl StreamInbox {
     pub(super) fn new(stored: Lsn) -> StreamInbox {
         StreamInbox {
-            queue: Mutex::new(Queue { stored, ..Queue::default() }),
+            queue: Mutex::new(StreamEventQueue { stored, ..StreamEventQueue::default() }),
             filled: Notify::new(),
             moved: Notify::new(),
         }
@@ -99,7 +101,7 @@ impl StreamInbox {
 
     fn try_take(&self, first: bool) -> Option<Vec<StreamEvent>> {
         let mut queue = self.queue.lock();
-        let is_end = |(event, _): &(StreamEvent, usize)| event.end().is_some();
+        let is_end = |(event, _): &(StreamEvent, usize)| event.end_lsn().is_some();
         let last = if first { queue.events.iter().position(is_end) } else { queue.events.iter().rposition(is_end) };
         let count = last.map(|last| last + 1).or(queue.is_full().then_some(queue.events.len()))?;
         let (events, sizes): (Vec<StreamEvent>, Vec<usize>) = queue.events.drain(..count).unzip();
@@ -121,7 +123,7 @@ impl StreamInbox {
         if matches!((&event, queue.events.back()), (StreamEvent::Idle(_), Some((StreamEvent::Idle(_), _)))) {
             queue.events.pop_back();
         }
-        let is_end = event.end().is_some();
+        let is_end = event.end_lsn().is_some();
         queue.events.push_back((event, bytes));
         queue.bytes += bytes;
         if is_end || queue.is_full() {
@@ -130,11 +132,11 @@ impl StreamInbox {
     }
 
     /// The age of the oldest commit that waits, in microseconds.
-    fn lag(&self, now: u64) -> u64 {
+    fn lag_micros(&self, now: u64) -> u64 {
         self.queue.lock().unstored.front().map_or(0, |(_, time)| now.saturating_sub(*time))
     }
 
-    fn state(&self) -> (bool, Lsn) {
+    fn fullness_and_stored_lsn(&self) -> (bool, Lsn) {
         let queue = self.queue.lock();
         (queue.is_full(), queue.stored)
     }
@@ -146,31 +148,31 @@ impl StreamInbox {
         replay: Option<AppliedPrefix>,
         job: &OwnedJob,
     ) -> Result<Infallible> {
-        let (runtime, mut decoder) = (&job.runtime, Decoder { replay, ..Decoder::default() });
+        let (runtime, mut decoder) = (&job.runtime, StreamEventDecoder { replay, ..StreamEventDecoder::default() });
         let (mut heard, mut due, mut told) = (runtime.now(), runtime.now(), Lsn(0));
         loop {
-            let ((is_full, stored), now) = (self.state(), runtime.now());
+            let ((is_full, stored), now) = (self.fullness_and_stored_lsn(), runtime.now());
             let stored = if decoder.replay.is_some() { Lsn(0) } else { stored };
-            let (wants_reply, lag) = (now >= due, self.lag(runtime.wall()));
-            job.show(|activity| activity.lag = Some(lag));
+            let (wants_reply, lag) = (now >= due, self.lag_micros(runtime.wall_clock_micros()));
+            job.update_subscription_activity(|activity| activity.lag = Some(lag));
             if wants_reply || stored != told || std::mem::take(&mut decoder.wants_reply) {
-                let (written, time) = (decoder.received.max(stored), wall_to_pg(runtime.wall()));
+                let (written, time) = (decoder.received.max(stored), wall_to_pg(runtime.wall_clock_micros()));
                 let mut status = Vec::new();
                 let flushed = if planted("subscription-confirms-unstored") { written } else { stored };
                 StandbyStatus { written, flushed, applied: stored, time, wants_reply }.encode(&mut status);
-                answer(runtime, Some(SOURCE_TIMEOUT), client.send(&status)).await?;
+                await_source_reply(runtime, Some(SOURCE_TIMEOUT), client.send(&status)).await?;
                 (told, due) = (stored, if wants_reply { now + REPORT_INTERVAL } else { due });
             }
             let data = tokio::select! {
                 biased;
-                data = client.receive(), if !is_full => Some(data.map_err(of_source)?.ok_or_else(ended)?),
+                data = client.receive(), if !is_full => Some(data.map_err(source_error)?.ok_or_else(stream_ended_error)?),
                 () = self.moved.notified() => None,
                 () = runtime.sleep_until(due) => None,
             };
             if data.is_some() || is_full {
                 heard = runtime.now();
             } else if runtime.now().saturating_duration_since(heard) >= SOURCE_TIMEOUT {
-                return Err(silent(SOURCE_TIMEOUT));
+                return Err(source_timeout_error(SOURCE_TIMEOUT));
             }
             let Some(mut data) = data else { continue };
             loop {
@@ -182,12 +184,15 @@ impl StreamInbox {
                     Some(event) => self.push(event, bytes),
                     None => {}
                 }
-                let Some(next) = (!self.state().0).then(|| client.receive_buffered()).flatten() else { break };
+                let Some(next) = (!self.fullness_and_stored_lsn().0).then(|| client.receive_buffered()).flatten()
+                else {
+                    break;
+                };
                 data = next;
             }
-            job.show(|activity| {
+            job.update_subscription_activity(|activity| {
                 activity.received = activity.received.max(decoder.received.0);
-                activity.last_message = Some((pg_to_wall(decoder.sent_at), runtime.wall()));
+                activity.last_message = Some((pg_to_wall(decoder.sent_at), runtime.wall_clock_micros()));
             });
         }
     }
@@ -195,7 +200,7 @@ impl StreamInbox {
 
 /// Turns messages into events, and checks their order.
 #[derive(Default)]
-struct Decoder {
+struct StreamEventDecoder {
     /// Set while the source repeats what is applied already. Those events are only checked.
     replay: Option<AppliedPrefix>,
     /// The position of the open transaction's commit.
@@ -212,15 +217,15 @@ struct Decoder {
     wants_reply: bool,
 }
 
-impl Decoder {
+impl StreamEventDecoder {
     fn read(&mut self, data: Bytes) -> Result<Option<StreamEvent>> {
-        let unreadable = |why: MalformedMessage| broken(&why.to_string());
-        let event = match FromSender::decode(data).map_err(unreadable)? {
-            FromSender::Keepalive { sent, time, wants_reply } => {
+        let unreadable = |why: MalformedMessage| stream_protocol_error(&why.to_string());
+        let event = match WalSenderMessage::decode(data).map_err(unreadable)? {
+            WalSenderMessage::Keepalive { sent, time, wants_reply } => {
                 (self.sent_at, self.wants_reply) = (time, self.wants_reply || wants_reply);
                 self.open.is_none().then_some(StreamEvent::Idle(sent.max(self.received)))
             }
-            FromSender::Data { time, body, .. } => {
+            WalSenderMessage::Data { time, body, .. } => {
                 self.sent_at = time;
                 let message = Message::decode(body.clone()).map_err(unreadable)?;
                 if matches!(message, Message::Change(_)) {
@@ -229,10 +234,11 @@ impl Decoder {
                 self.event_of(message)?
             }
         };
-        self.received = event.as_ref().and_then(StreamEvent::end).map_or(self.received, |end| end.max(self.received));
+        self.received =
+            event.as_ref().and_then(StreamEvent::end_lsn).map_or(self.received, |end| end.max(self.received));
         if let Some(replay) = &mut self.replay {
             self.begun.take_if(|(commit, _)| *commit < replay.until);
-            if !event.as_ref().map_or(Ok(false), |event| replay.ends_before(event))? {
+            if !event.as_ref().map_or(Ok(false), |event| replay.verify_until_past_replay(event))? {
                 return Ok(None);
             }
             self.replay = None;
@@ -253,23 +259,24 @@ impl Decoder {
             (Message::Change(change), Some(commit)) => {
                 let ids = change.relations();
                 let tables: Option<SmallVec<_>> = ids.iter().map(|id| self.tables.get(id).cloned()).collect();
-                let tables = tables.ok_or_else(|| broken("a change names a table that was not described"))?;
+                let tables =
+                    tables.ok_or_else(|| stream_protocol_error("a change names a table that was not described"))?;
                 return Ok(Some(StreamEvent::Change { commit, change, tables }));
             }
             (Message::Relation(relation), _) => drop(self.tables.insert(relation.id, Arc::new(relation))),
             (Message::Origin { .. } | Message::Type { .. } | Message::Logical { .. }, _) => {}
             (Message::Begin { .. } | Message::Commit { .. } | Message::Change(_), _) => {
-                return Err(broken("a message lies outside of its transaction"));
+                return Err(stream_protocol_error("a message lies outside of its transaction"));
             }
         }
         Ok(None)
     }
 }
 
-fn broken(why: &str) -> Error {
+fn stream_protocol_error(why: &str) -> Error {
     Error::new(SqlState::PROTOCOL_VIOLATION, format!("the stream of the source cannot be read: {why}"))
 }
 
-fn ended() -> Error {
+fn stream_ended_error() -> Error {
     Error::new(SqlState::CONNECTION_FAILURE, "the source has ended the stream")
 }

@@ -37,6 +37,6 @@ mod statement;
 mod stream;
 mod worker;
 
-pub(crate) use edit::{forget_job, stop_after_loss};
+pub(crate) use edit::{disable_job_subscription, stop_all_after_data_loss};
 pub use rehearsal::Rehearsal;
 pub(crate) use worker::run;

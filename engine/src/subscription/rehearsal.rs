@@ -41,16 +41,16 @@ impl Rehearsal {
         let session = &mut self.0;
         let copied = async {
             session.begin_serializable().await?;
-            let mut copy = session.begin_first_copy(TableId(table), columns).await?;
+            let mut copy = session.begin_initial_copy(TableId(table), columns).await?;
             session.copy_data(&mut copy, rows).await?;
-            session.copy_end(copy).await?;
+            session.finish_copy_in_block(copy).await?;
             match session.simple(query, sink).await? {
                 Some(_) => Err(Error::new(SqlState::PROTOCOL_VIOLATION, "the query of a rehearsal asks for data")),
                 None => Ok(()),
             }
         };
         let outcome = copied.await;
-        self.0.abandon().await;
+        self.0.roll_back_if_open().await;
         outcome
     }
 }

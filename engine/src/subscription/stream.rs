@@ -4,9 +4,9 @@
 //! cannot be applied, they are applied one by one: the subscription then stops right before the one that needs a repair.
 
 use super::inbox::{StreamEvent, StreamInbox};
-use super::replay::{AppliedPrefix, trail_of};
-use super::source::PartialKey;
-use super::worker::{SubscriptionWorker, may_pass};
+use super::replay::{AppliedPrefix, applied_tail_of};
+use super::source::PartialReplicaIdentity;
+use super::worker::{SubscriptionWorker, is_transient};
 use crate::error::{Error, Result, SqlState};
 use crate::session::{ChangeApplier, StreamedChange};
 use quorate_exec::subscription::SubscriptionPosition;
@@ -22,22 +22,27 @@ use std::time::Duration;
 
 /// The least pause between two commits that only move the position. If the source is this cluster, each of them moves the
 /// source's position too.
-const IDLE_PAUSE: Duration = Duration::from_millis(500);
+const MIN_IDLE_COMMIT_INTERVAL: Duration = Duration::from_millis(500);
 /// Attempts at a commit that meets conflicts, and the pauses between them.
 const MAX_ATTEMPTS: u32 = 10;
-const PAUSES: Backoff = Backoff::new(Duration::from_millis(5), Duration::from_secs(1));
+const COMMIT_RETRY_BACKOFF: Backoff = Backoff::new(Duration::from_millis(5), Duration::from_secs(1));
 
 impl SubscriptionWorker<'_> {
     /// Follows the stream until something fails.
-    pub(super) async fn follow(
+    pub(super) async fn apply_stream(
         &mut self,
         client: Client,
         replay: Option<AppliedPrefix>,
-        keys: BTreeMap<u32, PartialKey>,
+        keys: BTreeMap<u32, PartialReplicaIdentity>,
     ) -> Result<Infallible> {
         let (inbox, job) = (StreamInbox::new(Lsn(self.position.applied)), self.job);
-        let mut stream =
-            Stream { worker: self, inbox: &inbox, applier: ChangeApplier::default(), described: BTreeMap::new(), keys };
+        let mut stream = StreamApplier {
+            worker: self,
+            inbox: &inbox,
+            applier: ChangeApplier::default(),
+            described: BTreeMap::new(),
+            keys,
+        };
         tokio::select! {
             biased;
             failed = inbox.receive(client, replay, job) => failed,
@@ -46,17 +51,17 @@ impl SubscriptionWorker<'_> {
     }
 }
 
-struct Stream<'s, 'j> {
+struct StreamApplier<'s, 'j> {
     worker: &'s mut SubscriptionWorker<'j>,
     inbox: &'s StreamInbox,
     applier: ChangeApplier,
     /// The description of each table that the applier has.
     described: BTreeMap<u32, Arc<Relation>>,
     /// The keys that the source did not send whole when the stream began, by the OIDs of their tables.
-    keys: BTreeMap<u32, PartialKey>,
+    keys: BTreeMap<u32, PartialReplicaIdentity>,
 }
 
-impl Stream<'_, '_> {
+impl StreamApplier<'_, '_> {
     async fn run(&mut self) -> Result<Infallible> {
         let (runtime, inbox) = (self.worker.job.runtime.clone(), self.inbox);
         let (mut idle_at, mut due, newest) = (Lsn(0), runtime.now(), self.worker.newest);
@@ -64,7 +69,7 @@ impl Stream<'_, '_> {
             let is_behind = idle_at.0 > self.worker.position.applied;
             if is_behind && runtime.now() >= due {
                 self.commit_retrying(&[StreamEvent::Idle(idle_at)]).await?;
-                due = runtime.now() + IDLE_PAUSE;
+                due = runtime.now() + MIN_IDLE_COMMIT_INTERVAL;
                 continue;
             }
             let events = tokio::select! {
@@ -77,20 +82,22 @@ impl Stream<'_, '_> {
                     idle_at = *position;
                     // An earlier error may lie in the very next commit, unless the source has none.
                     if idle_at >= newest {
-                        self.worker.made_progress();
+                        self.worker.record_progress();
                     }
                 }
-                [.., last] if last.end().is_some() => self.commit_whole(&events).await?,
-                _ => self.commit_large(events).await?,
+                [.., last] if last.end_lsn().is_some() => self.commit_complete_transactions(&events).await?,
+                _ => self.commit_large_transaction(events).await?,
             }
         }
     }
 
-    async fn commit_whole(&mut self, events: &[StreamEvent]) -> Result<()> {
+    async fn commit_complete_transactions(&mut self, events: &[StreamEvent]) -> Result<()> {
         match self.commit_retrying(events).await {
-            Err(error) if !may_pass(&error) => {
-                for transaction in events.split_inclusive(|event| event.end().is_some()) {
-                    self.commit_retrying(transaction).await.map_err(|error| located(error, commit_of(transaction)))?;
+            Err(error) if !is_transient(&error) => {
+                for transaction in events.split_inclusive(|event| event.end_lsn().is_some()) {
+                    self.commit_retrying(transaction)
+                        .await
+                        .map_err(|error| with_commit_position(error, first_commit_lsn(transaction)))?;
                 }
                 Ok(())
             }
@@ -99,7 +106,7 @@ impl Stream<'_, '_> {
     }
 
     async fn commit_retrying(&mut self, events: &[StreamEvent]) -> Result<()> {
-        let (mut pauses, mut attempt) = (PAUSES, 0);
+        let (mut pauses, mut attempt) = (COMMIT_RETRY_BACKOFF, 0);
         loop {
             attempt += 1;
             let committed = async {
@@ -108,7 +115,7 @@ impl Stream<'_, '_> {
                 self.commit(events, changes).await
             };
             let Err(error) = committed.await else { return Ok(()) };
-            self.worker.session.abandon().await;
+            self.worker.session.roll_back_if_open().await;
             let is_refused = error.is_retryable() || error.is_ambiguous() && planted("subscription-retries-unknown");
             if !is_refused || error.is(SqlState::ADMIN_SHUTDOWN) || attempt == MAX_ATTEMPTS {
                 return Err(error);
@@ -118,13 +125,13 @@ impl Stream<'_, '_> {
     }
 
     /// Applies a transaction that does not fit into the queue. After a conflict, the source has to send it again.
-    async fn commit_large(&mut self, mut piece: Vec<StreamEvent>) -> Result<()> {
-        let (commit, mut changes) = (commit_of(&piece), 0);
+    async fn commit_large_transaction(&mut self, mut piece: Vec<StreamEvent>) -> Result<()> {
+        let (commit, mut changes) = (first_commit_lsn(&piece), 0);
         let committed = async {
             let view = self.worker.begin().await?;
             loop {
                 changes += self.apply(&piece, &view).await?;
-                if piece.last().and_then(StreamEvent::end).is_some() {
+                if piece.last().and_then(StreamEvent::end_lsn).is_some() {
                     return self.commit(&piece, changes).await;
                 }
                 // The heartbeat shares this task, and neither side need ever wait.
@@ -132,7 +139,7 @@ impl Stream<'_, '_> {
                 piece = self.inbox.take(true).await;
             }
         };
-        committed.await.map_err(|error| located(error, commit))
+        committed.await.map_err(|error| with_commit_position(error, commit))
     }
 
     /// Passes the changes that are wanted to the applier, and returns their number.
@@ -142,7 +149,7 @@ impl Stream<'_, '_> {
             let StreamEvent::Change { commit, change, tables } = event else { continue };
             let (mut change, mut is_wanted) = (change.clone(), false);
             for relation in tables {
-                let Some(table) = self.target(relation, *commit, view)? else {
+                let Some(table) = self.target_table(relation, *commit, view)? else {
                     if let Change::Truncate { relations, .. } = &mut change {
                         relations.retain(|id| *id != relation.id);
                     }
@@ -151,8 +158,9 @@ impl Stream<'_, '_> {
                 is_wanted = true;
                 if !self.described.get(&relation.id).is_some_and(|known| Arc::ptr_eq(known, relation)) {
                     self.flush(&mut pending).await?;
-                    let unsent = self.keys.get(&relation.id).map(|key| key.lacking_in(relation)).unwrap_or_default();
-                    self.applier.describe(Relation::clone(relation), unsent, table);
+                    let unsent =
+                        self.keys.get(&relation.id).map(|key| key.missing_columns(relation)).unwrap_or_default();
+                    self.applier.register_relation(Relation::clone(relation), unsent, table);
                     self.described.insert(relation.id, relation.clone());
                 }
             }
@@ -173,7 +181,7 @@ impl Stream<'_, '_> {
     }
 
     /// The table that takes a change of this commit; `None` if the change is there already, or is not wanted.
-    fn target(&self, relation: &Relation, commit: Lsn, view: &CatalogView) -> Result<Option<TableId>> {
+    fn target_table(&self, relation: &Relation, commit: Lsn, view: &CatalogView) -> Result<Option<TableId>> {
         let SubscriptionWorker { subscription, position, members, .. } = &*self.worker;
         if commit.0 < position.applied || subscription.skip == Some(commit.0) {
             return Ok(None);
@@ -203,9 +211,9 @@ impl Stream<'_, '_> {
     /// Commits at the end of the last event.
     async fn commit(&mut self, events: &[StreamEvent], changes: u64) -> Result<()> {
         let worker = &mut *self.worker;
-        let applied = events.last().and_then(StreamEvent::end).unwrap_or_default().0.max(worker.position.applied);
+        let applied = events.last().and_then(StreamEvent::end_lsn).unwrap_or_default().0.max(worker.position.applied);
         let (skip, moves) = (worker.subscription.skip, applied > worker.position.applied);
-        let mut trail = trail_of(&worker.position, &worker.subscription);
+        let mut trail = applied_tail_of(&worker.position, &worker.subscription);
         for event in events {
             if let StreamEvent::Commit { commit, fingerprint, .. } = event {
                 (trail.from, trail.commit) = (commit.0, Some(*fingerprint));
@@ -219,23 +227,23 @@ impl Stream<'_, '_> {
             let outcome = if was_found { "a transaction was skipped" } else { "no transaction to skip commits there" };
             tracing::warn!(subscription = worker.subscription.name, position = %skip, "{outcome}");
         }
-        worker.job.report(|heartbeat| heartbeat.rows_written += changes);
+        worker.job.update_progress(|heartbeat| heartbeat.rows_written += changes);
         if moves {
-            worker.made_progress();
+            worker.record_progress();
         }
         Ok(())
     }
 }
 
 /// The position of the commit to which the first event belongs.
-fn commit_of(events: &[StreamEvent]) -> Option<Lsn> {
+fn first_commit_lsn(events: &[StreamEvent]) -> Option<Lsn> {
     match events.first()? {
         StreamEvent::Change { commit, .. } | StreamEvent::Commit { commit, .. } => Some(*commit),
         StreamEvent::Idle(_) => None,
     }
 }
 
-fn located(error: Error, commit: Option<Lsn>) -> Error {
+fn with_commit_position(error: Error, commit: Option<Lsn>) -> Error {
     match commit {
         Some(commit) => error.with_context(format!("source transaction finished at {commit}")),
         None => error,

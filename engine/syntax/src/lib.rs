@@ -25,29 +25,29 @@ pub mod plpgsql;
 mod statement;
 mod words;
 
-pub use adapter::conflict::conflict_key;
+pub use adapter::conflict::unpack_conflict_key;
 pub use adapter::dialect::prefix_operator_name;
 pub use adapter::elements::LikeClause;
 pub use adapter::extent::ExpressionTexts;
-pub use adapter::marks::{ClauseMark, SampledTable};
+pub use adapter::marks::{ClausePlaceholder, SampledTable};
 pub use adapter::rows::{BulkRows, RowConstant};
-pub use adapter::spellings::{MAX_ROWS_FROM, ROWS_FROM, TARGET, WEAK};
-pub use adapter::table::{DeleteSets, KeyOptions};
-pub use adapter::targets::parse_steps;
-pub use front::room_of;
+pub use adapter::spellings::{ASSIGNMENT_TARGET_MARKER, MAX_ROWS_FROM_FUNCTIONS, ROWS_FROM_MARKER, WEAK_LOCK_MARKER};
+pub use adapter::table::{KeyStorageOptions, OnDeleteSetColumns};
+pub use adapter::targets::parse_indirection;
 pub use front::script::Script;
-pub use front::{no_parameter, parse, parse_expr};
-pub use lex::depth::max_room;
+pub use front::stack_allowance_for;
+pub use front::{parse, parse_expr, unbound_parameter_error};
+pub use lex::depth::max_stack_allowance;
 pub use lex::fingerprint::{Fingerprint, Literal, LiteralKind, fingerprint};
 pub use lex::lexer::{Lexeme, Lexer, RareToken, Token as LexemeKind};
-pub use lex::long_names::cut_long_names;
-pub use lex::outline::{Outline, PieceKind};
-pub use lex::place::{SourceText, bytes_of};
-pub use lex::shape::shape;
+pub use lex::long_names::truncate_long_names;
+pub use lex::outline::{OutlineTokenKind, TokenOutline};
+pub use lex::place::{SourceText, byte_range_of};
+pub use lex::shape::statement_shape;
 pub use statement::access::{
-    AccessStatement, GrantClauses, GrantedItems, GrantedOn, MembershipOptions, RoleOption, RoleSpec, SettingChange,
+    AccessStatement, GrantClauses, GrantTarget, GrantedItems, MembershipOptions, RoleOption, RoleSpec, SettingChange,
 };
-pub use statement::ddl::absent::{AbsentObject, DropAbsent};
+pub use statement::ddl::absent::{DropUnsupportedKind, UnsupportedDropTarget};
 pub use statement::ddl::aggregate::{AggregateOptions, CreateAggregate};
 pub use statement::ddl::collation::CollationStatement;
 pub use statement::ddl::definition::{CommentTarget, DdlStatement, ObjectChange, TableAction};
@@ -68,5 +68,5 @@ pub use statement::ddl::view::{CreateView, RefreshView, ViewOptions};
 pub use statement::maintenance;
 pub use statement::{
     AsOf, CopyFormat, CopySource, CopyStatement, DiscardTarget, ExplainFormat, ExplainOptions, FetchDirection,
-    IsolationLevel, Statement, StatementKind, TableLock, TransactionModes,
+    IsolationLevel, Statement, StatementKind, TableLockMode, TransactionModes,
 };

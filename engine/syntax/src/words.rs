@@ -1,9 +1,9 @@
 //! The keyword that a misspelt word was meant to be.
 
-use quorate_types::identifier::{closest, is_reserved_word};
+use quorate_types::identifier::{closest_name, is_reserved_word};
 
 /// Words that begin a statement.
-const STATEMENTS: &[&str] = &[
+const STATEMENT_KEYWORDS: &[&str] = &[
     "abort",
     "alter",
     "analyze",
@@ -45,7 +45,7 @@ const STATEMENTS: &[&str] = &[
 ];
 
 /// Words that begin a clause.
-const CLAUSES: &[&str] = &[
+const CLAUSE_KEYWORDS: &[&str] = &[
     "between",
     "cascade",
     "conflict",
@@ -81,13 +81,16 @@ const CLAUSES: &[&str] = &[
 ];
 
 /// The keyword, in capitals, that an unexpected word was probably meant to be.
-pub(crate) fn meant(word: &str, begins_statement: bool) -> Option<String> {
+pub(crate) fn suggest_keyword(word: &str, begins_statement: bool) -> Option<String> {
     let word = word.to_lowercase();
-    if STATEMENTS.contains(&word.as_str()) || CLAUSES.contains(&word.as_str()) || is_reserved_word(&word) {
+    if STATEMENT_KEYWORDS.contains(&word.as_str())
+        || CLAUSE_KEYWORDS.contains(&word.as_str())
+        || is_reserved_word(&word)
+    {
         return None;
     }
-    let known = if begins_statement { STATEMENTS } else { CLAUSES };
-    closest(&word, known.iter().copied()).map(str::to_uppercase)
+    let known = if begins_statement { STATEMENT_KEYWORDS } else { CLAUSE_KEYWORDS };
+    closest_name(&word, known.iter().copied()).map(str::to_uppercase)
 }
 
 #[cfg(test)]
@@ -96,8 +99,8 @@ mod tests {
 
     #[test]
     fn slips_are_found() {
-        assert_eq!(meant("selct", true).as_deref(), Some("SELECT"));
-        assert_eq!(meant("FORM", false).as_deref(), Some("FROM"));
-        assert_eq!(meant("select", true), None);
+        assert_eq!(suggest_keyword("selct", true).as_deref(), Some("SELECT"));
+        assert_eq!(suggest_keyword("FORM", false).as_deref(), Some("FROM"));
+        assert_eq!(suggest_keyword("select", true), None);
     }
 }

@@ -79,19 +79,19 @@ pub fn eval(op: ArithOp, a: &Value, b: &Value, ctx: &TypeContext) -> Result<Valu
     match (a, b) {
         (Value::Int4(a), Value::Int4(b)) => int4(op, *a, *b),
         (Value::Int8(a), Value::Int8(b)) => int8(op, *a, *b),
-        (Value::Numeric(a), Value::Numeric(b)) => numeric(op, a, b),
-        (Value::Float8(a), Value::Float8(b)) => float8(op, *a, *b),
-        _ => eval_mixed(op, a, b, ctx),
+        (Value::Numeric(a), Value::Numeric(b)) => eval_numeric(op, a, b),
+        (Value::Float8(a), Value::Float8(b)) => eval_float8(op, *a, *b),
+        _ => eval_mixed_types(op, a, b, ctx),
     }
 }
 
-fn eval_mixed(op: ArithOp, a: &Value, b: &Value, ctx: &TypeContext) -> Result<Value> {
+fn eval_mixed_types(op: ArithOp, a: &Value, b: &Value, ctx: &TypeContext) -> Result<Value> {
     match (a, b) {
         (Value::Null, _) | (_, Value::Null) => Ok(Value::Null),
         (Value::Int2(a), Value::Int2(b)) => int2(op, *a, *b),
-        (Value::Float4(a), Value::Float4(b)) => float4(op, *a, *b),
+        (Value::Float4(a), Value::Float4(b)) => eval_float4(op, *a, *b),
         _ => match (number_rank(a), number_rank(b)) {
-            (Some(a_rank), Some(b_rank)) => meet(op, a, b, a_rank.max(b_rank)),
+            (Some(a_rank), Some(b_rank)) => eval_widened(op, a, b, a_rank.max(b_rank)),
             _ => dates::eval(op, a, b, ctx),
         },
     }
@@ -109,12 +109,12 @@ fn number_rank(value: &Value) -> Option<u8> {
     })
 }
 
-fn meet(op: ArithOp, a: &Value, b: &Value, rank: u8) -> Result<Value> {
+fn eval_widened(op: ArithOp, a: &Value, b: &Value, rank: u8) -> Result<Value> {
     let (Some(x), Some(y)) = (a.as_i64(), b.as_i64()) else {
         if rank == 4 {
-            return float8(op, a.as_f64().unwrap_or(f64::NAN), b.as_f64().unwrap_or(f64::NAN));
+            return eval_float8(op, a.as_f64().unwrap_or(f64::NAN), b.as_f64().unwrap_or(f64::NAN));
         }
-        return numeric(op, &to_numeric(a), &to_numeric(b));
+        return eval_numeric(op, &to_numeric(a), &to_numeric(b));
     };
     // Both came from integers no wider than the rank, so that the narrowing is exact.
     if rank == 1 { int4(op, x as i32, y as i32) } else { int8(op, x, y) }
@@ -139,7 +139,7 @@ macro_rules! integers {
                 ArithOp::Div => a.checked_div(b),
                 ArithOp::Rem => Some(a.wrapping_rem(b)),
             };
-            result.map(Value::$variant).ok_or_else(|| out_of_range($type_name))
+            result.map(Value::$variant).ok_or_else(|| out_of_range_error($type_name))
         }
     };
 }
@@ -148,7 +148,7 @@ integers!(int2 i16, Int2, "smallint");
 integers!(int4 i32, Int4, "integer");
 integers!(int8 i64, Int8, "bigint");
 
-fn numeric(op: ArithOp, a: &Numeric, b: &Numeric) -> Result<Value> {
+fn eval_numeric(op: ArithOp, a: &Numeric, b: &Numeric) -> Result<Value> {
     let result = match op {
         ArithOp::Add => a.add(b),
         ArithOp::Sub => a.sub(b),
@@ -159,20 +159,20 @@ fn numeric(op: ArithOp, a: &Numeric, b: &Numeric) -> Result<Value> {
     result.map(Value::Numeric)
 }
 
-fn float8(op: ArithOp, a: f64, b: f64) -> Result<Value> {
-    let result = float(op, a, b)?;
-    check_float(op, result.is_infinite(), result == 0.0, a, b)?;
+fn eval_float8(op: ArithOp, a: f64, b: f64) -> Result<Value> {
+    let result = apply_float_op(op, a, b)?;
+    check_float_range(op, result.is_infinite(), result == 0.0, a, b)?;
     Ok(Value::Float8(result))
 }
 
-fn float4(op: ArithOp, a: f32, b: f32) -> Result<Value> {
+fn eval_float4(op: ArithOp, a: f32, b: f32) -> Result<Value> {
     let (wide_a, wide_b) = (f64::from(a), f64::from(b));
-    let result = float(op, wide_a, wide_b)? as f32;
-    check_float(op, result.is_infinite(), result == 0.0, wide_a, wide_b)?;
+    let result = apply_float_op(op, wide_a, wide_b)? as f32;
+    check_float_range(op, result.is_infinite(), result == 0.0, wide_a, wide_b)?;
     Ok(Value::Float4(result))
 }
 
-fn float(op: ArithOp, a: f64, b: f64) -> Result<f64> {
+fn apply_float_op(op: ArithOp, a: f64, b: f64) -> Result<f64> {
     Ok(match op {
         ArithOp::Add => a + b,
         ArithOp::Sub => a - b,
@@ -186,7 +186,7 @@ fn float(op: ArithOp, a: f64, b: f64) -> Result<f64> {
 }
 
 /// An infinity from finite operands, or a zero from a product or quotient without one, left the range.
-fn check_float(op: ArithOp, infinite: bool, zero: bool, a: f64, b: f64) -> Result<()> {
+fn check_float_range(op: ArithOp, infinite: bool, zero: bool, a: f64, b: f64) -> Result<()> {
     if infinite && !a.is_infinite() && !b.is_infinite() {
         return Err(Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, "value out of range: overflow"));
     }
@@ -201,9 +201,9 @@ fn check_float(op: ArithOp, infinite: bool, zero: bool, a: f64, b: f64) -> Resul
 pub fn neg(a: &Value) -> Result<Value> {
     Ok(match a {
         Value::Null => Value::Null,
-        Value::Int2(value) => Value::Int2(value.checked_neg().ok_or_else(|| out_of_range("smallint"))?),
-        Value::Int4(value) => Value::Int4(value.checked_neg().ok_or_else(|| out_of_range("integer"))?),
-        Value::Int8(value) => Value::Int8(value.checked_neg().ok_or_else(|| out_of_range("bigint"))?),
+        Value::Int2(value) => Value::Int2(value.checked_neg().ok_or_else(|| out_of_range_error("smallint"))?),
+        Value::Int4(value) => Value::Int4(value.checked_neg().ok_or_else(|| out_of_range_error("integer"))?),
+        Value::Int8(value) => Value::Int8(value.checked_neg().ok_or_else(|| out_of_range_error("bigint"))?),
         Value::Float4(value) => Value::Float4(-value),
         Value::Float8(value) => Value::Float8(-value),
         Value::Numeric(value) => Value::Numeric(value.neg()),
@@ -240,6 +240,6 @@ pub(super) fn division_by_zero() -> Error {
     Error::new(SqlState::DIVISION_BY_ZERO, "division by zero")
 }
 
-fn out_of_range(name: &str) -> Error {
+fn out_of_range_error(name: &str) -> Error {
     Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, format!("{name} out of range"))
 }

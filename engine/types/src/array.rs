@@ -1,7 +1,7 @@
 //! Arrays: values of one type in up to six dimensions, and their text form `{1,NULL,"a b"}`.
 
 use super::{AsType, Text, Type, TypeContext, Value, stable};
-use crate::budget::{ListBuilder, ValueBudget, weight};
+use crate::budget::{ListBuilder, ValueBudget, charged_bytes};
 use crate::error::{Error, Result, SqlState};
 use crate::interrupt;
 
@@ -49,7 +49,7 @@ impl Array {
         let mut shape: Option<&[Dimension]> = None;
         let (mut values, mut budget) = (Vec::new(), ValueBudget::default());
         for row in rows {
-            budget.grow(weight(row)?)?;
+            budget.grow(charged_bytes(row)?)?;
             let (dimensions, elements): (&[Dimension], &[Value]) = match row {
                 Value::Array(array) => (&array.dimensions, &array.values),
                 _ => (&[], &[]),
@@ -145,7 +145,7 @@ impl Array {
     }
 
     /// Like [`Array::map`], for values that are not kept and so not charged.
-    pub(crate) fn with_values(&self, element: impl Into<stable::Type>, change: impl FnMut(&Value) -> Value) -> Array {
+    pub(crate) fn map_uncharged(&self, element: impl Into<stable::Type>, change: impl FnMut(&Value) -> Value) -> Array {
         Array {
             element: element.into(),
             dimensions: self.dimensions.clone(),
@@ -155,11 +155,11 @@ impl Array {
 
     /// Appends the text form.
     pub fn write(&self, ctx: &TypeContext, out: &mut String) {
-        self.write_as(&self.element.as_type(), ctx, out);
+        self.write_text_as(&self.element.as_type(), ctx, out);
     }
 
     /// Appends the text form, with elements of type `element`.
-    pub(crate) fn write_as(&self, element: &Type, ctx: &TypeContext, out: &mut String) {
+    pub(crate) fn write_text_as(&self, element: &Type, ctx: &TypeContext, out: &mut String) {
         if self.values.is_empty() {
             return out.push_str("{}");
         }
@@ -186,7 +186,7 @@ impl Array {
         out.push('{');
         let stride = values.len() / (first.length as usize).max(1);
         for (at, part) in values.chunks(stride.max(1)).enumerate() {
-            if interrupt::stopped(4) {
+            if interrupt::should_stop(4) {
                 return;
             }
             if at > 0 {
@@ -208,7 +208,7 @@ impl Array {
         }
         let plain = out.split_off(start);
         out.push('"');
-        for character in plain.chars().take_while(|_| !interrupt::stopped(1)) {
+        for character in plain.chars().take_while(|_| !interrupt::should_stop(1)) {
             if matches!(character, '"' | '\\') {
                 out.push('\\');
             }
@@ -221,23 +221,24 @@ impl Array {
     pub fn parse(text: &str, element: &impl AsType, ctx: &TypeContext) -> Result<Array> {
         let element = &*element.as_type();
         let (lowers, body) = parse_bounds(text)?;
-        let mut reader = Reader { text, rest: body, element, ctx, values: ListBuilder::default(), lengths: Vec::new() };
-        reader.braces(0)?;
+        let mut reader =
+            ArrayLiteralParser { text, rest: body, element, ctx, values: ListBuilder::default(), lengths: Vec::new() };
+        reader.parse_braces(0)?;
         if !reader.rest.trim_matches(is_blank).is_empty() {
-            return Err(malformed(text, "Junk after closing right brace."));
+            return Err(malformed_literal_error(text, "Junk after closing right brace."));
         }
         if reader.values.values().is_empty() {
             return Ok(Array::new(element.clone(), Vec::new()));
         }
         if !lowers.is_empty() && lowers.len() != reader.lengths.len() {
-            return Err(malformed(text, "Specified array dimensions do not match array contents."));
+            return Err(malformed_literal_error(text, "Specified array dimensions do not match array contents."));
         }
         let lower = |at: usize| lowers.get(at).map_or(1, |(lower, _)| *lower);
         let dimensions = reader.lengths.iter().enumerate();
         let dimensions: Vec<_> =
             dimensions.map(|(at, length)| Dimension { length: *length, lower: lower(at) }).collect();
         if lowers.iter().zip(&dimensions).any(|((_, length), dimension)| *length != dimension.length) {
-            return Err(malformed(text, "Specified array dimensions do not match array contents."));
+            return Err(malformed_literal_error(text, "Specified array dimensions do not match array contents."));
         }
         Array::with_dimensions(element.clone(), dimensions, reader.values.into_values())
     }
@@ -259,11 +260,12 @@ fn parse_bounds(text: &str) -> Result<(Vec<(i32, u32)>, &str)> {
     let mut rest = text.trim_start_matches(is_blank);
     let mut bounds = Vec::new();
     while let Some(after) = rest.strip_prefix('[') {
-        let missing = || malformed(text, "Missing \"]\" in array dimensions.");
+        let missing = || malformed_literal_error(text, "Missing \"]\" in array dimensions.");
         let (inside, after) = after.split_once(']').ok_or_else(missing)?;
         let (lower, upper) = inside.split_once(':').unwrap_or(("1", inside));
         let number = |part: &str| {
-            let explicit = || malformed(text, "\"[\" must introduce explicitly-specified array dimensions.");
+            let explicit =
+                || malformed_literal_error(text, "\"[\" must introduce explicitly-specified array dimensions.");
             part.trim().parse::<i32>().map_err(|_| explicit())
         };
         let (lower, upper) = (number(lower)?, number(upper)?);
@@ -278,12 +280,14 @@ fn parse_bounds(text: &str) -> Result<(Vec<(i32, u32)>, &str)> {
         rest = after.trim_start_matches(is_blank);
     }
     if !bounds.is_empty() {
-        rest = rest.strip_prefix('=').ok_or_else(|| malformed(text, "Missing \"=\" after array dimensions."))?;
+        rest = rest
+            .strip_prefix('=')
+            .ok_or_else(|| malformed_literal_error(text, "Missing \"=\" after array dimensions."))?;
     }
     Ok((bounds, rest.trim_start_matches(is_blank)))
 }
 
-struct Reader<'a> {
+struct ArrayLiteralParser<'a> {
     text: &'a str,
     rest: &'a str,
     element: &'a Type,
@@ -292,12 +296,13 @@ struct Reader<'a> {
     lengths: Vec<u32>,
 }
 
-impl Reader<'_> {
+impl ArrayLiteralParser<'_> {
     /// Reads `{...}` at nesting `depth`.
-    fn braces(&mut self, depth: usize) -> Result<()> {
+    fn parse_braces(&mut self, depth: usize) -> Result<()> {
         let opened = self.rest.strip_prefix('{');
-        self.rest = opened
-            .ok_or_else(|| malformed(self.text, "Array value must start with \"{\" or dimension information."))?;
+        self.rest = opened.ok_or_else(|| {
+            malformed_literal_error(self.text, "Array value must start with \"{\" or dimension information.")
+        })?;
         if depth >= MAX_DIMENSIONS {
             return Err(too_many_dimensions(depth + 1));
         }
@@ -309,54 +314,55 @@ impl Reader<'_> {
                 && let Some(after) = self.rest.strip_prefix('}')
             {
                 self.rest = after;
-                return if depth == 0 { Ok(()) } else { Err(self.unexpected("}")) };
+                return if depth == 0 { Ok(()) } else { Err(self.unexpected_input_error("}")) };
             }
             if self.rest.starts_with('{') {
                 if leaves {
-                    return Err(self.unexpected("{"));
+                    return Err(self.unexpected_input_error("{"));
                 }
-                self.braces(depth + 1)?;
+                self.parse_braces(depth + 1)?;
             } else {
                 if count > 0 && !leaves {
-                    return Err(malformed(self.text, "Unexpected array element."));
+                    return Err(malformed_literal_error(self.text, "Unexpected array element."));
                 }
                 leaves = true;
-                self.check_leaf(depth)?;
-                self.element()?;
+                self.check_leaf_depth(depth)?;
+                self.parse_element()?;
             }
             count += 1;
             self.rest = self.rest.trim_start_matches(is_blank);
             match self.rest.as_bytes().first() {
                 Some(b',') => self.rest = &self.rest[1..],
                 Some(b'}') => break,
-                Some(_) => return Err(malformed(self.text, "Unexpected array element.")),
-                None => return Err(malformed(self.text, "Unexpected end of input.")),
+                Some(_) => return Err(malformed_literal_error(self.text, "Unexpected array element.")),
+                None => return Err(malformed_literal_error(self.text, "Unexpected end of input.")),
             }
         }
         self.rest = &self.rest[1..];
-        self.note_length(depth, count)
+        self.record_dimension_length(depth, count)
     }
 
     /// Elements stand at the deepest level only.
-    fn check_leaf(&self, depth: usize) -> Result<()> {
-        if self.lengths.len() > depth + 1 { Err(self.ragged()) } else { Ok(()) }
+    fn check_leaf_depth(&self, depth: usize) -> Result<()> {
+        if self.lengths.len() > depth + 1 { Err(self.ragged_array_error()) } else { Ok(()) }
     }
 
-    fn note_length(&mut self, depth: usize, count: u32) -> Result<()> {
+    fn record_dimension_length(&mut self, depth: usize, count: u32) -> Result<()> {
         if self.lengths.len() <= depth {
             self.lengths.resize(depth + 1, 0);
         }
         match self.lengths[depth] {
             0 => self.lengths[depth] = count,
             known if known == count => {}
-            _ => return Err(self.ragged()),
+            _ => return Err(self.ragged_array_error()),
         }
         Ok(())
     }
 
-    fn element(&mut self) -> Result<()> {
+    fn parse_element(&mut self) -> Result<()> {
         if let Some(after) = self.rest.strip_prefix('"') {
-            let (text, rest) = quoted(after).ok_or_else(|| malformed(self.text, "Unexpected end of input."))?;
+            let (text, rest) = parse_quoted_element(after)
+                .ok_or_else(|| malformed_literal_error(self.text, "Unexpected end of input."))?;
             self.rest = rest;
             return self.values.push(Value::parse(&text, self.element, self.ctx)?);
         }
@@ -366,10 +372,10 @@ impl Reader<'_> {
         let end = loop {
             interrupt::spend(1)?;
             match characters.next() {
-                None => return Err(malformed(self.text, "Unexpected end of input.")),
+                None => return Err(malformed_literal_error(self.text, "Unexpected end of input.")),
                 Some((at, ',' | '}')) => break at,
-                Some((_, '"')) => return Err(malformed(self.text, "Unexpected array element.")),
-                Some((_, '{')) => return Err(self.unexpected("{")),
+                Some((_, '"')) => return Err(malformed_literal_error(self.text, "Unexpected array element.")),
+                Some((_, '{')) => return Err(self.unexpected_input_error("{")),
                 Some((_, '\\')) => {
                     plain.extend(characters.next().map(|(_, escaped)| escaped));
                     kept = plain.len();
@@ -384,7 +390,7 @@ impl Reader<'_> {
         };
         plain.truncate(kept);
         if plain.is_empty() {
-            return Err(self.unexpected(&self.rest[end..end + 1]));
+            return Err(self.unexpected_input_error(&self.rest[end..end + 1]));
         }
         let is_null = plain.eq_ignore_ascii_case("null") && !self.rest[..end].contains('\\');
         self.rest = &self.rest[end..];
@@ -392,17 +398,17 @@ impl Reader<'_> {
         self.values.push(value)
     }
 
-    fn unexpected(&self, found: &str) -> Error {
-        malformed(self.text, &format!("Unexpected \"{found}\" character."))
+    fn unexpected_input_error(&self, found: &str) -> Error {
+        malformed_literal_error(self.text, &format!("Unexpected \"{found}\" character."))
     }
 
-    fn ragged(&self) -> Error {
-        malformed(self.text, "Multidimensional arrays must have sub-arrays with matching dimensions.")
+    fn ragged_array_error(&self) -> Error {
+        malformed_literal_error(self.text, "Multidimensional arrays must have sub-arrays with matching dimensions.")
     }
 }
 
 /// A quoted element after its opening quote, and the rest after the closing one.
-fn quoted(text: &str) -> Option<(Text, &str)> {
+fn parse_quoted_element(text: &str) -> Option<(Text, &str)> {
     let mut plain = String::new();
     let mut characters = text.char_indices();
     loop {
@@ -414,7 +420,7 @@ fn quoted(text: &str) -> Option<(Text, &str)> {
     }
 }
 
-fn malformed(text: &str, detail: &str) -> Error {
+fn malformed_literal_error(text: &str, detail: &str) -> Error {
     Error::new(SqlState::INVALID_TEXT_REPRESENTATION, format!("malformed array literal: \"{text}\""))
         .with_detail(detail)
 }

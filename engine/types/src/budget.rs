@@ -6,7 +6,7 @@
 //!   ListBuilder   a list of values on a budget
 //!   weight        the bytes that a finished value counts for
 //! ```
-//! Growing fails with 54000 beyond [`MAX_BYTES`], with 53200 when the node's statements hold too much, and with 57014 when the
+//! Growing fails with 54000 beyond [`MAX_VALUE_BYTES`], with 53200 when the node's statements hold too much, and with 57014 when the
 //! statement must end. A small value costs additions only.
 //!
 //! Invariant: code whose result may be more than a few times as large as its arguments grows it through this module.
@@ -18,13 +18,13 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 /// The largest value, as in PostgreSQL.
-pub const MAX_BYTES: usize = 1 << 30;
+pub const MAX_VALUE_BYTES: usize = 1 << 30;
 /// The unit in which the session is charged. Smaller values are free.
 pub const CHARGE_UNIT_BYTES: usize = 64 << 10;
 /// Bytes that are copied in the time of one step.
-const STEP_BYTES: usize = 16;
+const BYTES_PER_WORK_STEP: usize = 16;
 /// Bytes of a text that are worked on between two checks.
-const PIECE_BYTES: usize = 8 << 10;
+const CANCEL_CHECK_CHUNK_BYTES: usize = 8 << 10;
 
 /// The memory of a session.
 pub trait MemoryAccount: Debug + Send + Sync {
@@ -61,7 +61,7 @@ impl ValueBudget {
             self.charge(used)?;
         }
         self.used = used;
-        interrupt::spend(1 + bytes / STEP_BYTES)
+        interrupt::spend(1 + bytes / BYTES_PER_WORK_STEP)
     }
 
     /// Grows to `bytes` in all, unless it has as many.
@@ -84,7 +84,7 @@ impl ValueBudget {
     fn charge(&mut self, used: usize) -> Result<()> {
         check_size(used)?;
         if self.charged == 0 {
-            self.account = interrupt::account();
+            self.account = interrupt::current_memory_account();
         }
         if let Some(account) = &self.account {
             account.charge_for(used - self.charged, "computed values")?;
@@ -100,9 +100,9 @@ impl Drop for ValueBudget {
     }
 }
 
-/// Refuses a value of this many bytes if it is beyond [`MAX_BYTES`].
+/// Refuses a value of this many bytes if it is beyond [`MAX_VALUE_BYTES`].
 pub fn check_size(bytes: usize) -> Result<()> {
-    if bytes <= MAX_BYTES {
+    if bytes <= MAX_VALUE_BYTES {
         return Ok(());
     }
     Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "requested length too large")
@@ -111,59 +111,59 @@ pub fn check_size(bytes: usize) -> Result<()> {
 
 /// The bytes of a value outside its own cell. A shared part counts each time that it occurs, as it does in the text form.
 #[inline]
-pub fn weight(value: &Value) -> Result<usize> {
-    weight_at(value, 0)
+pub fn charged_bytes(value: &Value) -> Result<usize> {
+    charged_bytes_at_depth(value, 0)
 }
 
 /// The text form doubles quotes once for each of the `depth` rows and arrays around a value.
-fn weight_at(value: &Value, depth: u32) -> Result<usize> {
+fn charged_bytes_at_depth(value: &Value, depth: u32) -> Result<usize> {
     let quoted = |quotes: usize| quotes.saturating_mul(1 << depth.min(32));
     let list = |values: &[Value]| {
         values.iter().try_fold(quoted(2), |sum, value| {
-            let sum = sum.saturating_add(size_of::<Value>()).saturating_add(weight_at(value, depth + 1)?);
+            let sum = sum.saturating_add(size_of::<Value>()).saturating_add(charged_bytes_at_depth(value, depth + 1)?);
             check_size(sum).and(interrupt::spend(1)).map(|()| sum)
         })
     };
     Ok(match value {
         Value::Array(array) if depth < 4 && array.element_type().type_len() > 0 => size_of_val(array.values()),
         Value::Array(array) => list(array.values())?,
-        Value::Record(fields) => crate::stack::deeper(|| list(fields))?,
+        Value::Record(fields) => crate::stack::with_enough_stack(|| list(fields))?,
         Value::Text(text) | Value::Bpchar(text) | Value::Json(text) if depth > 2 => {
             text.len().saturating_add(quoted(2 + text.matches(['"', '\\']).count()))
         }
         Value::Text(text) | Value::Bpchar(text) | Value::Json(text) => text.len(),
         Value::Bytea(bytes) => bytes.len().saturating_add(quoted(1)),
-        Value::Numeric(number) => number_weight(number),
-        Value::Jsonb(json) => json_weight(json)?.saturating_mul(1 << depth.saturating_sub(4).min(32)),
+        Value::Numeric(number) => numeric_charged_bytes(number),
+        Value::Jsonb(json) => json_charged_bytes(json)?.saturating_mul(1 << depth.saturating_sub(4).min(32)),
         _ if depth > 4 => quoted(2),
         _ => 0,
     })
 }
 
 /// A short number may have thousands of zeros after its point.
-pub fn number_weight(number: &Numeric) -> usize {
+pub fn numeric_charged_bytes(number: &Numeric) -> usize {
     number.heap_size() + usize::from(number.scale()).saturating_sub(size_of::<Value>())
 }
 
 /// The bytes of a document outside its own cell.
-pub fn json_weight(json: &Json) -> Result<usize> {
+pub fn json_charged_bytes(json: &Json) -> Result<usize> {
     let cell = size_of::<Json>();
     interrupt::spend(1)?;
     match json {
         Json::Null | Json::Bool(_) => Ok(0),
         Json::String(text) => Ok(text.len()),
-        Json::Number(number) => Ok(number_weight(number)),
-        Json::Array(elements) => elements.iter().try_fold(0, |sum, json| Ok(sum + cell + json_weight(json)?)),
+        Json::Number(number) => Ok(numeric_charged_bytes(number)),
+        Json::Array(elements) => elements.iter().try_fold(0, |sum, json| Ok(sum + cell + json_charged_bytes(json)?)),
         Json::Object(pairs) => {
-            pairs.iter().try_fold(0, |sum, (key, json)| Ok(sum + 2 * cell + key.len() + json_weight(json)?))
+            pairs.iter().try_fold(0, |sum, (key, json)| Ok(sum + 2 * cell + key.len() + json_charged_bytes(json)?))
         }
     }
 }
 
 /// A text in pieces that are short enough to go through without a check for a cancel.
-pub fn pieces(mut text: &str) -> impl Iterator<Item = &str> {
+pub fn interruptible_chunks(mut text: &str) -> impl Iterator<Item = &str> {
     std::iter::from_fn(move || {
-        let (piece, rest) = text.split_at(text.floor_char_boundary(PIECE_BYTES));
+        let (piece, rest) = text.split_at(text.floor_char_boundary(CANCEL_CHECK_CHUNK_BYTES));
         text = rest;
         (!piece.is_empty()).then_some(piece)
     })
@@ -197,7 +197,7 @@ impl TextBuilder {
             && done < bytes
         {
             let more = done.min(bytes - done).min(text.len() * CHARGE_UNIT_BYTES.div_ceil(text.len()));
-            interrupt::spend(more / STEP_BYTES)?;
+            interrupt::spend(more / BYTES_PER_WORK_STEP)?;
             self.text.extend_from_within(start..start + more);
         }
         Ok(())
@@ -206,21 +206,21 @@ impl TextBuilder {
     /// Appends the result of code that cannot fail and writes a small multiple of `weight` bytes at most.
     pub fn write(&mut self, weight: usize, write: impl FnOnce(&mut String)) -> Result<()> {
         self.budget.reach(self.text.len().saturating_add(weight))?;
-        interrupt::guarded(|| write(&mut self.text))?;
+        interrupt::run_abortable(|| write(&mut self.text))?;
         self.budget.shrink_to(self.text.len());
         self.budget.reach(self.text.len())
     }
 
     /// Appends a text that `change` rewrites piece by piece.
     pub fn push_changed(&mut self, text: &str, mut change: impl FnMut(&str, &mut String)) -> Result<()> {
-        pieces(text).try_for_each(|piece| self.write(piece.len(), |out| change(piece, out)))
+        interruptible_chunks(text).try_for_each(|piece| self.write(piece.len(), |out| change(piece, out)))
     }
 
     /// Appends the text form of a value.
     pub fn push_value(&mut self, value: &Value, ty: &Type, types: &TypeContext) -> Result<()> {
         match value {
             Value::Text(text) | Value::Json(text) if ty.form().is_none() => self.push(text),
-            _ => self.write(weight(value)?, |out| value.write_text(ty, types, out)),
+            _ => self.write(charged_bytes(value)?, |out| value.write_text(ty, types, out)),
         }
     }
 
@@ -234,7 +234,7 @@ impl TextBuilder {
 }
 
 /// The text form of a value, on a budget.
-pub fn text_of(value: &Value, ty: &Type, types: &TypeContext) -> Result<String> {
+pub fn to_text_within_budget(value: &Value, ty: &Type, types: &TypeContext) -> Result<String> {
     let mut out = TextBuilder::default();
     out.push_value(value, ty, types)?;
     Ok(out.into_string())
@@ -260,7 +260,7 @@ impl ListBuilder {
     }
 
     pub fn push(&mut self, value: Value) -> Result<()> {
-        self.budget.grow(size_of::<Value>() + weight(&value)?)?;
+        self.budget.grow(size_of::<Value>() + charged_bytes(&value)?)?;
         self.values.push(value);
         Ok(())
     }
@@ -271,7 +271,7 @@ impl ListBuilder {
 
     /// Appends a value `count` times.
     pub fn repeat(&mut self, value: &Value, count: usize) -> Result<()> {
-        self.budget.grow((size_of::<Value>() + weight(value)?).saturating_mul(count))?;
+        self.budget.grow((size_of::<Value>() + charged_bytes(value)?).saturating_mul(count))?;
         self.values.reserve(count);
         for _ in 0..count {
             interrupt::spend(1)?;
@@ -307,7 +307,7 @@ mod tests {
         let mut text = TextBuilder::default();
         text.repeat("äb", 50_001).unwrap();
         assert_eq!(text.as_str(), "äb".repeat(50_001));
-        assert_eq!(pieces(text.as_str()).collect::<String>(), text.as_str());
+        assert_eq!(interruptible_chunks(text.as_str()).collect::<String>(), text.as_str());
     }
 
     #[test]
@@ -315,7 +315,7 @@ mod tests {
         let mut row = Value::text("\"");
         for _ in 0..16 {
             row = Value::Record([row].into());
-            assert!(row.to_text(&TypeContext::default()).len() <= 4 * weight(&row).unwrap());
+            assert!(row.to_text(&TypeContext::default()).len() <= 4 * charged_bytes(&row).unwrap());
         }
     }
 }

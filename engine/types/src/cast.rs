@@ -48,7 +48,7 @@ pub fn cast(value: &Value, from: &Type, to: &Type, kind: CastKind, ctx: &TypeCon
     match (value, to) {
         (Value::Int2(_) | Value::Int4(_) | Value::Int8(_), _) if to.is_number() => numbers::from_integer(value, to),
         (Value::Numeric(_) | Value::Float4(_) | Value::Float8(_), _) if to.is_number() => {
-            numbers::from_inexact(value, to)
+            numbers::from_numeric_or_float(value, to)
         }
         (_, Type::Text | Type::Varchar(_) | Type::Char(_) | Type::Name | Type::InternalChar) => {
             strings::to_string_type(value, from, to, explicit, ctx)
@@ -85,9 +85,11 @@ fn cast_other(value: &Value, from: &Type, to: &Type, ctx: &TypeContext) -> Resul
         (Value::Oid(_), to) if to.is_oid() => Ok(value.clone()),
         (Value::Int2(_) | Value::Int4(_) | Value::Int8(_), to) if to.is_oid() => numbers::to_oid(value),
         (Value::Json(text), Type::Jsonb) => Ok(Value::Jsonb(Arc::new(Json::parse(text)?))),
-        (Value::Jsonb(_), Type::Json) => Ok(Value::Json(Text::from(crate::budget::text_of(value, from, ctx)?))),
+        (Value::Jsonb(_), Type::Json) => {
+            Ok(Value::Json(Text::from(crate::budget::to_text_within_budget(value, from, ctx)?)))
+        }
         (Value::Jsonb(json), to) => cast_jsonb(json, to, ctx),
-        _ => Err(no_cast(from, to)),
+        _ => Err(cannot_cast_error(from, to)),
     }
 }
 
@@ -116,7 +118,7 @@ fn cast_jsonb(json: &Json, to: &Type, ctx: &TypeContext) -> Result<Value> {
     }
 }
 
-fn no_cast(from: &Type, to: &Type) -> Error {
+fn cannot_cast_error(from: &Type, to: &Type) -> Error {
     let message = format!("cannot cast type {} to {}", from.sql_name(), to.sql_name());
     Error::new(SqlState::CANNOT_COERCE, message)
 }

@@ -19,14 +19,14 @@ pub fn common_type(types: &[Type], context: &str) -> Result<Type> {
             if *next != common {
                 common = common.without_modifiers();
             }
-        } else if crate::named::base::xid8::is_with_bigint(next, &common) {
+        } else if crate::named::base::xid8::is_xid8_bigint_pair(next, &common) {
             common = crate::named::base::xid8::XID8.ty();
         } else if next.category() != common.category() || next.labels().is_some() != common.labels().is_some() {
             return Err(Error::new(
                 SqlState::DATATYPE_MISMATCH,
                 format!("{context} types {} and {} cannot be matched", common.sql_name(), next.sql_name()),
             ));
-        } else if prefers(next, &common) {
+        } else if replaces_common_type(next, &common) {
             common = next.clone();
         } else if !can_cast(next, &common, CastKind::Implicit) {
             return Err(Error::new(
@@ -42,7 +42,7 @@ pub fn common_type(types: &[Type], context: &str) -> Result<Type> {
 }
 
 /// Whether `next` takes over from `common`: a preferred type stays, otherwise the one that the other casts to.
-fn prefers(next: &Type, common: &Type) -> bool {
+fn replaces_common_type(next: &Type, common: &Type) -> bool {
     !common.is_preferred() && can_cast(common, next, CastKind::Implicit) && !can_cast(next, common, CastKind::Implicit)
 }
 

@@ -36,9 +36,9 @@ impl Value {
             (Value::Numeric(a), Value::Numeric(b)) => a.cmp(b),
             (Value::Float8(a), Value::Float8(b)) => compare_floats(*a, *b),
             (Value::Float4(a), Value::Float4(b)) => compare_floats(f64::from(*a), f64::from(*b)),
-            (Value::Bpchar(a), Value::Bpchar(b)) => trimmed(a).cmp(trimmed(b)),
-            (Value::Bpchar(a), Value::Text(b)) => trimmed(a).cmp(b.as_bytes()),
-            (Value::Text(a), Value::Bpchar(b)) => a.as_bytes().cmp(trimmed(b)),
+            (Value::Bpchar(a), Value::Bpchar(b)) => significant_bytes(a).cmp(significant_bytes(b)),
+            (Value::Bpchar(a), Value::Text(b)) => significant_bytes(a).cmp(b.as_bytes()),
+            (Value::Text(a), Value::Bpchar(b)) => a.as_bytes().cmp(significant_bytes(b)),
             (Value::Bytea(a), Value::Bytea(b)) => a.cmp(b),
             (Value::Date(a), Value::Date(b)) => a.cmp(b),
             (Value::Time(a), Value::Time(b)) => a.cmp(b),
@@ -48,39 +48,39 @@ impl Value {
             (Value::Jsonb(a), Value::Jsonb(b)) => a.cmp(b),
             (Value::Array(a), Value::Array(b)) => compare_arrays(a, b),
             (Value::Record(a), Value::Record(b)) => a.iter().cmp(b.iter()),
-            (a, b) => a.compare_families(b),
+            (a, b) => a.compare_mixed_variants(b),
         }
     }
 
     /// Values of different variants.
-    fn compare_families(&self, other: &Value) -> Ordering {
+    fn compare_mixed_variants(&self, other: &Value) -> Ordering {
         let by_family = self.family().cmp(&other.family());
         if by_family.is_ne() {
             return by_family;
         }
         match self.family() {
-            Family::Number => compare_numbers(self, other),
-            Family::Day => self.micros().cmp(&other.micros()),
+            ValueFamily::Number => compare_numbers(self, other),
+            ValueFamily::Day => self.micros().cmp(&other.micros()),
             _ => Ordering::Equal,
         }
     }
 
-    fn family(&self) -> Family {
+    fn family(&self) -> ValueFamily {
         match self {
-            Value::Bool(_) => Family::Bool,
-            Value::Int2(_) | Value::Int4(_) | Value::Int8(_) | Value::Oid(_) => Family::Number,
-            Value::Float4(_) | Value::Float8(_) | Value::Numeric(_) => Family::Number,
-            Value::Text(_) | Value::Bpchar(_) => Family::Text,
-            Value::Bytea(_) => Family::Bytea,
-            Value::Date(_) | Value::Timestamp(_) | Value::Timestamptz(_) => Family::Day,
-            Value::Time(_) => Family::Time,
-            Value::Interval(_) => Family::Interval,
-            Value::Uuid(_) => Family::Uuid,
-            Value::Json(_) => Family::Json,
-            Value::Jsonb(_) => Family::Jsonb,
-            Value::Array(_) => Family::Array,
-            Value::Record(_) => Family::Record,
-            Value::Null => Family::Null,
+            Value::Bool(_) => ValueFamily::Bool,
+            Value::Int2(_) | Value::Int4(_) | Value::Int8(_) | Value::Oid(_) => ValueFamily::Number,
+            Value::Float4(_) | Value::Float8(_) | Value::Numeric(_) => ValueFamily::Number,
+            Value::Text(_) | Value::Bpchar(_) => ValueFamily::Text,
+            Value::Bytea(_) => ValueFamily::Bytea,
+            Value::Date(_) | Value::Timestamp(_) | Value::Timestamptz(_) => ValueFamily::Day,
+            Value::Time(_) => ValueFamily::Time,
+            Value::Interval(_) => ValueFamily::Interval,
+            Value::Uuid(_) => ValueFamily::Uuid,
+            Value::Json(_) => ValueFamily::Json,
+            Value::Jsonb(_) => ValueFamily::Jsonb,
+            Value::Array(_) => ValueFamily::Array,
+            Value::Record(_) => ValueFamily::Record,
+            Value::Null => ValueFamily::Null,
         }
     }
 
@@ -97,7 +97,7 @@ impl Value {
 
 /// Kinds of values, in the order in which `Ord` puts them; NULL is last.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-enum Family {
+enum ValueFamily {
     Bool,
     Number,
     Text,
@@ -115,14 +115,14 @@ enum Family {
 
 /// The part of a `bpchar` that counts: without trailing blanks, and of a `citext` without its spelling.
 #[inline]
-pub(crate) fn significant(text: &str) -> &str {
+pub(crate) fn significant_text(text: &str) -> &str {
     if text.ends_with('\0') { text.split('\0').next().unwrap_or_default() } else { text.trim_end_matches(' ') }
 }
 
-/// Like [`significant`], as bytes.
+/// Like [`significant_text`], as bytes.
 #[inline]
-pub(crate) fn trimmed(text: &str) -> &[u8] {
-    significant(text).as_bytes()
+pub(crate) fn significant_bytes(text: &str) -> &[u8] {
+    significant_text(text).as_bytes()
 }
 
 /// NaN is equal to itself and greater than all others; the zeros are equal.
@@ -139,10 +139,10 @@ fn compare_numbers(a: &Value, b: &Value) -> Ordering {
     if is_float(a) || is_float(b) {
         return compare_floats(a.as_f64().unwrap_or(f64::NAN), b.as_f64().unwrap_or(f64::NAN));
     }
-    exact(a).cmp(&exact(b))
+    to_exact_numeric(a).cmp(&to_exact_numeric(b))
 }
 
-fn exact(value: &Value) -> Numeric {
+fn to_exact_numeric(value: &Value) -> Numeric {
     match value {
         Value::Numeric(number) => number.clone(),
         other => Numeric::from(other.as_i64().unwrap_or(0)),
@@ -184,7 +184,7 @@ impl Hash for Value {
     /// Numbers hash by value: an integral float or numeric as the integer.
     fn hash<H: Hasher>(&self, state: &mut H) {
         match self {
-            Value::Null => Family::Null.hash(state),
+            Value::Null => ValueFamily::Null.hash(state),
             Value::Bool(value) => value.hash(state),
             Value::Int2(_) | Value::Int4(_) | Value::Int8(_) | Value::Oid(_) => {
                 self.as_i64().unwrap_or(0).hash(state);
@@ -193,7 +193,7 @@ impl Hash for Value {
             Value::Float8(value) => hash_float(*value, state),
             Value::Numeric(number) => number.hash(state),
             Value::Text(text) => text.as_bytes().hash(state),
-            Value::Bpchar(text) => trimmed(text).hash(state),
+            Value::Bpchar(text) => significant_bytes(text).hash(state),
             Value::Bytea(bytes) => bytes.hash(state),
             Value::Date(_) | Value::Timestamp(_) | Value::Timestamptz(_) => self.micros().hash(state),
             Value::Time(micros) => micros.hash(state),

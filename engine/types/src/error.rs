@@ -62,9 +62,9 @@ pub enum ErrorKind {
 }
 
 /// Why a statement or a call failed.
-pub struct Error(Box<Inner>);
+pub struct Error(Box<ErrorFields>);
 
-struct Inner {
+struct ErrorFields {
     kind: ErrorKind,
     sqlstate: Option<SqlState>,
     message: Cow<'static, str>,
@@ -72,7 +72,7 @@ struct Inner {
     hint: Option<Cow<'static, str>>,
     context: Option<String>,
     span: Option<(u32, u32)>,
-    names: Names,
+    names: ErrorObjectNames,
     txn_id: Option<String>,
     txn_token: Option<String>,
     attempts: u32,
@@ -80,7 +80,7 @@ struct Inner {
 }
 
 #[derive(Default)]
-struct Names {
+struct ErrorObjectNames {
     schema: Option<String>,
     table: Option<String>,
     column: Option<String>,
@@ -119,7 +119,7 @@ impl Error {
     }
 
     fn build(kind: ErrorKind, sqlstate: Option<SqlState>, message: Cow<'static, str>) -> Error {
-        Error(Box::new(Inner {
+        Error(Box::new(ErrorFields {
             kind,
             sqlstate,
             message,
@@ -127,7 +127,7 @@ impl Error {
             hint: None,
             context: None,
             span: None,
-            names: Names::default(),
+            names: ErrorObjectNames::default(),
             txn_id: None,
             txn_token: None,
             attempts: 1,

@@ -1,7 +1,7 @@
 //! Identifiers: reserved words, quoting, and the nearest name for hints.
 
 /// PostgreSQL's reserved words: not usable as names without quotes.
-const RESERVED: &[&str] = &[
+const RESERVED_KEYWORDS: &[&str] = &[
     "all",
     "analyse",
     "analyze",
@@ -105,23 +105,23 @@ const RESERVED: &[&str] = &[
 ];
 
 /// Keywords that may name a column, but no function or type. PostgreSQL quotes them too.
-const COLUMN_WORDS: &str = "\
+const COL_NAME_KEYWORDS: &str = "\
 between bigint bit boolean char character coalesce dec decimal exists extract float greatest grouping inout int \
 integer interval least national nchar none normalize nullif numeric out overlay position precision real row \
 setof smallint substring time timestamp treat trim values varchar xmlattributes xmlconcat xmlelement xmlexists \
 xmlforest xmlnamespaces xmlparse xmlpi xmlroot xmlserialize xmltable";
 
 /// The longest name, in bytes.
-pub const MAX_NAME: usize = 63;
+pub const MAX_NAME_BYTES: usize = 63;
 
 /// The longest start of a text that fits in a name, cut between characters.
-pub fn cut_name(text: &str) -> &str {
-    &text[..text.floor_char_boundary(MAX_NAME)]
+pub fn truncate_name(text: &str) -> &str {
+    &text[..text.floor_char_boundary(MAX_NAME_BYTES)]
 }
 
 /// Whether a lower-case word is reserved by PostgreSQL.
 pub fn is_reserved_word(word: &str) -> bool {
-    RESERVED.binary_search(&word).is_ok()
+    RESERVED_KEYWORDS.binary_search(&word).is_ok()
 }
 
 /// The name as it must be written in SQL: quoted unless it is a plain lower-case word and no keyword.
@@ -129,7 +129,7 @@ pub fn quote_ident(name: &str) -> String {
     let mut bytes = name.bytes();
     let plain = bytes.next().is_some_and(|first| first.is_ascii_lowercase() || first == b'_')
         && bytes.all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_');
-    if plain && !is_reserved_word(name) && !COLUMN_WORDS.split(' ').any(|word| word == name) {
+    if plain && !is_reserved_word(name) && !COL_NAME_KEYWORDS.split(' ').any(|word| word == name) {
         name.to_string()
     } else {
         format!("\"{}\"", name.replace('"', "\"\""))
@@ -137,7 +137,7 @@ pub fn quote_ident(name: &str) -> String {
 }
 
 /// The candidate that is most like `name`, if one is near enough to be a typo.
-pub fn closest<'a>(name: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+pub fn closest_name<'a>(name: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let limit = (name.chars().count() / 3).min(3);
     candidates
         .into_iter()
@@ -154,7 +154,7 @@ mod tests {
 
     #[test]
     fn reserved_words_are_found() {
-        assert!(RESERVED.is_sorted());
+        assert!(RESERVED_KEYWORDS.is_sorted());
         assert!(is_reserved_word("order") && !is_reserved_word("orders"));
     }
 
@@ -167,8 +167,8 @@ mod tests {
 
     #[test]
     fn near_names_are_found() {
-        assert_eq!(closest("acounts", ["accounts", "branches"]), Some("accounts"));
-        assert_eq!(closest("selct", ["delete", "select"]), Some("select"));
-        assert_eq!(closest("xyz", ["accounts"]), None);
+        assert_eq!(closest_name("acounts", ["accounts", "branches"]), Some("accounts"));
+        assert_eq!(closest_name("selct", ["delete", "select"]), Some("select"));
+        assert_eq!(closest_name("xyz", ["accounts"]), None);
     }
 }

@@ -12,7 +12,7 @@
 //! works for. The work on a statement's trees counts its steps through [`meter`](crate::meter).
 //!
 //! One expression may compute for long without a chance to yield. In the task of a client connection it then passes the thread's
-//! other tasks on to a new thread ([`share_thread`]).
+//! other tasks on to a new thread ([`allow_thread_handover`]).
 //!
 //! Invariant: no loop over rows or over the bytes of a value runs without counting steps.
 
@@ -34,24 +34,24 @@ const STEPS_PER_CHECK: usize = 512;
 /// How long a statement may keep its thread to itself.
 const TIME_SLICE: Duration = Duration::from_millis(2);
 /// The computing after which a request of a client counts as [long work](quorate_net::long_work).
-pub const SHORT_REQUEST: Duration = TIME_SLICE.saturating_mul(3);
+pub const LONG_WORK_THRESHOLD: Duration = TIME_SLICE.saturating_mul(3);
 /// How long other tasks wait for a statement that cannot yield.
 const BLOCKING_TIMEOUT: Duration = Duration::from_millis(20);
 /// Time for a new thread to take over the tasks of this one.
-const HANDOVER_TIME: Duration = Duration::from_micros(200);
+const THREAD_HANDOVER_TIME: Duration = Duration::from_micros(200);
 
 tokio::task_local! {
-    static STATEMENT: Interrupt;
-    static SHARES_THREAD: ();
+    static CURRENT_INTERRUPT: Interrupt;
+    static MAY_HAND_OVER_THREAD: ();
 }
 
 thread_local! {
     /// Steps left before this thread next checks for a cancel.
-    static LEFT: Cell<usize> = const { Cell::new(STEPS_PER_CHECK) };
+    static STEPS_UNTIL_CHECK: Cell<usize> = const { Cell::new(STEPS_PER_CHECK) };
     /// Steps counted up to the last check.
-    static SPENT: Cell<u64> = const { Cell::new(0) };
-    /// Inside [`guarded`]: whether the work has been told to stop.
-    static GUARD: Cell<Option<bool>> = const { Cell::new(None) };
+    static STEPS_SPENT: Cell<u64> = const { Cell::new(0) };
+    /// Inside [`run_abortable`]: whether the work has been told to stop.
+    static GUARDED_STOP_FLAG: Cell<Option<bool>> = const { Cell::new(None) };
 }
 
 /// The state shared by all pieces of work for one statement, whose rows may be fetched in many calls.
@@ -93,27 +93,27 @@ impl Interrupt {
 
     /// Runs async work under this interrupt.
     pub fn watch<F: Future>(self, work: F) -> impl Future<Output = F::Output> {
-        STATEMENT.scope(self, work)
+        CURRENT_INTERRUPT.scope(self, work)
     }
 
     /// Runs synchronous work under this interrupt.
     pub fn watch_sync<T>(self, work: impl FnOnce() -> T) -> T {
-        STATEMENT.sync_scope(self, work)
+        CURRENT_INTERRUPT.sync_scope(self, work)
     }
 
     /// Fails if the statement must end. Otherwise returns whether it should yield to other tasks.
-    fn look(&self) -> Result<bool> {
+    fn check_interrupt(&self) -> Result<bool> {
         if self.signals.requested.load(Ordering::Acquire) {
-            return Err(canceled("user request"));
+            return Err(query_canceled_error("user request"));
         }
         let now = self.runtime.now();
         if self.deadline.is_some_and(|deadline| now >= deadline) {
-            return Err(canceled("statement timeout"));
+            return Err(query_canceled_error("statement timeout"));
         }
         let since = *self.signals.since.lock().get_or_insert(now);
         if now.saturating_duration_since(since.max(self.handed_over.get().unwrap_or(since))) >= BLOCKING_TIMEOUT {
             self.handed_over.set(Some(now));
-            hand_over();
+            hand_over_thread();
         }
         Ok(now.saturating_duration_since(since) >= TIME_SLICE)
     }
@@ -121,88 +121,88 @@ impl Interrupt {
 
 /// Lets the statements of a task hand over their thread. The task must have been spawned on the runtime itself: in a `LocalSet`,
 /// which an embedder may use, tokio forbids that.
-pub fn share_thread<F: Future>(task: F) -> impl Future<Output = F::Output> {
-    SHARES_THREAD.scope((), task)
+pub fn allow_thread_handover<F: Future>(task: F) -> impl Future<Output = F::Output> {
+    MAY_HAND_OVER_THREAD.scope((), task)
 }
 
 /// Passes the other tasks of this thread to a new one. This thread goes on with its task up to the next wait.
 #[expect(clippy::disallowed_methods, reason = "the thread itself must pause, or it takes its tasks back at once")]
-fn hand_over() {
+fn hand_over_thread() {
     let has_workers = Handle::try_current().is_ok_and(|handle| handle.runtime_flavor() == RuntimeFlavor::MultiThread);
-    if has_workers && SHARES_THREAD.try_with(|()| ()).is_ok() {
-        tokio::task::block_in_place(|| std::thread::sleep(HANDOVER_TIME));
+    if has_workers && MAY_HAND_OVER_THREAD.try_with(|()| ()).is_ok() {
+        tokio::task::block_in_place(|| std::thread::sleep(THREAD_HANDOVER_TIME));
     }
 }
 
 /// The memory of the running statement's session.
-pub(crate) fn account() -> Option<Arc<dyn MemoryAccount>> {
-    STATEMENT.try_with(|statement| statement.signals.account.get().cloned()).ok().flatten()
+pub(crate) fn current_memory_account() -> Option<Arc<dyn MemoryAccount>> {
+    CURRENT_INTERRUPT.try_with(|statement| statement.signals.account.get().cloned()).ok().flatten()
 }
 
-/// Runs code that cannot fail, and fails in its place if [`stopped`] has told it to give up.
-pub fn guarded<T>(work: impl FnOnce() -> T) -> Result<T> {
-    let outer = GUARD.replace(Some(false));
+/// Runs code that cannot fail, and fails in its place if [`should_stop`] has told it to give up.
+pub fn run_abortable<T>(work: impl FnOnce() -> T) -> Result<T> {
+    let outer = GUARDED_STOP_FLAG.replace(Some(false));
     let result = work();
-    if GUARD.replace(outer) == Some(true) {
-        return Err(look(0).err().unwrap_or_else(|| canceled("user request")));
+    if GUARDED_STOP_FLAG.replace(outer) == Some(true) {
+        return Err(check_after_steps(0).err().unwrap_or_else(|| query_canceled_error("user request")));
     }
     Ok(result)
 }
 
-/// Runs work that may be abandoned inside [`guarded`].
-pub(crate) fn keeping_guard<T>(work: impl FnOnce() -> T) -> T {
-    let guard = GUARD.replace(None);
+/// Runs work that may be abandoned inside [`run_abortable`].
+pub(crate) fn preserving_stop_flag<T>(work: impl FnOnce() -> T) -> T {
+    let guard = GUARDED_STOP_FLAG.replace(None);
     let result = work();
-    GUARD.set(guard);
+    GUARDED_STOP_FLAG.set(guard);
     result
 }
 
-/// Counts steps of code that cannot fail. If it answers true, the code may return any result: [`guarded`] drops it.
+/// Counts steps of code that cannot fail. If it answers true, the code may return any result: [`run_abortable`] drops it.
 #[inline]
-pub fn stopped(steps: usize) -> bool {
-    match GUARD.get() {
+pub fn should_stop(steps: usize) -> bool {
+    match GUARDED_STOP_FLAG.get() {
         Some(false) if spend(steps).is_err() => {
-            GUARD.set(Some(true));
+            GUARDED_STOP_FLAG.set(Some(true));
             true
         }
         guard => guard == Some(true),
     }
 }
 
-pub fn canceled(why: &str) -> Error {
+pub fn query_canceled_error(why: &str) -> Error {
     Error::new(SqlState::QUERY_CANCELED, format!("canceling statement due to {why}"))
 }
 
 /// Fails if the statement must end, after so many steps that were counted elsewhere.
 pub(crate) fn check(steps: usize) -> Result<()> {
-    SPENT.set(SPENT.get().wrapping_add(steps as u64));
-    STATEMENT.try_with(Interrupt::look).unwrap_or(Ok(false)).map(drop)
+    STEPS_SPENT.set(STEPS_SPENT.get().wrapping_add(steps as u64));
+    CURRENT_INTERRUPT.try_with(Interrupt::check_interrupt).unwrap_or(Ok(false)).map(drop)
 }
 
 /// The steps that this thread has counted up to its last check. This measures work independently of any clock.
-pub fn spent() -> u64 {
-    SPENT.get()
+pub fn steps_spent() -> u64 {
+    STEPS_SPENT.get()
 }
 
 /// Counts steps of work; fails if the statement must end.
 #[inline]
 pub fn spend(steps: usize) -> Result<()> {
-    count(steps).map(drop)
+    count_steps(steps).map(drop)
 }
 
 /// Counts steps of work. Fails if the statement must end, and yields if its time slice is over.
-pub async fn turn(steps: usize) -> Result<()> {
-    std::future::poll_fn(|task| poll_turn(steps, task)).await
+pub async fn spend_and_yield(steps: usize) -> Result<()> {
+    std::future::poll_fn(|task| poll_spend_and_yield(steps, task)).await
 }
 
-/// [`turn`] for futures written by hand.
+/// [`spend_and_yield`] for futures written by hand.
 #[inline]
-pub fn poll_turn(steps: usize, task: &mut Context<'_>) -> Poll<Result<()>> {
-    match count(steps) {
+pub fn poll_spend_and_yield(steps: usize, task: &mut Context<'_>) -> Poll<Result<()>> {
+    match count_steps(steps) {
         Ok(true) => {
             // Work outside of a statement has no turn to end.
-            let _ = STATEMENT.try_with(|statement| *statement.signals.since.lock() = None);
-            LEFT.set(STEPS_PER_CHECK);
+            let _ = CURRENT_INTERRUPT.try_with(|statement| *statement.signals.since.lock() = None);
+            STEPS_UNTIL_CHECK.set(STEPS_PER_CHECK);
             // Unlike a plain wake, this lets the runtime poll timers and sockets first.
             pin!(tokio::task::yield_now()).poll(task).map(Ok)
         }
@@ -212,22 +212,22 @@ pub fn poll_turn(steps: usize, task: &mut Context<'_>) -> Poll<Result<()>> {
 }
 
 #[inline]
-fn count(steps: usize) -> Result<bool> {
-    let left = LEFT.get();
+fn count_steps(steps: usize) -> Result<bool> {
+    let left = STEPS_UNTIL_CHECK.get();
     if steps < left {
-        LEFT.set(left - steps);
+        STEPS_UNTIL_CHECK.set(left - steps);
         return Ok(false);
     }
-    look(steps)
+    check_after_steps(steps)
 }
 
 #[cold]
-fn look(steps: usize) -> Result<bool> {
-    let counted = if LEFT.get() == 0 { steps } else { steps.max(STEPS_PER_CHECK) };
-    SPENT.set(SPENT.get().wrapping_add(counted as u64));
-    let is_over = STATEMENT.try_with(Interrupt::look).unwrap_or(Ok(false))?;
+fn check_after_steps(steps: usize) -> Result<bool> {
+    let counted = if STEPS_UNTIL_CHECK.get() == 0 { steps } else { steps.max(STEPS_PER_CHECK) };
+    STEPS_SPENT.set(STEPS_SPENT.get().wrapping_add(counted as u64));
+    let is_over = CURRENT_INTERRUPT.try_with(Interrupt::check_interrupt).unwrap_or(Ok(false))?;
     // Code that cannot yield leaves that to the next check that can.
-    LEFT.set(if is_over { 0 } else { STEPS_PER_CHECK });
+    STEPS_UNTIL_CHECK.set(if is_over { 0 } else { STEPS_PER_CHECK });
     Ok(is_over)
 }
 
@@ -237,7 +237,7 @@ mod tests {
 
     async fn endless() -> Error {
         loop {
-            if let Err(error) = turn(1).await {
+            if let Err(error) = spend_and_yield(1).await {
                 return error;
             }
         }
@@ -269,7 +269,7 @@ mod tests {
             loop {
                 let piece = async {
                     for _ in 0..4 * STEPS_PER_CHECK {
-                        turn(1).await?;
+                        spend_and_yield(1).await?;
                     }
                     Ok::<_, Error>(())
                 };

@@ -46,28 +46,30 @@ pub enum Selection {
 impl Json {
     /// Reads JSON text; SQLSTATE 22P02 otherwise.
     pub fn parse(text: &str) -> Result<Json> {
-        Parser { text, at: 0, check_only: false, select: None, budget: ValueBudget::default() }.document()
+        Parser { text, at: 0, check_only: false, select: None, budget: ValueBudget::default() }.parse_document()
     }
 
     /// Reads text that is known to be valid, with only those members of its objects that are selected by their keys.
     #[doc(hidden)]
     pub fn parse_selected(text: &str, select: &dyn Fn(&str) -> Selection) -> Result<Json> {
-        Parser { text, at: 0, check_only: false, select: Some(select), budget: ValueBudget::default() }.document()
+        Parser { text, at: 0, check_only: false, select: Some(select), budget: ValueBudget::default() }.parse_document()
     }
 
     /// Checks JSON text by the looser rules of type json: escapes need not stand for characters that exist.
     pub fn check(text: &str) -> Result<()> {
-        Parser { text, at: 0, check_only: true, select: None, budget: ValueBudget::default() }.document().map(|_| ())
+        Parser { text, at: 0, check_only: true, select: None, budget: ValueBudget::default() }
+            .parse_document()
+            .map(|_| ())
     }
 
     /// An object of pairs in any order; of equal keys the last stays.
     pub fn object(mut pairs: Vec<(Text, Json)>) -> Json {
-        if pairs.is_sorted_by(|(a, _), (b, _)| key_order(a, b).is_lt()) {
+        if pairs.is_sorted_by(|(a, _), (b, _)| compare_object_keys(a, b).is_lt()) {
             return Json::Object(pairs);
         }
         pairs.reverse();
         #[expect(clippy::disallowed_methods, reason = "a hot sort")]
-        pairs.sort_by(|(a, _), (b, _)| key_order(a, b));
+        pairs.sort_by(|(a, _), (b, _)| compare_object_keys(a, b));
         pairs.dedup_by(|(a, _), (b, _)| a == b);
         Json::Object(pairs)
     }
@@ -77,7 +79,7 @@ impl Json {
         let Json::Object(pairs) = self else {
             return None;
         };
-        let at = pairs.binary_search_by(|(name, _)| key_order(name, key)).ok()?;
+        let at = pairs.binary_search_by(|(name, _)| compare_object_keys(name, key)).ok()?;
         Some(&pairs[at].1)
     }
 
@@ -115,7 +117,7 @@ impl Json {
             Json::Bool(value) => out.push_str(if *value { "true" } else { "false" }),
             Json::Array(elements) => {
                 out.push('[');
-                for (at, element) in elements.iter().enumerate().take_while(|_| !interrupt::stopped(4)) {
+                for (at, element) in elements.iter().enumerate().take_while(|_| !interrupt::should_stop(4)) {
                     out.push_str(if at > 0 { ", " } else { "" });
                     element.write(out);
                 }
@@ -123,7 +125,7 @@ impl Json {
             }
             Json::Object(pairs) => {
                 out.push('{');
-                for (at, (key, value)) in pairs.iter().enumerate().take_while(|_| !interrupt::stopped(4)) {
+                for (at, (key, value)) in pairs.iter().enumerate().take_while(|_| !interrupt::should_stop(4)) {
                     out.push_str(if at > 0 { ", " } else { "" });
                     write_string(key, out);
                     out.push_str(": ");
@@ -165,7 +167,7 @@ impl Json {
         }
     }
 
-    fn rank(&self) -> u8 {
+    fn kind_rank(&self) -> u8 {
         match self {
             Json::Null => 0,
             Json::String(_) => 1,
@@ -177,7 +179,7 @@ impl Json {
     }
 }
 
-fn too_deep() -> Error {
+fn nesting_limit_error() -> Error {
     Error::new(SqlState::STATEMENT_TOO_COMPLEX, format!("JSON is nested more than {MAX_DEPTH} levels deep"))
 }
 
@@ -185,7 +187,7 @@ fn too_deep() -> Error {
 pub fn check_depth(json: &Json) -> Result<()> {
     fn check(json: &Json, depth: usize) -> Result<()> {
         match json {
-            _ if depth > MAX_DEPTH => Err(too_deep()),
+            _ if depth > MAX_DEPTH => Err(nesting_limit_error()),
             Json::Array(elements) => elements.iter().try_for_each(|json| check(json, depth + 1)),
             Json::Object(pairs) => pairs.iter().try_for_each(|(_, json)| check(json, depth + 1)),
             _ => interrupt::spend(1),
@@ -194,14 +196,14 @@ pub fn check_depth(json: &Json) -> Result<()> {
     check(json, 0)
 }
 
-fn key_order(a: &str, b: &str) -> Ordering {
+fn compare_object_keys(a: &str, b: &str) -> Ordering {
     a.len().cmp(&b.len()).then_with(|| a.cmp(b))
 }
 
 /// Appends a quoted JSON string.
 pub fn write_string(text: &str, out: &mut String) {
     out.push('"');
-    for piece in budget::pieces(text).take_while(|piece| !interrupt::stopped(piece.len())) {
+    for piece in budget::interruptible_chunks(text).take_while(|piece| !interrupt::should_stop(piece.len())) {
         // Runs without an escape are copied whole. All escaped characters are ASCII, so the cuts are between characters.
         let (bytes, mut copied, mut at) = (piece.as_bytes(), 0, 0);
         while at < bytes.len() {
@@ -245,7 +247,7 @@ impl Ord for Json {
             (Json::Bool(a), Json::Bool(b)) => a.cmp(b),
             (Json::Array(a), Json::Array(b)) => a.len().cmp(&b.len()).then_with(|| a.cmp(b)),
             (Json::Object(a), Json::Object(b)) => a.len().cmp(&b.len()).then_with(|| a.cmp(b)),
-            (a, b) => a.rank().cmp(&b.rank()),
+            (a, b) => a.kind_rank().cmp(&b.kind_rank()),
         }
     }
 }
@@ -266,7 +268,7 @@ impl Eq for Json {}
 
 impl Hash for Json {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        self.rank().hash(state);
+        self.kind_rank().hash(state);
         match self {
             Json::Null => {}
             Json::String(text) => text.hash(state),
@@ -289,7 +291,7 @@ struct Parser<'a> {
 
 impl<'a> Parser<'a> {
     /// The token at the current position: a word or number, the rest of the text from a quote, or one character.
-    fn token(&self) -> &'a str {
+    fn current_token_text(&self) -> &'a str {
         let text: &'a str = self.text;
         let rest = &text[self.at.min(text.len())..];
         let Some(first) = rest.chars().next() else {
@@ -304,11 +306,11 @@ impl<'a> Parser<'a> {
         &rest[..end]
     }
 
-    fn document(&mut self) -> Result<Json> {
+    fn parse_document(&mut self) -> Result<Json> {
         let value = self.value(0)?;
-        self.blanks();
+        self.skip_whitespace();
         if self.at < self.text.len() {
-            return Err(self.expected("end of input"));
+            return Err(self.expected_token_error("end of input"));
         }
         Ok(value)
     }
@@ -317,7 +319,7 @@ impl<'a> Parser<'a> {
         self.text.as_bytes().get(self.at).copied()
     }
 
-    fn blanks(&mut self) {
+    fn skip_whitespace(&mut self) {
         while matches!(self.peek(), Some(b' ' | b'\t' | b'\n' | b'\r')) {
             self.at += 1;
         }
@@ -325,27 +327,27 @@ impl<'a> Parser<'a> {
 
     fn value(&mut self, depth: usize) -> Result<Json> {
         if depth > MAX_DEPTH {
-            return Err(too_deep());
+            return Err(nesting_limit_error());
         }
-        self.blanks();
+        self.skip_whitespace();
         match self.peek() {
-            Some(b'{') => self.object(depth),
-            Some(b'[') => self.array(depth),
-            Some(b'"') => Ok(Json::String(Text::new(&self.string()?))),
-            Some(b'-' | b'0'..=b'9') => self.number(),
+            Some(b'{') => self.parse_object(depth),
+            Some(b'[') => self.parse_array(depth),
+            Some(b'"') => Ok(Json::String(Text::new(&self.parse_string()?))),
+            Some(b'-' | b'0'..=b'9') => self.parse_number(),
             Some(b't') => self.word("true", Json::Bool(true)),
             Some(b'f') => self.word("false", Json::Bool(false)),
             Some(b'n') => self.word("null", Json::Null),
-            _ => Err(self.expected("JSON value")),
+            _ => Err(self.expected_token_error("JSON value")),
         }
     }
 
     /// Counts a member of an array or object plus `more` bytes, and returns whether the tree is wanted.
-    fn keeps(&mut self, more: usize, member: &Json) -> Result<bool> {
+    fn charge_member_if_retained(&mut self, more: usize, member: &Json) -> Result<bool> {
         let own = match member {
             _ if self.check_only => return interrupt::spend(4).map(|()| false),
             Json::Array(_) | Json::Object(_) => 0,
-            scalar => budget::json_weight(scalar)?,
+            scalar => budget::json_charged_bytes(scalar)?,
         };
         self.budget.grow(size_of::<Json>() + more + own).map(|()| true)
     }
@@ -354,65 +356,65 @@ impl<'a> Parser<'a> {
         let rest = &self.text[self.at..];
         let next = rest.as_bytes().get(word.len());
         if !rest.starts_with(word) || next.is_some_and(|byte| byte.is_ascii_alphanumeric() || *byte == b'_') {
-            return Err(self.unexpected());
+            return Err(self.invalid_token_error());
         }
         self.at += word.len();
         Ok(value)
     }
 
-    fn array(&mut self, depth: usize) -> Result<Json> {
+    fn parse_array(&mut self, depth: usize) -> Result<Json> {
         self.at += 1;
         let mut elements = Vec::new();
-        self.blanks();
+        self.skip_whitespace();
         if self.peek() == Some(b']') {
             self.at += 1;
             return Ok(Json::Array(elements));
         }
         loop {
             let element = self.value(depth + 1)?;
-            if self.keeps(0, &element)? {
+            if self.charge_member_if_retained(0, &element)? {
                 elements.push(element);
             }
-            self.blanks();
+            self.skip_whitespace();
             match self.peek() {
                 Some(b',') => self.at += 1,
                 Some(b']') => break,
-                _ => return Err(self.expected("\",\" or \"]\"")),
+                _ => return Err(self.expected_token_error("\",\" or \"]\"")),
             }
         }
         self.at += 1;
         Ok(Json::Array(elements))
     }
 
-    fn object(&mut self, depth: usize) -> Result<Json> {
+    fn parse_object(&mut self, depth: usize) -> Result<Json> {
         self.at += 1;
         let mut pairs = Vec::new();
-        self.blanks();
+        self.skip_whitespace();
         if self.peek() == Some(b'}') {
             self.at += 1;
             return Ok(Json::Object(pairs));
         }
         loop {
-            self.blanks();
+            self.skip_whitespace();
             if self.peek() != Some(b'"') {
-                return Err(self.expected(if pairs.is_empty() { "string or \"}\"" } else { "string" }));
+                return Err(self.expected_token_error(if pairs.is_empty() { "string or \"}\"" } else { "string" }));
             }
-            let key = self.string()?;
-            self.blanks();
+            let key = self.parse_string()?;
+            self.skip_whitespace();
             if self.peek() != Some(b':') {
-                return Err(self.expected("\":\""));
+                return Err(self.expected_token_error("\":\""));
             }
             self.at += 1;
-            if let Some(value) = self.member(&key, depth + 1)?
-                && (self.keeps(size_of::<Text>() + key.len(), &value)? || pairs.is_empty())
+            if let Some(value) = self.parse_member_value(&key, depth + 1)?
+                && (self.charge_member_if_retained(size_of::<Text>() + key.len(), &value)? || pairs.is_empty())
             {
                 pairs.push((Text::new(&key), value));
             }
-            self.blanks();
+            self.skip_whitespace();
             match self.peek() {
                 Some(b',') => self.at += 1,
                 Some(b'}') => break,
-                _ => return Err(self.expected("\",\" or \"}\"")),
+                _ => return Err(self.expected_token_error("\",\" or \"}\"")),
             }
         }
         self.at += 1;
@@ -420,7 +422,7 @@ impl<'a> Parser<'a> {
     }
 
     /// The value of a member, unless it is omitted.
-    fn member(&mut self, key: &str, depth: usize) -> Result<Option<Json>> {
+    fn parse_member_value(&mut self, key: &str, depth: usize) -> Result<Option<Json>> {
         match self.select.map_or(Selection::Enter, |select| select(key)) {
             Selection::Enter => self.value(depth).map(Some),
             Selection::Whole => {
@@ -430,7 +432,7 @@ impl<'a> Parser<'a> {
                 Ok(Some(value))
             }
             Selection::Omit => {
-                self.blanks();
+                self.skip_whitespace();
                 let length = first_value(&self.text[self.at..]).len();
                 self.at += length;
                 interrupt::spend(1 + length / 64).map(|()| None)
@@ -438,7 +440,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    fn number(&mut self) -> Result<Json> {
+    fn parse_number(&mut self) -> Result<Json> {
         let start = self.at;
         let digits = |parser: &mut Self| {
             let from = parser.at;
@@ -466,7 +468,7 @@ impl<'a> Parser<'a> {
         }
         if !valid || self.peek().is_some_and(|byte| byte.is_ascii_alphanumeric() || byte == b'_') {
             self.at = start;
-            return Err(self.unexpected());
+            return Err(self.invalid_token_error());
         }
         if self.check_only {
             return Ok(Json::Null);
@@ -475,7 +477,7 @@ impl<'a> Parser<'a> {
         written.parse::<i64>().map(Numeric::from).or_else(|_| written.parse::<Numeric>()).map(Json::Number)
     }
 
-    fn string(&mut self) -> Result<Cow<'a, str>> {
+    fn parse_string(&mut self) -> Result<Cow<'a, str>> {
         let open = self.at;
         self.at += 1;
         let mut out = String::new();
@@ -483,7 +485,7 @@ impl<'a> Parser<'a> {
             let rest = &self.text[self.at..];
             let Some(length) = rest.bytes().position(|byte| byte == b'"' || byte == b'\\' || byte < 0x20) else {
                 self.at = open;
-                return Err(self.unexpected());
+                return Err(self.invalid_token_error());
             };
             interrupt::spend(1 + length / 16)?;
             self.at += length + 1;
@@ -493,19 +495,19 @@ impl<'a> Parser<'a> {
             out.push_str(&rest[..length]);
             match rest.as_bytes()[length] {
                 b'"' => return Ok(out.into()),
-                b'\\' => out.push(self.escape()?),
+                b'\\' => out.push(self.parse_escape()?),
                 byte => {
                     let detail = format!("Character with value 0x{byte:02x} must be escaped.");
-                    return Err(syntax(detail));
+                    return Err(syntax_error(detail));
                 }
             }
         }
     }
 
     /// The character of an escape whose backslash was read.
-    fn escape(&mut self) -> Result<char> {
+    fn parse_escape(&mut self) -> Result<char> {
         let Some(byte) = self.peek() else {
-            return Err(syntax(ENDED));
+            return Err(syntax_error(UNEXPECTED_END_MESSAGE));
         };
         let start = self.at - 1;
         self.at += 1;
@@ -516,16 +518,16 @@ impl<'a> Parser<'a> {
             b'n' => '\n',
             b'r' => '\r',
             b't' => '\t',
-            b'u' => return self.unicode(),
+            b'u' => return self.parse_unicode_escape(),
             _ => {
                 let end = self.text[start + 1..].chars().next().map_or(1, char::len_utf8);
                 let found = &self.text[start..start + 1 + end];
-                return Err(syntax(format!("Escape sequence \"{found}\" is invalid.")));
+                return Err(syntax_error(format!("Escape sequence \"{found}\" is invalid.")));
             }
         })
     }
 
-    fn unicode(&mut self) -> Result<char> {
+    fn parse_unicode_escape(&mut self) -> Result<char> {
         let first = self.hex4()?;
         if self.check_only {
             return Ok(' ');
@@ -536,12 +538,12 @@ impl<'a> Parser<'a> {
                 self.at += if paired { 2 } else { 0 };
                 let second = if paired { self.hex4()? } else { 0 };
                 if !(0xdc00..=0xdfff).contains(&second) {
-                    return Err(syntax("Unicode low surrogate must follow a high surrogate."));
+                    return Err(syntax_error("Unicode low surrogate must follow a high surrogate."));
                 }
                 0x10000 + ((first - 0xd800) << 10) + (second - 0xdc00)
             }
             0xdc00..=0xdfff => {
-                return Err(syntax("Unicode low surrogate must follow a high surrogate."));
+                return Err(syntax_error("Unicode low surrogate must follow a high surrogate."));
             }
             other => other,
         };
@@ -559,45 +561,45 @@ impl<'a> Parser<'a> {
         let code = digits.filter(|digits| digits.bytes().all(|byte| byte.is_ascii_hexdigit()));
         let code = code.and_then(|digits| u32::from_str_radix(digits, 16).ok());
         self.at += 4;
-        code.ok_or_else(|| syntax("\"\\u\" must be followed by four hexadecimal digits."))
+        code.ok_or_else(|| syntax_error("\"\\u\" must be followed by four hexadecimal digits."))
     }
 
     /// The error for an invalid token.
-    fn unexpected(&self) -> Error {
-        match self.token() {
-            "" => syntax(ENDED),
-            token => syntax(format!("Token \"{token}\" is invalid.")),
+    fn invalid_token_error(&self) -> Error {
+        match self.current_token_text() {
+            "" => syntax_error(UNEXPECTED_END_MESSAGE),
+            token => syntax_error(format!("Token \"{token}\" is invalid.")),
         }
     }
 
     /// The error for an unexpected or invalid token.
-    fn expected(&mut self, wanted: &str) -> Error {
-        let token = self.token();
+    fn expected_token_error(&mut self, wanted: &str) -> Error {
+        let token = self.current_token_text();
         let known = match token.as_bytes().first() {
-            None => return syntax(ENDED),
+            None => return syntax_error(UNEXPECTED_END_MESSAGE),
             Some(b'{' | b'}' | b'[' | b']' | b',' | b':') => true,
-            Some(b'"') => return self.expected_string(wanted),
-            Some(b'-' | b'0'..=b'9') => self.number().is_ok(),
+            Some(b'"') => return self.expected_string_error(wanted),
+            Some(b'-' | b'0'..=b'9') => self.parse_number().is_ok(),
             _ => matches!(token, "true" | "false" | "null"),
         };
-        if known { mismatch(wanted, token) } else { syntax(format!("Token \"{token}\" is invalid.")) }
+        if known { token_mismatch_error(wanted, token) } else { syntax_error(format!("Token \"{token}\" is invalid.")) }
     }
 
-    fn expected_string(&mut self, wanted: &str) -> Error {
+    fn expected_string_error(&mut self, wanted: &str) -> Error {
         let start = self.at;
-        match self.string() {
-            Ok(_) => mismatch(wanted, &self.text[start..self.at]),
+        match self.parse_string() {
+            Ok(_) => token_mismatch_error(wanted, &self.text[start..self.at]),
             Err(error) => error,
         }
     }
 }
 
-fn mismatch(wanted: &str, found: &str) -> Error {
-    syntax(format!("Expected {wanted}, but found \"{found}\"."))
+fn token_mismatch_error(wanted: &str, found: &str) -> Error {
+    syntax_error(format!("Expected {wanted}, but found \"{found}\"."))
 }
 
-const ENDED: &str = "The input string ended unexpectedly.";
+const UNEXPECTED_END_MESSAGE: &str = "The input string ended unexpectedly.";
 
-fn syntax(detail: impl Into<String>) -> Error {
+fn syntax_error(detail: impl Into<String>) -> Error {
     Error::new(SqlState::INVALID_TEXT_REPRESENTATION, "invalid input syntax for type json").with_detail(detail)
 }

@@ -31,7 +31,7 @@ pub fn parts(text: &str) -> Result<Parts<'_>> {
             while let Some(key) = scan.next() {
                 let value = scan.next().unwrap_or("null");
                 budget.grow(size_of::<(String, &str)>() + key.len())?;
-                members.push((string(key)?, value));
+                members.push((unquote_string(key)?, value));
             }
             Ok(Parts::Object(members))
         }
@@ -91,7 +91,7 @@ pub fn has_unique_keys(text: &str) -> Result<bool> {
             b'}' => drop(open.pop()),
             b'"' => {
                 at = end_of_string(text.as_bytes(), at);
-                let key = string(&text[start..at])?;
+                let key = unquote_string(&text[start..at])?;
                 if let Some(keys) = open.last_mut().filter(|_| text[at..].trim_start_matches(is_blank).starts_with(':'))
                 {
                     budget.grow(size_of::<String>() + key.len())?;
@@ -108,7 +108,7 @@ pub fn has_unique_keys(text: &str) -> Result<bool> {
 }
 
 /// The text of a quoted string.
-fn string(quoted: &str) -> Result<String> {
+fn unquote_string(quoted: &str) -> Result<String> {
     match Json::parse(quoted)? {
         Json::String(text) => Ok(text.as_str().to_owned()),
         other => Ok(other.to_text()),
@@ -119,7 +119,7 @@ fn string(quoted: &str) -> Result<String> {
 pub fn shown(value: &str) -> Result<Option<String>> {
     match type_name(value) {
         "null" => Ok(None),
-        "string" => string(value).map(Some),
+        "string" => unquote_string(value).map(Some),
         _ => Ok(Some(value.to_owned())),
     }
 }
@@ -165,11 +165,11 @@ fn end_of_value(bytes: &[u8], mut at: usize) -> usize {
 
 /// The position after the quote that closes the string around `at`. Searches eight bytes at a time.
 fn end_of_string(bytes: &[u8], mut at: usize) -> usize {
-    const ONES: u64 = u64::from_le_bytes([1; 8]);
+    const ONE_IN_EACH_BYTE: u64 = u64::from_le_bytes([1; 8]);
     // The lowest bit of the result lies in the first byte of `word` that equals `byte`.
     let matches = |word: u64, byte: u8| {
-        let difference = word ^ (ONES * u64::from(byte));
-        difference.wrapping_sub(ONES) & !difference & (ONES << 7)
+        let difference = word ^ (ONE_IN_EACH_BYTE * u64::from(byte));
+        difference.wrapping_sub(ONE_IN_EACH_BYTE) & !difference & (ONE_IN_EACH_BYTE << 7)
     };
     loop {
         while let Some(word) = bytes.get(at..).and_then(<[u8]>::first_chunk).map(|word| u64::from_le_bytes(*word)) {

@@ -2,7 +2,7 @@
 //!
 //! Matching goes once over the text and steps back to the last `%` only, so its time is at most pattern times text.
 
-use crate::budget::{ValueBudget, pieces};
+use crate::budget::{ValueBudget, interruptible_chunks};
 use crate::error::{Error, Result, SqlState};
 use crate::interrupt;
 
@@ -33,7 +33,7 @@ pub fn escape_char(text: &str) -> Result<Option<char>> {
 /// Whether `text` matches `pattern`; keep a [`LikePattern`] to match one pattern many times.
 pub fn like(text: &str, pattern: &str, escape: Option<char>, ignore_case: bool) -> Result<bool> {
     let pattern = LikePattern::new(pattern, escape, ignore_case)?;
-    interrupt::guarded(|| pattern.matches(text))
+    interrupt::run_abortable(|| pattern.matches(text))
 }
 
 impl LikePattern {
@@ -76,7 +76,7 @@ impl LikePattern {
 
     /// Whether `text` matches the whole pattern.
     pub fn matches(&self, text: &str) -> bool {
-        if self.ignore_case { self.run(&fold(text)) } else { self.run(text) }
+        if self.ignore_case { self.run(&fold_case(text)) } else { self.run(text) }
     }
 
     /// The text that every match begins with; empty with ILIKE.
@@ -118,7 +118,7 @@ impl LikePattern {
                 Some(Token::Literal(literal)) => literal.len(),
                 _ => 0,
             };
-            if interrupt::stopped(1 + compared / 64) {
+            if interrupt::should_stop(1 + compared / 64) {
                 return false;
             }
             if let Some(after) = stepped {
@@ -129,7 +129,7 @@ impl LikePattern {
             let Some((from, start)) = retry else {
                 return false;
             };
-            let Some(next) = self.next_start(from, start) else {
+            let Some(next) = self.next_match_start(from, start) else {
                 return false;
             };
             retry = Some((from, next));
@@ -139,7 +139,7 @@ impl LikePattern {
     }
 
     /// The next position after `start` where the token after a `%` may begin.
-    fn next_start<'a>(&self, token: usize, start: &'a str) -> Option<&'a str> {
+    fn next_match_start<'a>(&self, token: usize, start: &'a str) -> Option<&'a str> {
         let next = skip_character(start)?;
         match &self.tokens[token] {
             Token::Literal(literal) => next.find(literal.as_str()).map(|at| &next[at..]),
@@ -153,8 +153,8 @@ fn push(literal: &mut String, character: char, ignore_case: bool) {
 }
 
 /// Lower case character by character, so that `_` still means one of them wherever the mapping is one to one.
-fn fold(text: &str) -> String {
-    let pieces = pieces(text).take_while(|piece| !interrupt::stopped(piece.len()));
+fn fold_case(text: &str) -> String {
+    let pieces = interruptible_chunks(text).take_while(|piece| !interrupt::should_stop(piece.len()));
     pieces.flat_map(str::chars).flat_map(char::to_lowercase).collect()
 }
 

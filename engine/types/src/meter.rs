@@ -24,30 +24,30 @@ use std::sync::Arc;
 /// Steps between two checks.
 const STEPS_PER_CHECK: usize = 1024;
 /// Bytes that count as one step, so that a check comes with each [`CHARGE_UNIT_BYTES`].
-const STEP_BYTES: usize = CHARGE_UNIT_BYTES / STEPS_PER_CHECK;
+const BYTES_PER_STEP: usize = CHARGE_UNIT_BYTES / STEPS_PER_CHECK;
 /// A result from this size on stays charged for as long as it lives.
-const LARGE_BYTES: usize = 2 << 20;
+const RETAINED_CHARGE_MIN_BYTES: usize = 2 << 20;
 
 thread_local! {
     /// Steps left before the next check.
-    static LEFT: Cell<usize> = const { Cell::new(STEPS_PER_CHECK) };
+    static STEPS_UNTIL_CHECK: Cell<usize> = const { Cell::new(STEPS_PER_CHECK) };
     /// Bytes counted in the innermost [`run`].
-    static KEPT: Cell<usize> = const { Cell::new(0) };
+    static COUNTED_BYTES: Cell<usize> = const { Cell::new(0) };
     /// The charge for them; `None` outside of `run`.
-    static CHARGE: RefCell<Option<Charge>> = const { RefCell::new(None) };
+    static CURRENT_CHARGE: RefCell<Option<MeterCharge>> = const { RefCell::new(None) };
 }
 
 /// Bytes that are charged to a session until this is dropped.
 #[derive(Debug, Default)]
-struct Charge {
+struct MeterCharge {
     bytes: usize,
     account: Option<Arc<dyn MemoryAccount>>,
 }
 
-impl Charge {
+impl MeterCharge {
     fn set(&mut self, bytes: usize) -> Result<()> {
         if self.account.is_none() && bytes >= CHARGE_UNIT_BYTES {
-            self.account = interrupt::account();
+            self.account = interrupt::current_memory_account();
         }
         let Some(account) = &self.account else { return Ok(()) };
         match bytes.checked_sub(self.bytes) {
@@ -59,7 +59,7 @@ impl Charge {
     }
 }
 
-impl Drop for Charge {
+impl Drop for MeterCharge {
     fn drop(&mut self) {
         self.account.iter().for_each(|account| account.refund(self.bytes));
     }
@@ -70,7 +70,7 @@ impl Drop for Charge {
 pub struct MemoryFootprint {
     bytes: usize,
     /// The lock is held for one access, inside no other.
-    charge: Option<Arc<Mutex<Charge>>>,
+    charge: Option<Arc<Mutex<MeterCharge>>>,
 }
 
 impl MemoryFootprint {
@@ -85,20 +85,20 @@ impl MemoryFootprint {
 
     /// Ends the charge, for a holder that bounds its trees by itself.
     pub fn release(&self) {
-        self.charge.iter().for_each(|charge| *charge.lock() = Charge::default());
+        self.charge.iter().for_each(|charge| *charge.lock() = MeterCharge::default());
     }
 }
 
 /// The payload that unwinds to [`run`].
-struct Stopped(Error);
+struct InterruptUnwind(Error);
 
 /// Runs `work` until it ends, or until the statement is cancelled, late or out of memory.
 pub fn run<T>(work: impl FnOnce() -> Result<T>) -> Result<T> {
-    let outer = (KEPT.replace(0), CHARGE.replace(Some(Charge::default())));
-    let result = interrupt::keeping_guard(|| catch_unwind(AssertUnwindSafe(work)));
-    KEPT.set(outer.0);
-    CHARGE.set(outer.1);
-    result.unwrap_or_else(|payload| match payload.downcast::<Stopped>() {
+    let outer = (COUNTED_BYTES.replace(0), CURRENT_CHARGE.replace(Some(MeterCharge::default())));
+    let result = interrupt::preserving_stop_flag(|| catch_unwind(AssertUnwindSafe(work)));
+    COUNTED_BYTES.set(outer.0);
+    CURRENT_CHARGE.set(outer.1);
+    result.unwrap_or_else(|payload| match payload.downcast::<InterruptUnwind>() {
         Ok(stopped) => Err(stopped.0),
         Err(panic) => resume_unwind(panic),
     })
@@ -107,9 +107,9 @@ pub fn run<T>(work: impl FnOnce() -> Result<T>) -> Result<T> {
 /// Counts steps; fails if the statement must end.
 #[inline]
 pub fn spend(steps: usize) -> Result<()> {
-    let left = LEFT.get();
+    let left = STEPS_UNTIL_CHECK.get();
     if steps < left {
-        LEFT.set(left - steps);
+        STEPS_UNTIL_CHECK.set(left - steps);
         return Ok(());
     }
     check(steps)
@@ -117,7 +117,7 @@ pub fn spend(steps: usize) -> Result<()> {
 
 /// Counts steps; unwinds to [`run`] if the statement must end.
 #[inline]
-pub fn step(steps: usize) {
+pub fn spend_or_unwind(steps: usize) {
     if let Err(error) = spend(steps) {
         stop(error);
     }
@@ -125,52 +125,56 @@ pub fn step(steps: usize) {
 
 /// Counts bytes that the work is about to allocate.
 #[inline]
-pub fn keep(bytes: usize) {
-    KEPT.set(KEPT.get().saturating_add(bytes));
-    step(1 + bytes / STEP_BYTES);
+pub fn count_bytes(bytes: usize) {
+    COUNTED_BYTES.set(COUNTED_BYTES.get().saturating_add(bytes));
+    spend_or_unwind(1 + bytes / BYTES_PER_STEP);
 }
 
 /// The bytes that the innermost [`run`] has counted.
-pub fn kept() -> usize {
-    KEPT.get()
+pub fn counted_bytes() -> usize {
+    COUNTED_BYTES.get()
 }
 
 /// Runs work whose memory is free again when it ends.
-pub fn scratch<T>(work: impl FnOnce() -> T) -> T {
-    let before = KEPT.get();
+pub fn with_temporary_memory<T>(work: impl FnOnce() -> T) -> T {
+    let before = COUNTED_BYTES.get();
     let result = work();
-    KEPT.set(before);
+    COUNTED_BYTES.set(before);
     result
 }
 
 /// Hands the memory that the innermost [`run`] has counted over to its result.
-pub fn retain() -> Result<MemoryFootprint> {
-    let bytes = KEPT.get();
-    if bytes < LARGE_BYTES {
+pub fn take_footprint() -> Result<MemoryFootprint> {
+    let bytes = COUNTED_BYTES.get();
+    if bytes < RETAINED_CHARGE_MIN_BYTES {
         return Ok(MemoryFootprint { bytes, charge: None });
     }
     check(0)?;
-    KEPT.set(0);
+    COUNTED_BYTES.set(0);
     Ok(MemoryFootprint {
         bytes,
-        charge: CHARGE.with_borrow_mut(|charge| charge.as_mut().map(std::mem::take)).map(Mutex::new).map(Arc::new),
+        charge: CURRENT_CHARGE
+            .with_borrow_mut(|charge| charge.as_mut().map(std::mem::take))
+            .map(Mutex::new)
+            .map(Arc::new),
     })
 }
 
 #[cold]
 fn check(steps: usize) -> Result<()> {
     // After a failure the next step checks again: the caller may have been unable to stop.
-    LEFT.set(0);
+    STEPS_UNTIL_CHECK.set(0);
     interrupt::check(steps.max(STEPS_PER_CHECK))?;
-    CHARGE.with_borrow_mut(|charge| charge.as_mut().map_or(Ok(()), |charge| charge.set(KEPT.get())))?;
-    LEFT.set(STEPS_PER_CHECK);
+    CURRENT_CHARGE
+        .with_borrow_mut(|charge| charge.as_mut().map_or(Ok(()), |charge| charge.set(COUNTED_BYTES.get())))?;
+    STEPS_UNTIL_CHECK.set(STEPS_PER_CHECK);
     Ok(())
 }
 
 #[cold]
 fn stop(error: Error) {
-    if cfg!(panic = "unwind") && !std::thread::panicking() && CHARGE.with_borrow(Option::is_some) {
-        resume_unwind(Box::new(Stopped(error)));
+    if cfg!(panic = "unwind") && !std::thread::panicking() && CURRENT_CHARGE.with_borrow(Option::is_some) {
+        resume_unwind(Box::new(InterruptUnwind(error)));
     }
 }
 
@@ -214,21 +218,21 @@ mod tests {
                 })
                 .unwrap_err()
             };
-            assert!(endless(|| keep(100)).is(SqlState::OUT_OF_MEMORY));
+            assert!(endless(|| count_bytes(100)).is(SqlState::OUT_OF_MEMORY));
             assert_eq!(account.0.load(Relaxed), 0);
 
             let footprint = run(|| {
-                (0..100).for_each(|_| scratch(|| keep(LIMIT / 2)));
-                keep(LARGE_BYTES);
-                retain()
+                (0..100).for_each(|_| with_temporary_memory(|| count_bytes(LIMIT / 2)));
+                count_bytes(RETAINED_CHARGE_MIN_BYTES);
+                take_footprint()
             });
-            assert_eq!(account.0.load(Relaxed), LARGE_BYTES);
+            assert_eq!(account.0.load(Relaxed), RETAINED_CHARGE_MIN_BYTES);
             drop(footprint);
             assert_eq!(account.0.load(Relaxed), 0);
 
             signals.requested.store(true, Relaxed);
-            assert!(endless(|| step(1)).is(SqlState::QUERY_CANCELED));
-            step(STEPS_PER_CHECK);
+            assert!(endless(|| spend_or_unwind(1)).is(SqlState::QUERY_CANCELED));
+            spend_or_unwind(STEPS_PER_CHECK);
             assert!(spend(1).is_err());
         });
     }

@@ -19,7 +19,8 @@ pub(crate) fn parse(text: &str, row: &RowType, ctx: &TypeContext) -> Result<Valu
             values.push(Value::Null);
             continue;
         }
-        let (field, after) = field(rest, &[',', ')']).ok_or_else(|| malformed("Unexpected end of input."))?;
+        let (field, after) =
+            parse_field_text(rest, &[',', ')']).ok_or_else(|| malformed("Unexpected end of input."))?;
         values.push(Value::parse(&field, ty, ctx)?);
         rest = after;
     }
@@ -31,7 +32,7 @@ pub(crate) fn parse(text: &str, row: &RowType, ctx: &TypeContext) -> Result<Valu
 }
 
 /// The text before the first of `ends` without its quotes and escapes, and the rest.
-pub(crate) fn field<'t>(text: &'t str, ends: &[char]) -> Option<(String, &'t str)> {
+pub(crate) fn parse_field_text<'t>(text: &'t str, ends: &[char]) -> Option<(String, &'t str)> {
     let (mut plain, mut quoted) = (String::new(), false);
     let mut characters = text.char_indices().peekable();
     loop {
@@ -90,16 +91,20 @@ impl RowType {
     pub fn wrong_count(&self, count: usize) -> Error {
         let detail =
             if count < self.fields.len() { "Input has too few columns." } else { "Input has too many columns." };
-        self.no_cast().with_detail(detail)
+        self.cannot_cast_error().with_detail(detail)
     }
 
     /// The error of casting a row whose field `at` has the type `found` to this type.
     pub fn wrong_field(&self, at: usize, found: &Type) -> Error {
         let wanted = self.fields.get(at).map(|(_, ty)| ty.sql_name()).unwrap_or_default();
-        self.no_cast().with_detail(format!("Cannot cast type {} to {wanted} in column {}.", found.sql_name(), at + 1))
+        self.cannot_cast_error().with_detail(format!(
+            "Cannot cast type {} to {wanted} in column {}.",
+            found.sql_name(),
+            at + 1
+        ))
     }
 
-    fn no_cast(&self) -> Error {
+    fn cannot_cast_error(&self) -> Error {
         let name = self.table.as_deref().unwrap_or("record");
         Error::new(SqlState::CANNOT_COERCE, format!("cannot cast type record to {name}"))
     }

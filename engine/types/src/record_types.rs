@@ -12,14 +12,14 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
 /// Entries that may be added before the next sweep, besides as many as survived the last.
-const SWEEP_SLACK: usize = 64;
+const SWEEP_SLACK_ENTRIES: usize = 64;
 
 /// The row types of a session's records.
 #[derive(Debug, Default)]
-pub struct RecordTypes(Mutex<Entries>);
+pub struct RecordTypes(Mutex<RecordTypeEntries>);
 
 #[derive(Debug, Default)]
-struct Entries {
+struct RecordTypeEntries {
     by_address: BTreeMap<usize, (Weak<[Value]>, Arc<RowType>)>,
     /// The entries of dropped records are swept out when there are so many in all.
     sweep_at: usize,
@@ -32,7 +32,7 @@ impl RecordTypes {
         let mut entries = self.0.lock();
         if entries.by_address.len() >= entries.sweep_at {
             entries.by_address.retain(|_, (fields, _)| fields.strong_count() > 0);
-            entries.sweep_at = 2 * entries.by_address.len() + SWEEP_SLACK;
+            entries.sweep_at = 2 * entries.by_address.len() + SWEEP_SLACK_ENTRIES;
         }
         entries.by_address.insert(fields.as_ptr().addr(), (Arc::downgrade(fields), row.clone()));
     }
@@ -63,7 +63,7 @@ mod tests {
         for number in 0..1_000 {
             types.note(&Value::Record([Value::Int4(number)].into()), &Type::Row(row.clone()));
         }
-        assert!(types.0.lock().by_address.len() <= 2 + SWEEP_SLACK);
+        assert!(types.0.lock().by_address.len() <= 2 + SWEEP_SLACK_ENTRIES);
         assert_eq!(types.get(&kept), Some(row));
         assert_eq!(types.get(&[Value::Int4(1)]), None);
     }

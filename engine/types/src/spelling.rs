@@ -2,7 +2,7 @@
 
 /// A type as it is written.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct TypeSpelling {
+pub struct WrittenTypeName {
     /// The database and schema, as far as they are given.
     pub qualifiers: Vec<String>,
     /// The content of the quotes, or else the words in lower case with single spaces.
@@ -13,10 +13,10 @@ pub struct TypeSpelling {
     pub is_array: bool,
 }
 
-impl TypeSpelling {
+impl WrittenTypeName {
     /// `None` if the text is no name of a type.
-    pub fn parse(text: &str) -> Option<TypeSpelling> {
-        let (mut spelling, mut rest) = (TypeSpelling::default(), text.trim());
+    pub fn parse(text: &str) -> Option<WrittenTypeName> {
+        let (mut spelling, mut rest) = (WrittenTypeName::default(), text.trim());
         while !rest.is_empty() {
             rest = spelling.read(rest)?.trim_start();
         }
@@ -44,7 +44,7 @@ impl TypeSpelling {
                 Some(after)
             }
             '"' if !has_name => {
-                let (end, _) = outside_quotes(text).next().unwrap_or((text.len(), ' '));
+                let (end, _) = unquoted_chars(text).next().unwrap_or((text.len(), ' '));
                 (self.name, self.is_quoted) = (text[1..end].strip_suffix('"')?.replace("\"\"", "\""), true);
                 Some(&text[end..])
             }
@@ -70,9 +70,9 @@ impl TypeSpelling {
 /// The name and the types of `f(integer, numeric(5,2))`.
 pub fn split_signature(text: &str) -> Option<(&str, Vec<&str>)> {
     let text = text.trim().strip_suffix(')')?;
-    let (open, _) = outside_quotes(text).find(|(_, c)| *c == '(')?;
+    let (open, _) = unquoted_chars(text).find(|(_, c)| *c == '(')?;
     let (mut types, mut start, mut depth) = (Vec::new(), open + 1, 0_isize);
-    for (at, c) in outside_quotes(text) {
+    for (at, c) in unquoted_chars(text) {
         depth += isize::from(c == '(') - isize::from(c == ')');
         if c == ',' && depth == 1 && at >= start {
             types.push(&text[start..at]);
@@ -85,7 +85,7 @@ pub fn split_signature(text: &str) -> Option<(&str, Vec<&str>)> {
 }
 
 /// The characters that are not part of a quoted name, with their offsets.
-fn outside_quotes(text: &str) -> impl Iterator<Item = (usize, char)> {
+fn unquoted_chars(text: &str) -> impl Iterator<Item = (usize, char)> {
     let mut is_inside = false;
     text.char_indices().filter(move |(_, c)| {
         is_inside ^= *c == '"';
@@ -99,7 +99,7 @@ mod tests {
 
     #[test]
     fn quotes_hide_punctuation() {
-        let spelling = TypeSpelling::parse(r#" App . "a""(b" (5, 2) ARRAY [3]"#).unwrap();
+        let spelling = WrittenTypeName::parse(r#" App . "a""(b" (5, 2) ARRAY [3]"#).unwrap();
         assert_eq!((spelling.qualifiers.join("."), spelling.name.as_str()), ("app".to_owned(), "a\"(b"));
         assert_eq!((spelling.modifiers.as_str(), spelling.is_array), ("5, 2", true));
         assert_eq!(
@@ -111,7 +111,7 @@ mod tests {
     #[test]
     fn malformed_names_are_none() {
         for text in ["", "\"", "\"\"", "\"a", "a.", ".a", "a[", "a[x]", "a[] b", "a(", "\"a\" b", "a\"b\"", "(é"] {
-            assert_eq!(TypeSpelling::parse(text), None, "{text}");
+            assert_eq!(WrittenTypeName::parse(text), None, "{text}");
         }
     }
 }

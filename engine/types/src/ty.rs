@@ -217,16 +217,16 @@ impl Type {
     pub fn oid(&self) -> Oid {
         match self {
             Type::Array(element) => element.array_oid(),
-            other => other.oids().0,
+            other => other.type_and_array_oids().0,
         }
     }
 
     /// The OID of the array over this type; 0 if there is none.
     pub fn array_oid(&self) -> Oid {
-        self.oids().1
+        self.type_and_array_oids().1
     }
 
-    fn oids(&self) -> (Oid, Oid) {
+    fn type_and_array_oids(&self) -> (Oid, Oid) {
         match self {
             Type::Bool => (oid::BOOL, oid::BOOL_ARRAY),
             Type::Int2 => (oid::INT2, oid::INT2_ARRAY),
@@ -330,23 +330,25 @@ impl Type {
             (ty, []) => Ok(ty),
             (Type::Numeric(_), [precision]) => numeric_type(*precision, 0),
             (Type::Numeric(_), [precision, scale]) => numeric_type(*precision, *scale),
-            (Type::Numeric(_), _) => Err(invalid("invalid NUMERIC type modifier")),
-            (Type::Varchar(_), [length]) => Ok(Type::Varchar(Some(text_length(*length, "varchar")?))),
-            (Type::Char(_), [length]) => Ok(Type::Char(Some(text_length(*length, "char")?))),
-            (Type::Time(_), [digits]) => Ok(Type::Time(Some(second_digits(*digits, "TIME", "")?))),
-            (Type::Timestamp(_), [digits]) => Ok(Type::Timestamp(Some(second_digits(*digits, "TIMESTAMP", "")?))),
+            (Type::Numeric(_), _) => Err(invalid_typmod_error("invalid NUMERIC type modifier")),
+            (Type::Varchar(_), [length]) => Ok(Type::Varchar(Some(check_text_length(*length, "varchar")?))),
+            (Type::Char(_), [length]) => Ok(Type::Char(Some(check_text_length(*length, "char")?))),
+            (Type::Time(_), [digits]) => Ok(Type::Time(Some(fractional_second_precision(*digits, "TIME", "")?))),
+            (Type::Timestamp(_), [digits]) => {
+                Ok(Type::Timestamp(Some(fractional_second_precision(*digits, "TIMESTAMP", "")?)))
+            }
             (Type::Timestamptz(_), [digits]) => {
-                Ok(Type::Timestamptz(Some(second_digits(*digits, "TIMESTAMP", " WITH TIME ZONE")?)))
+                Ok(Type::Timestamptz(Some(fractional_second_precision(*digits, "TIMESTAMP", " WITH TIME ZONE")?)))
             }
-            (Type::Interval(_), [digits]) => {
-                Ok(Type::Interval(Some(IntervalFields::digits_only(second_digits(*digits, "INTERVAL", "")?))))
-            }
+            (Type::Interval(_), [digits]) => Ok(Type::Interval(Some(IntervalFields::digits_only(
+                fractional_second_precision(*digits, "INTERVAL", "")?,
+            )))),
             (Type::Array(element), modifiers) => Ok(Type::array_of(element.with_modifiers(modifiers)?)),
             (ty, [written]) if let Some(modified) = ty.base_type().and_then(|base| base.with_modifier(*written)) => {
                 modified
             }
             (ty, _) if ty.base_type().is_some_and(|base| base.with_modifier(1).is_some()) => {
-                Err(invalid("invalid type modifier"))
+                Err(invalid_typmod_error("invalid type modifier"))
             }
             (ty, _) => Err(Error::new(
                 SqlState::SYNTAX_ERROR,
@@ -415,7 +417,7 @@ impl Type {
             Type::Json | Type::Jsonpath | Type::Xid | Type::Void => false,
             Type::Row(row) if row.oids.is_some() => row.fields.iter().all(|(_, ty)| ty.is_orderable()),
             Type::Array(element) => element.is_orderable(),
-            other => other.base_type().is_none_or(|it| !base::INCOMPARABLE.contains(&it)),
+            other => other.base_type().is_none_or(|it| !base::INCOMPARABLE_TYPES.contains(&it)),
         }
     }
 
@@ -437,32 +439,32 @@ impl Type {
     }
 }
 
-fn invalid(message: impl Into<std::borrow::Cow<'static, str>>) -> Error {
+fn invalid_typmod_error(message: impl Into<std::borrow::Cow<'static, str>>) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
 }
 
 fn numeric_type(precision: i64, scale: i64) -> Result<Type> {
     if !(1..=1000).contains(&precision) {
-        return Err(invalid(format!("NUMERIC precision {precision} must be between 1 and 1000")));
+        return Err(invalid_typmod_error(format!("NUMERIC precision {precision} must be between 1 and 1000")));
     }
     if !(-1000..=1000).contains(&scale) {
-        return Err(invalid(format!("NUMERIC scale {scale} must be between -1000 and 1000")));
+        return Err(invalid_typmod_error(format!("NUMERIC scale {scale} must be between -1000 and 1000")));
     }
     Ok(Type::Numeric(Some((precision as u16, scale as i16))))
 }
 
-fn text_length(length: i64, name: &str) -> Result<u32> {
+fn check_text_length(length: i64, name: &str) -> Result<u32> {
     match length {
-        ..=0 => Err(invalid(format!("length for type {name} must be at least 1"))),
+        ..=0 => Err(invalid_typmod_error(format!("length for type {name} must be at least 1"))),
         1..=10_485_760 => Ok(length as u32),
-        _ => Err(invalid(format!("length for type {name} cannot exceed 10485760"))),
+        _ => Err(invalid_typmod_error(format!("length for type {name} cannot exceed 10485760"))),
     }
 }
 
 /// PostgreSQL cuts more than six digits down to six, with a warning.
-fn second_digits(digits: i64, name: &str, suffix: &str) -> Result<u8> {
+fn fractional_second_precision(digits: i64, name: &str, suffix: &str) -> Result<u8> {
     if digits < 0 {
-        return Err(invalid(format!("{name}({digits}){suffix} precision must not be negative")));
+        return Err(invalid_typmod_error(format!("{name}({digits}){suffix} precision must not be negative")));
     }
     Ok(digits.min(6) as u8)
 }

@@ -2,11 +2,11 @@
 
 use super::Type;
 use super::named::{NamedKind, base};
-use super::spelling::TypeSpelling;
+use super::spelling::WrittenTypeName;
 use std::fmt;
 
 /// The greatest `p` for which `float(p)` is `real`.
-const REAL_BITS: u8 = 24;
+const MAX_FLOAT4_PRECISION: u8 = 24;
 
 impl Type {
     /// The name in `pg_type`, such as `int4` or `_int4`.
@@ -112,19 +112,19 @@ impl Type {
     /// The built-in type that a text means as SQL: in any case, perhaps with the schema `pg_catalog` and with modifiers, which
     /// do not count.
     pub fn by_spelling(text: &str) -> Option<Type> {
-        Type::spelled(&TypeSpelling::parse(text)?)
+        Type::spelled(&WrittenTypeName::parse(text)?)
     }
 
     /// Like [`Type::by_spelling`], for a text that is already parsed.
-    pub fn spelled(spelling: &TypeSpelling) -> Option<Type> {
-        let TypeSpelling { qualifiers, name, is_quoted, modifiers, is_array } = spelling;
+    pub fn spelled(spelling: &WrittenTypeName) -> Option<Type> {
+        let WrittenTypeName { qualifiers, name, is_quoted, modifiers, is_array } = spelling;
         let ty = match (qualifiers.as_slice(), name.as_str()) {
             ([schema], _) if schema != "pg_catalog" => None,
             ([_, _, ..], _) => None,
             _ if *is_quoted => Type::by_name(name).filter(|ty| ty.internal_name() == *name),
             ([], "char" | "nchar" | "national char" | "national character") => Some(Type::BPCHAR),
             ([], "nchar varying" | "national char varying" | "national character varying") => Some(Type::VARCHAR),
-            ([], "float") if modifiers.parse().is_ok_and(|bits: u8| bits <= REAL_BITS) => Some(Type::Float4),
+            ([], "float") if modifiers.parse().is_ok_and(|bits: u8| bits <= MAX_FLOAT4_PRECISION) => Some(Type::Float4),
             ([], words) if words.strip_prefix("interval ").is_some_and(is_interval_fields) => Type::by_name("interval"),
             _ => Type::by_name(name),
         };
@@ -161,7 +161,9 @@ impl fmt::Display for Type {
             Type::Array(element) => write!(f, "{element}[]"),
             // Without quotes it would mean bit(1).
             Type::Named(named) if *self == base::bit::BIT.ty() => write!(f, "\"{}\"", named.name),
-            _ if let Some(NamedKind::Base(base, typmod)) = self.form() => f.write_str(&base.spelled(*typmod)),
+            _ if let Some(NamedKind::Base(base, typmod)) = self.form() => {
+                f.write_str(&base.sql_name_with_typmod(*typmod))
+            }
             _ if let Some(NamedKind::Collated(base, _)) = self.form() => write!(f, "{base}"),
             other => f.write_str(&other.sql_name()),
         }

@@ -9,11 +9,11 @@ use crate::element::Element;
 use multiversion::multiversion;
 
 /// Part of every answer: another number rounds sums differently.
-const LANES: usize = 16;
+const SIMD_LANES: usize = 16;
 
 /// A measure of two vectors. None depends on their order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Metric {
+pub enum DistanceMetric {
     /// The Euclidean distance.
     L2,
     SquaredL2,
@@ -25,69 +25,78 @@ pub enum Metric {
     Cosine,
 }
 
-impl Metric {
+impl DistanceMetric {
     /// The measure of two stored vectors; `None` if their lengths differ.
-    pub fn between(self, precision: Precision, one: &[u8], other: &[u8]) -> Option<f64> {
-        (one.len() == other.len()).then(|| of_stored(self, precision, one, other))
+    pub fn distance_between(self, precision: Precision, one: &[u8], other: &[u8]) -> Option<f64> {
+        (one.len() == other.len()).then(|| stored_distance(self, precision, one, other))
     }
 }
 
 /// A vector that is measured against many: decoded once, with the sum of its squares.
 #[derive(Clone, Debug)]
 pub struct QueryVector {
-    metric: Metric,
+    metric: DistanceMetric,
     precision: Precision,
     elements: Vec<f32>,
     squares: f32,
 }
 
 impl QueryVector {
-    pub fn new(metric: Metric, precision: Precision, stored: &[u8]) -> QueryVector {
+    pub fn new(metric: DistanceMetric, precision: Precision, stored: &[u8]) -> QueryVector {
         let elements: Vec<f32> = precision.elements(stored).collect();
-        let [squares] = sums(&elements, &elements, |a, _| [a * a]);
+        let [squares] = sum_pairwise_terms(&elements, &elements, |a, _| [a * a]);
         QueryVector { metric, precision, elements, squares }
     }
 
-    /// The bits that [`Metric::between`] gives for this vector and another.
+    /// The bits that [`DistanceMetric::distance_between`] gives for this vector and another.
     pub fn distance(&self, stored: &[u8]) -> Option<f64> {
-        (stored.len() == self.elements.len() * self.precision.width()).then(|| of_query(self, stored))
+        (stored.len() == self.elements.len() * self.precision.element_bytes()).then(|| query_distance(self, stored))
     }
 }
 
 #[multiversion(targets("x86_64+avx2"))]
-fn of_stored(metric: Metric, precision: Precision, one: &[u8], other: &[u8]) -> f64 {
+fn stored_distance(metric: DistanceMetric, precision: Precision, one: &[u8], other: &[u8]) -> f64 {
     match precision {
-        Precision::Single => measure(metric, one.as_chunks::<4>().0, other.as_chunks::<4>().0, None),
-        Precision::Half => measure(metric, one.as_chunks::<2>().0, other.as_chunks::<2>().0, None),
+        Precision::Single => distance_kernel(metric, one.as_chunks::<4>().0, other.as_chunks::<4>().0, None),
+        Precision::Half => distance_kernel(metric, one.as_chunks::<2>().0, other.as_chunks::<2>().0, None),
     }
 }
 
 #[multiversion(targets("x86_64+avx2"))]
-fn of_query(query: &QueryVector, stored: &[u8]) -> f64 {
+fn query_distance(query: &QueryVector, stored: &[u8]) -> f64 {
     match query.precision {
-        Precision::Single => measure(query.metric, stored.as_chunks::<4>().0, &query.elements, Some(query.squares)),
-        Precision::Half => measure(query.metric, stored.as_chunks::<2>().0, &query.elements, Some(query.squares)),
+        Precision::Single => {
+            distance_kernel(query.metric, stored.as_chunks::<4>().0, &query.elements, Some(query.squares))
+        }
+        Precision::Half => {
+            distance_kernel(query.metric, stored.as_chunks::<2>().0, &query.elements, Some(query.squares))
+        }
     }
 }
 
 /// `squares` are those of `other`, if they are known. Inlined, so that it is compiled for the instructions of its caller.
 #[inline(always)]
-fn measure<A: Element, B: Element>(metric: Metric, one: &[A], other: &[B], squares: Option<f32>) -> f64 {
+fn distance_kernel<A: Element, B: Element>(
+    metric: DistanceMetric,
+    one: &[A],
+    other: &[B],
+    squares: Option<f32>,
+) -> f64 {
     match metric {
-        Metric::L2 | Metric::SquaredL2 => {
-            let [sum] = sums(one, other, |a, b| [(a - b) * (a - b)]).map(f64::from);
-            if metric == Metric::L2 { sum.sqrt() } else { sum }
+        DistanceMetric::L2 | DistanceMetric::SquaredL2 => {
+            let [sum] = sum_pairwise_terms(one, other, |a, b| [(a - b) * (a - b)]).map(f64::from);
+            if metric == DistanceMetric::L2 { sum.sqrt() } else { sum }
         }
-        Metric::L1 => sums(one, other, |a, b| [(a - b).abs()])[0].into(),
-        Metric::InnerProduct | Metric::NegativeInnerProduct => {
-            let [sum] = sums(one, other, |a, b| [a * b]).map(f64::from);
-            if metric == Metric::InnerProduct { sum } else { -sum }
+        DistanceMetric::L1 => sum_pairwise_terms(one, other, |a, b| [(a - b).abs()])[0].into(),
+        DistanceMetric::InnerProduct | DistanceMetric::NegativeInnerProduct => {
+            let [sum] = sum_pairwise_terms(one, other, |a, b| [a * b]).map(f64::from);
+            if metric == DistanceMetric::InnerProduct { sum } else { -sum }
         }
-        Metric::Cosine => {
-            let [product, own] = sums(one, other, |a, b| [a * b, a * a]).map(f64::from);
+        DistanceMetric::Cosine => {
+            let [product, own] = sum_pairwise_terms(one, other, |a, b| [a * b, a * a]).map(f64::from);
             let squares = match squares {
                 Some(known) => known,
-                None => sums(other, other, |b, _| [b * b])[0],
+                None => sum_pairwise_terms(other, other, |b, _| [b * b])[0],
             };
             1.0 - (product / (own * f64::from(squares)).sqrt()).clamp(-1.0, 1.0)
         }
@@ -96,27 +105,27 @@ fn measure<A: Element, B: Element>(metric: Metric, one: &[A], other: &[B], squar
 
 /// The sums of `N` terms over the pairs of elements of two vectors of one length.
 #[inline(always)]
-fn sums<A: Element, B: Element, const N: usize>(
+fn sum_pairwise_terms<A: Element, B: Element, const N: usize>(
     one: &[A],
     other: &[B],
     terms: impl Fn(f32, f32) -> [f32; N],
 ) -> [f32; N] {
-    let mut lanes = [[0.0_f32; LANES]; N];
-    let ((one, one_rest), (other, other_rest)) = (one.as_chunks::<LANES>(), other.as_chunks::<LANES>());
+    let mut lanes = [[0.0_f32; SIMD_LANES]; N];
+    let ((one, one_rest), (other, other_rest)) = (one.as_chunks::<SIMD_LANES>(), other.as_chunks::<SIMD_LANES>());
     for (one, other) in one.iter().zip(other) {
         add_terms(&mut lanes, one, other, &terms);
     }
-    totals(lanes, one_rest, other_rest, &terms)
+    finish_lane_sums(lanes, one_rest, other_rest, &terms)
 }
 
 #[inline(always)]
 fn add_terms<A: Element, B: Element, const N: usize>(
-    lanes: &mut [[f32; LANES]; N],
+    lanes: &mut [[f32; SIMD_LANES]; N],
     one: &[A],
     other: &[B],
     terms: &impl Fn(f32, f32) -> [f32; N],
 ) {
-    for (lane, (a, b)) in one.iter().zip(other).enumerate().take(LANES) {
+    for (lane, (a, b)) in one.iter().zip(other).enumerate().take(SIMD_LANES) {
         for (sum, term) in lanes.iter_mut().zip(terms(a.get(), b.get())) {
             sum[lane] += term;
         }
@@ -125,8 +134,8 @@ fn add_terms<A: Element, B: Element, const N: usize>(
 
 /// Adds the last elements, and then the lanes. Not inlined: the compiler would fit the registers of the long loop to these few steps.
 #[inline(never)]
-fn totals<A: Element, B: Element, const N: usize>(
-    mut lanes: [[f32; LANES]; N],
+fn finish_lane_sums<A: Element, B: Element, const N: usize>(
+    mut lanes: [[f32; SIMD_LANES]; N],
     one: &[A],
     other: &[B],
     terms: &impl Fn(f32, f32) -> [f32; N],
@@ -148,8 +157,14 @@ mod tests {
     use proptest::prelude::*;
     use std::hint::black_box;
 
-    const METRICS: [Metric; 6] =
-        [Metric::L2, Metric::SquaredL2, Metric::L1, Metric::InnerProduct, Metric::NegativeInnerProduct, Metric::Cosine];
+    const METRICS: [DistanceMetric; 6] = [
+        DistanceMetric::L2,
+        DistanceMetric::SquaredL2,
+        DistanceMetric::L1,
+        DistanceMetric::InnerProduct,
+        DistanceMetric::NegativeInnerProduct,
+        DistanceMetric::Cosine,
+    ];
 
     /// The inner product as the head of this file defines it, one operation at a time.
     fn scalar_product(one: &[f32], other: &[f32]) -> f64 {
@@ -178,14 +193,14 @@ mod tests {
             let [a, b] = [&one, &other].map(|stored| precision.elements(stored).collect::<Vec<f32>>());
             let bits = |distance: f64| (!distance.is_nan()).then(|| distance.to_bits());
             for metric in METRICS {
-                let baseline = Some(bits(measure(metric, &a, &b, None)));
+                let baseline = Some(bits(distance_kernel(metric, &a, &b, None)));
                 for (one, other) in [(&one, &other), (&other, &one)] {
-                    prop_assert_eq!(metric.between(precision, one, other).map(bits), baseline);
+                    prop_assert_eq!(metric.distance_between(precision, one, other).map(bits), baseline);
                     prop_assert_eq!(QueryVector::new(metric, precision, one).distance(other).map(bits), baseline);
                 }
                 prop_assert_eq!(QueryVector::new(metric, precision, &one).distance(&other[1..]), None);
             }
-            prop_assert_eq!(measure(Metric::InnerProduct, &a, &b, None).to_bits(), scalar_product(&a, &b).to_bits());
+            prop_assert_eq!(distance_kernel(DistanceMetric::InnerProduct, &a, &b, None).to_bits(), scalar_product(&a, &b).to_bits());
         }
     }
 }

@@ -9,17 +9,17 @@
 //! ```
 //! So bytes compare as the numbers do. The two zeros are equal, and therefore have one form, which reads as 0.
 
-const SIGN: u32 = 1 << 31;
-const HALF_SIGN: u16 = 1 << 15;
-const HALF_INFINITY: u16 = 0x7c00;
+const F32_SIGN_BIT: u32 = 1 << 31;
+const F16_SIGN_BIT: u16 = 1 << 15;
+const F16_INFINITY_BITS: u16 = 0x7c00;
 /// The bits of the least normal half, and its value.
-const HALF_NORMAL: (u32, f32) = (0x0400, 1.0 / 16_384.0);
+const F16_MIN_NORMAL: (u32, f32) = (0x0400, 1.0 / 16_384.0);
 /// The distance between subnormal halves, 2^-24.
-const HALF_STEP: f32 = 1.0 / 16_777_216.0;
+const F16_SUBNORMAL_STEP: f32 = 1.0 / 16_777_216.0;
 /// The bits of the fraction that a single has and a half lacks.
-const DROPPED_BITS: u32 = 13;
+const MANTISSA_BITS_DIFFERENCE: u32 = 13;
 /// The difference of the two exponent biases, at the place of a single's exponent.
-const REBIAS: u32 = (127 - 15) << 23;
+const EXPONENT_BIAS_DIFFERENCE: u32 = (127 - 15) << 23;
 
 /// The width of a vector's elements.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,7 +32,7 @@ pub enum Precision {
 
 impl Precision {
     /// Bytes of an element.
-    pub const fn width(self) -> usize {
+    pub const fn element_bytes(self) -> usize {
         match self {
             Precision::Single => 4,
             Precision::Half => 2,
@@ -41,7 +41,7 @@ impl Precision {
 
     /// The number of elements of a stored vector.
     pub fn dimensions(self, stored: &[u8]) -> usize {
-        stored.len() / self.width()
+        stored.len() / self.element_bytes()
     }
 
     /// The nearest number of this precision, ties to even; infinite if there is none.
@@ -57,11 +57,14 @@ impl Precision {
         match self {
             Precision::Single => {
                 let bits = number.to_bits();
-                stored.extend((if bits < SIGN { bits | SIGN } else { SIGN - (bits ^ SIGN) }).to_be_bytes());
+                stored.extend(
+                    (if bits < F32_SIGN_BIT { bits | F32_SIGN_BIT } else { F32_SIGN_BIT - (bits ^ F32_SIGN_BIT) })
+                        .to_be_bytes(),
+                );
             }
             Precision::Half => {
                 let bits = to_half(number);
-                let key = if bits < HALF_SIGN { bits | HALF_SIGN } else { HALF_SIGN - (bits ^ HALF_SIGN) };
+                let key = if bits < F16_SIGN_BIT { bits | F16_SIGN_BIT } else { F16_SIGN_BIT - (bits ^ F16_SIGN_BIT) };
                 stored.extend(key.to_be_bytes());
             }
         }
@@ -69,7 +72,7 @@ impl Precision {
 
     /// The elements of a stored vector.
     pub fn elements(self, stored: &[u8]) -> impl ExactSizeIterator<Item = f32> + Clone {
-        stored.chunks_exact(self.width()).map(|element| match *element {
+        stored.chunks_exact(self.element_bytes()).map(|element| match *element {
             [a, b, c, d] => [a, b, c, d].get(),
             [a, b] => [a, b].get(),
             _ => 0.0,
@@ -87,7 +90,7 @@ impl Precision {
 
     /// The numbers that [`Precision::write_ieee`] writes, which here need not be finite.
     pub fn read_ieee(self, bytes: &[u8]) -> impl ExactSizeIterator<Item = f32> {
-        bytes.chunks_exact(self.width()).map(|element| match *element {
+        bytes.chunks_exact(self.element_bytes()).map(|element| match *element {
             [a, b, c, d] => f32::from_be_bytes([a, b, c, d]),
             [a, b] => from_half(u16::from_be_bytes([a, b])),
             _ => 0.0,
@@ -111,44 +114,45 @@ impl Element for [u8; 4] {
     #[inline(always)]
     fn get(self) -> f32 {
         let key = u32::from_be_bytes(self);
-        f32::from_bits(if key >= SIGN { key ^ SIGN } else { key.wrapping_neg() })
+        f32::from_bits(if key >= F32_SIGN_BIT { key ^ F32_SIGN_BIT } else { key.wrapping_neg() })
     }
 }
 
 impl Element for [u8; 2] {
     #[inline(always)]
     fn get(self) -> f32 {
-        let signed = i32::from(u16::from_be_bytes(self)).wrapping_sub(HALF_SIGN.into());
-        f32::from_bits(finite_half(signed.unsigned_abs()).to_bits() | (signed.cast_unsigned() & SIGN))
+        let signed = i32::from(u16::from_be_bytes(self)).wrapping_sub(F16_SIGN_BIT.into());
+        f32::from_bits(decode_finite_half(signed.unsigned_abs()).to_bits() | (signed.cast_unsigned() & F32_SIGN_BIT))
     }
 }
 
 /// The value of the magnitude of a finite half. It never makes a subnormal single, with which many processors are slow.
 #[inline(always)]
-fn finite_half(magnitude: u32) -> f32 {
-    let normal = f32::from_bits((magnitude << DROPPED_BITS).wrapping_add(REBIAS));
-    if magnitude < HALF_NORMAL.0 { magnitude.cast_signed() as f32 * HALF_STEP } else { normal }
+fn decode_finite_half(magnitude: u32) -> f32 {
+    let normal = f32::from_bits((magnitude << MANTISSA_BITS_DIFFERENCE).wrapping_add(EXPONENT_BIAS_DIFFERENCE));
+    if magnitude < F16_MIN_NORMAL.0 { magnitude.cast_signed() as f32 * F16_SUBNORMAL_STEP } else { normal }
 }
 
 fn from_half(bits: u16) -> f32 {
-    let magnitude = match bits & !HALF_SIGN {
-        finite @ ..HALF_INFINITY => finite_half(finite.into()),
-        HALF_INFINITY => f32::INFINITY,
+    let magnitude = match bits & !F16_SIGN_BIT {
+        finite @ ..F16_INFINITY_BITS => decode_finite_half(finite.into()),
+        F16_INFINITY_BITS => f32::INFINITY,
         _ => f32::NAN,
     };
-    if bits < HALF_SIGN { magnitude } else { -magnitude }
+    if bits < F16_SIGN_BIT { magnitude } else { -magnitude }
 }
 
 /// The nearest half, ties to even.
 fn to_half(number: f32) -> u16 {
-    let magnitude = if number.abs() < HALF_NORMAL.1 {
-        (number.abs() / HALF_STEP).round_ties_even() as u32
+    let magnitude = if number.abs() < F16_MIN_NORMAL.1 {
+        (number.abs() / F16_SUBNORMAL_STEP).round_ties_even() as u32
     } else {
         // A carry out of the fraction raises the exponent, as it should.
-        let bits = number.abs().to_bits() - REBIAS;
-        (bits + (1 << (DROPPED_BITS - 1)) - 1 + ((bits >> DROPPED_BITS) & 1)) >> DROPPED_BITS
+        let bits = number.abs().to_bits() - EXPONENT_BIAS_DIFFERENCE;
+        (bits + (1 << (MANTISSA_BITS_DIFFERENCE - 1)) - 1 + ((bits >> MANTISSA_BITS_DIFFERENCE) & 1))
+            >> MANTISSA_BITS_DIFFERENCE
     };
-    magnitude.min(HALF_INFINITY.into()) as u16 | if number.is_sign_negative() { HALF_SIGN } else { 0 }
+    magnitude.min(F16_INFINITY_BITS.into()) as u16 | if number.is_sign_negative() { F16_SIGN_BIT } else { 0 }
 }
 
 #[cfg(test)]
@@ -180,7 +184,7 @@ mod tests {
     #[test]
     fn every_half_sorts_reads_back_and_takes_its_ties() {
         let half = Precision::Half;
-        for bits in 0..HALF_INFINITY - 1 {
+        for bits in 0..F16_INFINITY_BITS - 1 {
             let (low, high) = (from_half(bits), from_half(bits + 1));
             let (numbers, middle) = ([-high, -low, low, high], low.midpoint(high));
             let bytes = stored(half, &numbers);

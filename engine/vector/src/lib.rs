@@ -20,10 +20,10 @@ mod element;
 mod quantize;
 mod sketch;
 
-pub use cluster::{distances, halve, mean, nearest};
-pub use distance::{Metric, QueryVector};
+pub use cluster::{mean, nearest, split_by_two_means, squared_distances};
+pub use distance::{DistanceMetric, QueryVector};
 pub use element::Precision;
-pub use quantize::{QuantizedQuery, SearchTarget, code, code_bytes};
+pub use quantize::{IndexSearchQuery, QuantizedQuery, code_bytes, encode_residual};
 pub use sketch::{QuantizedVector, RotatedVector};
 
 /// The version of sketches and codes. An index that was built with another is not used.

@@ -12,24 +12,27 @@
 //! ```
 //! A bound is the estimate less `margin` standard errors, those of the sketch included. So it is too high for a small share of rows.
 
-use crate::Metric;
-use crate::cluster::distances;
-use crate::sketch::{COMPONENTS_PER_WORD, QuantizedVector, ROUNDER, RotatedVector, apart, dot, greatest, padded};
+use crate::DistanceMetric;
+use crate::cluster::squared_distances;
+use crate::sketch::{
+    COMPONENTS_PER_WORD, QuantizedVector, ROUNDING_MAGIC_NUMBER, RotatedVector, dot, max_magnitude, padded_dimensions,
+    squared_distance,
+};
 use multiversion::multiversion;
 
 /// Bits of a component of y.
 const BIT_PLANES: usize = 4;
 /// Bytes of the numbers at the end of a code.
-const TRAILER_BYTES: usize = 16;
+const CODE_TRAILER_BYTES: usize = 16;
 
 /// The length of the code of a vector with so many dimensions.
 pub fn code_bytes(dimensions: usize) -> usize {
-    padded(dimensions) / 4 + TRAILER_BYTES
+    padded_dimensions(dimensions) / 4 + CODE_TRAILER_BYTES
 }
 
 /// The code of a sketch in the cell of `centroid`.
 #[multiversion(targets("x86_64+avx2"))]
-pub fn code(sketch: &QuantizedVector, centroid: &QuantizedVector) -> Vec<u8> {
+pub fn encode_residual(sketch: &QuantizedVector, centroid: &QuantizedVector) -> Vec<u8> {
     let centre: Vec<f32> = centroid.values().collect();
     let residual: Vec<f32> = sketch.values().zip(&centre).map(|(value, centre)| value - centre).collect();
     let square = dot(&residual, &residual);
@@ -38,8 +41,8 @@ pub fn code(sketch: &QuantizedVector, centroid: &QuantizedVector) -> Vec<u8> {
     let levels: Vec<u8> = residual.iter().map(level).collect();
     let mut out = Vec::with_capacity(code_bytes(levels.len()));
     for word in levels.as_chunks().0 {
-        out.extend(plane(word, 0).to_le_bytes());
-        out.extend(plane(word, 1).to_le_bytes());
+        out.extend(bit_plane(word, 0).to_le_bytes());
+        out.extend(bit_plane(word, 1).to_le_bytes());
     }
     let rounded: Vec<f32> = levels.iter().map(|level| f32::from(*level) - 1.5).collect();
     let factor = square / dot(&rounded, &residual).max(f32::MIN_POSITIVE);
@@ -50,7 +53,7 @@ pub fn code(sketch: &QuantizedVector, centroid: &QuantizedVector) -> Vec<u8> {
 
 /// One bit of each of 64 levels.
 #[inline(always)]
-fn plane(levels: &[u8; COMPONENTS_PER_WORD], bit: usize) -> u64 {
+fn bit_plane(levels: &[u8; COMPONENTS_PER_WORD], bit: usize) -> u64 {
     // The product gathers the lowest bits of eight bytes in its top byte.
     let gathered = |bytes: &[u8; 8]| {
         ((u64::from_le_bytes(*bytes) >> bit) & 0x0101_0101_0101_0101).wrapping_mul(0x0102_0408_1020_4080) >> 56
@@ -60,63 +63,75 @@ fn plane(levels: &[u8; COMPONENTS_PER_WORD], bit: usize) -> u64 {
 
 /// A query as the index measures it. Its scores order as the distances of its metric do.
 #[derive(Clone, Debug)]
-pub struct SearchTarget {
-    metric: Metric,
+pub struct IndexSearchQuery {
+    metric: DistanceMetric,
     point: RotatedVector,
     length: f32,
     margin: f32,
 }
 
-impl SearchTarget {
+impl IndexSearchQuery {
     /// `metric` is one of `L2`, `Cosine` and `NegativeInnerProduct`. With an infinite `margin`, no bound excludes a row.
-    pub fn new(metric: Metric, point: RotatedVector, margin: f32) -> SearchTarget {
-        SearchTarget { metric, length: dot(&point.0, &point.0).sqrt(), point, margin }
+    pub fn new(metric: DistanceMetric, point: RotatedVector, margin: f32) -> IndexSearchQuery {
+        IndexSearchQuery { metric, length: dot(&point.0, &point.0).sqrt(), point, margin }
     }
 
-    fn is_product(&self) -> bool {
-        self.metric == Metric::NegativeInnerProduct
+    fn is_inner_product(&self) -> bool {
+        self.metric == DistanceMetric::NegativeInnerProduct
     }
 
     /// The greatest score of a row at this distance, whose own sums are rounded too.
-    pub fn score_of(&self, distance: f64) -> f32 {
+    pub fn max_score_at_distance(&self, distance: f64) -> f32 {
         let score = match self.metric {
-            Metric::L2 => distance * distance,
-            Metric::Cosine => 2.0 * distance + 2e-6,
+            DistanceMetric::L2 => distance * distance,
+            DistanceMetric::Cosine => 2.0 * distance + 2e-6,
             _ => distance,
         };
         (score + 1e-6 * score.abs()) as f32
     }
 
     /// The scores of centroids, good enough to rank them.
-    pub fn scores(&self, centroids: &[QuantizedVector]) -> Vec<f32> {
-        let query = self.point.sketch();
-        if self.is_product() { negative_products(&query, centroids) } else { distances(&query, centroids) }
+    pub fn centroid_scores(&self, centroids: &[QuantizedVector]) -> Vec<f32> {
+        let query = self.point.quantize();
+        if self.is_inner_product() {
+            negative_inner_products(&query, centroids)
+        } else {
+            squared_distances(&query, centroids)
+        }
     }
 
     /// The lower bound for the row of a sketch; never NaN.
-    pub fn bound(&self, sketch: &QuantizedVector) -> f32 {
+    pub fn score_lower_bound(&self, sketch: &QuantizedVector) -> f32 {
         let values: Vec<f32> = sketch.values().collect();
-        let score = if self.is_product() { -dot(&self.point.0, &values) } else { apart(&self.point.0, &values) };
-        let error = if self.is_product() { sketch.noise() * self.length } else { blur(sketch, score.sqrt()) };
+        let score = if self.is_inner_product() {
+            -dot(&self.point.0, &values)
+        } else {
+            squared_distance(&self.point.0, &values)
+        };
+        let error = if self.is_inner_product() {
+            sketch.component_std_error() * self.length
+        } else {
+            rounding_std_error(sketch, score.sqrt())
+        };
         (score - self.margin * error).max(f32::MIN)
     }
 
     /// The query in the cell of a centroid.
-    pub fn probe(&self, centroid: &QuantizedVector) -> QuantizedQuery {
-        probe(self, centroid)
+    pub fn quantize_for_cell(&self, centroid: &QuantizedVector) -> QuantizedQuery {
+        build_cell_query(self, centroid)
     }
 }
 
 /// The standard error that the rounding of a sketch gives to the square of this distance from it.
-fn blur(sketch: &QuantizedVector, distance: f32) -> f32 {
-    sketch.noise() * (2.0 * distance + sketch.noise() * sketch.components() as f32)
+fn rounding_std_error(sketch: &QuantizedVector, distance: f32) -> f32 {
+    sketch.component_std_error() * (2.0 * distance + sketch.component_std_error() * sketch.component_count() as f32)
 }
 
 #[multiversion(targets("x86_64+avx2"))]
-fn negative_products(query: &QuantizedVector, others: &[QuantizedVector]) -> Vec<f32> {
+fn negative_inner_products(query: &QuantizedVector, others: &[QuantizedVector]) -> Vec<f32> {
     let mut out = vec![0.0; others.len()];
     for (out, other) in out.iter_mut().zip(others) {
-        *out = -query.product(other) as f32;
+        *out = -query.inner_product(other) as f32;
     }
     out
 }
@@ -124,24 +139,24 @@ fn negative_products(query: &QuantizedVector, others: &[QuantizedVector]) -> Vec
 /// The sketches of the cell are gone, so their rounding is taken to be that of the centroid, and more by the length of the residual.
 /// A code loses about a third of that length.
 #[multiversion(targets("x86_64+avx2"))]
-fn probe(target: &SearchTarget, centroid: &QuantizedVector) -> QuantizedQuery {
+fn build_cell_query(target: &IndexSearchQuery, centroid: &QuantizedVector) -> QuantizedQuery {
     let (query, margin) = (&target.point.0, target.margin);
     let mut y: Vec<f32> = centroid.values().collect();
-    if target.is_product() {
+    if target.is_inner_product() {
         let product = dot(query, &y);
         let share = Some(product / dot(&y, &y)).filter(|share| share.is_finite()).unwrap_or(0.0);
         y.iter_mut().zip(query).for_each(|(centre, value)| *centre = value - share * *centre);
         let mut probe = QuantizedQuery::of(&y, 1.0, margin);
-        probe.base = -product - margin * target.length * centroid.noise();
+        probe.base = -product - margin * target.length * centroid.component_std_error();
         probe.along = -share;
-        probe.lost -= margin * target.length * 3.0 * centroid.noise_by_length();
+        probe.lost -= margin * target.length * 3.0 * centroid.std_error_per_unit_length();
         return probe;
     }
     y.iter_mut().zip(query).for_each(|(centre, value)| *centre = value - *centre);
     let (square, mut probe) = (dot(&y, &y), QuantizedQuery::of(&y, 2.0, margin));
-    probe.base = square - margin * blur(centroid, square.sqrt());
-    probe.square = 1.0 - margin * 2.0 * centroid.noise_by_length();
-    probe.lost -= margin * 6.0 * centroid.noise();
+    probe.base = square - margin * rounding_std_error(centroid, square.sqrt());
+    probe.square = 1.0 - margin * 2.0 * centroid.std_error_per_unit_length();
+    probe.lost -= margin * 6.0 * centroid.component_std_error();
     probe
 }
 
@@ -161,10 +176,11 @@ impl QuantizedQuery {
     /// Bounds -`times` ⟨y, r⟩.
     #[inline(always)]
     fn of(y: &[f32], times: f32, margin: f32) -> QuantizedQuery {
-        let most = greatest(y);
+        let most = max_magnitude(y);
         let step = (2.0 * most / ((1 << BIT_PLANES) - 1) as f32).max(f32::MIN_POSITIVE);
-        let levels: Vec<u8> = y.iter().map(|value| ((value + most) / step + ROUNDER).to_bits() as u8).collect();
-        let planes = levels.as_chunks().0.iter().map(|word| std::array::from_fn(|bit| plane(word, bit))).collect();
+        let levels: Vec<u8> =
+            y.iter().map(|value| ((value + most) / step + ROUNDING_MAGIC_NUMBER).to_bits() as u8).collect();
+        let planes = levels.as_chunks().0.iter().map(|word| std::array::from_fn(|bit| bit_plane(word, bit))).collect();
         let sum = step * levels.iter().map(|level| u32::from(*level)).sum::<u32>() as f32 - most * y.len() as f32;
         let lost = -times * margin * (dot(y, y) / y.len() as f32).sqrt();
         let product = [-most, step, -1.5 * sum].map(|weight| -times * weight);
@@ -172,24 +188,24 @@ impl QuantizedQuery {
     }
 
     /// Bounds how much further the sketches in the cell of `own` are from `other`, in squared distances.
-    pub fn of_move(own: &QuantizedVector, other: &QuantizedVector, margin: f32) -> QuantizedQuery {
+    pub fn for_cell_reassignment(own: &QuantizedVector, other: &QuantizedVector, margin: f32) -> QuantizedQuery {
         let y: Vec<f32> = other.values().zip(own.values()).map(|(other, own)| other - own).collect();
         QuantizedQuery { base: dot(&y, &y), ..QuantizedQuery::of(&y, 2.0, margin) }
     }
 
     /// Sets `out` to the bounds for codes that follow each other. None is NaN.
-    pub fn bounds(&self, codes: &[u8], out: &mut Vec<f32>) {
+    pub fn lower_bounds(&self, codes: &[u8], out: &mut Vec<f32>) {
         out.clear();
-        bounds(self, codes, out);
+        compute_lower_bounds(self, codes, out);
     }
 }
 
 #[multiversion(targets("x86_64+avx2+popcnt"))]
-fn bounds(probe: &QuantizedQuery, codes: &[u8], out: &mut Vec<f32>) {
+fn compute_lower_bounds(probe: &QuantizedQuery, codes: &[u8], out: &mut Vec<f32>) {
     let codes = codes.chunks_exact(code_bytes(COMPONENTS_PER_WORD * probe.planes.len()));
     out.reserve(codes.len());
     for code in codes {
-        let Some((numbers, words)) = code.as_chunks::<TRAILER_BYTES>().0.split_last() else { return };
+        let Some((numbers, words)) = code.as_chunks::<CODE_TRAILER_BYTES>().0.split_last() else { return };
         let (mut levels, mut counts) = (0, [0_u64; BIT_PLANES]);
         for (word, planes) in words.iter().zip(&probe.planes) {
             let word = u128::from_le_bytes(*word);
@@ -214,35 +230,36 @@ mod tests {
     use crate::sketch::tests::{cloud, point};
     use proptest::prelude::*;
 
-    const METRICS: [Metric; 3] = [Metric::L2, Metric::Cosine, Metric::NegativeInnerProduct];
+    const METRICS: [DistanceMetric; 3] =
+        [DistanceMetric::L2, DistanceMetric::Cosine, DistanceMetric::NegativeInnerProduct];
 
-    fn distance(metric: Metric, one: &[f32], other: &[f32]) -> f64 {
+    fn distance(metric: DistanceMetric, one: &[f32], other: &[f32]) -> f64 {
         let dot = |one: &[f32], other: &[f32]| -> f64 {
             one.iter().zip(other).map(|(a, b)| f64::from(*a) * f64::from(*b)).sum()
         };
         match metric {
-            Metric::L2 => (dot(one, one) + dot(other, other) - 2.0 * dot(one, other)).sqrt(),
-            Metric::Cosine => 1.0 - dot(one, other) / (dot(one, one) * dot(other, other)).sqrt(),
+            DistanceMetric::L2 => (dot(one, one) + dot(other, other) - 2.0 * dot(one, other)).sqrt(),
+            DistanceMetric::Cosine => 1.0 - dot(one, other) / (dot(one, one) * dot(other, other)).sqrt(),
             _ => -dot(one, other),
         }
     }
 
     /// The errors of the estimates from codes, and of those from sketches, each in units of its standard error.
-    fn errors(metric: Metric, vectors: &[Vec<f32>]) -> [Vec<f32>; 2] {
+    fn errors(metric: DistanceMetric, vectors: &[Vec<f32>]) -> [Vec<f32>; 2] {
         let (queries, rows) = vectors.split_at(8);
-        let sketches: Vec<QuantizedVector> = rows.iter().map(|row| point(metric, row).sketch()).collect();
+        let sketches: Vec<QuantizedVector> = rows.iter().map(|row| point(metric, row).quantize()).collect();
         let centroid = mean(&sketches);
-        let codes: Vec<u8> = sketches.iter().flat_map(|sketch| code(sketch, &centroid)).collect();
+        let codes: Vec<u8> = sketches.iter().flat_map(|sketch| encode_residual(sketch, &centroid)).collect();
         let mut errors = [Vec::new(), Vec::new()];
         for query in queries {
-            let targets = [0.0, 1.0].map(|margin| SearchTarget::new(metric, point(metric, query), margin));
+            let targets = [0.0, 1.0].map(|margin| IndexSearchQuery::new(metric, point(metric, query), margin));
             let [estimates, bounds] = targets.each_ref().map(|target| {
                 let mut bounds = Vec::new();
-                target.probe(&centroid).bounds(&codes, &mut bounds);
-                [bounds, sketches.iter().map(|sketch| target.bound(sketch)).collect()]
+                target.quantize_for_cell(&centroid).lower_bounds(&codes, &mut bounds);
+                [bounds, sketches.iter().map(|sketch| target.score_lower_bound(sketch)).collect()]
             });
             for (at, row) in rows.iter().enumerate() {
-                let score = targets[0].score_of(distance(metric, query, row));
+                let score = targets[0].max_score_at_distance(distance(metric, query, row));
                 for (kind, errors) in errors.iter_mut().enumerate() {
                     errors.push((estimates[kind][at] - score) / (estimates[kind][at] - bounds[kind][at]));
                 }
@@ -273,10 +290,10 @@ mod tests {
     #[test]
     fn stored_bytes_stay_the_same() {
         let hash = |bytes: &[u8]| bytes.iter().fold(0_u64, |hash, byte| hash.wrapping_mul(257) ^ u64::from(*byte));
-        let stored = [(Metric::L2, 3), (Metric::Cosine, 384)].map(|(metric, dimensions)| {
+        let stored = [(DistanceMetric::L2, 3), (DistanceMetric::Cosine, 384)].map(|(metric, dimensions)| {
             let sketches: Vec<QuantizedVector> =
-                cloud(2, dimensions, 0.5, 1.0).iter().map(|it| point(metric, it).sketch()).collect();
-            let mut bytes = code(&sketches[0], &sketches[1]);
+                cloud(2, dimensions, 0.5, 1.0).iter().map(|it| point(metric, it).quantize()).collect();
+            let mut bytes = encode_residual(&sketches[0], &sketches[1]);
             sketches[0].write(&mut bytes);
             (bytes.len(), hash(&bytes))
         });
@@ -286,8 +303,8 @@ mod tests {
     proptest! {
         #[test]
         fn any_code_has_a_bound(codes in prop::collection::vec(any::<u8>(), 0..100), margin in any::<f32>()) {
-            let (query, mut bounds) = (point(Metric::L2, &[1.0, 2.0]), Vec::new());
-            SearchTarget::new(Metric::L2, query.clone(), margin).probe(&query.sketch()).bounds(&codes, &mut bounds);
+            let (query, mut bounds) = (point(DistanceMetric::L2, &[1.0, 2.0]), Vec::new());
+            IndexSearchQuery::new(DistanceMetric::L2, query.clone(), margin).quantize_for_cell(&query.quantize()).lower_bounds(&codes, &mut bounds);
             prop_assert_eq!(bounds.len(), codes.len() / code_bytes(2));
             prop_assert!(!bounds.iter().any(|bound| bound.is_nan()));
         }

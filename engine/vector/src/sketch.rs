@@ -1,31 +1,31 @@
 //! A vector as the index knows it: rotated, so that all components are of about one size, and rounded to small integers.
 
-use crate::Metric;
+use crate::DistanceMetric;
 use multiversion::multiversion;
 use std::sync::Arc;
 
 /// The components of a rotated vector come in words of so many.
 pub(crate) const COMPONENTS_PER_WORD: usize = 64;
 /// Sums side by side: four registers of AVX2, so that no addition waits for the one before.
-const LANES: usize = 32;
-const ROUNDS: usize = 3;
+const SIMD_LANES: usize = 32;
+const ROTATION_ROUNDS: usize = 3;
 /// Components are cut off here, so that no sum of squares overflows. That brings no two vectors further apart.
-const MAX_COMPONENT: f32 = 1e15;
+const MAX_COMPONENT_MAGNITUDE: f32 = 1e15;
 /// Up to so many components, each has two bytes. Short vectors are often coordinates, which lie close together far from the origin.
-const MAX_WIDE: usize = 128;
+const MAX_16_BIT_COMPONENTS: usize = 128;
 /// Adding 1.5 × 2²³ to a small float leaves the nearest integer in its low bits.
-pub(crate) const ROUNDER: f32 = 12_582_912.0;
+pub(crate) const ROUNDING_MAGIC_NUMBER: f32 = 12_582_912.0;
 /// The standard deviation of a rounding error, in steps: 1 / √12.
-const ROUNDING_ERROR: f32 = 0.288_675;
+const ROUNDING_STD_DEV: f32 = 0.288_675;
 
 /// The number of components of a rotated vector.
-pub(crate) fn padded(dimensions: usize) -> usize {
+pub(crate) fn padded_dimensions(dimensions: usize) -> usize {
     dimensions.max(1).next_multiple_of(COMPONENTS_PER_WORD)
 }
 
 /// The greatest level of a sketch with so many components.
-fn top_level(components: usize) -> f32 {
-    if components <= MAX_WIDE { 32_767.0 } else { 127.0 }
+fn max_quantized_level(components: usize) -> f32 {
+    if components <= MAX_16_BIT_COMPONENTS { 32_767.0 } else { 127.0 }
 }
 
 /// A rotated vector. Under the cosine it has the length 1, so that its squared distances are twice the cosine distances.
@@ -34,25 +34,25 @@ pub struct RotatedVector(pub(crate) Vec<f32>);
 
 impl RotatedVector {
     /// `None` for zero under the cosine, which has no distance from any vector.
-    pub fn new(metric: Metric, elements: impl ExactSizeIterator<Item = f32>) -> Option<RotatedVector> {
-        let components = padded(elements.len());
+    pub fn new(metric: DistanceMetric, elements: impl ExactSizeIterator<Item = f32>) -> Option<RotatedVector> {
+        let components = padded_dimensions(elements.len());
         let mut values = Vec::with_capacity(components);
         values.extend(elements);
         values.resize(components, 0.0);
-        if metric == Metric::Cosine {
+        if metric == DistanceMetric::Cosine {
             // Dividing first keeps the squares from overflowing or vanishing.
-            let most = Some(greatest(&values)).filter(|most| *most > 0.0)?;
+            let most = Some(max_magnitude(&values)).filter(|most| *most > 0.0)?;
             values.iter_mut().for_each(|value| *value /= most);
             let scale = dot(&values, &values).sqrt().recip();
             values.iter_mut().for_each(|value| *value *= scale);
         } else {
-            values.iter_mut().for_each(|value| *value = value.clamp(-MAX_COMPONENT, MAX_COMPONENT));
+            values.iter_mut().for_each(|value| *value = value.clamp(-MAX_COMPONENT_MAGNITUDE, MAX_COMPONENT_MAGNITUDE));
         }
         rotate(&mut values);
         Some(RotatedVector(values))
     }
 
-    pub fn sketch(&self) -> QuantizedVector {
+    pub fn quantize(&self) -> QuantizedVector {
         QuantizedVector::of(&self.0)
     }
 }
@@ -69,26 +69,29 @@ pub struct QuantizedVector {
 impl QuantizedVector {
     fn new(step: f32, levels: Arc<[i16]>) -> QuantizedVector {
         let mut sketch = QuantizedVector { step, levels, square: 0.0 };
-        sketch.square = sketch.product(&sketch);
+        sketch.square = sketch.inner_product(&sketch);
         sketch
     }
 
     pub(crate) fn of(values: &[f32]) -> QuantizedVector {
-        let step = (greatest(values) / top_level(values.len())).max(f32::MIN_POSITIVE);
-        QuantizedVector::new(step, values.iter().map(|value| (value / step + ROUNDER).to_bits() as i16).collect())
+        let step = (max_magnitude(values) / max_quantized_level(values.len())).max(f32::MIN_POSITIVE);
+        QuantizedVector::new(
+            step,
+            values.iter().map(|value| (value / step + ROUNDING_MAGIC_NUMBER).to_bits() as i16).collect(),
+        )
     }
 
     /// The length of the stored form for a vector of so many dimensions.
     pub fn stored_bytes(dimensions: usize) -> usize {
-        let components = padded(dimensions);
-        4 + if components <= MAX_WIDE { 2 * components } else { components }
+        let components = padded_dimensions(dimensions);
+        4 + if components <= MAX_16_BIT_COMPONENTS { 2 * components } else { components }
     }
 
     /// Appends the stored form: the step, and then the levels, all little-endian.
     pub fn write(&self, out: &mut Vec<u8>) {
         out.reserve(QuantizedVector::stored_bytes(self.levels.len()));
         out.extend(self.step.to_le_bytes());
-        if self.levels.len() <= MAX_WIDE {
+        if self.levels.len() <= MAX_16_BIT_COMPONENTS {
             out.extend(self.levels.iter().flat_map(|level| level.to_le_bytes()));
         } else {
             out.extend(self.levels.iter().map(|level| *level as u8));
@@ -99,8 +102,9 @@ impl QuantizedVector {
     pub fn read(stored: &[u8], dimensions: usize) -> Option<QuantizedVector> {
         let (step, levels) =
             stored.split_first_chunk().filter(|_| stored.len() == QuantizedVector::stored_bytes(dimensions))?;
-        let step = Some(f32::from_le_bytes(*step)).filter(|step| *step > 0.0 && *step <= MAX_COMPONENT * 1e3)?;
-        let levels = if padded(dimensions) <= MAX_WIDE {
+        let step =
+            Some(f32::from_le_bytes(*step)).filter(|step| *step > 0.0 && *step <= MAX_COMPONENT_MAGNITUDE * 1e3)?;
+        let levels = if padded_dimensions(dimensions) <= MAX_16_BIT_COMPONENTS {
             levels.as_chunks().0.iter().map(|level| i16::from_le_bytes(*level)).collect()
         } else {
             levels.iter().map(|level| i16::from(level.cast_signed())).collect()
@@ -113,18 +117,18 @@ impl QuantizedVector {
         2 * self.levels.len()
     }
 
-    pub(crate) fn components(&self) -> usize {
+    pub(crate) fn component_count(&self) -> usize {
         self.levels.len()
     }
 
     /// The standard error of a component.
-    pub(crate) fn noise(&self) -> f32 {
-        self.step * ROUNDING_ERROR
+    pub(crate) fn component_std_error(&self) -> f32 {
+        self.step * ROUNDING_STD_DEV
     }
 
     /// How much that error grows at most with each unit of a point's length, if no component is three times the usual size.
-    pub(crate) fn noise_by_length(&self) -> f32 {
-        3.0 * ROUNDING_ERROR / top_level(self.levels.len()) / (self.levels.len() as f32).sqrt()
+    pub(crate) fn std_error_per_unit_length(&self) -> f32 {
+        3.0 * ROUNDING_STD_DEV / max_quantized_level(self.levels.len()) / (self.levels.len() as f32).sqrt()
     }
 
     #[inline(always)]
@@ -135,27 +139,27 @@ impl QuantizedVector {
 
     /// The inner product. Sums of integers are exact, so the compiler may order them freely, and they lose nothing far from the origin.
     #[inline(always)]
-    pub(crate) fn product(&self, other: &QuantizedVector) -> f64 {
+    pub(crate) fn inner_product(&self, other: &QuantizedVector) -> f64 {
         let sum = match self.levels.len() {
-            ..=MAX_WIDE => {
+            ..=MAX_16_BIT_COMPONENTS => {
                 self.levels.iter().zip(&*other.levels).map(|(a, b)| i64::from(i32::from(*a) * i32::from(*b))).sum()
             }
-            _ => i64::from(narrow_product(&self.levels, &other.levels)),
+            _ => i64::from(inner_product_8_bit(&self.levels, &other.levels)),
         };
         f64::from(self.step) * f64::from(other.step) * sum as f64
     }
 
     /// The squared distance.
     #[inline(always)]
-    pub(crate) fn apart(&self, other: &QuantizedVector) -> f32 {
-        (self.square + other.square - 2.0 * self.product(other)) as f32
+    pub(crate) fn squared_distance(&self, other: &QuantizedVector) -> f32 {
+        (self.square + other.square - 2.0 * self.inner_product(other)) as f32
     }
 }
 
 /// The inner product of levels that fit a byte. The inner loops are short enough to be unrolled before they are vectorized. Only then
 /// does the compiler multiply whole registers of AVX2, which saves a third of the time of one plain loop.
 #[inline(always)]
-fn narrow_product(one: &[i16], other: &[i16]) -> i32 {
+fn inner_product_8_bit(one: &[i16], other: &[i16]) -> i32 {
     let mut sum = 0_i32;
     for (one, other) in one.as_chunks::<COMPONENTS_PER_WORD>().0.iter().zip(other.as_chunks::<COMPONENTS_PER_WORD>().0)
     {
@@ -182,7 +186,7 @@ fn next_random(state: &mut u64) -> u64 {
 #[multiversion(targets("x86_64+avx2"))]
 fn rotate(values: &mut [f32]) {
     let (block, mut state) = (1 << values.len().ilog2(), 0);
-    for _ in 0..ROUNDS {
+    for _ in 0..ROTATION_ROUNDS {
         for start in [0, values.len() - block] {
             for half in values.as_chunks_mut::<32>().0 {
                 let signs = next_random(&mut state) as u32;
@@ -222,36 +226,36 @@ fn hadamard(values: &mut [f32]) {
 
 /// The greatest magnitude. The bits of floats without a sign order as the floats do, and integers are compared side by side.
 #[inline(always)]
-pub(crate) fn greatest(values: &[f32]) -> f32 {
+pub(crate) fn max_magnitude(values: &[f32]) -> f32 {
     f32::from_bits(values.iter().fold(0, |most, value| most.max(value.abs().to_bits())))
 }
 
 #[inline(always)]
 pub(crate) fn dot(one: &[f32], other: &[f32]) -> f32 {
-    sum(one, other, |a, b| a * b)
+    sum_pairwise(one, other, |a, b| a * b)
 }
 
 /// The squared distance of two points.
 #[inline(always)]
-pub(crate) fn apart(one: &[f32], other: &[f32]) -> f32 {
-    sum(one, other, |a, b| (a - b) * (a - b))
+pub(crate) fn squared_distance(one: &[f32], other: &[f32]) -> f32 {
+    sum_pairwise(one, other, |a, b| (a - b) * (a - b))
 }
 
 /// The sum of a term over the components of two points, in an order that is the same on all processors.
 #[inline(always)]
-fn sum(one: &[f32], other: &[f32], term: impl Fn(f32, f32) -> f32) -> f32 {
-    let mut lanes = [0.0; LANES];
-    for (one, other) in one.as_chunks::<LANES>().0.iter().zip(other.as_chunks::<LANES>().0) {
-        for lane in 0..LANES {
+fn sum_pairwise(one: &[f32], other: &[f32], term: impl Fn(f32, f32) -> f32) -> f32 {
+    let mut lanes = [0.0; SIMD_LANES];
+    for (one, other) in one.as_chunks::<SIMD_LANES>().0.iter().zip(other.as_chunks::<SIMD_LANES>().0) {
+        for lane in 0..SIMD_LANES {
             lanes[lane] += term(one[lane], other[lane]);
         }
     }
-    total(&lanes)
+    sum_lanes(&lanes)
 }
 
 /// Not inlined: the compiler would fit the registers of the long loop to these few steps.
 #[inline(never)]
-fn total(lanes: &[f32; LANES]) -> f32 {
+fn sum_lanes(lanes: &[f32; SIMD_LANES]) -> f32 {
     let eight: [f32; 8] = std::array::from_fn(|at| (lanes[at] + lanes[at + 16]) + (lanes[at + 8] + lanes[at + 24]));
     let four: [f32; 4] = std::array::from_fn(|at| eight[at] + eight[at + 4]);
     (four[0] + four[2]) + (four[1] + four[3])
@@ -268,7 +272,7 @@ pub(crate) mod tests {
         (0..count).map(|_| (0..dimensions).map(|_| next()).collect()).collect()
     }
 
-    pub(crate) fn point(metric: Metric, elements: &[f32]) -> RotatedVector {
+    pub(crate) fn point(metric: DistanceMetric, elements: &[f32]) -> RotatedVector {
         RotatedVector::new(metric, elements.iter().copied()).unwrap()
     }
 
@@ -278,18 +282,23 @@ pub(crate) mod tests {
             for axis in [0, dimensions / 2, dimensions - 1] {
                 let mut elements = vec![0.0; dimensions];
                 elements[axis] = 2.0;
-                let RotatedVector(values) = point(Metric::L2, &elements);
+                let RotatedVector(values) = point(DistanceMetric::L2, &elements);
                 assert!((dot(&values, &values) - 4.0).abs() < 1e-4, "{dimensions} {axis}");
-                assert!(greatest(&values) < 5.0 * 2.0 / (values.len() as f32).sqrt(), "{dimensions} {axis}");
+                assert!(max_magnitude(&values) < 5.0 * 2.0 / (values.len() as f32).sqrt(), "{dimensions} {axis}");
             }
         }
     }
 
     #[test]
     fn extreme_vectors_have_sketches_that_read_back() {
-        for (metric, dimensions) in [(Metric::L2, 3), (Metric::L2, 4_000), (Metric::Cosine, 3), (Metric::Cosine, 200)] {
+        for (metric, dimensions) in [
+            (DistanceMetric::L2, 3),
+            (DistanceMetric::L2, 4_000),
+            (DistanceMetric::Cosine, 3),
+            (DistanceMetric::Cosine, 200),
+        ] {
             for element in [f32::MAX, f32::MIN, 1.0, 1e-45] {
-                let (sketch, mut stored) = (point(metric, &vec![element; dimensions]).sketch(), Vec::new());
+                let (sketch, mut stored) = (point(metric, &vec![element; dimensions]).quantize(), Vec::new());
                 sketch.write(&mut stored);
                 let values: Vec<f32> = sketch.values().collect();
                 assert!(dot(&values, &values) < f32::MAX / 4.0);
@@ -297,7 +306,7 @@ pub(crate) mod tests {
                 assert_eq!(QuantizedVector::read(&stored[1..], dimensions), None);
             }
         }
-        assert!(RotatedVector::new(Metric::Cosine, [0.0; 3].into_iter()).is_none());
+        assert!(RotatedVector::new(DistanceMetric::Cosine, [0.0; 3].into_iter()).is_none());
         assert_eq!(QuantizedVector::read(&[0xff; 132], 3), None);
     }
 }

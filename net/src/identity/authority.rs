@@ -18,14 +18,16 @@ use rcgen::{
     date_time_ymd,
 };
 
-use super::{ClusterId, DAY, Identity, IdentityError, certificate_from_pem, dns_name, end_of, parse, pin_of_pem, uri};
+use super::{
+    ClusterId, DAY, Identity, IdentityError, certificate_from_pem, dns_name, expiry_micros, parse, pin_of_pem, uri,
+};
 
 const AUTHORITY_VALIDITY: Duration = DAY.saturating_mul(3653);
 /// Releases before 0.3.0 check this date, and renew nothing.
 const NODE_VALIDITY: Duration = AUTHORITY_VALIDITY;
 
 /// 9000-01-01, in microseconds: certificates cannot name years beyond 9999.
-const LATEST_WALL_US: u64 = 221_845_392_000_000_000;
+const MAX_CERTIFICATE_TIME_US: u64 = 221_845_392_000_000_000;
 
 /// The key that signs node certificates, with its own certificate. Debug output shows no key.
 pub struct ClusterAuthority {
@@ -47,8 +49,8 @@ impl ClusterAuthority {
     ///
     /// # Errors
     /// When the certificate is damaged, or the clock is absurd.
-    pub fn renewed(&self, wall: u64) -> Result<Option<Self>, IdentityError> {
-        if !is_half_over(self.not_after()?, AUTHORITY_VALIDITY, wall) {
+    pub fn renew_if_due(&self, wall: u64) -> Result<Option<Self>, IdentityError> {
+        if !is_past_half_validity(self.not_after()?, AUTHORITY_VALIDITY, wall) {
             return Ok(None);
         }
         Self::with_key(self.cluster, KeyPair::from_pem(&self.key_pem())?, wall).map(Some)
@@ -59,11 +61,11 @@ impl ClusterAuthority {
     ///
     /// # Errors
     /// When the identity is of another authority, or the clock is absurd.
-    pub fn refreshed(&self, identity: &Identity, wall: u64) -> Result<Option<Identity>, IdentityError> {
-        if identity.ca_pin()? != self.pin()? {
+    pub fn refresh_node_identity(&self, identity: &Identity, wall: u64) -> Result<Option<Identity>, IdentityError> {
+        if identity.ca_pin()? != self.public_key_pin()? {
             return Err(IdentityError::Mismatch("the authority's key"));
         }
-        let certificate = if is_half_over(identity.not_after, NODE_VALIDITY, wall) {
+        let certificate = if is_past_half_validity(identity.not_after, NODE_VALIDITY, wall) {
             self.sign(&NodeKey(KeyPair::from_pem(&identity.key_pem)?).csr_der()?, identity.node, wall)?
         } else if identity.ca_pem != self.certificate_pem {
             identity.certificate_pem.clone()
@@ -78,11 +80,11 @@ impl ClusterAuthority {
     /// # Errors
     /// When the certificate is damaged.
     pub fn not_after(&self) -> Result<u64, IdentityError> {
-        Ok(end_of(&parse(&certificate_from_pem(&self.certificate_pem, "the cluster's certificate")?)?))
+        Ok(expiry_micros(&parse(&certificate_from_pem(&self.certificate_pem, "the cluster's certificate")?)?))
     }
 
     fn with_key(cluster: ClusterId, key: KeyPair, wall: u64) -> Result<Self, IdentityError> {
-        let mut params = params(&format!("Quorate cluster {cluster}"), wall, AUTHORITY_VALIDITY, 0)?;
+        let mut params = certificate_params(&format!("Quorate cluster {cluster}"), wall, AUTHORITY_VALIDITY, 0)?;
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         params.subject_alt_names = vec![SanType::URI(format!("quorate://{cluster}").try_into()?)];
@@ -97,7 +99,7 @@ impl ClusterAuthority {
     pub fn from_pem(cluster: ClusterId, certificate_pem: &str, key_pem: &str) -> Result<Self, IdentityError> {
         let authority = Self { cluster, certificate_pem: certificate_pem.to_owned(), key: KeyPair::from_pem(key_pem)? };
         let digest = ring::digest::digest(&ring::digest::SHA256, &authority.key.subject_public_key_info());
-        if digest.as_ref()[..16] != authority.pin()? {
+        if digest.as_ref()[..16] != authority.public_key_pin()? {
             return Err(IdentityError::Mismatch("the authority's key"));
         }
         Ok(authority)
@@ -125,7 +127,7 @@ impl ClusterAuthority {
     ///
     /// # Errors
     /// When the certificate is damaged.
-    pub fn pin(&self) -> Result<[u8; 16], IdentityError> {
+    pub fn public_key_pin(&self) -> Result<[u8; 16], IdentityError> {
         pin_of_pem(&self.certificate_pem)
     }
 
@@ -151,7 +153,7 @@ impl ClusterAuthority {
     }
 
     fn node_params(&self, node: u64, wall: u64) -> Result<CertificateParams, IdentityError> {
-        let mut params = params(&format!("Quorate node {node}"), wall, NODE_VALIDITY, node)?;
+        let mut params = certificate_params(&format!("Quorate node {node}"), wall, NODE_VALIDITY, node)?;
         params.is_ca = IsCa::ExplicitNoCa;
         params.use_authority_key_identifier_extension = true;
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
@@ -207,12 +209,17 @@ impl std::fmt::Debug for NodeKey {
 
 /// Whether less than half of `validity` is left. A certificate signed then expires later, so an expiry never moves
 /// back.
-fn is_half_over(not_after: u64, validity: Duration, wall: u64) -> bool {
+fn is_past_half_validity(not_after: u64, validity: Duration, wall: u64) -> bool {
     Duration::from_micros(not_after.saturating_sub(wall)) < validity / 2
 }
 
-pub(super) fn params(name: &str, wall: u64, validity: Duration, node: u64) -> Result<CertificateParams, IdentityError> {
-    if wall > LATEST_WALL_US {
+pub(super) fn certificate_params(
+    name: &str,
+    wall: u64,
+    validity: Duration,
+    node: u64,
+) -> Result<CertificateParams, IdentityError> {
+    if wall > MAX_CERTIFICATE_TIME_US {
         return Err(IdentityError::Clock(wall));
     }
     let now = date_time_ymd(1970, 1, 1) + Duration::from_micros(wall);
@@ -255,7 +262,7 @@ mod tests {
         let authority = ClusterAuthority::create(ClusterId([7; 16]), WALL).unwrap();
         let again =
             ClusterAuthority::from_pem(authority.cluster(), authority.certificate_pem(), &authority.key_pem()).unwrap();
-        assert_eq!(again.pin().unwrap(), authority.pin().unwrap());
+        assert_eq!(again.public_key_pin().unwrap(), authority.public_key_pin().unwrap());
         let other = ClusterAuthority::create(ClusterId([7; 16]), WALL).unwrap();
         let mixed = ClusterAuthority::from_pem(other.cluster(), authority.certificate_pem(), &other.key_pem());
         assert!(matches!(mixed, Err(IdentityError::Mismatch(_))));
@@ -272,18 +279,24 @@ mod tests {
         let old = ClusterAuthority::create(ClusterId([7; 16]), WALL).unwrap();
         let identity = old.issue(2, WALL).unwrap();
         for early in [0, WALL + 4 * YEAR] {
-            assert!(old.renewed(early).unwrap().is_none() && old.refreshed(&identity, early).unwrap().is_none());
+            assert!(
+                old.renew_if_due(early).unwrap().is_none()
+                    && old.refresh_node_identity(&identity, early).unwrap().is_none()
+            );
         }
-        let new = old.renewed(WALL + 30 * YEAR).unwrap().unwrap();
-        assert_eq!(new.pin().unwrap(), old.pin().unwrap());
+        let new = old.renew_if_due(WALL + 30 * YEAR).unwrap().unwrap();
+        assert_eq!(new.public_key_pin().unwrap(), old.public_key_pin().unwrap());
         assert_eq!(new.not_after().unwrap(), old.not_after().unwrap() + 30 * YEAR);
-        let renewed = new.refreshed(&identity, WALL + 30 * YEAR).unwrap().unwrap();
+        let renewed = new.refresh_node_identity(&identity, WALL + 30 * YEAR).unwrap().unwrap();
         assert_eq!((renewed.node(), renewed.not_after()), (2, identity.not_after() + 30 * YEAR));
-        assert!(new.refreshed(&renewed, WALL).unwrap().is_none(), "a clock that is behind shortens nothing");
+        assert!(
+            new.refresh_node_identity(&renewed, WALL).unwrap().is_none(),
+            "a clock that is behind shortens nothing"
+        );
         // A kill between two writes leaves one file old and the other new.
         Identity::from_pem(&renewed.certificate_pem, &identity.key_pem, &identity.ca_pem).unwrap();
         Identity::from_pem(&identity.certificate_pem, &identity.key_pem, &renewed.ca_pem).unwrap();
         let foreign = ClusterAuthority::create(ClusterId([7; 16]), WALL).unwrap();
-        assert!(matches!(foreign.refreshed(&identity, WALL), Err(IdentityError::Mismatch(_))));
+        assert!(matches!(foreign.refresh_node_identity(&identity, WALL), Err(IdentityError::Mismatch(_))));
     }
 }

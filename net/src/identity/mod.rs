@@ -40,7 +40,7 @@ pub(crate) use tls::join_client_config;
 const DAY: Duration = Duration::from_hours(24);
 const CERTIFICATE_FILE: &str = "node.crt";
 const KEY_FILE: &str = "node.key";
-const AUTHORITY_FILE: &str = "ca.crt";
+const CA_CERTIFICATE_FILE: &str = "ca.crt";
 
 /// Names a cluster for ever; drawn at random when the cluster is created.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
@@ -146,7 +146,7 @@ impl Identity {
         let ca = certificate_from_pem(ca_pem, "the cluster's certificate")?;
         let key = PrivateKeyDer::from_pem_slice(key_pem.as_bytes())
             .map_err(|source| IdentityError::Pem { what: "the node's key", source })?;
-        let (cluster, node) = name_of(&certificate)?;
+        let (cluster, node) = cluster_and_node_of(&certificate)?;
         let parsed = parse(&certificate)?;
         if KeyPair::from_pem(key_pem)?.subject_public_key_info() != parsed.public_key().raw {
             return Err(IdentityError::Mismatch("the key"));
@@ -154,7 +154,7 @@ impl Identity {
         if parsed.issuer().as_raw() != parse(&ca)?.subject().as_raw() {
             return Err(IdentityError::Mismatch("the cluster's certificate"));
         }
-        let not_after = end_of(&parsed);
+        let not_after = expiry_micros(&parsed);
         let (certificate_pem, key_pem, ca_pem) = (certificate_pem.to_owned(), key_pem.to_owned(), ca_pem.to_owned());
         Ok(Self { cluster, node, not_after, certificate_pem, key_pem, ca_pem, certificate, key, ca })
     }
@@ -168,7 +168,7 @@ impl Identity {
             let path = directory.join(name);
             fs::read_to_string(&path).map_err(|source| file_error(&path, source))
         };
-        Self::from_pem(&read(CERTIFICATE_FILE)?, &read(KEY_FILE)?, &read(AUTHORITY_FILE)?)
+        Self::from_pem(&read(CERTIFICATE_FILE)?, &read(KEY_FILE)?, &read(CA_CERTIFICATE_FILE)?)
     }
 
     /// Whether a directory holds an identity.
@@ -184,7 +184,7 @@ impl Identity {
     pub fn save(&self, directory: &Path) -> Result<(), IdentityError> {
         fs::create_dir_all(directory).map_err(|source| file_error(directory, source))?;
         write_file(directory, KEY_FILE, &self.key_pem, 0o600)?;
-        write_file(directory, AUTHORITY_FILE, &self.ca_pem, 0o644)?;
+        write_file(directory, CA_CERTIFICATE_FILE, &self.ca_pem, 0o644)?;
         write_file(directory, CERTIFICATE_FILE, &self.certificate_pem, 0o644)
     }
 
@@ -223,7 +223,7 @@ impl Identity {
     /// # Errors
     /// When the authority's certificate is damaged.
     pub fn ca_pin(&self) -> Result<[u8; 16], IdentityError> {
-        pin_of(&self.ca)
+        public_key_pin_of(&self.ca)
     }
 
     /// The DNS name under which TLS checks another node of this cluster.
@@ -249,7 +249,7 @@ impl fmt::Debug for Identity {
 ///
 /// # Errors
 /// When the certificate is damaged or has no URI of a Quorate node.
-pub fn name_of(certificate: &CertificateDer<'_>) -> Result<(ClusterId, u64), IdentityError> {
+pub fn cluster_and_node_of(certificate: &CertificateDer<'_>) -> Result<(ClusterId, u64), IdentityError> {
     let parsed = parse(certificate)?;
     let names = parsed.subject_alternative_name().map_err(|_| IdentityError::Damaged)?;
     let uris = names.iter().flat_map(|names| &names.value.general_names).filter_map(|name| match name {
@@ -274,17 +274,17 @@ fn dns_name(cluster: ClusterId, node: u64) -> String {
 }
 
 /// The cluster in the DNS name of a node.
-pub(crate) fn cluster_in(dns_name: &str) -> Option<ClusterId> {
+pub(crate) fn cluster_from_dns_name(dns_name: &str) -> Option<ClusterId> {
     dns_name.strip_prefix("node-")?.strip_suffix(".quorate")?.split_once('.')?.1.parse().ok()
 }
 
 /// When a certificate expires, in microseconds since 1970.
-fn end_of(certificate: &X509Certificate<'_>) -> u64 {
+fn expiry_micros(certificate: &X509Certificate<'_>) -> u64 {
     u64::try_from(certificate.validity().not_after.timestamp()).unwrap_or(0).saturating_mul(1_000_000)
 }
 
 /// The pin of the public key in a certificate.
-pub(crate) fn pin_of(certificate: &CertificateDer<'_>) -> Result<[u8; 16], IdentityError> {
+pub(crate) fn public_key_pin_of(certificate: &CertificateDer<'_>) -> Result<[u8; 16], IdentityError> {
     let parsed = parse(certificate)?;
     let digest = ring::digest::digest(&ring::digest::SHA256, parsed.public_key().raw);
     digest.as_ref().first_chunk().copied().ok_or(IdentityError::Damaged)
@@ -292,7 +292,7 @@ pub(crate) fn pin_of(certificate: &CertificateDer<'_>) -> Result<[u8; 16], Ident
 
 /// The pin of the public key in a certificate given as PEM.
 pub(crate) fn pin_of_pem(pem: &str) -> Result<[u8; 16], IdentityError> {
-    pin_of(&certificate_from_pem(pem, "the cluster's certificate")?)
+    public_key_pin_of(&certificate_from_pem(pem, "the cluster's certificate")?)
 }
 
 fn parse<'a>(certificate: &'a CertificateDer<'_>) -> Result<X509Certificate<'a>, IdentityError> {
@@ -349,14 +349,14 @@ mod tests {
 
     #[test]
     fn save_and_load() {
-        let authority = ClusterAuthority::create(CLUSTER, Runtime::real().wall()).unwrap();
-        let identity = authority.issue(3, Runtime::real().wall()).unwrap();
+        let authority = ClusterAuthority::create(CLUSTER, Runtime::real().wall_clock_micros()).unwrap();
+        let identity = authority.issue(3, Runtime::real().wall_clock_micros()).unwrap();
         let directory = tempfile::tempdir().unwrap();
         assert!(!Identity::exists(directory.path()));
         identity.save(directory.path()).unwrap();
         let loaded = Identity::load(directory.path()).unwrap();
         assert_eq!((loaded.cluster(), loaded.node()), (CLUSTER, 3));
-        assert_eq!(loaded.ca_pin().unwrap(), authority.pin().unwrap());
+        assert_eq!(loaded.ca_pin().unwrap(), authority.public_key_pin().unwrap());
         let mut names: Vec<_> = fs::read_dir(directory.path()).unwrap().map(|e| e.unwrap().file_name()).collect();
         names.sort_unstable();
         assert_eq!(names, ["ca.crt", "node.crt", "node.key"]);
@@ -370,7 +370,7 @@ mod tests {
 
     #[test]
     fn parts_of_different_nodes_are_refused() {
-        let wall = Runtime::real().wall();
+        let wall = Runtime::real().wall_clock_micros();
         let authority = ClusterAuthority::create(CLUSTER, wall).unwrap();
         let foreign = ClusterAuthority::create(ClusterId([1; 16]), wall).unwrap();
         let (one, two) = (authority.issue(1, wall).unwrap(), authority.issue(2, wall).unwrap());
@@ -382,8 +382,8 @@ mod tests {
 
     #[test]
     fn an_authority_is_no_node() {
-        let authority = ClusterAuthority::create(CLUSTER, Runtime::real().wall()).unwrap();
+        let authority = ClusterAuthority::create(CLUSTER, Runtime::real().wall_clock_micros()).unwrap();
         let der = certificate_from_pem(authority.certificate_pem(), "x").unwrap();
-        assert!(matches!(name_of(&der), Err(IdentityError::Name(_))));
+        assert!(matches!(cluster_and_node_of(&der), Err(IdentityError::Name(_))));
     }
 }

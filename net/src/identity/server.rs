@@ -4,7 +4,7 @@
 //! the host names and addresses by which clients connect, so that they can check that they have reached the right
 //! server.
 
-use super::authority::{ClusterAuthority, params};
+use super::authority::{ClusterAuthority, certificate_params};
 use super::{DAY, IdentityError};
 use rcgen::{ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose, SanType};
 use rustls::pki_types::DnsName;
@@ -39,12 +39,12 @@ impl ClusterAuthority {
         let key = KeyPair::generate()?;
         let issuer = Issuer::from_ca_cert_pem(self.certificate_pem(), &self.key)?;
         // The highest bit distinguishes the serial number from that of the node's own certificate.
-        let mut params = params("Quorate SQL", wall, SERVER_VALIDITY, node | 1 << 63)?;
+        let mut params = certificate_params("Quorate SQL", wall, SERVER_VALIDITY, node | 1 << 63)?;
         params.is_ca = IsCa::ExplicitNoCa;
         params.use_authority_key_identifier_extension = true;
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
-        params.subject_alt_names = names.iter().map(|name| server_name(name)).collect::<Result<_, _>>()?;
+        params.subject_alt_names = names.iter().map(|name| parse_subject_alt_name(name)).collect::<Result<_, _>>()?;
         Ok(ServerCertificate { certificate_pem: params.signed_by(&key, &issuer)?.pem(), key_pem: key.serialize_pem() })
     }
 }
@@ -54,10 +54,10 @@ impl ClusterAuthority {
 /// # Errors
 /// [`IdentityError::ServerName`] if it is not.
 pub fn check_server_name(name: &str) -> Result<(), IdentityError> {
-    server_name(name).map(|_| ())
+    parse_subject_alt_name(name).map(|_| ())
 }
 
-fn server_name(name: &str) -> Result<SanType, IdentityError> {
+fn parse_subject_alt_name(name: &str) -> Result<SanType, IdentityError> {
     if let Ok(address) = name.parse::<IpAddr>() {
         return Ok(SanType::IpAddress(address.to_canonical()));
     }
@@ -74,7 +74,7 @@ fn server_name(name: &str) -> Result<SanType, IdentityError> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{ClusterId, certificate_from_pem, name_of, parse};
+    use super::super::{ClusterId, certificate_from_pem, cluster_and_node_of, parse};
     use super::*;
     use x509_parser::extensions::GeneralName;
 
@@ -89,7 +89,7 @@ mod tests {
         let names = ["db.example.com", "*.Example.org", "10.0.0.1", "::1"].map(str::to_owned);
         let made = authority().issue_server(5, &names, WALL).unwrap();
         let der = certificate_from_pem(&made.certificate_pem, "x").unwrap();
-        assert!(matches!(name_of(&der), Err(IdentityError::Name(_))), "it is no node's");
+        assert!(matches!(cluster_and_node_of(&der), Err(IdentityError::Name(_))), "it is no node's");
         let parsed = parse(&der).unwrap();
         let usage = parsed.extended_key_usage().unwrap().unwrap().value.clone();
         assert!(usage.server_auth && !usage.client_auth && !usage.any);

@@ -24,8 +24,8 @@ use rustls::server::{NoServerSessionStorage, ParsedCertificate, WebPkiClientVeri
 use rustls::version::TLS13;
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, ServerConfig, SignatureScheme};
 
-use super::undated::{UndatedVerifier, first_day};
-use super::{Identity, IdentityError, pin_of};
+use super::undated::{ExpiryIgnoringVerifier, not_before};
+use super::{Identity, IdentityError, public_key_pin_of};
 
 impl Identity {
     /// The configuration with which this node accepts connections for the given protocols.
@@ -33,14 +33,14 @@ impl Identity {
     /// # Errors
     /// When TLS does not accept the certificate or key.
     pub fn server_config(&self, protocols: &[&[u8]]) -> Result<ServerConfig, IdentityError> {
-        let provider = provider();
+        let provider = crypto_provider();
         let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(self.roots()?), provider.clone())
             .allow_unauthenticated()
             .build()
             .map_err(|error| rustls::Error::General(error.to_string()))?;
         let mut config = ServerConfig::builder_with_provider(provider)
             .with_protocol_versions(&[&TLS13])?
-            .with_client_cert_verifier(Arc::new(UndatedVerifier(verifier)))
+            .with_client_cert_verifier(Arc::new(ExpiryIgnoringVerifier(verifier)))
             .with_single_cert(self.chain(), self.key.clone_key())?;
         config.alpn_protocols = protocols.iter().map(|protocol| protocol.to_vec()).collect();
         config.session_storage = Arc::new(NoServerSessionStorage {});
@@ -53,13 +53,13 @@ impl Identity {
     /// # Errors
     /// When TLS does not accept the certificate or key.
     pub fn client_config(&self, protocol: &[u8]) -> Result<ClientConfig, IdentityError> {
-        let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(self.roots()?), provider())
+        let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(self.roots()?), crypto_provider())
             .build()
             .map_err(|error| rustls::Error::General(error.to_string()))?;
-        let mut config = ClientConfig::builder_with_provider(provider())
+        let mut config = ClientConfig::builder_with_provider(crypto_provider())
             .with_protocol_versions(&[&TLS13])?
             .dangerous()
-            .with_custom_certificate_verifier(Arc::new(UndatedVerifier(verifier)))
+            .with_custom_certificate_verifier(Arc::new(ExpiryIgnoringVerifier(verifier)))
             .with_client_auth_cert(self.chain(), self.key.clone_key())?;
         config.alpn_protocols = vec![protocol.to_vec()];
         config.resumption = Resumption::disabled();
@@ -80,8 +80,8 @@ impl Identity {
 
 /// The configuration with which a joiner dials a member of the cluster whose authority has the pinned key.
 pub(crate) fn join_client_config(protocol: &[u8], pin: [u8; 16]) -> Result<ClientConfig, IdentityError> {
-    let verifier = Arc::new(PinVerifier { pin, provider: provider() });
-    let mut config = ClientConfig::builder_with_provider(provider())
+    let verifier = Arc::new(PinVerifier { pin, provider: crypto_provider() });
+    let mut config = ClientConfig::builder_with_provider(crypto_provider())
         .with_protocol_versions(&[&TLS13])?
         .dangerous()
         .with_custom_certificate_verifier(verifier)
@@ -107,7 +107,8 @@ impl ServerCertVerifier for PinVerifier {
         _ocsp_response: &[u8],
         _now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
-        let pinned = intermediates.iter().find(|certificate| pin_of(certificate).is_ok_and(|pin| pin == self.pin));
+        let pinned =
+            intermediates.iter().find(|certificate| public_key_pin_of(certificate).is_ok_and(|pin| pin == self.pin));
         let authority = pinned.ok_or(rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer))?;
         let mut roots = RootCertStore::empty();
         roots.add(authority.clone())?;
@@ -115,7 +116,7 @@ impl ServerCertVerifier for PinVerifier {
             &ParsedCertificate::try_from(end_entity)?,
             &roots,
             intermediates,
-            first_day(end_entity)?,
+            not_before(end_entity)?,
             self.provider.signature_verification_algorithms.all,
         )?;
         Ok(ServerCertVerified::assertion())
@@ -145,6 +146,6 @@ impl ServerCertVerifier for PinVerifier {
 }
 
 /// Named explicitly, because a process that links two providers has no default.
-fn provider() -> Arc<CryptoProvider> {
+fn crypto_provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::ring::default_provider())
 }

@@ -13,12 +13,12 @@ use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, 
 
 use super::parse;
 
-/// A verifier that is given [`first_day`] as the current time.
+/// A verifier that is given [`not_before`] as the current time.
 #[derive(Debug)]
-pub(super) struct UndatedVerifier<V: ?Sized>(pub(super) Arc<V>);
+pub(super) struct ExpiryIgnoringVerifier<V: ?Sized>(pub(super) Arc<V>);
 
 /// The moment at which a certificate becomes valid.
-pub(super) fn first_day(certificate: &CertificateDer<'_>) -> Result<UnixTime, Error> {
+pub(super) fn not_before(certificate: &CertificateDer<'_>) -> Result<UnixTime, Error> {
     let parsed = parse(certificate).map_err(|_| Error::InvalidCertificate(CertificateError::BadEncoding))?;
     let seconds = u64::try_from(parsed.validity().not_before.timestamp()).unwrap_or(0);
     Ok(UnixTime::since_unix_epoch(Duration::from_secs(seconds)))
@@ -51,7 +51,7 @@ macro_rules! signatures_as_inner {
     };
 }
 
-impl ServerCertVerifier for UndatedVerifier<WebPkiServerVerifier> {
+impl ServerCertVerifier for ExpiryIgnoringVerifier<WebPkiServerVerifier> {
     fn verify_server_cert(
         &self,
         end_entity: &CertificateDer<'_>,
@@ -60,13 +60,13 @@ impl ServerCertVerifier for UndatedVerifier<WebPkiServerVerifier> {
         ocsp_response: &[u8],
         _now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        self.0.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, first_day(end_entity)?)
+        self.0.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, not_before(end_entity)?)
     }
 
     signatures_as_inner!();
 }
 
-impl ClientCertVerifier for UndatedVerifier<dyn ClientCertVerifier> {
+impl ClientCertVerifier for ExpiryIgnoringVerifier<dyn ClientCertVerifier> {
     fn client_auth_mandatory(&self) -> bool {
         self.0.client_auth_mandatory()
     }
@@ -81,7 +81,7 @@ impl ClientCertVerifier for UndatedVerifier<dyn ClientCertVerifier> {
         intermediates: &[CertificateDer<'_>],
         _now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        self.0.verify_client_cert(end_entity, intermediates, first_day(end_entity)?)
+        self.0.verify_client_cert(end_entity, intermediates, not_before(end_entity)?)
     }
 
     signatures_as_inner!();
@@ -106,7 +106,7 @@ mod tests {
 
         let dated = WebPkiClientVerifier::builder_with_provider(roots.clone(), provider.clone()).build().unwrap();
         assert!(dated.verify_client_cert(&identity.certificate, &[], later).is_err_and(has_ended));
-        UndatedVerifier(dated).verify_client_cert(&identity.certificate, &[], later).unwrap();
+        ExpiryIgnoringVerifier(dated).verify_client_cert(&identity.certificate, &[], later).unwrap();
 
         let dated = WebPkiServerVerifier::builder_with_provider(roots, provider).build().unwrap();
         let verify = |verifier: &dyn ServerCertVerifier, node| {
@@ -114,7 +114,7 @@ mod tests {
             verifier.verify_server_cert(&identity.certificate, &[], &name, &[], later)
         };
         assert!(verify(dated.as_ref(), 2).is_err_and(has_ended));
-        let undated = UndatedVerifier(dated);
+        let undated = ExpiryIgnoringVerifier(dated);
         assert_eq!([2, 3].map(|node| verify(&undated, node).is_ok()), [true, false], "the name is still checked");
     }
 }

@@ -20,11 +20,11 @@ use quinn::{RecvStream, SendStream, WriteError};
 use super::core::TransportCore;
 use super::lane::rank;
 use super::link::Link;
-use crate::frame::{FrameBatch, FrameHeader, LAST, MAX_FRAME, MAX_PAYLOAD, REFUSED};
+use crate::frame::{FLAG_LAST_FRAME, FLAG_REFUSED, FrameBatch, FrameHeader, MAX_FRAME_BYTES, MAX_PAYLOAD_BYTES};
 use crate::stream::{FrameReader, StreamError};
 use crate::transport::{ChunkSource, NetError, PeerId};
 
-const RESET_CANCELLED: u32 = 1;
+const RESET_CODE_CANCELLED: u32 = 1;
 
 /// Sends a transfer and returns the receiver's answer.
 pub(super) async fn send(
@@ -35,41 +35,41 @@ pub(super) async fn send(
 ) -> Result<Bytes, NetError> {
     let peer = link.ends.peer;
     let (mut stream, recv) = link.connection.open_bi().await.map_err(|_| NetError::Unreachable { peer })?;
-    if stream.set_priority(rank::TRANSFER).is_err() {
+    if stream.set_priority(rank::TRANSFER_PRIORITY).is_err() {
         return Err(NetError::Unreachable { peer });
     }
     match write_all(&mut stream, kind, header, chunks).await {
         // Stopped: the receiver has answered before the end.
-        Ok(()) | Err(Failure::Stream(WriteError::Stopped(_))) => {}
-        Err(Failure::Stream(_)) => return Err(NetError::Lost { peer }),
-        Err(Failure::Source(error)) => {
-            if stream.reset(RESET_CANCELLED.into()).is_err() {
+        Ok(()) | Err(BulkSendFailure::Stream(WriteError::Stopped(_))) => {}
+        Err(BulkSendFailure::Stream(_)) => return Err(NetError::Lost { peer }),
+        Err(BulkSendFailure::Source(error)) => {
+            if stream.reset(RESET_CODE_CANCELLED.into()).is_err() {
                 tracing::trace!(%peer, "the stream of a cancelled transfer had already ended");
             }
             return Err(error);
         }
     }
-    match FrameReader::new(recv, MAX_FRAME).next_frame().await {
-        Ok(Some(frame)) if frame.header.has(REFUSED) => {
+    match FrameReader::new(recv, MAX_FRAME_BYTES).next_frame().await {
+        Ok(Some(frame)) if frame.header.has_flag(FLAG_REFUSED) => {
             Err(NetError::Refused(String::from_utf8_lossy(&frame.payload).into_owned()))
         }
         Ok(Some(frame)) => Ok(frame.payload),
         Ok(None) | Err(StreamError::Gone(_)) => Err(NetError::Lost { peer }),
         Err(error) => {
-            link.refuse(&error);
+            link.close_on_protocol_error(&error);
             Err(NetError::Lost { peer })
         }
     }
 }
 
-enum Failure {
+enum BulkSendFailure {
     Stream(WriteError),
     Source(NetError),
 }
 
-impl From<WriteError> for Failure {
+impl From<WriteError> for BulkSendFailure {
     fn from(error: WriteError) -> Self {
-        Failure::Stream(error)
+        BulkSendFailure::Stream(error)
     }
 }
 
@@ -78,42 +78,42 @@ async fn write_all(
     kind: u16,
     header: Bytes,
     chunks: &mut dyn ChunkSource,
-) -> Result<(), Failure> {
+) -> Result<(), BulkSendFailure> {
     let mut batch = FrameBatch::default();
     batch.push(&FrameHeader { kind, ..FrameHeader::default() }, header);
-    while let Some(chunk) = chunks.next().await.map_err(Failure::Source)? {
-        if chunk.len() > MAX_PAYLOAD {
-            return Err(Failure::Source(NetError::TooLarge { length: chunk.len(), limit: MAX_PAYLOAD }));
+    while let Some(chunk) = chunks.next().await.map_err(BulkSendFailure::Source)? {
+        if chunk.len() > MAX_PAYLOAD_BYTES {
+            return Err(BulkSendFailure::Source(NetError::TooLarge { length: chunk.len(), limit: MAX_PAYLOAD_BYTES }));
         }
         batch.push(&FrameHeader::default(), chunk);
         stream.write_all_chunks(&mut batch.take()).await?;
     }
-    batch.push(&FrameHeader { flags: LAST, ..FrameHeader::default() }, Bytes::new());
+    batch.push(&FrameHeader { flags: FLAG_LAST_FRAME, ..FrameHeader::default() }, Bytes::new());
     stream.write_all_chunks(&mut batch.take()).await?;
-    stream.finish().map_err(|_| Failure::Stream(WriteError::ClosedStream))
+    stream.finish().map_err(|_| BulkSendFailure::Stream(WriteError::ClosedStream))
 }
 
 /// Takes one transfer that the peer has begun.
 pub(super) async fn receive(core: Arc<TransportCore>, link: Arc<Link>, mut send: SendStream, recv: RecvStream) {
-    let mut reader = FrameReader::new(recv, MAX_FRAME);
+    let mut reader = FrameReader::new(recv, MAX_FRAME_BYTES);
     let begin = match reader.next_frame().await {
         Ok(Some(frame)) => frame,
         Ok(None) | Err(StreamError::Gone(_)) => return,
-        Err(error) => return link.refuse(&error),
+        Err(error) => return link.close_on_protocol_error(&error),
     };
     let peer = link.ends.peer;
-    let mut chunks = Incoming { reader, peer, ended: false, broken: None };
+    let mut chunks = IncomingChunks { reader, peer, ended: false, broken: None };
     let answer = core.handler.on_bulk(peer, begin.header.kind, begin.payload, &mut chunks).await;
     if let Some(error) = chunks.broken {
-        return link.refuse(&error);
+        return link.close_on_protocol_error(&error);
     }
     if !chunks.ended {
         chunks.reader.stop();
     }
     let mut batch = FrameBatch::default();
-    if answer.len() > MAX_PAYLOAD {
-        let reason = format!("the answer of {} bytes exceeds the limit of {MAX_PAYLOAD}", answer.len());
-        batch.push(&FrameHeader { flags: REFUSED, ..FrameHeader::default() }, reason.into());
+    if answer.len() > MAX_PAYLOAD_BYTES {
+        let reason = format!("the answer of {} bytes exceeds the limit of {MAX_PAYLOAD_BYTES}", answer.len());
+        batch.push(&FrameHeader { flags: FLAG_REFUSED, ..FrameHeader::default() }, reason.into());
     } else {
         batch.push(&FrameHeader::default(), answer);
     }
@@ -123,7 +123,7 @@ pub(super) async fn receive(core: Arc<TransportCore>, link: Arc<Link>, mut send:
     }
 }
 
-struct Incoming {
+struct IncomingChunks {
     reader: FrameReader,
     peer: PeerId,
     ended: bool,
@@ -132,13 +132,13 @@ struct Incoming {
 }
 
 #[async_trait]
-impl ChunkSource for Incoming {
+impl ChunkSource for IncomingChunks {
     async fn next(&mut self) -> Result<Option<Bytes>, NetError> {
         if self.ended {
             return Ok(None);
         }
         match self.reader.next_frame().await {
-            Ok(Some(frame)) if frame.header.has(LAST) => {
+            Ok(Some(frame)) if frame.header.has_flag(FLAG_LAST_FRAME) => {
                 self.ended = true;
                 Ok(None)
             }

@@ -15,11 +15,11 @@ pub(super) type CallResult = Result<Bytes, NetError>;
 #[derive(Default)]
 pub(super) struct PendingCalls {
     /// Held for one insertion or removal; no other lock is taken inside.
-    state: Mutex<State>,
+    state: Mutex<PendingCallsState>,
 }
 
 #[derive(Default)]
-struct State {
+struct PendingCallsState {
     last: u64,
     waiting: BTreeMap<u64, oneshot::Sender<CallResult>>,
     /// The waiting calls whose large reply is on its way.
@@ -59,7 +59,7 @@ impl PendingCalls {
     }
 
     /// Notes that the reply to a call is large and on its way.
-    pub(super) fn announce(&self, id: u64) {
+    pub(super) fn mark_large_reply_pending(&self, id: u64) {
         let mut state = self.state.lock();
         if state.waiting.contains_key(&id) {
             state.announced.insert(id);
@@ -83,7 +83,7 @@ impl PendingCalls {
 
 impl WaitingCall<'_> {
     /// Whether the peer has said that the reply is on its way.
-    pub(super) fn is_announced(&self) -> bool {
+    pub(super) fn is_large_reply_pending(&self) -> bool {
         self.calls.state.lock().announced.contains(&self.id)
     }
 }

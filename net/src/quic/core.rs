@@ -15,22 +15,22 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::NODE_PROTOCOL;
-use super::lane::Lane;
+use super::lane::LaneStream;
 use super::link::{self, CloseCode, Link};
 use super::peer::{InstallOutcome, Peer};
 use crate::datagrams::DatagramCounts;
-use crate::endpoint::{CountedRuntime, endpoint_config, open_socket, server_config, transport_config};
-use crate::identity::{Identity, IdentityError, name_of};
+use crate::endpoint::{TaskTrackingRuntime, endpoint_config, open_socket, server_config, transport_config};
+use crate::identity::{Identity, IdentityError, cluster_and_node_of};
 use crate::join::{JOIN_PROTOCOL, JoinHandler};
 use crate::runtime::Runtime;
 use crate::secret::SECRET_PROTOCOL;
 use crate::transport::{Handler, Message, NetError, PeerId};
 
 /// How long a surplus connection stays open to deliver what was already sent on it.
-const RETIREMENT_DELAY: Duration = Duration::from_secs(10);
+const SURPLUS_LINK_CLOSE_DELAY: Duration = Duration::from_secs(10);
 /// How long closing waits for the peers to hear of it, and for the tasks.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
-const JOINERS: usize = 16;
+const MAX_CONCURRENT_JOINERS: usize = 16;
 
 /// The shared part of a transport.
 pub(super) struct TransportCore {
@@ -63,8 +63,11 @@ impl TransportCore {
     ) -> Result<Arc<Self>, NetError> {
         let bind_error = |source| NetError::Bind { address, source };
         let (tasks, datagrams) = (TaskTracker::new(), Arc::<DatagramCounts>::default());
-        let counted =
-            Arc::new(CountedRuntime { runtime: runtime.clone(), tasks: tasks.clone(), datagrams: datagrams.clone() });
+        let counted = Arc::new(TaskTrackingRuntime {
+            runtime: runtime.clone(),
+            tasks: tasks.clone(),
+            datagrams: datagrams.clone(),
+        });
         let (client, server) = quic_configs(&identity)?;
         let socket = open_socket(address).map_err(bind_error)?;
         let endpoint = Endpoint::new(endpoint_config(&identity, &runtime), Some(server), socket, counted);
@@ -76,7 +79,7 @@ impl TransportCore {
             runtime,
             handler,
             join_handler,
-            join_slots: Semaphore::new(JOINERS),
+            join_slots: Semaphore::new(MAX_CONCURRENT_JOINERS),
             closed: CancellationToken::new(),
             identity,
             datagrams,
@@ -113,7 +116,7 @@ impl TransportCore {
         self.peers.read().values().cloned().collect()
     }
 
-    fn peer_or_new(&self, id: PeerId) -> Arc<Peer> {
+    fn get_or_create_peer(&self, id: PeerId) -> Arc<Peer> {
         self.peer(id).unwrap_or_else(|| {
             let mut peers = self.peers.write();
             peers.entry(id).or_insert_with(|| Peer::new(id, self.closed.child_token())).clone()
@@ -124,7 +127,7 @@ impl TransportCore {
         if id == self.id || addresses.is_empty() {
             return;
         }
-        let peer = self.peer_or_new(id);
+        let peer = self.get_or_create_peer(id);
         *peer.addresses.lock() = addresses;
         peer.keep_connected(self);
     }
@@ -140,11 +143,11 @@ impl TransportCore {
     }
 
     /// Waits for a link to the peer, at most until the next attempt fails.
-    pub(super) async fn connected(&self, peer: &Peer) -> Result<Arc<Link>, NetError> {
+    pub(super) async fn wait_for_link(&self, peer: &Peer) -> Result<Arc<Link>, NetError> {
         if self.closed.is_cancelled() {
             return Err(NetError::Closed);
         }
-        let connected = peer.gone.run_until_cancelled(peer.connected()).await;
+        let connected = peer.gone.run_until_cancelled(peer.wait_for_link()).await;
         connected.unwrap_or(Err(NetError::Unreachable { peer: peer.id }))
     }
 
@@ -156,7 +159,7 @@ impl TransportCore {
         deadline: Duration,
     ) -> Result<Bytes, NetError> {
         let end = self.runtime.now() + deadline;
-        let link = self.runtime.timeout(deadline, self.connected(peer)).await;
+        let link = self.runtime.timeout(deadline, self.wait_for_link(peer)).await;
         let link = link.unwrap_or(Err(NetError::Unreachable { peer: peer.id }))?;
         let left = end.saturating_duration_since(self.runtime.now());
         link.call(self, message, left).await
@@ -170,11 +173,11 @@ impl TransportCore {
     }
 
     /// The node that the other end of a connection has proved to be.
-    pub(super) fn peer_of(&self, connection: &Connection) -> Result<PeerId, String> {
+    pub(super) fn authenticated_peer(&self, connection: &Connection) -> Result<PeerId, String> {
         let chain = connection.peer_identity().and_then(|chain| chain.downcast::<Vec<CertificateDer<'_>>>().ok());
         let chain = chain.ok_or("no certificate was shown")?;
         let certificate = chain.first().ok_or("no certificate was shown")?;
-        let (cluster, node) = name_of(certificate).map_err(|error| error.to_string())?;
+        let (cluster, node) = cluster_and_node_of(certificate).map_err(|error| error.to_string())?;
         if cluster != self.identity.cluster() {
             return Err(format!("the certificate is of cluster {cluster}"));
         }
@@ -185,8 +188,8 @@ impl TransportCore {
     }
 
     /// Takes a new link into use.
-    pub(super) fn install(self: &Arc<Self>, link: &Arc<Link>, raft: Lane, request: Lane) {
-        let peer = self.peer_or_new(link.ends.peer);
+    pub(super) fn install_link(self: &Arc<Self>, link: &Arc<Link>, raft: LaneStream, request: LaneStream) {
+        let peer = self.get_or_create_peer(link.ends.peer);
         // Install first: a peer that gets an answer over the link expects it to be usable.
         let installed = peer.install(link);
         link::run(self, link, raft, request);
@@ -198,12 +201,12 @@ impl TransportCore {
                 tracing::info!(peer = %peer.id, "a node has restarted");
                 former.close(CloseCode::Retired, "the node has restarted");
             }
-            InstallOutcome::Surplus(surplus) => self.spawn(retire(self.runtime.clone(), surplus)),
+            InstallOutcome::Surplus(surplus) => self.spawn(close_surplus_link(self.runtime.clone(), surplus)),
         }
     }
 
     /// Notes that a link has ended.
-    pub(super) fn lost(&self, link: &Arc<Link>, error: &ConnectionError) {
+    pub(super) fn on_link_lost(&self, link: &Arc<Link>, error: &ConnectionError) {
         if let Some(peer) = self.peer(link.ends.peer)
             && peer.uninstall(link)
         {
@@ -212,7 +215,7 @@ impl TransportCore {
     }
 
     /// Begins to close: accepts no new work, and closes all connections.
-    pub(super) fn shut(&self) {
+    pub(super) fn begin_close(&self) {
         self.closed.cancel();
         for link in self.peers().iter().filter_map(|peer| peer.link()) {
             link.close(CloseCode::Shut, "the node stops");
@@ -224,7 +227,7 @@ impl TransportCore {
 
     /// Closes, and waits until the last task, and with it the socket, is gone.
     pub(super) async fn close(&self) {
-        self.shut();
+        self.begin_close();
         let endpoint = self.endpoint.write().take();
         if let Some(endpoint) = endpoint
             && self.runtime.timeout(CLOSE_TIMEOUT, endpoint.wait_idle()).await.is_none()
@@ -239,8 +242,8 @@ impl TransportCore {
 }
 
 /// Closes a surplus connection after it has had time to drain.
-async fn retire(runtime: Runtime, link: Arc<Link>) {
-    if runtime.timeout(RETIREMENT_DELAY, link.connection.closed()).await.is_none() {
+async fn close_surplus_link(runtime: Runtime, link: Arc<Link>) {
+    if runtime.timeout(SURPLUS_LINK_CLOSE_DELAY, link.connection.closed()).await.is_none() {
         link.close(CloseCode::Retired, "another connection took over");
     }
 }

@@ -16,15 +16,15 @@ use crate::frame::{FrameBatch, FrameHeader};
 const MAX_MEBIBYTES_IN_FLIGHT: usize = 32;
 
 /// The large frames of one connection.
-pub(super) struct LargeFrames {
+pub(super) struct LargeFrameChannel {
     room: Semaphore,
     sent: AtomicU32,
 }
 
 /// A stream that is reset when it is dropped, which discards what has not been sent.
-struct Revocable(SendStream);
+struct ResetOnDropStream(SendStream);
 
-impl Drop for Revocable {
+impl Drop for ResetOnDropStream {
     fn drop(&mut self) {
         if self.0.reset(0u32.into()).is_err() {
             tracing::trace!("the stream of a large frame had already ended");
@@ -32,7 +32,7 @@ impl Drop for Revocable {
     }
 }
 
-impl LargeFrames {
+impl LargeFrameChannel {
     pub(super) fn new() -> Self {
         Self { room: Semaphore::new(MAX_MEBIBYTES_IN_FLIGHT), sent: AtomicU32::new(0) }
     }
@@ -41,8 +41,8 @@ impl LargeFrames {
     /// what is not sent yet.
     pub(super) async fn send(&self, connection: &Connection, header: FrameHeader, payload: Bytes) -> Option<()> {
         let _room = self.room.acquire_many(u32::try_from(payload.len().div_ceil(1 << 20)).ok()?).await.ok()?;
-        let mut stream = Revocable(connection.open_uni().await.ok()?);
-        stream.0.set_priority(rank::large_frame(self.sent.fetch_add(1, Ordering::Relaxed))).ok()?;
+        let mut stream = ResetOnDropStream(connection.open_uni().await.ok()?);
+        stream.0.set_priority(rank::large_frame_priority(self.sent.fetch_add(1, Ordering::Relaxed))).ok()?;
         let mut batch = FrameBatch::default();
         batch.push(&header, payload);
         stream.0.write_all_chunks(&mut batch.take()).await.ok()?;

@@ -7,7 +7,7 @@
 //! ```
 //!
 //! A call that arrives is polled once on the read task; only if it is not ready then does it become a task. More than
-//! [`MAX_SERVING`] calls at a time are refused, never left unread: replies come on the same stream.
+//! [`MAX_CONCURRENT_CALLS`] calls at a time are refused, never left unread: replies come on the same stream.
 //!
 //! Invariant: a link closes once, and then every waiting call has ended with `Lost`.
 
@@ -24,22 +24,27 @@ use quinn::{Connection, SendStream};
 use super::bulk;
 use super::calls::{CallResult, PendingCalls, WaitingCall};
 use super::core::TransportCore;
-use super::lane::{Lane, rank};
-use super::large::LargeFrames;
+use super::lane::{LaneStream, rank};
+use super::large::LargeFrameChannel;
 use super::outbox::{Outbox, RejectReason};
-use crate::frame::{CONTROL, FOLLOWS, Frame, FrameHeader, MAX_FRAME, MAX_PAYLOAD, REFUSED, REPLY};
+use crate::frame::{
+    FLAG_CONTROL_PRIORITY, FLAG_LARGE_REPLY_FOLLOWS, FLAG_REFUSED, FLAG_REPLY, Frame, FrameHeader, MAX_FRAME_BYTES,
+    MAX_PAYLOAD_BYTES,
+};
 use crate::runtime::Runtime;
 use crate::stream::{FrameReader, StreamError};
-use crate::transport::{LARGE_MESSAGE_BYTES, LINGER, MAX_TRANSFER, Message, NetError, PeerId, Priority};
+use crate::transport::{
+    ABANDONED_CALL_GRACE, LARGE_MESSAGE_THRESHOLD_BYTES, LARGE_TRANSFER_TIMEOUT, Message, NetError, PeerId, Priority,
+};
 
 /// Maximum bytes queued in one lane. Further calls fail, and consensus repeats the messages that are dropped.
-const LANE_BYTES: usize = 32 << 20;
+const MAX_LANE_QUEUE_BYTES: usize = 32 << 20;
 /// Maximum number of one peer's calls that run at a time.
-const MAX_SERVING: usize = 8192;
+const MAX_CONCURRENT_CALLS: usize = 8192;
 /// Further control calls that may run: calls that wait for locks must not keep out the heartbeats of their holders.
-const CONTROL_RESERVE: usize = 256;
+const RESERVED_CONTROL_CALLS: usize = 256;
 /// The kind of a refusal that means "later", not "never".
-const REFUSAL_BUSY: u16 = 1;
+const REFUSAL_KIND_BUSY: u16 = 1;
 
 /// Why a connection was closed, as the other end sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,7 +66,7 @@ pub(super) enum CloseCode {
 
 impl CloseCode {
     /// Whether dialling again is pointless until an operator intervenes.
-    pub(super) fn is_refusal(code: u64) -> bool {
+    pub(super) fn is_permanent_refusal(code: u64) -> bool {
         [CloseCode::Protocol, CloseCode::Identity, CloseCode::Removed, CloseCode::Superseded]
             .iter()
             .any(|refusal| code == *refusal as u64)
@@ -84,7 +89,7 @@ pub(super) struct Link {
     raft: Outbox,
     request: Outbox,
     bulk: Outbox,
-    large: LargeFrames,
+    large: LargeFrameChannel,
     calls: PendingCalls,
     open: AtomicBool,
     serving: AtomicUsize,
@@ -96,11 +101,11 @@ impl Link {
         Arc::new(Self {
             ends,
             connection,
-            control: Outbox::new(LANE_BYTES),
-            raft: Outbox::new(LANE_BYTES),
-            request: Outbox::new(LANE_BYTES),
-            bulk: Outbox::new(LANE_BYTES),
-            large: LargeFrames::new(),
+            control: Outbox::new(MAX_LANE_QUEUE_BYTES),
+            raft: Outbox::new(MAX_LANE_QUEUE_BYTES),
+            request: Outbox::new(MAX_LANE_QUEUE_BYTES),
+            bulk: Outbox::new(MAX_LANE_QUEUE_BYTES),
+            large: LargeFrameChannel::new(),
             calls: PendingCalls::default(),
             open: AtomicBool::new(true),
             serving: AtomicUsize::new(0),
@@ -127,21 +132,21 @@ impl Link {
         let (peer, runtime, priority) = (self.ends.peer, &core.runtime, core.handler.priority(message.kind));
         let mut waiting = self.calls.begin().ok_or(NetError::Unreachable { peer })?;
         let deadline_ms = u32::try_from(deadline.as_millis()).unwrap_or(u32::MAX).max(1);
-        let flags = if priority == Some(Priority::Control) { CONTROL } else { 0 };
+        let flags = if priority == Some(Priority::Control) { FLAG_CONTROL_PRIORITY } else { 0 };
         let header = FrameHeader { kind: message.kind, request: waiting.id, deadline_ms, flags };
-        if priority.is_some() && flags == 0 && message.payload.len() >= LARGE_MESSAGE_BYTES {
+        if priority.is_some() && flags == 0 && message.payload.len() >= LARGE_MESSAGE_THRESHOLD_BYTES {
             if let Some(answer) = Box::pin(self.send_large_call(runtime, header, message.payload, &mut waiting)).await {
                 return answer;
             }
         } else {
-            self.lane_of(&header).push(&header, message.payload).map_err(|rejected| match rejected {
+            self.outbox_for(&header).push(&header, message.payload).map_err(|rejected| match rejected {
                 RejectReason::Full => NetError::Busy { peer },
                 RejectReason::Closed => NetError::Unreachable { peer },
             })?;
         }
         let mut answer = runtime.timeout(deadline, &mut waiting.answer).await;
-        if answer.is_none() && waiting.is_announced() {
-            answer = runtime.timeout(MAX_TRANSFER, &mut waiting.answer).await;
+        if answer.is_none() && waiting.is_large_reply_pending() {
+            answer = runtime.timeout(LARGE_TRANSFER_TIMEOUT, &mut waiting.answer).await;
         }
         answer.ok_or(NetError::Deadline)?.unwrap_or(Err(NetError::Lost { peer }))
     }
@@ -156,7 +161,7 @@ impl Link {
     ) -> Option<CallResult> {
         let lost = Err(NetError::Lost { peer: self.ends.peer });
         let sending = pin!(self.large.send(&self.connection, header, payload));
-        match runtime.timeout(MAX_TRANSFER, select(&mut waiting.answer, sending)).await {
+        match runtime.timeout(LARGE_TRANSFER_TIMEOUT, select(&mut waiting.answer, sending)).await {
             Some(Either::Left((answer, _))) => Some(answer.unwrap_or(lost)),
             Some(Either::Right((Some(()), _))) => None,
             Some(Either::Right((None, _))) => Some(lost),
@@ -165,8 +170,8 @@ impl Link {
     }
 
     /// The lane of a call and of its reply.
-    fn lane_of(&self, call: &FrameHeader) -> &Outbox {
-        if call.has(CONTROL) { &self.control } else { &self.request }
+    fn outbox_for(&self, call: &FrameHeader) -> &Outbox {
+        if call.has_flag(FLAG_CONTROL_PRIORITY) { &self.control } else { &self.request }
     }
 
     /// Closes the connection and ends every waiting call. Only the first close has an effect.
@@ -179,7 +184,7 @@ impl Link {
     }
 
     /// Closes because the peer broke the protocol.
-    pub(super) fn refuse(&self, error: &StreamError) {
+    pub(super) fn close_on_protocol_error(&self, error: &StreamError) {
         if self.is_open() {
             tracing::warn!(peer = %self.ends.peer, %error, "closed the connection to a node that broke the protocol");
             self.close(CloseCode::Protocol, &error.to_string());
@@ -187,19 +192,22 @@ impl Link {
     }
 
     fn reply(self: &Arc<Self>, core: &TransportCore, call: &FrameHeader, payload: Bytes) {
-        let header = |flags| FrameHeader { request: call.request, flags: REPLY | flags, ..FrameHeader::default() };
-        if payload.len() > MAX_PAYLOAD {
-            let reason = format!("the answer of {} bytes exceeds the limit of {MAX_PAYLOAD}", payload.len());
-            return self.answer(call, header(REFUSED), reason.into());
+        let header = |flags| FrameHeader { request: call.request, flags: FLAG_REPLY | flags, ..FrameHeader::default() };
+        if payload.len() > MAX_PAYLOAD_BYTES {
+            let reason = format!("the answer of {} bytes exceeds the limit of {MAX_PAYLOAD_BYTES}", payload.len());
+            return self.enqueue_reply_frame(call, header(FLAG_REFUSED), reason.into());
         }
-        if payload.len() < LARGE_MESSAGE_BYTES || call.has(CONTROL) || core.handler.priority(call.kind).is_none() {
-            return self.answer(call, header(0), payload);
+        if payload.len() < LARGE_MESSAGE_THRESHOLD_BYTES
+            || call.has_flag(FLAG_CONTROL_PRIORITY)
+            || core.handler.priority(call.kind).is_none()
+        {
+            return self.enqueue_reply_frame(call, header(0), payload);
         }
         // A caller that gave up would ask again, and the second reply would queue behind the first.
-        self.answer(call, header(FOLLOWS), Bytes::new());
+        self.enqueue_reply_frame(call, header(FLAG_LARGE_REPLY_FOLLOWS), Bytes::new());
         let (link, header) = (self.clone(), header(0));
         let sending = async move { link.large.send(&link.connection, header, payload).await };
-        let sending = core.runtime.timeout(MAX_TRANSFER, sending);
+        let sending = core.runtime.timeout(LARGE_TRANSFER_TIMEOUT, sending);
         core.spawn(core.until_closed(async move {
             if sending.await.flatten().is_none() {
                 tracing::debug!("a large reply was not delivered");
@@ -208,24 +216,29 @@ impl Link {
     }
 
     fn refuse_call(&self, call: &FrameHeader) {
-        let header = FrameHeader { kind: REFUSAL_BUSY, request: call.request, flags: REPLY | REFUSED, deadline_ms: 0 };
-        self.answer(call, header, Bytes::new());
+        let header = FrameHeader {
+            kind: REFUSAL_KIND_BUSY,
+            request: call.request,
+            flags: FLAG_REPLY | FLAG_REFUSED,
+            deadline_ms: 0,
+        };
+        self.enqueue_reply_frame(call, header, Bytes::new());
     }
 
-    fn answer(&self, call: &FrameHeader, header: FrameHeader, payload: Bytes) {
-        if self.lane_of(call).push_always(&header, payload).is_err() {
+    fn enqueue_reply_frame(&self, call: &FrameHeader, header: FrameHeader, payload: Bytes) {
+        if self.outbox_for(call).push_unbounded(&header, payload).is_err() {
             tracing::trace!(peer = %self.ends.peer, "the connection ended before the reply");
         }
     }
 
-    fn take_reply(&self, frame: Frame) {
-        if frame.header.has(FOLLOWS) {
-            return self.calls.announce(frame.header.request);
+    fn handle_reply_frame(&self, frame: Frame) {
+        if frame.header.has_flag(FLAG_LARGE_REPLY_FOLLOWS) {
+            return self.calls.mark_large_reply_pending(frame.header.request);
         }
         let peer = self.ends.peer;
-        let answer = match (frame.header.has(REFUSED), frame.header.kind) {
+        let answer = match (frame.header.has_flag(FLAG_REFUSED), frame.header.kind) {
             (false, _) => Ok(frame.payload),
-            (true, REFUSAL_BUSY) => Err(NetError::Busy { peer }),
+            (true, REFUSAL_KIND_BUSY) => Err(NetError::Busy { peer }),
             (true, _) => Err(NetError::Refused(String::from_utf8_lossy(&frame.payload).into_owned())),
         };
         self.calls.finish(frame.header.request, answer);
@@ -233,11 +246,11 @@ impl Link {
 }
 
 /// Starts the tasks of a link.
-pub(super) fn run(core: &Arc<TransportCore>, link: &Arc<Link>, raft: Lane, request: Lane) {
-    core.spawn(write(link.clone(), |link| &link.control, rank::CONTROL, None));
-    core.spawn(write(link.clone(), |link| &link.raft, rank::RAFT, Some(raft.send)));
-    core.spawn(write(link.clone(), |link| &link.request, rank::REQUEST, Some(request.send)));
-    core.spawn(write(link.clone(), |link| &link.bulk, rank::BULK, None));
+pub(super) fn run(core: &Arc<TransportCore>, link: &Arc<Link>, raft: LaneStream, request: LaneStream) {
+    core.spawn(write(link.clone(), |link| &link.control, rank::CONTROL_PRIORITY, None));
+    core.spawn(write(link.clone(), |link| &link.raft, rank::RAFT_PRIORITY, Some(raft.send)));
+    core.spawn(write(link.clone(), |link| &link.request, rank::REQUEST_PRIORITY, Some(request.send)));
+    core.spawn(write(link.clone(), |link| &link.bulk, rank::BULK_PRIORITY, None));
     for reader in [raft.reader, request.reader] {
         let (core, link) = (core.clone(), link.clone());
         core.clone().spawn(async move {
@@ -273,22 +286,22 @@ async fn write(link: Arc<Link>, lane: fn(&Link) -> &Outbox, rank: i32, stream: O
 async fn read(core: Arc<TransportCore>, link: Arc<Link>, mut reader: FrameReader) {
     loop {
         match reader.next_frame().await {
-            Ok(Some(frame)) if frame.header.has(REPLY) => link.take_reply(frame),
+            Ok(Some(frame)) if frame.header.has_flag(FLAG_REPLY) => link.handle_reply_frame(frame),
             Ok(Some(frame)) if frame.header.request == 0 => {
                 let message = Message { kind: frame.header.kind, payload: frame.payload };
                 core.handler.on_message(link.ends.peer, message);
             }
             Ok(Some(frame)) => serve(&core, &link, frame),
             Ok(None) | Err(StreamError::Gone(_)) => return,
-            Err(error) => return link.refuse(&error),
+            Err(error) => return link.close_on_protocol_error(&error),
         }
     }
 }
 
 /// Counts a call that is being served.
-struct Slot(Arc<Link>);
+struct ServedCallGuard(Arc<Link>);
 
-impl Drop for Slot {
+impl Drop for ServedCallGuard {
     fn drop(&mut self) {
         self.0.serving.fetch_sub(1, Ordering::Relaxed);
     }
@@ -297,8 +310,10 @@ impl Drop for Slot {
 /// Answers a call: at once if the handler can, in a task otherwise.
 fn serve(core: &Arc<TransportCore>, link: &Arc<Link>, Frame { header: call, payload }: Frame) {
     let serving = link.serving.fetch_add(1, Ordering::Relaxed);
-    let slot = Slot(link.clone());
-    if serving >= MAX_SERVING && !(call.has(CONTROL) && serving < MAX_SERVING + CONTROL_RESERVE) {
+    let slot = ServedCallGuard(link.clone());
+    if serving >= MAX_CONCURRENT_CALLS
+        && !(call.has_flag(FLAG_CONTROL_PRIORITY) && serving < MAX_CONCURRENT_CALLS + RESERVED_CONTROL_CALLS)
+    {
         return link.refuse_call(&call);
     }
     let (handler, from) = (core.handler.clone(), link.ends.peer);
@@ -306,16 +321,21 @@ fn serve(core: &Arc<TransportCore>, link: &Arc<Link>, Frame { header: call, payl
     // A future that is pending now is polled again by its task, with that task's waker, before it may rely on a wake-up.
     match work.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
         Poll::Ready(answer) => link.reply(core, &call, answer),
-        Poll::Pending => core.spawn(core.until_closed(serve_later(core.clone(), slot, call, work))),
+        Poll::Pending => core.spawn(core.until_closed(finish_call_async(core.clone(), slot, call, work))),
     }
 }
 
 /// Finishes a call whose handler has to wait. Once the caller's deadline has passed no reply is sent, and the work is
 /// dropped soon after.
-async fn serve_later(core: Arc<TransportCore>, slot: Slot, call: FrameHeader, work: impl Future<Output = Bytes>) {
+async fn finish_call_async(
+    core: Arc<TransportCore>,
+    slot: ServedCallGuard,
+    call: FrameHeader,
+    work: impl Future<Output = Bytes>,
+) {
     let (runtime, deadline) = (&core.runtime, Duration::from_millis(call.deadline_ms.into()));
     let end = runtime.now() + deadline;
-    let answer = runtime.timeout(deadline + LINGER, work).await;
+    let answer = runtime.timeout(deadline + ABANDONED_CALL_GRACE, work).await;
     if let Some(answer) = answer.filter(|_| runtime.now() <= end) {
         slot.0.reply(&core, &call, answer);
     }
@@ -325,7 +345,7 @@ async fn supervise(core: Arc<TransportCore>, link: Arc<Link>) {
     let error = loop {
         match select(pin!(link.connection.accept_uni()), pin!(link.connection.accept_bi())).await {
             Either::Left((Ok(stream), _)) => {
-                core.spawn(read(core.clone(), link.clone(), FrameReader::new(stream, MAX_FRAME)));
+                core.spawn(read(core.clone(), link.clone(), FrameReader::new(stream, MAX_FRAME_BYTES)));
             }
             Either::Right((Ok((send, recv)), _)) => {
                 core.spawn(core.until_closed(bulk::receive(core.clone(), link.clone(), send, recv)));
@@ -334,5 +354,5 @@ async fn supervise(core: Arc<TransportCore>, link: Arc<Link>) {
         }
     };
     link.close(CloseCode::Shut, "the connection ended");
-    core.lost(&link, &error);
+    core.on_link_lost(&link, &error);
 }

@@ -48,7 +48,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 
 use self::core::TransportCore;
-use crate::frame::MAX_PAYLOAD;
+use crate::frame::MAX_PAYLOAD_BYTES;
 use crate::identity::Identity;
 use crate::join::JoinHandler;
 use crate::runtime::Runtime;
@@ -91,7 +91,7 @@ impl QuicTransport {
 
 impl Drop for QuicTransport {
     fn drop(&mut self) {
-        self.core.shut();
+        self.core.begin_close();
     }
 }
 
@@ -129,7 +129,7 @@ impl Transport for QuicTransport {
         let peer = self.core.peer(to).ok_or(NetError::Unreachable { peer: to })?;
         let link = match peer.link() {
             Some(link) => link,
-            None => self.core.connected(&peer).await?,
+            None => self.core.wait_for_link(&peer).await?,
         };
         bulk::send(&link, kind, header, chunks).await
     }
@@ -164,8 +164,8 @@ impl Transport for QuicTransport {
 }
 
 fn check_length(payload: &Bytes) -> Result<(), NetError> {
-    if payload.len() > MAX_PAYLOAD {
-        return Err(NetError::TooLarge { length: payload.len(), limit: MAX_PAYLOAD });
+    if payload.len() > MAX_PAYLOAD_BYTES {
+        return Err(NetError::TooLarge { length: payload.len(), limit: MAX_PAYLOAD_BYTES });
     }
     Ok(())
 }

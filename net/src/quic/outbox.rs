@@ -23,11 +23,11 @@ pub(super) enum RejectReason {
 pub(super) struct Outbox {
     limit: usize,
     /// Held while a frame is copied in or the batch is taken out; no other lock is taken inside.
-    state: Mutex<State>,
+    state: Mutex<OutboxState>,
 }
 
 #[derive(Default)]
-struct State {
+struct OutboxState {
     batch: FrameBatch,
     closed: bool,
     writer: Option<Waker>,
@@ -41,15 +41,15 @@ impl Outbox {
 
     /// Adds a frame, unless the queue is full.
     pub(super) fn push(&self, header: &FrameHeader, payload: Bytes) -> Result<(), RejectReason> {
-        self.push_below(self.limit, header, payload)
+        self.push_within_limit(self.limit, header, payload)
     }
 
     /// Adds a frame even when the queue is full: replies, whose number is bounded by that of the calls.
-    pub(super) fn push_always(&self, header: &FrameHeader, payload: Bytes) -> Result<(), RejectReason> {
-        self.push_below(usize::MAX, header, payload)
+    pub(super) fn push_unbounded(&self, header: &FrameHeader, payload: Bytes) -> Result<(), RejectReason> {
+        self.push_within_limit(usize::MAX, header, payload)
     }
 
-    fn push_below(&self, limit: usize, header: &FrameHeader, payload: Bytes) -> Result<(), RejectReason> {
+    fn push_within_limit(&self, limit: usize, header: &FrameHeader, payload: Bytes) -> Result<(), RejectReason> {
         let writer = {
             let mut state = self.state.lock();
             if state.closed {
@@ -87,7 +87,7 @@ impl Outbox {
     pub(super) fn close(&self) {
         let writer = {
             let mut state = self.state.lock();
-            *state = State { closed: true, writer: state.writer.take(), ..State::default() };
+            *state = OutboxState { closed: true, writer: state.writer.take(), ..OutboxState::default() };
             state.writer.take()
         };
         if let Some(writer) = writer {
@@ -118,7 +118,7 @@ mod tests {
         let outbox = Outbox::new(29);
         outbox.push(&FrameHeader::default(), PAYLOAD).unwrap();
         assert_eq!(outbox.push(&FrameHeader::default(), PAYLOAD), Err(RejectReason::Full));
-        assert_eq!(outbox.push_always(&FrameHeader::default(), PAYLOAD), Ok(()));
+        assert_eq!(outbox.push_unbounded(&FrameHeader::default(), PAYLOAD), Ok(()));
     }
 
     #[test]
@@ -126,7 +126,7 @@ mod tests {
         let outbox = Outbox::new(1000);
         outbox.push(&FrameHeader::default(), PAYLOAD).unwrap();
         outbox.close();
-        assert_eq!(outbox.push_always(&FrameHeader::default(), PAYLOAD), Err(RejectReason::Closed));
+        assert_eq!(outbox.push_unbounded(&FrameHeader::default(), PAYLOAD), Err(RejectReason::Closed));
         assert!(outbox.take().now_or_never().unwrap().is_none());
     }
 }

@@ -22,26 +22,26 @@ use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::core::TransportCore;
-use super::lane::{Lane, LaneHello, read_hello, write_hello};
+use super::lane::{LaneHello, LaneStream, read_hello, write_hello};
 use super::link::{CloseCode, Link, LinkPeer};
 use crate::endpoint::is_certificate_error;
-use crate::frame::MAX_FRAME;
+use crate::frame::MAX_FRAME_BYTES;
 use crate::stream::{FrameReader, StreamError};
 use crate::transport::{NetError, PeerId, ProtocolVersions, TrafficClass};
 
 const DIAL_TIMEOUT: Duration = Duration::from_millis(1500);
-const REDIAL: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(1));
+const REDIAL_BACKOFF: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(1));
 /// The shortest pause between two attempts, however many calls ask.
-const BACKOFF_LEAST: Duration = Duration::from_millis(20);
+const MIN_REDIAL_PAUSE: Duration = Duration::from_millis(20);
 /// How long the higher id lets the lower one dial first.
-const DIAL_DELAY: Duration = Duration::from_millis(20);
+const HIGHER_ID_DIAL_DELAY: Duration = Duration::from_millis(20);
 
 /// The addresses of a peer, and the connection to it.
 pub(super) struct Peer {
     pub(super) id: PeerId,
     /// Where it listens; empty for a peer that we know only because it has dialled. Held for a copy only.
     pub(super) addresses: Mutex<Vec<SocketAddr>>,
-    state: watch::Sender<State>,
+    state: watch::Sender<PeerState>,
     /// Notified by calls that wait for a connection.
     hurry: Notify,
     dialling: AtomicBool,
@@ -49,7 +49,7 @@ pub(super) struct Peer {
 }
 
 #[derive(Default)]
-struct State {
+struct PeerState {
     link: Option<Arc<Link>>,
     failures: u64,
     /// Why the last attempt was refused, if it was.
@@ -101,7 +101,7 @@ impl Peer {
                 Some(former) if former.ends.incarnation != link.ends.incarnation => InstallOutcome::Restarted(former),
                 Some(former) => InstallOutcome::Surplus(former),
             };
-            *state = State { link: Some(link.clone()), failures: state.failures, refusal: None };
+            *state = PeerState { link: Some(link.clone()), failures: state.failures, refusal: None };
         });
         installed
     }
@@ -118,7 +118,7 @@ impl Peer {
     }
 
     /// Waits for a link, at most until the next attempt has failed.
-    pub(super) async fn connected(&self) -> Result<Arc<Link>, NetError> {
+    pub(super) async fn wait_for_link(&self) -> Result<Arc<Link>, NetError> {
         let mut states = self.state.subscribe();
         let failures = states.borrow().failures;
         self.hurry.notify_one();
@@ -145,7 +145,7 @@ impl Peer {
             let (core, peer) = (core.clone(), self.clone());
             let gone = self.gone.clone();
             core.clone().spawn(async move {
-                if gone.run_until_cancelled(dial_for_ever(&core, &peer)).await.is_none() {
+                if gone.run_until_cancelled(run_dial_loop(&core, &peer)).await.is_none() {
                     tracing::trace!(peer = %peer.id, "stopped dialling");
                 }
             });
@@ -153,7 +153,7 @@ impl Peer {
     }
 
     /// Notes a failed attempt; warns when it was refused for a new reason.
-    fn failed(&self, failure: DialFailure) {
+    fn record_dial_failure(&self, failure: DialFailure) {
         let DialFailure { address, reason, refused } = failure;
         self.state.send_modify(|state| {
             state.failures += 1;
@@ -165,32 +165,32 @@ impl Peer {
         });
     }
 
-    async fn until_unlinked(&self) {
+    async fn wait_until_disconnected(&self) {
         let mut states = self.state.subscribe();
         let unlinked = states.wait_for(|state| state.link.is_none()).await.is_ok();
         assert!(unlinked, "the sender of the states lives as long as self");
     }
 }
 
-async fn dial_for_ever(core: &Arc<TransportCore>, peer: &Arc<Peer>) {
+async fn run_dial_loop(core: &Arc<TransportCore>, peer: &Arc<Peer>) {
     let mut rng = core.runtime.rng(peer.id.0);
-    let mut backoff = REDIAL;
+    let mut backoff = REDIAL_BACKOFF;
     loop {
-        peer.until_unlinked().await;
+        peer.wait_until_disconnected().await;
         if core.id > peer.id {
-            core.runtime.sleep(DIAL_DELAY).await;
+            core.runtime.sleep(HIGHER_ID_DIAL_DELAY).await;
             if peer.link().is_some() {
                 continue;
             }
         }
-        match dial_all(core, peer).await {
-            Ok(()) => backoff = REDIAL,
+        match dial_all_addresses(core, peer).await {
+            Ok(()) => backoff = REDIAL_BACKOFF,
             Err(failure) => {
-                peer.failed(failure);
-                core.runtime.sleep(BACKOFF_LEAST).await;
+                peer.record_dial_failure(failure);
+                core.runtime.sleep(MIN_REDIAL_PAUSE).await;
                 let pause = backoff.half_jitter(rng.random());
                 if core.runtime.timeout(pause, peer.hurry.notified()).await.is_none() {
-                    backoff = backoff.after(1);
+                    backoff = backoff.after_failures(1);
                 }
             }
         }
@@ -203,14 +203,14 @@ struct DialFailure {
     refused: bool,
 }
 
-async fn dial_all(core: &Arc<TransportCore>, peer: &Arc<Peer>) -> Result<(), DialFailure> {
+async fn dial_all_addresses(core: &Arc<TransportCore>, peer: &Arc<Peer>) -> Result<(), DialFailure> {
     let addresses = peer.addresses.lock().clone();
     let mut last = None;
     for address in addresses {
         let outcome = core.runtime.timeout(DIAL_TIMEOUT, dial(core, peer.id, address)).await;
         let error = match outcome {
             Some(Ok((link, raft, request))) => {
-                core.install(&link, raft, request);
+                core.install_link(&link, raft, request);
                 return Ok(());
             }
             Some(Err(error)) => error,
@@ -231,7 +231,7 @@ struct DialError {
 impl From<ConnectionError> for DialError {
     fn from(error: ConnectionError) -> Self {
         let refused = is_certificate_error(&error)
-            || matches!(&error, ConnectionError::ApplicationClosed(close) if CloseCode::is_refusal(close.error_code.into()));
+            || matches!(&error, ConnectionError::ApplicationClosed(close) if CloseCode::is_permanent_refusal(close.error_code.into()));
         Self { reason: error.to_string(), refused }
     }
 }
@@ -254,16 +254,20 @@ impl From<quinn::WriteError> for DialError {
     }
 }
 
-async fn dial(core: &TransportCore, peer: PeerId, address: SocketAddr) -> Result<(Arc<Link>, Lane, Lane), DialError> {
+async fn dial(
+    core: &TransportCore,
+    peer: PeerId,
+    address: SocketAddr,
+) -> Result<(Arc<Link>, LaneStream, LaneStream), DialError> {
     let connecting = core.connect(peer, address).map_err(|reason| DialError { reason, refused: false })?;
     let connection = connecting.await?;
-    let shown = core.peer_of(&connection);
+    let shown = core.authenticated_peer(&connection);
     if shown.as_ref().ok() != Some(&peer) {
         connection.close((CloseCode::Identity as u32).into(), b"another node was expected here");
         let reason = shown.map_or_else(|reason| reason, |other| format!("node {other} listens there"));
         return Err(DialError { reason, refused: true });
     }
-    let greeted = greet(core, peer, connection.clone()).await;
+    let greeted = exchange_hello(core, peer, connection.clone()).await;
     if let Some(ConnectionError::ApplicationClosed(close)) = connection.close_reason() {
         match u64::from(close.error_code) {
             code if code == CloseCode::Superseded as u64 => core.handler.on_superseded(),
@@ -275,11 +279,11 @@ async fn dial(core: &TransportCore, peer: PeerId, address: SocketAddr) -> Result
 }
 
 /// Opens the lanes and waits for the peer's HELLO.
-async fn greet(
+async fn exchange_hello(
     core: &TransportCore,
     peer: PeerId,
     connection: quinn::Connection,
-) -> Result<(Arc<Link>, Lane, Lane), DialError> {
+) -> Result<(Arc<Link>, LaneStream, LaneStream), DialError> {
     let versions = core.handler.versions();
     let mut raft = open_lane(&connection, LaneHello::new(TrafficClass::Raft, core.incarnation), versions).await?;
     let request = open_lane(&connection, LaneHello::new(TrafficClass::Request, core.incarnation), versions).await?;
@@ -298,8 +302,8 @@ async fn open_lane(
     connection: &quinn::Connection,
     hello: LaneHello,
     versions: ProtocolVersions,
-) -> Result<Lane, DialError> {
+) -> Result<LaneStream, DialError> {
     let (mut send, recv) = connection.open_bi().await?;
     write_hello(&mut send, hello, versions).await?;
-    Ok(Lane { send, reader: FrameReader::new(recv, MAX_FRAME) })
+    Ok(LaneStream { send, reader: FrameReader::new(recv, MAX_FRAME_BYTES) })
 }

@@ -12,7 +12,7 @@ use crate::runtime::Runtime;
 const MIN_SECRET_CHARS: usize = 32;
 /// The most secrets in a file.
 const MAX_SECRETS: usize = 16;
-const MAX_FILE: u64 = 64 << 10;
+const MAX_FILE_BYTES: u64 = 64 << 10;
 
 /// A file of secrets. It is read for each connection, so a change takes effect at once.
 #[derive(Clone, Debug)]
@@ -38,21 +38,21 @@ impl SecretFile {
 
     /// A new secret: 256 random bits in hexadecimal.
     #[must_use]
-    pub fn draw(runtime: &Runtime) -> String {
+    pub fn generate_secret(runtime: &Runtime) -> String {
         runtime.random_bytes::<32>().iter().map(|byte| format!("{byte:02x}")).collect()
     }
 
     /// The secrets of this moment, read on a thread that may block.
-    pub(super) async fn keys(&self, runtime: &Runtime) -> Result<Vec<hmac::Key>, SecretError> {
+    pub(super) async fn read_keys(&self, runtime: &Runtime) -> Result<Vec<hmac::Key>, SecretError> {
         let file = self.clone();
-        runtime.blocking(move || file.read()).await.unwrap_or_else(|| Err(self.error("was not read".to_owned())))
+        runtime.run_blocking(move || file.read()).await.unwrap_or_else(|| Err(self.error("was not read".to_owned())))
     }
 
     fn read(&self) -> Result<Vec<hmac::Key>, SecretError> {
         let mut content = Vec::new();
-        let read = File::open(&self.0).and_then(|file| file.take(MAX_FILE + 1).read_to_end(&mut content));
+        let read = File::open(&self.0).and_then(|file| file.take(MAX_FILE_BYTES + 1).read_to_end(&mut content));
         read.map_err(|error| self.error(format!("cannot be read: {error}")))?;
-        let secrets = secrets_in(&content).map_err(|problem| self.error(problem))?;
+        let secrets = parse_secrets(&content).map_err(|problem| self.error(problem))?;
         Ok(secrets.into_iter().map(|secret| hmac::Key::new(hmac::HMAC_SHA256, secret)).collect())
     }
 
@@ -62,9 +62,9 @@ impl SecretFile {
 }
 
 /// The lines that are not blank, without the white space around them.
-fn secrets_in(content: &[u8]) -> Result<Vec<&[u8]>, String> {
-    if content.len() as u64 > MAX_FILE {
-        return Err(format!("is larger than {} KiB", MAX_FILE >> 10));
+fn parse_secrets(content: &[u8]) -> Result<Vec<&[u8]>, String> {
+    if content.len() as u64 > MAX_FILE_BYTES {
+        return Err(format!("is larger than {} KiB", MAX_FILE_BYTES >> 10));
     }
     let mut secrets = Vec::new();
     for (number, line) in (1..).zip(content.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii)) {
@@ -92,9 +92,9 @@ mod tests {
 
     #[test]
     fn each_line_is_a_secret_or_the_file_is_refused() {
-        let (drawn, shortest) = (SecretFile::draw(&Runtime::seeded(1)), "x".repeat(MIN_SECRET_CHARS));
+        let (drawn, shortest) = (SecretFile::generate_secret(&Runtime::seeded(1)), "x".repeat(MIN_SECRET_CHARS));
         let two = format!("{drawn}\r\n\n  {shortest}");
-        assert_eq!(secrets_in(two.as_bytes()).unwrap(), [drawn.as_bytes(), shortest.as_bytes()]);
+        assert_eq!(parse_secrets(two.as_bytes()).unwrap(), [drawn.as_bytes(), shortest.as_bytes()]);
         for (content, problem) in [
             (" \n".to_owned(), "is empty"),
             (format!("{drawn}\n{}", &shortest[1..]), "has fewer than 32 characters in line 2"),
@@ -102,7 +102,7 @@ mod tests {
             (format!("{drawn}\n").repeat(MAX_SECRETS + 1), "has more than 16 secrets"),
             (drawn.repeat(2_000), "is larger than 64 KiB"),
         ] {
-            assert_eq!(secrets_in(content.as_bytes()).unwrap_err(), problem);
+            assert_eq!(parse_secrets(content.as_bytes()).unwrap_err(), problem);
         }
     }
 }

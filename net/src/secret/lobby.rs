@@ -10,22 +10,22 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tokio_util::task::TaskTracker;
 
-use super::{SECRET_PROTOCOL, SecretAcceptor};
-use crate::endpoint::{CountedRuntime, open_socket, server_config};
+use super::{SECRET_PROTOCOL, SharedSecretAcceptor};
+use crate::endpoint::{TaskTrackingRuntime, open_socket, server_config};
 use crate::identity::{ClusterAuthority, ClusterId, IdentityError};
 use crate::runtime::Runtime;
 use crate::transport::NetError;
 
 /// Maximum connections at a time.
-const MAX_CALLERS: usize = 64;
+const MAX_CONNECTIONS: usize = 64;
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long closing lets the callers read their answers.
-const LAST_ANSWERS: Duration = Duration::from_millis(200);
+const CLOSE_GRACE_PERIOD: Duration = Duration::from_millis(200);
 /// How long closing waits for the socket to be free.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Listens until it is closed or dropped.
-pub struct SecretListener {
+pub struct SharedSecretListener {
     endpoint: Endpoint,
     local: SocketAddr,
     tasks: TaskTracker,
@@ -33,7 +33,7 @@ pub struct SecretListener {
     open: DropGuard,
 }
 
-impl SecretListener {
+impl SharedSecretListener {
     /// Binds a UDP socket, and serves the calls that come in.
     ///
     /// # Errors
@@ -41,11 +41,11 @@ impl SecretListener {
     ///
     /// # Panics
     /// Outside a tokio runtime.
-    pub fn bind(address: SocketAddr, reception: SecretAcceptor, runtime: Runtime) -> Result<Self, NetError> {
+    pub fn bind(address: SocketAddr, reception: SharedSecretAcceptor, runtime: Runtime) -> Result<Self, NetError> {
         let bind_error = |source| NetError::Bind { address, source };
         let (tasks, closed) = (TaskTracker::new(), CancellationToken::new());
-        let counted = CountedRuntime { runtime: runtime.clone(), tasks: tasks.clone(), datagrams: Arc::default() };
-        let (server, socket) = (throwaway_config(&runtime)?, open_socket(address).map_err(bind_error)?);
+        let counted = TaskTrackingRuntime { runtime: runtime.clone(), tasks: tasks.clone(), datagrams: Arc::default() };
+        let (server, socket) = (ephemeral_cert_config(&runtime)?, open_socket(address).map_err(bind_error)?);
         let endpoint = Endpoint::new(EndpointConfig::default(), Some(server), socket, Arc::new(counted));
         let endpoint = endpoint.map_err(bind_error)?;
         let local = endpoint.local_addr().map_err(bind_error)?;
@@ -64,7 +64,7 @@ impl SecretListener {
     pub async fn close(self) {
         let Self { endpoint, tasks, runtime, open, .. } = self;
         drop(open);
-        runtime.timeout(LAST_ANSWERS, endpoint.wait_idle()).await;
+        runtime.timeout(CLOSE_GRACE_PERIOD, endpoint.wait_idle()).await;
         endpoint.close(0u32.into(), b"");
         drop(endpoint);
         tasks.close();
@@ -75,15 +75,15 @@ impl SecretListener {
 }
 
 /// TLS needs a certificate, though callers go by the secret alone.
-fn throwaway_config(runtime: &Runtime) -> Result<quinn::ServerConfig, IdentityError> {
-    let authority = ClusterAuthority::create(ClusterId(runtime.random_bytes()), runtime.wall())?;
-    let tls = authority.issue(0, runtime.wall())?.server_config(&[SECRET_PROTOCOL])?;
+fn ephemeral_cert_config(runtime: &Runtime) -> Result<quinn::ServerConfig, IdentityError> {
+    let authority = ClusterAuthority::create(ClusterId(runtime.random_bytes()), runtime.wall_clock_micros())?;
+    let tls = authority.issue(0, runtime.wall_clock_micros())?.server_config(&[SECRET_PROTOCOL])?;
     let tls = QuicServerConfig::try_from(tls).map_err(|error| rustls::Error::General(error.to_string()))?;
     Ok(server_config(Arc::new(tls)))
 }
 
-async fn accept_all(endpoint: Endpoint, reception: Arc<SecretAcceptor>, runtime: Runtime) {
-    let slots = Arc::new(Semaphore::new(MAX_CALLERS));
+async fn accept_all(endpoint: Endpoint, reception: Arc<SharedSecretAcceptor>, runtime: Runtime) {
+    let slots = Arc::new(Semaphore::new(MAX_CONNECTIONS));
     while let Some(incoming) = endpoint.accept().await {
         let Ok(slot) = slots.clone().try_acquire_owned() else {
             incoming.refuse();

@@ -5,7 +5,7 @@
 //!     TLS 1.3; any certificate is accepted           ◄─►
 //!     HMAC(secret, "caller" ‖ K) for each secret     ──►  looks for one of its own secrets
 //!                                                    ◄──  HMAC(that secret, "callee" ‖ K), or nothing
-//!     request                                        ──►  SecretServer::respond
+//!     request                                        ──►  SharedSecretServer::respond
 //!                                                    ◄──  answer
 //! ```
 //! K is keying material exported from the TLS session (RFC 8446, 7.5). A party in the middle has two sessions with different
@@ -29,16 +29,16 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 
-pub use exchange::{SecretAcceptor, SecretCaller};
+pub use exchange::{SharedSecretAcceptor, SharedSecretCaller};
 pub use file::{SecretError, SecretFile};
-pub use lobby::SecretListener;
+pub use lobby::SharedSecretListener;
 
 /// The protocol name of these calls in TLS.
 pub const SECRET_PROTOCOL: &[u8] = b"quorate-secret/1";
 
-/// Makes calls: [`SecretCaller`], or a simulated network.
+/// Makes calls: [`SharedSecretCaller`], or a simulated network.
 #[async_trait]
-pub trait SecretClient: Send + Sync + 'static {
+pub trait SharedSecretClient: Send + Sync + 'static {
     /// Asks the program at `HOST:PORT`, and waits at most for `deadline` once the request is sent. A name is looked up for
     /// each call.
     async fn call(&self, name: &str, request: Bytes, deadline: Duration) -> Result<Bytes, CallError>;
@@ -46,7 +46,7 @@ pub trait SecretClient: Send + Sync + 'static {
 
 /// Answers the callers that have proved a secret. Requests may arrive twice, late, or out of order.
 #[async_trait]
-pub trait SecretServer: Send + Sync + 'static {
+pub trait SharedSecretServer: Send + Sync + 'static {
     /// The answer; `None` if there is none now.
     async fn respond(&self, request: Bytes) -> Option<Bytes>;
 }

@@ -34,11 +34,11 @@ pub fn any_port() -> SocketAddr {
 }
 
 pub fn authority(cluster: u8) -> ClusterAuthority {
-    ClusterAuthority::create(ClusterId([cluster; 16]), Runtime::real().wall()).unwrap()
+    ClusterAuthority::create(ClusterId([cluster; 16]), Runtime::real().wall_clock_micros()).unwrap()
 }
 
 pub fn identity(authority: &ClusterAuthority, node: u64) -> Identity {
-    authority.issue(node, Runtime::real().wall()).unwrap()
+    authority.issue(node, Runtime::real().wall_clock_micros()).unwrap()
 }
 
 /// Hands one-way messages to the test; answers calls by their kind; answers transfers with their length.

@@ -8,26 +8,27 @@ use std::cell::Cell;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 /// The number of counters that one thread writes, and of those that the later threads share.
-const OWN_COUNTERS: usize = 192;
-const SHARED: usize = 64;
-const UNASSIGNED: usize = usize::MAX;
+const EXCLUSIVE_COUNTER_COUNT: usize = 192;
+const SHARED_COUNTER_COUNT: usize = 64;
+const UNASSIGNED_INDEX: usize = usize::MAX;
 
 #[repr(align(128))]
 struct Counter(AtomicUsize);
 
-static COUNTERS: [Counter; OWN_COUNTERS + SHARED] = [const { Counter(AtomicUsize::new(0)) }; OWN_COUNTERS + SHARED];
-static THREADS: AtomicUsize = AtomicUsize::new(0);
+static COUNTERS: [Counter; EXCLUSIVE_COUNTER_COUNT + SHARED_COUNTER_COUNT] =
+    [const { Counter(AtomicUsize::new(0)) }; EXCLUSIVE_COUNTER_COUNT + SHARED_COUNTER_COUNT];
+static REGISTERED_THREAD_COUNT: AtomicUsize = AtomicUsize::new(0);
 
 thread_local! {
     /// The thread's place in [`COUNTERS`].
-    static PLACE: Cell<usize> = const { Cell::new(UNASSIGNED) };
+    static COUNTER_INDEX: Cell<usize> = const { Cell::new(UNASSIGNED_INDEX) };
 }
 
 /// Counts a block that changes its size; one that does not exist has none.
 #[inline]
-pub(super) fn change(from: usize, to: usize) {
+pub(super) fn record_resize(from: usize, to: usize) {
     let bytes = to.wrapping_sub(from);
-    match COUNTERS[..OWN_COUNTERS].get(PLACE.get()) {
+    match COUNTERS[..EXCLUSIVE_COUNTER_COUNT].get(COUNTER_INDEX.get()) {
         Some(Counter(own)) => own.store(own.load(Relaxed).wrapping_add(bytes), Relaxed),
         None => add_atomically(bytes),
     }
@@ -35,11 +36,15 @@ pub(super) fn change(from: usize, to: usize) {
 
 #[inline(never)]
 fn add_atomically(bytes: usize) {
-    if PLACE.get() == UNASSIGNED {
-        let number = THREADS.fetch_add(1, Relaxed);
-        PLACE.set(if number < OWN_COUNTERS { number } else { OWN_COUNTERS + number % SHARED });
+    if COUNTER_INDEX.get() == UNASSIGNED_INDEX {
+        let number = REGISTERED_THREAD_COUNT.fetch_add(1, Relaxed);
+        COUNTER_INDEX.set(if number < EXCLUSIVE_COUNTER_COUNT {
+            number
+        } else {
+            EXCLUSIVE_COUNTER_COUNT + number % SHARED_COUNTER_COUNT
+        });
     }
-    COUNTERS[PLACE.get()].0.fetch_add(bytes, Relaxed);
+    COUNTERS[COUNTER_INDEX.get()].0.fetch_add(bytes, Relaxed);
 }
 
 /// The bytes that are allocated and not freed.
@@ -58,9 +63,9 @@ mod tests {
     fn blocks_count_whichever_thread_frees_them() {
         // Far more than the other tests allocate meanwhile.
         const BLOCK: usize = 1 << 30;
-        let threads = 2 * (OWN_COUNTERS + SHARED);
+        let threads = 2 * (EXCLUSIVE_COUNTER_COUNT + SHARED_COUNTER_COUNT);
         for number in 0..threads {
-            let count = move || if number % 4 == 3 { change(BLOCK, 0) } else { change(0, BLOCK) };
+            let count = move || if number % 4 == 3 { record_resize(BLOCK, 0) } else { record_resize(0, BLOCK) };
             std::thread::spawn(count).join().unwrap();
         }
         assert_eq!((bytes_in_use() as usize + BLOCK / 2) / BLOCK, threads / 2);

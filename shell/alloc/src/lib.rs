@@ -22,49 +22,49 @@ const NATURAL_ALIGNMENT: usize = 16;
 #[derive(Debug)]
 pub struct Allocator;
 
-fn is_natural(align: usize, size: usize) -> bool {
+fn is_naturally_aligned(align: usize, size: usize) -> bool {
     align <= NATURAL_ALIGNMENT && align <= size
 }
 
 /// Counts the new size of a block, unless its allocation has failed.
 #[inline]
-fn counted(block: *mut u8, from: usize, to: usize) -> *mut u8 {
+fn record_if_allocated(block: *mut u8, from: usize, to: usize) -> *mut u8 {
     if !block.is_null() {
-        count::change(from, to);
+        count::record_resize(from, to);
     }
     block
 }
 
 #[expect(unsafe_code, reason = "an allocator is unsafe by nature")]
 // SAFETY: all blocks come from mimalloc, whose functions accept each other's. Its plain functions align as `malloc` does,
-// which is enough where `is_natural` holds.
+// which is enough where `is_naturally_aligned` holds.
 unsafe impl GlobalAlloc for Allocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         // SAFETY: see above.
         let block = unsafe {
-            if is_natural(layout.align(), layout.size()) {
+            if is_naturally_aligned(layout.align(), layout.size()) {
                 mi_malloc(layout.size()).cast()
             } else {
                 MiMalloc.alloc(layout)
             }
         };
-        counted(block, 0, layout.size())
+        record_if_allocated(block, 0, layout.size())
     }
 
     unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
         // SAFETY: see above.
         let block = unsafe {
-            if is_natural(layout.align(), layout.size()) {
+            if is_naturally_aligned(layout.align(), layout.size()) {
                 mi_zalloc(layout.size()).cast()
             } else {
                 MiMalloc.alloc_zeroed(layout)
             }
         };
-        counted(block, 0, layout.size())
+        record_if_allocated(block, 0, layout.size())
     }
 
     unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
-        count::change(layout.size(), 0);
+        count::record_resize(layout.size(), 0);
         // SAFETY: the caller got `block` from this allocator.
         unsafe { mi_free(block.cast()) }
     }
@@ -72,13 +72,13 @@ unsafe impl GlobalAlloc for Allocator {
     unsafe fn realloc(&self, block: *mut u8, layout: Layout, size: usize) -> *mut u8 {
         // SAFETY: the caller got `block` from this allocator, with `layout`.
         let moved = unsafe {
-            if is_natural(layout.align(), size) {
+            if is_naturally_aligned(layout.align(), size) {
                 mi_realloc(block.cast(), size).cast()
             } else {
                 MiMalloc.realloc(block, layout, size)
             }
         };
-        counted(moved, layout.size(), size)
+        record_if_allocated(moved, layout.size(), size)
     }
 }
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 /// Where the database is.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Address {
+pub enum TargetAddress {
     /// In this process, gone when it ends.
     Memory,
     /// A data directory.
@@ -14,13 +14,13 @@ pub enum Address {
     Url(String),
 }
 
-impl Address {
+impl TargetAddress {
     /// Parses a target; `None` means memory. An existing directory is a directory, even if its name looks like a URL.
-    pub fn parse(target: Option<&str>) -> Address {
+    pub fn parse(target: Option<&str>) -> TargetAddress {
         match target {
-            None => Address::Memory,
-            Some(url) if is_conninfo(url) && !Path::new(url).is_dir() => Address::Url(url.to_owned()),
-            Some(directory) => Address::Directory(directory.into()),
+            None => TargetAddress::Memory,
+            Some(url) if is_conninfo(url) && !Path::new(url).is_dir() => TargetAddress::Url(url.to_owned()),
+            Some(directory) => TargetAddress::Directory(directory.into()),
         }
     }
 }

@@ -29,11 +29,11 @@ pub struct Column {
 impl Column {
     /// A column of a type of this database.
     pub fn new(name: impl Into<String>, ty: &Type) -> Column {
-        Column { name: name.into(), type_name: short_name(ty), kind: kind(ty) }
+        Column { name: name.into(), type_name: short_type_name(ty), kind: kind(ty) }
     }
 
     /// A column as the wire protocol describes it.
-    pub fn of_wire(name: &str, oid: u32, typmod: i32) -> Column {
+    pub fn from_wire(name: &str, oid: u32, typmod: i32) -> Column {
         match Type::from_oid(oid, typmod) {
             Some(ty) => Column::new(name, &ty),
             None => Column { name: name.to_owned(), type_name: format!("oid {oid}"), kind: ColumnKind::Text },
@@ -56,7 +56,7 @@ fn kind(ty: &Type) -> ColumnKind {
     }
 }
 
-fn short_name(ty: &Type) -> String {
+fn short_type_name(ty: &Type) -> String {
     let length = |name: &str, length: &Option<u32>| match length {
         Some(length) => format!("{name}({length})"),
         None => name.to_owned(),
@@ -66,7 +66,7 @@ fn short_name(ty: &Type) -> String {
         None => name.to_owned(),
     };
     match ty {
-        Type::Array(element) => format!("{}[]", short_name(element)),
+        Type::Array(element) => format!("{}[]", short_type_name(element)),
         Type::Numeric(Some((precision, scale))) => format!("numeric({precision},{scale})"),
         Type::Varchar(most) => length("varchar", most),
         Type::Char(most) => length("char", most),
@@ -89,7 +89,7 @@ mod tests {
         assert_eq!(name(Type::Numeric(Some((12, 2)))), "numeric(12,2)");
         assert_eq!(name(Type::array_of(Type::Varchar(Some(3)))), "varchar(3)[]");
         assert_eq!(name(Type::Timestamptz(None)), "timestamptz");
-        assert_eq!(Column::of_wire("c", 20, -1).kind, ColumnKind::Number);
-        assert_eq!(Column::of_wire("c", 4_000_000_000, -1).type_name, "oid 4000000000");
+        assert_eq!(Column::from_wire("c", 20, -1).kind, ColumnKind::Number);
+        assert_eq!(Column::from_wire("c", 4_000_000_000, -1).type_name, "oid 4000000000");
     }
 }

@@ -37,7 +37,7 @@ impl LocalConnector {
 #[async_trait]
 impl Connector for LocalConnector {
     async fn connect(&self, database: Option<&str>) -> Result<Box<dyn Connection>, SqlError> {
-        EmbeddedConnection::connect(self.source.gateway().ok_or_else(SqlError::no_node)?, database).await
+        EmbeddedConnection::connect(self.source.gateway().ok_or_else(SqlError::no_node_error)?, database).await
     }
 
     fn describe(&self) -> String {
@@ -70,19 +70,19 @@ impl EmbeddedConnection {
         database: Option<&str>,
     ) -> Result<Box<dyn Connection>, SqlError> {
         let embedded = EmbeddedConnection::start(gateway, database.unwrap_or(DATABASE)).await;
-        Ok(Box::new(embedded.map_err(|error| SqlError::of_session(&error))?))
+        Ok(Box::new(embedded.map_err(|error| SqlError::from_session_error(&error))?))
     }
 
-    fn flow(
+    fn to_expected_input(
         &mut self,
         result: Result<Option<CopyIn>, Error>,
         failed: Option<io::Error>,
     ) -> Result<ExpectedInput, SqlError> {
         if let Some(error) = failed {
-            return Err(SqlError::output(&error));
+            return Err(SqlError::output_error(&error));
         }
         let copy = result.map_err(|error| {
-            let error = SqlError::of_session(&error);
+            let error = SqlError::from_session_error(&error);
             self.closed |= error.kind == super::ErrorKind::Connection;
             error
         })?;
@@ -94,13 +94,13 @@ impl EmbeddedConnection {
 #[async_trait]
 impl Connection for EmbeddedConnection {
     async fn run(&mut self, sql: &str, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError> {
-        let mut sink = Sink::new(out);
+        let mut sink = TextResultSink::new(out);
         let result = self.session.simple(sql, &mut sink).await;
         let failed = sink.failed;
-        let flow = self.flow(result, failed)?;
-        while let Some(next) = self.session.notification().map_err(|error| SqlError::of_session(&error))? {
-            let notice = Notice::of_notification(next.process_id, &next.channel, &next.payload);
-            out.notice(notice).map_err(|error| SqlError::output(&error))?;
+        let flow = self.to_expected_input(result, failed)?;
+        while let Some(next) = self.session.notification().map_err(|error| SqlError::from_session_error(&error))? {
+            let notice = Notice::from_notification(next.process_id, &next.channel, &next.payload);
+            out.notice(notice).map_err(|error| SqlError::output_error(&error))?;
         }
         Ok(flow)
     }
@@ -109,7 +109,7 @@ impl Connection for EmbeddedConnection {
         let Some(mut copy) = self.copy.take() else { return Ok(()) };
         if let Err(error) = self.session.copy_data(&mut copy, data).await {
             self.session.copy_abort(copy).await;
-            return Err(SqlError::of_session(&error));
+            return Err(SqlError::from_session_error(&error));
         }
         self.copy = Some(copy);
         Ok(())
@@ -117,15 +117,15 @@ impl Connection for EmbeddedConnection {
 
     async fn copy_done(&mut self, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError> {
         let Some(copy) = self.copy.take() else { return Ok(ExpectedInput::Done) };
-        let mut sink = Sink::new(out);
+        let mut sink = TextResultSink::new(out);
         let result = self.session.copy_done(copy, &mut sink).await;
         let failed = sink.failed;
-        self.flow(result, failed)
+        self.to_expected_input(result, failed)
     }
 
     async fn copy_fail(&mut self, reason: &str) -> Result<(), SqlError> {
         match self.copy.take() {
-            Some(copy) => Err(SqlError::of_session(&self.session.copy_fail(copy, reason).await)),
+            Some(copy) => Err(SqlError::from_session_error(&self.session.copy_fail(copy, reason).await)),
             None => Ok(()),
         }
     }
@@ -165,18 +165,21 @@ impl Connection for EmbeddedConnection {
 }
 
 /// [`quorate::Rehearsal::copy`], with the results of the query as text.
-pub(crate) async fn rehearse(
+pub(crate) async fn run_trial_copy(
     rehearsal: &mut quorate::Rehearsal,
     table: (u32, &str),
     rows: &[u8],
     query: &str,
     out: &mut dyn ResultReceiver,
 ) -> Result<(), SqlError> {
-    rehearsal.copy(table, rows, query, &mut Sink::new(out)).await.map_err(|error| SqlError::of_session(&error))
+    rehearsal
+        .copy(table, rows, query, &mut TextResultSink::new(out))
+        .await
+        .map_err(|error| SqlError::from_session_error(&error))
 }
 
 /// Passes results on as text.
-struct Sink<'a> {
+struct TextResultSink<'a> {
     out: &'a mut dyn ResultReceiver,
     context: TypeContext,
     columns: Arc<[ColumnDesc]>,
@@ -184,13 +187,13 @@ struct Sink<'a> {
     failed: Option<io::Error>,
 }
 
-impl<'a> Sink<'a> {
-    fn new(out: &'a mut dyn ResultReceiver) -> Sink<'a> {
-        Sink { out, context: TypeContext::default(), columns: Arc::from([]), failed: None }
+impl<'a> TextResultSink<'a> {
+    fn new(out: &'a mut dyn ResultReceiver) -> TextResultSink<'a> {
+        TextResultSink { out, context: TypeContext::default(), columns: Arc::from([]), failed: None }
     }
 
     /// Ends the statement if the results cannot be written.
-    fn written(&mut self, result: io::Result<()>) -> Result<(), Error> {
+    fn check_write_result(&mut self, result: io::Result<()>) -> Result<(), Error> {
         result.map_err(|error| {
             let told = Error::of_kind(ErrorKind::Io, error.to_string());
             self.failed.get_or_insert(error);
@@ -200,13 +203,13 @@ impl<'a> Sink<'a> {
 }
 
 #[async_trait]
-impl ResultSink for Sink<'_> {
+impl ResultSink for TextResultSink<'_> {
     async fn columns(&mut self, columns: &Arc<[ColumnDesc]>, context: &TypeContext) -> Result<(), Error> {
         self.columns = columns.clone();
         self.context = context.clone();
         let columns = columns.iter().map(|column| Column::new(&*column.name, &column.ty)).collect();
         let result = self.out.columns(columns);
-        self.written(result)
+        self.check_write_result(result)
     }
 
     async fn rows(&mut self, rows: Vec<Row>) -> Result<(), Error> {
@@ -220,14 +223,14 @@ impl ResultSink for Sink<'_> {
             });
             let texts = texts.collect();
             let result = self.out.row(texts);
-            self.written(result)?;
+            self.check_write_result(result)?;
         }
         Ok(())
     }
 
     async fn complete(&mut self, tag: &CommandTag) -> Result<(), Error> {
         let result = self.out.complete(&tag.to_string());
-        self.written(result)
+        self.check_write_result(result)
     }
 
     async fn empty(&mut self) -> Result<(), Error> {
@@ -240,7 +243,7 @@ impl ResultSink for Sink<'_> {
 
     async fn copy_data(&mut self, rows: CopyRows) -> Result<(), Error> {
         let result = self.out.copy_out(rows.bytes());
-        self.written(result)
+        self.check_write_result(result)
     }
 
     async fn notice(&mut self, notice: &quorate::session::Notice) -> Result<(), Error> {
@@ -250,6 +253,6 @@ impl ResultSink for Sink<'_> {
             detail: notice.detail.clone(),
             hint: notice.hint.clone(),
         });
-        self.written(result)
+        self.check_write_result(result)
     }
 }

@@ -1,6 +1,6 @@
 //! Why a statement failed, with everything that the user may be shown.
 
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitStatus, Failure};
 use std::io;
 
 /// The kind of a failure, which decides how the shell continues.
@@ -40,7 +40,7 @@ pub struct SqlError {
 
 impl SqlError {
     /// A connection that could not be made or was lost.
-    pub fn connection(message: impl Into<String>) -> SqlError {
+    pub fn connection_error(message: impl Into<String>) -> SqlError {
         SqlError {
             kind: ErrorKind::Connection,
             severity: "ERROR".to_owned(),
@@ -54,13 +54,13 @@ impl SqlError {
         }
     }
 
-    pub(crate) fn no_node() -> SqlError {
-        SqlError::connection("no node of this process is running")
+    pub(crate) fn no_node_error() -> SqlError {
+        SqlError::connection_error("no node of this process is running")
     }
 
     /// Something the shell itself cannot do.
-    pub fn usage(message: impl Into<String>) -> SqlError {
-        let mut error = SqlError::connection(message);
+    pub fn usage_error(message: impl Into<String>) -> SqlError {
+        let mut error = SqlError::connection_error(message);
         error.kind = ErrorKind::Statement;
         error.sqlstate = None;
         error
@@ -68,17 +68,17 @@ impl SqlError {
 
     /// Work of the shell that ^C has ended.
     pub fn interrupted(message: &str) -> SqlError {
-        SqlError { sqlstate: Some("57014".to_owned()), ..SqlError::usage(message) }
+        SqlError { sqlstate: Some("57014".to_owned()), ..SqlError::usage_error(message) }
     }
 
     /// A file or a program that cannot be used: "cannot `verb` `what`".
-    pub fn cannot(verb: &str, what: &str, error: &io::Error) -> SqlError {
-        SqlError::usage(format!("cannot {verb} {what}: {error}"))
+    pub fn io_action_error(verb: &str, what: &str, error: &io::Error) -> SqlError {
+        SqlError::usage_error(format!("cannot {verb} {what}: {error}"))
     }
 
     /// Results could not be written.
-    pub fn output(error: &io::Error) -> SqlError {
-        let mut failed = SqlError::connection(error.to_string());
+    pub fn output_error(error: &io::Error) -> SqlError {
+        let mut failed = SqlError::connection_error(error.to_string());
         failed.kind = ErrorKind::Output;
         failed.sqlstate = None;
         if error.kind() == io::ErrorKind::BrokenPipe {
@@ -95,7 +95,7 @@ impl SqlError {
     }
 
     /// An error of a session in this process.
-    pub fn of_session(error: &quorate::error::Error) -> SqlError {
+    pub fn from_session_error(error: &quorate::error::Error) -> SqlError {
         let kind = match error.kind() {
             quorate::error::ErrorKind::Closed | quorate::error::ErrorKind::Connect => ErrorKind::Connection,
             _ => ErrorKind::Statement,
@@ -114,8 +114,8 @@ impl SqlError {
     }
 
     /// The fields of an ErrorResponse; `sql` is the text that its position counts in.
-    pub fn of_fields(fields: Vec<(u8, String)>, sql: &str) -> SqlError {
-        let mut error = SqlError::connection("");
+    pub fn from_error_fields(fields: Vec<(u8, String)>, sql: &str) -> SqlError {
+        let mut error = SqlError::connection_error("");
         error.kind = ErrorKind::Statement;
         for (field, text) in fields {
             match field {
@@ -125,7 +125,7 @@ impl SqlError {
                 b'D' => error.detail = Some(text),
                 b'H' => error.hint = Some(text),
                 b'W' => error.context = Some(text),
-                b'P' => error.span = text.parse().ok().and_then(|at| span_of(sql, at)),
+                b'P' => error.span = text.parse().ok().and_then(|at| error_token_span(sql, at)),
                 _ => {}
             }
         }
@@ -141,13 +141,15 @@ impl SqlError {
     }
 
     /// The exit code, if this error ends the program.
-    pub fn exit(&self) -> Exit {
+    pub fn exit(&self) -> ExitStatus {
         match self.kind {
-            ErrorKind::Connection => match Exit::of_statement(self.sqlstate.as_deref(), &self.message) {
-                Exit::Failed => Exit::NoConnection,
+            ErrorKind::Connection => match ExitStatus::for_statement_error(self.sqlstate.as_deref(), &self.message) {
+                ExitStatus::Failed => ExitStatus::NoConnection,
                 other => other,
             },
-            ErrorKind::Statement | ErrorKind::Output => Exit::of_statement(self.sqlstate.as_deref(), &self.message),
+            ErrorKind::Statement | ErrorKind::Output => {
+                ExitStatus::for_statement_error(self.sqlstate.as_deref(), &self.message)
+            }
         }
     }
 }
@@ -163,7 +165,7 @@ impl From<SqlError> for Failure {
 }
 
 /// Converts an error position (characters, from 1) into the byte range of the word or symbol there.
-fn span_of(sql: &str, position: usize) -> Option<(usize, usize)> {
+fn error_token_span(sql: &str, position: usize) -> Option<(usize, usize)> {
     let (start, first) = sql.char_indices().nth(position.checked_sub(1)?)?;
     let is_word = |c: char| c.is_alphanumeric() || c == '_' || c == '.';
     let rest = &sql[start..];
@@ -181,10 +183,10 @@ mod tests {
 
     #[test]
     fn a_position_grows_into_the_word_there() {
-        assert_eq!(span_of("select * from nope;", 15), Some((14, 18)));
-        assert_eq!(span_of("sélect 'a b' x", 8), Some((8, 13)));
-        assert_eq!(span_of("select +", 8), Some((7, 8)));
-        assert_eq!(span_of("select", 8), None);
-        assert_eq!(span_of("select", 0), None);
+        assert_eq!(error_token_span("select * from nope;", 15), Some((14, 18)));
+        assert_eq!(error_token_span("sélect 'a b' x", 8), Some((8, 13)));
+        assert_eq!(error_token_span("select +", 8), Some((7, 8)));
+        assert_eq!(error_token_span("select", 8), None);
+        assert_eq!(error_token_span("select", 0), None);
     }
 }

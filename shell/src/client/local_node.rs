@@ -13,36 +13,36 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-const NAME: &str = "quorate.addr";
+const ADDRESS_FILE_NAME: &str = "quorate.addr";
 /// The file of a data directory that is locked while it is open, and names the process.
-const LOCK: &str = "LOCK";
+const LOCK_FILE_NAME: &str = "LOCK";
 /// Time limit for connecting to the node: enough for loopback, too short for a user to notice.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The file, owned by the node that wrote it; removed when dropped.
 #[derive(Debug)]
-pub struct NodeFile {
+pub struct NodeAddressFile {
     path: PathBuf,
 }
 
-impl NodeFile {
+impl NodeAddressFile {
     /// Writes the file, which records that this process listens at `sql`.
-    pub fn write(directory: &Path, sql: SocketAddr) -> io::Result<NodeFile> {
+    pub fn write(directory: &Path, sql: SocketAddr) -> io::Result<NodeAddressFile> {
         // The client is on this machine.
         let sql = match sql.ip() {
             IpAddr::V4(ip) if ip.is_unspecified() => SocketAddr::new(Ipv4Addr::LOCALHOST.into(), sql.port()),
             IpAddr::V6(ip) if ip.is_unspecified() => SocketAddr::new(Ipv6Addr::LOCALHOST.into(), sql.port()),
             _ => sql,
         };
-        let path = directory.join(NAME);
-        let temporary = directory.join(format!("{NAME}.new"));
+        let path = directory.join(ADDRESS_FILE_NAME);
+        let temporary = directory.join(format!("{ADDRESS_FILE_NAME}.new"));
         fs::write(&temporary, format!("sql {sql}\npid {}\n", std::process::id()))?;
         fs::rename(&temporary, &path)?;
-        Ok(NodeFile { path })
+        Ok(NodeAddressFile { path })
     }
 }
 
-impl Drop for NodeFile {
+impl Drop for NodeAddressFile {
     fn drop(&mut self) {
         if let Err(error) = fs::remove_file(&self.path) {
             tracing::debug!(%error, "the address file was not removed");
@@ -62,16 +62,16 @@ pub struct LocalNode {
 impl LocalNode {
     /// The node that has `directory` open and accepts connections; none if there is no such node.
     pub fn find(directory: &Path) -> Option<LocalNode> {
-        let place = LocalNode::parse(&fs::read_to_string(directory.join(NAME)).ok()?)?;
-        if place.pid.is_none() || holder(directory) != place.pid {
+        let place = LocalNode::parse(&fs::read_to_string(directory.join(ADDRESS_FILE_NAME)).ok()?)?;
+        if place.pid.is_none() || lock_holder_pid(directory) != place.pid {
             return None;
         }
         TcpStream::connect_timeout(&place.sql, CONNECT_TIMEOUT).ok().map(|_| place)
     }
 
     /// Whether a process has `directory` open, with or without a listener.
-    pub fn is_held(directory: &Path) -> bool {
-        holder(directory).is_some()
+    pub fn is_directory_locked(directory: &Path) -> bool {
+        lock_holder_pid(directory).is_some()
     }
 
     fn parse(text: &str) -> Option<LocalNode> {
@@ -86,8 +86,8 @@ impl LocalNode {
 }
 
 /// The process that has a data directory open.
-fn holder(directory: &Path) -> Option<u32> {
-    let lock = directory.join(LOCK);
+fn lock_holder_pid(directory: &Path) -> Option<u32> {
+    let lock = directory.join(LOCK_FILE_NAME);
     match fs::File::open(&lock).ok()?.try_lock_shared() {
         Err(fs::TryLockError::WouldBlock) => fs::read_to_string(&lock).ok()?.trim().parse().ok(),
         _ => None,
@@ -105,17 +105,17 @@ mod tests {
         assert_eq!(LocalNode::find(directory.path()), None);
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap();
-        let file = NodeFile::write(directory.path(), address).unwrap();
+        let file = NodeAddressFile::write(directory.path(), address).unwrap();
         assert_eq!(LocalNode::find(directory.path()), None, "another program listens where a node did that was killed");
-        let lock = fs::File::create(directory.path().join(LOCK)).unwrap();
+        let lock = fs::File::create(directory.path().join(LOCK_FILE_NAME)).unwrap();
         lock.lock().unwrap();
-        fs::write(directory.path().join(LOCK), std::process::id().to_string()).unwrap();
+        fs::write(directory.path().join(LOCK_FILE_NAME), std::process::id().to_string()).unwrap();
         let place = LocalNode::find(directory.path()).unwrap();
         assert_eq!(place, LocalNode { sql: address, pid: Some(std::process::id()) });
         assert_eq!(place.url(), format!("postgres://root@{address}/postgres"));
         drop(listener);
         assert_eq!(LocalNode::find(directory.path()), None);
         drop(file);
-        assert!(!directory.path().join(NAME).exists());
+        assert!(!directory.path().join(ADDRESS_FILE_NAME).exists());
     }
 }

@@ -21,14 +21,14 @@ mod remote;
 mod revocable;
 mod wire;
 
-pub use address::{Address, is_url};
+pub use address::{TargetAddress, is_url};
 pub use column::{Column, ColumnKind};
-pub(crate) use embedded::rehearse;
+pub(crate) use embedded::run_trial_copy;
 pub use embedded::{EmbeddedConnection, GatewaySource, LocalConnector};
 pub use error::{ErrorKind, SqlError};
-pub use local_node::{LocalNode, NodeFile};
+pub use local_node::{LocalNode, NodeAddressFile};
 pub use remote::RemoteConnector;
-pub(crate) use remote::ask_password;
+pub(crate) use remote::prompt_for_password;
 pub(crate) use revocable::RevocableSessions;
 pub use wire::WireConnection;
 
@@ -57,7 +57,7 @@ pub struct Notice {
 
 impl Notice {
     /// A notification of a channel that the session listens on.
-    fn of_notification(process_id: i32, channel: &str, payload: &str) -> Notice {
+    fn from_notification(process_id: i32, channel: &str, payload: &str) -> Notice {
         let payload = if payload.is_empty() { String::new() } else { format!(" with payload \"{payload}\"") };
         let message = format!("channel \"{channel}\"{payload}, from process {process_id}");
         Notice { severity: "NOTIFY".to_owned(), message, detail: None, hint: None }

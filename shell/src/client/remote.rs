@@ -7,7 +7,7 @@ use quorate_pgclient::{Config, ConnectionDefaults, ErrorKind, TcpDialer};
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 
-const DEFAULTS: ConnectionDefaults =
+const CONNECTION_DEFAULTS: ConnectionDefaults =
     ConnectionDefaults { port: 7432, user: "root", database: Some("postgres"), application_name: "quorate sql" };
 
 /// Connects to one of the servers of a connection string.
@@ -24,16 +24,16 @@ impl RemoteConnector {
     /// Reads a URL or `keyword=value` pairs, as libpq does.
     pub fn parse(text: &str, environment: EnvReader<'_>) -> Result<RemoteConnector, String> {
         let own = |name: &str| (name == "PGPASSWORD").then(|| environment("QUORATE_PASSWORD")).flatten();
-        let config = Config::parse(text, DEFAULTS, Some(&|name| own(name).or_else(|| environment(name))))?
+        let config = Config::parse(text, CONNECTION_DEFAULTS, Some(&|name| own(name).or_else(|| environment(name))))?
             .with_parameter("txn_token", "on")
-            .with_warnings(|warning| crate::terminal::tell(format_args!("warning: {warning}")))
+            .with_warnings(|warning| crate::terminal::print_message(format_args!("warning: {warning}")))
             .with_fixed_order(&Runtime::real());
         Ok(RemoteConnector { config, typed: Arc::default(), asks: false })
     }
 
     /// Asks for the password on the terminal, if the server wants one and none was given.
     #[must_use]
-    pub fn asking(self, asks: bool) -> RemoteConnector {
+    pub fn with_password_prompt(self, asks: bool) -> RemoteConnector {
         RemoteConnector { asks, ..self }
     }
 
@@ -51,7 +51,7 @@ impl RemoteConnector {
     /// it.
     pub async fn dial(&self) -> Result<quorate_bench::target::DialedConnection, SqlError> {
         let config = self.config(None);
-        let (stream, password) = config.dial(&TcpDialer).await.map_err(no_session)?;
+        let (stream, password) = config.dial(&TcpDialer).await.map_err(connect_error)?;
         let (user, database) = (config.user().to_owned(), config.database().to_owned());
         Ok(quorate_bench::target::DialedConnection { stream: Box::new(stream), user, database, password })
     }
@@ -66,20 +66,20 @@ impl RemoteConnector {
 }
 
 /// Reads a password from the terminal, without an echo.
-pub(crate) async fn ask_password(prompt: String) -> Result<Vec<u8>, SqlError> {
+pub(crate) async fn prompt_for_password(prompt: String) -> Result<Vec<u8>, SqlError> {
     let typed = tokio::task::spawn_blocking(move || rpassword::prompt_password(prompt)).await;
     let typed = typed.map_err(io::Error::other).and_then(|typed| typed);
-    typed.map(String::into_bytes).map_err(|error| SqlError::connection(format!("no password was read: {error}")))
+    typed.map(String::into_bytes).map_err(|error| SqlError::connection_error(format!("no password was read: {error}")))
 }
 
-fn no_session(error: quorate_pgclient::Error) -> SqlError {
+fn connect_error(error: quorate_pgclient::Error) -> SqlError {
     let hint = match error.kind {
         ErrorKind::Absent => Some("Is a node running there? Start one with: quorate start DIR".to_owned()),
         ErrorKind::NoPassword => Some("Set QUORATE_PASSWORD or PGPASSWORD.".to_owned()),
         _ => error.hint,
     };
     let (severity, sqlstate, detail) = (error.severity, Some(error.sqlstate), error.detail);
-    SqlError { severity, sqlstate, detail, hint, ..SqlError::connection(error.message) }
+    SqlError { severity, sqlstate, detail, hint, ..SqlError::connection_error(error.message) }
 }
 
 #[async_trait]
@@ -88,13 +88,13 @@ impl Connector for RemoteConnector {
         let (config, runtime) = (self.config(database), Runtime::real());
         let client = match config.connect(&TcpDialer, &runtime).await {
             Err(error) if self.asks && error.kind == ErrorKind::NoPassword => {
-                let typed = ask_password(format!("Password for user {}: ", config.user())).await?;
+                let typed = prompt_for_password(format!("Password for user {}: ", config.user())).await?;
                 *self.typed.lock().unwrap_or_else(PoisonError::into_inner) = Some(typed);
                 self.config(database).connect(&TcpDialer, &runtime).await
             }
             started => started,
         };
-        Ok(Box::new(WireConnection::new(client.map_err(no_session)?, config.user(), config.database())))
+        Ok(Box::new(WireConnection::new(client.map_err(connect_error)?, config.user(), config.database())))
     }
 
     fn describe(&self) -> String {
@@ -114,7 +114,7 @@ mod tests {
         assert_eq!((plain.config.user(), plain.config.database()), ("root", "postgres"));
         let full = parse("postgresql://ann:5432@a:1,[::1]/bank").unwrap();
         assert_eq!(full.describe(), "a:1,[::1]:7432");
-        assert_eq!(full.config.password_at("a:1").as_deref(), Some(&b"5432"[..]));
+        assert_eq!(full.config.password_for_address("a:1").as_deref(), Some(&b"5432"[..]));
         assert_eq!(parse("host=a,b hostaddr=10.0.0.1, port=5").unwrap().describe(), "10.0.0.1:5,b:5");
         for wrong in ["postgres://a:port", "host=a,b,c port=1,2", "host=/tmp", "target_session_attrs=best"] {
             assert!(parse(wrong).is_err(), "{wrong}");

@@ -11,19 +11,19 @@ use tokio::sync::Mutex;
 use tokio_util::sync::CancellationToken;
 
 /// A session, until it is revoked. The lock is held for one call, which a revocation cuts short.
-type Slot = Mutex<Option<Box<dyn Connection>>>;
+type SessionSlot = Mutex<Option<Box<dyn Connection>>>;
 
 /// The sessions of one run of a node.
 #[derive(Default)]
 pub(crate) struct RevocableSessions {
-    slots: Mutex<Vec<Weak<Slot>>>,
+    slots: Mutex<Vec<Weak<SessionSlot>>>,
     revoked: CancellationToken,
 }
 
 impl RevocableSessions {
     /// Wraps a session so that [`RevocableSessions::revoke`] ends it.
-    pub(crate) async fn adopt(&self, connection: Box<dyn Connection>) -> Box<dyn Connection> {
-        let revocable = Revocable {
+    pub(crate) async fn wrap_revocable(&self, connection: Box<dyn Connection>) -> Box<dyn Connection> {
+        let revocable = RevocableConnection {
             revoked: self.revoked.clone(),
             status: connection.status(),
             is_closed: false,
@@ -50,8 +50,8 @@ impl RevocableSessions {
 }
 
 /// A session, with cached copies of its state for the methods that cannot wait for the lock.
-struct Revocable {
-    slot: Arc<Slot>,
+struct RevocableConnection {
+    slot: Arc<SessionSlot>,
     revoked: CancellationToken,
     status: PromptStatus,
     is_closed: bool,
@@ -61,7 +61,7 @@ struct Revocable {
     user: String,
 }
 
-impl Revocable {
+impl RevocableConnection {
     /// Takes the outcome of a call; `None` if the session was revoked before its end.
     fn finish<T>(
         &mut self,
@@ -70,7 +70,8 @@ impl Revocable {
     ) -> Result<T, SqlError> {
         let (Some(connection), Some(done)) = (slot, done) else {
             (self.status, self.is_closed) = (PromptStatus::Idle, true);
-            let error = SqlError::connection("the node of this session has gone, and what was not committed with it");
+            let error =
+                SqlError::connection_error("the node of this session has gone, and what was not committed with it");
             return Err(error.with_hint("The next statement runs in a new session."));
         };
         (self.status, self.is_closed) = (connection.status(), connection.is_closed());
@@ -83,7 +84,7 @@ impl Revocable {
 }
 
 #[async_trait]
-impl Connection for Revocable {
+impl Connection for RevocableConnection {
     async fn run(&mut self, sql: &str, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError> {
         let mut slot = self.slot.clone().lock_owned().await;
         let done = self.unless_revoked(slot.as_mut().map(|session| session.run(sql, out))).await;

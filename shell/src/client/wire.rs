@@ -70,9 +70,9 @@ impl WireConnection {
     }
 
     /// Flushes the outgoing messages and passes the replies to `out`, up to ReadyForQuery or a COPY that wants data.
-    async fn exchange(&mut self, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError> {
+    async fn flush_and_read_replies(&mut self, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError> {
         self.token = None;
-        let done = self.try_exchange(out).await;
+        let done = self.try_flush_and_read_replies(out).await;
         let Err(error) = done else { return done };
         self.closed |= error.kind == super::ErrorKind::Connection;
         // Without a token, no COMMIT has begun. An error that the server sent for the COMMIT already tells the outcome.
@@ -82,19 +82,22 @@ impl WireConnection {
         })
     }
 
-    async fn try_exchange(&mut self, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError> {
-        self.client.channel().flush().await.map_err(lost)?;
+    async fn try_flush_and_read_replies(&mut self, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError> {
+        self.client.channel().flush().await.map_err(connection_lost_error)?;
         let mut failed = None;
         loop {
-            let frame = self.client.channel().receive().await.map_err(lost)?;
+            let frame = self.client.channel().receive().await.map_err(connection_lost_error)?;
             match frame.tag {
                 b'Z' => {
-                    self.ready(frame)?;
+                    self.on_ready_for_query(frame)?;
                     return failed.map_or(Ok(ExpectedInput::Done), Err);
                 }
                 b'G' => return Ok(ExpectedInput::CopyIn),
                 b'E' => {
-                    let error = SqlError::of_fields(frame.body.fields().map_err(lost)?, &self.sql);
+                    let error = SqlError::from_error_fields(
+                        frame.body.read_error_fields().map_err(connection_lost_error)?,
+                        &self.sql,
+                    );
                     if error.kind == super::ErrorKind::Connection {
                         return Err(error);
                     }
@@ -102,22 +105,28 @@ impl WireConnection {
                 }
                 // Once the results cannot be shown, the rest is read and dropped, so that the session stays usable.
                 _ if failed.is_some() => {}
-                _ => failed = self.pass(frame, out).map_err(lost)?.err(),
+                _ => failed = self.forward_result_message(frame, out).map_err(connection_lost_error)?.err(),
             }
         }
     }
 
     /// Hands one message of a result over.
-    fn pass(&mut self, mut frame: Frame, out: &mut dyn ResultReceiver) -> io::Result<Result<(), SqlError>> {
+    fn forward_result_message(
+        &mut self,
+        mut frame: Frame,
+        out: &mut dyn ResultReceiver,
+    ) -> io::Result<Result<(), SqlError>> {
         let taken = match frame.tag {
-            b'T' => out.columns(frame.body.columns()?.iter().map(column).collect()),
-            b'D' => out.row(frame.body.row()?),
+            b'T' => out.columns(frame.body.read_row_description()?.iter().map(column).collect()),
+            b'D' => out.row(frame.body.read_data_row()?),
             b'C' => out.complete(&frame.body.text()?),
             b'd' => out.copy_out(&frame.body.rest()),
-            b'N' => out.notice(notice(frame.body.fields()?)),
-            b'A' => {
-                out.notice(super::Notice::of_notification(frame.body.i32()?, &frame.body.text()?, &frame.body.text()?))
-            }
+            b'N' => out.notice(notice(frame.body.read_error_fields()?)),
+            b'A' => out.notice(super::Notice::from_notification(
+                frame.body.i32()?,
+                &frame.body.text()?,
+                &frame.body.text()?,
+            )),
             b'S' => {
                 let (name, value) = (frame.body.text()?, frame.body.text()?);
                 self.token = Some(value).filter(|_| name == "txn_token").or(self.token.take());
@@ -125,11 +134,11 @@ impl WireConnection {
             }
             _ => Ok(()),
         };
-        Ok(taken.map_err(|error| SqlError::output(&error)))
+        Ok(taken.map_err(|error| SqlError::output_error(&error)))
     }
 
-    fn ready(&mut self, mut frame: Frame) -> Result<(), SqlError> {
-        self.status = match frame.body.u8().map_err(lost)? {
+    fn on_ready_for_query(&mut self, mut frame: Frame) -> Result<(), SqlError> {
+        self.status = match frame.body.u8().map_err(connection_lost_error)? {
             b'T' => PromptStatus::Open,
             b'E' => PromptStatus::Failed,
             _ => PromptStatus::Idle,
@@ -139,16 +148,16 @@ impl WireConnection {
 }
 
 fn column(field: &FieldDescription) -> Column {
-    Column::of_wire(&field.name, field.type_oid, field.typmod)
+    Column::from_wire(&field.name, field.type_oid, field.typmod)
 }
 
 fn notice(fields: Vec<(u8, String)>) -> Notice {
-    let error = SqlError::of_fields(fields, "");
+    let error = SqlError::from_error_fields(fields, "");
     Notice { severity: error.severity, message: error.message, detail: error.detail, hint: error.hint }
 }
 
-fn lost(error: io::Error) -> SqlError {
-    SqlError::connection(format!("the connection to the server was lost: {error}"))
+fn connection_lost_error(error: io::Error) -> SqlError {
+    SqlError::connection_error(format!("the connection to the server was lost: {error}"))
 }
 
 #[async_trait]
@@ -156,24 +165,24 @@ impl Connection for WireConnection {
     async fn run(&mut self, sql: &str, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError> {
         sql.clone_into(&mut self.sql);
         frontend::query(sql, &mut self.client.channel().outgoing)
-            .map_err(|error| SqlError::usage(error.to_string()))?;
-        self.exchange(out).await
+            .map_err(|error| SqlError::usage_error(error.to_string()))?;
+        self.flush_and_read_replies(out).await
     }
 
     async fn copy_data(&mut self, data: &[u8]) -> Result<(), SqlError> {
-        let message = frontend::CopyData::new(data).map_err(|error| SqlError::output(&error))?;
+        let message = frontend::CopyData::new(data).map_err(|error| SqlError::output_error(&error))?;
         message.write(&mut self.client.channel().outgoing);
-        self.client.channel().flush().await.map_err(lost)
+        self.client.channel().flush().await.map_err(connection_lost_error)
     }
 
     async fn copy_done(&mut self, out: &mut dyn ResultReceiver) -> Result<ExpectedInput, SqlError> {
         frontend::copy_done(&mut self.client.channel().outgoing);
-        self.exchange(out).await
+        self.flush_and_read_replies(out).await
     }
 
     async fn copy_fail(&mut self, reason: &str) -> Result<(), SqlError> {
-        frontend::copy_fail(reason, &mut self.client.channel().outgoing).map_err(lost)?;
-        match self.exchange(&mut super::RowCollector::default()).await {
+        frontend::copy_fail(reason, &mut self.client.channel().outgoing).map_err(connection_lost_error)?;
+        match self.flush_and_read_replies(&mut super::RowCollector::default()).await {
             Ok(_) => Ok(()),
             Err(error) => Err(error),
         }
@@ -184,8 +193,8 @@ impl Connection for WireConnection {
     }
 
     fn canceller(&self) -> Canceller {
-        let (process_id, secret) = (self.client.process_id(), self.client.secret());
-        Canceller::Remote(CancelKey { place: self.client.place().to_owned(), process_id, secret })
+        let (process_id, secret) = (self.client.process_id(), self.client.cancel_key());
+        Canceller::Remote(CancelKey { place: self.client.server_address().to_owned(), process_id, secret })
     }
 
     fn process_id(&self) -> i32 {

@@ -1,19 +1,19 @@
 //! The name and the addresses that follow from `--advertise`.
 
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitStatus, Failure};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs as _, UdpSocket};
 use std::time::Duration;
 
 /// The pause between two look-ups of the node's own name.
-const LOOK_AGAIN: Duration = Duration::from_millis(500);
+const DNS_RETRY_PAUSE: Duration = Duration::from_millis(500);
 /// The address that Debian and Ubuntu give a machine's own name in `/etc/hosts`.
-const OWN_NAME: Ipv4Addr = Ipv4Addr::new(127, 0, 1, 1);
+const DEBIAN_HOSTNAME_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 1, 1);
 /// An address for documentation, to which only the default route leads.
-const FAR_AWAY: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1)), 1);
+const DEFAULT_ROUTE_PROBE_ADDRESS: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1)), 1);
 
 /// The listening address of a node that advertises one: all interfaces of that family, unless `given` names an
 /// interface.
-pub(super) fn listening(given: SocketAddr, advertised: SocketAddr) -> SocketAddr {
+pub(super) fn listen_address(given: SocketAddr, advertised: SocketAddr) -> SocketAddr {
     let ip = match advertised.ip() {
         _ if !given.ip().is_loopback() && given.ip() != Ipv4Addr::UNSPECIFIED => given.ip(),
         IpAddr::V4(_) => Ipv4Addr::UNSPECIFIED.into(),
@@ -45,26 +45,28 @@ pub(super) fn resolve(text: &str, port: u16) -> Result<SocketAddr, Failure> {
             place.to_socket_addrs().ok().and_then(|mut all| all.next())
         }
     };
-    found.ok_or_else(|| Failure::new(Exit::Usage, format!("--advertise {text}: no such host or address")))
+    found.ok_or_else(|| Failure::new(ExitStatus::Usage, format!("--advertise {text}: no such host or address")))
 }
 
-/// The address to announce for `text`, which has led to `found`. In the place of [`OWN_NAME`] it is that of the interface
+/// The address to announce for `text`, which has led to `found`. In the place of [`DEBIAN_HOSTNAME_ADDRESS`] it is that of the interface
 /// in `given`, or of the one that leads to the `members`, or of the one with the default route.
-pub(super) fn announced(text: &str, found: SocketAddr, given: SocketAddr, members: &[String]) -> SocketAddr {
-    if found.ip() != OWN_NAME || host_of(text).parse::<IpAddr>().is_ok() {
+pub(super) fn address_to_announce(text: &str, found: SocketAddr, given: SocketAddr, members: &[String]) -> SocketAddr {
+    if found.ip() != DEBIAN_HOSTNAME_ADDRESS || host_of(text).parse::<IpAddr>().is_ok() {
         return found;
     }
-    let members = members.iter().filter_map(|member| resolve(member.trim(), FAR_AWAY.port()).ok());
-    let sources = members.chain([FAR_AWAY]).filter_map(source_towards);
+    let members = members.iter().filter_map(|member| resolve(member.trim(), DEFAULT_ROUTE_PROBE_ADDRESS.port()).ok());
+    let sources = members.chain([DEFAULT_ROUTE_PROBE_ADDRESS]).filter_map(source_address_for);
     let Some(ip) = [given.ip()].into_iter().chain(sources).find(|ip| !ip.is_loopback() && !ip.is_unspecified()) else {
-        tracing::warn!("{text} leads to {OWN_NAME} here, which other machines cannot reach; correct /etc/hosts");
+        tracing::warn!(
+            "{text} leads to {DEBIAN_HOSTNAME_ADDRESS} here, which other machines cannot reach; correct /etc/hosts"
+        );
         return found;
     };
     SocketAddr::new(ip, found.port())
 }
 
 /// The IPv4 address from which this machine would send to `target`. Nothing is sent.
-fn source_towards(target: SocketAddr) -> Option<IpAddr> {
+fn source_address_for(target: SocketAddr) -> Option<IpAddr> {
     let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
     socket.connect(target).and_then(|()| socket.local_addr()).ok().map(|own| own.ip())
 }
@@ -80,7 +82,7 @@ pub(super) async fn resolve_with_retries(text: &str, port: u16) -> SocketAddr {
         if !std::mem::replace(&mut has_told, true) {
             tracing::warn!("this node waits until its own name, {text}, can be looked up");
         }
-        tokio::time::sleep(LOOK_AGAIN).await;
+        tokio::time::sleep(DNS_RETRY_PAUSE).await;
     }
 }
 
@@ -100,7 +102,7 @@ mod tests {
     fn advertised_hosts_take_the_port_of_the_node() {
         assert_eq!(resolve("10.0.0.1", 7433).unwrap().to_string(), "10.0.0.1:7433");
         assert_eq!(resolve("10.0.0.1:9", 7433).unwrap().to_string(), "10.0.0.1:9");
-        assert_eq!(resolve("no such host", 7433).unwrap_err().exit, Exit::Usage);
+        assert_eq!(resolve("no such host", 7433).unwrap_err().exit, ExitStatus::Usage);
     }
 
     #[test]
@@ -112,7 +114,7 @@ mod tests {
             ("127.0.1.1:9", "127.0.1.1:9", "127.0.1.1:9"),
         ] {
             let given = "10.0.0.2:1".parse().unwrap();
-            assert_eq!(announced(text, found.parse().unwrap(), given, &[]).to_string(), expected);
+            assert_eq!(address_to_announce(text, found.parse().unwrap(), given, &[]).to_string(), expected);
         }
     }
 
@@ -126,7 +128,7 @@ mod tests {
             ("[::]:1", "10.0.0.1", "[::]:1"),
             ("10.0.0.2:1", "10.0.0.1", "10.0.0.2:1"),
         ] {
-            assert_eq!(listening(given.parse().unwrap(), resolve(advertised, 1).unwrap()).to_string(), expected);
+            assert_eq!(listen_address(given.parse().unwrap(), resolve(advertised, 1).unwrap()).to_string(), expected);
         }
     }
 }

@@ -6,10 +6,10 @@
 use super::sql::OpenedTarget;
 use super::{CommandContext, runtime};
 use crate::client::{
-    Address, Column, Connection, Connector, ErrorKind, LocalNode, Notice, ResultReceiver, Row, SqlError, fetch,
+    Column, Connection, Connector, ErrorKind, LocalNode, Notice, ResultReceiver, Row, SqlError, TargetAddress, fetch,
 };
-use crate::exit::{Exit, Failure};
-use crate::repl::{literal, qualified};
+use crate::exit::{ExitStatus, Failure};
+use crate::repl::{literal, qualify_with_pg_catalog};
 use clap::Args;
 use std::io::{self, Write as _};
 use std::time::Duration;
@@ -24,13 +24,13 @@ Examples:
   quorate changes ./n1 --cursor search           go on from there, and move it";
 
 /// Buffer limit in bytes. A larger transaction's lines are written before its end is known.
-const MAX_KEPT: usize = 16 << 20;
+const MAX_BUFFERED_BYTES: usize = 16 << 20;
 /// How often a cursor is moved while changes flow, and while none do.
-const ADVANCE_INTERVALS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(10));
+const CURSOR_ADVANCE_INTERVALS: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(10));
 /// How long a feed tries to reach the cluster again, and the pause between two tries.
-const RECONNECT_TIMES: (Duration, Duration) = (Duration::from_secs(60), Duration::from_millis(500));
+const RECONNECT_TIMEOUT_AND_PAUSE: (Duration, Duration) = (Duration::from_secs(60), Duration::from_millis(500));
 /// How long an interrupted feed tries to move its cursor.
-const LAST_ADVANCE: Duration = Duration::from_secs(3);
+const FINAL_CURSOR_ADVANCE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Follow the changes of a database.
 #[derive(Debug, Args)]
@@ -67,25 +67,25 @@ pub struct ChangesArgs {
 
 /// Runs the command.
 pub fn run(context: &CommandContext, args: ChangesArgs) -> Result<(), Failure> {
-    let (runtime, address) = (runtime()?, Address::parse(Some(&args.target)));
+    let (runtime, address) = (runtime()?, TargetAddress::parse(Some(&args.target)));
     let is_alone = match &address {
-        Address::Directory(path) if !path.exists() => {
-            return Err(Failure::new(Exit::Directory, format!("{} does not exist", path.display())));
+        TargetAddress::Directory(path) if !path.exists() => {
+            return Err(Failure::new(ExitStatus::Directory, format!("{} does not exist", path.display())));
         }
-        Address::Directory(path) => LocalNode::find(path).is_none(),
-        Address::Memory => true,
-        Address::Url(_) => false,
+        TargetAddress::Directory(path) => LocalNode::find(path).is_none(),
+        TargetAddress::Memory => true,
+        TargetAddress::Url(_) => false,
     };
     let opened = OpenedTarget::open(&runtime, &address)?;
     // Nothing else can write to a directory that this process has opened.
     let args = ChangesArgs { once: args.once || is_alone, ..args };
-    let done = runtime.block_on(serve(context, &args, opened.connector.as_ref()));
+    let done = runtime.block_on(run_changes_command(context, &args, opened.connector.as_ref()));
     done.map_err(Failure::from).and(opened.close(&runtime))
 }
 
 impl ChangesArgs {
     /// The statement that manages cursors, if one is asked for; it gives a JSON object for each.
-    fn statement(&self) -> Option<String> {
+    fn cursor_management_sql(&self) -> Option<String> {
         let after = self.after.map(|id| format!(", {id}")).unwrap_or_default();
         let call = |function: &str, name: &String| {
             let name = literal(name);
@@ -110,48 +110,54 @@ async fn id(connection: &mut dyn Connection, sql: &str) -> Result<Option<u64>, S
     Ok(fetch(connection, sql).await?.into_iter().flatten().flatten().find_map(|text| text.parse().ok()))
 }
 
-async fn serve(context: &CommandContext, args: &ChangesArgs, connector: &dyn Connector) -> Result<(), SqlError> {
+async fn run_changes_command(
+    context: &CommandContext,
+    args: &ChangesArgs,
+    connector: &dyn Connector,
+) -> Result<(), SqlError> {
     let mut connection = connect(connector).await?;
-    if let Some(sql) = args.statement() {
-        for line in fetch(connection.as_mut(), &qualified(&sql))
+    if let Some(sql) = args.cursor_management_sql() {
+        for line in fetch(connection.as_mut(), &qualify_with_pg_catalog(&sql))
             .await?
             .into_iter()
             .flatten()
             .flatten()
             .filter(|it| !it.is_empty())
         {
-            writeln!(io::stdout(), "{line}").map_err(|error| SqlError::output(&error))?;
+            writeln!(io::stdout(), "{line}").map_err(|error| SqlError::output_error(&error))?;
         }
         connection.close().await;
         return Ok(());
     }
-    let position = beginning(connection.as_mut(), args).await?;
+    let position = start_position(connection.as_mut(), args).await?;
     if !args.once {
-        context.note(&format!("following the changes after transaction {position}; Ctrl-C ends it"));
+        context.print_progress(&format!("following the changes after transaction {position}; Ctrl-C ends it"));
     }
     let mut terminate =
-        signal(SignalKind::terminate()).map_err(|error| SqlError::cannot("catch", "SIGTERM", &error))?;
-    let lines = Lines { position, ..Lines::default() };
-    let mut feed = Feed { args, lines, stored: position, advanced: Instant::now() };
+        signal(SignalKind::terminate()).map_err(|error| SqlError::io_action_error("catch", "SIGTERM", &error))?;
+    let lines = JsonLinesWriter { position, ..JsonLinesWriter::default() };
+    let mut feed = ChangeFeed { args, lines, stored: position, advanced: Instant::now() };
     let done = tokio::select! {
         done = feed.follow(context, connector, connection) => done,
         Ok(()) = tokio::signal::ctrl_c() => Ok(()),
         _ = terminate.recv() => Ok(()),
     };
     if done.is_ok() && args.cursor.is_some() && feed.lines.position > feed.stored {
-        let advance = async { feed.advance(connect(connector).await?.as_mut()).await };
-        let late = || Err(SqlError::connection("the cursor could not be moved; the last changes will come again"));
-        tokio::time::timeout(LAST_ADVANCE, advance).await.unwrap_or_else(|_| late())?;
+        let advance = async { feed.move_cursor_forward(connect(connector).await?.as_mut()).await };
+        let late =
+            || Err(SqlError::connection_error("the cursor could not be moved; the last changes will come again"));
+        tokio::time::timeout(FINAL_CURSOR_ADVANCE_TIMEOUT, advance).await.unwrap_or_else(|_| late())?;
     }
     done
 }
 
-async fn beginning(connection: &mut dyn Connection, args: &ChangesArgs) -> Result<u64, SqlError> {
+async fn start_position(connection: &mut dyn Connection, args: &ChangesArgs) -> Result<u64, SqlError> {
     match (&args.cursor, args.after) {
         (Some(name), _) => {
             let sql = format!("SELECT commit_id FROM quorate.holds WHERE kind = 'cursor' AND name = {}", literal(name));
             id(connection, &sql).await?.ok_or_else(|| {
-                SqlError::usage(format!("cursor \"{name}\" does not exist")).with_hint("Make it with --create-cursor.")
+                SqlError::usage_error(format!("cursor \"{name}\" does not exist"))
+                    .with_hint("Make it with --create-cursor.")
             })
         }
         (None, Some(after)) => Ok(after),
@@ -159,15 +165,15 @@ async fn beginning(connection: &mut dyn Connection, args: &ChangesArgs) -> Resul
     }
 }
 
-struct Feed<'a> {
+struct ChangeFeed<'a> {
     args: &'a ChangesArgs,
-    lines: Lines,
+    lines: JsonLinesWriter,
     /// The cursor's stored position, and when it was stored.
     stored: u64,
     advanced: Instant,
 }
 
-impl Feed<'_> {
+impl ChangeFeed<'_> {
     async fn follow(
         &mut self,
         context: &CommandContext,
@@ -177,23 +183,23 @@ impl Feed<'_> {
         let (mut connection, mut failing) = (Ok(connection), None);
         loop {
             let stepped = match &mut connection {
-                Ok(connection) => self.step(connection.as_mut()).await,
+                Ok(connection) => self.emit_next_interval(connection.as_mut()).await,
                 Err(error) => Err(SqlError::clone(error)),
             };
             match stepped {
                 Ok(()) if self.args.once => return Ok(()),
                 Ok(()) => failing = None,
-                Err(error) if !is_passing(&error) || self.lines.is_cut => return Err(error),
+                Err(error) if !is_transient(&error) || self.lines.is_cut => return Err(error),
                 Err(error) => {
                     let since = *failing.get_or_insert_with(|| {
-                        context.note(&format!("{}; trying again", error.message));
+                        context.print_progress(&format!("{}; trying again", error.message));
                         Instant::now()
                     });
-                    if since.elapsed() > RECONNECT_TIMES.0 {
+                    if since.elapsed() > RECONNECT_TIMEOUT_AND_PAUSE.0 {
                         return Err(error);
                     }
                     (self.lines.open, self.lines.kept) = (None, Vec::new());
-                    tokio::time::sleep(RECONNECT_TIMES.1).await;
+                    tokio::time::sleep(RECONNECT_TIMEOUT_AND_PAUSE.1).await;
                     connection = connect(connector).await;
                 }
             }
@@ -201,7 +207,7 @@ impl Feed<'_> {
     }
 
     /// Waits for one interval and writes it.
-    async fn step(&mut self, connection: &mut dyn Connection) -> Result<(), SqlError> {
+    async fn emit_next_interval(&mut self, connection: &mut dyn Connection) -> Result<(), SqlError> {
         let (after, table) = (self.lines.position, self.args.table.as_deref().map_or("NULL".to_owned(), literal));
         let timeout = if self.args.once { "0" } else { "1s" };
         let upto = id(connection, &format!("SELECT quorate.wait_for_changes({after}, '{timeout}', {table})")).await?;
@@ -210,14 +216,15 @@ impl Feed<'_> {
                 "SELECT commit_id, to_json(time), op, to_json(schema_name), to_json(table_name), key, old, new \
                  FROM quorate.changes({after}, {upto}, {table})"
             );
-            let _ = connection.run(&qualified(&sql), &mut self.lines).await?;
+            let _ = connection.run(&qualify_with_pg_catalog(&sql), &mut self.lines).await?;
             self.lines.position = upto;
         }
-        let pause = if self.lines.last_commit > self.stored { ADVANCE_INTERVALS.0 } else { ADVANCE_INTERVALS.1 };
-        if self.advanced.elapsed() >= pause { self.advance(connection).await } else { Ok(()) }
+        let pause =
+            if self.lines.last_commit > self.stored { CURSOR_ADVANCE_INTERVALS.0 } else { CURSOR_ADVANCE_INTERVALS.1 };
+        if self.advanced.elapsed() >= pause { self.move_cursor_forward(connection).await } else { Ok(()) }
     }
 
-    async fn advance(&mut self, connection: &mut dyn Connection) -> Result<(), SqlError> {
+    async fn move_cursor_forward(&mut self, connection: &mut dyn Connection) -> Result<(), SqlError> {
         if let Some(name) = self.args.cursor.as_deref().filter(|_| self.lines.position > self.stored) {
             fetch(connection, &format!("SELECT quorate.advance_cursor({}, {})", literal(name), self.lines.position))
                 .await?;
@@ -228,7 +235,7 @@ impl Feed<'_> {
 }
 
 /// Whether another try, perhaps on another node, may succeed.
-fn is_passing(error: &SqlError) -> bool {
+fn is_transient(error: &SqlError) -> bool {
     let state = error.sqlstate.as_deref().unwrap_or_default();
     matches!(state, "57P01" | "57P03" | "58C00" | "40001" | "40003")
         || error.kind == ErrorKind::Connection && !state.starts_with("28")
@@ -236,7 +243,7 @@ fn is_passing(error: &SqlError) -> bool {
 
 /// Writes the rows of `quorate.changes` as lines.
 #[derive(Default)]
-struct Lines {
+struct JsonLinesWriter {
     /// Every commit up to this ID has been written.
     position: u64,
     last_commit: u64,
@@ -247,8 +254,8 @@ struct Lines {
     is_cut: bool,
 }
 
-impl Lines {
-    fn write_kept(&mut self) -> io::Result<()> {
+impl JsonLinesWriter {
+    fn flush_buffered(&mut self) -> io::Result<()> {
         let mut out = io::stdout().lock();
         out.write_all(&std::mem::take(&mut self.kept)).and_then(|()| out.flush())
     }
@@ -256,13 +263,13 @@ impl Lines {
     fn end_transaction(&mut self) -> io::Result<()> {
         let Some((id, head)) = self.open.take() else { return Ok(()) };
         writeln!(self.kept, "{head}, \"op\": \"commit\"}}")?;
-        self.write_kept()?;
+        self.flush_buffered()?;
         (self.position, self.last_commit, self.is_cut) = (id, id, false);
         Ok(())
     }
 }
 
-impl ResultReceiver for Lines {
+impl ResultReceiver for JsonLinesWriter {
     fn columns(&mut self, _: Vec<Column>) -> io::Result<()> {
         Ok(())
     }
@@ -277,9 +284,9 @@ impl ResultReceiver for Lines {
         let (_, head) = self.open.get_or_insert_with(|| (id, format!("{{\"commit_id\": {id}, \"time\": {time}")));
         write!(self.kept, "{head}, \"op\": \"{op}\", \"schema\": {schema}, \"table\": {table}, ")?;
         writeln!(self.kept, "\"key\": {key}, \"old\": {old}, \"new\": {new}}}")?;
-        if self.kept.len() > MAX_KEPT {
+        if self.kept.len() > MAX_BUFFERED_BYTES {
             self.is_cut = true;
-            self.write_kept()?;
+            self.flush_buffered()?;
         }
         Ok(())
     }

@@ -3,7 +3,7 @@
 
 use super::CommandContext;
 use crate::client::LocalNode;
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitStatus, Failure};
 use clap::Args;
 use quorate::http::ConsoleKey;
 use std::fs;
@@ -16,7 +16,7 @@ Examples:
   quorate console ./n1
   quorate console ./n1 | xargs xdg-open";
 
-const FILE: &str = "quorate.console";
+const CONSOLE_KEY_FILE_NAME: &str = "quorate.console";
 
 /// Print an address that logs in to a node's console as root, once.
 #[derive(Debug, Args)]
@@ -30,26 +30,26 @@ pub struct ConsoleArgs {
 pub fn run(context: &CommandContext, ConsoleArgs { dir }: &ConsoleArgs) -> Result<(), Failure> {
     let shown = dir.display();
     if LocalNode::find(dir).is_none() {
-        return Err(Failure::new(Exit::NoConnection, format!("no node is running in {shown}"))
+        return Err(Failure::new(ExitStatus::NoConnection, format!("no node is running in {shown}"))
             .with_hint(format!("Start it with: quorate start {shown}")));
     }
-    let key = fs::read_to_string(dir.join(FILE)).ok().and_then(|text| text.parse::<ConsoleKey>().ok());
+    let key = fs::read_to_string(dir.join(CONSOLE_KEY_FILE_NAME)).ok().and_then(|text| text.parse::<ConsoleKey>().ok());
     let key = key.ok_or_else(|| {
-        Failure::new(Exit::Failed, format!("the node in {shown} serves no console to this user"))
+        Failure::new(ExitStatus::Failed, format!("the node in {shown} serves no console to this user"))
             .with_hint("Run this as the owner of the directory, and start the node without --http-addr off.")
     })?;
     writeln!(io::stdout(), "{}", key.login_url())?;
-    context.note("It logs in as root, once, within ten minutes.");
+    context.print_progress("It logs in as root, once, within ten minutes.");
     Ok(())
 }
 
 /// The file with the key, which only the directory's owner can read. It is removed when this is dropped.
-pub(super) struct KeyFile(PathBuf);
+pub(super) struct ConsoleKeyFile(PathBuf);
 
-impl KeyFile {
+impl ConsoleKeyFile {
     /// Writes the key file. Without a key, only removes the file that a killed node has left.
-    pub(super) fn write(directory: &Path, key: Option<&ConsoleKey>) -> io::Result<KeyFile> {
-        let file = KeyFile(directory.join(FILE));
+    pub(super) fn write(directory: &Path, key: Option<&ConsoleKey>) -> io::Result<ConsoleKeyFile> {
+        let file = ConsoleKeyFile(directory.join(CONSOLE_KEY_FILE_NAME));
         file.remove();
         if let Some(key) = key {
             writeln!(fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&file.0)?, "{key}")?;
@@ -64,7 +64,7 @@ impl KeyFile {
     }
 }
 
-impl Drop for KeyFile {
+impl Drop for ConsoleKeyFile {
     fn drop(&mut self) {
         self.remove();
     }

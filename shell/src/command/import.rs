@@ -1,14 +1,14 @@
 //! `quorate import`: a database of SQLite, or its dump, into a directory or a server.
 
 use super::sql::OpenedTarget;
-use super::units::counted;
+use super::units::pluralize;
 use super::{CommandContext, local, runtime};
-use crate::client::{Address, Connection, Connector, SqlError, fetch};
-use crate::exit::{Exit, Failure};
+use crate::client::{Connection, Connector, SqlError, TargetAddress, fetch};
+use crate::exit::{ExitStatus, Failure};
 use crate::import::{Dump, ImportOutcome, load};
-use crate::render::{harmless, quoted};
-use crate::repl::kind_of_file;
-use crate::terminal::tell;
+use crate::render::{quoted, sanitize_message};
+use crate::repl::detect_binary_file;
+use crate::terminal::print_message;
 use clap::Args;
 use std::fs::File;
 use std::io::{self, Read as _, Seek as _, Write as _};
@@ -23,7 +23,7 @@ Examples:
   sqlite3 shop.db .dump | quorate import - ./shop    the text of a dump
   quorate import shop.sql postgres://root@db/shop --strict";
 
-const SIGNATURE: &[u8] = b"SQLite format 3\0";
+const SQLITE_FILE_MAGIC: &[u8] = b"SQLite format 3\0";
 
 /// Import a SQLite database: tables, rows, keys, indexes and views, all or nothing.
 #[derive(Debug, Args)]
@@ -42,8 +42,8 @@ pub struct ImportArgs {
 pub fn run(context: &CommandContext, args: &ImportArgs) -> Result<(), Failure> {
     let began = Instant::now();
     let dump = read(context, &args.source)?;
-    let target = Address::parse(Some(&args.target));
-    let loaded = local::undoing_creation(&target, || {
+    let target = TargetAddress::parse(Some(&args.target));
+    let loaded = local::with_cleanup_on_failure(&target, || {
         let runtime = runtime()?;
         let opened = OpenedTarget::open(&runtime, &target)?;
         let loaded = runtime.block_on(import(context, args, &dump, opened.connector.as_ref()));
@@ -52,14 +52,15 @@ pub fn run(context: &CommandContext, args: &ImportArgs) -> Result<(), Failure> {
     })?;
     let ImportOutcome { tables, rows, indexes, views, remarks } = loaded;
     let indexes = format!("{indexes} {}", if indexes == 1 { "index" } else { "indexes" });
-    let (tables, rows, views) = (counted(tables.len() as u64, "table"), counted(rows, "row"), counted(views, "view"));
+    let (tables, rows, views) =
+        (pluralize(tables.len() as u64, "table"), pluralize(rows, "row"), pluralize(views, "view"));
     let listed = if remarks.is_empty() {
         String::new()
     } else {
-        format!("; {} above", counted(remarks.len() as u64, "warning"))
+        format!("; {} above", pluralize(remarks.len() as u64, "warning"))
     };
     let seconds = began.elapsed().as_secs_f64();
-    context.note(&format!("Imported {tables} with {rows}, {indexes} and {views} in {seconds:.1} s{listed}."));
+    context.print_progress(&format!("Imported {tables} with {rows}, {indexes} and {views} in {seconds:.1} s{listed}."));
     Ok(())
 }
 
@@ -70,7 +71,7 @@ async fn import(
     connector: &dyn Connector,
 ) -> Result<ImportOutcome, Failure> {
     let mut terminate = signal(SignalKind::terminate())?;
-    let (mut connection, bar) = (connector.connect(None).await?, context.bar("import"));
+    let (mut connection, bar) = (connector.connect(None).await?, context.progress_bar("import"));
     let canceller = connection.canceller();
     fetch(connection.as_mut(), "BEGIN").await?;
     let loaded = tokio::select! {
@@ -101,44 +102,47 @@ async fn commit(
 ) -> Result<ImportOutcome, SqlError> {
     for remark in &loaded.remarks {
         let place = if remark.line > 0 { format!("line {} of the dump: ", remark.line) } else { String::new() };
-        tell(format_args!("warning: {place}{}", harmless(&remark.to_string())));
+        print_message(format_args!("warning: {place}{}", sanitize_message(&remark.to_string())));
     }
     if is_strict && !loaded.remarks.is_empty() {
-        return Err(SqlError::usage("--strict allows no warning"));
+        return Err(SqlError::usage_error("--strict allows no warning"));
     }
     fetch(connection, "COMMIT").await?;
     // Analyze now: a process that ends after the import would leave the tables without statistics.
     if !loaded.tables.is_empty()
         && let Err(error) = fetch(connection, &format!("ANALYZE {}", loaded.tables.join(", "))).await
     {
-        tell(format_args!("warning: the tables have no statistics yet: {}", harmless(&error.message)));
+        print_message(format_args!("warning: the tables have no statistics yet: {}", sanitize_message(&error.message)));
     }
     Ok(loaded)
 }
 
 /// Runs the first pass. A dump is read twice, so a source that is not a regular file is copied to a temporary one.
 fn read(context: &CommandContext, source: &Path) -> Result<Dump, Failure> {
-    let cannot = |error: io::Error| Failure::new(Exit::Failed, format!("cannot read {}: {error}", source.display()));
+    let cannot =
+        |error: io::Error| Failure::new(ExitStatus::Failed, format!("cannot read {}: {error}", source.display()));
     let mut file = match source.to_str() {
-        Some("-") => spool(io::stdin()),
+        Some("-") => spool_to_temp_file(io::stdin()),
         _ if source.is_file() => File::open(source),
-        _ => File::open(source).and_then(spool),
+        _ => File::open(source).and_then(spool_to_temp_file),
     }
     .map_err(cannot)?;
     let mut start = Vec::new();
-    file.rewind().and_then(|()| (&file).take(SIGNATURE.len() as u64).read_to_end(&mut start)).map_err(cannot)?;
-    let is_database = start == SIGNATURE;
-    let refused = |why: &str| Failure::new(Exit::Failed, format!("cannot import {}: {why}", source.display()));
+    file.rewind()
+        .and_then(|()| (&file).take(SQLITE_FILE_MAGIC.len() as u64).read_to_end(&mut start))
+        .map_err(cannot)?;
+    let is_database = start == SQLITE_FILE_MAGIC;
+    let refused = |why: &str| Failure::new(ExitStatus::Failed, format!("cannot import {}: {why}", source.display()));
     if is_database && !source.is_file() {
         return Err(refused("a database cannot be read from a pipe; name its file"));
     } else if is_database {
-        file = sqlite3(source, ".dump")?;
+        file = run_sqlite3(source, ".dump")?;
     } else if start.starts_with(b"\xff\xfe") || start.starts_with(b"\xfe\xff") {
         return Err(refused("it is in UTF-16; save it as UTF-8"));
-    } else if let Some(what) = Some(source).filter(|source| source.is_file()).and_then(kind_of_file) {
+    } else if let Some(what) = Some(source).filter(|source| source.is_file()).and_then(detect_binary_file) {
         return Err(refused(what));
     }
-    let bar = context.bar("read");
+    let bar = context.progress_bar("read");
     bar.set_length(file.metadata().map_err(cannot)?.len());
     let dump = Dump::read(file, &bar);
     bar.finish_and_clear();
@@ -149,25 +153,31 @@ fn read(context: &CommandContext, source: &Path) -> Result<Dump, Failure> {
     Ok(dump)
 }
 
-fn spool(mut input: impl io::Read) -> io::Result<File> {
+fn spool_to_temp_file(mut input: impl io::Read) -> io::Result<File> {
     let mut file = tempfile::tempfile()?;
     io::copy(&mut input, &mut file).map(|_| file)
 }
 
 /// Runs a script on a database, and gives the file of its output.
-fn sqlite3(database: &Path, script: &str) -> Result<File, Failure> {
+fn run_sqlite3(database: &Path, script: &str) -> Result<File, Failure> {
     let (mut input, mut output) = (tempfile::tempfile()?, tempfile::tempfile()?);
     writeln!(input, ".timeout 10000\n{script}").and_then(|()| input.rewind())?;
     let mut command = Command::new("sqlite3");
     // An absolute path is neither a flag nor a URI. `-safe` keeps the file's own SQL from touching other files.
     command.args(["-batch", "-bail", "-readonly", "-safe", "-init", "/dev/null"]).arg(std::path::absolute(database)?);
     let ran = command.stdin(input).stdout(output.try_clone()?).stderr(Stdio::piped()).output().map_err(|error| {
-        Failure::new(Exit::Failed, format!("a database file is read through sqlite3, which cannot be run: {error}"))
-            .with_hint("Install sqlite3, or run `sqlite3 FILE .dump > FILE.sql` on another machine and import that.")
+        Failure::new(
+            ExitStatus::Failed,
+            format!("a database file is read through sqlite3, which cannot be run: {error}"),
+        )
+        .with_hint("Install sqlite3, or run `sqlite3 FILE .dump > FILE.sql` on another machine and import that.")
     })?;
     if !ran.status.success() {
         let why = String::from_utf8_lossy(&ran.stderr);
-        return Err(Failure::new(Exit::Failed, format!("sqlite3 cannot read {}: {}", database.display(), why.trim())));
+        return Err(Failure::new(
+            ExitStatus::Failed,
+            format!("sqlite3 cannot read {}: {}", database.display(), why.trim()),
+        ));
     }
     output.rewind()?;
     Ok(output)
@@ -185,13 +195,17 @@ fn remark_on_omissions(database: &Path, dump: &mut Dump) -> Result<(), Failure> 
             &format!("SELECT {} FROM {};\n", stored.iter().map(count).collect::<Vec<_>>().join(", "), name(table));
         columns.extend(stored.iter().map(|column| format!("column {}.{}", quoted(table), quoted(column))));
     }
-    let answer = io::read_to_string(sqlite3(database, &script)?)?;
+    let answer = io::read_to_string(run_sqlite3(database, &script)?)?;
     let mut numbers = answer.split(['|', '\n']);
     if let Some(version) = numbers.next().filter(|version| *version != "0") {
-        dump.remark(0, format!("PRAGMA user_version = {version}"), "left out; keep the number in a table");
+        dump.add_remark(0, format!("PRAGMA user_version = {version}"), "left out; keep the number in a table");
     }
     for (column, count) in columns.into_iter().zip(numbers).filter(|(_, count)| *count != "0") {
-        dump.remark(0, column, &format!("sqlite3 cuts a text off at its first NUL, which {count} of the rows have"));
+        dump.add_remark(
+            0,
+            column,
+            &format!("sqlite3 cuts a text off at its first NUL, which {count} of the rows have"),
+        );
     }
     Ok(())
 }

@@ -8,7 +8,7 @@
 
 use super::relay::{DelayRelay, NodeGeography};
 use crate::client::{
-    Address, Connection, Connector, EmbeddedConnection, GatewaySource, LocalNode, RevocableSessions, SqlError,
+    Connection, Connector, EmbeddedConnection, GatewaySource, LocalNode, RevocableSessions, SqlError, TargetAddress,
 };
 use async_trait::async_trait;
 use quorate::error::Result;
@@ -26,11 +26,11 @@ use std::{fs, io};
 /// How long a cluster in memory keeps old versions: every node of it holds them all in this process.
 const RETENTION_IN_MEMORY: Duration = Duration::from_secs(120);
 /// How long sessions may finish when a node is stopped.
-const GRACE_PERIOD: Duration = Duration::from_secs(2);
+const SHUTDOWN_GRACE_PERIOD: Duration = Duration::from_secs(2);
 /// Time limit for a starting node to announce its address. Without a majority, it announces later.
 const ANNOUNCE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Interval at which the replicas are polled.
-const SETTLE_PAUSE: Duration = Duration::from_millis(50);
+const REPLICATION_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// One node without a network.
 pub struct SingleNode {
@@ -66,13 +66,13 @@ impl GatewaySource for SingleNode {
 
 /// Runs work that fills a target. If it fails, a directory that was missing or empty before is removed or emptied
 /// again.
-pub fn undoing_creation<T, E>(target: &Address, work: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
-    let Address::Directory(path) = target else { return work() };
+pub fn with_cleanup_on_failure<T, E>(target: &TargetAddress, work: impl FnOnce() -> Result<T, E>) -> Result<T, E> {
+    let TargetAddress::Directory(path) = target else { return work() };
     let created: Vec<&Path> = path.ancestors().take_while(|path| !path.exists() && *path != Path::new("")).collect();
     let is_new = !created.is_empty() || fs::read_dir(path).is_ok_and(|mut entries| entries.next().is_none());
     work().inspect_err(|_| {
         // Another process may have opened the directory first.
-        if !is_new || LocalNode::is_held(path) {
+        if !is_new || LocalNode::is_directory_locked(path) {
             return;
         }
         let remove = |entry: io::Result<fs::DirEntry>| {
@@ -87,16 +87,16 @@ pub fn undoing_creation<T, E>(target: &Address, work: impl FnOnce() -> Result<T,
 }
 
 /// A position in the cluster, with its node while that runs.
-struct Slot {
+struct NodeSlot {
     storage: Storage,
     /// Kept over restarts, so that other nodes find it.
     address: SocketAddr,
     id: Option<u64>,
-    running: Option<Running>,
+    running: Option<RunningLocalNode>,
     faults: InjectedFaults,
 }
 
-struct Running {
+struct RunningLocalNode {
     node: Node,
     listener: Option<Listener>,
     /// The shell's sessions on this node.
@@ -143,7 +143,7 @@ pub enum DataLocation {
 /// A cluster in this process.
 pub struct LocalCluster {
     /// Held only briefly, never while a node starts or stops.
-    slots: Mutex<Vec<Slot>>,
+    slots: Mutex<Vec<NodeSlot>>,
     keep: DataLocation,
     /// The port that the first node prefers for SQL clients; `None` if no node accepts any.
     sql_port: Option<u16>,
@@ -160,13 +160,13 @@ impl LocalCluster {
     }
 
     /// Like [`LocalCluster::start`], in memory, with nodes that are far apart.
-    pub async fn start_spread(
+    pub async fn start_geo_distributed(
         count: usize,
         sql_port: Option<u16>,
         geography: Arc<dyn NodeGeography>,
     ) -> Result<LocalCluster> {
         let relay = DelayRelay::new(geography);
-        (0..count).try_for_each(|at| relay.place(at).map(drop))?;
+        (0..count).try_for_each(|at| relay.allocate_addresses(at).map(drop))?;
         LocalCluster::start_with(count, &DataLocation::Memory, sql_port, Some(relay)).await
     }
 
@@ -177,7 +177,7 @@ impl LocalCluster {
         relay: Option<DelayRelay>,
     ) -> Result<LocalCluster> {
         let cluster = LocalCluster {
-            slots: Mutex::new((0..count).map(|at| slot(at, keep)).collect()),
+            slots: Mutex::new((0..count).map(|at| new_node_slot(at, keep)).collect()),
             keep: keep.clone(),
             sql_port,
             relay,
@@ -207,7 +207,7 @@ impl LocalCluster {
             options.retention = RETENTION_IN_MEMORY;
         }
         if let Some(relay) = &self.relay {
-            let (listen, front) = relay.place(at)?;
+            let (listen, front) = relay.allocate_addresses(at)?;
             options.network = Some(Network { listen, advertise: vec![front] });
             options.locality = relay.geography.locality(at).parse()?;
             if let Some(token) = &mut options.join {
@@ -227,7 +227,7 @@ impl LocalCluster {
         let mut slots = self.slots();
         slots[at].address = node.node_address().unwrap_or(address);
         slots[at].id = Some(node.id());
-        slots[at].running = Some(Running { node: node.clone(), listener, sessions: Arc::default() });
+        slots[at].running = Some(RunningLocalNode { node: node.clone(), listener, sessions: Arc::default() });
         apply_faults(&slots, at);
         Ok(node)
     }
@@ -241,12 +241,12 @@ impl LocalCluster {
         }
     }
 
-    fn slots(&self) -> MutexGuard<'_, Vec<Slot>> {
+    fn slots(&self) -> MutexGuard<'_, Vec<NodeSlot>> {
         self.slots.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// All nodes, by number.
-    pub fn states(&self) -> Vec<NodeState> {
+    pub fn node_states(&self) -> Vec<NodeState> {
         let slots = self.slots();
         let states = slots.iter().enumerate().map(|(at, slot)| NodeState {
             number: at + 1,
@@ -268,7 +268,7 @@ impl LocalCluster {
     }
 
     /// Whether sessions were sent to node `number` last.
-    pub fn is_current(&self, number: usize) -> bool {
+    pub fn is_current_gateway(&self, number: usize) -> bool {
         self.current.load(Ordering::Relaxed) + 1 == number
     }
 
@@ -284,20 +284,20 @@ impl LocalCluster {
 
     /// Waits until every range has three replicas, or as many as there are nodes; false if that takes longer than
     /// `timeout`.
-    pub async fn settle(&self, timeout: Duration) -> bool {
+    pub async fn wait_for_replication(&self, timeout: Duration) -> bool {
         let wanted = self.slots().len().min(3);
         let Some(node) = self.nodes().into_iter().next() else { return false };
         let settled = async {
             // Retry after an error: a node that stops takes its leaderships with it for a moment.
             while node.wait_for_replicas(wanted).await.is_err() {
-                tokio::time::sleep(SETTLE_PAUSE).await;
+                tokio::time::sleep(REPLICATION_POLL_INTERVAL).await;
             }
         };
         tokio::time::timeout(timeout, settled).await.is_ok()
     }
 
     /// How many replicas of a range vote once the cluster has settled.
-    pub fn voters(&self) -> usize {
+    pub fn expected_voter_count(&self) -> usize {
         if self.slots().len() < 3 { 1 } else { 3 }
     }
 
@@ -305,7 +305,7 @@ impl LocalCluster {
     pub async fn add(&self, member: &Node) -> Result<Node> {
         let token = member.create_join_token().await?;
         let at = self.slots().len();
-        self.slots().push(slot(at, &self.keep));
+        self.slots().push(new_node_slot(at, &self.keep));
         self.start_node(at, Some(token)).await.inspect_err(|_| self.slots().truncate(at))
     }
 
@@ -322,7 +322,7 @@ impl LocalCluster {
     pub async fn stop(&self, number: usize) -> Result<bool> {
         let Some(running) = self.take(number) else { return Ok(false) };
         if let Some(listener) = running.listener {
-            listener.shutdown(GRACE_PERIOD).await;
+            listener.shutdown(SHUTDOWN_GRACE_PERIOD).await;
         }
         running.sessions.revoke().await;
         running.node.shutdown().await?;
@@ -351,7 +351,7 @@ impl LocalCluster {
         outcome
     }
 
-    fn take(&self, number: usize) -> Option<Running> {
+    fn take(&self, number: usize) -> Option<RunningLocalNode> {
         self.slots()[number - 1].running.take()
     }
 }
@@ -362,24 +362,24 @@ impl Connector for LocalCluster {
         let first = self.slots().iter().enumerate().find_map(|(at, slot)| {
             slot.running.as_ref().map(|running| (at, running.node.gateway(), running.sessions.clone()))
         });
-        let (at, gateway, sessions) = first.ok_or_else(SqlError::no_node)?;
+        let (at, gateway, sessions) = first.ok_or_else(SqlError::no_node_error)?;
         self.current.store(at, Ordering::Relaxed);
         let connection = EmbeddedConnection::connect(gateway, database).await?;
-        Ok(sessions.adopt(connection).await)
+        Ok(sessions.wrap_revocable(connection).await)
     }
 
     fn describe(&self) -> String {
-        let running = self.states().iter().filter(|state| state.running).count();
+        let running = self.node_states().iter().filter(|state| state.running).count();
         format!("{running} of {} nodes in this process", self.slots().len())
     }
 }
 
-fn slot(at: usize, keep: &DataLocation) -> Slot {
+fn new_node_slot(at: usize, keep: &DataLocation) -> NodeSlot {
     let storage = match keep {
         DataLocation::Memory => Storage::Held(Arc::new(MemoryStorage::with_crashes())),
         DataLocation::Directory(directory) => Storage::Directory(directory.join(format!("n{}", at + 1))),
     };
-    Slot {
+    NodeSlot {
         storage,
         address: SocketAddr::from((Ipv4Addr::LOCALHOST, 0)),
         id: None,
@@ -388,8 +388,8 @@ fn slot(at: usize, keep: &DataLocation) -> Slot {
     }
 }
 
-fn apply_faults(slots: &[Slot], at: usize) {
-    let Slot { running: Some(Running { node, .. }), faults, .. } = &slots[at] else { return };
+fn apply_faults(slots: &[NodeSlot], at: usize) {
+    let NodeSlot { running: Some(RunningLocalNode { node, .. }), faults, .. } = &slots[at] else { return };
     node.cut_links(faults.cut.iter().filter_map(|number| slots[number - 1].id));
     node.delay_fsyncs(faults.fsync_delay);
 }

@@ -1,6 +1,6 @@
 //! `quorate manpages`: a manual page for each command, made from the definition of the command line.
 
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitStatus, Failure};
 use clap::{Args, Command};
 use clap_mangen::Man;
 use clap_mangen::roff::{Roff, roman};
@@ -26,7 +26,7 @@ pub fn run(args: &ManpagesArgs) -> Result<(), Failure> {
     command.build();
     std::fs::create_dir_all(&args.dir)
         .and_then(|()| write_pages(&command, &args.dir))
-        .map_err(|error| Failure::new(Exit::Failed, format!("cannot write to {}: {error}", args.dir.display())))
+        .map_err(|error| Failure::new(ExitStatus::Failed, format!("cannot write to {}: {error}", args.dir.display())))
 }
 
 fn write_pages(command: &Command, dir: &Path) -> io::Result<()> {
@@ -39,13 +39,13 @@ fn write_pages(command: &Command, dir: &Path) -> io::Result<()> {
     let man = Man::new(shown).date("\"\"").source(source).manual("Quorate Manual");
     let mut page = Vec::new();
     man.render(&mut page)?;
-    examples(command).to_writer(&mut page)?;
+    examples_section(command).to_writer(&mut page)?;
     std::fs::write(dir.join(man.get_filename()), page)?;
     command.get_subcommands().filter(|sub| !sub.is_hide_set()).try_for_each(|sub| write_pages(sub, dir))
 }
 
 /// The examples with which the help of a command begins. The library leaves them out.
-fn examples(command: &Command) -> Roff {
+fn examples_section(command: &Command) -> Roff {
     let text = command.get_before_help().map(ToString::to_string).unwrap_or_default();
     let mut section = Roff::new();
     section.control("SH", ["EXAMPLES"]).control("nf", []);

@@ -24,7 +24,7 @@ pub mod version;
 mod web;
 
 use crate::cli::GlobalFlags;
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitStatus, Failure};
 use crate::terminal::Terminal;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use tokio::runtime::Runtime;
@@ -40,14 +40,14 @@ pub struct CommandContext {
 
 impl CommandContext {
     /// Prints a progress message on standard error, unless `--quiet` is given.
-    pub fn note(&self, line: &str) {
+    pub fn print_progress(&self, line: &str) {
         if !self.global.quiet {
             eprintln!("{line}");
         }
     }
 
     /// A bar on standard error, hidden unless that is a terminal.
-    fn bar(&self, label: &str) -> ProgressBar {
+    fn progress_bar(&self, label: &str) -> ProgressBar {
         let is_seen = self.terminal.stderr && !self.global.quiet;
         let target = if is_seen { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() };
         let style = ProgressStyle::with_template(&format!("{label}  {{bar:30}}  {{elapsed}}  {{msg}}"));
@@ -63,10 +63,10 @@ fn runtime() -> Result<Runtime, Failure> {
         .thread_keep_alive(std::time::Duration::from_secs(1))
         .enable_all()
         .build()
-        .map_err(|error| Failure::new(Exit::Failed, format!("cannot start threads: {error}")))
+        .map_err(|error| Failure::new(ExitStatus::Failed, format!("cannot start threads: {error}")))
 }
 
 /// An environment variable that is set and not empty.
-fn variable(name: &str) -> Option<String> {
+fn non_empty_env_var(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())
 }

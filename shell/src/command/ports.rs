@@ -1,6 +1,6 @@
 //! The check that a port is free, made before a command writes anything.
 
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitStatus, Failure};
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 
@@ -17,7 +17,7 @@ pub(super) fn try_bind<S>(
             _ => error.to_string(),
         };
         let any = SocketAddr::new(address.ip(), 0);
-        Failure::new(Exit::Failed, format!("cannot listen for {what} on {address}: {why}")).with_hint(format!(
+        Failure::new(ExitStatus::Failed, format!("cannot listen for {what} on {address}: {why}")).with_hint(format!(
             "Choose another with {flag} ({flag} {any} takes a free port), or stop the program that uses it, \
              which may be a node or a demo that still runs."
         ))

@@ -14,9 +14,9 @@ use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 /// The packets that a link holds; further ones are lost, as in a router.
-const QUEUE_PACKETS: usize = 8_192;
+const MAX_QUEUED_PACKETS: usize = 8_192;
 /// Timers end at the next millisecond, on average this much too late.
-const TIMER_LATENESS: Duration = Duration::from_micros(500);
+const MEAN_TIMER_OVERSHOOT: Duration = Duration::from_micros(500);
 
 /// Where the nodes are, each by its position from 0.
 pub trait NodeGeography: Send + Sync {
@@ -27,13 +27,13 @@ pub trait NodeGeography: Send + Sync {
 }
 
 /// The address on which a node has to listen, and its front.
-type End = (SocketAddr, Arc<UdpSocket>);
+type RelayEndpoint = (SocketAddr, Arc<UdpSocket>);
 
 /// The relay of one cluster. It stops when it is dropped.
 pub struct DelayRelay {
     pub geography: Arc<dyn NodeGeography>,
     /// Held for a copy.
-    ends: Arc<Mutex<Vec<End>>>,
+    ends: Arc<Mutex<Vec<RelayEndpoint>>>,
     stop: CancellationToken,
 }
 
@@ -43,7 +43,7 @@ impl DelayRelay {
     }
 
     /// The address on which the node at position `at` listens, and the one that it advertises. Positions are asked for in order.
-    pub fn place(&self, at: usize) -> io::Result<(SocketAddr, SocketAddr)> {
+    pub fn allocate_addresses(&self, at: usize) -> io::Result<(SocketAddr, SocketAddr)> {
         let mut ends = self.ends.lock().unwrap_or_else(PoisonError::into_inner);
         if at == ends.len() {
             let bind = || std::net::UdpSocket::bind((Ipv4Addr::LOCALHOST, 0));
@@ -70,7 +70,12 @@ impl Drop for DelayRelay {
 }
 
 /// Passes the packets for the node at position `at` to the links from their senders.
-async fn receive(at: usize, (behind, front): End, ends: Arc<Mutex<Vec<End>>>, geography: Arc<dyn NodeGeography>) {
+async fn receive(
+    at: usize,
+    (behind, front): RelayEndpoint,
+    ends: Arc<Mutex<Vec<RelayEndpoint>>>,
+    geography: Arc<dyn NodeGeography>,
+) {
     let (mut packet, mut links) = (vec![0; 1 << 16], BTreeMap::new());
     loop {
         // An error concerns an earlier packet, to a node that is down.
@@ -80,9 +85,9 @@ async fn receive(at: usize, (behind, front): End, ends: Arc<Mutex<Vec<End>>>, ge
             Entry::Vacant(place) => {
                 let ends = ends.lock().unwrap_or_else(PoisonError::into_inner);
                 let Some(from) = ends.iter().position(|(address, _)| *address == source) else { continue };
-                let (link, packets) = mpsc::channel(QUEUE_PACKETS);
+                let (link, packets) = mpsc::channel(MAX_QUEUED_PACKETS);
                 tokio::spawn(deliver(packets, ends[from].1.clone(), behind));
-                place.insert((link, (geography.round_trip(from, at) / 2).saturating_sub(TIMER_LATENESS)))
+                place.insert((link, (geography.round_trip(from, at) / 2).saturating_sub(MEAN_TIMER_OVERSHOOT)))
             }
         };
         drop(link.try_send((Instant::now() + *delay, packet[..length].to_vec())));
@@ -91,7 +96,7 @@ async fn receive(at: usize, (behind, front): End, ends: Arc<Mutex<Vec<End>>>, ge
 
 async fn deliver(mut packets: mpsc::Receiver<(Instant, Vec<u8>)>, from: Arc<UdpSocket>, to: SocketAddr) {
     while let Some((due, packet)) = packets.recv().await {
-        if due > Instant::now() + TIMER_LATENESS {
+        if due > Instant::now() + MEAN_TIMER_OVERSHOOT {
             sleep_until(due).await;
         }
         drop(from.send_to(&packet, to).await);

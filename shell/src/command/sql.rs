@@ -1,11 +1,13 @@
 //! `quorate sql`: the shell, on memory, a directory or a server.
 
 use super::local::SingleNode;
-use super::{CommandContext, runtime, units, variable};
-use crate::client::{Address, Connector, EnvReader, LocalConnector, LocalNode, RemoteConnector};
-use crate::exit::{Exit, Failure};
+use super::{CommandContext, non_empty_env_var, runtime, units};
+use crate::client::{Connector, EnvReader, LocalConnector, LocalNode, RemoteConnector, TargetAddress};
+use crate::exit::{ExitStatus, Failure};
 use crate::render::Format;
-use crate::repl::{ENCODINGS, Script, Shell, ShellOptions, StopReason, history_file, interact, kind_of_file};
+use crate::repl::{
+    ENCODINGS_HINT, Script, Shell, ShellOptions, StopReason, detect_binary_file, history_file, interact,
+};
 use clap::Args;
 use quorate::sql::types::Encoding;
 use std::io::{self, IsTerminal as _};
@@ -21,9 +23,9 @@ Examples:
   quorate sql postgres://root@127.0.0.1:7432/postgres --format csv < a.sql";
 
 /// Variables of libpq that make a server the target if none is given.
-const NAMES_A_SERVER: [&str; 4] = ["PGHOST", "PGHOSTADDR", "PGPORT", "PGSERVICE"];
+const SERVER_ENV_VARS: [&str; 4] = ["PGHOST", "PGHOSTADDR", "PGPORT", "PGSERVICE"];
 /// The only variables that apply when connecting to the node of a directory.
-const GIVES_A_PASSWORD: [&str; 4] = ["QUORATE_PASSWORD", "PGPASSWORD", "PGPASSFILE", "HOME"];
+const PASSWORD_ENV_VARS: [&str; 4] = ["QUORATE_PASSWORD", "PGPASSWORD", "PGPASSFILE", "HOME"];
 
 /// SQL shell: in memory, on a directory, or on a server.
 #[derive(Debug, Args)]
@@ -46,12 +48,12 @@ pub struct SqlArgs {
         long = "set",
         alias = "variable",
         value_name = "NAME=VALUE",
-        value_parser = assignment,
+        value_parser = parse_assignment,
         help_heading = "Scripts"
     )]
     variables: Vec<(String, String)>,
     /// Encoding of files that do not declare one: utf8, win1252, latin1
-    #[arg(long, value_name = "NAME", value_parser = encoding, help_heading = "Scripts")]
+    #[arg(long, value_name = "NAME", value_parser = parse_encoding, help_heading = "Scripts")]
     encoding: Option<Encoding>,
     /// Continue after errors; the exit code is still 1
     #[arg(long, help_heading = "Scripts")]
@@ -63,16 +65,16 @@ pub struct SqlArgs {
     #[arg(long, help_heading = "Session")]
     no_init: bool,
     /// Cancel statements that run longer than this
-    #[arg(long, value_name = "TIME", value_parser = units::duration, env = "QUORATE_TIMEOUT", help_heading = "Session")]
+    #[arg(long, value_name = "TIME", value_parser = units::parse_duration, env = "QUORATE_TIMEOUT", help_heading = "Session")]
     timeout: Option<Duration>,
 }
 
-fn assignment(text: &str) -> Result<(String, String), &'static str> {
+fn parse_assignment(text: &str) -> Result<(String, String), &'static str> {
     text.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned())).ok_or("expected NAME=VALUE")
 }
 
-fn encoding(name: &str) -> Result<Encoding, &'static str> {
-    Encoding::parse(name).ok_or(ENCODINGS)
+fn parse_encoding(name: &str) -> Result<Encoding, &'static str> {
+    Encoding::parse(name).ok_or(ENCODINGS_HINT)
 }
 
 impl SqlArgs {
@@ -98,9 +100,9 @@ impl SqlArgs {
 pub fn run(context: &CommandContext, args: SqlArgs) -> Result<(), Failure> {
     let runtime = runtime()?;
     let interactive = context.terminal.stdin && args.execute.is_empty() && args.file.is_empty();
-    let address = match Address::parse(args.target.as_deref().filter(|target| !target.is_empty())) {
-        Address::Memory if NAMES_A_SERVER.into_iter().any(|name| variable(name).is_some()) => {
-            Address::Url(String::new())
+    let address = match TargetAddress::parse(args.target.as_deref().filter(|target| !target.is_empty())) {
+        TargetAddress::Memory if SERVER_ENV_VARS.into_iter().any(|name| non_empty_env_var(name).is_some()) => {
+            TargetAddress::Url(String::new())
         }
         address => address,
     };
@@ -108,12 +110,12 @@ pub fn run(context: &CommandContext, args: SqlArgs) -> Result<(), Failure> {
     if interactive && !context.global.quiet {
         eprintln!("quorate {} · {}   (\\? for help)", env!("CARGO_PKG_VERSION"), opened.greeting);
     }
-    let done = session(context, &args, &runtime, &opened, interactive);
+    let done = run_session(context, &args, &runtime, &opened, interactive);
     let closed = opened.close(&runtime);
     done.and(closed)
 }
 
-fn session(
+fn run_session(
     context: &CommandContext,
     args: &SqlArgs,
     runtime: &Runtime,
@@ -124,11 +126,11 @@ fn session(
     let mut shell = Shell::connect(runtime.handle().clone(), opened.connector.clone(), options, context.terminal)?;
     shell.set_encoding(args.encoding.unwrap_or_default());
     for (name, value) in &args.variables {
-        shell.set_variable(name, value).map_err(|error| Failure { exit: Exit::Usage, ..error.into() })?;
+        shell.set_variable(name, value).map_err(|error| Failure { exit: ExitStatus::Usage, ..error.into() })?;
     }
     let done = if interactive {
         let init = (!args.no_init).then(init_file).flatten();
-        converse(&mut shell, init.as_deref())
+        run_interactive(&mut shell, init.as_deref())
     } else {
         shell.watch_interrupts();
         run_scripts(&mut shell, &args.execute, &args.file)
@@ -138,57 +140,63 @@ fn session(
 }
 
 /// Runs the init file, then the interactive prompt.
-pub(super) fn converse(shell: &mut Shell, init: Option<&Path>) -> Result<(), Failure> {
+pub(super) fn run_interactive(shell: &mut Shell, init: Option<&Path>) -> Result<(), Failure> {
     if let Some(path) = init.filter(|path| path.is_file())
-        && ended(shell.run_script(&mut script_of(path)?))?
+        && is_quit_requested(shell.run_script(&mut open_script(path)?))?
     {
         return Ok(());
     }
-    interact(shell, history_file(variable("XDG_STATE_HOME").map(PathBuf::from), variable("HOME").map(PathBuf::from)))
+    interact(
+        shell,
+        history_file(
+            non_empty_env_var("XDG_STATE_HOME").map(PathBuf::from),
+            non_empty_env_var("HOME").map(PathBuf::from),
+        ),
+    )
 }
 
 /// Runs arguments, then files; standard input if there are none.
 pub(super) fn run_scripts(shell: &mut Shell, execute: &[String], files: &[PathBuf]) -> Result<(), Failure> {
     for sql in execute {
-        if ended(shell.run_script(&mut Script::of_argument(sql)))? {
+        if is_quit_requested(shell.run_script(&mut Script::of_argument(sql)))? {
             return shell.outcome();
         }
     }
     for path in files {
-        if ended(shell.run_script(&mut script_of(path)?))? {
+        if is_quit_requested(shell.run_script(&mut open_script(path)?))? {
             return shell.outcome();
         }
     }
     if execute.is_empty() && files.is_empty() {
-        ended(shell.run_script(&mut Script::standard_input()))?;
+        is_quit_requested(shell.run_script(&mut Script::standard_input()))?;
     }
     shell.outcome()
 }
 
 /// Whether the script asked to leave.
-fn ended(done: Result<(), StopReason>) -> Result<bool, Failure> {
+fn is_quit_requested(done: Result<(), StopReason>) -> Result<bool, Failure> {
     match done {
         Ok(()) => Ok(false),
         Err(StopReason::Quit) => Ok(true),
-        Err(StopReason::Failed(exit)) => Err(Failure::told(exit)),
+        Err(StopReason::Failed(exit)) => Err(Failure::already_reported(exit)),
     }
 }
 
-fn script_of(path: &Path) -> Result<Script, Failure> {
+fn open_script(path: &Path) -> Result<Script, Failure> {
     if path == Path::new("-") { Ok(Script::standard_input()) } else { Ok(Script::open(path)?) }
 }
 
 fn init_file() -> Option<PathBuf> {
-    let config = variable("XDG_CONFIG_HOME").map(PathBuf::from);
-    let config = config.or_else(|| Some(PathBuf::from(variable("HOME")?).join(".config")))?;
+    let config = non_empty_env_var("XDG_CONFIG_HOME").map(PathBuf::from);
+    let config = config.or_else(|| Some(PathBuf::from(non_empty_env_var("HOME")?).join(".config")))?;
     Some(config.join("quorate/sqlrc"))
 }
 
 /// The error for a file that was given instead of a directory.
-fn not_a_directory(path: &Path) -> Failure {
+fn not_a_directory_error(path: &Path) -> Failure {
     let failure =
-        |what: &str| Failure::new(Exit::Directory, format!("{} is no data directory: {what}", path.display()));
-    match kind_of_file(path) {
+        |what: &str| Failure::new(ExitStatus::Directory, format!("{} is no data directory: {what}", path.display()));
+    match detect_binary_file(path) {
         Some(what) => failure(what),
         None => failure("it is a file").with_hint("To run the statements of a file, name it with -f."),
     }
@@ -203,33 +211,37 @@ pub(super) struct OpenedTarget {
 
 impl OpenedTarget {
     /// Opens a target. A directory whose node runs is reached through that node.
-    pub(super) fn open(runtime: &Runtime, address: &Address) -> Result<OpenedTarget, Failure> {
+    pub(super) fn open(runtime: &Runtime, address: &TargetAddress) -> Result<OpenedTarget, Failure> {
         match address {
-            Address::Memory => OpenedTarget::alone(runtime, None, "data is in memory and is lost on exit".to_owned()),
-            Address::Url(url) => OpenedTarget::remote(url, &variable),
-            Address::Directory(path) if path.is_file() => Err(not_a_directory(path)),
-            Address::Directory(path) => match LocalNode::find(path) {
-                Some(place) => OpenedTarget::at(&place),
-                None => OpenedTarget::alone(runtime, Some(path), format!("data is kept in {}", path.display())),
+            TargetAddress::Memory => {
+                OpenedTarget::open_embedded(runtime, None, "data is in memory and is lost on exit".to_owned())
+            }
+            TargetAddress::Url(url) => OpenedTarget::connect_remote(url, &non_empty_env_var),
+            TargetAddress::Directory(path) if path.is_file() => Err(not_a_directory_error(path)),
+            TargetAddress::Directory(path) => match LocalNode::find(path) {
+                Some(place) => OpenedTarget::connect_to_local_node(&place),
+                None => OpenedTarget::open_embedded(runtime, Some(path), format!("data is kept in {}", path.display())),
             },
         }
     }
 
-    fn alone(runtime: &Runtime, directory: Option<&Path>, greeting: String) -> Result<OpenedTarget, Failure> {
-        let alone = runtime.block_on(SingleNode::open(directory)).map_err(|error| Failure::of_start(&error))?;
+    fn open_embedded(runtime: &Runtime, directory: Option<&Path>, greeting: String) -> Result<OpenedTarget, Failure> {
+        let alone = runtime.block_on(SingleNode::open(directory)).map_err(|error| Failure::from_start_error(&error))?;
         let alone = Arc::new(alone);
         Ok(OpenedTarget { connector: Arc::new(LocalConnector::new(alone.clone())), alone: Some(alone), greeting })
     }
 
     /// Reaches the node that runs in a directory.
-    pub(super) fn at(place: &LocalNode) -> Result<OpenedTarget, Failure> {
-        OpenedTarget::remote(&place.url(), &|name| variable(name).filter(|_| GIVES_A_PASSWORD.contains(&name)))
+    pub(super) fn connect_to_local_node(place: &LocalNode) -> Result<OpenedTarget, Failure> {
+        OpenedTarget::connect_remote(&place.url(), &|name| {
+            non_empty_env_var(name).filter(|_| PASSWORD_ENV_VARS.contains(&name))
+        })
     }
 
-    fn remote(text: &str, environment: EnvReader<'_>) -> Result<OpenedTarget, Failure> {
+    fn connect_remote(text: &str, environment: EnvReader<'_>) -> Result<OpenedTarget, Failure> {
         let connector = RemoteConnector::parse(text, environment)
-            .map_err(|why| Failure::new(Exit::Usage, format!("the connection string cannot be used: {why}")))?;
-        let connector = connector.asking(io::stderr().is_terminal());
+            .map_err(|why| Failure::new(ExitStatus::Usage, format!("the connection string cannot be used: {why}")))?;
+        let connector = connector.with_password_prompt(io::stderr().is_terminal());
         let greeting = format!("connected to {}", connector.describe());
         Ok(OpenedTarget { connector: Arc::new(connector), alone: None, greeting })
     }
@@ -237,7 +249,7 @@ impl OpenedTarget {
     /// Closes the database, if this process has opened it.
     pub(super) fn close(self, runtime: &Runtime) -> Result<(), Failure> {
         match &self.alone {
-            Some(alone) => runtime.block_on(alone.close()).map_err(|error| Failure::of_start(&error)),
+            Some(alone) => runtime.block_on(alone.close()).map_err(|error| Failure::from_start_error(&error)),
             None => Ok(()),
         }
     }

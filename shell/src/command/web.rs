@@ -7,7 +7,7 @@ use quorate::server::ServerOptions;
 use std::net::{Ipv4Addr, SocketAddr};
 
 /// The default port, if it is free.
-pub(super) const USUAL_PORT: u16 = 7480;
+pub(super) const DEFAULT_HTTP_PORT: u16 = 7480;
 
 /// The value of `--http-addr`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,10 +37,10 @@ impl HttpAddress {
             HttpAddress::Off => {}
             HttpAddress::At(address) => {
                 let Err(error) = HttpListener::while_starting(address).await;
-                return Err(Failure::of_start(&error).with_hint("Choose another with --http-addr."));
+                return Err(Failure::from_start_error(&error).with_hint("Choose another with --http-addr."));
             }
             HttpAddress::Auto => {
-                let Err(error) = HttpListener::while_starting((Ipv4Addr::LOCALHOST, USUAL_PORT).into()).await;
+                let Err(error) = HttpListener::while_starting((Ipv4Addr::LOCALHOST, DEFAULT_HTTP_PORT).into()).await;
                 tracing::debug!(%error, "there are no health checks until the node has started");
             }
         }
@@ -53,10 +53,12 @@ impl HttpAddress {
             HttpAddress::Off => Ok(None),
             HttpAddress::At(address) => {
                 let bound = HttpListener::bind(address, node, options).await;
-                bound.map(Some).map_err(|error| Failure::of_start(&error).with_hint("Choose another with --http-addr."))
+                bound
+                    .map(Some)
+                    .map_err(|error| Failure::from_start_error(&error).with_hint("Choose another with --http-addr."))
             }
             HttpAddress::Auto => {
-                let bound = match local(USUAL_PORT).await {
+                let bound = match local(DEFAULT_HTTP_PORT).await {
                     Err(_) => local(0).await,
                     usual => usual,
                 };

@@ -2,18 +2,18 @@
 //!
 //! The text is read as bytes and as a stream: strings need not be UTF-8, and a dump may be larger than the memory.
 
-use super::unreadable;
+use super::unreadable_dump_error;
 use crate::client::SqlError;
 use std::io::BufRead;
 
 /// Maximum bytes of a statement: more than the largest row takes in hexadecimal digits.
-const MAX_STATEMENT: u64 = 64 << 20;
+const MAX_STATEMENT_BYTES: u64 = 64 << 20;
 /// Maximum tokens of a statement. Tokens take more memory than their text.
 const MAX_TOKENS: usize = 4 << 20;
 /// Maximum nesting of parentheses, because the functions that walk a tree recurse.
 const MAX_DEPTH: usize = 100;
 /// Bytes after which a message cuts an expression off.
-const MAX_QUOTED_BYTES: usize = 60;
+const MAX_EXCERPT_BYTES: usize = 60;
 /// Longer symbols stand before their prefixes.
 const SYMBOLS: [&str; 24] = [
     "->>", "->", "||", "<=", ">=", "<>", "<<", ">>", "==", "!=", "<", ">", "=", "+", "-", "*", "/", "%", "&", "|", "~",
@@ -60,15 +60,15 @@ impl Token {
 }
 
 /// The parts between commas.
-pub fn list(tokens: &[Token]) -> impl Iterator<Item = &[Token]> {
+pub fn split_at_commas(tokens: &[Token]) -> impl Iterator<Item = &[Token]> {
     tokens.split(|token| token.is(",")).filter(|_| !tokens.is_empty())
 }
 
 /// The beginning of an expression, for a message.
-pub fn abridged(tokens: &[Token]) -> String {
+pub fn excerpt(tokens: &[Token]) -> String {
     let mut text = String::new();
     for (at, token) in tokens.iter().enumerate() {
-        if text.len() > MAX_QUOTED_BYTES {
+        if text.len() > MAX_EXCERPT_BYTES {
             return text + " ...";
         }
         let is_call = at > 0 && matches!((&tokens[at - 1], token), (Token::Word(_), Token::Group(_)));
@@ -81,16 +81,16 @@ pub fn abridged(tokens: &[Token]) -> String {
             Token::Text(bytes) => format!("'{}'", String::from_utf8_lossy(bytes)),
             Token::Blob(_) => "x'...'".to_owned(),
             Token::Symbol(symbol) => (*symbol).to_owned(),
-            Token::Group(inner) => format!("({})", abridged(inner)),
+            Token::Group(inner) => format!("({})", excerpt(inner)),
         };
     }
     text
 }
 
 /// The tokens of a statement that have not been read yet.
-pub struct Cursor<'t>(pub &'t [Token]);
+pub struct SqliteTokenCursor<'t>(pub &'t [Token]);
 
-impl<'t> Cursor<'t> {
+impl<'t> SqliteTokenCursor<'t> {
     pub fn take(&mut self) -> Option<&'t Token> {
         self.0.split_off_first()
     }
@@ -110,7 +110,7 @@ impl<'t> Cursor<'t> {
         phrases.iter().copied().find(|phrase| self.eat(phrase))
     }
 
-    pub fn group(&mut self) -> Option<&'t [Token]> {
+    pub fn take_parenthesized(&mut self) -> Option<&'t [Token]> {
         let [Token::Group(inner), rest @ ..] = self.0 else { return None };
         self.0 = rest;
         Some(inner)
@@ -153,7 +153,7 @@ impl<R: BufRead> Lexer<R> {
         self.at.offset
     }
 
-    pub fn statement(&mut self) -> Result<Option<Statement>, SqlError> {
+    pub fn next_statement(&mut self) -> Result<Option<Statement>, SqlError> {
         let (mut tokens, mut outer, mut count) = (Vec::new(), Vec::new(), 0);
         loop {
             self.take_while(|byte| byte.is_ascii_whitespace())?;
@@ -174,34 +174,36 @@ impl<R: BufRead> Lexer<R> {
                 }
                 Some(b';') if !outer.is_empty() => return Err(self.error("a parenthesis is not closed")),
                 Some(b';') if tokens.is_empty() => {}
-                Some(b';') if !is_open_trigger(&tokens) => return Ok(Some(Statement { start: self.start, tokens })),
-                Some(first) => tokens.extend(self.token(first)?),
+                Some(b';') if !is_inside_trigger_body(&tokens) => {
+                    return Ok(Some(Statement { start: self.start, tokens }));
+                }
+                Some(first) => tokens.extend(self.scan_token(first)?),
             }
         }
     }
 
     /// The token that begins with `first`; none for a comment.
-    fn token(&mut self, first: u8) -> Result<Option<Token>, SqlError> {
+    fn scan_token(&mut self, first: u8) -> Result<Option<Token>, SqlError> {
         let name = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
         Ok(Some(match (first, self.peek()?) {
             (b'-', Some(b'-')) => return self.take_while(|byte| byte != b'\n').map(|_| None),
-            (b'/', Some(b'*')) => return self.comment().map(|()| None),
-            (b'\'', _) => Token::Text(self.quoted(first)?),
-            (b'"' | b'`', _) => Token::Quoted(name(self.quoted(first)?)),
-            (b'[', _) => Token::Quoted(name(self.quoted(b']')?)),
-            (b'x' | b'X', Some(b'\'')) => self.blob()?,
-            (b'0'..=b'9', _) | (b'.', Some(b'0'..=b'9')) => self.number(first)?,
+            (b'/', Some(b'*')) => return self.skip_comment().map(|()| None),
+            (b'\'', _) => Token::Text(self.scan_quoted(first)?),
+            (b'"' | b'`', _) => Token::Quoted(name(self.scan_quoted(first)?)),
+            (b'[', _) => Token::Quoted(name(self.scan_quoted(b']')?)),
+            (b'x' | b'X', Some(b'\'')) => self.scan_blob()?,
+            (b'0'..=b'9', _) | (b'.', Some(b'0'..=b'9')) => self.scan_number(first)?,
             _ if is_letter(first) => {
                 let rest = self.take_while(|byte| is_letter(byte) || byte.is_ascii_digit() || byte == b'$')?;
                 let word = name([&[first], &rest[..]].concat());
                 Token::Word(word.strip_prefix('\u{feff}').map_or_else(|| word.clone(), str::to_owned))
             }
-            _ => self.symbol(first)?,
+            _ => self.scan_symbol(first)?,
         })
         .filter(|token| !token.is("")))
     }
 
-    fn comment(&mut self) -> Result<(), SqlError> {
+    fn skip_comment(&mut self) -> Result<(), SqlError> {
         self.take()?;
         let mut last = 0;
         loop {
@@ -214,7 +216,7 @@ impl<R: BufRead> Lexer<R> {
     }
 
     /// The bytes up to `quote`, which stands for itself where it is doubled.
-    fn quoted(&mut self, quote: u8) -> Result<Vec<u8>, SqlError> {
+    fn scan_quoted(&mut self, quote: u8) -> Result<Vec<u8>, SqlError> {
         let mut bytes = self.take_while(|byte| byte != quote)?;
         loop {
             self.take()?.ok_or_else(|| self.error("the text ends inside quotes"))?;
@@ -226,15 +228,15 @@ impl<R: BufRead> Lexer<R> {
         }
     }
 
-    fn blob(&mut self) -> Result<Token, SqlError> {
+    fn scan_blob(&mut self) -> Result<Token, SqlError> {
         self.take()?;
         let digit = |byte: &u8| char::from(*byte).to_digit(16);
         let byte = |pair: &[u8]| u8::try_from(digit(pair.first()?)? * 16 + digit(pair.get(1)?)?).ok();
-        let bytes: Option<Vec<u8>> = self.quoted(b'\'')?.chunks(2).map(byte).collect();
+        let bytes: Option<Vec<u8>> = self.scan_quoted(b'\'')?.chunks(2).map(byte).collect();
         bytes.map(Token::Blob).ok_or_else(|| self.error("a blob is not in hexadecimal digits"))
     }
 
-    fn number(&mut self, first: u8) -> Result<Token, SqlError> {
+    fn scan_number(&mut self, first: u8) -> Result<Token, SqlError> {
         let mut last = first;
         let rest = self.take_while(|byte| {
             let is_sign = matches!((last, byte), (b'e' | b'E', b'+' | b'-'));
@@ -244,7 +246,7 @@ impl<R: BufRead> Lexer<R> {
         Ok(Token::Number(std::iter::once(first).chain(rest).map(char::from).collect()))
     }
 
-    fn symbol(&mut self, first: u8) -> Result<Token, SqlError> {
+    fn scan_symbol(&mut self, first: u8) -> Result<Token, SqlError> {
         let mut text = vec![first];
         while let Some(next) = self.peek()?
             && SYMBOLS.iter().any(|symbol| symbol.as_bytes().strip_prefix(&text[..]) == Some(&[next]))
@@ -257,7 +259,12 @@ impl<R: BufRead> Lexer<R> {
     }
 
     fn peek(&mut self) -> Result<Option<u8>, SqlError> {
-        Ok(self.input.fill_buf().map_err(|error| SqlError::cannot("read", "the dump", &error))?.first().copied())
+        Ok(self
+            .input
+            .fill_buf()
+            .map_err(|error| SqlError::io_action_error("read", "the dump", &error))?
+            .first()
+            .copied())
     }
 
     fn take(&mut self) -> Result<Option<u8>, SqlError> {
@@ -271,7 +278,8 @@ impl<R: BufRead> Lexer<R> {
     fn take_while(&mut self, mut belongs: impl FnMut(u8) -> bool) -> Result<Vec<u8>, SqlError> {
         let mut taken = Vec::new();
         loop {
-            let buffer = self.input.fill_buf().map_err(|error| SqlError::cannot("read", "the dump", &error))?;
+            let buffer =
+                self.input.fill_buf().map_err(|error| SqlError::io_action_error("read", "the dump", &error))?;
             let length = buffer.iter().position(|byte| !belongs(*byte)).unwrap_or(buffer.len());
             let is_last = length < buffer.len() || buffer.is_empty();
             let lines = buffer[..length].iter().filter(|byte| **byte == b'\n').count();
@@ -286,14 +294,14 @@ impl<R: BufRead> Lexer<R> {
     fn advance(&mut self, bytes: usize, lines: usize) -> Result<(), SqlError> {
         self.input.consume(bytes);
         self.at = Position { offset: self.at.offset + bytes as u64, line: self.at.line + lines as u64 };
-        if self.at.offset - self.start.offset > MAX_STATEMENT {
+        if self.at.offset - self.start.offset > MAX_STATEMENT_BYTES {
             return Err(self.error("the statement is longer than 64 MiB"));
         }
         Ok(())
     }
 
     fn error(&self, why: &str) -> SqlError {
-        unreadable(self.start.line, why)
+        unreadable_dump_error(self.start.line, why)
     }
 }
 
@@ -302,16 +310,16 @@ fn is_letter(byte: u8) -> bool {
 }
 
 /// Whether a semicolon after these tokens belongs to the body of a trigger.
-fn is_open_trigger(tokens: &[Token]) -> bool {
-    Cursor(tokens).eat("create trigger")
+fn is_inside_trigger_body(tokens: &[Token]) -> bool {
+    SqliteTokenCursor(tokens).eat("create trigger")
         && !matches!(tokens, [.., semicolon, end] if semicolon.is(";") && end.is("end"))
 }
 
 /// The tokens of one statement.
 #[cfg(test)]
-pub fn tokens(sql: &str) -> Vec<Token> {
+pub fn tokenize(sql: &str) -> Vec<Token> {
     let text = format!("{sql}\n;");
-    Lexer::new(text.as_bytes(), Position { offset: 0, line: 1 }).statement().unwrap().unwrap().tokens
+    Lexer::new(text.as_bytes(), Position { offset: 0, line: 1 }).next_statement().unwrap().unwrap().tokens
 }
 
 #[cfg(test)]
@@ -320,7 +328,7 @@ mod tests {
 
     fn lines(text: &[u8]) -> Result<Vec<u64>, String> {
         let mut lexer = Lexer::new(std::io::BufReader::with_capacity(3, text), Position { offset: 0, line: 1 });
-        std::iter::from_fn(|| lexer.statement().transpose())
+        std::iter::from_fn(|| lexer.next_statement().transpose())
             .map(|statement| statement.map(|statement| statement.start.line).map_err(|error| error.message))
             .collect()
     }

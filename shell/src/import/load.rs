@@ -5,8 +5,8 @@
 
 use super::ImportRemark;
 use super::dump::{Dump, Insert, TableContent};
-use super::lex::abridged;
-use super::schema::{Column, Constraint, ForeignKey, Index, KeyPart, Rule, Table, View};
+use super::lex::excerpt;
+use super::schema::{Column, Constraint, ConstraintKind, ForeignKey, Index, KeyPart, Table, View};
 use super::translate::{self, Relation, Translation, Untranslatable};
 use super::value::Value;
 use crate::client::{Connection, ErrorKind, RowCollector, SqlError};
@@ -40,23 +40,24 @@ pub async fn load(dump: &Dump, connection: &mut dyn Connection, bar: &ProgressBa
     let mut loader = Loader { dump, connection, bar, loaded, has_citext: false };
     loader.run("SET LOCAL timezone = 'UTC'").await?;
     for (table, content) in dump.tables.iter().zip(&dump.contents) {
-        bar.set_message(crate::render::harmless(&table.name).to_string());
-        loader.table(table, content).await?;
+        bar.set_message(crate::render::sanitize_message(&table.name).to_string());
+        loader.load_table(table, content).await?;
     }
     bar.set_message("indexes and constraints");
     for index in &dump.indexes {
-        loader.index(index).await?;
+        loader.load_index(index).await?;
     }
     // A foreign key needs the unique index of its parent.
     for is_foreign in [false, true] {
         for table in &dump.tables {
-            for constraint in table.constraints.iter().filter(|it| matches!(it.rule, Rule::ForeignKey(_)) == is_foreign)
+            for constraint in
+                table.constraints.iter().filter(|it| matches!(it.rule, ConstraintKind::ForeignKey(_)) == is_foreign)
             {
-                loader.constraint(table, constraint).await?;
+                loader.load_constraint(table, constraint).await?;
             }
         }
     }
-    loader.views().await?;
+    loader.create_views().await?;
     loader.loaded.remarks.indirect_sort_by_key(|remark| remark.line);
     Ok(loader.loaded)
 }
@@ -76,7 +77,7 @@ impl Loader<'_> {
     }
 
     /// Sets the savepoint before a statement, and creates the extension if the statement needs it.
-    async fn prepare_for(&mut self, sql: &str) -> Result<(), SqlError> {
+    async fn begin_statement_savepoint(&mut self, sql: &str) -> Result<(), SqlError> {
         if !self.has_citext && sql.contains("citext") {
             self.run("CREATE EXTENSION IF NOT EXISTS citext").await?;
             self.has_citext = true;
@@ -85,9 +86,9 @@ impl Loader<'_> {
     }
 
     /// Releases the savepoint after a success, or rolls back to it. The outer error ends the import.
-    async fn settle<T>(&mut self, done: Result<T, SqlError>) -> Result<Result<T, SqlError>, SqlError> {
+    async fn end_statement_savepoint<T>(&mut self, done: Result<T, SqlError>) -> Result<Result<T, SqlError>, SqlError> {
         match &done {
-            Err(error) if !is_refusal(error) => return done.map(Ok),
+            Err(error) if !is_skippable_error(error) => return done.map(Ok),
             Err(_) => drop(self.run("ROLLBACK TO attempt").await?),
             Ok(_) => {}
         }
@@ -96,7 +97,7 @@ impl Loader<'_> {
 
     /// Runs the statement that defines `object`. If it succeeds, adds a remark for each way in which it may differ from
     /// SQLite.
-    async fn attempt(
+    async fn try_definition(
         &mut self,
         line: u64,
         object: &str,
@@ -104,69 +105,71 @@ impl Loader<'_> {
     ) -> Result<Result<(), SqlError>, SqlError> {
         let Translation { sql, doubts } = match statement {
             Ok(statement) => statement,
-            Err(refusal) => return Ok(Err(SqlError::usage(refusal))),
+            Err(refusal) => return Ok(Err(SqlError::usage_error(refusal))),
         };
-        self.prepare_for(&sql).await?;
+        self.begin_statement_savepoint(&sql).await?;
         let done = self.run(&sql).await.map(drop);
         if done.is_ok() && !doubts.is_empty() {
-            self.remark(line, object.to_owned(), format!("may differ from SQLite: {}", doubts.join("; ")));
+            self.add_remark(line, object.to_owned(), format!("may differ from SQLite: {}", doubts.join("; ")));
         }
-        self.settle(done).await
+        self.end_statement_savepoint(done).await
     }
 
     /// Defines `object` or leaves it out. Returns whether it was defined.
-    async fn define(
+    async fn define_or_skip(
         &mut self,
         line: u64,
         object: String,
         statement: Result<Translation, Untranslatable>,
     ) -> Result<bool, SqlError> {
-        let done = self.attempt(line, &object, statement).await?;
-        Ok(done.map_err(|error| self.left_out(line, object, &error)).is_ok())
+        let done = self.try_definition(line, &object, statement).await?;
+        Ok(done.map_err(|error| self.record_skipped(line, object, &error)).is_ok())
     }
 
-    fn remark(&mut self, line: u64, object: String, fate: String) {
+    fn add_remark(&mut self, line: u64, object: String, fate: String) {
         self.loaded.remarks.push(ImportRemark { line, object, fate });
     }
 
-    fn left_out(&mut self, line: u64, object: String, error: &SqlError) {
-        self.remark(line, object, format!("left out: {}", reason(error)));
+    fn record_skipped(&mut self, line: u64, object: String, error: &SqlError) {
+        self.add_remark(line, object, format!("left out: {}", skip_reason(error)));
     }
 
-    async fn table(&mut self, table: &Table, content: &TableContent) -> Result<(), SqlError> {
+    async fn load_table(&mut self, table: &Table, content: &TableContent) -> Result<(), SqlError> {
         let name = quoted(&table.name);
         let mut generated = self.generated_columns(table).await?;
         // SQLite lets NULL into a primary key; such a key becomes a unique constraint.
         let mut has_key = !table.key().is_empty() && !has_nulls_in_key(table);
         loop {
-            let sql = create_table(table, &generated, has_key);
-            self.prepare_for(&sql).await?;
+            let sql = create_table_sql(table, &generated, has_key);
+            self.begin_statement_savepoint(&sql).await?;
             self.bar.set_position(self.loaded.rows);
-            let done = self.fill(&sql, table, content).await;
-            let Err(error) = self.settle(done).await? else { break };
+            let done = self.create_and_fill(&sql, table, content).await;
+            let Err(error) = self.end_statement_savepoint(done).await? else { break };
             let state = error.sqlstate.as_deref().unwrap_or_default();
             if has_key && matches!(state, "23505" | "54000" | "42704") {
                 has_key = false;
-                self.left_out(table.line, format!("primary key of {name}"), &error);
+                self.record_skipped(table.line, format!("primary key of {name}"), &error);
             } else if !generated.is_empty() && state != "42P07" {
                 for (column, _) in std::mem::take(&mut generated) {
-                    self.left_out(table.line, format!("generated column {name}.{}", quoted(&column)), &error);
+                    self.record_skipped(table.line, format!("generated column {name}.{}", quoted(&column)), &error);
                 }
             } else {
                 let place = error.context.as_ref().map(|context| format!(" ({context})")).unwrap_or_default();
                 return Err(SqlError { message: format!("table {name}: {}{place}", error.message), ..error });
             }
         }
-        if let (Some(column), Some(id)) = (table.identity(), self.dump.last_id(table).filter(|id| *id > 0)) {
+        if let (Some(column), Some(id)) =
+            (table.rowid_alias_column(), self.dump.last_assigned_id(table).filter(|id| *id > 0))
+        {
             let sequence = format!("pg_catalog.pg_get_serial_sequence({}, {})", literal(&name), literal(&column.name));
             self.run(&format!("SELECT pg_catalog.setval({sequence}, {id})")).await?;
         }
-        for column in table.stored() {
-            self.column(table, column).await?;
+        for column in table.stored_columns() {
+            self.finish_column(table, column).await?;
         }
         for clause in &table.conflict_clauses {
             let fate = "left out: a conflict is an error, unless the INSERT has ON CONFLICT".to_owned();
-            self.remark(table.line, format!("ON CONFLICT {clause} of {name}"), fate);
+            self.add_remark(table.line, format!("ON CONFLICT {clause} of {name}"), fate);
         }
         self.loaded.rows += content.rows;
         self.loaded.tables.push(name);
@@ -176,14 +179,16 @@ impl Loader<'_> {
     /// The names and definitions of the generated columns whose expressions can be translated.
     async fn generated_columns(&mut self, table: &Table) -> Result<Vec<(String, String)>, SqlError> {
         let inputs: Vec<String> =
-            table.stored().map(|it| format!("NULL::{} AS {}", it.type_name(), quoted(&it.name))).collect();
+            table.stored_columns().map(|it| format!("NULL::{} AS {}", it.type_name(), quoted(&it.name))).collect();
         let (relation, mut definitions) = (Relation::from(table), Vec::new());
         for column in &table.columns {
             let Some(tokens) = &column.generated else { continue };
-            let translated = translate::generated(&relation, column, tokens);
+            let translated = translate::generated_column(&relation, column, tokens);
             let probe = |sql| format!("SELECT {sql} FROM (SELECT {}) AS t", inputs.join(", "));
             let probe = translated.clone().map(|(_, expression)| expression.map(probe));
-            let is_valid = self.define(table.line, format!("generated column {}", path(table, column)), probe).await?;
+            let is_valid = self
+                .define_or_skip(table.line, format!("generated column {}", qualified_column_name(table, column)), probe)
+                .await?;
             if let (true, Ok((ty, expression))) = (is_valid, translated) {
                 definitions
                     .push((column.name.clone(), format!("{ty} GENERATED ALWAYS AS ({}) STORED", expression.sql)));
@@ -192,18 +197,18 @@ impl Loader<'_> {
         Ok(definitions)
     }
 
-    async fn fill(&mut self, create: &str, table: &Table, content: &TableContent) -> Result<(), SqlError> {
+    async fn create_and_fill(&mut self, create: &str, table: &Table, content: &TableContent) -> Result<(), SqlError> {
         self.run(create).await?;
         if content.rows == 0 {
             return Ok(());
         }
-        let columns = column_list(table.stored());
+        let columns = column_list(table.stored_columns());
         self.run(&format!("COPY {} ({columns}) FROM STDIN", quoted(&table.name))).await?;
         let mut chunk = Vec::new();
         for (start, end) in &content.runs {
             let mut lexer = self.dump.lexer(*start, *end)?;
-            while let Some(statement) = lexer.statement()? {
-                for row in Insert::parse(&statement)?.rows_of(table, statement.start.line)? {
+            while let Some(statement) = lexer.next_statement()? {
+                for row in Insert::parse(&statement)?.into_table_rows(table, statement.start.line)? {
                     write_row(table, row, &mut chunk);
                     self.bar.inc(1);
                 }
@@ -219,89 +224,95 @@ impl Loader<'_> {
     }
 
     /// Sets the default of a column, and remarks on its type and collation.
-    async fn column(&mut self, table: &Table, column: &Column) -> Result<(), SqlError> {
-        let path = path(table, column);
+    async fn finish_column(&mut self, table: &Table, column: &Column) -> Result<(), SqlError> {
+        let path = qualified_column_name(table, column);
         if let Some(misfits) = &column.survey.misfits {
             let declared = if column.declared.is_empty() { "without a type" } else { &column.declared };
             let more =
                 if misfits.count > 1 { format!(", the first of {} such values", misfits.count) } else { String::new() };
             let (ty, row, first) = (column.type_name(), misfits.row, &misfits.first);
             let fate = format!("declared {declared}, imported as {ty}: row {row} holds {first}{more}");
-            self.remark(misfits.line, format!("column {path}"), fate);
-        } else if column.survey.choice().is_some_and(|ty| ty != column.ty) {
+            self.add_remark(misfits.line, format!("column {path}"), fate);
+        } else if column.survey.best_type().is_some_and(|ty| ty != column.ty) {
             let fate = format!("imported as {}, like the column that it refers to", column.type_name());
-            self.remark(table.line, format!("column {path}"), fate);
+            self.add_remark(table.line, format!("column {path}"), fate);
         }
         if let Some(collation) = column.collation.as_ref().filter(|_| column.type_name() == "text") {
-            self.remark(
+            self.add_remark(
                 table.line,
                 format!("collation {collation} of {path}"),
                 "left out: texts compare by their bytes".to_owned(),
             );
         }
-        let is_identity = table.identity().is_some_and(|identity| identity.name == column.name);
+        let is_identity = table.rowid_alias_column().is_some_and(|identity| identity.name == column.name);
         let Some(default) = column.default.as_ref().filter(|_| !is_identity) else { return Ok(()) };
         let alter = format!("ALTER TABLE {} ALTER {} SET DEFAULT", quoted(&table.name), quoted(&column.name));
         let statement = translate::default(column, default).map(|value| value.map(|sql| format!("{alter} {sql}")));
-        self.define(table.line, format!("default of {path}"), statement).await.map(drop)
+        self.define_or_skip(table.line, format!("default of {path}"), statement).await.map(drop)
     }
 
-    async fn index(&mut self, index: &Index) -> Result<(), SqlError> {
+    async fn load_index(&mut self, index: &Index) -> Result<(), SqlError> {
         let table = self.dump.table(&index.table).ok_or_else(|| format!("there is no table {}", quoted(&index.table)));
         let statement = table.and_then(|table| {
-            let create = create_index(table, Some(&index.name), index.is_unique, &index.parts)?;
+            let create = create_index_sql(table, Some(&index.name), index.is_unique, &index.parts)?;
             let Some(condition) = &index.condition else { return Ok(create) };
             let Translation { sql, doubts } = translate::index_condition(&table.into(), condition)?;
             Ok(Translation { sql: format!("{} WHERE {sql}", create.sql), doubts: [create.doubts, doubts].concat() })
         });
-        let is_created = self.define(index.line, format!("index {}", quoted(&index.name)), statement).await?;
+        let is_created = self.define_or_skip(index.line, format!("index {}", quoted(&index.name)), statement).await?;
         self.loaded.indexes += u64::from(is_created);
         Ok(())
     }
 
-    async fn constraint(&mut self, table: &Table, constraint: &Constraint) -> Result<(), SqlError> {
+    async fn load_constraint(&mut self, table: &Table, constraint: &Constraint) -> Result<(), SqlError> {
         let name = quoted(&table.name);
         let named = constraint.name.as_ref().map(|name| format!("CONSTRAINT {} ", quoted(name))).unwrap_or_default();
         let add = |rule: String| format!("ALTER TABLE {name} ADD {named}{rule}");
-        let unique = |parts: &[KeyPart]| match plain_columns(table, parts) {
+        let unique = |parts: &[KeyPart]| match simple_key_columns_sql(table, parts) {
             Some(columns) => Ok(Translation::exact(add(format!("UNIQUE ({columns})")))),
-            None => create_index(table, None, true, parts),
+            None => create_index_sql(table, None, true, parts),
         };
         let (kind, sql) = match &constraint.rule {
-            Rule::PrimaryKey(parts) if has_nulls_in_key(table) => {
+            ConstraintKind::PrimaryKey(parts) if has_nulls_in_key(table) => {
                 let fate = "imported as a unique constraint, since rows have NULL in it".to_owned();
-                self.remark(table.line, format!("primary key of {name}"), fate);
+                self.add_remark(table.line, format!("primary key of {name}"), fate);
                 ("primary key".to_owned(), unique(parts))
             }
-            Rule::PrimaryKey(parts) if plain_columns(table, parts).is_some() => return Ok(()),
-            Rule::PrimaryKey(parts) | Rule::Unique(parts) => ("unique constraint".to_owned(), unique(parts)),
-            Rule::Check(tokens) => {
+            ConstraintKind::PrimaryKey(parts) if simple_key_columns_sql(table, parts).is_some() => return Ok(()),
+            ConstraintKind::PrimaryKey(parts) | ConstraintKind::Unique(parts) => {
+                ("unique constraint".to_owned(), unique(parts))
+            }
+            ConstraintKind::Check(tokens) => {
                 let condition = translate::check(&table.into(), tokens);
                 (
-                    format!("check ({})", abridged(tokens)),
+                    format!("check ({})", excerpt(tokens)),
                     condition.map(|it| it.map(|sql| add(format!("CHECK ({sql})")))),
                 )
             }
-            Rule::ForeignKey(key) => (
+            ConstraintKind::ForeignKey(key) => (
                 format!("foreign key ({})", key.columns.join(", ")),
-                self.foreign_key(table, key).map(add).map(Translation::exact),
+                self.foreign_key_sql(table, key).map(add).map(Translation::exact),
             ),
         };
         let own = constraint.name.as_ref().map(|name| format!(" {}", quoted(name))).unwrap_or_default();
         let object = format!("{kind}{own} of {name}");
-        let Err(error) = self.attempt(table.line, &object, sql.clone()).await? else { return Ok(()) };
+        let Err(error) = self.try_definition(table.line, &object, sql.clone()).await? else { return Ok(()) };
         // SQLite checks foreign keys only on request, so old rows may break one that new rows should obey.
         let is_broken = matches!(error.sqlstate.as_deref(), Some("23503" | "23514"));
         let unchecked = sql.map(|statement| statement.map(|sql| sql + " NOT VALID"));
-        if is_broken && self.attempt(table.line, &object, unchecked).await?.is_ok() {
-            self.remark(table.line, object, format!("imported as NOT VALID, for new rows only: {}", reason(&error)));
+        if is_broken && self.try_definition(table.line, &object, unchecked).await?.is_ok() {
+            self.add_remark(
+                table.line,
+                object,
+                format!("imported as NOT VALID, for new rows only: {}", skip_reason(&error)),
+            );
         } else {
-            self.left_out(table.line, object, &error);
+            self.record_skipped(table.line, object, &error);
         }
         Ok(())
     }
 
-    fn foreign_key(&self, table: &Table, key: &ForeignKey) -> Result<String, Untranslatable> {
+    fn foreign_key_sql(&self, table: &Table, key: &ForeignKey) -> Result<String, Untranslatable> {
         let parent =
             self.dump.table(&key.parent).ok_or_else(|| format!("there is no table {}", quoted(&key.parent)))?;
         let columns = |table: &Table, names: &[String]| {
@@ -318,7 +329,7 @@ impl Loader<'_> {
     }
 
     /// Creates the views. SQLite lets a view use one that is defined later, so those that fail are tried again.
-    async fn views(&mut self) -> Result<(), SqlError> {
+    async fn create_views(&mut self) -> Result<(), SqlError> {
         let mut known: Vec<Relation> = self.dump.tables.iter().map(Relation::from).collect();
         let mut waiting: Vec<&View> = self.dump.views.iter().collect();
         loop {
@@ -326,16 +337,16 @@ impl Loader<'_> {
             for view in waiting {
                 let translated = translate::view(view, &known);
                 let statement = translated.clone().map(|(statement, _)| statement);
-                match self.attempt(view.line, &format!("view {}", quoted(&view.name)), statement).await? {
+                match self.try_definition(view.line, &format!("view {}", quoted(&view.name)), statement).await? {
                     Ok(()) => known.extend(translated.map(|(_, relation)| relation)),
                     Err(error) => failed.push((view, error)),
                 }
             }
             if known.len() == before {
                 self.loaded.views = (before - self.dump.tables.len()) as u64;
-                failed
-                    .iter()
-                    .for_each(|(view, error)| self.left_out(view.line, format!("view {}", quoted(&view.name)), error));
+                failed.iter().for_each(|(view, error)| {
+                    self.record_skipped(view.line, format!("view {}", quoted(&view.name)), error)
+                });
                 return Ok(());
             }
             waiting = failed.into_iter().map(|(view, _)| view).collect();
@@ -344,17 +355,17 @@ impl Loader<'_> {
 }
 
 /// Whether the statement itself was refused, so that the import can go on without it.
-fn is_refusal(error: &SqlError) -> bool {
+fn is_skippable_error(error: &SqlError) -> bool {
     let classes = ["0A", "21", "22", "23", "2B", "3F", "42", "54", "55"];
     let is_of_statement = |state: &str| state != "42501" && classes.iter().any(|class| state.starts_with(class));
     error.kind == ErrorKind::Statement && error.sqlstate.as_deref().is_some_and(is_of_statement)
 }
 
-fn reason(error: &SqlError) -> String {
+fn skip_reason(error: &SqlError) -> String {
     error.detail.as_ref().map_or_else(|| error.message.clone(), |detail| format!("{}. {detail}", error.message))
 }
 
-fn path(table: &Table, column: &Column) -> String {
+fn qualified_column_name(table: &Table, column: &Column) -> String {
     format!("{}.{}", quoted(&table.name), quoted(&column.name))
 }
 
@@ -367,15 +378,15 @@ fn has_nulls_in_key(table: &Table) -> bool {
 }
 
 /// The columns of a key as SQL, unless it has an expression or a collation of its own.
-fn plain_columns(table: &Table, parts: &[KeyPart]) -> Option<String> {
+fn simple_key_columns_sql(table: &Table, parts: &[KeyPart]) -> Option<String> {
     let column = |part: &KeyPart| {
         table.column(&part.column()?).filter(|column| part.collation.is_none() || part.collation == column.collation)
     };
     parts.iter().map(column).collect::<Option<Vec<_>>>().map(column_list)
 }
 
-fn create_table(table: &Table, generated: &[(String, String)], has_key: bool) -> String {
-    let identity = table.identity().map(|column| &column.name);
+fn create_table_sql(table: &Table, generated: &[(String, String)], has_key: bool) -> String {
+    let identity = table.rowid_alias_column().map(|column| &column.name);
     let definition = |column: &Column| {
         let ty = match &column.generated {
             Some(_) => generated.iter().find(|(name, _)| *name == column.name)?.1.clone(),
@@ -389,7 +400,7 @@ fn create_table(table: &Table, generated: &[(String, String)], has_key: bool) ->
     format!("CREATE TABLE {} ({})", quoted(&table.name), elements.join(", "))
 }
 
-fn create_index(
+fn create_index_sql(
     table: &Table,
     name: Option<&str>,
     is_unique: bool,
@@ -421,11 +432,11 @@ fn create_index(
 
 /// Appends a line in the text format of `COPY`.
 fn write_row(table: &Table, row: Vec<Value>, out: &mut Vec<u8>) {
-    for (place, (column, value)) in table.stored().zip(row).enumerate() {
+    for (place, (column, value)) in table.stored_columns().zip(row).enumerate() {
         if place > 0 {
             out.push(b'\t');
         }
-        let Some(text) = column.ty.input(value) else {
+        let Some(text) = column.ty.input_text(value) else {
             out.extend_from_slice(b"\\N");
             continue;
         };

@@ -55,6 +55,6 @@ impl fmt::Display for ImportRemark {
 }
 
 /// The error of a dump that cannot be read at this line.
-fn unreadable(line: u64, why: impl fmt::Display) -> SqlError {
-    SqlError::usage(format!("line {line} of the dump: {why}"))
+fn unreadable_dump_error(line: u64, why: impl fmt::Display) -> SqlError {
+    SqlError::usage_error(format!("line {line} of the dump: {why}"))
 }

@@ -1,12 +1,12 @@
 //! The definitions of SQLite's tables, indexes and views. Expressions stay tokens until all names are known.
 
-use super::lex::{Cursor, Token, list};
-use super::types::{ColumnSurvey, Type};
+use super::lex::{SqliteTokenCursor, Token, split_at_commas};
+use super::types::{ColumnValueSummary, Type};
 
 /// Words that end the type of a column.
-const CONSTRAINT_WORDS: [&str; 11] =
+const CONSTRAINT_KEYWORDS: [&str; 11] =
     ["constraint", "primary", "not", "null", "unique", "check", "default", "collate", "references", "generated", "as"];
-const ACTIONS: [&str; 5] = ["SET NULL", "SET DEFAULT", "CASCADE", "RESTRICT", "NO ACTION"];
+const REFERENTIAL_ACTIONS: [&str; 5] = ["SET NULL", "SET DEFAULT", "CASCADE", "RESTRICT", "NO ACTION"];
 
 #[derive(Debug, Default)]
 pub struct Table {
@@ -30,18 +30,18 @@ pub struct Column {
     pub default: Option<Vec<Token>>,
     /// The expression of a generated column, whose values a dump leaves out.
     pub generated: Option<Vec<Token>>,
-    pub survey: ColumnSurvey,
+    pub survey: ColumnValueSummary,
     pub ty: Type,
 }
 
 #[derive(Debug)]
 pub struct Constraint {
     pub name: Option<String>,
-    pub rule: Rule,
+    pub rule: ConstraintKind,
 }
 
 #[derive(Debug)]
-pub enum Rule {
+pub enum ConstraintKind {
     PrimaryKey(Vec<KeyPart>),
     Unique(Vec<KeyPart>),
     Check(Vec<Token>),
@@ -86,10 +86,10 @@ pub struct View {
 
 impl Table {
     /// Parses the rest of `CREATE TABLE`, after the name.
-    pub fn parse(name: String, line: u64, mut cursor: Cursor<'_>) -> Option<Table> {
+    pub fn parse(name: String, line: u64, mut cursor: SqliteTokenCursor<'_>) -> Option<Table> {
         let mut table = Table { name, line, ..Table::default() };
-        for element in list(cursor.group()?) {
-            let mut element = Cursor(element);
+        for element in split_at_commas(cursor.take_parenthesized()?) {
+            let mut element = SqliteTokenCursor(element);
             let is_column = !element.0.first()?.is_any(&["constraint", "primary", "unique", "check", "foreign"]);
             if is_column {
                 table.columns.push(Column::parse(&mut element)?);
@@ -103,23 +103,25 @@ impl Table {
     }
 
     /// Reads one clause of the last column, or of the table.
-    fn parse_clause(&mut self, cursor: &mut Cursor<'_>, is_column: bool) -> Option<()> {
+    fn parse_clause(&mut self, cursor: &mut SqliteTokenCursor<'_>, is_column: bool) -> Option<()> {
         let name = if cursor.eat("constraint") { cursor.name() } else { None };
         let column = self.columns.last_mut()?;
         let own = [Token::Quoted(column.name.clone())];
-        let key = |cursor: &mut Cursor<'_>| key_parts(if is_column { &own } else { cursor.group()? });
+        let key = |cursor: &mut SqliteTokenCursor<'_>| {
+            parse_key_parts(if is_column { &own } else { cursor.take_parenthesized()? })
+        };
         let rule = if cursor.eat("primary key") {
-            Rule::PrimaryKey(key(cursor)?)
+            ConstraintKind::PrimaryKey(key(cursor)?)
         } else if cursor.eat("unique") {
-            Rule::Unique(key(cursor)?)
+            ConstraintKind::Unique(key(cursor)?)
         } else if cursor.eat("check") {
-            Rule::Check(cursor.group()?.to_vec())
+            ConstraintKind::Check(cursor.take_parenthesized()?.to_vec())
         } else if cursor.eat("foreign key") {
-            let columns = names(cursor.group()?)?;
+            let columns = parse_names(cursor.take_parenthesized()?)?;
             cursor.eat("references").then_some(())?;
-            Rule::ForeignKey(ForeignKey::parse(columns, cursor)?)
+            ConstraintKind::ForeignKey(ForeignKey::parse(columns, cursor)?)
         } else if cursor.eat("references") {
-            Rule::ForeignKey(ForeignKey::parse(vec![column.name.clone()], cursor)?)
+            ConstraintKind::ForeignKey(ForeignKey::parse(vec![column.name.clone()], cursor)?)
         } else if cursor.eat("on conflict") {
             let resolution = cursor.eat_any(&["ABORT", "ROLLBACK", "FAIL", "IGNORE", "REPLACE"])?;
             self.conflict_clauses.extend(Some(resolution).filter(|resolution| *resolution != "ABORT"));
@@ -137,21 +139,21 @@ impl Table {
     }
 
     /// The columns whose values stand in a dump.
-    pub fn stored(&self) -> impl Iterator<Item = &Column> {
+    pub fn stored_columns(&self) -> impl Iterator<Item = &Column> {
         self.columns.iter().filter(|column| column.generated.is_none())
     }
 
     /// The columns of the primary key; empty without one.
     pub fn key(&self) -> Vec<&Column> {
         let parts = self.constraints.iter().flat_map(|constraint| match &constraint.rule {
-            Rule::PrimaryKey(parts) => &parts[..],
+            ConstraintKind::PrimaryKey(parts) => &parts[..],
             _ => &[],
         });
         parts.filter_map(|part| self.column(&part.column()?)).collect()
     }
 
     /// The `INTEGER PRIMARY KEY`, which SQLite fills when a row leaves it out.
-    pub fn identity(&self) -> Option<&Column> {
+    pub fn rowid_alias_column(&self) -> Option<&Column> {
         let [column] = self.key()[..] else { return None };
         (column.declared == "integer" && column.ty == Type::Bigint && !self.is_without_rowid).then_some(column)
     }
@@ -163,26 +165,26 @@ impl Column {
         if self.ty == Type::Text && self.collation.as_deref() == Some("nocase") { "citext" } else { self.ty.sql() }
     }
 
-    fn parse(cursor: &mut Cursor<'_>) -> Option<Column> {
+    fn parse(cursor: &mut SqliteTokenCursor<'_>) -> Option<Column> {
         let name = cursor.take()?.name()?;
-        let length = cursor.0.iter().position(|token| token.is_any(&CONSTRAINT_WORDS)).unwrap_or(cursor.0.len());
+        let length = cursor.0.iter().position(|token| token.is_any(&CONSTRAINT_KEYWORDS)).unwrap_or(cursor.0.len());
         let words: Vec<String> = cursor.0.split_off(..length)?.iter().filter_map(Token::name).collect();
         let declared = words.join(" ").to_ascii_lowercase();
-        let survey = ColumnSurvey::new(&declared);
+        let survey = ColumnValueSummary::new(&declared);
         let (collation, default, generated) = (None, None, None);
         Some(Column { name, declared, is_not_null: false, collation, default, generated, survey, ty: Type::Text })
     }
 
-    fn parse_clause(&mut self, cursor: &mut Cursor<'_>) -> Option<()> {
+    fn parse_clause(&mut self, cursor: &mut SqliteTokenCursor<'_>) -> Option<()> {
         if cursor.eat("not null") {
             self.is_not_null = true;
         } else if cursor.eat("default") {
             let length = if cursor.0.first()?.is_any(&["+", "-"]) { 2 } else { 1 };
             self.default = Some(cursor.0.split_off(..length)?.to_vec());
         } else if cursor.eat("collate") {
-            self.collation = collation(cursor.take()?);
+            self.collation = parse_collation(cursor.take()?);
         } else if cursor.eat("generated always as") || cursor.eat("as") {
-            self.generated = Some(cursor.group()?.to_vec());
+            self.generated = Some(cursor.take_parenthesized()?.to_vec());
         } else {
             // None of these changes what a row may hold.
             cursor.eat_any(&["null", "asc", "desc", "autoincrement", "stored", "virtual"])?;
@@ -200,13 +202,13 @@ impl KeyPart {
 
 impl ForeignKey {
     /// Reads what follows `REFERENCES`.
-    fn parse(columns: Vec<String>, cursor: &mut Cursor<'_>) -> Option<ForeignKey> {
+    fn parse(columns: Vec<String>, cursor: &mut SqliteTokenCursor<'_>) -> Option<ForeignKey> {
         let parent = cursor.name()?;
-        let parent_columns = names(cursor.group().unwrap_or_default())?;
+        let parent_columns = parse_names(cursor.take_parenthesized().unwrap_or_default())?;
         let (mut actions, mut deferral) = (String::new(), "");
         loop {
             if let Some(event) = cursor.eat_any(&["ON DELETE", "ON UPDATE"]) {
-                actions += &format!(" {event} {}", cursor.eat_any(&ACTIONS)?);
+                actions += &format!(" {event} {}", cursor.eat_any(&REFERENTIAL_ACTIONS)?);
             } else if cursor.eat("deferrable initially deferred") {
                 deferral = " DEFERRABLE INITIALLY DEFERRED";
             } else if cursor.eat("match") {
@@ -223,9 +225,9 @@ impl ForeignKey {
 
 impl Index {
     /// Reads what follows the name in `CREATE INDEX`.
-    pub fn parse(name: String, line: u64, is_unique: bool, mut cursor: Cursor<'_>) -> Option<Index> {
+    pub fn parse(name: String, line: u64, is_unique: bool, mut cursor: SqliteTokenCursor<'_>) -> Option<Index> {
         cursor.eat("on").then_some(())?;
-        let (table, parts) = (cursor.name()?, key_parts(cursor.group()?)?);
+        let (table, parts) = (cursor.name()?, parse_key_parts(cursor.take_parenthesized()?)?);
         let condition = cursor.eat("where").then(|| cursor.0.to_vec());
         Some(Index { name, line, table, is_unique, parts, condition })
     }
@@ -233,21 +235,21 @@ impl Index {
 
 impl View {
     /// Reads what follows the name in `CREATE VIEW`.
-    pub fn parse(name: String, line: u64, mut cursor: Cursor<'_>) -> Option<View> {
-        let columns = names(cursor.group().unwrap_or_default())?;
+    pub fn parse(name: String, line: u64, mut cursor: SqliteTokenCursor<'_>) -> Option<View> {
+        let columns = parse_names(cursor.take_parenthesized().unwrap_or_default())?;
         cursor.eat("as").then(|| View { name, line, columns, query: cursor.0.to_vec() })
     }
 }
 
-pub fn names(tokens: &[Token]) -> Option<Vec<String>> {
-    list(tokens).map(|name| name.first()?.name()).collect()
+pub fn parse_names(tokens: &[Token]) -> Option<Vec<String>> {
+    split_at_commas(tokens).map(|name| name.first()?.name()).collect()
 }
 
-fn collation(name: &Token) -> Option<String> {
+fn parse_collation(name: &Token) -> Option<String> {
     name.name().map(|name| name.to_ascii_lowercase()).filter(|name| name != "binary")
 }
 
-fn key_parts(tokens: &[Token]) -> Option<Vec<KeyPart>> {
+fn parse_key_parts(tokens: &[Token]) -> Option<Vec<KeyPart>> {
     let part = |mut tokens: &[Token]| {
         let (mut is_descending, mut collated) = (false, None);
         while let [before @ .., last] = tokens
@@ -259,9 +261,9 @@ fn key_parts(tokens: &[Token]) -> Option<Vec<KeyPart>> {
         if let [before @ .., word, name] = tokens
             && word.is("collate")
         {
-            (tokens, collated) = (before, collation(name));
+            (tokens, collated) = (before, parse_collation(name));
         }
         (!tokens.is_empty()).then(|| KeyPart { expression: tokens.to_vec(), collation: collated, is_descending })
     };
-    list(tokens).map(part).collect()
+    split_at_commas(tokens).map(part).collect()
 }

@@ -1,10 +1,10 @@
 //! The format of the texts in a column. A `timestamp` or a `boolean` forgets it, but SQLite's expressions see the text:
 //! '2024-01-01 00:00:00.000' is greater than '2024-01-01 00:00:00'.
 
-use super::types::{Type, after_time, after_timestamp, is_zone};
+use super::types::{Type, is_zone, strip_time, strip_timestamp};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Spelling {
+pub enum ValueTextFormat {
     /// Dates or times in UTC: the length before the zone, and whether `T` stands before the time.
     Fixed {
         length: usize,
@@ -24,46 +24,46 @@ pub enum Spelling {
     Other,
 }
 
-impl Spelling {
-    pub fn of(text: &str) -> Spelling {
-        let rest = after_timestamp(text).filter(|rest| is_zone(rest.trim_start_matches(' ')));
-        let Some(rest) = rest.or_else(|| after_time(text).filter(|rest| rest.is_empty())) else {
+impl ValueTextFormat {
+    pub fn detect(text: &str) -> ValueTextFormat {
+        let rest = strip_timestamp(text).filter(|rest| is_zone(rest.trim_start_matches(' ')));
+        let Some(rest) = rest.or_else(|| strip_time(text).filter(|rest| rest.is_empty())) else {
             return match text {
-                "t" | "f" => Spelling::Letter,
-                "true" | "false" => Spelling::Word,
-                _ => Spelling::Other,
+                "t" | "f" => ValueTextFormat::Letter,
+                "true" | "false" => ValueTextFormat::Word,
+                _ => ValueTextFormat::Other,
             };
         };
         let (length, has_t) = (text.len() - rest.len(), text.contains('T'));
         let zone = ["", "Z", "+00:00"].into_iter().find(|zone| *zone == rest);
-        zone.map_or(Spelling::Irregular, |zone| Spelling::Fixed { length, has_t, zone })
+        zone.map_or(ValueTextFormat::Irregular, |zone| ValueTextFormat::Fixed { length, has_t, zone })
     }
 
     /// The format in which SQLite's functions write a value of this type.
-    pub fn usual(ty: Type) -> Spelling {
+    pub fn sqlite_default_for(ty: Type) -> ValueTextFormat {
         let length = match ty {
             Type::Time => 8,
             Type::Date => 10,
             _ => 19,
         };
-        Spelling::Fixed { length, has_t: false, zone: "" }
+        ValueTextFormat::Fixed { length, has_t: false, zone: "" }
     }
 
     /// The format of a column that has texts of both.
-    pub fn merge(self, other: Spelling) -> Spelling {
-        let separator = |spelling: Spelling| match spelling {
-            Spelling::Fixed { has_t, zone: "", .. } | Spelling::Varying { has_t } => Some(has_t),
+    pub fn merge(self, other: ValueTextFormat) -> ValueTextFormat {
+        let separator = |spelling: ValueTextFormat| match spelling {
+            ValueTextFormat::Fixed { has_t, zone: "", .. } | ValueTextFormat::Varying { has_t } => Some(has_t),
             _ => None,
         };
         match separator(self) {
             _ if self == other => self,
-            Some(has_t) if separator(other) == Some(has_t) => Spelling::Varying { has_t },
-            _ if self.is_time() && other.is_time() => Spelling::Irregular,
-            _ => Spelling::Other,
+            Some(has_t) if separator(other) == Some(has_t) => ValueTextFormat::Varying { has_t },
+            _ if self.is_time() && other.is_time() => ValueTextFormat::Irregular,
+            _ => ValueTextFormat::Other,
         }
     }
 
     pub fn is_time(self) -> bool {
-        matches!(self, Spelling::Fixed { .. } | Spelling::Varying { .. } | Spelling::Irregular)
+        matches!(self, ValueTextFormat::Fixed { .. } | ValueTextFormat::Varying { .. } | ValueTextFormat::Irregular)
     }
 }

@@ -1,7 +1,7 @@
 //! The type of a column. SQLite stores any value in any column, so the declaration only proposes a type: the column
 //! gets it if all of its values fit, and otherwise the narrowest type that loses none of them.
 
-use super::spelling::Spelling;
+use super::spelling::ValueTextFormat;
 use super::value::Value;
 use std::io::Write as _;
 
@@ -22,11 +22,11 @@ pub enum Type {
 }
 
 /// The types that can be inferred from values alone, narrowest first. Every value fits the last.
-const BY_VALUES: [Type; 5] = [Type::Bigint, Type::Double, Type::Numeric, Type::Text, Type::Bytea];
+const INFERABLE_TYPES: [Type; 5] = [Type::Bigint, Type::Double, Type::Numeric, Type::Text, Type::Bytea];
 
 /// Parts of declared types, and the types that they propose; the first that is found counts. The first eight are
 /// SQLite's own rules of affinity.
-const BY_DECLARATION: [(&str, &[Type]); 18] = [
+const TYPES_BY_DECLARATION: [(&str, &[Type]); 18] = [
     ("int", &[Type::Bigint]),
     ("char", &[Type::Text]),
     ("clob", &[Type::Text]),
@@ -49,8 +49,8 @@ const BY_DECLARATION: [(&str, &[Type]); 18] = [
 
 impl Type {
     /// The types that a declaration in lower case proposes, best first; none if the values decide.
-    pub fn proposed(declared: &str) -> &'static [Type] {
-        match BY_DECLARATION.iter().find(|(part, _)| declared.contains(part)) {
+    pub fn candidates_for_declared(declared: &str) -> &'static [Type] {
+        match TYPES_BY_DECLARATION.iter().find(|(part, _)| declared.contains(part)) {
             Some((_, types)) => types,
             None if ["numeric", "number", "money"].contains(&declared) => &[Type::Numeric],
             None => &[],
@@ -92,18 +92,18 @@ impl Type {
         match self {
             Type::Text | Type::Bytea => true,
             Type::Boolean => ["t", "f", "true", "false"].iter().any(|word| word.eq_ignore_ascii_case(text)),
-            Type::Date => after_date(text) == Some(""),
-            Type::Time => after_time(text) == Some(""),
-            Type::Timestamp => after_timestamp(text) == Some(""),
-            Type::Timestamptz => after_timestamp(text).is_some_and(|zone| is_zone(zone.trim_start_matches(' '))),
+            Type::Date => strip_date(text) == Some(""),
+            Type::Time => strip_time(text) == Some(""),
+            Type::Timestamp => strip_timestamp(text) == Some(""),
+            Type::Timestamptz => strip_timestamp(text).is_some_and(|zone| is_zone(zone.trim_start_matches(' '))),
             Type::Json => serde_json::from_str::<serde_json::Value>(text).is_ok(),
-            Type::Uuid => after(text, "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx") == Some(""),
+            Type::Uuid => strip_pattern(text, "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx") == Some(""),
             Type::Bigint | Type::Double | Type::Numeric => false,
         }
     }
 
     /// The value as the input text of this type; none for NULL.
-    pub fn input(self, value: Value) -> Option<Vec<u8>> {
+    pub fn input_text(self, value: Value) -> Option<Vec<u8>> {
         let bytes = Some(value).filter(|value| *value != Value::Null)?.into_bytes();
         if self != Type::Bytea {
             return Some(bytes);
@@ -115,7 +115,7 @@ impl Type {
 }
 
 /// Strips a prefix that matches `pattern`, in which `9` is a digit and `x` a lower-case hexadecimal digit.
-fn after<'t>(text: &'t str, pattern: &str) -> Option<&'t str> {
+fn strip_pattern<'t>(text: &'t str, pattern: &str) -> Option<&'t str> {
     let (start, rest) = text.split_at_checked(pattern.len())?;
     let matches = |(byte, wanted): (u8, u8)| match wanted {
         b'9' => byte.is_ascii_digit(),
@@ -125,13 +125,14 @@ fn after<'t>(text: &'t str, pattern: &str) -> Option<&'t str> {
     start.bytes().zip(pattern.bytes()).all(matches).then_some(rest)
 }
 
-fn after_date(text: &str) -> Option<&str> {
-    after(text, "9999-99-99").filter(|_| text[..10].parse().is_ok_and(|date: jiff::civil::Date| date.year() > 0))
+fn strip_date(text: &str) -> Option<&str> {
+    strip_pattern(text, "9999-99-99")
+        .filter(|_| text[..10].parse().is_ok_and(|date: jiff::civil::Date| date.year() > 0))
 }
 
-pub fn after_time(text: &str) -> Option<&str> {
-    let rest = after(text, "99:99").filter(|_| &text[..2] < "24" && &text[3..5] < "60")?;
-    let Some(rest) = after(rest, ":99").filter(|_| &rest[1..3] < "60") else { return Some(rest) };
+pub fn strip_time(text: &str) -> Option<&str> {
+    let rest = strip_pattern(text, "99:99").filter(|_| &text[..2] < "24" && &text[3..5] < "60")?;
+    let Some(rest) = strip_pattern(rest, ":99").filter(|_| &rest[1..3] < "60") else { return Some(rest) };
     let Some(fraction) = rest.strip_prefix('.') else { return Some(rest) };
     let rest = fraction.trim_start_matches(|c: char| c.is_ascii_digit());
     let digits = &fraction[..fraction.len() - rest.len()];
@@ -139,20 +140,21 @@ pub fn after_time(text: &str) -> Option<&str> {
     ((1..=9).contains(&digits.len()) && digits.trim_end_matches('0').len() <= 6).then_some(rest)
 }
 
-pub fn after_timestamp(text: &str) -> Option<&str> {
-    let rest = after_date(text)?;
-    if rest.is_empty() { Some(rest) } else { after_time(rest.strip_prefix([' ', 'T'])?) }
+pub fn strip_timestamp(text: &str) -> Option<&str> {
+    let rest = strip_date(text)?;
+    if rest.is_empty() { Some(rest) } else { strip_time(rest.strip_prefix([' ', 'T'])?) }
 }
 
 /// A time without a zone is in UTC, as SQLite's functions take it.
 pub fn is_zone(text: &str) -> bool {
-    let is_offset = |offset: &str| after(offset, "99:99") == Some("") && &offset[..2] < "15" && &offset[3..] < "60";
+    let is_offset =
+        |offset: &str| strip_pattern(offset, "99:99") == Some("") && &offset[..2] < "15" && &offset[3..] < "60";
     matches!(text, "" | "Z") || text.strip_prefix(['+', '-']).is_some_and(is_offset)
 }
 
 /// The values of a column that do not fit its declaration.
 #[derive(Debug)]
-pub struct MisfitValues {
+pub struct MismatchedValues {
     pub count: u64,
     /// The first of them, in words; its row in the table, and its line in the dump.
     pub first: String,
@@ -162,9 +164,9 @@ pub struct MisfitValues {
 
 /// The summary of a column's values.
 #[derive(Debug, Default)]
-pub struct ColumnSurvey {
+pub struct ColumnValueSummary {
     proposed: &'static [Type],
-    /// The proposed types and those of `BY_VALUES` that all values so far fit, best first.
+    /// The proposed types and those of `INFERABLE_TYPES` that all values so far fit, best first.
     possible: Vec<Type>,
     pub has_values: bool,
     pub has_nulls: bool,
@@ -180,16 +182,16 @@ pub struct ColumnSurvey {
     /// Texts that are not as Python writes a time: with a space, and with six more digits unless these are all 0.
     pub has_other_times: bool,
     /// The format of the texts; none without a text.
-    pub spelling: Option<Spelling>,
+    pub spelling: Option<ValueTextFormat>,
     pub greatest: Option<i64>,
-    pub misfits: Option<MisfitValues>,
+    pub misfits: Option<MismatchedValues>,
 }
 
-impl ColumnSurvey {
-    pub fn new(declared: &str) -> ColumnSurvey {
-        let proposed = Type::proposed(declared);
-        let possible = proposed.iter().copied().chain(BY_VALUES).collect();
-        ColumnSurvey { proposed, possible, ..ColumnSurvey::default() }
+impl ColumnValueSummary {
+    pub fn new(declared: &str) -> ColumnValueSummary {
+        let proposed = Type::candidates_for_declared(declared);
+        let possible = proposed.iter().copied().chain(INFERABLE_TYPES).collect();
+        ColumnValueSummary { proposed, possible, ..ColumnValueSummary::default() }
     }
 
     pub fn add(&mut self, value: &Value, row: u64, line: u64) {
@@ -197,11 +199,11 @@ impl ColumnSurvey {
             self.has_nulls = true;
             return;
         }
-        self.note(value);
+        self.record_value(value);
         // Without a declaration, the first value says what kind the others should be.
         if self.proposed.is_empty() {
             self.proposed = match value {
-                Value::Integer(_) | Value::Real(_) => &BY_VALUES[..3],
+                Value::Integer(_) | Value::Real(_) => &INFERABLE_TYPES[..3],
                 Value::Text(_) => &[Type::Text],
                 Value::Blob(_) | Value::Null => &[Type::Bytea],
             };
@@ -215,13 +217,14 @@ impl ColumnSurvey {
             _ => self.possible.contains(ty) || ty.fits(value),
         };
         if !self.proposed.iter().any(is_as_proposed) {
-            self.misfits.get_or_insert_with(|| MisfitValues { count: 0, first: value.describe(), row, line }).count +=
-                1;
+            self.misfits
+                .get_or_insert_with(|| MismatchedValues { count: 0, first: value.describe(), row, line })
+                .count += 1;
         }
     }
 
     /// Records the facts on which the translation of expressions depends.
-    fn note(&mut self, value: &Value) {
+    fn record_value(&mut self, value: &Value) {
         match value {
             Value::Integer(number) => (self.has_integers, self.greatest) = (true, self.greatest.max(Some(*number))),
             Value::Real(number) => {
@@ -231,12 +234,12 @@ impl ColumnSurvey {
             }
             Value::Text(bytes) => {
                 let text = value.text().unwrap_or_default();
-                let spelling = Spelling::of(text);
+                let spelling = ValueTextFormat::detect(text);
                 self.spelling = Some(self.spelling.map_or(spelling, |before| before.merge(spelling)));
                 self.has_non_ascii |= !bytes.is_ascii();
                 let is_shortest = text.len() == 19 || (text.len() == 26 && !text.ends_with("000000"));
                 self.has_other_times |= !is_shortest || text.contains('T');
-                let is_date = spelling.is_time() && after_date(text).is_some();
+                let is_date = spelling.is_time() && strip_date(text).is_some();
                 self.has_non_dates |= !is_date && !bytes.is_empty();
             }
             Value::Blob(_) => self.has_blobs = true,
@@ -250,14 +253,14 @@ impl ColumnSurvey {
     }
 
     /// The best type that holds all values; none if there is neither a declaration nor a value.
-    pub fn choice(&self) -> Option<Type> {
+    pub fn best_type(&self) -> Option<Type> {
         self.possible.first().copied().filter(|_| !self.proposed.is_empty())
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::lex::{list, tokens};
+    use super::super::lex::{split_at_commas, tokenize};
     use super::*;
 
     #[test]
@@ -284,9 +287,9 @@ mod tests {
             ("datetime", "1700000000", Type::Bigint, 1),
             ("json", "'{}', 1", Type::Json, 0),
         ] {
-            let mut survey = ColumnSurvey::new(declared);
-            list(&tokens(values)).for_each(|value| survey.add(&Value::of(value).unwrap(), 1, 1));
-            let found = (survey.choice(), survey.misfits.map_or(0, |misfits| misfits.count));
+            let mut survey = ColumnValueSummary::new(declared);
+            split_at_commas(&tokenize(values)).for_each(|value| survey.add(&Value::of(value).unwrap(), 1, 1));
+            let found = (survey.best_type(), survey.misfits.map_or(0, |misfits| misfits.count));
             assert_eq!(found, (Some(ty), misfits), "{declared}: {values}");
         }
     }

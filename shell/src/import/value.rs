@@ -1,6 +1,6 @@
 //! The values of SQLite, read from the constant expressions that a dump writes them as.
 
-use super::lex::{Token, list};
+use super::lex::{Token, split_at_commas};
 
 /// Maximum bytes of a value that `replace` may build.
 const MAX_VALUE_BYTES: usize = 64 << 20;
@@ -27,7 +27,7 @@ impl Value {
             [digits] => number("", digits),
             [sign, digits] if sign.is("-") => number("-", digits),
             [sign, digits] if sign.is("+") => number("", digits),
-            [function, Token::Group(arguments)] => call(function, arguments).map(Value::Text),
+            [function, Token::Group(arguments)] => evaluate_call(function, arguments).map(Value::Text),
             _ => None,
         }
     }
@@ -78,8 +78,8 @@ fn number(sign: &str, token: &Token) -> Option<Value> {
     signed.parse().map(Value::Integer).ok().or_else(|| signed.parse().map(Value::Real).ok())
 }
 
-fn call(function: &Token, arguments: &[Token]) -> Option<Vec<u8>> {
-    let arguments: Vec<Value> = list(arguments).take(4).map(Value::of).collect::<Option<_>>()?;
+fn evaluate_call(function: &Token, arguments: &[Token]) -> Option<Vec<u8>> {
+    let arguments: Vec<Value> = split_at_commas(arguments).take(4).map(Value::of).collect::<Option<_>>()?;
     match &arguments[..] {
         [Value::Integer(code)] if function.is("char") => {
             Some(char::from_u32(u32::try_from(*code).ok()?)?.to_string().into_bytes())
@@ -126,7 +126,7 @@ fn unistr(mut text: &[u8]) -> Option<Vec<u8>> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::lex::tokens;
+    use super::super::lex::tokenize;
     use super::*;
 
     #[test]
@@ -142,7 +142,7 @@ mod tests {
             ("nan", None),
             ("random()", None),
         ] {
-            assert_eq!(Value::of(&tokens(sql)), value, "{sql}");
+            assert_eq!(Value::of(&tokenize(sql)), value, "{sql}");
         }
     }
 }

@@ -25,7 +25,7 @@ impl Palette {
     }
 
     /// Names of columns.
-    pub fn head(self, text: &str) -> String {
+    pub fn header_style(self, text: &str) -> String {
         self.paint(Style::new().bold(), text)
     }
 

@@ -1,6 +1,6 @@
 //! Values with separators between them: CSV (RFC 4180), TSV (as COPY writes it), and raw.
 
-use super::{Format, RenderedAmount, Renderer};
+use super::{Format, Renderer, ShownRowCount};
 use crate::client::{Column, Row};
 use std::borrow::Cow;
 use std::io::{self, Write};
@@ -19,8 +19,8 @@ impl DelimitedRenderer {
 
     fn line<'a>(&self, values: impl Iterator<Item = Option<&'a str>>, out: &mut dyn Write) -> io::Result<()> {
         let (separator, quote): (&str, fn(&str) -> Cow<'_, str>) = match self.format {
-            Format::Csv => (",", csv),
-            Format::Tsv => ("\t", tsv),
+            Format::Csv => (",", quote_csv),
+            Format::Tsv => ("\t", escape_tsv),
             _ => ("|", |text| Cow::Borrowed(text)),
         };
         for (at, value) in values.enumerate() {
@@ -39,7 +39,7 @@ impl DelimitedRenderer {
 
 /// Quotes a value if it is ambiguous. That includes the empty string, since an empty field is NULL, and `\.`, which
 /// ends the data of a COPY.
-fn csv(text: &str) -> Cow<'_, str> {
+fn quote_csv(text: &str) -> Cow<'_, str> {
     if text.is_empty() || text == "\\." || text.contains(['"', ',', '\n', '\r']) {
         Cow::Owned(format!("\"{}\"", text.replace('"', "\"\"")))
     } else {
@@ -47,7 +47,7 @@ fn csv(text: &str) -> Cow<'_, str> {
     }
 }
 
-fn tsv(text: &str) -> Cow<'_, str> {
+fn escape_tsv(text: &str) -> Cow<'_, str> {
     if !text.contains(['\\', '\t', '\n', '\r']) {
         return Cow::Borrowed(text);
     }
@@ -69,7 +69,7 @@ impl Renderer for DelimitedRenderer {
         self.line(row.iter().map(Option::as_deref), out)
     }
 
-    fn end(&mut self, _: &mut dyn Write) -> io::Result<RenderedAmount> {
-        Ok(RenderedAmount::all(self.rows))
+    fn end(&mut self, _: &mut dyn Write) -> io::Result<ShownRowCount> {
+        Ok(ShownRowCount::all(self.rows))
     }
 }

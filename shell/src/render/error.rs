@@ -8,7 +8,7 @@
 //!   Psql     file.sql:7: ERROR:  42P01: relation "acounts" does not exist      (then as above)
 //! ```
 
-use super::{Palette, harmless, width};
+use super::{Palette, sanitize_message, width};
 use crate::client::{Notice, SqlError};
 
 /// The two layouts.
@@ -34,9 +34,9 @@ pub fn error_text(error: &SqlError, sql: &str, layout: ErrorLayout<'_>, palette:
         }
     };
     text.push(' ');
-    text.push_str(&harmless(&error.message));
+    text.push_str(&sanitize_message(&error.message));
     text.push('\n');
-    if let Some(caret) = caret(error, sql, palette, columns) {
+    if let Some(caret) = caret_snippet(error, sql, palette, columns) {
         text.push_str(&caret);
     }
     push_field(&mut text, "DETAIL", error.detail.as_deref(), palette);
@@ -52,7 +52,7 @@ fn with_newlines(sql: &str) -> String {
 
 /// The text of a notice, with a newline at the end.
 pub fn notice_text(notice: &Notice, palette: Palette) -> String {
-    let mut text = format!("{}:  {}\n", palette.note(&notice.severity), harmless(&notice.message));
+    let mut text = format!("{}:  {}\n", palette.note(&notice.severity), sanitize_message(&notice.message));
     push_field(&mut text, "DETAIL", notice.detail.as_deref(), palette);
     push_field(&mut text, "HINT", notice.hint.as_deref(), palette);
     text
@@ -60,7 +60,7 @@ pub fn notice_text(notice: &Notice, palette: Palette) -> String {
 
 fn push_field(text: &mut String, name: &str, value: Option<&str>, palette: Palette) {
     if let Some(value) = value {
-        text.push_str(&format!("{}  {}\n", palette.note(&format!("{name}:")), harmless(value)));
+        text.push_str(&format!("{}  {}\n", palette.note(&format!("{name}:")), sanitize_message(value)));
     }
 }
 
@@ -71,7 +71,7 @@ fn line_of(error: &SqlError, sql: &str) -> usize {
 }
 
 /// The line of the error, with carets under its span. Long lines are clipped around the span.
-fn caret(error: &SqlError, sql: &str, palette: Palette, columns: usize) -> Option<String> {
+fn caret_snippet(error: &SqlError, sql: &str, palette: Palette, columns: usize) -> Option<String> {
     let (start, end) = error.span?;
     let before = sql.get(..start)?;
     let begin = before.rfind('\n').map_or(0, |at| at + 1);

@@ -11,7 +11,7 @@
 //! All rows are held, because widths depend on them; a box for a person keeps the first [`Style::max_rows`] only. A box
 //! that is wider than the terminal is written one value per line instead.
 
-use super::{Format, RenderedAmount, Renderer, Style, vertical};
+use super::{Format, Renderer, ShownRowCount, Style, vertical};
 use crate::client::{Column, ColumnKind, Row};
 use std::io::{self, Write};
 use unicode_width::UnicodeWidthStr;
@@ -43,7 +43,7 @@ impl Grid {
         for row in &self.rows {
             for (most, cell) in widths.iter_mut().zip(row) {
                 let wide = match self.style.format {
-                    Format::Markdown => width(&markdown(self.text(cell))),
+                    Format::Markdown => width(&escape_markdown(self.text(cell))),
                     _ => CellLines::of(self.text(cell)).width(),
                 };
                 *most = (*most).max(wide);
@@ -71,7 +71,7 @@ impl Grid {
         writeln!(out, "{}", line('┌', '┬', '┐'))?;
         let heads = self.columns.iter().zip(widths).map(|(column, width)| {
             let head = pad(&column.name, *width, column.kind == ColumnKind::Number);
-            format!(" {} ", palette.head(&head))
+            format!(" {} ", palette.header_style(&head))
         });
         writeln!(out, "{bar}{}{bar}", heads.collect::<Vec<_>>().join(&bar))?;
         let types =
@@ -115,7 +115,7 @@ impl Grid {
         writeln!(out, "|{}|", bars.collect::<Vec<_>>().join("|"))?;
         for row in &self.rows {
             let texts = row.iter().zip(&self.columns).zip(widths).map(|((cell, column), width)| {
-                pad(&markdown(self.text(cell)), *width, column.kind == ColumnKind::Number)
+                pad(&escape_markdown(self.text(cell)), *width, column.kind == ColumnKind::Number)
             });
             writeln!(out, "{}", cells(texts.collect()))?;
         }
@@ -143,8 +143,8 @@ impl Grid {
 
 impl Renderer for Grid {
     fn begin(&mut self, columns: Vec<Column>, _: &mut dyn Write) -> io::Result<()> {
-        let shown = if self.style.format == Format::Markdown { markdown } else { visible };
-        self.columns = with_names(columns, shown);
+        let shown = if self.style.format == Format::Markdown { escape_markdown } else { escape_control_chars };
+        self.columns = map_column_names(columns, shown);
         Ok(())
     }
 
@@ -156,7 +156,7 @@ impl Renderer for Grid {
         Ok(())
     }
 
-    fn end(&mut self, out: &mut dyn Write) -> io::Result<RenderedAmount> {
+    fn end(&mut self, out: &mut dyn Write) -> io::Result<ShownRowCount> {
         let widths = self.widths();
         let total: usize = widths.iter().map(|width| width + 3).sum::<usize>() + 1;
         let too_wide = self.style.width.is_some_and(|most| total > most);
@@ -166,7 +166,7 @@ impl Renderer for Grid {
             Format::Markdown => self.write_markdown(&widths, out)?,
             _ => self.write_table(&widths, out)?,
         }
-        Ok(RenderedAmount { rows: self.total, shown: self.rows.len() })
+        Ok(ShownRowCount { rows: self.total, shown: self.rows.len() })
     }
 }
 
@@ -189,7 +189,7 @@ pub struct CellLines {
 impl CellLines {
     /// Cuts the text at its newlines.
     pub fn of(text: &str) -> CellLines {
-        CellLines { lines: text.split('\n').map(visible).collect() }
+        CellLines { lines: text.split('\n').map(escape_control_chars).collect() }
     }
 
     /// Columns of the widest line.
@@ -209,28 +209,31 @@ impl CellLines {
 }
 
 /// A value as a cell of a Markdown table.
-fn markdown(text: &str) -> String {
+fn escape_markdown(text: &str) -> String {
     let line = |line: &str| {
-        visible(&line.replace('\\', "\\\\")).replace('&', "&amp;").replace('<', "&lt;").replace('|', "\\|")
+        escape_control_chars(&line.replace('\\', "\\\\")).replace('&', "&amp;").replace('<', "&lt;").replace('|', "\\|")
     };
     text.split('\n').map(line).collect::<Vec<_>>().join("<br>")
 }
 
 /// The columns with their names, and those of their types, as `shown` writes them.
-pub(super) fn with_names(columns: Vec<Column>, shown: fn(&str) -> String) -> Vec<Column> {
-    let with_name =
-        |column: Column| Column { name: shown(&column.name), type_name: visible(&column.type_name), ..column };
+pub(super) fn map_column_names(columns: Vec<Column>, shown: fn(&str) -> String) -> Vec<Column> {
+    let with_name = |column: Column| Column {
+        name: shown(&column.name),
+        type_name: escape_control_chars(&column.type_name),
+        ..column
+    };
     columns.into_iter().map(with_name).collect()
 }
 
 /// Makes the control characters in a message visible, since it may quote data. Newlines and tabs stay.
-pub fn harmless(text: &str) -> String {
-    let line = |line: &str| line.split('\t').map(visible).collect::<Vec<_>>().join("\t");
+pub fn sanitize_message(text: &str) -> String {
+    let line = |line: &str| line.split('\t').map(escape_control_chars).collect::<Vec<_>>().join("\t");
     text.split('\n').map(line).collect::<Vec<_>>().join("\n")
 }
 
 /// Replaces the characters that would move the cursor or change the terminal's state.
-pub(super) fn visible(line: &str) -> String {
+pub(super) fn escape_control_chars(line: &str) -> String {
     if !line.chars().any(char::is_control) {
         return line.to_owned();
     }

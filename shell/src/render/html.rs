@@ -1,6 +1,6 @@
 //! Tables of HTML.
 
-use super::{RenderedAmount, Renderer};
+use super::{Renderer, ShownRowCount};
 use crate::client::{Column, ColumnKind, Row};
 use std::io::{self, Write};
 
@@ -33,8 +33,8 @@ impl Renderer for HtmlRenderer {
         out.write_all(b"</tr>\n")
     }
 
-    fn end(&mut self, out: &mut dyn Write) -> io::Result<RenderedAmount> {
+    fn end(&mut self, out: &mut dyn Write) -> io::Result<ShownRowCount> {
         writeln!(out, "</table>")?;
-        Ok(RenderedAmount::all(self.rows))
+        Ok(ShownRowCount::all(self.rows))
     }
 }

@@ -1,6 +1,6 @@
 //! INSERT statements that reproduce a result.
 
-use super::{RenderedAmount, Renderer};
+use super::{Renderer, ShownRowCount};
 use crate::client::{Column, ColumnKind, Row};
 use std::io::{self, Write};
 
@@ -52,7 +52,7 @@ impl Renderer for InsertRenderer {
         writeln!(out, "INSERT INTO {table} ({}) VALUES ({});", names.join(", "), values.join(", "))
     }
 
-    fn end(&mut self, _: &mut dyn Write) -> io::Result<RenderedAmount> {
-        Ok(RenderedAmount::all(self.rows))
+    fn end(&mut self, _: &mut dyn Write) -> io::Result<ShownRowCount> {
+        Ok(ShownRowCount::all(self.rows))
     }
 }

@@ -1,7 +1,7 @@
 //! JSON: an array of objects per result, or one object per line. Numbers, booleans and JSON values stay what they are;
 //! everything else is a string, NULL is null.
 
-use super::{RenderedAmount, Renderer};
+use super::{Renderer, ShownRowCount};
 use crate::client::{Column, ColumnKind, Row};
 use serde::de::IgnoredAny;
 use std::io::{self, Write};
@@ -31,7 +31,7 @@ fn value(text: &str, kind: ColumnKind) -> String {
         ColumnKind::Bool if text == "f" => "false".to_owned(),
         // NaN and Infinity are no numbers of JSON.
         ColumnKind::Number | ColumnKind::Json if serde_json::from_str::<IgnoredAny>(text).is_ok() => compact(text),
-        _ => string(text),
+        _ => json_string(text),
     }
 }
 
@@ -47,7 +47,7 @@ fn compact(json: &str) -> String {
     json.chars().filter(keeps).collect()
 }
 
-fn string(text: &str) -> String {
+fn json_string(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }
 
@@ -67,15 +67,15 @@ impl Renderer for JsonRenderer {
         for (at, (column, cell)) in self.columns.iter().zip(&row).enumerate() {
             let text = cell.as_deref().map_or_else(|| "null".to_owned(), |text| value(text, column.kind));
             let comma = if at > 0 { "," } else { "" };
-            write!(out, "{comma}{}:{text}", string(&column.name))?;
+            write!(out, "{comma}{}:{text}", json_string(&column.name))?;
         }
         out.write_all(if self.lines { b"}\n" } else { b"}" })
     }
 
-    fn end(&mut self, out: &mut dyn Write) -> io::Result<RenderedAmount> {
+    fn end(&mut self, out: &mut dyn Write) -> io::Result<ShownRowCount> {
         if !self.lines {
             out.write_all(b"]\n")?;
         }
-        Ok(RenderedAmount::all(self.rows))
+        Ok(ShownRowCount::all(self.rows))
     }
 }

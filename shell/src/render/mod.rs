@@ -22,7 +22,7 @@ mod vertical;
 
 pub use color::Palette;
 pub use error::{ErrorLayout, error_text, notice_text};
-pub use grid::{CellLines, harmless, width};
+pub use grid::{CellLines, sanitize_message, width};
 pub use insert::{InsertRenderer, quoted};
 
 use crate::client::{Column, Row};
@@ -58,7 +58,7 @@ pub enum Format {
 
 impl Format {
     /// Whether the output is for people: tags and row counts stand between the results.
-    pub fn is_for_people(self) -> bool {
+    pub fn is_human_readable(self) -> bool {
         matches!(self, Format::Box | Format::Table | Format::Vertical)
     }
 
@@ -94,21 +94,21 @@ pub trait Renderer: Send {
     /// A row of it.
     fn row(&mut self, row: Row, out: &mut dyn Write) -> io::Result<()>;
     /// The result is complete.
-    fn end(&mut self, out: &mut dyn Write) -> io::Result<RenderedAmount>;
+    fn end(&mut self, out: &mut dyn Write) -> io::Result<ShownRowCount>;
 }
 
 /// How much of a result was shown.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct RenderedAmount {
+pub struct ShownRowCount {
     /// Rows of the result.
     pub rows: usize,
     /// Rows written.
     pub shown: usize,
 }
 
-impl RenderedAmount {
-    fn all(rows: usize) -> RenderedAmount {
-        RenderedAmount { rows, shown: rows }
+impl ShownRowCount {
+    fn all(rows: usize) -> ShownRowCount {
+        ShownRowCount { rows, shown: rows }
     }
 }
 
@@ -131,7 +131,7 @@ pub fn write_result(
     columns: Vec<Column>,
     rows: Vec<Row>,
     out: &mut dyn Write,
-) -> io::Result<RenderedAmount> {
+) -> io::Result<ShownRowCount> {
     let mut renderer = renderer(style);
     renderer.begin(columns, out)?;
     for row in rows {

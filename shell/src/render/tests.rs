@@ -113,7 +113,7 @@ ok      | f
     assert_eq!(rendered(&narrow), expected);
     let (columns, rows) = sample();
     let shown = write_result(&narrow, columns, rows, &mut Vec::new()).unwrap();
-    assert_eq!(shown, RenderedAmount { rows: 3, shown: 2 });
+    assert_eq!(shown, ShownRowCount { rows: 3, shown: 2 });
 }
 
 #[test]
@@ -125,7 +125,7 @@ fn control_characters_never_reach_the_terminal() {
 }
 
 fn missing_table() -> SqlError {
-    let mut error = SqlError::connection("relation \"acounts\" does not exist");
+    let mut error = SqlError::connection_error("relation \"acounts\" does not exist");
     error.sqlstate = Some("42P01".to_owned());
     error.span = Some((16, 23));
     error.with_hint("Did you mean \"accounts\"?")
@@ -199,7 +199,8 @@ fn no_escape_character_of_the_data_reaches_a_person() {
     let formats = [Format::Box, Format::Table, Format::Vertical, Format::Markdown];
     let mut shown = formats.map(|format| one_value(format, Column::text(text), text)).to_vec();
     let some = || Some(text.to_owned());
-    let error = SqlError { detail: some(), hint: some(), context: some(), span: Some((0, 1)), ..SqlError::usage(text) };
+    let error =
+        SqlError { detail: some(), hint: some(), context: some(), span: Some((0, 1)), ..SqlError::usage_error(text) };
     shown.push(error_text(&error, text, ErrorLayout::Shell, Palette::plain(), 80));
     let notice = Notice { severity: "NOTICE".into(), message: text.into(), detail: some(), hint: some() };
     shown.push(notice_text(&notice, Palette::plain()));

@@ -1,7 +1,7 @@
 //! One line per value, under a line per row.
 
-use super::grid::{CellLines, visible, width, with_names};
-use super::{Palette, RenderedAmount, Renderer};
+use super::grid::{CellLines, escape_control_chars, map_column_names, width};
+use super::{Palette, Renderer, ShownRowCount};
 use crate::client::{Column, Row};
 use std::io::{self, Write};
 
@@ -21,7 +21,7 @@ impl VerticalRenderer {
 
 impl Renderer for VerticalRenderer {
     fn begin(&mut self, columns: Vec<Column>, _: &mut dyn Write) -> io::Result<()> {
-        self.columns = with_names(columns, visible);
+        self.columns = map_column_names(columns, escape_control_chars);
         self.rows = 0;
         Ok(())
     }
@@ -32,7 +32,7 @@ impl Renderer for VerticalRenderer {
         let most = self.columns.iter().map(|column| width(&column.name)).max().unwrap_or(0);
         for (column, cell) in self.columns.iter().zip(&row) {
             let space = " ".repeat(most - width(&column.name));
-            let head = self.palette.head(&column.name);
+            let head = self.palette.header_style(&column.name);
             let Some(text) = cell else {
                 writeln!(out, "{head}{space} | {}", self.palette.dim("NULL"))?;
                 continue;
@@ -46,7 +46,7 @@ impl Renderer for VerticalRenderer {
         Ok(())
     }
 
-    fn end(&mut self, _: &mut dyn Write) -> io::Result<RenderedAmount> {
-        Ok(RenderedAmount::all(self.rows))
+    fn end(&mut self, _: &mut dyn Write) -> io::Result<ShownRowCount> {
+        Ok(ShownRowCount::all(self.rows))
     }
 }

@@ -9,7 +9,7 @@
 //! Candidates are matched by prefix. If none matches, those count that have the same first letter and contain the other
 //! typed letters in order.
 
-use super::lex::{Token, TokenKind, pieces};
+use super::lex::{Token, TokenKind, tokenize};
 use super::meta::COMMANDS;
 use super::schema::Schema;
 use super::split::is_meta;
@@ -184,19 +184,19 @@ fn suggest(line: &str, pos: usize, schema: &Schema) -> (usize, Vec<(String, &'st
         return (start, names.map(|name| (name.to_owned(), "command")).collect());
     }
     let words: Vec<Token> =
-        pieces(before).filter(|piece| !matches!(piece.token, TokenKind::Space | TokenKind::Comment)).collect();
+        tokenize(before).filter(|piece| !matches!(piece.token, TokenKind::Space | TokenKind::Comment)).collect();
     let typed = words.last().filter(|piece| piece.end == before.len() && piece.token == TokenKind::Word);
     let (start, typed) = typed.map_or((pos, ""), |piece| (piece.start, piece.text(before)));
     let done = words.iter().filter(|piece| piece.end <= start).map(|piece| piece.text(before));
     let done: Vec<&str> = done.collect();
     let candidates = candidates(&done, line, schema);
-    if typed.is_empty() && done.last() != Some(&".") && !wants_table(&done) {
+    if typed.is_empty() && done.last() != Some(&".") && !expects_table_name(&done) {
         return (start, Vec::new());
     }
-    (start, matching(typed, candidates))
+    (start, filter_candidates(typed, candidates))
 }
 
-fn wants_table(done: &[&str]) -> bool {
+fn expects_table_name(done: &[&str]) -> bool {
     let last = done.last().copied().unwrap_or_default().to_uppercase();
     matches!(last.as_str(), "FROM" | "JOIN" | "INTO" | "UPDATE" | "TABLE" | "TRUNCATE" | "REFERENCES" | "\\D")
 }
@@ -205,14 +205,14 @@ fn candidates(done: &[&str], line: &str, schema: &Schema) -> Vec<(String, &'stat
     let tables = || schema.table_names().into_iter().map(|name| (name, "table"));
     let columns = |table: &str| schema.columns(table).unwrap_or_default().iter().map(|name| (name.clone(), "column"));
     if let [.., table, "."] = done {
-        return columns(aliased(table, line, schema).as_deref().unwrap_or(table)).collect();
+        return columns(table_for_alias(table, line, schema).as_deref().unwrap_or(table)).collect();
     }
     let keywords = KEYWORDS.iter().map(|word| ((*word).to_owned(), "keyword"));
-    if wants_table(done) {
+    if expects_table_name(done) {
         return tables().chain(keywords).collect();
     }
     let mut found: Vec<(String, &'static str)> = Vec::new();
-    for word in pieces(line).filter(|piece| piece.token == TokenKind::Word) {
+    for word in tokenize(line).filter(|piece| piece.token == TokenKind::Word) {
         found.extend(columns(word.text(line)));
     }
     let functions = FUNCTIONS.iter().map(|name| ((*name).to_owned(), "function"));
@@ -221,11 +221,11 @@ fn candidates(done: &[&str], line: &str, schema: &Schema) -> Vec<(String, &'stat
 }
 
 /// The table that has this alias in the statement: the known table in front of it.
-fn aliased(alias: &str, line: &str, schema: &Schema) -> Option<String> {
+fn table_for_alias(alias: &str, line: &str, schema: &Schema) -> Option<String> {
     if schema.columns(alias).is_some() {
         return None;
     }
-    let words: Vec<&str> = pieces(line)
+    let words: Vec<&str> = tokenize(line)
         .filter(|piece| piece.token == TokenKind::Word)
         .map(|piece| piece.text(line))
         .filter(|word| !word.eq_ignore_ascii_case("as"))
@@ -236,7 +236,7 @@ fn aliased(alias: &str, line: &str, schema: &Schema) -> Option<String> {
 
 /// The candidates with the typed prefix, without duplicates; if there are none, those with the same first letter that
 /// contain the other letters in order.
-fn matching(typed: &str, candidates: Vec<(String, &'static str)>) -> Vec<(String, &'static str)> {
+fn filter_candidates(typed: &str, candidates: Vec<(String, &'static str)>) -> Vec<(String, &'static str)> {
     let lower = typed.to_lowercase();
     let begins = |name: &str| name.to_lowercase().starts_with(&lower);
     let fuzzy = |name: &str| {
@@ -251,7 +251,7 @@ fn matching(typed: &str, candidates: Vec<(String, &'static str)>) -> Vec<(String
         let mut picked: Vec<(String, &'static str)> = Vec::new();
         for (name, kind) in &candidates {
             if fits(name) && !picked.iter().any(|(known, _)| known == name) {
-                picked.push((cased(name, typed, kind), kind));
+                picked.push((match_typed_case(name, typed, kind), kind));
             }
         }
         picked
@@ -261,7 +261,7 @@ fn matching(typed: &str, candidates: Vec<(String, &'static str)>) -> Vec<(String
 }
 
 /// Keywords follow the case of what was typed.
-fn cased(name: &str, typed: &str, kind: &str) -> String {
+fn match_typed_case(name: &str, typed: &str, kind: &str) -> String {
     let lower = typed.starts_with(|c: char| c.is_lowercase());
     if kind == "keyword" && lower { name.to_lowercase() } else { name.to_owned() }
 }

@@ -5,8 +5,8 @@
 
 use super::csv::CsvNormalizer;
 use super::keyboard::InterruptListener;
-use super::lex::{TokenKind, pieces};
-use super::run::{interruptible, left_behind};
+use super::lex::{TokenKind, tokenize};
+use super::run::{abandoned_statement_error, interruptible};
 use super::script::Script;
 use super::shell::Shell;
 use super::source::LineSource;
@@ -44,15 +44,19 @@ impl<'a> CopyData<'a> {
     }
 
     /// The data of a statement that stands in this script.
-    pub(super) fn after(script: &'a mut Script) -> CopyData<'a> {
-        CopyData::new(if script.holds_data() { CopyOrigin::Script(script) } else { CopyOrigin::StandardInput })
+    pub(super) fn from_script(script: &'a mut Script) -> CopyData<'a> {
+        CopyData::new(if script.has_inline_copy_data() {
+            CopyOrigin::Script(script)
+        } else {
+            CopyOrigin::StandardInput
+        })
     }
 
     pub(super) fn starting_with(self, line: String) -> CopyData<'a> {
         CopyData { first: Some(line.into_bytes()), ..self }
     }
 
-    pub(super) fn through(self, tidy: &'a mut CsvNormalizer) -> CopyData<'a> {
+    pub(super) fn with_normalizer(self, tidy: &'a mut CsvNormalizer) -> CopyData<'a> {
         CopyData { tidy: Some(tidy), ..self }
     }
 
@@ -64,7 +68,7 @@ impl<'a> CopyData<'a> {
         Ok(())
     }
 
-    fn piece(&mut self, encoding: Encoding, keyboard: &mut InterruptListener) -> Result<Vec<u8>, SqlError> {
+    fn next_chunk(&mut self, encoding: Encoding, keyboard: &mut InterruptListener) -> Result<Vec<u8>, SqlError> {
         let mut piece = Vec::new();
         while piece.len() < CHUNK_BYTES && !self.ended {
             let line = match (self.first.take(), &mut self.origin) {
@@ -79,7 +83,7 @@ impl<'a> CopyData<'a> {
             self.ended = line.is_empty();
             self.lines += usize::from(!self.ended);
             match self.tidy.as_mut() {
-                Some(tidy) => tidy.line(&line, &mut piece)?,
+                Some(tidy) => tidy.normalize_line(&line, &mut piece)?,
                 None => piece.extend_from_slice(&line),
             }
         }
@@ -113,7 +117,7 @@ impl Shell {
             }
             None => {
                 self.connection = None;
-                Err(left_behind())
+                Err(abandoned_statement_error())
             }
         }
     }
@@ -122,24 +126,25 @@ impl Shell {
         let mut keyboard = InterruptListener::new(&self.runtime)?;
         match data.origin {
             CopyOrigin::StandardInput if self.terminal.stdin => {
-                self.tell("Type one row per line. End with \\. on a line of its own.")
+                self.print_message("Type one row per line. End with \\. on a line of its own.")
             }
             CopyOrigin::StandardInput if self.script_is_piped => {
-                let error = SqlError::usage("standard input holds the statements, so it has no data for this COPY");
+                let error =
+                    SqlError::usage_error("standard input holds the statements, so it has no data for this COPY");
                 return Err(error.with_hint("Pass the statements with -e or -f."));
             }
             CopyOrigin::StandardInput => data.origin = CopyOrigin::File(LineSource::standard_input()),
             _ => {}
         }
         // With an ENCODING option the database converts the bytes.
-        let encoding = if names_encoding(sql) { Encoding::Utf8 } else { self.encoding };
-        let connection = self.connection.as_mut().ok_or_else(|| SqlError::connection("no connection"))?;
+        let encoding = if specifies_encoding(sql) { Encoding::Utf8 } else { self.encoding };
+        let connection = self.connection.as_mut().ok_or_else(|| SqlError::connection_error("no connection"))?;
         while !data.ended {
-            let piece = data.piece(encoding, &mut keyboard)?;
+            let piece = data.next_chunk(encoding, &mut keyboard)?;
             let Some(sent) = self.runtime.block_on(interruptible(connection.canceller(), connection.copy_data(&piece)))
             else {
                 self.connection = None;
-                return Err(left_behind());
+                return Err(abandoned_statement_error());
             };
             sent?;
         }
@@ -165,12 +170,12 @@ impl Shell {
 
     pub(super) fn warn(&mut self, message: String, hint: &str) {
         let warning = Notice { severity: "WARNING".to_owned(), message, detail: None, hint: Some(hint.to_owned()) };
-        self.tell(notice_text(&warning, self.errors()).trim_end());
+        self.print_message(notice_text(&warning, self.message_palette()).trim_end());
     }
 }
 
-fn names_encoding(sql: &str) -> bool {
+fn specifies_encoding(sql: &str) -> bool {
     let words: Vec<_> =
-        pieces(sql).filter(|piece| !matches!(piece.token, TokenKind::Space | TokenKind::Comment)).collect();
+        tokenize(sql).filter(|piece| !matches!(piece.token, TokenKind::Space | TokenKind::Comment)).collect();
     words.windows(2).any(|pair| pair[0].is(sql, &["encoding"]) && pair[1].token == TokenKind::Text)
 }

@@ -13,20 +13,20 @@ use reedline::{
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
-const MENU: &str = "completion";
+const COMPLETION_MENU_NAME: &str = "completion";
 
 /// An editor that completes names of `schema` and remembers what was typed in `history`.
 pub(super) fn editor(schema: Arc<Mutex<Schema>>, history: Option<PathBuf>, color: bool) -> Reedline {
     let mut keys = default_emacs_keybindings();
-    let complete = vec![ReedlineEvent::Menu(MENU.to_owned()), ReedlineEvent::MenuNext];
+    let complete = vec![ReedlineEvent::Menu(COMPLETION_MENU_NAME.to_owned()), ReedlineEvent::MenuNext];
     keys.add_binding(KeyModifiers::NONE, KeyCode::Tab, ReedlineEvent::UntilFound(complete));
     keys.add_binding(KeyModifiers::SHIFT, KeyCode::BackTab, ReedlineEvent::MenuPrevious);
     let newline = ReedlineEvent::Edit(vec![EditCommand::InsertNewline]);
     keys.add_binding(KeyModifiers::ALT, KeyCode::Enter, newline);
-    let menu = ColumnarMenu::default().with_name(MENU).with_columns(4).with_column_padding(2);
+    let menu = ColumnarMenu::default().with_name(COMPLETION_MENU_NAME).with_columns(4).with_column_padding(2);
     let mut editor = Reedline::create()
         .with_edit_mode(Box::new(Emacs::new(keys)))
-        .with_validator(Box::new(Complete))
+        .with_validator(Box::new(StatementValidator))
         .with_highlighter(Box::new(SqlHighlighter { enabled: color }))
         .with_completer(Box::new(NameCompleter { schema }))
         .with_menu(ReedlineMenu::EngineCompleter(Box::new(menu)))
@@ -46,9 +46,9 @@ pub(super) fn editor(schema: Arc<Mutex<Schema>>, history: Option<PathBuf>, color
 }
 
 /// Enter runs complete statements and meta-commands, and makes a new line otherwise.
-struct Complete;
+struct StatementValidator;
 
-impl Validator for Complete {
+impl Validator for StatementValidator {
     fn validate(&self, line: &str) -> ValidationResult {
         if is_complete(line) { ValidationResult::Complete } else { ValidationResult::Incomplete }
     }
@@ -74,7 +74,7 @@ mod tests {
 
     #[test]
     fn enter_runs_commands_without_a_semicolon() {
-        let complete = |line| matches!(Complete.validate(line), ValidationResult::Complete);
+        let complete = |line| matches!(StatementValidator.validate(line), ValidationResult::Complete);
         assert!(complete("\\dt") && complete(".tables") && complete("select 1;") && complete(""));
         assert!(!complete("select 1") && !complete("select '\\dt;"));
     }

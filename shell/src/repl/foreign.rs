@@ -5,7 +5,7 @@ use std::io::Read;
 use std::path::Path;
 
 /// Signatures of binary files: offset, bytes, and advice for such a file.
-const NOT_TEXT: [(usize, &[u8], &str); 15] = [
+const BINARY_FILE_SIGNATURES: [(usize, &[u8], &str); 15] = [
     (0, b"\xff\xfe\0\0", "it is in UTF-32; save it as UTF-8"),
     (0, b"\0\0\xfe\xff", "it is in UTF-32; save it as UTF-8"),
     (0, b"\x1f\x8b", "it is compressed with gzip; pipe it through zcat"),
@@ -24,7 +24,7 @@ const NOT_TEXT: [(usize, &[u8], &str); 15] = [
 ];
 
 /// First lines of the dumps of other databases.
-const DUMPS: [(&str, &str); 7] = [
+const FOREIGN_DUMP_HEADERS: [(&str, &str); 7] = [
     ("PRAGMA foreign_keys=OFF;", "SQLite"),
     ("/* WARNING: Script requires that SQLITE", "SQLite"),
     ("-- MySQL dump", "MySQL"),
@@ -35,29 +35,29 @@ const DUMPS: [(&str, &str); 7] = [
 ];
 
 /// The kind of a binary file with this beginning; `None` if it may be text.
-pub(super) fn not_text(start: &[u8]) -> Option<&'static str> {
+pub(super) fn detect_binary_format(start: &[u8]) -> Option<&'static str> {
     // The header of a tar archive is padded with zeros; a text may have the same word in the same place.
     let fits = |at: usize, signature: &[u8]| {
         start.get(at..).is_some_and(|rest| rest.starts_with(signature)) && (at < 100 || start[..at].contains(&0))
     };
-    NOT_TEXT.iter().find(|(at, signature, _)| fits(*at, signature)).map(|(.., what)| *what)
+    BINARY_FILE_SIGNATURES.iter().find(|(at, signature, _)| fits(*at, signature)).map(|(.., what)| *what)
 }
 
 /// The kind of a binary file; `None` if it may be text.
-pub fn kind_of_file(path: &Path) -> Option<&'static str> {
+pub fn detect_binary_file(path: &Path) -> Option<&'static str> {
     let mut start = Vec::new();
     std::fs::File::open(path).ok()?.take(512).read_to_end(&mut start).ok()?;
-    not_text(&start)
+    detect_binary_format(&start)
 }
 
 /// The database whose dumps begin with this line.
-pub(super) fn dumped_by(first_line: &str) -> Option<&'static str> {
+pub(super) fn detect_dump_source(first_line: &str) -> Option<&'static str> {
     let line = first_line.trim_start_matches('\u{feff}');
-    DUMPS.iter().find(|(start, _)| line.starts_with(start)).map(|(_, database)| *database)
+    FOREIGN_DUMP_HEADERS.iter().find(|(start, _)| line.starts_with(start)).map(|(_, database)| *database)
 }
 
 /// Adds to an error that its real cause is a dump of another database system.
-pub(super) fn blaming(database: &str, error: SqlError) -> SqlError {
+pub(super) fn with_foreign_dump_hint(database: &str, error: SqlError) -> SqlError {
     let message = format!("this is a dump of {database}, whose SQL is not PostgreSQL's: {}", error.message);
     SqlError { message, ..error }.with_hint(match database {
         "SQLite" => "Move it in with `quorate import`.",

@@ -1,7 +1,7 @@
 //! Syntax highlighting at the prompt.
 
 use super::complete::KEYWORDS;
-use super::lex::{TokenKind, pieces};
+use super::lex::{TokenKind, tokenize};
 use super::split::is_meta;
 use nu_ansi_term::{Color, Style};
 use reedline::{Highlighter, StyledText};
@@ -18,7 +18,7 @@ impl Highlighter for SqlHighlighter {
             styled.push((Style::new(), line.to_owned()));
             return styled;
         }
-        for piece in pieces(line) {
+        for piece in tokenize(line) {
             let text = piece.text(line);
             styled.push((style(piece.token, text), text.to_owned()));
         }

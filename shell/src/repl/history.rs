@@ -6,7 +6,7 @@ use std::io;
 use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
 use std::path::PathBuf;
 
-const CAPACITY: usize = 10_000;
+const MAX_HISTORY_ENTRIES: usize = 10_000;
 
 /// A history that forgets statements with passwords.
 pub(super) struct FilteredHistory {
@@ -18,17 +18,17 @@ impl FilteredHistory {
     pub(super) fn open(file: Option<PathBuf>) -> Result<FilteredHistory> {
         let inner = match file {
             Some(file) => {
-                private(&file)?;
-                FileBackedHistory::with_file(CAPACITY, file)?
+                create_private_file(&file)?;
+                FileBackedHistory::with_file(MAX_HISTORY_ENTRIES, file)?
             }
-            None => FileBackedHistory::new(CAPACITY)?,
+            None => FileBackedHistory::new(MAX_HISTORY_ENTRIES)?,
         };
         Ok(FilteredHistory { inner })
     }
 }
 
 /// Makes the file, and lets only its owner read it.
-fn private(file: &std::path::Path) -> io::Result<()> {
+fn create_private_file(file: &std::path::Path) -> io::Result<()> {
     if let Some(parent) = file.parent() {
         std::fs::create_dir_all(parent)?;
     }

@@ -18,13 +18,13 @@ impl InterruptListener {
     pub(super) fn new(runtime: &Handle) -> Result<InterruptListener, SqlError> {
         let _inside = runtime.enter();
         let interrupts =
-            signal(SignalKind::interrupt()).map_err(|error| SqlError::cannot("watch for", "^C", &error))?;
+            signal(SignalKind::interrupt()).map_err(|error| SqlError::io_action_error("watch for", "^C", &error))?;
         Ok(InterruptListener { runtime: runtime.clone(), interrupts })
     }
 
     /// Fails if ^C was pressed.
     pub(super) fn check(&mut self) -> Result<(), SqlError> {
-        self.interrupts.recv().now_or_never().map_or(Ok(()), |_| Err(interrupted()))
+        self.interrupts.recv().now_or_never().map_or(Ok(()), |_| Err(interrupted_error()))
     }
 
     /// Waits for `work`, unless ^C comes first.
@@ -32,7 +32,7 @@ impl InterruptListener {
         self.runtime.block_on(async {
             tokio::select! {
                 biased;
-                _ = self.interrupts.recv() => Err(interrupted()),
+                _ = self.interrupts.recv() => Err(interrupted_error()),
                 done = work => Ok(done),
             }
         })
@@ -51,10 +51,10 @@ impl InterruptListener {
         if !matches!(&typed, Ok(Ok(line)) if line.ends_with('\n')) {
             eprintln!();
         }
-        typed?.map_err(|error| SqlError::cannot("read", "the terminal", &error))
+        typed?.map_err(|error| SqlError::io_action_error("read", "the terminal", &error))
     }
 }
 
-fn interrupted() -> SqlError {
+fn interrupted_error() -> SqlError {
     SqlError::interrupted("canceled by user request")
 }

@@ -55,7 +55,7 @@ impl Token {
 }
 
 /// Cuts a text into pieces.
-pub fn pieces(sql: &str) -> impl Iterator<Item = Token> + '_ {
+pub fn tokenize(sql: &str) -> impl Iterator<Item = Token> + '_ {
     let mut at = 0;
     std::iter::from_fn(move || {
         let rest = sql.get(at..).filter(|rest| !rest.is_empty())?;
@@ -67,9 +67,9 @@ pub fn pieces(sql: &str) -> impl Iterator<Item = Token> + '_ {
 }
 
 /// The pieces outside of parentheses, without space and comments. Of a parenthesized part only the `(` is returned.
-pub fn outermost(sql: &str) -> impl Iterator<Item = Token> + '_ {
+pub fn top_level_tokens(sql: &str) -> impl Iterator<Item = Token> + '_ {
     let mut depth = 0_usize;
-    pieces(sql).filter(move |piece| {
+    tokenize(sql).filter(move |piece| {
         let is_outside = depth == 0;
         match piece.text(sql) {
             "(" => depth += 1,
@@ -122,7 +122,7 @@ mod tests {
     use super::*;
 
     fn shown(sql: &str) -> Vec<(TokenKind, &str)> {
-        pieces(sql)
+        tokenize(sql)
             .filter(|piece| piece.token != TokenKind::Space)
             .map(|piece| (piece.token, piece.text(sql)))
             .collect()
@@ -159,7 +159,7 @@ mod tests {
     fn boundaries_are_characters() {
         let sql = "sélect 'é' © \u{1F600}; \\g";
         let mut at = 0;
-        for piece in pieces(sql) {
+        for piece in tokenize(sql) {
             assert_eq!(piece.start, at);
             assert!(sql.is_char_boundary(piece.end));
             at = piece.end;

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   interactive: editor ─► complete buffer ─┐                        ┌─► meta      \d \x \timing ...
-//!   files, pipes, -e:      Script ──────────┴─► Shell::input ────────┤
+//!   files, pipes, -e:      Script ──────────┴─► Shell::run_item ────────┤
 //!                                                                    └─► statement ─► client ─► Printer ─► output
 //! ```
 //!
@@ -47,13 +47,13 @@ mod waiting;
 
 pub use demo::{DemoControl, DemoReply};
 pub use editor::history_file;
-pub use foreign::kind_of_file;
+pub use foreign::detect_binary_file;
 pub use interactive::interact;
 pub use lex::literal;
-pub(crate) use lex::{Token, TokenKind, outermost, pieces};
-pub use qualify::qualified;
+pub(crate) use lex::{Token, TokenKind, tokenize, top_level_tokens};
+pub use qualify::qualify_with_pg_catalog;
 pub use run::StopReason;
 pub use script::Script;
 pub use shell::{Shell, ShellOptions};
-pub use source::ENCODINGS;
+pub use source::ENCODINGS_HINT;
 pub(crate) use split::{dumped_statements, up_to_first_string};

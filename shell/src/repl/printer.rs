@@ -1,7 +1,7 @@
 //! Takes the results of one statement and writes them in the shell's style.
 
 use crate::client::{Column, Notice, ResultReceiver, Row};
-use crate::render::{Format, InsertRenderer, Palette, RenderedAmount, Renderer, Style, notice_text, renderer};
+use crate::render::{Format, InsertRenderer, Palette, Renderer, ShownRowCount, Style, notice_text, renderer};
 use std::io::{self, Write};
 
 /// Results of one statement on their way to the output.
@@ -13,7 +13,7 @@ pub struct Printer<'a> {
     /// The table that the format `insert` names.
     pub table: Option<String>,
     /// How much of the last result was shown; none if there was no result.
-    pub shown: Option<RenderedAmount>,
+    pub shown: Option<ShownRowCount>,
     /// The command tag.
     pub tag: Option<String>,
 }

@@ -23,7 +23,7 @@ impl StatusPrompt {
             PromptStatus::Failed => "!",
             PromptStatus::Unknown => "?",
         };
-        let text = format!("{}{mark}> ", crate::render::harmless(database));
+        let text = format!("{}{mark}> ", crate::render::sanitize_message(database));
         let next = format!("{:>1$}", "-> ", crate::render::width(&text));
         StatusPrompt { text, next }
     }

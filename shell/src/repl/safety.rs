@@ -1,6 +1,6 @@
 //! Detects destructive statements, which an interactive user must confirm.
 
-use super::lex::{Token, TokenKind, pieces};
+use super::lex::{Token, TokenKind, tokenize};
 
 /// The data that a statement would destroy.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,8 +41,8 @@ impl DestructiveEffect {
 }
 
 /// The danger of a statement, if it has one.
-pub fn danger(sql: &str) -> Option<DestructiveEffect> {
-    let words: Vec<Token> = pieces(sql)
+pub fn destructive_effect(sql: &str) -> Option<DestructiveEffect> {
+    let words: Vec<Token> = tokenize(sql)
         .filter(|piece| matches!(piece.token, TokenKind::Word | TokenKind::Quoted | TokenKind::Symbol))
         .collect();
     let word = |at: usize| words.get(at).map(|piece| piece.text(sql).to_uppercase()).unwrap_or_default();
@@ -85,15 +85,18 @@ mod tests {
     #[test]
     fn what_destroys_all_is_found() {
         let table = |name: &str| name.to_owned();
-        assert_eq!(danger("delete from accounts;"), Some(DestructiveEffect::DeletesAll(table("accounts"))));
+        assert_eq!(destructive_effect("delete from accounts;"), Some(DestructiveEffect::DeletesAll(table("accounts"))));
         assert_eq!(
-            danger("DELETE FROM only public.\"Acc\" -- where\n;"),
+            destructive_effect("DELETE FROM only public.\"Acc\" -- where\n;"),
             Some(DestructiveEffect::DeletesAll(table("public.\"Acc\"")))
         );
-        assert_eq!(danger("update t set a = 'where'"), Some(DestructiveEffect::UpdatesAll(table("t"))));
-        assert_eq!(danger("truncate table t, u"), Some(DestructiveEffect::DeletesAll(table("t"))));
-        assert_eq!(danger("drop table if exists t"), Some(DestructiveEffect::DropsTable(table("t"))));
-        assert_eq!(danger("drop database bank"), Some(DestructiveEffect::DropsAll("database", table("bank"))));
+        assert_eq!(destructive_effect("update t set a = 'where'"), Some(DestructiveEffect::UpdatesAll(table("t"))));
+        assert_eq!(destructive_effect("truncate table t, u"), Some(DestructiveEffect::DeletesAll(table("t"))));
+        assert_eq!(destructive_effect("drop table if exists t"), Some(DestructiveEffect::DropsTable(table("t"))));
+        assert_eq!(
+            destructive_effect("drop database bank"),
+            Some(DestructiveEffect::DropsAll("database", table("bank")))
+        );
     }
 
     #[test]
@@ -101,7 +104,7 @@ mod tests {
         for sql in
             ["delete from t where a = 1", "update t set a = 1 where b", "select 1", "drop index i", "drop table", ""]
         {
-            assert_eq!(danger(sql), None, "{sql}");
+            assert_eq!(destructive_effect(sql), None, "{sql}");
         }
     }
 

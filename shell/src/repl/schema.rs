@@ -3,7 +3,7 @@
 use crate::client::{Connection, Row, SqlError, fetch};
 use std::collections::BTreeMap;
 
-const COLUMNS: &str = "SELECT table_schema, table_name, column_name FROM information_schema.columns \
+const COLUMNS_QUERY: &str = "SELECT table_schema, table_name, column_name FROM information_schema.columns \
                        WHERE table_schema NOT IN ('pg_catalog', 'information_schema', 'quorate') \
                        ORDER BY table_schema, table_name, ordinal_position";
 
@@ -20,7 +20,7 @@ impl Schema {
     /// Reads the names, in a transaction that is rolled back: SHOW COMMIT TRACE shows the last one that was committed.
     pub async fn read(connection: &mut dyn Connection) -> Result<Schema, SqlError> {
         fetch(connection, "BEGIN READ ONLY").await?;
-        let rows = fetch(connection, COLUMNS).await;
+        let rows = fetch(connection, COLUMNS_QUERY).await;
         fetch(connection, "ROLLBACK").await?;
         Ok(Schema::of_rows(rows?))
     }

@@ -1,8 +1,8 @@
 //! Statements from a file, a pipe or an argument, one after the other, as they arrive.
 
-use super::foreign::dumped_by;
+use super::foreign::detect_dump_source;
 use super::source::LineSource;
-use super::split::{BufferEffect, cut, is_blank, is_meta, lead};
+use super::split::{QueryBufferEffect, is_blank, is_meta, leading_blank_len, split_first_statement};
 use super::variables::Variables;
 use crate::client::SqlError;
 use quorate::sql::types::Encoding;
@@ -94,22 +94,22 @@ impl Script {
     }
 
     /// The statement that a command has interrupted, as far as it was read.
-    pub(super) fn interrupted(self) -> Option<String> {
+    pub(super) fn into_interrupted_statement(self) -> Option<String> {
         self.head.map(|(_, text)| text)
     }
 
     /// Refuses psql's `\\` in a command that has interrupted a statement: the SQL after it would be lost.
-    pub(super) fn expect_alone(&self, command: &str) -> Result<(), SqlError> {
+    pub(super) fn reject_command_separator(&self, command: &str) -> Result<(), SqlError> {
         let goes_on = !command.starts_with("\\!") && command.split('\'').step_by(2).any(|bare| bare.contains("\\\\"));
         if self.head.is_some() && goes_on {
-            return Err(SqlError::usage("\\\\ does not end a command").with_hint("Go on in the next line."));
+            return Err(SqlError::usage_error("\\\\ does not end a command").with_hint("Go on in the next line."));
         }
         Ok(())
     }
 
     /// Called when a backslash command in the middle of a statement fails. Keeps the statement from running as if `\r`
     /// or `\if` were not there.
-    pub(super) fn spoil(&mut self) {
+    pub(super) fn poison_pending_statement(&mut self) {
         if self.is_typed {
             // The rest of what was typed is dropped, so the start alone must not return to the prompt.
             self.head = None;
@@ -141,7 +141,7 @@ impl Script {
                 self.advance(self.pending.len());
             }
             if self.line == 1 && self.pending.is_empty() && self.name.is_some() {
-                self.dumped_by = self.dumped_by.or(dumped_by(&line));
+                self.dumped_by = self.dumped_by.or(detect_dump_source(&line));
             }
             // Files that were joined have a byte-order mark each.
             self.pending.push_str(if fresh { line.trim_start_matches('\u{feff}') } else { &line });
@@ -152,12 +152,12 @@ impl Script {
 
     /// The number of the line that is read next.
     pub(super) fn next_line(&self) -> usize {
-        self.line + newlines(&self.pending)
+        self.line + count_newlines(&self.pending)
     }
 
     /// Whether the data of a COPY are the next lines. An argument without more lines leaves them to standard input.
-    pub(super) fn holds_data(&mut self) -> bool {
-        self.name.is_some() || !self.source.ahead().trim_ascii().is_empty()
+    pub(super) fn has_inline_copy_data(&mut self) -> bool {
+        self.name.is_some() || !self.source.peek_bytes().trim_ascii().is_empty()
     }
 
     /// A line of COPY data; empty after `\.` or at the end. The rest of the statement's own line runs afterwards.
@@ -170,24 +170,24 @@ impl Script {
     }
 
     fn take(&mut self, variables: &Variables) -> Option<ScriptItem> {
-        let blank = lead(&self.pending);
+        let blank = leading_blank_len(&self.pending);
         if is_meta(&self.pending[blank..]) {
             return Some(self.take_meta(blank, None));
         }
-        let cut = cut(&self.pending)?;
+        let cut = split_first_statement(&self.pending)?;
         let (used, end) = (self.pending.len() - cut.rest.len(), cut.skipped + cut.sql.len());
         let (command, vertical) = (cut.command, cut.vertical);
-        let sql = self.statement(end, variables);
+        let sql = self.interpolated_statement(end, variables);
         Some(match command {
-            Some(BufferEffect::Takes) => self.take_meta(used, Some(sql)),
-            Some(BufferEffect::Interrupts) => {
+            Some(QueryBufferEffect::Takes) => self.take_meta(used, Some(sql)),
+            Some(QueryBufferEffect::Interrupts) => {
                 self.head = Some((end, sql));
-                let line = self.line + newlines(&self.pending[..used]);
+                let line = self.line + count_newlines(&self.pending[..used]);
                 let text: String = self.pending.drain(used..self.line_end(used)).collect();
                 ScriptItem::Meta { text: text.trim().to_owned(), line, statement: None }
             }
             None => {
-                let line = self.line + newlines(&self.pending[..blank]);
+                let line = self.line + count_newlines(&self.pending[..blank]);
                 self.advance(used);
                 ScriptItem::Statement { sql, line, vertical }
             }
@@ -195,13 +195,13 @@ impl Script {
     }
 
     /// The statement in `pending` up to `end`, with the values of variables.
-    fn statement(&mut self, end: usize, variables: &Variables) -> String {
-        let (start, head) = self.head.take().unwrap_or_else(|| (lead(&self.pending), String::new()));
+    fn interpolated_statement(&mut self, end: usize, variables: &Variables) -> String {
+        let (start, head) = self.head.take().unwrap_or_else(|| (leading_blank_len(&self.pending), String::new()));
         head + &variables.interpolate(self.pending.get(start..end).unwrap_or_default())
     }
 
     fn take_meta(&mut self, start: usize, statement: Option<String>) -> ScriptItem {
-        let line = self.line + newlines(&self.pending[..lead(&self.pending)]);
+        let line = self.line + count_newlines(&self.pending[..leading_blank_len(&self.pending)]);
         let end = self.line_end(start);
         let text = self.pending[start..end].trim().to_owned();
         self.advance(end);
@@ -219,8 +219,8 @@ impl Script {
         if self.is_typed && self.head.is_some() {
             return None;
         }
-        let line = self.line + newlines(&self.pending[..lead(&self.pending)]);
-        let sql = self.statement(self.pending.trim_end().len(), variables);
+        let line = self.line + count_newlines(&self.pending[..leading_blank_len(&self.pending)]);
+        let sql = self.interpolated_statement(self.pending.trim_end().len(), variables);
         self.pending.clear();
         Some(ScriptItem::Statement { sql, line, vertical: false })
     }
@@ -230,12 +230,12 @@ impl Script {
     }
 
     fn advance(&mut self, bytes: usize) {
-        self.line += newlines(&self.pending[..bytes]);
+        self.line += count_newlines(&self.pending[..bytes]);
         self.pending.drain(..bytes);
     }
 }
 
-fn newlines(text: &str) -> usize {
+fn count_newlines(text: &str) -> usize {
     text.matches(['\n', '\r']).count() - text.matches("\r\n").count()
 }
 

@@ -5,7 +5,7 @@ use super::output::Output;
 use super::schema::Schema;
 use super::variables::Variables;
 use crate::client::{Connection, Connector, ErrorKind, PromptStatus, SqlError};
-use crate::exit::Exit;
+use crate::exit::ExitStatus;
 use crate::render::{ErrorLayout, Format, Palette, Style, error_text};
 use crate::terminal::Terminal;
 use quorate::sql::types::Encoding;
@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use tokio::runtime::Handle;
 
 /// Default number of rows that an interactive session shows.
-const ROWS_SHOWN: usize = 40;
+const DEFAULT_ROWS_SHOWN: usize = 40;
 
 /// The options with which a shell starts.
 #[derive(Clone, Debug)]
@@ -69,7 +69,7 @@ pub struct Shell {
     /// The statement that ran last, for `\g`.
     pub(super) last: String,
     /// The first failure of a script that goes on.
-    pub(super) failed: Option<Exit>,
+    pub(super) failed: Option<ExitStatus>,
     /// Whether a statement runs: then an interrupt cancels it.
     pub(super) running: Arc<AtomicBool>,
     /// How many scripts are open; 0 at the prompt.
@@ -100,7 +100,7 @@ impl Shell {
             expanded: if people { None } else { Some(false) },
             timing: options.interactive,
             safe: options.interactive,
-            max_rows: (options.interactive && people).then_some(ROWS_SHOWN),
+            max_rows: (options.interactive && people).then_some(DEFAULT_ROWS_SHOWN),
             pager: true,
             insert_table: None,
         };
@@ -171,10 +171,10 @@ impl Shell {
             let database = self.database.clone();
             self.reconnect(Some(&database))?;
             if self.options.interactive || !self.options.quiet {
-                self.tell("The connection was lost; this is a new one. What was not committed is gone.");
+                self.print_message("The connection was lost; this is a new one. What was not committed is gone.");
             }
         }
-        self.connection.as_mut().ok_or_else(|| SqlError::connection("there is no connection"))
+        self.connection.as_mut().ok_or_else(|| SqlError::connection_error("there is no connection"))
     }
 
     /// The transaction status.
@@ -205,19 +205,21 @@ impl Shell {
     }
 
     /// Colours of messages.
-    pub(super) fn errors(&self) -> Palette {
+    pub(super) fn message_palette(&self) -> Palette {
         Palette::new(self.terminal.color_stderr())
     }
 
     /// Prints a message on standard error.
-    pub(super) fn tell(&mut self, text: &str) {
+    pub(super) fn print_message(&mut self, text: &str) {
         self.flush();
         eprintln!("{text}");
     }
 
     /// Prints a line to the output of results.
-    pub(super) fn say(&mut self, text: &str) -> Result<(), SqlError> {
-        writeln!(self.output, "{text}").and_then(|()| self.output.flush()).map_err(|error| SqlError::output(&error))
+    pub(super) fn print_output(&mut self, text: &str) -> Result<(), SqlError> {
+        writeln!(self.output, "{text}")
+            .and_then(|()| self.output.flush())
+            .map_err(|error| SqlError::output_error(&error))
     }
 
     /// Shows an error, in the layout of the prompt or of scripts.
@@ -229,7 +231,7 @@ impl Shell {
         let layout =
             if self.options.interactive && place.is_none() { ErrorLayout::Shell } else { ErrorLayout::Psql(place) };
         let width = self.terminal.width().unwrap_or(100);
-        eprint!("{}", error_text(error, "", layout, self.errors(), width));
+        eprint!("{}", error_text(error, "", layout, self.message_palette(), width));
     }
 
     pub(super) fn flush(&mut self) {
@@ -244,7 +246,7 @@ impl Shell {
         self.runtime.spawn(async move {
             while tokio::signal::ctrl_c().await.is_ok() {
                 if !running.load(Ordering::Acquire) {
-                    std::process::exit(i32::from(Exit::Interrupted.code()));
+                    std::process::exit(i32::from(ExitStatus::Interrupted.code()));
                 }
             }
         });

@@ -9,7 +9,7 @@
 //! ```
 //! A line ends with LF, CRLF or CR. Endings and the byte-order mark are handed on: inside of a string they are data.
 
-use super::foreign::not_text;
+use super::foreign::detect_binary_format;
 use crate::client::SqlError;
 use quorate::sql::types::Encoding;
 use std::fs::File;
@@ -17,11 +17,11 @@ use std::io::{self, BufRead, BufReader, Cursor, Read};
 use std::path::Path;
 
 /// The hint that lists the supported encodings.
-pub const ENCODINGS: &str = "The encodings are utf8, win1252 and latin1; UTF-16 is recognized by itself.";
+pub const ENCODINGS_HINT: &str = "The encodings are utf8, win1252 and latin1; UTF-16 is recognized by itself.";
 /// Bytes that are read at a time.
 const BUFFER_BYTES: usize = 64 << 10;
 /// Maximum bytes of a line, which is the database's limit for a statement and for a row.
-const MAX_LINE: usize = 64 << 20;
+const MAX_LINE_BYTES: usize = 64 << 20;
 
 /// Lines of a file, a pipe or a text.
 pub(super) struct LineSource {
@@ -42,7 +42,7 @@ impl LineSource {
 
     pub(super) fn open(path: &Path) -> Result<LineSource, SqlError> {
         let name = path.display().to_string();
-        let file = File::open(path).map_err(|error| SqlError::cannot("open", &name, &error))?;
+        let file = File::open(path).map_err(|error| SqlError::io_action_error("open", &name, &error))?;
         Ok(LineSource::new(&name, file))
     }
 
@@ -56,7 +56,7 @@ impl LineSource {
 
     /// The next line with its ending, converted from `encoding` unless the source shows its own; empty at the end.
     pub(super) fn line(&mut self, encoding: Encoding) -> Result<Vec<u8>, SqlError> {
-        let line = self.raw_line().map_err(|error| SqlError::cannot("read", &self.name, &error))?;
+        let line = self.raw_line().map_err(|error| SqlError::io_action_error("read", &self.name, &error))?;
         if encoding == Encoding::Utf8 || self.is_unicode == Some(true) {
             return Ok(line);
         }
@@ -68,17 +68,17 @@ impl LineSource {
     /// The next line as a string.
     pub(super) fn text_line(&mut self, encoding: Encoding) -> Result<String, SqlError> {
         let text = Encoding::Utf8.text(self.line(encoding)?);
-        text.map_err(|error| with_encoding_hint(SqlError::of_session(&error)))
+        text.map_err(|error| with_encoding_hint(SqlError::from_session_error(&error)))
     }
 
     /// Some of the bytes that come next; empty at the end.
-    pub(super) fn ahead(&mut self) -> &[u8] {
+    pub(super) fn peek_bytes(&mut self) -> &[u8] {
         self.reader.fill_buf().unwrap_or_default()
     }
 
     fn raw_line(&mut self) -> io::Result<Vec<u8>> {
         if self.is_unicode.is_none() {
-            self.is_unicode = Some(self.recognize()?);
+            self.is_unicode = Some(self.detect_unicode()?);
         }
         let mut line = Vec::new();
         loop {
@@ -90,7 +90,7 @@ impl LineSource {
             if end.is_some() || length == 0 {
                 break;
             }
-            if line.len() > MAX_LINE {
+            if line.len() > MAX_LINE_BYTES {
                 return Err(io::Error::other("a line is longer than 64 MiB"));
             }
         }
@@ -103,9 +103,9 @@ impl LineSource {
 
     /// Detects Unicode from the first bytes. Waits for only two, because a pipe's writer may wait for an answer before
     /// it sends more.
-    fn recognize(&mut self) -> io::Result<bool> {
+    fn detect_unicode(&mut self) -> io::Result<bool> {
         let available = self.reader.fill_buf()?;
-        if let Some(what) = not_text(available) {
+        if let Some(what) = detect_binary_format(available) {
             return Err(io::Error::other(what));
         }
         let mut start = Vec::new();
@@ -118,7 +118,7 @@ impl LineSource {
         let is_unicode = unit.is_some() || start == [0xef, 0xbb];
         let bytes = Cursor::new(start).chain(std::mem::replace(&mut self.reader, Box::new(io::empty())));
         self.reader = match unit {
-            Some(unit) => Box::new(BufReader::new(Utf16 { bytes, unit })),
+            Some(unit) => Box::new(BufReader::new(Utf16Decoder { bytes, unit })),
             None => Box::new(bytes),
         };
         Ok(is_unicode)
@@ -134,12 +134,12 @@ pub(super) fn with_encoding_hint(error: SqlError) -> SqlError {
 }
 
 /// UTF-16 as UTF-8, a character per read.
-struct Utf16<R> {
+struct Utf16Decoder<R> {
     bytes: R,
     unit: fn([u8; 2]) -> u16,
 }
 
-impl<R: BufRead> Read for Utf16<R> {
+impl<R: BufRead> Read for Utf16Decoder<R> {
     fn read(&mut self, out: &mut [u8]) -> io::Result<usize> {
         if self.bytes.fill_buf()?.is_empty() {
             return Ok(0);

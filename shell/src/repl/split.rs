@@ -1,11 +1,11 @@
 //! Where a statement ends: at a semicolon, or at one of psql's `\g`, `\gx`, `\G` in its place, or before a command
 //! that takes the statement as its input. Any other backslash command only interrupts it.
 
-use super::lex::{Token, TokenKind, outermost, pieces};
+use super::lex::{Token, TokenKind, tokenize, top_level_tokens};
 use super::safety::name;
 
 /// Commands that may follow an unfinished statement, and decide what becomes of it.
-const TAKE_STATEMENT: [&str; 7] = ["\\gexec", "\\gset", "\\watch", "\\e", "\\edit", "\\q", "\\quit"];
+const BUFFER_CONSUMING_COMMANDS: [&str; 7] = ["\\gexec", "\\gset", "\\watch", "\\e", "\\edit", "\\q", "\\quit"];
 
 /// The first statement of a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,14 +17,14 @@ pub struct FirstStatement<'a> {
     /// Whether it ended with `\gx` or `\G`: one value per line, this once.
     pub vertical: bool,
     /// The command that `rest` begins with, if that is where it was cut.
-    pub command: Option<BufferEffect>,
+    pub command: Option<QueryBufferEffect>,
     /// The text after the statement.
     pub rest: &'a str,
 }
 
 /// The effect of a backslash command on the unfinished statement before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum BufferEffect {
+pub enum QueryBufferEffect {
     /// The statement is its input, as for `\watch`.
     Takes,
     /// The statement goes on in the next line, as after `\echo`.
@@ -33,14 +33,14 @@ pub enum BufferEffect {
 
 /// Tracks the `BEGIN ATOMIC ... END` of a routine, in which semicolons do not end the statement.
 #[derive(Default)]
-struct Body {
+struct AtomicBodyTracker {
     /// The number of ENDs that are due: its own, and those of CASEs in it.
     depth: usize,
     is_after_begin: bool,
 }
 
-impl Body {
-    fn pass(&mut self, piece: Token, text: &str) {
+impl AtomicBodyTracker {
+    fn feed_token(&mut self, piece: Token, text: &str) {
         let is = |word: &str| piece.token == TokenKind::Word && piece.is(text, &[word]);
         if self.is_after_begin && is("atomic") || self.depth > 0 && is("case") {
             self.depth += 1;
@@ -52,9 +52,9 @@ impl Body {
 }
 
 /// Cuts the first statement off; none if it does not end in this text.
-pub fn cut(text: &str) -> Option<FirstStatement<'_>> {
-    let (mut start, mut body) = (None, Body::default());
-    for piece in pieces(text) {
+pub fn split_first_statement(text: &str) -> Option<FirstStatement<'_>> {
+    let (mut start, mut body) = (None, AtomicBodyTracker::default());
+    for piece in tokenize(text) {
         let end = match piece.token {
             TokenKind::Space | TokenKind::Comment => continue,
             TokenKind::Semicolon if body.depth == 0 => piece.end,
@@ -62,8 +62,8 @@ pub fn cut(text: &str) -> Option<FirstStatement<'_>> {
                 piece.start
             }
             TokenKind::Backslash if start.is_some() => {
-                let takes = TAKE_STATEMENT.contains(&piece.text(text));
-                let command = Some(if takes { BufferEffect::Takes } else { BufferEffect::Interrupts });
+                let takes = BUFFER_CONSUMING_COMMANDS.contains(&piece.text(text));
+                let command = Some(if takes { QueryBufferEffect::Takes } else { QueryBufferEffect::Interrupts });
                 let (skipped, (before, rest)) = (start?, text.split_at(piece.start));
                 return Some(FirstStatement {
                     sql: before[skipped..].trim_end(),
@@ -75,7 +75,7 @@ pub fn cut(text: &str) -> Option<FirstStatement<'_>> {
             }
             _ => {
                 start.get_or_insert(piece.start);
-                body.pass(piece, text);
+                body.feed_token(piece, text);
                 continue;
             }
         };
@@ -97,7 +97,7 @@ pub fn cut(text: &str) -> Option<FirstStatement<'_>> {
 pub fn dumped_statements(mut text: &str) -> Option<Vec<&str>> {
     let mut statements = Vec::new();
     loop {
-        text = &text[lead(text)..];
+        text = &text[leading_blank_len(text)..];
         if text.is_empty() {
             return Some(statements);
         }
@@ -108,9 +108,9 @@ pub fn dumped_statements(mut text: &str) -> Option<Vec<&str>> {
         // The actions of a rule stand in parentheses, with semicolons between them.
         let (mut rest, mut depth) = (text, 0);
         while rest.len() == text.len() || depth > 0 {
-            let part = cut(rest).filter(|part| part.command.is_none())?;
+            let part = split_first_statement(rest).filter(|part| part.command.is_none())?;
             let is = |piece: Token, symbol| i64::from(piece.text(part.sql) == symbol);
-            depth += pieces(part.sql).map(|piece| is(piece, "(") - is(piece, ")")).sum::<i64>();
+            depth += tokenize(part.sql).map(|piece| is(piece, "(") - is(piece, ")")).sum::<i64>();
             rest = part.rest;
         }
         statements.push(&text[..text.len() - rest.len()]);
@@ -120,19 +120,19 @@ pub fn dumped_statements(mut text: &str) -> Option<Vec<&str>> {
 
 /// The start of a statement, before its first string.
 pub fn up_to_first_string(sql: &str) -> &str {
-    pieces(sql)
+    tokenize(sql)
         .find(|piece| matches!(piece.token, TokenKind::Text | TokenKind::Open))
         .map_or(sql, |piece| &sql[..piece.start])
 }
 
 /// Whether the text holds nothing but space and comments.
 pub fn is_blank(text: &str) -> bool {
-    pieces(text).all(|piece| matches!(piece.token, TokenKind::Space | TokenKind::Comment))
+    tokenize(text).all(|piece| matches!(piece.token, TokenKind::Space | TokenKind::Comment))
 }
 
 /// Bytes of space and comments at the start.
-pub fn lead(text: &str) -> usize {
-    pieces(text)
+pub fn leading_blank_len(text: &str) -> usize {
+    tokenize(text)
         .find(|piece| !matches!(piece.token, TokenKind::Space | TokenKind::Comment))
         .map_or(text.len(), |piece| piece.start)
 }
@@ -140,7 +140,7 @@ pub fn lead(text: &str) -> usize {
 /// Whether a text that begins a statement is a meta-command: `\d`, a dot command, or `exit`, `quit`, `help`.
 pub fn is_meta(text: &str) -> bool {
     let dotted = |rest: &str| rest.starts_with(|c: char| c.is_ascii_alphabetic());
-    let is_word = pieces(text).next().is_some_and(|first| first.is(text, &["exit", "quit", "help"]));
+    let is_word = tokenize(text).next().is_some_and(|first| first.is(text, &["exit", "quit", "help"]));
     text.starts_with('\\') || text.strip_prefix('.').is_some_and(dotted) || is_word
 }
 
@@ -149,10 +149,10 @@ pub fn is_complete(text: &str) -> bool {
     let mut rest = text;
     let mut joined;
     loop {
-        rest = &rest[lead(rest)..];
-        rest = match cut(rest) {
+        rest = &rest[leading_blank_len(rest)..];
+        rest = match split_first_statement(rest) {
             _ if is_meta(rest) => rest.split_once(['\n', '\r']).map_or("", |(_, after)| after),
-            Some(cut) if cut.command == Some(BufferEffect::Interrupts) => {
+            Some(cut) if cut.command == Some(QueryBufferEffect::Interrupts) => {
                 let Some((_, after)) = cut.rest.split_once(['\n', '\r']) else { return true };
                 joined = format!("{}\n{after}", cut.sql);
                 joined.as_str()
@@ -167,18 +167,18 @@ pub fn is_complete(text: &str) -> bool {
 /// The first words of a statement, in capitals.
 pub fn first_words<const N: usize>(sql: &str) -> [String; N] {
     let mut words =
-        pieces(sql).filter(|piece| piece.token == TokenKind::Word).map(|piece| piece.text(sql).to_uppercase());
+        tokenize(sql).filter(|piece| piece.token == TokenKind::Word).map(|piece| piece.text(sql).to_uppercase());
     std::array::from_fn(|_| words.next().unwrap_or_default())
 }
 
 /// Whether a statement is `COPY ... FROM STDIN`.
 pub fn is_copy_in(sql: &str) -> bool {
-    first_words(sql) == ["COPY"] && outermost(sql).any(|piece| piece.is(sql, &["stdin"]))
+    first_words(sql) == ["COPY"] && top_level_tokens(sql).any(|piece| piece.is(sql, &["stdin"]))
 }
 
 /// The one table that a statement's rows come from, as it is written; none for joins, subqueries and functions.
-pub fn only_table(sql: &str) -> Option<String> {
-    let words: Vec<Token> = outermost(sql).collect();
+pub fn single_source_table(sql: &str) -> Option<String> {
+    let words: Vec<Token> = top_level_tokens(sql).collect();
     let is = |at: usize, wanted: &[&str]| words.get(at).is_some_and(|word| word.is(sql, wanted));
     let [verb] = first_words(sql);
     let at = match verb.as_str() {
@@ -202,7 +202,7 @@ mod tests {
     fn all(text: &str) -> Vec<&str> {
         let mut statements = Vec::new();
         let mut rest = text;
-        while let Some(cut) = cut(rest) {
+        while let Some(cut) = split_first_statement(rest) {
             statements.push(cut.sql);
             rest = cut.rest;
         }
@@ -223,9 +223,9 @@ mod tests {
             ["AS $f$ BEGIN RETURN $$;$$; END $f$", "BEGIN ATOMIC SELECT CASE WHEN true THEN 1 END; SELECT 'end'; END"]
         {
             let sql = format!("CREATE FUNCTION f() RETURNS text {body};");
-            assert_eq!(cut(&format!("{sql} BEGIN; END;")).unwrap().sql, sql);
+            assert_eq!(split_first_statement(&format!("{sql} BEGIN; END;")).unwrap().sql, sql);
         }
-        assert_eq!(cut("BEGIN; SELECT 1; END;").unwrap().sql, "BEGIN;");
+        assert_eq!(split_first_statement("BEGIN; SELECT 1; END;").unwrap().sql, "BEGIN;");
         assert!(!is_complete("CREATE PROCEDURE p() BEGIN ATOMIC SELECT 1;"));
     }
 
@@ -238,9 +238,9 @@ mod tests {
 
     #[test]
     fn backslash_g_ends_a_statement_too() {
-        let cut = cut("select 1 \\gx\nselect 2;").unwrap();
+        let cut = split_first_statement("select 1 \\gx\nselect 2;").unwrap();
         assert_eq!((cut.sql, cut.vertical, cut.rest), ("select 1", true, "\nselect 2;"));
-        assert!(!super::cut("select 1\\g").unwrap().vertical);
+        assert!(!super::split_first_statement("select 1\\g").unwrap().vertical);
     }
 
     #[test]
@@ -261,16 +261,16 @@ mod tests {
     #[test]
     fn rows_of_one_table_know_its_name() {
         let sql = "select extract(day from d), a is distinct from b from only s.\"T\" x where f(a) order by a, b;";
-        assert_eq!(only_table(sql).as_deref(), Some("s.\"T\""));
-        assert_eq!(only_table("delete from t returning *").as_deref(), Some("t"));
+        assert_eq!(single_source_table(sql).as_deref(), Some("s.\"T\""));
+        assert_eq!(single_source_table("delete from t returning *").as_deref(), Some("t"));
         for sql in ["select 1", "select * from a, b", "select * from f(1)", "select * from a where x union table b"] {
-            assert_eq!(only_table(sql), None, "{sql}");
+            assert_eq!(single_source_table(sql), None, "{sql}");
         }
     }
 
     #[test]
     fn lines_before_a_statement_are_counted() {
-        let cut = cut("\n-- note\n  select 1;").unwrap();
+        let cut = split_first_statement("\n-- note\n  select 1;").unwrap();
         assert_eq!((cut.sql, cut.skipped), ("select 1;", 11));
         assert_eq!(first_words::<2>("/* x */ create  table t"), ["CREATE".to_owned(), "TABLE".to_owned()]);
     }

@@ -7,7 +7,7 @@
 //!
 //! Invariant: a value is substituted once, after the input was split; it never becomes a meta-command.
 
-use super::lex::{TokenKind, literal, pieces};
+use super::lex::{TokenKind, literal, tokenize};
 use std::collections::BTreeMap;
 
 #[derive(Debug, Default)]
@@ -20,8 +20,9 @@ impl Variables {
             return sql.to_owned();
         }
         let (mut out, mut rest) = (String::with_capacity(sql.len()), sql);
-        while let Some(piece) = pieces(rest).next() {
-            let (text, length) = self.reference(rest).unwrap_or_else(|| (piece.text(rest).to_owned(), piece.end));
+        while let Some(piece) = tokenize(rest).next() {
+            let (text, length) =
+                self.expand_reference(rest).unwrap_or_else(|| (piece.text(rest).to_owned(), piece.end));
             out.push_str(&text);
             rest = &rest[length..];
         }
@@ -30,12 +31,12 @@ impl Variables {
 
     /// The substitution for the reference (or the `::`) at the start of `text`, and the number of bytes that it
     /// replaces.
-    pub(super) fn reference(&self, text: &str) -> Option<(String, usize)> {
+    pub(super) fn expand_reference(&self, text: &str) -> Option<(String, usize)> {
         let rest = text.strip_prefix(':')?;
-        let mut piece = pieces(rest).next()?;
+        let mut piece = tokenize(rest).next()?;
         // A string on the next line continues the value, not the name.
         if let Some((first_line, _)) = piece.text(rest).split_once(['\n', '\r']) {
-            piece = pieces(first_line).next()?;
+            piece = tokenize(first_line).next()?;
         }
         let name = piece.text(rest);
         let value = match piece.token {

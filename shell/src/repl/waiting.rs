@@ -7,7 +7,7 @@
 //! The figures come from `quorate.jobs`, through a second session. Where that cannot be had, the line shows the time
 //! alone.
 
-use super::run::grouped;
+use super::run::with_thousands_separators;
 use crate::client::{Connection, Connector, Row, SqlError, fetch};
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,7 +43,7 @@ impl WaitingIndicator {
             sleep(DISPLAY_DELAY).await;
             let (found, job) = watch::channel(None);
             let asking = async {
-                if let Err(error) = ask(&*connector, &database, session, &found).await {
+                if let Err(error) = poll_progress(&*connector, &database, session, &found).await {
                     tracing::debug!(error = error.message, "the progress of the statement is not known");
                     found.send_replace(None);
                 }
@@ -64,7 +64,7 @@ impl Drop for WaitingIndicator {
     }
 }
 
-async fn ask(
+async fn poll_progress(
     connector: &dyn Connector,
     database: &str,
     session: i32,
@@ -81,7 +81,7 @@ async fn ask(
 
 async fn draw(began: Instant, mut job: watch::Receiver<Option<Row>>) {
     loop {
-        let line = line(began.elapsed(), job.borrow_and_update().as_deref().unwrap_or_default());
+        let line = progress_line(began.elapsed(), job.borrow_and_update().as_deref().unwrap_or_default());
         eprint!("\r {line}   ^C cancels \x1b[K");
         tokio::select! {
             Ok(()) = job.changed() => {}
@@ -90,8 +90,8 @@ async fn draw(began: Instant, mut job: watch::Receiver<Option<Row>>) {
     }
 }
 
-/// The text for a row of the query in [`ask`].
-fn line(elapsed: Duration, job: &[Option<String>]) -> String {
+/// The text for a row of the query in [`poll_progress`].
+fn progress_line(elapsed: Duration, job: &[Option<String>]) -> String {
     let seconds = elapsed.as_secs();
     let [Some(state), read, written, done, total, unit] = job else { return format!("running {seconds} s") };
     let number = |field: &Option<String>| field.as_ref().and_then(|text| text.parse::<usize>().ok()).unwrap_or(0);
@@ -100,10 +100,18 @@ fn line(elapsed: Duration, job: &[Option<String>]) -> String {
     let progress = match unit {
         Some(unit) if total > 1 => {
             let filled = "#".repeat(done.min(total).saturating_mul(BAR_WIDTH) / total);
-            format!("   [{filled:.<BAR_WIDTH$}] {}/{} {unit}", grouped(done), grouped(total))
+            format!(
+                "   [{filled:.<BAR_WIDTH$}] {}/{} {unit}",
+                with_thousands_separators(done),
+                with_thousands_separators(total)
+            )
         }
         _ if rows == 0 => String::new(),
-        _ => format!("   {} rows {verb}, {}/s", grouped(rows), grouped((rows as f64 / elapsed.as_secs_f64()) as usize)),
+        _ => format!(
+            "   {} rows {verb}, {}/s",
+            with_thousands_separators(rows),
+            with_thousands_separators((rows as f64 / elapsed.as_secs_f64()) as usize)
+        ),
     };
     format!("{state} {seconds} s{progress}")
 }
@@ -116,7 +124,7 @@ mod tests {
     fn shows_a_bar_if_the_size_is_known_and_else_the_rows() {
         let shown = |job: &str| {
             let job: Row = job.split(',').map(|field| (!field.is_empty()).then(|| field.to_owned())).collect();
-            line(Duration::from_secs(4), &job)
+            progress_line(Duration::from_secs(4), &job)
         };
         assert_eq!(shown(""), "running 4 s");
         assert_eq!(shown("running,0,0,,,"), "running 4 s");

@@ -10,7 +10,7 @@ use super::{Engine, Op};
 use crate::{Error, Keyspace, Span};
 
 /// Bytes of keys and values after which the copy is made durable.
-const SYNC_BYTES: usize = 64 << 20;
+const SYNC_INTERVAL_BYTES: usize = 64 << 20;
 /// Bytes of one batch.
 const BATCH_BYTES: usize = 256 << 10;
 
@@ -23,10 +23,10 @@ pub(crate) fn copy(from: &dyn Engine, to: &dyn Engine) -> Result<(), Error> {
             if let Some(last) = to.scan_reverse(keyspace, &rest).next() {
                 rest.start = Span::point(&last?.0).end;
             }
-            let mut run = Run { pairs: from.scan(keyspace, &rest), keyspace, bytes: 0 };
+            let mut run = KeyspaceCopyBatches { pairs: from.scan(keyspace, &rest), keyspace, bytes: 0 };
             to.ingest(&mut run)?;
             to.persist()?;
-            if run.bytes < SYNC_BYTES {
+            if run.bytes < SYNC_INTERVAL_BYTES {
                 break;
             }
         }
@@ -34,18 +34,18 @@ pub(crate) fn copy(from: &dyn Engine, to: &dyn Engine) -> Result<(), Error> {
     Ok(())
 }
 
-struct Run<'a> {
+struct KeyspaceCopyBatches<'a> {
     pairs: super::Pairs<'a>,
     keyspace: Keyspace,
     bytes: usize,
 }
 
-impl Iterator for Run<'_> {
+impl Iterator for KeyspaceCopyBatches<'_> {
     type Item = Result<Vec<Op>, Error>;
 
     fn next(&mut self) -> Option<Self::Item> {
         let (mut batch, begin) = (Vec::new(), self.bytes);
-        while self.bytes < SYNC_BYTES && self.bytes - begin < BATCH_BYTES {
+        while self.bytes < SYNC_INTERVAL_BYTES && self.bytes - begin < BATCH_BYTES {
             match self.pairs.next() {
                 None => break,
                 Some(Err(error)) => return Some(Err(error)),

@@ -17,7 +17,7 @@ pub struct TableDamage {
 impl TableDamage {
     /// Whether the table overlaps the data of a range with this span.
     #[must_use]
-    pub fn concerns(&self, range: &Span) -> bool {
+    pub fn overlaps_range(&self, range: &Span) -> bool {
         let range = range.in_keyspace(self.keyspace);
         self.keyspace != Keyspace::Local && self.spans.iter().any(|span| span.overlaps(&range))
     }
@@ -35,7 +35,7 @@ pub struct ScrubProgress {
 }
 
 /// Subtracts the non-empty span `gone` from `spans`, keeping their order.
-pub(crate) fn without(spans: Vec<Span>, gone: &Span) -> Vec<Span> {
+pub(crate) fn subtract_span(spans: Vec<Span>, gone: &Span) -> Vec<Span> {
     let pieces = spans.into_iter().flat_map(|span| {
         let before = Span::new(span.start.clone(), gone.start.clone().min(span.end.clone()));
         [before, Span::new(gone.end.clone().max(span.start), span.end)]

@@ -36,14 +36,14 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering, fence};
 
 /// Journal bytes after which the oldest memtables are flushed so that journals can be deleted; bounds recovery time.
-const JOURNAL_BYTES: u64 = 64 << 20;
+const MAX_JOURNAL_BYTES: u64 = 64 << 20;
 /// Threads that flush and compact. With several, fjall reserves one for flushes, and that one busy-loops: while a
 /// compaction is due that the others have no time for, it keeps taking that task out of the queue and putting it back.
-const WORKERS: usize = 1;
+const WORKER_THREADS: usize = 1;
 /// Table files kept open.
-const OPEN_FILES: usize = 256;
+const MAX_OPEN_TABLE_FILES: usize = 256;
 /// The fjall keyspace that takes part in every batch, and its only key.
-const EVERY_BATCH: &str = "batch";
+const BATCH_MARKER_KEYSPACE: &str = "batch";
 
 /// How much memory an engine on disk may use.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -109,7 +109,7 @@ impl DiskEngine {
             Ok(opened) => opened.map_err(|error| map_error(error, path, "opening"))?,
             Err(_) => return Err(Error::Damaged(format!("{} cannot be opened", path.display()))),
         };
-        check_level(&keyspaces, &every_batch, path)?;
+        check_keyspaces_in_sync(&keyspaces, &every_batch, path)?;
         Ok(DiskEngine {
             keyspaces,
             every_batch,
@@ -161,7 +161,7 @@ impl DiskEngine {
     /// Converts the writes to a fjall batch, and adds the write that is part of every batch.
     fn batch(&self, ops: Vec<Op>) -> fjall::OwnedWriteBatch {
         let mut batch = fjall::OwnedWriteBatch::with_capacity(self.database.clone(), ops.len() + 1);
-        batch.insert(&self.every_batch, EVERY_BATCH, Vec::new());
+        batch.insert(&self.every_batch, BATCH_MARKER_KEYSPACE, Vec::new());
         for op in ops {
             match op {
                 Op::Put { keyspace, key, value } => batch.insert(self.keyspace(keyspace), key, value),
@@ -175,12 +175,12 @@ impl DiskEngine {
 fn open_database(path: &Path, settings: &EngineSettings) -> fjall::Result<(Database, Keyspaces, fjall::Keyspace)> {
     let database = Database::builder(path)
         .cache_size(settings.cache_bytes / 2)
-        .max_journaling_size(JOURNAL_BYTES)
-        .max_cached_files(Some(OPEN_FILES))
-        .worker_threads(WORKERS)
+        .max_journaling_size(MAX_JOURNAL_BYTES)
+        .max_cached_files(Some(MAX_OPEN_TABLE_FILES))
+        .worker_threads(WORKER_THREADS)
         .manual_journal_persist(true)
         .open()?;
-    let every_batch = database.keyspace(EVERY_BATCH, || settings.keyspace(Keyspace::Local))?;
+    let every_batch = database.keyspace(BATCH_MARKER_KEYSPACE, || settings.keyspace(Keyspace::Local))?;
     let mut opened = Vec::with_capacity(KEYSPACES.len());
     for keyspace in KEYSPACES {
         opened.push(database.keyspace(keyspace.name(), || settings.keyspace(keyspace))?);
@@ -191,7 +191,7 @@ fn open_database(path: &Path, settings: &EngineSettings) -> fjall::Result<(Datab
 }
 
 /// Fails if a table holds a later batch than the newest one that all keyspaces have.
-fn check_level(keyspaces: &Keyspaces, every_batch: &fjall::Keyspace, path: &Path) -> Result<(), Error> {
+fn check_keyspaces_in_sync(keyspaces: &Keyspaces, every_batch: &fjall::Keyspace, path: &Path) -> Result<(), Error> {
     let newest = every_batch.tree.get_highest_seqno();
     let ahead = keyspaces.iter().find(|keyspace| keyspace.tree.get_highest_persisted_seqno() > newest);
     match ahead {

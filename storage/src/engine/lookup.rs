@@ -9,13 +9,13 @@ use bytes::Bytes;
 use std::cmp::Ordering;
 
 /// Steps of a scan that cost about as much as one lookup.
-const LOOKUP_STEPS: usize = 8;
+const SCAN_STEPS_PER_LOOKUP: usize = 8;
 /// Maximum steps that a scan may save up to cross a gap between two keys.
-const MAX_CREDIT: usize = 64;
+const MAX_SCAN_STEP_CREDIT: usize = 64;
 
 /// The state that is read.
 #[derive(Clone, Copy)]
-enum State<'a> {
+enum LookupSource<'a> {
     View(&'a dyn EngineView),
     /// The newest state of Data, and the least ID of the tombstones that are needed.
     Live(&'a dyn Engine, u64),
@@ -23,7 +23,7 @@ enum State<'a> {
 
 /// Looks up ascending keys of a span.
 pub struct SortedLookup<'a> {
-    state: State<'a>,
+    state: LookupSource<'a>,
     keyspace: Keyspace,
     span: Span,
     /// The open scan, and its current pair.
@@ -37,18 +37,18 @@ pub struct SortedLookup<'a> {
 }
 
 impl<'a> SortedLookup<'a> {
-    /// The keys that a [live](SortedLookup::live) lookup reads one by one before its first scan. Only those enter the cache, so a
+    /// The keys that a [live](SortedLookup::with_row_cache) lookup reads one by one before its first scan. Only those enter the cache, so a
     /// query that is repeated finds more of its keys there each time.
-    pub const FIRST_SINGLES: usize = 16;
+    pub const POINT_LOOKUPS_BEFORE_SCAN: usize = 16;
 
     pub fn new(view: &'a dyn EngineView, keyspace: Keyspace, span: Span) -> Self {
-        SortedLookup { state: State::View(view), keyspace, span, scan: None, credit: 0, singles: 0, penalty: 0 }
+        SortedLookup { state: LookupSource::View(view), keyspace, span, scan: None, credit: 0, singles: 0, penalty: 0 }
     }
 
     /// A lookup in Data that asks the engine's cache first. Each value is as of some moment since this call, so a reader that has
     /// waited for a write needs a new lookup. Tombstones may be left out, as by [`Engine::scan_live`].
-    pub fn live(engine: &'a dyn Engine, span: Span, needed_from: u64) -> Self {
-        let (state, singles) = (State::Live(engine, needed_from), Self::FIRST_SINGLES);
+    pub fn with_row_cache(engine: &'a dyn Engine, span: Span, needed_from: u64) -> Self {
+        let (state, singles) = (LookupSource::Live(engine, needed_from), Self::POINT_LOOKUPS_BEFORE_SCAN);
         SortedLookup { state, keyspace: Keyspace::Data, span, scan: None, credit: 0, singles, penalty: singles }
     }
 
@@ -57,7 +57,7 @@ impl<'a> SortedLookup<'a> {
     /// # Errors
     /// The engine cannot be read.
     pub fn get(&mut self, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        if let State::Live(engine, _) = self.state
+        if let LookupSource::Live(engine, _) = self.state
             && let Some(value) = engine.cached(key)
         {
             return Ok(value);
@@ -65,8 +65,8 @@ impl<'a> SortedLookup<'a> {
         if self.singles > 0 {
             self.singles -= 1;
             return match self.state {
-                State::View(view) => view.get(self.keyspace, key),
-                State::Live(engine, _) => engine.get(self.keyspace, key),
+                LookupSource::View(view) => view.get(self.keyspace, key),
+                LookupSource::Live(engine, _) => engine.get(self.keyspace, key),
             };
         }
         let (pairs, next) = match &mut self.scan {
@@ -74,16 +74,16 @@ impl<'a> SortedLookup<'a> {
             none => {
                 self.span.start = key.to_vec();
                 let mut pairs = match self.state {
-                    State::View(view) => view.scan(self.keyspace, &self.span),
-                    State::Live(engine, needed_from) => engine.scan_live(&self.span, false, needed_from),
+                    LookupSource::View(view) => view.scan(self.keyspace, &self.span),
+                    LookupSource::Live(engine, needed_from) => engine.scan_live(&self.span, false, needed_from),
                 };
                 let next = pairs.next().transpose()?;
                 none.insert((pairs, next))
             }
         };
-        self.credit += LOOKUP_STEPS;
-        if self.credit > MAX_CREDIT {
-            (self.credit, self.penalty) = (MAX_CREDIT, 0);
+        self.credit += SCAN_STEPS_PER_LOOKUP;
+        if self.credit > MAX_SCAN_STEP_CREDIT {
+            (self.credit, self.penalty) = (MAX_SCAN_STEP_CREDIT, 0);
         }
         while let Some((stored, value)) = next {
             match (**stored).cmp(key) {

@@ -23,25 +23,25 @@ use std::ops::Bound;
 type Map = OrdMap<Bytes, Bytes>;
 
 /// Bytes that a pair costs besides its key and value: a rough figure for [`Engine::size`].
-const PAIR_OVERHEAD: u64 = 96;
+const PAIR_OVERHEAD_BYTES: u64 = 96;
 /// Further bytes of memory for a pair: the free slots of its node, and the reference counts of key and value.
-const PAIR_SLACK: u64 = 96;
+const PAIR_SLACK_BYTES: u64 = 96;
 /// The number of pairs that a scan fetches in its first step; later steps fetch more.
-const FIRST_STEP: usize = 8;
+const FIRST_SCAN_BATCH_PAIRS: usize = 8;
 /// Pairs that one step of a scan takes at most.
-const MAX_STEP: usize = 256;
+const MAX_SCAN_BATCH_PAIRS: usize = 256;
 /// The entries of the shortest dead span. A seek is cheap here, and the small tables of simulations should have spans too.
-const MIN_DEAD_ENTRIES: u64 = 2;
+const MIN_DEAD_SPAN_ENTRIES: u64 = 2;
 const MAX_DEAD_SPAN_BYTES: u64 = 8 << 20;
 
 /// The maps of all keyspaces at one moment.
 #[derive(Clone, Debug, Default)]
-struct Maps {
+struct KeyspaceMaps {
     maps: [Map; Keyspace::ALL.len()],
     bytes: u64,
 }
 
-impl Maps {
+impl KeyspaceMaps {
     fn map(&self, keyspace: Keyspace) -> &Map {
         &self.maps[keyspace as usize]
     }
@@ -54,36 +54,36 @@ impl Maps {
         let (key_len, new_len) = (key.len() as u64, new.as_ref().map(|value| value.len() as u64));
         let map = &mut self.maps[keyspace as usize];
         let old = match new {
-            Some(value) => map.insert(fitted(key), fitted(value)),
+            Some(value) => map.insert(into_exact_bytes(key), into_exact_bytes(value)),
             None => map.remove(key.as_slice()),
         };
         if let Some(old) = old {
-            self.bytes -= key_len + old.len() as u64 + PAIR_OVERHEAD;
+            self.bytes -= key_len + old.len() as u64 + PAIR_OVERHEAD_BYTES;
         }
         if let Some(new_len) = new_len {
-            self.bytes += key_len + new_len + PAIR_OVERHEAD;
+            self.bytes += key_len + new_len + PAIR_OVERHEAD_BYTES;
         }
     }
 }
 
 /// The bytes without spare capacity, which would last as long as the pair.
-fn fitted(bytes: Vec<u8>) -> Bytes {
+fn into_exact_bytes(bytes: Vec<u8>) -> Bytes {
     if bytes.capacity() == bytes.len() { bytes.into() } else { Bytes::copy_from_slice(&bytes) }
 }
 
 /// The states that a crash may leave, kept only on request.
 #[derive(Debug, Default)]
-struct CrashTrack {
-    persisted: Maps,
-    later: Vec<Maps>,
+struct CrashRecoveryStates {
+    persisted: KeyspaceMaps,
+    later: Vec<KeyspaceMaps>,
     /// The length of `later` when the durable state was last asked for.
     asked: usize,
 }
 
 #[derive(Debug, Default)]
 struct State {
-    now: Maps,
-    track: Option<CrashTrack>,
+    now: KeyspaceMaps,
+    track: Option<CrashRecoveryStates>,
     /// Of the batches since the durable state was last asked for, only the newest is remembered.
     is_coarse: bool,
     rot: InjectedDamage,
@@ -99,7 +99,7 @@ pub struct MemoryEngine {
 
 impl Default for MemoryEngine {
     fn default() -> MemoryEngine {
-        let dead_spans = DeadSpans::new(MIN_DEAD_ENTRIES, MAX_DEAD_SPAN_BYTES, Vec::new());
+        let dead_spans = DeadSpans::new(MIN_DEAD_SPAN_ENTRIES, MAX_DEAD_SPAN_BYTES, Vec::new());
         MemoryEngine { state: RwLock::default(), dead_spans }
     }
 }
@@ -114,20 +114,20 @@ impl MemoryEngine {
     /// Memory grows with unpersisted batches.
     ///
     /// [`crash`]: MemoryEngine::crash
-    pub fn with_crashes() -> MemoryEngine {
-        MemoryEngine::holding(Maps::default(), InjectedDamage::default())
+    pub fn with_crash_tracking() -> MemoryEngine {
+        MemoryEngine::from_maps(KeyspaceMaps::default(), InjectedDamage::default())
     }
 
     /// Makes the engine drop intermediate unpersisted states, so that its memory does not grow with the batches. For
     /// crashes that keep no batch after the last persist.
     #[must_use]
-    pub fn coarse(mut self) -> MemoryEngine {
+    pub fn with_coarse_crash_states(mut self) -> MemoryEngine {
         self.state.get_mut().is_coarse = true;
         self
     }
 
-    fn holding(maps: Maps, rot: InjectedDamage) -> MemoryEngine {
-        let track = CrashTrack { persisted: maps.clone(), ..CrashTrack::default() };
+    fn from_maps(maps: KeyspaceMaps, rot: InjectedDamage) -> MemoryEngine {
+        let track = CrashRecoveryStates { persisted: maps.clone(), ..CrashRecoveryStates::default() };
         let state = RwLock::new(State { now: maps, track: Some(track), is_coarse: false, rot });
         MemoryEngine { state, ..MemoryEngine::default() }
     }
@@ -141,32 +141,32 @@ impl MemoryEngine {
             return MemoryEngine::new();
         };
         let kept = keep.min(track.later.len()).checked_sub(1).map(|last| &track.later[last]);
-        MemoryEngine::holding(kept.unwrap_or(&track.persisted).clone(), state.rot.clone())
+        MemoryEngine::from_maps(kept.unwrap_or(&track.persisted).clone(), state.rot.clone())
     }
 
     /// Simulates a damaged table in which the keys of `block` cannot be read, from now on and across crashes. The
     /// damage is found by a read of those keys, or by a scrub.
-    pub fn rot(&self, table: TableDamage, block: Span) {
+    pub fn inject_damage(&self, table: TableDamage, block: Span) {
         self.state.write().rot.add(table, block);
     }
 
     /// Whether a simulated damaged table is left, found or not.
-    pub fn has_rot(&self) -> bool {
+    pub fn has_injected_damage(&self) -> bool {
         !self.state.read().rot.is_empty()
     }
 
     /// The first part of [`Engine::discard`]: removes the span from the simulated damaged tables.
-    pub fn discard_rot(&self, keyspace: Keyspace, span: &Span) {
+    pub fn discard_injected_damage(&self, keyspace: Keyspace, span: &Span) {
         self.state.write().rot.discard(keyspace, span);
     }
 
-    fn look(&self, keyspace: Keyspace, span: &Span, reverse: bool) -> Pairs<'static> {
+    fn scan_directed(&self, keyspace: Keyspace, span: &Span, reverse: bool) -> Pairs<'static> {
         let state = self.state.read();
-        look(&state.now, &state.rot, keyspace, span, reverse)
+        scan_maps(&state.now, &state.rot, keyspace, span, reverse)
     }
 
     /// How many batches were written since the last persist; 0 without crash tracking.
-    pub fn unpersisted(&self) -> usize {
+    pub fn unpersisted_batches(&self) -> usize {
         self.state.read().track.as_ref().map_or(0, |track| track.later.len())
     }
 }
@@ -177,7 +177,9 @@ impl DeadSpanHost for MemoryEngine {
     }
 
     fn entries(&self, span: &Span, reverse: bool) -> RawEntries<'_> {
-        Box::new(self.look(Keyspace::Data, span, reverse).map(|pair| pair.map(|(key, value)| (key, Some(value)))))
+        Box::new(
+            self.scan_directed(Keyspace::Data, span, reverse).map(|pair| pair.map(|(key, value)| (key, Some(value)))),
+        )
     }
 }
 
@@ -189,18 +191,18 @@ impl Engine for MemoryEngine {
     }
 
     fn scan<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a> {
-        self.look(keyspace, span, false)
+        self.scan_directed(keyspace, span, false)
     }
 
     fn scan_reverse<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a> {
-        self.look(keyspace, span, true)
+        self.scan_directed(keyspace, span, true)
     }
 
     fn scan_live<'a>(&'a self, span: &Span, reverse: bool, needed_from: u64) -> Pairs<'a> {
         let mut skipper = DeadSpanSkipper::new(self, reverse, needed_from);
         let state = self.state.read();
         if state.rot.first(Keyspace::Data, span, reverse).is_some() {
-            return look(&state.now, &state.rot, Keyspace::Data, span, reverse);
+            return scan_maps(&state.now, &state.rot, Keyspace::Data, span, reverse);
         }
         let mut scan = Scan::new(state.now.map(Keyspace::Data).clone(), span, reverse);
         Box::new(std::iter::from_fn(move || {
@@ -242,7 +244,7 @@ impl Engine for MemoryEngine {
         let mut state = self.state.write();
         let State { now, track, .. } = &mut *state;
         if let Some(track) = track {
-            *track = CrashTrack { persisted: now.clone(), ..CrashTrack::default() };
+            *track = CrashRecoveryStates { persisted: now.clone(), ..CrashRecoveryStates::default() };
         }
         Ok(())
     }
@@ -260,22 +262,22 @@ impl Engine for MemoryEngine {
     }
 
     fn discard(&self, keyspace: Keyspace, span: &Span) -> Result<(), Error> {
-        self.discard_rot(keyspace, span);
+        self.discard_injected_damage(keyspace, span);
         discard_by_keys(self, keyspace, span)
     }
 
     fn damage(&self) -> Vec<TableDamage> {
-        self.state.read().rot.found()
+        self.state.read().rot.found_damage()
     }
 
     fn begin_scrub(&self, _now: u64) {
-        self.state.read().rot.find_all();
+        self.state.read().rot.mark_all_found();
     }
 
     fn memory(&self) -> super::EngineMemory {
-        let Maps { maps, bytes } = &self.state.read().now;
+        let KeyspaceMaps { maps, bytes } = &self.state.read().now;
         let pairs: usize = maps.iter().map(Map::len).sum();
-        super::EngineMemory { cache: self.dead_spans.bytes(), memtables: bytes + pairs as u64 * PAIR_SLACK }
+        super::EngineMemory { cache: self.dead_spans.bytes(), memtables: bytes + pairs as u64 * PAIR_SLACK_BYTES }
     }
 
     fn size(&self) -> u64 {
@@ -284,7 +286,7 @@ impl Engine for MemoryEngine {
 }
 
 struct MemoryView {
-    maps: Maps,
+    maps: KeyspaceMaps,
     rot: InjectedDamage,
 }
 
@@ -295,12 +297,18 @@ impl EngineView for MemoryView {
     }
 
     fn scan<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a> {
-        look(&self.maps, &self.rot, keyspace, span, false)
+        scan_maps(&self.maps, &self.rot, keyspace, span, false)
     }
 }
 
 /// The pairs of `span`, up to the first block that cannot be read.
-fn look(maps: &Maps, rot: &InjectedDamage, keyspace: Keyspace, span: &Span, reverse: bool) -> Pairs<'static> {
+fn scan_maps(
+    maps: &KeyspaceMaps,
+    rot: &InjectedDamage,
+    keyspace: Keyspace,
+    span: &Span,
+    reverse: bool,
+) -> Pairs<'static> {
     let map = maps.map(keyspace).clone();
     let Some(bad) = rot.first(keyspace, span, reverse) else { return Box::new(Scan::new(map, span, reverse)) };
     let (start, end) = if reverse { (&bad.keys.end, &span.end) } else { (&span.start, &bad.keys.start) };
@@ -326,7 +334,7 @@ impl Scan {
             low: Bound::Included(Bytes::copy_from_slice(&span.start)),
             high: Bound::Excluded(Bytes::copy_from_slice(&span.end)),
             reverse,
-            step: FIRST_STEP,
+            step: FIRST_SCAN_BATCH_PAIRS,
             ready: VecDeque::new(),
             done: span.start >= span.end,
         }
@@ -339,7 +347,7 @@ impl Scan {
         if !self.ready.is_empty() {
             return;
         }
-        self.step = FIRST_STEP;
+        self.step = FIRST_SCAN_BATCH_PAIRS;
         if self.reverse {
             self.done |= matches!(&self.low, Bound::Included(start) if bound <= *start);
             self.high = Bound::Excluded(bound);
@@ -358,7 +366,7 @@ impl Scan {
             self.ready.extend(range.take(self.step).map(pair));
         }
         self.done = self.ready.len() < self.step;
-        self.step = (self.step * 4).min(MAX_STEP);
+        self.step = (self.step * 4).min(MAX_SCAN_BATCH_PAIRS);
         if let Some((last, _)) = self.ready.back() {
             let bound = if self.reverse { &mut self.high } else { &mut self.low };
             *bound = Bound::Excluded(last.clone());
@@ -402,12 +410,12 @@ mod tests {
 
     #[test]
     fn crash_keeps_the_persisted_state_and_a_prefix_of_the_later_batches() {
-        let engine = MemoryEngine::with_crashes();
+        let engine = MemoryEngine::with_crash_tracking();
         engine.write(put("a", "1")).unwrap();
         engine.persist().unwrap();
         engine.write(put("a", "2")).unwrap();
         engine.write(put("b", "3")).unwrap();
-        assert_eq!(engine.unpersisted(), 2);
+        assert_eq!(engine.unpersisted_batches(), 2);
         assert_eq!(content(&engine.crash(0)), ["a=1"]);
         assert_eq!(content(&engine.crash(1)), ["a=2"]);
         assert_eq!(content(&engine.crash(9)), ["a=2", "b=3"]);
@@ -420,7 +428,7 @@ mod tests {
         let engine = MemoryEngine::new();
         engine.write(put("a", "1")).unwrap();
         engine.persist().unwrap();
-        assert_eq!(engine.unpersisted(), 0);
+        assert_eq!(engine.unpersisted_batches(), 0);
         assert!(content(&engine.crash(9)).is_empty());
     }
 
@@ -429,7 +437,7 @@ mod tests {
         let engine = MemoryEngine::new();
         engine.write(put("key", "12345")).unwrap();
         engine.write(put("key", "123")).unwrap();
-        assert_eq!(engine.size(), 6 + PAIR_OVERHEAD);
+        assert_eq!(engine.size(), 6 + PAIR_OVERHEAD_BYTES);
         engine.write(vec![Op::Delete { keyspace: Keyspace::Data, key: "key".into() }]).unwrap();
         assert_eq!(engine.size(), 0);
     }

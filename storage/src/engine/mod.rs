@@ -39,7 +39,7 @@ mod sample;
 mod tests;
 pub(crate) use copy::copy;
 pub use cursor::{PairCursor, SpanCursor};
-pub(crate) use damage::without;
+pub(crate) use damage::subtract_span;
 pub use damage::{ScrubProgress, TableDamage};
 pub use format1::{DiskEngine, EngineSettings};
 pub use lookup::SortedLookup;
@@ -97,7 +97,7 @@ pub struct EngineMemory {
 
 /// The blocks that lookups and scans have needed since an engine was opened.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct BlockLoads {
+pub struct BlockLoadCounts {
     /// Those that were read from a file.
     pub read: u64,
     /// Those that were in the cache.
@@ -105,7 +105,7 @@ pub struct BlockLoads {
 }
 
 /// Maximum keys that one batch of [`Engine::discard`] deletes.
-const MAX_DISCARDED_KEYS: usize = 4096;
+const MAX_KEYS_PER_DISCARD_BATCH: usize = 4096;
 /// Longest key that an engine on disk stores.
 const MAX_KEY_BYTES: usize = u16::MAX as usize;
 
@@ -129,7 +129,7 @@ fn check_lengths(mut keys: impl Iterator<Item = usize>) -> Result<(), Error> {
 pub fn discard_by_keys(engine: &(impl Engine + ?Sized), keyspace: Keyspace, span: &Span) -> Result<(), Error> {
     let mut rest = span.clone();
     loop {
-        let keys = engine.scan(keyspace, &rest).take(MAX_DISCARDED_KEYS).map(|pair| Ok(pair?.0.to_vec()));
+        let keys = engine.scan(keyspace, &rest).take(MAX_KEYS_PER_DISCARD_BATCH).map(|pair| Ok(pair?.0.to_vec()));
         let keys = keys.collect::<Result<Vec<Vec<u8>>, Error>>()?;
         let Some(last) = keys.last() else { return Ok(()) };
         rest.start = Span::point(last).end;
@@ -226,7 +226,7 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
     /// table may be left out.
     fn sample(&self, keyspace: Keyspace, span: &Span) -> Result<Vec<KeySample>, Error> {
         let readable = self.scan(keyspace, span).take_while(|pair| !matches!(pair, Err(Error::DamagedTable(_))));
-        sample::by_scan(Box::new(readable))
+        sample::sample_by_scan(Box::new(readable))
     }
 
     /// Whether [`Engine::sample`] reads no data, so that a query may ask it.
@@ -269,8 +269,8 @@ pub trait Engine: Send + Sync + std::fmt::Debug + 'static {
     }
 
     /// The blocks that the engine has loaded; none if it keeps no tables.
-    fn block_loads(&self) -> BlockLoads {
-        BlockLoads::default()
+    fn block_loads(&self) -> BlockLoadCounts {
+        BlockLoadCounts::default()
     }
 
     /// Approximate bytes held on disk or in memory, for status displays.

@@ -1,13 +1,13 @@
 //! Simulated damaged tables for the engine in memory, which behave like those of `lsm/damage.rs` on a disk.
 
-use super::damage::{TableDamage, without};
+use super::damage::{TableDamage, subtract_span};
 use crate::{Error, Keyspace, Span};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// A table with one block that cannot be read.
 #[derive(Clone, Debug)]
-struct Rotten {
+struct InjectedBadTable {
     table: TableDamage,
     /// The parts of the block that are not discarded.
     block: Vec<Span>,
@@ -17,7 +17,7 @@ struct Rotten {
 
 /// All damaged tables of an engine, found or not.
 #[derive(Clone, Debug, Default)]
-pub(super) struct InjectedDamage(Vec<Rotten>);
+pub(super) struct InjectedDamage(Vec<InjectedBadTable>);
 
 /// The part of a bad block that a read reaches first.
 pub(super) struct BadBlock {
@@ -38,7 +38,7 @@ impl InjectedDamage {
     }
 
     pub(super) fn add(&mut self, table: TableDamage, block: Span) {
-        self.0.push(Rotten { table, block: vec![block], found: Arc::default() });
+        self.0.push(InjectedBadTable { table, block: vec![block], found: Arc::default() });
     }
 
     /// The first bad block that a scan of `span` reaches.
@@ -64,17 +64,17 @@ impl InjectedDamage {
 
     pub(super) fn discard(&mut self, keyspace: Keyspace, span: &Span) {
         for rotten in self.0.iter_mut().filter(|rotten| rotten.table.keyspace == keyspace && span.start < span.end) {
-            rotten.table.spans = without(std::mem::take(&mut rotten.table.spans), span);
-            rotten.block = without(std::mem::take(&mut rotten.block), span);
+            rotten.table.spans = subtract_span(std::mem::take(&mut rotten.table.spans), span);
+            rotten.block = subtract_span(std::mem::take(&mut rotten.block), span);
         }
         self.0.retain(|rotten| !rotten.table.spans.is_empty());
     }
 
-    pub(super) fn find_all(&self) {
+    pub(super) fn mark_all_found(&self) {
         self.0.iter().for_each(|rotten| rotten.found.store(true, Ordering::Relaxed));
     }
 
-    pub(super) fn found(&self) -> Vec<TableDamage> {
+    pub(super) fn found_damage(&self) -> Vec<TableDamage> {
         let found = self.0.iter().filter(|rotten| rotten.found.load(Ordering::Relaxed));
         found.map(|rotten| rotten.table.clone()).collect()
     }

@@ -19,7 +19,7 @@ use quick_cache::sync::{Cache, DefaultLifecycle};
 use smallvec::SmallVec;
 
 /// The bytes of an entry besides its key and value: its slots in the map and in the queue, and two allocations.
-const OVERHEAD_BYTES: u64 = 224;
+const ENTRY_OVERHEAD_BYTES: u64 = 224;
 /// The expected bytes of an entry. Only the map's initial size depends on it.
 const TYPICAL_ENTRY_BYTES: u64 = 512;
 
@@ -30,20 +30,20 @@ const MAX_VALUE_BYTES: usize = 64 << 10;
 struct Weigher;
 
 /// The batch since which an entry is valid, and the key's value, if any.
-type Known = (u64, Option<Bytes>);
+type CachedValue = (u64, Option<Bytes>);
 
 /// Most keys are short enough to lie in their slot, so that the entry of an absent one allocates nothing.
-type Key = SmallVec<[u8; 32]>;
+type RowCacheKey = SmallVec<[u8; 32]>;
 
-impl quick_cache::Weighter<Key, Known> for Weigher {
-    fn weight(&self, key: &Key, (_, value): &Known) -> u64 {
-        OVERHEAD_BYTES + (key.len() + value.as_ref().map_or(0, Bytes::len)) as u64
+impl quick_cache::Weighter<RowCacheKey, CachedValue> for Weigher {
+    fn weight(&self, key: &RowCacheKey, (_, value): &CachedValue) -> u64 {
+        ENTRY_OVERHEAD_BYTES + (key.len() + value.as_ref().map_or(0, Bytes::len)) as u64
     }
 }
 
 /// Newest values by key; see the head of this file.
 pub(super) struct RowCache {
-    values: Cache<Key, Known, Weigher, ahash::RandomState>,
+    values: Cache<RowCacheKey, CachedValue, Weigher, ahash::RandomState>,
     /// Readers hold it shared while they insert, never while they read; the writer takes it exclusively for a moment.
     filling: RwLock<()>,
 }
@@ -73,7 +73,7 @@ impl RowCache {
         if value.is_some_and(|value| value.len() > MAX_VALUE_BYTES) {
             return;
         }
-        let (key, value) = (Key::from_slice(key), value.map(|value| copy(value)));
+        let (key, value) = (RowCacheKey::from_slice(key), value.map(|value| copy(value)));
         let _not_during_a_batch = self.filling.read();
         if is_newest() {
             self.values.insert(key, (batch, value));
@@ -94,18 +94,18 @@ impl RowCache {
                 self.values.remove(key.as_slice());
             } else if self.values.contains_key(key.as_slice()) {
                 // If the key was evicted meanwhile, it stays uncached, which is correct too.
-                drop(self.values.replace(Key::from_slice(key), (batch, value.map(copy)), true));
+                drop(self.values.replace(RowCacheKey::from_slice(key), (batch, value.map(copy)), true));
             }
         }
     }
 
     /// Evicts keys that the current batch writes as part of a block.
-    pub fn forget<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) {
+    pub fn evict_keys<'a>(&self, keys: impl Iterator<Item = &'a [u8]>) {
         keys.for_each(|key| drop(self.values.remove(key)));
     }
 
     /// Evicts the keys of a span. A batch must have begun since they changed.
-    pub fn forget_span(&self, span: &Span) {
+    pub fn evict_span(&self, span: &Span) {
         drop(self.filling.write());
         self.values.retain(|key, _| !span.contains(key));
     }

@@ -17,7 +17,7 @@ pub struct KeySample {
 }
 
 /// Samples by reading everything. The weights add up to the exact size.
-pub(super) fn by_scan(pairs: Pairs<'_>) -> Result<Vec<KeySample>, Error> {
+pub(super) fn sample_by_scan(pairs: Pairs<'_>) -> Result<Vec<KeySample>, Error> {
     let (mut samples, mut total) = (Vec::<KeySample>::new(), 0);
     for pair in pairs {
         let (key, value) = pair?;

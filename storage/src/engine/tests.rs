@@ -93,7 +93,7 @@ fn a_span_cursor_finds_what_scans_find() {
 #[test]
 fn all_engines_conform() {
     conforms(&MemoryEngine::new());
-    conforms(&MemoryEngine::with_crashes());
+    conforms(&MemoryEngine::with_crash_tracking());
     let dir = tempfile::tempdir().unwrap();
     conforms(&disk(&dir.path().join("engine")));
     conforms(&LsmEngine::open(&dir.path().join("state"), &settings()).unwrap());

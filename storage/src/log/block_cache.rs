@@ -12,7 +12,7 @@ use std::sync::{Arc, Weak};
 
 thread_local! {
     /// The log whose blocks this thread may have in its cache. A weak pointer keeps the address from being reused.
-    static OWNER: RefCell<Option<Weak<()>>> = const { RefCell::new(None) };
+    static THREAD_CACHE_OWNER: RefCell<Option<Weak<()>>> = const { RefCell::new(None) };
 }
 
 /// The identity of one log, for the threads that read it.
@@ -21,16 +21,16 @@ pub(super) struct BlockCache(Arc<()>);
 
 impl BlockCache {
     /// Runs `read`, which reads entries through raft-engine, on a thread whose cache holds no block of another log.
-    pub(super) fn reading<T: Send>(&self, read: impl FnOnce() -> T + Send) -> T {
-        if self.owns_thread() {
+    pub(super) fn with_clean_cache<T: Send>(&self, read: impl FnOnce() -> T + Send) -> T {
+        if self.owns_thread_cache() {
             return read();
         }
         let read = std::thread::scope(|scope| scope.spawn(read).join());
         read.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     }
 
-    fn owns_thread(&self) -> bool {
+    fn owns_thread_cache(&self) -> bool {
         let this = Arc::downgrade(&self.0);
-        OWNER.with_borrow_mut(|owner| owner.get_or_insert_with(|| this.clone()).ptr_eq(&this))
+        THREAD_CACHE_OWNER.with_borrow_mut(|owner| owner.get_or_insert_with(|| this.clone()).ptr_eq(&this))
     }
 }

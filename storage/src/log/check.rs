@@ -6,7 +6,7 @@ use raft::eraftpb::Entry;
 use std::collections::VecDeque;
 
 /// Bytes that an entry takes beside its payload: a rough figure for limits.
-const ENTRY_OVERHEAD: u64 = 32;
+const ENTRY_OVERHEAD_BYTES: u64 = 32;
 
 /// Whether nothing but truncations is in the batch, so that it may wait for the next append.
 pub fn only_truncates(batch: &LogBatch) -> bool {
@@ -36,12 +36,12 @@ pub fn check_append(group: &GroupAppend, bounds: Option<(u64, u64)>) -> Result<(
 
 /// Approximate size of an entry in memory, in bytes.
 pub fn entry_bytes(entry: &Entry) -> u64 {
-    (entry.data.len() + entry.context.len()) as u64 + ENTRY_OVERHEAD
+    (entry.data.len() + entry.context.len()) as u64 + ENTRY_OVERHEAD_BYTES
 }
 
 /// Entries `[low, high)` out of `entries`, of which `bounds` are visible: at most about `max_bytes`, at least one.
 /// `None` if one of them is missing.
-pub fn select(
+pub fn select_entries(
     entries: &VecDeque<Entry>,
     bounds: Option<(u64, u64)>,
     low: u64,

@@ -18,11 +18,11 @@
 //! Invariant: batches are written one after the other, each durable before the next begins.
 
 use super::block_cache::BlockCache;
-use super::check::{check_append, only_truncates, select};
+use super::check::{check_append, only_truncates, select_entries};
 use super::tail::EntryCache;
 use super::torn::RewriteProgress;
 use super::zeroed::ZeroedFileSystem;
-use super::{GroupAppend, LogBatch, LogStore, StoreNote, torn};
+use super::{GroupAppend, LogBatch, LogStore, StoreMetadataKind, torn};
 use crate::directory::sync_dir;
 use crate::{Error, RangeId, invariant};
 use parking_lot::Mutex;
@@ -39,13 +39,13 @@ const HARD_STATE_KEY: &[u8] = b"hard";
 /// The group that holds the store's own values; no range has this id.
 const STORE_GROUP: u64 = 0;
 /// The key of [`LogStore::granted`] in that group.
-const GRANTED_KEY: &[u8] = b"granted";
+const GRANTED_BOUND_KEY: &[u8] = b"granted";
 /// Most bytes of entries that one read returns, whatever the caller allows.
 const MAX_READ_BYTES: u64 = 1 << 30;
 
 /// The memory of a removed group. The purge that moves its removal gives it an empty index again, which raft-engine keeps
 /// until it is closed.
-pub(super) const REMOVED_GROUP_BYTES: u64 = 1_750;
+pub(super) const REMOVED_GROUP_OVERHEAD_BYTES: u64 = 1_750;
 
 /// How much disk and memory a [`DiskLog`] may use.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,9 +65,9 @@ impl Default for LogSettings {
 }
 
 /// Tells raft-engine the type of the log's entries.
-struct Entries;
+struct RaftEntryExt;
 
-impl MessageExt for Entries {
+impl MessageExt for RaftEntryExt {
     type Entry = Entry;
 
     fn index(entry: &Entry) -> u64 {
@@ -77,7 +77,7 @@ impl MessageExt for Entries {
 
 /// The in-memory state that readers need besides the files.
 #[derive(Debug)]
-struct Recent {
+struct InMemoryLogState {
     tail: EntryCache,
     /// Truncations that wait for the next append: entries below are hidden.
     hidden: BTreeMap<RangeId, u64>,
@@ -90,7 +90,7 @@ pub struct DiskLog {
     /// One writer at a time; holds the first failure. Held for one append with its fsync, and taken before `recent`.
     failure: Mutex<Option<Error>>,
     /// Held for one lookup or for taking over one batch, never during input or output.
-    recent: Mutex<Recent>,
+    recent: Mutex<InMemoryLogState>,
     cache: BlockCache,
     /// Held for one purge.
     rewritten: Mutex<Option<RewriteProgress>>,
@@ -107,12 +107,12 @@ impl DiskLog {
     /// [`Error::Damaged`] if a batch that was durable is broken or files are missing, [`Error::Locked`] if another log
     /// has it open, [`Error::DiskFull`] or [`Error::Io`] if the disk refuses.
     pub fn open(path: &Path, settings: &LogSettings) -> Result<DiskLog, Error> {
-        prepare(path)?;
+        prepare_log_directory(path)?;
         let engine = Engine::open_with_file_system(config(path, settings)?, Arc::new(ZeroedFileSystem))
             .map_err(|error| map_open_error(error, path))?;
-        let recent = Recent { tail: EntryCache::new(settings.tail_bytes), hidden: BTreeMap::new() };
+        let recent = InMemoryLogState { tail: EntryCache::new(settings.tail_bytes), hidden: BTreeMap::new() };
         Ok(DiskLog {
-            orphans: Mutex::new(orphans(&engine, path)?),
+            orphans: Mutex::new(find_orphan_files(&engine, path)?),
             max_files: settings.purge_bytes / settings.segment_bytes,
             engine,
             path: path.to_path_buf(),
@@ -129,7 +129,7 @@ impl DiskLog {
         loop {
             let before = oldest();
             let mut entries = Vec::new();
-            let found = self.engine.fetch_entries_to::<Entries>(range.0, low, high, Some(max_bytes), &mut entries);
+            let found = self.engine.fetch_entries_to::<RaftEntryExt>(range.0, low, high, Some(max_bytes), &mut entries);
             // Files are only removed from the front, and before they are reused.
             if oldest() == before {
                 return found.map(|_| entries);
@@ -143,7 +143,7 @@ impl DiskLog {
         (first <= last).then_some((first, last))
     }
 
-    fn hide(&self, batch: &LogBatch) {
+    fn hide_truncated_entries(&self, batch: &LogBatch) {
         let mut recent = self.recent.lock();
         for group in &batch.groups {
             let Some(to) = group.truncate_to else { continue };
@@ -169,7 +169,7 @@ impl DiskLog {
             encode(group, &mut encoded).map_err(|error| map_error(error, &self.path))?;
         }
         if let Some(granted) = batch.granted {
-            let put = encoded.put(STORE_GROUP, GRANTED_KEY.to_vec(), granted.to_le_bytes().to_vec());
+            let put = encoded.put(STORE_GROUP, GRANTED_BOUND_KEY.to_vec(), granted.to_le_bytes().to_vec());
             put.map_err(|error| map_error(error, &self.path))?;
         }
         for (note, value) in batch.notes {
@@ -198,7 +198,7 @@ impl DiskLog {
     fn charge_removed_groups(&self) {
         let removed =
             self.engine.raft_groups().into_iter().filter(|group| *group != STORE_GROUP && !self.has_content(*group));
-        let bytes = removed.count() as u64 * REMOVED_GROUP_BYTES;
+        let bytes = removed.count() as u64 * REMOVED_GROUP_OVERHEAD_BYTES;
         self.recent.lock().tail.reserve(bytes);
     }
 
@@ -217,7 +217,7 @@ impl DiskLog {
     fn unless_poisoned<T>(&self, write: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
         let mut failure = self.failure.lock();
         if let Some(first) = &*failure {
-            return Err(first.lasting());
+            return Err(first.to_sticky_error());
         }
         let result = write();
         if let Err(error) = &result {
@@ -231,7 +231,7 @@ impl LogStore for DiskLog {
     fn append(&self, batch: LogBatch, sync: bool) -> Result<(), Error> {
         self.unless_poisoned(|| {
             if !sync && only_truncates(&batch) {
-                self.hide(&batch);
+                self.hide_truncated_entries(&batch);
                 return Ok(());
             }
             self.write(batch)
@@ -249,7 +249,7 @@ impl LogStore for DiskLog {
                 recent.tail.entries(range).filter(|stored| stored.front().is_some_and(|entry| entry.index <= low));
             if let Some(stored) = stored {
                 let bounds = stored.front().zip(stored.back()).map(|(first, last)| (first.index, last.index));
-                return select(stored, bounds, low, high, max_bytes).ok_or_else(gap);
+                return select_entries(stored, bounds, low, high, max_bytes).ok_or_else(gap);
             }
             self.bounds_above(range, recent.hidden.get(&range).copied())
         };
@@ -258,7 +258,7 @@ impl LogStore for DiskLog {
             return Err(gap());
         }
         let max_bytes = max_bytes.min(MAX_READ_BYTES) as usize;
-        match self.cache.reading(|| self.read(range, low, high, max_bytes)) {
+        match self.cache.with_clean_cache(|| self.read(range, low, high, max_bytes)) {
             Ok(entries) => Ok(entries),
             Err(raft_engine::Error::EntryCompacted | raft_engine::Error::EntryNotFound) => Err(gap()),
             Err(error) => Err(map_error(error, &self.path)),
@@ -275,12 +275,12 @@ impl LogStore for DiskLog {
     }
 
     fn granted(&self) -> Result<u64, Error> {
-        let Some(found) = self.engine.get(STORE_GROUP, GRANTED_KEY) else { return Ok(0) };
+        let Some(found) = self.engine.get(STORE_GROUP, GRANTED_BOUND_KEY) else { return Ok(0) };
         let damaged = || Error::Damaged(format!("{}: what was granted is not 8 bytes long", self.path.display()));
         found.try_into().map(u64::from_le_bytes).map_err(|_| damaged())
     }
 
-    fn note(&self, note: StoreNote) -> Result<Option<Vec<u8>>, Error> {
+    fn note(&self, note: StoreMetadataKind) -> Result<Option<Vec<u8>>, Error> {
         Ok(self.engine.get(STORE_GROUP, key_of(note)))
     }
 
@@ -304,7 +304,7 @@ impl LogStore for DiskLog {
         })?;
         let mut rewritten = self.rewritten.lock();
         let oldest = self.engine.file_span(LogQueue::Append).0;
-        let purged = self.cache.reading(|| self.engine.purge_expired_files());
+        let purged = self.cache.with_clean_cache(|| self.engine.purge_expired_files());
         if self.engine.file_span(LogQueue::Append).0 > oldest {
             self.charge_removed_groups();
         }
@@ -329,11 +329,11 @@ impl std::fmt::Debug for DiskLog {
     }
 }
 
-fn key_of(note: StoreNote) -> &'static [u8] {
+fn key_of(note: StoreMetadataKind) -> &'static [u8] {
     match note {
-        StoreNote::Boot => b"life",
-        StoreNote::EarlierBoots => b"lives",
-        StoreNote::Peers => b"marks",
+        StoreMetadataKind::Boot => b"life",
+        StoreMetadataKind::EarlierBoots => b"lives",
+        StoreMetadataKind::Peers => b"marks",
     }
 }
 
@@ -342,7 +342,7 @@ fn encode(group: &GroupAppend, batch: &mut raft_engine::LogBatch) -> raft_engine
     if group.reset {
         batch.add_command(range, Command::Clean);
     }
-    batch.add_entries::<Entries>(range, &group.entries)?;
+    batch.add_entries::<RaftEntryExt>(range, &group.entries)?;
     if let Some(hard_state) = &group.hard_state {
         batch.put_message(range, HARD_STATE_KEY.to_vec(), hard_state)?;
     }
@@ -369,7 +369,7 @@ fn config(path: &Path, settings: &LogSettings) -> Result<Config, Error> {
 }
 
 /// Makes a new directory a log with a first file, and checks the newest files of an existing one.
-fn prepare(path: &Path) -> Result<(), Error> {
+fn prepare_log_directory(path: &Path) -> Result<(), Error> {
     let failed = |error| Error::io(format!("creating {}", path.display()), error);
     if !path.exists() {
         std::fs::create_dir(path).map_err(failed)?;
@@ -387,9 +387,9 @@ fn prepare(path: &Path) -> Result<(), Error> {
 
 /// The purged files that a crash has left behind. raft-engine keeps the oldest of them for reuse, deletes those that follow,
 /// and renames the kept ones only when it is closed. At opening it skips all files before such a gap, and never deletes them.
-fn orphans(engine: &Engine<ZeroedFileSystem>, path: &Path) -> Result<Vec<PathBuf>, Error> {
+fn find_orphan_files(engine: &Engine<ZeroedFileSystem>, path: &Path) -> Result<Vec<PathBuf>, Error> {
     let (first, _) = engine.file_span(LogQueue::Append);
-    let files = torn::files(path, torn::APPEND)?.into_iter();
+    let files = torn::files(path, torn::APPEND_QUEUE_EXTENSION)?.into_iter();
     Ok(files.filter_map(|(number, file)| (number < first).then_some(file)).collect())
 }
 

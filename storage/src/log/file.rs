@@ -20,7 +20,7 @@ impl LogFile {
     }
 
     /// Fails if the process can open no further file. raft-engine opens the directory next, and panics if it cannot.
-    pub(super) fn with_a_spare_descriptor(self) -> Result<LogFile> {
+    pub(super) fn require_spare_descriptor(self) -> Result<LogFile> {
         self.0.try_clone().map(|_| self)
     }
 

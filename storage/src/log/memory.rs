@@ -5,8 +5,8 @@
 //!
 //! Invariant: what [`LogStore`] readers see does not depend on whether a truncation has been written.
 
-use super::check::{check_append, entry_bytes, only_truncates, select};
-use super::{GroupAppend, LogBatch, LogStore, StoreNote};
+use super::check::{check_append, entry_bytes, only_truncates, select_entries};
+use super::{GroupAppend, LogBatch, LogStore, StoreMetadataKind};
 use crate::{Error, RangeId, invariant};
 use parking_lot::RwLock;
 use raft::eraftpb::{Entry, HardState};
@@ -71,7 +71,7 @@ pub struct MemoryLog {
     groups: RwLock<BTreeMap<RangeId, Group>>,
     granted: AtomicU64,
     /// Locked inside `groups`, or alone.
-    notes: RwLock<BTreeMap<StoreNote, Vec<u8>>>,
+    notes: RwLock<BTreeMap<StoreMetadataKind, Vec<u8>>>,
 }
 
 impl MemoryLog {
@@ -128,7 +128,7 @@ impl LogStore for MemoryLog {
         let Some(group) = groups.get(&range) else {
             return if low < high { Err(gap) } else { Ok(Vec::new()) };
         };
-        select(&group.entries, group.bounds(), low, high, max_bytes).ok_or(gap)
+        select_entries(&group.entries, group.bounds(), low, high, max_bytes).ok_or(gap)
     }
 
     fn bounds(&self, range: RangeId) -> Result<Option<(u64, u64)>, Error> {
@@ -143,7 +143,7 @@ impl LogStore for MemoryLog {
         Ok(self.granted.load(Ordering::SeqCst))
     }
 
-    fn note(&self, note: StoreNote) -> Result<Option<Vec<u8>>, Error> {
+    fn note(&self, note: StoreMetadataKind) -> Result<Option<Vec<u8>>, Error> {
         Ok(self.notes.read().get(&note).cloned())
     }
 

@@ -30,12 +30,12 @@ pub struct LogBatch {
     /// The new [`LogStore::granted`], if it changed.
     pub granted: Option<u64>,
     /// New values of the store's notes.
-    pub notes: Vec<(StoreNote, Vec<u8>)>,
+    pub notes: Vec<(StoreMetadataKind, Vec<u8>)>,
 }
 
 /// A value that belongs to the whole store, and that only the store decodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum StoreNote {
+pub enum StoreMetadataKind {
     /// The store's current boot, with its count of batches.
     Boot,
     /// The store's earlier boots.
@@ -86,7 +86,7 @@ pub trait LogStore: Send + Sync + std::fmt::Debug + 'static {
     fn granted(&self) -> Result<u64, Error>;
 
     /// The value last appended for a note.
-    fn note(&self, note: StoreNote) -> Result<Option<Vec<u8>>, Error>;
+    fn note(&self, note: StoreMetadataKind) -> Result<Option<Vec<u8>>, Error>;
 
     /// Bytes of the entries that are held in memory.
     fn memory(&self) -> u64 {

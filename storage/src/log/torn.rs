@@ -25,13 +25,13 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 const MAGIC: &[u8] = b"RAFT-LOG-FILE-HEADER-9986AB3E47F320B394C8E84916EB0ED5";
-const BATCH_HEADER: usize = 16;
-const CHECKSUM: usize = 4;
-const NUMBER_DIGITS: usize = 16;
-pub const APPEND: &str = "raftlog";
-const REWRITE: &str = "rewrite";
+const BATCH_HEADER_BYTES: usize = 16;
+const CHECKSUM_BYTES: usize = 4;
+const FILE_NUMBER_DIGITS: usize = 16;
+pub const APPEND_QUEUE_EXTENSION: &str = "raftlog";
+const REWRITE_QUEUE_EXTENSION: &str = "rewrite";
 /// Where [`RewriteProgress`] is kept, beside the files.
-const REWRITTEN: &str = "rewritten";
+const REWRITE_PROGRESS_FILE: &str = "rewritten";
 
 /// How far the rewrite queue is durable: a file number, and the bytes of whole batches in that file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,7 +43,7 @@ pub struct RewriteProgress {
 impl RewriteProgress {
     /// The position that the last purge recorded; `None` if no purge has moved anything yet.
     pub fn read(dir: &Path) -> Result<Option<RewriteProgress>, Error> {
-        let path = dir.join(REWRITTEN);
+        let path = dir.join(REWRITE_PROGRESS_FILE);
         let Some(bytes) = read_checked(&path)? else { return Ok(None) };
         let numbers = bytes.first_chunk::<8>().zip(bytes.last_chunk::<8>()).filter(|_| bytes.len() == 16);
         let damaged = || Error::Damaged(format!("{} is not 16 bytes long", path.display()));
@@ -54,7 +54,7 @@ impl RewriteProgress {
     /// Notes that everything written to the queue so far, the newest file being `number`, is durable. Reads only what
     /// was written since `before`.
     pub fn advance(dir: &Path, number: u64, before: Option<RewriteProgress>) -> Result<Option<RewriteProgress>, Error> {
-        let path = file_of(dir, number, REWRITE);
+        let path = file_of(dir, number, REWRITE_QUEUE_EXTENSION);
         let reading = |error| Error::io(format!("reading {}", path.display()), error);
         let from = before.filter(|before| before.number == number).map_or(0, |before| before.length);
         let mut bytes = Vec::new();
@@ -73,19 +73,21 @@ impl RewriteProgress {
         bytes.extend_from_slice(&next);
         file.read_to_end(&mut bytes).map_err(reading)?;
         let start = if from == 0 { first_batch(&bytes).unwrap_or(0) } else { 0 };
-        let length = from + whole_until(&bytes, start, number as u32) as u64;
+        let length = from + intact_batches_end(&bytes, start, number as u32) as u64;
         let now = RewriteProgress { number, length };
         if Some(now) == before || from == 0 && start as u64 == length {
             return Ok(before);
         }
-        write_checked(&dir.join(REWRITTEN), &[number.to_le_bytes(), length.to_le_bytes()].concat())?;
+        write_checked(&dir.join(REWRITE_PROGRESS_FILE), &[number.to_le_bytes(), length.to_le_bytes()].concat())?;
         Ok(Some(now))
     }
 
     /// Refuses a rewrite queue that has lost durable data.
     fn check(self, dir: &Path) -> Result<(), Error> {
-        let Some((newest, path)) = newest(dir, REWRITE)?.filter(|(newest, _)| *newest >= self.number) else {
-            let path = file_of(dir, self.number, REWRITE);
+        let Some((newest, path)) =
+            newest_file(dir, REWRITE_QUEUE_EXTENSION)?.filter(|(newest, _)| *newest >= self.number)
+        else {
+            let path = file_of(dir, self.number, REWRITE_QUEUE_EXTENSION);
             return Err(Error::Damaged(format!("{} is missing", path.display())));
         };
         if newest > self.number {
@@ -93,7 +95,7 @@ impl RewriteProgress {
             return Ok(());
         }
         let bytes = std::fs::read(&path).map_err(|error| Error::io(format!("reading {}", path.display()), error))?;
-        let whole = first_batch(&bytes).map_or(0, |start| whole_until(&bytes, start, newest as u32));
+        let whole = first_batch(&bytes).map_or(0, |start| intact_batches_end(&bytes, start, newest as u32));
         if (whole as u64) < self.length {
             return Err(Error::Damaged(format!("{} is broken at byte {whole}, before its end", path.display())));
         }
@@ -106,9 +108,9 @@ pub fn check_tail(dir: &Path) -> Result<(), Error> {
     if let Some(rewritten) = RewriteProgress::read(dir)? {
         rewritten.check(dir)?;
     }
-    let Some((number, path)) = newest(dir, APPEND)? else { return Ok(()) };
+    let Some((number, path)) = newest_file(dir, APPEND_QUEUE_EXTENSION)? else { return Ok(()) };
     let bytes = std::fs::read(&path).map_err(|error| Error::io(format!("reading {}", path.display()), error))?;
-    match broken_before_end(&bytes, number) {
+    match find_mid_file_damage(&bytes, number) {
         Some(broken) => Err(Error::Damaged(format!("{} is broken at byte {broken}, before its end", path.display()))),
         None => Ok(()),
     }
@@ -116,7 +118,7 @@ pub fn check_tail(dir: &Path) -> Result<(), Error> {
 
 /// Writes the first, empty file of a new log; raft-engine would not make its name durable.
 pub fn write_first_file(dir: &Path) -> Result<(), Error> {
-    let path = file_of(dir, 1, APPEND);
+    let path = file_of(dir, 1, APPEND_QUEUE_EXTENSION);
     let mut header = MAGIC.to_vec();
     header.extend_from_slice(&2u64.to_be_bytes());
     header.extend_from_slice(&0u64.to_be_bytes());
@@ -130,16 +132,16 @@ pub fn write_first_file(dir: &Path) -> Result<(), Error> {
 
 /// Whether `dir` holds files of a log, and whether the append queue is among them.
 pub fn has_files(dir: &Path) -> Result<(bool, bool), Error> {
-    let has_append = newest(dir, APPEND)?.is_some();
-    let has_others = newest(dir, REWRITE)?.is_some() || newest(dir, "reserved")?.is_some();
+    let has_append = newest_file(dir, APPEND_QUEUE_EXTENSION)?.is_some();
+    let has_others = newest_file(dir, REWRITE_QUEUE_EXTENSION)?.is_some() || newest_file(dir, "reserved")?.is_some();
     Ok((has_append || has_others, has_append))
 }
 
 fn file_of(dir: &Path, number: u64, extension: &str) -> PathBuf {
-    dir.join(format!("{number:0NUMBER_DIGITS$}.{extension}"))
+    dir.join(format!("{number:0FILE_NUMBER_DIGITS$}.{extension}"))
 }
 
-fn newest(dir: &Path, extension: &str) -> Result<Option<(u64, PathBuf)>, Error> {
+fn newest_file(dir: &Path, extension: &str) -> Result<Option<(u64, PathBuf)>, Error> {
     Ok(files(dir, extension)?.into_iter().max())
 }
 
@@ -154,18 +156,19 @@ pub fn files(dir: &Path, extension: &str) -> Result<Vec<(u64, PathBuf)>, Error> 
             continue;
         }
         let name = file.file_name();
-        let number = name.to_str().and_then(|name| name.get(..NUMBER_DIGITS)).and_then(|digits| digits.parse().ok());
+        let number =
+            name.to_str().and_then(|name| name.get(..FILE_NUMBER_DIGITS)).and_then(|digits| digits.parse().ok());
         files.extend(number.map(|number| (number, path)));
     }
     Ok(files)
 }
 
 /// The offset of the first broken batch (0 for the header), if an intact batch follows later.
-fn broken_before_end(bytes: &[u8], number: u64) -> Option<usize> {
+fn find_mid_file_damage(bytes: &[u8], number: u64) -> Option<usize> {
     let signature = number as u32;
     let start = first_batch(bytes);
     let own = if version(bytes) == Some(1) { 0 } else { signature };
-    let whole = start.map_or(0, |start| whole_until(bytes, start, own));
+    let whole = start.map_or(0, |start| intact_batches_end(bytes, start, own));
     if whole == bytes.len() {
         return None;
     }
@@ -193,7 +196,7 @@ fn first_batch(bytes: &[u8]) -> Option<usize> {
 }
 
 /// The end of the run of intact batches that begins at `start`.
-fn whole_until(bytes: &[u8], start: usize, signature: u32) -> usize {
+fn intact_batches_end(bytes: &[u8], start: usize, signature: u32) -> usize {
     let mut end = start;
     while let Some(length) = batch_length(bytes, end, signature, |part| crc32fast::hash(&bytes[part])) {
         end += length;
@@ -206,15 +209,15 @@ fn batch_length(bytes: &[u8], at: usize, signature: u32, checksum: impl Fn(Range
     let rest = bytes.get(at..)?;
     let length_and_kind = u64::from_be_bytes(*rest.first_chunk::<8>()?);
     let length = usize::try_from(length_and_kind >> 8).ok()?;
-    if length <= BATCH_HEADER + CHECKSUM || length > rest.len() || length_and_kind & 0xff > 1 {
+    if length <= BATCH_HEADER_BYTES + CHECKSUM_BYTES || length > rest.len() || length_and_kind & 0xff > 1 {
         return None;
     }
     let items_at = u64::from_be_bytes(*rest.get(8..)?.first_chunk::<8>()?);
-    let items_at = usize::try_from(items_at).ok().filter(|at| (BATCH_HEADER..length).contains(at))?;
+    let items_at = usize::try_from(items_at).ok().filter(|at| (BATCH_HEADER_BYTES..length).contains(at))?;
     let holds = |start: usize, end: usize, signature: u32| {
-        let stored = rest[start..end].last_chunk::<CHECKSUM>().map(|stored| u32::from_le_bytes(*stored));
-        stored.is_some_and(|stored| checksum(at + start..at + end - CHECKSUM) == stored ^ signature)
+        let stored = rest[start..end].last_chunk::<CHECKSUM_BYTES>().map(|stored| u32::from_le_bytes(*stored));
+        stored.is_some_and(|stored| checksum(at + start..at + end - CHECKSUM_BYTES) == stored ^ signature)
     };
-    (holds(items_at, length, signature) && (items_at == BATCH_HEADER || holds(BATCH_HEADER, items_at, 0)))
+    (holds(items_at, length, signature) && (items_at == BATCH_HEADER_BYTES || holds(BATCH_HEADER_BYTES, items_at, 0)))
         .then_some(length)
 }

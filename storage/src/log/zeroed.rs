@@ -13,8 +13,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 /// The mean size of recent batches from which space is only reserved, and the number of batches that count as recent.
-const LARGE_BYTES: usize = 128 << 10;
-const RECENT: usize = 4;
+const LARGE_BATCH_BYTES: usize = 128 << 10;
+const RECENT_BATCH_COUNT: usize = 4;
 
 /// The file system under raft-engine.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ pub(super) struct ZeroedWriter {
 
 impl Write for ZeroedWriter {
     fn write(&mut self, bytes: &[u8]) -> Result<usize> {
-        self.mean = (self.mean * (RECENT - 1) + bytes.len()) / RECENT;
+        self.mean = (self.mean * (RECENT_BATCH_COUNT - 1) + bytes.len()) / RECENT_BATCH_COUNT;
         self.cursor.write(bytes)
     }
 
@@ -52,7 +52,7 @@ impl WriteExt for ZeroedWriter {
 
     /// If this fails, raft-engine continues and lets the file grow.
     fn allocate(&mut self, offset: usize, size: usize) -> Result<()> {
-        if self.mean >= LARGE_BYTES {
+        if self.mean >= LARGE_BATCH_BYTES {
             return self.cursor.file.reserve(offset, size);
         }
         let position = self.cursor.stream_position()?;
@@ -70,12 +70,12 @@ impl FileSystem for ZeroedFileSystem {
 
     fn create<P: AsRef<Path>>(&self, path: P) -> Result<LogFile> {
         let created = LogFile::open(path.as_ref(), File::options().read(true).write(true).create(true).truncate(false));
-        created?.with_a_spare_descriptor()
+        created?.require_spare_descriptor()
     }
 
     fn open<P: AsRef<Path>>(&self, path: P, permission: Permission) -> Result<LogFile> {
         let writes = matches!(permission, Permission::ReadWrite);
-        LogFile::open(path.as_ref(), File::options().read(true).write(writes))?.with_a_spare_descriptor()
+        LogFile::open(path.as_ref(), File::options().read(true).write(writes))?.require_spare_descriptor()
     }
 
     fn delete<P: AsRef<Path>>(&self, path: P) -> Result<()> {

@@ -29,16 +29,16 @@ pub const FIRST_TERM: u64 = 5;
 pub const FIRST_INDEX: u64 = 10;
 
 /// Prefix of the suffixes that the transaction layer owns.
-pub const FLOOR: &[u8] = b"floor/";
+pub const FLOOR_KEY_PREFIX: &[u8] = b"floor/";
 
-const REPLICA: &[u8] = b"replica";
-const DESCRIPTOR: &[u8] = b"descriptor";
-const APPLIED: &[u8] = b"applied";
-const INITIAL: &[u8] = b"initial";
-const SNAPSHOT: &[u8] = b"image";
-const TOMBSTONE: &[u8] = b"tombstone";
-const LOST: &[u8] = b"lost";
-const UNFINISHED: &[u8] = b"unfinished";
+const REPLICA_ID_SUFFIX: &[u8] = b"replica";
+const DESCRIPTOR_SUFFIX: &[u8] = b"descriptor";
+const APPLIED_POSITION_SUFFIX: &[u8] = b"applied";
+const INITIAL_POSITION_SUFFIX: &[u8] = b"initial";
+const SNAPSHOT_POSITION_SUFFIX: &[u8] = b"image";
+const TOMBSTONE_SUFFIX: &[u8] = b"tombstone";
+const LOST_REPLICA_SUFFIX: &[u8] = b"lost";
+const UNFINISHED_SPAN_SUFFIX: &[u8] = b"unfinished";
 
 /// A position in a log: index and term.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -92,7 +92,15 @@ pub struct LocalState {
 pub fn load(engine: &dyn Engine, range: RangeId) -> Result<LocalState, Error> {
     let get = |suffix: &[u8]| engine.get(Keyspace::Local, &local_key(range, suffix));
     let mut state = LocalState::default();
-    for suffix in [REPLICA, DESCRIPTOR, APPLIED, INITIAL, TOMBSTONE, LOST, UNFINISHED] {
+    for suffix in [
+        REPLICA_ID_SUFFIX,
+        DESCRIPTOR_SUFFIX,
+        APPLIED_POSITION_SUFFIX,
+        INITIAL_POSITION_SUFFIX,
+        TOMBSTONE_SUFFIX,
+        LOST_REPLICA_SUFFIX,
+        UNFINISHED_SPAN_SUFFIX,
+    ] {
         if let Some(value) = get(suffix)? {
             state.set(suffix, Some(&value))?;
         }
@@ -102,10 +110,10 @@ pub fn load(engine: &dyn Engine, range: RangeId) -> Result<LocalState, Error> {
 
 /// Descriptor and applied position of a range in a view; `None` if the view holds no initialized replica of it.
 pub fn load_view(view: &dyn EngineView, range: RangeId) -> Result<Option<(RangeDescriptor, RaftPosition)>, Error> {
-    let Some(descriptor) = view.get(Keyspace::Local, &local_key(range, DESCRIPTOR))? else {
+    let Some(descriptor) = view.get(Keyspace::Local, &local_key(range, DESCRIPTOR_SUFFIX))? else {
         return Ok(None);
     };
-    let Some(applied) = view.get(Keyspace::Local, &local_key(range, APPLIED))? else {
+    let Some(applied) = view.get(Keyspace::Local, &local_key(range, APPLIED_POSITION_SUFFIX))? else {
         return Ok(None);
     };
     Ok(Some((codec::decode(&descriptor)?, RaftPosition::parse(&applied)?)))
@@ -139,73 +147,73 @@ impl LocalState {
     /// [`Error::Damaged`] if the value is malformed.
     pub fn set(&mut self, suffix: &[u8], value: Option<&[u8]>) -> Result<(), Error> {
         match suffix {
-            REPLICA => self.replica = value.map(codec::decode).transpose()?,
-            DESCRIPTOR => self.descriptor = value.map(codec::decode).transpose()?,
-            APPLIED => self.applied = value.map(RaftPosition::parse).transpose()?.unwrap_or_default(),
-            INITIAL => self.initial = value.map(RaftPosition::parse).transpose()?.unwrap_or_default(),
-            TOMBSTONE => self.tombstone = value.map(codec::decode).transpose()?,
-            LOST => self.lost = value.map(codec::decode).transpose()?,
-            UNFINISHED => self.unfinished = value.map(codec::decode).transpose()?,
+            REPLICA_ID_SUFFIX => self.replica = value.map(codec::decode).transpose()?,
+            DESCRIPTOR_SUFFIX => self.descriptor = value.map(codec::decode).transpose()?,
+            APPLIED_POSITION_SUFFIX => self.applied = value.map(RaftPosition::parse).transpose()?.unwrap_or_default(),
+            INITIAL_POSITION_SUFFIX => self.initial = value.map(RaftPosition::parse).transpose()?.unwrap_or_default(),
+            TOMBSTONE_SUFFIX => self.tombstone = value.map(codec::decode).transpose()?,
+            LOST_REPLICA_SUFFIX => self.lost = value.map(codec::decode).transpose()?,
+            UNFINISHED_SPAN_SUFFIX => self.unfinished = value.map(codec::decode).transpose()?,
             _ => {}
         }
         Ok(())
     }
 
     /// Whether a replica with this id may be created here.
-    pub fn allows(&self, replica: ReplicaId) -> bool {
+    pub fn can_create_replica(&self, replica: ReplicaId) -> bool {
         self.tombstone.is_none_or(|smallest| smallest <= replica)
     }
 }
 
 /// The writes that create an initialized replica whose log begins at [`RaftPosition::FIRST`].
-pub fn put_new(descriptor: &RangeDescriptor, replica: ReplicaId) -> [Op; 4] {
+pub fn put_new_replica(descriptor: &RangeDescriptor, replica: ReplicaId) -> [Op; 4] {
     let range = descriptor.id;
     [
         put_replica(range, replica),
         put_descriptor(descriptor),
         put_applied(range, RaftPosition::FIRST),
-        put_initial(range, RaftPosition::FIRST),
+        put_initial_position(range, RaftPosition::FIRST),
     ]
 }
 
 /// The write that sets the replica id.
 pub fn put_replica(range: RangeId, replica: ReplicaId) -> Op {
-    put(range, REPLICA, codec::encode(&replica))
+    put(range, REPLICA_ID_SUFFIX, codec::encode(&replica))
 }
 
 /// The write that sets the descriptor.
 pub fn put_descriptor(descriptor: &RangeDescriptor) -> Op {
-    put(descriptor.id, DESCRIPTOR, codec::encode(descriptor))
+    put(descriptor.id, DESCRIPTOR_SUFFIX, codec::encode(descriptor))
 }
 
 /// The write that sets the applied position.
 pub fn put_applied(range: RangeId, applied: RaftPosition) -> Op {
-    put(range, APPLIED, applied.bytes())
+    put(range, APPLIED_POSITION_SUFFIX, applied.bytes())
 }
 
 /// The write that sets the position after which the log begins.
-pub fn put_initial(range: RangeId, initial: RaftPosition) -> Op {
-    put(range, INITIAL, initial.bytes())
+pub fn put_initial_position(range: RangeId, initial: RaftPosition) -> Op {
+    put(range, INITIAL_POSITION_SUFFIX, initial.bytes())
 }
 
 /// The write that forbids replicas with a smaller id.
 pub fn put_tombstone(range: RangeId, smallest: ReplicaId) -> Op {
-    put(range, TOMBSTONE, codec::encode(&smallest))
+    put(range, TOMBSTONE_SUFFIX, codec::encode(&smallest))
 }
 
 /// The write that says that this replica was deleted though it is a member.
-pub fn put_lost(range: RangeId, replica: ReplicaId) -> Op {
-    put(range, LOST, codec::encode(&replica))
+pub fn put_lost_replica_marker(range: RangeId, replica: ReplicaId) -> Op {
+    put(range, LOST_REPLICA_SUFFIX, codec::encode(&replica))
 }
 
 /// The write that says that the data of `span` is being deleted or replaced.
-pub fn put_unfinished(range: RangeId, span: &Span) -> Op {
-    put(range, UNFINISHED, codec::encode(span))
+pub fn put_unfinished_marker(range: RangeId, span: &Span) -> Op {
+    put(range, UNFINISHED_SPAN_SUFFIX, codec::encode(span))
 }
 
 /// The write that says that the deletion or replacement is finished.
-pub fn delete_unfinished(range: RangeId) -> Op {
-    delete(range, UNFINISHED)
+pub fn delete_unfinished_marker(range: RangeId) -> Op {
+    delete(range, UNFINISHED_SPAN_SUFFIX)
 }
 
 /// The first writes of a snapshot, which replaces the data of `span`. If its `position` is given, that outlasts a crash.
@@ -215,32 +223,35 @@ pub fn begin_snapshot(
     span: &Span,
     position: Option<RaftPosition>,
 ) -> Result<Vec<Op>, Error> {
-    let mut ops = vec![put_unfinished(range, span)];
+    let mut ops = vec![put_unfinished_marker(range, span)];
     ops.extend(delete_state(engine, range)?);
-    ops.extend(position.map(|position| put(range, SNAPSHOT, position.bytes())));
+    ops.extend(position.map(|position| put(range, SNAPSHOT_POSITION_SUFFIX, position.bytes())));
     Ok(ops)
 }
 
 /// The position of the newest snapshot that the replica has begun to install; zero if there was none.
 pub fn load_snapshot(engine: &dyn Engine, range: RangeId) -> Result<RaftPosition, Error> {
     engine
-        .get(Keyspace::Local, &local_key(range, SNAPSHOT))?
+        .get(Keyspace::Local, &local_key(range, SNAPSHOT_POSITION_SUFFIX))?
         .map_or(Ok(RaftPosition::default()), |it| RaftPosition::parse(&it))
 }
 
 /// The write that forgets that position.
 pub fn delete_snapshot(range: RangeId) -> Op {
-    delete(range, SNAPSHOT)
+    delete(range, SNAPSHOT_POSITION_SUFFIX)
 }
 
 /// The write that forgets the replica id.
 pub fn delete_replica(range: RangeId) -> Op {
-    delete(range, REPLICA)
+    delete(range, REPLICA_ID_SUFFIX)
 }
 
 /// The writes that turn an initialized replica into an uninitialized one, floors included.
 pub fn delete_state(engine: &dyn Engine, range: RangeId) -> Result<Vec<Op>, Error> {
-    let mut ops: Vec<Op> = [DESCRIPTOR, APPLIED, INITIAL].iter().map(|suffix| delete(range, suffix)).collect();
+    let mut ops: Vec<Op> = [DESCRIPTOR_SUFFIX, APPLIED_POSITION_SUFFIX, INITIAL_POSITION_SUFFIX]
+        .iter()
+        .map(|suffix| delete(range, suffix))
+        .collect();
     for (suffix, _) in floors(|span| engine.scan(Keyspace::Local, span), range)? {
         ops.push(delete(range, &suffix));
     }
@@ -255,7 +266,7 @@ pub fn floors<'a>(
     scan: impl FnOnce(&Span) -> crate::engine::Pairs<'a>,
     range: RangeId,
 ) -> Result<Vec<FloorEntry>, Error> {
-    let prefix = local_key(range, FLOOR);
+    let prefix = local_key(range, FLOOR_KEY_PREFIX);
     let mut found = Vec::new();
     for pair in scan(&Span::prefix(&prefix)) {
         let (key, value) = pair?;

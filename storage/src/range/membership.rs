@@ -78,7 +78,7 @@ impl RangeDescriptor {
     }
 
     /// Smallest replica id that `node` may hold from now on, once an older one is removed there.
-    pub fn smallest_on(&self, node: NodeId) -> ReplicaId {
+    pub fn min_replica_id_on(&self, node: NodeId) -> ReplicaId {
         self.replica_on(node).map_or(self.next_replica, |member| member.replica)
     }
 
@@ -86,7 +86,7 @@ impl RangeDescriptor {
     ///
     /// # Errors
     /// The reason why the change does not fit this descriptor.
-    pub fn enter(&self, change: &MemberChange) -> Result<RangeDescriptor, ChangeRefusal> {
+    pub fn enter_change(&self, change: &MemberChange) -> Result<RangeDescriptor, ChangeRefusal> {
         if change.conf_ver != self.conf_ver {
             return Err(ChangeRefusal::Stale);
         }
@@ -139,7 +139,7 @@ impl RangeDescriptor {
     }
 
     /// The descriptor after the joint configuration was left; `None` if it is not joint.
-    pub fn leave(&self) -> Option<RangeDescriptor> {
+    pub fn leave_joint(&self) -> Option<RangeDescriptor> {
         if !self.is_joint() {
             return None;
         }
@@ -169,7 +169,7 @@ impl RangeDescriptor {
     }
 }
 
-/// The change from `before` to `after` (an [`RangeDescriptor::enter`] of it) as raft-rs applies it.
+/// The change from `before` to `after` (an [`RangeDescriptor::enter_change`] of it) as raft-rs applies it.
 pub fn raft_change(before: &RangeDescriptor, after: &RangeDescriptor) -> ConfChangeV2 {
     let mut singles = Vec::new();
     for replica in &after.replicas {
@@ -179,11 +179,11 @@ pub fn raft_change(before: &RangeDescriptor, after: &RangeDescriptor) -> ConfCha
             (Some(_), ReplicaRole::Outgoing) => ConfChangeType::RemoveNode,
             _ => continue,
         };
-        singles.push(single(replica.replica, kind));
+        singles.push(conf_change_single(replica.replica, kind));
     }
     for replica in &before.replicas {
         if after.replica(replica.replica).is_none() {
-            singles.push(single(replica.replica, ConfChangeType::RemoveNode));
+            singles.push(conf_change_single(replica.replica, ConfChangeType::RemoveNode));
         }
     }
     let mut change = ConfChangeV2::default();
@@ -194,7 +194,7 @@ pub fn raft_change(before: &RangeDescriptor, after: &RangeDescriptor) -> ConfCha
     change
 }
 
-fn single(replica: ReplicaId, kind: ConfChangeType) -> ConfChangeSingle {
+fn conf_change_single(replica: ReplicaId, kind: ConfChangeType) -> ConfChangeSingle {
     let mut single = ConfChangeSingle { node_id: replica.0, ..Default::default() };
     single.set_change_type(kind);
     single
@@ -218,7 +218,7 @@ mod tests {
     }
 
     fn enter(from: &RangeDescriptor, changes: &[ReplicaChange]) -> Result<RangeDescriptor, ChangeRefusal> {
-        from.enter(&MemberChange { conf_ver: from.conf_ver, changes: changes.to_vec() })
+        from.enter_change(&MemberChange { conf_ver: from.conf_ver, changes: changes.to_vec() })
     }
 
     #[test]
@@ -232,10 +232,10 @@ mod tests {
         assert!(state.auto_leave);
         assert_eq!(raft_change(&learning, &joint).get_changes().len(), 2);
         assert_eq!(enter(&joint, &[ReplicaChange::Remove(NodeId(1))]), Err(ChangeRefusal::Busy));
-        let after = joint.leave().unwrap();
+        let after = joint.leave_joint().unwrap();
         assert_eq!(after.conf_state().voters, [1, 3, 4]);
         assert_eq!((after.conf_ver, after.next_replica), (8, ReplicaId(5)));
-        assert_eq!(after.leave(), None);
+        assert_eq!(after.leave_joint(), None);
     }
 
     #[test]
@@ -246,6 +246,6 @@ mod tests {
         assert_eq!(enter(&three(), &[ReplicaChange::AddLearner(NodeId(2))]), Err(ChangeRefusal::Present(NodeId(2))));
         assert_eq!(enter(&three(), &[ReplicaChange::Promote(NodeId(2))]), Err(ChangeRefusal::Absent(NodeId(2))));
         let stale = MemberChange { conf_ver: 4, changes: vec![ReplicaChange::Remove(NodeId(2))] };
-        assert_eq!(three().enter(&stale), Err(ChangeRefusal::Stale));
+        assert_eq!(three().enter_change(&stale), Err(ChangeRefusal::Stale));
     }
 }

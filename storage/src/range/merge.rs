@@ -12,9 +12,9 @@
 //!
 //! | suffix | meaning |
 //! |---|---|
-//! | [`SEALED`] | the range waits to be absorbed |
-//! | `NEXT` | the only range that may be absorbed: a range that was absorbed may offer itself again after a split at its first key |
-//! | [`UNFLUSHED`] | a member may not have applied an absorption yet. The range neither splits nor is sealed, or that member could install the snapshot of a newer range first and then overwrite it by the absorption |
+//! | [`SEALED_FLAG_SUFFIX`] | the range waits to be absorbed |
+//! | `RIGHT_NEIGHBOUR_SUFFIX` | the only range that may be absorbed: a range that was absorbed may offer itself again after a split at its first key |
+//! | [`UNFLUSHED_FLAG_SUFFIX`] | a member may not have applied an absorption yet. The range neither splits nor is sealed, or that member could install the snapshot of a newer range first and then overwrite it by the absorption |
 //!
 //! Invariant: the generation of the range that holds a key never falls.
 
@@ -26,17 +26,17 @@ use crate::{Engine, Error, Keyspace, Op, RangeId, Span};
 use bincode::{Decode, Encode};
 
 /// Present, and empty, in a sealed range.
-pub const SEALED: &[u8] = b"floor/sealed";
+pub const SEALED_FLAG_SUFFIX: &[u8] = b"floor/sealed";
 /// Present, and empty, from an absorption until the leader has learned that it is durable on all members.
-pub const UNFLUSHED: &[u8] = b"floor/unflushed";
+pub const UNFLUSHED_FLAG_SUFFIX: &[u8] = b"floor/unflushed";
 /// The id of the right neighbour (8, BE). Absent or 0 if no merge has ever removed a boundary at the range's end.
-const NEXT: &[u8] = b"floor/next";
+const RIGHT_NEIGHBOUR_SUFFIX: &[u8] = b"floor/next";
 
 /// Maximum bytes of content in a range that is sealed. Half of an entry, since writes may be applied between count and
 /// seal.
 pub const MAX_CONTENT_BYTES: usize = super::MAX_COMMAND_BYTES / 2;
 /// Bytes of an encoded write besides its key and value.
-const OP_OVERHEAD: usize = 24;
+const OP_OVERHEAD_BYTES: usize = 24;
 
 /// A sealed range, as the entry that absorbs it names it.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -58,8 +58,10 @@ impl SealedRange {
     /// Any error of the view.
     pub fn read(view: &dyn EngineView, range: RangeId) -> Result<Option<SealedRange>, Error> {
         let get = |suffix| view.get(Keyspace::Local, &local_key(range, suffix));
-        let (Some((descriptor, _)), Some(_)) = (local::load_view(view, range)?, get(SEALED)?) else { return Ok(None) };
-        let next = next_of(get(NEXT)?.as_deref());
+        let (Some((descriptor, _)), Some(_)) = (local::load_view(view, range)?, get(SEALED_FLAG_SUFFIX)?) else {
+            return Ok(None);
+        };
+        let next = decode_right_neighbour(get(RIGHT_NEIGHBOUR_SUFFIX)?.as_deref());
         Ok(Some(SealedRange { id: range, span: descriptor.span, generation: descriptor.generation, next }))
     }
 
@@ -70,23 +72,26 @@ impl SealedRange {
     /// Any error of the view.
     pub fn was_absorbed(&self, view: &dyn EngineView, left: RangeId) -> Result<bool, Error> {
         let Some((left, _)) = local::load_view(view, left)? else { return Ok(false) };
-        let next = next_of(view.get(Keyspace::Local, &local_key(left.id, NEXT))?.as_deref());
-        let was_split_again = left.span.end == self.span.start && !self.is_next(next);
+        let next =
+            decode_right_neighbour(view.get(Keyspace::Local, &local_key(left.id, RIGHT_NEIGHBOUR_SUFFIX))?.as_deref());
+        let was_split_again = left.span.end == self.span.start && !self.matches_right_neighbour(next);
         Ok(left.generation > self.generation && (left.span.contains(&self.span.start) || was_split_again))
     }
 
     /// Whether this is the neighbour that `left` may absorb now.
-    pub(crate) fn follows(&self, engine: &dyn Engine, left: &RangeDescriptor) -> Result<bool, Error> {
-        let next = next_of(engine.get(Keyspace::Local, &local_key(left.id, NEXT))?.as_deref());
-        Ok(self.is_next(next) && left.span.end == self.span.start && self.span.start < self.span.end)
+    pub(crate) fn is_absorbable_by(&self, engine: &dyn Engine, left: &RangeDescriptor) -> Result<bool, Error> {
+        let next = decode_right_neighbour(
+            engine.get(Keyspace::Local, &local_key(left.id, RIGHT_NEIGHBOUR_SUFFIX))?.as_deref(),
+        );
+        Ok(self.matches_right_neighbour(next) && left.span.end == self.span.start && self.span.start < self.span.end)
     }
 
-    fn is_next(&self, next: RangeId) -> bool {
+    fn matches_right_neighbour(&self, next: RangeId) -> bool {
         next == RangeId(0) || next == self.id || planted("absorbed-twice")
     }
 }
 
-fn next_of(stored: Option<&[u8]>) -> RangeId {
+fn decode_right_neighbour(stored: Option<&[u8]>) -> RangeId {
     RangeId(stored.and_then(<[u8]>::first_chunk).map_or(0, |id| u64::from_be_bytes(*id)))
 }
 
@@ -108,12 +113,12 @@ impl RangeDescriptor {
 ///
 /// # Errors
 /// Any error of the view.
-pub fn content(view: &dyn EngineView, span: &Span, limit: usize) -> Result<Option<Vec<Op>>, Error> {
+pub fn read_span_content(view: &dyn EngineView, span: &Span, limit: usize) -> Result<Option<Vec<Op>>, Error> {
     let (mut ops, mut bytes) = (Vec::new(), 0);
-    for keyspace in Keyspace::BY_KEY {
+    for keyspace in Keyspace::RANGE_KEYED {
         for pair in view.scan(keyspace, &span.in_keyspace(keyspace)) {
             let (key, value) = pair?;
-            bytes += key.len() + value.len() + OP_OVERHEAD;
+            bytes += key.len() + value.len() + OP_OVERHEAD_BYTES;
             if bytes > limit {
                 return Ok(None);
             }
@@ -123,9 +128,9 @@ pub fn content(view: &dyn EngineView, span: &Span, limit: usize) -> Result<Optio
     Ok(Some(ops))
 }
 
-/// Whether `ops` could be the [`content`] of `span`.
-pub fn is_content(ops: &[Op], span: &Span) -> bool {
-    let spans = Keyspace::BY_KEY.map(|keyspace| (keyspace, span.in_keyspace(keyspace)));
+/// Whether `ops` could be the [`read_span_content`] of `span`.
+pub fn is_valid_content(ops: &[Op], span: &Span) -> bool {
+    let spans = Keyspace::RANGE_KEYED.map(|keyspace| (keyspace, span.in_keyspace(keyspace)));
     ops.iter().all(|op| match op {
         Op::Put { keyspace, key, .. } => {
             key.len() <= usize::from(u16::MAX) && spans.iter().any(|(of, span)| of == keyspace && span.contains(key))
@@ -138,25 +143,25 @@ pub fn is_content(ops: &[Op], span: &Span) -> bool {
 ///
 /// # Errors
 /// Any error of the engine.
-pub fn is_marked(engine: &dyn Engine, range: RangeId, suffix: &[u8]) -> Result<bool, Error> {
+pub fn has_floor_flag(engine: &dyn Engine, range: RangeId, suffix: &[u8]) -> Result<bool, Error> {
     Ok(engine.get(Keyspace::Local, &local_key(range, suffix))?.is_some())
 }
 
 /// The floors that `range` writes when it absorbs `right`.
-pub(crate) fn absorbing(range: RangeId, right: &SealedRange) -> [Op; 2] {
-    [put_next(range, right.next), local::put_floor(range, UNFLUSHED, Vec::new())]
+pub(crate) fn absorb_floor_ops(range: RangeId, right: &SealedRange) -> [Op; 2] {
+    [put_right_neighbour(range, right.next), local::put_floor(range, UNFLUSHED_FLAG_SUFFIX, Vec::new())]
 }
 
 /// The write by which `left` notes that it has split `right` off, if it keeps track of its neighbour.
-pub(crate) fn splitting(engine: &dyn Engine, left: RangeId, right: RangeId) -> Result<Option<Op>, Error> {
-    Ok(is_marked(engine, left, NEXT)?.then(|| put_next(left, right)))
+pub(crate) fn split_neighbour_op(engine: &dyn Engine, left: RangeId, right: RangeId) -> Result<Option<Op>, Error> {
+    Ok(has_floor_flag(engine, left, RIGHT_NEIGHBOUR_SUFFIX)?.then(|| put_right_neighbour(left, right)))
 }
 
-fn put_next(range: RangeId, next: RangeId) -> Op {
-    local::put_floor(range, NEXT, next.0.to_be_bytes().to_vec())
+fn put_right_neighbour(range: RangeId, next: RangeId) -> Op {
+    local::put_floor(range, RIGHT_NEIGHBOUR_SUFFIX, next.0.to_be_bytes().to_vec())
 }
 
 /// Whether a floor belongs to merges. A recovery drops these, since it discards all logs and renames ranges.
 pub fn is_merge_floor(suffix: &[u8]) -> bool {
-    [SEALED, UNFLUSHED, NEXT].contains(&suffix)
+    [SEALED_FLAG_SUFFIX, UNFLUSHED_FLAG_SUFFIX, RIGHT_NEIGHBOUR_SUFFIX].contains(&suffix)
 }

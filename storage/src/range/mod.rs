@@ -135,7 +135,11 @@ pub enum GuardCondition {
 ///
 /// # Errors
 /// Any error of the engine.
-pub fn writes(engine: &dyn Engine, guards: Vec<Guard>, mut ops: Vec<Op>) -> Result<Result<Vec<Op>, usize>, Error> {
+pub fn evaluate_guards(
+    engine: &dyn Engine,
+    guards: Vec<Guard>,
+    mut ops: Vec<Op>,
+) -> Result<Result<Vec<Op>, usize>, Error> {
     for (at, guard) in guards.into_iter().enumerate() {
         let value = engine.get(guard.keyspace, &guard.key)?;
         let holds = match (guard.expect, value) {
@@ -178,7 +182,7 @@ pub enum AdminAction {
     /// Ends all changes of the range's keys, so that its left neighbour can absorb them. Known since
     /// [`Feature::Merges`](crate::Feature::Merges).
     Seal,
-    /// Extends the range over its sealed neighbour, whose [content](merge::content) is in the command's ops. The command has no
+    /// Extends the range over its sealed neighbour, whose [content](merge::read_span_content) is in the command's ops. The command has no
     /// guards. Known since [`Feature::Merges`](crate::Feature::Merges).
     Absorb(merge::SealedRange),
 }

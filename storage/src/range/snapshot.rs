@@ -54,7 +54,7 @@ impl SnapshotHeader {
 type KeyValues = Vec<(Vec<u8>, Vec<u8>)>;
 
 #[derive(Encode, Decode)]
-enum Part {
+enum SnapshotChunk {
     Header(SnapshotHeader),
     Pairs { keyspace: Keyspace, pairs: KeyValues },
     End { pairs: u64 },
@@ -76,8 +76,8 @@ pub struct RaftSnapshot {
 impl RaftSnapshot {
     /// The data as writes, one batch per chunk.
     pub fn batches(&mut self) -> impl Iterator<Item = Result<Vec<Op>, Error>> {
-        self.pairs.chunks().map(|chunk| match unseal(&chunk?) {
-            Some((_, Part::Pairs { keyspace, pairs })) => {
+        self.pairs.chunks().map(|chunk| match decode_chunk(&chunk?) {
+            Some((_, SnapshotChunk::Pairs { keyspace, pairs })) => {
                 Ok(pairs.into_iter().map(|(key, value)| Op::Put { keyspace, key, value }).collect())
             }
             _ => Err(Error::Damaged("a snapshot is not what was received".into())),
@@ -123,7 +123,7 @@ pub struct SnapshotReader {
     view: Box<dyn EngineView>,
     header: Option<SnapshotHeader>,
     span: Span,
-    /// Keyspace being read, as position in [`Keyspace::BY_KEY`], and the next key in it.
+    /// Keyspace being read, as position in [`Keyspace::RANGE_KEYED`], and the next key in it.
     keyspace: usize,
     next: Vec<u8>,
     chunk: u32,
@@ -155,7 +155,7 @@ impl SnapshotReader {
         let span = descriptor.span.clone();
         let (index, entry_term) = (applied.index, applied.term);
         let header = Some(SnapshotHeader { descriptor, index, entry_term, from, to, term, floors });
-        let next = span.in_keyspace(Keyspace::BY_KEY[0]).start;
+        let next = span.in_keyspace(Keyspace::RANGE_KEYED[0]).start;
         Ok(Some(SnapshotReader { view, header, span, keyspace: 0, next, chunk: 0, pairs: 0, done: false }))
     }
 
@@ -165,16 +165,16 @@ impl SnapshotReader {
     /// Any read error of the view.
     pub fn next_chunk(&mut self) -> Result<Option<Vec<u8>>, Error> {
         if let Some(header) = self.header.take() {
-            return Ok(Some(self.seal(&Part::Header(header))));
+            return Ok(Some(self.encode_chunk(&SnapshotChunk::Header(header))));
         }
-        while let Some(keyspace) = Keyspace::BY_KEY.get(self.keyspace).copied() {
+        while let Some(keyspace) = Keyspace::RANGE_KEYED.get(self.keyspace).copied() {
             let pairs = self.read(keyspace)?;
             if !pairs.is_empty() {
                 self.pairs += pairs.len() as u64;
-                return Ok(Some(self.seal(&Part::Pairs { keyspace, pairs })));
+                return Ok(Some(self.encode_chunk(&SnapshotChunk::Pairs { keyspace, pairs })));
             }
             self.keyspace += 1;
-            if let Some(keyspace) = Keyspace::BY_KEY.get(self.keyspace) {
+            if let Some(keyspace) = Keyspace::RANGE_KEYED.get(self.keyspace) {
                 self.next = self.span.in_keyspace(*keyspace).start;
             }
         }
@@ -182,7 +182,7 @@ impl SnapshotReader {
             return Ok(None);
         }
         self.done = true;
-        Ok(Some(self.seal(&Part::End { pairs: self.pairs })))
+        Ok(Some(self.encode_chunk(&SnapshotChunk::End { pairs: self.pairs })))
     }
 
     fn read(&mut self, keyspace: Keyspace) -> Result<KeyValues, Error> {
@@ -205,7 +205,7 @@ impl SnapshotReader {
         Ok(pairs)
     }
 
-    fn seal(&mut self, part: &Part) -> Vec<u8> {
+    fn encode_chunk(&mut self, part: &SnapshotChunk) -> Vec<u8> {
         let body = codec::encode(part);
         let mut chunk = Vec::with_capacity(body.len() + 8);
         chunk.extend_from_slice(&[0; 4]);
@@ -245,10 +245,10 @@ impl SnapshotWriter {
     /// # Errors
     /// The stream is not a valid snapshot; the writer must not be used afterwards.
     pub fn push(&mut self, chunk: &[u8]) -> Result<Option<RaftSnapshot>, SnapshotError> {
-        match self.unseal(chunk)? {
-            Part::Header(header) if self.chunk == 1 => self.header = Some(header),
-            Part::Pairs { keyspace, pairs } => self.gather(keyspace, &pairs, chunk)?,
-            Part::End { pairs } if pairs == self.pairs => {
+        match self.verify_next_chunk(chunk)? {
+            SnapshotChunk::Header(header) if self.chunk == 1 => self.header = Some(header),
+            SnapshotChunk::Pairs { keyspace, pairs } => self.add_pairs(keyspace, &pairs, chunk)?,
+            SnapshotChunk::End { pairs } if pairs == self.pairs => {
                 let header = self.header.take().ok_or(SnapshotError::Torn)?;
                 return Ok(Some(RaftSnapshot {
                     header,
@@ -257,19 +257,19 @@ impl SnapshotWriter {
                     room: None,
                 }));
             }
-            Part::End { pairs } => {
+            SnapshotChunk::End { pairs } => {
                 return Err(SnapshotError::Short { expected: pairs, found: self.pairs });
             }
-            Part::Header(_) => return Err(SnapshotError::Torn),
+            SnapshotChunk::Header(_) => return Err(SnapshotError::Torn),
         }
         Ok(None)
     }
 
-    fn unseal(&mut self, chunk: &[u8]) -> Result<Part, SnapshotError> {
+    fn verify_next_chunk(&mut self, chunk: &[u8]) -> Result<SnapshotChunk, SnapshotError> {
         if chunk.len() > MAX_CHUNK_BYTES {
             return Err(SnapshotError::TooLarge(MAX_CHUNK_BYTES));
         }
-        let (found, part) = unseal(chunk).ok_or(SnapshotError::Torn)?;
+        let (found, part) = decode_chunk(chunk).ok_or(SnapshotError::Torn)?;
         if found != self.chunk {
             return Err(SnapshotError::Order { expected: self.chunk, found });
         }
@@ -281,7 +281,7 @@ impl SnapshotWriter {
         Ok(part)
     }
 
-    fn gather(&mut self, keyspace: Keyspace, pairs: &KeyValues, chunk: &[u8]) -> Result<(), SnapshotError> {
+    fn add_pairs(&mut self, keyspace: Keyspace, pairs: &KeyValues, chunk: &[u8]) -> Result<(), SnapshotError> {
         let header = self.header.as_ref().ok_or(SnapshotError::Torn)?;
         let span = header.descriptor.span.in_keyspace(keyspace);
         if keyspace == Keyspace::Local || pairs.iter().any(|(key, _)| !span.contains(key)) {
@@ -293,7 +293,7 @@ impl SnapshotWriter {
 }
 
 /// The position and the content of a chunk, if its checksum matches.
-fn unseal(chunk: &[u8]) -> Option<(u32, Part)> {
+fn decode_chunk(chunk: &[u8]) -> Option<(u32, SnapshotChunk)> {
     let (crc, rest) = chunk.split_first_chunk::<4>()?;
     let (position, body) = rest.split_first_chunk::<4>()?;
     if crc32fast::hash(rest) != u32::from_le_bytes(*crc) {
@@ -304,7 +304,7 @@ fn unseal(chunk: &[u8]) -> Option<(u32, Part)> {
 
 /// Whether `suffix` may travel in a snapshot's floors.
 pub(crate) fn is_floor(suffix: &[u8]) -> bool {
-    suffix.starts_with(local::FLOOR)
+    suffix.starts_with(local::FLOOR_KEY_PREFIX)
 }
 
 #[cfg(test)]

@@ -34,7 +34,7 @@ pub(crate) fn create_right(
     replica: ReplicaId,
 ) -> Result<Vec<Op>, Error> {
     let mut floors = local::floors(|span| engine.scan(Keyspace::Local, span), left)?;
-    let prefix = local_key(left, local::FLOOR);
+    let prefix = local_key(left, local::FLOOR_KEY_PREFIX);
     for op in ops {
         let (Op::Put { keyspace, key, .. } | Op::Delete { keyspace, key }) = op;
         if *keyspace != Keyspace::Local || !key.starts_with(&prefix) {
@@ -45,7 +45,7 @@ pub(crate) fn create_right(
             floors.push((key[8..].to_vec(), value.clone()));
         }
     }
-    let created = local::put_new(right, replica);
+    let created = local::put_new_replica(right, replica);
     let inherited = floors.into_iter().map(|(suffix, value)| local::put_floor(right.id, &suffix, value));
     Ok(created.into_iter().chain(inherited).collect())
 }

@@ -18,12 +18,12 @@ use crate::{Engine, Error, Keyspace, keys};
 use bincode::{Decode, Encode};
 
 /// The bytes that follow the ID in a tombstone.
-const DELETED: &[u8] = &[0];
+const TOMBSTONE_BODY: &[u8] = &[0];
 /// Maximum bytes that one entry moves to History, unless a single version is larger. It affects an entry's result, so
 /// it is part of the format.
-const MAX_MOVED: usize = 16 << 20;
+const MAX_HISTORY_MOVE_BYTES: usize = 16 << 20;
 /// The bytes preallocated for each key with its version.
-const TYPICAL_BYTES: usize = 128;
+const TYPICAL_PAIR_BYTES: usize = 128;
 
 /// New versions of many keys.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -37,19 +37,22 @@ pub struct NewVersions {
 impl NewVersions {
     /// The blocks to write. Otherwise the index of the first row that may not replace the stored version, or the number
     /// of rows if they replace too much for one entry.
-    pub(crate) fn writes(&self, engine: &dyn Engine) -> Result<Result<Vec<(Keyspace, SortedBlock)>, usize>, Error> {
+    pub(crate) fn build_blocks(
+        &self,
+        engine: &dyn Engine,
+    ) -> Result<Result<Vec<(Keyspace, SortedBlock)>, usize>, Error> {
         let view = engine.view();
         let mut stored = SortedLookup::new(view.as_ref(), Keyspace::Data, self.rows.span());
-        let builder = || BlockBuilder::with_capacity(self.rows.count(), self.rows.count() * TYPICAL_BYTES);
+        let builder = || BlockBuilder::with_capacity(self.rows.count(), self.rows.count() * TYPICAL_PAIR_BYTES);
         let (mut data, mut history, mut history_key) = (builder(), builder(), Vec::new());
         let mut values = BlockBuilder::default();
         for (place, (key, row)) in self.rows.pairs().enumerate() {
-            if history.size() > MAX_MOVED {
+            if history.size() > MAX_HISTORY_MOVE_BYTES {
                 return Ok(Err(self.rows.count()));
             }
             let (limit, new) = split_id(row)?;
             match stored.get(key)?.as_deref().map(split_id).transpose()? {
-                None if new == DELETED => continue,
+                None if new == TOMBSTONE_BODY => continue,
                 None => {}
                 Some((id, _)) if id == self.id => continue,
                 Some((id, _)) if id > limit.min(self.id) && !planted("base-unchecked") => return Ok(Err(place)),

@@ -3,14 +3,14 @@
 use lsm_tree::table::filter::standard_bloom::Builder;
 
 /// The bytes of one line of a filter on disk.
-pub(super) const LINE_BYTES: usize = 60;
+pub(super) const FILTER_LINE_BYTES: usize = 60;
 /// With these, about one lookup in 700 reads a block needlessly.
-const KEYS_IN_LINE: usize = 30;
-const BITS_OF_KEY: usize = 8;
+const KEYS_PER_LINE: usize = 30;
+const PROBES_PER_KEY: usize = 8;
 /// A filter in memory begins with a multiple of this many words, so that it can be halved often.
-const WORD_MULTIPLE: usize = 1024;
+const FILTER_WORDS_GRANULARITY: usize = 1024;
 /// An odd multiplier that spreads a hash over its high bits.
-const MIX: u64 = 0x9e37_79b9_7f4a_7c15;
+const HASH_MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
 
 /// The hash of a key, which serves all filters of a lookup.
 #[derive(Clone, Copy, Debug)]
@@ -22,15 +22,15 @@ impl KeyHash {
     }
 
     /// One of `count` places, chosen by the high bits. Half as many places halve the result.
-    pub(super) fn place(self, count: usize) -> usize {
+    pub(super) fn bucket_index(self, count: usize) -> usize {
         ((u128::from(self.0) * count as u128) >> 64) as usize
     }
 
     /// The byte and the mask of each of its bits in a line.
-    fn bits_in_line(mut self) -> [(usize, u8); BITS_OF_KEY] {
+    fn bits_in_line(mut self) -> [(usize, u8); PROBES_PER_KEY] {
         std::array::from_fn(|_| {
-            self.0 = self.0.wrapping_mul(MIX);
-            let bit = self.place(8 * LINE_BYTES);
+            self.0 = self.0.wrapping_mul(HASH_MULTIPLIER);
+            let bit = self.bucket_index(8 * FILTER_LINE_BYTES);
             (bit / 8, 1 << (bit % 8))
         })
     }
@@ -46,10 +46,13 @@ impl KeyHash {
 }
 
 /// The lines of a filter for `count` keys.
-pub(super) fn lines<'k>(keys: impl Iterator<Item = &'k [u8]>, count: usize) -> Vec<[u8; LINE_BYTES]> {
-    let mut lines = vec![[0; LINE_BYTES]; count.div_ceil(KEYS_IN_LINE)];
+pub(super) fn build_filter_lines<'k>(
+    keys: impl Iterator<Item = &'k [u8]>,
+    count: usize,
+) -> Vec<[u8; FILTER_LINE_BYTES]> {
+    let mut lines = vec![[0; FILTER_LINE_BYTES]; count.div_ceil(KEYS_PER_LINE)];
     for hash in keys.map(KeyHash::of) {
-        let place = hash.place(lines.len());
+        let place = hash.bucket_index(lines.len());
         for (byte, mask) in hash.bits_in_line() {
             lines[place][byte] |= mask;
         }
@@ -66,7 +69,9 @@ pub struct KeyFilter {
 impl KeyFilter {
     /// An empty filter of about this many bytes.
     pub fn new(bytes: usize) -> KeyFilter {
-        KeyFilter { words: vec![0; (bytes / size_of::<u64>() / WORD_MULTIPLE).max(1) * WORD_MULTIPLE] }
+        KeyFilter {
+            words: vec![0; (bytes / size_of::<u64>() / FILTER_WORDS_GRANULARITY).max(1) * FILTER_WORDS_GRANULARITY],
+        }
     }
 
     pub fn bytes(&self) -> usize {
@@ -75,12 +80,12 @@ impl KeyFilter {
 
     pub fn insert(&mut self, key: &[u8]) {
         let hash = KeyHash::of(key);
-        let place = hash.place(self.words.len());
+        let place = hash.bucket_index(self.words.len());
         self.words[place] |= hash.bits_in_word();
     }
 
     pub fn may_have(&self, hash: KeyHash) -> bool {
-        self.words[hash.place(self.words.len())] & hash.bits_in_word() == hash.bits_in_word()
+        self.words[hash.bucket_index(self.words.len())] & hash.bits_in_word() == hash.bits_in_word()
     }
 
     /// Halves the filter until it has at most `bytes`, if it can. It keeps all its keys.
@@ -102,8 +107,8 @@ mod tests {
         let found = |has: &dyn Fn(KeyHash) -> bool| {
             [present, absent].map(|keys| keys.iter().filter(|key| has(KeyHash::of(*key))).count())
         };
-        let lines = lines(present.iter().map(|key| &key[..]), present.len());
-        assert!(matches!(found(&|hash| hash.is_in_line(&lines[hash.place(lines.len())])), [10_000, ..40]));
+        let lines = build_filter_lines(present.iter().map(|key| &key[..]), present.len());
+        assert!(matches!(found(&|hash| hash.is_in_line(&lines[hash.bucket_index(lines.len())])), [10_000, ..40]));
         let mut filter = KeyFilter::new(48 << 10);
         present.iter().for_each(|key| filter.insert(key));
         filter.shrink_to(13 << 10);

@@ -7,9 +7,9 @@
 //! ```
 //! The space of a dropped segment is used again, so a file does not grow with the number of merges.
 
-use super::filter::{self, KeyHash, LINE_BYTES};
-use crate::sorted::{BlockBuilder, BlockIter, KeyBounds, SortedBlock, directed};
-use crate::spill::{DISK_RESERVE, free_bytes};
+use super::filter::{self, FILTER_LINE_BYTES, KeyHash};
+use crate::sorted::{BlockBuilder, BlockIter, KeyBounds, SortedBlock, in_direction};
+use crate::spill::{MIN_FREE_DISK_BYTES, free_bytes};
 use crate::{Error, Span};
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -20,8 +20,8 @@ use std::ops::Range;
 use std::sync::Arc;
 
 const CHECKSUM_BYTES: usize = size_of::<u32>();
-const STORED_LINE_BYTES: usize = LINE_BYTES + CHECKSUM_BYTES;
-const WRITING: &str = "writing to the scratch directory";
+const STORED_LINE_BYTES: usize = FILTER_LINE_BYTES + CHECKSUM_BYTES;
+const WRITE_ERROR_CONTEXT: &str = "writing to the scratch directory";
 
 /// A file of segments; clones share it. Its reads and writes block the thread.
 #[derive(Clone, Debug)]
@@ -33,18 +33,18 @@ struct Shared {
     /// Held from a seek to the end of its read or write.
     position: Mutex<()>,
     /// Held for one change.
-    space: Mutex<Space>,
+    space: Mutex<FileSpaceAllocator>,
 }
 
 /// The allocation of a file's bytes.
 #[derive(Debug, Default)]
-struct Space {
+struct FileSpaceAllocator {
     /// The lengths of the free extents by their offsets. No two of them touch.
     free: BTreeMap<u64, u64>,
     end: u64,
 }
 
-impl Space {
+impl FileSpaceAllocator {
     fn allocate(&mut self, length: u64) -> u64 {
         let Some((&offset, &room)) = self.free.iter().find(|(_, room)| **room >= length) else {
             self.end += length;
@@ -87,9 +87,10 @@ impl SegmentFile {
         }
         let Some(index) = index.finish() else { return Ok(None) };
         let index = append(&mut bytes, index.bytes());
-        for line in
-            filter::lines(blocks.iter().flat_map(SortedBlock::keys), blocks.iter().map(SortedBlock::count).sum())
-        {
+        for line in filter::build_filter_lines(
+            blocks.iter().flat_map(SortedBlock::keys),
+            blocks.iter().map(SortedBlock::count).sum(),
+        ) {
             append(&mut bytes, &line);
         }
         let offset = self.0.space.lock().allocate(bytes.len() as u64);
@@ -100,12 +101,12 @@ impl SegmentFile {
 
     fn write_at(&self, offset: u64, bytes: &[u8]) -> Result<(), Error> {
         let mut file = &self.0.file;
-        if free_bytes(file).is_some_and(|free| free < DISK_RESERVE + bytes.len() as u64) {
-            return Err(Error::DiskFull(WRITING.into()));
+        if free_bytes(file).is_some_and(|free| free < MIN_FREE_DISK_BYTES + bytes.len() as u64) {
+            return Err(Error::DiskFull(WRITE_ERROR_CONTEXT.into()));
         }
         let _position = self.0.position.lock();
         let written = file.seek(SeekFrom::Start(offset)).and_then(|_| file.write_all(bytes));
-        written.map_err(|error| Error::io(WRITING, error))
+        written.map_err(|error| Error::io(WRITE_ERROR_CONTEXT, error))
     }
 
     #[cfg(unix)]
@@ -145,12 +146,12 @@ impl Segment {
     /// # Errors
     /// [`Error::Io`], [`Error::Damaged`].
     pub fn get(&self, key: &[u8], hash: KeyHash) -> Result<Option<Bytes>, Error> {
-        let line = hash.place((self.length - self.index.end) / STORED_LINE_BYTES);
+        let line = hash.bucket_index((self.length - self.index.end) / STORED_LINE_BYTES);
         if !hash.is_in_line(self.read(self.index.end + line * STORED_LINE_BYTES, &mut [0; STORED_LINE_BYTES])?) {
             return Ok(None);
         }
         let index = self.read_block(self.index.clone())?;
-        let block = self.block(&index, index.below(key).min(index.count() - 1))?;
+        let block = self.block(&index, index.count_below(key).min(index.count() - 1))?;
         Ok(block.find(key).map(|place| block.pair(place).1))
     }
 
@@ -160,12 +161,12 @@ impl Segment {
             Ok(index) => index,
             Err(error) => return Box::new(std::iter::once(Err(error))),
         };
-        let places = index.below(&span.start)..index.count().min(index.below(&span.end) + 1);
-        Box::new(directed(places, reverse).map(move |place| self.block(&index, place)))
+        let places = index.count_below(&span.start)..index.count().min(index.count_below(&span.end) + 1);
+        Box::new(in_direction(places, reverse).map(move |place| self.block(&index, place)))
     }
 
     fn block(&self, index: &SortedBlock, place: usize) -> Result<SortedBlock, Error> {
-        let ([start, end], []) = index.value(place).as_chunks::<8>() else { return Err(damaged()) };
+        let ([start, end], []) = index.value(place).as_chunks::<8>() else { return Err(damaged_segment_error()) };
         self.read_block(u64::from_le_bytes(*start) as usize..u64::from_le_bytes(*end) as usize)
     }
 
@@ -182,7 +183,7 @@ impl Segment {
         read.map_err(|error| Error::io("reading from the scratch directory", error))?;
         match buffer.split_last_chunk() {
             Some((part, checksum)) if crc32fast::hash(part) == u32::from_le_bytes(*checksum) => Ok(part),
-            _ => Err(damaged()),
+            _ => Err(damaged_segment_error()),
         }
     }
 }
@@ -193,7 +194,7 @@ impl Drop for Segment {
     }
 }
 
-fn damaged() -> Error {
+fn damaged_segment_error() -> Error {
     Error::Damaged("a block in the scratch directory does not match its checksum".into())
 }
 

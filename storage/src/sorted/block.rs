@@ -61,30 +61,30 @@ impl SortedBlock {
     }
 
     #[inline]
-    fn field(&self, field: usize) -> Range<usize> {
+    fn field_range(&self, field: usize) -> Range<usize> {
         self.start(field)..self.start(field + 1)
     }
 
     #[inline]
     pub fn key(&self, place: usize) -> &[u8] {
-        &self.bytes[self.field(2 * place)]
+        &self.bytes[self.field_range(2 * place)]
     }
 
     #[inline]
     pub fn value(&self, place: usize) -> &[u8] {
-        &self.bytes[self.field(2 * place + 1)]
+        &self.bytes[self.field_range(2 * place + 1)]
     }
 
     /// Where a value lies in [`SortedBlock::bytes`].
     #[inline]
     pub fn value_range(&self, place: usize) -> Range<usize> {
-        self.field(2 * place + 1)
+        self.field_range(2 * place + 1)
     }
 
     /// Key and value as shared slices of the block.
     #[inline]
     pub fn pair(&self, place: usize) -> (Bytes, Bytes) {
-        (self.bytes.slice(self.field(2 * place)), self.bytes.slice(self.field(2 * place + 1)))
+        (self.bytes.slice(self.field_range(2 * place)), self.bytes.slice(self.field_range(2 * place + 1)))
     }
 
     pub fn keys(&self) -> impl Iterator<Item = &[u8]> + Clone {
@@ -107,11 +107,11 @@ impl SortedBlock {
 
     /// The indexes of the keys in `span`.
     pub fn within(&self, span: &Span) -> Range<usize> {
-        self.below(&span.start)..self.below(&span.end)
+        self.count_below(&span.start)..self.count_below(&span.end)
     }
 
     /// The number of keys below `key`.
-    pub fn below(&self, key: &[u8]) -> usize {
+    pub fn count_below(&self, key: &[u8]) -> usize {
         self.first_reaching(0..self.count, key)
     }
 
@@ -126,7 +126,7 @@ impl SortedBlock {
     }
 
     /// A copy of the pairs at these indexes; `None` if there are none.
-    pub fn part(&self, places: Range<usize>) -> Option<SortedBlock> {
+    pub fn copy_range(&self, places: Range<usize>) -> Option<SortedBlock> {
         let mut part = BlockBuilder::default();
         places.for_each(|place| part.push(self.key(place), &[self.value(place)]));
         part.finish()

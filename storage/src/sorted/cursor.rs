@@ -13,7 +13,7 @@ pub type BlockIter<'a> = Box<dyn Iterator<Item = Result<SortedBlock, Error>> + S
 
 /// A cursor over the keys of a span. It starts before the first key.
 pub struct BlockCursor<'a> {
-    runs: Vec<Run<'a>>,
+    runs: Vec<BlockRunCursor<'a>>,
     /// The runs that have the current key.
     current: Vec<usize>,
     /// The other unfinished runs; the one with the next key comes last.
@@ -22,7 +22,7 @@ pub struct BlockCursor<'a> {
     reverse: bool,
 }
 
-struct Run<'a> {
+struct BlockRunCursor<'a> {
     blocks: BlockIter<'a>,
     block: Option<SortedBlock>,
     /// The current index in the block, and the remaining ones.
@@ -32,7 +32,7 @@ struct Run<'a> {
 
 impl<'a> BlockCursor<'a> {
     pub fn new(runs: impl Iterator<Item = BlockIter<'a>>, span: Span, reverse: bool) -> Self {
-        let runs: Vec<_> = runs.map(|blocks| Run { blocks, block: None, place: 0, rest: 0..0 }).collect();
+        let runs: Vec<_> = runs.map(|blocks| BlockRunCursor { blocks, block: None, place: 0, rest: 0..0 }).collect();
         BlockCursor { current: (0..runs.len()).collect(), waiting: Vec::new(), runs, span, reverse }
     }
 
@@ -79,7 +79,7 @@ impl<'a> BlockCursor<'a> {
     }
 }
 
-impl Run<'_> {
+impl BlockRunCursor<'_> {
     #[inline]
     fn advance(&mut self, span: &Span, reverse: bool) -> Result<bool, Error> {
         loop {
@@ -107,7 +107,7 @@ impl Run<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sorted::{BlockBuilder, directed};
+    use crate::sorted::{BlockBuilder, in_direction};
     use proptest::collection::{btree_set, vec};
     use proptest::prelude::*;
 
@@ -125,10 +125,10 @@ mod tests {
             reverse: bool,
         ) {
             let blocks = runs.iter().zip(0..).map(|(keys, run)| -> BlockIter<'_> {
-                Box::new(directed(keys.chunks(3), reverse).map(move |keys| Ok(block(keys, run))))
+                Box::new(in_direction(keys.chunks(3), reverse).map(move |keys| Ok(block(keys, run))))
             });
             let mut cursor = BlockCursor::new(blocks, Span::new([start], [end]), reverse);
-            for key in directed(start..end, reverse).filter(|key| runs.concat().contains(key)) {
+            for key in in_direction(start..end, reverse).filter(|key| runs.concat().contains(key)) {
                 prop_assert!(cursor.advance().unwrap());
                 prop_assert_eq!(cursor.key(), [key]);
                 let mut found: Vec<usize> = cursor.values().map(|value| value[0].into()).collect();

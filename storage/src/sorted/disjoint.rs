@@ -43,24 +43,24 @@ impl<T> std::ops::Deref for DisjointBlocks<T> {
 
 impl<T: KeyBounds> DisjointBlocks<T> {
     /// Whether `block` overlaps none of these.
-    pub fn has_room_for(&self, block: &T) -> bool {
+    pub fn is_disjoint_from(&self, block: &T) -> bool {
         self.get(self.reaching(block.first_key())).is_none_or(|next| block.last_key() < next.first_key())
     }
 
     /// Adds a block that overlaps none of these.
     pub fn insert(&mut self, block: T) {
-        assert!(self.has_room_for(&block), "the caller has asked for room");
+        assert!(self.is_disjoint_from(&block), "the caller has asked for room");
         self.0.insert(self.reaching(block.first_key()), block);
     }
 
     /// Removes the block whose span covers `key`.
     pub fn remove(&mut self, key: &[u8]) -> Option<T> {
-        self.around(key)?;
+        self.block_covering(key)?;
         Some(self.0.remove(self.reaching(key)))
     }
 
     /// The block whose span covers `key`.
-    pub fn around(&self, key: &[u8]) -> Option<&T> {
+    pub fn block_covering(&self, key: &[u8]) -> Option<&T> {
         self.get(self.reaching(key)).filter(|block| block.first_key() <= key)
     }
 

@@ -7,21 +7,21 @@ use super::{KeyBounds, SortedBlock};
 
 /// For each key of a block, the first bytes after the prefix that all of them share.
 #[derive(Debug)]
-pub struct KeyHeads {
+pub struct AbbreviatedKeys {
     prefix_bytes: usize,
     heads: Box<[u32]>,
 }
 
-impl KeyHeads {
-    pub fn of(block: &SortedBlock) -> KeyHeads {
+impl AbbreviatedKeys {
+    pub fn of(block: &SortedBlock) -> AbbreviatedKeys {
         let prefix_bytes =
             block.first_key().iter().zip(block.last_key()).take_while(|(one, other)| one == other).count();
-        KeyHeads { prefix_bytes, heads: block.keys().map(|key| head(key, prefix_bytes)).collect() }
+        AbbreviatedKeys { prefix_bytes, heads: block.keys().map(|key| abbreviate_key(key, prefix_bytes)).collect() }
     }
 
     /// As [`SortedBlock::find`], for the block that these heads were made of.
     pub fn find(&self, block: &SortedBlock, key: &[u8]) -> Option<usize> {
-        let wanted = head(key, self.prefix_bytes);
+        let wanted = abbreviate_key(key, self.prefix_bytes);
         let first = self.heads.partition_point(|head| *head < wanted);
         let equal = self.heads[first..].partition_point(|head| *head == wanted);
         block.find_among(first..first + equal, key)
@@ -29,7 +29,7 @@ impl KeyHeads {
 }
 
 /// Padded with zeros, so that the heads of ascending keys never descend.
-fn head(key: &[u8], prefix_bytes: usize) -> u32 {
+fn abbreviate_key(key: &[u8], prefix_bytes: usize) -> u32 {
     let mut bytes = [0; size_of::<u32>()];
     bytes.iter_mut().zip(key.iter().skip(prefix_bytes)).for_each(|(to, from)| *to = *from);
     u32::from_be_bytes(bytes)
@@ -52,7 +52,7 @@ mod tests {
             let mut builder = BlockBuilder::default();
             rests.iter().for_each(|rest| builder.push(&[&prefix[..], rest].concat(), &[]));
             let block = builder.finish().unwrap();
-            let heads = KeyHeads::of(&block);
+            let heads = AbbreviatedKeys::of(&block);
             for key in block.keys().chain(others.iter().map(Vec::as_slice)) {
                 prop_assert_eq!(heads.find(&block, key), block.keys().position(|own| own == key));
             }

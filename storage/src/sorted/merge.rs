@@ -7,7 +7,7 @@ use bytes::Bytes;
 pub type MergeSource<'a, V> = Box<dyn Iterator<Item = Result<(Bytes, V), Error>> + Send + 'a>;
 
 /// `items` from the front, or from the back.
-pub fn directed<I: DoubleEndedIterator>(mut items: I, reverse: bool) -> impl Iterator<Item = I::Item> {
+pub fn in_direction<I: DoubleEndedIterator>(mut items: I, reverse: bool) -> impl Iterator<Item = I::Item> {
     std::iter::from_fn(move || if reverse { items.next_back() } else { items.next() })
 }
 

@@ -10,7 +10,7 @@ use super::event::{
 use super::messages::heartbeats::HeartbeatPeers;
 use super::messages::message::{RaftBody, RaftMessage, from_wire};
 use super::messages::outbox::Outbox;
-use super::messages::validate::{MAX_NUMBER, MessageVerdict, judge};
+use super::messages::validate::{MAX_PLAUSIBLE_INDEX, MessageVerdict, validate_message};
 use super::process::ReadyPass;
 use super::replica::lease::LeaseInfo;
 use super::replica::peer::Peer;
@@ -23,10 +23,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Maximum messages kept for a replica that is being created.
-const KEPT_MESSAGES: usize = 16;
+const MAX_BUFFERED_MESSAGES: usize = 16;
 
 /// Maximum number of other replicas whose node a replica remembers.
-const MAX_ADDRESSES: usize = 256;
+const MAX_KNOWN_REPLICA_NODES: usize = 256;
 
 /// All replicas of one node. Owned by one loop; see the module for what goes in and out.
 pub struct Store {
@@ -44,7 +44,7 @@ pub struct Store {
     /// Replicas that the applier will delete once it has applied their earlier entries.
     pub(super) removing: BTreeMap<RangeId, Peer>,
     /// Replicas that are parked before an absorption.
-    pub(super) claims: BTreeMap<RangeId, super::replica::merges::MergeClaim>,
+    pub(super) claims: BTreeMap<RangeId, super::replica::merges::PendingMergeSpan>,
     pub(super) tasks: Vec<ApplyTask>,
     /// Handed out after the entries of the same pass: a split among those may create the replica at less cost.
     pub(super) creations: Vec<ApplyTask>,
@@ -142,7 +142,7 @@ impl Store {
         match event {
             StoreEvent::Propose(proposals) => proposals.into_iter().for_each(|proposal| self.propose(proposal)),
             StoreEvent::ProposeAtomically(proposals) => self.propose_atomically(proposals),
-            StoreEvent::Confirm { range, term, reply } => match self.touch(range) {
+            StoreEvent::Confirm { range, term, reply } => match self.wake_and_mark_dirty(range) {
                 Some(peer) => peer.confirm(term, reply),
                 None => super::event::answer(reply, false),
             },
@@ -152,23 +152,23 @@ impl Store {
             StoreEvent::Committed { range, position } => self.on_committed(range, position),
             StoreEvent::Tick => {
                 self.on_tick();
-                self.tend_damage();
+                self.tick_damaged_replicas();
             }
-            StoreEvent::ChangeReplicas { range, change, reply } => match self.touch(range) {
+            StoreEvent::ChangeReplicas { range, change, reply } => match self.wake_and_mark_dirty(range) {
                 Some(peer) => peer.change_replicas(&change, reply),
                 None => super::event::answer(reply, ChangeOutcome::NotLeader { leader: None }),
             },
             StoreEvent::TransferLeader { range, to } => {
-                if let Some(peer) = self.touch(range) {
+                if let Some(peer) = self.wake_and_mark_dirty(range) {
                     peer.transfer_leader(to);
                 }
             }
             StoreEvent::Successors { range, reply } => {
-                super::event::answer(reply, self.peers.get(&range).map(Peer::successors).unwrap_or_default());
+                super::event::answer(reply, self.peers.get(&range).map(Peer::transfer_candidates).unwrap_or_default());
             }
             StoreEvent::Lags { reply } => {
                 let mut lags = BTreeMap::new();
-                for (node, entries) in self.peers.values().flat_map(Peer::lags) {
+                for (node, entries) in self.peers.values().flat_map(Peer::replication_lags) {
                     *lags.entry(node).or_default() += entries;
                 }
                 super::event::answer(reply, lags);
@@ -177,23 +177,23 @@ impl Store {
                 super::event::answer(reply, self.peers.values().flat_map(Peer::lagging_voters).collect());
             }
             StoreEvent::Campaign { range } => {
-                if let Some(peer) = self.touch(range) {
+                if let Some(peer) = self.wake_and_mark_dirty(range) {
                     peer.campaign();
                 }
             }
             StoreEvent::Depose { range, term } => {
-                if let Some(peer) = self.touch(range).filter(|peer| peer.term() == term) {
+                if let Some(peer) = self.wake_and_mark_dirty(range).filter(|peer| peer.term() == term) {
                     peer.depose_leader();
                 }
             }
-            StoreEvent::Sought { range } => self.on_sought(range),
+            StoreEvent::Sought { range } => self.on_leader_needed(range),
             StoreEvent::SnapshotOffered { header, reply } => self.on_snapshot_offered(&header, reply),
             StoreEvent::SnapshotArrived { snapshot, reply } => self.on_snapshot(snapshot, reply),
             StoreEvent::SnapshotSent { range, to, ok } => self.on_snapshot_sent(range, to, ok),
             // The results have already been processed.
             StoreEvent::Applied => {}
             StoreEvent::Unreachable { node } => self.on_unreachable(node),
-            StoreEvent::Removed { descriptor } => self.ask_members(&descriptor),
+            StoreEvent::Removed { descriptor } => self.query_members_if_excluded(&descriptor),
             StoreEvent::Absorbed { range } => self.destroy_absorbed(range),
             StoreEvent::Failed(cause) => self.poison(&cause),
             StoreEvent::Shutdown => self.stop(),
@@ -201,13 +201,13 @@ impl Store {
     }
 
     fn propose(&mut self, Proposal { range, command, siblings, reply }: Proposal) {
-        let Some(peer) = self.touch(range) else {
+        let Some(peer) = self.wake_and_mark_dirty(range) else {
             return super::event::answer(reply, ProposalOutcome::NotLeader { leader: None });
         };
         if peer.propose(command, siblings, reply)
             && let Some(siblings) = siblings
         {
-            self.gathering.came(siblings);
+            self.gathering.record_arrival(siblings);
         }
     }
 
@@ -222,14 +222,14 @@ impl Store {
         {
             self.dirty.insert(range);
         }
-        self.catch_up();
+        self.release_delayed_tasks();
     }
 
     /// The peer of a range, woken and marked as dirty; `None` if there is none, or while it installs a snapshot.
-    pub(super) fn touch(&mut self, range: RangeId) -> Option<&mut Peer> {
+    pub(super) fn wake_and_mark_dirty(&mut self, range: RangeId) -> Option<&mut Peer> {
         self.wake(range, None);
         let peer = self.peers.get_mut(&range).filter(|peer| !peer.is_installing())?;
-        peer.rest = SleepState::BUSY;
+        peer.rest = SleepState::FULLY_AWAKE;
         self.dirty.insert(range);
         Some(peer)
     }
@@ -263,24 +263,24 @@ impl Store {
     fn on_tick(&mut self) {
         self.ticks += 1;
         self.checkpoints.tick(self.ticks, || self.engine.has_garbage());
-        self.catch_up();
-        self.pursue_claims();
+        self.release_delayed_tasks();
+        self.advance_merge_claims();
         let (ticks, budget) = (self.ticks, self.settings.follower_budget);
         self.tick_neighbours();
-        self.ring_alarms();
-        for range in self.views.awake() {
-            if self.doze(range) {
+        self.wake_due_replicas();
+        for range in self.views.awake_ranges() {
+            if self.tick_towards_sleep(range) {
                 continue;
             }
             let Some(peer) = self.peers.get_mut(&range) else { continue };
             if peer.tick() {
                 self.dirty.insert(range);
             }
-            if peer.hears_no_peer() {
-                ask_membership(&mut self.outbox, peer, self.node);
+            if peer.is_isolated_non_voter() {
+                send_membership_query(&mut self.outbox, peer, self.node);
             }
             if !peer.snapshots.is_empty() {
-                peer.end_pins(ticks, budget);
+                peer.release_log_pins(ticks, budget);
             }
         }
     }
@@ -307,7 +307,7 @@ impl Store {
             return;
         }
         let Some(peer) = self.peers.get_mut(&range) else {
-            return self.want_replica(from, message);
+            return self.request_replica_creation(from, message);
         };
         if let RaftBody::Gone { descriptor } = message.body {
             if message.to == peer.replica && descriptor.id == range {
@@ -315,7 +315,7 @@ impl Store {
             }
             return;
         }
-        if message.to > peer.replica && message.to.0 < MAX_NUMBER {
+        if message.to > peer.replica && message.to.0 < MAX_PLAUSIBLE_INDEX {
             // Ids grow, and a node holds one replica of a range: a newer one means that ours was removed.
             let smallest = message.to;
             return self.destroy(range, smallest);
@@ -323,20 +323,23 @@ impl Store {
         if peer.is_installing() {
             return;
         }
-        match judge(peer, from, &message) {
+        match validate_message(peer, from, &message) {
             MessageVerdict::Drop(reason) => tracing::debug!(%range, %from, reason, "message dropped"),
-            MessageVerdict::Stop(proof) => self.on_proof(range, from, proof),
-            MessageVerdict::SenderGone => self.tell_gone(from, &message),
+            MessageVerdict::Stop(proof) => self.on_amnesia_evidence(range, from, proof),
+            MessageVerdict::SenderGone => self.notify_removed_replica(from, &message),
             MessageVerdict::Step => self.step(from, message, signal),
         }
     }
 
     fn step(&mut self, from: NodeId, mut message: RaftMessage, signal: SleepSignal) {
         if let RaftBody::Append { entries, .. } = &message.body {
-            entries.iter().filter_map(|entry| entry.siblings).for_each(|siblings| self.gathering.came(siblings));
+            entries
+                .iter()
+                .filter_map(|entry| entry.siblings)
+                .for_each(|siblings| self.gathering.record_arrival(siblings));
         }
-        let Some(peer) = self.touch_by(&message, signal) else { return };
-        if peer.addresses.len() < MAX_ADDRESSES {
+        let Some(peer) = self.wake_for_message(&message, signal) else { return };
+        if peer.addresses.len() < MAX_KNOWN_REPLICA_NODES {
             // The sender may be a member since a change that this replica has not applied yet.
             peer.addresses.entry(message.from).or_insert(from);
         }
@@ -346,22 +349,22 @@ impl Store {
                 *commit = 0;
             }
         }
-        peer.note_refusal(&message);
-        let (term, said) = (message.term, LeaseInfo::by(message.from, &message.body));
+        peer.on_append_rejected(&message);
+        let (term, said) = (message.term, LeaseInfo::from_message(message.from, &message.body));
         let (range, sender) = (message.range, message.from);
         let Some(raft) = from_wire(message) else { return };
         peer.before_step(term, &said);
         if let Err(error) = peer.node.step(raft) {
             tracing::debug!(range = %peer.range, %error, "message refused");
         }
-        peer.observe();
+        peer.track_raft_state();
         peer.after_step(term, &said);
-        self.on_signal(range, sender, term, signal);
+        self.on_sleep_signal(range, sender, term, signal);
     }
 
     /// Tells a removed replica of its removal, if it asks for votes or for its membership. Only a leader can be sure;
     /// other replicas forward the question, once.
-    fn tell_gone(&mut self, from: NodeId, message: &RaftMessage) {
+    fn notify_removed_replica(&mut self, from: NodeId, message: &RaftMessage) {
         let Some(peer) = self.peers.get(&message.range) else {
             return;
         };
@@ -372,7 +375,7 @@ impl Store {
         };
         let (to, leader) = (message.from, ReplicaId(peer.node.raft.leader_id));
         let (node, to, from, body) = match (&peer.descriptor, peer.leader()) {
-            (Some(descriptor), _) if peer.members_settled() => {
+            (Some(descriptor), _) if peer.is_membership_settled() => {
                 (node, to, peer.replica, RaftBody::Gone { descriptor: descriptor.as_ref().clone() })
             }
             (_, Some(at)) if leader != peer.replica && node == from => {
@@ -386,18 +389,19 @@ impl Store {
 
     /// Handles a message for a range that this store does not hold: the applier decides whether a replica may be
     /// created.
-    fn want_replica(&mut self, from: NodeId, message: RaftMessage) {
+    fn request_replica_creation(&mut self, from: NodeId, message: RaftMessage) {
         let (range, replica) = (message.range, message.to);
         let invites =
             matches!(message.body, RaftBody::Append { .. } | RaftBody::Heartbeat { .. } | RaftBody::Vote { .. });
-        if !invites || !(1..MAX_NUMBER).contains(&replica.0) || message.from.0 == 0 || self.awaits_split(range) {
+        if !invites || !(1..MAX_PLAUSIBLE_INDEX).contains(&replica.0) || message.from.0 == 0 || self.awaits_split(range)
+        {
             return;
         }
         let (wanted, messages) = self.creating.entry(range).or_insert_with(|| {
             self.creations.push(ApplyTask::Create { range, replica });
             (replica, Vec::new())
         });
-        if *wanted == replica && messages.len() < KEPT_MESSAGES {
+        if *wanted == replica && messages.len() < MAX_BUFFERED_MESSAGES {
             messages.push((from, message));
         }
     }
@@ -421,7 +425,7 @@ impl Store {
         if let (Some(replica), false) = (replica, self.peers.contains_key(&range)) {
             let serial = self.next_serial();
             let (applied, begin) = (RaftPosition::default(), RaftPosition::default());
-            self.insert_peer(super::replica::peer::PeerStart {
+            self.insert_peer(super::replica::peer::InitialPeerState {
                 range,
                 replica,
                 serial,
@@ -437,7 +441,7 @@ impl Store {
     }
 
     /// Processes the results of applying on this thread, after those that the apply thread has reported.
-    pub(super) fn applied_here(&mut self, results: Vec<ApplyResult>) {
+    pub(super) fn on_applied_inline(&mut self, results: Vec<ApplyResult>) {
         if self.results.add(results) {
             self.handle(StoreEvent::Applied);
         }
@@ -479,35 +483,35 @@ impl Store {
         for change in changes {
             match change {
                 RangeChange::Members { index, raft, descriptor } if current => {
-                    self.on_members(range, index, &raft, descriptor)?;
+                    self.on_conf_change_applied(range, index, &raft, descriptor)?;
                 }
                 RangeChange::Absorbing { merged, right } if current => self.on_absorbing(merged, right),
-                RangeChange::Reshaped(descriptor) if current => _ = self.on_reshaped(range, descriptor),
+                RangeChange::Reshaped(descriptor) if current => _ = self.on_span_changed(range, descriptor),
                 RangeChange::Members { .. } | RangeChange::Absorbing { .. } | RangeChange::Reshaped(_) => {}
                 RangeChange::Split { left, right } => {
                     self.log_split(range, applied.index)?;
-                    let leads = current && self.on_reshaped(range, left);
+                    let leads = current && self.on_span_changed(range, left);
                     self.on_split_off(right, leads)?;
                 }
             }
         }
-        let Some(peer) = self.touch(range).filter(|_| current) else { return Ok(()) };
+        let Some(peer) = self.wake_and_mark_dirty(range).filter(|_| current) else { return Ok(()) };
         // A campaign visits all entries that are not applied, so a stalled replica leaves it to the election timer.
         let has_advanced = applied.index > peer.node.raft.raft_log.applied;
         peer.node.advance_apply_to(applied.index);
-        peer.observe();
-        if has_advanced && peer.votes_alone() && peer.lead.is_none() {
+        peer.track_raft_state();
+        if has_advanced && peer.is_only_voter() && peer.lead.is_none() {
             peer.campaign();
         }
         Ok(())
     }
 
     /// Asks the members that `descriptor` names, if it leaves our replica out.
-    fn ask_members(&mut self, descriptor: &RangeDescriptor) {
+    fn query_members_if_excluded(&mut self, descriptor: &RangeDescriptor) {
         let Some(peer) = self.peers.get_mut(&descriptor.id).filter(|peer| !peer.is_installing()) else { return };
         if descriptor.replica(peer.replica).is_none() {
             peer.addresses.extend(descriptor.replicas.iter().map(|member| (member.replica, member.node)));
-            ask_membership(&mut self.outbox, peer, self.node);
+            send_membership_query(&mut self.outbox, peer, self.node);
         }
     }
 
@@ -519,7 +523,7 @@ impl Store {
         let older = peer.descriptor.as_ref().is_some_and(|ours| ours.is_newer_than(&descriptor));
         let excluded = descriptor.replica(peer.replica).is_none() && peer.replica < descriptor.next_replica;
         if !older && excluded {
-            self.destroy(descriptor.id, descriptor.smallest_on(self.node));
+            self.destroy(descriptor.id, descriptor.min_replica_id_on(self.node));
         }
     }
 
@@ -543,7 +547,7 @@ impl Store {
         self.reset_log(range)?;
         self.removing.remove(&range);
         self.claims.remove(&range);
-        self.pursue_claims();
+        self.advance_merge_claims();
         self.notices.push(StoreNotice::Removed(range));
         Ok(())
     }
@@ -572,7 +576,7 @@ impl Store {
 }
 
 /// Asks all known members whether a replica without a vote still belongs to the range.
-pub(super) fn ask_membership(outbox: &mut Outbox, peer: &Peer, node: NodeId) {
+pub(super) fn send_membership_query(outbox: &mut Outbox, peer: &Peer, node: NodeId) {
     for (to, at) in peer.addresses.iter().filter(|(to, _)| **to != peer.replica) {
         let (range, from, term) = (peer.range, peer.replica, peer.term().max(1));
         let message = RaftMessage { range, to: *to, from, term, body: RaftBody::AskMembership { node } };

@@ -18,7 +18,7 @@
 use super::apply::queue::ApplyReceiver;
 use super::event::{ApplyTask, EffectSink, StoreEffects, StoreEvent, StoreNotice};
 use super::messages::message::RaftMessage;
-use super::messages::outbox::Urgency;
+use super::messages::outbox::SendPriority;
 use super::{Applier, BackgroundJob, BackgroundWorker, Store, StoreHandle};
 use crate::{Error, NodeId};
 use async_trait::async_trait;
@@ -72,7 +72,7 @@ impl StoreInbox {
 }
 
 /// Handles events until no sibling is missing, for `timeout` at most.
-pub(super) fn gather(
+pub(super) fn gather_sibling_entries(
     store: &mut Store,
     inbox: &StoreInbox,
     sink: &mut dyn EffectSink,
@@ -81,7 +81,7 @@ pub(super) fn gather(
 ) {
     let until = clock() + timeout;
     while store.awaits_siblings() {
-        store.send_ahead(sink);
+        store.send_before_fsync(sink);
         // Check the deadline, or a queue that is never empty would be drained for ever.
         let Some(left) = until.checked_duration_since(clock()).filter(|left| !left.is_zero()) else { return };
         let Ok(next) = inbox.receiver.recv_timeout(left) else { return };
@@ -100,10 +100,10 @@ pub fn apply_loop(
     jobs: &mpsc::Sender<BackgroundJob>,
     to_raft: &StoreHandle,
 ) -> Result<(), Error> {
-    let ended = guarded(|| {
+    let ended = catch_panic(|| {
         tasks.serve(|results, left| {
-            to_raft.applied(results);
-            left.into_iter().try_for_each(|job| jobs.send(job).map_err(|_| background_ended()))
+            to_raft.report_applied(results);
+            left.into_iter().try_for_each(|job| jobs.send(job).map_err(|_| background_ended_error()))
         })
     });
     if let Err(error) = &ended {
@@ -129,12 +129,12 @@ pub fn background_loop(
 }
 
 fn run_jobs(background: &BackgroundWorker, jobs: Vec<BackgroundJob>, to_raft: &StoreHandle) -> Result<(), Error> {
-    let results = guarded(|| background.run(jobs)).inspect_err(|error| to_raft.fail(error.clone()))?;
-    to_raft.applied(results);
+    let results = catch_panic(|| background.run(jobs)).inspect_err(|error| to_raft.fail(error.clone()))?;
+    to_raft.report_applied(results);
     Ok(())
 }
 
-fn background_ended() -> Error {
+fn background_ended_error() -> Error {
     Error::Poisoned("the background loop ended".into())
 }
 
@@ -153,24 +153,24 @@ pub trait DiskDelays: Send {
 
 /// Effects that wait for an append to become durable.
 #[derive(Default)]
-struct Deferred {
+struct DeferredEffects {
     waits: bool,
     effects: Vec<DeferredEffect>,
 }
 
 enum DeferredEffect {
-    Send(NodeId, Urgency, Vec<RaftMessage>),
+    Send(NodeId, SendPriority, Vec<RaftMessage>),
     Notice(StoreNotice),
 }
 
 /// Passes effects on until the log appends, and defers those after it.
 struct DeferringSink<'a> {
     sink: &'a mut dyn EffectSink,
-    deferred: &'a mut Deferred,
+    deferred: &'a mut DeferredEffects,
 }
 
 impl EffectSink for DeferringSink<'_> {
-    fn send(&mut self, to: NodeId, urgency: Urgency, messages: Vec<RaftMessage>) {
+    fn send(&mut self, to: NodeId, urgency: SendPriority, messages: Vec<RaftMessage>) {
         if self.deferred.waits {
             self.deferred.effects.push(DeferredEffect::Send(to, urgency, messages));
         } else {
@@ -205,14 +205,14 @@ pub async fn raft_task(
 ) -> Result<(), Error> {
     let views = store.views.clone();
     loop {
-        let mut deferred = Deferred::default();
-        let passed = guarded(|| store.process(&mut DeferringSink { sink, deferred: &mut deferred }));
+        let mut deferred = DeferredEffects::default();
+        let passed = catch_panic(|| store.process(&mut DeferringSink { sink, deferred: &mut deferred }));
         let work = passed.inspect_err(|error| views.fail(error))?;
         if deferred.waits {
             let began = clock();
             views.passes.begin(Some(began));
             pace.appended().await;
-            views.passes.synced(clock().duration_since(began));
+            views.passes.record_sync(clock().duration_since(began));
             views.passes.begin(None);
         }
         for effect in deferred.effects {
@@ -235,7 +235,7 @@ pub async fn raft_task(
         inbox.ready().await;
         inbox.drain().into_iter().for_each(|event| store.handle(event));
         if store.awaits_siblings() {
-            store.send_ahead(sink);
+            store.send_before_fsync(sink);
             pace.gathered().await;
             inbox.drain().into_iter().for_each(|event| store.handle(event));
         }
@@ -255,14 +255,14 @@ pub async fn apply_task(
 ) -> Result<(), Error> {
     while let Some(work) = tasks.recv().await {
         pace.apply().await;
-        match guarded(|| applier.apply(work)) {
-            Ok(results) => to_raft.applied(results),
+        match catch_panic(|| applier.apply(work)) {
+            Ok(results) => to_raft.report_applied(results),
             Err(error) => {
                 to_raft.fail(error.clone());
                 return Err(error);
             }
         }
-        applier.take_jobs().into_iter().try_for_each(|job| jobs.send(job).map_err(|_| background_ended()))?;
+        applier.take_jobs().into_iter().try_for_each(|job| jobs.send(job).map_err(|_| background_ended_error()))?;
     }
     Ok(())
 }
@@ -286,7 +286,7 @@ pub async fn background_task(
 }
 
 /// Turns a panic into the error that poisons the store.
-pub(super) fn guarded<T>(run: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+pub(super) fn catch_panic<T>(run: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
     std::panic::catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| {
         let text = panic.downcast_ref::<String>().map(String::as_str);
         let text = text.or_else(|| panic.downcast_ref::<&str>().copied()).unwrap_or("a panic without a message");

@@ -1,7 +1,7 @@
 //! Everything that goes into a store and comes out of it, as data.
 
 use super::messages::message::RaftMessage;
-use super::messages::outbox::Urgency;
+use super::messages::outbox::SendPriority;
 use super::{ReplicaView, Role, SiblingTag};
 use crate::range::local::RaftPosition;
 use crate::range::snapshot::{RaftSnapshot, SnapshotHeader};
@@ -172,7 +172,7 @@ pub enum ChangeOutcome {
 /// Receives a store's effects, in the order in which they must happen.
 pub trait EffectSink: Send {
     /// Send these messages to `to`, as one envelope.
-    fn send(&mut self, to: NodeId, urgency: Urgency, messages: Vec<RaftMessage>);
+    fn send(&mut self, to: NodeId, urgency: SendPriority, messages: Vec<RaftMessage>);
     /// Reports an event to the node.
     fn notice(&mut self, notice: StoreNotice);
     /// Marks an append to the log: the effects that follow depend on its durability.
@@ -234,7 +234,7 @@ pub struct StoreEffects {
 }
 
 impl EffectSink for StoreEffects {
-    fn send(&mut self, to: NodeId, _: Urgency, messages: Vec<RaftMessage>) {
+    fn send(&mut self, to: NodeId, _: SendPriority, messages: Vec<RaftMessage>) {
         self.messages.push((to, messages));
     }
 
@@ -259,7 +259,7 @@ pub enum WaitingProposer {
 
 impl WaitingProposer {
     /// Answers that the entry may or may not take effect.
-    pub(super) fn ambiguous(self) {
+    pub(super) fn reply_ambiguous(self) {
         match self {
             WaitingProposer::Command(_, reply) => answer(reply, ProposalOutcome::Ambiguous),
             WaitingProposer::Change(reply) => answer(reply, ChangeOutcome::Ambiguous),
@@ -338,7 +338,7 @@ pub enum ApplyTask {
 impl ApplyTask {
     /// Whether this task must run after `earlier`: entries after other entries of their range, any other task after
     /// all.
-    pub(super) fn follows(&self, earlier: &[ApplyTask]) -> bool {
+    pub(super) fn must_run_after(&self, earlier: &[ApplyTask]) -> bool {
         let ApplyTask::Entries { range, .. } = self else { return true };
         earlier.iter().any(|task| matches!(task, ApplyTask::Entries { range: other, .. } if other == range))
     }
@@ -450,7 +450,7 @@ pub enum RangeChange {
 }
 
 /// The view of a replica that has no leader yet.
-pub(super) fn idle_view(descriptor: Arc<RangeDescriptor>, applied: u64) -> ReplicaView {
+pub(super) fn leaderless_view(descriptor: Arc<RangeDescriptor>, applied: u64) -> ReplicaView {
     ReplicaView { descriptor, term: 0, role: Role::Follower(None), applied }
 }
 

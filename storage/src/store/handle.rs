@@ -50,7 +50,7 @@ impl StoreHandle {
     pub fn send(&self, event: StoreEvent) -> bool {
         let proposes = matches!(event, StoreEvent::Propose(_) | StoreEvent::ProposeAtomically(_));
         let sent = self.sender.send(event).is_ok();
-        if !proposes || !super::raft_loop::owe_turn(&self.views) {
+        if !proposes || !super::raft_loop::try_defer_wakeup(&self.views) {
             self.wake.notify_one();
         }
         sent
@@ -66,7 +66,7 @@ impl StoreHandle {
     }
 
     /// Reports the applier's results.
-    pub(super) fn applied(&self, results: Vec<ApplyResult>) {
+    pub(super) fn report_applied(&self, results: Vec<ApplyResult>) {
         if self.results.add(results) {
             self.send(StoreEvent::Applied);
         }
@@ -106,7 +106,7 @@ impl StoreHandle {
     }
 
     /// The nodes that could take the leadership of `range` over now: voters that keep up.
-    pub async fn successors(&self, range: RangeId) -> Vec<NodeId> {
+    pub async fn transfer_candidates(&self, range: RangeId) -> Vec<NodeId> {
         let (reply, answer) = tokio::sync::oneshot::channel();
         self.send(StoreEvent::Successors { range, reply });
         answer.await.unwrap_or_default()
@@ -114,7 +114,7 @@ impl StoreHandle {
 
     /// The Raft entries that each other node lacks, over all ranges that this store leads; empty while the store is
     /// overloaded.
-    pub async fn lags(&self) -> BTreeMap<NodeId, u64> {
+    pub async fn replication_lags(&self) -> BTreeMap<NodeId, u64> {
         let (reply, answer) = tokio::sync::oneshot::channel();
         self.try_send(StoreEvent::Lags { reply });
         answer.await.unwrap_or_default()
@@ -168,12 +168,12 @@ impl StoreHandle {
 
     /// The view of the replica that holds `key`.
     pub fn view_holding(&self, key: &[u8]) -> Option<ReplicaView> {
-        self.views.last_starting(Bound::Included(key)).filter(|view| view.descriptor.span.contains(key))
+        self.views.last_starting_within(Bound::Included(key)).filter(|view| view.descriptor.span.contains(key))
     }
 
     /// The view of the replica that holds the largest keys below `end`.
     pub fn view_below(&self, end: &[u8]) -> Option<ReplicaView> {
-        self.views.last_starting(Bound::Excluded(end)).filter(|view| end <= view.descriptor.span.end.as_slice())
+        self.views.last_starting_within(Bound::Excluded(end)).filter(|view| end <= view.descriptor.span.end.as_slice())
     }
 
     /// A number that changes whenever a replica is added or removed, or changes its descriptor or role.
@@ -187,8 +187,8 @@ impl StoreHandle {
     }
 
     /// The ranges whose replicas here do not sleep, ascending. A range stays awake for a while after each of its entries.
-    pub fn awake(&self) -> Vec<RangeId> {
-        self.views.awake()
+    pub fn awake_ranges(&self) -> Vec<RangeId> {
+        self.views.awake_ranges()
     }
 
     /// Whether this store has a replica of the range that sleeps.
@@ -202,7 +202,7 @@ impl StoreHandle {
     }
 
     /// Starts the election of a range at once, if its replica here sleeps under a leader that is silent.
-    pub fn seek_leader(&self, range: RangeId) {
+    pub fn trigger_election(&self, range: RangeId) {
         let is_lost = |view: ReplicaView| matches!(view.role, Role::Follower(Some(leader)) if self.is_silent(leader));
         if self.view(range).is_some_and(is_lost) && self.is_asleep(range) {
             self.try_send(StoreEvent::Sought { range });
@@ -220,8 +220,8 @@ impl StoreHandle {
     }
 
     /// Resolves with the error when the store has failed.
-    pub async fn failed(&self) -> Error {
-        self.views.failed().await
+    pub async fn wait_for_failure(&self) -> Error {
+        self.views.wait_for_failure().await
     }
 
     /// Stops the store because its disk could not be read or is corrupt.

@@ -84,7 +84,7 @@ pub use integrity::boots::{BootHistory, LogPosition, PeerPositions, PositionChec
 pub use integrity::checksum::CapturedReplica;
 pub use integrity::positions::{LogPositions, has_lost_state};
 pub use messages::message::{RaftBody, RaftEntry, RaftMessage};
-pub use messages::outbox::Urgency;
+pub use messages::outbox::SendPriority;
 pub use open::OpenedStore;
 pub use replica::lease::Lease;
 pub use replica::membership::LaggingVoter;

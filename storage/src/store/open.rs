@@ -15,7 +15,7 @@
 
 use super::driver::StoreInbox;
 use super::event::ApplyResults;
-use super::replica::peer::{Peer, PeerStart};
+use super::replica::peer::{InitialPeerState, Peer};
 use super::{Applier, ReplicaViews, Store, StoreHandle, StoreSettings};
 use crate::log::{GroupAppend, LogBatch};
 use crate::mutation::planted;
@@ -70,7 +70,7 @@ impl Store {
     fn open_replica(&mut self, range: RangeId, mut state: LocalState) -> Result<(), Error> {
         if let Some(span) = state.unfinished.take() {
             // The mark is removed last, so that a crash before that repeats all of this.
-            self.forget_entries(range)?;
+            self.drop_entries(range)?;
             self.finish_deleting(range, &span)?;
             (state.descriptor, state.applied, state.initial) = Default::default();
         }
@@ -80,11 +80,12 @@ impl Store {
         if state.descriptor.is_none() && self.awaits_split(range) {
             return Ok(());
         }
-        let begin = if state.descriptor.is_some() { self.reconcile(range, &state)? } else { RaftPosition::default() };
+        let begin =
+            if state.descriptor.is_some() { self.reconcile_log_start(range, &state)? } else { RaftPosition::default() };
         let is_empty = state.descriptor.is_none();
         let descriptor = state.descriptor.map(Arc::new);
         let serial = self.next_serial();
-        let start = PeerStart { range, replica, serial, descriptor, applied: state.applied, begin };
+        let start = InitialPeerState { range, replica, serial, descriptor, applied: state.applied, begin };
         self.insert_peer(start)?;
         if let Some(peer) = self.peers.get_mut(&range).filter(|_| is_empty && !planted("interrupted-snapshot-votes")) {
             peer.interrupted = local::load_snapshot(self.engine.as_ref(), range)?;
@@ -93,7 +94,7 @@ impl Store {
     }
 
     /// Where the log of an initialized replica begins, after dropping entries that a snapshot covers.
-    fn reconcile(&mut self, range: RangeId, state: &LocalState) -> Result<RaftPosition, Error> {
+    fn reconcile_log_start(&mut self, range: RangeId, state: &LocalState) -> Result<RaftPosition, Error> {
         let node = self.node;
         let damaged = |what: String| Err(Error::Damaged(format!("{range} on {node}: {what}")));
         let (applied, initial) = (state.applied.index, state.initial);
@@ -106,8 +107,10 @@ impl Store {
         }
         let bounds = self.log.bounds(range)?;
         let begin = match bounds {
-            Some((first, last)) if last < initial.index || self.contradicts(range, first, initial)? => {
-                self.forget_entries(range)?;
+            Some((first, last))
+                if last < initial.index || self.log_conflicts_with_snapshot(range, first, initial)? =>
+            {
+                self.drop_entries(range)?;
                 initial
             }
             Some((first, _)) if first > initial.index + 1 => self.position(range, first)?,
@@ -125,7 +128,7 @@ impl Store {
     }
 
     /// Whether the log holds another entry at the snapshot's position.
-    fn contradicts(&self, range: RangeId, first: u64, initial: RaftPosition) -> Result<bool, Error> {
+    fn log_conflicts_with_snapshot(&self, range: RangeId, first: u64, initial: RaftPosition) -> Result<bool, Error> {
         Ok(first <= initial.index && self.position(range, initial.index)?.term != initial.term)
     }
 
@@ -136,7 +139,7 @@ impl Store {
     }
 
     /// Drops a group's entries and keeps its vote.
-    fn forget_entries(&mut self, range: RangeId) -> Result<(), Error> {
+    fn drop_entries(&mut self, range: RangeId) -> Result<(), Error> {
         let mut group = GroupAppend { reset: true, ..GroupAppend::new(range) };
         group.hard_state = self.log.hard_state(range)?.map(|state| HardState { commit: 0, ..state });
         self.reset = true;
@@ -155,7 +158,7 @@ impl Store {
     fn finish_deleting(&mut self, range: RangeId, span: &Span) -> Result<(), Error> {
         delete_data(self.engine.as_ref(), span)?;
         let mut ops = local::delete_state(self.engine.as_ref(), range)?;
-        ops.push(local::delete_unfinished(range));
+        ops.push(local::delete_unfinished_marker(range));
         self.engine.write(ops)?;
         self.engine.persist()
     }
@@ -178,30 +181,34 @@ impl Store {
             ..GroupAppend::new(descriptor.id)
         });
         self.log.append(LogBatch { groups: groups.collect(), ..LogBatch::default() }, true)?;
-        let ops = found.iter().flat_map(|(descriptor, replica)| local::put_new(descriptor, *replica));
+        let ops = found.iter().flat_map(|(descriptor, replica)| local::put_new_replica(descriptor, *replica));
         self.engine.write(ops.collect())?;
         self.engine.persist()?;
-        found.into_iter().try_for_each(|(descriptor, replica)| self.insert_new(Arc::new(descriptor), replica))
+        found.into_iter().try_for_each(|(descriptor, replica)| self.insert_new_replica(Arc::new(descriptor), replica))
     }
 
     /// Adds the replica of a range that begins at the fixed first position.
-    pub(super) fn insert_new(&mut self, descriptor: Arc<RangeDescriptor>, replica: ReplicaId) -> Result<(), Error> {
+    pub(super) fn insert_new_replica(
+        &mut self,
+        descriptor: Arc<RangeDescriptor>,
+        replica: ReplicaId,
+    ) -> Result<(), Error> {
         let serial = self.next_serial();
         let range = descriptor.id;
         let descriptor = Some(descriptor);
         let (applied, begin) = (RaftPosition::FIRST, RaftPosition::FIRST);
-        self.insert_peer(PeerStart { range, replica, serial, descriptor, applied, begin })
+        self.insert_peer(InitialPeerState { range, replica, serial, descriptor, applied, begin })
     }
 
-    pub(super) fn insert_peer(&mut self, start: PeerStart) -> Result<(), Error> {
+    pub(super) fn insert_peer(&mut self, start: InitialPeerState) -> Result<(), Error> {
         let range = start.range;
         if let Some(descriptor) = &start.descriptor {
-            self.views.insert(super::event::idle_view(descriptor.clone(), start.applied.index));
+            self.views.insert(super::event::leaderless_view(descriptor.clone(), start.applied.index));
         }
         // A replica without data may have voted and granted bounds before a split gave it data.
         let granted = self.peers.get(&range).map_or(0, |replaced| replaced.grants.granted());
         let mut peer = Peer::new(start, &self.log, &self.settings, self.restored.max(granted))?;
-        if peer.votes_alone() {
+        if peer.is_only_voter() {
             peer.campaign();
         }
         self.peers.insert(range, peer);

@@ -8,18 +8,18 @@ use std::time::{Duration, Instant};
 
 /// After a pass has lasted this long, the store takes no more events that their senders repeat anyway. They would fill
 /// its queue, and then block the threads that send other events.
-const SHED_THRESHOLD: Duration = Duration::from_secs(3);
+const LOAD_SHEDDING_THRESHOLD: Duration = Duration::from_secs(3);
 
 /// Written by the loop, and read by the node.
 #[derive(Debug, Default)]
-pub(super) struct PassTimes {
+pub(super) struct LoopTimings {
     /// Locked for one change or copy.
-    times: Mutex<Times>,
+    times: Mutex<LoopTimingsInner>,
     is_shedding: AtomicBool,
 }
 
 #[derive(Debug, Default)]
-struct Times {
+struct LoopTimingsInner {
     /// The beginning of the present pass; `None` while the loop waits for events.
     began: Option<Instant>,
     /// The durations of the passes that synced the log, and of the last of them.
@@ -27,7 +27,7 @@ struct Times {
     last_sync: Duration,
 }
 
-impl PassTimes {
+impl LoopTimings {
     /// Notes that a pass begins at this time, or that the loop is about to wait.
     pub(super) fn begin(&self, at: Option<Instant>) {
         let mut times = self.times.lock();
@@ -35,7 +35,7 @@ impl PassTimes {
         self.is_shedding.store(false, Ordering::Relaxed);
     }
 
-    pub(super) fn synced(&self, took: Duration) {
+    pub(super) fn record_sync(&self, took: Duration) {
         let mut times = self.times.lock();
         times.syncs.add(took);
         times.last_sync = took;
@@ -48,7 +48,7 @@ impl PassTimes {
 
 impl StoreHandle {
     /// How long the synced appends to the log have taken.
-    pub fn syncs(&self) -> Histogram {
+    pub fn sync_latencies(&self) -> Histogram {
         self.views.passes.times.lock().syncs.clone()
     }
 
@@ -62,7 +62,7 @@ impl StoreHandle {
         let passes = &self.views.passes;
         let times = passes.times.lock();
         let hang = times.began.map_or(Duration::ZERO, |began| now.saturating_duration_since(began));
-        passes.is_shedding.store(hang >= SHED_THRESHOLD, Ordering::Relaxed);
+        passes.is_shedding.store(hang >= LOAD_SHEDDING_THRESHOLD, Ordering::Relaxed);
         hang
     }
 }

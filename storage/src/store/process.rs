@@ -22,7 +22,7 @@ pub(super) struct ReadyPass {
     granted: u64,
     /// Whether a group asks for a vote or gives one.
     votes: bool,
-    taken: Vec<Taken>,
+    taken: Vec<PendingReady>,
     /// Work that has to wait for the fsync.
     tasks: Vec<ApplyTask>,
     /// Work that has to wait for the fsync, and may be delayed further.
@@ -30,7 +30,7 @@ pub(super) struct ReadyPass {
 }
 
 /// One group's work for when the pass is durable.
-struct Taken {
+struct PendingReady {
     range: RangeId,
     ready: Ready,
     entries: Vec<Entry>,
@@ -49,53 +49,53 @@ impl Store {
         if let Some(failure) = self.failure() {
             return Err(failure);
         }
-        self.gathering.end();
+        self.gathering.stop_waiting();
         if std::mem::take(&mut self.reset) {
             // Messages caused by a snapshot, including a vote that came with it, were queued only after that was durable.
-            self.appended_for(sink);
+            self.notify_appended(sink);
         }
         if let Err(error) = self.save_positions(sink) {
             self.poison(&error);
             return Err(error);
         }
-        if self.views.positions.is_held() {
+        if self.views.positions.is_raft_suspended() {
             return Ok(Vec::new());
         }
         while self.gathered.is_some() || !self.dirty.is_empty() {
-            if let Err(error) = self.pass(sink) {
+            if let Err(error) = self.run_pass(sink) {
                 self.poison(&error);
                 return Err(error);
             }
             if self.gathered.is_some() {
-                return Ok(self.hand_out());
+                return Ok(self.take_apply_tasks());
             }
         }
         self.tasks.append(&mut self.creations);
         self.maybe_checkpoint();
         self.flush(sink);
-        Ok(self.hand_out())
+        Ok(self.take_apply_tasks())
     }
 
     /// The tasks for the applier. Those that may be delayed are held back, unless one of them has to run first.
-    fn hand_out(&mut self) -> Vec<ApplyTask> {
-        if self.delayed.len() >= MAX_DELAYED_TASKS || self.tasks.iter().any(|task| task.follows(&self.delayed)) {
-            self.catch_up();
+    fn take_apply_tasks(&mut self) -> Vec<ApplyTask> {
+        if self.delayed.len() >= MAX_DELAYED_TASKS || self.tasks.iter().any(|task| task.must_run_after(&self.delayed)) {
+            self.release_delayed_tasks();
         }
         std::mem::take(&mut self.tasks)
     }
 
     /// Releases the delayed tasks, ahead of the newer ones.
-    pub(super) fn catch_up(&mut self) {
+    pub(super) fn release_delayed_tasks(&mut self) {
         let later = std::mem::replace(&mut self.tasks, std::mem::take(&mut self.delayed));
         self.tasks.extend(later);
     }
 
     /// Runs a pass, or only its first half if some tasks need not wait for the append.
-    fn pass(&mut self, sink: &mut dyn EffectSink) -> Result<(), Error> {
+    fn run_pass(&mut self, sink: &mut dyn EffectSink) -> Result<(), Error> {
         let pass = match self.gathered.take() {
             Some(pass) => pass,
             None => {
-                let pass = self.gather()?;
+                let pass = self.collect_all_ready()?;
                 self.flush(sink);
                 let appends = !pass.batch.groups.is_empty() || pass.granted > self.granted;
                 if appends && !self.tasks.is_empty() {
@@ -120,7 +120,7 @@ impl Store {
 
     /// Sends the messages that leaders may send before the next fsync. It is the beginning of [`Store::process`],
     /// except that events may be handled after it.
-    pub(super) fn send_ahead(&mut self, sink: &mut dyn EffectSink) {
+    pub(super) fn send_before_fsync(&mut self, sink: &mut dyn EffectSink) {
         for range in &self.dirty {
             if let Some(peer) = self.peers.get_mut(range)
                 && !peer.is_installing()
@@ -128,16 +128,16 @@ impl Store {
             {
                 peer.begin_confirm();
                 let messages = std::mem::take(&mut peer.node.raft.msgs);
-                post(&mut self.outbox, peer, messages, self.granted);
+                queue_messages(&mut self.outbox, peer, messages, self.granted);
             }
         }
         self.flush(sink);
     }
 
-    fn gather(&mut self) -> Result<ReadyPass, Error> {
+    fn collect_all_ready(&mut self) -> Result<ReadyPass, Error> {
         let mut pass = ReadyPass::default();
         for range in std::mem::take(&mut self.dirty) {
-            self.collect(range, &mut pass)?;
+            self.collect_ready(range, &mut pass)?;
         }
         Ok(pass)
     }
@@ -148,26 +148,26 @@ impl Store {
         if !pass.batch.groups.is_empty() || granted > self.granted {
             let entries: usize = pass.batch.groups.iter().map(|group| group.entries.len()).sum();
             self.views.entries.fetch_add(entries as u64, std::sync::atomic::Ordering::Relaxed);
-            self.views.positions.count(&mut pass.batch, pass.votes, self.ticks);
+            self.views.positions.count_batch(&mut pass.batch, pass.votes, self.ticks);
             match self.log.append(pass.batch, !planted("fsync-skipped")) {
                 Err(_) if planted("fsync-failure-ignored") => {}
                 appended => appended?,
             }
             self.appended = true;
-            self.appended_for(sink);
+            self.notify_appended(sink);
         }
         invariant!(granted >= pass.granted.max(self.granted), "a bound is granted beyond what the log holds");
         self.granted = granted;
         self.tasks.extend(pass.tasks);
         for task in pass.delayed {
-            if task.follows(&self.tasks) { &mut self.tasks } else { &mut self.delayed }.push(task);
+            if task.must_run_after(&self.tasks) { &mut self.tasks } else { &mut self.delayed }.push(task);
         }
         let mut sequel = ReadyPass::default();
-        pass.taken.into_iter().try_for_each(|taken| self.advance(taken, &mut sequel))?;
+        pass.taken.into_iter().try_for_each(|taken| self.advance_ready(taken, &mut sequel))?;
         if sequel.batch.groups.is_empty() { Ok(()) } else { self.append(sequel, sink) }
     }
 
-    fn collect(&mut self, range: RangeId, pass: &mut ReadyPass) -> Result<(), Error> {
+    fn collect_ready(&mut self, range: RangeId, pass: &mut ReadyPass) -> Result<(), Error> {
         let waits = |peer: &Peer| matches!(peer.incoming, Some(IncomingSnapshot::Installing(..)));
         let Some(peer) = self.peers.get_mut(&range).filter(|peer| !waits(peer)) else {
             return Ok(());
@@ -175,26 +175,27 @@ impl Store {
         peer.begin_confirm();
         pass.granted = pass.granted.max(peer.grants.granted());
         if !peer.node.has_ready() {
-            return self.settle(range);
+            return self.after_group_step(range);
         }
         let mut ready = peer.node.ready();
         pass.votes |= ready.persisted_messages().iter().any(is_vote);
         let mut messages = ready.take_messages();
         if peer.led == Some(peer.term()) {
-            post(&mut self.outbox, peer, std::mem::take(&mut messages), self.granted);
+            queue_messages(&mut self.outbox, peer, std::mem::take(&mut messages), self.granted);
         }
         for state in ready.take_read_states() {
             peer.end_confirm(&state.request_ctx);
         }
         if !ready.snapshot().is_empty() {
-            let task = hold(peer, ready, self.settings.version.has(Feature::SnapshotPosition))?;
+            let task = hold_ready_for_snapshot(peer, ready, self.settings.version.has(Feature::SnapshotPosition))?;
             self.tasks.push(task);
             return Ok(());
         }
         let committed = ready.take_committed_entries();
         // The answers report the commit index, which may lie beyond the entries that one `Ready` holds.
         let commit = peer.node.raft.raft_log.committed;
-        let saves_commit = committed.first().is_some_and(|first| peer.node.store().has_change(first.index..=commit));
+        let saves_commit =
+            committed.first().is_some_and(|first| peer.node.store().has_conf_change(first.index..=commit));
         let entries = ready.take_entries();
         // Proposers wait where the range is led. A change of members counts once the log knows that it is committed. If no
         // proposer waits and more entries come, they are applied a few at a time.
@@ -204,42 +205,42 @@ impl Store {
             None if !entries.is_empty() => &mut pass.delayed,
             _ => &mut pass.tasks,
         };
-        tasks.extend(peer.hand_over(committed));
+        tasks.extend(peer.committed_to_apply_task(committed));
         if ready.must_sync() || saves_commit {
             self.checkpoints.logged += entries.iter().map(|entry| entry.data.len() as u64 + 64).sum::<u64>();
             let hard_state = Some(peer.node.raft.hard_state());
             pass.batch.groups.push(GroupAppend { entries: entries.clone(), hard_state, ..GroupAppend::new(range) });
         }
-        pass.taken.push(Taken { range, ready, entries, messages });
+        pass.taken.push(PendingReady { range, ready, entries, messages });
         Ok(())
     }
 
     /// Completes a group's `Ready`. If the leader's own fsync commits a change of members, `sequel` has to save that.
-    fn advance(&mut self, taken: Taken, sequel: &mut ReadyPass) -> Result<(), Error> {
-        let Taken { range, mut ready, entries, messages } = taken;
+    fn advance_ready(&mut self, taken: PendingReady, sequel: &mut ReadyPass) -> Result<(), Error> {
+        let PendingReady { range, mut ready, entries, messages } = taken;
         let Some(peer) = self.peers.get_mut(&range) else {
             return Ok(());
         };
         let granted = self.granted;
-        post(&mut self.outbox, peer, messages, granted);
-        post(&mut self.outbox, peer, ready.take_persisted_messages(), granted);
-        peer.node.mut_store().appended(entries);
+        queue_messages(&mut self.outbox, peer, messages, granted);
+        queue_messages(&mut self.outbox, peer, ready.take_persisted_messages(), granted);
+        peer.node.mut_store().on_appended(entries);
         let mut light = peer.node.advance_append(ready);
-        post(&mut self.outbox, peer, light.take_messages(), granted);
+        queue_messages(&mut self.outbox, peer, light.take_messages(), granted);
         let committed = light.take_committed_entries();
         let saves_commit = light.commit_index().zip(committed.first()).is_some_and(|(commit, first)| {
-            peer.node.store().has_change(first.index..=commit) && !planted("change-applied-unsaved")
+            peer.node.store().has_conf_change(first.index..=commit) && !planted("change-applied-unsaved")
         });
         if saves_commit {
             let hard_state = Some(peer.node.raft.hard_state());
             sequel.batch.groups.push(GroupAppend { hard_state, ..GroupAppend::new(range) });
         }
-        if saves_commit { &mut sequel.tasks } else { &mut self.tasks }.extend(peer.hand_over(committed));
+        if saves_commit { &mut sequel.tasks } else { &mut self.tasks }.extend(peer.committed_to_apply_task(committed));
         if peer.node.has_ready() {
             self.dirty.insert(range);
         }
         let term = peer.descriptor.as_ref().map(|_| peer.node.raft.term);
-        self.settle(range)?;
+        self.after_group_step(range)?;
         invariant!(
             term.is_none_or(|term| self.views.get(range).is_none_or(|view| view.term == term)),
             "{range} speaks in a term that it has not published"
@@ -248,7 +249,7 @@ impl Store {
     }
 
     /// Runs after every step of a group: checks for read errors, requests snapshots for its followers, publishes its role.
-    pub(super) fn settle(&mut self, range: RangeId) -> Result<(), Error> {
+    pub(super) fn after_group_step(&mut self, range: RangeId) -> Result<(), Error> {
         let Some(peer) = self.peers.get_mut(&range) else {
             return Ok(());
         };
@@ -256,7 +257,7 @@ impl Store {
             return Err(error);
         }
         peer.led = peer.lead.map(|lead| lead.term);
-        peer.count_grants(self.granted);
+        peer.publish_quorum_bound(self.granted);
         self.request_snapshots(range);
         self.publish_role(range);
         Ok(())
@@ -264,14 +265,14 @@ impl Store {
 }
 
 /// Queues a group's messages. Bounds that they acknowledge are durable up to `granted`.
-pub(super) fn post(outbox: &mut Outbox, peer: &mut Peer, messages: Vec<Message>, granted: u64) {
+pub(super) fn queue_messages(outbox: &mut Outbox, peer: &mut Peer, messages: Vec<Message>, granted: u64) {
     for message in messages {
         let Some(&node) = peer.addresses.get(&ReplicaId(message.to)) else {
             continue;
         };
         if let Some(mut wire) = to_wire(peer.range, message) {
-            peer.speak(wire.term, &mut wire.body, granted);
-            outbox.push_of(peer, node, wire);
+            peer.attach_lease_info(wire.term, &mut wire.body, granted);
+            outbox.push_from_peer(peer, node, wire);
         }
     }
 }
@@ -282,7 +283,7 @@ fn is_vote(message: &Message) -> bool {
 }
 
 /// The data of the snapshot goes to the applier; the `Ready` waits until it is in the engine.
-fn hold(peer: &mut Peer, ready: Ready, stores_position: bool) -> Result<ApplyTask, Error> {
+fn hold_ready_for_snapshot(peer: &mut Peer, ready: Ready, stores_position: bool) -> Result<ApplyTask, Error> {
     let Some(IncomingSnapshot::Stepped(snapshot)) = peer.incoming.take() else {
         return Err(Error::Poisoned(format!("{} restores a snapshot without its data", peer.range)));
     };

@@ -10,7 +10,7 @@
 //! Invariant: each queued event is followed by a turn or a wake-up, at the latest when the poll that has queued it ends.
 
 use super::apply::queue::ApplySender;
-use super::driver::{MAX_EVENTS_PER_PASS, StoreInbox, gather, guarded};
+use super::driver::{MAX_EVENTS_PER_PASS, StoreInbox, catch_panic, gather_sibling_entries};
 use super::event::EffectSink;
 use super::{ReplicaViews, Store};
 use crate::Error;
@@ -24,13 +24,13 @@ use std::time::{Duration, Instant};
 use tokio::sync::Notify;
 
 /// How long to wait for [siblings](super::SiblingTag), which are one message away if they come at all.
-const MAX_WAY: Duration = Duration::from_millis(1);
+const MAX_SIBLING_WAIT: Duration = Duration::from_millis(1);
 
 thread_local! {
     /// Whether this thread is inside [`lend_thread`].
-    static IS_LENT: Cell<bool> = const { Cell::new(false) };
+    static IS_THREAD_LENT: Cell<bool> = const { Cell::new(false) };
     /// The loop that has a proposal of this thread in its queue, and was not woken for it.
-    static OWED: Cell<Option<Arc<SharedLoop>>> = const { Cell::new(None) };
+    static LOOP_AWAITING_RUN: Cell<Option<Arc<SharedLoop>>> = const { Cell::new(None) };
 }
 
 /// A store with all that a turn needs.
@@ -46,7 +46,7 @@ pub struct RaftLoop {
 
 /// The result of a turn.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Turn {
+enum IterationOutcome {
     Idle,
     /// More events are queued.
     Busy,
@@ -84,16 +84,16 @@ impl RaftLoop {
         if uses_lent_threads {
             views.shared_loop.get_or_init(|| Arc::downgrade(&shared));
         }
-        let waker = Waker::from(Arc::new(Unpark(std::thread::current())));
+        let waker = Waker::from(Arc::new(ThreadWaker(std::thread::current())));
         loop {
             let mut state = shared.state.lock();
-            let turn = take_turn(&mut state);
+            let turn = run_iteration_or_stop(&mut state);
             if let Err(failure) = &mut *state {
                 return failure.take().map_or(Ok(()), Err);
             }
             drop(state);
             let mut woken = pin!(shared.wake.notified());
-            while turn == Turn::Idle && woken.as_mut().poll(&mut Context::from_waker(&waker)).is_pending() {
+            while turn == IterationOutcome::Idle && woken.as_mut().poll(&mut Context::from_waker(&waker)).is_pending() {
                 std::thread::park();
             }
         }
@@ -101,41 +101,41 @@ impl RaftLoop {
 
     /// Handles the queued events, then processes them once. It waits for siblings in flight at most as long as the last fsync took,
     /// since they save one.
-    fn turn(&mut self) -> Result<Turn, Error> {
+    fn run_iteration(&mut self) -> Result<IterationOutcome, Error> {
         let RaftLoop { store, inbox, tasks, sink, clock, fsync } = self;
         store.views.passes.begin(Some(clock()));
         inbox.queued().take(MAX_EVENTS_PER_PASS).for_each(|event| store.handle(event));
-        gather(store, inbox, sink.as_mut(), clock, MAX_WAY.min(*fsync));
+        gather_sibling_entries(store, inbox, sink.as_mut(), clock, MAX_SIBLING_WAIT.min(*fsync));
         loop {
             let began = clock();
             store.views.passes.begin(Some(began));
             let work = store.process(sink.as_mut())?;
             if store.take_appended() {
                 *fsync = clock().duration_since(began);
-                store.views.passes.synced(*fsync);
+                store.views.passes.record_sync(*fsync);
             }
             if work.is_empty() {
                 break;
             }
-            if store.gathered.is_none() && inbox.is_empty() && tasks.may_apply(&work) {
-                store.applied_here(tasks.apply(work)?);
+            if store.gathered.is_none() && inbox.is_empty() && tasks.can_apply_inline(&work) {
+                store.on_applied_inline(tasks.apply(work)?);
             } else {
                 tasks.send(work)?;
             }
         }
         if store.is_stopped() {
-            return Ok(Turn::Stopped);
+            return Ok(IterationOutcome::Stopped);
         }
         store.views.passes.begin(None);
-        Ok(if inbox.is_empty() { Turn::Idle } else { Turn::Busy })
+        Ok(if inbox.is_empty() { IterationOutcome::Idle } else { IterationOutcome::Busy })
     }
 }
 
 /// Drops the store and its queue when it stops, so that those who wait for an answer learn that none will come.
-fn take_turn(state: &mut Result<RaftLoop, Option<Error>>) -> Turn {
-    let Ok(running) = state else { return Turn::Stopped };
-    let failure = match guarded(|| running.turn()) {
-        Ok(Turn::Stopped) => None,
+fn run_iteration_or_stop(state: &mut Result<RaftLoop, Option<Error>>) -> IterationOutcome {
+    let Ok(running) = state else { return IterationOutcome::Stopped };
+    let failure = match catch_panic(|| running.run_iteration()) {
+        Ok(IterationOutcome::Stopped) => None,
         Ok(turn) => return turn,
         Err(error) => {
             running.store.views.fail(&error);
@@ -143,12 +143,12 @@ fn take_turn(state: &mut Result<RaftLoop, Option<Error>>) -> Turn {
         }
     };
     *state = Err(failure);
-    Turn::Stopped
+    IterationOutcome::Stopped
 }
 
-struct Unpark(Thread);
+struct ThreadWaker(Thread);
 
-impl Wake for Unpark {
+impl Wake for ThreadWaker {
     fn wake(self: Arc<Self>) {
         self.0.unpark();
     }
@@ -157,24 +157,24 @@ impl Wake for Unpark {
 /// Polls a future on a thread that has nothing else to do while that is pending. If the poll proposes an entry to an idle store, this
 /// thread syncs and applies it before it returns.
 pub fn lend_thread<T>(poll: impl FnOnce() -> Poll<T>) -> Poll<T> {
-    let mut loan = Loan { was_lent: IS_LENT.replace(true), would_sleep: false };
+    let mut loan = ThreadLoanGuard { was_lent: IS_THREAD_LENT.replace(true), would_sleep: false };
     let polled = poll();
     loan.would_sleep = polled.is_pending();
     polled
 }
 
 /// Settles what a poll owes, also after a panic.
-struct Loan {
+struct ThreadLoanGuard {
     was_lent: bool,
     would_sleep: bool,
 }
 
-impl Drop for Loan {
+impl Drop for ThreadLoanGuard {
     fn drop(&mut self) {
-        IS_LENT.set(self.was_lent);
-        let Some(shared) = OWED.take() else { return };
+        IS_THREAD_LENT.set(self.was_lent);
+        let Some(shared) = LOOP_AWAITING_RUN.take() else { return };
         let state = if self.would_sleep { shared.state.try_lock() } else { None };
-        if state.is_none_or(|mut state| take_turn(&mut state) != Turn::Idle) {
+        if state.is_none_or(|mut state| run_iteration_or_stop(&mut state) != IterationOutcome::Idle) {
             shared.wake.notify_one();
         }
     }
@@ -182,13 +182,13 @@ impl Drop for Loan {
 
 /// Returns whether this thread will see to the proposal that it has just queued. It does so for one in each poll, so that it never
 /// fills the queue of a loop that sleeps.
-pub(super) fn owe_turn(views: &ReplicaViews) -> bool {
-    if !IS_LENT.get() {
+pub(super) fn try_defer_wakeup(views: &ReplicaViews) -> bool {
+    if !IS_THREAD_LENT.get() {
         return false;
     }
-    let earlier = OWED.take();
+    let earlier = LOOP_AWAITING_RUN.take();
     let own = views.shared_loop.get().filter(|_| earlier.is_none()).and_then(std::sync::Weak::upgrade);
     let owes = own.is_some();
-    OWED.set(earlier.or(own));
+    LOOP_AWAITING_RUN.set(earlier.or(own));
     owes
 }

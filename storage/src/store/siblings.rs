@@ -14,7 +14,7 @@ use bytes::Bytes;
 use std::collections::VecDeque;
 
 /// The number of sets that are remembered, so that a late entry does not wait for siblings that were written already.
-const KEPT_SETS: usize = 64;
+const MAX_TRACKED_SIBLING_SETS: usize = 64;
 
 /// Marks an entry as one of a set that is proposed at the same time to ranges with replicas on the same nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -44,7 +44,7 @@ impl SiblingTag {
     }
 }
 
-struct Set {
+struct SiblingSet {
     id: u64,
     missing: u8,
 }
@@ -52,23 +52,23 @@ struct Set {
 /// Tracks how many entries of each set have arrived.
 #[derive(Default)]
 pub(super) struct SiblingTracker {
-    sets: VecDeque<Set>,
+    sets: VecDeque<SiblingSet>,
     /// How many of the newest sets are waited for.
     awaited: usize,
 }
 
 impl SiblingTracker {
     /// Notes that an entry of a set has arrived.
-    pub(super) fn came(&mut self, siblings: SiblingTag) {
+    pub(super) fn record_arrival(&mut self, siblings: SiblingTag) {
         if let Some(set) = self.sets.iter_mut().rev().find(|set| set.id == siblings.id) {
             set.missing = set.missing.saturating_sub(1);
             return;
         }
-        if self.sets.len() == KEPT_SETS {
+        if self.sets.len() == MAX_TRACKED_SIBLING_SETS {
             self.sets.pop_front();
         }
-        self.sets.push_back(Set { id: siblings.id, missing: siblings.count.saturating_sub(1) });
-        self.awaited = (self.awaited + 1).min(KEPT_SETS);
+        self.sets.push_back(SiblingSet { id: siblings.id, missing: siblings.count.saturating_sub(1) });
+        self.awaited = (self.awaited + 1).min(MAX_TRACKED_SIBLING_SETS);
     }
 
     /// Whether an entry is missing.
@@ -77,7 +77,7 @@ impl SiblingTracker {
     }
 
     /// Stops waiting for the missing entries.
-    pub(super) fn end(&mut self) {
+    pub(super) fn stop_waiting(&mut self) {
         self.awaited = 0;
     }
 }

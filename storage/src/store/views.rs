@@ -25,7 +25,7 @@ pub struct ReplicaViews {
     /// The ranges by their first key, which never changes.
     starts: RwLock<BTreeMap<Vec<u8>, RangeId>>,
     revision: AtomicU64,
-    /// Raised before and after each write that may [change a replica](ReplicaViews::changing_replica), and so odd during one.
+    /// Raised before and after each write that may [change a replica](ReplicaViews::with_replica_change), and so odd during one.
     replica_changes: AtomicU64,
     /// The leases of the replicas that lead. Locked like `map`.
     leases: RwLock<BTreeMap<RangeId, Arc<Lease>>>,
@@ -40,7 +40,7 @@ pub struct ReplicaViews {
     pub(super) positions: Arc<super::LogPositions>,
     pub(super) captures: super::integrity::checksum::PendingChecksums,
     pub(super) damage: super::integrity::damage::DamagedReplicas,
-    pub(super) passes: super::passes::PassTimes,
+    pub(super) passes: super::passes::LoopTimings,
     /// The store's loop, if callers may take turns at it.
     pub(super) shared_loop: OnceLock<std::sync::Weak<super::raft_loop::SharedLoop>>,
     /// The entries that were appended to the log.
@@ -54,7 +54,7 @@ impl ReplicaViews {
     }
 
     /// The view of the last replica whose first key is within `limit`.
-    pub(super) fn last_starting(&self, limit: Bound<&[u8]>) -> Option<ReplicaView> {
+    pub(super) fn last_starting_within(&self, limit: Bound<&[u8]>) -> Option<ReplicaView> {
         let range = *self.starts.read().range::<[u8], _>((Bound::Unbounded, limit)).next_back()?.1;
         self.get(range)
     }
@@ -64,7 +64,7 @@ impl ReplicaViews {
     }
 
     /// Called while `map` is locked or after it was changed, so that a reader of the revision finds the change.
-    fn revise(&self) {
+    fn bump_revision(&self) {
         self.revision.fetch_add(1, Ordering::Release);
     }
 
@@ -74,7 +74,7 @@ impl ReplicaViews {
     }
 
     /// Runs a write of the applier that changes or deletes a descriptor or a floor. After a failure the state stays unknown.
-    pub(super) fn changing_replica(&self, write: impl FnOnce() -> Result<(), Error>) -> Result<(), Error> {
+    pub(super) fn with_replica_change(&self, write: impl FnOnce() -> Result<(), Error>) -> Result<(), Error> {
         self.replica_changes.fetch_add(1, Ordering::SeqCst);
         write()?;
         self.replica_changes.fetch_add(1, Ordering::SeqCst);
@@ -86,7 +86,7 @@ impl ReplicaViews {
         self.map.read().values().cloned().collect()
     }
 
-    pub(super) fn awake(&self) -> Vec<RangeId> {
+    pub(super) fn awake_ranges(&self) -> Vec<RangeId> {
         self.awake.read().iter().copied().collect()
     }
 
@@ -101,7 +101,7 @@ impl ReplicaViews {
     }
 
     /// Resolves with the error when the store has failed.
-    pub async fn failed(&self) -> Error {
+    pub async fn wait_for_failure(&self) -> Error {
         loop {
             let failing = self.failing.notified();
             if let Some(failure) = self.failure() {
@@ -121,7 +121,7 @@ impl ReplicaViews {
     pub(super) fn insert(&self, view: ReplicaView) {
         self.starts.write().insert(view.descriptor.span.start.clone(), view.descriptor.id);
         self.map.write().insert(view.descriptor.id, view);
-        self.revise();
+        self.bump_revision();
     }
 
     /// Whether no other replica holds a key of `range`.
@@ -137,7 +137,7 @@ impl ReplicaViews {
     pub(super) fn remove(&self, range: RangeId) {
         if let Some(view) = self.map.write().remove(&range) {
             self.starts.write().remove(&view.descriptor.span.start);
-            self.revise();
+            self.bump_revision();
         }
         self.leases.write().remove(&range);
     }
@@ -151,7 +151,7 @@ impl ReplicaViews {
         if let Some(view) = self.map.write().get_mut(&range) {
             view.term = term;
             view.role = role;
-            self.revise();
+            self.bump_revision();
         }
     }
 
@@ -160,7 +160,7 @@ impl ReplicaViews {
         let mut map = self.map.write();
         for descriptor in descriptors {
             let range = descriptor.id;
-            self.revise();
+            self.bump_revision();
             match map.get_mut(&range) {
                 Some(view) => view.descriptor = descriptor,
                 None => {

@@ -98,14 +98,14 @@ pub enum Action {
 
 impl State {
     fn count(&mut self) {
-        self.log.boots.count(false);
+        self.log.boots.count_batch(false);
         self.log.history |= 1 << (self.appends + self.starts);
     }
 
     fn start(&mut self) {
         self.starts += 1;
         (self.log, self.phase) = (self.durable.clone(), Phase::Starting);
-        self.log.boots.begin(self.starts.into());
+        self.log.boots.begin_boot(self.starts.into());
         self.count();
     }
 
@@ -123,7 +123,7 @@ impl State {
     }
 
     fn hear(&mut self, (position, history): (LogPosition, u8)) {
-        if self.peer.positions.hear(NODE, position) {
+        if self.peer.positions.record_position(NODE, position) {
             let both = self.peer.history | history;
             self.has_mixed |= both != history && both != self.peer.history;
             self.peer.history = both;
@@ -137,7 +137,7 @@ impl Model for LogPositionModel {
 
     fn init_states(&self) -> Vec<State> {
         let mut state = State::default();
-        state.log.boots.begin(0);
+        state.log.boots.begin_boot(0);
         state.count();
         state.tell();
         state.hear(state.told[0]);
@@ -192,7 +192,7 @@ impl Model for LogPositionModel {
                 state.greeting = if state.finds(asked) { Greeting::Found(asked, own) } else { Greeting::Idle };
             }
             (Action::Follow, Greeting::Found(asked, own)) => {
-                state.peer.positions.follow(NODE, asked, own.0);
+                state.peer.positions.record_new_boot(NODE, asked, own.0);
                 state.hear(own);
                 state.greeting = Greeting::Idle;
             }

@@ -1,7 +1,7 @@
 //! Registers of one attempt as the models hold them: the product's state machine over two bytes.
 //!
 //! A register is a Raft group, hence linearizable and never lost: it takes one message at a time, and [`RegisterValue::take`] is
-//! [`quorate_txn::commit::step`]. What recovery concludes is [`quorate_txn::commit::RegisterSurvey`] over cells.
+//! [`quorate_txn::commit::step`]. What recovery concludes is [`quorate_txn::commit::InquiryReplies`] over cells.
 //!
 //! ```text
 //!   bit  0..3   state; 7 is FORGOTTEN: no register, and the range's attempt floor has passed the attempt
@@ -12,11 +12,12 @@
 //! FORGOTTEN stands for two histories: a decided register was collected, or the floor passed one that was NONE. Both
 //! write nothing any more, whatever the message, and answer Forgotten; they are indistinguishable.
 
-use quorate_txn::api::{Register, RegisterState};
+use quorate_txn::api::{ParticipantRegister, RegisterState};
 use quorate_txn::commit::{
-    ProposedValue, RegisterCore, RegisterMessage, RegisterStep, RegisterSurvey, choose_acceptors, step, step_arbiter,
+    InquiryReplies, ProposedValue, RegisterMessage, RegisterMutableState, RegisterTransition, choose_acceptors, step,
+    step_arbiter,
 };
-use quorate_txn::{Ballot, StartId, TxnId};
+use quorate_txn::{Ballot, TxnAge, TxnId};
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -52,7 +53,11 @@ impl RegisterValue {
     /// A yes in three-phase commit (ID 0), or on path FAST.
     pub fn vote(commit_id: u8) -> RegisterValue {
         let id = TxnId(commit_id.into());
-        RegisterValue::of(RegisterCore { state: RegisterState::Prepared, commit_id: id, ..RegisterCore::default() })
+        RegisterValue::of(RegisterMutableState {
+            state: RegisterState::Prepared,
+            commit_id: id,
+            ..RegisterMutableState::default()
+        })
     }
 
     /// Applies a message as the product does. Below the floor, a missing register is not created.
@@ -67,16 +72,16 @@ impl RegisterValue {
 
     fn take_by(
         &mut self,
-        step: fn(RegisterCore, RegisterMessage) -> RegisterStep,
+        step: fn(RegisterMutableState, RegisterMessage) -> RegisterTransition,
         message: RegisterMessage,
     ) -> RegisterAnswer {
         if *self == RegisterValue::FORGOTTEN {
             return RegisterAnswer::Forgotten;
         }
         match step(self.core(), message) {
-            RegisterStep::Keep => {}
-            RegisterStep::Become(core) => *self = RegisterValue::of(core),
-            RegisterStep::Corrupt => return RegisterAnswer::Corrupt,
+            RegisterTransition::Keep => {}
+            RegisterTransition::Become(core) => *self = RegisterValue::of(core),
+            RegisterTransition::Corrupt => return RegisterAnswer::Corrupt,
         }
         RegisterAnswer::Register(*self)
     }
@@ -129,10 +134,10 @@ impl RegisterValue {
         (self.0 >> at & 7) as u8
     }
 
-    fn core(self) -> RegisterCore {
+    fn core(self) -> RegisterMutableState {
         // IDs are drawn after the votes, hence above every lower bound: 1 stands for all of these.
         let min_commit_id = TxnId(u64::from(self.is_open()));
-        RegisterCore {
+        RegisterMutableState {
             state: self.state().unwrap_or_default(),
             promised: ballot(self.bits(3)),
             accepted: ballot(self.bits(6)),
@@ -141,14 +146,14 @@ impl RegisterValue {
         }
     }
 
-    fn of(core: RegisterCore) -> RegisterValue {
+    fn of(core: RegisterMutableState) -> RegisterValue {
         let id = core.commit_id.0 as u16;
         RegisterValue(core.state as u16 | number(core.promised) << 3 | number(core.accepted) << 6 | id << 9)
     }
 
-    fn register(self) -> Register {
-        let RegisterCore { state, promised, accepted, commit_id, min_commit_id } = self.core();
-        Register {
+    fn register(self) -> ParticipantRegister {
+        let RegisterMutableState { state, promised, accepted, commit_id, min_commit_id } = self.core();
+        ParticipantRegister {
             state,
             promised,
             accepted,
@@ -161,7 +166,7 @@ impl RegisterValue {
             detached: false,
             reads: Box::default(),
             read_id: TxnId(0),
-            start: StartId::default(),
+            start: TxnAge::default(),
             index: 0,
         }
     }
@@ -305,18 +310,18 @@ impl Members {
         self.acceptors.contains(&key(member))
     }
 
-    /// Runs the product's `RegisterSurvey` over these answers, by member, for the sender of a ballot.
+    /// Runs the product's `InquiryReplies` over these answers, by member, for the sender of a ballot.
     pub fn survey<T>(
         &self,
         number: u8,
         answers: impl Iterator<Item = RegisterValue>,
-        ask: impl FnOnce(&RegisterSurvey<'_>) -> T,
+        ask: impl FnOnce(&InquiryReplies<'_>) -> T,
     ) -> T {
         let answered = answers.enumerate().filter(|(_, cell)| *cell != RegisterValue::default());
-        let replies: BTreeMap<Vec<u8>, Register> =
+        let replies: BTreeMap<Vec<u8>, ParticipantRegister> =
             answered.map(|(member, cell)| (key(member), cell.register())).collect();
         let Members { participants, acceptors } = self;
-        ask(&RegisterSurvey { participants, acceptors, ballot: ballot(number), replies: &replies, word: None })
+        ask(&InquiryReplies { participants, acceptors, ballot: ballot(number), replies: &replies, word: None })
     }
 }
 

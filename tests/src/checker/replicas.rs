@@ -87,7 +87,7 @@ type Content = Vec<(Keyspace, bytes::Bytes, bytes::Bytes)>;
 
 fn content(engine: &MemoryEngine, span: &Span) -> Result<Content, String> {
     let mut content = Vec::new();
-    for keyspace in Keyspace::BY_KEY {
+    for keyspace in Keyspace::RANGE_KEYED {
         for pair in engine.scan(keyspace, &span.in_keyspace(keyspace)) {
             let (key, value) = pair.map_err(|error| error.to_string())?;
             content.push((keyspace, key, value));

@@ -14,8 +14,8 @@
 
 use crate::simulation::{ClusterState, CollectedTransaction};
 use bytes::Bytes;
-use quorate::sql::exec::RowReduce;
-use quorate::sql::row::RowCompare;
+use quorate::sql::exec::SqlPushdownEvaluator;
+use quorate::sql::row::ColumnComparator;
 use quorate_storage::large_value::{self, LargeRow};
 use quorate_txn::reduce::Reducer;
 use quorate_txn::transaction::{Isolation, ObservedRead, TransactionEnd};
@@ -182,7 +182,7 @@ impl Checker<'_> {
         let Some((program, output)) = &read.reduced else { return read.clone() };
         let pairs = self.state.at(&read.span, read.read_id).map(|(key, value)| (key.to_vec(), value.clone()));
         let pairs: Vec<(Vec<u8>, Bytes)> = pairs.collect();
-        let should = RowReduce.begin(program).and_then(|mut reduction| {
+        let should = SqlPushdownEvaluator.begin(program).and_then(|mut reduction| {
             for (key, value) in &pairs {
                 let attach = |row: LargeRow<'_>| {
                     row.with_values(|it| self.large_values.get(&it.key(key)).filter(|_| reduction.needs(it.column)))
@@ -205,7 +205,7 @@ impl Checker<'_> {
         let columns = used.and_then(Option::as_deref);
         let equal = |one: (&[u8], &Bytes), other: (&[u8], &Bytes)| {
             one.0 == other.0
-                && (one.1 == other.1 || columns.is_some_and(|columns| RowCompare.same(one.1, other.1, columns)))
+                && (one.1 == other.1 || columns.is_some_and(|columns| ColumnComparator.same(one.1, other.1, columns)))
         };
         let should: Vec<(&[u8], &Bytes)> = self.state.at(&read.span, at).collect();
         let is = || read.pairs.iter().map(|(key, value)| (key.as_slice(), value));

@@ -9,7 +9,7 @@
 
 use super::{RunPlan, World, WorldTarget};
 use quorate_bench::scale::{
-    COUNTS, Clients, ClusterMeter, RangePlacement, ScaleWorkload, TransactionCost, WorkloadSetup,
+    Clients, ClusterMeter, RangePlacement, ScaleWorkload, TransactionCost, WORK_COUNTER_COLUMNS, WorkloadSetup,
 };
 use quorate_bench::target::{Target, TargetError};
 use std::fmt;
@@ -80,9 +80,9 @@ impl CapacityTrial {
         let ledger = world.network().ledger().clone();
         let clocks = move || (1..=nodes as u64).map(|node| Some(ledger.busy_time(node)?.as_secs_f64())).collect();
         let mut meter = ClusterMeter::new(target.connect(0).await?, nodes, Some(Box::new(clocks)));
-        let idle = meter.idle(IDLE_TIME).await?;
+        let idle = meter.measure_idle_work(IDLE_TIME).await?;
         self.setup.load(&target, Arc::default()).await?;
-        self.setup.cut_as_if_full(target.as_ref()).await?;
+        self.setup.split_as_at_full_size(target.as_ref()).await?;
 
         let mut placement = RangePlacement::watch(target.connect(0).await?).await?;
         let mut clients = Clients::start(&target, self.setup, self.pause());
@@ -91,17 +91,21 @@ impl CapacityTrial {
             // No checker reads the transactions, which would fill the memory.
             drop(world.witnessed().take());
             looks += 1;
-            placement.news().iter().filter(|_| self.tells).for_each(|news| report(format!("{looks:>5} s  {news}")));
+            placement
+                .latest_changes()
+                .iter()
+                .filter(|_| self.tells)
+                .for_each(|news| report(format!("{looks:>5} s  {news}")));
             if looks % 10 == 0 {
                 report(format!("{nodes} nodes: {placement}"));
             }
         };
-        let rest = clients.during(placement.rest(QUIET_TIME, RUN_TIMEOUT, tell)).await?;
+        let rest = clients.run_unless_client_fails(placement.wait_until_stable(QUIET_TIME, RUN_TIMEOUT, tell)).await?;
 
         clients.set_pause(Duration::ZERO);
         sleep(RAMP).await;
-        let committed = clients.committed();
-        let cost = clients.during(meter.cost(self.lasts, &committed, &idle)).await?;
+        let committed = clients.commit_counter();
+        let cost = clients.run_unless_client_fails(meter.measure_cost(self.lasts, &committed, &idle)).await?;
         if self.tells {
             let each = Vec::from_iter(cost.cpu_seconds.iter().map(|seconds| format!("{:.0}", seconds * 1e6)));
             report(format!("microseconds for each transaction, by node: {}", each.join(" ")));
@@ -121,7 +125,7 @@ impl TrialOutcome {
     /// The transactions of a second, with one processor for each node.
     #[must_use]
     pub fn capacity(&self) -> f64 {
-        self.cost.busiest().recip()
+        self.cost.busiest_node_cpu().recip()
     }
 
     /// The capacity for each node.
@@ -136,11 +140,11 @@ pub struct TrialComparison(pub Vec<TrialOutcome>);
 impl fmt::Display for TrialComparison {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "nodes capacity   linear  busiest   uneven")?;
-        COUNTS.iter().try_for_each(|(_, heading)| write!(f, "{heading:>9}"))?;
+        WORK_COUNTER_COLUMNS.iter().try_for_each(|(_, heading)| write!(f, "{heading:>9}"))?;
         write!(f, "  at rest")?;
         for outcome in &self.0 {
             let (cpu, linear) = (&outcome.cost.cpu_seconds, 100.0 * outcome.share() / self.0[0].share());
-            let busiest = cpu.iter().position(|seconds| *seconds >= outcome.cost.busiest()).unwrap_or(0) + 1;
+            let busiest = cpu.iter().position(|seconds| *seconds >= outcome.cost.busiest_node_cpu()).unwrap_or(0) + 1;
             write!(f, "\n{:>5}{:>9.0}{linear:>7.0} %", cpu.len(), outcome.capacity())?;
             write!(f, "{:>9}{:>9.2}", format!("n{busiest}"), outcome.cost.imbalance())?;
             outcome.cost.counts.iter().try_for_each(|count| write!(f, "{count:>9.2}"))?;

@@ -6,7 +6,7 @@
 use super::ledger::WorkUnit;
 use super::world::World;
 use quorate::node::Node;
-use quorate_bench::target::{Connection, EmbeddedTarget, LastToken, Param, Row, Statement, Target, TargetError};
+use quorate_bench::target::{Connection, EmbeddedTarget, LastCommitToken, Param, Row, Statement, Target, TargetError};
 use quorate_net::runtime::Runtime;
 use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
@@ -19,7 +19,7 @@ enum Ask {
     Run(&'static Statement, Vec<Param>),
     Query(String),
     Notifications,
-    Tell(LastToken),
+    Tell(LastCommitToken),
 }
 
 type Answer = Result<Vec<Row>, TargetError>;
@@ -143,7 +143,7 @@ impl Connection for Remote {
         self.ask(Ask::Notifications).await
     }
 
-    async fn tell_tokens(&mut self, to: LastToken) -> Result<(), TargetError> {
+    async fn tell_tokens(&mut self, to: LastCommitToken) -> Result<(), TargetError> {
         self.ask(Ask::Tell(to)).await.map(drop)
     }
 }

@@ -98,7 +98,7 @@ impl DiskSnapshot {
     }
 
     pub(super) fn without_state(self) -> DiskSnapshot {
-        DiskSnapshot { engine: MemoryEngine::with_crashes(), ..self }
+        DiskSnapshot { engine: MemoryEngine::with_crash_tracking(), ..self }
     }
 }
 
@@ -108,7 +108,7 @@ impl Disk {
     pub fn new(node: u64, seed: u64, observer: Arc<ClusterObserver>) -> Disk {
         let shared = Shared {
             rng: StdRng::seed_from_u64(seed),
-            engine: Arc::new(MemoryEngine::with_crashes()),
+            engine: Arc::new(MemoryEngine::with_crash_tracking()),
             seen: Arc::new(MemoryLog::new()),
             durable: Arc::new(MemoryLog::new()),
             in_flight: Vec::new(),
@@ -139,7 +139,7 @@ impl Disk {
         }
         shared.seen = Arc::new(durable.crash());
         shared.durable = Arc::new(durable.crash());
-        let unpersisted = shared.engine.unpersisted();
+        let unpersisted = shared.engine.unpersisted_batches();
         let kept = shared.rng.random_range(0..=unpersisted);
         shared.engine = Arc::new(shared.engine.crash(kept));
         shared.failed = false;
@@ -147,14 +147,14 @@ impl Disk {
         shared.trouble.read_fails = None;
         // The observer reads everything that was written, including damaged blocks.
         let whole = shared.engine.crash(0);
-        Keyspace::BY_KEY.into_iter().for_each(|keyspace| whole.discard_rot(keyspace, &Span::all()));
+        Keyspace::RANGE_KEYED.into_iter().for_each(|keyspace| whole.discard_injected_damage(keyspace, &Span::all()));
         self.observer.crashed(self.node, &whole);
     }
 
     /// The content that a crash would leave, if it spared the engine.
     pub(super) fn snapshot(&self) -> DiskSnapshot {
         let shared = self.shared.lock();
-        DiskSnapshot { engine: shared.engine.crash(shared.engine.unpersisted()), log: shared.durable.crash() }
+        DiskSnapshot { engine: shared.engine.crash(shared.engine.unpersisted_batches()), log: shared.durable.crash() }
     }
 
     /// Replaces the content of a disk whose node is down.
@@ -368,7 +368,7 @@ impl Engine for SimulatedEngine {
     }
 
     fn discard(&self, keyspace: Keyspace, span: &Span) -> Result<(), Error> {
-        self.engine.discard_rot(keyspace, span);
+        self.engine.discard_injected_damage(keyspace, span);
         discard_by_keys(self, keyspace, span)
     }
 
@@ -413,7 +413,7 @@ impl LogStore for SimulatedLog {
         self.log.granted()
     }
 
-    fn note(&self, note: quorate_storage::log::StoreNote) -> Result<Option<Vec<u8>>, Error> {
+    fn note(&self, note: quorate_storage::log::StoreMetadataKind) -> Result<Option<Vec<u8>>, Error> {
         self.log.note(note)
     }
 

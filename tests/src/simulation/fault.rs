@@ -441,9 +441,9 @@ pub async fn inject(world: Arc<World>, fault: Fault) {
         }
         FaultKind::ClockRate => {
             if let Some(process) = world.process(at) {
-                process.set_rate(*[0.5, 0.9, 1.1, 2.0, 4.0].get(rng.random_range(0..5)).unwrap_or(&1.0));
+                process.set_clock_rate(*[0.5, 0.9, 1.1, 2.0, 4.0].get(rng.random_range(0..5)).unwrap_or(&1.0));
                 tokio::time::sleep(fault.lasts).await;
-                process.set_rate(1.0);
+                process.set_clock_rate(1.0);
             }
         }
         FaultKind::Transfer => {

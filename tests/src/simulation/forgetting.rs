@@ -67,7 +67,9 @@ pub(super) async fn supervise(world: Arc<World>, at: usize) {
         drop(
             runtime
                 .spawn(async move {
-                    clock.timeout(if is_gateway { POLL_INTERVAL } else { UNDETECTED_TIME }, store.failed()).await
+                    clock
+                        .timeout(if is_gateway { POLL_INTERVAL } else { UNDETECTED_TIME }, store.wait_for_failure())
+                        .await
                 })
                 .await,
         );
@@ -100,7 +102,7 @@ mod tests {
     use crate::simulation::fault::FaultKind;
     use crate::simulation::{RunPlan, WorldTarget, run};
     use quorate_bench::target::Target;
-    use quorate_storage::mutation::assert_noticed;
+    use quorate_storage::mutation::assert_bug_detected;
     use quorate_storage::{Error, Role};
 
     const MINUTE: Duration = Duration::from_secs(60);
@@ -166,7 +168,7 @@ mod tests {
 
     #[test]
     fn a_vote_before_the_marks_is_noticed() {
-        assert_noticed("vote-before-mark", a_copy_that_meets_the_laggard_first_is_found_before_it_votes);
+        assert_bug_detected("vote-before-mark", a_copy_that_meets_the_laggard_first_is_found_before_it_votes);
     }
 
     #[tokio::test(start_paused = true)]
@@ -176,7 +178,7 @@ mod tests {
         loop {
             world.start(COPY).await.unwrap();
             sleep(POLL_INTERVAL).await;
-            if world.running(COPY).unwrap().0.store().positions().own().unwrap().count > remembered.count {
+            if world.running(COPY).unwrap().0.store().positions().durable_position().unwrap().count > remembered.count {
                 break;
             }
             world.crash(COPY).await;
@@ -189,7 +191,7 @@ mod tests {
 
     #[test]
     fn a_plain_counter_is_noticed() {
-        assert_noticed("counter-only", a_copy_that_has_counted_further_than_its_original_is_found);
+        assert_bug_detected("counter-only", a_copy_that_has_counted_further_than_its_original_is_found);
     }
 
     #[tokio::test(start_paused = true)]
@@ -216,7 +218,7 @@ mod tests {
 
     #[test]
     fn a_witness_that_goes_on_is_noticed() {
-        assert_noticed("witness-overwritten", a_witness_that_returns_after_the_copy_has_voted_stops);
+        assert_bug_detected("witness-overwritten", a_witness_that_returns_after_the_copy_has_voted_stops);
     }
 
     /// Three nodes that have met, and their machines at that moment.

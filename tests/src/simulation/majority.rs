@@ -209,8 +209,10 @@ mod tests {
         world.crash(lost).await;
         let engine = world.disk(damaged).state();
         let (key, _) = engine.scan_reverse(Keyspace::Data, &held.span).nth(5).unwrap().unwrap();
-        engine
-            .rot(TableDamage { table: 1, keyspace: Keyspace::Data, spans: vec![held.span.clone()] }, Span::point(&key));
+        engine.inject_damage(
+            TableDamage { table: 1, keyspace: Keyspace::Data, spans: vec![held.span.clone()] },
+            Span::point(&key),
+        );
         engine.begin_scrub(0);
         world.note_rot(held.span.clone());
         world.start(absent).await.unwrap();

@@ -22,7 +22,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use quorate_net::runtime::{Instant, Runtime};
-use quorate_net::transport::{LARGE_MESSAGE_BYTES, LINGER, MAX_TRANSFER};
+use quorate_net::transport::{ABANDONED_CALL_GRACE, LARGE_MESSAGE_THRESHOLD_BYTES, LARGE_TRANSFER_TIMEOUT};
 use quorate_net::{ChunkSource, Handler, Message, NetError, PeerId, Priority, RelayTransport, Transport};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -197,7 +197,9 @@ impl State {
     fn priority(&self, from: PeerId, load: Load) -> (Priority, bool) {
         let of = |kind| self.nodes.get(&from).and_then(|member| member.handler.priority(kind));
         match load {
-            Load::Call(kind, bytes) if bytes >= LARGE_MESSAGE_BYTES && of(kind) == Some(Priority::Ordinary) => {
+            Load::Call(kind, bytes)
+                if bytes >= LARGE_MESSAGE_THRESHOLD_BYTES && of(kind) == Some(Priority::Ordinary) =>
+            {
                 (Priority::Bulk, true)
             }
             Load::Message(kind, _) | Load::Call(kind, _) => (of(kind).unwrap_or(Priority::Ordinary), false),
@@ -236,7 +238,7 @@ impl State {
         }
         let twice = weather.duplicates > 0.0 && self.rng.random_bool(weather.duplicates);
         let again = twice.then(|| at + Duration::from_millis(self.rng.random_range(0..300)));
-        let excused = if is_large { on_wire.min(MAX_TRANSFER) } else { Duration::ZERO };
+        let excused = if is_large { on_wire.min(LARGE_TRANSFER_TIMEOUT) } else { Duration::ZERO };
         Ok(Arrival { to: member, at, again, excused })
     }
 }
@@ -325,9 +327,9 @@ impl Link {
             }
             shared.trace.event("call", [from.0, to.0], &message.payload, || story("call", from, to, &message));
             let (kind, sent, question) =
-                (message.kind, RelayTransport::as_sent(&message), RelayTransport::as_received(&message));
+                (message.kind, RelayTransport::unwrap_as_sent(&message), RelayTransport::unwrap_as_received(&message));
             shared.passes(to, StepSide::Receives, &question);
-            let answer = callee.timeout(deadline + LINGER, handler.on_call(from, message)).await;
+            let answer = callee.timeout(deadline + ABANDONED_CALL_GRACE, handler.on_call(from, message)).await;
             let Some(answer) = answer else { return };
             shared.message_observer.answers(to, &question, &answer);
             shared.passes(to, StepSide::Answers, &question);
@@ -364,7 +366,7 @@ fn story(what: &str, from: PeerId, to: PeerId, message: &Message) -> String {
 #[async_trait]
 impl Transport for Link {
     fn send(&self, to: PeerId, message: Message) {
-        self.shared.message_observer.says(self.id, &RelayTransport::as_sent(&message));
+        self.shared.message_observer.says(self.id, &RelayTransport::unwrap_as_sent(&message));
         let Ok(arrival) = self.route(to, Load::Message(message.kind, message.payload.len())) else {
             return self.shared.trace.note(|| format!("n{} ─✕ n{to}  message lost", self.id));
         };
@@ -375,7 +377,7 @@ impl Transport for Link {
     }
 
     async fn call(&self, to: PeerId, message: Message, deadline: Duration) -> Result<Bytes, NetError> {
-        self.shared.passes(self.id, StepSide::Sends, &RelayTransport::as_sent(&message));
+        self.shared.passes(self.id, StepSide::Sends, &RelayTransport::unwrap_as_sent(&message));
         let ((reply, mut answer), excused) = (oneshot::channel(), Arc::<Mutex<Duration>>::default());
         let sending = match self.route(to, Load::Call(message.kind, message.payload.len())) {
             Err(Loss::Unreachable) => {

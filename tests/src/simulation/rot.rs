@@ -58,10 +58,10 @@ fn choose_range(world: &World, rng: &mut StdRng) -> Option<Arc<RangeDescriptor>>
 /// Damages a block with a few of the range's keys. Its table covers either that range alone or, like a flush, all
 /// ranges.
 fn damage(world: &World, at: usize, range: &Span, rng: &mut StdRng) {
-    if (0..world.len()).any(|at| !world.is_given_up(at) && world.disk(at).state().has_rot()) {
+    if (0..world.len()).any(|at| !world.is_given_up(at) && world.disk(at).state().has_injected_damage()) {
         return;
     }
-    let keyspace = if rng.random_bool(0.5) { Keyspace::Data } else { Keyspace::BY_KEY[rng.random_range(1..4)] };
+    let keyspace = if rng.random_bool(0.5) { Keyspace::Data } else { Keyspace::RANGE_KEYED[rng.random_range(1..4)] };
     let (engine, own) = (world.disk(at).state(), range.in_keyspace(keyspace));
     let keys: Vec<_> = engine.scan(keyspace, &own).flatten().map(|(key, _)| key.to_vec()).collect();
     let first = rng.random_range(0..keys.len().max(1));
@@ -72,5 +72,5 @@ fn damage(world: &World, at: usize, range: &Span, rng: &mut StdRng) {
     let table = if rng.random_bool(0.5) { own } else { Span::new([DIRECTORY_PREFIX], [END_PREFIX]) };
     world.trace().note(|| format!("n{}        rot      {keyspace:?} {block:?}", at + 1));
     world.note_rot(range.clone());
-    engine.rot(TableDamage { table: rng.random_range(1..1_000), keyspace, spans: vec![table] }, block);
+    engine.inject_damage(TableDamage { table: rng.random_range(1..1_000), keyspace, spans: vec![table] }, block);
 }

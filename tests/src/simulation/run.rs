@@ -319,7 +319,7 @@ async fn heal(world: &Arc<World>) {
         world.disk(at).set(|trouble| *trouble = super::disk::DiskFaults::default());
         if let Some(process) = world.process(at) {
             process.resume();
-            process.set_rate(1.0);
+            process.set_clock_rate(1.0);
         }
         if world.running(at).is_some_and(|(node, _)| node.failure().is_some()) {
             world.crash(at).await;
@@ -343,7 +343,7 @@ async fn rest(world: &Arc<World>, attempts: Attempts) -> Result<(), String> {
     let mut why = String::new();
     while began.elapsed() < REST_TIMEOUT {
         tokio::time::sleep(Duration::from_millis(500)).await;
-        if let Some(at) = world.states().iter().position(|state| state.has_rot()) {
+        if let Some(at) = world.states().iter().position(|state| state.has_injected_damage()) {
             let failure = world.running(at).and_then(|(node, _)| node.failure());
             let stopped = failure.map(|error| format!(", and the node has stopped: {error}")).unwrap_or_default();
             why = format!("the damage on n{} is not repaired{stopped}", at + 1);

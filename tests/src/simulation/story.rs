@@ -27,24 +27,30 @@ fn words(what: &str, message: &Message) -> Option<String> {
         return Some(messages.ok()?.iter().map(|message| format!("{message:?}")).collect::<Vec<_>>().join("; "));
     }
     Some(match (message.kind, what) {
-        (kind::RANGE, "call") => {
+        (kind::MSG_RANGE_REQUEST, "call") => {
             let request: quorate_txn::api::RangeRequest = quorate_net::codec::decode(bytes, most).ok()?;
             format!("{request:?}")
         }
-        (kind::RANGE, _) => {
+        (kind::MSG_RANGE_REQUEST, _) => {
             let reply: quorate_txn::api::Reply = quorate_net::codec::decode(bytes, most).ok()?;
             format!("{reply:?}")
         }
-        (kind::VISIT, "call") => format!("{:?}", quorate_net::codec::decode::<PiggybackedRead>(bytes, most).ok()?),
-        (kind::VISIT, _) => format!("{:?}", quorate_net::codec::decode::<PiggybackedReply>(bytes, most).ok()?),
-        (kind::ORACLE, "call") => format!("{:?}", quorate_net::codec::decode::<IdRequest>(bytes, most).ok()?),
-        (kind::ORACLE, _) => {
+        (kind::MSG_PIGGYBACKED_READ, "call") => {
+            format!("{:?}", quorate_net::codec::decode::<PiggybackedRead>(bytes, most).ok()?)
+        }
+        (kind::MSG_PIGGYBACKED_READ, _) => {
+            format!("{:?}", quorate_net::codec::decode::<PiggybackedReply>(bytes, most).ok()?)
+        }
+        (kind::MSG_ORACLE, "call") => format!("{:?}", quorate_net::codec::decode::<IdRequest>(bytes, most).ok()?),
+        (kind::MSG_ORACLE, _) => {
             format!("{:?}", quorate_net::codec::decode::<ServiceAnswer<IdAllocation>>(bytes, most).ok()?)
         }
-        (kind::DIRECTORY, _) => format!("directory {} bytes", bytes.len()),
-        (kind::ALIVE, _) => "alive".to_owned(),
-        (kind::TERM, "call") => format!("{:?}", quorate_net::codec::decode::<TermWitness>(bytes, most).ok()?),
-        (kind::TERM, _) => format!("in term: {}", quorate_net::codec::decode::<bool>(bytes, most).ok()?),
+        (kind::MSG_DIRECTORY, _) => format!("directory {} bytes", bytes.len()),
+        (kind::MSG_GATEWAY_HEARTBEAT, _) => "alive".to_owned(),
+        (kind::MSG_CONFIRM_TERM, "call") => {
+            format!("{:?}", quorate_net::codec::decode::<TermWitness>(bytes, most).ok()?)
+        }
+        (kind::MSG_CONFIRM_TERM, _) => format!("in term: {}", quorate_net::codec::decode::<bool>(bytes, most).ok()?),
         _ => return None,
     })
 }

@@ -66,8 +66,8 @@ impl Tripwires {
 
 /// Whether a request is a step of the commit protocol.
 fn commits(request: &Message) -> bool {
-    if request.kind != kind::RANGE {
-        return request.kind == kind::RANGES;
+    if request.kind != kind::MSG_RANGE_REQUEST {
+        return request.kind == kind::MSG_RANGE_REQUEST_BATCH;
     }
     let bytes = &request.payload;
     let request = quorate_net::codec::decode::<RangeRequest>(bytes, bytes.len() + 1);
@@ -96,7 +96,7 @@ mod tests {
 
     fn request(request: Request) -> Message {
         let payload = quorate_net::codec::encode(&RangeRequest { range: RangeId(4), generation: 1, request }).into();
-        Message { kind: kind::RANGE, payload }
+        Message { kind: kind::MSG_RANGE_REQUEST, payload }
     }
 
     #[test]

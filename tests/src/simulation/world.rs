@@ -27,7 +27,7 @@ use quorate_net::process::SimulatedProcess;
 use quorate_net::runtime::Runtime;
 use quorate_storage::engine::MemoryEngine;
 use quorate_storage::store::{StoreEvent, StoreSettings};
-use quorate_storage::version::NEWEST;
+use quorate_storage::version::NEWEST_VERSION;
 use quorate_storage::{Error, Span, invariant};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -109,7 +109,7 @@ impl World {
     /// # Errors
     /// The cluster did not form in time: a failure of its own.
     pub async fn form(plan: &RunPlan) -> Result<Arc<World>, String> {
-        World::form_of(plan, NEWEST).await
+        World::form_of(plan, NEWEST_VERSION).await
     }
 
     /// Like [`World::form`], with nodes of a release that supports up to this cluster version.
@@ -133,7 +133,7 @@ impl World {
     /// The world of a plan, without nodes.
     pub(super) fn unformed(plan: &RunPlan) -> Arc<World> {
         let RunPlan { seed, tells, .. } = *plan;
-        invariant::watch();
+        invariant::enable_checks();
         let storms = plan.faults.iter().any(|fault| fault.kind == FaultKind::SplitStorm);
         let trace = Trace::new(tells);
         let observer = Arc::new(ClusterObserver::new(trace.clone()));
@@ -164,7 +164,7 @@ impl World {
     /// Starts the nodes up to `id`, which were enrolled.
     pub async fn grow_to(self: &Arc<World>, id: u64) {
         while (self.len() as u64) < id {
-            if let Err(why) = self.clone().add(NEWEST).await {
+            if let Err(why) = self.clone().add(NEWEST_VERSION).await {
                 self.trace.note(|| why);
             }
         }
@@ -248,7 +248,7 @@ impl World {
     /// Gives the place of the node `id` these small files, and starts no node.
     pub(super) fn install(&self, id: u64, files: Arc<MemoryStorage>) {
         while (self.len() as u64) < id {
-            self.add_place(NEWEST);
+            self.add_place(NEWEST_VERSION);
         }
         self.places.lock()[id as usize - 1].files = files;
     }
@@ -492,7 +492,7 @@ impl World {
         let mut findings = self.observer.take();
         findings.extend(self.message_observer.take());
         findings.append(&mut self.findings.lock());
-        findings.extend(invariant::take_breaches());
+        findings.extend(invariant::take_violations());
         findings
     }
 
@@ -512,7 +512,7 @@ impl World {
     /// # Panics
     /// An invariant was broken, and [`World::observed`] has not reported it.
     pub async fn end(&self) {
-        let breaches = invariant::take_breaches();
+        let breaches = invariant::take_violations();
         assert!(breaches.is_empty(), "{breaches:#?}");
         for at in 0..self.len() {
             let life = self.places.lock()[at].life.take();

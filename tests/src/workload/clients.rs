@@ -1,7 +1,7 @@
 //! The clients of a workload: each has a connection to some node, and tries one transaction after the other.
 
 use super::Workload;
-use quorate_bench::target::{Connection, Isolation, LastToken, Row, Target, TargetError};
+use quorate_bench::target::{Connection, Isolation, LastCommitToken, Row, Target, TargetError};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use std::sync::Arc;
@@ -51,7 +51,7 @@ pub struct Client {
     target: Arc<dyn Target>,
     connection: Option<Box<dyn Connection>>,
     /// The token of the COMMIT under way.
-    token: LastToken,
+    token: LastCommitToken,
     all: Arc<Clients>,
 }
 
@@ -86,7 +86,7 @@ impl Clients {
             rng,
             target,
             connection: None,
-            token: LastToken::default(),
+            token: LastCommitToken::default(),
             all: self.clone(),
         };
         let next = |left: u64| left.checked_sub(1);
@@ -105,7 +105,7 @@ async fn connect(
     target: &dyn Target,
     node: usize,
     protocol: &str,
-    token: LastToken,
+    token: LastCommitToken,
 ) -> Result<Box<dyn Connection>, TargetError> {
     let mut connection = target.connect(node).await?;
     connection.batch(&format!("SET commit_protocol = {protocol}")).await?;
@@ -128,7 +128,7 @@ impl Client {
                 several => several[self.rng.random_range(0..several.len())],
             };
             // A token that arrives late from an earlier connection is discarded.
-            self.token = LastToken::default();
+            self.token = LastCommitToken::default();
             match connect(self.target.as_ref(), node, protocol, self.token.clone()).await {
                 Ok(connection) => self.connection = Some(connection),
                 Err(_) => tokio::time::sleep(RECONNECT_PAUSE).await,
@@ -173,7 +173,7 @@ impl Client {
     /// # Errors
     /// The node's error.
     pub async fn begin(&mut self, isolation: Isolation) -> Result<(), TargetError> {
-        self.sql()?.batch(isolation.begin()).await
+        self.sql()?.batch(isolation.begin_sql()).await
     }
 
     /// Runs a statement given as text.

@@ -1,11 +1,11 @@
 //! Work and memory that must not grow with data that a statement has no use for, or uses one part at a time.
 
 use crate::growth::Bench;
-use quorate_storage::version::NEWEST;
+use quorate_storage::version::NEWEST_VERSION;
 
 /// Fails if a statement allocates half as often again once `grow` has run.
 fn assert_flat(setup: &str, grow: &str, statements: &[&str]) {
-    let mut bench = Bench::start(NEWEST);
+    let mut bench = Bench::start(NEWEST_VERSION);
     let [small, large] = [setup, grow].map(|text| {
         bench.run(text);
         // The first run makes the plan.
@@ -82,7 +82,7 @@ fn a_search_that_its_terms_decide_reads_no_rows() {
 
 #[test]
 fn a_long_text_holds_few_of_its_statements() {
-    let mut bench = Bench::start(NEWEST);
+    let mut bench = Bench::start(NEWEST_VERSION);
     let [short, long] = [250, 1_500].map(|count| bench.run(&"SELECT 1 AS number;".repeat(count)).bytes_max);
     bench.stop();
     assert!(long < 2 * short, "{long} bytes against {short}");
@@ -101,7 +101,7 @@ fn large_values_are_held_a_part_at_a_time() {
 fn assert_held_in_parts(inline_row_size: &str) {
     const ROWS: u64 = 64;
     const WIDTH: u64 = 1 << 20;
-    let mut bench = Bench::start(NEWEST);
+    let mut bench = Bench::start(NEWEST_VERSION);
     bench.run(
         "CREATE TABLE owner (id int PRIMARY KEY); INSERT INTO owner VALUES (1);
          CREATE TABLE t (id int PRIMARY KEY, owner int REFERENCES owner ON DELETE CASCADE, tags int[], body text);

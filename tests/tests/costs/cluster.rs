@@ -10,7 +10,7 @@ use quorate_storage::engine::{EngineSettings, LsmEngine};
 use quorate_storage::log::MemoryLog;
 use quorate_storage::store::StoreSettings;
 use quorate_storage::store::driver::DiskDelays;
-use quorate_storage::version::NEWEST;
+use quorate_storage::version::NEWEST_VERSION;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use tempfile::TempDir;
@@ -41,7 +41,7 @@ pub struct Cluster {
 
 impl Cluster {
     pub async fn start(count: u64) -> Cluster {
-        Cluster::of_release(count, NEWEST).await
+        Cluster::of_release(count, NEWEST_VERSION).await
     }
 
     /// A cluster of the release that knows this cluster version.

@@ -12,7 +12,7 @@
 use crate::cluster::Cluster;
 use crate::wire::Wire;
 use quorate_storage::Feature;
-use quorate_storage::version::NEWEST;
+use quorate_storage::version::NEWEST_VERSION;
 use std::fmt::Write as _;
 use tokio::runtime::{Builder, Runtime};
 
@@ -323,9 +323,9 @@ impl Bench {
         self.schemas += 1;
         self.send(&[format!("CREATE SCHEMA s{0}; SET search_path = s{0}", self.schemas)]);
         self.send(&texts(workload.setup, size));
-        let (work, before) = (texts(workload.work, size), quorate_types::interrupt::spent());
+        let (work, before) = (texts(workload.work, size), quorate_types::interrupt::steps_spent());
         let allocated = counted_work(self, &work);
-        let steps = quorate_types::interrupt::spent() - before;
+        let steps = quorate_types::interrupt::steps_spent() - before;
         [("allocations", allocated.count_total), ("bytes", allocated.bytes_total), ("steps", steps.max(FEW_STEPS))]
     }
 
@@ -354,7 +354,7 @@ fn counted_work(bench: &mut Bench, texts: &[String]) -> allocation_counter::Allo
 }
 
 fn assert_linear(workloads: &[Workload]) {
-    let (mut bench, mut found) = (Bench::start(NEWEST), String::new());
+    let (mut bench, mut found) = (Bench::start(NEWEST_VERSION), String::new());
     for workload in workloads {
         for (measure, factor) in bench.growth(workload).into_iter().filter(|(_, factor)| *factor > MAX_GROWTH) {
             writeln!(found, "{}: {factor:.1} times the {measure}", workload.name).unwrap();
@@ -421,7 +421,7 @@ fn definitions_are_linear() {
 #[test]
 fn equal_vectors_cost_about_as_much_as_scattered_ones() {
     const MAX_GROWTH: u64 = 5;
-    let mut bench = Bench::start(NEWEST);
+    let mut bench = Bench::start(NEWEST_VERSION);
     let [scattered, equal] = [of_vectors!("ARRAY[k * 37 % 101, k * 53 % 103]"), of_vectors!("ARRAY[1, 2]")]
         .map(|workload| bench.measure(&workload, workload.size));
     bench.stop();
@@ -432,7 +432,7 @@ fn equal_vectors_cost_about_as_much_as_scattered_ones() {
 #[test]
 fn the_measures_see_quadratic_work() {
     // This cluster still stores the list of all partitions with their table.
-    let mut bench = Bench::start(Feature::DerivedLinks.since() - 1);
+    let mut bench = Bench::start(Feature::DerivedLinks.min_version() - 1);
     for (workload, measure) in CONTROLS.iter().chain([&(PARTITIONS, "allocations")]) {
         let growth = bench.growth(workload);
         let is_seen = growth.iter().any(|(name, factor)| name == measure && *factor > MAX_GROWTH);

@@ -14,7 +14,7 @@ fn statements_take_no_more_round_trips_than_their_aims() {
         let (mut counts, mut numbers, mut layout) = (Vec::new(), 0, LeaderLayout::Together);
         for case in CASES {
             if std::mem::replace(&mut layout, case.layout) != case.layout {
-                for range in distance::spread(near.0.as_mut()).await.unwrap() {
+                for range in distance::split_tables_for_spread(near.0.as_mut()).await.unwrap() {
                     regions.hand_over(range, 3).await;
                 }
                 sleep(Duration::from_secs(2)).await;

@@ -110,7 +110,8 @@ fn a_deposed_oracle_gives_no_s_to_a_gateway_that_has_voted_since() {
             let replica = view(1).descriptor.replica_on(quorate_storage::NodeId(2)).unwrap().replica;
             let witness = quorate_txn::oracle::TermWitness { replica, term: view(1).term };
             let oracle = node(0).gateway().client.oracle().service().clone();
-            let asking = timeout(Duration::from_secs(5), oracle.read_for(quorate_storage::NodeId(2), Some(witness)));
+            let asking =
+                timeout(Duration::from_secs(5), oracle.read_id_for_node(quorate_storage::NodeId(2), Some(witness)));
             asking.await.ok().flatten().is_some()
         })
     };

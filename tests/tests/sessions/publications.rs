@@ -1,7 +1,7 @@
 //! The operations that a stream has, and the record behind them. `engine/src/server/tests/replication.rs` has slots and rights.
 
 use super::{READ_COMMITTED, Session, scene};
-use quorate_pgclient::replication::{Change, Datum, FromSender, Lsn, Message, Tuple};
+use quorate_pgclient::replication::{Change, Datum, Lsn, Message, Tuple, WalSenderMessage};
 use quorate_pgclient::{ByteStream, Config, ConnectionDefaults, SocketDialer};
 use quorate_storage::{Engine, Keyspace, Span};
 use quorate_tests::simulation::World;
@@ -60,14 +60,14 @@ async fn stream_of(world: &Arc<World>, session: &mut Session, role: &str) -> Res
     client.copy_both("START_REPLICATION SLOT s LOGICAL 0/0 (proto_version '1', publication_names 'p')").await.unwrap();
     let (mut transactions, mut changes) = (Vec::new(), Vec::new());
     loop {
-        match FromSender::decode(client.receive().await.map_err(|error| error.sqlstate)?.unwrap()).unwrap() {
-            FromSender::Data { body, .. } => match Message::decode(body).unwrap() {
+        match WalSenderMessage::decode(client.receive().await.map_err(|error| error.sqlstate)?.unwrap()).unwrap() {
+            WalSenderMessage::Data { body, .. } => match Message::decode(body).unwrap() {
                 Message::Change(change) => changes.push(change_text(change)),
                 Message::Commit { .. } => transactions.push(std::mem::take(&mut changes).join(" ")),
                 _ => {}
             },
-            FromSender::Keepalive { sent, .. } if sent >= end => break,
-            FromSender::Keepalive { .. } => {}
+            WalSenderMessage::Keepalive { sent, .. } if sent >= end => break,
+            WalSenderMessage::Keepalive { .. } => {}
         }
     }
     client.end_copy().await.unwrap();
@@ -311,7 +311,7 @@ fn the_record_shows_nowhere_else_and_goes_with_the_history() {
         assert_eq!(
             world.states()[0]
                 .scan(Keyspace::Data, &Span::all())
-                .filter(|pair| { quorate_txn::mvcc::piece::has_key_form(&pair.as_ref().unwrap().0) })
+                .filter(|pair| { quorate_txn::mvcc::piece::looks_like_piece_key(&pair.as_ref().unwrap().0) })
                 .count(),
             0
         );

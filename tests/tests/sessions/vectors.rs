@@ -2,7 +2,7 @@
 
 use super::{Session, scene};
 use quorate_tests::simulation::World;
-use quorate_types::row::TableKey;
+use quorate_types::row::TableKeyPrefix;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::sleep;
@@ -139,7 +139,7 @@ fn an_idle_cluster_leaves_its_vector_indexes_alone() {
         first.run("CREATE EXTENSION vector; CREATE TABLE p (id int PRIMARY KEY, v vector(2))").await;
         first.run("CREATE INDEX near ON p USING hnsw (v vector_l2_ops)").await;
         let (table, index) = (first.number("'p'::regclass::oid").await, first.number("'near'::regclass::oid").await);
-        let prefix = TableKey::prefix(u32::try_from(table).unwrap(), u32::try_from(index).unwrap());
+        let prefix = TableKeyPrefix::prefix(u32::try_from(table).unwrap(), u32::try_from(index).unwrap());
         let reads_of_index = || {
             let reads = world.witnessed().take().into_iter().flat_map(|witness| witness.seen.reads);
             reads.filter(|read| read.span.start.starts_with(&prefix)).count()

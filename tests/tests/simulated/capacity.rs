@@ -17,7 +17,9 @@ fn a_trial_counts_the_work_of_each_transaction() {
     let mut trial = CapacityTrial::new(quorate_bench::scale::ScaleWorkload::Updates, 3);
     (trial.setup.clients, trial.pace, trial.lasts) = (1, 1, Duration::from_millis(300));
     let TrialOutcome { cost, rest } = trial.run(drop).unwrap();
-    let count = |name| cost.counts[quorate_bench::scale::COUNTS.iter().position(|count| count.0 == name).unwrap()];
+    let count = |name| {
+        cost.counts[quorate_bench::scale::WORK_COUNTER_COLUMNS.iter().position(|count| count.0 == name).unwrap()]
+    };
     assert_eq!([count("written_ranges"), count("raft_entries")].map(f64::round), [1.0, 3.0], "{cost:?}");
     assert!(rest.is_some() && count("remote_requests") > 0.5 && cost.imbalance() > 1.0, "{cost:?}");
 }

@@ -1,7 +1,7 @@
 //! A cluster works around a sick node or link, and does not take a slow world for one.
 
 use futures::future::join_all;
-use quorate_storage::mutation::assert_noticed;
+use quorate_storage::mutation::assert_bug_detected;
 use quorate_storage::{FIRST_USER_RANGE, RangeId, Role};
 use quorate_tests::simulation::fault::{Fault, FaultKind};
 use quorate_tests::simulation::grey::{self, GRACE_PERIOD, GreyFault};
@@ -95,17 +95,17 @@ async fn a_sick_leader_that_cannot_hand_over_is_deposed() {
 
 #[test]
 fn followers_that_wait_for_a_sick_leader_are_noticed() {
-    assert_noticed("sick-leader-kept", a_sick_leader_that_cannot_hand_over_is_deposed);
+    assert_bug_detected("sick-leader-kept", a_sick_leader_that_cannot_hand_over_is_deposed);
 }
 
 #[test]
 fn nodes_that_keep_to_a_cut_link_are_noticed() {
-    assert_noticed("cut-link-kept", all_nodes_commit_though_none_is_reached_by_all);
+    assert_bug_detected("cut-link-kept", all_nodes_commit_though_none_is_reached_by_all);
 }
 
 #[test]
 fn requests_that_wait_at_a_hung_node_are_noticed() {
-    assert_noticed("hung-node-reached", nodes_without_a_replica_commit_beside_a_hung_disk);
+    assert_bug_detected("hung-node-reached", nodes_without_a_replica_commit_beside_a_hung_disk);
 }
 
 /// The place of each range's leader, with its term.

@@ -2,7 +2,7 @@
 
 use quorate::Database;
 use quorate_bench::target::Target;
-use quorate_storage::mutation::assert_noticed;
+use quorate_storage::mutation::assert_bug_detected;
 use quorate_tests::simulation::fault::FaultKind;
 use quorate_tests::simulation::{RunPlan, World, WorldTarget};
 use std::collections::BTreeSet;
@@ -113,7 +113,7 @@ async fn rows_stay_with_their_index() {
 
 #[test]
 fn a_cut_through_writes_is_noticed() {
-    assert_noticed("cut-through-writes", rows_stay_with_their_index);
+    assert_bug_detected("cut-through-writes", rows_stay_with_their_index);
 }
 
 #[tokio::test(start_paused = true)]
@@ -175,7 +175,7 @@ async fn copies_come_outlast_their_planner_and_go() {
 #[test]
 #[ignore = "slow: .ci/run runs it"]
 fn copies_that_are_taken_for_moves_are_noticed() {
-    assert_noticed("copies-taken-for-moves", copies_come_outlast_their_planner_and_go);
+    assert_bug_detected("copies-taken-for-moves", copies_come_outlast_their_planner_and_go);
 }
 
 #[test]

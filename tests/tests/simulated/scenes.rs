@@ -1,7 +1,7 @@
 //! Scenes, step by step: transactions beside faults, and clusters that grow, shrink and change their version.
 
 use quorate::{Database, Error, Result, Transaction};
-use quorate_storage::version::{NEWEST, OLDEST};
+use quorate_storage::version::{NEWEST_VERSION, OLDEST_VERSION};
 use quorate_tests::simulation::{RunPlan, World};
 use std::time::Duration;
 
@@ -237,27 +237,27 @@ fn a_leader_follows_its_caller_only_after_a_transaction_with_many_locks() {
 fn a_cluster_comes_to_a_new_version_node_by_node() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
-        let world = World::form_of(&RunPlan::of(1, "counter", 3, 0, &[]), OLDEST).await.unwrap();
+        let world = World::form_of(&RunPlan::of(1, "counter", 3, 0, &[]), OLDEST_VERSION).await.unwrap();
         let db = |at: usize| world.running(at).unwrap().0.db();
         db(0).execute("CREATE TABLE t (a INT PRIMARY KEY, b INT NOT NULL)", ()).await.unwrap();
         db(0).execute("INSERT INTO t VALUES (1, 0)", ()).await.unwrap();
         let versions = || [0, 1, 2].map(|at| world.running(at).unwrap().0.cluster_version());
         for at in 0..3 {
             tokio::time::sleep(Duration::from_secs(10)).await;
-            assert_eq!(versions(), [OLDEST; 3], "{at} nodes know the new version");
-            world.replace(at, NEWEST).await.unwrap();
+            assert_eq!(versions(), [OLDEST_VERSION; 3], "{at} nodes know the new version");
+            world.replace(at, NEWEST_VERSION).await.unwrap();
             db((at + 1) % 3).execute("UPDATE t SET b = b + 1", ()).await.unwrap();
         }
         tokio::time::sleep(Duration::from_secs(10)).await;
-        assert_eq!(versions(), [NEWEST; 3]);
+        assert_eq!(versions(), [NEWEST_VERSION; 3]);
         assert_eq!(db(1).query_one::<i32>("SELECT b FROM t", ()).await.unwrap(), 3);
         let shown: i64 = db(1)
-            .query_one(&format!("SELECT count(*) FROM quorate.nodes WHERE max_cluster_version = {NEWEST}"), ())
+            .query_one(&format!("SELECT count(*) FROM quorate.nodes WHERE max_cluster_version = {NEWEST_VERSION}"), ())
             .await
             .unwrap();
         assert_eq!(shown, 3);
-        world.replace(2, NEWEST).await.unwrap();
-        assert_eq!(versions(), [NEWEST; 3], "it is noted");
+        world.replace(2, NEWEST_VERSION).await.unwrap();
+        assert_eq!(versions(), [NEWEST_VERSION; 3], "it is noted");
         world.end().await;
     });
 }

@@ -24,11 +24,11 @@ fn behind_an_undecided_write(before: &str, scene: impl AsyncFnOnce(&Database, &S
 
         // A prepared write stands for one whose other participants have lost their majority.
         let mut undecided = client.begin(TxnOptions::default()).await.unwrap();
-        undecided.put_any(STAMP.to_vec(), vec![1]);
+        undecided.put_blind(STAMP.to_vec(), vec![1]);
         undecided.detach(&[CATALOG_PREFIX, 0xfe], Vec::new()).await.unwrap();
         let mut change = client.begin(TxnOptions::default()).await.unwrap();
-        change.put_any([&STAMP[..6], &[1]].concat(), vec![1]);
-        change.changes_catalog();
+        change.put_blind([&STAMP[..6], &[1]].concat(), vec![1]);
+        change.mark_catalog_change();
         change.commit().await.unwrap();
         sleep(Duration::from_secs(2)).await;
 

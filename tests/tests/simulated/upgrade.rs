@@ -2,12 +2,12 @@
 
 use quorate::Database;
 use quorate::error::SqlState;
-use quorate_storage::mutation::assert_noticed;
-use quorate_storage::version::NEWEST;
+use quorate_storage::mutation::assert_bug_detected;
+use quorate_storage::version::NEWEST_VERSION;
 use quorate_tests::simulation::{RunPlan, World};
 use std::time::Duration;
 
-const PREVIOUS: u16 = NEWEST - 1;
+const PREVIOUS: u16 = NEWEST_VERSION - 1;
 const FINALIZE: &str = "SELECT quorate.set_cluster_setting('cluster_version', 'newest')";
 
 /// Plays on three nodes that were upgraded from the previous release. Only the first holds the version.
@@ -15,10 +15,10 @@ fn scene(play: impl AsyncFnOnce(&World)) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
         let world = World::form_of(&RunPlan::of(1, "counter", 3, 0, &[]), PREVIOUS).await.unwrap();
-        world.replace_held(0, NEWEST).await.unwrap();
+        world.replace_held(0, NEWEST_VERSION).await.unwrap();
         for at in 1..3 {
             settles_at(&world, PREVIOUS).await;
-            world.replace(at, NEWEST).await.unwrap();
+            world.replace(at, NEWEST_VERSION).await.unwrap();
         }
         settles_at(&world, PREVIOUS).await;
         play(&*world).await;
@@ -60,10 +60,10 @@ fn one_node_holds_an_upgrade_until_it_is_finalized() {
         settles_at(world, PREVIOUS).await;
         for through in [1, 1, 0] {
             db(world, through).execute(FINALIZE, ()).await.unwrap();
-            assert_eq!(world.running(through).unwrap().0.cluster_version(), NEWEST);
+            assert_eq!(world.running(through).unwrap().0.cluster_version(), NEWEST_VERSION);
         }
-        world.replace_held(0, NEWEST).await.unwrap();
-        settles_at(world, NEWEST).await;
+        world.replace_held(0, NEWEST_VERSION).await.unwrap();
+        settles_at(world, NEWEST_VERSION).await;
         assert_eq!(warning(world).await, None);
     });
 }
@@ -102,10 +102,10 @@ fn finalizing_needs_a_superuser_and_the_right_word() {
 
 #[test]
 fn a_hold_that_is_not_announced_is_noticed() {
-    assert_noticed("hold-not-announced", one_node_holds_an_upgrade_until_it_is_finalized);
+    assert_bug_detected("hold-not-announced", one_node_holds_an_upgrade_until_it_is_finalized);
 }
 
 #[test]
 fn finalizing_by_a_stale_row_is_noticed() {
-    assert_noticed("finalized-by-stale-row", a_node_that_was_taken_back_keeps_an_upgrade_from_being_finalized);
+    assert_bug_detected("finalized-by-stale-row", a_node_that_was_taken_back_keeps_an_upgrade_from_being_finalized);
 }

@@ -38,7 +38,7 @@ impl fmt::Display for Attempt {
 /// Age of a transaction: the first attempt's S, ties broken by that attempt. Smaller is older; kept over
 /// retries.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode, Serialize, Deserialize)]
-pub struct StartId {
+pub struct TxnAge {
     /// S of the first attempt.
     pub read_id: TxnId,
     /// The first attempt.

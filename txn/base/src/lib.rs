@@ -14,5 +14,5 @@ mod lock;
 
 pub use compare::ValueComparator;
 pub use error::{Error, RetryReason};
-pub use ids::{Attempt, Ballot, StartId, TxnId};
+pub use ids::{Attempt, Ballot, TxnAge, TxnId};
 pub use lock::{LockMode, LockWait};

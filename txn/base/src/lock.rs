@@ -40,7 +40,7 @@ impl LockMode {
     }
 
     /// The weakest mode that covers this one and that every release knows.
-    pub fn known_to_all(self) -> LockMode {
+    pub fn to_compatible_mode(self) -> LockMode {
         if self > LockMode::Share { LockMode::Update } else { LockMode::Share }
     }
 }

@@ -26,7 +26,7 @@ mod wait;
 
 pub use slots::AdmissionTotals;
 pub use ticket::AdmissionTicket;
-pub use wait::{WaitReason, waiting};
+pub use wait::{WaitReason, with_wait_reason};
 
 use parking_lot::Mutex;
 use quorate_net::Runtime;
@@ -41,7 +41,7 @@ use std::time::Duration;
 pub const SLOTS_PER_PROCESSOR: usize = 16;
 
 /// How often expired slots are passed on while transactions wait.
-const EXPIRY_CHECK: Duration = Duration::from_millis(2);
+const EXPIRY_CHECK_INTERVAL: Duration = Duration::from_millis(2);
 
 /// The admission control of one gateway.
 #[derive(Debug)]
@@ -76,7 +76,7 @@ impl AdmissionControl {
 
     /// Whether there may be more running statements than slots.
     #[inline]
-    pub fn is_crowded(&self) -> bool {
+    pub fn may_be_saturated(&self) -> bool {
         self.open.load(Ordering::Relaxed) > self.limit.load(Ordering::Relaxed)
     }
 
@@ -93,7 +93,7 @@ impl AdmissionControl {
     /// Passes expired slots on, until the queue is empty.
     async fn check_expiry(self: Arc<Self>) {
         loop {
-            self.runtime.sleep(EXPIRY_CHECK).await;
+            self.runtime.sleep(EXPIRY_CHECK_INTERVAL).await;
             let mut slots = self.slots.lock();
             slots.expire(self.limit(), self.runtime.now());
             slots.is_checked = slots.has_queue();

@@ -52,12 +52,18 @@ impl AdmissionSlots {
     }
 
     /// Gives a new transaction a slot, or else queues it and returns the signal of its turn.
-    pub fn ask(&mut self, number: u64, session: i32, limit: usize, now: Instant) -> Option<oneshot::Receiver<()>> {
+    pub fn acquire_or_enqueue(
+        &mut self,
+        number: u64,
+        session: i32,
+        limit: usize,
+        now: Instant,
+    ) -> Option<oneshot::Receiver<()>> {
         if self.queue.is_empty() && self.taken.len() >= limit {
             self.expire(limit, now);
         }
         if self.queue.is_empty() && self.taken.len() < limit {
-            self.take(number, now + self.timeout.in_wait(WaitReason::Work));
+            self.take(number, now + self.timeout.slot_hold_time(WaitReason::Work));
             return None;
         }
         let (granted, turn) = oneshot::channel();
@@ -72,7 +78,7 @@ impl AdmissionSlots {
     }
 
     /// Frees the slot of a transaction, or its place in the queue.
-    pub fn leave(&mut self, number: u64, limit: usize, now: Instant) {
+    pub fn release_or_dequeue(&mut self, number: u64, limit: usize, now: Instant) {
         if let Some(waiter) = self.queue.remove(&number) {
             self.totals.waited += now - waiter.since;
         }
@@ -91,7 +97,7 @@ impl AdmissionSlots {
         {
             self.totals.waited += now - waiter.since;
             if waiter.granted.send(()).is_ok() {
-                self.take(number, now + self.timeout.in_wait(WaitReason::Work));
+                self.take(number, now + self.timeout.slot_hold_time(WaitReason::Work));
             }
         }
     }

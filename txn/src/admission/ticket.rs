@@ -1,6 +1,6 @@
 //! The admission of one transaction, and the slots of its statements.
 
-use super::wait::observe;
+use super::wait::capture_wait_reason;
 use super::{AdmissionControl, WaitReason};
 use quorate_net::runtime::Instant;
 use std::future::poll_fn;
@@ -11,9 +11,9 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 /// A statement that has computed for this long takes no more slots: it gives way to short ones, and must not keep them out.
-const LONG_STATEMENT: Duration = Duration::from_millis(10);
+const LONG_STATEMENT_THRESHOLD: Duration = Duration::from_millis(10);
 /// The most that one poll adds to that, since it may only have been preempted.
-const MAX_POLL: Duration = Duration::from_millis(2);
+const MAX_CHARGED_POLL_TIME: Duration = Duration::from_millis(2);
 
 /// An open transaction, as admission control knows it.
 #[derive(Debug)]
@@ -30,7 +30,7 @@ pub struct AdmissionTicket {
 }
 
 impl AdmissionTicket {
-    /// The ticket of a new transaction. If the gateway [is crowded](AdmissionControl::is_crowded) with it, the transaction must
+    /// The ticket of a new transaction. If the gateway [is crowded](AdmissionControl::may_be_saturated) with it, the transaction must
     /// [wait for a slot](AdmissionTicket::wait_for_slot) or be [exempt](AdmissionTicket::exempt).
     #[inline]
     pub fn new(admission: &Arc<AdmissionControl>) -> AdmissionTicket {
@@ -51,7 +51,7 @@ impl AdmissionTicket {
         let (turn, needs_check) = {
             let mut slots = admission.slots.lock();
             let number = *self.number.insert(slots.next_number());
-            let turn = slots.ask(number, session, admission.limit(), runtime.now());
+            let turn = slots.acquire_or_enqueue(number, session, admission.limit(), runtime.now());
             let needs_check = turn.is_some() && !std::mem::replace(&mut slots.is_checked, true);
             (turn, needs_check)
         };
@@ -69,7 +69,7 @@ impl AdmissionTicket {
             return false;
         }
         self.waits_since = Some(runtime.now());
-        go_behind_ready_tasks().await;
+        yield_to_ready_tasks().await;
         true
     }
 
@@ -77,31 +77,31 @@ impl AdmissionTicket {
     pub fn run<F: Future>(&mut self, mut statement: Pin<&mut F>) -> impl Future<Output = F::Output> {
         self.computed = Duration::ZERO;
         poll_fn(move |task| {
-            if self.number.is_none() && !self.admission.is_crowded() {
+            if self.number.is_none() && !self.admission.may_be_saturated() {
                 return statement.as_mut().poll(task);
             }
-            self.poll_counted(statement.as_mut(), task)
+            self.poll_with_slot(statement.as_mut(), task)
         })
     }
 
     /// Polls the statement, and then takes, renews or frees its slot.
     #[cold]
-    fn poll_counted<F: Future>(&mut self, statement: Pin<&mut F>, task: &mut Context<'_>) -> Poll<F::Output> {
+    fn poll_with_slot<F: Future>(&mut self, statement: Pin<&mut F>, task: &mut Context<'_>) -> Poll<F::Output> {
         let began = self.admission.runtime.now();
-        let (polled, wait) = observe(|| statement.poll(task));
+        let (polled, wait) = capture_wait_reason(|| statement.poll(task));
         let (now, mut slots) = (self.admission.runtime.now(), self.admission.slots.lock());
         if let Some(since) = self.waits_since.take() {
-            slots.timeout.note(began - since);
+            slots.timeout.record_wait(began - since);
         }
-        self.computed += MAX_POLL.min(now - began);
-        let counted_until = *self.counted_until.get_or_insert(now + slots.timeout.with_transaction());
-        let until = counted_until.min(now + slots.timeout.in_wait(wait));
-        if polled.is_pending() && now < until && self.computed < LONG_STATEMENT {
+        self.computed += MAX_CHARGED_POLL_TIME.min(now - began);
+        let counted_until = *self.counted_until.get_or_insert(now + slots.timeout.transaction_slot_period());
+        let until = counted_until.min(now + slots.timeout.slot_hold_time(wait));
+        if polled.is_pending() && now < until && self.computed < LONG_STATEMENT_THRESHOLD {
             let number = *self.number.get_or_insert_with(|| slots.next_number());
             slots.take(number, until);
             self.waits_since = (wait == WaitReason::Work).then_some(now);
         } else if let Some(number) = self.number.take() {
-            slots.leave(number, self.admission.limit(), now);
+            slots.release_or_dequeue(number, self.admission.limit(), now);
         }
         polled
     }
@@ -109,7 +109,11 @@ impl AdmissionTicket {
     #[inline]
     fn leave(&mut self) {
         if let Some(number) = self.number.take() {
-            self.admission.slots.lock().leave(number, self.admission.limit(), self.admission.runtime.now());
+            self.admission.slots.lock().release_or_dequeue(
+                number,
+                self.admission.limit(),
+                self.admission.runtime.now(),
+            );
         }
     }
 }
@@ -124,7 +128,7 @@ impl Drop for AdmissionTicket {
 
 /// Puts the task at the end of its worker's queue. Statements that stand there have no slots, since they have not begun. But a new
 /// transaction that waits behind them with its slot makes the length of that queue count.
-async fn go_behind_ready_tasks() {
+async fn yield_to_ready_tasks() {
     let mut has_yielded = false;
     // Tokio may run a task that has called `yield_now` ahead of the others.
     let yielding = poll_fn(|task| {

@@ -1,6 +1,6 @@
 //! The reasons for which a statement waits.
 //!
-//! Code that waits says why with [`waiting`]. The reason reaches the statement's ticket through the thread, within the same poll, so
+//! Code that waits says why with [`with_wait_reason`]. The reason reaches the statement's ticket through the thread, within the same poll, so
 //! the layers in between know nothing of it.
 
 use futures::FutureExt;
@@ -20,26 +20,29 @@ pub enum WaitReason {
 }
 
 thread_local! {
-    /// The reason so far, while a poll is [observed](observe).
-    static REASON: Cell<Option<WaitReason>> = const { Cell::new(None) };
+    /// The reason so far, while a poll is [observed](capture_wait_reason).
+    static CURRENT_WAIT_REASON: Cell<Option<WaitReason>> = const { Cell::new(None) };
 }
 
 /// Awaits `future`, and names the reason of its waits. `reason` is called only on a crowded gateway.
-pub fn waiting<F: Future + Unpin>(mut future: F, reason: impl Fn() -> WaitReason) -> impl Future<Output = F::Output> {
+pub fn with_wait_reason<F: Future + Unpin>(
+    mut future: F,
+    reason: impl Fn() -> WaitReason,
+) -> impl Future<Output = F::Output> {
     poll_fn(move |task| {
         let polled = future.poll_unpin(task);
         if polled.is_pending()
-            && let Some(other) = REASON.get()
+            && let Some(other) = CURRENT_WAIT_REASON.get()
         {
-            REASON.set(Some(reason().max(other)));
+            CURRENT_WAIT_REASON.set(Some(reason().max(other)));
         }
         polled
     })
 }
 
 /// Runs one poll of a statement, and returns why it waits if it does.
-pub(super) fn observe<T>(poll: impl FnOnce() -> T) -> (T, WaitReason) {
-    let outer = REASON.replace(Some(WaitReason::Work));
+pub(super) fn capture_wait_reason<T>(poll: impl FnOnce() -> T) -> (T, WaitReason) {
+    let outer = CURRENT_WAIT_REASON.replace(Some(WaitReason::Work));
     let polled = poll();
-    (polled, REASON.replace(outer).unwrap_or(WaitReason::Work))
+    (polled, CURRENT_WAIT_REASON.replace(outer).unwrap_or(WaitReason::Work))
 }

@@ -31,7 +31,7 @@ pub struct ChangedVersion {
 
 /// The position at which the next page begins.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct ChangesResume {
+pub struct ChangesResumePoint {
     pub key: Vec<u8>,
     /// The next [`ReadChanges::first_upto`].
     pub upto: TxnId,

@@ -2,7 +2,7 @@
 
 use super::LockMode;
 use crate::lock::GrantId;
-use crate::{Attempt, StartId, TxnId};
+use crate::{Attempt, TxnAge, TxnId};
 use bincode::{Decode, Encode};
 
 /// The volatile locks of an attempt in one range, as they were granted.
@@ -19,7 +19,7 @@ pub struct HeldLocks {
 pub struct LockClaim {
     pub holding: HeldLocks,
     /// The transaction's age.
-    pub start: StartId,
+    pub start: TxnAge,
     /// All that it relies on in the range, in the order of their requests.
     pub locks: Vec<ClaimedLock>,
     /// The ID at which it is about to commit, and above which the next holders must; 0 if it has none.
@@ -33,7 +33,7 @@ pub struct LockClaim {
 pub struct ClaimedLock {
     pub key: Vec<u8>,
     pub mode: LockMode,
-    pub terms: LockTerms,
+    pub terms: LockOptions,
     /// The order of the request that took it.
     pub order: u32,
 }
@@ -55,18 +55,22 @@ impl ReservedSpan {
 
 /// The terms of a lock beside its mode. Known since `Feature::LockRules`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct LockTerms {
+pub struct LockOptions {
     pub class: LockClass,
-    pub keep: KeepLocks,
+    pub keep: LockRetention,
     pub extent: LockExtent,
     /// The holder will ask again before it writes the row. Until then, requests that only wait for writers pass.
     pub is_lock_only: bool,
 }
 
-impl LockTerms {
+impl LockOptions {
     /// The terms of a request that names none.
-    pub const ORDINARY: LockTerms =
-        LockTerms { class: LockClass::Ordinary, keep: KeepLocks::All, extent: LockExtent::WHOLE, is_lock_only: false };
+    pub const DEFAULT_OPTIONS: LockOptions = LockOptions {
+        class: LockClass::Ordinary,
+        keep: LockRetention::All,
+        extent: LockExtent::WHOLE,
+        is_lock_only: false,
+    };
 }
 
 /// The transactions that a lock keeps out.
@@ -83,7 +87,7 @@ pub enum LockClass {
 
 /// The keys whose locks stay after the request that has waited for them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum KeepLocks {
+pub enum LockRetention {
     All,
     /// The keys without a value, which the transaction is about to insert.
     Absent,
@@ -114,12 +118,12 @@ impl LockExtent {
     }
 
     /// Its form in a list of [columns](crate::UsedColumns).
-    pub fn to_words(self) -> [u32; 4] {
+    pub fn to_column_words(self) -> [u32; 4] {
         [self.low >> 32, self.low, self.high >> 32, self.high].map(|half| half as u32)
     }
 
-    /// The inverse of [`LockExtent::to_words`]. Any other list stands for the whole key.
-    pub fn from_words(words: &[u32]) -> LockExtent {
+    /// The inverse of [`LockExtent::to_column_words`]. Any other list stands for the whole key.
+    pub fn from_column_words(words: &[u32]) -> LockExtent {
         let join = |at: usize| u64::from(words[at]) << 32 | u64::from(words[at + 1]);
         if words.len() == 4 { LockExtent { low: join(0), high: join(2) } } else { LockExtent::WHOLE }
     }

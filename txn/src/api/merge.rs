@@ -30,6 +30,6 @@ pub struct MergeOffer {
 impl MergeOffer {
     /// Whether the content only puts keys of the sealed range.
     pub(crate) fn is_well_formed(&self) -> bool {
-        quorate_storage::range::merge::is_content(&self.content, &self.sealed.span)
+        quorate_storage::range::merge::is_valid_content(&self.content, &self.sealed.span)
     }
 }

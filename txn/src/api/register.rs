@@ -1,11 +1,11 @@
 //! A participant's register, which holds its part in the decision of an attempt.
 
-use crate::{Ballot, ReadSpan, StartId, TxnId};
+use crate::{Ballot, ReadSpan, TxnAge, TxnId};
 use bincode::{Decode, Encode};
 
 /// State of a participant's register (protocol chapter in [`crate::commit`]).
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Register {
+pub struct ParticipantRegister {
     /// The register's position in the protocol.
     pub state: RegisterState,
     /// Highest ballot promised.
@@ -32,12 +32,12 @@ pub struct Register {
     pub read_id: TxnId,
     /// Age of the attempt: recovery waits for the same transactions as its coordinator would, or two of them could wait
     /// for each other.
-    pub start: StartId,
+    pub start: TxnAge,
     /// Raft index of the entry that produced this state, if this request proposed it; else 0.
     pub index: u64,
 }
 
-impl Register {
+impl ParticipantRegister {
     /// Whether this is a vote on path FAST.
     pub fn is_fast(&self) -> bool {
         self.state == RegisterState::Prepared && self.commit_id > TxnId(0)

@@ -1,6 +1,6 @@
 //! The decision rule of recovery: derives the next step from the registers that could be read.
 
-use crate::api::{Register, RegisterState};
+use crate::api::{ParticipantRegister, RegisterState};
 use crate::{Ballot, TxnId};
 use quorate_storage::mutation::planted;
 use std::collections::BTreeMap;
@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 pub const MAX_ACCEPTORS: usize = 5;
 
 /// Whether an attempt has so many participants that only its acceptors name them all.
-pub fn is_wide(participants: usize) -> bool {
+pub fn has_many_participants(participants: usize) -> bool {
     participants > 16
 }
 
@@ -23,7 +23,7 @@ pub enum ProposedValue {
 
 /// Registers as answered to one terminator's `Inquire(ballot)`.
 #[derive(Clone, Copy, Debug)]
-pub struct RegisterSurvey<'a> {
+pub struct InquiryReplies<'a> {
     /// Part keys of all participants.
     pub participants: &'a [Vec<u8>],
     /// Part keys of the acceptors.
@@ -31,7 +31,7 @@ pub struct RegisterSurvey<'a> {
     /// The terminator's ballot.
     pub ballot: Ballot,
     /// Registers by part key; those that could not be reached are missing.
-    pub replies: &'a BTreeMap<Vec<u8>, Register>,
+    pub replies: &'a BTreeMap<Vec<u8>, ParticipantRegister>,
     /// The outcome that a detached attempt's record prescribes, if any.
     pub word: Option<ProposedValue>,
 }
@@ -58,7 +58,7 @@ pub fn quorum(acceptors: usize) -> usize {
 
 /// Whether this many participants need an arbiter to make the number of acceptors odd. A decision then survives the
 /// loss of one of two participants, or two of four.
-pub fn wants_arbiter(participants: usize) -> bool {
+pub fn needs_arbiter(participants: usize) -> bool {
     participants.is_multiple_of(2) && participants < MAX_ACCEPTORS
 }
 
@@ -66,30 +66,30 @@ pub fn wants_arbiter(participants: usize) -> bool {
 /// participants up to five, or both when there are two.
 pub fn choose_acceptors(participants: &[Vec<u8>], arbiter: Option<Vec<u8>>) -> Vec<Vec<u8>> {
     let count = match participants.len() {
-        all if wants_arbiter(all) && arbiter.is_some() => all,
+        all if needs_arbiter(all) && arbiter.is_some() => all,
         2 => 2,
         odd if odd % 2 == 1 => odd.min(MAX_ACCEPTORS),
         even => even.saturating_sub(1).min(MAX_ACCEPTORS),
     };
-    let arbiter = arbiter.filter(|_| wants_arbiter(participants.len()));
+    let arbiter = arbiter.filter(|_| needs_arbiter(participants.len()));
     participants[..count].iter().cloned().chain(arbiter).collect()
 }
 
-impl RegisterSurvey<'_> {
+impl InquiryReplies<'_> {
     /// The rule of recovery.
     pub fn decide(&self) -> RecoveryDecision {
         if let Some(value) = self.outcome() {
             return RecoveryDecision::Finish(value);
         }
-        if let Some(commit_id) = self.fast() {
-            let decided = self.unanimous() || planted("fast-decided-without-all");
+        if let Some(commit_id) = self.fast_commit_id() {
+            let decided = self.is_unanimous() || planted("fast-decided-without-all");
             return if decided {
                 RecoveryDecision::Finish(ProposedValue::Commit(commit_id))
             } else {
                 RecoveryDecision::Wait
             };
         }
-        let promised: Vec<&Register> =
+        let promised: Vec<&ParticipantRegister> =
             self.acceptor_replies().filter(|register| register.promised == self.ballot).collect();
         if promised.len() < quorum(self.acceptors.len()) && !planted("decided-without-quorum") {
             return RecoveryDecision::Wait;
@@ -104,8 +104,9 @@ impl RegisterSurvey<'_> {
     }
 
     /// Whether a quorum accepted `value` at the survey's ballot (the replies being answers to that proposal).
-    pub fn accepted(&self, value: ProposedValue) -> bool {
-        let accepting = |register: &&Register| register.accepted == self.ballot && proposal(register) == Some(value);
+    pub fn is_accepted_by_quorum(&self, value: ProposedValue) -> bool {
+        let accepting =
+            |register: &&ParticipantRegister| register.accepted == self.ballot && proposal(register) == Some(value);
         self.acceptor_replies().filter(accepting).count() >= quorum(self.acceptors.len())
             || planted("decided-without-quorum")
     }
@@ -120,13 +121,13 @@ impl RegisterSurvey<'_> {
     }
 
     /// The commit ID that the attempt was prepared for, if it is on path FAST.
-    fn fast(&self) -> Option<TxnId> {
+    fn fast_commit_id(&self) -> Option<TxnId> {
         self.replies.values().find(|register| register.is_fast()).map(|register| register.commit_id)
     }
 
     /// Whether every participant has voted for a commit at one ID, which is then the outcome.
-    pub fn unanimous(&self) -> bool {
-        self.participants.iter().all(|part_key| self.replies.get(part_key).is_some_and(Register::is_fast))
+    pub fn is_unanimous(&self) -> bool {
+        self.participants.iter().all(|part_key| self.replies.get(part_key).is_some_and(ParticipantRegister::is_fast))
     }
 
     /// Whether only the record of a detached attempt may decide the outcome.
@@ -135,7 +136,7 @@ impl RegisterSurvey<'_> {
         detached && !planted("detached-terminated")
     }
 
-    fn acceptor_replies(&self) -> impl Iterator<Item = &Register> {
+    fn acceptor_replies(&self) -> impl Iterator<Item = &ParticipantRegister> {
         self.acceptors.iter().filter_map(|part_key| self.replies.get(part_key))
     }
 
@@ -147,7 +148,7 @@ impl RegisterSurvey<'_> {
     }
 }
 
-fn proposal(register: &Register) -> Option<ProposedValue> {
+fn proposal(register: &ParticipantRegister) -> Option<ProposedValue> {
     match register.state {
         RegisterState::PreCommit => Some(ProposedValue::Commit(register.commit_id)),
         RegisterState::PreAbort => Some(ProposedValue::Abort),
@@ -162,8 +163,8 @@ mod tests {
 
     const BALLOT: Ballot = Ballot { round: 9, terminator: (1, 1) };
 
-    fn register(state: RegisterState, accepted: u64) -> Register {
-        Register {
+    fn register(state: RegisterState, accepted: u64) -> ParticipantRegister {
+        ParticipantRegister {
             state,
             promised: BALLOT,
             accepted: Ballot { round: accepted, terminator: (0, 0) },
@@ -176,24 +177,24 @@ mod tests {
             detached: false,
             reads: Box::default(),
             read_id: TxnId(0),
-            start: crate::StartId::default(),
+            start: crate::TxnAge::default(),
             index: 0,
         }
     }
 
     /// Decides for three participants, all acceptors; `None` could not be reached.
-    fn decide(replies: [Option<Register>; 3]) -> RecoveryDecision {
+    fn decide(replies: [Option<ParticipantRegister>; 3]) -> RecoveryDecision {
         told(replies, None)
     }
 
     /// Like `decide`, with the outcome that the attempt's record prescribes.
-    fn told(replies: [Option<Register>; 3], word: Option<ProposedValue>) -> RecoveryDecision {
+    fn told(replies: [Option<ParticipantRegister>; 3], word: Option<ProposedValue>) -> RecoveryDecision {
         let parts: Vec<Vec<u8>> = (0..3).map(|n| vec![n]).collect();
         let replies = parts.iter().cloned().zip(replies).filter_map(|(part, reply)| Some((part, reply?))).collect();
-        RegisterSurvey { participants: &parts, acceptors: &parts, ballot: BALLOT, replies: &replies, word }.decide()
+        InquiryReplies { participants: &parts, acceptors: &parts, ballot: BALLOT, replies: &replies, word }.decide()
     }
 
-    fn is(state: RegisterState) -> Option<Register> {
+    fn is(state: RegisterState) -> Option<ParticipantRegister> {
         Some(register(state, 0))
     }
 
@@ -209,13 +210,13 @@ mod tests {
             decide([is(PreCommit), is(PreCommit), is(Committed)]),
             RecoveryDecision::Finish(ProposedValue::Commit(TxnId(70)))
         );
-        let foreign = Some(Register { foreign_reads: true, ..register(Prepared, 0) });
+        let foreign = Some(ParticipantRegister { foreign_reads: true, ..register(Prepared, 0) });
         assert_eq!(decide([is(Prepared), foreign, is(Prepared)]), RecoveryDecision::Propose(ProposedValue::Abort));
     }
 
     #[test]
     fn what_is_detached_waits_for_the_word_of_its_record() {
-        let detached = |state| Some(Register { detached: true, ..register(state, 0) });
+        let detached = |state| Some(ParticipantRegister { detached: true, ..register(state, 0) });
         let (commit, other) = (ProposedValue::Commit(TxnId(70)), ProposedValue::Commit(TxnId(71)));
         let voted = || [detached(Prepared), detached(Prepared), detached(Prepared)];
         assert_eq!(decide(voted()), RecoveryDecision::Wait);
@@ -248,7 +249,8 @@ mod tests {
     fn less_than_a_quorum_reachable() {
         assert_eq!(decide([is(PreCommit), None, None]), RecoveryDecision::Wait);
         assert_eq!(decide([is(Committed), None, None]), RecoveryDecision::Finish(ProposedValue::Commit(TxnId(70))));
-        let fenced = Some(Register { promised: Ballot { round: 10, terminator: (2, 2) }, ..register(Prepared, 0) });
+        let fenced =
+            Some(ParticipantRegister { promised: Ballot { round: 10, terminator: (2, 2) }, ..register(Prepared, 0) });
         assert_eq!(decide([is(Prepared), fenced.clone(), fenced]), RecoveryDecision::Wait, "a higher ballot took over");
     }
 
@@ -268,11 +270,11 @@ mod tests {
 
     #[test]
     fn fast_needs_every_participant() {
-        let vote = || Some(Register { commit_id: TxnId(40), ..register(Prepared, 0) });
+        let vote = || Some(ParticipantRegister { commit_id: TxnId(40), ..register(Prepared, 0) });
         assert_eq!(decide([vote(), vote(), vote()]), RecoveryDecision::Finish(ProposedValue::Commit(TxnId(40))));
         assert_eq!(decide([vote(), vote(), None]), RecoveryDecision::Wait, "the third may have refused");
         assert_eq!(decide([vote(), None, is(Aborted)]), RecoveryDecision::Finish(ProposedValue::Abort));
-        let told = Some(Register { commit_id: TxnId(40), ..register(Committed, 0) });
+        let told = Some(ParticipantRegister { commit_id: TxnId(40), ..register(Committed, 0) });
         assert_eq!(decide([vote(), None, told]), RecoveryDecision::Finish(ProposedValue::Commit(TxnId(40))));
     }
 
@@ -290,9 +292,9 @@ mod tests {
     fn an_arbiter_makes_up_for_one_of_two_and_has_no_vote() {
         let parts = vec![vec![1], vec![2]];
         let acceptors = choose_acceptors(&parts, Some(vec![3]));
-        let decide = |replies: [Option<Register>; 3]| {
+        let decide = |replies: [Option<ParticipantRegister>; 3]| {
             let replies = acceptors.iter().cloned().zip(replies).filter_map(|(at, reply)| Some((at, reply?))).collect();
-            RegisterSurvey {
+            InquiryReplies {
                 participants: &parts,
                 acceptors: &acceptors,
                 ballot: BALLOT,

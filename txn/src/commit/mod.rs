@@ -36,7 +36,7 @@
 //! gives the outcome. Every proposal then carries that outcome; PREPARED alone means neither COMMIT nor ABORT here.
 //!
 //! Invariant: a ballot carries one value, ever; after PreAbort(b) a register refuses PreCommit(b).
-//! Invariant: an accepted ID is not yet the chosen one; readers pass an intent only below [`RegisterCore::only_commit_id`], or the lower bound.
+//! Invariant: an accepted ID is not yet the chosen one; readers pass an intent only below [`RegisterMutableState::only_commit_id`], or the lower bound.
 //! Invariant: a register never leaves COMMITTED or ABORTED.
 //! Invariant: a FAST register leaves PREPARED only with the outcome: by DoCommit at its own ID when all participants are
 //! PREPARED, by DoAbort when one never will be.
@@ -46,6 +46,7 @@ mod decide;
 mod register;
 
 pub use decide::{
-    MAX_ACCEPTORS, ProposedValue, RecoveryDecision, RegisterSurvey, choose_acceptors, is_wide, quorum, wants_arbiter,
+    InquiryReplies, MAX_ACCEPTORS, ProposedValue, RecoveryDecision, choose_acceptors, has_many_participants,
+    needs_arbiter, quorum,
 };
-pub use register::{RegisterCore, RegisterMessage, RegisterStep, step, step_arbiter};
+pub use register::{RegisterMessage, RegisterMutableState, RegisterTransition, step, step_arbiter};

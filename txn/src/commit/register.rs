@@ -6,7 +6,7 @@ use quorate_storage::mutation::planted;
 
 /// The changing part of a register; the default is NONE.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct RegisterCore {
+pub struct RegisterMutableState {
     /// The register's position in the protocol.
     pub state: RegisterState,
     /// Highest ballot promised: lower proposals are refused.
@@ -19,7 +19,7 @@ pub struct RegisterCore {
     pub min_commit_id: TxnId,
 }
 
-impl RegisterCore {
+impl RegisterMutableState {
     /// Whether this is a vote on path FAST.
     pub fn is_fast(&self) -> bool {
         self.state == RegisterState::Prepared && self.commit_id > TxnId(0)
@@ -70,70 +70,72 @@ pub enum RegisterMessage {
 
 /// The effect of a message on a register.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RegisterStep {
+pub enum RegisterTransition {
     /// No change; the answer is the register as it is.
     Keep,
     /// The register becomes this.
-    Become(RegisterCore),
+    Become(RegisterMutableState),
     /// The sender and this register contradict each other: nothing may be written.
     Corrupt,
 }
 
 /// The register after `message`.
-pub fn step(now: RegisterCore, message: RegisterMessage) -> RegisterStep {
+pub fn step(now: RegisterMutableState, message: RegisterMessage) -> RegisterTransition {
     match message {
         RegisterMessage::Inquire { .. } | RegisterMessage::PreCommit { .. } | RegisterMessage::PreAbort { .. }
             if now.is_fast() =>
         {
-            RegisterStep::Keep
+            RegisterTransition::Keep
         }
         RegisterMessage::Inquire { ballot } => inquire(now, ballot),
-        RegisterMessage::PreCommit { commit_id, .. } if is_open(now.state) && commit_id < now.min_commit_id => {
-            RegisterStep::Corrupt
+        RegisterMessage::PreCommit { commit_id, .. }
+            if is_prepared_undecided(now.state) && commit_id < now.min_commit_id =>
+        {
+            RegisterTransition::Corrupt
         }
         RegisterMessage::PreCommit { ballot, commit_id } => propose(now, ballot, RegisterState::PreCommit, commit_id),
         RegisterMessage::PreAbort { ballot } => propose(now, ballot, RegisterState::PreAbort, TxnId(0)),
         RegisterMessage::DoCommit { commit_id } => commit(now, commit_id),
         RegisterMessage::DoAbort => match now.state {
-            RegisterState::Committed | RegisterState::Aborted => RegisterStep::Keep,
-            _ => aborted(now),
+            RegisterState::Committed | RegisterState::Aborted => RegisterTransition::Keep,
+            _ => transition_to_aborted(now),
         },
         RegisterMessage::Settle => match now.state {
-            RegisterState::None | RegisterState::Pending => aborted(now),
-            _ => RegisterStep::Keep,
+            RegisterState::None | RegisterState::Pending => transition_to_aborted(now),
+            _ => RegisterTransition::Keep,
         },
     }
 }
 
 /// Like `step`, for an arbiter. It has no vote to refuse, so nothing is written until a prepare creates its register.
-pub fn step_arbiter(now: RegisterCore, message: RegisterMessage) -> RegisterStep {
+pub fn step_arbiter(now: RegisterMutableState, message: RegisterMessage) -> RegisterTransition {
     if now.state == RegisterState::None && !planted("arbiter-refuses") {
-        return RegisterStep::Keep;
+        return RegisterTransition::Keep;
     }
     step(now, message)
 }
 
 /// Whether the participant has voted yes and has no outcome yet.
-fn is_open(state: RegisterState) -> bool {
+fn is_prepared_undecided(state: RegisterState) -> bool {
     matches!(state, RegisterState::Prepared | RegisterState::PreCommit | RegisterState::PreAbort)
 }
 
-fn inquire(now: RegisterCore, ballot: Ballot) -> RegisterStep {
+fn inquire(now: RegisterMutableState, ballot: Ballot) -> RegisterTransition {
     match now.state {
-        RegisterState::None | RegisterState::Pending => aborted(now),
-        state if is_open(state) && ballot > now.promised => {
-            RegisterStep::Become(RegisterCore { promised: ballot, ..now })
+        RegisterState::None | RegisterState::Pending => transition_to_aborted(now),
+        state if is_prepared_undecided(state) && ballot > now.promised => {
+            RegisterTransition::Become(RegisterMutableState { promised: ballot, ..now })
         }
-        _ => RegisterStep::Keep,
+        _ => RegisterTransition::Keep,
     }
 }
 
-fn propose(now: RegisterCore, ballot: Ballot, state: RegisterState, commit_id: TxnId) -> RegisterStep {
+fn propose(now: RegisterMutableState, ballot: Ballot, state: RegisterState, commit_id: TxnId) -> RegisterTransition {
     let used = now.state != RegisterState::Prepared && ballot <= now.accepted;
-    if !is_open(now.state) || (ballot < now.promised && !planted("fence-ignored")) || used {
-        return RegisterStep::Keep;
+    if !is_prepared_undecided(now.state) || (ballot < now.promised && !planted("fence-ignored")) || used {
+        return RegisterTransition::Keep;
     }
-    RegisterStep::Become(RegisterCore {
+    RegisterTransition::Become(RegisterMutableState {
         state,
         promised: ballot,
         accepted: ballot,
@@ -142,19 +144,19 @@ fn propose(now: RegisterCore, ballot: Ballot, state: RegisterState, commit_id: T
     })
 }
 
-fn commit(now: RegisterCore, commit_id: TxnId) -> RegisterStep {
+fn commit(now: RegisterMutableState, commit_id: TxnId) -> RegisterTransition {
     match now.state {
-        RegisterState::Committed if now.commit_id == commit_id => RegisterStep::Keep,
-        RegisterState::Prepared if now.is_fast() && now.commit_id != commit_id => RegisterStep::Corrupt,
-        state if is_open(state) && commit_id >= now.min_commit_id => {
-            RegisterStep::Become(RegisterCore { state: RegisterState::Committed, commit_id, ..now })
+        RegisterState::Committed if now.commit_id == commit_id => RegisterTransition::Keep,
+        RegisterState::Prepared if now.is_fast() && now.commit_id != commit_id => RegisterTransition::Corrupt,
+        state if is_prepared_undecided(state) && commit_id >= now.min_commit_id => {
+            RegisterTransition::Become(RegisterMutableState { state: RegisterState::Committed, commit_id, ..now })
         }
-        _ => RegisterStep::Corrupt,
+        _ => RegisterTransition::Corrupt,
     }
 }
 
-fn aborted(now: RegisterCore) -> RegisterStep {
-    RegisterStep::Become(RegisterCore { state: RegisterState::Aborted, commit_id: TxnId(0), ..now })
+fn transition_to_aborted(now: RegisterMutableState) -> RegisterTransition {
+    RegisterTransition::Become(RegisterMutableState { state: RegisterState::Aborted, commit_id: TxnId(0), ..now })
 }
 
 #[cfg(test)]
@@ -166,18 +168,18 @@ mod tests {
         Ballot { round, terminator: (0, round) }
     }
 
-    fn core(state: RegisterState) -> RegisterCore {
+    fn core(state: RegisterState) -> RegisterMutableState {
         let commit_id = if matches!(state, PreCommit | Committed) { TxnId(20) } else { TxnId(0) };
-        RegisterCore { state, promised: ballot(2), accepted: ballot(1), commit_id, min_commit_id: TxnId(10) }
+        RegisterMutableState { state, promised: ballot(2), accepted: ballot(1), commit_id, min_commit_id: TxnId(10) }
     }
 
     /// The state after `message` in each state; `Err` is corruption.
     fn row(message: RegisterMessage) -> [Result<RegisterState, ()>; 7] {
         [None, Pending, Prepared, PreCommit, PreAbort, Committed, Aborted].map(|state| {
             match step(core(state), message) {
-                RegisterStep::Keep => Ok(state),
-                RegisterStep::Become(core) => Ok(core.state),
-                RegisterStep::Corrupt => Err(()),
+                RegisterTransition::Keep => Ok(state),
+                RegisterTransition::Become(core) => Ok(core.state),
+                RegisterTransition::Corrupt => Err(()),
             }
         })
     }
@@ -221,15 +223,16 @@ mod tests {
 
     #[test]
     fn a_ballot_carries_one_value() {
-        let prepared = RegisterCore { state: Prepared, ..RegisterCore::default() };
-        let RegisterStep::Become(aborting) = step(prepared, RegisterMessage::PreAbort { ballot: ballot(0) }) else {
+        let prepared = RegisterMutableState { state: Prepared, ..RegisterMutableState::default() };
+        let RegisterTransition::Become(aborting) = step(prepared, RegisterMessage::PreAbort { ballot: ballot(0) })
+        else {
             panic!("refused")
         };
         assert_eq!(
             step(aborting, RegisterMessage::PreCommit { ballot: ballot(0), commit_id: TxnId(5) }),
-            RegisterStep::Keep
+            RegisterTransition::Keep
         );
-        let RegisterStep::Become(later) =
+        let RegisterTransition::Become(later) =
             step(aborting, RegisterMessage::PreCommit { ballot: ballot(1), commit_id: TxnId(5) })
         else {
             panic!("refused")
@@ -237,38 +240,43 @@ mod tests {
         assert_eq!((later.state, later.accepted, later.commit_id), (PreCommit, ballot(1), TxnId(5)));
         assert_eq!(
             step(later, RegisterMessage::PreCommit { ballot: ballot(1), commit_id: TxnId(6) }),
-            RegisterStep::Keep
+            RegisterTransition::Keep
         );
     }
 
     #[test]
     fn a_fast_vote_waits_for_the_outcome_at_its_own_id() {
-        let vote =
-            RegisterCore { state: Prepared, commit_id: TxnId(20), min_commit_id: TxnId(20), ..RegisterCore::default() };
+        let vote = RegisterMutableState {
+            state: Prepared,
+            commit_id: TxnId(20),
+            min_commit_id: TxnId(20),
+            ..RegisterMutableState::default()
+        };
         for message in [
             RegisterMessage::Inquire { ballot: ballot(3) },
             RegisterMessage::PreCommit { ballot: ballot(3), commit_id: TxnId(20) },
             RegisterMessage::PreAbort { ballot: ballot(3) },
             RegisterMessage::Settle,
         ] {
-            assert_eq!(step(vote, message), RegisterStep::Keep, "{message:?}");
+            assert_eq!(step(vote, message), RegisterTransition::Keep, "{message:?}");
         }
-        assert_eq!(step(vote, RegisterMessage::DoCommit { commit_id: TxnId(21) }), RegisterStep::Corrupt);
-        let RegisterStep::Become(done) = step(vote, RegisterMessage::DoCommit { commit_id: TxnId(20) }) else {
+        assert_eq!(step(vote, RegisterMessage::DoCommit { commit_id: TxnId(21) }), RegisterTransition::Corrupt);
+        let RegisterTransition::Become(done) = step(vote, RegisterMessage::DoCommit { commit_id: TxnId(20) }) else {
             panic!("kept")
         };
         assert_eq!((done.state, done.commit_id), (Committed, TxnId(20)));
-        let RegisterStep::Become(over) = step(vote, RegisterMessage::DoAbort) else { panic!("kept") };
+        let RegisterTransition::Become(over) = step(vote, RegisterMessage::DoAbort) else { panic!("kept") };
         assert_eq!((over.state, over.commit_id), (Aborted, TxnId(0)));
     }
 
     #[test]
     fn an_inquiry_raises_the_promise_and_keeps_the_value() {
-        let RegisterStep::Become(after) = step(core(PreCommit), RegisterMessage::Inquire { ballot: ballot(5) }) else {
+        let RegisterTransition::Become(after) = step(core(PreCommit), RegisterMessage::Inquire { ballot: ballot(5) })
+        else {
             panic!("kept")
         };
-        assert_eq!(after, RegisterCore { promised: ballot(5), ..core(PreCommit) });
-        assert_eq!(step(after, RegisterMessage::Inquire { ballot: ballot(4) }), RegisterStep::Keep);
+        assert_eq!(after, RegisterMutableState { promised: ballot(5), ..core(PreCommit) });
+        assert_eq!(step(after, RegisterMessage::Inquire { ballot: ballot(4) }), RegisterTransition::Keep);
     }
 
     #[test]
@@ -276,8 +284,8 @@ mod tests {
         let low = TxnId(9);
         assert_eq!(
             step(core(Prepared), RegisterMessage::PreCommit { ballot: ballot(2), commit_id: low }),
-            RegisterStep::Corrupt
+            RegisterTransition::Corrupt
         );
-        assert_eq!(step(core(Prepared), RegisterMessage::DoCommit { commit_id: low }), RegisterStep::Corrupt);
+        assert_eq!(step(core(Prepared), RegisterMessage::DoCommit { commit_id: low }), RegisterTransition::Corrupt);
     }
 }

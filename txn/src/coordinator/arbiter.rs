@@ -14,29 +14,29 @@
 
 use super::outcome::{Coordinator, RegisterAnswer};
 use crate::api::{PrepareRequest, RecordKey, Request, TxnMeta};
-use crate::commit::wants_arbiter;
+use crate::commit::needs_arbiter;
 use crate::router::Route;
 use crate::trace::{RequestPhase, StepRecorder};
-use crate::{Attempt, StartId, TxnId};
+use crate::{Attempt, TxnAge, TxnId};
 use quorate_storage::keys::ARBITER_PREFIX;
 use std::sync::Arc;
 
 /// The number of arbiter keys.
-const ARBITER_SLOTS: u64 = 16;
+const ARBITER_KEY_COUNT: u64 = 16;
 
 /// The key of the arbiter's record for an attempt.
 pub fn arbiter_key(attempt: Attempt) -> Vec<u8> {
-    vec![ARBITER_PREFIX, (attempt.counter % ARBITER_SLOTS) as u8]
+    vec![ARBITER_PREFIX, (attempt.counter % ARBITER_KEY_COUNT) as u8]
 }
 
 /// Builds the prepare that creates an arbiter's register.
-pub(super) fn enlisting(
+pub(super) fn arbiter_prepare_request(
     part_key: Vec<u8>,
     attempt: Attempt,
     participants: &[Vec<u8>],
     acceptors: &[Vec<u8>],
 ) -> PrepareRequest {
-    let start = StartId { read_id: attempt.birth, first: attempt };
+    let start = TxnAge { read_id: attempt.birth, first: attempt };
     PrepareRequest {
         meta: TxnMeta { attempt, start, read_id: attempt.birth },
         part_key,
@@ -57,8 +57,12 @@ pub(super) fn enlisting(
 impl Coordinator {
     /// The arbiter's key, if these participants need an arbiter and its range is useful. A range that has just lost its
     /// leader is not, nor is a participant's own range.
-    pub(crate) async fn arbiter(&self, attempt: Attempt, prepares: &[(Arc<Route>, PrepareRequest)]) -> Option<Vec<u8>> {
-        if !wants_arbiter(prepares.len()) {
+    pub(crate) async fn choose_arbiter(
+        &self,
+        attempt: Attempt,
+        prepares: &[(Arc<Route>, PrepareRequest)],
+    ) -> Option<Vec<u8>> {
+        if !needs_arbiter(prepares.len()) {
             return None;
         }
         let part_key = arbiter_key(attempt);
@@ -68,8 +72,8 @@ impl Coordinator {
         (!taken && !troubled).then_some(part_key)
     }
 
-    /// Like [`Coordinator::ask_register`] for an arbiter; first creates its register with `enlisting`.
-    pub(super) async fn ask_arbiter(
+    /// Like [`Coordinator::send_to_register`] for an arbiter; first creates its register with `enlisting`.
+    pub(super) async fn send_to_arbiter(
         &self,
         enlisting: &PrepareRequest,
         make: impl Fn(RecordKey) -> Request,
@@ -78,8 +82,8 @@ impl Coordinator {
         let record = RecordKey { part_key: enlisting.part_key.clone(), attempt: enlisting.meta.attempt };
         let enlist = |_| Request::CanCommit(enlisting.clone());
         let first = story.map(|(_, recorder)| (RequestPhase::CanCommit, recorder));
-        match self.ask_register(&record, enlist, first).await? {
-            RegisterAnswer::Register(_) => self.ask_register(&record, make, story).await,
+        match self.send_to_register(&record, enlist, first).await? {
+            RegisterAnswer::Register(_) => self.send_to_register(&record, make, story).await,
             RegisterAnswer::Forgotten => Some(RegisterAnswer::Forgotten),
         }
     }

@@ -5,7 +5,7 @@ use super::three_phase::CommitDecision;
 use crate::api::{HeldLocks, PrepareRequest, RangeRequest, RecordKey, Reply, Request};
 use crate::error::{Error, Result, RetryReason};
 use crate::participant::{AtomicOutcome, commit_atomically};
-use crate::router::{Delivery, Route, SendOutcome};
+use crate::router::{Route, SendOutcome, SendResult};
 use crate::trace::{RequestPhase, StepRecorder};
 use crate::{Attempt, TxnId};
 use std::collections::BTreeMap;
@@ -27,7 +27,7 @@ impl Coordinator {
     ) -> Result<Option<CommitDecision>> {
         let ask = |(route, prepare): &(Arc<Route>, PrepareRequest)| {
             let (range, generation) = (route.descriptor.id, route.descriptor.generation);
-            let participant = self.router.participants.get(range).filter(|participant| participant.votes_alone())?;
+            let participant = self.router.participants.get(range).filter(|participant| participant.is_only_voter())?;
             let prepare = PrepareRequest { commit_id, ..prepare.clone() };
             let request = match holdings.get(&prepare.part_key) {
                 Some(holding) => Request::CommitOneHolding(prepare, *holding),
@@ -41,22 +41,23 @@ impl Coordinator {
         let at = recorder.now();
         let note = |place: usize, reply: Reply| {
             let ((route, prepare), answer) = (&prepares[place], SendOutcome::Reply(reply));
-            let delivery = Delivery { answer, in_doubt: false, calls: 0 };
-            recorder.answered(at, RequestPhase::CommitOne, (route.descriptor.id, &prepare.part_key), &delivery);
+            let delivery = SendResult { answer, in_doubt: false, calls: 0 };
+            recorder.record_answer(at, RequestPhase::CommitOne, (route.descriptor.id, &prepare.part_key), &delivery);
         };
         match commit_atomically(requests).await {
             AtomicOutcome::Committed(indexes) => {
                 for (place, index) in indexes.into_iter().enumerate() {
                     note(place, Reply::Committed { commit_id, index });
                 }
-                recorder.round();
+                recorder.count_raft_round();
                 Ok(Some(CommitDecision::Committed(commit_id)))
             }
             AtomicOutcome::Refused(place, reply) => {
-                Ok(abort_for(&reply).inspect(|_| note(place, reply)).map(CommitDecision::Aborted))
+                Ok(abort_reason_for(&reply).inspect(|_| note(place, reply)).map(CommitDecision::Aborted))
             }
             AtomicOutcome::InDoubt => {
-                let settled = self.settle(RecordKey { part_key: anchor.part_key.clone(), attempt }).await?;
+                let settled =
+                    self.settle_one_range_attempt(RecordKey { part_key: anchor.part_key.clone(), attempt }).await?;
                 Ok(Some(settled.map_or(
                     CommitDecision::Aborted(AbortReason::Conflict(RetryReason::Aborted)),
                     CommitDecision::Committed,
@@ -71,7 +72,7 @@ impl Coordinator {
 }
 
 /// The abort that a refusal means; `None` if votes may still succeed.
-fn abort_for(refusal: &Reply) -> Option<AbortReason> {
+fn abort_reason_for(refusal: &Reply) -> Option<AbortReason> {
     Some(match *refusal {
         Reply::NeedHigherId { above } => AbortReason::Pushed { above },
         Reply::TooOld { floor } => AbortReason::TooOld { floor },

@@ -15,12 +15,12 @@ impl Coordinator {
         if members.participants.is_empty() {
             return true;
         }
-        match self.drive(attempt, members, Some(word)).await {
+        match self.drive_to_outcome(attempt, members, Some(word)).await {
             // A committed attempt's record may already be deleted when it is looked up: by a paused leader, or by a
             // participant that recovery from a lost quorum has set back. A missing record reads as a rollback, so the
             // registers take precedence.
             Some((value, participants)) if value == word || word == ProposedValue::Abort => {
-                self.tell_all(attempt, participants, commit_id_of(value)).await
+                self.send_outcome_to_all(attempt, participants, commit_id_of(value)).await
             }
             Some((value, _)) => {
                 tracing::error!(%attempt, ?word, outcome = ?value, "the registers contradict the record of an attempt");

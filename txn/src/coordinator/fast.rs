@@ -37,7 +37,7 @@ use std::sync::Arc;
 /// Maximum number of writes that are evaluated before the first range proposes, so that all ranges led by this node
 /// share an fsync. More would delay this node's other commits. (Three-phase commit measured slower with this, not
 /// faster.)
-const MAX_TOGETHER: usize = 64;
+const MAX_JOINTLY_PROPOSED_WRITES: usize = 64;
 
 impl Coordinator {
     /// Commits at `commit_id` over the ranges of `prepares`; all reads of other ranges are already recorded at that ID.
@@ -66,11 +66,15 @@ impl Coordinator {
         };
         let keys = prepares.iter().map(|(_, prepare)| prepare.writes.len()).sum::<usize>();
         let timeout = VoteTimeout::shortest(keys).with_election(outlasts_election);
-        let votes = self.votes(&prepares, (RequestPhase::PrepareFast, timeout), make, recorder);
-        match if keys <= MAX_TOGETHER { self.router.together(votes).await } else { votes.await } {
+        let votes = self.collect_votes(&prepares, (RequestPhase::PrepareFast, timeout), make, recorder);
+        match if keys <= MAX_JOINTLY_PROPOSED_WRITES {
+            self.router.with_batched_proposals(votes).await
+        } else {
+            votes.await
+        } {
             Ok(_) => {
                 self.pause_if_armed(attempt, &participants).await;
-                self.spread(attempt, participants, Some(commit_id));
+                self.spawn_outcome_delivery(attempt, participants, Some(commit_id));
                 Ok((CommitDecision::Committed(commit_id), None))
             }
             Err(VoteRefusal::No(abort)) => {
@@ -80,7 +84,7 @@ impl Coordinator {
                 Ok((CommitDecision::Aborted(abort), may_go_on.then_some(refused)))
             }
             Err(VoteRefusal::Open(_)) if planted("fast-aborted-unasked") => {
-                self.spread(attempt, participants, None);
+                self.spawn_outcome_delivery(attempt, participants, None);
                 Ok((CommitDecision::Aborted(AbortReason::Conflict(RetryReason::Aborted)), None))
             }
             Err(VoteRefusal::Open(_)) if planted("superseded-unasked") => {
@@ -89,7 +93,7 @@ impl Coordinator {
             }
             Err(VoteRefusal::Open(abort)) => {
                 let members = AttemptRegisters { participants: &participants, acceptors: &[] };
-                Ok((self.end(attempt, members, abort, recorder).await?, None))
+                Ok((self.recover_own_attempt(attempt, members, abort, recorder).await?, None))
             }
         }
     }
@@ -110,12 +114,12 @@ impl RefusedVotes {
     }
 
     /// Whether these are its participants: an attempt over the same ranges can supersede it.
-    pub fn is_of(&self, mut part_keys: impl Iterator<Item = Vec<u8>>) -> bool {
+    pub fn has_same_participants(&self, mut part_keys: impl Iterator<Item = Vec<u8>>) -> bool {
         self.participants.iter().all(|own| part_keys.next().as_ref() == Some(own)) && part_keys.next().is_none()
     }
 
     /// Notes that the next attempt has replaced this one at all participants.
-    pub fn superseded(mut self) {
+    pub fn mark_superseded(mut self) {
         self.participants.clear();
     }
 }
@@ -124,7 +128,7 @@ impl Drop for RefusedVotes {
     fn drop(&mut self) {
         // Without a runtime the node is shutting down; the ranges will recover the attempt.
         if !self.participants.is_empty() && tokio::runtime::Handle::try_current().is_ok() {
-            self.coordinator.spread(self.attempt, std::mem::take(&mut self.participants), None);
+            self.coordinator.spawn_outcome_delivery(self.attempt, std::mem::take(&mut self.participants), None);
         }
     }
 }

@@ -14,7 +14,7 @@
 //! or four participants and an *arbiter*, a Raft group that holds no data of the attempt (`arbiter`). So the loss of
 //! one group out of two does not block the other. The participants are a majority by themselves, so an arbiter is
 //! contacted only when one of them is slow. When a coordinator falls silent, any node may *terminate* the attempt under
-//! a ballot of its own: Inquire fences lower ballots at every register, [`crate::commit::RegisterSurvey`] reads the answers,
+//! a ballot of its own: Inquire fences lower ballots at every register, [`crate::commit::InquiryReplies`] reads the answers,
 //! PreCommit or PreAbort at a quorum fixes the outcome, DoCommit or DoAbort distributes it. The coordinator's own
 //! ballot is 0; it proposes one value.
 //!
@@ -53,11 +53,11 @@ mod timeout;
 mod votes;
 
 pub(crate) use fast::RefusedVotes;
-pub(crate) use locks::{HeldSpan, LockClaimant};
-pub(crate) use outcome::unexpected;
+pub(crate) use locks::{GrantedLockSpan, LockClaimant};
+pub(crate) use outcome::unexpected_reply_error;
 pub use outcome::{AbortReason, Coordinator};
 pub use pause::CommitPause;
 pub(crate) use terminate::AttemptRegisters;
 pub(crate) use three_phase::ReservedRowWriter;
-pub use three_phase::{AttemptShape, CommitDecision, CommitPlan};
+pub use three_phase::{AttemptFlags, CommitDecision, CommitPlan};
 pub use timeout::VoteTimeout;

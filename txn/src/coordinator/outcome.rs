@@ -1,12 +1,12 @@
 //! Steps shared by coordinator and terminator: sending to registers, refreshing reads, distributing the outcome.
 
 use super::pause::CommitPause;
-use super::timeout::{MissedTimeouts, VoteTimeout};
-use crate::api::{RecordKey, Register, RegisterState, Reply, Request, TxnMeta};
-use crate::commit::is_wide;
+use super::timeout::{VoteTimeout, VoteTimeoutBackoff};
+use crate::api::{ParticipantRegister, RecordKey, RegisterState, Reply, Request, TxnMeta};
+use crate::commit::has_many_participants;
 use crate::error::{Error, Result, RetryReason};
 use crate::oracle::OracleClient;
-use crate::router::{Route, Router, SendOutcome, waves};
+use crate::router::{Route, Router, SendOutcome, split_into_waves};
 use crate::trace::{RequestPhase, StepRecorder};
 use crate::{Attempt, ReadSpan, TxnId, TxnStatus};
 use futures::future::{FutureExt, join_all, try_join_all};
@@ -17,9 +17,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Longest pause between two tries to tell a participant the outcome.
-const SLOWEST_SPREAD: Duration = Duration::from_secs(2);
+const MAX_OUTCOME_RETRY_PAUSE: Duration = Duration::from_secs(2);
 /// Maximum tries to send a participant the outcome; after that the participant learns it by its own recovery.
-const MAX_SPREADS: usize = 100;
+const MAX_OUTCOME_SEND_TRIES: usize = 100;
 
 /// Why an attempt was aborted.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,7 +49,7 @@ pub enum AbortReason {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum RegisterAnswer {
     /// The register's current state.
-    Register(Register),
+    Register(ParticipantRegister),
     /// There is no register and never will be. This differs from NONE, which may become PREPARED.
     Forgotten,
 }
@@ -60,7 +60,7 @@ pub struct Coordinator {
     pub(super) router: Arc<Router>,
     pub(super) oracle: OracleClient,
     pub(super) pause: Arc<CommitPause>,
-    pub(super) misses: Arc<MissedTimeouts>,
+    pub(super) misses: Arc<VoteTimeoutBackoff>,
 }
 
 impl Coordinator {
@@ -107,10 +107,10 @@ impl Coordinator {
     ) -> Result<bool> {
         let mut left = spans;
         while !left.is_empty() {
-            let parts = group(self.router.cut(std::mem::take(&mut left)).await?);
-            for wave in waves(parts) {
+            let parts = group_by_range(self.router.split_by_range(std::mem::take(&mut left)).await?);
+            for wave in split_into_waves(parts) {
                 let make = |place: usize| Request::Refresh { meta, spans: wave[place].1.clone(), from, to, prepared };
-                let shared = self.router.share_calls(wave.iter().map(|(route, _)| &**route).enumerate(), make);
+                let shared = self.router.batch_calls_by_node(wave.iter().map(|(route, _)| &**route).enumerate(), make);
                 let (wave, shared) = (&wave, &shared);
                 // Returns the unchecked spans. An overwritten read is `Err(None)`, which ends the wait for the other ranges.
                 let refresh_part = |place: usize| async move {
@@ -122,7 +122,7 @@ impl Coordinator {
                         SendOutcome::Reply(Reply::TooOld { floor }) => {
                             Err(Some(Error::TooOld { read_id: from, floor }))
                         }
-                        SendOutcome::Reply(other) => Err(Some(unexpected(&other))),
+                        SendOutcome::Reply(other) => Err(Some(unexpected_reply_error(&other))),
                         SendOutcome::Moved => Ok(spans.clone()),
                         SendOutcome::Unavailable => Err(Some(Error::Unavailable(Some(route.descriptor.id)))),
                     }
@@ -138,7 +138,7 @@ impl Coordinator {
     }
 
     /// Sends a request to a register; `None` if the range cannot be reached or answered something else.
-    pub(super) async fn ask_register(
+    pub(super) async fn send_to_register(
         &self,
         record: &RecordKey,
         make: impl Fn(RecordKey) -> Request,
@@ -147,15 +147,15 @@ impl Coordinator {
         let at = story.map(|(_, recorder)| recorder.now()).unwrap_or_default();
         let (range, delivery) = self.router.deliver_to_key(&record.part_key, || make(record.clone())).await.ok()?;
         if let Some((phase, recorder)) = story {
-            recorder.answered(at, phase, (range, &record.part_key), &delivery);
+            recorder.record_answer(at, phase, (range, &record.part_key), &delivery);
         }
         match delivery.answer {
             SendOutcome::Reply(Reply::Register(register)) => Some(RegisterAnswer::Register(register)),
             SendOutcome::Reply(Reply::Committed { commit_id, .. }) => {
-                Some(RegisterAnswer::Register(register(RegisterState::Committed, commit_id)))
+                Some(RegisterAnswer::Register(minimal_register(RegisterState::Committed, commit_id)))
             }
             SendOutcome::Reply(Reply::Aborted) => {
-                Some(RegisterAnswer::Register(register(RegisterState::Aborted, TxnId(0))))
+                Some(RegisterAnswer::Register(minimal_register(RegisterState::Aborted, TxnId(0))))
             }
             SendOutcome::Reply(Reply::Forgotten) => Some(RegisterAnswer::Forgotten),
             SendOutcome::Reply(other) => {
@@ -167,22 +167,22 @@ impl Coordinator {
     }
 
     /// Sends the outcome to every participant in the background, until each has acknowledged it.
-    pub fn spread(&self, attempt: Attempt, participants: Vec<Vec<u8>>, commit_id: Option<TxnId>) {
+    pub fn spawn_outcome_delivery(&self, attempt: Attempt, participants: Vec<Vec<u8>>, commit_id: Option<TxnId>) {
         let coordinator = self.clone();
         let spreading = async move {
-            coordinator.tell_all(attempt, participants, commit_id).await;
+            coordinator.send_outcome_to_all(attempt, participants, commit_id).await;
         };
         self.router.tasks().spawn(spreading);
     }
 
     /// Sends the outcome to every participant. Returns whether all acknowledged it.
-    pub(super) async fn tell_all(
+    pub(super) async fn send_outcome_to_all(
         &self,
         attempt: Attempt,
         mut participants: Vec<Vec<u8>>,
         commit_id: Option<TxnId>,
     ) -> bool {
-        let in_waves = is_wide(participants.len()) && self.router.version().has(Feature::LargeWrites);
+        let in_waves = has_many_participants(participants.len()) && self.router.version().has(Feature::LargeWrites);
         let mut routes = Vec::with_capacity(participants.len());
         for part_key in &participants {
             // With few participants, none should wait for the lookup of another's range.
@@ -192,20 +192,21 @@ impl Coordinator {
             };
             routes.push(route);
         }
-        if in_waves || self.router.share_a_call(routes.iter().map(Arc::as_ref)) {
-            let request = |part_key: &Vec<u8>| outcome(RecordKey { part_key: part_key.clone(), attempt }, commit_id);
+        if in_waves || self.router.benefits_from_batching(routes.iter().map(Arc::as_ref)) {
+            let request =
+                |part_key: &Vec<u8>| outcome_request(RecordKey { part_key: part_key.clone(), attempt }, commit_id);
             let requests: Vec<_> = routes.into_iter().zip(participants.iter().map(request)).collect();
             let mut replies = Box::pin(self.router.send_many(requests)).await.into_iter();
             participants.retain(|_| !matches!(replies.next(), Some(Some(Reply::Register(_)))));
         }
-        let tell = |part_key| self.tell(RecordKey { part_key, attempt }, commit_id);
+        let tell = |part_key| self.send_outcome(RecordKey { part_key, attempt }, commit_id);
         join_all(participants.into_iter().map(tell)).await.into_iter().all(|told| told)
     }
 
-    async fn tell(&self, record: RecordKey, commit_id: Option<TxnId>) -> bool {
-        let mut backoff = Backoff::new(Duration::from_millis(20), SLOWEST_SPREAD);
-        let make = || outcome(record.clone(), commit_id);
-        for _ in 0..MAX_SPREADS {
+    async fn send_outcome(&self, record: RecordKey, commit_id: Option<TxnId>) -> bool {
+        let mut backoff = Backoff::new(Duration::from_millis(20), MAX_OUTCOME_RETRY_PAUSE);
+        let make = || outcome_request(record.clone(), commit_id);
+        for _ in 0..MAX_OUTCOME_SEND_TRIES {
             match self.router.send_to_key(&record.part_key, make).await {
                 Ok(Reply::Failed(text)) => {
                     tracing::error!(attempt = %record.attempt, text, "a participant refused the outcome");
@@ -219,7 +220,7 @@ impl Coordinator {
     }
 
     /// Returns which of these records are finished in their ranges; see [`Request::Ended`].
-    pub(crate) async fn ask_ended(&self, records: Vec<RecordKey>) -> Vec<bool> {
+    pub(crate) async fn query_finished_records(&self, records: Vec<RecordKey>) -> Vec<bool> {
         let mut ended = vec![false; records.len()];
         let mut parts = Vec::with_capacity(records.len());
         for (at, record) in records.into_iter().enumerate() {
@@ -234,7 +235,7 @@ impl Coordinator {
                 _ => Vec::new(),
             }
         };
-        for (at, answer) in join_all(group(parts).into_iter().map(ask)).await.into_iter().flatten() {
+        for (at, answer) in join_all(group_by_range(parts).into_iter().map(ask)).await.into_iter().flatten() {
             ended[at] = answer;
         }
         ended
@@ -244,7 +245,7 @@ impl Coordinator {
     ///
     /// # Errors
     /// [`Error::Ambiguous`] when the range cannot be reached.
-    pub async fn settle(&self, record: RecordKey) -> Result<Option<TxnId>> {
+    pub async fn settle_one_range_attempt(&self, record: RecordKey) -> Result<Option<TxnId>> {
         match self.outcome(record).await? {
             TxnStatus::Committed(commit_id) => Ok(Some(commit_id)),
             TxnStatus::Aborted => Ok(None),
@@ -253,7 +254,7 @@ impl Coordinator {
     }
 }
 
-fn outcome(record: RecordKey, commit_id: Option<TxnId>) -> Request {
+fn outcome_request(record: RecordKey, commit_id: Option<TxnId>) -> Request {
     match commit_id {
         Some(commit_id) => Request::DoCommit { record, commit_id },
         None => Request::DoAbort { record },
@@ -261,7 +262,7 @@ fn outcome(record: RecordKey, commit_id: Option<TxnId>) -> Request {
 }
 
 /// Joins the parts that go to the same range; order of ranges is kept.
-fn group<T>(parts: Vec<(Arc<Route>, T)>) -> Vec<(Arc<Route>, Vec<T>)> {
+fn group_by_range<T>(parts: Vec<(Arc<Route>, T)>) -> Vec<(Arc<Route>, Vec<T>)> {
     let mut groups: Vec<(Arc<Route>, Vec<T>)> = Vec::new();
     let mut places = BTreeMap::new();
     for (route, part) in parts {
@@ -275,7 +276,7 @@ fn group<T>(parts: Vec<(Arc<Route>, T)>) -> Vec<(Arc<Route>, Vec<T>)> {
 }
 
 /// An answer that does not fit its request: the participant failed, or is of another release.
-pub(crate) fn unexpected(reply: &Reply) -> Error {
+pub(crate) fn unexpected_reply_error(reply: &Reply) -> Error {
     match reply {
         Reply::Failed(text) => Error::Stopped(text.clone()),
         other => Error::Stopped(format!("a range gave an answer that does not fit: {other:?}")),
@@ -283,8 +284,8 @@ pub(crate) fn unexpected(reply: &Reply) -> Error {
 }
 
 /// A register of which only the state and the commit ID are known.
-pub(super) fn register(state: RegisterState, commit_id: TxnId) -> Register {
-    Register {
+pub(super) fn minimal_register(state: RegisterState, commit_id: TxnId) -> ParticipantRegister {
+    ParticipantRegister {
         state,
         promised: crate::Ballot::default(),
         accepted: crate::Ballot::default(),
@@ -297,7 +298,7 @@ pub(super) fn register(state: RegisterState, commit_id: TxnId) -> Register {
         detached: false,
         reads: Box::default(),
         read_id: TxnId(0),
-        start: crate::StartId::default(),
+        start: crate::TxnAge::default(),
         index: 0,
     }
 }

@@ -13,7 +13,7 @@
 use super::outcome::{Coordinator, RegisterAnswer};
 use crate::api::{RecordKey, RegisterState, Reply, Request};
 use crate::commit::ProposedValue;
-use crate::coordinator::unexpected;
+use crate::coordinator::unexpected_reply_error;
 use crate::error::{Error, Result};
 use crate::{CommitToken, TxnStatus};
 use quorate_storage::mutation::planted;
@@ -36,7 +36,7 @@ impl Coordinator {
                 Ok(Reply::Token(None)) => return Ok(TxnStatus::Aborted),
                 Ok(Reply::Token(Some(newer))) => newer,
                 Ok(Reply::Forgotten) => return Ok(TxnStatus::Expired),
-                Ok(other) => return Err(unexpected(&other)),
+                Ok(other) => return Err(unexpected_reply_error(&other)),
                 Err(_) => return Err(Error::Ambiguous),
             };
         }
@@ -47,7 +47,7 @@ impl Coordinator {
     /// # Errors
     /// [`Error::Ambiguous`] when the deciding ranges cannot be reached.
     pub(super) async fn outcome(&self, record: RecordKey) -> Result<TxnStatus> {
-        let register = match self.ask_register(&record, |record| Request::Settle { record }, None).await {
+        let register = match self.send_to_register(&record, |record| Request::Settle { record }, None).await {
             Some(RegisterAnswer::Register(register)) => register,
             Some(RegisterAnswer::Forgotten) => return Ok(TxnStatus::Expired),
             None => return Err(Error::Ambiguous),

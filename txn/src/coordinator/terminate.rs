@@ -6,14 +6,14 @@
 //!        └──── back-off ◄── refused ◄── PreCommit(b, C) / PreAbort(b) at the acceptors ── quorum ─► finish
 //! ```
 
-use super::arbiter::enlisting;
-use super::outcome::{Coordinator, RegisterAnswer, register};
-use crate::api::{RecordKey, Register, RegisterState, Request, TxnMeta};
-use crate::commit::{MAX_ACCEPTORS, ProposedValue, RecoveryDecision, RegisterSurvey, is_wide};
+use super::arbiter::arbiter_prepare_request;
+use super::outcome::{Coordinator, RegisterAnswer, minimal_register};
+use crate::api::{ParticipantRegister, RecordKey, RegisterState, Request, TxnMeta};
+use crate::commit::{InquiryReplies, MAX_ACCEPTORS, ProposedValue, RecoveryDecision, has_many_participants};
 use crate::error::Error;
 use crate::oracle::CommitIds;
-use crate::timing::{RECOVERY_ROUND, UNAVAILABLE_AFTER};
-use crate::{Attempt, Ballot, StartId, TxnId};
+use crate::timing::{RECOVERY_ROUND_TIMEOUT, UNAVAILABLE_AFTER};
+use crate::{Attempt, Ballot, TxnAge, TxnId};
 use futures::stream::{FuturesUnordered, StreamExt};
 use quorate_net::Backoff;
 use quorate_storage::mutation::planted;
@@ -42,15 +42,16 @@ impl Coordinator {
         participants: &[Vec<u8>],
         acceptors: &[Vec<u8>],
     ) -> Option<ProposedValue> {
-        let (value, participants) = self.drive(attempt, AttemptRegisters { participants, acceptors }, None).await?;
+        let (value, participants) =
+            self.drive_to_outcome(attempt, AttemptRegisters { participants, acceptors }, None).await?;
         tracing::info!(%attempt, outcome = ?value, "ended an attempt without its coordinator");
-        self.spread(attempt, participants, commit_id_of(value));
+        self.spawn_outcome_delivery(attempt, participants, commit_id_of(value));
         Some(value)
     }
 
     /// Drives the attempt to its outcome, and also returns the participants, which still have to be notified. `word` is
     /// the outcome in a detached attempt's record.
-    pub(super) async fn drive(
+    pub(super) async fn drive_to_outcome(
         &self,
         attempt: Attempt,
         AttemptRegisters { participants, acceptors }: AttemptRegisters<'_>,
@@ -58,7 +59,7 @@ impl Coordinator {
     ) -> Option<(ProposedValue, Vec<Vec<u8>>)> {
         let start = self.runtime().now();
         let mut backoff = Backoff::new(Duration::from_millis(20), Duration::from_secs(1));
-        let mut round = Round {
+        let mut round = TerminationState {
             attempt,
             participants: participants.to_vec(),
             acceptors: acceptors.to_vec(),
@@ -81,46 +82,52 @@ impl Coordinator {
     }
 
     /// One round under a ballot of its own.
-    async fn run(&self, round: &mut Round) -> Option<ProposedValue> {
+    async fn run(&self, round: &mut TerminationState) -> Option<ProposedValue> {
         let terminator = (self.runtime().random_u64(), self.runtime().random_u64());
         round.ballot = Ballot { round: round.highest + 1, terminator };
         let ballot = round.ballot;
         let inquire = |record| Request::Inquire { record, ballot };
         let members = round.members();
-        self.ask(round, members, inquire, |survey| survey.decide() != RecoveryDecision::Wait).await;
+        self.query_members(round, members, inquire, |survey| survey.decide() != RecoveryDecision::Wait).await;
         if round.learn_members() {
             let members = round.members();
-            self.ask(round, members, inquire, |survey| survey.decide() != RecoveryDecision::Wait).await;
+            self.query_members(round, members, inquire, |survey| survey.decide() != RecoveryDecision::Wait).await;
         }
         if round.is_forgotten() {
             return round.word;
         }
-        let value = match round.survey().decide() {
+        let value = match round.inquiry_replies().decide() {
             RecoveryDecision::Finish(value) => return Some(value),
             RecoveryDecision::Wait => return None,
             RecoveryDecision::Propose(value) => value,
-            RecoveryDecision::ProposeIfReadsHold => self.fresh_value(round).await?,
+            RecoveryDecision::ProposeIfReadsHold => self.choose_outcome(round).await?,
         };
         let propose = |record| match value {
             ProposedValue::Commit(commit_id) => Request::PreCommit { record, ballot, commit_id },
             ProposedValue::Abort => Request::PreAbort { record, ballot },
         };
         let acceptors = round.acceptors.clone();
-        self.ask(round, acceptors, propose, |survey| survey.outcome().is_some() || survey.accepted(value)).await;
-        let survey = round.survey();
-        survey.outcome().or_else(|| survey.accepted(value).then_some(value))
+        self.query_members(round, acceptors, propose, |survey| {
+            survey.outcome().is_some() || survey.is_accepted_by_quorum(value)
+        })
+        .await;
+        let survey = round.inquiry_replies();
+        survey.outcome().or_else(|| survey.is_accepted_by_quorum(value).then_some(value))
     }
 
     /// Chooses the outcome when all participants are prepared: commit at a fresh ID if all reads are valid there and
     /// the writes still fit the catalog. `None` if that cannot be checked now.
-    async fn fresh_value(&self, round: &Round) -> Option<ProposedValue> {
+    async fn choose_outcome(&self, round: &TerminationState) -> Option<ProposedValue> {
         let CommitIds { commit_id, catalog_id } = self.oracle.fresh_commit_id().await.ok()?;
         if round.registers.values().any(|register| catalog_id > register.catalog_id) {
             return Some(ProposedValue::Abort);
         }
         for register in round.registers.values() {
-            let meta =
-                TxnMeta { attempt: round.attempt, start: age(round.attempt, register), read_id: register.read_id };
+            let meta = TxnMeta {
+                attempt: round.attempt,
+                start: recovery_age(round.attempt, register),
+                read_id: register.read_id,
+            };
             let reads = register.reads.to_vec();
             match self.refresh(meta, reads, register.read_id, commit_id, true).await {
                 Ok(true) => {}
@@ -133,35 +140,35 @@ impl Coordinator {
 
     /// Asks these members and records their answers. Once there are `enough`, the others get only a short time more: an
     /// unreachable range must not keep the reachable ones locked.
-    async fn ask(
+    async fn query_members(
         &self,
-        round: &mut Round,
+        round: &mut TerminationState,
         members: Vec<Vec<u8>>,
         make: impl Fn(RecordKey) -> Request,
-        enough: impl Fn(&RegisterSurvey<'_>) -> bool,
+        enough: impl Fn(&InquiryReplies<'_>) -> bool,
     ) {
         let attempt = round.attempt;
         let (make, participants, acceptors) = (&make, &round.participants.clone(), &round.acceptors.clone());
         let ask = |part_key| async move {
             let record = RecordKey { part_key, attempt };
-            let register = if record.is_arbiters() {
-                let enlisting = enlisting(record.part_key.clone(), attempt, participants, acceptors);
-                self.ask_arbiter(&enlisting, make, None).await
+            let register = if record.is_arbiter_record() {
+                let enlisting = arbiter_prepare_request(record.part_key.clone(), attempt, participants, acceptors);
+                self.send_to_arbiter(&enlisting, make, None).await
             } else {
-                self.ask_register(&record, make, None).await
+                self.send_to_register(&record, make, None).await
             };
             (record, register)
         };
         let mut asked: FuturesUnordered<_> = members.into_iter().map(ask).collect();
         round.registers.clear();
         let mut forgotten = BTreeSet::new();
-        let mut until = self.runtime().now() + RECOVERY_ROUND;
+        let mut until = self.runtime().now() + RECOVERY_ROUND_TIMEOUT;
         let mut had_enough = false;
         loop {
             let left = until.saturating_duration_since(self.runtime().now());
             let Some(Some((record, register))) = self.runtime().timeout(left, asked.next()).await else { break };
             match register {
-                Some(RegisterAnswer::Forgotten) if !record.is_arbiters() => {
+                Some(RegisterAnswer::Forgotten) if !record.is_arbiter_record() => {
                     forgotten.insert(record.part_key);
                 }
                 Some(RegisterAnswer::Register(register)) => {
@@ -169,12 +176,12 @@ impl Coordinator {
                 }
                 Some(RegisterAnswer::Forgotten) | None => {}
             }
-            if !had_enough && enough(&round.survey()) {
+            if !had_enough && enough(&round.inquiry_replies()) {
                 had_enough = true;
                 until = until.min(self.runtime().now() + STRAGGLER_TIMEOUT);
             }
         }
-        round.conclude();
+        round.infer_abort_if_forgotten();
         round.forgotten.append(&mut forgotten);
         let highest = round.registers.values().map(|register| register.promised.round).max();
         round.highest = round.highest.max(highest.unwrap_or(0)).max(round.ballot.round);
@@ -182,21 +189,21 @@ impl Coordinator {
 }
 
 /// A terminator's knowledge of the attempt.
-struct Round {
+struct TerminationState {
     attempt: Attempt,
     participants: Vec<Vec<u8>>,
     acceptors: Vec<Vec<u8>>,
     ballot: Ballot,
     /// Highest round of a ballot seen.
     highest: u64,
-    registers: BTreeMap<Vec<u8>, Register>,
+    registers: BTreeMap<Vec<u8>, ParticipantRegister>,
     /// Members that have no record of the attempt and never will.
     forgotten: BTreeSet<Vec<u8>>,
-    /// See [`RegisterSurvey::word`].
+    /// See [`InquiryReplies::word`].
     word: Option<ProposedValue>,
 }
 
-impl Round {
+impl TerminationState {
     fn members(&self) -> Vec<Vec<u8>> {
         let mut members = [self.participants.as_slice(), self.acceptors.as_slice()].concat();
         members.sort_unstable();
@@ -209,12 +216,14 @@ impl Round {
     /// opposite order proves nothing: between the two answers the attempt may be committed, and collected at one
     /// member.) An undecided register is returned only under a confirmed leadership, so it is not stale. An arbiter
     /// that has forgotten the attempt proves nothing either: it may never have heard of it.
-    fn conclude(&mut self) {
+    fn infer_abort_if_forgotten(&mut self) {
         let open = self.registers.values().any(|register| !register.state.is_decided());
         if open {
-            let aborted = || register(RegisterState::Aborted, TxnId(0));
+            let aborted = || minimal_register(RegisterState::Aborted, TxnId(0));
             // The other participants of a wide attempt may forget a commit while some are still undecided.
-            let proves = |part_key: &&Vec<u8>| !is_wide(self.participants.len()) || self.acceptors.contains(part_key);
+            let proves = |part_key: &&Vec<u8>| {
+                !has_many_participants(self.participants.len()) || self.acceptors.contains(part_key)
+            };
             self.registers.extend(self.forgotten.iter().filter(proves).map(|part_key| (part_key.clone(), aborted())));
         }
     }
@@ -234,8 +243,8 @@ impl Round {
         self.members().len() > before
     }
 
-    fn survey(&self) -> RegisterSurvey<'_> {
-        RegisterSurvey {
+    fn inquiry_replies(&self) -> InquiryReplies<'_> {
+        InquiryReplies {
             participants: &self.participants,
             acceptors: &self.acceptors,
             ballot: self.ballot,
@@ -251,9 +260,9 @@ impl Round {
 }
 
 /// The age under which recovery waits: the attempt's own. A planted bug makes it as young as its S instead.
-fn age(attempt: Attempt, register: &Register) -> StartId {
+fn recovery_age(attempt: Attempt, register: &ParticipantRegister) -> TxnAge {
     if planted("recovery-rejuvenates") {
-        return StartId { read_id: register.read_id, first: attempt };
+        return TxnAge { read_id: register.read_id, first: attempt };
     }
     register.start
 }

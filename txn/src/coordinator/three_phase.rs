@@ -1,19 +1,19 @@
 //! The coordinator's part of three-phase commit, from the first CanCommit to the client's answer.
 
-use super::arbiter::enlisting;
+use super::arbiter::arbiter_prepare_request;
 use super::locks::LockClaimant;
 use super::outcome::{AbortReason, Coordinator, RegisterAnswer};
 use super::terminate::AttemptRegisters;
 use super::terminate::commit_id_of;
 use super::timeout::VoteTimeout;
 use super::votes::VoteRefusal;
-use crate::api::{HeldLocks, PrepareRequest, RecordKey, Register, Request, TxnMeta};
-use crate::commit::{ProposedValue, RegisterSurvey, choose_acceptors};
+use crate::api::{HeldLocks, ParticipantRegister, PrepareRequest, RecordKey, Request, TxnMeta};
+use crate::commit::{InquiryReplies, ProposedValue, choose_acceptors};
 use crate::error::{Error, Result, RetryReason};
 use crate::lock::TakenLocks;
 use crate::oracle::CommitIds;
 use crate::router::Route;
-use crate::timing::COORDINATOR_HEARTBEAT;
+use crate::timing::COORDINATOR_HEARTBEAT_INTERVAL;
 use crate::trace::{RequestPhase, StepRecorder, TraceEvent};
 use crate::{Attempt, Ballot, ReadSpan, TxnId};
 use async_trait::async_trait;
@@ -27,7 +27,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The coordinator's ballot; its holder proposes one value.
-const OWN: Ballot = Ballot { round: 0, terminator: (0, 0) };
+const COORDINATOR_BALLOT: Ballot = Ballot { round: 0, terminator: (0, 0) };
 
 /// How long participants may take to accept before the arbiter is asked, beyond the round trips to them and to their followers.
 const ARBITER_DELAY: Duration = Duration::from_millis(25);
@@ -38,7 +38,7 @@ pub struct CommitPlan {
     meta: TxnMeta,
     prepares: Vec<(Arc<Route>, PrepareRequest)>,
     reads: Vec<ReadSpan>,
-    shape: AttemptShape,
+    shape: AttemptFlags,
     /// The newest catalog change that the transaction knew, and its catalog reads, which must be unchanged.
     catalog: (TxnId, Vec<ReadSpan>),
     participants: Vec<Vec<u8>>,
@@ -55,19 +55,19 @@ pub struct CommitPlan {
 
 /// The ways in which an attempt differs from an ordinary one.
 #[derive(Debug, Default)]
-pub struct AttemptShape {
+pub struct AttemptFlags {
     pub changes_catalog: bool,
-    /// See [`crate::commit::is_wide`].
+    /// See [`crate::commit::has_many_participants`].
     pub wide: bool,
     pub timeout: VoteTimeout,
     /// The part keys of the participants that have reserved keys, each with the span of those keys.
     pub reserved: Vec<(Vec<u8>, Span)>,
 }
 
-impl AttemptShape {
+impl AttemptFlags {
     /// Whether the votes take so long that the gateway must announce to the participants that the attempt is still
     /// running.
-    pub fn is_announced(&self) -> bool {
+    pub fn needs_heartbeat_listing(&self) -> bool {
         self.wide || self.timeout.is_extended()
     }
 }
@@ -97,14 +97,15 @@ impl CommitPlan {
         (mut prepares, arbiter): (Vec<(Arc<Route>, PrepareRequest)>, Option<Vec<u8>>),
         outside: Vec<ReadSpan>,
         catalog: (TxnId, Vec<ReadSpan>),
-        shape: AttemptShape,
+        shape: AttemptFlags,
     ) -> CommitPlan {
         let changes_catalog = shape.changes_catalog;
         let participants: Vec<Vec<u8>> = prepares.iter().map(|(_, prepare)| prepare.part_key.clone()).collect();
         let acceptors = choose_acceptors(&participants, arbiter.clone());
-        let reserve = arbiter.map(|part_key| enlisting(part_key, meta.attempt, &participants, &acceptors));
+        let reserve =
+            arbiter.map(|part_key| arbiter_prepare_request(part_key, meta.attempt, &participants, &acceptors));
         // Nodes of older releases take no reads of other ranges into their records.
-        let is_told = catalog.1.iter().all(ReadSpan::is_of_definition);
+        let is_told = catalog.1.iter().all(ReadSpan::is_definition_read);
         let is_unfilled = !shape.reserved.is_empty() && !planted("unfilled-recovered");
         for (_, prepare) in &mut prepares {
             prepare.participants = match shape.wide && !acceptors.contains(&prepare.part_key) {
@@ -112,7 +113,8 @@ impl CommitPlan {
                 false => participants.clone(),
             };
             prepare.acceptors.clone_from(&acceptors);
-            prepare.foreign_reads = changes_catalog || !outside.is_empty() || shape.is_announced() || is_unfilled;
+            prepare.foreign_reads =
+                changes_catalog || !outside.is_empty() || shape.needs_heartbeat_listing() || is_unfilled;
             // Otherwise recovery looks at what was relied on, not at how new the catalog is.
             prepare.catalog_id = (changes_catalog || !is_told).then_some(catalog.0);
         }
@@ -140,27 +142,27 @@ impl CommitPlan {
 
     /// Adds the locks that the transaction was granted and must still hold, and the ID up to which others have held them.
     #[must_use]
-    pub fn holding(self, locks: Vec<(Span, HeldLocks)>, former: TxnId) -> CommitPlan {
+    pub fn with_held_locks(self, locks: Vec<(Span, HeldLocks)>, former: TxnId) -> CommitPlan {
         CommitPlan { locks, above: self.above.max(former), ..self }
     }
 
     /// Adds the list from which lost locks are reclaimed. If the transaction `relies` on its locks, recovery does not commit it.
     #[must_use]
-    pub(crate) fn reclaiming(mut self, taken: TakenLocks, relies: bool) -> CommitPlan {
+    pub(crate) fn with_reclaimable_locks(mut self, taken: TakenLocks, relies: bool) -> CommitPlan {
         for (_, prepare) in &mut self.prepares {
             prepare.foreign_reads |= relies;
         }
         CommitPlan { taken, ..self }
     }
 
-    /// Gives the list of [`CommitPlan::reclaiming`] back, for the next attempt.
-    pub(crate) fn into_taken(self) -> TakenLocks {
+    /// Gives the list of [`CommitPlan::with_reclaimable_locks`] back, for the next attempt.
+    pub(crate) fn into_taken_locks(self) -> TakenLocks {
         self.taken
     }
 
     /// Adds a commit ID that was allocated together with the attempt's S.
     #[must_use]
-    pub fn drawn(self, drawn: Option<CommitIds>) -> CommitPlan {
+    pub fn with_preallocated_id(self, drawn: Option<CommitIds>) -> CommitPlan {
         // Rows written in place need an ID above the floor of any garbage collection that began before the votes.
         CommitPlan { drawn: drawn.filter(|_| self.shape.reserved.is_empty()), ..self }
     }
@@ -178,11 +180,11 @@ impl CommitPlan {
         self.meta.attempt
     }
 
-    fn survey<'a>(&'a self, replies: &'a BTreeMap<Vec<u8>, Register>) -> RegisterSurvey<'a> {
-        RegisterSurvey {
+    fn inquiry_replies<'a>(&'a self, replies: &'a BTreeMap<Vec<u8>, ParticipantRegister>) -> InquiryReplies<'a> {
+        InquiryReplies {
             participants: &self.participants,
             acceptors: &self.acceptors,
-            ballot: OWN,
+            ballot: COORDINATOR_BALLOT,
             replies,
             word: None,
         }
@@ -201,22 +203,27 @@ impl Coordinator {
         recorder: &StepRecorder,
     ) -> Result<CommitDecision> {
         let votes = match plan.shape.wide {
-            true => self.votes_by_node(&plan.prepares, plan.shape.timeout, recorder).await,
+            true => self.collect_votes_by_node(&plan.prepares, plan.shape.timeout, recorder).await,
             false => {
-                self.votes(&plan.prepares, (RequestPhase::CanCommit, plan.shape.timeout), Request::CanCommit, recorder)
-                    .await
+                self.collect_votes(
+                    &plan.prepares,
+                    (RequestPhase::CanCommit, plan.shape.timeout),
+                    Request::CanCommit,
+                    recorder,
+                )
+                .await
             }
         };
         let bound = match votes {
             Ok(bound) => bound,
             Err(VoteRefusal::No(abort)) => {
-                self.spread(plan.attempt(), plan.participants.clone(), None);
+                self.spawn_outcome_delivery(plan.attempt(), plan.participants.clone(), None);
                 return Ok(CommitDecision::Aborted(abort));
             }
-            Err(VoteRefusal::Open(abort)) => return self.end_plan(plan, abort, recorder).await,
+            Err(VoteRefusal::Open(abort)) => return self.recover_own_plan(plan, abort, recorder).await,
         };
         self.pause_if_armed(plan.attempt(), &plan.participants).await;
-        match self.complete(plan, bound, filler, recorder).await {
+        match self.choose_id_and_write_rows(plan, bound, filler, recorder).await {
             Ok(commit_id) => self.pre_commit(plan, commit_id, recorder).await,
             Err(abort) => self.pre_abort(plan, abort, recorder).await,
         }
@@ -232,16 +239,16 @@ impl Coordinator {
         recorder: &StepRecorder,
     ) -> Result<TxnId, AbortReason> {
         match self
-            .votes(&plan.prepares, (RequestPhase::CanCommit, plan.shape.timeout), Request::CanCommit, recorder)
+            .collect_votes(&plan.prepares, (RequestPhase::CanCommit, plan.shape.timeout), Request::CanCommit, recorder)
             .await
         {
-            Ok(bound) => self.complete(plan, bound, filler, recorder).await,
+            Ok(bound) => self.choose_id_and_write_rows(plan, bound, filler, recorder).await,
             Err(VoteRefusal::No(abort) | VoteRefusal::Open(abort)) => Err(abort),
         }
     }
 
     /// Between the first two phases: chooses the commit ID and writes the rows of reserved keys.
-    async fn complete(
+    async fn choose_id_and_write_rows(
         &self,
         plan: &CommitPlan,
         bound: TxnId,
@@ -252,32 +259,32 @@ impl Coordinator {
         let has_rows = !plan.shape.reserved.is_empty();
         if has_rows && plan.shape.changes_catalog {
             // The rows are private, and all statements of the cluster wait once the commit ID is drawn.
-            let ids = self.oracle.commit_id(TxnId(bound.0.saturating_sub(1))).await.map_err(aborted)?;
-            fill(ids.commit_id).await.map_err(aborted)?;
-            return self.fix_commit_id(plan, TxnId(ids.commit_id.0 + 1), recorder).await;
+            let ids = self.oracle.commit_id(TxnId(bound.0.saturating_sub(1))).await.map_err(abort_reason_from_error)?;
+            fill(ids.commit_id).await.map_err(abort_reason_from_error)?;
+            return self.choose_valid_commit_id(plan, TxnId(ids.commit_id.0 + 1), recorder).await;
         }
-        let commit_id = self.fix_commit_id(plan, bound, recorder).await?;
+        let commit_id = self.choose_valid_commit_id(plan, bound, recorder).await?;
         if has_rows {
-            fill(commit_id).await.map_err(aborted)?;
+            fill(commit_id).await.map_err(abort_reason_from_error)?;
         }
         Ok(commit_id)
     }
 
     /// A commit ID not below `bound` at which everything that was read is still valid.
-    async fn fix_commit_id(
+    async fn choose_valid_commit_id(
         &self,
         plan: &CommitPlan,
         bound: TxnId,
         recorder: &StepRecorder,
     ) -> Result<TxnId, AbortReason> {
         let at = recorder.now();
-        let ids = self.commit_ids(plan, bound).await.map_err(aborted)?;
-        recorder.note(at, TraceEvent::CommitId(ids.commit_id));
+        let ids = self.commit_ids(plan, bound).await.map_err(abort_reason_from_error)?;
+        recorder.record_step(at, TraceEvent::CommitId(ids.commit_id));
         let (from, reads) = (plan.meta.read_id, plan.reads.clone());
         let (known, relied) = &plan.catalog;
         if ids.catalog_id > *known && !relied.is_empty() {
             let refreshing = self.refresh(plan.meta, relied.clone(), from, ids.commit_id, true);
-            if !self.with_heartbeats(plan, refreshing).await.map_err(aborted)? {
+            if !self.with_heartbeats(plan, refreshing).await.map_err(abort_reason_from_error)? {
                 return Err(AbortReason::Conflict(RetryReason::CatalogChanged));
             }
         }
@@ -285,7 +292,7 @@ impl Coordinator {
         let refreshing = self.refresh(plan.meta, reads, from, ids.commit_id, true);
         let refreshed = self.with_heartbeats(plan, refreshing).await;
         if spans > 0 {
-            recorder.note(at, TraceEvent::Refreshed { spans, valid: matches!(refreshed, Ok(true)) });
+            recorder.record_step(at, TraceEvent::Refreshed { spans, valid: matches!(refreshed, Ok(true)) });
         }
         if !plan.locks.is_empty() {
             let is_detached = plan.prepares.iter().any(|(_, prepare)| prepare.detached.is_some());
@@ -294,13 +301,15 @@ impl Coordinator {
                 commit_id: ids.commit_id,
                 detached: is_detached.then(|| plan.attempt()),
             };
-            self.with_heartbeats(plan, self.ask_for_locks(&plan.locks, Some(claimant))).await.map_err(aborted)?;
+            self.with_heartbeats(plan, self.verify_locks(&plan.locks, Some(claimant)))
+                .await
+                .map_err(abort_reason_from_error)?;
         }
         match refreshed {
             _ if planted("commit-unrefreshed") => Ok(ids.commit_id),
             Ok(true) => Ok(ids.commit_id),
             Ok(false) => Err(AbortReason::Conflict(RetryReason::ReadConflict)),
-            Err(error) => Err(aborted(error)),
+            Err(error) => Err(abort_reason_from_error(error)),
         }
     }
 
@@ -308,7 +317,7 @@ impl Coordinator {
     async fn with_heartbeats<T>(&self, plan: &CommitPlan, work: impl Future<Output = T>) -> T {
         let mut work = pin!(work);
         loop {
-            if let Some(done) = self.runtime().timeout(COORDINATOR_HEARTBEAT, work.as_mut()).await {
+            if let Some(done) = self.runtime().timeout(COORDINATOR_HEARTBEAT_INTERVAL, work.as_mut()).await {
                 return done;
             }
             // A wide attempt relies on its gateway's announcements instead, which go to each node once.
@@ -316,7 +325,7 @@ impl Coordinator {
                 let record = RecordKey { part_key: prepare.part_key.clone(), attempt: plan.meta.attempt };
                 let coordinator = self.clone();
                 self.router.tasks().spawn(async move {
-                    coordinator.ask_register(&record, |record| Request::Settle { record }, None).await;
+                    coordinator.send_to_register(&record, |record| Request::Settle { record }, None).await;
                 });
             }
         }
@@ -335,11 +344,11 @@ impl Coordinator {
 
     /// Phase two: the outcome is COMMIT once a quorum of acceptors has accepted.
     async fn pre_commit(&self, plan: &CommitPlan, commit_id: TxnId, recorder: &StepRecorder) -> Result<CommitDecision> {
-        let make = move |record| Request::PreCommit { record, ballot: OWN, commit_id };
+        let make = move |record| Request::PreCommit { record, ballot: COORDINATOR_BALLOT, commit_id };
         match self.propose(plan, ProposedValue::Commit(commit_id), make, recorder).await {
             Some(ProposedValue::Commit(commit_id)) => Ok(CommitDecision::Committed(commit_id)),
             Some(ProposedValue::Abort) => Ok(CommitDecision::Aborted(AbortReason::Conflict(RetryReason::Aborted))),
-            None => self.end_plan(plan, AbortReason::Conflict(RetryReason::Aborted), recorder).await,
+            None => self.recover_own_plan(plan, AbortReason::Conflict(RetryReason::Aborted), recorder).await,
         }
     }
 
@@ -350,11 +359,11 @@ impl Coordinator {
         abort: AbortReason,
         recorder: &StepRecorder,
     ) -> Result<CommitDecision> {
-        let make = |record| Request::PreAbort { record, ballot: OWN };
+        let make = |record| Request::PreAbort { record, ballot: COORDINATOR_BALLOT };
         match self.propose(plan, ProposedValue::Abort, make, recorder).await {
             Some(ProposedValue::Abort) => Ok(CommitDecision::Aborted(abort)),
             Some(ProposedValue::Commit(commit_id)) => Ok(CommitDecision::Committed(commit_id)),
-            None => self.end_plan(plan, AbortReason::Conflict(RetryReason::Aborted), recorder).await,
+            None => self.recover_own_plan(plan, AbortReason::Conflict(RetryReason::Aborted), recorder).await,
         }
     }
 
@@ -368,7 +377,7 @@ impl Coordinator {
         make: impl Fn(RecordKey) -> Request + Clone + Send + Sync + 'static,
         recorder: &StepRecorder,
     ) -> Option<ProposedValue> {
-        recorder.round();
+        recorder.count_raft_round();
         let attempt = plan.attempt();
         let phase =
             if matches!(value, ProposedValue::Commit(_)) { RequestPhase::PreCommit } else { RequestPhase::PreAbort };
@@ -379,7 +388,7 @@ impl Coordinator {
             let (coordinator, make, recorder) = (self.clone(), make.clone(), recorder.clone());
             waiting.push(Box::pin(async move {
                 let record = RecordKey { part_key, attempt };
-                let register = coordinator.ask_register(&record, make, Some((phase, &recorder))).await;
+                let register = coordinator.send_to_register(&record, make, Some((phase, &recorder))).await;
                 (record.part_key, register)
             }));
         }
@@ -401,7 +410,7 @@ impl Coordinator {
                 asked.push(enlisting.part_key.clone());
                 let (coordinator, make, recorder) = (self.clone(), make.clone(), recorder.clone());
                 waiting.push(Box::pin(async move {
-                    let register = coordinator.ask_arbiter(&enlisting, make, Some((phase, &recorder))).await;
+                    let register = coordinator.send_to_arbiter(&enlisting, make, Some((phase, &recorder))).await;
                     (enlisting.part_key, register)
                 }));
                 continue;
@@ -409,8 +418,8 @@ impl Coordinator {
             if let Some(RegisterAnswer::Register(register)) = register {
                 replies.insert(part_key, register);
             }
-            let survey = plan.survey(&replies);
-            known = survey.outcome().or_else(|| survey.accepted(value).then_some(value));
+            let survey = plan.inquiry_replies(&replies);
+            known = survey.outcome().or_else(|| survey.is_accepted_by_quorum(value).then_some(value));
             if known.is_some() {
                 break;
             }
@@ -419,18 +428,23 @@ impl Coordinator {
             self.router.tasks().spawn(waiting.for_each(|_| std::future::ready(())));
         }
         if let Some(value) = known {
-            self.spread(attempt, asked, commit_id_of(value));
+            self.spawn_outcome_delivery(attempt, asked, commit_id_of(value));
         }
         known
     }
 
-    async fn end_plan(&self, plan: &CommitPlan, abort: AbortReason, recorder: &StepRecorder) -> Result<CommitDecision> {
+    async fn recover_own_plan(
+        &self,
+        plan: &CommitPlan,
+        abort: AbortReason,
+        recorder: &StepRecorder,
+    ) -> Result<CommitDecision> {
         let members = AttemptRegisters { participants: &plan.participants, acceptors: &plan.acceptors };
-        self.end(plan.attempt(), members, abort, recorder).await
+        self.recover_own_attempt(plan.attempt(), members, abort, recorder).await
     }
 
     /// Recovers the coordinator's own attempt as a terminator. If the outcome is an abort, `abort` is its reason.
-    pub(super) async fn end(
+    pub(super) async fn recover_own_attempt(
         &self,
         attempt: Attempt,
         members: AttemptRegisters<'_>,
@@ -444,13 +458,13 @@ impl Coordinator {
             None => return Err(Error::Ambiguous),
         };
         let commit_id = if let CommitDecision::Committed(commit_id) = decision { Some(commit_id) } else { None };
-        recorder.note(at, TraceEvent::Terminated { commit_id });
+        recorder.record_step(at, TraceEvent::Terminated { commit_id });
         Ok(decision)
     }
 }
 
 /// Converts an error between the phases into a reason to abort.
-fn aborted(error: Error) -> AbortReason {
+fn abort_reason_from_error(error: Error) -> AbortReason {
     match error {
         Error::Retry(reason) => AbortReason::Conflict(reason),
         Error::TooOld { floor, .. } => AbortReason::TooOld { floor },

@@ -10,9 +10,9 @@ use parking_lot::Mutex;
 use std::time::Duration;
 
 /// The time-out doubles this often at most.
-const MAX_DOUBLINGS: u32 = 3;
+const MAX_TIMEOUT_DOUBLINGS: u32 = 3;
 /// The number of keys that the shortest time-out covers. The time-out doubles when the number of keys does.
-const KEYS_IN_TIME: usize = 4096;
+const KEYS_PER_BASE_TIMEOUT: usize = 4096;
 
 /// The time-out for the votes of one attempt.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -45,28 +45,28 @@ impl VoteTimeout {
 
     /// Whether a miss makes the next time-out longer.
     pub(super) fn can_grow(self) -> bool {
-        self.doublings < MAX_DOUBLINGS
+        self.doublings < MAX_TIMEOUT_DOUBLINGS
     }
 }
 
 /// The time-out that the gateway's last miss calls for. The mutex is held only to copy it.
 #[derive(Debug, Default)]
-pub(super) struct MissedTimeouts(Mutex<Option<VoteTimeout>>);
+pub(super) struct VoteTimeoutBackoff(Mutex<Option<VoteTimeout>>);
 
-impl MissedTimeouts {
+impl VoteTimeoutBackoff {
     /// The timeout for an attempt that writes so many keys.
     pub fn timeout(&self, keys: usize) -> VoteTimeout {
-        let by_size = (keys / KEYS_IN_TIME).checked_ilog2().unwrap_or(0);
+        let by_size = (keys / KEYS_PER_BASE_TIMEOUT).checked_ilog2().unwrap_or(0);
         let learned = self.0.lock().filter(|missed| keys >= missed.keys / 2).map_or(0, |missed| missed.doublings);
-        VoteTimeout { doublings: by_size.max(learned).min(MAX_DOUBLINGS), ..VoteTimeout::shortest(keys) }
+        VoteTimeout { doublings: by_size.max(learned).min(MAX_TIMEOUT_DOUBLINGS), ..VoteTimeout::shortest(keys) }
     }
 
-    pub fn missed(&self, timeout: VoteTimeout) {
+    pub fn record_timeout(&self, timeout: VoteTimeout) {
         *self.0.lock() = Some(VoteTimeout { doublings: timeout.doublings + 1, ..timeout });
     }
 
     /// Records that an attempt got all its votes after `took`.
-    pub fn voted(&self, timeout: VoteTimeout, took: Duration) {
+    pub fn record_success(&self, timeout: VoteTimeout, took: Duration) {
         if timeout.is_extended() && took < VOTE_TIMEOUT / 2 {
             self.0.lock().take_if(|missed| timeout.keys >= missed.keys / 2);
         }
@@ -79,17 +79,17 @@ mod tests {
 
     #[test]
     fn a_miss_doubles_the_time_of_similar_commits_until_one_is_prompt() {
-        let misses = MissedTimeouts::default();
+        let misses = VoteTimeoutBackoff::default();
         let millis = |keys| misses.timeout(keys).timeout(false).as_millis();
         assert_eq!([10, 8_000, 28_000, 1 << 30].map(millis), [1_200, 1_200, 4_800, 9_600]);
         for expected in [2_400, 4_800, 9_600, 9_600] {
-            misses.missed(misses.timeout(1_000));
+            misses.record_timeout(misses.timeout(1_000));
             assert_eq!([10, 900].map(millis), [1_200, expected]);
         }
-        misses.voted(misses.timeout(10), Duration::ZERO);
-        misses.voted(misses.timeout(1_000), Duration::from_secs(2));
+        misses.record_success(misses.timeout(10), Duration::ZERO);
+        misses.record_success(misses.timeout(1_000), Duration::from_secs(2));
         assert_eq!(millis(1_000), 9_600);
-        misses.voted(misses.timeout(1_000), Duration::ZERO);
+        misses.record_success(misses.timeout(1_000), Duration::ZERO);
         assert_eq!(millis(1_000), 1_200);
     }
 }

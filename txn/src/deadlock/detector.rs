@@ -1,10 +1,10 @@
 //! The deadlock detector. It runs on the leader of r2 and keeps its state only in memory.
 
-use super::graph::{WaitEdge, victims};
+use super::graph::{WaitEdge, find_victims};
 use crate::Attempt;
 use crate::lock::WaitTicket;
 use crate::service::{RangeService, ServiceAnswer, kind};
-use crate::timing::WAITS_EXPIRE;
+use crate::timing::LOCK_WAIT_REPORT_TTL;
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
 use quorate_net::Runtime;
@@ -44,13 +44,13 @@ pub struct DeadlockDetector {
 
 impl RangeService for DeadlockDetector {
     const RANGE: RangeId = ORACLE_RANGE;
-    const KIND: u16 = kind::WAITS;
+    const KIND: u16 = kind::MSG_LOCK_WAIT_REPORT;
     type Request = WaitReport;
     type Reply = Vec<DeadlockVictim>;
 
     async fn serve(&self, report: &WaitReport) -> ServiceAnswer<Vec<DeadlockVictim>> {
         match self.store.view(ORACLE_RANGE).map(|view| view.role) {
-            Some(Role::Leader) => ServiceAnswer::Done(self.hear(report)),
+            Some(Role::Leader) => ServiceAnswer::Done(self.process_report(report)),
             Some(Role::Candidate) => ServiceAnswer::NotReady,
             Some(Role::Follower(leader)) => ServiceAnswer::NotLeader(leader),
             None => ServiceAnswer::NotLeader(None),
@@ -65,13 +65,13 @@ impl DeadlockDetector {
     }
 
     /// Processes a report. Returns the requests that the reporting node must refuse.
-    fn hear(&self, report: &WaitReport) -> Vec<DeadlockVictim> {
+    fn process_report(&self, report: &WaitReport) -> Vec<DeadlockVictim> {
         let now = self.runtime.now();
         let mut told = self.told.lock();
         if planted("waits-of-others-unseen") {
             told.clear();
         }
-        told.retain(|node, (at, _)| *node != report.node && now.saturating_duration_since(*at) < WAITS_EXPIRE);
+        told.retain(|node, (at, _)| *node != report.node && now.saturating_duration_since(*at) < LOCK_WAIT_REPORT_TTL);
         if report.waits.is_empty() {
             return Vec::new();
         }
@@ -79,7 +79,7 @@ impl DeadlockDetector {
         let all: Vec<WaitEdge> = told.values().flat_map(|(_, waits)| waits).copied().collect();
         drop(told);
         let mut refused = Vec::new();
-        for circle in victims(&all) {
+        for circle in find_victims(&all) {
             let circle: Vec<Attempt> = circle.iter().map(|owner| owner.attempt).collect();
             tracing::info!(victim = %circle[0], others = circle.len() - 1, "transactions waited for each other");
             let own = report.waits.iter().filter(|wait| wait.waiter.attempt == circle[0]);

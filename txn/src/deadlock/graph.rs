@@ -20,10 +20,10 @@ pub struct WaitEdge {
 
 /// One victim per cycle, with the cycle: the victim first, each transaction followed by the one that it waits for.
 /// Removing the victims leaves no cycle.
-pub(super) fn victims(waits: &[WaitEdge]) -> Vec<Vec<LockOwner>> {
+pub(super) fn find_victims(waits: &[WaitEdge]) -> Vec<Vec<LockOwner>> {
     let mut graph = Graph::new(waits);
     let mut victims = Vec::new();
-    while let Some(mut circle) = graph.circle() {
+    while let Some(mut circle) = graph.find_cycle() {
         let youngest = (0..circle.len()).max_by_key(|at| circle[*at].start).unwrap_or_default();
         circle.rotate_left(youngest);
         graph.remove(circle[0].attempt);
@@ -72,7 +72,7 @@ impl Graph {
     }
 
     /// Finds a cycle. Every remaining transaction waits for a remaining one, so every path leads into one.
-    fn circle(&self) -> Option<Vec<LockOwner>> {
+    fn find_cycle(&self) -> Option<Vec<LockOwner>> {
         let mut at = *self.waiters.keys().next()?;
         let mut way: Vec<LockOwner> = Vec::new();
         let mut places: BTreeMap<Attempt, usize> = BTreeMap::new();
@@ -91,13 +91,13 @@ impl Graph {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{StartId, TxnId};
+    use crate::{TxnAge, TxnId};
     use proptest::prelude::*;
 
     /// The transaction of this age (smaller is older).
     fn txn(age: u64) -> LockOwner {
         let attempt = Attempt { gateway: 1, incarnation: 1, counter: age, birth: TxnId(1) };
-        LockOwner { attempt, start: StartId { read_id: TxnId(age), first: attempt } }
+        LockOwner { attempt, start: TxnAge { read_id: TxnId(age), first: attempt } }
     }
 
     fn waits(pairs: &[(u64, u64)]) -> Vec<WaitEdge> {
@@ -113,7 +113,7 @@ mod tests {
     /// The cycles that are broken, each as a list of ages.
     fn opened(pairs: &[(u64, u64)]) -> Vec<Vec<u64>> {
         let ages = |circle: Vec<LockOwner>| circle.iter().map(|owner| owner.start.read_id.0).collect();
-        victims(&waits(pairs)).into_iter().map(ages).collect()
+        find_victims(&waits(pairs)).into_iter().map(ages).collect()
     }
 
     #[test]

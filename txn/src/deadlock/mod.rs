@@ -27,4 +27,4 @@ mod watch;
 
 pub use detector::{DeadlockDetector, DeadlockVictim, WaitReport};
 pub use graph::WaitEdge;
-pub(crate) use watch::watch;
+pub(crate) use watch::report_lock_waits;

@@ -19,10 +19,10 @@ use quorate_storage::Span;
 use quorate_storage::keys::CATALOG_PREFIX;
 use quorate_storage::mutation::planted;
 
-const HOLDS: [u8; 3] = [CATALOG_PREFIX, b'a', b'h'];
-const HORIZON: [u8; 3] = [CATALOG_PREFIX, b'a', b'z'];
+const HOLDS_PREFIX: [u8; 3] = [CATALOG_PREFIX, b'a', b'h'];
+const HORIZON_KEY: [u8; 3] = [CATALOG_PREFIX, b'a', b'z'];
 /// The prefix of the records of prepared transactions; the name follows it.
-pub const PREPARED: [u8; 2] = [CATALOG_PREFIX, b'b'];
+pub const PREPARED_TXN_PREFIX: [u8; 2] = [CATALOG_PREFIX, b'b'];
 
 /// A named ID from which history is kept.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -38,15 +38,15 @@ pub struct RetentionHold {
 /// # Errors
 /// As [`Transaction::get`], as for all functions of this module.
 pub async fn horizon(txn: &mut Transaction) -> Result<TxnId> {
-    txn.get(&HORIZON, None).await?.map_or(Ok(TxnId(0)), |stored| id_of(&stored))
+    txn.get(&HORIZON_KEY, None).await?.map_or(Ok(TxnId(0)), |stored| id_of(&stored))
 }
 
 /// Makes the commit of `txn` depend on the history from `id` on: it fails if the horizon moves meanwhile.
 ///
 /// # Errors
 /// [`Error::TooOld`] if the horizon is above `id`.
-pub async fn require(txn: &mut Transaction, id: TxnId) -> Result<()> {
-    txn.must_stay_valid(Span::point(&HORIZON), &None);
+pub async fn require_history_from(txn: &mut Transaction, id: TxnId) -> Result<()> {
+    txn.require_valid_at_commit(Span::point(&HORIZON_KEY), &None);
     let floor = horizon(txn).await?;
     if id < floor { Err(Error::TooOld { read_id: id, floor }) } else { Ok(()) }
 }
@@ -57,7 +57,7 @@ pub async fn require(txn: &mut Transaction, id: TxnId) -> Result<()> {
 /// [`Error::TooOld`] if the horizon is above `id`.
 pub async fn set(txn: &mut Transaction, name: &str, id: TxnId) -> Result<()> {
     if !planted("hold-unfenced") {
-        require(txn, id).await?;
+        require_history_from(txn, id).await?;
     }
     txn.put(key(name), id.0.to_be_bytes().to_vec());
     Ok(())
@@ -65,9 +65,9 @@ pub async fn set(txn: &mut Transaction, name: &str, id: TxnId) -> Result<()> {
 
 /// The hold of this name.
 pub async fn get(txn: &mut Transaction, name: &str) -> Result<Option<RetentionHold>> {
-    txn.must_stay_valid(Span::point(&key(name)), &None);
+    txn.require_valid_at_commit(Span::point(&key(name)), &None);
     let Some(stored) = txn.get(&key(name), None).await? else { return Ok(None) };
-    txn.must_stay_valid(Span::point(&HORIZON), &None);
+    txn.require_valid_at_commit(Span::point(&HORIZON_KEY), &None);
     let id = id_of(&stored)?;
     Ok(Some(RetentionHold { name: name.to_owned(), id, lost: id < horizon(txn).await? }))
 }
@@ -80,11 +80,11 @@ pub fn release(txn: &mut Transaction, name: &str) {
 /// All holds, by name.
 pub async fn list(txn: &mut Transaction) -> Result<Vec<RetentionHold>> {
     let floor = horizon(txn).await?;
-    let (mut holds, mut rest) = (Vec::new(), Some(Span::prefix(&HOLDS)));
+    let (mut holds, mut rest) = (Vec::new(), Some(Span::prefix(&HOLDS_PREFIX)));
     while let Some(span) = rest {
         let page = txn.scan(Scan::all(span)).await?;
         for (key, stored) in page.pairs {
-            let (name, id) = (String::from_utf8_lossy(&key[HOLDS.len()..]).into_owned(), id_of(&stored)?);
+            let (name, id) = (String::from_utf8_lossy(&key[HOLDS_PREFIX.len()..]).into_owned(), id_of(&stored)?);
             holds.push(RetentionHold { name, id, lost: id < floor });
         }
         rest = page.resume;
@@ -93,10 +93,10 @@ pub async fn list(txn: &mut Transaction) -> Result<Vec<RetentionHold>> {
 }
 
 /// Marks all holds as lost, whatever their IDs: the history that they refer to is no longer the cluster's.
-pub async fn give_up_all(txn: &mut Transaction) -> Result<()> {
+pub async fn mark_all_lost(txn: &mut Transaction) -> Result<()> {
     let holds = list(txn).await?;
     if !holds.is_empty() && horizon(txn).await? == TxnId(0) {
-        txn.put(HORIZON.to_vec(), 1u64.to_be_bytes().to_vec());
+        txn.put(HORIZON_KEY.to_vec(), 1u64.to_be_bytes().to_vec());
     }
     holds.iter().for_each(|hold| txn.put(key(&hold.name), 0u64.to_be_bytes().to_vec()));
     Ok(())
@@ -104,7 +104,7 @@ pub async fn give_up_all(txn: &mut Transaction) -> Result<()> {
 
 /// Raises the horizon towards `wanted`, up to the oldest of `holds` that is not below `expired`; returns it. `txn` is serializable,
 /// and has read the rows of `holds`.
-pub(super) async fn raise(
+pub(super) async fn raise_horizon(
     txn: &mut Transaction,
     holds: Vec<RetentionHold>,
     wanted: TxnId,
@@ -118,13 +118,13 @@ pub(super) async fn raise(
         tracing::warn!(name, %id, "the history of a hold is given up: it is older than hold_limit, or a disk is almost full");
     }
     if allowed > before {
-        txn.put(HORIZON.to_vec(), allowed.0.to_be_bytes().to_vec());
+        txn.put(HORIZON_KEY.to_vec(), allowed.0.to_be_bytes().to_vec());
     }
     Ok(allowed.max(before))
 }
 
 fn key(name: &str) -> Vec<u8> {
-    [&HOLDS, name.as_bytes()].concat()
+    [&HOLDS_PREFIX, name.as_bytes()].concat()
 }
 
 fn id_of(stored: &[u8]) -> Result<TxnId> {

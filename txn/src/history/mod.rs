@@ -13,7 +13,7 @@
 //! | `holds.rs` | named IDs from which history is kept, and the horizon |
 //! | `upkeep.rs` | raises the horizon; discards spans below it |
 //!
-//! The changes are the versions that MVCC keeps anyway, and on request the [records](crate::Transaction::record) that some
+//! The changes are the versions that MVCC keeps anyway, and on request the [records](crate::Transaction::record_operation) that some
 //! transactions commit with them. All of it needs
 //! [`Feature::Changes`](quorate_storage::Feature::Changes), except the horizon, which is an ordinary row.
 //!
@@ -28,4 +28,4 @@ mod upkeep;
 
 pub use crate::oracle::TimeMarks;
 pub use ordered::OrderedChanges;
-pub use scan::{ChangeInterval, ChangeScan, Frontier, KeyChange};
+pub use scan::{ChangeFrontier, ChangeInterval, ChangeScan, KeyChange};

@@ -10,7 +10,7 @@ use crate::{Client, TxnId};
 use std::collections::BTreeMap;
 
 /// Bytes of changes that a pass keeps.
-const PASS_BYTES: usize = 64 << 20;
+const MAX_BYTES_PER_PASS: usize = 64 << 20;
 /// Bytes after which no further transaction joins a page.
 const PAGE_BYTES: usize = 1 << 20;
 
@@ -29,11 +29,11 @@ pub struct OrderedChanges {
 
 impl OrderedChanges {
     pub fn new(interval: ChangeInterval) -> OrderedChanges {
-        OrderedChanges::within(interval, PASS_BYTES)
+        OrderedChanges::with_memory_limit(interval, MAX_BYTES_PER_PASS)
     }
 
     /// Creates the reader with a custom limit on the bytes kept in memory.
-    pub fn within(interval: ChangeInterval, max_bytes: usize) -> OrderedChanges {
+    pub fn with_memory_limit(interval: ChangeInterval, max_bytes: usize) -> OrderedChanges {
         OrderedChanges { rest: interval, max_bytes, has_records: false, gathered: BTreeMap::new(), large: None }
     }
 
@@ -70,11 +70,11 @@ impl OrderedChanges {
             if self.rest.after >= self.rest.upto {
                 return Ok(None);
             }
-            self.pass(client).await?;
+            self.run_scan_pass(client).await?;
         }
     }
 
-    async fn pass(&mut self, client: &Client) -> Result<()> {
+    async fn run_scan_pass(&mut self, client: &Client) -> Result<()> {
         let mut scan = ChangeScan::new(self.rest.clone()).with_records(self.has_records);
         let mut gathered: BTreeMap<TxnId, (Vec<KeyChange>, usize)> = BTreeMap::new();
         let (mut upto, mut bytes, mut is_large) = (self.rest.upto, 0, false);
@@ -92,7 +92,7 @@ impl OrderedChanges {
             {
                 (upto, bytes, is_large) = (TxnId(id.0 - 1), bytes - size, size > self.max_bytes / 2);
             }
-            scan.lower(upto);
+            scan.lower_upper_bound(upto);
         }
         (self.gathered, self.rest.after) = (gathered, upto);
         if is_large {

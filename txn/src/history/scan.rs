@@ -2,12 +2,12 @@
 //!
 //! Progress is kept by span, never by range, so a split or a move between two pages loses and repeats nothing.
 
-use crate::api::{ChangedVersion, ChangesResume, ReadChanges, Reply, Request, TxnMeta};
+use crate::api::{ChangedVersion, ChangesResumePoint, ReadChanges, Reply, Request, TxnMeta};
 use crate::error::{Error, Result};
 use crate::mvcc::piece;
 use crate::router::{Route, SendOutcome};
-use crate::transaction::{fitting, lacking_bytes};
-use crate::{Attempt, Client, StartId, TxnId};
+use crate::transaction::{count_within_budget, missing_value_bytes};
+use crate::{Attempt, Client, TxnAge, TxnId};
 use bytes::Bytes;
 use futures::future::join_all;
 use quorate_storage::Span;
@@ -17,10 +17,10 @@ use std::sync::Arc;
 /// Maximum number of ranges that are asked concurrently.
 const MAX_CONCURRENT_RANGES: usize = 16;
 /// Maximum number of spans in one request.
-const MAX_SPANS: usize = 1024;
+const MAX_SPANS_PER_REQUEST: usize = 1024;
 
 /// Bytes of large values after which a page ends.
-const PAGE_VALUE_BYTES: usize = 1 << 20;
+const PAGE_LARGE_VALUE_BYTES: usize = 1 << 20;
 
 /// One committed version of a key. Its large values are attached.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,7 +49,7 @@ pub struct ChangeInterval {
 
 /// How far changes can be read without waiting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Frontier {
+pub struct ChangeFrontier {
     /// No undecided transaction can commit at or below it.
     pub reached: TxnId,
     /// The attempt that holds the frontier back, if it is a detached one, which may stay prepared indefinitely.
@@ -67,11 +67,11 @@ pub struct ChangeScan {
     /// Set once `upto` is known to be handed out.
     meta: Option<TxnMeta>,
     /// In the order of the keys.
-    parts: VecDeque<Part>,
+    parts: VecDeque<ChangeScanPart>,
 }
 
 #[derive(Debug)]
-enum Part {
+enum ChangeScanPart {
     /// A non-empty list of spans, and the greatest ID wanted for their first key.
     Unread(Vec<Span>, TxnId),
     Read(VecDeque<ChangedVersion>),
@@ -81,7 +81,7 @@ impl ChangeScan {
     pub fn new(interval: ChangeInterval) -> ChangeScan {
         let ChangeInterval { spans, after, upto, old_values } = interval;
         let spans = sorted(spans);
-        let parts = (after < upto && !spans.is_empty()).then_some(Part::Unread(spans, upto));
+        let parts = (after < upto && !spans.is_empty()).then_some(ChangeScanPart::Unread(spans, upto));
         let parts = parts.into_iter().collect();
         ChangeScan { after, upto, old_values, has_records: false, has_notes: false, meta: None, parts }
     }
@@ -99,13 +99,13 @@ impl ChangeScan {
     }
 
     /// Leaves out the versions above `upto` from the further pages.
-    pub(super) fn lower(&mut self, upto: TxnId) {
+    pub(super) fn lower_upper_bound(&mut self, upto: TxnId) {
         if upto >= self.upto {
             return;
         }
         self.upto = upto;
         for part in &mut self.parts {
-            if let Part::Read(versions) = part {
+            if let ChangeScanPart::Read(versions) = part {
                 versions.retain(|version| version.id <= upto);
             }
         }
@@ -122,8 +122,8 @@ impl ChangeScan {
         loop {
             match self.parts.front_mut() {
                 None => return Ok(None),
-                Some(Part::Unread(..)) => self.fetch(client).await?,
-                Some(Part::Read(versions)) => {
+                Some(ChangeScanPart::Unread(..)) => self.fetch(client).await?,
+                Some(ChangeScanPart::Read(versions)) => {
                     let mut page = take_page(client, versions, self.after).await?;
                     page.retain(|change| match change.notes() {
                         Some(_) => self.has_notes,
@@ -145,18 +145,18 @@ impl ChangeScan {
     async fn fetch(&mut self, client: &Client) -> Result<()> {
         let meta = match self.meta {
             Some(meta) => meta,
-            None => reader(client, self.upto).await?,
+            None => reader_meta(client, self.upto).await?,
         };
         self.meta = Some(meta);
         let meta = TxnMeta { read_id: self.upto, ..meta };
         let mut requests = Vec::new();
-        while let Some(Part::Unread(spans, first_upto)) = self.parts.get_mut(requests.len()) {
-            let (route, rest) = cut(client, spans).await?;
+        while let Some(ChangeScanPart::Unread(spans, first_upto)) = self.parts.get_mut(requests.len()) {
+            let (route, rest) = split_at_first_range(client, spans).await?;
             let (after, old_values) = (self.after, self.old_values);
             requests
                 .push((route, ReadChanges { meta, spans: spans.clone(), after, first_upto: *first_upto, old_values }));
             if !rest.is_empty() {
-                self.parts.insert(requests.len(), Part::Unread(rest, self.upto));
+                self.parts.insert(requests.len(), ChangeScanPart::Unread(rest, self.upto));
             }
             if requests.len() == MAX_CONCURRENT_RANGES {
                 break;
@@ -169,8 +169,8 @@ impl ChangeScan {
         for (place, ((route, read), delivery)) in requests.into_iter().zip(deliveries).enumerate().rev() {
             match delivery.answer {
                 SendOutcome::Reply(Reply::Changes { versions, resume }) => {
-                    self.parts[place] = Part::Read(versions.into());
-                    if let Some(rest) = resume.and_then(|resume| rest_of(read.spans, resume)) {
+                    self.parts[place] = ChangeScanPart::Read(versions.into());
+                    if let Some(rest) = resume.and_then(|resume| remaining_spans(read.spans, resume)) {
                         self.parts.insert(place + 1, rest);
                     }
                 }
@@ -178,7 +178,7 @@ impl ChangeScan {
                     return Err(Error::TooOld { read_id: self.after, floor });
                 }
                 SendOutcome::Moved => {}
-                other => return Err(failure(&route, &other)),
+                other => return Err(send_outcome_error(&route, &other)),
             }
         }
         Ok(())
@@ -190,14 +190,14 @@ impl KeyChange {
         KeyChange { key: key.into(), id, value: value.map(Bytes::from), old: old.map(Bytes::from) }
     }
 
-    /// The joined [entries](crate::transaction::RecordEntry), if this is a piece of its transaction's record.
+    /// The joined [entries](crate::transaction::OperationRecordEntry), if this is a piece of its transaction's record.
     pub fn entries(&self) -> Option<&[u8]> {
-        self.value.as_deref()?.strip_prefix(piece::MARK)
+        self.value.as_deref()?.strip_prefix(piece::PIECE_VALUE_MAGIC)
     }
 
-    /// The key that a piece lies beside, and its joined [notes](crate::Transaction::note), if it holds notes.
+    /// The key that a piece lies beside, and its joined [notes](crate::Transaction::write_note), if it holds notes.
     pub fn notes(&self) -> Option<(&[u8], &[u8])> {
-        self.entries().filter(|_| piece::holds_notes(&self.key)).map(|notes| (piece::neighbour(&self.key), notes))
+        self.entries().filter(|_| piece::holds_notes(&self.key)).map(|notes| (piece::base_key(&self.key), notes))
     }
 
     /// Approximate bytes in memory.
@@ -213,13 +213,13 @@ impl Client {
     /// # Errors
     /// [`Error::NotYet`], [`Error::Unavailable`].
     #[crate::boxed]
-    pub async fn frontier(&self, spans: &[Span], upto: TxnId) -> Result<Frontier> {
-        reader(self, upto).await?;
-        let (mut frontier, mut rest) = (Frontier { reached: upto, prepared: None }, sorted(spans.to_vec()));
+    pub async fn frontier(&self, spans: &[Span], upto: TxnId) -> Result<ChangeFrontier> {
+        reader_meta(self, upto).await?;
+        let (mut frontier, mut rest) = (ChangeFrontier { reached: upto, prepared: None }, sorted(spans.to_vec()));
         while !rest.is_empty() {
             let mut wave = Vec::new();
             while !rest.is_empty() && wave.len() < MAX_CONCURRENT_RANGES {
-                let (route, behind) = cut(self, &mut rest).await?;
+                let (route, behind) = split_at_first_range(self, &mut rest).await?;
                 wave.push((route, std::mem::replace(&mut rest, behind)));
             }
             let sent = wave.iter().map(|(route, spans)| {
@@ -229,11 +229,11 @@ impl Client {
             for ((route, spans), delivery) in wave.into_iter().zip(deliveries) {
                 match delivery.answer {
                     SendOutcome::Reply(Reply::Frontier { reached, prepared }) if reached < frontier.reached => {
-                        frontier = Frontier { reached, prepared };
+                        frontier = ChangeFrontier { reached, prepared };
                     }
                     SendOutcome::Reply(Reply::Frontier { .. }) => {}
                     SendOutcome::Moved => rest = sorted([spans, rest].concat()),
-                    other => return Err(failure(&route, &other)),
+                    other => return Err(send_outcome_error(&route, &other)),
                 }
             }
         }
@@ -243,10 +243,11 @@ impl Client {
 
 /// Takes the first of `versions`, once their large values are attached.
 async fn take_page(client: &Client, versions: &mut VecDeque<ChangedVersion>, after: TxnId) -> Result<Vec<KeyChange>> {
-    let size = |it: &ChangedVersion| it.value.iter().chain(&it.old).map(|row| lacking_bytes(row, &|_| true)).sum();
-    let mut room = PAGE_VALUE_BYTES;
-    let count = fitting(versions.iter().map(size), &mut room);
-    if room < PAGE_VALUE_BYTES {
+    let size =
+        |it: &ChangedVersion| it.value.iter().chain(&it.old).map(|row| missing_value_bytes(row, &|_| true)).sum();
+    let mut room = PAGE_LARGE_VALUE_BYTES;
+    let count = count_within_budget(versions.iter().map(size), &mut room);
+    if room < PAGE_LARGE_VALUE_BYTES {
         let mut rows = Vec::new();
         for ChangedVersion { key, value, old, .. } in versions.range_mut(..count) {
             let key = &key[..];
@@ -258,13 +259,13 @@ async fn take_page(client: &Client, versions: &mut VecDeque<ChangedVersion>, aft
 }
 
 /// The transaction metadata for a read at `upto`. A read timestamp above the IDs handed out would block every commit.
-async fn reader(client: &Client, upto: TxnId) -> Result<TxnMeta> {
+async fn reader_meta(client: &Client, upto: TxnId) -> Result<TxnMeta> {
     let newest = client.oracle().read_id().await?.read_id;
     if upto > newest {
         return Err(Error::NotYet { read_id: upto, newest });
     }
     let attempt = client.next_attempt(newest);
-    Ok(TxnMeta { attempt, start: StartId { read_id: newest, first: attempt }, read_id: upto })
+    Ok(TxnMeta { attempt, start: TxnAge { read_id: newest, first: attempt }, read_id: upto })
 }
 
 fn sorted(mut spans: Vec<Span>) -> Vec<Span> {
@@ -274,10 +275,10 @@ fn sorted(mut spans: Vec<Span>) -> Vec<Span> {
 }
 
 /// Shortens the non-empty `spans` to one request for their first range. Returns that range and the remaining spans.
-async fn cut(client: &Client, spans: &mut Vec<Span>) -> Result<(Arc<Route>, Vec<Span>)> {
+async fn split_at_first_range(client: &Client, spans: &mut Vec<Span>) -> Result<(Arc<Route>, Vec<Span>)> {
     let route = client.router().locate(&spans[0].start).await?;
     let end = &route.descriptor.span.end;
-    let count = spans.partition_point(|span| span.start < *end).min(MAX_SPANS);
+    let count = spans.partition_point(|span| span.start < *end).min(MAX_SPANS_PER_REQUEST);
     let mut rest = spans.split_off(count);
     if let Some(last) = spans.last_mut().filter(|last| last.end > *end) {
         rest.insert(0, Span { start: end.clone(), end: std::mem::replace(&mut last.end, end.clone()) });
@@ -286,13 +287,16 @@ async fn cut(client: &Client, spans: &mut Vec<Span>) -> Result<(Arc<Route>, Vec<
 }
 
 /// The part of `spans` that remains after a page.
-fn rest_of(mut spans: Vec<Span>, ChangesResume { key, upto }: ChangesResume) -> Option<Part> {
+fn remaining_spans(
+    mut spans: Vec<Span>,
+    ChangesResumePoint { key, upto }: ChangesResumePoint,
+) -> Option<ChangeScanPart> {
     spans.retain(|span| span.end > key);
     spans.first_mut()?.start = key;
-    Some(Part::Unread(spans, upto))
+    Some(ChangeScanPart::Unread(spans, upto))
 }
 
-pub(super) fn failure(route: &Route, answer: &SendOutcome) -> Error {
+pub(super) fn send_outcome_error(route: &Route, answer: &SendOutcome) -> Error {
     match answer {
         SendOutcome::Reply(reply) => Error::Stopped(format!("{} answered {reply:?}", route.descriptor.id)),
         SendOutcome::Moved | SendOutcome::Unavailable => Error::Unavailable(Some(route.descriptor.id)),

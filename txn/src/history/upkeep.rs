@@ -1,7 +1,7 @@
 //! Raises the horizon, and discards spans that no read above the horizon needs.
 
 use super::holds::{self, RetentionHold};
-use super::scan::failure;
+use super::scan::send_outcome_error;
 use crate::api::{Reply, Request};
 use crate::error::Result;
 use crate::router::SendOutcome;
@@ -11,8 +11,8 @@ use std::time::Duration;
 
 impl Client {
     /// Sets the age of history beyond which a hold no longer keeps it.
-    pub fn limit_holds(&self, limit: Duration) {
-        self.participants().limit_holds(limit);
+    pub fn set_hold_age_limit(&self, limit: Duration) {
+        self.participants().set_hold_age_limit(limit);
     }
 
     /// Raises the horizon as far as the retention, open transactions and holds allow, and returns it.
@@ -21,7 +21,7 @@ impl Client {
     /// [`crate::Error::Unavailable`]; [`crate::Error::Retry`] if it was raised or a hold was set meanwhile.
     #[crate::boxed]
     pub async fn advance_horizon(&self) -> Result<TxnId> {
-        self.raise_horizon(self.unheld_horizon().await?).await
+        self.raise_horizon(self.horizon_without_holds().await?).await
     }
 
     /// The holds that keep more history than the retention and open transactions do.
@@ -29,23 +29,23 @@ impl Client {
     /// # Errors
     /// [`crate::Error::Unavailable`].
     #[crate::boxed]
-    pub async fn binding_holds(&self) -> Result<Vec<RetentionHold>> {
+    pub async fn limiting_holds(&self) -> Result<Vec<RetentionHold>> {
         let mut txn = self.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
-        let (mut holds, wanted) = (self.live_holds(&mut txn).await?, self.unheld_horizon().await?);
+        let (mut holds, wanted) = (self.live_holds(&mut txn).await?, self.horizon_without_holds().await?);
         holds.retain(|hold| hold.id < wanted);
         Ok(holds)
     }
 
-    /// Raises the horizon past the holds of [`Client::binding_holds`], which are then lost.
+    /// Raises the horizon past the holds of [`Client::limiting_holds`], which are then lost.
     ///
     /// # Errors
     /// As [`Client::advance_horizon`].
     #[crate::boxed]
-    pub async fn pass_holds(&self) -> Result<()> {
-        let wanted = self.unheld_horizon().await?;
+    pub async fn advance_horizon_past_holds(&self) -> Result<()> {
+        let wanted = self.horizon_without_holds().await?;
         let mut txn = self.begin(TxnOptions::default()).await?;
         let held = self.live_holds(&mut txn).await?;
-        holds::raise(&mut txn, held, wanted, wanted).await?;
+        holds::raise_horizon(&mut txn, held, wanted, wanted).await?;
         txn.commit().await.map(drop)
     }
 
@@ -54,9 +54,10 @@ impl Client {
         let (mut held, floor) = (holds::list(txn).await?, holds::horizon(txn).await?);
         // Read the records outside of `txn`, or every PREPARE would make it fail. A transaction that is prepared later
         // is open now, and so already bounds the horizon.
-        let prepared = self.all_detached(&Span::prefix(&holds::PREPARED)).await?;
+        let prepared = self.all_detached(&Span::prefix(&holds::PREPARED_TXN_PREFIX)).await?;
         for (key, record) in prepared.iter().filter(|(_, record)| !record.participants.is_empty()) {
-            let name = format!("prepared transaction:{}", String::from_utf8_lossy(&key[holds::PREPARED.len()..]));
+            let name =
+                format!("prepared transaction:{}", String::from_utf8_lossy(&key[holds::PREPARED_TXN_PREFIX.len()..]));
             held.push(RetentionHold { name, id: record.attempt.birth, lost: record.attempt.birth < floor });
         }
         held.retain(|hold| !hold.lost);
@@ -64,11 +65,11 @@ impl Client {
     }
 
     /// The horizon that the retention and open transactions allow.
-    async fn unheld_horizon(&self) -> Result<TxnId> {
+    async fn horizon_without_holds(&self) -> Result<TxnId> {
         let participants = self.participants();
-        let aged = match participants.unsampled_retention() {
-            None => participants.sampled_floor(),
-            Some(retention) => self.aged(retention).await?,
+        let aged = match participants.retention_if_not_sampled() {
+            None => participants.sampled_history_floor(),
+            Some(retention) => self.newest_id_at_age(retention).await?,
         };
         Ok(participants.oldest_transaction().map_or(aged, |oldest| oldest.min(aged)))
     }
@@ -79,16 +80,17 @@ impl Client {
         let mut txn = self.begin(TxnOptions::default()).await?;
         let held = self.live_holds(&mut txn).await?;
         let is_held = held.iter().any(|hold| hold.id < wanted);
-        let expired = if is_held { self.aged(self.participants().hold_limit()).await? } else { TxnId(0) };
-        let horizon = holds::raise(&mut txn, held, wanted, expired).await?;
+        let expired =
+            if is_held { self.newest_id_at_age(self.participants().hold_age_limit()).await? } else { TxnId(0) };
+        let horizon = holds::raise_horizon(&mut txn, held, wanted, expired).await?;
         txn.commit().await?;
         Ok(horizon)
     }
 
     /// The ID that was the newest `age` ago; 0 if that is not known for sure.
-    async fn aged(&self, age: Duration) -> Result<TxnId> {
-        match self.newest_before(age).await? {
-            Some(id) if self.clock_agrees().await? => Ok(id),
+    async fn newest_id_at_age(&self, age: Duration) -> Result<TxnId> {
+        match self.newest_id_before_age(age).await? {
+            Some(id) if self.is_clock_within_skew().await? => Ok(id),
             _ => Ok(TxnId(0)),
         }
     }
@@ -99,7 +101,7 @@ impl Client {
     /// # Errors
     /// [`crate::Error::Unavailable`].
     #[crate::boxed]
-    pub async fn keep_held_times(&self) -> Result<Vec<RetentionHold>> {
+    pub async fn retain_times_for_holds(&self) -> Result<Vec<RetentionHold>> {
         let mut txn = self.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
         let holds = self.live_holds(&mut txn).await?;
         txn.commit().await?;
@@ -113,7 +115,7 @@ impl Client {
     /// # Errors
     /// [`crate::Error::Unavailable`].
     #[crate::boxed]
-    pub async fn fence(&self, key: &[u8], horizon: TxnId) -> Result<bool> {
+    pub async fn fence_old_writers(&self, key: &[u8], horizon: TxnId) -> Result<bool> {
         let request = || Request::Discard { span: Span::new(key, key), floor: horizon };
         Ok(self.router().send_to_key(key, request).await? == Reply::Ok)
     }
@@ -134,7 +136,7 @@ impl Client {
                 SendOutcome::Reply(Reply::Ok) => {}
                 SendOutcome::Reply(Reply::Declined) => is_whole = false,
                 SendOutcome::Moved => continue,
-                other => return Err(failure(&route, &other)),
+                other => return Err(send_outcome_error(&route, &other)),
             }
             start = part.end;
         }

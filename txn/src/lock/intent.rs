@@ -15,10 +15,10 @@
 use super::LockOwner;
 use super::{KeyRange, KeySet, OwnAttempts, Reservation};
 use crate::api::{RecordKey, RegisterState};
-use crate::commit::RegisterCore;
+use crate::commit::RegisterMutableState;
 use crate::mvcc::UnresolvedAttempts;
 use crate::record::RecordHeader;
-use crate::{Attempt, StartId, TxnId};
+use crate::{Attempt, TxnAge, TxnId};
 use quorate_storage::Span;
 use quorate_storage::mutation::planted;
 use quorate_storage::store::SiblingTag;
@@ -34,7 +34,7 @@ pub struct IntentHolder {
     /// The key of the attempt's record.
     pub record: RecordKey,
     /// The transaction's age.
-    pub start: StartId,
+    pub start: TxnAge,
     /// The applied state of its register, or the outcome that is about to be written there.
     pub state: RegisterState,
     /// Lower bound of its commit ID.
@@ -58,7 +58,7 @@ pub struct IntentHolder {
 impl IntentHolder {
     /// The holder of `keys` whose register is as in `header`.
     pub fn new(record: RecordKey, header: &RecordHeader, keys: KeySet) -> IntentHolder {
-        let RegisterCore { state, min_commit_id, .. } = header.core;
+        let RegisterMutableState { state, min_commit_id, .. } = header.core;
         let (detached, is_early, siblings, fill_id) = Default::default();
         let (start, commit_id) = (header.start, header.core.only_commit_id(detached));
         IntentHolder {
@@ -135,30 +135,30 @@ impl IntentTable {
     }
 
     /// Whether the holder of `key` is detached, and so may stay prepared indefinitely.
-    pub fn is_put_aside(&self, key: &[u8]) -> bool {
+    pub fn is_held_by_detached(&self, key: &[u8]) -> bool {
         self.holder_of(key).is_some_and(|(_, holder)| holder.detached && holder.commit_id.is_none())
     }
 
     /// The holder of `key`, if it is none of `own`.
-    pub fn foreign(&self, key: &[u8], own: OwnAttempts) -> Option<&IntentHolder> {
+    pub fn foreign_holder(&self, key: &[u8], own: OwnAttempts) -> Option<&IntentHolder> {
         let (_, holder) = self.holder_of(key)?;
         (!own.contains(&holder.record.attempt)).then_some(holder)
     }
 
     /// Whether one of `own` holds `key`.
-    pub fn own(&self, key: &[u8], own: OwnAttempts) -> bool {
+    pub fn is_held_by_own(&self, key: &[u8], own: OwnAttempts) -> bool {
         self.holder_of(key).is_some_and(|(_, holder)| own.contains(&holder.record.attempt))
     }
 
     /// Whether one of `own` holds any key in `span`.
-    pub fn own_within(&self, span: &Span, own: OwnAttempts) -> bool {
+    pub fn has_own_in_span(&self, span: &Span, own: OwnAttempts) -> bool {
         let mine = self.holders.values().filter(|holder| own.contains(&holder.record.attempt));
         mine.into_iter().any(|holder| holder.keys.within(span).next().is_some())
     }
 
     /// Whether a read of `key` at `at` by `attempt` must wait.
     pub fn blocks_key(&self, key: &[u8], at: TxnId, attempt: Attempt) -> bool {
-        !self.is_empty() && self.foreign(key, [attempt; 2]).is_some_and(|holder| holder.blocks(at))
+        !self.is_empty() && self.foreign_holder(key, [attempt; 2]).is_some_and(|holder| holder.blocks(at))
     }
 
     /// The keys of `span` that block a read at `at`, with their holders. Ignores the `own` attempts.
@@ -177,7 +177,7 @@ impl IntentTable {
     }
 
     /// Adds a holder, or keys and a newer state to one that is known.
-    pub fn hold(&mut self, mut holder: IntentHolder) {
+    pub fn add_holder(&mut self, mut holder: IntentHolder) {
         let next = HolderId(self.next);
         let id = *self.by_record.entry(holder.record.clone()).or_insert(next);
         if id == next {
@@ -191,7 +191,7 @@ impl IntentTable {
         if !self.large.contains(&id)
             && (holder.keys.len() + news.len() > MAX_SMALL_HOLDER_KEYS || !news.blocks().is_empty())
         {
-            unlist(&mut self.by_key, id, holder.keys.iter());
+            remove_from_index(&mut self.by_key, id, holder.keys.iter());
             self.large.push(id);
         }
         // A key may still be listed for an early holder, whose entry was applied before this one.
@@ -204,7 +204,7 @@ impl IntentTable {
         let decided = holder.state.is_decided();
         self.holders.insert(id, holder);
         if decided {
-            self.tell_readers();
+            self.publish_unresolved();
         }
     }
 
@@ -214,7 +214,7 @@ impl IntentTable {
     }
 
     /// Notes the new state of an undecided register. An outcome that is known stays, whatever a terminator's ballot does to the register.
-    pub fn update(&mut self, record: &RecordKey, core: &RegisterCore) {
+    pub fn update(&mut self, record: &RecordKey, core: &RegisterMutableState) {
         let holder = self.by_record.get(record).and_then(|id| self.holders.get_mut(id));
         if let Some(holder) = holder.filter(|holder| !holder.is_early) {
             (holder.state, holder.commit_id) = (core.state, core.only_commit_id(holder.detached));
@@ -222,7 +222,7 @@ impl IntentTable {
     }
 
     /// Notes the new span of a holder's stored locks.
-    pub fn cover_locks(&mut self, record: &RecordKey, span: Span) {
+    pub fn set_stored_lock_span(&mut self, record: &RecordKey, span: Span) {
         if let Some(holder) = self.by_record.get(record).and_then(|id| self.holders.get_mut(id)) {
             holder.locked = Some(span);
         }
@@ -232,7 +232,7 @@ impl IntentTable {
     pub fn decide(&mut self, record: &RecordKey, state: RegisterState, commit_id: Option<TxnId>) {
         if let Some(holder) = self.by_record.get(record).and_then(|id| self.holders.get_mut(id)) {
             (holder.state, holder.commit_id, holder.is_early) = (state, commit_id, false);
-            self.tell_readers();
+            self.publish_unresolved();
         }
     }
 
@@ -244,17 +244,17 @@ impl IntentTable {
     }
 
     /// Notes the ID of the rows that a holder writes in place; `false` if it is not prepared for that.
-    pub fn begin_fill(&mut self, record: &RecordKey, id: TxnId) -> bool {
+    pub fn begin_in_place_writes(&mut self, record: &RecordKey, id: TxnId) -> bool {
         let holder = self.by_record.get(record).and_then(|id| self.holders.get_mut(id));
         let prepared = holder.filter(|holder| holder.state == RegisterState::Prepared && holder.min_commit_id <= id);
         prepared.is_some_and(|holder| !holder.keys.blocks().is_empty() && *holder.fill_id.get_or_insert(id) == id)
     }
 
     /// The next blocks of a decided holder to release, at most `most`, starting with the first that a writer waits for.
-    pub fn next_blocks(&self, record: &RecordKey, most: usize) -> Vec<Reservation> {
+    pub fn next_blocks_to_release(&self, record: &RecordKey, most: usize) -> Vec<Reservation> {
         let Some(blocks) = self.get(record).map(|holder| holder.keys.blocks()) else { return Vec::new() };
         let wanted = self.by_record.get(record).and_then(|id| self.wanted.get(id)?.first());
-        let from = wanted.filter(|key| blocks.around(key).is_some()).cloned().unwrap_or_default();
+        let from = wanted.filter(|key| blocks.block_covering(key).is_some()).cloned().unwrap_or_default();
         blocks.overlapping(&Span { start: from, ..Span::all() }).iter().take(most).cloned().collect()
     }
 
@@ -263,11 +263,11 @@ impl IntentTable {
         if let Some(holder) = self.by_record.get(record).and_then(|id| self.holders.get_mut(id)) {
             blocks.iter().for_each(|block| holder.keys.release(block));
         }
-        self.free(record, &[]);
+        self.free_resolved_keys(record, &[]);
     }
 
     /// Whether any attempt but `own` holds a key in `span`.
-    pub fn foreign_within(&self, span: &Span, own: OwnAttempts) -> bool {
+    pub fn has_foreign_in_span(&self, span: &Span, own: OwnAttempts) -> bool {
         self.holders().any(|holder| !own.contains(&holder.record.attempt) && holder.keys.within(span).next().is_some())
     }
 
@@ -278,31 +278,31 @@ impl IntentTable {
         if self.large.contains(&id) {
             self.large.retain(|large| *large != id);
         } else {
-            unlist(&mut self.by_key, id, holder.keys.iter());
+            remove_from_index(&mut self.by_key, id, holder.keys.iter());
         }
         self.wanted.remove(&id);
         if holder.state.is_decided() && !holder.is_early {
-            self.tell_readers();
+            self.publish_unresolved();
         }
         Some(holder)
     }
 
     /// Frees some resolved keys of a decided holder, which keeps the others.
-    pub fn free(&mut self, record: &RecordKey, keys: &[Vec<u8>]) {
+    pub fn free_resolved_keys(&mut self, record: &RecordKey, keys: &[Vec<u8>]) {
         let Some(id) = self.by_record.get(record) else { return };
         let Some(holder) = self.holders.get_mut(id) else { return };
         holder.keys.remove(keys);
         if !self.large.contains(id) {
-            unlist(&mut self.by_key, *id, keys.iter().map(Vec::as_slice));
+            remove_from_index(&mut self.by_key, *id, keys.iter().map(Vec::as_slice));
         }
         if let Some(wanted) = self.wanted.get_mut(id) {
             wanted.retain(|key| holder.keys.contains(key));
         }
-        self.tell_readers();
+        self.publish_unresolved();
     }
 
     /// Marks keys of decided holders that a writer waits for, so that they are resolved first.
-    pub fn want(&mut self, keys: &[Vec<u8>]) {
+    pub fn mark_awaited(&mut self, keys: &[Vec<u8>]) {
         for key in keys {
             if let Some((id, _)) = self.holder_of(key) {
                 self.wanted.entry(id).or_default().insert(key.clone());
@@ -317,14 +317,14 @@ impl IntentTable {
         let Some((id, holder)) = id.and_then(|id| Some((id, self.holders.get(id)?))) else { return (Vec::new(), true) };
         let next: Vec<Vec<u8>> = match self.wanted.get(id).filter(|wanted| !wanted.is_empty()) {
             Some(wanted) => wanted.iter().take(most).cloned().collect(),
-            None => holder.keys.single().take(most).map(<[u8]>::to_vec).collect(),
+            None => holder.keys.individual_keys().take(most).map(<[u8]>::to_vec).collect(),
         };
         let all = next.len() == holder.keys.len() && holder.keys.blocks().is_empty();
         (next, all)
     }
 
     /// The committed, unresolved intents that a reader of these keys must treat as versions.
-    pub fn unresolved<'a>(&self, read: impl Iterator<Item = KeyRange<'a>>) -> Option<Arc<UnresolvedAttempts>> {
+    pub fn unresolved_for_read<'a>(&self, read: impl Iterator<Item = KeyRange<'a>>) -> Option<Arc<UnresolvedAttempts>> {
         if self.by_key.is_empty() || planted("early-commit-unseen") {
             return self.unresolved.clone();
         }
@@ -333,15 +333,18 @@ impl IntentTable {
             Some((holder.record.attempt, holder.commit_id?, Span::point(key)))
         });
         let mut early = early.peekable();
-        if early.peek().is_none() { self.unresolved.clone() } else { self.decided_and(early) }
+        if early.peek().is_none() { self.unresolved.clone() } else { self.decided_with_early(early) }
     }
 
-    fn tell_readers(&mut self) {
-        self.unresolved = self.decided_and(std::iter::empty());
+    fn publish_unresolved(&mut self) {
+        self.unresolved = self.decided_with_early(std::iter::empty());
     }
 
     /// The holders whose registers are decided, and these early ones.
-    fn decided_and(&self, early: impl Iterator<Item = (Attempt, TxnId, Span)>) -> Option<Arc<UnresolvedAttempts>> {
+    fn decided_with_early(
+        &self,
+        early: impl Iterator<Item = (Attempt, TxnId, Span)>,
+    ) -> Option<Arc<UnresolvedAttempts>> {
         let committed = self.holders().filter(|holder| holder.state == RegisterState::Committed && !holder.is_early);
         let spans = committed
             .filter_map(|holder| Some((holder.record.attempt, holder.commit_id?, holder.keys.span_of_intents()?)));
@@ -356,7 +359,7 @@ impl IntentTable {
 }
 
 /// Takes keys out of the index, except those that a later holder has taken over.
-fn unlist<'a>(by_key: &mut BTreeMap<Vec<u8>, HolderId>, id: HolderId, keys: impl Iterator<Item = &'a [u8]>) {
+fn remove_from_index<'a>(by_key: &mut BTreeMap<Vec<u8>, HolderId>, id: HolderId, keys: impl Iterator<Item = &'a [u8]>) {
     for key in keys {
         if let Some((key, later)) = by_key.remove_entry(key).filter(|(_, listed)| *listed != id) {
             by_key.insert(key, later);
@@ -373,7 +376,7 @@ mod tests {
         IntentHolder {
             locked: None,
             record: RecordKey { part_key: vec![0], attempt },
-            start: StartId::default(),
+            start: TxnAge::default(),
             state,
             min_commit_id: TxnId(10),
             commit_id: None,
@@ -389,12 +392,12 @@ mod tests {
     fn a_large_holder_is_found_like_any_other_until_its_keys_are_free() {
         let many = MAX_SMALL_HOLDER_KEYS as u32 * 2;
         let (mut intents, own) = (IntentTable::default(), [Attempt::default(); 2]);
-        intents.hold(holder(1, RegisterState::Pending, (0..many).step_by(2)));
-        intents.hold(holder(2, RegisterState::Prepared, [1, 5].into_iter()));
-        intents.hold(holder(1, RegisterState::Pending, (many..many * 2).step_by(2)));
+        intents.add_holder(holder(1, RegisterState::Pending, (0..many).step_by(2)));
+        intents.add_holder(holder(2, RegisterState::Prepared, [1, 5].into_iter()));
+        intents.add_holder(holder(1, RegisterState::Pending, (many..many * 2).step_by(2)));
         let record = holder(1, RegisterState::Pending, 0..0).record;
         let key = |key: u32| key.to_be_bytes().to_vec();
-        let who = |intents: &IntentTable, at: u32| Some(intents.foreign(&key(at), own)?.record.attempt.counter);
+        let who = |intents: &IntentTable, at: u32| Some(intents.foreign_holder(&key(at), own)?.record.attempt.counter);
         assert_eq!(
             [0, 1, 2, 3, 5, many + 2].map(|at| who(&intents, at)),
             [1, 2, 1, 0, 2, 1].map(|who| Some(who).filter(|who| *who > 0))
@@ -402,20 +405,23 @@ mod tests {
         let blocks =
             |intents: &IntentTable, at| intents.blocks_span(&Span::new(key(1), key(7)), TxnId(at), own).count();
         assert_eq!((blocks(&intents, 9), blocks(&intents, 10)), (0, 5));
-        assert!(intents.unresolved(std::iter::empty()).is_none());
+        assert!(intents.unresolved_for_read(std::iter::empty()).is_none());
 
         intents.decide(&record, RegisterState::Committed, Some(TxnId(20)));
         assert_eq!(blocks(&intents, 30), 2, "readers apply the decision themselves");
-        assert!(intents.unresolved(std::iter::empty()).is_some() && who(&intents, 2) == Some(1), "writers do not");
-        intents.want(&[key(8), key(9)]);
+        assert!(
+            intents.unresolved_for_read(std::iter::empty()).is_some() && who(&intents, 2) == Some(1),
+            "writers do not"
+        );
+        intents.mark_awaited(&[key(8), key(9)]);
         assert_eq!(intents.next(&record, 3), (vec![key(8)], false));
-        intents.free(&record, &[key(8)]);
+        intents.free_resolved_keys(&record, &[key(8)]);
         assert_eq!(intents.next(&record, 2), (vec![key(0), key(2)], false));
-        intents.free(&record, &[key(0)]);
+        intents.free_resolved_keys(&record, &[key(0)]);
         assert_eq!((who(&intents, 8), who(&intents, 0), who(&intents, 2)), (None, None, Some(1)));
         let (rest, all) = intents.next(&record, usize::MAX);
         assert_eq!((rest.len(), all), (2 * MAX_SMALL_HOLDER_KEYS - 2, true));
-        assert!(intents.remove(&record).is_some() && intents.unresolved(std::iter::empty()).is_none());
+        assert!(intents.remove(&record).is_some() && intents.unresolved_for_read(std::iter::empty()).is_none());
         assert_eq!(who(&intents, 5), Some(2));
     }
 
@@ -425,15 +431,19 @@ mod tests {
         for next_keys in [2, 2 * MAX_SMALL_HOLDER_KEYS as u32] {
             let (mut intents, early) = (IntentTable::default(), holder(1, RegisterState::Prepared, [1, 9].into_iter()));
             let record = early.record.clone();
-            intents.hold(early);
+            intents.add_holder(early);
             intents.commit_early(&record, TxnId(20));
             intents.update(
                 &record,
-                &RegisterCore { state: RegisterState::PreCommit, commit_id: TxnId(20), ..RegisterCore::default() },
+                &RegisterMutableState {
+                    state: RegisterState::PreCommit,
+                    commit_id: TxnId(20),
+                    ..RegisterMutableState::default()
+                },
             );
-            let told = |at| intents.unresolved([crate::lock::point(&key(at))].into_iter()).is_some();
+            let told = |at| intents.unresolved_for_read([crate::lock::point(&key(at))].into_iter()).is_some();
             assert!(told(1) && !told(5) && !intents.blocks_key(&key(1), TxnId(30), Attempt::default()));
-            intents.hold(holder(2, RegisterState::Prepared, 0..next_keys));
+            intents.add_holder(holder(2, RegisterState::Prepared, 0..next_keys));
             assert!(intents.blocks_key(&key(1), TxnId(30), Attempt::default()));
             intents.remove(&record);
             assert!(intents.blocks_key(&key(1), TxnId(30), Attempt::default()));

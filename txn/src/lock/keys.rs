@@ -10,13 +10,13 @@ use quorate_storage::sorted::{DisjointBlocks, KeyBounds};
 use smallvec::{SmallVec, smallvec};
 use std::collections::VecDeque;
 
-type Run = VecDeque<Vec<u8>>;
+type SortedKeyRun = VecDeque<Vec<u8>>;
 
 /// A set of keys.
 #[derive(Clone, Debug, Default)]
 pub struct KeySet {
     /// Ascending and disjoint; none is empty.
-    runs: SmallVec<[Run; 1]>,
+    runs: SmallVec<[SortedKeyRun; 1]>,
     blocks: DisjointBlocks<Reservation>,
 }
 
@@ -42,25 +42,25 @@ impl KeySet {
 
     /// How many there are.
     pub fn len(&self) -> usize {
-        self.runs.iter().map(Run::len).chain(self.blocks.iter().map(Reservation::count)).sum()
+        self.runs.iter().map(SortedKeyRun::len).chain(self.blocks.iter().map(Reservation::count)).sum()
     }
 
     /// The least key.
     pub fn first(&self) -> Option<&[u8]> {
-        self.single().take(1).chain(self.blocks.first().map(Reservation::first_key)).min()
+        self.individual_keys().take(1).chain(self.blocks.first().map(Reservation::first_key)).min()
     }
 
     /// The greatest key.
     pub fn last(&self) -> Option<&[u8]> {
-        self.single().next_back().max(self.blocks.last().map(Reservation::last_key))
+        self.individual_keys().next_back().max(self.blocks.last().map(Reservation::last_key))
     }
 
     pub fn iter(&self) -> impl Iterator<Item = &[u8]> {
-        self.single().chain(self.blocks.iter().flat_map(Reservation::keys))
+        self.individual_keys().chain(self.blocks.iter().flat_map(Reservation::keys))
     }
 
     /// The keys that have their own intent, ascending.
-    pub fn single(&self) -> impl DoubleEndedIterator<Item = &[u8]> {
+    pub fn individual_keys(&self) -> impl DoubleEndedIterator<Item = &[u8]> {
         self.runs.iter().flatten().map(Vec::as_slice)
     }
 
@@ -80,14 +80,16 @@ impl KeySet {
 
     /// Whether the set contains `key`.
     pub fn contains(&self, key: &[u8]) -> bool {
-        let has_key = |run: &Run| run.front().is_some_and(|first| first.as_slice() <= key) && place(run, key).is_ok();
-        self.runs.get(self.run_up_to(key)).is_some_and(has_key)
-            || self.blocks.around(key).is_some_and(|block| block.contains(key))
+        let has_key = |run: &SortedKeyRun| {
+            run.front().is_some_and(|first| first.as_slice() <= key) && search_run(run, key).is_ok()
+        };
+        self.runs.get(self.seek_run(key)).is_some_and(has_key)
+            || self.blocks.block_covering(key).is_some_and(|block| block.contains(key))
     }
 
     /// Whether `key` is in a reserved span.
     pub fn is_in_span(&self, key: &[u8]) -> bool {
-        self.blocks.around(key).is_some_and(Reservation::is_span)
+        self.blocks.block_covering(key).is_some_and(Reservation::is_span)
     }
 
     /// Whether [`KeySet::iter`] leaves keys out.
@@ -100,21 +102,21 @@ impl KeySet {
         let blocks = self.blocks.overlapping(span).iter();
         let reserved = blocks.flat_map(move |block| block.within(span));
         let (start, end) = (span.start.clone(), span.end.clone());
-        let runs = self.runs[self.run_up_to(&start)..].iter();
-        let inside = runs.flat_map(move |run| run.range(place(run, &start).unwrap_or_else(|next| next)..));
+        let runs = self.runs[self.seek_run(&start)..].iter();
+        let inside = runs.flat_map(move |run| run.range(search_run(run, &start).unwrap_or_else(|next| next)..));
         inside.take_while(move |key| **key < end).map(Vec::as_slice).chain(reserved)
     }
 
     /// Adds keys, some of which may be here already.
     pub fn add(&mut self, keys: KeySet) {
         for block in keys.blocks.iter() {
-            if self.blocks.has_room_for(block) {
+            if self.blocks.is_disjoint_from(block) {
                 self.blocks.insert(block.clone());
             }
         }
         for mut run in keys.runs {
             let (Some(first), Some(last)) = (run.front(), run.back()) else { continue };
-            let at = self.run_up_to(first);
+            let at = self.seek_run(first);
             let met = self.runs[at..].iter().take_while(|own| own.front().is_some_and(|own| own <= last)).count();
             if met > 0 {
                 // The chunk is a duplicate, or its keys interleave with other runs.
@@ -140,7 +142,7 @@ impl KeySet {
     pub fn span_of_intents(&self) -> Option<Span> {
         let (first, last) = match self.has_spans() && !planted("intents-in-span-unseen") {
             true => (self.first()?, self.last()?),
-            false => (self.single().next()?, self.single().next_back()?),
+            false => (self.individual_keys().next()?, self.individual_keys().next_back()?),
         };
         Some(Span::new(first, Span::point(last).end))
     }
@@ -148,11 +150,11 @@ impl KeySet {
     /// Removes keys, ignoring those that are not in the set.
     pub fn remove(&mut self, keys: &[Vec<u8>]) {
         for key in keys {
-            let at = self.run_up_to(key);
+            let at = self.seek_run(key);
             let Some(run) = self.runs.get_mut(at) else { continue };
             if run.front() == Some(key) {
                 run.pop_front();
-            } else if let Ok(place) = place(run, key) {
+            } else if let Ok(place) = search_run(run, key) {
                 run.remove(place);
             }
             if run.is_empty() {
@@ -162,13 +164,13 @@ impl KeySet {
     }
 
     /// The index of the first run that does not end before `key`.
-    fn run_up_to(&self, key: &[u8]) -> usize {
+    fn seek_run(&self, key: &[u8]) -> usize {
         self.runs.partition_point(|run| run.back().is_some_and(|last| last.as_slice() < key))
     }
 }
 
 /// The index of `key`, or the index at which it would be inserted.
-fn place(run: &Run, key: &[u8]) -> Result<usize, usize> {
+fn search_run(run: &SortedKeyRun, key: &[u8]) -> Result<usize, usize> {
     run.binary_search_by(|own| own.as_slice().cmp(key))
 }
 

@@ -18,9 +18,9 @@ use quorate_storage::sorted::KeyBounds;
 use std::collections::BTreeMap;
 
 /// The fewest keys that a commit latches as one block.
-pub const BLOCK_KEYS: usize = 256;
+pub const MIN_BLOCK_LATCH_KEYS: usize = 256;
 /// Beside so many blocks, commits latch their keys one by one, since every lookup searches each block.
-const MAX_BLOCKS: usize = 4;
+const MAX_BLOCK_LATCHES: usize = 4;
 
 /// A write in flight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,7 +52,7 @@ pub struct ProposedVersion {
 
 /// A proposed version that has replaced its latch.
 #[derive(Debug)]
-struct UnderWay {
+struct InFlightVersion {
     version: ProposedVersion,
     /// Number of the latch.
     number: u64,
@@ -67,7 +67,7 @@ pub struct LatchTable {
     /// Each latch with its serial number.
     held: BTreeMap<Vec<u8>, (Latch, u64)>,
     /// Oldest first; no list is empty.
-    proposed: BTreeMap<Vec<u8>, Vec<UnderWay>>,
+    proposed: BTreeMap<Vec<u8>, Vec<InFlightVersion>>,
     /// Keys that are being reserved, or committed many at once, under the latch of their record.
     blocks: Vec<(Vec<u8>, Reservation, Latch)>,
     /// The number of latches ever taken.
@@ -77,11 +77,11 @@ pub struct LatchTable {
 impl LatchTable {
     /// Whether a write of `key` is in flight.
     pub fn is_held(&self, key: &[u8]) -> bool {
-        self.is_evaluated(key) || self.proposed.contains_key(key)
+        self.is_latched(key) || self.proposed.contains_key(key)
     }
 
     /// Whether `key` is latched: the newest version may be about to be replaced.
-    pub fn is_evaluated(&self, key: &[u8]) -> bool {
+    pub fn is_latched(&self, key: &[u8]) -> bool {
         self.latch_of(key).is_some()
     }
 
@@ -91,13 +91,13 @@ impl LatchTable {
     }
 
     /// Latches `keys`, which the caller has seen free, for as long as it holds the latch of `record`.
-    pub fn take_block(&mut self, record: Vec<u8>, keys: Reservation, latch: Latch) {
+    pub fn latch_block(&mut self, record: Vec<u8>, keys: Reservation, latch: Latch) {
         self.blocks.push((record, keys, latch));
     }
 
     /// Whether a commit of so many keys should latch them as one block, which costs no work for each.
     pub fn prefers_block(&self, keys: usize) -> bool {
-        keys >= BLOCK_KEYS && self.blocks.len() < MAX_BLOCKS
+        keys >= MIN_BLOCK_LATCH_KEYS && self.blocks.len() < MAX_BLOCK_LATCHES
     }
 
     /// Whether a block was taken with the latch of `record`.
@@ -117,13 +117,13 @@ impl LatchTable {
     }
 
     /// The newest versions that are not applied yet, of the keys that are to be written.
-    pub fn proposed_under(&self, writes: &[Write]) -> BTreeMap<Vec<u8>, Bytes> {
+    pub fn proposed_versions_for(&self, writes: &[Write]) -> BTreeMap<Vec<u8>, Bytes> {
         let newest = |write: &Write| Some((write.key.clone(), self.newest_proposed(&write.key)?.stored.clone()));
         if self.proposed.is_empty() { BTreeMap::new() } else { writes.iter().filter_map(newest).collect() }
     }
 
     /// Whether the next attempt after `before` finds `key` latched, other than by a claim for it.
-    pub fn is_held_besides(&self, key: &[u8], before: Option<Attempt>) -> bool {
+    pub fn is_latched_except_by_claim(&self, key: &[u8], before: Option<Attempt>) -> bool {
         self.latch_of(key).is_some_and(|latch| !latch.is_claim_of(before)) || self.proposed.contains_key(key)
     }
 
@@ -146,7 +146,7 @@ impl LatchTable {
         }
         let mut latched = self.held.range::<[u8], _>(super::bounds(span));
         let found = latched.find(|(_, (latch, _))| latch.at <= at && !own.contains(&latch.attempt));
-        let foreign = |one: &UnderWay| one.version.id <= at && !own.contains(&one.version.attempt);
+        let foreign = |one: &InFlightVersion| one.version.id <= at && !own.contains(&one.version.attempt);
         let mut proposed = self.proposed.range::<[u8], _>(super::bounds(span));
         let found = found.map(|(key, _)| key);
         found.or_else(|| Some(proposed.find(|(_, versions)| versions.iter().any(foreign))?.0)).map(Vec::as_slice)
@@ -169,7 +169,7 @@ impl LatchTable {
     }
 
     /// Drops the claim of `attempt` on `key`. Returns whether it still existed.
-    pub fn give_up(&mut self, key: &[u8], attempt: Attempt) -> bool {
+    pub fn release_claim(&mut self, key: &[u8], attempt: Attempt) -> bool {
         let there = self.held.get(key).is_some_and(|(latch, _)| latch.is_claim_of(Some(attempt)));
         if there {
             self.held.remove(key);
@@ -178,7 +178,7 @@ impl LatchTable {
     }
 
     /// How many latches were ever taken.
-    pub fn taken(&self) -> u64 {
+    pub fn total_acquired(&self) -> u64 {
         self.taken
     }
 
@@ -189,9 +189,9 @@ impl LatchTable {
     }
 
     /// Replaces the latch of `key` by the version that was proposed under it.
-    pub fn propose(&mut self, key: &[u8], version: ProposedVersion) {
+    pub fn replace_with_proposed(&mut self, key: &[u8], version: ProposedVersion) {
         if let Some((key, (_, number))) = self.held.remove_entry(key) {
-            self.proposed.entry(key).or_default().push(UnderWay { version, number, over: false });
+            self.proposed.entry(key).or_default().push(InFlightVersion { version, number, over: false });
         }
     }
 
@@ -226,11 +226,14 @@ mod tests {
             latches.take(b"k".to_vec(), Latch { attempt: attempt(id), at: TxnId(id), claim: false });
         };
         let propose = |latches: &mut LatchTable, id| {
-            latches.propose(b"k", ProposedVersion { attempt: attempt(id), id: TxnId(id), stored: Bytes::new() });
+            latches.replace_with_proposed(
+                b"k",
+                ProposedVersion { attempt: attempt(id), id: TxnId(id), stored: Bytes::new() },
+            );
         };
         take(&mut latches, 7);
         propose(&mut latches, 7);
-        assert!(latches.is_held(b"k") && latches.is_held_besides(b"k", None) && !latches.is_evaluated(b"k"));
+        assert!(latches.is_held(b"k") && latches.is_latched_except_by_claim(b"k", None) && !latches.is_latched(b"k"));
         take(&mut latches, 9);
         propose(&mut latches, 9);
         take(&mut latches, 12);

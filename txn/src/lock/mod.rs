@@ -39,24 +39,24 @@ use bincode::{Decode, Encode};
 use quorate_storage::Span;
 use std::ops::Bound;
 
-pub use former::FormerHolders;
+pub use former::FormerHolderCommitIds;
 pub use intent::{HolderId, IntentHolder, IntentTable};
 pub use keys::KeySet;
-pub use latch::{BLOCK_KEYS, Latch, LatchTable, ProposedVersion};
+pub use latch::{Latch, LatchTable, MIN_BLOCK_LATCH_KEYS, ProposedVersion};
 pub use pinned::PinnedLocks;
 pub use queue::LockSpec;
-pub use recent::{RecentWrites, SpanChange};
+pub use recent::{RecentWrites, SpanChangeStatus};
 pub use reservation::Reservation;
 pub use taken::TakenLocks;
 pub use timestamp_cache::{ReadTimestamp, TimestampCache};
-pub use unclaimed::{KeyUse, LiveGrants, ReclaimEvidence};
+pub use unclaimed::{LiveGrants, LockOrWrite, ReclaimEvidence};
 pub use volatile::{GrantId, LockOwner, LockTable, TransferredLocks, WakeReason};
 
 /// Bounds for a map by key.
 pub type KeyRange<'a> = (Bound<&'a [u8]>, Bound<&'a [u8]>);
 
 /// Whether a key belongs to a table, and not to the catalog or a named lock.
-pub fn is_of_table(key: &[u8]) -> bool {
+pub fn is_table_key(key: &[u8]) -> bool {
     key.first() >= Some(&quorate_storage::keys::USER_PREFIX)
 }
 

@@ -11,7 +11,7 @@ use crate::api::RecordKey;
 use std::collections::BTreeMap;
 
 #[derive(Debug, Default)]
-struct Pin {
+struct LockPin {
     /// The undecided votes. That of a failed attempt may arrive after that of the next.
     votes: Vec<RecordKey>,
     is_released: bool,
@@ -19,7 +19,7 @@ struct Pin {
 
 /// By the attempt under which the locks were taken.
 #[derive(Debug, Default)]
-pub struct PinnedLocks(BTreeMap<Attempt, Pin>);
+pub struct PinnedLocks(BTreeMap<Attempt, LockPin>);
 
 impl PinnedLocks {
     /// Keeps the locks of `locker` until this vote is decided, instead of those that it has kept so far.
@@ -42,7 +42,7 @@ impl PinnedLocks {
 
     /// The attempts that have only the locks which their votes have stored, and lose them with the decision. No leader hands
     /// those over or lets them be reclaimed, since they lack the locks on written keys.
-    pub fn released(&self) -> impl Iterator<Item = Attempt> {
+    pub fn released_attempts(&self) -> impl Iterator<Item = Attempt> {
         self.0.iter().filter(|(_, pin)| pin.is_released).map(|(locker, _)| *locker)
     }
 

@@ -6,23 +6,23 @@
 use super::WaitTicket;
 use super::volatile::{LockOwner, WakeReason};
 use crate::Attempt;
-use crate::api::{KeepLocks, LockClass, LockExtent, LockMode, LockTerms};
+use crate::api::{LockClass, LockExtent, LockMode, LockOptions, LockRetention};
 use quorate_storage::invariant;
 use smallvec::SmallVec;
 
 /// The number of extents of one key after which an attempt locks all of it, since every request searches them.
-const MAX_EXTENTS: usize = 256;
+const MAX_LOCK_EXTENTS_PER_KEY: usize = 256;
 
 /// A lock's mode with its terms.
 #[derive(Clone, Copy, Debug)]
 pub struct LockSpec {
     pub mode: LockMode,
-    pub terms: LockTerms,
+    pub terms: LockOptions,
 }
 
 impl From<LockMode> for LockSpec {
     fn from(mode: LockMode) -> LockSpec {
-        LockSpec { mode, terms: LockTerms::ORDINARY }
+        LockSpec { mode, terms: LockOptions::DEFAULT_OPTIONS }
     }
 }
 
@@ -31,15 +31,15 @@ impl LockSpec {
     pub fn conflicts(self, other: LockSpec) -> bool {
         let classes = [self.terms.class, other.terms.class];
         self.mode.conflicts(other.mode)
-            && !self.passes(other)
-            && !other.passes(self)
+            && !self.can_bypass(other)
+            && !other.can_bypass(self)
             && self.terms.extent.overlaps(other.terms.extent)
             && (classes.contains(&LockClass::Firm) || !classes.contains(&LockClass::Implied))
     }
 
     /// Whether this lock only waits for writers, and the holder of the other is none.
-    fn passes(self, other: LockSpec) -> bool {
-        other.terms.is_lock_only && matches!(self.terms.keep, KeepLocks::Absent | KeepLocks::Nothing)
+    fn can_bypass(self, other: LockSpec) -> bool {
+        other.terms.is_lock_only && matches!(self.terms.keep, LockRetention::Absent | LockRetention::Nothing)
     }
 
     fn covers(self, other: LockSpec) -> bool {
@@ -77,7 +77,7 @@ pub(super) struct LockQueue {
 
 impl LockQueue {
     pub fn of(key: &[u8]) -> LockQueue {
-        LockQueue { holders: SmallVec::new(), waiters: Vec::new(), is_fair: !super::is_of_table(key) }
+        LockQueue { holders: SmallVec::new(), waiters: Vec::new(), is_fair: !super::is_table_key(key) }
     }
 
     pub fn is_empty(&self) -> bool {
@@ -97,32 +97,32 @@ impl LockQueue {
         held.map(|hold| hold.renewed = hold.renewed.max(wanted.order)).is_some()
     }
 
-    pub fn knows(&self, attempt: Attempt) -> bool {
+    pub fn has_holder_or_waiter(&self, attempt: Attempt) -> bool {
         self.holders.iter().any(|hold| hold.owner.attempt == attempt)
             || self.waiters.iter().any(|waiter| waiter.wanted.owner.attempt == attempt)
     }
 
-    fn rivals(&self, attempt: Attempt, lock: LockSpec) -> impl Iterator<Item = &QueuedLock> {
+    fn conflicting_holders(&self, attempt: Attempt, lock: LockSpec) -> impl Iterator<Item = &QueuedLock> {
         self.holders.iter().filter(move |hold| hold.owner.attempt != attempt && hold.lock.conflicts(lock))
     }
 
     /// Whether a lock that its owner does not hold yet has to be waited for.
-    pub fn blocks(&self, owner: LockOwner, lock: LockSpec) -> bool {
+    pub fn must_wait(&self, owner: LockOwner, lock: LockSpec) -> bool {
         let is_behind =
             self.is_fair && self.waiters.first().is_some_and(|first| first.wanted.owner.start <= owner.start);
-        is_behind || !self.holders.is_empty() && self.rivals(owner.attempt, lock).next().is_some()
+        is_behind || !self.holders.is_empty() && self.conflicting_holders(owner.attempt, lock).next().is_some()
     }
 
     /// Grants a lock, or queues its request if that has a ticket. Returns whether it is granted.
-    pub fn enter(&mut self, mut wanted: QueuedLock, ticket: Option<WaitTicket>) -> bool {
+    pub fn grant_or_enqueue(&mut self, mut wanted: QueuedLock, ticket: Option<WaitTicket>) -> bool {
         let owner = wanted.owner;
         if wanted.lock.terms.extent != LockExtent::WHOLE
-            && self.holders.iter().filter(|hold| hold.owner == owner).count() >= MAX_EXTENTS
+            && self.holders.iter().filter(|hold| hold.owner == owner).count() >= MAX_LOCK_EXTENTS_PER_KEY
         {
             wanted.lock.terms.extent = LockExtent::WHOLE;
         }
-        if !self.blocks(owner, wanted.lock) {
-            self.admit(wanted);
+        if !self.must_wait(owner, wanted.lock) {
+            self.add_holder(wanted);
             return true;
         }
         let Some(ticket) = ticket else { return false };
@@ -133,25 +133,27 @@ impl LockQueue {
         false
     }
 
-    fn admit(&mut self, hold: QueuedLock) {
+    fn add_holder(&mut self, hold: QueuedLock) {
         invariant!(
-            self.rivals(hold.owner.attempt, hold.lock).next().is_none(),
+            self.conflicting_holders(hold.owner.attempt, hold.lock).next().is_none(),
             "two attempts hold locks that conflict"
         );
         self.holders.push(hold);
     }
 
     /// Whether no waiter could have the key now.
-    pub fn is_settled(&self) -> bool {
+    pub fn has_no_grantable_waiter(&self) -> bool {
         let mut next = self.waiters.iter().take(if self.is_fair { 1 } else { usize::MAX });
-        next.all(|LockWaiter { wanted, .. }| self.rivals(wanted.owner.attempt, wanted.lock).next().is_some())
+        next.all(|LockWaiter { wanted, .. }| {
+            self.conflicting_holders(wanted.owner.attempt, wanted.lock).next().is_some()
+        })
     }
 
     /// Grants the key to the waiters that can have it.
     pub fn grant(&mut self, wakes: &mut Vec<WakeReason>) {
         let mut place = 0;
         while let Some(&LockWaiter { ticket, wanted }) = self.waiters.get(place) {
-            if self.rivals(wanted.owner.attempt, wanted.lock).next().is_some() {
+            if self.conflicting_holders(wanted.owner.attempt, wanted.lock).next().is_some() {
                 if self.is_fair {
                     return;
                 }
@@ -161,17 +163,18 @@ impl LockQueue {
             self.waiters.remove(place);
             // A weaker lock stays beside a stronger one, since that may be released first.
             if !self.renew(wanted) {
-                self.admit(wanted);
+                self.add_holder(wanted);
             }
             wakes.push(WakeReason::Granted(ticket));
         }
     }
 
     /// The wait-for edges: to the conflicting holders, or in a fair queue to the request ahead if there is one.
-    pub fn waits(&self) -> impl Iterator<Item = (WaitTicket, LockOwner, Attempt)> {
+    pub fn wait_edges(&self) -> impl Iterator<Item = (WaitTicket, LockOwner, Attempt)> {
         self.waiters.iter().enumerate().flat_map(|(place, &LockWaiter { ticket, wanted })| {
             let ahead = self.waiters[..place].last().filter(|_| self.is_fair).map(|waiter| &waiter.wanted);
-            let holders = self.rivals(wanted.owner.attempt, wanted.lock).take_while(move |_| ahead.is_none());
+            let holders =
+                self.conflicting_holders(wanted.owner.attempt, wanted.lock).take_while(move |_| ahead.is_none());
             holders.chain(ahead).map(move |other| (ticket, wanted.owner, other.owner.attempt))
         })
     }

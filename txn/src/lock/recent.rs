@@ -10,19 +10,19 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 
 /// Maximum number of keys in a generation, and their maximum bytes.
-const MAX_KEYS: usize = 16 << 10;
-const MAX_BYTES: usize = 4 << 20;
+const MAX_GENERATION_KEYS: usize = 16 << 10;
+const MAX_GENERATION_BYTES: usize = 4 << 20;
 /// Maximum number of blocks in a generation; a question may search each.
-const MAX_BLOCKS: usize = 16;
+const MAX_GENERATION_BLOCKS: usize = 16;
 /// Maximum number of large writes that are remembered by their spans.
-const MAX_SPANS: usize = 8;
+const MAX_LARGE_WRITE_SPANS: usize = 8;
 
 /// The memory of a key beside its bytes.
-const KEY_BYTES: usize = 64;
+const KEY_OVERHEAD_BYTES: usize = 64;
 
 /// The answer to whether a span has changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum SpanChange {
+pub enum SpanChangeStatus {
     /// Nothing was written in the interval.
     No,
     /// This key was written in the interval.
@@ -53,7 +53,7 @@ struct Generation {
 
 impl Generation {
     /// The keys of `span` that have a version above `after`, each with the ID of one. A key may occur more than once.
-    fn written<'a>(&'a self, span: &'a Span, after: TxnId) -> impl Iterator<Item = (&'a [u8], TxnId)> {
+    fn keys_written_after<'a>(&'a self, span: &'a Span, after: TxnId) -> impl Iterator<Item = (&'a [u8], TxnId)> {
         let single = self.keys.range::<[u8], _>(super::bounds(span)).filter(move |(_, id)| **id > after);
         let overlaps = |block: &SortedBlock| *block.first_key() < *span.end && *span.start <= *block.last_key();
         let blocks = self.blocks.iter().filter(move |(block, id)| *id > after && overlaps(block));
@@ -62,7 +62,9 @@ impl Generation {
     }
 
     fn is_full(&self) -> bool {
-        self.keys.len() + self.keys_in_blocks >= MAX_KEYS || self.bytes >= MAX_BYTES || self.blocks.len() >= MAX_BLOCKS
+        self.keys.len() + self.keys_in_blocks >= MAX_GENERATION_KEYS
+            || self.bytes >= MAX_GENERATION_BYTES
+            || self.blocks.len() >= MAX_GENERATION_BLOCKS
     }
 }
 
@@ -73,7 +75,7 @@ impl RecentWrites {
     }
 
     /// Notes that `key` got a version at `id`.
-    pub fn wrote(&mut self, key: Vec<u8>, id: TxnId) {
+    pub fn record_write(&mut self, key: Vec<u8>, id: TxnId) {
         let bytes = key.len();
         match self.young.keys.entry(key) {
             Entry::Occupied(mut newest) => *newest.get_mut() = id.max(*newest.get()),
@@ -82,38 +84,38 @@ impl RecentWrites {
                 self.young.bytes += bytes;
             }
         }
-        self.raised(id);
+        self.note_id_and_maybe_rotate(id);
     }
 
     /// Notes that all `keys` got a version at `id`.
-    pub fn wrote_block(&mut self, keys: SortedBlock, id: TxnId) {
+    pub fn record_block_write(&mut self, keys: SortedBlock, id: TxnId) {
         self.young.keys_in_blocks += keys.count();
         self.young.bytes += keys.bytes().len();
         self.young.blocks.push((keys, id));
-        self.raised(id);
+        self.note_id_and_maybe_rotate(id);
     }
 
-    fn raised(&mut self, id: TxnId) {
+    fn note_id_and_maybe_rotate(&mut self, id: TxnId) {
         self.young.greatest = self.young.greatest.max(id);
         if self.young.is_full() {
-            self.age();
+            self.rotate_generations();
         }
     }
 
     /// Folds the old generation into the low-water mark, and begins a new one.
-    pub fn age(&mut self) {
+    pub fn rotate_generations(&mut self) {
         self.low = self.low.max(self.old.greatest);
         self.old = std::mem::take(&mut self.young);
     }
 
     /// An estimate of its memory.
     pub fn bytes(&self) -> usize {
-        [&self.young, &self.old].iter().map(|it| it.keys.len() * KEY_BYTES + it.bytes).sum()
+        [&self.young, &self.old].iter().map(|it| it.keys.len() * KEY_OVERHEAD_BYTES + it.bytes).sum()
     }
 
     /// Notes that more keys of `span` got a version at `id` than can be noted one by one.
-    pub fn wrote_in(&mut self, span: Span, id: TxnId) {
-        if self.spans.len() == MAX_SPANS
+    pub fn record_span_write(&mut self, span: Span, id: TxnId) {
+        if self.spans.len() == MAX_LARGE_WRITE_SPANS
             && let Some((_, oldest)) = self.spans.pop_front()
         {
             self.low = self.low.max(oldest);
@@ -127,7 +129,7 @@ impl RecentWrites {
             return None;
         }
         let generations = [&self.young, &self.old].into_iter().filter(|generation| generation.greatest > after);
-        let written = generations.flat_map(|generation| generation.written(span, after));
+        let written = generations.flat_map(|generation| generation.keys_written_after(span, after));
         let mut keys: Vec<Vec<u8>> = written.map(|(key, _)| key.to_vec()).collect();
         keys.sort_unstable();
         keys.dedup();
@@ -139,17 +141,17 @@ impl RecentWrites {
     }
 
     /// Whether a key of `span` got a version in `(from, to]`.
-    pub fn changed(&self, span: &Span, from: TxnId, to: TxnId) -> SpanChange {
+    pub fn change_status(&self, span: &Span, from: TxnId, to: TxnId) -> SpanChangeStatus {
         if self.has_forgotten(span, from) {
-            return SpanChange::Unknown;
+            return SpanChangeStatus::Unknown;
         }
-        let mut answer = SpanChange::No;
+        let mut answer = SpanChangeStatus::No;
         for generation in [&self.young, &self.old].into_iter().filter(|generation| generation.greatest > from) {
-            for (key, id) in generation.written(span, from) {
+            for (key, id) in generation.keys_written_after(span, from) {
                 if id <= to {
-                    return SpanChange::Yes(key.to_vec());
+                    return SpanChangeStatus::Yes(key.to_vec());
                 }
-                answer = SpanChange::Unknown;
+                answer = SpanChangeStatus::Unknown;
             }
         }
         answer
@@ -163,13 +165,17 @@ mod tests {
     #[test]
     fn knows_what_it_saw_and_nothing_else() {
         let mut recent = RecentWrites::new(TxnId(10));
-        recent.wrote(b"b".to_vec(), TxnId(15));
+        recent.record_write(b"b".to_vec(), TxnId(15));
         let all = Span::new("a", "c");
-        assert_eq!(recent.changed(&all, TxnId(9), TxnId(20)), SpanChange::Unknown);
-        assert_eq!(recent.changed(&all, TxnId(10), TxnId(20)), SpanChange::Yes(b"b".to_vec()));
-        assert_eq!(recent.changed(&all, TxnId(15), TxnId(20)), SpanChange::No);
-        assert_eq!(recent.changed(&all, TxnId(10), TxnId(14)), SpanChange::Unknown, "an older version may lie between");
-        assert_eq!(recent.changed(&Span::new("c", "d"), TxnId(10), TxnId(20)), SpanChange::No);
+        assert_eq!(recent.change_status(&all, TxnId(9), TxnId(20)), SpanChangeStatus::Unknown);
+        assert_eq!(recent.change_status(&all, TxnId(10), TxnId(20)), SpanChangeStatus::Yes(b"b".to_vec()));
+        assert_eq!(recent.change_status(&all, TxnId(15), TxnId(20)), SpanChangeStatus::No);
+        assert_eq!(
+            recent.change_status(&all, TxnId(10), TxnId(14)),
+            SpanChangeStatus::Unknown,
+            "an older version may lie between"
+        );
+        assert_eq!(recent.change_status(&Span::new("c", "d"), TxnId(10), TxnId(20)), SpanChangeStatus::No);
     }
 
     #[test]
@@ -177,50 +183,53 @@ mod tests {
         let (mut by_key, mut by_block) = (RecentWrites::new(TxnId(0)), RecentWrites::new(TxnId(0)));
         let mut block = quorate_storage::sorted::BlockBuilder::default();
         for key in [2, 4, 6] {
-            by_key.wrote(vec![key], TxnId(5));
+            by_key.record_write(vec![key], TxnId(5));
             block.push(&[key], &[]);
         }
         let block = block.finish().unwrap();
-        by_block.wrote_block(block.clone(), TxnId(5));
+        by_block.record_block_write(block.clone(), TxnId(5));
         for span in (0..8).flat_map(|start| (0..8).map(move |end| Span::new([start], [end]))) {
             for (from, to) in [(3, 4), (4, 5), (5, 6)].map(|(from, to)| (TxnId(from), TxnId(to))) {
-                assert_eq!(by_block.changed(&span, from, to), by_key.changed(&span, from, to));
+                assert_eq!(by_block.change_status(&span, from, to), by_key.change_status(&span, from, to));
                 assert_eq!(by_block.written_after(&span, from), by_key.written_after(&span, from));
             }
         }
-        (0..2 * MAX_BLOCKS).for_each(|_| by_block.wrote_block(block.clone(), TxnId(9)));
-        assert_eq!(by_block.changed(&Span::point(&[3]), TxnId(4), TxnId(9)), SpanChange::Unknown);
+        (0..2 * MAX_GENERATION_BLOCKS).for_each(|_| by_block.record_block_write(block.clone(), TxnId(9)));
+        assert_eq!(by_block.change_status(&Span::point(&[3]), TxnId(4), TxnId(9)), SpanChangeStatus::Unknown);
     }
 
     #[test]
     fn forgetting_raises_the_low_water_mark() {
         let mut recent = RecentWrites::new(TxnId(0));
         let (large, nothing) = (Span::new("a", "c"), Span::new("c", "d"));
-        recent.wrote_in(large.clone(), TxnId(4));
+        recent.record_span_write(large.clone(), TxnId(4));
         assert_eq!(
-            [&large, &nothing].map(|span| recent.changed(span, TxnId(3), TxnId(9))),
-            [SpanChange::Unknown, SpanChange::No]
+            [&large, &nothing].map(|span| recent.change_status(span, TxnId(3), TxnId(9))),
+            [SpanChangeStatus::Unknown, SpanChangeStatus::No]
         );
-        (0..MAX_SPANS).for_each(|_| recent.wrote_in(large.clone(), TxnId(5)));
+        (0..MAX_LARGE_WRITE_SPANS).for_each(|_| recent.record_span_write(large.clone(), TxnId(5)));
         assert_eq!(
-            [3, 4].map(|from| recent.changed(&nothing, TxnId(from), TxnId(9))),
-            [SpanChange::Unknown, SpanChange::No]
+            [3, 4].map(|from| recent.change_status(&nothing, TxnId(from), TxnId(9))),
+            [SpanChangeStatus::Unknown, SpanChangeStatus::No]
         );
         let mut recent = RecentWrites::new(TxnId(0));
-        for n in 1..=MAX_KEYS as u64 {
-            recent.wrote(n.to_be_bytes().to_vec(), TxnId(n));
+        for n in 1..=MAX_GENERATION_KEYS as u64 {
+            recent.record_write(n.to_be_bytes().to_vec(), TxnId(n));
         }
         let first = Span::point(&1u64.to_be_bytes());
-        assert_eq!(recent.changed(&first, TxnId(0), TxnId(9)), SpanChange::Yes(1u64.to_be_bytes().to_vec()));
-        for n in 1..=MAX_KEYS as u64 {
-            recent.wrote((n << 20).to_be_bytes().to_vec(), TxnId(100_000 + n));
+        assert_eq!(
+            recent.change_status(&first, TxnId(0), TxnId(9)),
+            SpanChangeStatus::Yes(1u64.to_be_bytes().to_vec())
+        );
+        for n in 1..=MAX_GENERATION_KEYS as u64 {
+            recent.record_write((n << 20).to_be_bytes().to_vec(), TxnId(100_000 + n));
         }
-        assert_eq!(recent.changed(&first, TxnId(0), TxnId(9)), SpanChange::Unknown);
+        assert_eq!(recent.change_status(&first, TxnId(0), TxnId(9)), SpanChangeStatus::Unknown);
         let mut recent = RecentWrites::new(TxnId(0));
         for n in 1..=1_000u64 {
-            recent.wrote([&n.to_be_bytes()[..], &[0; 30_000]].concat(), TxnId(n));
+            recent.record_write([&n.to_be_bytes()[..], &[0; 30_000]].concat(), TxnId(n));
         }
         let bytes = [&recent.young, &recent.old].map(|generation| generation.keys.keys().map(Vec::len).sum::<usize>());
-        assert!(bytes.iter().sum::<usize>() < 3 * MAX_BYTES, "{bytes:?}");
+        assert!(bytes.iter().sum::<usize>() < 3 * MAX_GENERATION_BYTES, "{bytes:?}");
     }
 }

@@ -9,12 +9,12 @@ use quorate_storage::{Span, invariant};
 use smallvec::SmallVec;
 
 /// Maximum bytes of the list, as in a hand-over: some ten thousand locks.
-const MAX_BYTES: usize = 1 << 20;
+const MAX_LOCK_LIST_BYTES: usize = 1 << 20;
 /// The bytes that a lock counts beside its key.
-const OVERHEAD_BYTES: usize = 16;
+const LOCK_OVERHEAD_BYTES: usize = 16;
 
 #[derive(Debug)]
-struct Taken {
+struct TakenLock {
     key: SmallVec<[u8; 32]>,
     lock: LockSpec,
     order: u32,
@@ -25,36 +25,36 @@ struct Taken {
 pub struct TakenLocks {
     /// Set with the first grant, unless the list is given up.
     owner: Option<LockOwner>,
-    locks: Vec<Taken>,
+    locks: Vec<TakenLock>,
     bytes: usize,
     is_given_up: bool,
 }
 
 impl TakenLocks {
     /// Adds a lock that the request of this order was granted.
-    pub fn note(&mut self, key: &[u8], lock: LockSpec, order: u32) {
-        self.bytes += key.len() + OVERHEAD_BYTES;
-        if self.is_given_up || self.bytes > MAX_BYTES {
-            return self.give_up();
+    pub fn record_lock(&mut self, key: &[u8], lock: LockSpec, order: u32) {
+        self.bytes += key.len() + LOCK_OVERHEAD_BYTES;
+        if self.is_given_up || self.bytes > MAX_LOCK_LIST_BYTES {
+            return self.disable_reclaim();
         }
         invariant!(self.locks.last().is_none_or(|last| last.order <= order), "locks are listed out of order");
-        self.locks.push(Taken { key: SmallVec::from_slice(key), lock, order });
+        self.locks.push(TakenLock { key: SmallVec::from_slice(key), lock, order });
     }
 
     /// Notes that a range has issued a grant to `owner`.
-    pub fn granted_to(&mut self, owner: LockOwner) {
+    pub fn record_grant(&mut self, owner: LockOwner) {
         self.owner = (!self.is_given_up).then_some(owner);
     }
 
     /// Removes the locks of the requests after this one.
     pub fn release_after(&mut self, order: u32) {
         while let Some(released) = self.locks.pop_if(|taken| taken.order > order) {
-            self.bytes -= released.key.len() + OVERHEAD_BYTES;
+            self.bytes -= released.key.len() + LOCK_OVERHEAD_BYTES;
         }
     }
 
     /// Ends the list for good: no lock of the transaction will be reclaimed.
-    pub fn give_up(&mut self) {
+    pub fn disable_reclaim(&mut self) {
         self.take();
     }
 
@@ -71,7 +71,7 @@ impl TakenLocks {
     /// The claim to the locks in `span`, if `holding` is one of the transaction's own.
     pub fn claim(&self, holding: HeldLocks, span: &Span) -> Option<LockClaim> {
         let LockOwner { start, .. } = self.owner.filter(|owner| owner.attempt == holding.owner)?;
-        let claimed = |Taken { key, lock, order }: &Taken| ClaimedLock {
+        let claimed = |TakenLock { key, lock, order }: &TakenLock| ClaimedLock {
             key: key.to_vec(),
             mode: lock.mode,
             terms: lock.terms,

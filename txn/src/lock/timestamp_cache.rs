@@ -14,14 +14,14 @@ use std::collections::{BTreeMap, HashMap};
 use std::ops::Bound;
 
 /// Maximum number of points in a generation.
-const MAX_POINTS: usize = 32 << 10;
+const MAX_GENERATION_POINTS: usize = 32 << 10;
 /// Maximum number of steps in a generation, and maximum bytes of their keys.
-const MAX_STEPS: usize = 8 << 10;
-const MAX_BYTES: usize = 4 << 20;
+const MAX_GENERATION_INTERVALS: usize = 8 << 10;
+const MAX_GENERATION_BYTES: usize = 4 << 20;
 
 /// The memory of a point, and of a step beside its keys, in tables that are not quite full.
-const POINT_BYTES: usize = size_of::<(u64, ReadTimestamp)>() * 8 / 7;
-const STEP_BYTES: usize = size_of::<(Vec<u8>, Step)>() * 3 / 2;
+const POINT_ENTRY_BYTES: usize = size_of::<(u64, ReadTimestamp)>() * 8 / 7;
+const INTERVAL_OVERHEAD_BYTES: usize = size_of::<(Vec<u8>, ReadInterval)>() * 3 / 2;
 
 /// The ID at which a key was read: no write of it commits at or below `id` any more.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -34,7 +34,7 @@ pub struct ReadTimestamp {
 
 impl ReadTimestamp {
     /// Whether `attempt` may write at `at`.
-    pub fn allows(self, at: TxnId, attempt: Attempt) -> bool {
+    pub fn allows_write(self, at: TxnId, attempt: Attempt) -> bool {
         self.id < at || (self.id == at && self.by == Some(attempt))
     }
 
@@ -60,7 +60,7 @@ pub struct TimestampCache {
 #[derive(Debug, Default)]
 struct Generation {
     points: HashMap<u64, ReadTimestamp, ahash::RandomState>,
-    spans: Steps,
+    spans: ReadIntervalMap,
     /// Approximate size of the keys in `spans`.
     bytes: usize,
     greatest: TxnId,
@@ -84,7 +84,7 @@ impl TimestampCache {
         let hash = self.hasher.hash_one(key);
         let entry = self.young.points.entry(hash).or_default();
         *entry = entry.merge(read);
-        self.raised(id);
+        self.note_id_and_maybe_rotate(id);
     }
 
     /// Records that `attempt` has read every key of `span`, also absent ones, at `id`.
@@ -97,7 +97,7 @@ impl TimestampCache {
         if self.young.spans.0.len() > steps {
             self.young.bytes += 2 * (span.start.len() + span.end.len());
         }
-        self.raised(id);
+        self.note_id_and_maybe_rotate(id);
     }
 
     /// The read timestamp of `key`. Reads below `from` may be left out, so a fresh commit ID needs no search.
@@ -107,27 +107,32 @@ impl TimestampCache {
         reads.fold(ReadTimestamp { id: self.low, by: None }, ReadTimestamp::merge)
     }
 
-    fn raised(&mut self, id: TxnId) {
+    fn note_id_and_maybe_rotate(&mut self, id: TxnId) {
         self.young.greatest = self.young.greatest.max(id);
         let spans = &self.young.spans.0;
-        if self.young.points.len() >= MAX_POINTS || spans.len() >= MAX_STEPS || self.young.bytes >= MAX_BYTES {
+        if self.young.points.len() >= MAX_GENERATION_POINTS
+            || spans.len() >= MAX_GENERATION_INTERVALS
+            || self.young.bytes >= MAX_GENERATION_BYTES
+        {
             // A busy range fills the next generation too, so it takes over the table of the last.
             let mut points = std::mem::replace(&mut self.old.points, Generation::new().points);
             points.clear();
-            self.age();
+            self.rotate_generations();
             self.young.points = points;
         }
     }
 
     /// Folds the old generation into the low-water mark, and begins a new one.
-    pub fn age(&mut self) {
+    pub fn rotate_generations(&mut self) {
         self.low = self.low.max(self.old.greatest);
         self.old = std::mem::replace(&mut self.young, Generation::new());
     }
 
     /// An estimate of its memory.
     pub fn bytes(&self) -> usize {
-        let of = |it: &Generation| it.points.capacity() * POINT_BYTES + it.spans.0.len() * STEP_BYTES + it.bytes;
+        let of = |it: &Generation| {
+            it.points.capacity() * POINT_ENTRY_BYTES + it.spans.0.len() * INTERVAL_OVERHEAD_BYTES + it.bytes
+        };
         of(&self.young) + of(&self.old)
     }
 }
@@ -136,7 +141,7 @@ impl Generation {
     fn new() -> Generation {
         Generation {
             points: HashMap::with_hasher(ahash::RandomState::with_seeds(1, 2, 3, 4)),
-            spans: Steps::default(),
+            spans: ReadIntervalMap::default(),
             bytes: 0,
             greatest: TxnId(0),
         }
@@ -149,15 +154,15 @@ impl Generation {
 
 /// A step function from keys to read timestamps: disjoint steps by their first key.
 #[derive(Debug, Default)]
-struct Steps(BTreeMap<Vec<u8>, Step>);
+struct ReadIntervalMap(BTreeMap<Vec<u8>, ReadInterval>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Step {
+struct ReadInterval {
     end: Vec<u8>,
     read: ReadTimestamp,
 }
 
-impl Steps {
+impl ReadIntervalMap {
     fn at(&self, key: &[u8]) -> ReadTimestamp {
         match self.0.range::<[u8], _>((Bound::Unbounded, Bound::Included(key))).next_back() {
             Some((_, step)) if key < step.end.as_slice() => step.read,
@@ -181,7 +186,7 @@ impl Steps {
                     step.read = merged;
                     return;
                 }
-                let raised = Step { end: span.end.clone(), read: merged };
+                let raised = ReadInterval { end: span.end.clone(), read: merged };
                 let end = if is_first {
                     std::mem::replace(step, raised).end
                 } else {
@@ -190,58 +195,58 @@ impl Steps {
                     end
                 };
                 if span.end < end {
-                    self.0.insert(span.end.clone(), Step { end, read: before });
+                    self.0.insert(span.end.clone(), ReadInterval { end, read: before });
                 }
                 return;
             }
             Some((_, step)) if step.end > span.start => {}
             _ => {
-                self.0.insert(span.start.clone(), Step { end: span.end.clone(), read });
+                self.0.insert(span.start.clone(), ReadInterval { end: span.end.clone(), read });
                 return;
             }
         }
-        self.cut(&span.start);
-        self.cut(&span.end);
+        self.split_at_key(&span.start);
+        self.split_at_key(&span.end);
         let inside: Vec<Vec<u8>> =
             self.0.range::<[u8], _>(super::bounds(span)).map(|(start, _)| start.clone()).collect();
-        let mut raised = Raised { steps: Vec::with_capacity(inside.len() + 1), at: span.start.clone() };
+        let mut raised = ReadIntervalBuilder { steps: Vec::with_capacity(inside.len() + 1), at: span.start.clone() };
         for start in inside {
             let Some(step) = self.0.remove(&start) else { continue };
-            raised.up_to(start, read);
+            raised.extend_to(start, read);
             let merged = step.read.merge(read);
-            raised.up_to(step.end, merged);
+            raised.extend_to(step.end, merged);
         }
-        raised.up_to(span.end.clone(), read);
+        raised.extend_to(span.end.clone(), read);
         self.0.extend(raised.steps);
     }
 
     /// Makes `key` a boundary between steps.
-    fn cut(&mut self, key: &[u8]) {
+    fn split_at_key(&mut self, key: &[u8]) {
         let Some((_, step)) = self.0.range_mut::<[u8], _>((Bound::Unbounded, Bound::Excluded(key))).next_back() else {
             return;
         };
         if key < step.end.as_slice() {
-            let right = Step { end: std::mem::replace(&mut step.end, key.to_vec()), read: step.read };
+            let right = ReadInterval { end: std::mem::replace(&mut step.end, key.to_vec()), read: step.read };
             self.0.insert(key.to_vec(), right);
         }
     }
 }
 
 /// New steps from left to right; neighbours with the same read timestamp become one.
-struct Raised {
-    steps: Vec<(Vec<u8>, Step)>,
+struct ReadIntervalBuilder {
+    steps: Vec<(Vec<u8>, ReadInterval)>,
     at: Vec<u8>,
 }
 
-impl Raised {
-    fn up_to(&mut self, end: Vec<u8>, read: ReadTimestamp) {
+impl ReadIntervalBuilder {
+    fn extend_to(&mut self, end: Vec<u8>, read: ReadTimestamp) {
         if self.at >= end {
             return;
         }
         let start = std::mem::replace(&mut self.at, end.clone());
         match self.steps.last_mut() {
             Some((_, last)) if last.read == read => last.end = end,
-            _ => self.steps.push((start, Step { end, read })),
+            _ => self.steps.push((start, ReadInterval { end, read })),
         }
     }
 }
@@ -260,18 +265,18 @@ mod tests {
         let mut cache = TimestampCache::default();
         cache.record_key(b"k", TxnId(10), attempt(1));
         let read = cache.last_read(b"k", TxnId(10));
-        assert!(read.allows(TxnId(10), attempt(1)));
-        assert!(!read.allows(TxnId(9), attempt(1)), "a late duplicate must not slip below");
-        assert!(!read.allows(TxnId(10), attempt(2)));
+        assert!(read.allows_write(TxnId(10), attempt(1)));
+        assert!(!read.allows_write(TxnId(9), attempt(1)), "a late duplicate must not slip below");
+        assert!(!read.allows_write(TxnId(10), attempt(2)));
         cache.record_span(&Span::new("a", "z"), TxnId(10), attempt(2));
-        assert!(!cache.last_read(b"k", TxnId(10)).allows(TxnId(10), attempt(1)), "shared now");
+        assert!(!cache.last_read(b"k", TxnId(10)).allows_write(TxnId(10), attempt(1)), "shared now");
     }
 
     #[test]
     fn forgotten_reads_count_for_every_key() {
         let mut cache = TimestampCache::default();
         cache.record_key(b"k", TxnId(5), attempt(1));
-        for n in 0..2 * MAX_POINTS as u64 {
+        for n in 0..2 * MAX_GENERATION_POINTS as u64 {
             cache.record_key(&n.to_be_bytes(), TxnId(4), attempt(1));
         }
         assert_eq!(cache.last_read(b"k", TxnId(5)), ReadTimestamp { id: TxnId(5), by: None });
@@ -281,7 +286,7 @@ mod tests {
     proptest! {
         #[test]
         fn steps_equal_a_map_per_key(spans in prop::collection::vec((0u8..20, 1u8..8, 1u64..6, 1u64..3), 1..40)) {
-            let mut steps = Steps::default();
+            let mut steps = ReadIntervalMap::default();
             let mut model = [ReadTimestamp::default(); 32];
             for (start, len, id, by) in spans {
                 let read = ReadTimestamp { id: TxnId(id), by: Some(attempt(by)) };

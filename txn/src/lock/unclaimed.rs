@@ -10,20 +10,20 @@
 
 use super::GrantId;
 use crate::api::{LockClaim, LockExtent, LockMode};
-use crate::{Attempt, StartId, TxnId};
+use crate::{Attempt, TxnAge, TxnId};
 use bincode::{Decode, Encode};
 use quorate_storage::mutation::planted;
 use quorate_storage::{RangeId, Span};
 use std::collections::BTreeMap;
 
 /// Maximum bytes of the evidence: about 50,000 short keys.
-const MAX_BYTES: usize = 8 << 20;
+const MAX_EVIDENCE_BYTES: usize = 8 << 20;
 /// The memory of a key beside its bytes and its uses.
-const KEY_BYTES: usize = 80;
+const KEY_OVERHEAD_BYTES: usize = 80;
 /// The number of uses of one key after which each counts for all its extents, since every further one searches them.
-const MAX_USES: usize = 64;
+const MAX_USES_PER_KEY: usize = 64;
 /// Maximum number of spans, which a claim searches for each of its keys.
-const MAX_SPANS: usize = 64;
+const MAX_EVIDENCE_SPANS: usize = 64;
 
 /// The grants that a leader has not revoked, as its log states them.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -48,43 +48,49 @@ impl LiveGrants {
 
 /// A lock on a key, or a write, which counts as the lock that it would need.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct KeyUse {
+pub struct LockOrWrite {
     mode: LockMode,
     extent: LockExtent,
     /// The first attempt of the transaction, if it was only one.
     by: Option<Attempt>,
 }
 
-impl KeyUse {
+impl LockOrWrite {
     /// A use by the transaction of this age.
-    pub fn new(by: StartId, mode: LockMode, extent: LockExtent) -> KeyUse {
-        KeyUse { mode, extent, by: Some(by.first) }
+    pub fn new(by: TxnAge, mode: LockMode, extent: LockExtent) -> LockOrWrite {
+        LockOrWrite { mode, extent, by: Some(by.first) }
     }
 
-    fn conflicts(self, claimed: KeyUse) -> bool {
+    fn conflicts(self, claimed: LockOrWrite) -> bool {
         self.by != claimed.by && self.mode.conflicts(claimed.mode) && self.extent.overlaps(claimed.extent)
     }
 }
 
 #[derive(Debug, Encode, Decode)]
-struct Evidence {
+struct ReclaimEvidenceState {
     grants: LiveGrants,
     /// The first floor after the predecessor. Its holders began at or below it.
     floor: TxnId,
-    keys: BTreeMap<Vec<u8>, Vec<KeyUse>>,
-    spans: Vec<(Span, KeyUse)>,
+    keys: BTreeMap<Vec<u8>, Vec<LockOrWrite>>,
+    spans: Vec<(Span, LockOrWrite)>,
     bytes: usize,
 }
 
 /// The evidence; by default it is closed.
 #[derive(Debug, Default, Encode, Decode)]
-pub struct ReclaimEvidence(Option<Box<Evidence>>);
+pub struct ReclaimEvidence(Option<Box<ReclaimEvidenceState>>);
 
 impl ReclaimEvidence {
     /// The evidence of a leader that has served nothing yet.
     pub fn new(grants: LiveGrants, floor: TxnId) -> ReclaimEvidence {
         let bytes = size_of_val(grants.held.as_slice());
-        ReclaimEvidence(Some(Box::new(Evidence { grants, floor, keys: BTreeMap::new(), spans: Vec::new(), bytes })))
+        ReclaimEvidence(Some(Box::new(ReclaimEvidenceState {
+            grants,
+            floor,
+            keys: BTreeMap::new(),
+            spans: Vec::new(),
+            bytes,
+        })))
     }
 
     /// Whether a claim may still succeed.
@@ -93,7 +99,7 @@ impl ReclaimEvidence {
     }
 
     /// Whether a claim may come, if the oldest open transaction began at this ID.
-    pub fn is_awaited(&self, oldest: Option<TxnId>) -> bool {
+    pub fn may_expect_claim(&self, oldest: Option<TxnId>) -> bool {
         self.0.as_ref().zip(oldest).is_some_and(|(evidence, oldest)| oldest <= evidence.floor)
     }
 
@@ -108,40 +114,40 @@ impl ReclaimEvidence {
     }
 
     /// Notes a use of `key`.
-    pub fn note(&mut self, key: &[u8], mut used: KeyUse) {
+    pub fn record_key_use(&mut self, key: &[u8], mut used: LockOrWrite) {
         let Some(evidence) = &mut self.0 else { return };
         let uses = evidence.keys.entry(key.to_vec()).or_insert_with(|| {
-            evidence.bytes += key.len() + KEY_BYTES;
+            evidence.bytes += key.len() + KEY_OVERHEAD_BYTES;
             Vec::with_capacity(1)
         });
-        if uses.len() >= MAX_USES {
+        if uses.len() >= MAX_USES_PER_KEY {
             used.extent = LockExtent::WHOLE;
         }
         if let Some(alike) = uses.iter_mut().find(|known| (known.mode, known.extent) == (used.mode, used.extent)) {
             alike.by.take_if(|by| Some(*by) != used.by);
         } else {
             uses.push(used);
-            evidence.bytes += size_of::<KeyUse>();
+            evidence.bytes += size_of::<LockOrWrite>();
         }
-        self.0.take_if(|evidence| evidence.bytes > MAX_BYTES);
+        self.0.take_if(|evidence| evidence.bytes > MAX_EVIDENCE_BYTES);
     }
 
     /// Notes a use of any keys of `span`.
-    pub fn note_span(&mut self, span: &Span, used: KeyUse) {
+    pub fn record_span_use(&mut self, span: &Span, used: LockOrWrite) {
         let Some(evidence) = &mut self.0 else { return };
         if let Some(key) = span.single_key() {
-            return self.note(key, used);
+            return self.record_key_use(key, used);
         }
-        evidence.bytes += span.start.len() + span.end.len() + size_of::<(Span, KeyUse)>();
+        evidence.bytes += span.start.len() + span.end.len() + size_of::<(Span, LockOrWrite)>();
         evidence.spans.push((span.clone(), used));
-        self.0.take_if(|evidence| evidence.spans.len() > MAX_SPANS);
+        self.0.take_if(|evidence| evidence.spans.len() > MAX_EVIDENCE_SPANS);
     }
 
     /// Whether the claimed locks were held until the predecessor's end, and would have stopped nothing since.
-    pub fn proves(&self, claim: &LockClaim) -> bool {
+    pub fn validates_claim(&self, claim: &LockClaim) -> bool {
         let Some(evidence) = &self.0 else { return false };
         let is_contested = claim.locks.iter().any(|lock| {
-            let claimed = KeyUse::new(claim.start, lock.mode, lock.terms.extent);
+            let claimed = LockOrWrite::new(claim.start, lock.mode, lock.terms.extent);
             let around = evidence.spans.iter().filter(|(span, _)| span.contains(&lock.key)).map(|(_, used)| used);
             evidence.keys.get(&lock.key).into_iter().flatten().chain(around).any(|used| used.conflicts(claimed))
         });

@@ -13,7 +13,7 @@
 
 use super::{UnresolvedAttempts, Version, piece, version};
 use crate::TxnId;
-use crate::api::{Blob, ChangedVersion, ChangesResume};
+use crate::api::{Blob, ChangedVersion, ChangesResumePoint};
 use bytes::Bytes;
 use quorate_storage::engine::{EngineView, SortedLookup};
 use quorate_storage::mutation::planted;
@@ -22,9 +22,9 @@ use quorate_storage::{Error, Keyspace, Span, keys};
 /// Bytes of versions after which a page ends.
 const PAGE_BYTES: usize = 1 << 20;
 /// Bytes that the search for keys may scan per page, so that it does not occupy its thread for long.
-const SEARCH_BYTES: usize = 4 << 20;
+const MAX_SCAN_BYTES_PER_PAGE: usize = 4 << 20;
 /// The cost of a key or a version besides its own bytes.
-const ENTRY_BYTES: usize = 64;
+const ENTRY_OVERHEAD_BYTES: usize = 64;
 
 /// Builds one page of changes.
 pub struct ChangePage<'a> {
@@ -46,7 +46,7 @@ impl<'a> ChangePage<'a> {
         (after, upto): (TxnId, TxnId),
         old_values: bool,
     ) -> ChangePage<'a> {
-        let (page_room, search_room) = (PAGE_BYTES, SEARCH_BYTES);
+        let (page_room, search_room) = (PAGE_BYTES, MAX_SCAN_BYTES_PER_PAGE);
         ChangePage { view, unresolved, after, upto, old_values, found: Vec::new(), page_room, search_room }
     }
 
@@ -62,15 +62,15 @@ impl<'a> ChangePage<'a> {
         span: &Span,
         first_upto: TxnId,
         named: Option<Vec<Vec<u8>>>,
-    ) -> Result<Option<ChangesResume>, Error> {
+    ) -> Result<Option<ChangesResumePoint>, Error> {
         let is_recent = named.is_some();
         let (named, end) = match named {
             Some(named) => (named, span.end.clone()),
-            None => self.search(span)?,
+            None => self.find_changed_keys(span)?,
         };
         if let (Some(first), Some(last)) = (named.first(), named.last()) {
             let reach = Span::new(first.as_slice(), Span::point(last).end);
-            let mut history = History::new(self.view, &reach);
+            let mut history = HistoryReader::new(self.view, &reach);
             let mut data = SortedLookup::new(self.view, Keyspace::Data, reach);
             for key in named {
                 let upto = if key == span.start { first_upto.min(self.upto) } else { self.upto };
@@ -78,15 +78,15 @@ impl<'a> ChangePage<'a> {
                 let stored = if is_recent { self.view.get(Keyspace::Data, &key)? } else { data.get(&key)? };
                 let stored = stored.map(version::into_newest).transpose()?;
                 if let Some(upto) = self.add_key(&key, stored, &mut history, upto)? {
-                    return Ok(Some(ChangesResume { key, upto }));
+                    return Ok(Some(ChangesResumePoint { key, upto }));
                 }
             }
         }
-        Ok((end < span.end).then_some(ChangesResume { key: end, upto: self.upto }))
+        Ok((end < span.end).then_some(ChangesResumePoint { key: end, upto: self.upto }))
     }
 
     /// The keys of a first part of `span` that may have a version above `after`, and the end of that part.
-    fn search(&mut self, span: &Span) -> Result<(Vec<Vec<u8>>, Vec<u8>), Error> {
+    fn find_changed_keys(&mut self, span: &Span) -> Result<(Vec<Vec<u8>>, Vec<u8>), Error> {
         let (mut named, mut part) = (Vec::new(), span.clone());
         let intents = self.unresolved.and_then(|unresolved| unresolved.span().intersect(span));
         if let Some(intents) = intents.filter(|_| !planted("changes-miss-intents")) {
@@ -97,7 +97,7 @@ impl<'a> ChangePage<'a> {
                     part.end = key.to_vec();
                     break;
                 }
-                room = room.saturating_sub(ENTRY_BYTES + key.len() + stored.len());
+                room = room.saturating_sub(ENTRY_OVERHEAD_BYTES + key.len() + stored.len());
                 named.push(key.to_vec());
             }
         }
@@ -108,7 +108,7 @@ impl<'a> ChangePage<'a> {
                 part.end = key.to_vec();
                 break;
             }
-            let bytes = ENTRY_BYTES + key.len() + stored.len();
+            let bytes = ENTRY_OVERHEAD_BYTES + key.len() + stored.len();
             self.search_room = self.search_room.saturating_sub(bytes);
             if version::newest_id(&stored)? > self.after {
                 room = room.saturating_sub(bytes);
@@ -126,11 +126,11 @@ impl<'a> ChangePage<'a> {
         &mut self,
         key: &[u8],
         stored: Option<Version>,
-        history: &mut History<'a>,
+        history: &mut HistoryReader<'a>,
         upto: TxnId,
     ) -> Result<Option<TxnId>, Error> {
         let after = self.after;
-        let intent = self.intent(key, stored.as_ref())?;
+        let intent = self.intent_version(key, stored.as_ref())?;
         let stored = stored.filter(|stored| !self.unresolved.is_some_and(|known| known.is_aborted(stored.id)));
         let newest = [intent, stored].into_iter().flatten().filter(|version| version.id <= upto).map(Ok);
         let mut versions = newest.chain(history.of(key, upto));
@@ -145,7 +145,8 @@ impl<'a> ChangePage<'a> {
             }
             let old = next.as_ref().filter(|_| self.old_values).and_then(|version| version.value.as_deref());
             let old = old.filter(|old| !piece::is_piece(old));
-            let bytes = ENTRY_BYTES + key.len() + value.as_ref().map_or(0, Bytes::len) + old.map_or(0, <[u8]>::len);
+            let bytes =
+                ENTRY_OVERHEAD_BYTES + key.len() + value.as_ref().map_or(0, Bytes::len) + old.map_or(0, <[u8]>::len);
             self.page_room = self.page_room.saturating_sub(bytes);
             self.found.push(ChangedVersion {
                 key: copy(key),
@@ -158,7 +159,7 @@ impl<'a> ChangePage<'a> {
     }
 
     /// The version that an intent on `key` stands for, if it is newer than the one in Data.
-    fn intent(&self, key: &[u8], stored: Option<&Version>) -> Result<Option<Version>, Error> {
+    fn intent_version(&self, key: &[u8], stored: Option<&Version>) -> Result<Option<Version>, Error> {
         let Some(unresolved) = self.unresolved.filter(|unresolved| unresolved.span().contains(key)) else {
             return Ok(None);
         };
@@ -175,16 +176,16 @@ fn copy(bytes: &[u8]) -> Blob {
 }
 
 /// Reads the older versions of ascending keys. New rows have none, so one search answers for a whole run of them.
-struct History<'a> {
+struct HistoryReader<'a> {
     view: &'a dyn EngineView,
     /// History has no entry between the last key that was asked for and this engine key.
     next: Vec<u8>,
     end: Vec<u8>,
 }
 
-impl<'a> History<'a> {
-    fn new(view: &'a dyn EngineView, reach: &Span) -> History<'a> {
-        History { view, next: Vec::new(), end: reach.in_keyspace(Keyspace::History).end }
+impl<'a> HistoryReader<'a> {
+    fn new(view: &'a dyn EngineView, reach: &Span) -> HistoryReader<'a> {
+        HistoryReader { view, next: Vec::new(), end: reach.in_keyspace(Keyspace::History).end }
     }
 
     /// The versions of `key` up to `upto`, newest first. Nothing is read before the first is asked for.
@@ -197,7 +198,9 @@ impl<'a> History<'a> {
             }
             let rest = || Span::new(version::history_key(key, upto), self.end.as_slice());
             match entries.get_or_insert_with(|| self.view.scan(Keyspace::History, &rest())).next().transpose() {
-                Ok(Some((engine_key, stored))) if engine_key.starts_with(&prefix) => Some(older(&engine_key, &stored)),
+                Ok(Some((engine_key, stored))) if engine_key.starts_with(&prefix) => {
+                    Some(decode_history_version(&engine_key, &stored))
+                }
                 Ok(beyond) => {
                     self.next = beyond.map_or_else(|| self.end.clone(), |(engine_key, _)| engine_key.to_vec());
                     is_done = true;
@@ -209,6 +212,6 @@ impl<'a> History<'a> {
     }
 }
 
-fn older(engine_key: &[u8], stored: &Bytes) -> Result<Version, Error> {
+fn decode_history_version(engine_key: &[u8], stored: &Bytes) -> Result<Version, Error> {
     Ok(Version { id: version::history_id(engine_key)?, value: version::decode_change(stored)? })
 }

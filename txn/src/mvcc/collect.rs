@@ -36,11 +36,11 @@ pub struct GarbageSweep {
     rest: Span,
     floor: TxnId,
     /// The user key that the walk is at.
-    at: Option<At>,
+    at: Option<SweepKeyState>,
 }
 
 #[derive(Debug)]
-struct At {
+struct SweepKeyState {
     /// The prefix of this key's engine keys.
     prefix: Vec<u8>,
     /// The ID of the next newer version than the one to be looked at; unknown as long as only Data has it.
@@ -71,14 +71,14 @@ impl GarbageSweep {
             let id = version::history_id(&engine_key)?;
             let prefix = &engine_key[..engine_key.len() - version::ID_LEN];
             if self.at.as_ref().is_none_or(|at| at.prefix != prefix) {
-                self.leave(&mut garbage)?;
-                self.at = Some(At { prefix: prefix.to_vec(), newer: None, tombstone: None, settled: None });
+                self.finish_key(&mut garbage)?;
+                self.at = Some(SweepKeyState { prefix: prefix.to_vec(), newer: None, tombstone: None, settled: None });
             }
             if (seen >= VERSIONS_PER_STEP || garbage.history.len() + garbage.values.len() >= most)
-                && self.may_stop(&garbage)
+                && self.has_made_progress(&garbage)
             {
                 self.rest.start = engine_key.to_vec();
-                self.keep_one(&mut garbage);
+                self.keep_last_for_tombstone(&mut garbage);
                 return Ok(Some(garbage));
             }
             if self.is_garbage(engine, id, version::holds_piece(&stored))? {
@@ -86,7 +86,7 @@ impl GarbageSweep {
                 self.free_values(engine, &version::decode_history(&stored)?.unwrap_or_default(), &mut garbage)?;
             }
         }
-        self.leave(&mut garbage)?;
+        self.finish_key(&mut garbage)?;
         self.rest.start.clone_from(&self.rest.end);
         Ok(Some(garbage))
     }
@@ -113,7 +113,7 @@ impl GarbageSweep {
         let settled = match at.settled.take() {
             Some(settled) => settled,
             None => {
-                let Some(visible) = super::read::older(engine, &key, self.floor)? else { return Ok(()) };
+                let Some(visible) = super::read::older_version_at(engine, &key, self.floor)? else { return Ok(()) };
                 large_value::references(&visible.value.unwrap_or_default()).collect()
             }
         };
@@ -124,12 +124,12 @@ impl GarbageSweep {
     }
 
     /// Whether the step makes progress if it ends here.
-    fn may_stop(&self, garbage: &Garbage) -> bool {
+    fn has_made_progress(&self, garbage: &Garbage) -> bool {
         garbage.history.len() != 1 || self.at.as_ref().is_none_or(|at| at.tombstone.is_none())
     }
 
     /// When the walk stops inside the history of a deleted row, keeps one version to be removed with the tombstone.
-    fn keep_one(&mut self, garbage: &mut Garbage) {
+    fn keep_last_for_tombstone(&mut self, garbage: &mut Garbage) {
         let Some(at) = self.at.as_mut().filter(|at| at.tombstone.is_some()) else { return };
         if let Some(last) = garbage.history.pop_if(|last| last.starts_with(&at.prefix)) {
             at.newer = Some(self.floor);
@@ -138,8 +138,8 @@ impl GarbageSweep {
     }
 
     /// Finishes the current key, whose history has been walked.
-    fn leave(&mut self, garbage: &mut Garbage) -> Result<(), Error> {
-        if let Some(At { prefix, tombstone: Some(id), .. }) = self.at.take() {
+    fn finish_key(&mut self, garbage: &mut Garbage) -> Result<(), Error> {
+        if let Some(SweepKeyState { prefix, tombstone: Some(id), .. }) = self.at.take() {
             garbage.tombstones.push((user_key(&prefix)?, id));
         }
         Ok(())
@@ -148,5 +148,5 @@ impl GarbageSweep {
 
 fn user_key(prefix: &[u8]) -> Result<Vec<u8>, Error> {
     let key = quorate_storage::keys::unescape_terminated(prefix).map(|(key, _)| key);
-    key.ok_or_else(|| version::damaged("history key"))
+    key.ok_or_else(|| version::damaged_version_error("history key"))
 }

@@ -33,7 +33,7 @@ mod write;
 
 pub use changes::ChangePage;
 pub use collect::{Garbage, GarbageSweep};
-pub use read::{ChangeSearch, KeyReader, ScanLimits, ScanResult, Versions, newest};
+pub use read::{ChangeSearchResult, KeyReader, MvccReader, ScanLimits, ScanResult, newest};
 pub use unresolved::UnresolvedAttempts;
 pub use version::{Version, decode_history, decode_newest, encode_newest, history_id, is_version, newest_id, push_row};
 pub use walk::VersionIter;

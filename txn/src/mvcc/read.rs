@@ -14,22 +14,22 @@ use std::cmp::Ordering;
 use std::iter::Peekable;
 
 /// The cost of visiting a key besides its own bytes, counted in bytes.
-const LOOK_BYTES: usize = 256;
+const KEY_VISIT_COST_BYTES: usize = 256;
 
 /// Whether a read stays valid although a key has changed from one value to another; `None` is an absent key.
-type Harmless<'a> = &'a dyn Fn(Option<&[u8]>, Option<&[u8]>) -> bool;
+type HarmlessChangeTest<'a> = &'a dyn Fn(Option<&[u8]>, Option<&[u8]>) -> bool;
 /// The cost of a search in History, counted in bytes.
-pub(super) const SEARCH_BYTES: usize = 1024;
+pub(super) const HISTORY_SEEK_COST_BYTES: usize = 1024;
 /// The cost of a tombstone besides its key, counted in bytes.
-const TOMBSTONE_BYTES: usize = 64;
+const TOMBSTONE_COST_BYTES: usize = 64;
 /// The pairs that a scan makes room for with its first one.
-const FIRST_PAIRS: usize = 16;
+const INITIAL_SCAN_CAPACITY: usize = 16;
 /// Stands for an aborted insert in a walk, which must be able to stop there.
-const ABSENT: Version = Version { id: TxnId(0), value: None };
+const ABSENT_VERSION: Version = Version { id: TxnId(0), value: None };
 
 /// The versions in an engine, including those that committed intents stand for.
 #[derive(Clone, Copy, Debug)]
-pub struct Versions<'a> {
+pub struct MvccReader<'a> {
     engine: &'a dyn Engine,
     unresolved: Option<&'a UnresolvedAttempts>,
     /// Scans visit the tombstones above this ID, whatever their own.
@@ -38,7 +38,7 @@ pub struct Versions<'a> {
 
 /// Reads the keys of one admitted request, in its order.
 pub struct KeyReader<'a> {
-    versions: Versions<'a>,
+    versions: MvccReader<'a>,
     at: TxnId,
     /// Set if the keys are many and ascend.
     lookup: Option<Box<SortedLookup<'a>>>,
@@ -46,7 +46,7 @@ pub struct KeyReader<'a> {
 
 /// The newest version of a key.
 #[derive(Clone, Debug)]
-struct Top {
+struct NewestVersion {
     newest: Version,
     /// The version in Data, if an intent stands for the newest one.
     below: Option<Version>,
@@ -77,7 +77,7 @@ pub struct ScanResult {
 
 /// The result of a search for changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ChangeSearch {
+pub enum ChangeSearchResult {
     /// Nothing has changed.
     Unchanged,
     /// The first key that has changed.
@@ -86,57 +86,64 @@ pub enum ChangeSearch {
     UpTo(Vec<u8>),
 }
 
-impl<'a> Versions<'a> {
+impl<'a> MvccReader<'a> {
     /// Reads from `engine`. `unresolved` must have been taken no earlier than the reader was admitted.
-    pub fn new(engine: &'a dyn Engine, unresolved: Option<&'a UnresolvedAttempts>) -> Versions<'a> {
-        Versions { engine, unresolved, deletions_after: TxnId(u64::MAX) }
+    pub fn new(engine: &'a dyn Engine, unresolved: Option<&'a UnresolvedAttempts>) -> MvccReader<'a> {
+        MvccReader { engine, unresolved, deletions_after: TxnId(u64::MAX) }
     }
 
     /// Makes [`ScanResult::greatest`] count all deletions above `id`, for a scan at a later ID.
     #[must_use]
-    pub fn with_deletions_after(self, id: TxnId) -> Versions<'a> {
-        Versions { deletions_after: id, ..self }
+    pub fn with_deletions_after(self, id: TxnId) -> MvccReader<'a> {
+        MvccReader { deletions_after: id, ..self }
     }
 
     /// The least ID of the tombstones that a scan at `at` must visit: a later or an aborted one may hide a row that it sees.
-    pub(super) fn needed_from(&self, at: TxnId) -> u64 {
+    pub(super) fn min_needed_tombstone_id(&self, at: TxnId) -> u64 {
         let later = at.min(self.deletions_after).0.saturating_add(1);
         self.unresolved.and_then(UnresolvedAttempts::first_aborted).map_or(later, |aborted| later.min(aborted.0))
     }
 
     /// The newest version of `key`, if it ever had one.
     pub fn newest(&self, key: &[u8]) -> Result<Option<Version>, Error> {
-        Ok(self.top(key)?.map(|top| top.newest))
+        Ok(self.newest_with_intent(key)?.map(|top| top.newest))
     }
 
     /// The value of `key` at `at`: of its newest version with an ID <= `at`.
     pub fn read_at(&self, key: &[u8], at: TxnId) -> Result<Option<Bytes>, Error> {
-        let Some(top) = self.top(key)? else { return Ok(None) };
+        let Some(top) = self.newest_with_intent(key)? else { return Ok(None) };
         Ok(self.as_of(key, top, at)?.and_then(|version| version.value))
     }
 
     /// A reader of `keys` at `at`. It must not be kept over a wait: its cursor would miss the write that was waited for.
-    pub fn gets<'k>(self, keys: impl Iterator<Item = &'k [u8]> + Clone, at: TxnId) -> KeyReader<'a> {
-        let is_many = keys.clone().nth(SortedLookup::FIRST_SINGLES).is_some();
+    pub fn key_reader<'k>(self, keys: impl Iterator<Item = &'k [u8]> + Clone, at: TxnId) -> KeyReader<'a> {
+        let is_many = keys.clone().nth(SortedLookup::POINT_LOOKUPS_BEFORE_SCAN).is_some();
         let ascend = is_many && keys.clone().is_sorted_by(|key, next| key < next);
         let bounds = if ascend { keys.clone().next().zip(keys.last()) } else { None };
         let span = bounds.map(|(first, last)| Span::new(first, Span::point(last).end));
-        let lookup = span.map(|span| Box::new(SortedLookup::live(self.engine, span, self.needed_from(at))));
+        let lookup = span
+            .map(|span| Box::new(SortedLookup::with_row_cache(self.engine, span, self.min_needed_tombstone_id(at))));
         KeyReader { versions: self, at, lookup }
     }
 
     /// The pairs of `span` as of `at`, ascending or descending.
     pub fn scan_at(&self, span: &Span, at: TxnId, reverse: bool, limits: ScanLimits) -> Result<ScanResult, Error> {
         let aborted = Cell::new(0);
-        self.scan_tops(self.tops(span, reverse, at, &aborted), &aborted, (span, reverse), at, limits)
+        self.scan_newest_versions(
+            self.newest_versions(span, reverse, at, &aborted),
+            &aborted,
+            (span, reverse),
+            at,
+            limits,
+        )
     }
 
-    /// A cursor for [`Versions::scan_next`] of spans within `bounds`.
+    /// A cursor for [`MvccReader::scan_next`] of spans within `bounds`.
     pub fn span_cursor(&self, bounds: &Span, at: TxnId) -> Box<dyn SpanCursor + 'a> {
-        self.engine.span_cursor(bounds, self.needed_from(at))
+        self.engine.span_cursor(bounds, self.min_needed_tombstone_id(at))
     }
 
-    /// Like an ascending [`Versions::scan_at`], for a span after those that the cursor has already read.
+    /// Like an ascending [`MvccReader::scan_at`], for a span after those that the cursor has already read.
     pub fn scan_next(
         &self,
         cursor: &mut dyn SpanCursor,
@@ -152,15 +159,15 @@ impl<'a> Versions<'a> {
         let aborted = Cell::new(0);
         let tops = cursor.map(|pair| {
             let (key, stored) = pair?;
-            let newest = self.unless_aborted(&key, stored, &aborted)?.unwrap_or(ABSENT);
-            Ok((key, Top { newest, below: None }))
+            let newest = self.skip_aborted_version(&key, stored, &aborted)?.unwrap_or(ABSENT_VERSION);
+            Ok((key, NewestVersion { newest, below: None }))
         });
-        self.scan_tops(tops, &aborted, (span, false), at, limits)
+        self.scan_newest_versions(tops, &aborted, (span, false), at, limits)
     }
 
-    fn scan_tops(
+    fn scan_newest_versions(
         &self,
-        tops: impl Iterator<Item = Result<(Bytes, Top), Error>>,
+        tops: impl Iterator<Item = Result<(Bytes, NewestVersion), Error>>,
         aborted: &Cell<usize>,
         (span, reverse): (&Span, bool),
         at: TxnId,
@@ -170,26 +177,26 @@ impl<'a> Versions<'a> {
         for top in tops {
             let (key, top) = top?;
             if bytes >= limits.bytes {
-                scanned.resume = Some(from(span, &key, reverse));
+                scanned.resume = Some(span_resuming_at(span, &key, reverse));
                 break;
             }
             let newest = top.newest.id;
             scanned.greatest = scanned.greatest.max(newest);
-            bytes += aborted.take() + if newest > at { passing_cost(&top.newest) } else { 0 };
+            bytes += aborted.take() + if newest > at { history_lookup_cost(&top.newest) } else { 0 };
             let visible = self.as_of(&key, top, at)?.and_then(|version| version.value);
             let Some(value) = visible else {
-                bytes += key.len() + TOMBSTONE_BYTES;
+                bytes += key.len() + TOMBSTONE_COST_BYTES;
                 continue;
             };
             bytes += key.len() + value.len();
             let full = scanned.pairs.len() + 1 >= limits.pairs || bytes >= limits.bytes;
             scanned.shown = scanned.shown.max(newest);
             if scanned.pairs.is_empty() {
-                scanned.pairs.reserve(limits.pairs.min(FIRST_PAIRS));
+                scanned.pairs.reserve(limits.pairs.min(INITIAL_SCAN_CAPACITY));
             }
             scanned.pairs.push((key, value));
             if full {
-                scanned.resume = scanned.pairs.last().and_then(|(key, _)| rest(span, key, reverse));
+                scanned.resume = scanned.pairs.last().and_then(|(key, _)| span_resuming_after(span, key, reverse));
                 break;
             }
         }
@@ -198,40 +205,48 @@ impl<'a> Versions<'a> {
 
     /// Searches `span` for a key with a version or tombstone in `(from, to]`. Ignores a key whose values at `from` and
     /// at `to` count as the `same`. Subtracts the bytes visited from `room`, and stops when that is used up.
-    pub fn changed_in(
+    pub fn find_change_in_span(
         &self,
         span: &Span,
         interval: (TxnId, TxnId),
-        same: Harmless<'_>,
+        same: HarmlessChangeTest<'_>,
         room: &mut usize,
-    ) -> Result<ChangeSearch, Error> {
+    ) -> Result<ChangeSearchResult, Error> {
         if let Some(key) = span.single_key() {
             if *room == 0 {
-                return Ok(ChangeSearch::UpTo(key.to_vec()));
+                return Ok(ChangeSearchResult::UpTo(key.to_vec()));
             }
-            *room = room.saturating_sub(LOOK_BYTES);
-            return match self.top(key)? {
-                Some(top) if self.changed(key, &top, interval, same)? => Ok(ChangeSearch::Changed(key.to_vec())),
-                _ => Ok(ChangeSearch::Unchanged),
+            *room = room.saturating_sub(KEY_VISIT_COST_BYTES);
+            return match self.newest_with_intent(key)? {
+                Some(top) if self.has_key_changed(key, &top, interval, same)? => {
+                    Ok(ChangeSearchResult::Changed(key.to_vec()))
+                }
+                _ => Ok(ChangeSearchResult::Unchanged),
             };
         }
         let aborted = Cell::new(0);
         let unchanged_at = if planted("refresh-skips-deletions") { interval.1 } else { interval.0 };
-        for top in self.tops(span, false, unchanged_at, &aborted) {
+        for top in self.newest_versions(span, false, unchanged_at, &aborted) {
             let (key, top) = top?;
             if *room == 0 {
-                return Ok(ChangeSearch::UpTo(key.to_vec()));
+                return Ok(ChangeSearchResult::UpTo(key.to_vec()));
             }
             let bytes = key.len() + top.newest.value.as_ref().map_or(0, Bytes::len);
-            *room = room.saturating_sub(LOOK_BYTES + bytes + aborted.take());
-            if self.changed(&key, &top, interval, same)? {
-                return Ok(ChangeSearch::Changed(key.to_vec()));
+            *room = room.saturating_sub(KEY_VISIT_COST_BYTES + bytes + aborted.take());
+            if self.has_key_changed(&key, &top, interval, same)? {
+                return Ok(ChangeSearchResult::Changed(key.to_vec()));
             }
         }
-        Ok(ChangeSearch::Unchanged)
+        Ok(ChangeSearchResult::Unchanged)
     }
 
-    fn changed(&self, key: &[u8], top: &Top, (from, to): (TxnId, TxnId), same: Harmless<'_>) -> Result<bool, Error> {
+    fn has_key_changed(
+        &self,
+        key: &[u8],
+        top: &NewestVersion,
+        (from, to): (TxnId, TxnId),
+        same: HarmlessChangeTest<'_>,
+    ) -> Result<bool, Error> {
         if top.newest.id <= from {
             return Ok(false);
         }
@@ -240,12 +255,12 @@ impl<'a> Versions<'a> {
         };
         let before = self.as_of(key, top.clone(), from)?.and_then(|version| version.value);
         // A read of some columns may survive the change of a row, and then must survive the piece beside it.
-        let is_piece = before.is_none() && after.value.is_none() && piece::has_key_form(key);
+        let is_piece = before.is_none() && after.value.is_none() && piece::looks_like_piece_key(key);
         Ok(!is_piece && !same(before.as_deref(), after.value.as_deref()))
     }
 
     /// The newest version of `key`: the intent is looked for first, see [`super::unresolved`].
-    fn top(&self, key: &[u8]) -> Result<Option<Top>, Error> {
+    fn newest_with_intent(&self, key: &[u8]) -> Result<Option<NewestVersion>, Error> {
         let intent = match self.unresolved.filter(|unresolved| unresolved.span().contains(key)) {
             Some(unresolved) => match self.engine.get(Keyspace::Lock, key)? {
                 Some(stored) => unresolved.version(&stored)?,
@@ -253,34 +268,39 @@ impl<'a> Versions<'a> {
             },
             None => None,
         };
-        self.top_of(key, intent, self.engine.get(Keyspace::Data, key)?)
+        self.pick_newest(key, intent, self.engine.get(Keyspace::Data, key)?)
     }
 
     #[inline]
-    fn top_of(&self, key: &[u8], intent: Option<Version>, stored: Option<Bytes>) -> Result<Option<Top>, Error> {
-        let stored = stored.map(|stored| self.unless_aborted(key, stored, &Cell::default())).transpose()?;
-        Ok(Top::of(intent, stored.flatten()))
+    fn pick_newest(
+        &self,
+        key: &[u8],
+        intent: Option<Version>,
+        stored: Option<Bytes>,
+    ) -> Result<Option<NewestVersion>, Error> {
+        let stored = stored.map(|stored| self.skip_aborted_version(key, stored, &Cell::default())).transpose()?;
+        Ok(NewestVersion::of(intent, stored.flatten()))
     }
 
     /// The version in a Data value, or the one before it if its attempt has aborted; the cost of that is added to `aborted`.
     #[inline]
-    fn unless_aborted(&self, key: &[u8], stored: Bytes, aborted: &Cell<usize>) -> Result<Option<Version>, Error> {
+    fn skip_aborted_version(&self, key: &[u8], stored: Bytes, aborted: &Cell<usize>) -> Result<Option<Version>, Error> {
         let version = version::into_newest(stored)?;
         if self.unresolved.is_some_and(|unresolved| unresolved.is_aborted(version.id)) {
-            aborted.set(aborted.get() + passing_cost(&version));
-            return older(self.engine, key, TxnId(version.id.0 - 1));
+            aborted.set(aborted.get() + history_lookup_cost(&version));
+            return older_version_at(self.engine, key, TxnId(version.id.0 - 1));
         }
         Ok(Some(version))
     }
 
     /// The newest versions of a span, in the order asked for. Keys that were deleted by `at` may be left out.
-    fn tops(
+    fn newest_versions(
         &self,
         span: &Span,
         reverse: bool,
         at: TxnId,
         aborted: &'a Cell<usize>,
-    ) -> impl Iterator<Item = Result<(Bytes, Top), Error>> + use<'a> {
+    ) -> impl Iterator<Item = Result<(Bytes, NewestVersion), Error>> + use<'a> {
         let unresolved = self.unresolved.and_then(|known| Some((known, known.span().intersect(span)?)));
         // Opened first, so that the scan of intents shows no newer state than the scan of Data.
         let intents = unresolved.map(|(unresolved, span)| {
@@ -291,16 +311,21 @@ impl<'a> Versions<'a> {
             versions.filter_map(Result::transpose)
         });
         let versions = *self;
-        let stored = self.engine.scan_live(span, reverse, self.needed_from(at)).map(move |pair| {
+        let stored = self.engine.scan_live(span, reverse, self.min_needed_tombstone_id(at)).map(move |pair| {
             let (key, stored) = pair?;
-            let version = versions.unless_aborted(&key, stored, aborted)?.unwrap_or(ABSENT);
+            let version = versions.skip_aborted_version(&key, stored, aborted)?.unwrap_or(ABSENT_VERSION);
             Ok((key, version))
         });
         match intents {
-            None => Either::Left(stored.map(|pair| pair.map(|(key, newest)| (key, Top { newest, below: None })))),
-            Some(intents) => {
-                Either::Right(Merged { versions, intents: intents.peekable(), stored: stored.peekable(), reverse })
+            None => {
+                Either::Left(stored.map(|pair| pair.map(|(key, newest)| (key, NewestVersion { newest, below: None }))))
             }
+            Some(intents) => Either::Right(IntentMergeIter {
+                versions,
+                intents: intents.peekable(),
+                stored: stored.peekable(),
+                reverse,
+            }),
         }
     }
 
@@ -309,9 +334,9 @@ impl<'a> Versions<'a> {
     }
 
     /// The newest version of `key` with an ID <= `at`.
-    fn as_of(&self, key: &[u8], top: Top, at: TxnId) -> Result<Option<Version>, Error> {
+    fn as_of(&self, key: &[u8], top: NewestVersion, at: TxnId) -> Result<Option<Version>, Error> {
         let known = if top.newest.id <= at { Some(top.newest) } else { top.below.filter(|below| below.id <= at) };
-        known.map_or_else(|| older(self.engine, key, at), |version| Ok(Some(version)))
+        known.map_or_else(|| older_version_at(self.engine, key, at), |version| Ok(Some(version)))
     }
 }
 
@@ -322,45 +347,45 @@ impl KeyReader<'_> {
         let top = match &mut self.lookup {
             // Intents must be read before Data, which the cursor may show as of an earlier moment.
             Some(lookup) if versions.unresolved.is_none_or(|known| !known.span().contains(key)) => {
-                versions.top_of(key, None, lookup.get(key)?)?
+                versions.pick_newest(key, None, lookup.get(key)?)?
             }
-            _ => versions.top(key)?,
+            _ => versions.newest_with_intent(key)?,
         };
         top.map_or(Ok(None), |top| versions.as_of(key, top, self.at))
     }
 }
 
-impl Top {
+impl NewestVersion {
     /// Picks the newest version, given the one that an intent stands for and the one in Data.
-    fn of(intent: Option<Version>, stored: Option<Version>) -> Option<Top> {
+    fn of(intent: Option<Version>, stored: Option<Version>) -> Option<NewestVersion> {
         match (intent, stored) {
             (Some(Version { id, value: Some(value) }), stored) if piece::is_piece(&value) => {
                 let id = stored.map_or(id, |stored| stored.id.max(id));
                 // Whatever lies below is a tombstone too.
-                Some(Top { newest: Version { id, value: None }, below: None })
+                Some(NewestVersion { newest: Version { id, value: None }, below: None })
             }
-            (Some(newest), Some(below)) if newest.id > below.id => Some(Top { newest, below: Some(below) }),
+            (Some(newest), Some(below)) if newest.id > below.id => Some(NewestVersion { newest, below: Some(below) }),
             // Deleting a key that never existed creates no version.
-            (Some(newest), None) if newest.value.is_some() => Some(Top { newest, below: None }),
-            (_, stored) => stored.map(|newest| Top { newest, below: None }),
+            (Some(newest), None) if newest.value.is_some() => Some(NewestVersion { newest, below: None }),
+            (_, stored) => stored.map(|newest| NewestVersion { newest, below: None }),
         }
     }
 }
 
 /// Versions that intents stand for, and those in Data, key by key.
-struct Merged<'a, I: Iterator, S: Iterator> {
-    versions: Versions<'a>,
+struct IntentMergeIter<'a, I: Iterator, S: Iterator> {
+    versions: MvccReader<'a>,
     intents: Peekable<I>,
     stored: Peekable<S>,
     reverse: bool,
 }
 
-impl<I, S> Iterator for Merged<'_, I, S>
+impl<I, S> Iterator for IntentMergeIter<'_, I, S>
 where
     I: Iterator<Item = Result<(Bytes, Version), Error>>,
     S: Iterator<Item = Result<(Bytes, Version), Error>>,
 {
-    type Item = Result<(Bytes, Top), Error>;
+    type Item = Result<(Bytes, NewestVersion), Error>;
 
     fn next(&mut self) -> Option<Self::Item> {
         loop {
@@ -378,11 +403,11 @@ where
             };
             let key = intent.as_ref().or(stored.as_ref()).map(|(key, _)| key.clone())?;
             let version = |pair: Option<(Bytes, Version)>| pair.map(|(_, version)| version);
-            if let Some(top) = Top::of(version(intent), version(stored)) {
+            if let Some(top) = NewestVersion::of(version(intent), version(stored)) {
                 return Some(Ok((key, top)));
             }
             // The intent is a deletion, which is a version only if the scan has skipped a tombstone of its key.
-            if let Some(top) = self.versions.top(&key).transpose() {
+            if let Some(top) = self.versions.newest_with_intent(&key).transpose() {
                 return Some(top.map(|top| (key, top)));
             }
         }
@@ -390,8 +415,8 @@ where
 }
 
 /// The cost of looking up the version before this one, counted in bytes.
-fn passing_cost(version: &Version) -> usize {
-    SEARCH_BYTES + version.value.as_ref().map_or(0, Bytes::len)
+fn history_lookup_cost(version: &Version) -> usize {
+    HISTORY_SEEK_COST_BYTES + version.value.as_ref().map_or(0, Bytes::len)
 }
 
 /// The version of `key` in Data.
@@ -401,7 +426,7 @@ pub fn newest(engine: &dyn Engine, key: &[u8]) -> Result<Option<Version>, Error>
 
 /// The newest version of `key` with an ID <= `at`, after a newer one was seen in Data. An undo may move it back from History
 /// meanwhile, so both are read in one view.
-pub(super) fn older(engine: &dyn Engine, key: &[u8], at: TxnId) -> Result<Option<Version>, Error> {
+pub(super) fn older_version_at(engine: &dyn Engine, key: &[u8], at: TxnId) -> Result<Option<Version>, Error> {
     let view = engine.view();
     match view.get(Keyspace::Data, key)?.map(|stored| version::decode_newest(&stored)).transpose()? {
         Some(newest) if newest.id > at => in_history(view.as_ref(), key, at),
@@ -420,12 +445,12 @@ pub(super) fn in_history(view: &dyn EngineView, key: &[u8], at: TxnId) -> Result
 }
 
 /// The rest of `span` for a scan that stops before `key`.
-fn from(span: &Span, key: &[u8], reverse: bool) -> Span {
+fn span_resuming_at(span: &Span, key: &[u8], reverse: bool) -> Span {
     if reverse { Span::new(span.start.as_slice(), Span::point(key).end) } else { Span::new(key, span.end.as_slice()) }
 }
 
 /// The rest of `span` for a scan that has visited `key`.
-fn rest(span: &Span, key: &[u8], reverse: bool) -> Option<Span> {
+fn span_resuming_after(span: &Span, key: &[u8], reverse: bool) -> Option<Span> {
     let rest = if reverse {
         Span::new(span.start.as_slice(), key)
     } else {

@@ -5,7 +5,7 @@ use crate::record::Intent;
 use crate::{Attempt, TxnId};
 use proptest::prelude::*;
 use quorate_storage::engine::MemoryEngine;
-use quorate_storage::mutation::assert_noticed;
+use quorate_storage::mutation::assert_bug_detected;
 use quorate_storage::{Engine, GuardCondition, Keyspace, Span, range};
 use std::collections::BTreeMap;
 
@@ -20,18 +20,18 @@ fn committed(writes: &Writes) -> MemoryEngine {
         let stored = engine.get(Keyspace::Data, &[*key]).unwrap();
         let mut batch = EntryBatch::default();
         let value = value.map(|value| vec![value]);
-        batch.version(vec![*key], id(n), value.as_deref(), stored.as_ref()).unwrap();
+        batch.put_version(vec![*key], id(n), value.as_deref(), stored.as_ref()).unwrap();
         apply(&engine, batch);
     }
     engine
 }
 
-fn versions(engine: &MemoryEngine) -> Versions<'_> {
-    Versions::new(engine, None)
+fn versions(engine: &MemoryEngine) -> MvccReader<'_> {
+    MvccReader::new(engine, None)
 }
 
 fn apply(engine: &MemoryEngine, batch: EntryBatch) {
-    engine.write(range::writes(engine, batch.guards, batch.ops).unwrap().unwrap()).unwrap();
+    engine.write(range::evaluate_guards(engine, batch.guards, batch.ops).unwrap().unwrap()).unwrap();
 }
 
 fn id(n: usize) -> TxnId {
@@ -62,20 +62,20 @@ fn pages(engine: &MemoryEngine, at: TxnId, reverse: bool) -> Vec<(u8, u8)> {
 }
 
 /// The pairs of the keys from 1 to 31, read together.
-fn read_together(versions: Versions<'_>, at: TxnId) -> Vec<(u8, u8)> {
+fn read_together(versions: MvccReader<'_>, at: TxnId) -> Vec<(u8, u8)> {
     // Many absent keys come first, so that the cursor begins among the least ones.
     let keys = Vec::from_iter((0..20).map(|key| vec![0, key]).chain((1..32).map(|key| vec![key])));
-    let mut gets = versions.gets(keys.iter().map(Vec::as_slice), at);
+    let mut gets = versions.key_reader(keys.iter().map(Vec::as_slice), at);
     keys.iter().filter_map(|key| Some((key[0], gets.version(key).unwrap()?.value?[0]))).collect()
 }
 
 /// The first key of `span` that changed, searched one key at a time.
 fn first_change(engine: &MemoryEngine, mut span: Span, interval: (TxnId, TxnId)) -> Option<Vec<u8>> {
     loop {
-        match versions(engine).changed_in(&span, interval, &|_, _| false, &mut 1).unwrap() {
-            ChangeSearch::Unchanged => return None,
-            ChangeSearch::Changed(key) => return Some(key),
-            ChangeSearch::UpTo(key) => {
+        match versions(engine).find_change_in_span(&span, interval, &|_, _| false, &mut 1).unwrap() {
+            ChangeSearchResult::Unchanged => return None,
+            ChangeSearchResult::Changed(key) => return Some(key),
+            ChangeSearchResult::UpTo(key) => {
                 assert!(key > span.start, "it gets on");
                 span.start = key;
             }
@@ -182,7 +182,7 @@ proptest! {
 }
 
 /// Everything that readers can see of keys 0 to 7, as of all IDs and between all of them.
-fn seen(versions: Versions<'_>, steps: u64) -> Vec<String> {
+fn seen(versions: MvccReader<'_>, steps: u64) -> Vec<String> {
     let mut seen = Vec::new();
     let ids = || (0..=steps).map(|n| TxnId(SPACING * n + 5));
     for at in ids() {
@@ -195,7 +195,9 @@ fn seen(versions: Versions<'_>, steps: u64) -> Vec<String> {
         seen.push(format!("{:?}", read_together(versions, at)));
         for to in ids().filter(|to| at <= *to) {
             let changed = |span| {
-                versions.changed_in(&span, (at, to), &|one, other| one.is_some() && one == other, &mut 10_000).unwrap()
+                versions
+                    .find_change_in_span(&span, (at, to), &|one, other| one.is_some() && one == other, &mut 10_000)
+                    .unwrap()
             };
             seen.push(format!("{:?}", changed(Span::new([0], [8]))));
             seen.extend((0..8).map(|key| format!("{:?}", changed(Span::point(&[key])))));
@@ -222,7 +224,7 @@ proptest! {
                 let mut batch = EntryBatch::default();
                 if std::ptr::eq(engine, &by_versions) || resolved.contains(key) {
                     let stored = engine.get(Keyspace::Data, &[*key]).unwrap();
-                    batch.version(vec![*key], commit_id, value.as_deref(), stored.as_ref()).unwrap();
+                    batch.put_version(vec![*key], commit_id, value.as_deref(), stored.as_ref()).unwrap();
                 } else {
                     batch.put(Keyspace::Lock, vec![*key], Intent::encode(attempt(7), &[0], value.as_deref()));
                 }
@@ -235,7 +237,7 @@ proptest! {
             for engine in [&by_intents, &by_versions] {
                 let (stored, mut batch) = (engine.get(Keyspace::Data, &[*key]).unwrap(), EntryBatch::default());
                 let value = value.map(|value| vec![value]);
-                batch.version(vec![*key], id(before.len() + 1 + n), value.as_deref(), stored.as_ref()).unwrap();
+                batch.put_version(vec![*key], id(before.len() + 1 + n), value.as_deref(), stored.as_ref()).unwrap();
                 batch.put(Keyspace::Lock, vec![*key], Intent::encode(attempt(8), &[0], Some(b"undecided")));
                 apply(engine, batch);
             }
@@ -244,8 +246,8 @@ proptest! {
         let span = left.first().zip(left.last()).map(|(first, last)| Span::new([*first], [last + 1]));
         let unresolved = UnresolvedAttempts::new(span.into_iter().map(|span| (attempt(7), commit_id, span)));
         let steps = (before.len() + after.len() + 2) as u64;
-        let expected = seen(Versions::new(&by_versions, None), steps);
-        prop_assert_eq!(seen(Versions::new(&by_intents, unresolved.as_ref()), steps), expected);
+        let expected = seen(MvccReader::new(&by_versions, None), steps);
+        prop_assert_eq!(seen(MvccReader::new(&by_intents, unresolved.as_ref()), steps), expected);
     }
 }
 
@@ -254,7 +256,7 @@ fn a_commit_moves_the_old_version_and_guards_it() {
     let engine = committed(&vec![(7, Some(1))]);
     let stored = engine.get(Keyspace::Data, &[7]).unwrap();
     let mut batch = EntryBatch::default();
-    batch.version(vec![7], TxnId(20), None, stored.as_ref()).unwrap();
+    batch.put_version(vec![7], TxnId(20), None, stored.as_ref()).unwrap();
     let old = [0, 0, 0, 0, 0, 0, 0, 10];
     assert_eq!(batch.guards.len(), 1);
     assert!(matches!(&batch.guards[0].expect, GuardCondition::Moves { prefix, .. } if *prefix == old));
@@ -262,17 +264,17 @@ fn a_commit_moves_the_old_version_and_guards_it() {
     apply(&engine, batch);
     assert_eq!(newest(&engine, &[7]).unwrap(), Some(Version { id: TxnId(20), value: None }));
     assert_eq!(versions(&engine).read_at(&[7], TxnId(19)).unwrap().as_deref(), Some(&[1][..]));
-    assert!(EntryBatch::default().version(vec![7], TxnId(9), None, stored.as_ref()).is_err(), "IDs only grow");
+    assert!(EntryBatch::default().put_version(vec![7], TxnId(9), None, stored.as_ref()).is_err(), "IDs only grow");
 }
 
 #[test]
 fn a_walk_stops_among_rows_that_are_too_new_or_aborted() {
     let (engine, mut batch) = (MemoryEngine::new(), EntryBatch::default());
-    (0..100).for_each(|key| batch.version(vec![key], TxnId(50), Some(b""), None).unwrap());
+    (0..100).for_each(|key| batch.put_version(vec![key], TxnId(50), Some(b""), None).unwrap());
     apply(&engine, batch);
     let (all, limits) = (Span::new([0], [100]), ScanLimits { pairs: 1, bytes: 10 << 10 });
     let aborted = UnresolvedAttempts::with_aborted(None, vec![TxnId(50)]);
-    let aborted = Versions::new(&engine, aborted.as_ref());
+    let aborted = MvccReader::new(&engine, aborted.as_ref());
     for (versions, at) in [(versions(&engine), TxnId(40)), (aborted, TxnId(60))] {
         for (reverse, rest) in [(false, Span::new([10], [100])), (true, Span::new([0], [89, 0]))] {
             let ScanResult { pairs, resume, .. } = versions.scan_at(&all, at, reverse, limits).unwrap();
@@ -280,8 +282,8 @@ fn a_walk_stops_among_rows_that_are_too_new_or_aborted() {
         }
     }
     assert_eq!(
-        aborted.changed_in(&all, (TxnId(40), TxnId(60)), &|_, _| false, &mut 1).unwrap(),
-        ChangeSearch::UpTo(vec![1])
+        aborted.find_change_in_span(&all, (TxnId(40), TxnId(60)), &|_, _| false, &mut 1).unwrap(),
+        ChangeSearchResult::UpTo(vec![1])
     );
 }
 
@@ -303,7 +305,7 @@ fn a_walk_stops_among_the_tombstones_that_it_needs_and_skips_the_others() {
 fn emptied() -> MemoryEngine {
     let (engine, mut batch) = (committed(&(0..20).map(|key| (key, Some(1))).collect()), EntryBatch::default());
     for key in 0..20 {
-        batch.version(vec![key], TxnId(500), None, engine.get(Keyspace::Data, &[key]).unwrap().as_ref()).unwrap();
+        batch.put_version(vec![key], TxnId(500), None, engine.get(Keyspace::Data, &[key]).unwrap().as_ref()).unwrap();
     }
     apply(&engine, batch);
     engine
@@ -313,7 +315,7 @@ fn emptied() -> MemoryEngine {
 fn a_run_of_aborted_deletions_hides_no_row() {
     let (engine, aborted) = (emptied(), UnresolvedAttempts::with_aborted(None, vec![TxnId(700), TxnId(500)]));
     let limits = ScanLimits { pairs: 100, bytes: usize::MAX };
-    let scanned = Versions::new(&engine, aborted.as_ref()).scan_at(&Span::all(), TxnId(600), false, limits).unwrap();
+    let scanned = MvccReader::new(&engine, aborted.as_ref()).scan_at(&Span::all(), TxnId(600), false, limits).unwrap();
     let mut walked = 0;
     VersionIter::new(&engine, aborted.as_ref(), Span::all(), TxnId(600)).step(|_, _| walked += 1).unwrap();
     assert_eq!((scanned.pairs.len(), walked), (20, 20));
@@ -322,9 +324,10 @@ fn a_run_of_aborted_deletions_hides_no_row() {
 #[test]
 fn a_refresh_finds_a_run_of_deletions_and_skips_earlier_ones() {
     let engine = emptied();
-    let look =
-        |from| versions(&engine).changed_in(&Span::all(), (TxnId(from), TxnId(600)), &|_, _| false, &mut 1).unwrap();
-    assert_eq!([499, 500].map(look), [ChangeSearch::Changed(vec![0]), ChangeSearch::Unchanged]);
+    let look = |from| {
+        versions(&engine).find_change_in_span(&Span::all(), (TxnId(from), TxnId(600)), &|_, _| false, &mut 1).unwrap()
+    };
+    assert_eq!([499, 500].map(look), [ChangeSearchResult::Changed(vec![0]), ChangeSearchResult::Unchanged]);
 }
 
 #[test]
@@ -334,13 +337,13 @@ fn a_committed_intent_may_delete_a_key_whose_tombstone_is_skipped() {
     batch.put(Keyspace::Lock, vec![7], Intent::encode(attempt, &[7], None));
     apply(&engine, batch);
     let unresolved = UnresolvedAttempts::new(std::iter::once((attempt, TxnId(600), Span::all())));
-    let versions = Versions::new(&engine, unresolved.as_ref());
-    let looked = versions.changed_in(&Span::all(), (TxnId(500), TxnId(600)), &|_, _| false, &mut 1);
-    assert_eq!(looked.unwrap(), ChangeSearch::Changed(vec![7]));
+    let versions = MvccReader::new(&engine, unresolved.as_ref());
+    let looked = versions.find_change_in_span(&Span::all(), (TxnId(500), TxnId(600)), &|_, _| false, &mut 1);
+    assert_eq!(looked.unwrap(), ChangeSearchResult::Changed(vec![7]));
 }
 
 #[test]
 fn planted_skips_are_noticed() {
-    assert_noticed("aborted-tombstones-skipped", a_run_of_aborted_deletions_hides_no_row);
-    assert_noticed("refresh-skips-deletions", a_refresh_finds_a_run_of_deletions_and_skips_earlier_ones);
+    assert_bug_detected("aborted-tombstones-skipped", a_run_of_aborted_deletions_hides_no_row);
+    assert_bug_detected("refresh-skips-deletions", a_refresh_finds_a_run_of_deletions_and_skips_earlier_ones);
 }

@@ -16,8 +16,8 @@ use quorate_storage::{Error, keys};
 
 /// Length of the ID in front of a Data value.
 pub(super) const ID_LEN: usize = 8;
-const TOMBSTONE: u8 = 0;
-const VALUE: u8 = 1;
+const KIND_TOMBSTONE: u8 = 0;
+const KIND_VALUE: u8 = 1;
 
 /// One committed version of a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -33,9 +33,9 @@ pub fn encode_newest(id: TxnId, value: Option<&[u8]>) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(ID_LEN + 1 + value.map_or(0, <[u8]>::len));
     bytes.extend_from_slice(&id.0.to_be_bytes());
     match value {
-        None => bytes.push(TOMBSTONE),
+        None => bytes.push(KIND_TOMBSTONE),
         Some(value) => {
-            bytes.push(VALUE);
+            bytes.push(KIND_VALUE);
             bytes.extend_from_slice(value);
         }
     }
@@ -44,13 +44,13 @@ pub fn encode_newest(id: TxnId, value: Option<&[u8]>) -> Vec<u8> {
 
 /// Adds a row of [`quorate_storage::range::NewVersions`], which may replace versions up to `limit`.
 pub fn push_row(rows: &mut BlockBuilder, key: &[u8], limit: u64, value: Option<&[u8]>) {
-    let kind = if value.is_some() { VALUE } else { TOMBSTONE };
+    let kind = if value.is_some() { KIND_VALUE } else { KIND_TOMBSTONE };
     rows.push(key, &[&limit.to_be_bytes(), &[kind], value.unwrap_or_default()]);
 }
 
 /// Whether these bytes have the form of a Data value.
 pub fn is_version(stored: &[u8]) -> bool {
-    matches!(stored.get(ID_LEN..), Some([TOMBSTONE] | [VALUE, ..]))
+    matches!(stored.get(ID_LEN..), Some([KIND_TOMBSTONE] | [KIND_VALUE, ..]))
 }
 
 /// Reads a Data value; the version's value shares its bytes.
@@ -69,15 +69,15 @@ pub(super) fn into_newest(stored: Bytes) -> Result<Version, Error> {
 #[inline]
 pub(super) fn split_newest(stored: &[u8]) -> Result<(TxnId, Option<&[u8]>), Error> {
     match stored.split_first_chunk::<ID_LEN>() {
-        Some((id, [VALUE, value @ ..])) => Ok((TxnId(u64::from_be_bytes(*id)), Some(value))),
-        Some((id, [TOMBSTONE])) => Ok((TxnId(u64::from_be_bytes(*id)), None)),
-        _ => Err(damaged("version")),
+        Some((id, [KIND_VALUE, value @ ..])) => Ok((TxnId(u64::from_be_bytes(*id)), Some(value))),
+        Some((id, [KIND_TOMBSTONE])) => Ok((TxnId(u64::from_be_bytes(*id)), None)),
+        _ => Err(damaged_version_error("version")),
     }
 }
 
 /// The ID of a Data value.
 pub fn newest_id(stored: &[u8]) -> Result<TxnId, Error> {
-    let id = stored.first_chunk::<ID_LEN>().ok_or_else(|| damaged("version"))?;
+    let id = stored.first_chunk::<ID_LEN>().ok_or_else(|| damaged_version_error("version"))?;
     Ok(TxnId(u64::from_be_bytes(*id)))
 }
 
@@ -93,12 +93,12 @@ pub(super) fn decode_change(stored: &Bytes) -> Result<Option<Bytes>, Error> {
 
 /// The History entry of a value.
 pub(super) fn encode_history(value: &[u8]) -> Vec<u8> {
-    [&[VALUE], value].concat()
+    [&[KIND_VALUE], value].concat()
 }
 
 /// Whether a History entry is a piece.
 pub(super) fn holds_piece(stored: &[u8]) -> bool {
-    stored.strip_prefix(&[VALUE]).is_some_and(piece::is_piece)
+    stored.strip_prefix(&[KIND_VALUE]).is_some_and(piece::is_piece)
 }
 
 /// The key of an older version in [`quorate_storage::Keyspace::History`].
@@ -110,23 +110,23 @@ pub fn history_key(key: &[u8], id: TxnId) -> Vec<u8> {
 
 /// The ID in a History key.
 pub fn history_id(engine_key: &[u8]) -> Result<TxnId, Error> {
-    let id = engine_key.last_chunk::<ID_LEN>().ok_or_else(|| damaged("history key"))?;
+    let id = engine_key.last_chunk::<ID_LEN>().ok_or_else(|| damaged_version_error("history key"))?;
     Ok(TxnId(!u64::from_be_bytes(*id)))
 }
 
 #[inline]
 fn decode_kind(mut stored: Bytes, at: usize) -> Result<Option<Bytes>, Error> {
     match stored.get(at) {
-        Some(&TOMBSTONE) if stored.len() == at + 1 => Ok(None),
-        Some(&VALUE) => {
+        Some(&KIND_TOMBSTONE) if stored.len() == at + 1 => Ok(None),
+        Some(&KIND_VALUE) => {
             stored.advance(at + 1);
             Ok(Some(stored))
         }
-        _ => Err(damaged("version")),
+        _ => Err(damaged_version_error("version")),
     }
 }
 
-pub(super) fn damaged(what: &str) -> Error {
+pub(super) fn damaged_version_error(what: &str) -> Error {
     Error::Damaged(format!("a {what} is malformed"))
 }
 

@@ -10,8 +10,8 @@ use quorate_storage::sorted::{KeyBounds, SortedBlock};
 use quorate_storage::{Error, Guard, GuardCondition, Keyspace, Op};
 
 /// Maximum number of keys that one entry undoes, and the bytes after which the entry ends.
-const UNDONE_KEYS: usize = 2048;
-const UNDONE_BYTES: usize = 512 << 10;
+const MAX_UNDO_KEYS_PER_ENTRY: usize = 2048;
+const MAX_UNDO_BYTES_PER_ENTRY: usize = 512 << 10;
 
 /// Guards and writes of one Raft entry under construction.
 #[derive(Debug, Default)]
@@ -43,7 +43,7 @@ impl EntryBatch {
     }
 
     /// The Data values that it writes, by key.
-    pub fn newest(&self) -> Vec<(Vec<u8>, Bytes)> {
+    pub fn data_writes(&self) -> Vec<(Vec<u8>, Bytes)> {
         let newest = |op: &Op| match op {
             Op::Put { keyspace: Keyspace::Data, key, value } => Some((key.clone(), Bytes::copy_from_slice(value))),
             _ => None,
@@ -57,7 +57,7 @@ impl EntryBatch {
         let mut stored = SortedLookup::new(view, Keyspace::Data, keys.span());
         let has_history = view.scan(Keyspace::History, &keys.span().in_keyspace(Keyspace::History)).next().is_some();
         let (mut place, mut bytes) = (from, 0);
-        while place < keys.count().min(from + UNDONE_KEYS) && bytes < UNDONE_BYTES {
+        while place < keys.count().min(from + MAX_UNDO_KEYS_PER_ENTRY) && bytes < MAX_UNDO_BYTES_PER_ENTRY {
             let key = keys.key(place);
             place += 1;
             let newest = stored.get(key)?.map(version::into_newest).transpose()?;
@@ -86,7 +86,7 @@ impl EntryBatch {
 
     /// Makes `value` the newest version of `key` at `id`; `stored` is the Data value that it replaces, as read under
     /// the latch. Deleting a key that never existed writes nothing.
-    pub fn version(
+    pub fn put_version(
         &mut self,
         key: Vec<u8>,
         id: TxnId,
@@ -94,7 +94,7 @@ impl EntryBatch {
         stored: Option<&Bytes>,
     ) -> Result<(), Error> {
         if let Some(piece) = value.filter(|value| piece::is_piece(value)) {
-            return self.piece(key, id, piece, stored);
+            return self.put_record_piece(key, id, piece, stored);
         }
         if let Some(envelope) = value.and_then(LargeRow::parse) {
             for (reference, large) in envelope.attached() {
@@ -121,7 +121,7 @@ impl EntryBatch {
     }
 
     /// Writes a piece with its tombstone. The tombstone that it replaces is not moved: History has a piece under that ID.
-    fn piece(&mut self, key: Vec<u8>, id: TxnId, piece: &[u8], stored: Option<&Bytes>) -> Result<(), Error> {
+    fn put_record_piece(&mut self, key: Vec<u8>, id: TxnId, piece: &[u8], stored: Option<&Bytes>) -> Result<(), Error> {
         let old = stored.map(|stored| replaced_id(stored, id)).transpose()?;
         let expect = old.map_or(GuardCondition::Absent, |old| GuardCondition::StartsWith(old.0.to_be_bytes().to_vec()));
         self.guard(Keyspace::Data, key.clone(), expect);

@@ -16,10 +16,10 @@
 //! Invariant: a caller's answer is produced after the caller asked: it never joins a request that is in flight.
 
 use super::machine::{IdAllocation, IdRequest};
-use super::marks::{MAX_MARKS, MarkService, MarksRequest, TimeMarks};
+use super::marks::{MAX_MARKS_PER_REPLY, MarkService, MarksRequest, TimeMarks};
 use super::service::OracleService;
 use crate::TxnId;
-use crate::admission::waiting;
+use crate::admission::with_wait_reason;
 use crate::error::{Error, Result};
 use crate::participant::IdSource;
 use crate::router::NEAR_ROUND_TRIP;
@@ -35,7 +35,7 @@ use tokio::sync::oneshot;
 
 /// An S, with the catalog ID as of it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct OracleReading {
+pub struct ReadTimestampInfo {
     /// The largest ID handed out.
     pub read_id: TxnId,
     /// The newest change of the catalog at or below it.
@@ -44,8 +44,8 @@ pub struct OracleReading {
 
 /// An S, and a time of this node's clock at which it was not yet chosen: it includes every commit acknowledged before then.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct DatedReading {
-    pub reading: OracleReading,
+pub struct DatedReadTimestamp {
+    pub reading: ReadTimestampInfo,
     pub asked: Instant,
 }
 
@@ -75,33 +75,33 @@ struct Shared {
     /// Callers that wait for an unconfirmed commit ID.
     commits: Mutex<Queue>,
     /// The newest S that this node has got. Held for a copy.
-    latest: Mutex<Option<DatedReading>>,
+    latest: Mutex<Option<DatedReadTimestamp>>,
     /// Whether any node is farther away than a local network.
     is_spread: AtomicBool,
 }
 
 impl Shared {
-    fn queue(&self, line: Line) -> &Mutex<Queue> {
+    fn queue(&self, line: QueueKind) -> &Mutex<Queue> {
         match line {
-            Line::Reads => &self.reads,
-            Line::Writes => &self.writes,
-            Line::Commits => &self.commits,
+            QueueKind::Reads => &self.reads,
+            QueueKind::Writes => &self.writes,
+            QueueKind::Commits => &self.commits,
         }
     }
 }
 
 /// Maximum number of requests in flight per queue.
-const MAX_REQUESTS: usize = 4;
+const MAX_IN_FLIGHT_PER_QUEUE: usize = 4;
 /// With more callers in flight than this, CPU is the bottleneck, and one request for all is cheapest.
-const BUSY_CALLERS: usize = 8;
+const CPU_BOUND_CALLER_THRESHOLD: usize = 8;
 /// The number of callers that are woken before other tasks get a turn.
-const WAKE_BATCH: usize = 16;
+const WAKE_BATCH_SIZE: usize = 16;
 
-type Waiting = (Want, oneshot::Sender<Result<IdAllocation>>);
+type WaitingCaller = (IdRequestKind, oneshot::Sender<Result<IdAllocation>>);
 
 #[derive(Debug, Default)]
 struct Queue {
-    waiting: Vec<Waiting>,
+    waiting: Vec<WaitingCaller>,
     /// A request is about to be sent, for all callers that are waiting by then.
     leaving: bool,
     /// Requests in flight.
@@ -116,16 +116,16 @@ impl Queue {
     const NEW: Queue = Queue { waiting: Vec::new(), leaving: false, requests: 0, asking: 0, is_busy: false };
 
     /// Whether to send a request for the waiting callers; if so, notes that one is about to be sent.
-    fn leaves(&mut self) -> bool {
-        let worth = self.asking <= BUSY_CALLERS && self.waiting.len() >= self.asking.max(1);
-        let most = if self.is_busy { 1 } else { MAX_REQUESTS };
+    fn try_start_request(&mut self) -> bool {
+        let worth = self.asking <= CPU_BOUND_CALLER_THRESHOLD && self.waiting.len() >= self.asking.max(1);
+        let most = if self.is_busy { 1 } else { MAX_IN_FLIGHT_PER_QUEUE };
         let leaves = worth && self.requests < most && !self.leaving;
         self.leaving |= leaves;
         leaves
     }
 
     /// Takes all waiting callers for the request that is being sent.
-    fn take(&mut self) -> Vec<Waiting> {
+    fn take(&mut self) -> Vec<WaitingCaller> {
         self.leaving = false;
         self.requests += 1;
         self.asking += self.waiting.len();
@@ -133,14 +133,14 @@ impl Queue {
     }
 
     /// Notes that a request for `asked` callers was answered.
-    fn returned(&mut self, asked: usize) {
+    fn on_request_answered(&mut self, asked: usize) {
         self.requests -= 1;
         self.asking -= asked;
     }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Want {
+enum IdRequestKind {
     /// S, to read.
     Read,
     /// S, to write.
@@ -153,44 +153,44 @@ enum Want {
 
 /// Which queue a caller waits in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Line {
+enum QueueKind {
     Reads,
     Writes,
     Commits,
 }
 
-impl Want {
-    fn line(self) -> Line {
+impl IdRequestKind {
+    fn queue_kind(self) -> QueueKind {
         match self {
-            Want::Read => Line::Reads,
-            Want::Write | Want::Both => Line::Writes,
-            Want::Commit => Line::Commits,
+            IdRequestKind::Read => QueueKind::Reads,
+            IdRequestKind::Write | IdRequestKind::Both => QueueKind::Writes,
+            IdRequestKind::Commit => QueueKind::Commits,
         }
     }
 
-    fn is_confirmed(self) -> bool {
-        self != Want::Commit
+    fn needs_confirmation(self) -> bool {
+        self != IdRequestKind::Commit
     }
 
     fn takes_commit_id(self) -> bool {
-        matches!(self, Want::Both | Want::Commit)
+        matches!(self, IdRequestKind::Both | IdRequestKind::Commit)
     }
 }
 
 /// Combines `wants`, which wait in one queue, into one request.
-fn ask_for(wants: impl Iterator<Item = Want>) -> IdRequest {
+fn combine_requests(wants: impl Iterator<Item = IdRequestKind>) -> IdRequest {
     wants.fold(IdRequest::default(), |ask, want| IdRequest {
         commits: ask.commits.saturating_add(u32::from(want.takes_commit_id())),
-        confirm: want.is_confirmed(),
+        confirm: want.needs_confirmation(),
         ..ask
     })
 }
 
-fn reading_of(given: IdAllocation) -> OracleReading {
-    OracleReading { read_id: given.read_id, catalog_id: given.catalog_id }
+fn reading_of(given: IdAllocation) -> ReadTimestampInfo {
+    ReadTimestampInfo { read_id: given.read_id, catalog_id: given.catalog_id }
 }
 
-fn both_of(given: IdAllocation) -> (OracleReading, CommitIds) {
+fn split_allocation(given: IdAllocation) -> (ReadTimestampInfo, CommitIds) {
     (reading_of(given), CommitIds { commit_id: given.first_commit, catalog_id: given.catalog_id })
 }
 
@@ -205,7 +205,7 @@ impl OracleClient {
     }
 
     /// Notes whether distance may make answers late.
-    pub(crate) fn set_spread(&self, is_spread: bool) {
+    pub(crate) fn set_geo_distributed(&self, is_spread: bool) {
         self.shared.is_spread.store(is_spread, Relaxed);
     }
 
@@ -215,51 +215,51 @@ impl OracleClient {
     }
 
     /// The newest S that this node has got. A node that is the oracle's only voter keeps none.
-    pub fn latest(&self) -> Option<DatedReading> {
+    pub fn latest(&self) -> Option<DatedReadTimestamp> {
         *self.shared.latest.lock()
     }
 
     /// Notes a confirmed S.
-    pub(crate) fn learn(&self, dated: DatedReading) {
+    pub(crate) fn record_confirmed_read_id(&self, dated: DatedReadTimestamp) {
         let mut latest = self.shared.latest.lock();
         let before = latest.unwrap_or(dated);
         // Answers may cross. The greater S includes all that either one had to.
         let reading = std::cmp::max_by_key(before.reading, dated.reading, |reading| reading.read_id);
-        *latest = Some(DatedReading { reading, asked: before.asked.max(dated.asked) });
+        *latest = Some(DatedReadTimestamp { reading, asked: before.asked.max(dated.asked) });
     }
 
     /// The other node that seems to lead the oracle.
-    pub(crate) fn led_elsewhere(&self) -> Option<NodeId> {
-        self.shared.caller.led_elsewhere()
+    pub(crate) fn remote_leader(&self) -> Option<NodeId> {
+        self.shared.caller.remote_leader()
     }
 
     /// A fresh S: every transaction acknowledged before this call has an ID at or below it.
-    pub async fn read_id(&self) -> Result<OracleReading> {
-        self.reading(Want::Read).await
+    pub async fn read_id(&self) -> Result<ReadTimestampInfo> {
+        self.request_read_id(IdRequestKind::Read).await
     }
 
     /// A fresh S for a transaction that is about to write: it does not queue behind readers.
-    pub async fn read_id_to_write(&self) -> Result<OracleReading> {
-        self.reading(Want::Write).await
+    pub async fn read_id_to_write(&self) -> Result<ReadTimestampInfo> {
+        self.request_read_id(IdRequestKind::Write).await
     }
 
-    async fn reading(&self, want: Want) -> Result<OracleReading> {
-        self.batched(want).await.map(reading_of)
+    async fn request_read_id(&self, want: IdRequestKind) -> Result<ReadTimestampInfo> {
+        self.request_batched(want).await.map(reading_of)
     }
 
     /// A fresh S, and a commit ID above it.
-    pub async fn read_and_commit_id(&self) -> Result<(OracleReading, CommitIds)> {
-        self.batched(Want::Both).await.map(both_of)
+    pub async fn read_and_commit_id(&self) -> Result<(ReadTimestampInfo, CommitIds)> {
+        self.request_batched(IdRequestKind::Both).await.map(split_allocation)
     }
 
     /// [`OracleClient::read_id`] as a plain call; `None` if the oracle must be waited for.
-    pub(crate) fn read_id_now(&self) -> Option<OracleReading> {
-        self.allocate_now(Want::Read).map(reading_of)
+    pub(crate) fn read_id_now(&self) -> Option<ReadTimestampInfo> {
+        self.allocate_now(IdRequestKind::Read).map(reading_of)
     }
 
     /// [`OracleClient::read_and_commit_id`] as a plain call; `None` if the oracle must be waited for.
-    pub(crate) fn read_and_commit_id_now(&self) -> Option<(OracleReading, CommitIds)> {
-        self.allocate_now(Want::Both).map(both_of)
+    pub(crate) fn read_and_commit_id_now(&self) -> Option<(ReadTimestampInfo, CommitIds)> {
+        self.allocate_now(IdRequestKind::Both).map(split_allocation)
     }
 
     /// The largest ID that had been handed out at a time in the past (microseconds since 1970); `None` if that is longer ago
@@ -267,7 +267,7 @@ impl OracleClient {
     #[crate::boxed]
     pub async fn read_id_at(&self, time: u64) -> Result<Option<TxnId>> {
         let ask = IdRequest { as_of: Some(time), confirm: true, ..IdRequest::default() };
-        let id = self.ask_alone(ask).await?.read_id;
+        let id = self.send_unbatched(ask).await?.read_id;
         Ok((id > TxnId(0)).then_some(id))
     }
 
@@ -283,8 +283,8 @@ impl OracleClient {
         loop {
             let known = all.last().map(|(_, id)| *id);
             let request = MarksRequest { after: known.unwrap_or(after), upto, spacing };
-            let TimeMarks(marks) = self.shared.marks.ask(&request).await?;
-            let is_cut = marks.len() >= MAX_MARKS;
+            let TimeMarks(marks) = self.shared.marks.call_leader(&request).await?;
+            let is_cut = marks.len() >= MAX_MARKS_PER_REPLY;
             all.extend(marks.into_iter().filter(|(_, id)| Some(*id) > known));
             if !is_cut {
                 return Ok(TimeMarks(all));
@@ -295,7 +295,7 @@ impl OracleClient {
     /// A commit ID above `above`, which is the transaction's confirmed S or the read timestamp that its last commit ID ran
     /// into.
     pub async fn commit_id(&self, above: TxnId) -> Result<CommitIds> {
-        let got = self.batched(Want::Commit).await?;
+        let got = self.request_batched(IdRequestKind::Commit).await?;
         if got.first_commit > above {
             return Ok(CommitIds { commit_id: got.first_commit, catalog_id: got.catalog_id });
         }
@@ -316,10 +316,10 @@ impl OracleClient {
     /// A commit ID above `above` for a change of the catalog, reported in every later answer.
     pub async fn catalog_commit_id(&self, above: TxnId) -> Result<CommitIds> {
         let ask = IdRequest { catalog: true, confirm: true, ..IdRequest::default() };
-        let mut got = self.ask_alone(ask).await?;
+        let mut got = self.send_unbatched(ask).await?;
         if got.first_commit <= above {
             self.advance_to(above).await?;
-            got = self.ask_alone(ask).await?;
+            got = self.send_unbatched(ask).await?;
         }
         Ok(CommitIds { commit_id: got.first_commit, catalog_id: got.catalog_id })
     }
@@ -327,19 +327,19 @@ impl OracleClient {
     /// Makes every ID handed out later larger than `above`.
     pub async fn advance_to(&self, above: TxnId) -> Result<()> {
         let ask = IdRequest { above: Some(above), confirm: true, ..IdRequest::default() };
-        self.ask_alone(ask).await.map(drop)
+        self.send_unbatched(ask).await.map(drop)
     }
 
     /// Sends a request that shares no queue. A task does so: on the oracle's node the request may run a round of confirmation for the
     /// whole cluster, and an embedded caller may stop polling its statement.
-    async fn ask_alone(&self, ask: IdRequest) -> Result<IdAllocation> {
+    async fn send_unbatched(&self, ask: IdRequest) -> Result<IdAllocation> {
         let (client, (sender, answer)) = (self.clone(), oneshot::channel());
         self.shared.caller.tasks().spawn(async move { drop(sender.send(client.ask(ask).await)) });
-        self.answered(answer).await
+        self.await_allocation(answer).await
     }
 
-    async fn answered(&self, answer: oneshot::Receiver<Result<IdAllocation>>) -> Result<IdAllocation> {
-        let answer = waiting(answer, || self.shared.caller.wait_for_leader());
+    async fn await_allocation(&self, answer: oneshot::Receiver<Result<IdAllocation>>) -> Result<IdAllocation> {
+        let answer = with_wait_reason(answer, || self.shared.caller.leader_wait_reason());
         answer.await.unwrap_or(Err(Error::Unavailable(Some(ORACLE_RANGE))))
     }
 
@@ -348,52 +348,54 @@ impl OracleClient {
         let caller = &self.shared.caller;
         let asker = Some(caller.node()).filter(|_| ask.confirm);
         let asked = caller.tasks().runtime().now();
-        let mut given = caller.ask(&IdRequest { asker, ..ask }).await?;
+        let mut given = caller.call_leader(&IdRequest { asker, ..ask }).await?;
         if given.witness.is_some_and(|witness| !witness.confirms(caller.node(), caller.store())) {
-            given = caller.ask(&ask).await?;
+            given = caller.call_leader(&ask).await?;
         }
         if ask.confirm && !ask.catalog && ask.as_of.is_none() {
-            self.learn(DatedReading { reading: reading_of(given), asked });
+            self.record_confirmed_read_id(DatedReadTimestamp { reading: reading_of(given), asked });
         }
         Ok(given)
     }
 
-    fn allocate_now(&self, want: Want) -> Option<IdAllocation> {
-        self.service().serve_now(&ask_for(std::iter::once(want))).inspect(|_| crate::trace::count_oracle_request())
+    fn allocate_now(&self, want: IdRequestKind) -> Option<IdAllocation> {
+        self.service()
+            .serve_now(&combine_requests(std::iter::once(want)))
+            .inspect(|_| crate::trace::count_oracle_request())
     }
 
-    async fn batched(&self, want: Want) -> Result<IdAllocation> {
+    async fn request_batched(&self, want: IdRequestKind) -> Result<IdAllocation> {
         if let Some(allocation) = self.allocate_now(want) {
             return Ok(allocation);
         }
         crate::trace::count_oracle_request();
-        self.answered(self.enqueue(want)).await
+        self.await_allocation(self.enqueue(want)).await
     }
 
-    fn enqueue(&self, want: Want) -> oneshot::Receiver<Result<IdAllocation>> {
+    fn enqueue(&self, want: IdRequestKind) -> oneshot::Receiver<Result<IdAllocation>> {
         let (sender, answer) = oneshot::channel();
-        let line = want.line();
+        let line = want.queue_kind();
         let mut queue = self.shared.queue(line).lock();
         if self.shared.caller.tasks().is_closed() {
             return answer;
         }
         queue.waiting.push((want, sender));
-        let leaves = queue.leaves();
+        let leaves = queue.try_start_request();
         drop(queue);
         if leaves {
-            let abandoned = Abandoned(self.clone());
+            let abandoned = DrainAbortGuard(self.clone());
             self.shared.caller.tasks().spawn(async move { abandoned.0.drain(line).await });
         }
         answer
     }
 
     /// Sends requests for as long as the queue allows one.
-    async fn drain(&self, line: Line) {
+    async fn drain(&self, line: QueueKind) {
         let (queue, runtime) = (self.shared.queue(line), self.shared.caller.tasks().runtime());
         loop {
             let batch = queue.lock().take();
             let asked = batch.len();
-            let ask = ask_for(batch.iter().map(|(want, _)| *want));
+            let ask = combine_requests(batch.iter().map(|(want, _)| *want));
             let began = runtime.now();
             let answer = self.ask(ask).await;
             let is_busy = runtime.now() - began > NEAR_ROUND_TRIP && !self.shared.is_spread.load(Relaxed);
@@ -401,8 +403,8 @@ impl OracleClient {
             fan_out(batch, answer).await;
             let mut queue = queue.lock();
             queue.is_busy = is_busy;
-            queue.returned(asked);
-            if !queue.leaves() {
+            queue.on_request_answered(asked);
+            if !queue.try_start_request() {
                 return;
             }
         }
@@ -410,9 +412,9 @@ impl OracleClient {
 }
 
 /// Releases the remaining waiters if the node closes during a request; a finished drain leaves none.
-struct Abandoned(OracleClient);
+struct DrainAbortGuard(OracleClient);
 
-impl Drop for Abandoned {
+impl Drop for DrainAbortGuard {
     fn drop(&mut self) {
         if self.0.shared.caller.tasks().is_closed() {
             for queue in [&self.0.shared.reads, &self.0.shared.writes, &self.0.shared.commits] {
@@ -438,7 +440,7 @@ impl IdSource for OracleClient {
 }
 
 /// Gives every waiting caller its share, and yields after each group. The ID of a cancelled caller stays unused.
-async fn fan_out(batch: Vec<Waiting>, answer: Result<IdAllocation>) {
+async fn fan_out(batch: Vec<WaitingCaller>, answer: Result<IdAllocation>) {
     let (last, mut used) = (batch.len(), 0);
     for (number, (want, sender)) in (1..).zip(batch) {
         let share = answer.clone().map(|all| IdAllocation { first_commit: TxnId(all.first_commit.0 + used), ..all });
@@ -446,7 +448,7 @@ async fn fan_out(batch: Vec<Waiting>, answer: Result<IdAllocation>) {
         if sender.send(share).is_err() {
             tracing::trace!("a caller of the oracle has gone");
         }
-        if number == last || number % WAKE_BATCH == 0 {
+        if number == last || number % WAKE_BATCH_SIZE == 0 {
             tokio::task::yield_now().await;
         }
     }
@@ -460,8 +462,8 @@ mod tests {
     fn a_request_leaves_for_the_first_and_for_as_many_as_are_under_way() {
         let mut queue = Queue::default();
         let come = |queue: &mut Queue| {
-            queue.waiting.push((Want::Read, oneshot::channel().0));
-            queue.leaves()
+            queue.waiting.push((IdRequestKind::Read, oneshot::channel().0));
+            queue.try_start_request()
         };
         assert!(come(&mut queue), "the first asks at once");
         assert!(!come(&mut queue), "and takes along who comes before it has left");
@@ -470,26 +472,26 @@ mod tests {
         assert!(come(&mut queue), "as many wait");
         assert_eq!(queue.take().len(), 2);
         assert_eq!([come(&mut queue), come(&mut queue), come(&mut queue)], [false; 3], "four are under way");
-        queue.returned(2);
-        assert!(queue.leaves(), "two are left, and three wait");
+        queue.on_request_answered(2);
+        assert!(queue.try_start_request(), "two are left, and three wait");
         assert_eq!(queue.take().len(), 3);
-        queue.returned(2);
-        queue.returned(3);
-        assert!(!queue.leaves(), "nobody waits");
+        queue.on_request_answered(2);
+        queue.on_request_answered(3);
+        assert!(!queue.try_start_request(), "nobody waits");
         queue.requests = 1;
-        queue.asking = BUSY_CALLERS + 1;
-        assert!((0..2 * BUSY_CALLERS).all(|_| !come(&mut queue)), "many are under way");
+        queue.asking = CPU_BOUND_CALLER_THRESHOLD + 1;
+        assert!((0..2 * CPU_BOUND_CALLER_THRESHOLD).all(|_| !come(&mut queue)), "many are under way");
         queue.asking = 1;
-        queue.requests = MAX_REQUESTS;
+        queue.requests = MAX_IN_FLIGHT_PER_QUEUE;
         assert!(!come(&mut queue), "enough requests are under way");
         (queue.requests, queue.is_busy) = (1, true);
         assert!(!come(&mut queue), "a busy oracle gets one request at a time");
-        queue.returned(1);
-        assert!(queue.leaves());
+        queue.on_request_answered(1);
+        assert!(queue.try_start_request());
     }
 
-    fn waiting(wants: &[Want]) -> (Vec<Waiting>, Vec<oneshot::Receiver<Result<IdAllocation>>>) {
-        let waiting = |want: &Want| {
+    fn waiting(wants: &[IdRequestKind]) -> (Vec<WaitingCaller>, Vec<oneshot::Receiver<Result<IdAllocation>>>) {
+        let waiting = |want: &IdRequestKind| {
             let (sender, answer) = oneshot::channel();
             ((*want, sender), answer)
         };
@@ -498,8 +500,9 @@ mod tests {
 
     #[tokio::test]
     async fn every_commit_of_a_batch_gets_its_own_id() {
-        let wants = [Want::Write, Want::Both, Want::Both, Want::Write, Want::Both];
-        let ask = ask_for(wants.into_iter());
+        let wants =
+            [IdRequestKind::Write, IdRequestKind::Both, IdRequestKind::Both, IdRequestKind::Write, IdRequestKind::Both];
+        let ask = combine_requests(wants.into_iter());
         assert_eq!((ask.commits, ask.confirm), (3, true));
         let (batch, answers) = waiting(&wants);
         let all = IdAllocation { read_id: TxnId(9), first_commit: TxnId(10), catalog_id: TxnId(3), witness: None };
@@ -517,7 +520,7 @@ mod tests {
 
     #[tokio::test]
     async fn others_have_a_turn_among_the_many_who_are_answered() {
-        let (batch, mut answers) = waiting(&[Want::Read; 2 * WAKE_BATCH + 1]);
+        let (batch, mut answers) = waiting(&[IdRequestKind::Read; 2 * WAKE_BATCH_SIZE + 1]);
         let all = IdAllocation { read_id: TxnId(9), first_commit: TxnId(10), catalog_id: TxnId(3), witness: None };
         let answering = tokio::spawn(fan_out(batch, Ok(all)));
         let mut answered = || answers.iter_mut().filter_map(|answer| answer.try_recv().ok()).count();
@@ -527,14 +530,21 @@ mod tests {
             turns.push(answered());
         }
         turns.retain(|count| *count > 0);
-        assert_eq!(turns, [WAKE_BATCH, WAKE_BATCH, 1]);
+        assert_eq!(turns, [WAKE_BATCH_SIZE, WAKE_BATCH_SIZE, 1]);
     }
 
     #[test]
     fn who_writes_does_not_wait_in_the_line_of_those_who_read() {
-        assert_ne!(Want::Write.line(), Want::Read.line());
-        assert_ne!(Want::Both.line(), Want::Read.line());
-        assert!(!ask_for([Want::Commit].into_iter()).confirm, "so it may not share a request with the others");
-        assert!([Want::Read, Want::Write, Want::Both].iter().all(|want| want.line() != Want::Commit.line()));
+        assert_ne!(IdRequestKind::Write.queue_kind(), IdRequestKind::Read.queue_kind());
+        assert_ne!(IdRequestKind::Both.queue_kind(), IdRequestKind::Read.queue_kind());
+        assert!(
+            !combine_requests([IdRequestKind::Commit].into_iter()).confirm,
+            "so it may not share a request with the others"
+        );
+        assert!(
+            [IdRequestKind::Read, IdRequestKind::Write, IdRequestKind::Both]
+                .iter()
+                .all(|want| want.queue_kind() != IdRequestKind::Commit.queue_kind())
+        );
     }
 }

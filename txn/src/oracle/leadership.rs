@@ -74,12 +74,12 @@ pub(super) struct TermConfirmer {
     /// The number of shared rounds that have begun.
     begun: AtomicU64,
     /// The last shared round that has ended. Held while the next one runs.
-    last: tokio::sync::Mutex<Round>,
+    last: tokio::sync::Mutex<TermCheckRound>,
 }
 
 /// A round of questions to the voters.
 #[derive(Debug, Default)]
-struct Round {
+struct TermCheckRound {
     number: u64,
     /// The term that it asked for, and the `conf_ver` of the voters that it counted.
     asked: (u64, u64),
@@ -102,9 +102,9 @@ impl TermConfirmer {
 
     /// Whether enough voters are still in the term of `view` to prove that no later leader was elected before this
     /// call. Other requests wait for this one, so it must be polled until it ends or is dropped.
-    pub async fn outlived(&self, view: &ReplicaView) -> bool {
-        if self.prompt.lock().iter().any(|voter| self.peers.wait_for(*voter) == WaitReason::Idle) {
-            return self.ask_voters(view).await;
+    pub async fn confirm_term(&self, view: &ReplicaView) -> bool {
+        if self.prompt.lock().iter().any(|voter| self.peers.wait_reason_for(*voter) == WaitReason::Idle) {
+            return self.poll_voters(view).await;
         }
         let (begun_before, asked) = (self.begun.load(Ordering::SeqCst), (view.term, view.descriptor.conf_ver));
         let joins = planted("begun-round-joined") && self.last.try_lock().is_err();
@@ -112,13 +112,13 @@ impl TermConfirmer {
         let began_later = last.number > begun_before || joins;
         if !began_later || last.asked != asked {
             let number = self.begun.fetch_add(1, Ordering::SeqCst) + 1;
-            *last = Round { number, asked, is_confirmed: self.ask_voters(view).await };
+            *last = TermCheckRound { number, asked, is_confirmed: self.poll_voters(view).await };
         }
         last.is_confirmed
     }
 
     /// Runs one round.
-    async fn ask_voters(&self, view: &ReplicaView) -> bool {
+    async fn poll_voters(&self, view: &ReplicaView) -> bool {
         let mut confirmed = BTreeSet::from([self.node]);
         let prompt = self.prompt.lock().clone();
         let voters = view.descriptor.replicas.iter().filter(|member| is_voter(member) && member.node != self.node);
@@ -132,7 +132,7 @@ impl TermConfirmer {
                 && let Some(member) = unasked.next()
             {
                 likely.insert(member.node);
-                asked.push(self.is_in(*member, view.term));
+                asked.push(self.is_member_in_term(*member, view.term));
             }
             if is_majority(&view.descriptor, &confirmed) {
                 confirmed.remove(&self.node);
@@ -146,17 +146,17 @@ impl TermConfirmer {
                 Some(Some((node, false))) => likely.remove(&node),
                 Some(None) => return false,
                 None => {
-                    asked.extend(unasked.by_ref().map(|member| self.is_in(*member, view.term)));
+                    asked.extend(unasked.by_ref().map(|member| self.is_member_in_term(*member, view.term)));
                     continue;
                 }
             };
         }
     }
 
-    async fn is_in(&self, member: ReplicaDescriptor, term: u64) -> (NodeId, bool) {
+    async fn is_member_in_term(&self, member: ReplicaDescriptor, term: u64) -> (NodeId, bool) {
         let Some(transport) = &self.peers.transport else { return (member.node, false) };
         let witness = TermWitness { replica: member.replica, term };
-        let message = Message { kind: kind::TERM, payload: Bytes::from(codec::encode(&witness)) };
+        let message = Message { kind: kind::MSG_CONFIRM_TERM, payload: Bytes::from(codec::encode(&witness)) };
         let answer = transport.call(PeerId(member.node.0), message, CALL_TIMEOUT).await;
         (member.node, answer.is_ok_and(|bytes| codec::decode(&bytes, bytes.len() + 1).unwrap_or(false)))
     }

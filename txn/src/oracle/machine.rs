@@ -56,7 +56,7 @@ pub struct IdAllocator {
 }
 
 impl IdAllocator {
-    /// A new leader that found this limit and catalog ID in its state. It serves after [`IdAllocator::limit_applied`].
+    /// A new leader that found this limit and catalog ID in its state. It serves after [`IdAllocator::on_limit_applied`].
     pub fn start(limit: u64, catalog_id: u64) -> IdAllocator {
         let next = limit.max(1);
         IdAllocator { next, limit: next, catalog_id, serving: false }
@@ -68,7 +68,7 @@ impl IdAllocator {
     }
 
     /// Notes that the log holds this limit, in this term.
-    pub fn limit_applied(&mut self, limit: u64) {
+    pub fn on_limit_applied(&mut self, limit: u64) {
         self.limit = self.limit.max(limit);
         self.serving = true;
     }
@@ -95,7 +95,7 @@ impl IdAllocator {
     }
 
     /// Allocates IDs; `None` if that would pass the limit. A catalog change becomes visible in later answers at once.
-    pub fn allocate(&mut self, ask: &IdRequest) -> Option<IdAllocation> {
+    pub fn allocate_ids(&mut self, ask: &IdRequest) -> Option<IdAllocation> {
         let count = if ask.catalog { 1 } else { u64::from(ask.commits) };
         if !self.serving || self.limit - self.next < count {
             return None;
@@ -131,53 +131,53 @@ mod tests {
     #[test]
     fn serves_only_after_its_limit_and_hands_out_densely() {
         let mut machine = IdAllocator::start(0, 0);
-        assert_eq!(machine.allocate(&commits(0)), None);
+        assert_eq!(machine.allocate_ids(&commits(0)), None);
         assert_eq!(machine.next_limit(0), 1 + IDS_PER_RESERVATION);
-        machine.limit_applied(1 + IDS_PER_RESERVATION);
-        assert_eq!(machine.allocate(&commits(0)), given(0, 0));
-        assert_eq!(machine.allocate(&commits(3)), given(0, 0));
-        assert_eq!(machine.allocate(&commits(1)), given(3, 0));
-        assert_eq!(machine.allocate(&commits(0)), given(4, 0));
+        machine.on_limit_applied(1 + IDS_PER_RESERVATION);
+        assert_eq!(machine.allocate_ids(&commits(0)), given(0, 0));
+        assert_eq!(machine.allocate_ids(&commits(3)), given(0, 0));
+        assert_eq!(machine.allocate_ids(&commits(1)), given(3, 0));
+        assert_eq!(machine.allocate_ids(&commits(0)), given(4, 0));
     }
 
     #[test]
     fn the_next_leader_begins_where_no_id_was_given() {
         let mut first = IdAllocator::start(0, 0);
-        first.limit_applied(first.next_limit(0));
-        let last = first.allocate(&commits(1_000)).unwrap().first_commit.0 + 999;
+        first.on_limit_applied(first.next_limit(0));
+        let last = first.allocate_ids(&commits(1_000)).unwrap().first_commit.0 + 999;
         let mut second = IdAllocator::start(1 + IDS_PER_RESERVATION, 0);
-        second.limit_applied(second.next_limit(0));
-        assert!(second.allocate(&commits(1)).unwrap().first_commit.0 > last);
+        second.on_limit_applied(second.next_limit(0));
+        assert!(second.allocate_ids(&commits(1)).unwrap().first_commit.0 > last);
     }
 
     #[test]
     fn stops_at_the_limit_and_renews_before() {
         let mut machine = IdAllocator::start(0, 0);
-        machine.limit_applied(1 + IDS_PER_RESERVATION);
+        machine.on_limit_applied(1 + IDS_PER_RESERVATION);
         assert!(!machine.wants_renewal());
         let half = u32::try_from(IDS_PER_RESERVATION / 2 + 1).unwrap();
-        machine.allocate(&commits(half)).unwrap();
+        machine.allocate_ids(&commits(half)).unwrap();
         assert!(machine.wants_renewal());
-        assert_eq!(machine.allocate(&commits(half)), None);
-        machine.limit_applied(machine.next_limit(0));
-        assert_eq!(machine.allocate(&commits(half)), given(IDS_PER_RESERVATION / 2 + 1, 0));
+        assert_eq!(machine.allocate_ids(&commits(half)), None);
+        machine.on_limit_applied(machine.next_limit(0));
+        assert_eq!(machine.allocate_ids(&commits(half)), given(IDS_PER_RESERVATION / 2 + 1, 0));
     }
 
     #[test]
     fn a_late_renewal_never_lowers_the_limit_and_advancing_skips() {
         let mut machine = IdAllocator::start(0, 0);
-        machine.limit_applied(machine.next_limit(9_000_000));
-        machine.limit_applied(1 + IDS_PER_RESERVATION);
+        machine.on_limit_applied(machine.next_limit(9_000_000));
+        machine.on_limit_applied(1 + IDS_PER_RESERVATION);
         machine.advance(9_000_000);
-        assert_eq!(machine.allocate(&commits(1)), given(9_000_000, 0));
+        assert_eq!(machine.allocate_ids(&commits(1)), given(9_000_000, 0));
     }
 
     #[test]
     fn a_catalog_change_shows_in_every_later_answer() {
         let mut machine = IdAllocator::start(0, 5);
-        machine.limit_applied(machine.next_limit(0));
-        assert_eq!(machine.allocate(&commits(1)), given(0, 5));
-        assert_eq!(machine.allocate(&IdRequest { catalog: true, ..IdRequest::default() }), given(1, 2));
-        assert_eq!(machine.allocate(&commits(0)), given(2, 2));
+        machine.on_limit_applied(machine.next_limit(0));
+        assert_eq!(machine.allocate_ids(&commits(1)), given(0, 5));
+        assert_eq!(machine.allocate_ids(&IdRequest { catalog: true, ..IdRequest::default() }), given(1, 2));
+        assert_eq!(machine.allocate_ids(&commits(0)), given(2, 2));
     }
 }

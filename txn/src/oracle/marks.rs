@@ -8,7 +8,7 @@ use bincode::{Decode, Encode};
 use quorate_storage::{ORACLE_RANGE, RangeId};
 
 /// Maximum number of marks in one answer.
-pub(super) const MAX_MARKS: usize = 64 << 10;
+pub(super) const MAX_MARKS_PER_REPLY: usize = 64 << 10;
 
 /// Times in microseconds since 1970, each with the largest ID handed out by then; both ascend.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -43,7 +43,7 @@ pub struct MarkService(pub OracleService);
 
 impl RangeService for MarkService {
     const RANGE: RangeId = ORACLE_RANGE;
-    const KIND: u16 = kind::MARKS;
+    const KIND: u16 = kind::MSG_TIME_MARKS;
     type Request = MarksRequest;
     type Reply = TimeMarks;
 
@@ -53,7 +53,7 @@ impl RangeService for MarkService {
 }
 
 /// The answer to `request`, from marks in the order of their times.
-pub(super) fn select(marks: impl Iterator<Item = TimeSample>, request: &MarksRequest) -> TimeMarks {
+pub(super) fn select_marks(marks: impl Iterator<Item = TimeSample>, request: &MarksRequest) -> TimeMarks {
     let period = |time: u64| time / request.spacing.max(1);
     let mut chosen: Vec<TimeSample> = Vec::new();
     let mut last: Option<TimeSample> = None;
@@ -62,13 +62,13 @@ pub(super) fn select(marks: impl Iterator<Item = TimeSample>, request: &MarksReq
         if id <= request.after {
             chosen = vec![(time, id)];
         } else if chosen.last().is_none_or(|known| known.1 < id) {
-            let time = before.map_or(time, |before| past::latest_after(before, time));
+            let time = before.map_or(time, |before| past::latest_allocation_time(before, time));
             let time = chosen.last().map_or(time, |known| time.max(known.0));
             if chosen.len() > 1 {
                 chosen.pop_if(|known| period(known.0) == period(time));
             }
             chosen.push((time, id));
-            if id >= request.upto || chosen.len() >= MAX_MARKS {
+            if id >= request.upto || chosen.len() >= MAX_MARKS_PER_REPLY {
                 break;
             }
         }
@@ -84,7 +84,7 @@ mod tests {
     fn an_id_has_the_time_of_the_first_mark_that_covers_it() {
         let marks = [(100, 3), (200, 5), (900, 5), (1_010, 6), (1_020, 8), (60_000_000, 9), (60_000_100, 12)];
         let request = MarksRequest { after: TxnId(5), upto: TxnId(9), spacing: 100 };
-        let marks = select(marks.into_iter().map(|(time, id)| (time, TxnId(id))), &request);
+        let marks = select_marks(marks.into_iter().map(|(time, id)| (time, TxnId(id))), &request);
         let times = [5, 6, 8, 9, 10].map(|id| marks.time_of(TxnId(id)));
         assert_eq!(times, [None, Some(1_020), Some(1_020), Some(5_001_020), None], "the closing of 9 was lost");
         assert_eq!([899, 1_019, 1_020].map(|time| marks.id_at(time)), [None, Some(TxnId(5)), Some(TxnId(8))]);

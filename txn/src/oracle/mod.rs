@@ -31,7 +31,7 @@ mod marks;
 mod past;
 mod service;
 
-pub use client::{CommitIds, DatedReading, OracleClient, OracleReading};
+pub use client::{CommitIds, DatedReadTimestamp, OracleClient, ReadTimestampInfo};
 pub use leadership::TermWitness;
 pub use machine::{IdAllocation, IdRequest};
 pub(crate) use marks::MarkService;

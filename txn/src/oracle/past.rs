@@ -5,17 +5,17 @@
 //!   sample             [7 ]   [19]          [42]     when it began and ended, and the largest ID handed out before
 //! ```
 //! No ID was handed out between two samples, so there the newest ID is exactly that of the next sample. Within a sample
-//! the answer is rounded down. A sample covers [`FINE_SAMPLE_SPAN`], and much more only when there were so many that older ones had
+//! the answer is rounded down. A sample covers [`FINE_SAMPLE_DURATION`], and much more only when there were so many that older ones had
 //! to be merged.
 //!
 //! The leader keeps the last minutes in memory this way. For its successors, and for as long as old versions are kept,
 //! it writes marks to the log, each a time with the largest ID handed out before it:
 //!
 //! ```text
-//!   opening   before an ID is handed out, if the last opening is [`OPENING_INTERVAL`] old
-//!   closing   after the last ID of each [`spacing`]
+//!   opening   before an ID is handed out, if the last opening is [`OPENING_MARK_INTERVAL`] old
+//!   closing   after the last ID of each [`closing_mark_spacing`]
 //! ```
-//! A time maps to the ID of the last mark before it. If that mark is [`OPENING_INTERVAL`] old, nothing was handed out up to the
+//! A time maps to the ID of the last mark before it. If that mark is [`OPENING_MARK_INTERVAL`] old, nothing was handed out up to the
 //! next mark, whose ID is then exact. So a lost closing costs only seconds of precision.
 //!
 //! A leader that is killed leaves its last IDs without a closing. So during a *burst*, a period in which it hands out
@@ -31,22 +31,22 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 /// The time that one sample covers: less than a client needs to learn of a commit and to ask for the time.
-const FINE_SAMPLE_SPAN: Duration = Duration::from_micros(100);
+const FINE_SAMPLE_DURATION: Duration = Duration::from_micros(100);
 /// The minimum time that a sample covers once it was merged with others.
-const MERGED_SAMPLE_SPAN: Duration = Duration::from_millis(10);
+const MIN_MERGED_SAMPLE_DURATION: Duration = Duration::from_millis(10);
 /// Maximum number of samples in memory.
 const MAX_SAMPLES: usize = 32 << 10;
 /// The interval between two openings in the log.
-const OPENING_INTERVAL: Duration = Duration::from_secs(5);
+const OPENING_MARK_INTERVAL: Duration = Duration::from_secs(5);
 /// The minimum interval between two closings, and their maximum number per retention period.
-const CLOSING_LIMITS: (Duration, u32) = (Duration::from_millis(100), 1 << 16);
+const CLOSING_MARK_INTERVAL_AND_COUNT: (Duration, u32) = (Duration::from_millis(100), 1 << 16);
 
 /// A time in microseconds since 1970, and the largest ID handed out before.
 pub(super) type TimeSample = (u64, TxnId);
 
 /// A run of IDs that were handed out in quick succession.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Moment {
+struct IdAllocationRun {
     /// The time of the first ID, and the largest ID before it.
     first: TimeSample,
     /// The time of the last ID.
@@ -56,7 +56,7 @@ struct Moment {
 /// The samples that a leader keeps of its term.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct TimeSamples {
-    fine: VecDeque<Moment>,
+    fine: VecDeque<IdAllocationRun>,
     /// The last opening that was (or is being) written to the log.
     written: Option<u64>,
     /// The end of the last moment that has its closing.
@@ -68,16 +68,18 @@ pub(super) struct TimeSamples {
 impl TimeSamples {
     /// Notes that IDs are about to be handed out; `newest` is the largest so far. Returns whether an opening is due in
     /// the log.
-    pub fn note(&mut self, now: u64, newest: TxnId) -> bool {
+    pub fn record_allocation(&mut self, now: u64, newest: TxnId) -> bool {
         match self.fine.back_mut() {
             // Also absorbs all IDs after the clock was set back, until it has caught up.
-            Some(last) if now < last.first.0.saturating_add(micros(FINE_SAMPLE_SPAN)) => last.end = last.end.max(now),
-            _ => self.fine.push_back(Moment { first: (now, newest), end: now }),
+            Some(last) if now < last.first.0.saturating_add(micros(FINE_SAMPLE_DURATION)) => {
+                last.end = last.end.max(now)
+            }
+            _ => self.fine.push_back(IdAllocationRun { first: (now, newest), end: now }),
         }
         if self.fine.len() > MAX_SAMPLES {
-            self.join();
+            self.compact_samples();
         }
-        let due = self.written.is_none_or(|last| now >= last.saturating_add(micros(OPENING_INTERVAL)));
+        let due = self.written.is_none_or(|last| now >= last.saturating_add(micros(OPENING_MARK_INTERVAL)));
         if due {
             self.written = Some(now);
         }
@@ -93,17 +95,17 @@ impl TimeSamples {
     /// new closings. Only a recent ID prolongs it, so that a lone commit costs two entries.
     pub fn prolong_burst(&mut self, end: u64, closed_at: Option<u64>, retention: Duration) -> Option<u64> {
         self.burst.take_if(|own| *own == end)?;
-        let is_busy = |now: &u64| now.saturating_sub(self.closed) < micros(spacing(retention) / 2);
+        let is_busy = |now: &u64| now.saturating_sub(self.closed) < micros(closing_mark_spacing(retention) / 2);
         self.burst = closed_at.filter(is_busy).map(|now| burst_end(now, retention));
         self.burst
     }
 
     /// Frees memory: merges samples that are close together, and drops the oldest quarter if that is not enough.
-    fn join(&mut self) {
-        let mut joined: VecDeque<Moment> = VecDeque::with_capacity(self.fine.len());
+    fn compact_samples(&mut self) {
+        let mut joined: VecDeque<IdAllocationRun> = VecDeque::with_capacity(self.fine.len());
         for moment in &self.fine {
             match joined.back_mut() {
-                Some(last) if moment.end < last.first.0.saturating_add(micros(MERGED_SAMPLE_SPAN)) => {
+                Some(last) if moment.end < last.first.0.saturating_add(micros(MIN_MERGED_SAMPLE_DURATION)) => {
                     last.end = moment.end
                 }
                 _ => joined.push_back(*moment),
@@ -116,7 +118,7 @@ impl TimeSamples {
     }
 
     /// The closings that are not written yet; `newest` is the largest ID so far.
-    pub fn closings(&mut self, newest: TxnId, spacing: Duration) -> Vec<TimeSample> {
+    pub fn unwritten_closing_marks(&mut self, newest: TxnId, spacing: Duration) -> Vec<TimeSample> {
         let open = self.fine.partition_point(|moment| moment.end <= self.closed);
         let period = |time: u64| time / micros(spacing).max(1);
         let closing = |at: usize| match (self.fine[at].end, self.fine.get(at + 1)) {
@@ -139,33 +141,33 @@ impl TimeSamples {
     }
 
     /// The newest ID at `time`, as far as this term knows; else the oldest sample of the term.
-    pub fn at(&self, time: u64, newest: TxnId) -> Result<TxnId, Option<TimeSample>> {
+    pub fn newest_id_at(&self, time: u64, newest: TxnId) -> Result<TxnId, Option<TimeSample>> {
         let after = self.fine.partition_point(|moment| moment.first.0 <= time);
         let Some(before) = after.checked_sub(1) else { return Err(self.fine.front().map(|moment| moment.first)) };
         let next = self.fine.get(after).map_or(newest, |moment| moment.first.1);
-        let Moment { first, end } = self.fine[before];
+        let IdAllocationRun { first, end } = self.fine[before];
         Ok(if time >= end { next } else { first.1 })
     }
 }
 
 /// The newest ID at `time`, or an older one: `before` is the last mark of the log before it, and the next mark has `next`.
-pub(super) fn between(before: TimeSample, next: TxnId, time: u64) -> TxnId {
-    if time.saturating_sub(before.0) >= micros(OPENING_INTERVAL) { next } else { before.1 }
+pub(super) fn id_between_marks(before: TimeSample, next: TxnId, time: u64) -> TxnId {
+    if time.saturating_sub(before.0) >= micros(OPENING_MARK_INTERVAL) { next } else { before.1 }
 }
 
 /// The latest time at which the IDs between the mark `before` and the next one, at `time`, were handed out.
-pub(super) fn latest_after(before: TimeSample, time: u64) -> u64 {
-    time.min(before.0.saturating_add(micros(OPENING_INTERVAL)))
+pub(super) fn latest_allocation_time(before: TimeSample, time: u64) -> u64 {
+    time.min(before.0.saturating_add(micros(OPENING_MARK_INTERVAL)))
 }
 
 /// The time between two closings in the log, if they are kept for `retention`.
-pub(super) fn spacing(retention: Duration) -> Duration {
-    (retention / CLOSING_LIMITS.1).clamp(CLOSING_LIMITS.0, OPENING_INTERVAL)
+pub(super) fn closing_mark_spacing(retention: Duration) -> Duration {
+    (retention / CLOSING_MARK_INTERVAL_AND_COUNT.1).clamp(CLOSING_MARK_INTERVAL_AND_COUNT.0, OPENING_MARK_INTERVAL)
 }
 
 /// The next closings are due after one spacing, and their timer may be a little late.
 fn burst_end(now: u64, retention: Duration) -> u64 {
-    now.saturating_add(micros(spacing(retention) * 5 / 4))
+    now.saturating_add(micros(closing_mark_spacing(retention) * 5 / 4))
 }
 
 fn micros(duration: Duration) -> u64 {
@@ -179,11 +181,11 @@ mod tests {
     #[test]
     fn a_time_has_the_newest_id_before_it() {
         let mut past = TimeSamples::default();
-        assert!(past.note(1_000_000, TxnId(7)), "the first is written");
-        assert!(!past.note(1_000_080, TxnId(9)), "too soon for a sample");
-        assert!(!past.note(1_002_000, TxnId(17)));
-        assert!(past.note(6_000_000, TxnId(30)));
-        let at = |time| past.at(time, TxnId(50));
+        assert!(past.record_allocation(1_000_000, TxnId(7)), "the first is written");
+        assert!(!past.record_allocation(1_000_080, TxnId(9)), "too soon for a sample");
+        assert!(!past.record_allocation(1_002_000, TxnId(17)));
+        assert!(past.record_allocation(6_000_000, TxnId(30)));
+        let at = |time| past.newest_id_at(time, TxnId(50));
         assert_eq!(at(999_999), Err(Some((1_000_000, TxnId(7)))));
         assert_eq!(at(1_000_040), Ok(TxnId(7)), "rounded down");
         assert_eq!(at(1_000_080), Ok(TxnId(17)));
@@ -195,17 +197,17 @@ mod tests {
     #[test]
     fn a_busy_past_is_remembered_roughly_and_a_quiet_one_exactly() {
         let mut past = TimeSamples::default();
-        past.note(1_000, TxnId(1));
-        past.note(5_000_000, TxnId(2));
+        past.record_allocation(1_000, TxnId(1));
+        past.record_allocation(5_000_000, TxnId(2));
         for n in 0..2 * MAX_SAMPLES as u64 {
-            past.note(10_000_000 + n * 100, TxnId(3 + n));
+            past.record_allocation(10_000_000 + n * 100, TxnId(3 + n));
         }
         assert!(past.fine.len() <= MAX_SAMPLES);
-        assert_eq!(past.at(4_999_999, TxnId(9)), Ok(TxnId(2)));
-        let middle = past.at(10_000_000 + MAX_SAMPLES as u64 * 50, TxnId(9)).unwrap().0;
+        assert_eq!(past.newest_id_at(4_999_999, TxnId(9)), Ok(TxnId(2)));
+        let middle = past.newest_id_at(10_000_000 + MAX_SAMPLES as u64 * 50, TxnId(9)).unwrap().0;
         assert!(middle.abs_diff(3 + MAX_SAMPLES as u64 / 2) <= 100, "{middle}");
         for n in 0..4 * MAX_SAMPLES as u64 {
-            past.note(100_000_000 + n * 20_000, TxnId(1_000_000 + n));
+            past.record_allocation(100_000_000 + n * 20_000, TxnId(1_000_000 + n));
         }
         assert!(past.fine.len() <= MAX_SAMPLES, "the oldest are forgotten");
     }
@@ -215,8 +217,8 @@ mod tests {
         let (mut past, hour) = (TimeSamples::default(), Duration::from_hours(1));
         assert_eq!(past.begin_burst(1_000_000, hour), Some(1_125_000));
         assert_eq!(past.begin_burst(1_090_000, hour), None);
-        past.note(1_090_000, TxnId(1));
-        past.closings(TxnId(2), spacing(hour));
+        past.record_allocation(1_090_000, TxnId(1));
+        past.unwritten_closing_marks(TxnId(2), closing_mark_spacing(hour));
         assert_eq!(past.prolong_burst(1_125_000, Some(1_100_000), hour), Some(1_225_000));
         assert_eq!(past.begin_burst(1_300_000, hour), Some(1_425_000), "the timer is late");
         assert_eq!((past.prolong_burst(1_225_000, None, hour), past.burst), (None, Some(1_425_000)));
@@ -225,13 +227,13 @@ mod tests {
 
     #[test]
     fn each_period_is_closed_once_after_its_last_id() {
-        let (mut past, spacing) = (TimeSamples::default(), spacing(Duration::from_hours(1)));
+        let (mut past, spacing) = (TimeSamples::default(), closing_mark_spacing(Duration::from_hours(1)));
         for (now, newest) in [(1_000_000, 1), (1_020_000, 2), (1_500_000, 3)] {
-            past.note(now, TxnId(newest));
+            past.record_allocation(now, TxnId(newest));
         }
-        assert_eq!(past.closings(TxnId(4), spacing), [(1_020_001, TxnId(3)), (1_500_001, TxnId(4))]);
-        assert_eq!(past.closings(TxnId(4), spacing), []);
-        past.note(3_000_000, TxnId(4));
-        assert_eq!(past.closings(TxnId(9), spacing), [(3_000_001, TxnId(9))]);
+        assert_eq!(past.unwritten_closing_marks(TxnId(4), spacing), [(1_020_001, TxnId(3)), (1_500_001, TxnId(4))]);
+        assert_eq!(past.unwritten_closing_marks(TxnId(4), spacing), []);
+        past.record_allocation(3_000_000, TxnId(4));
+        assert_eq!(past.unwritten_closing_marks(TxnId(9), spacing), [(3_000_001, TxnId(9))]);
     }
 }

@@ -12,13 +12,13 @@
 //! ```
 //! Lock order: `writing` (held over a proposal), then `state` (held for a few instructions).
 
-use super::client::OracleReading;
+use super::client::ReadTimestampInfo;
 use super::leadership::{TermConfirmer, TermWitness};
 use super::machine::{IdAllocation, IdAllocator, IdRequest};
 use super::marks::{self, MarksRequest, TimeMarks};
 use super::past::{self, TimeSample, TimeSamples};
 use crate::service::{PeerAccess, RangeService, ServiceAnswer, kind};
-use crate::{MainUser, TxnId};
+use crate::{DominantRequester, TxnId};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use quorate_storage::keys::{ORACLE_PREFIX, prefix_end};
@@ -33,13 +33,13 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::sync::MutexGuard;
 
-const LIMIT_KEY: [u8; 2] = [ORACLE_PREFIX, b'l'];
-const CATALOG_KEY: [u8; 2] = [ORACLE_PREFIX, b'c'];
+const ID_LIMIT_KEY: [u8; 2] = [ORACLE_PREFIX, b'l'];
+const CATALOG_ID_KEY: [u8; 2] = [ORACLE_PREFIX, b'c'];
 const SAMPLE_PREFIX: [u8; 2] = [ORACLE_PREFIX, b't'];
-const BURST_KEY: [u8; 2] = [ORACLE_PREFIX, b'b'];
+const OPEN_BURST_KEY: [u8; 2] = [ORACLE_PREFIX, b'b'];
 
 /// Maximum number of old samples deleted at once.
-const MAX_PRUNED: usize = 1000;
+const MAX_SAMPLES_PRUNED_AT_ONCE: usize = 1000;
 
 /// No oracle comes near this ID, so a request for a higher one is invalid.
 const MAX_ID: u64 = u64::MAX / 2;
@@ -56,9 +56,9 @@ struct Shared {
     engine: Arc<dyn Engine>,
     confirming: TermConfirmer,
     /// The term served, its IDs, and when they were handed out.
-    state: Mutex<Option<Serving>>,
+    state: Mutex<Option<ServedTerm>>,
     /// Counts confirmed requests by the node that asks. Locked for a count or a copy.
-    usage: Mutex<MainUser>,
+    usage: Mutex<DominantRequester>,
     /// How long samples are kept; with `None`, none are taken. Locked for one lookup.
     retention: Mutex<Option<Duration>>,
     /// The ID from which samples are kept beyond the retention. Held for one lookup.
@@ -73,7 +73,7 @@ struct Shared {
 
 /// A term that is being served.
 #[derive(Debug)]
-struct Serving {
+struct ServedTerm {
     term: u64,
     machine: IdAllocator,
     past: TimeSamples,
@@ -81,7 +81,7 @@ struct Serving {
 
 impl RangeService for OracleService {
     const RANGE: RangeId = ORACLE_RANGE;
-    const KIND: u16 = kind::ORACLE;
+    const KIND: u16 = kind::MSG_ORACLE;
     type Request = IdRequest;
     type Reply = IdAllocation;
 
@@ -98,12 +98,12 @@ impl RangeService for OracleService {
             Role::Follower(leader) => return ServiceAnswer::NotLeader(leader),
         }
         if let Some(asker) = ask.asker {
-            self.shared.usage.lock().count(asker);
+            self.shared.usage.lock().record_request(asker);
         }
         let mut witness = None;
         if ask.confirm && !planted("oracle-unconfirmed") && view.descriptor.only_voter().is_none() {
             witness = self.shared.confirming.witness(&view, ask.asker);
-            if witness.is_none() && !self.shared.confirming.outlived(&view).await {
+            if witness.is_none() && !self.shared.confirming.confirm_term(&view).await {
                 return ServiceAnswer::NotReady;
             }
         }
@@ -117,11 +117,11 @@ impl OracleService {
     ///
     /// # Errors
     /// The engine cannot be read.
-    pub fn skip_ahead(engine: &dyn Engine, seen: u64, gap: u64) -> Result<Vec<Op>, quorate_storage::Error> {
-        let stored = engine.get(Keyspace::Data, &LIMIT_KEY)?;
+    pub fn recovery_skip_ops(engine: &dyn Engine, seen: u64, gap: u64) -> Result<Vec<Op>, quorate_storage::Error> {
+        let stored = engine.get(Keyspace::Data, &ID_LIMIT_KEY)?;
         let stored = stored.as_deref().and_then(<[u8]>::first_chunk).map_or(0, |bytes| u64::from_be_bytes(*bytes));
         let limit = stored.max(seen) + gap;
-        Ok(vec![put(&LIMIT_KEY, limit), put(&CATALOG_KEY, limit - 1)])
+        Ok(vec![put(&ID_LIMIT_KEY, limit), put(&CATALOG_ID_KEY, limit - 1)])
     }
 
     /// The oracle of this node's replica of r2, if it has one.
@@ -143,7 +143,7 @@ impl OracleService {
     }
 
     /// The node that sent most requests while this one led.
-    pub fn usage(&self) -> MainUser {
+    pub fn main_requester(&self) -> DominantRequester {
         *self.shared.usage.lock()
     }
 
@@ -153,16 +153,16 @@ impl OracleService {
     }
 
     /// An S for a statement that had begun on `asker` before that read the term of its `witness`; `None` if this node does not lead.
-    pub async fn read_for(&self, asker: NodeId, witness: Option<TermWitness>) -> Option<OracleReading> {
+    pub async fn read_id_for_node(&self, asker: NodeId, witness: Option<TermWitness>) -> Option<ReadTimestampInfo> {
         let view = self.shared.peers.store.view(ORACLE_RANGE).filter(|view| view.role == Role::Leader)?;
-        self.shared.usage.lock().count(asker);
+        self.shared.usage.lock().record_request(asker);
         let confirming = &self.shared.confirming;
         let is_witnessed = witness.is_some() && confirming.witness(&view, Some(asker)) == witness;
-        if !is_witnessed && !planted("witness-of-any-term") && !confirming.outlived(&view).await {
+        if !is_witnessed && !planted("witness-of-any-term") && !confirming.confirm_term(&view).await {
             return None;
         }
         let IdAllocation { read_id, catalog_id, .. } = self.allocate(&IdRequest::default(), &view).await?;
-        Some(OracleReading { read_id, catalog_id })
+        Some(ReadTimestampInfo { read_id, catalog_id })
     }
 
     /// The fast path of a single node: answers without waiting if this node is the only voter of r2, serves its term
@@ -185,16 +185,16 @@ impl OracleService {
         let retention = *self.shared.retention.lock();
         let mut state = self.shared.state.lock();
         let serving = state.as_mut().filter(|serving| serving.term == term)?;
-        let allocation = serving.machine.allocate(ask);
+        let allocation = serving.machine.allocate_ids(ask);
         let renew = serving.machine.wants_renewal();
         let given = allocation.filter(|_| retention.is_some() && (ask.commits > 0 || ask.catalog));
-        let sample = given.map(|given| (self.shared.peers.tasks.runtime().wall(), given.read_id));
-        let opening = sample.filter(|sample| serving.past.note(sample.0, sample.1));
+        let sample = given.map(|given| (self.shared.peers.tasks.runtime().wall_clock_micros(), given.read_id));
+        let opening = sample.filter(|sample| serving.past.record_allocation(sample.0, sample.1));
         let burst = sample.zip(retention).and_then(|((now, _), kept)| serving.past.begin_burst(now, kept));
         drop(state);
         self.shared.requests.fetch_add(u64::from(allocation.is_some()), Ordering::Relaxed);
         if let Some(retention) = retention.filter(|_| opening.is_some() || burst.is_some()) {
-            self.mark_soon(term, opening, burst, retention);
+            self.spawn_mark_write(term, opening, burst, retention);
         }
         if renew && !self.shared.renewing.swap(true, Ordering::AcqRel) {
             let service = self.clone();
@@ -204,25 +204,25 @@ impl OracleService {
     }
 
     /// Starts writing an opening and the beginning of a burst. No request waits for them.
-    fn mark_soon(&self, term: u64, opening: Option<TimeSample>, burst: Option<u64>, retention: Duration) {
+    fn spawn_mark_write(&self, term: u64, opening: Option<TimeSample>, burst: Option<u64>, retention: Duration) {
         let (tasks, service) = (&self.shared.peers.tasks, self.clone());
         tasks.spawn(async move {
-            let pruned = opening.and_then(|(now, _)| service.pruned(now, retention)).unwrap_or_default();
+            let pruned = opening.and_then(|(now, _)| service.prune_sample_ops(now, retention)).unwrap_or_default();
             service.write_marks(term, Vec::from_iter(opening), pruned).await;
         });
         if let Some(end) = burst {
-            tasks.spawn(self.clone().follow_burst(term, end, retention));
+            tasks.spawn(self.clone().write_marks_during_burst(term, end, retention));
         }
     }
 
     /// Writes the closings after each spacing, until the burst that is due to end at `end` is over.
-    async fn follow_burst(self, term: u64, end: u64, retention: Duration) {
+    async fn write_marks_during_burst(self, term: u64, end: u64, retention: Duration) {
         let (peers, mut next) = (&self.shared.peers, Some(end));
         while let Some(end) = next.take() {
-            peers.runtime.sleep(past::spacing(retention)).await;
-            let Some(closings) = self.with_serving(term, |Serving { past, machine, .. }| {
-                let closings = past.closings(machine.newest(), past::spacing(retention));
-                let now = (!closings.is_empty()).then(|| peers.tasks.runtime().wall());
+            peers.runtime.sleep(past::closing_mark_spacing(retention)).await;
+            let Some(closings) = self.with_served_term(term, |ServedTerm { past, machine, .. }| {
+                let closings = past.unwritten_closing_marks(machine.newest(), past::closing_mark_spacing(retention));
+                let now = (!closings.is_empty()).then(|| peers.tasks.runtime().wall_clock_micros());
                 next = past.prolong_burst(end, now, retention);
                 closings
             }) else {
@@ -236,11 +236,11 @@ impl OracleService {
 
     /// Logs the times of the latest IDs. A node calls this when it stops, so that its successor knows them.
     #[crate::boxed]
-    pub async fn write_closings(&self) {
+    pub async fn write_closing_marks(&self) {
         let retention = *self.shared.retention.lock();
-        let due = self.shared.state.lock().as_mut().and_then(|Serving { term, machine, past }| {
-            let spacing = past::spacing(retention?);
-            past.burst.take().map(|_| (*term, past.closings(machine.newest(), spacing)))
+        let due = self.shared.state.lock().as_mut().and_then(|ServedTerm { term, machine, past }| {
+            let spacing = past::closing_mark_spacing(retention?);
+            past.burst.take().map(|_| (*term, past.unwritten_closing_marks(machine.newest(), spacing)))
         });
         if let Some((term, closings)) = due {
             self.write_marks(term, closings, Vec::new()).await;
@@ -248,7 +248,7 @@ impl OracleService {
     }
 
     /// Whether this node leads the oracle, as far as it knows.
-    pub(crate) fn leads(&self) -> bool {
+    pub(crate) fn is_leader(&self) -> bool {
         self.shared.peers.store.view(ORACLE_RANGE).is_some_and(|view| view.role == Role::Leader)
     }
 
@@ -265,7 +265,7 @@ impl OracleService {
     }
 
     /// Sets how long the times of IDs are remembered; `None` for not at all.
-    pub fn retain(&self, retention: Option<Duration>) {
+    pub fn set_retention(&self, retention: Option<Duration>) {
         *self.shared.retention.lock() = retention;
     }
 
@@ -295,7 +295,7 @@ impl OracleService {
                 Some(self.stored_marks(from, to, &failed))
             }
         };
-        let marks = marks::select(stored.into_iter().flatten().chain(recent), request);
+        let marks = marks::select_marks(stored.into_iter().flatten().chain(recent), request);
         if failed.get() { ServiceAnswer::NotReady } else { ServiceAnswer::Done(marks) }
     }
 
@@ -323,9 +323,9 @@ impl OracleService {
 
     async fn allocate(&self, ask: &IdRequest, view: &ReplicaView) -> Option<IdAllocation> {
         if let Some(time) = ask.as_of {
-            if self.with_machine(view.term, |_| ()).is_none() {
+            if self.with_allocator(view.term, |_| ()).is_none() {
                 let turn = self.shared.writing.lock().await;
-                self.take_over(&turn, view).await?;
+                self.begin_serving_term(&turn, view).await?;
             }
             let allocation = self.allocate_in_memory(&IdRequest { as_of: None, ..*ask }, view.term)?;
             return Some(IdAllocation { read_id: self.newest_at(time, view.term, allocation.read_id)?, ..allocation });
@@ -337,7 +337,7 @@ impl OracleService {
             return Some(allocation);
         }
         let turn = self.shared.writing.lock().await;
-        let machine = self.take_over(&turn, view).await?;
+        let machine = self.begin_serving_term(&turn, view).await?;
         if let Some(above) = ask.above {
             self.advance(view, &machine, above.0).await?;
         } else if machine.wants_renewal() {
@@ -345,34 +345,34 @@ impl OracleService {
         }
         let allocation = self.allocate_in_memory(ask, view.term)?;
         if ask.catalog {
-            self.write(view, &CATALOG_KEY, allocation.first_commit.0).await?;
+            self.write(view, &CATALOG_ID_KEY, allocation.first_commit.0).await?;
         }
         Some(allocation)
     }
 
     /// Begins to serve the term of `view`, if it does not yet. The caller holds the `writing` lock: otherwise two tasks
     /// could both begin the term, and the later would hand out the same IDs again.
-    async fn take_over(&self, _turn: &MutexGuard<'_, ()>, view: &ReplicaView) -> Option<IdAllocator> {
-        if let Some(machine) = self.with_machine(view.term, |machine| machine.clone()) {
+    async fn begin_serving_term(&self, _turn: &MutexGuard<'_, ()>, view: &ReplicaView) -> Option<IdAllocator> {
+        if let Some(machine) = self.with_allocator(view.term, |machine| machine.clone()) {
             return Some(machine);
         }
-        let mut machine = IdAllocator::start(self.read(&LIMIT_KEY)?, self.read(&CATALOG_KEY)?);
+        let mut machine = IdAllocator::start(self.read(&ID_LIMIT_KEY)?, self.read(&CATALOG_ID_KEY)?);
         let limit = machine.next_limit(0);
         if !planted("limit-unwritten") {
-            let mut ops = self.closing_of_predecessor(machine.newest())?;
-            ops.push(put(&LIMIT_KEY, limit));
+            let mut ops = self.close_predecessor_burst_ops(machine.newest())?;
+            ops.push(put(&ID_LIMIT_KEY, limit));
             self.propose(view, ops).await?;
         }
-        machine.limit_applied(limit);
-        let serving = Serving { term: view.term, machine: machine.clone(), past: TimeSamples::default() };
+        machine.on_limit_applied(limit);
+        let serving = ServedTerm { term: view.term, machine: machine.clone(), past: TimeSamples::default() };
         *self.shared.state.lock() = Some(serving);
         tracing::info!(term = view.term, limit, "the oracle serves");
         Some(machine)
     }
 
     /// The writes that close the burst which an earlier leader has left open, if any. None of its IDs is above `newest`.
-    fn closing_of_predecessor(&self, newest: TxnId) -> Option<Vec<Op>> {
-        let end = self.read(&BURST_KEY)?;
+    fn close_predecessor_burst_ops(&self, newest: TxnId) -> Option<Vec<Op>> {
+        let end = self.read(&OPEN_BURST_KEY)?;
         if end == 0 {
             return Some(Vec::new());
         }
@@ -381,8 +381,8 @@ impl OracleService {
             Some(last) => self.sample_of(last)?.0.saturating_add(1),
             None => 0,
         };
-        let time = end.min(self.shared.peers.tasks.runtime().wall()).max(earliest);
-        Some(vec![put(&sample_key(time), newest.0), delete(&BURST_KEY)])
+        let time = end.min(self.shared.peers.tasks.runtime().wall_clock_micros()).max(earliest);
+        Some(vec![put(&sample_key(time), newest.0), delete(&OPEN_BURST_KEY)])
     }
 
     async fn advance(&self, view: &ReplicaView, machine: &IdAllocator, above: u64) -> Option<()> {
@@ -394,18 +394,18 @@ impl OracleService {
             return Some(());
         }
         self.raise_limit(view, machine.next_limit(above)).await?;
-        self.with_machine(view.term, |machine| machine.advance(above))
+        self.with_allocator(view.term, |machine| machine.advance(above))
     }
 
     async fn raise_limit(&self, view: &ReplicaView, limit: u64) -> Option<()> {
-        self.write(view, &LIMIT_KEY, limit).await?;
-        self.with_machine(view.term, |machine| machine.limit_applied(limit))
+        self.write(view, &ID_LIMIT_KEY, limit).await?;
+        self.with_allocator(view.term, |machine| machine.on_limit_applied(limit))
     }
 
     async fn renew(&self) {
         if let Some(view) = self.shared.peers.store.view(ORACLE_RANGE).filter(|view| view.role == Role::Leader) {
             let _turn = self.shared.writing.lock().await;
-            let limit = self.with_machine(view.term, |machine| machine.next_limit(0));
+            let limit = self.with_allocator(view.term, |machine| machine.next_limit(0));
             if let Some(limit) = limit
                 && self.raise_limit(&view, limit).await.is_none()
             {
@@ -415,11 +415,11 @@ impl OracleService {
         self.shared.renewing.store(false, Ordering::Release);
     }
 
-    fn with_machine<T>(&self, term: u64, act: impl FnOnce(&mut IdAllocator) -> T) -> Option<T> {
-        self.with_serving(term, |serving| act(&mut serving.machine))
+    fn with_allocator<T>(&self, term: u64, act: impl FnOnce(&mut IdAllocator) -> T) -> Option<T> {
+        self.with_served_term(term, |serving| act(&mut serving.machine))
     }
 
-    fn with_serving<T>(&self, term: u64, act: impl FnOnce(&mut Serving) -> T) -> Option<T> {
+    fn with_served_term<T>(&self, term: u64, act: impl FnOnce(&mut ServedTerm) -> T) -> Option<T> {
         self.shared.state.lock().as_mut().filter(|serving| serving.term == term).map(act)
     }
 
@@ -428,7 +428,7 @@ impl OracleService {
         let oldest = {
             let state = self.shared.state.lock();
             let serving = state.as_ref().filter(|serving| serving.term == term)?;
-            match serving.past.at(time, newest) {
+            match serving.past.newest_id_at(time, newest) {
                 Ok(id) => return Some(id),
                 Err(oldest) => oldest,
             }
@@ -442,18 +442,18 @@ impl OracleService {
             Some(next) => self.sample_of(next)?.1,
             None => oldest.map_or(newest, |(_, id)| id),
         };
-        Some(past::between(self.sample_of(before)?, next, time))
+        Some(past::id_between_marks(self.sample_of(before)?, next, time))
     }
 
     /// The deletions of the samples that are older than the retention.
-    fn pruned(&self, now: u64, retention: Duration) -> Option<Vec<Op>> {
+    fn prune_sample_ops(&self, now: u64, retention: Duration) -> Option<Vec<Op>> {
         let kept = now.saturating_sub(u64::try_from(retention.as_micros()).unwrap_or(u64::MAX));
         let held = *self.shared.held.lock();
         // A failed read gives too early a time, which only keeps more.
         let kept = held.map_or(kept, |held| kept.min(self.last_time_of(held, &Cell::new(false))));
         let old = self.shared.engine.scan_reverse(Keyspace::Data, &Span::new(sample_key(0), sample_key(kept)));
         // Keep the newest of the old samples: it answers for the time right after it.
-        old.skip(1).take(MAX_PRUNED).map(|pair| pair.ok().map(|(key, _)| delete(&key))).collect()
+        old.skip(1).take(MAX_SAMPLES_PRUNED_AT_ONCE).map(|pair| pair.ok().map(|(key, _)| delete(&key))).collect()
     }
 
     /// Writes samples and the present state of the burst to the log, in one entry with `ops`.
@@ -462,8 +462,8 @@ impl OracleService {
         let Some(view) = store.view(ORACLE_RANGE).filter(|view| view.term == term) else { return };
         ops.extend(samples.into_iter().map(|(time, newest)| put(&sample_key(time), newest.0)));
         if store.version().has(Feature::Bursts) {
-            let Some(burst) = self.with_serving(term, |serving| serving.past.burst) else { return };
-            ops.push(burst.map_or_else(|| delete(&BURST_KEY), |end| put(&BURST_KEY, end)));
+            let Some(burst) = self.with_served_term(term, |serving| serving.past.burst) else { return };
+            ops.push(burst.map_or_else(|| delete(&OPEN_BURST_KEY), |end| put(&OPEN_BURST_KEY, end)));
         }
         if !ops.is_empty() && self.propose(&view, ops).await.is_none() {
             tracing::debug!(term, "the time of an ID was not written down");
@@ -475,19 +475,19 @@ impl OracleService {
             Ok(None) => Some(0),
             Ok(Some(bytes)) => bytes.as_ref().try_into().ok().map(u64::from_be_bytes),
             Err(error) => {
-                self.unreadable(error);
+                self.report_read_failure(error);
                 None
             }
         }
     }
 
     fn sample_of(&self, pair: Result<(Bytes, Bytes), quorate_storage::Error>) -> Option<TimeSample> {
-        let (key, value) = pair.map_err(|error| self.unreadable(error)).ok()?;
+        let (key, value) = pair.map_err(|error| self.report_read_failure(error)).ok()?;
         let time = key.last_chunk::<8>().map(|bytes| u64::from_be_bytes(*bytes))?;
         Some((time, TxnId(value.as_ref().try_into().ok().map(u64::from_be_bytes)?)))
     }
 
-    fn unreadable(&self, error: quorate_storage::Error) {
+    fn report_read_failure(&self, error: quorate_storage::Error) {
         tracing::error!(%error, "the oracle cannot read its state");
         if matches!(error, quorate_storage::Error::DamagedTable(_)) {
             self.shared.peers.store.read_failed(ORACLE_RANGE, error);

@@ -26,22 +26,22 @@ use std::time::Duration;
 use tokio::sync::oneshot::Receiver;
 
 /// How long an entry waits for another. A node with fewer commits than one in this time has fsyncs to spare.
-const LINGER: Duration = Duration::from_millis(20);
+const LINGER_TIME: Duration = Duration::from_millis(20);
 /// A queue of this length is proposed at once.
 const MAX_QUEUE_LENGTH: usize = 64;
 /// Entries that are due wait for so many gatherings at most. On several threads, gatherings may overlap without end.
-const MAX_GATHERINGS: usize = 4;
+const MAX_AWAITED_BATCH_SCOPES: usize = 4;
 
 /// The queue of a node's delayed entries.
 #[derive(Debug)]
 pub(super) struct ProposalBatcher {
     store: StoreHandle,
     /// Locked for one change, and while the queue is handed to the store.
-    waiting: Mutex<Waiting>,
+    waiting: Mutex<QueuedProposals>,
 }
 
 #[derive(Debug, Default)]
-struct Waiting {
+struct QueuedProposals {
     entries: Vec<Proposal>,
     /// Whether a request waits for one of the entries.
     is_due: bool,
@@ -51,15 +51,15 @@ struct Waiting {
     passed: usize,
 }
 
-impl Waiting {
-    fn end_gathering(&mut self) {
+impl QueuedProposals {
+    fn end_batch_scope(&mut self) {
         self.gathering -= 1;
         self.passed += usize::from(self.is_due);
     }
 
     /// The entries, if they are to be proposed now.
     fn take_due(&mut self) -> Option<Vec<Proposal>> {
-        if !self.is_due || (self.gathering > 0 && self.passed < MAX_GATHERINGS) {
+        if !self.is_due || (self.gathering > 0 && self.passed < MAX_AWAITED_BATCH_SCOPES) {
             return None;
         }
         (self.is_due, self.passed) = (false, 0);
@@ -68,12 +68,12 @@ impl Waiting {
 }
 
 /// Holds back all entries until it is dropped.
-struct Gathering<'a>(&'a ProposalBatcher);
+struct BatchScopeGuard<'a>(&'a ProposalBatcher);
 
-impl Drop for Gathering<'_> {
+impl Drop for BatchScopeGuard<'_> {
     fn drop(&mut self) {
         let mut waiting = self.0.waiting.lock();
-        waiting.end_gathering();
+        waiting.end_batch_scope();
         self.0.send_if_due(&mut waiting);
     }
 }
@@ -90,7 +90,7 @@ impl ProposalBatcher {
         self.send_if_due(&mut waiting);
     }
 
-    fn send_if_due(&self, waiting: &mut Waiting) {
+    fn send_if_due(&self, waiting: &mut QueuedProposals) {
         if let Some(entries) = waiting.take_due() {
             self.store.propose_all(entries);
         }
@@ -112,11 +112,11 @@ impl ProposalBatcher {
     }
 
     /// Runs `future`, and proposes the entries of each of its polls as one batch.
-    pub async fn gather<T>(&self, future: impl Future<Output = T>) -> T {
+    pub async fn with_batched_proposals<T>(&self, future: impl Future<Output = T>) -> T {
         let mut future = std::pin::pin!(future);
         let polled = |context: &mut Context<'_>| {
             self.waiting.lock().gathering += 1;
-            let _gathering = Gathering(self);
+            let _gathering = BatchScopeGuard(self);
             future.as_mut().poll(context)
         };
         std::future::poll_fn(polled).await
@@ -124,8 +124,12 @@ impl ProposalBatcher {
 
     /// Awaits the outcome of an entry that is not urgent. Flushes the queue after a moment, unless another entry has
     /// done so.
-    pub async fn linger(&self, mut answer: Receiver<ProposalOutcome>, runtime: &Runtime) -> ProposalOutcome {
-        let outcome = match runtime.timeout(LINGER, &mut answer).await {
+    pub async fn await_delayed_outcome(
+        &self,
+        mut answer: Receiver<ProposalOutcome>,
+        runtime: &Runtime,
+    ) -> ProposalOutcome {
+        let outcome = match runtime.timeout(LINGER_TIME, &mut answer).await {
             Some(outcome) => outcome,
             None => {
                 self.flush();
@@ -142,10 +146,10 @@ mod tests {
 
     #[test]
     fn gatherings_that_overlap_do_not_starve_an_entry() {
-        let mut waiting = Waiting { is_due: true, gathering: 1, ..Waiting::default() };
+        let mut waiting = QueuedProposals { is_due: true, gathering: 1, ..QueuedProposals::default() };
         let mut overlap = || {
             waiting.gathering += 1;
-            waiting.end_gathering();
+            waiting.end_batch_scope();
             waiting.take_due().is_some()
         };
         assert_eq!(std::array::from_fn(|_| overlap()), [false, false, false, true, false]);

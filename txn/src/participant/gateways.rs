@@ -1,7 +1,7 @@
 //! Tracks gateways: whether they are alive, which of their attempts hold locks or write intents, how far back they
 //! read.
 
-use crate::timing::GATEWAY_SILENCE;
+use crate::timing::GATEWAY_LIVENESS_TIMEOUT;
 use crate::{Attempt, TxnId};
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
@@ -33,11 +33,11 @@ pub struct GatewayTracker {
     own: OnceLock<u64>,
     runtime: Runtime,
     /// By gateway and incarnation. Held for one lookup.
-    heard: Mutex<BTreeMap<(u64, u64), Heard>>,
+    heard: Mutex<BTreeMap<(u64, u64), GatewayContact>>,
 }
 
 #[derive(Clone, Debug)]
-struct Heard {
+struct GatewayContact {
     last: Instant,
     /// Attempts below it hold no locks, unless they are active.
     floor: u64,
@@ -47,12 +47,12 @@ struct Heard {
     oldest: Option<TxnId>,
 }
 
-impl Heard {
-    fn new(now: Instant) -> Heard {
-        Heard { last: now, floor: 0, active: Vec::new(), oldest: None }
+impl GatewayContact {
+    fn new(now: Instant) -> GatewayContact {
+        GatewayContact { last: now, floor: 0, active: Vec::new(), oldest: None }
     }
 
-    fn is_over(&self, attempt: Attempt) -> bool {
+    fn is_attempt_finished(&self, attempt: Attempt) -> bool {
         attempt.counter < self.floor && self.active.binary_search(&attempt.counter).is_err()
     }
 }
@@ -63,7 +63,7 @@ impl GatewayTracker {
     }
 
     /// Records the incarnation of this node's gateway when it starts.
-    pub(super) fn begins(&self, incarnation: u64) {
+    pub(super) fn set_own_incarnation(&self, incarnation: u64) {
         if self.own.set(incarnation).is_err() {
             tracing::warn!("a node has one gateway");
         }
@@ -74,21 +74,21 @@ impl GatewayTracker {
         attempt.gateway == self.node.0 && self.own.get().is_none_or(|own| *own == attempt.incarnation)
     }
 
-    pub(super) fn heard(&self, attempt: Attempt) {
+    pub(super) fn record_contact(&self, attempt: Attempt) {
         if self.is_own(attempt) {
             return;
         }
         let now = self.runtime.now();
         let mut heard = self.heard.lock();
-        let heard = heard.entry((attempt.gateway, attempt.incarnation)).or_insert(Heard::new(now));
+        let heard = heard.entry((attempt.gateway, attempt.incarnation)).or_insert(GatewayContact::new(now));
         heard.last = now;
     }
 
-    pub(super) fn announced(&self, alive: GatewayHeartbeat) {
+    pub(super) fn record_heartbeat(&self, alive: GatewayHeartbeat) {
         let now = self.runtime.now();
         let mut heard = self.heard.lock();
         let entry = (alive.gateway.0, alive.incarnation);
-        let heard = heard.entry(entry).or_insert(Heard::new(now));
+        let heard = heard.entry(entry).or_insert(GatewayContact::new(now));
         // Heartbeats may arrive out of order.
         if alive.locking >= heard.floor {
             (heard.floor, heard.active) = (alive.locking, alive.active);
@@ -98,13 +98,13 @@ impl GatewayTracker {
     }
 
     /// The ID at which the oldest transaction of all live gateways reads, according to their heartbeats.
-    pub(super) fn oldest(&self) -> Option<TxnId> {
+    pub(super) fn oldest_read_id(&self) -> Option<TxnId> {
         let heard = self.heard.lock();
         heard.values().filter(|heard| self.is_recent(heard.last)).filter_map(|heard| heard.oldest).min()
     }
 
     fn is_recent(&self, last: Instant) -> bool {
-        self.runtime.now().saturating_duration_since(last) < GATEWAY_SILENCE
+        self.runtime.now().saturating_duration_since(last) < GATEWAY_LIVENESS_TIMEOUT
     }
 
     /// Whether volatile locks of the attempt should stay.
@@ -113,24 +113,27 @@ impl GatewayTracker {
         let heard = heard.get(&(attempt.gateway, attempt.incarnation));
         let last = heard.map(|heard| heard.last);
         let lives = self.is_own(attempt) || last.is_some_and(|last| self.is_recent(last));
-        lives && !heard.is_some_and(|heard| heard.is_over(attempt))
+        lives && !heard.is_some_and(|heard| heard.is_attempt_finished(attempt))
     }
 
     /// Whether the attempt's gateway has reported that it no longer relies on any lock.
     pub(super) fn has_ended(&self, attempt: Attempt) -> bool {
-        self.heard.lock().get(&(attempt.gateway, attempt.incarnation)).is_some_and(|heard| heard.is_over(attempt))
+        self.heard
+            .lock()
+            .get(&(attempt.gateway, attempt.incarnation))
+            .is_some_and(|heard| heard.is_attempt_finished(attempt))
     }
 
     /// Whether the attempt's gateway, which may be this node's, was heard from recently and has not reported the
     /// attempt as ended. This also applies to intents, which outlive their gateway's process.
-    pub(super) fn is_at_work(&self, attempt: Attempt) -> bool {
+    pub(super) fn is_attempt_running(&self, attempt: Attempt) -> bool {
         let heard = self.heard.lock();
         let heard = heard.get(&(attempt.gateway, attempt.incarnation));
-        heard.is_some_and(|heard| self.is_recent(heard.last) && !heard.is_over(attempt))
+        heard.is_some_and(|heard| self.is_recent(heard.last) && !heard.is_attempt_finished(attempt))
     }
 
     /// Whether a recent heartbeat of the attempt's gateway lists it as active.
-    pub(super) fn names(&self, attempt: Attempt) -> bool {
+    pub(super) fn is_listed_active(&self, attempt: Attempt) -> bool {
         let heard = self.heard.lock();
         let heard = heard.get(&(attempt.gateway, attempt.incarnation));
         heard.is_some_and(|heard| self.is_recent(heard.last) && heard.active.contains(&attempt.counter))
@@ -138,7 +141,7 @@ impl GatewayTracker {
 
     pub(super) fn forget_old(&self) {
         let now = self.runtime.now();
-        let recent = |last| now.saturating_duration_since(last) < 2 * GATEWAY_SILENCE;
+        let recent = |last| now.saturating_duration_since(last) < 2 * GATEWAY_LIVENESS_TIMEOUT;
         self.heard.lock().retain(|_, heard| recent(heard.last));
     }
 }
@@ -153,7 +156,13 @@ mod tests {
         let attempt = |counter| Attempt { gateway: 2, incarnation: 7, counter, birth: TxnId(1) };
         let told = |locking, active: &[u64]| {
             let active = active.to_vec();
-            gateways.announced(GatewayHeartbeat { gateway: NodeId(2), incarnation: 7, locking, active, oldest: None });
+            gateways.record_heartbeat(GatewayHeartbeat {
+                gateway: NodeId(2),
+                incarnation: 7,
+                locking,
+                active,
+                oldest: None,
+            });
         };
         let alive = || (1..7).filter(|counter| gateways.is_alive(attempt(*counter))).collect::<Vec<_>>();
         told(4, &[1, 3]);
@@ -168,7 +177,7 @@ mod tests {
     #[test]
     fn a_former_process_of_this_node_is_not_alive() {
         let gateways = GatewayTracker::new(NodeId(1), Runtime::seeded(1));
-        gateways.begins(7);
+        gateways.set_own_incarnation(7);
         let attempt = |incarnation| Attempt { gateway: 1, incarnation, counter: 1, birth: TxnId(1) };
         assert!(gateways.is_alive(attempt(7)) && !gateways.is_alive(attempt(6)));
     }

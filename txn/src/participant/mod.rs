@@ -75,17 +75,17 @@ mod state;
 mod upkeep;
 mod wait;
 
-pub(crate) use boundaries::absorb::MergeCalls;
-pub use boundaries::seal::{MergeOutcome, MergeRule};
+pub(crate) use boundaries::absorb::MergeRpcClient;
+pub use boundaries::seal::{MergeConditions, MergeOutcome};
 pub(crate) use commits::atomic::{AtomicOutcome, commit_atomically};
 pub use gateways::{GatewayHeartbeat, GatewayTracker};
 pub(crate) use locks::lock_request::LockRequest;
 pub(crate) use reads::follower::HeldClosedTimestamp;
-pub(crate) use reads::reduce::SHORT_WORK;
+pub(crate) use reads::reduce::LONG_WORK_THRESHOLD;
 pub use registry::Participants;
 pub use service::{AttemptResolver, IdSource, Participant, RecoveryOutcome};
-pub use start::{ATTEMPT_FLOOR, FLOOR, HISTORY_FLOOR};
-pub use upkeep::horizon::HOLD_LIMIT;
+pub use start::{ATTEMPT_FLOOR_SUFFIX, COMMIT_FLOOR_SUFFIX, HISTORY_FLOOR_SUFFIX};
+pub use upkeep::horizon::DEFAULT_HOLD_AGE_LIMIT;
 
 #[cfg(test)]
 mod tests;

@@ -1,14 +1,14 @@
 //! Proposes entries, and cleans up after them even if the caller is cancelled.
 
-use super::locks::reclaim::LockRevocation;
+use super::locks::reclaim::RevocationReason;
 use super::service::{EarlyReply, Participant};
-use super::state::{ParticipantState, WHOLE_RANGE};
+use super::state::{ParticipantState, WHOLE_RANGE_WAIT_KEY};
 use super::upkeep::collect::FloorRaiseGuard;
 use crate::api::{RecordKey, Reply};
 use crate::mvcc::EntryBatch;
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_storage::range::AdminAction;
 use quorate_storage::store::{Proposal, SiblingTag};
 use quorate_storage::{Command, NodeId, ProposalOutcome, invariant};
@@ -35,13 +35,13 @@ pub(super) struct LatchGuard {
 impl LatchGuard {
     /// Takes over the latches of a record and of keys.
     pub fn new(participant: &Arc<Participant>, record: Vec<u8>, keys: Vec<Vec<u8>>) -> LatchGuard {
-        let mut latched = LatchGuard::nothing(participant);
+        let mut latched = LatchGuard::empty(participant);
         (latched.record, latched.keys) = (Some(record), keys);
         latched
     }
 
     /// An empty set of latches.
-    pub fn nothing(participant: &Arc<Participant>) -> LatchGuard {
+    pub fn empty(participant: &Arc<Participant>) -> LatchGuard {
         let participant = participant.clone();
         LatchGuard { participant, record: None, keys: Vec::new(), whole: false, proposed: None, wrote: None }
     }
@@ -57,8 +57,8 @@ impl LatchGuard {
     }
 
     /// Takes over the latch of the whole range.
-    pub fn whole(participant: &Arc<Participant>) -> LatchGuard {
-        let mut latched = LatchGuard::nothing(participant);
+    pub fn for_whole_range(participant: &Arc<Participant>) -> LatchGuard {
+        let mut latched = LatchGuard::empty(participant);
         latched.whole = true;
         latched
     }
@@ -73,7 +73,7 @@ impl Drop for LatchGuard {
         let mut state = self.participant.state.lock();
         if self.whole {
             state.frozen = false;
-            state.wake(WHOLE_RANGE);
+            state.wake(WHOLE_RANGE_WAIT_KEY);
         }
         state.unlatch(std::mem::take(&mut self.keys), self.proposed, self.wrote);
         if let Some(record) = &self.record {
@@ -113,7 +113,7 @@ impl PendingEntry {
 
 /// The result of applying a raft-committed entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum AppliedEntry {
+pub(super) enum EntryApplyOutcome {
     /// It had its effect, at this Raft index.
     Yes(u64),
     /// The guard at this position did not hold.
@@ -121,18 +121,18 @@ pub(super) enum AppliedEntry {
 }
 
 /// The proposer's handle on a proposal.
-struct Pending {
+struct ProposalHandle {
     answer: oneshot::Receiver<ProposalOutcome>,
     /// The greatest ID that was known to be handed out before.
     seen: TxnId,
 }
 
 /// A proposal in flight. If it is dropped, a task finishes it.
-struct UnderWay {
+struct InFlightProposal {
     future: Option<Pin<Box<dyn Future<Output = ProposalOutcome> + Send>>>,
 }
 
-impl Future for UnderWay {
+impl Future for InFlightProposal {
     type Output = ProposalOutcome;
 
     fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<ProposalOutcome> {
@@ -145,7 +145,7 @@ impl Future for UnderWay {
     }
 }
 
-impl Drop for UnderWay {
+impl Drop for InFlightProposal {
     fn drop(&mut self) {
         let Some(future) = self.future.take() else { return };
         // Outside of a runtime the process is ending, and with it this leadership.
@@ -161,74 +161,76 @@ impl Participant {
         self: &Arc<Self>,
         mut entry: PendingEntry,
         applied: impl FnOnce(&mut ParticipantState) + Send + 'static,
-    ) -> Result<AppliedEntry, EarlyReply> {
-        let (proposal, pending) = self.pending(&mut entry);
+    ) -> Result<EntryApplyOutcome, EarlyReply> {
+        let (proposal, pending) = self.take_proposal(&mut entry);
         self.batcher.propose(proposal, !entry.can_wait);
         // Only now may other entries be evaluated on top of this one: they follow it in the log.
         if let (Some(latched), Some(id), Some((attempt, versions))) =
             (&mut entry.latched, entry.wrote, entry.open.take())
         {
             latched.proposed = Some(attempt);
-            self.state.lock().proposed(attempt, id, versions);
+            self.state.lock().on_versions_proposed(attempt, id, versions);
         }
         if let Some((record, commit_id)) = &entry.commits {
-            self.state.lock().committed_early(record, *commit_id);
+            self.state.lock().on_early_commit(record, *commit_id);
         }
-        let outcome = self.under_way(entry, pending, applied).await;
-        self.judge(outcome)
+        let outcome = self.track_in_flight(entry, pending, applied).await;
+        self.interpret_outcome(outcome)
     }
 
     /// As [`Participant::propose`], for a caller that hands the proposal to the store itself.
-    pub(super) fn proposal<F: FnOnce(&mut ParticipantState) + Send + 'static>(
+    pub(super) fn prepare_proposal<F: FnOnce(&mut ParticipantState) + Send + 'static>(
         self: Arc<Self>,
         mut entry: PendingEntry,
         applied: F,
-    ) -> (Proposal, impl Future<Output = Result<AppliedEntry, EarlyReply>> + use<F>) {
-        let (proposal, pending) = self.pending(&mut entry);
-        let under_way = self.under_way(entry, pending, applied);
-        (proposal, async move { self.judge(under_way.await) })
+    ) -> (Proposal, impl Future<Output = Result<EntryApplyOutcome, EarlyReply>> + use<F>) {
+        let (proposal, pending) = self.take_proposal(&mut entry);
+        let under_way = self.track_in_flight(entry, pending, applied);
+        (proposal, async move { self.interpret_outcome(under_way.await) })
     }
 
     /// Takes the command out of an entry.
-    fn pending(&self, entry: &mut PendingEntry) -> (Proposal, Pending) {
+    fn take_proposal(&self, entry: &mut PendingEntry) -> (Proposal, ProposalHandle) {
         let EntryBatch { guards, ops } = std::mem::take(&mut entry.batch);
         let command = Command { generation: entry.generation, term: self.term, guards, ops, admin: entry.admin.take() };
         let (reply, answer) = oneshot::channel();
-        let pending = Pending { answer, seen: self.state.lock().max_seen };
+        let pending = ProposalHandle { answer, seen: self.state.lock().max_seen };
         (Proposal { range: self.range, command, siblings: entry.siblings, reply }, pending)
     }
 
-    fn under_way(
+    fn track_in_flight(
         self: &Arc<Self>,
         entry: PendingEntry,
-        pending: Pending,
+        pending: ProposalHandle,
         applied: impl FnOnce(&mut ParticipantState) + Send + 'static,
-    ) -> UnderWay {
-        UnderWay { future: Some(boxed(|| self.clone().carry_out(entry, pending, applied))) }
+    ) -> InFlightProposal {
+        InFlightProposal {
+            future: Some(box_in_place(|| self.clone().await_and_finish_proposal(entry, pending, applied))),
+        }
     }
 
-    fn judge(&self, outcome: ProposalOutcome) -> Result<AppliedEntry, EarlyReply> {
+    fn interpret_outcome(&self, outcome: ProposalOutcome) -> Result<EntryApplyOutcome, EarlyReply> {
         match outcome {
-            ProposalOutcome::Applied { index } => Ok(AppliedEntry::Yes(index)),
-            ProposalOutcome::GuardFailed { guard } => Ok(AppliedEntry::Guard(guard)),
+            ProposalOutcome::Applied { index } => Ok(EntryApplyOutcome::Yes(index)),
+            ProposalOutcome::GuardFailed { guard } => Ok(EntryApplyOutcome::Guard(guard)),
             ProposalOutcome::GenerationMismatch(descriptor) => {
                 Err(Box::new(Reply::EpochMismatch { descriptors: vec![*descriptor] }))
             }
-            ProposalOutcome::NotLeader { leader } => Err(not_leader(leader, false)),
-            ProposalOutcome::Ambiguous => Err(self.not_leader(true)),
+            ProposalOutcome::NotLeader { leader } => Err(not_leader_reply(leader, false)),
+            ProposalOutcome::Ambiguous => Err(self.not_leader_reply(true)),
             ProposalOutcome::TooLarge => Err(Box::new(Reply::Failed("a proposal is larger than the log takes".into()))),
             ProposalOutcome::Stopped => Err(Box::new(Reply::Failed("the store stopped".into()))),
         }
     }
 
-    async fn carry_out(
+    async fn await_and_finish_proposal(
         self: Arc<Self>,
         PendingEntry { mut latched, raising, wrote, can_wait, .. }: PendingEntry,
-        Pending { answer, seen }: Pending,
+        ProposalHandle { answer, seen }: ProposalHandle,
         applied: impl FnOnce(&mut ParticipantState) + Send,
     ) -> ProposalOutcome {
         let outcome = match can_wait {
-            true => self.batcher.linger(answer, &self.runtime).await,
+            true => self.batcher.await_delayed_outcome(answer, &self.runtime).await,
             false => answer.await.unwrap_or(ProposalOutcome::Stopped),
         };
         match &outcome {
@@ -242,7 +244,7 @@ impl Participant {
                 );
                 invariant!(wrote.is_none_or(|id| id > state.floor), "a commit is applied at or below the floor");
                 applied(&mut state);
-                self.watch(&mut state);
+                self.register_for_housekeeping(&mut state);
                 drop(state);
                 if let Some(latched) = &mut latched {
                     latched.wrote = wrote;
@@ -253,7 +255,7 @@ impl Participant {
             _ => {
                 // The next holders of the locks that were passed on early wait for these latches.
                 if let Some(attempt) = latched.as_ref().and_then(|latched| latched.proposed) {
-                    boxed(|| self.clone().revoke(vec![attempt], LockRevocation::FailedCommit)).await;
+                    box_in_place(|| self.clone().revoke(vec![attempt], RevocationReason::FailedCommit)).await;
                 }
             }
         }
@@ -262,6 +264,6 @@ impl Participant {
     }
 }
 
-fn not_leader(leader: Option<NodeId>, maybe_applied: bool) -> EarlyReply {
+fn not_leader_reply(leader: Option<NodeId>, maybe_applied: bool) -> EarlyReply {
     Box::new(Reply::NotLeader { leader, maybe_applied })
 }

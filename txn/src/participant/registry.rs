@@ -2,16 +2,18 @@
 
 use super::batcher::ProposalBatcher;
 use super::gateways::{GatewayHeartbeat, GatewayTracker};
-use super::reads::reduce::SHORT_WORK;
-use super::service::{AttemptResolver, EarlyReply, IdSource, Participant, ParticipantParts, ParticipantSeams};
+use super::reads::reduce::LONG_WORK_THRESHOLD;
+use super::service::{
+    AttemptResolver, EarlyReply, IdSource, Participant, ParticipantComponents, ParticipantDependencies,
+};
 use super::state::GcFloors;
-use super::upkeep::horizon::{DueTasks, GcHorizon, HOLD_LIMIT};
-use super::upkeep::memory::{RangeMemory, SWEEP_INTERVAL};
+use super::upkeep::horizon::{DEFAULT_HOLD_AGE_LIMIT, DueGcTasks, GcHorizon};
+use super::upkeep::memory::{RangeCacheBudget, SWEEP_INTERVAL};
 use crate::deadlock::{DeadlockVictim, WaitEdge};
-use crate::inspect::{Inspection, MAX_REPORTED};
+use crate::inspect::{MAX_REPORTED_ENTRIES, NodeTxnReport};
 use crate::reduce::Reducer;
 use crate::timing::HOUSEKEEPING_TICK;
-use crate::{Attempt, MainUser, TxnId, ValueComparator};
+use crate::{Attempt, DominantRequester, TxnId, ValueComparator};
 use parking_lot::{Mutex, RwLock};
 use quorate_net::runtime::Runtime;
 use quorate_sort::IndirectSort;
@@ -25,31 +27,31 @@ use std::time::Duration;
 /// The participants of a node.
 #[derive(Debug, quorate_derive::SendSync)]
 pub struct Participants {
-    pub(super) parts: ParticipantParts,
+    pub(super) parts: ParticipantComponents,
     /// Held for one lookup or one assignment.
     map: RwLock<BTreeMap<RangeId, Arc<Participant>>>,
     /// Held for one change or lookup.
     horizon: Mutex<GcHorizon>,
     /// Whether a task is collecting garbage.
     collecting: AtomicBool,
-    pub(super) memory: RangeMemory,
-    pub(super) flushes: super::boundaries::flushes::EngineFlushes,
+    pub(super) memory: RangeCacheBudget,
+    pub(super) flushes: super::boundaries::flushes::FlushCoalescer,
 }
 
 impl Participants {
     /// An empty registry.
     pub fn new(node: NodeId, engine: Arc<dyn Engine>, store: StoreHandle, runtime: Runtime) -> Participants {
         let gateways = Arc::new(GatewayTracker::new(node, runtime.clone()));
-        let seams = Arc::new(ParticipantSeams::default());
+        let seams = Arc::new(ParticipantDependencies::default());
         let batcher = Arc::new(ProposalBatcher::new(store.clone()));
-        let parts = ParticipantParts { node, engine, store, runtime, gateways, batcher, seams };
+        let parts = ParticipantComponents { node, engine, store, runtime, gateways, batcher, seams };
         let horizon = Mutex::new(GcHorizon::default());
         Participants {
             parts,
             map: RwLock::default(),
             horizon,
             collecting: AtomicBool::new(false),
-            memory: RangeMemory::default(),
+            memory: RangeCacheBudget::default(),
             flushes: Default::default(),
         }
     }
@@ -64,20 +66,20 @@ impl Participants {
     }
 
     /// Records the incarnation of this node's gateway.
-    pub fn run_beside(&self, incarnation: u64) {
-        self.parts.gateways.begins(incarnation);
+    pub fn set_gateway_incarnation(&self, incarnation: u64) {
+        self.parts.gateways.set_own_incarnation(incarnation);
     }
 
     /// Lets a read be validated against only the columns that it used. Without this, a change of any column invalidates
     /// it.
-    pub fn compare_with(&self, compare: Arc<dyn ValueComparator>) {
+    pub fn set_comparator(&self, compare: Arc<dyn ValueComparator>) {
         if self.parts.seams.compare.set(compare).is_err() {
             tracing::warn!("participants know how to compare values already");
         }
     }
 
     /// Lets ranges run the programs of reduced scans. Without it, they decline all.
-    pub fn reduce_with(&self, reduce: Arc<dyn Reducer>) {
+    pub fn set_reducer(&self, reduce: Arc<dyn Reducer>) {
         if self.parts.seams.reduce.set(reduce).is_err() {
             tracing::warn!("participants know how to reduce scans already");
         }
@@ -98,13 +100,13 @@ impl Participants {
     }
 
     /// Runs `future`, and writes the entries that it proposes on this node in one poll with one fsync.
-    pub(crate) async fn together<T>(&self, future: impl Future<Output = T>) -> T {
-        self.parts.batcher.gather(future).await
+    pub(crate) async fn with_batched_proposals<T>(&self, future: impl Future<Output = T>) -> T {
+        self.parts.batcher.with_batched_proposals(future).await
     }
 
     /// Starts or stops a range's participant after its replica's role may have changed. Must be called inside a tokio
     /// runtime.
-    pub fn on_role(&self, range: RangeId) {
+    pub fn on_role_change(&self, range: RangeId) {
         // Directory and oracle keep their state by raw commands.
         if range == DIRECTORY_RANGE || range == ORACLE_RANGE {
             return;
@@ -130,16 +132,16 @@ impl Participants {
     /// Prepares to pass the range's volatile locks to another leader; call it right before transferring the leadership.
     /// Returns `false` if that is not possible now.
     #[crate::boxed]
-    pub async fn hand_over(&self, range: RangeId) -> bool {
+    pub async fn prepare_lock_transfer(&self, range: RangeId) -> bool {
         // Directory and oracle have no participant, and nothing is locked there.
         let Some(participant) = self.get(range) else { return true };
-        participant.hand_over().await.unwrap_or(false)
+        participant.prepare_lock_transfer().await.unwrap_or(false)
     }
 
     /// How long versions are kept after they were replaced or deleted, for reads in the past; `None`: for ever, and nothing
     /// else is collected either.
-    pub fn retain(&self, retention: Option<Duration>) {
-        self.horizon.lock().retain(retention, self.parts.runtime.now());
+    pub fn set_retention(&self, retention: Option<Duration>) {
+        self.horizon.lock().set_retention(retention, self.parts.runtime.now());
     }
 
     /// Recovers silent attempts, releases the locks of dead gateways, bounds memory and collects garbage. The node runs this loop as a
@@ -153,24 +155,26 @@ impl Participants {
                 let participants: Vec<_> = self.map.read().values().cloned().collect();
                 self.sweep(&participants);
             }
-            for participant in self.watched() {
+            for participant in self.participants_with_locks() {
                 participant.tick();
             }
             self.parts.gateways.forget_old();
             if self.collecting.swap(true, Ordering::AcqRel) {
                 continue;
             }
-            let due = self.horizon.lock().due(self.parts.runtime.now());
-            if due == DueTasks::default() {
+            let due = self.horizon.lock().take_due_tasks(self.parts.runtime.now());
+            if due == DueGcTasks::default() {
                 self.collecting.store(false, Ordering::Release);
             } else {
-                self.parts.runtime.spawn(self.parts.runtime.demote_after(SHORT_WORK, self.clone().collect(due)));
+                self.parts
+                    .runtime
+                    .spawn(self.parts.runtime.offload_after(LONG_WORK_THRESHOLD, self.clone().run_gc_tasks(due)));
             }
         }
     }
 
     /// The participants that may hold locks or intents. Leaderships that have ended are forgotten.
-    pub(super) fn watched(&self) -> Vec<Arc<Participant>> {
+    pub(super) fn participants_with_locks(&self) -> Vec<Arc<Participant>> {
         let watched = self.parts.seams.watched.lock().clone();
         let find = |(range, term)| {
             let participant = self.get(range).filter(|participant| participant.term() == term);
@@ -184,15 +188,15 @@ impl Participants {
 
     /// Takes a sample, and makes every range collect the garbage below the horizon.
     #[crate::boxed]
-    async fn collect(self: Arc<Self>, due: DueTasks) {
-        let _collecting = Collecting(&self.collecting);
+    async fn run_gc_tasks(self: Arc<Self>, due: DueGcTasks) {
+        let _collecting = GcRunningGuard(&self.collecting);
         if due.sample
             && let Some(ids) = self.parts.seams.ids.get().and_then(Weak::upgrade)
             && let Some(newest) = ids.newest_id().await
         {
             self.horizon.lock().sample(self.parts.runtime.now(), newest);
         }
-        let floors = self.horizon.lock().floors(self.parts.runtime.now(), self.parts.gateways.oldest());
+        let floors = self.horizon.lock().floors(self.parts.runtime.now(), self.parts.gateways.oldest_read_id());
         self.collect_below(floors, due).await;
     }
 
@@ -201,23 +205,23 @@ impl Participants {
         self.horizon.lock().retention()
     }
 
-    pub(crate) fn limit_holds(&self, limit: Duration) {
+    pub(crate) fn set_hold_age_limit(&self, limit: Duration) {
         self.horizon.lock().hold_limit = Some(limit);
     }
 
     /// The age of history beyond which a hold no longer keeps it.
-    pub fn hold_limit(&self) -> Duration {
-        self.horizon.lock().hold_limit.unwrap_or(HOLD_LIMIT)
+    pub fn hold_age_limit(&self) -> Duration {
+        self.horizon.lock().hold_limit.unwrap_or(DEFAULT_HOLD_AGE_LIMIT)
     }
 
     /// The ID that was the newest a retention ago, by this process's samples; 0 if they do not reach so far.
-    pub(crate) fn sampled_floor(&self) -> TxnId {
+    pub(crate) fn sampled_history_floor(&self) -> TxnId {
         self.horizon.lock().floors(self.parts.runtime.now(), None).history
     }
 
     /// The ID at which the oldest transaction of all gateways reads, according to their heartbeats.
     pub(crate) fn oldest_transaction(&self) -> Option<TxnId> {
-        self.parts.gateways.oldest()
+        self.parts.gateways.oldest_read_id()
     }
 
     /// The first key of `span` of which this node's engine holds a version, whether or not the node leads its range.
@@ -229,8 +233,8 @@ impl Participants {
     }
 
     /// The retention, if this process has not yet run that long.
-    pub(crate) fn unsampled_retention(&self) -> Option<Duration> {
-        self.horizon.lock().unsampled(self.parts.runtime.now())
+    pub(crate) fn retention_if_not_sampled(&self) -> Option<Duration> {
+        self.horizon.lock().retention_if_not_sampled(self.parts.runtime.now())
     }
 
     /// Makes every range collect the garbage below `floor`, which was the newest ID one retention period ago.
@@ -238,26 +242,26 @@ impl Participants {
         if self.collecting.swap(true, Ordering::AcqRel) {
             return;
         }
-        let _collecting = Collecting(&self.collecting);
-        let floor = self.parts.gateways.oldest().map_or(floor, |oldest| oldest.min(floor));
-        let due = DueTasks { sample: false, records: true, history: true };
+        let _collecting = GcRunningGuard(&self.collecting);
+        let floor = self.parts.gateways.oldest_read_id().map_or(floor, |oldest| oldest.min(floor));
+        let due = DueGcTasks { sample: false, records: true, history: true };
         self.collect_below(GcFloors { history: floor, attempts: floor }, due).await;
     }
 
-    async fn collect_below(&self, floors: GcFloors, due: DueTasks) {
+    async fn collect_below(&self, floors: GcFloors, due: DueGcTasks) {
         let participants: Vec<_> = self.map.read().values().cloned().collect();
         for participant in participants {
             if due.records && floors.attempts > TxnId(0) {
-                log_halt(&participant, participant.collect_records(floors.attempts).await);
+                log_early_reply(&participant, participant.collect_records(floors.attempts).await);
             }
             if due.history && floors.history > TxnId(0) {
-                log_halt(&participant, participant.collect_history(floors.history).await);
+                log_early_reply(&participant, participant.collect_history(floors.history).await);
             }
         }
     }
 
     /// Ascending samples of the versions in `span`, if this node has a replica and its engine knows them without reading.
-    pub(crate) fn cheap_samples(&self, span: &Span) -> Vec<quorate_storage::engine::KeySample> {
+    pub(crate) fn key_samples_without_io(&self, span: &Span) -> Vec<quorate_storage::engine::KeySample> {
         let engine = &self.parts.engine;
         // A failure of the engine is left to the read that follows.
         let samples = engine.samples_cheaply().then(|| engine.sample(Keyspace::Data, span).ok());
@@ -275,14 +279,14 @@ impl Participants {
     ///
     /// # Errors
     /// The engine cannot be read.
-    pub fn holds_any(&self, span: &Span) -> Result<bool, quorate_storage::Error> {
+    pub fn has_versions_in(&self, span: &Span) -> Result<bool, quorate_storage::Error> {
         let first = self.parts.engine.scan(Keyspace::Data, &span.in_keyspace(Keyspace::Data)).next();
         Ok(first.transpose()?.is_some())
     }
 
     /// For each range that this node leads: how long it has led it, and which node has sent most of its requests.
-    pub fn usage(&self) -> BTreeMap<RangeId, (Duration, MainUser)> {
-        self.map.read().iter().map(|(range, participant)| (*range, participant.usage())).collect()
+    pub fn leadership_usage(&self) -> BTreeMap<RangeId, (Duration, DominantRequester)> {
+        self.map.read().iter().map(|(range, participant)| (*range, participant.leadership_usage())).collect()
     }
 
     /// The number of requests that this node has evaluated as a leader, for its own sessions and for other nodes.
@@ -300,7 +304,7 @@ impl Participants {
     }
 
     /// Takes the sample of the keys that were asked for since the last call.
-    pub fn take_heat(&self) -> crate::heat::HeatSample {
+    pub fn take_access_sample(&self) -> crate::heat::KeyAccessSample {
         std::mem::take(&mut self.parts.seams.heat.lock())
     }
 
@@ -312,32 +316,32 @@ impl Participants {
     }
 
     /// Records a gateway's heartbeat.
-    pub fn heard(&self, alive: GatewayHeartbeat) {
-        self.parts.gateways.announced(alive);
+    pub fn record_heartbeat(&self, alive: GatewayHeartbeat) {
+        self.parts.gateways.record_heartbeat(alive);
     }
 
     /// Whether the attempt's gateway has recently reported that it is still running the attempt.
-    pub(crate) fn is_at_work(&self, attempt: Attempt) -> bool {
-        self.parts.gateways.is_at_work(attempt)
+    pub(crate) fn is_attempt_running(&self, attempt: Attempt) -> bool {
+        self.parts.gateways.is_attempt_running(attempt)
     }
 
     /// Waits until a request has begun to wait for a volatile lock since the last call.
-    pub(crate) async fn lock_wait_begins(&self) {
+    pub(crate) async fn await_new_lock_wait(&self) {
         self.parts.seams.waiting.notified().await;
     }
 
     /// The waits for volatile locks in the ranges that this node leads.
-    pub(crate) fn waits(&self) -> Vec<WaitEdge> {
+    pub(crate) fn wait_edges(&self) -> Vec<WaitEdge> {
         let mut all = Vec::new();
-        for participant in self.watched() {
-            participant.add_waits(&mut all);
+        for participant in self.participants_with_locks() {
+            participant.collect_wait_edges(&mut all);
         }
-        all.truncate(MAX_REPORTED);
+        all.truncate(MAX_REPORTED_ENTRIES);
         all
     }
 
     /// Refuses requests that wait for locks.
-    pub(crate) fn refuse(&self, refusals: Vec<DeadlockVictim>) {
+    pub(crate) fn refuse_deadlock_victims(&self, refusals: Vec<DeadlockVictim>) {
         for DeadlockVictim { range, ticket, circle } in refusals {
             if let Some(participant) = self.get(range) {
                 participant.state.lock().refuse(ticket, circle);
@@ -346,10 +350,11 @@ impl Participants {
     }
 
     /// The report of the ranges that this node leads.
-    pub fn inspect(&self) -> Inspection {
+    pub fn inspect(&self) -> NodeTxnReport {
         let views = self.parts.store.all_views().into_iter().filter(|view| view.role == Role::Leader);
-        let mut all = Inspection { leads: views.map(|view| view.descriptor.id).collect(), ..Inspection::default() };
-        for participant in self.watched() {
+        let mut all =
+            NodeTxnReport { leads: views.map(|view| view.descriptor.id).collect(), ..NodeTxnReport::default() };
+        for participant in self.participants_with_locks() {
             participant.inspect(&mut all);
         }
         all
@@ -366,15 +371,15 @@ impl Participants {
 }
 
 /// Clears the flag `collecting` when the task ends, however it ends.
-struct Collecting<'a>(&'a AtomicBool);
+struct GcRunningGuard<'a>(&'a AtomicBool);
 
-impl Drop for Collecting<'_> {
+impl Drop for GcRunningGuard<'_> {
     fn drop(&mut self) {
         self.0.store(false, Ordering::Release);
     }
 }
 
-fn log_halt(participant: &Participant, result: Result<(), EarlyReply>) {
+fn log_early_reply(participant: &Participant, result: Result<(), EarlyReply>) {
     if let Err(halt) = result {
         tracing::debug!(range = %participant.range, ?halt, "collecting will be tried again");
     }

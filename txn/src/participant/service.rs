@@ -1,25 +1,27 @@
 //! The participant's fields, and the dispatch of a request to its evaluation.
 
 use super::batcher::ProposalBatcher;
-use super::boundaries::absorb::MergeCalls;
+use super::boundaries::absorb::MergeRpcClient;
 use super::gateways::GatewayTracker;
 use super::locks::handover::LockArguments;
 use super::reads::read::RefreshRequest;
 use super::state::ParticipantState;
 use crate::ValueComparator;
-use crate::api::{LockTerms, MAX_GAPS, RangeRequest, Read, ReadChanges, RecordKey, Reply, Request, TxnMeta};
+use crate::api::{
+    LockOptions, MAX_KEY_GAPS_PER_REQUEST, RangeRequest, Read, ReadChanges, RecordKey, Reply, Request, TxnMeta,
+};
 use crate::columns::{OpaqueComparator, ReadSpan};
 use crate::commit::RegisterMessage;
 use crate::lock::{LockTable, Reservation};
 use crate::oracle::CommitIds;
-use crate::record::RecordPlan;
+use crate::record::ImmutableRecordPart;
 use crate::reduce::Reducer;
 use crate::usage::UsageMeter;
 use crate::{TxnId, mvcc};
 use async_trait::async_trait;
 use futures::future::{BoxFuture, FutureExt};
 use parking_lot::Mutex;
-use quorate_net::runtime::{Instant, Runtime, boxed};
+use quorate_net::runtime::{Instant, Runtime, box_in_place};
 use quorate_storage::keys::MAX_KEY_BYTES;
 use quorate_storage::sorted::KeyBounds;
 use quorate_storage::store::{Lease, ReplicaView};
@@ -34,7 +36,7 @@ use tokio::sync::Notify;
 pub trait AttemptResolver: Send + Sync {
     /// Drives an attempt to its outcome and tells all participants. Returns after one try, successful or not; it will
     /// be asked again.
-    async fn terminate(&self, record: RecordKey, plan: RecordPlan) -> RecoveryOutcome;
+    async fn terminate(&self, record: RecordKey, plan: ImmutableRecordPart) -> RecoveryOutcome;
 
     /// Which of these records of committed attempts are known to be decided, without intents, or forgotten.
     async fn ended(&self, records: Vec<RecordKey>) -> Vec<bool>;
@@ -66,10 +68,10 @@ pub trait IdSource: Send + Sync {
 
 /// The participants' links to the rest of the node. Weak, because the rest holds the participants.
 #[derive(Default)]
-pub(super) struct ParticipantSeams {
+pub(super) struct ParticipantDependencies {
     pub resolver: OnceLock<Weak<dyn AttemptResolver>>,
     pub ids: OnceLock<Weak<dyn IdSource>>,
-    pub neighbours: OnceLock<Weak<dyn MergeCalls>>,
+    pub neighbours: OnceLock<Weak<dyn MergeRpcClient>>,
     pub compare: OnceLock<Arc<dyn ValueComparator>>,
     pub reduce: OnceLock<Arc<dyn Reducer>>,
     /// Notified when a request begins to wait for a lock.
@@ -79,8 +81,8 @@ pub(super) struct ParticipantSeams {
     /// The leaderships, by range and term, that hold locks or intents. Held for one change or copy, also inside [`ParticipantState`]'s mutex.
     pub watched: Mutex<std::collections::BTreeSet<(RangeId, u64)>>,
     /// Held for one addition.
-    pub heat: Mutex<crate::heat::HeatSample>,
-    /// See [`ParticipantSeams::round_trip`]; in microseconds.
+    pub heat: Mutex<crate::heat::KeyAccessSample>,
+    /// See [`ParticipantDependencies::round_trip`]; in microseconds.
     pub round_trip: AtomicU64,
     /// The requests that the participants have accepted.
     pub requests: AtomicU64,
@@ -88,19 +90,19 @@ pub(super) struct ParticipantSeams {
     pub remote_requests: AtomicU64,
 }
 
-impl ParticipantSeams {
+impl ParticipantDependencies {
     /// The round trip to the farthest node; zero on a local network.
     pub fn round_trip(&self) -> Duration {
         Duration::from_micros(self.round_trip.load(Ordering::Relaxed))
     }
 
     /// Compares values by column.
-    pub fn compare(&self) -> &dyn ValueComparator {
+    pub fn comparator(&self) -> &dyn ValueComparator {
         self.compare.get().map_or(&OpaqueComparator, |compare| compare.as_ref())
     }
 }
 
-impl std::fmt::Debug for ParticipantSeams {
+impl std::fmt::Debug for ParticipantDependencies {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Seams").field("connected", &self.ids.get().is_some()).finish()
     }
@@ -111,14 +113,14 @@ pub(super) type EarlyReply = Box<Reply>;
 
 /// The shared components from which a [`Participant`] is built.
 #[derive(Clone, Debug)]
-pub(super) struct ParticipantParts {
+pub(super) struct ParticipantComponents {
     pub node: NodeId,
     pub engine: Arc<dyn Engine>,
     pub store: StoreHandle,
     pub runtime: Runtime,
     pub gateways: Arc<GatewayTracker>,
     pub batcher: Arc<ProposalBatcher>,
-    pub seams: Arc<ParticipantSeams>,
+    pub seams: Arc<ParticipantDependencies>,
 }
 
 /// The leaseholder's side of transactions, for one range and one term.
@@ -133,7 +135,7 @@ pub struct Participant {
     pub(super) gateways: Arc<GatewayTracker>,
     /// The node's batcher, shared by all its participants.
     pub(super) batcher: Arc<ProposalBatcher>,
-    pub(super) seams: Arc<ParticipantSeams>,
+    pub(super) seams: Arc<ParticipantDependencies>,
     /// The bound that a quorum has granted to this leadership.
     pub(super) lease: Arc<Lease>,
     /// Greatest ID known to be handed out when a round started that confirmed this leadership.
@@ -153,8 +155,8 @@ pub struct Participant {
 }
 
 impl Participant {
-    pub(super) fn new(parts: ParticipantParts, range: RangeId, lease: Arc<Lease>) -> Participant {
-        let ParticipantParts { node, engine, store, runtime, gateways, batcher, seams } = parts;
+    pub(super) fn new(parts: ParticipantComponents, range: RangeId, lease: Arc<Lease>) -> Participant {
+        let ParticipantComponents { node, engine, store, runtime, gateways, batcher, seams } = parts;
         let since = runtime.now();
         let mut state = ParticipantState::new();
         state.locks = LockTable::of(range, lease.term());
@@ -182,7 +184,7 @@ impl Participant {
 
     /// The reply to a failure of the engine. It also stops this leader, so that a replica with intact data can take
     /// over.
-    pub(super) fn failed(&self, error: Error) -> EarlyReply {
+    pub(super) fn on_engine_error(&self, error: Error) -> EarlyReply {
         // Not `step_down`: the caller may hold the mutex.
         self.stopped.store(true, Ordering::Release);
         self.store.read_failed(self.range, error);
@@ -215,21 +217,21 @@ impl Participant {
 
     /// Answers one request.
     pub fn handle(self: &Arc<Self>, request: RangeRequest) -> BoxFuture<'_, Reply> {
-        quorate_net::runtime::boxed(|| {
+        quorate_net::runtime::box_in_place(|| {
             self.evaluate(request).map(|reply| self.note_push(reply.unwrap_or_else(|halt| *halt)))
         })
     }
 
     /// Checks and counts a request; returns the view under which it is evaluated.
     pub(super) fn accept(&self, request: &RangeRequest) -> Result<ReplicaView, EarlyReply> {
-        self.check(request).inspect(|_| self.count(&request.request))
+        self.check(request).inspect(|_| self.count_request(&request.request))
     }
 
     /// Like [`Participant::accept`], without the count.
     pub(super) fn check(&self, request: &RangeRequest) -> Result<ReplicaView, EarlyReply> {
         let view = self.ready_view(request.generation)?;
         if !is_well_formed(&request.request) {
-            return Err(malformed());
+            return Err(malformed_request_reply());
         }
         if !covers(&view, &request.request) {
             return Err(self.epoch_mismatch(&view));
@@ -237,11 +239,11 @@ impl Participant {
         Ok(view)
     }
 
-    /// Like [`Participant::current`], for a new request: the leadership must be ready too.
+    /// Like [`Participant::current_view`], for a new request: the leadership must be ready too.
     pub(super) fn ready_view(&self, generation: u64) -> Result<ReplicaView, EarlyReply> {
-        let view = self.current(generation)?;
+        let view = self.current_view(generation)?;
         if !self.is_ready() {
-            return Err(Box::new(if self.is_stopped() { *self.not_leader(false) } else { Reply::NotReady }));
+            return Err(Box::new(if self.is_stopped() { *self.not_leader_reply(false) } else { Reply::NotReady }));
         }
         Ok(view)
     }
@@ -254,84 +256,95 @@ impl Participant {
                 Ok(Reply::Rows { results, newest: None, drawn: None, speculated: None })
             }
             Request::ReadWithGaps { meta, reads, gaps } => {
-                boxed(|| self.read_with_gaps(&view, meta, &reads, gaps)).await
+                box_in_place(|| self.read_with_gaps(&view, meta, &reads, gaps)).await
             }
             Request::CloseTimestamp { meta, .. } => {
-                Ok(boxed(|| self.close_for_copy(request.generation, meta.read_id)).await)
+                Ok(box_in_place(|| self.close_for_copy(request.generation, meta.read_id)).await)
             }
             Request::Read { meta, reads, lock: Some(lock), speculative } => {
-                self.gateways.heard(meta.attempt);
-                let locking =
-                    LockArguments { meta, reads, lock, speculative, terms: LockTerms::ORDINARY, order: 0, held: None };
+                self.gateways.record_contact(meta.attempt);
+                let locking = LockArguments {
+                    meta,
+                    reads,
+                    lock,
+                    speculative,
+                    terms: LockOptions::DEFAULT_OPTIONS,
+                    order: 0,
+                    held: None,
+                };
                 self.read_locked(&view, locking).await.map(|(reply, ..)| reply)
             }
             Request::Lock { meta, reads, lock, speculative, order, held } => {
-                self.gateways.heard(meta.attempt);
+                self.gateways.record_contact(meta.attempt);
                 self.lock(
                     &view,
-                    LockArguments { meta, reads, lock, speculative, terms: LockTerms::ORDINARY, order, held },
+                    LockArguments { meta, reads, lock, speculative, terms: LockOptions::DEFAULT_OPTIONS, order, held },
                 )
                 .await
             }
             Request::LockWith { meta, reads, lock, terms, order, held } => {
-                self.gateways.heard(meta.attempt);
+                self.gateways.record_contact(meta.attempt);
                 self.lock(&view, LockArguments { meta, reads, lock, speculative: false, terms, order, held }).await
             }
-            Request::Reduce { meta, span, program } => boxed(|| self.reduce(&view, meta, span, &program)).await,
+            Request::Reduce { meta, span, program } => box_in_place(|| self.reduce(&view, meta, span, &program)).await,
             Request::Refresh { meta, spans, from, to, prepared } => {
                 let refresh = RefreshRequest { meta, spans: &spans, from, to, prepared };
                 self.refresh(&view, refresh).await
             }
             Request::Unlock { attempt } => self.unlock(&view, attempt, None).await,
             Request::UnlockSince { attempt, after, up_to } => self.unlock(&view, attempt, Some((after, up_to))).await,
-            Request::Holds { holding, .. } => self.holds(&holding).await,
+            Request::Holds { holding, .. } => self.handle_holds(&holding).await,
             Request::KeepAlive(record) => {
-                self.heard_of(&record);
+                self.postpone_recovery(&record);
                 Ok(Reply::Ok)
             }
             // Box the futures that propose, so that the future of a read, the common case, stays small.
-            Request::CommitOne(prepare) => boxed(|| self.commit_one(&view, prepare, None)).await,
+            Request::CommitOne(prepare) => box_in_place(|| self.commit_one(&view, prepare, None)).await,
             Request::CommitOneHolding(prepare, holding) => {
-                boxed(|| self.commit_one(&view, prepare, Some(&holding))).await
+                box_in_place(|| self.commit_one(&view, prepare, Some(&holding))).await
             }
-            Request::Reclaim(claim) => boxed(|| self.reclaim(&view, claim)).await,
-            Request::CanCommit(prepare) => boxed(|| self.can_commit(&view, prepare)).await,
-            Request::PrepareFast(prepare) => boxed(|| self.prepare_fast(&view, prepare, None)).await,
+            Request::Reclaim(claim) => box_in_place(|| self.reclaim(&view, claim)).await,
+            Request::CanCommit(prepare) => box_in_place(|| self.handle_can_commit(&view, prepare)).await,
+            Request::PrepareFast(prepare) => box_in_place(|| self.prepare_fast(&view, prepare, None)).await,
             Request::PrepareFastHolding(prepare, holding) => {
-                boxed(|| self.prepare_fast(&view, prepare, Some(&holding))).await
+                box_in_place(|| self.prepare_fast(&view, prepare, Some(&holding))).await
             }
-            Request::Spill(prepare) => boxed(|| self.spill(&view, prepare)).await,
-            Request::Reserve(prepare, keys) => boxed(|| self.reserve(&view, prepare, Reservation::Keys(keys))).await,
+            Request::Spill(prepare) => box_in_place(|| self.write_intent_chunk(&view, prepare)).await,
+            Request::Reserve(prepare, keys) => {
+                box_in_place(|| self.reserve(&view, prepare, Reservation::Keys(keys))).await
+            }
             Request::ReserveSpan(prepare, span) => {
-                boxed(|| self.reserve(&view, prepare, Reservation::Span(span))).await
+                box_in_place(|| self.reserve(&view, prepare, Reservation::Span(span))).await
             }
-            Request::Fill(record, versions) => boxed(|| self.fill(&view, record, versions)).await,
-            Request::Split { key, right } => boxed(|| self.split(&view, key, right, false)).await,
-            Request::Pin { key, right } => boxed(|| self.split(&view, key, right, true)).await,
-            Request::Unpin { key } if key == view.descriptor.span.start => boxed(|| self.set_pin(&view, false)).await,
+            Request::Fill(record, versions) => box_in_place(|| self.write_reserved_rows(&view, record, versions)).await,
+            Request::Split { key, right } => box_in_place(|| self.split(&view, key, right, false)).await,
+            Request::Pin { key, right } => box_in_place(|| self.split(&view, key, right, true)).await,
+            Request::Unpin { key } if key == view.descriptor.span.start => {
+                box_in_place(|| self.set_pin(&view, false)).await
+            }
             Request::Unpin { .. } => Ok(Reply::Ok),
-            Request::MayAbsorb(proposal) => boxed(|| self.may_absorb(&view, proposal)).await,
-            Request::Absorb(offer) => boxed(|| self.absorb(&view, offer)).await,
-            Request::LargeValues(read_id, wanted) => boxed(|| self.large_values(&view, read_id, wanted)).await,
-            Request::Changes(read) => boxed(|| self.changes(&view, read)).await,
-            Request::Frontier { spans, upto } => Ok(self.frontier(&spans, upto)),
-            Request::Discard { span, floor } => boxed(|| self.discard(&view, span, floor)).await,
-            Request::Ended { records } => self.ended(&records).await,
-            Request::CloseToken { record, aborted } => boxed(|| self.close_token(&view, &record, aborted)).await,
+            Request::MayAbsorb(proposal) => box_in_place(|| self.handle_may_absorb(&view, proposal)).await,
+            Request::Absorb(offer) => box_in_place(|| self.absorb(&view, offer)).await,
+            Request::LargeValues(read_id, wanted) => box_in_place(|| self.large_values(&view, read_id, wanted)).await,
+            Request::Changes(read) => box_in_place(|| self.handle_changes(&view, read)).await,
+            Request::Frontier { spans, upto } => Ok(self.handle_frontier(&spans, upto)),
+            Request::Discard { span, floor } => box_in_place(|| self.discard(&view, span, floor)).await,
+            Request::Ended { records } => self.handle_ended(&records).await,
+            Request::CloseToken { record, aborted } => box_in_place(|| self.close_token(&view, &record, aborted)).await,
             other => match register_message(other) {
-                Some((record, message)) => boxed(|| self.transition(&view, &record, message)).await,
-                None => Err(malformed()),
+                Some((record, message)) => box_in_place(|| self.transition(&view, &record, message)).await,
+                None => Err(malformed_request_reply()),
             },
         }
     }
 
     /// The published view, if this leadership still serves requests of `generation`.
-    pub(super) fn current(&self, generation: u64) -> Result<ReplicaView, EarlyReply> {
+    pub(super) fn current_view(&self, generation: u64) -> Result<ReplicaView, EarlyReply> {
         let Some(view) = self.store.view(self.range) else {
-            return Err(self.not_leader(false));
+            return Err(self.not_leader_reply(false));
         };
         if view.term != self.term || view.role != Role::Leader || self.is_stopped() {
-            return Err(self.not_leader(false));
+            return Err(self.not_leader_reply(false));
         }
         if view.descriptor.generation != generation {
             return Err(self.epoch_mismatch(&view));
@@ -339,7 +352,7 @@ impl Participant {
         Ok(view)
     }
 
-    pub(super) fn not_leader(&self, maybe_applied: bool) -> EarlyReply {
+    pub(super) fn not_leader_reply(&self, maybe_applied: bool) -> EarlyReply {
         let leader = match self.store.view(self.range).map(|view| view.role) {
             Some(Role::Follower(leader)) => leader,
             _ => None,
@@ -355,7 +368,7 @@ impl Participant {
     }
 }
 
-fn malformed() -> EarlyReply {
+fn malformed_request_reply() -> EarlyReply {
     Box::new(Reply::Failed("a malformed request".into()))
 }
 
@@ -387,7 +400,9 @@ fn is_well_formed(request: &Request) -> bool {
             reads.iter().all(read_ok)
         }
         Request::ReadWithGaps { reads, gaps, .. } => {
-            reads.len().max(gaps.len()) <= MAX_GAPS && reads.iter().all(read_ok) && gaps.iter().all(span_ok)
+            reads.len().max(gaps.len()) <= MAX_KEY_GAPS_PER_REQUEST
+                && reads.iter().all(read_ok)
+                && gaps.iter().all(span_ok)
         }
         Request::Reduce { span, .. } => span_ok(span),
         Request::LargeValues(_, wanted) => wanted.iter().all(|(key, _)| fits(key)),
@@ -470,7 +485,7 @@ fn covers(view: &ReplicaView, request: &Request) -> bool {
         | Request::Spill(prepare) => {
             range.contains(&prepare.part_key)
                 && prepare.writes.iter().all(|write| range.contains(&write.key))
-                && prepare.reads.iter().all(|read| read.is_of_definition() || range.covers(&read.span))
+                && prepare.reads.iter().all(|read| read.is_definition_read() || range.covers(&read.span))
         }
         Request::Inquire { record, .. }
         | Request::PreCommit { record, .. }

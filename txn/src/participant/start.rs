@@ -6,7 +6,7 @@
 //! ID would count as handed out that is not.
 
 use super::locks::prepared_locks::PreparedLocks;
-use super::propose::{AppliedEntry, PendingEntry};
+use super::propose::{EntryApplyOutcome, PendingEntry};
 use super::service::{EarlyReply, Participant};
 use super::state::GcFloors;
 use crate::api::RecordKey;
@@ -17,7 +17,7 @@ use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_storage::keys::ARBITER_PREFIX;
 use quorate_storage::mutation::planted;
-use quorate_storage::range::merge::{SEALED, UNFLUSHED};
+use quorate_storage::range::merge::{SEALED_FLAG_SUFFIX, UNFLUSHED_FLAG_SUFFIX};
 use quorate_storage::{Engine, Error, Keyspace, RangeId, Span, keys};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -27,11 +27,11 @@ use std::time::Duration;
 /// Pause before the oracle is asked again, or the floor is proposed again.
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
 /// The key of the floor in this range's part of [`Keyspace::Local`]. The value is eight bytes, big endian.
-pub const FLOOR: &[u8] = b"floor/id";
+pub const COMMIT_FLOOR_SUFFIX: &[u8] = b"floor/id";
 /// The key of the history floor, whose value has the same form.
-pub const HISTORY_FLOOR: &[u8] = b"floor/history";
+pub const HISTORY_FLOOR_SUFFIX: &[u8] = b"floor/history";
 /// The key of the attempt floor, whose value has the same form.
-pub const ATTEMPT_FLOOR: &[u8] = b"floor/attempts";
+pub const ATTEMPT_FLOOR_SUFFIX: &[u8] = b"floor/attempts";
 
 impl Participant {
     /// Makes the participant ready, if the leadership lasts and the range is not sealed. The term's first entry has been applied.
@@ -56,46 +56,50 @@ impl Participant {
         let Some(view) = self.store.view(self.range) else {
             return Ok(false);
         };
-        self.current(view.descriptor.generation)?;
-        if self.is_marked(SEALED)? {
+        self.current_view(view.descriptor.generation)?;
+        if self.has_merge_flag(SEALED_FLAG_SUFFIX)? {
             // The leader that sealed the range has logged the floor, and no later one serves a read.
-            self.lease.keep_floor();
-            self.runtime.spawn(self.clone().offer());
+            self.lease.mark_floor_applied();
+            self.runtime.spawn(self.clone().offer_until_absorbed());
             return Ok(true);
         }
-        let stored = self.stored_floor(FLOOR).map_err(|error| self.failed(error))?;
-        let voted = if planted("grant-ignored") { 0 } else { self.lease.voted() };
+        let stored = self.stored_floor(COMMIT_FLOOR_SUFFIX).map_err(|error| self.on_engine_error(error))?;
+        let voted = if planted("grant-ignored") { 0 } else { self.lease.max_earlier_bound() };
         let floor = fresh.max(stored).max(TxnId(voted));
         if floor > fresh && !ids.advance_to(floor).await {
             return Ok(false);
         }
-        self.state.lock().saw(floor);
-        let locks = self.packed_locks().map_err(|error| self.failed(error))?;
+        self.state.lock().record_seen_id(floor);
+        let locks = self.packed_locks().map_err(|error| self.on_engine_error(error))?;
         let mut batch = EntryBatch::default();
-        batch.put(Keyspace::Local, keys::local_key(self.range, FLOOR), floor.0.to_be_bytes().to_vec());
+        batch.put(Keyspace::Local, keys::local_key(self.range, COMMIT_FLOOR_SUFFIX), floor.0.to_be_bytes().to_vec());
         if locks.is_some() {
-            self.take_packed(&mut batch);
+            self.delete_packed_locks(&mut batch);
         }
         let prepared =
-            self.load_prepared_locks(&view.descriptor.span, &mut batch).map_err(|error| self.failed(error))?;
+            self.load_prepared_locks(&view.descriptor.span, &mut batch).map_err(|error| self.on_engine_error(error))?;
         let locks = locks.unwrap_or_default();
-        self.inherit((&locks, &prepared), floor, &mut batch).map_err(|error| self.failed(error))?;
-        if let AppliedEntry::Guard(_) =
+        self.inherit_reclaim_evidence((&locks, &prepared), floor, &mut batch)
+            .map_err(|error| self.on_engine_error(error))?;
+        if let EntryApplyOutcome::Guard(_) =
             self.propose(PendingEntry::new(view.descriptor.generation, batch), |_| {}).await?
         {
             return Ok(false);
         }
-        self.lease.keep_floor();
-        let mut holders = self.stored_holders(&view.descriptor.span).map_err(|error| self.failed(error))?;
-        holders.extend(self.stored_arbiters(&view.descriptor.span).map_err(|error| self.failed(error))?);
+        self.lease.mark_floor_applied();
+        let mut holders = self.stored_holders(&view.descriptor.span).map_err(|error| self.on_engine_error(error))?;
+        holders.extend(self.stored_arbiters(&view.descriptor.span).map_err(|error| self.on_engine_error(error))?);
         for prepared in &prepared {
             let holder = self.stored_holder(prepared.record.clone(), KeySet::default());
-            holders.push(IntentHolder { locked: Some(prepared.span()), ..holder.map_err(|error| self.failed(error))? });
+            holders.push(IntentHolder {
+                locked: Some(prepared.span()),
+                ..holder.map_err(|error| self.on_engine_error(error))?
+            });
         }
-        let floors = self.stored_floors().map_err(|error| self.failed(error))?;
+        let floors = self.stored_floors().map_err(|error| self.on_engine_error(error))?;
         self.collected.store(floors.history.0, Ordering::Release);
         self.install((floor, floors), holders, locks, prepared);
-        if self.is_marked(UNFLUSHED)? {
+        if self.has_merge_flag(UNFLUSHED_FLAG_SUFFIX)? {
             self.runtime.spawn(self.clone().await_flush(view.descriptor.generation));
         }
         self.set_ready(true);
@@ -104,7 +108,10 @@ impl Participant {
     }
 
     fn stored_floors(&self) -> Result<GcFloors, Error> {
-        Ok(GcFloors { history: self.stored_floor(HISTORY_FLOOR)?, attempts: self.stored_floor(ATTEMPT_FLOOR)? })
+        Ok(GcFloors {
+            history: self.stored_floor(HISTORY_FLOOR_SUFFIX)?,
+            attempts: self.stored_floor(ATTEMPT_FLOOR_SUFFIX)?,
+        })
     }
 
     pub(super) fn stored_floor(&self, suffix: &[u8]) -> Result<TxnId, Error> {
@@ -137,7 +144,7 @@ impl Participant {
         let Some(span) = span.intersect(&Span::new([ARBITER_PREFIX], [ARBITER_PREFIX + 1])) else {
             return Ok(Vec::new());
         };
-        let undecided = record::undecided(self.engine.as_ref(), &span)?;
+        let undecided = record::find_undecided_records(self.engine.as_ref(), &span)?;
         undecided.into_iter().map(|record| self.stored_holder(record, KeySet::default())).collect()
     }
 
@@ -145,7 +152,8 @@ impl Participant {
         let Some(header) = self.header(&record)? else {
             return Err(Error::Damaged(format!("{}: intents without a record", record.attempt)));
         };
-        let (detached, fill_id) = (self.plan(&record)?.detached.is_some(), self.stored_fill_id(&record)?);
+        let (detached, fill_id) =
+            (self.read_record_plan(&record)?.detached.is_some(), self.stored_in_place_id(&record)?);
         let commit_id = header.core.only_commit_id(detached);
         Ok(IntentHolder { detached, commit_id, fill_id, ..IntentHolder::new(record, &header, keys) })
     }
@@ -159,18 +167,18 @@ impl Participant {
     ) {
         let now = self.runtime.now();
         // Give gateways that have not yet asked this node for a lock time to send a heartbeat.
-        locks.iter().for_each(|locks| self.gateways.heard(locks.owner.attempt));
+        locks.iter().for_each(|locks| self.gateways.record_contact(locks.owner.attempt));
         let mut state = self.state.lock();
         state.floor = if planted("floor-ignored") { TxnId(0) } else { floor };
         (state.floors, state.raising) = (floors, floors);
         state.recent = RecentWrites::new(floor);
-        state.saw(floor);
+        state.record_seen_id(floor);
         state.locks.unpack(locks);
         for holder in holders.into_iter().filter(|_| !planted("intents-unloaded")) {
-            state.hold(holder, now);
+            state.add_intent_holder(holder, now);
         }
         prepared.into_iter().for_each(|prepared| state.load_prepared(prepared));
-        self.watch(&mut state);
+        self.register_for_housekeeping(&mut state);
     }
 }
 

@@ -1,9 +1,9 @@
 //! The state behind a participant's mutex: the tables of [`crate::lock`], and the waiting requests.
 
-use super::locks::ahead::PredrawnIds;
+use super::locks::ahead::PreallocatedCommitIds;
 use crate::api::{RecordKey, RegisterState};
 use crate::lock::{
-    FormerHolders, IntentHolder, IntentTable, LatchTable, LockOwner, LockTable, PinnedLocks, ProposedVersion,
+    FormerHolderCommitIds, IntentHolder, IntentTable, LatchTable, LockOwner, LockTable, PinnedLocks, ProposedVersion,
     RecentWrites, ReclaimEvidence, Reservation, TimestampCache, WaitTicket, WakeReason,
 };
 use crate::{Attempt, TxnId};
@@ -30,9 +30,9 @@ pub(super) enum WakeSignal {
 }
 
 /// Requests that wait for a range-wide latch wait on the empty key, which no user key is.
-pub(super) const WHOLE_RANGE: &[u8] = b"";
+pub(super) const WHOLE_RANGE_WAIT_KEY: &[u8] = b"";
 /// Requests that wait until floors are raised wait on this key, which no user key is.
-pub(super) const RAISING: &[u8] = b"\0";
+pub(super) const FLOOR_RAISE_WAIT_KEY: &[u8] = b"\0";
 
 /// The floors of garbage collection in a range. They only rise.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -85,13 +85,13 @@ pub(super) struct ParticipantState {
     pub latches: LatchTable,
     pub intents: IntentTable,
     pub locks: LockTable,
-    pub former: FormerHolders,
+    pub former: FormerHolderCommitIds,
     pub unclaimed: ReclaimEvidence,
     /// Whether this leader logs its revocations. That is settled when it starts.
     pub logs_revocations: bool,
     pub pinned: PinnedLocks,
     /// Commit IDs for requests that wait for locks.
-    pub ahead: PredrawnIds,
+    pub ahead: PreallocatedCommitIds,
     /// When each holder of intents was last heard of.
     pub news: BTreeMap<RecordKey, Instant>,
     /// Records that the resolver is working on.
@@ -127,11 +127,11 @@ impl ParticipantState {
             latches: LatchTable::default(),
             intents: IntentTable::default(),
             locks: LockTable::default(),
-            former: FormerHolders::default(),
+            former: FormerHolderCommitIds::default(),
             unclaimed: ReclaimEvidence::default(),
             logs_revocations: false,
             pinned: PinnedLocks::default(),
-            ahead: PredrawnIds::default(),
+            ahead: PreallocatedCommitIds::default(),
             news: BTreeMap::new(),
             terminating: BTreeSet::new(),
             resolving: BTreeSet::new(),
@@ -143,21 +143,21 @@ impl ParticipantState {
     }
 
     /// Notes an ID that the oracle has handed out.
-    pub fn saw(&mut self, id: TxnId) {
+    pub fn record_seen_id(&mut self, id: TxnId) {
         self.max_seen = self.max_seen.max(id);
     }
 
-    pub fn ticket(&mut self) -> WaitTicket {
+    pub fn issue_ticket(&mut self) -> WaitTicket {
         self.next_ticket += 1;
         WaitTicket(self.next_ticket)
     }
 
     /// Registers `ticket`, and returns the channel on which its signal arrives.
-    pub fn expect(&mut self, ticket: WaitTicket) -> oneshot::Receiver<WakeSignal> {
-        self.expect_on(ticket, None)
+    pub fn register_waiter(&mut self, ticket: WaitTicket) -> oneshot::Receiver<WakeSignal> {
+        self.register_waiter_on_key(ticket, None)
     }
 
-    fn expect_on(&mut self, ticket: WaitTicket, key: Option<Vec<u8>>) -> oneshot::Receiver<WakeSignal> {
+    fn register_waiter_on_key(&mut self, ticket: WaitTicket, key: Option<Vec<u8>>) -> oneshot::Receiver<WakeSignal> {
         let (sender, receiver) = oneshot::channel();
         if !self.stopped {
             self.tickets.insert(ticket, (sender, key));
@@ -167,9 +167,9 @@ impl ParticipantState {
 
     /// Registers a wait until the state of `key` changes, on behalf of an attempt or of the range itself.
     pub fn wait_on(&mut self, key: Vec<u8>, attempt: Option<Attempt>) -> (WaitTicket, oneshot::Receiver<WakeSignal>) {
-        let ticket = self.ticket();
+        let ticket = self.issue_ticket();
         self.waiters.entry(key.clone()).or_default().push((ticket, attempt));
-        (ticket, self.expect_on(ticket, Some(key)))
+        (ticket, self.register_waiter_on_key(ticket, Some(key)))
     }
 
     /// Attempts that wait for intents, with the keys.
@@ -180,7 +180,7 @@ impl ParticipantState {
 
     /// The keys of a holder that a request waits on. A holder may have millions, so the awaited keys are iterated if they
     /// are fewer.
-    pub fn waited_for(&self, record: &RecordKey) -> Vec<Vec<u8>> {
+    pub fn awaited_keys(&self, record: &RecordKey) -> Vec<Vec<u8>> {
         let Some(holder) = self.intents.get(record).filter(|_| !self.waiters.is_empty()) else { return Vec::new() };
         if holder.keys.len() < self.waiters.len() && !holder.keys.has_spans() {
             holder.keys.iter().filter(|key| self.waiters.contains_key(*key)).map(<[u8]>::to_vec).collect()
@@ -190,8 +190,8 @@ impl ParticipantState {
     }
 
     /// Wakes the requests that wait for a holder's keys.
-    pub fn wake_for(&mut self, record: &RecordKey) {
-        for key in self.waited_for(record) {
+    pub fn wake_holder_waiters(&mut self, record: &RecordKey) {
+        for key in self.awaited_keys(record) {
             self.wake(&key);
         }
     }
@@ -219,7 +219,7 @@ impl ParticipantState {
     }
 
     /// Signals the requests that the lock table has woken.
-    pub fn deliver(&mut self, wakes: Vec<WakeReason>) {
+    pub fn signal_woken(&mut self, wakes: Vec<WakeReason>) {
         for wake in wakes {
             match wake {
                 WakeReason::Granted(ticket) => self.signal(ticket, WakeSignal::Go),
@@ -229,7 +229,7 @@ impl ParticipantState {
     }
 
     /// Removes a waiting request that was cancelled.
-    pub fn forget(&mut self, ticket: WaitTicket) {
+    pub fn remove_waiter(&mut self, ticket: WaitTicket) {
         if let Some((_, Some(key))) = self.tickets.remove(&ticket)
             && let Entry::Occupied(mut waiting) = self.waiters.entry(key)
         {
@@ -239,15 +239,15 @@ impl ParticipantState {
             }
         }
         let wakes = self.locks.cancel(ticket);
-        self.deliver(wakes);
+        self.signal_woken(wakes);
     }
 
     /// Refuses a request that waits for a lock, unless it was granted it meanwhile. A ticket of another term may match no
     /// request or the wrong one, so the requester is checked against the head of the cycle.
     pub fn refuse(&mut self, ticket: WaitTicket, circle: Vec<Attempt>) {
-        if self.locks.waits_as(ticket) == circle.first().copied() {
+        if self.locks.waiting_attempt(ticket) == circle.first().copied() {
             self.signal(ticket, WakeSignal::Deadlock(circle));
-            self.forget(ticket);
+            self.remove_waiter(ticket);
         }
     }
 
@@ -261,7 +261,7 @@ impl ParticipantState {
 
     /// Drops the volatile locks of a transaction that this attempt has committed.
     pub fn unlock_committed(&mut self, committer: LockOwner) {
-        self.unlock(self.locks.locker_of(committer));
+        self.unlock(self.locks.locking_attempt_of(committer));
     }
 
     /// Drops the volatile locks of an attempt. A detached transaction loses only those that its intents replace, which would
@@ -271,25 +271,25 @@ impl ParticipantState {
             let holders = votes.iter().filter_map(|record| self.intents.get(record));
             let written = holders.flat_map(|holder| holder.keys.slices());
             let wakes = written.flat_map(|keys| self.locks.release_keys(attempt, keys)).collect();
-            return self.deliver(wakes);
+            return self.signal_woken(wakes);
         }
         let wakes = self.locks.release(attempt);
-        self.deliver(wakes);
+        self.signal_woken(wakes);
     }
 
     /// Drops the volatile locks of an attempt on these keys, which ascend.
     pub fn unlock_keys(&mut self, attempt: Attempt, keys: &[Vec<u8>]) {
         let wakes = self.locks.release_keys(attempt, keys);
-        self.deliver(wakes);
+        self.signal_woken(wakes);
     }
 
     /// Notes that versions are proposed: others may write on top of them, and need not wait for their writer's locks on
     /// these keys. Its other locks stay, since no latch would stop their next holder while the entry can still be lost.
-    pub fn proposed(&mut self, attempt: Attempt, id: TxnId, versions: Vec<(Vec<u8>, Bytes)>) {
-        self.saw(id);
+    pub fn on_versions_proposed(&mut self, attempt: Attempt, id: TxnId, versions: Vec<(Vec<u8>, Bytes)>) {
+        self.record_seen_id(id);
         let mut keys = Vec::with_capacity(versions.len());
         for (key, stored) in versions {
-            self.latches.propose(&key, ProposedVersion { attempt, id, stored });
+            self.latches.replace_with_proposed(&key, ProposedVersion { attempt, id, stored });
             keys.push(key);
         }
         self.unlock_keys(attempt, &keys);
@@ -305,10 +305,10 @@ impl ParticipantState {
             self.latches.release(&key, proposed);
             self.wake(&key);
             if let Some(id) = wrote {
-                self.recent.wrote(key, id);
+                self.recent.record_write(key, id);
             }
         }
-        self.look_again();
+        self.wake_latch_waiters();
     }
 
     /// Releases the latch of a record, and the block that was taken with it. With `wrote`, notes that the keys of that block have
@@ -318,41 +318,41 @@ impl ParticipantState {
         if let Some(block) = self.latches.release_block(record) {
             self.wake_block(&block);
             if let (Reservation::Keys(keys), Some(id)) = (block, wrote.filter(|_| !planted("block-unnoted"))) {
-                self.recent.wrote_block(keys, id);
+                self.recent.record_block_write(keys, id);
             }
         }
         self.wake(record);
-        self.look_again();
+        self.wake_latch_waiters();
     }
 
     /// Notes that a holder's intents are in the engine.
-    pub fn hold(&mut self, holder: IntentHolder, now: Instant) {
+    pub fn add_intent_holder(&mut self, holder: IntentHolder, now: Instant) {
         self.news.insert(holder.record.clone(), now);
         if holder.locked.is_some() {
-            self.pinned.pin(self.locks.locker_of(holder.owner()), &holder.record);
+            self.pinned.pin(self.locks.locking_attempt_of(holder.owner()), &holder.record);
         }
-        self.intents.hold(holder);
+        self.intents.add_holder(holder);
     }
 
-    /// Notes that a holder's intents are resolved. Its versions were noted by [`ParticipantState::committed_early`] or
-    /// [`ParticipantState::decided`].
-    pub fn resolved(&mut self, record: &RecordKey) {
-        self.wake_for(record);
+    /// Notes that a holder's intents are resolved. Its versions were noted by [`ParticipantState::on_early_commit`] or
+    /// [`ParticipantState::on_holder_decided`].
+    pub fn on_intents_resolved(&mut self, record: &RecordKey) {
+        self.wake_holder_waiters(record);
         self.news.remove(record);
         self.unpin(record);
         self.intents.remove(record);
-        self.look_again();
+        self.wake_latch_waiters();
     }
 
     /// Notes that a holder is committed and the entry that resolves it is queued. Requests proceed as if that were
     /// applied.
-    pub fn committed_early(&mut self, record: &RecordKey, commit_id: TxnId) {
+    pub fn on_early_commit(&mut self, record: &RecordKey, commit_id: TxnId) {
         let holder = self.intents.commit_early(record, commit_id).filter(|_| !planted("early-commit-unnoted"));
         for key in holder.into_iter().flat_map(|holder| holder.keys.iter()) {
-            self.recent.wrote(key.to_vec(), commit_id);
+            self.recent.record_write(key.to_vec(), commit_id);
         }
-        self.saw(commit_id);
-        self.wake_for(record);
+        self.record_seen_id(commit_id);
+        self.wake_holder_waiters(record);
         self.unpin(record);
         if let Some(committer) = self.intents.get(record).map(IntentHolder::owner) {
             self.unlock_committed(committer);
@@ -361,33 +361,33 @@ impl ParticipantState {
 
     /// Notes that a holder is decided but has more intents than one entry resolves. Readers now apply the decision
     /// themselves.
-    pub fn decided(&mut self, record: &RecordKey, state: RegisterState, wrote: Option<TxnId>) {
+    pub fn on_holder_decided(&mut self, record: &RecordKey, state: RegisterState, wrote: Option<TxnId>) {
         self.intents.decide(record, state, wrote);
         self.unpin(record);
         if let Some(id) = wrote {
             if !planted("committed-unnoted") {
                 let keys = self.intents.get(record).and_then(|holder| holder.keys.first().zip(holder.keys.last()));
                 let span = keys.map_or_else(Span::all, |(first, last)| Span::new(first, Span::point(last).end));
-                self.recent.wrote_in(span, id);
+                self.recent.record_span_write(span, id);
             }
-            // Deletions of absent keys among them have left no version: see `Participant::deletes_nothing`.
+            // Deletions of absent keys among them have left no version: see `Participant::note_absent_key_deletion`.
             for block in self.intents.get(record).iter().flat_map(|holder| holder.keys.blocks().iter()) {
                 self.cache.record_span(&block.span(), id, record.attempt);
             }
-            self.saw(id);
+            self.record_seen_id(id);
         }
-        self.wake_for(record);
+        self.wake_holder_waiters(record);
     }
 
     /// Notes that a holder is about to write rows in place under `id`; `false` if it is not prepared for that.
-    pub fn begin_fill(&mut self, record: &RecordKey, id: TxnId, now: Instant) -> bool {
-        self.saw(id);
+    pub fn begin_in_place_writes(&mut self, record: &RecordKey, id: TxnId, now: Instant) -> bool {
+        self.record_seen_id(id);
         self.news.entry(record.clone()).and_modify(|news| *news = now);
-        self.intents.begin_fill(record, id)
+        self.intents.begin_in_place_writes(record, id)
     }
 
     /// Notes that some blocks of a decided holder are released.
-    pub fn released(&mut self, record: &RecordKey, blocks: &[Reservation]) {
+    pub fn on_blocks_released(&mut self, record: &RecordKey, blocks: &[Reservation]) {
         self.intents.release(record, blocks);
         blocks.iter().for_each(|block| self.wake_block(block));
     }
@@ -398,8 +398,8 @@ impl ParticipantState {
     }
 
     /// Notes that some intents of a decided holder are resolved.
-    pub fn resolved_some(&mut self, record: &RecordKey, keys: &[Vec<u8>]) {
-        self.intents.free(record, keys);
+    pub fn on_some_intents_resolved(&mut self, record: &RecordKey, keys: &[Vec<u8>]) {
+        self.intents.free_resolved_keys(record, keys);
         for key in keys {
             self.wake(key);
         }
@@ -414,9 +414,9 @@ impl ParticipantState {
     }
 
     /// Wakes the requests that wait for latches on all keys.
-    pub fn look_again(&mut self) {
+    pub fn wake_latch_waiters(&mut self) {
         if self.frozen || self.raising != self.floors {
-            self.wake(WHOLE_RANGE);
+            self.wake(WHOLE_RANGE_WAIT_KEY);
         }
     }
 
@@ -440,9 +440,9 @@ mod tests {
         let mut state = ParticipantState::new();
         let attempt = |counter| Attempt { gateway: 1, incarnation: 1, counter, birth: TxnId(1) };
         let [one, two] = [1, 2].map(|counter| state.wait_on(b"k".to_vec(), Some(attempt(counter))));
-        state.forget(one.0);
+        state.remove_waiter(one.0);
         assert_eq!(state.waiters[b"k".as_slice()].iter().map(|(_, who)| *who).collect::<Vec<_>>(), [Some(attempt(2))]);
-        state.forget(two.0);
+        state.remove_waiter(two.0);
         assert!(state.waiters.is_empty());
     }
 }

@@ -2,7 +2,7 @@
 
 use super::service::{EarlyReply, Participant};
 use super::state::WakeSignal;
-use crate::admission::{WaitReason, waiting};
+use crate::admission::{WaitReason, with_wait_reason};
 use crate::api::Reply;
 use crate::lock::WaitTicket;
 use tokio::sync::oneshot;
@@ -23,8 +23,8 @@ impl<'a> QueuedRequest<'a> {
     }
 
     /// Waits until the ticket is woken. A lock is then granted; after any other wait the caller must check again.
-    pub async fn woken(mut self) -> Result<(), EarlyReply> {
-        let signal = waiting(&mut self.receiver, || WaitReason::Idle).await;
+    pub async fn await_wakeup(mut self) -> Result<(), EarlyReply> {
+        let signal = with_wait_reason(&mut self.receiver, || WaitReason::Idle).await;
         self.outcome(signal)
     }
 
@@ -33,13 +33,13 @@ impl<'a> QueuedRequest<'a> {
             Ok(WakeSignal::Go) => Ok(()),
             Ok(WakeSignal::Unlocked) => Err(Box::new(Reply::Aborted)),
             Ok(WakeSignal::Deadlock(circle)) => Err(Box::new(Reply::Deadlock { circle })),
-            Err(_) => Err(self.participant.not_leader(false)),
+            Err(_) => Err(self.participant.not_leader_reply(false)),
         }
     }
 }
 
 impl Drop for QueuedRequest<'_> {
     fn drop(&mut self) {
-        self.participant.state.lock().forget(self.ticket);
+        self.participant.state.lock().remove_waiter(self.ticket);
     }
 }

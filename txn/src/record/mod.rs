@@ -25,25 +25,25 @@
 //! Invariant: nothing is ever written under a decided header's key again, until it is collected together with every other
 //! record of attempts that old.
 
-use crate::api::{RecordKey, Register, RegisterState, ReservedSpan};
-use crate::commit::RegisterCore;
+use crate::api::{ParticipantRegister, RecordKey, RegisterState, ReservedSpan};
+use crate::commit::RegisterMutableState;
 use crate::lock::Reservation;
-use crate::{Attempt, Ballot, ReadSpan, StartId, TxnId};
+use crate::{Attempt, Ballot, ReadSpan, TxnAge, TxnId};
 use bincode::{Decode, Encode};
 use bytes::Bytes;
 use quorate_storage::sorted::SortedBlock;
 use quorate_storage::{Engine, Error, GuardCondition, Keyspace, Span, codec, keys};
 
 /// The suffix that turns a header's key into the key of the plan.
-pub const PLAN: u8 = 1;
-const TOKEN: u8 = 2;
+pub const PLAN_KEY_SUFFIX: u8 = 1;
+const TOKEN_KEY_SUFFIX: u8 = 2;
 /// The suffix for the key that stores the ID of the rows written in place.
-pub const FILL: u8 = 3;
-const RESERVED_KEYS: u8 = 2;
-const RESERVED_SPAN: u8 = 3;
-const CLOSED: u8 = 0;
-const NEWEST: u8 = 1;
-/// Maximum number of entries that one call of [`old`] examines.
+pub const IN_PLACE_ID_KEY_SUFFIX: u8 = 3;
+const INTENT_KIND_RESERVED_KEYS: u8 = 2;
+const INTENT_KIND_RESERVED_SPAN: u8 = 3;
+const TOKEN_TAG_CLOSED: u8 = 0;
+const TOKEN_TAG_NEWEST: u8 = 1;
+/// Maximum number of entries that one call of [`find_collectable_records`] examines.
 const ENTRIES_PER_STEP: usize = 8 << 10;
 const ATTEMPT_LEN: usize = 32;
 
@@ -53,26 +53,26 @@ pub struct RecordHeader {
     /// Counts its changes, from 1.
     pub seq: u64,
     /// The register.
-    pub core: RegisterCore,
+    pub core: RegisterMutableState,
     /// Age of the attempt.
-    pub start: StartId,
+    pub start: TxnAge,
     /// S of the attempt.
     pub read_id: TxnId,
 }
 
 /// The fields of a header that are dropped once it is decided.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-struct Undecided {
+struct UndecidedHeaderFields {
     promised: Ballot,
     accepted: Ballot,
     min_commit_id: TxnId,
-    start: StartId,
+    start: TxnAge,
     read_id: TxnId,
 }
 
 /// The part of a record that never changes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct RecordPlan {
+pub struct ImmutableRecordPart {
     /// Part keys of all participants.
     pub participants: Vec<Vec<u8>>,
     /// Part keys of the acceptors.
@@ -116,19 +116,19 @@ pub fn header_key(record: &RecordKey) -> Vec<u8> {
 /// The engine key of a record's plan.
 pub fn plan_key(record: &RecordKey) -> Vec<u8> {
     let mut key = header_key(record);
-    key.push(PLAN);
+    key.push(PLAN_KEY_SUFFIX);
     key
 }
 
 /// The engine key of the ID under which an attempt writes rows in place.
-pub fn fill_key(record: &RecordKey) -> Vec<u8> {
-    [header_key(record), vec![FILL]].concat()
+pub fn in_place_id_key(record: &RecordKey) -> Vec<u8> {
+    [header_key(record), vec![IN_PLACE_ID_KEY_SUFFIX]].concat()
 }
 
 /// The engine key of the record of a token, which is named by its anchor and its first attempt.
 pub fn token_key(token: &RecordKey) -> Vec<u8> {
     let mut key = header_key(token);
-    key.push(TOKEN);
+    key.push(TOKEN_KEY_SUFFIX);
     key
 }
 
@@ -140,7 +140,7 @@ pub fn attempt_of_key(engine_key: &[u8]) -> Option<Attempt> {
 
 /// Records that are old enough to be collected.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct OldRecords {
+pub struct CollectableRecords {
     /// Records of attempts.
     pub decided: Vec<DecidedRecord>,
     /// Engine keys of the records of tokens.
@@ -162,49 +162,54 @@ pub struct DecidedRecord {
 ///
 /// # Errors
 /// The engine cannot be read, or holds a malformed record.
-pub fn old(engine: &dyn Engine, rest: &mut Span, floor: TxnId, most: usize) -> Result<OldRecords, Error> {
-    let OldRecords { decided: mut found, mut tokens } = OldRecords::default();
+pub fn find_collectable_records(
+    engine: &dyn Engine,
+    rest: &mut Span,
+    floor: TxnId,
+    most: usize,
+) -> Result<CollectableRecords, Error> {
+    let CollectableRecords { decided: mut found, mut tokens } = CollectableRecords::default();
     // The engine key of the header found last.
     let mut last = Vec::new();
     for (seen, pair) in engine.scan(Keyspace::Record, &rest.clone()).enumerate() {
         let (engine_key, stored) = pair?;
         let Some(attempt) = attempt_of_key(&engine_key) else {
             let born_below = |key: &[u8]| attempt_of_key(key).is_some_and(|attempt| attempt.birth < floor);
-            if engine_key.strip_suffix(&[TOKEN]).is_some_and(born_below) {
+            if engine_key.strip_suffix(&[TOKEN_KEY_SUFFIX]).is_some_and(born_below) {
                 tokens.push(engine_key.to_vec());
             } else if let Some(decided) =
-                found.last_mut().filter(|_| engine_key.strip_prefix(last.as_slice()) == Some(&[PLAN]))
+                found.last_mut().filter(|_| engine_key.strip_prefix(last.as_slice()) == Some(&[PLAN_KEY_SUFFIX]))
             {
-                decided.participants = RecordPlan::decode(&stored)?.participants;
+                decided.participants = ImmutableRecordPart::decode(&stored)?.participants;
             }
             continue;
         };
         if seen >= ENTRIES_PER_STEP || found.len() + tokens.len() >= most {
             rest.start = engine_key.to_vec();
-            return Ok(OldRecords { decided: found, tokens });
+            return Ok(CollectableRecords { decided: found, tokens });
         }
         let state = RecordHeader::decode(&stored)?.core.state;
         if attempt.birth < floor && state.is_decided() {
-            let (part_key, _) = keys::unescape_terminated(&engine_key).ok_or_else(|| damaged("record"))?;
+            let (part_key, _) = keys::unescape_terminated(&engine_key).ok_or_else(|| damaged_record_error("record"))?;
             found.push(DecidedRecord { record: RecordKey { part_key, attempt }, state, participants: Vec::new() });
             last = engine_key.to_vec();
         }
     }
     rest.start.clone_from(&rest.end);
-    Ok(OldRecords { decided: found, tokens })
+    Ok(CollectableRecords { decided: found, tokens })
 }
 
 /// The undecided records whose part keys lie in `span`.
 ///
 /// # Errors
 /// The engine cannot be read, or holds a malformed record.
-pub fn undecided(engine: &dyn Engine, span: &Span) -> Result<Vec<RecordKey>, Error> {
+pub fn find_undecided_records(engine: &dyn Engine, span: &Span) -> Result<Vec<RecordKey>, Error> {
     let mut found = Vec::new();
     for pair in engine.scan(Keyspace::Record, &span.in_keyspace(Keyspace::Record)) {
         let (engine_key, stored) = pair?;
         let Some(attempt) = attempt_of_key(&engine_key) else { continue };
         if !RecordHeader::decode(&stored)?.core.state.is_decided() {
-            let (part_key, _) = keys::unescape_terminated(&engine_key).ok_or_else(|| damaged("record"))?;
+            let (part_key, _) = keys::unescape_terminated(&engine_key).ok_or_else(|| damaged_record_error("record"))?;
             found.push(RecordKey { part_key, attempt });
         }
     }
@@ -213,12 +218,12 @@ pub fn undecided(engine: &dyn Engine, span: &Span) -> Result<Vec<RecordKey>, Err
 
 impl RecordHeader {
     /// The header of an attempt that is decided.
-    pub fn decided(seq: u64, core: RegisterCore) -> RecordHeader {
-        RecordHeader { seq, core, start: StartId::default(), read_id: TxnId(0) }
+    pub fn decided(seq: u64, core: RegisterMutableState) -> RecordHeader {
+        RecordHeader { seq, core, start: TxnAge::default(), read_id: TxnId(0) }
     }
 
     /// The next header of the same record.
-    pub fn next(&self, core: RegisterCore) -> RecordHeader {
+    pub fn next(&self, core: RegisterMutableState) -> RecordHeader {
         RecordHeader { seq: self.seq + 1, core, ..*self }
     }
 
@@ -229,8 +234,9 @@ impl RecordHeader {
         bytes.push(state_byte(self.core.state));
         bytes.extend_from_slice(&self.core.commit_id.0.to_be_bytes());
         if !self.core.state.is_decided() {
-            let RegisterCore { promised, accepted, min_commit_id, .. } = self.core;
-            let rest = Undecided { promised, accepted, min_commit_id, start: self.start, read_id: self.read_id };
+            let RegisterMutableState { promised, accepted, min_commit_id, .. } = self.core;
+            let rest =
+                UndecidedHeaderFields { promised, accepted, min_commit_id, start: self.start, read_id: self.read_id };
             bytes.extend_from_slice(&codec::encode(&rest));
         }
         bytes
@@ -238,18 +244,25 @@ impl RecordHeader {
 
     /// Parses a header.
     pub fn decode(bytes: &[u8]) -> Result<RecordHeader, Error> {
-        let (seq, rest) = bytes.split_first_chunk::<8>().ok_or_else(|| damaged("record"))?;
-        let (state, rest) = rest.split_first().ok_or_else(|| damaged("record"))?;
-        let (commit_id, rest) = rest.split_first_chunk::<8>().ok_or_else(|| damaged("record"))?;
+        let (seq, rest) = bytes.split_first_chunk::<8>().ok_or_else(|| damaged_record_error("record"))?;
+        let (state, rest) = rest.split_first().ok_or_else(|| damaged_record_error("record"))?;
+        let (commit_id, rest) = rest.split_first_chunk::<8>().ok_or_else(|| damaged_record_error("record"))?;
         let state = state_of(*state)?;
-        let mut core =
-            RegisterCore { state, commit_id: TxnId(u64::from_be_bytes(*commit_id)), ..RegisterCore::default() };
+        let mut core = RegisterMutableState {
+            state,
+            commit_id: TxnId(u64::from_be_bytes(*commit_id)),
+            ..RegisterMutableState::default()
+        };
         let seq = u64::from_be_bytes(*seq);
         if state.is_decided() {
-            return if rest.is_empty() { Ok(RecordHeader::decided(seq, core)) } else { Err(damaged("record")) };
+            return if rest.is_empty() {
+                Ok(RecordHeader::decided(seq, core))
+            } else {
+                Err(damaged_record_error("record"))
+            };
         }
-        let rest: Undecided = codec::decode(rest)?;
-        core = RegisterCore {
+        let rest: UndecidedHeaderFields = codec::decode(rest)?;
+        core = RegisterMutableState {
             promised: rest.promised,
             accepted: rest.accepted,
             min_commit_id: rest.min_commit_id,
@@ -264,9 +277,9 @@ impl RecordHeader {
     }
 
     /// The register as others see it.
-    pub fn register(header: Option<&RecordHeader>, plan: RecordPlan) -> Register {
-        let core = header.map_or_else(RegisterCore::default, |header| header.core);
-        Register {
+    pub fn register(header: Option<&RecordHeader>, plan: ImmutableRecordPart) -> ParticipantRegister {
+        let core = header.map_or_else(RegisterMutableState::default, |header| header.core);
+        ParticipantRegister {
             state: core.state,
             promised: core.promised,
             accepted: core.accepted,
@@ -279,20 +292,20 @@ impl RecordHeader {
             detached: plan.detached.is_some(),
             reads: plan.reads.into(),
             read_id: header.map_or(TxnId(0), |header| header.read_id),
-            start: header.map_or(StartId::default(), |header| header.start),
+            start: header.map_or(TxnAge::default(), |header| header.start),
             index: 0,
         }
     }
 }
 
-impl RecordPlan {
+impl ImmutableRecordPart {
     /// Serializes the plan.
     pub fn encode(&self) -> Vec<u8> {
         codec::encode(self)
     }
 
     /// Parses a plan.
-    pub fn decode(bytes: &[u8]) -> Result<RecordPlan, Error> {
+    pub fn decode(bytes: &[u8]) -> Result<ImmutableRecordPart, Error> {
         codec::decode(bytes)
     }
 }
@@ -301,20 +314,20 @@ impl TokenState {
     /// Serializes the token's state.
     pub fn encode(self) -> Vec<u8> {
         match self {
-            TokenState::Closed => vec![CLOSED],
-            TokenState::Newest(attempt) => [&[NEWEST], attempt_bytes(attempt).as_slice()].concat(),
+            TokenState::Closed => vec![TOKEN_TAG_CLOSED],
+            TokenState::Newest(attempt) => [&[TOKEN_TAG_NEWEST], attempt_bytes(attempt).as_slice()].concat(),
         }
     }
 
     /// Parses a token's state.
     pub fn decode(bytes: &[u8]) -> Result<TokenState, Error> {
         match bytes {
-            [CLOSED] => Ok(TokenState::Closed),
-            [NEWEST, rest @ ..] => {
-                let attempt = rest.try_into().map_err(|_| damaged("token"))?;
+            [TOKEN_TAG_CLOSED] => Ok(TokenState::Closed),
+            [TOKEN_TAG_NEWEST, rest @ ..] => {
+                let attempt = rest.try_into().map_err(|_| damaged_record_error("token"))?;
                 Ok(TokenState::Newest(attempt_of(attempt)))
             }
-            _ => Err(damaged("token")),
+            _ => Err(damaged_record_error("token")),
         }
     }
 
@@ -334,19 +347,19 @@ impl Intent {
     pub fn encode_reservation(record: &RecordKey, reservation: &Reservation) -> Vec<u8> {
         let encode = |kind, content: &[u8]| Intent::encode_kind(record.attempt, &record.part_key, kind, content);
         match reservation {
-            Reservation::Keys(keys) => encode(RESERVED_KEYS, keys.bytes()),
-            Reservation::Span(span) => encode(RESERVED_SPAN, &codec::encode(span)),
+            Reservation::Keys(keys) => encode(INTENT_KIND_RESERVED_KEYS, keys.bytes()),
+            Reservation::Span(span) => encode(INTENT_KIND_RESERVED_SPAN, &codec::encode(span)),
         }
     }
 
     /// Parses the reservation that the intent stands for, if any.
     pub fn reservation(&self) -> Result<Option<Reservation>, Error> {
         let Some(stored) = &self.reserved else { return Ok(None) };
-        if stored.starts_with(&[RESERVED_KEYS]) {
+        if stored.starts_with(&[INTENT_KIND_RESERVED_KEYS]) {
             return Ok(Some(Reservation::Keys(SortedBlock::from_bytes(stored.slice(1..))?)));
         }
         let span: ReservedSpan = codec::decode(&stored[1..])?;
-        if span.is_valid() { Ok(Some(Reservation::Span(span))) } else { Err(damaged("reservation")) }
+        if span.is_valid() { Ok(Some(Reservation::Span(span))) } else { Err(damaged_record_error("reservation")) }
     }
 
     fn encode_kind(attempt: Attempt, part_key: &[u8], kind: u8, content: &[u8]) -> Vec<u8> {
@@ -361,7 +374,7 @@ impl Intent {
 
     /// Parses an intent.
     pub fn decode(stored: &Bytes) -> Result<Intent, Error> {
-        let bad = || damaged("intent");
+        let bad = || damaged_record_error("intent");
         let (attempt, rest) = stored.split_first_chunk::<ATTEMPT_LEN>().ok_or_else(bad)?;
         let (len, rest) = rest.split_first_chunk::<8>().ok_or_else(bad)?;
         let len = usize::try_from(u64::from_be_bytes(*len)).map_err(|_| bad())?;
@@ -369,7 +382,7 @@ impl Intent {
         let (value, reserved) = match rest.split_first().ok_or_else(bad)? {
             (0, []) => (None, None),
             (1, value) => (Some(stored.slice_ref(value)), None),
-            (&(RESERVED_KEYS | RESERVED_SPAN), _) => (None, Some(stored.slice_ref(rest))),
+            (&(INTENT_KIND_RESERVED_KEYS | INTENT_KIND_RESERVED_SPAN), _) => (None, Some(stored.slice_ref(rest))),
             _ => return Err(bad()),
         };
         Ok(Intent { attempt: attempt_of(attempt), part_key: stored.slice_ref(part_key), value, reserved })
@@ -391,7 +404,7 @@ pub(crate) fn attempt_of(bytes: &[u8; ATTEMPT_LEN]) -> Attempt {
 }
 
 /// Bytes of the states; part of the format.
-const STATES: [(RegisterState, u8); 6] = [
+const REGISTER_STATE_BYTES: [(RegisterState, u8); 6] = [
     (RegisterState::Pending, 1),
     (RegisterState::Prepared, 2),
     (RegisterState::PreCommit, 3),
@@ -401,14 +414,18 @@ const STATES: [(RegisterState, u8); 6] = [
 ];
 
 fn state_byte(state: RegisterState) -> u8 {
-    STATES.iter().find(|(known, _)| *known == state).map_or(0, |(_, byte)| *byte)
+    REGISTER_STATE_BYTES.iter().find(|(known, _)| *known == state).map_or(0, |(_, byte)| *byte)
 }
 
 fn state_of(byte: u8) -> Result<RegisterState, Error> {
-    STATES.iter().find(|(_, known)| *known == byte).map(|(state, _)| *state).ok_or_else(|| damaged("record"))
+    REGISTER_STATE_BYTES
+        .iter()
+        .find(|(_, known)| *known == byte)
+        .map(|(state, _)| *state)
+        .ok_or_else(|| damaged_record_error("record"))
 }
 
-fn damaged(what: &str) -> Error {
+fn damaged_record_error(what: &str) -> Error {
     Error::Damaged(format!("a {what} of a transaction is malformed"))
 }
 

@@ -9,7 +9,11 @@ fn attempt() -> Attempt {
 
 #[test]
 fn a_decided_header_is_seventeen_bytes() {
-    let core = RegisterCore { state: RegisterState::Committed, commit_id: TxnId(258), ..RegisterCore::default() };
+    let core = RegisterMutableState {
+        state: RegisterState::Committed,
+        commit_id: TxnId(258),
+        ..RegisterMutableState::default()
+    };
     let header = RecordHeader::decided(1, core);
     assert_eq!(header.encode(), [0, 0, 0, 0, 0, 0, 0, 1, 5, 0, 0, 0, 0, 0, 0, 1, 2]);
     assert_eq!(RecordHeader::decode(&header.encode()).unwrap(), header);
@@ -18,14 +22,14 @@ fn a_decided_header_is_seventeen_bytes() {
 #[test]
 fn an_undecided_header_keeps_everything() {
     let ballot = |round| Ballot { round, terminator: (7, 8) };
-    let core = RegisterCore {
+    let core = RegisterMutableState {
         state: RegisterState::PreCommit,
         promised: ballot(4),
         accepted: ballot(3),
         commit_id: TxnId(9),
         min_commit_id: TxnId(8),
     };
-    let start = StartId { read_id: TxnId(5), first: attempt() };
+    let start = TxnAge { read_id: TxnId(5), first: attempt() };
     let header = RecordHeader { seq: 3, core, start, read_id: TxnId(6) };
     assert_eq!(RecordHeader::decode(&header.encode()).unwrap(), header);
     assert_eq!(RecordHeader::guard(Some(&header)), GuardCondition::StartsWith(vec![0, 0, 0, 0, 0, 0, 0, 3]));

@@ -6,8 +6,8 @@
 //! ```
 //! Invariant: no two routes of the cache overlap.
 
-use super::copies::CopyUse;
-use super::demand::RangeUsers;
+use super::copies::LocalCopyState;
+use super::demand::RangeSessionBitmaps;
 use parking_lot::Mutex;
 use quorate_net::runtime::Instant;
 use quorate_storage::{NodeId, RangeDescriptor, Span};
@@ -25,9 +25,9 @@ pub struct Route {
     leader: AtomicU64,
     /// When the leader was last found to have changed or to be unreachable. Locked only briefly.
     trouble: Mutex<Option<Instant>>,
-    pub(crate) users: RangeUsers,
+    pub(crate) users: RangeSessionBitmaps,
     /// Held for one count, or one change of its requests.
-    pub(super) copy: Mutex<CopyUse>,
+    pub(super) copy: Mutex<LocalCopyState>,
 }
 
 impl Route {
@@ -50,7 +50,7 @@ impl Route {
     }
 
     /// Notes that the presumed leader does not lead; `leader` may.
-    pub fn not_leader(&self, leader: Option<NodeId>, now: Instant) {
+    pub fn on_not_leader(&self, leader: Option<NodeId>, now: Instant) {
         // Learning of a leader for the first time does not count as trouble.
         if self.leader().is_some_and(|known| Some(known) != leader) {
             *self.trouble.lock() = Some(now);
@@ -59,13 +59,13 @@ impl Route {
     }
 
     /// Notes that the leader cannot be reached.
-    pub fn unreachable(&self, now: Instant) {
+    pub fn on_unreachable(&self, now: Instant) {
         *self.trouble.lock() = Some(now);
         self.set_leader(None);
     }
 
     /// When the leader was last lost.
-    pub fn last_trouble(&self) -> Option<Instant> {
+    pub fn last_leader_loss(&self) -> Option<Instant> {
         *self.trouble.lock()
     }
 }
@@ -78,13 +78,13 @@ pub struct RouteCache {
 
 impl RouteCache {
     /// The route of the range that holds `key`.
-    pub fn holding(&self, key: &[u8]) -> Option<&Arc<Route>> {
+    pub fn route_for_key(&self, key: &[u8]) -> Option<&Arc<Route>> {
         let (_, route) = self.by_end.range::<[u8], _>((Bound::Excluded(key), Bound::Unbounded)).next()?;
         (route.descriptor.span.start.as_slice() <= key).then_some(route)
     }
 
     /// The route of the range that holds the largest keys below `end`.
-    pub fn below(&self, end: &[u8]) -> Option<&Arc<Route>> {
+    pub fn route_below(&self, end: &[u8]) -> Option<&Arc<Route>> {
         let (_, route) = self.by_end.range::<[u8], _>((Bound::Included(end), Bound::Unbounded)).next()?;
         (route.descriptor.span.start.as_slice() < end).then_some(route)
     }
@@ -109,7 +109,7 @@ impl RouteCache {
         let same = overlapping.iter().find(|known| known.descriptor.id == route.descriptor.id);
         if let Some(known) = same {
             route.set_leader(known.leader());
-            *route.trouble.lock() = known.last_trouble();
+            *route.trouble.lock() = known.last_leader_loss();
         }
         self.by_end.insert(route.descriptor.span.end.clone(), Arc::new(route));
         true
@@ -152,7 +152,7 @@ mod tests {
     }
 
     fn ids(cache: &RouteCache, keys: &[&str]) -> Vec<u64> {
-        keys.iter().map(|key| cache.holding(key.as_bytes()).map_or(0, |route| route.descriptor.id.0)).collect()
+        keys.iter().map(|key| cache.route_for_key(key.as_bytes()).map_or(0, |route| route.descriptor.id.0)).collect()
     }
 
     #[test]
@@ -161,7 +161,7 @@ mod tests {
         assert!(cache.insert(descriptor(4, "a", "d", 1)));
         assert!(cache.insert(descriptor(5, "f", "k", 1)));
         assert_eq!(ids(&cache, &["a", "czz", "d", "e", "f", "k"]), [4, 4, 0, 0, 5, 0]);
-        let below = |end: &str| cache.below(end.as_bytes()).map_or(0, |route| route.descriptor.id.0);
+        let below = |end: &str| cache.route_below(end.as_bytes()).map_or(0, |route| route.descriptor.id.0);
         assert_eq!(
             [below("a"), below("b"), below("d"), below("e"), below("f"), below("k"), below("l")],
             [0, 4, 4, 0, 0, 5, 0]
@@ -172,14 +172,14 @@ mod tests {
     fn a_split_replaces_the_parent_and_never_goes_back() {
         let mut cache = RouteCache::default();
         cache.insert(descriptor(4, "a", "z", 1));
-        cache.holding(b"a").unwrap().set_leader(Some(NodeId(3)));
+        cache.route_for_key(b"a").unwrap().set_leader(Some(NodeId(3)));
         assert!(cache.insert(descriptor(4, "a", "m", 2)));
-        assert_eq!(cache.holding(b"a").unwrap().leader(), Some(NodeId(3)));
+        assert_eq!(cache.route_for_key(b"a").unwrap().leader(), Some(NodeId(3)));
         assert!(!cache.insert(descriptor(4, "a", "z", 1)));
         assert!(cache.insert(descriptor(9, "m", "z", 2)));
         assert_eq!(ids(&cache, &["b", "n"]), [4, 9]);
         assert!(!cache.insert(descriptor(4, "a", "z", 1)));
-        let route = Arc::clone(cache.holding(b"b").unwrap());
+        let route = Arc::clone(cache.route_for_key(b"b").unwrap());
         cache.insert(descriptor(4, "a", "m", 3));
         cache.evict(&route);
         assert_eq!(ids(&cache, &["b"]), [4]);

@@ -15,7 +15,7 @@
 use super::{Route, Router, SendOutcome};
 use crate::TxnId;
 use crate::api::{Reply, Request, TxnMeta};
-use crate::timing::LEADER_CHECK;
+use crate::timing::LEADER_CHECK_INTERVAL;
 use futures::FutureExt as _;
 use quorate_net::runtime::Instant;
 use quorate_storage::{CATALOG_RANGE, Feature};
@@ -24,47 +24,47 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 /// The lead of covered reads over other ones from which closed timestamps are asked for, and the greatest lead that is remembered.
-const PAYS: u8 = 4;
-const MAX_LEAD: u8 = 16;
+const MIN_COVERED_READ_SCORE: u8 = 4;
+const MAX_COVERED_READ_SCORE: u8 = 16;
 /// Maximum number of requests in flight for one range. With two, a caller waits for another's request only under load.
-const MAX_REQUESTS: usize = 2;
+const MAX_IN_FLIGHT_CLOSE_REQUESTS: usize = 2;
 /// The number of local reads after which the leader is told of them, even if no closed timestamp is needed.
-const READS_PER_REPORT: u32 = 32;
+const LOCAL_READS_PER_REPORT: u32 = 32;
 /// How long no closed timestamp is asked for after the leader has not answered, or the replica has lagged behind.
-const RETRY_PAUSES: Duration = Duration::from_millis(100);
+const CLOSE_RETRY_PAUSE: Duration = Duration::from_millis(100);
 /// The longest pause that a leader can demand.
-const MAX_PAUSE: Duration = Duration::from_secs(10);
+const MAX_LEADER_DEMANDED_PAUSE: Duration = Duration::from_secs(10);
 
 /// A gateway's use of its replica of one range.
 #[derive(Debug, Default)]
-pub(super) struct CopyUse {
+pub(super) struct LocalCopyState {
     /// The ID that a closed timestamp would have, had one been asked for at the last read that found none.
     reach: TxnId,
     lead: u8,
     /// The local reads that the leader has not been told of.
     unreported: u32,
     paused_until: Option<Instant>,
-    in_flight: Vec<Round>,
-    next: Option<Round>,
+    in_flight: Vec<CloseTimestampRequest>,
+    next: Option<CloseTimestampRequest>,
 }
 
 /// One request for a closed timestamp. Dropping it wakes its callers.
 #[derive(Debug)]
-struct Round {
+struct CloseTimestampRequest {
     /// One of the callers, with the ID to close.
     meta: TxnMeta,
     callers: Vec<oneshot::Sender<()>>,
 }
 
-impl CopyUse {
+impl LocalCopyState {
     /// Counts a read at `at`, and returns whether closed timestamps pay.
-    fn count(&mut self, at: TxnId, newest: impl FnOnce() -> TxnId) -> bool {
+    fn record_read(&mut self, at: TxnId, newest: impl FnOnce() -> TxnId) -> bool {
         if at <= self.reach {
-            self.lead = MAX_LEAD.min(self.lead + 1);
+            self.lead = MAX_COVERED_READ_SCORE.min(self.lead + 1);
         } else {
             (self.lead, self.reach) = (self.lead.saturating_sub(1), newest());
         }
-        self.lead >= PAYS
+        self.lead >= MIN_COVERED_READ_SCORE
     }
 
     fn is_paused(&self, now: Instant) -> bool {
@@ -77,23 +77,23 @@ impl CopyUse {
     }
 
     /// Notes that the replica has not caught up with a closed timestamp in time.
-    pub fn lagged(&mut self, now: Instant) {
-        self.pause(now + RETRY_PAUSES);
+    pub fn on_replica_lagged(&mut self, now: Instant) {
+        self.pause(now + CLOSE_RETRY_PAUSE);
     }
 
     /// The request for a caller that needs a closed timestamp at `at`, and would like one at `meta.read_id`.
-    fn round_for(&mut self, at: TxnId, meta: TxnMeta) -> &mut Round {
+    fn close_request_for(&mut self, at: TxnId, meta: TxnMeta) -> &mut CloseTimestampRequest {
         if let Some(round) = self.in_flight.iter_mut().find(|round| at <= round.meta.read_id) {
             return round;
         }
-        let next = self.next.get_or_insert_with(|| Round { meta, callers: Vec::new() });
+        let next = self.next.get_or_insert_with(|| CloseTimestampRequest { meta, callers: Vec::new() });
         next.meta.read_id = next.meta.read_id.max(meta.read_id);
         next
     }
 
     /// Puts the next request in flight, if there is one and it may leave. Returns its fields.
-    fn depart(&mut self) -> Option<(TxnMeta, u32)> {
-        let round = self.next.take_if(|_| self.in_flight.len() < MAX_REQUESTS)?;
+    fn start_next_request(&mut self) -> Option<(TxnMeta, u32)> {
+        let round = self.next.take_if(|_| self.in_flight.len() < MAX_IN_FLIGHT_CLOSE_REQUESTS)?;
         let meta = round.meta;
         self.in_flight.push(round);
         Some((meta, std::mem::take(&mut self.unreported)))
@@ -108,7 +108,7 @@ impl Router {
         self.transport().is_some()
             && range != CATALOG_RANGE
             && !self.is_local(range)
-            && route.copy.lock().count(at, newest)
+            && route.copy.lock().record_read(at, newest)
             && self.version().has(Feature::LocalCopies)
             && self.store().view(range).is_some()
             && (self.longest_round_trip().is_zero() || self.distant_leader(route).is_none())
@@ -116,7 +116,7 @@ impl Router {
 
     /// Asks for a closed timestamp at `at` or above, at best at `meta.read_id`. Returns a short wait for the answer; `None` while the leader
     /// declines.
-    pub(crate) fn ask_to_close(
+    pub(crate) fn request_closed_timestamp(
         self: &Arc<Self>,
         route: &Arc<Route>,
         at: TxnId,
@@ -127,11 +127,11 @@ impl Router {
             return None;
         }
         let (caller, answered) = oneshot::channel();
-        copy.round_for(at, meta).callers.push(caller);
-        let departed = copy.depart();
+        copy.close_request_for(at, meta).callers.push(caller);
+        let departed = copy.start_next_request();
         drop(copy);
-        self.send_rounds(route, departed);
-        let answered = self.runtime().timeout(LEADER_CHECK, answered);
+        self.send_close_requests(route, departed);
+        let answered = self.runtime().timeout(LEADER_CHECK_INTERVAL, answered);
         Some(answered.map(drop))
     }
 
@@ -140,17 +140,20 @@ impl Router {
     pub(crate) fn note_copy_read(self: &Arc<Self>, route: &Arc<Route>, meta: TxnMeta) {
         let mut copy = route.copy.lock();
         copy.unreported = copy.unreported.saturating_add(1);
-        if copy.unreported >= READS_PER_REPORT && copy.in_flight.is_empty() && !copy.is_paused(self.runtime().now()) {
-            copy.round_for(meta.read_id, meta);
-            let departed = copy.depart();
+        if copy.unreported >= LOCAL_READS_PER_REPORT
+            && copy.in_flight.is_empty()
+            && !copy.is_paused(self.runtime().now())
+        {
+            copy.close_request_for(meta.read_id, meta);
+            let departed = copy.start_next_request();
             drop(copy);
-            self.send_rounds(route, departed);
+            self.send_close_requests(route, departed);
         }
     }
 
     /// Sends a request that has departed, and after it those that have gathered meanwhile. A task does so, since any caller may be
     /// cancelled.
-    fn send_rounds(self: &Arc<Self>, route: &Arc<Route>, mut departed: Option<(TxnMeta, u32)>) {
+    fn send_close_requests(self: &Arc<Self>, route: &Arc<Route>, mut departed: Option<(TxnMeta, u32)>) {
         if departed.is_none() {
             return;
         }
@@ -163,7 +166,7 @@ impl Router {
                 if let Some(pause) = declined {
                     copy.pause(router.runtime().now() + pause);
                 }
-                departed = copy.depart();
+                departed = copy.start_next_request();
             }
         });
     }
@@ -171,13 +174,13 @@ impl Router {
     /// Keeps the leader's closed timestamp, or returns for how long it should not be asked again.
     async fn fetch_closed_timestamp(&self, route: &Arc<Route>, meta: TxnMeta, reads: u32) -> Result<(), Duration> {
         let sending = self.send(route, || Request::CloseTimestamp { meta, reads });
-        match self.runtime().timeout(LEADER_CHECK, sending).await.map(|delivery| delivery.answer) {
+        match self.runtime().timeout(LEADER_CHECK_INTERVAL, sending).await.map(|delivery| delivery.answer) {
             Some(SendOutcome::Reply(Reply::Closed(closed))) => {
-                self.keep(route.descriptor.id, closed);
+                self.cache_closed_timestamp(route.descriptor.id, closed);
                 Ok(())
             }
-            Some(SendOutcome::Reply(Reply::NotClosed(pause))) => Err(pause.min(MAX_PAUSE)),
-            _ => Err(RETRY_PAUSES),
+            Some(SendOutcome::Reply(Reply::NotClosed(pause))) => Err(pause.min(MAX_LEADER_DEMANDED_PAUSE)),
+            _ => Err(CLOSE_RETRY_PAUSE),
         }
     }
 }

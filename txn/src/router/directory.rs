@@ -21,12 +21,12 @@ use quorate_storage::{
 };
 use std::sync::Arc;
 
-const DESCRIPTORS: [u8; 2] = [DIRECTORY_PREFIX, b'd'];
-const LAST_ID: [u8; 2] = [DIRECTORY_PREFIX, b'n'];
+const DESCRIPTORS_PREFIX: [u8; 2] = [DIRECTORY_PREFIX, b'd'];
+const LAST_RANGE_ID_KEY: [u8; 2] = [DIRECTORY_PREFIX, b'n'];
 /// Maximum number of descriptors in one answer to [`DirectoryRequest::List`].
-const MAX_LISTED: usize = 1_000;
+const MAX_DESCRIPTORS_PER_REPLY: usize = 1_000;
 /// Maximum entries of absorbed ranges that one write removes: so many fit into a proposal even with the longest keys.
-const MAX_REMOVED: usize = 64;
+const MAX_REMOVALS_PER_WRITE: usize = 64;
 
 /// A request to the directory.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -64,7 +64,7 @@ pub struct DirectoryService {
 
 impl RangeService for DirectoryService {
     const RANGE: RangeId = DIRECTORY_RANGE;
-    const KIND: u16 = kind::DIRECTORY;
+    const KIND: u16 = kind::MSG_DIRECTORY;
     type Request = DirectoryRequest;
     type Reply = DirectoryReply;
 
@@ -96,24 +96,25 @@ impl DirectoryService {
     }
 
     /// The writes that fill an empty directory with `ranges`; new ranges get ids above `last`.
-    pub fn rebuild(ranges: &[RangeDescriptor], last: RangeId) -> Vec<Op> {
+    pub fn rebuild_ops(ranges: &[RangeDescriptor], last: RangeId) -> Vec<Op> {
         let entries = ranges.iter().map(|range| (entry_key(&range.span.end), codec::encode(range)));
-        let entries = entries.chain([(LAST_ID.to_vec(), last.0.to_be_bytes().to_vec())]);
+        let entries = entries.chain([(LAST_RANGE_ID_KEY.to_vec(), last.0.to_be_bytes().to_vec())]);
         entries.map(|(key, value)| Op::Put { keyspace: Keyspace::Data, key, value }).collect()
     }
 
     async fn answer(&self, request: &DirectoryRequest) -> Result<Option<DirectoryReply>, Error> {
         Ok(match request {
             DirectoryRequest::Holding(key) => {
-                let found = self.from(&Span::point(key).end)?.next().transpose()?;
+                let found = self.descriptors_from(&Span::point(key).end)?.next().transpose()?;
                 Some(DirectoryReply::Found(found.filter(|range| range.span.contains(key)).into_iter().collect()))
             }
             DirectoryRequest::Below(end) => {
-                let found = self.from(end)?.next().transpose()?;
+                let found = self.descriptors_from(end)?.next().transpose()?;
                 Some(DirectoryReply::Found(found.filter(|range| range.span.start < *end).into_iter().collect()))
             }
             DirectoryRequest::List(key) => {
-                let found: Result<_, _> = self.from(&Span::point(key).end)?.take(MAX_LISTED).collect();
+                let found: Result<_, _> =
+                    self.descriptors_from(&Span::point(key).end)?.take(MAX_DESCRIPTORS_PER_REPLY).collect();
                 Some(DirectoryReply::Found(found?))
             }
             DirectoryRequest::Update(descriptors) => self.update(descriptors).await?.then_some(DirectoryReply::Updated),
@@ -122,8 +123,8 @@ impl DirectoryService {
     }
 
     /// The descriptors whose end key is at or after `end`, in order.
-    fn from(&self, end: &[u8]) -> Result<impl Iterator<Item = Result<RangeDescriptor, Error>> + '_, Error> {
-        let span = Span { start: entry_key(end), end: Span::prefix(&DESCRIPTORS).end };
+    fn descriptors_from(&self, end: &[u8]) -> Result<impl Iterator<Item = Result<RangeDescriptor, Error>> + '_, Error> {
+        let span = Span { start: entry_key(end), end: Span::prefix(&DESCRIPTORS_PREFIX).end };
         let pairs = self.engine.scan(Keyspace::Data, &span);
         Ok(pairs.map(|pair| pair.and_then(|(_, value)| codec::decode(&value))))
     }
@@ -140,21 +141,21 @@ impl DirectoryService {
             {
                 continue;
             }
-            let behind = self.from(&Span::point(&descriptor.span.end).end)?.next().transpose()?;
-            if behind.is_some_and(|behind| outdates(&behind, descriptor)) {
+            let behind = self.descriptors_from(&Span::point(&descriptor.span.end).end)?.next().transpose()?;
+            if behind.is_some_and(|behind| supersedes_by_merge(&behind, descriptor)) {
                 continue;
             }
-            for inside in self.from(&Span::point(&descriptor.span.start).end)? {
+            for inside in self.descriptors_from(&Span::point(&descriptor.span.start).end)? {
                 let inside = inside?;
                 if inside.span.end >= descriptor.span.end {
                     break;
                 }
-                if removed == MAX_REMOVED {
+                if removed == MAX_REMOVALS_PER_WRITE {
                     // The caller asks again.
                     self.write(guards, ops).await;
                     return Ok(false);
                 }
-                if outdates(descriptor, &inside) {
+                if supersedes_by_merge(descriptor, &inside) {
                     ops.push(Op::Delete { keyspace: Keyspace::Data, key: entry_key(&inside.span.end) });
                     removed += 1;
                 }
@@ -167,15 +168,15 @@ impl DirectoryService {
 
     async fn new_range(&self) -> Result<Option<RangeId>, Error> {
         let _turn = self.writing.lock().await;
-        let known = self.engine.get(Keyspace::Data, &LAST_ID)?;
+        let known = self.engine.get(Keyspace::Data, &LAST_RANGE_ID_KEY)?;
         let last = match known.as_deref().map(<[u8; 8]>::try_from) {
             None => FIRST_USER_RANGE.0,
             Some(Ok(bytes)) => u64::from_be_bytes(bytes),
             Some(Err(_)) => return Err(Error::Damaged("the directory's range counter has no eight bytes".to_owned())),
         };
-        let guards = vec![guard(&LAST_ID, known.as_deref())];
+        let guards = vec![guard(&LAST_RANGE_ID_KEY, known.as_deref())];
         let value = (last + 1).to_be_bytes().to_vec();
-        let ops = vec![Op::Put { keyspace: Keyspace::Data, key: LAST_ID.to_vec(), value }];
+        let ops = vec![Op::Put { keyspace: Keyspace::Data, key: LAST_RANGE_ID_KEY.to_vec(), value }];
         Ok(self.write(guards, ops).await.then_some(RangeId(last + 1)))
     }
 
@@ -187,12 +188,12 @@ impl DirectoryService {
 }
 
 /// Whether a merge has removed the boundary at which `older` ends.
-fn outdates(newer: &RangeDescriptor, older: &RangeDescriptor) -> bool {
+fn supersedes_by_merge(newer: &RangeDescriptor, older: &RangeDescriptor) -> bool {
     newer.generation > older.generation && newer.span.start < older.span.end && older.span.end < newer.span.end
 }
 
 fn entry_key(end: &[u8]) -> Vec<u8> {
-    [&DESCRIPTORS, end].concat()
+    [&DESCRIPTORS_PREFIX, end].concat()
 }
 
 fn guard(key: &[u8], known: Option<&[u8]>) -> Guard {

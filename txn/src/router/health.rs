@@ -7,7 +7,7 @@
 
 use super::cache::Route;
 use super::send::Router;
-use crate::timing::UNSTABLE_FOR;
+use crate::timing::LEADER_UNSTABLE_PERIOD;
 use quorate_net::PeerId;
 use quorate_storage::{NodeId, ReplicaDescriptor, ReplicaRole};
 use std::collections::BTreeMap;
@@ -20,7 +20,7 @@ const FAR_ROUND_TRIP: Duration = Duration::from_millis(10);
 
 /// The reason why a range may soon become unreachable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Suspicion {
+pub enum AvailabilityRisk {
     /// Its leader was lost or changed a moment ago.
     LeaderChanged,
     /// If one more of its voters were lost, it would have no quorum.
@@ -50,7 +50,7 @@ impl Router {
         self.participants.round_trip()
     }
 
-    pub(crate) fn measure(&self) {
+    pub(crate) fn update_longest_round_trip(&self) {
         self.participants.set_round_trip(self.distances().map(|(_, distance)| distance).max().unwrap_or_default());
     }
 
@@ -61,25 +61,33 @@ impl Router {
 
     /// Whether the range's leader was lost or changed a moment ago.
     pub(crate) fn has_changed_leader(&self, route: &Route) -> bool {
-        route.last_trouble().is_some_and(|at| self.runtime().now().saturating_duration_since(at) < UNSTABLE_FOR)
+        route
+            .last_leader_loss()
+            .is_some_and(|at| self.runtime().now().saturating_duration_since(at) < LEADER_UNSTABLE_PERIOD)
     }
 
     /// The reason not to rely on a range in a commit with `others`, if there is one.
-    pub fn suspicion<'r>(&self, route: &Route, mut others: impl Iterator<Item = &'r Route>) -> Option<Suspicion> {
+    pub fn availability_risk<'r>(
+        &self,
+        route: &Route,
+        mut others: impl Iterator<Item = &'r Route>,
+    ) -> Option<AvailabilityRisk> {
         if self.has_changed_leader(route) {
-            return Some(Suspicion::LeaderChanged);
+            return Some(AvailabilityRisk::LeaderChanged);
         }
         self.transport()?;
         let count = voters(route).count();
         let connected = voters(route).filter(|replica| self.distance(replica.node).is_some()).count();
         if count > 2 && connected <= count / 2 + 1 {
-            return Some(Suspicion::UnderReplicated);
+            return Some(AvailabilityRisk::UnderReplicated);
         }
-        self.led_elsewhere(route)
+        self.remote_leader(route)
             .and_then(|leader| self.distance(leader))
             .filter(|distance| *distance > FAR_ROUND_TRIP)?;
         let regions = self.regions.read();
-        others.any(|other| home(&regions, other) != home(&regions, route)).then_some(Suspicion::Far)
+        others
+            .any(|other| majority_region(&regions, other) != majority_region(&regions, route))
+            .then_some(AvailabilityRisk::Far)
     }
 }
 
@@ -88,7 +96,7 @@ fn voters(route: &Route) -> impl Iterator<Item = &ReplicaDescriptor> {
 }
 
 /// The region that holds a majority of a range's voters, if one does.
-fn home<'a>(regions: &'a BTreeMap<NodeId, String>, route: &Route) -> Option<&'a String> {
+fn majority_region<'a>(regions: &'a BTreeMap<NodeId, String>, route: &Route) -> Option<&'a String> {
     let all = || voters(route).filter_map(|voter| regions.get(&voter.node));
     all().find(|region| 2 * all().filter(|other| other == region).count() > voters(route).count())
 }

@@ -2,20 +2,20 @@
 
 use super::{Router, SendOutcome};
 use crate::api::{Reply, Request};
-use crate::participant::MergeCalls;
-use crate::service::{MAX_BYTES, kind};
-use crate::timing::RANGE_CALL;
+use crate::participant::MergeRpcClient;
+use crate::service::{MAX_PAYLOAD_BYTES, kind};
+use crate::timing::RANGE_CALL_TIMEOUT;
 use async_trait::async_trait;
 use quorate_net::{Message, PeerId, codec};
 use quorate_storage::{NodeId, RangeId};
 
 /// How often a request follows a changed range before the retry is left to its sender.
-const MAX_MOVES: usize = 8;
+const MAX_RANGE_REDIRECTS: usize = 8;
 
 #[async_trait]
-impl MergeCalls for Router {
+impl MergeRpcClient for Router {
     async fn ask_below(&self, key: &[u8], request: &Request) -> Option<Reply> {
-        for _ in 0..MAX_MOVES {
+        for _ in 0..MAX_RANGE_REDIRECTS {
             let route = self.locate_below(key).await.ok()?;
             match self.send(&route, || request.clone()).await.answer {
                 SendOutcome::Reply(reply) => return Some(reply),
@@ -31,8 +31,8 @@ impl MergeCalls for Router {
             return self.participants.flush(range, generation).await;
         }
         let Some(transport) = self.transport() else { return false };
-        let message = Message { kind: kind::FLUSH, payload: codec::encode(&(range, generation)).into() };
-        let answer = transport.call(PeerId(node.0), message, RANGE_CALL).await;
-        answer.is_ok_and(|bytes| codec::decode(&bytes, MAX_BYTES).unwrap_or(false))
+        let message = Message { kind: kind::MSG_FLUSH_REPLICA, payload: codec::encode(&(range, generation)).into() };
+        let answer = transport.call(PeerId(node.0), message, RANGE_CALL_TIMEOUT).await;
+        answer.is_ok_and(|bytes| codec::decode(&bytes, MAX_PAYLOAD_BYTES).unwrap_or(false))
     }
 }

@@ -10,7 +10,7 @@
 //! refusal then replace the cached ones, if they are newer.
 //!
 //! A request is resent unchanged until a leader answers it. That is safe for every request; only a split must not
-//! follow its key to another generation of the range (`splits.rs`). [`Delivery::in_doubt`] tells the caller whether an
+//! follow its key to another generation of the range (`splits.rs`). [`SendResult::in_doubt`] tells the caller whether an
 //! earlier try may still take effect.
 //!
 //! Invariant: a cached descriptor is never replaced by an older one of the same keys.
@@ -31,10 +31,10 @@ mod splits;
 mod visit;
 
 pub use cache::Route;
-pub use demand::{GatewayDemand, RangeUse};
+pub use demand::{GatewayDemand, RangeDemand};
 pub use directory::{DirectoryReply, DirectoryRequest, DirectoryService};
-pub use health::{NEAR_ROUND_TRIP, Suspicion};
-pub(crate) use many::waves;
-pub use send::{Delivery, Router, SendOutcome};
+pub use health::{AvailabilityRisk, NEAR_ROUND_TRIP};
+pub(crate) use many::split_into_waves;
+pub use send::{Router, SendOutcome, SendResult};
 pub use server::RpcServer;
-pub use visit::{FollowerReadMode, PiggybackedRead, PiggybackedReply, StartConditions};
+pub use visit::{FollowerReadMode, PiggybackedRead, PiggybackedReply, ReadIdConditions};

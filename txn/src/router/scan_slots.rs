@@ -10,9 +10,9 @@ use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The slots for each node in a small cluster.
-const PER_NODE: usize = 4;
+const SCAN_SLOTS_PER_NODE: usize = 4;
 /// Beyond this many nodes each has fewer slots, down to one.
-const SMALL_CLUSTER: usize = 16;
+const SMALL_CLUSTER_MAX_NODES: usize = 16;
 
 /// The free slots of each node. Locked for one lookup.
 #[derive(Debug, Default)]
@@ -21,7 +21,8 @@ pub(crate) struct ScanSlots(Mutex<BTreeMap<NodeId, Arc<Semaphore>>>);
 impl ScanSlots {
     /// A free slot of `node`, which is one of so many `others`.
     pub(crate) fn take(&self, node: NodeId, others: usize) -> Option<OwnedSemaphorePermit> {
-        let slots = Arc::clone(self.0.lock().entry(node).or_insert_with(|| Arc::new(Semaphore::new(PER_NODE))));
-        slots.try_acquire_many_owned(others.div_ceil(SMALL_CLUSTER).clamp(1, PER_NODE) as u32).ok()
+        let slots =
+            Arc::clone(self.0.lock().entry(node).or_insert_with(|| Arc::new(Semaphore::new(SCAN_SLOTS_PER_NODE))));
+        slots.try_acquire_many_owned(others.div_ceil(SMALL_CLUSTER_MAX_NODES).clamp(1, SCAN_SLOTS_PER_NODE) as u32).ok()
     }
 }

@@ -2,14 +2,14 @@
 
 use super::cache::{Route, RouteCache};
 use super::directory::{DirectoryReply, DirectoryRequest, DirectoryService};
-use crate::admission::{WaitReason, waiting};
+use crate::admission::{WaitReason, with_wait_reason};
 use crate::api::{RangeRequest, Reply, Request};
 use crate::columns::ReadSpan;
 use crate::error::{Error, Result};
 use crate::participant::{GatewayHeartbeat, Participants};
-use crate::service::{MAX_BYTES, PeerAccess, REQUEST_BACKOFF, ServiceCaller, kind};
+use crate::service::{MAX_PAYLOAD_BYTES, PeerAccess, REQUEST_BACKOFF, ServiceCaller, kind};
 use crate::tasks::TaskGroup;
-use crate::timing::{LEADER_CHECK, RANGE_CALL, UNAVAILABLE_AFTER, UNSTABLE_FOR};
+use crate::timing::{LEADER_CHECK_INTERVAL, LEADER_UNSTABLE_PERIOD, RANGE_CALL_TIMEOUT, UNAVAILABLE_AFTER};
 use bincode::Decode;
 use bytes::Bytes;
 use futures::future::join_all;
@@ -24,28 +24,28 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Time limit of a read that may wait for a row lock.
-const LOCKING_CALL: Duration = Duration::from_secs(60);
+const LOCKING_CALL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Bytes per second of the slowest link that time limits allow for.
-const SLOWEST_LINK: usize = 64 << 10;
+const SLOWEST_LINK_BYTES_PER_SEC: usize = 64 << 10;
 
 /// Time limit for sending this gateway's heartbeat to a node.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// After this many rejections of a descriptor without a newer one, the keys are located again. A few are tolerated,
 /// since the answering replica may have to catch up first.
-const MAX_MISMATCHES: usize = 3;
+const MAX_DESCRIPTOR_MISMATCHES: usize = 3;
 
 /// Refusals in a row after which the range is looked up again: all its replicas may have moved.
-const MAX_REFUSALS: usize = 8;
+const MAX_REFUSALS_BEFORE_LOOKUP: usize = 8;
 /// The number of tries, about a second's worth, that skip an unresponsive node: the local replica may be out of date.
-const MAX_SILENT_TRIES: usize = 12;
+const MAX_TRIES_SKIPPING_SILENT_NODE: usize = 12;
 /// Time limit for asking the directory whether a range has moved.
 const DIRECTORY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The result of sending a request.
 #[derive(Debug)]
-pub struct Delivery {
+pub struct SendResult {
     /// The leaseholder's answer, or why there is none.
     pub answer: SendOutcome,
     /// Whether an earlier, unanswered try may still take effect.
@@ -147,17 +147,17 @@ impl Router {
     }
 
     /// The route of the range that holds `key`, if it is cached.
-    pub(crate) fn cached(&self, key: &[u8]) -> Option<Arc<Route>> {
-        self.cache.read().holding(key).cloned()
+    pub(crate) fn cached_route(&self, key: &[u8]) -> Option<Arc<Route>> {
+        self.cache.read().route_for_key(key).cloned()
     }
 
     /// The route of the range that holds `key`.
     pub async fn locate(&self, key: &[u8]) -> Result<Arc<Route>> {
-        if let Some(route) = self.cached(key) {
+        if let Some(route) = self.cached_route(key) {
             return Ok(route);
         }
         self.find(
-            |cache| cache.holding(key).cloned(),
+            |cache| cache.route_for_key(key).cloned(),
             |store| store.view_holding(key),
             DirectoryRequest::Holding(key.to_vec()),
         )
@@ -167,7 +167,7 @@ impl Router {
     /// The route of the range that holds the largest keys below `end`.
     pub async fn locate_below(&self, end: &[u8]) -> Result<Arc<Route>> {
         self.find(
-            |cache| cache.below(end).cloned(),
+            |cache| cache.route_below(end).cloned(),
             |store| store.view_below(end),
             DirectoryRequest::Below(end.to_vec()),
         )
@@ -187,26 +187,26 @@ impl Router {
                 return Ok(route);
             }
             if let Some(view) = local(&self.peers.store) {
-                self.learn([RangeDescriptor::clone(&view.descriptor)]);
+                self.cache_descriptors([RangeDescriptor::clone(&view.descriptor)]);
             }
             // A replica that lags behind splits may claim keys that the cache knows are no longer its own.
             if cached(&self.cache.read()).is_none()
-                && let DirectoryReply::Found(found) = self.directory.ask(&question).await?
+                && let DirectoryReply::Found(found) = self.directory.call_leader(&question).await?
             {
-                self.learn(found);
+                self.cache_descriptors(found);
             }
             if let Some(route) = cached(&self.cache.read()) {
                 return Ok(route);
             }
-            if self.runtime().now() - start > UNAVAILABLE_AFTER || self.peers.is_over() {
+            if self.runtime().now() - start > UNAVAILABLE_AFTER || self.peers.is_shut_down() {
                 return Err(Error::Unavailable(None));
             }
-            waiting(pin!(backoff.wait(self.runtime())), || WaitReason::Idle).await;
+            with_wait_reason(pin!(backoff.wait(self.runtime())), || WaitReason::Idle).await;
         }
     }
 
     /// Splits `reads` at range boundaries, and returns each part with its range, in order.
-    pub async fn cut(&self, reads: Vec<ReadSpan>) -> Result<Vec<(Arc<Route>, ReadSpan)>> {
+    pub async fn split_by_range(&self, reads: Vec<ReadSpan>) -> Result<Vec<(Arc<Route>, ReadSpan)>> {
         let mut parts = Vec::with_capacity(reads.len());
         for ReadSpan { span: mut rest, columns, since } in reads {
             while rest.start < rest.end {
@@ -225,15 +225,15 @@ impl Router {
     }
 
     /// Caches the descriptors that are newer than the cached ones. Returns whether any was.
-    pub fn learn(&self, descriptors: impl IntoIterator<Item = RangeDescriptor>) -> bool {
+    pub fn cache_descriptors(&self, descriptors: impl IntoIterator<Item = RangeDescriptor>) -> bool {
         let mut cache = self.cache.write();
         descriptors.into_iter().filter(|descriptor| cache.insert(descriptor.clone())).count() > 0
     }
 
     /// Asks the directory.
     #[crate::boxed]
-    pub async fn ask_directory(&self, request: &DirectoryRequest) -> Result<DirectoryReply> {
-        self.directory.ask(request).await
+    pub async fn query_directory(&self, request: &DirectoryRequest) -> Result<DirectoryReply> {
+        self.directory.call_leader(request).await
     }
 
     /// Sends a request that is addressed by a key (a record's, say) and follows the key over splits and merges.
@@ -249,7 +249,7 @@ impl Router {
     }
 
     /// As [`Router::send_to_key`], with the range that answered in the end.
-    pub(crate) async fn deliver_to_key(&self, key: &[u8], make: impl Fn() -> Request) -> Result<(RangeId, Delivery)> {
+    pub(crate) async fn deliver_to_key(&self, key: &[u8], make: impl Fn() -> Request) -> Result<(RangeId, SendResult)> {
         let mut first_answer = None;
         loop {
             let route = self.locate(key).await?;
@@ -263,8 +263,8 @@ impl Router {
     }
 
     /// Sends the request that `make` builds, repeatedly until a leaseholder answers.
-    pub async fn send(&self, route: &Arc<Route>, make: impl Fn() -> Request) -> Delivery {
-        let mut tries = Tries::default();
+    pub async fn send(&self, route: &Arc<Route>, make: impl Fn() -> Request) -> SendResult {
+        let mut tries = RetryState::default();
         loop {
             let request = || RangeRequest {
                 range: route.descriptor.id,
@@ -275,7 +275,7 @@ impl Router {
             let reply = if let Some(participant) = self.participants.get(route.descriptor.id) {
                 Ok(participant.handle(request()).await)
             } else {
-                match self.target(route, tries.count) {
+                match self.choose_target_node(route, tries.count) {
                     Some(node) => {
                         tries.calls += 1;
                         self.call(node, &request()).await
@@ -283,38 +283,47 @@ impl Router {
                     None => Ok(Reply::NotReady),
                 }
             };
-            if sent.is_some_and(|sent| was_with_a_leader(&reply) && self.runtime().now() - sent >= UNSTABLE_FOR) {
+            if sent.is_some_and(|sent| {
+                may_have_reached_leader(&reply) && self.runtime().now() - sent >= LEADER_UNSTABLE_PERIOD
+            }) {
                 // The range was available while the request waited there, so the time without a leader restarts.
                 tries.waiting = None;
             }
-            let answer = match self.judge(route, &mut tries, reply) {
+            let answer = match self.handle_reply(route, &mut tries, reply) {
                 Some(answer) => Some(answer),
                 None if self.was_absorbed_here(route) => Some(SendOutcome::Moved),
-                None if tries.count.is_multiple_of(MAX_REFUSALS) && Box::pin(self.is_outdated(route)).await => {
+                None if tries.count.is_multiple_of(MAX_REFUSALS_BEFORE_LOOKUP)
+                    && Box::pin(self.is_outdated(route)).await =>
+                {
                     Some(SendOutcome::Moved)
                 }
                 None => tries.pause(&self.peers).await,
             };
             if let Some(answer) = answer {
-                return Delivery { answer, in_doubt: tries.in_doubt, calls: tries.calls };
+                return SendResult { answer, in_doubt: tries.in_doubt, calls: tries.calls };
             }
         }
     }
 
     /// Returns the reply if it is final; otherwise updates the route from the refusal.
-    fn judge(&self, route: &Arc<Route>, tries: &mut Tries, reply: Result<Reply, NetError>) -> Option<SendOutcome> {
+    fn handle_reply(
+        &self,
+        route: &Arc<Route>,
+        tries: &mut RetryState,
+        reply: Result<Reply, NetError>,
+    ) -> Option<SendOutcome> {
         tries.count += 1;
         match reply {
             Ok(Reply::NotLeader { leader, maybe_applied }) => {
                 tries.in_doubt |= maybe_applied;
                 tries.hurry = leader.is_some() && leader != route.leader();
-                route.not_leader(leader, self.runtime().now());
+                route.on_not_leader(leader, self.runtime().now());
             }
             Ok(Reply::NotReady) => {}
             Ok(Reply::EpochMismatch { descriptors }) => {
-                let learned = self.learn(descriptors);
+                let learned = self.cache_descriptors(descriptors);
                 self.cache.write().evict(route);
-                if learned || tries.count > MAX_MISMATCHES {
+                if learned || tries.count > MAX_DESCRIPTOR_MISMATCHES {
                     return Some(SendOutcome::Moved);
                 }
             }
@@ -325,7 +334,7 @@ impl Router {
             }
             Err(error) => {
                 tries.in_doubt |= error.maybe_delivered();
-                route.unreachable(self.runtime().now());
+                route.on_unreachable(self.runtime().now());
             }
         }
         None
@@ -335,7 +344,7 @@ impl Router {
     fn was_absorbed_here(&self, route: &Route) -> bool {
         let holder = self.peers.store.view_holding(&route.descriptor.span.start);
         let Some(view) = holder.filter(|view| view.descriptor.supersedes(&route.descriptor)) else { return false };
-        self.learn([RangeDescriptor::clone(&view.descriptor)]);
+        self.cache_descriptors([RangeDescriptor::clone(&view.descriptor)]);
         true
     }
 
@@ -343,26 +352,26 @@ impl Router {
     async fn is_outdated(&self, route: &Arc<Route>) -> bool {
         let start = &route.descriptor.span.start;
         if let Some(view) = self.peers.store.view(route.descriptor.id) {
-            self.learn([RangeDescriptor::clone(&view.descriptor)]);
+            self.cache_descriptors([RangeDescriptor::clone(&view.descriptor)]);
         }
         let question = DirectoryRequest::Holding(start.clone());
-        let asked = self.runtime().timeout(DIRECTORY_TIMEOUT, self.directory.ask(&question)).await;
+        let asked = self.runtime().timeout(DIRECTORY_TIMEOUT, self.directory.call_leader(&question)).await;
         if let Some(Ok(DirectoryReply::Found(found))) = asked {
-            self.learn(found);
+            self.cache_descriptors(found);
         }
-        !self.cache.read().holding(start).is_some_and(|known| Arc::ptr_eq(known, route))
+        !self.cache.read().route_for_key(start).is_some_and(|known| Arc::ptr_eq(known, route))
     }
 
     /// The node to ask when this node does not serve the range.
-    pub(super) fn target(&self, route: &Route, count: usize) -> Option<NodeId> {
+    pub(super) fn choose_target_node(&self, route: &Route, count: usize) -> Option<NodeId> {
         let (store, range) = (&self.peers.store, route.descriptor.id);
         let node = self.likely_leader(route, count)?;
         if !store.is_silent(node) {
             return Some(node);
         }
         // A call to a killed node hangs until the next check for a leader. The replica here knows the new one sooner.
-        store.seek_leader(range);
-        match store.view(range).filter(|_| count < MAX_SILENT_TRIES).map(|view| view.role) {
+        store.trigger_election(range);
+        match store.view(range).filter(|_| count < MAX_TRIES_SKIPPING_SILENT_NODE).map(|view| view.role) {
             Some(Role::Follower(leader)) => leader.filter(|leader| !store.is_silent(*leader)),
             Some(Role::Leader | Role::Candidate) => None,
             None => Some(node),
@@ -403,21 +412,25 @@ impl Router {
         let deadline = call_deadline(&request.request) + replication_time(payload.len());
         let mut answer = pin!(transport.call(PeerId(node.0), Message { kind, payload: payload.into() }, deadline));
         loop {
-            match self.runtime().timeout(LEADER_CHECK, waiting(&mut answer, || self.peers.wait_for(node))).await {
+            match self
+                .runtime()
+                .timeout(LEADER_CHECK_INTERVAL, with_wait_reason(&mut answer, || self.peers.wait_reason_for(node)))
+                .await
+            {
                 Some(answer) => return answer,
                 None if self.is_led_elsewhere(request.range, node) => return Err(NetError::Deadline),
-                None => self.peers.store.seek_leader(request.range),
+                None => self.peers.store.trigger_election(request.range),
             }
         }
     }
 
     async fn call(&self, node: NodeId, request: &RangeRequest) -> Result<Reply, NetError> {
-        let bytes = self.call_leader(node, kind::RANGE, codec::encode(request), request).await?;
+        let bytes = self.call_leader(node, kind::MSG_RANGE_REQUEST, codec::encode(request), request).await?;
         if bytes.is_empty() {
             // The node did not take the request: it is still starting, say.
             return Ok(Reply::NotLeader { leader: None, maybe_applied: false });
         }
-        let reply = codec::decode(&bytes, MAX_BYTES);
+        let reply = codec::decode(&bytes, MAX_PAYLOAD_BYTES);
         Ok(reply.unwrap_or_else(|error| Reply::Failed(format!("the answer of {node} cannot be read: {error}"))))
     }
 
@@ -431,14 +444,18 @@ impl Router {
     }
 
     /// Sends this gateway's heartbeat to this node and to all connected ones.
-    pub async fn announce(&self, alive: GatewayHeartbeat) {
+    pub async fn broadcast_heartbeat(&self, alive: GatewayHeartbeat) {
         let alive = if planted("late-locks") { GatewayHeartbeat { locking: 0, ..alive } } else { alive };
-        self.participants.heard(alive.clone());
+        self.participants.record_heartbeat(alive.clone());
         let Some(transport) = &self.peers.transport else { return };
         let payload = Bytes::from(codec::encode(&alive));
         let connected = transport.reachable().into_iter().filter(|(_, connected)| *connected);
         let calls = connected.map(|(peer, _)| {
-            transport.call(peer, Message { kind: kind::ALIVE, payload: payload.clone() }, HEARTBEAT_TIMEOUT)
+            transport.call(
+                peer,
+                Message { kind: kind::MSG_GATEWAY_HEARTBEAT, payload: payload.clone() },
+                HEARTBEAT_TIMEOUT,
+            )
         });
         for lost in join_all(calls).await.into_iter().filter_map(Result::err) {
             tracing::trace!(%lost, "a node does not know that this gateway lives");
@@ -446,13 +463,13 @@ impl Router {
     }
 
     /// Sends a call of `kind` without payload to the other connected nodes, and returns their answers.
-    pub async fn ask_others<T: Decode<()>>(&self, kind: u16) -> Vec<(NodeId, T)> {
+    pub async fn query_other_nodes<T: Decode<()>>(&self, kind: u16) -> Vec<(NodeId, T)> {
         let Some(transport) = &self.peers.transport else { return Vec::new() };
         let connected = transport.reachable().into_iter().filter(|(_, connected)| *connected);
         let ask = connected.map(|(peer, _)| async move {
             let message = Message { kind, payload: Bytes::new() };
             let bytes = transport.call(peer, message, HEARTBEAT_TIMEOUT).await.ok()?;
-            Some((NodeId(peer.0), codec::decode(&bytes, MAX_BYTES).ok()?))
+            Some((NodeId(peer.0), codec::decode(&bytes, MAX_PAYLOAD_BYTES).ok()?))
         });
         join_all(ask).await.into_iter().flatten().collect()
     }
@@ -462,15 +479,15 @@ impl Router {
         self.participants.get(range).is_some()
     }
 
-    /// See [`Participants::together`].
-    pub(crate) async fn together<T>(&self, future: impl Future<Output = T>) -> T {
-        self.participants.together(future).await
+    /// See [`Participants::with_batched_proposals`].
+    pub(crate) async fn with_batched_proposals<T>(&self, future: impl Future<Output = T>) -> T {
+        self.participants.with_batched_proposals(future).await
     }
 
     /// The id of a range that does not exist yet.
     #[crate::boxed]
     pub async fn new_range_id(&self) -> Result<RangeId> {
-        match self.directory.ask(&DirectoryRequest::NewRange).await? {
+        match self.directory.call_leader(&DirectoryRequest::NewRange).await? {
             DirectoryReply::NewRange(id) => Ok(id),
             other => Err(Error::Stopped(format!("the directory answered {other:?}"))),
         }
@@ -479,7 +496,7 @@ impl Router {
 
 /// The retry state of one request.
 #[derive(Debug, Default)]
-struct Tries {
+struct RetryState {
     count: usize,
     calls: u32,
     in_doubt: bool,
@@ -491,10 +508,10 @@ struct Tries {
     waiting: Option<(quorate_net::runtime::Instant, Backoff)>,
 }
 
-impl Tries {
+impl RetryState {
     /// Waits before the next try, or gives up.
     async fn pause(&mut self, peers: &PeerAccess) -> Option<SendOutcome> {
-        if peers.is_over() {
+        if peers.is_shut_down() {
             return Some(SendOutcome::Unavailable);
         }
         let runtime = &peers.runtime;
@@ -514,18 +531,18 @@ impl Tries {
 }
 
 /// Whether a try may have ended because the leader that had taken it was deposed or lost.
-fn was_with_a_leader(reply: &Result<Reply, NetError>) -> bool {
+fn may_have_reached_leader(reply: &Result<Reply, NetError>) -> bool {
     matches!(reply, Ok(Reply::NotLeader { .. }) | Err(NetError::Lost { .. }))
 }
 
 fn call_deadline(request: &Request) -> Duration {
     match request {
-        Request::Read { lock: Some(_), .. } | Request::Lock { .. } | Request::LockWith { .. } => LOCKING_CALL,
-        _ => RANGE_CALL,
+        Request::Read { lock: Some(_), .. } | Request::Lock { .. } | Request::LockWith { .. } => LOCKING_CALL_TIMEOUT,
+        _ => RANGE_CALL_TIMEOUT,
     }
 }
 
 /// The time that a leader may need to pass so many bytes on to its followers. A call that is repeated sooner only adds to the queue.
 fn replication_time(bytes: usize) -> Duration {
-    Duration::from_secs((bytes / SLOWEST_LINK) as u64)
+    Duration::from_secs((bytes / SLOWEST_LINK_BYTES_PER_SEC) as u64)
 }

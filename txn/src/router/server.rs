@@ -4,10 +4,10 @@ use super::directory::DirectoryService;
 use crate::api::{Blob, RangeRequest, Reply};
 use crate::bulletin::BroadcastReceiver;
 use crate::deadlock::DeadlockDetector;
-use crate::inspect::{CommitCounters, Inspection, OpenTransactions};
+use crate::inspect::{CommitCounters, NodeTxnReport, OpenTransactions};
 use crate::oracle::{MarkService, OracleService, TermWitness};
 use crate::participant::Participants;
-use crate::service::{MAX_BYTES, kind, serve_encoded};
+use crate::service::{MAX_PAYLOAD_BYTES, kind, serve_encoded};
 use bytes::Bytes;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt as _, StreamExt as _};
@@ -34,48 +34,49 @@ impl RpcServer {
     #[crate::boxed]
     pub async fn serve(&self, kind: u16, payload: &[u8]) -> Option<Bytes> {
         match kind {
-            kind::RANGE => {
-                let request: RangeRequest = codec::decode(payload, MAX_BYTES).ok()?;
+            kind::MSG_RANGE_REQUEST => {
+                let request: RangeRequest = codec::decode(payload, MAX_PAYLOAD_BYTES).ok()?;
                 Some(Bytes::from(codec::encode(&self.handle(request).await)))
             }
-            kind::RANGES => {
-                let encoded: Vec<Blob> = codec::decode(payload, MAX_BYTES).ok()?;
-                let decode = |bytes: &Blob| codec::decode(bytes, MAX_BYTES).ok();
+            kind::MSG_RANGE_REQUEST_BATCH => {
+                let encoded: Vec<Blob> = codec::decode(payload, MAX_PAYLOAD_BYTES).ok()?;
+                let decode = |bytes: &Blob| codec::decode(bytes, MAX_PAYLOAD_BYTES).ok();
                 let handling = self.handle_many(encoded.iter().map(decode).collect::<Option<_>>()?);
-                Some(Bytes::from(codec::encode(&self.participants.together(handling).await)))
+                Some(Bytes::from(codec::encode(&self.participants.with_batched_proposals(handling).await)))
             }
-            kind::VISIT => {
-                let visited = Box::pin(self.visit(codec::decode(payload, MAX_BYTES).ok()?)).await?;
+            kind::MSG_PIGGYBACKED_READ => {
+                let visited =
+                    Box::pin(self.handle_piggybacked_read(codec::decode(payload, MAX_PAYLOAD_BYTES).ok()?)).await?;
                 Some(Bytes::from(codec::encode(&visited)))
             }
-            kind::ORACLE => serve_encoded(&*self.oracle, payload).await,
-            kind::MARKS => serve_encoded(&MarkService(OracleService::clone(&self.oracle)), payload).await,
-            kind::DIRECTORY => serve_encoded(&*self.directory, payload).await,
-            kind::WAITS => serve_encoded(&*self.detector, payload).await,
-            kind::ALIVE => {
-                self.participants.heard(codec::decode(payload, MAX_BYTES).ok()?);
+            kind::MSG_ORACLE => serve_encoded(&*self.oracle, payload).await,
+            kind::MSG_TIME_MARKS => serve_encoded(&MarkService(OracleService::clone(&self.oracle)), payload).await,
+            kind::MSG_DIRECTORY => serve_encoded(&*self.directory, payload).await,
+            kind::MSG_LOCK_WAIT_REPORT => serve_encoded(&*self.detector, payload).await,
+            kind::MSG_GATEWAY_HEARTBEAT => {
+                self.participants.record_heartbeat(codec::decode(payload, MAX_PAYLOAD_BYTES).ok()?);
                 Some(Bytes::new())
             }
-            kind::TERM => {
-                let witness: TermWitness = codec::decode(payload, MAX_BYTES).ok()?;
+            kind::MSG_CONFIRM_TERM => {
+                let witness: TermWitness = codec::decode(payload, MAX_PAYLOAD_BYTES).ok()?;
                 Some(Bytes::from(codec::encode(&witness.confirms(self.node, &self.store))))
             }
-            kind::POST => {
-                Some(Bytes::from(codec::encode(&self.bulletin.read(&codec::decode(payload, MAX_BYTES).ok()?))))
+            kind::MSG_BROADCAST => {
+                Some(Bytes::from(codec::encode(&self.bulletin.read(&codec::decode(payload, MAX_PAYLOAD_BYTES).ok()?))))
             }
-            kind::FLUSH => {
-                let (range, generation) = codec::decode(payload, MAX_BYTES).ok()?;
+            kind::MSG_FLUSH_REPLICA => {
+                let (range, generation) = codec::decode(payload, MAX_PAYLOAD_BYTES).ok()?;
                 Some(Bytes::from(codec::encode(&self.participants.flush(range, generation).await)))
             }
-            kind::JOBS => Some(Bytes::from(codec::encode(&self.open.jobs()))),
-            kind::INSPECT => Some(Bytes::from(codec::encode(&self.inspect()))),
+            kind::MSG_LIST_JOBS => Some(Bytes::from(codec::encode(&self.open.jobs()))),
+            kind::MSG_INSPECT => Some(Bytes::from(codec::encode(&self.inspect()))),
             _ => None,
         }
     }
 
     /// This node's report to operators.
-    pub fn inspect(&self) -> Inspection {
-        Inspection { commits: self.commits.list(), sessions: self.open.list(), ..self.participants.inspect() }
+    pub fn inspect(&self) -> NodeTxnReport {
+        NodeTxnReport { commits: self.commits.list(), sessions: self.open.list(), ..self.participants.inspect() }
     }
 
     /// Handles the requests of one commit. A refusal ends its attempt, so it does not wait for ranges that wait for a rival.
@@ -99,12 +100,12 @@ impl RpcServer {
     pub(super) async fn handle(&self, request: RangeRequest) -> Reply {
         self.participants.count_remote_request();
         if let Some(participant) = self.participants.get(request.range) {
-            if request.request.may_read_much() {
-                return Box::pin(participant.handle_beside_network(request)).await;
+            if request.request.may_be_long_read() {
+                return Box::pin(participant.handle_on_statement_thread(request)).await;
             }
             return participant.handle(request).await;
         }
-        self.store.seek_leader(request.range);
+        self.store.trigger_election(request.range);
         match self.store.view(request.range).map(|view| view.role) {
             Some(Role::Leader | Role::Candidate) => Reply::NotReady,
             Some(Role::Follower(leader)) => Reply::NotLeader { leader, maybe_applied: false },

@@ -8,9 +8,9 @@
 //! Each range still votes for itself, and each call is awaited by itself. So a range that waits for a lock holds back no refusal.
 
 use super::many::BatchedCall;
-use super::{Delivery, Route, Router, SendOutcome};
+use super::{Route, Router, SendOutcome, SendResult};
 use crate::api::{RangeRequest, Reply, Request};
-use crate::service::{MAX_BYTES, kind};
+use crate::service::{MAX_PAYLOAD_BYTES, kind};
 use futures::future::{BoxFuture, FutureExt, Shared};
 use quorate_net::codec;
 use quorate_storage::{Feature, NodeId};
@@ -18,29 +18,29 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The replies of a call, which is made when the first of them is awaited. There are none if it fails.
-type Replies<'r> = Shared<BoxFuture<'r, Arc<[Reply]>>>;
+type SharedCallReplies<'r> = Shared<BoxFuture<'r, Arc<[Reply]>>>;
 
 /// The calls that requests share. Only for requests that may be repeated.
-pub(crate) struct SharedCalls<'r> {
+pub(crate) struct PerNodeCalls<'r> {
     router: &'r Router,
     /// By a request's place in the caller's list: its call, and its place in that.
-    calls: BTreeMap<usize, (Replies<'r>, usize)>,
+    calls: BTreeMap<usize, (SharedCallReplies<'r>, usize)>,
 }
 
 impl Router {
     /// Prepares the calls for requests to these ranges. Each comes with its place, for which `make` builds the request.
-    pub(crate) fn share_calls<'a>(
+    pub(crate) fn batch_calls_by_node<'a>(
         &self,
         routes: impl Iterator<Item = (usize, &'a Route)>,
         make: impl Fn(usize) -> Request,
-    ) -> SharedCalls<'_> {
-        let mut shared = SharedCalls { router: self, calls: BTreeMap::new() };
+    ) -> PerNodeCalls<'_> {
+        let mut shared = PerNodeCalls { router: self, calls: BTreeMap::new() };
         if self.transport().is_none() || routes.size_hint().1 < Some(2) || !self.version().has(Feature::LargeWrites) {
             return shared;
         }
         let mut by_node = BTreeMap::<NodeId, Vec<_>>::new();
         for (place, route) in routes {
-            if let Some(node) = self.led_elsewhere(route) {
+            if let Some(node) = self.remote_leader(route) {
                 by_node.entry(node).or_default().push((place, route));
             }
         }
@@ -57,7 +57,7 @@ impl Router {
     }
 }
 
-impl SharedCalls<'_> {
+impl PerNodeCalls<'_> {
     /// Adds a call with the `first` request, and as many `others` as fit.
     fn add_call(
         &mut self,
@@ -67,7 +67,7 @@ impl SharedCalls<'_> {
     ) {
         let mut call = BatchedCall::default();
         call.push(place, &first);
-        while call.has_room()
+        while call.has_capacity()
             && let Some((place, request)) = others.next()
         {
             call.push(place, &request);
@@ -75,10 +75,14 @@ impl SharedCalls<'_> {
         let BatchedCall { places, requests, .. } = call;
         let router = self.router;
         let call = async move {
-            let answer = router.call_leader(node, kind::RANGES, codec::encode(&requests), &first).await.ok();
-            answer.and_then(|answer| codec::decode::<Vec<Reply>>(&answer, MAX_BYTES).ok()).unwrap_or_default().into()
+            let answer =
+                router.call_leader(node, kind::MSG_RANGE_REQUEST_BATCH, codec::encode(&requests), &first).await.ok();
+            answer
+                .and_then(|answer| codec::decode::<Vec<Reply>>(&answer, MAX_PAYLOAD_BYTES).ok())
+                .unwrap_or_default()
+                .into()
         };
-        let call: Replies<'_> = call.boxed().shared();
+        let call: SharedCallReplies<'_> = call.boxed().shared();
         self.calls.extend(places.into_iter().enumerate().map(|(within, place)| (place, (call.clone(), within))));
     }
 
@@ -87,23 +91,23 @@ impl SharedCalls<'_> {
         let (call, within) = self.calls.get(&place)?;
         let reply = call.clone().await.get(*within)?.clone();
         if let Reply::NotLeader { leader, .. } = reply {
-            route.not_leader(leader, self.router.runtime().now());
+            route.on_not_leader(leader, self.router.runtime().now());
         }
-        Some(reply).filter(Reply::is_of_leaseholder)
+        Some(reply).filter(Reply::is_leaseholder_answer)
     }
 
     /// Like [`Router::send`], for the request at `place`.
-    pub(crate) async fn send(&self, place: usize, route: &Arc<Route>, make: impl Fn() -> Request) -> Delivery {
+    pub(crate) async fn send(&self, place: usize, route: &Arc<Route>, make: impl Fn() -> Request) -> SendResult {
         let within = self.calls.get(&place).map(|(_, within)| *within);
         let calls = u32::from(within == Some(0));
         if let Some(reply) = self.reply(place, route).await {
-            return Delivery { answer: SendOutcome::Reply(reply), in_doubt: false, calls };
+            return SendResult { answer: SendOutcome::Reply(reply), in_doubt: false, calls };
         }
         if within.is_some() {
             // Another range's refusal may have cut the call short. The caller sees it first, and then drops this request.
             tokio::task::yield_now().await;
         }
         let alone = self.router.send(route, make).await;
-        Delivery { in_doubt: alone.in_doubt || within.is_some(), calls: alone.calls + calls, ..alone }
+        SendResult { in_doubt: alone.in_doubt || within.is_some(), calls: alone.calls + calls, ..alone }
     }
 }

@@ -21,7 +21,7 @@ impl Router {
         let (began, mut offered) = (self.runtime().now(), None);
         loop {
             // An outdated route would waste a range id.
-            self.reach(key).await?;
+            self.await_range_serving(key).await?;
             let route = self.locate(key).await?;
             let right = match offered.filter(|_| planted("range-id-reused")) {
                 Some(right) => right,
@@ -44,7 +44,7 @@ impl Router {
     }
 
     /// Waits until this router knows the range that holds `key`, and that range serves.
-    pub(crate) async fn reach(&self, key: &[u8]) -> Result<()> {
+    pub(crate) async fn await_range_serving(&self, key: &[u8]) -> Result<()> {
         self.send_to_key(key, || Request::Ended { records: Vec::new() }).await.map(drop)
     }
 }

@@ -8,9 +8,9 @@
 
 use super::{Route, Router, RpcServer};
 use crate::api::{ClosedTimestamp, RangeRequest, Read, ReadResult, Reply, Request};
-use crate::oracle::{OracleReading, TermWitness};
+use crate::oracle::{ReadTimestampInfo, TermWitness};
 use crate::participant::HeldClosedTimestamp;
-use crate::service::{MAX_BYTES, kind};
+use crate::service::{MAX_PAYLOAD_BYTES, kind};
 use crate::{ReadSpan, TxnId};
 use bincode::{Decode, Encode};
 use quorate_net::codec;
@@ -22,20 +22,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// How often, and for how long each time, a read waits for the own replica to apply what a closed timestamp names.
-const CATCHING_UP: (usize, Duration) = (4, Duration::from_millis(1));
+const CATCH_UP_TRIES_AND_PAUSE: (usize, Duration) = (4, Duration::from_millis(1));
 
 /// A [`Request::Read`] or [`Request::Lock`], and what else its sender wants.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct PiggybackedRead {
     pub request: RangeRequest,
     /// Set if the S in the request is to be replaced by a fresh one.
-    pub start: Option<StartConditions>,
+    pub start: Option<ReadIdConditions>,
     pub closed: Option<FollowerReadMode>,
 }
 
 /// The conditions under which a leader chooses the S of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct StartConditions {
+pub struct ReadIdConditions {
     /// The gateway's replica of the oracle, with the term that it had after the statement began.
     pub witness: Option<TermWitness>,
     /// The catalog that the statement was planned with, if it has been.
@@ -54,7 +54,7 @@ pub enum FollowerReadMode {
 /// The answer to a [`PiggybackedRead`]. Any part may be missing.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct PiggybackedReply {
-    pub reading: Option<OracleReading>,
+    pub reading: Option<ReadTimestampInfo>,
     pub reply: Option<Reply>,
     pub closed: Option<ClosedTimestamp>,
 }
@@ -68,7 +68,7 @@ pub(super) struct CachedClosedTimestamp {
 }
 
 impl RpcServer {
-    pub(super) async fn visit(
+    pub(super) async fn handle_piggybacked_read(
         &self,
         PiggybackedRead { mut request, start, closed }: PiggybackedRead,
     ) -> Option<PiggybackedReply> {
@@ -80,8 +80,8 @@ impl RpcServer {
             return None;
         };
         let mut visited = PiggybackedReply::default();
-        if let Some(StartConditions { witness, catalog_id }) = start {
-            visited.reading = self.oracle.read_for(NodeId(meta.attempt.gateway), witness).await;
+        if let Some(ReadIdConditions { witness, catalog_id }) = start {
+            visited.reading = self.oracle.read_id_for_node(NodeId(meta.attempt.gateway), witness).await;
             match visited.reading {
                 Some(reading)
                     if catalog_id.is_none_or(|id| id == reading.catalog_id) || planted("plan-unconfirmed") =>
@@ -104,13 +104,13 @@ impl RpcServer {
 
 impl Router {
     /// Sends a visit to the `node` that seems to lead a range. The reply is left out unless it is the leaseholder's.
-    pub(crate) async fn visit(&self, node: NodeId, visit: &PiggybackedRead) -> PiggybackedReply {
-        let answer = self.call_leader(node, kind::VISIT, codec::encode(visit), &visit.request).await;
+    pub(crate) async fn send_piggybacked_read(&self, node: NodeId, visit: &PiggybackedRead) -> PiggybackedReply {
+        let answer = self.call_leader(node, kind::MSG_PIGGYBACKED_READ, codec::encode(visit), &visit.request).await;
         let mut visited: PiggybackedReply =
-            answer.ok().and_then(|bytes| codec::decode(&bytes, MAX_BYTES).ok()).unwrap_or_default();
-        visited.reply.take_if(|reply| !reply.is_of_leaseholder());
+            answer.ok().and_then(|bytes| codec::decode(&bytes, MAX_PAYLOAD_BYTES).ok()).unwrap_or_default();
+        visited.reply.take_if(|reply| !reply.is_leaseholder_answer());
         if let Some(closed) = visited.closed.take() {
-            self.keep(visit.request.range, closed);
+            self.cache_closed_timestamp(visit.request.range, closed);
         }
         visited
     }
@@ -118,12 +118,12 @@ impl Router {
     /// The leader of a range, if that is far away while this node has a replica.
     pub(crate) fn distant_leader(&self, route: &Route) -> Option<NodeId> {
         let leader =
-            self.led_elsewhere(route).filter(|leader| !self.distance(*leader).unwrap_or_default().is_zero())?;
+            self.remote_leader(route).filter(|leader| !self.distance(*leader).unwrap_or_default().is_zero())?;
         self.store().view(route.descriptor.id).map(|_| leader)
     }
 
     /// Keeps a closed timestamp unless the node has a later one, and tells the own replica that the entry which it names is committed.
-    pub(super) fn keep(&self, range: RangeId, closed: ClosedTimestamp) {
+    pub(super) fn cache_closed_timestamp(&self, range: RangeId, closed: ClosedTimestamp) {
         let (index, term) = closed.applied;
         if self.store().view(range).is_some_and(|view| view.applied < index) {
             self.store().try_send(StoreEvent::Committed { range, position: RaftPosition { index, term } });
@@ -140,7 +140,7 @@ impl Router {
     }
 
     /// Whether this node has a closed timestamp of the range that reaches `at`.
-    pub(crate) fn is_closed(&self, route: &Route, at: TxnId) -> bool {
+    pub(crate) fn has_closed_timestamp(&self, route: &Route, at: TxnId) -> bool {
         let reaches = |CachedClosedTimestamp { held, is_late }: &CachedClosedTimestamp| {
             !is_late && held.closed.generation == route.descriptor.generation && held.closed.reaches(at)
         };
@@ -148,24 +148,26 @@ impl Router {
     }
 
     /// Answers reads at `at` from this node's replica, if a closed timestamp allows that.
-    pub(crate) async fn read_nearby(&self, route: &Route, reads: &[Read], at: TxnId) -> Option<Vec<ReadResult>> {
-        let closed = self.catch_up(route, at, &|span| reads.iter().any(|read| read.overlaps(span))).await?;
+    pub(crate) async fn read_local_replica(&self, route: &Route, reads: &[Read], at: TxnId) -> Option<Vec<ReadResult>> {
+        let closed =
+            self.await_closed_timestamp(route, at, &|span| reads.iter().any(|read| read.overlaps(span))).await?;
         self.participants.read_replica(route.descriptor.id, &closed, reads, at)
     }
 
     /// Whether reads are unchanged in `(from, to]`, if a closed timestamp allows this node's replica to tell.
-    pub(crate) async fn refresh_nearby(
+    pub(crate) async fn refresh_on_local_replica(
         &self,
         route: &Route,
         reads: &[ReadSpan],
         (from, to): (TxnId, TxnId),
     ) -> Option<bool> {
-        let closed = self.catch_up(route, to, &|span| reads.iter().any(|read| read.span.overlaps(span))).await?;
+        let closed =
+            self.await_closed_timestamp(route, to, &|span| reads.iter().any(|read| read.span.overlaps(span))).await?;
         self.participants.refresh_replica(route.descriptor.id, &closed, reads, (from, to))
     }
 
     /// The kept closed timestamp, if it [covers](ClosedTimestamp::covers) a request. Gives the replica a moment to apply what it names.
-    async fn catch_up(
+    async fn await_closed_timestamp(
         &self,
         route: &Route,
         at: TxnId,
@@ -179,15 +181,15 @@ impl Router {
             return None;
         }
         let lags = || self.store().view(range).is_some_and(|view| view.applied < closed.applied.0);
-        for _ in (0..CATCHING_UP.0).take_while(|_| !is_late && lags()) {
-            self.runtime().sleep(CATCHING_UP.1).await;
+        for _ in (0..CATCH_UP_TRIES_AND_PAUSE.0).take_while(|_| !is_late && lags()) {
+            self.runtime().sleep(CATCH_UP_TRIES_AND_PAUSE.1).await;
         }
         if !is_late && lags() {
             self.closed_timestamps
                 .lock()
                 .entry(range)
                 .and_modify(|kept| kept.is_late |= Arc::ptr_eq(&kept.held, &held));
-            route.copy.lock().lagged(self.runtime().now());
+            route.copy.lock().on_replica_lagged(self.runtime().now());
         }
         Some(held)
     }

@@ -6,7 +6,7 @@
 //!               a newer one                                    the spans must be unchanged at the commit ID: a refresh
 //!   new S       the same, up to that S; the next statement is planned with the catalog of then
 //! ```
-//! So a change aborts the transactions that used the changed definition, and no others; a [`CatalogUse`] says how much of
+//! So a change aborts the transactions that used the changed definition, and no others; a [`CatalogUseKind`] says how much of
 //! a definition was used. A transaction that changes the catalog always checks, as other changes may have come first. A
 //! vote of three-phase commit lists the spans among its reads, so that recovery makes the same check.
 //!
@@ -16,8 +16,8 @@
 use super::handle::Transaction;
 use super::options::Isolation;
 use crate::error::{Error, Result, RetryReason};
-use crate::oracle::{CommitIds, OracleReading};
-use crate::{DEFINITION, LOCKED, ReadSpan, TxnId, UsedColumns, WRITTEN};
+use crate::oracle::{CommitIds, ReadTimestampInfo};
+use crate::{DEFINITION_PSEUDO_COLUMN, LOCKED_USE_MARKER, ReadSpan, TxnId, UsedColumns, WRITTEN_USE_MARKER};
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Span};
 use smallvec::SmallVec;
@@ -25,11 +25,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Maximum number of lists of spans that are kept separately; more are merged into a set.
-const MAX_LISTS: usize = 32;
+const MAX_DEPENDENCY_LISTS: usize = 32;
 
 /// The use that a statement makes of a definition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum CatalogUse {
+pub enum CatalogUseKind {
     /// The statement reads rows by this definition.
     Read,
     /// The statement locks rows by this definition, or needs them to stay as they are.
@@ -45,7 +45,7 @@ pub enum CatalogUse {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct CatalogDependency {
     pub span: Span,
-    pub reliance: CatalogUse,
+    pub reliance: CatalogUseKind,
 }
 
 /// A transaction's view of the catalog, and its dependencies on it.
@@ -65,13 +65,13 @@ pub(super) struct CatalogState {
 }
 
 impl CatalogState {
-    pub fn of(reading: OracleReading) -> CatalogState {
+    pub fn of(reading: ReadTimestampInfo) -> CatalogState {
         let (id, seen) = (reading.catalog_id, reading.read_id);
         CatalogState { id, seen, lists: SmallVec::new(), first: 0, reading: 0, merged: None }
     }
 
     /// Drops all dependencies of earlier plans.
-    pub fn forget(&mut self) {
+    pub fn clear_dependencies(&mut self) {
         self.undo(0);
     }
 
@@ -93,7 +93,7 @@ impl CatalogState {
     fn forget_reads(&mut self) {
         self.reading = 0;
         if let Some(merged) = &mut self.merged {
-            merged.retain(|relied, _| relied.reliance != CatalogUse::Read);
+            merged.retain(|relied, _| relied.reliance != CatalogUseKind::Read);
         }
     }
 
@@ -107,9 +107,9 @@ impl CatalogState {
         }
         self.reading |= 1 << self.lists.len();
         self.lists.push(Arc::clone(list));
-        if self.lists.len() > MAX_LISTS {
+        if self.lists.len() > MAX_DEPENDENCY_LISTS {
             let mut merged = self.merged.take().unwrap_or_default();
-            for (position, relied) in self.listed() {
+            for (position, relied) in self.listed_dependencies() {
                 merged.entry(relied.clone()).or_insert(position);
             }
             (self.first, self.merged) = (self.mark(), Some(merged));
@@ -118,16 +118,16 @@ impl CatalogState {
     }
 
     /// The entries of `lists` that count, with their positions.
-    fn listed(&self) -> impl Iterator<Item = (usize, &CatalogDependency)> {
+    fn listed_dependencies(&self) -> impl Iterator<Item = (usize, &CatalogDependency)> {
         self.lists.iter().enumerate().flat_map(move |(place, list)| {
             let counts =
-                move |it: &&CatalogDependency| it.reliance != CatalogUse::Read || self.reading >> place & 1 == 1;
+                move |it: &&CatalogDependency| it.reliance != CatalogUseKind::Read || self.reading >> place & 1 == 1;
             list.iter().filter(counts).map(move |relied| (self.first + place, relied))
         })
     }
 
     fn all(&self) -> impl Iterator<Item = &CatalogDependency> {
-        self.listed().map(|(_, relied)| relied).chain(self.merged.iter().flat_map(BTreeMap::keys))
+        self.listed_dependencies().map(|(_, relied)| relied).chain(self.merged.iter().flat_map(BTreeMap::keys))
     }
 }
 
@@ -139,44 +139,48 @@ impl Transaction {
 
     /// Records that the following statements were planned from these spans of the catalog: if they change, the transaction
     /// cannot commit.
-    pub fn rely_on(&mut self, spans: &[Span]) {
+    pub fn depend_on_catalog_spans(&mut self, spans: &[Span]) {
         self.catalog.add(
-            &spans.iter().map(|span| CatalogDependency { span: span.clone(), reliance: CatalogUse::Whole }).collect(),
+            &spans
+                .iter()
+                .map(|span| CatalogDependency { span: span.clone(), reliance: CatalogUseKind::Whole })
+                .collect(),
         );
     }
 
-    /// As [`Transaction::rely_on`], where only those changes count that matter to a use.
-    pub fn uses(&mut self, list: &Arc<[CatalogDependency]>) {
+    /// As [`Transaction::depend_on_catalog_spans`], where only those changes count that matter to a use.
+    pub fn add_catalog_dependencies(&mut self, list: &Arc<[CatalogDependency]>) {
         self.catalog.add(list);
     }
 
     /// A separate transaction that reads the catalog as this one must see it. Its reads do not enter this one's read
     /// set.
-    pub fn reading_catalog(&self) -> Transaction {
-        let mut txn =
-            self.client.begin_beside(OracleReading { read_id: self.catalog.seen, catalog_id: self.catalog.id });
+    pub fn begin_catalog_reader(&self) -> Transaction {
+        let mut txn = self
+            .client
+            .begin_at_same_read_id(ReadTimestampInfo { read_id: self.catalog.seen, catalog_id: self.catalog.id });
         txn.expect_many_reads();
         txn
     }
 
     /// The commit's dependencies on the catalog, as reads.
-    pub(super) fn relied(&self) -> Vec<ReadSpan> {
-        self.relied_with(self.options.isolation != Isolation::ReadCommitted)
+    pub(super) fn catalog_read_spans(&self) -> Vec<ReadSpan> {
+        self.catalog_read_spans_with(self.options.isolation != Isolation::ReadCommitted)
     }
 
-    fn relied_with(&self, reads: bool) -> Vec<ReadSpan> {
+    fn catalog_read_spans_with(&self, reads: bool) -> Vec<ReadSpan> {
         let version = self.client.version();
         let (compares, tells_uses) = (version.has(Feature::Definitions), version.has(Feature::Reliance));
         let columns = |reliance| -> Option<&[u32]> {
             match reliance {
                 _ if !compares => None,
-                CatalogUse::Whole if self.changes_catalog => None,
-                CatalogUse::Lock if tells_uses => Some(&[DEFINITION, LOCKED]),
-                CatalogUse::Write if tells_uses => Some(&[DEFINITION, WRITTEN]),
-                _ => Some(&[DEFINITION]),
+                CatalogUseKind::Whole if self.changes_catalog => None,
+                CatalogUseKind::Lock if tells_uses => Some(&[DEFINITION_PSEUDO_COLUMN, LOCKED_USE_MARKER]),
+                CatalogUseKind::Write if tells_uses => Some(&[DEFINITION_PSEUDO_COLUMN, WRITTEN_USE_MARKER]),
+                _ => Some(&[DEFINITION_PSEUDO_COLUMN]),
             }
         };
-        let counted = self.catalog.all().filter(|it| reads || it.reliance != CatalogUse::Read);
+        let counted = self.catalog.all().filter(|it| reads || it.reliance != CatalogUseKind::Read);
         let counted = counted.filter(|_| !planted("catalog-unchecked"));
         let distinct: BTreeSet<(&Span, Option<&[u32]>)> = counted.map(|it| (&it.span, columns(it.reliance))).collect();
         let (mut all, since) = (Vec::<ReadSpan>::new(), Some(self.catalog.seen));
@@ -192,13 +196,13 @@ impl Transaction {
     }
 
     /// Whether the dependencies are unchanged at `to`, where the oracle reported `newest` as the last catalog change.
-    async fn catalog_holds(&self, newest: TxnId, to: TxnId) -> Result<bool> {
-        Ok(newest <= self.catalog.id || self.are_unchanged(self.relied(), to).await?)
+    async fn is_catalog_unchanged(&self, newest: TxnId, to: TxnId) -> Result<bool> {
+        Ok(newest <= self.catalog.id || self.are_unchanged(self.catalog_read_spans(), to).await?)
     }
 
-    /// As [`Transaction::catalog_holds`], with all that the running statement reads.
-    pub(super) async fn statement_holds(&self, newest: TxnId, to: TxnId) -> Result<bool> {
-        Ok(newest <= self.catalog.id || self.are_unchanged(self.relied_with(true), to).await?)
+    /// As [`Transaction::is_catalog_unchanged`], with all that the running statement reads.
+    pub(super) async fn is_statement_catalog_unchanged(&self, newest: TxnId, to: TxnId) -> Result<bool> {
+        Ok(newest <= self.catalog.id || self.are_unchanged(self.catalog_read_spans_with(true), to).await?)
     }
 
     #[crate::boxed]
@@ -212,21 +216,21 @@ impl Transaction {
     /// # Errors
     /// [`Error::Unavailable`].
     #[crate::boxed]
-    pub async fn is_behind_in(&self, spans: Vec<Span>) -> Result<bool> {
+    pub async fn has_newer_writes_in(&self, spans: Vec<Span>) -> Result<bool> {
         let reads = spans.into_iter().map(|span| ReadSpan { span, columns: None, since: Some(self.read_id) });
         let now = self.client.oracle().read_id().await?.read_id;
         Ok(!self.client.coordinator().refresh(self.meta(), reads.collect(), self.read_id, now, false).await?)
     }
 
     /// Checks the dependencies when S moves to `to`. At READ COMMITTED that happens between two statements.
-    pub(super) async fn move_catalog(&mut self, to: OracleReading) -> Result<()> {
+    pub(super) async fn advance_catalog(&mut self, to: ReadTimestampInfo) -> Result<()> {
         if self.options.isolation == Isolation::ReadCommitted {
             self.catalog.forget_reads();
         } else if self.changes_catalog {
             // The transaction keeps its own version of the catalog, which is compared when it commits.
             return Ok(());
         }
-        if !self.catalog_holds(to.catalog_id, to.read_id).await? {
+        if !self.is_catalog_unchanged(to.catalog_id, to.read_id).await? {
             return Err(Error::Retry(RetryReason::CatalogChanged));
         }
         self.adopt_catalog(to);
@@ -234,7 +238,7 @@ impl Transaction {
     }
 
     /// Goes on with the catalog of `to`, in which the dependencies are unchanged.
-    pub(super) fn adopt_catalog(&mut self, to: OracleReading) {
+    pub(super) fn adopt_catalog(&mut self, to: ReadTimestampInfo) {
         (self.catalog.id, self.catalog.seen) = (to.catalog_id, to.read_id);
         self.catalog_assumed = false;
     }
@@ -242,7 +246,7 @@ impl Transaction {
     /// Drops the dependencies that end with a statement at READ COMMITTED: all of them, if the commit has nothing to check.
     pub(super) fn end_statement(&mut self) {
         if self.overlay.is_empty() && self.validated.is_empty() && self.validated_before.is_empty() {
-            self.catalog.forget();
+            self.catalog.clear_dependencies();
         }
         self.catalog.forget_reads();
     }
@@ -252,12 +256,12 @@ impl Transaction {
     /// # Errors
     /// [`Error::Retry`] if a definition or a validated read has changed; at READ COMMITTED, [`Error::RestartStatement`].
     #[crate::boxed]
-    pub async fn follow_change(&mut self) -> Result<()> {
-        if self.notes_reads() {
-            return self.advance().await;
+    pub async fn adapt_to_schema_change(&mut self) -> Result<()> {
+        if self.tracks_reads() {
+            return self.advance_read_id().await;
         }
         let now = self.client.oracle().read_id().await?;
-        match self.statement_holds(now.catalog_id, now.read_id).await? {
+        match self.is_statement_catalog_unchanged(now.catalog_id, now.read_id).await? {
             true => Ok(()),
             false if self.options.isolation == Isolation::ReadCommitted => Err(Error::RestartStatement),
             false => Err(Error::Retry(RetryReason::CatalogChanged)),
@@ -270,8 +274,8 @@ impl Transaction {
     /// # Errors
     /// [`Error::Unavailable`].
     #[crate::boxed]
-    pub async fn take_catalog_of(&mut self, later: &Transaction) -> Result<bool> {
-        let holds = self.catalog_holds(later.catalog.id, later.catalog.seen).await?;
+    pub async fn try_adopt_catalog_of(&mut self, later: &Transaction) -> Result<bool> {
+        let holds = self.is_catalog_unchanged(later.catalog.id, later.catalog.seen).await?;
         if holds {
             (self.catalog.id, self.catalog.seen) = (later.catalog.id, later.catalog.seen);
             (self.catalog_assumed, self.drawn) = (false, None);
@@ -284,7 +288,7 @@ impl Transaction {
     pub(super) async fn check_catalog(&self) -> Result<()> {
         if self.catalog_assumed {
             let newest = self.client.oracle().read_id().await?.catalog_id;
-            if !self.catalog_holds(newest, self.read_id).await? {
+            if !self.is_catalog_unchanged(newest, self.read_id).await? {
                 return Err(Error::Retry(RetryReason::CatalogChanged));
             }
         }
@@ -293,7 +297,7 @@ impl Transaction {
 
     /// Whether the statements' dependencies on the catalog are unchanged at a commit ID. A transaction that changes the
     /// catalog has its dependencies among its reads.
-    pub(super) async fn planned_for(&self, ids: CommitIds) -> Result<bool> {
-        Ok(self.changes_catalog || self.catalog_holds(ids.catalog_id, ids.commit_id).await?)
+    pub(super) async fn is_plan_valid_at(&self, ids: CommitIds) -> Result<bool> {
+        Ok(self.changes_catalog || self.is_catalog_unchanged(ids.catalog_id, ids.commit_id).await?)
     }
 }

@@ -2,24 +2,24 @@
 
 use super::commits::detached::AttemptRecovery;
 use super::handle::Transaction;
-use super::named::WaitingHolders;
+use super::named::WaitingLockHolders;
 use super::observer::{Observations, TransactionObserver};
 use super::options::{FirstOperation, Isolation, TxnOptions};
-use super::writes::memory::WriteMemory;
+use super::writes::memory::WriteMemoryPool;
 use crate::admission::AdmissionControl;
 use crate::bulletin::BroadcastReceiver;
 use crate::coordinator::Coordinator;
-use crate::deadlock::{DeadlockDetector, watch};
+use crate::deadlock::{DeadlockDetector, report_lock_waits};
 use crate::error::{Error, Result};
-use crate::inspect::{CommitCounters, Contention, Inspection, OpenTransactions};
+use crate::inspect::{CommitCounters, LockContentionReport, NodeTxnReport, OpenTransactions};
 use crate::jobs::JobStatus;
-use crate::oracle::{CommitIds, OracleClient, OracleReading, OracleService, TimeMarks};
+use crate::oracle::{CommitIds, OracleClient, OracleService, ReadTimestampInfo, TimeMarks};
 use crate::participant::{AttemptResolver, GatewayHeartbeat, IdSource, Participants};
 use crate::router::{DirectoryService, Router, RpcServer};
 use crate::service::{PeerAccess, ServiceCaller, kind};
 use crate::tasks::TaskGroup;
-use crate::timing::GATEWAY_HEARTBEAT;
-use crate::{Attempt, CommitPath, CommitToken, StartId, TxnId, TxnStatus};
+use crate::timing::GATEWAY_HEARTBEAT_INTERVAL;
+use crate::{Attempt, CommitPath, CommitToken, TxnAge, TxnId, TxnStatus};
 use parking_lot::Mutex;
 use quorate_net::{Runtime, Transport};
 use quorate_storage::scratch::ScratchDirectory;
@@ -30,13 +30,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 /// Memory for the writes of open transactions, in bytes, unless the node says otherwise.
-pub const WRITE_MEMORY: u64 = 2 << 30;
+pub const DEFAULT_WRITE_MEMORY_BYTES: u64 = 2 << 30;
 
 /// The size of ranges in bytes, until the node sets another.
-const RANGE_SIZE: u64 = 64 << 20;
+const DEFAULT_RANGE_SIZE_BYTES: u64 = 64 << 20;
 
 /// How much earlier than the retention says a node may collect because its clock is ahead.
-const MAX_SKEW: Duration = Duration::from_secs(5);
+const MAX_CLOCK_SKEW: Duration = Duration::from_secs(5);
 
 /// The components from which a [`Client`] is built.
 pub struct ClientSetup {
@@ -77,21 +77,21 @@ pub(super) struct ClientShared {
     ids: Arc<dyn IdSource>,
     commits: Arc<CommitCounters>,
     /// Held for moments only.
-    locking: Mutex<Locking>,
+    locking: Mutex<LockingAttempts>,
     open: Arc<OpenTransactions>,
-    pub(super) links: WaitingHolders,
+    pub(super) links: WaitingLockHolders,
     /// Held for moments only.
-    pub(super) stale: Mutex<super::reads::nearby::StaleReads>,
+    pub(super) stale: Mutex<super::reads::nearby::StaleReadState>,
     /// Held for one lookup or change.
-    pub(super) habits: Mutex<super::reads::gaps::UsefulGaps>,
+    pub(super) habits: Mutex<super::reads::gaps::GapUsageByIndex>,
     /// The number of sessions so far.
     pub(super) sessions: AtomicU64,
-    write_memory: Arc<WriteMemory>,
+    write_memory: Arc<WriteMemoryPool>,
     admission: Arc<AdmissionControl>,
-    /// See [`Client::split_above`].
+    /// See [`Client::set_range_size`].
     pub(super) range_size: AtomicU64,
-    /// See [`Client::keep_groups`]. Held for a copy.
-    pub(super) groups: Mutex<Option<(super::commits::large::GroupOf, usize)>>,
+    /// See [`Client::set_unsplit_groups`]. Held for a copy.
+    pub(super) groups: Mutex<Option<(super::commits::large::GroupBoundsFn, usize)>>,
     pub(super) inline_row_size: AtomicU64,
     scratch: Option<Arc<ScratchDirectory>>,
     observer: Option<Arc<dyn TransactionObserver>>,
@@ -104,7 +104,7 @@ pub(super) struct ClientShared {
 /// never be released. So the gateway periodically tells the ranges which attempts may hold something. Every other
 /// attempt begun by then holds nothing, even while an older one is still running.
 #[derive(Default)]
-struct Locking {
+struct LockingAttempts {
     active: BTreeSet<u64>,
     /// The last announcement covered the attempts below this counter; those that it did not list may not begin to lock.
     floor: u64,
@@ -126,7 +126,7 @@ impl Client {
     pub fn new(setup: ClientSetup) -> Client {
         let ClientSetup { node, store, engine, participants, transport, runtime, scratch, observer } = setup;
         let incarnation = runtime.random_u64();
-        participants.run_beside(incarnation);
+        participants.set_gateway_incarnation(incarnation);
         let tasks = TaskGroup::new(runtime.clone());
         let admission = Arc::new(AdmissionControl::new(runtime.clone()));
         let peers = PeerAccess { store: store.clone(), transport, runtime, tasks };
@@ -134,7 +134,7 @@ impl Client {
         let oracle = OracleClient::new(node, oracle, peers.clone());
         let directory = DirectoryService::new(store.clone(), engine);
         let router = Arc::new(Router::new(node, peers.clone(), Arc::clone(&participants), directory));
-        participants.route_by(Arc::<Router>::downgrade(&router));
+        participants.set_merge_rpc_client(Arc::<Router>::downgrade(&router));
         let detector = Arc::new(DeadlockDetector::new(store.clone(), peers.runtime.clone()));
         let commits = Arc::new(CommitCounters::default());
         let open = Arc::new(OpenTransactions::new(peers.runtime.clone()));
@@ -164,15 +164,15 @@ impl Client {
             commits,
             locking: Mutex::default(),
             open,
-            links: WaitingHolders::default(),
+            links: WaitingLockHolders::default(),
             stale: Mutex::default(),
             habits: Mutex::default(),
             sessions: AtomicU64::new(0),
-            write_memory: Arc::new(WriteMemory::new(WRITE_MEMORY)),
+            write_memory: Arc::new(WriteMemoryPool::new(DEFAULT_WRITE_MEMORY_BYTES)),
             admission,
             groups: Mutex::default(),
-            range_size: AtomicU64::new(RANGE_SIZE),
-            inline_row_size: AtomicU64::new(super::INLINE_ROW_SIZE),
+            range_size: AtomicU64::new(DEFAULT_RANGE_SIZE_BYTES),
+            inline_row_size: AtomicU64::new(super::DEFAULT_INLINE_ROW_BYTES),
             scratch: scratch.map(Arc::new),
             observer,
         });
@@ -194,12 +194,12 @@ impl Client {
         // announced.
         let mut before = None;
         loop {
-            self.router().runtime().sleep(GATEWAY_HEARTBEAT).await;
-            self.router().measure();
-            self.oracle().set_spread(self.is_spread());
-            self.router().turn_window();
+            self.router().runtime().sleep(GATEWAY_HEARTBEAT_INTERVAL).await;
+            self.router().update_longest_round_trip();
+            self.oracle().set_geo_distributed(self.is_geo_distributed());
+            self.router().rotate_window_if_due();
             self.router().forget_closed_timestamps();
-            let (locking, active, news) = self.locking();
+            let (locking, active, news) = self.heartbeat_contents();
             let oldest = self.shared.open.oldest();
             if news || (oldest.is_some() && oldest == before) {
                 let alive = GatewayHeartbeat {
@@ -209,7 +209,7 @@ impl Client {
                     active,
                     oldest: oldest.map(|(birth, _)| birth),
                 };
-                self.router().announce(alive).await;
+                self.router().broadcast_heartbeat(alive).await;
             }
             before = oldest;
         }
@@ -218,14 +218,14 @@ impl Client {
     /// Reports the lock waits in this node's ranges to the deadlock detector and refuses the victims that it names. Never
     /// returns. The node runs it as a task.
     #[crate::boxed]
-    pub async fn watch_locks(&self) {
+    pub async fn run_deadlock_reporting(&self) {
         let ClientShared { participants, detector, links, .. } = &*self.shared;
-        watch(Arc::clone(participants), links, detector, self.router().runtime()).await;
+        report_lock_waits(Arc::clone(participants), links, detector, self.router().runtime()).await;
     }
 
     /// The contents of a heartbeat: a counter below which attempts will never hold locks again, the exceptions, and
     /// whether anything was locked since the last call.
-    fn locking(&self) -> (u64, Vec<u64>, bool) {
+    fn heartbeat_contents(&self) -> (u64, Vec<u64>, bool) {
         let mut locking = self.shared.locking.lock();
         locking.floor = self.shared.attempts.load(Ordering::Relaxed);
         let active: Vec<u64> = locking.active.iter().copied().collect();
@@ -245,7 +245,7 @@ impl Client {
 
     /// Registers `attempt`, which has not asked for a lock, as writing intents, so that heartbeats keep its ranges from
     /// recovering it.
-    pub(super) fn begin_laying(&self, attempt: Attempt) {
+    pub(super) fn begin_writing_intents(&self, attempt: Attempt) {
         self.shared.locking.lock().active.insert(attempt.counter);
     }
 
@@ -267,18 +267,18 @@ impl Client {
         if let Some(txn) = self.begin_now(options) {
             return Ok(txn);
         }
-        self.begin_waiting(options).await
+        self.begin_slow_path(options).await
     }
 
     #[crate::boxed]
-    async fn begin_waiting(&self, options: TxnOptions) -> Result<Transaction> {
-        let watch = self.watch(options, false);
+    async fn begin_slow_path(&self, options: TxnOptions) -> Result<Transaction> {
+        let watch = self.begin_observations(options, false);
         let (reading, drawn) = self.first_ids(options.first).await?;
-        Ok(self.begin_drawn(options, reading, drawn, watch))
+        Ok(self.begin_with_commit_id(options, reading, drawn, watch))
     }
 
     /// A fresh S, and a commit ID if the transaction will need one at once.
-    pub(super) async fn first_ids(&self, first: FirstOperation) -> Result<(OracleReading, Option<CommitIds>)> {
+    pub(super) async fn first_ids(&self, first: FirstOperation) -> Result<(ReadTimestampInfo, Option<CommitIds>)> {
         let oracle = self.oracle();
         Ok(match first {
             FirstOperation::Read => (oracle.read_id().await?, None),
@@ -308,7 +308,7 @@ impl Client {
     #[crate::boxed]
     pub async fn begin_as_of(&self, read_id: TxnId) -> Result<Transaction> {
         let options = TxnOptions { isolation: Isolation::Snapshot, read_only: true, ..TxnOptions::default() };
-        let watch = self.watch(options, true);
+        let watch = self.begin_observations(options, true);
         // A read timestamp above the IDs handed out would block every commit until the oracle reached it.
         let newest = self.oracle().read_id().await?;
         if read_id > newest.read_id {
@@ -316,19 +316,19 @@ impl Client {
         }
         // The last catalog change before an older `read_id` is unknown, so `read_id` itself identifies that catalog.
         let catalog_id = if newest.catalog_id <= read_id { newest.catalog_id } else { read_id };
-        Ok(self.begin_reading(options, OracleReading { read_id, catalog_id }, watch))
+        Ok(self.begin_with_read_id(options, ReadTimestampInfo { read_id, catalog_id }, watch))
     }
 
     /// A transaction for code that must be given one, but neither reads nor writes. It costs no request.
-    pub fn begin_unused(&self) -> Transaction {
+    pub fn begin_placeholder(&self) -> Transaction {
         let options = TxnOptions { isolation: Isolation::Snapshot, read_only: true, ..TxnOptions::default() };
-        self.begin_reading(options, OracleReading { read_id: TxnId(0), catalog_id: TxnId(0) }, None)
+        self.begin_with_read_id(options, ReadTimestampInfo { read_id: TxnId(0), catalog_id: TxnId(0) }, None)
     }
 
     /// Begins a transaction that reads at the S of another, which is open.
-    pub(super) fn begin_beside(&self, reading: OracleReading) -> Transaction {
+    pub(super) fn begin_at_same_read_id(&self, reading: ReadTimestampInfo) -> Transaction {
         let options = TxnOptions { isolation: Isolation::Snapshot, read_only: true, ..TxnOptions::default() };
-        self.begin_reading(options, reading, self.watch(options, true))
+        self.begin_with_read_id(options, reading, self.begin_observations(options, true))
     }
 
     /// The final outcome of a token's transaction. An undecided transaction is terminated by this call.
@@ -348,9 +348,9 @@ impl Client {
 
     /// Sets how long the ranges and the oracle that this node leads keep replaced or deleted versions, and the times of
     /// IDs. `None` keeps versions for ever and times not at all.
-    pub fn retain(&self, retention: Option<Duration>) {
-        self.shared.participants.retain(retention);
-        self.oracle().service().retain(retention);
+    pub fn set_retention(&self, retention: Option<Duration>) {
+        self.shared.participants.set_retention(retention);
+        self.oracle().service().set_retention(retention);
     }
 
     /// Collects what is older than the retention by the oracle's stored times, for a process that has not run long enough to
@@ -359,52 +359,52 @@ impl Client {
     /// # Errors
     /// [`Error::Unavailable`] when the oracle cannot be reached.
     #[crate::boxed]
-    pub async fn collect_earlier(&self) -> Result<Option<Duration>> {
-        let Some(retention) = self.shared.participants.unsampled_retention() else { return Ok(None) };
-        if let Some(floor) = self.newest_before(retention).await?
-            && self.clock_agrees().await?
+    pub async fn collect_by_oracle_times(&self) -> Result<Option<Duration>> {
+        let Some(retention) = self.shared.participants.retention_if_not_sampled() else { return Ok(None) };
+        if let Some(floor) = self.newest_id_before_age(retention).await?
+            && self.is_clock_within_skew().await?
         {
             self.shared.participants.collect_before(floor).await;
         }
         Ok(Some(retention / 4))
     }
 
-    pub(crate) async fn newest_before(&self, age: Duration) -> Result<Option<TxnId>> {
+    pub(crate) async fn newest_id_before_age(&self, age: Duration) -> Result<Option<TxnId>> {
         let age = u64::try_from(age.as_micros()).unwrap_or(u64::MAX);
-        self.oracle().read_id_at(self.router().runtime().wall().saturating_sub(age)).await
+        self.oracle().read_id_at(self.router().runtime().wall_clock_micros().saturating_sub(age)).await
     }
 
-    /// Whether this node's clock is at most [`MAX_SKEW`] ahead of the oracle's; otherwise it would mistake new
+    /// Whether this node's clock is at most [`MAX_CLOCK_SKEW`] ahead of the oracle's; otherwise it would mistake new
     /// versions for old.
-    pub(crate) async fn clock_agrees(&self) -> Result<bool> {
-        if self.oracle().service().leads() {
+    pub(crate) async fn is_clock_within_skew(&self) -> Result<bool> {
+        if self.oracle().service().is_leader() {
             return Ok(true);
         }
         let fresh = self.oracle().fresh_commit_id().await?.commit_id;
-        Ok(self.newest_before(MAX_SKEW).await?.is_none_or(|earlier| earlier < fresh))
+        Ok(self.newest_id_before_age(MAX_CLOCK_SKEW).await?.is_none_or(|earlier| earlier < fresh))
     }
 
-    /// Memory for the writes of all open transactions of this gateway, in bytes; [`WRITE_MEMORY`] by default.
-    pub fn limit_writes(&self, bytes: u64) {
-        self.shared.write_memory.limit(bytes);
+    /// Memory for the writes of all open transactions of this gateway, in bytes; [`DEFAULT_WRITE_MEMORY_BYTES`] by default.
+    pub fn set_write_memory_limit(&self, bytes: u64) {
+        self.shared.write_memory.set_limit(bytes);
     }
 
-    /// The limit of [`Client::limit_writes`].
+    /// The limit of [`Client::set_write_memory_limit`].
     pub fn write_limit(&self) -> u64 {
         self.shared.write_memory.capacity()
     }
 
     /// Sets the bytes of keys beyond which a large commit reserves spans, even if the keys fit into memory.
-    pub fn limit_exact_keys(&self, bytes: u64) {
-        self.shared.write_memory.limit_exact_keys(bytes);
+    pub fn set_exact_key_limit(&self, bytes: u64) {
+        self.shared.write_memory.set_exact_key_limit(bytes);
     }
 
-    /// The bytes that count against [`Client::limit_writes`] now.
+    /// The bytes that count against [`Client::set_write_memory_limit`] now.
     pub fn written_bytes(&self) -> u64 {
         self.shared.write_memory.used()
     }
 
-    pub(super) fn write_memory(&self) -> Arc<WriteMemory> {
+    pub(super) fn write_memory(&self) -> Arc<WriteMemoryPool> {
         Arc::clone(&self.shared.write_memory)
     }
 
@@ -413,29 +413,29 @@ impl Client {
         self.shared.scratch.as_ref()
     }
 
-    pub(super) fn watch(&self, options: TxnOptions, in_past: bool) -> Option<Box<Observations>> {
+    pub(super) fn begin_observations(&self, options: TxnOptions, in_past: bool) -> Option<Box<Observations>> {
         self.shared.observer.clone().map(|observer| Observations::begin(observer, options.isolation, in_past))
     }
 
-    pub(super) fn begin_reading(
+    pub(super) fn begin_with_read_id(
         &self,
         options: TxnOptions,
-        reading: OracleReading,
+        reading: ReadTimestampInfo,
         watch: Option<Box<Observations>>,
     ) -> Transaction {
-        self.begin_drawn(options, reading, None, watch)
+        self.begin_with_commit_id(options, reading, None, watch)
     }
 
     /// Begins a transaction at `reading`, with the commit ID that was `drawn` along with it, if any.
-    pub(super) fn begin_drawn(
+    pub(super) fn begin_with_commit_id(
         &self,
         options: TxnOptions,
-        reading: OracleReading,
+        reading: ReadTimestampInfo,
         drawn: Option<CommitIds>,
         watch: Option<Box<Observations>>,
     ) -> Transaction {
         let attempt = self.next_attempt(reading.read_id);
-        let start = options.start.unwrap_or(StartId { read_id: reading.read_id, first: attempt });
+        let start = options.start.unwrap_or(TxnAge { read_id: reading.read_id, first: attempt });
         Transaction::new(self.clone(), options, attempt, start, reading, drawn, watch)
     }
 
@@ -450,23 +450,24 @@ impl Client {
     }
 
     /// Counts a commit.
-    pub(super) fn committed(&self, path: CommitPath) {
+    pub(super) fn count_commit(&self, path: CommitPath) {
         self.shared.commits.count(path);
     }
 
     /// The reports of all reachable nodes, this one first.
     #[crate::boxed]
-    pub async fn inspect(&self) -> Vec<(NodeId, Inspection)> {
+    pub async fn inspect(&self) -> Vec<(NodeId, NodeTxnReport)> {
         let mut all = vec![(self.shared.node, self.shared.server.inspect())];
-        all.extend(self.router().ask_others(kind::INSPECT).await);
+        all.extend(self.router().query_other_nodes(kind::MSG_INSPECT).await);
         all
     }
 
     /// The locks and waits that this node knows of.
-    pub fn contention(&self) -> Contention {
+    pub fn contention(&self) -> LockContentionReport {
         let ClientShared { participants, open, links, .. } = &*self.shared;
-        let waits = participants.waits().into_iter().map(|wait| (wait.waiter.attempt, wait.holder)).collect();
-        let mut all = Contention { locks: participants.inspect().locks, waits, ..Contention::default() };
+        let waits = participants.wait_edges().into_iter().map(|wait| (wait.waiter.attempt, wait.holder)).collect();
+        let mut all =
+            LockContentionReport { locks: participants.inspect().locks, waits, ..LockContentionReport::default() };
         open.add_sessions(&mut all);
         links.add_waits(&mut all);
         all
@@ -487,7 +488,7 @@ impl Client {
     pub async fn jobs(&self) -> Vec<(NodeId, JobStatus)> {
         let mut all = vec![(self.shared.node, self.shared.open.jobs())];
         if self.version().has(Feature::Jobs) {
-            all.extend(self.router().ask_others(kind::JOBS).await);
+            all.extend(self.router().query_other_nodes(kind::MSG_LIST_JOBS).await);
         }
         all.into_iter().flat_map(|(node, jobs)| jobs.into_iter().map(move |job| (node, job))).collect()
     }

@@ -8,7 +8,7 @@
 //! Meanwhile the transaction holds an ID that the node has learned within the last seconds. It names the attempt, so a duplicate
 //! of the first request is no second attempt. Nothing is ever read at it.
 //!
-//! Invariant: the caller lets no row, error or side effect of the statement out before [`Transaction::fix_start`] has succeeded.
+//! Invariant: the caller lets no row, error or side effect of the statement out before [`Transaction::resolve_deferred_start`] has succeeded.
 
 use super::catalog::CatalogState;
 use super::client::Client;
@@ -18,22 +18,22 @@ use super::request::{ReadReply, RequestedLock};
 use crate::TxnId;
 use crate::api::Read;
 use crate::error::{Error, Result, RetryReason};
-use crate::oracle::{DatedReading, OracleReading, TermWitness};
-use crate::router::{Route, StartConditions};
+use crate::oracle::{DatedReadTimestamp, ReadTimestampInfo, TermWitness};
+use crate::router::{ReadIdConditions, Route};
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, ORACLE_RANGE};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// The greatest age of the ID that names an attempt. It is far below any retention, after which ranges refuse the attempt.
-const MAX_ID_AGE: Duration = Duration::from_secs(3);
+const MAX_PROVISIONAL_READ_ID_AGE: Duration = Duration::from_secs(3);
 
 /// The state of a statement whose S is not chosen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum DeferredStart {
     Pending,
     /// This S has another catalog than the statement.
-    Outdated(OracleReading),
+    Outdated(ReadTimestampInfo),
     /// The oracle has not answered, and is not waited for a second time.
     Unavailable,
     /// The first request has exceeded the lock time-out. A leader waits only under the plan's catalog, so that error stands.
@@ -42,21 +42,28 @@ pub(super) enum DeferredStart {
 
 impl Client {
     /// A recent S, if a first request could bring a fresh one and the node knows of no catalog after `catalog_id`.
-    fn provisional(&self, catalog_id: TxnId) -> Option<OracleReading> {
-        self.oracle().led_elsewhere().filter(|_| self.version().has(Feature::Visits))?;
-        self.recent(MAX_ID_AGE).map(|dated| dated.reading).filter(|reading| reading.catalog_id == catalog_id)
+    fn provisional_read_id(&self, catalog_id: TxnId) -> Option<ReadTimestampInfo> {
+        self.oracle().remote_leader().filter(|_| self.version().has(Feature::Visits))?;
+        self.recent_read_id(MAX_PROVISIONAL_READ_ID_AGE)
+            .map(|dated| dated.reading)
+            .filter(|reading| reading.catalog_id == catalog_id)
     }
 
     /// The node's latest S, if it was asked for within `age` and no newer catalog has been posted since.
-    pub fn recent(&self, age: Duration) -> Option<DatedReading> {
-        let latest = self.oracle().latest().filter(|latest| self.posted_catalog() <= latest.reading.catalog_id)?;
+    pub fn recent_read_id(&self, age: Duration) -> Option<DatedReadTimestamp> {
+        let latest =
+            self.oracle().latest().filter(|latest| self.last_broadcast_catalog_id() <= latest.reading.catalog_id)?;
         (self.router().runtime().now().saturating_duration_since(latest.asked) < age).then_some(latest)
     }
 
     /// Begins a transaction without a request, for a statement that is planned with the catalog of `catalog_id`. `None` if that
     /// would save nothing, or the catalog is known to be out of date.
     pub fn begin_deferred(&self, options: TxnOptions, catalog_id: TxnId) -> Option<Transaction> {
-        let mut txn = self.begin_reading(options, self.provisional(catalog_id)?, self.watch(options, false));
+        let mut txn = self.begin_with_read_id(
+            options,
+            self.provisional_read_id(catalog_id)?,
+            self.begin_observations(options, false),
+        );
         txn.deferred = Some(DeferredStart::Pending);
         Some(txn)
     }
@@ -74,12 +81,13 @@ impl Transaction {
     /// As [`Transaction::restart_statement`].
     #[crate::boxed]
     pub async fn defer_statement(&mut self) -> Result<()> {
-        let may_defer =
-            self.options.isolation == Isolation::ReadCommitted && !self.is_deferred() && !self.has_passed_catalog();
-        if !may_defer || self.client.provisional(self.catalog.id).is_none() {
+        let may_defer = self.options.isolation == Isolation::ReadCommitted
+            && !self.is_deferred()
+            && !self.has_skipped_catalog_change();
+        if !may_defer || self.client.provisional_read_id(self.catalog.id).is_none() {
             return self.restart_statement().await;
         }
-        self.next_statement_at(OracleReading { read_id: self.read_id, catalog_id: self.catalog.id }).await?;
+        self.next_statement_at(ReadTimestampInfo { read_id: self.read_id, catalog_id: self.catalog.id }).await?;
         self.deferred = Some(DeferredStart::Pending);
         Ok(())
     }
@@ -102,7 +110,7 @@ impl Transaction {
     }
 
     /// Begins a statement at `reading`: any at READ COMMITTED, or the first one, which has been undone.
-    pub(super) async fn next_statement_at(&mut self, reading: OracleReading) -> Result<()> {
+    pub(super) async fn next_statement_at(&mut self, reading: ReadTimestampInfo) -> Result<()> {
         self.deferred = None;
         if self.options.isolation != Isolation::ReadCommitted {
             (self.read_id, self.catalog, self.newer_catalog) =
@@ -110,7 +118,7 @@ impl Transaction {
             return Ok(());
         }
         self.end_statement();
-        self.move_catalog(reading).await?;
+        self.advance_catalog(reading).await?;
         self.move_read_id(reading.read_id).await
     }
 
@@ -118,27 +126,27 @@ impl Transaction {
     ///
     /// # Errors
     /// [`Error::RestartStatement`] if the catalog has changed since the statement was planned; [`Error::Unavailable`].
-    pub async fn fix_start(&mut self) -> Result<()> {
-        if self.is_deferred() { self.ask_for_start().await } else { Ok(()) }
+    pub async fn resolve_deferred_start(&mut self) -> Result<()> {
+        if self.is_deferred() { self.request_read_id().await } else { Ok(()) }
     }
 
-    /// Like [`Transaction::fix_start`], for the end of a transaction, where no statement could run again.
-    pub(super) async fn fix_start_to_end(&mut self) -> Result<()> {
-        match self.fix_start().await {
+    /// Like [`Transaction::resolve_deferred_start`], for the end of a transaction, where no statement could run again.
+    pub(super) async fn resolve_start_before_end(&mut self) -> Result<()> {
+        match self.resolve_deferred_start().await {
             Err(Error::RestartStatement) => Err(Error::Retry(RetryReason::CatalogChanged)),
             other => other,
         }
     }
 
     #[crate::boxed]
-    async fn ask_for_start(&mut self) -> Result<()> {
+    async fn request_read_id(&mut self) -> Result<()> {
         match self.deferred {
             None => return Ok(()),
             Some(DeferredStart::Outdated(_)) => return Err(Error::RestartStatement),
             Some(DeferredStart::Unavailable) => return Err(Error::Unavailable(Some(ORACLE_RANGE))),
             Some(DeferredStart::TimedOut) => return Err(Error::LockTimeout),
             Some(DeferredStart::Pending) if planted("deferred-start-unfixed") => {
-                return self.start_at(OracleReading { read_id: self.read_id, catalog_id: self.catalog.id });
+                return self.start_at(ReadTimestampInfo { read_id: self.read_id, catalog_id: self.catalog.id });
             }
             Some(DeferredStart::Pending) => {}
         }
@@ -149,7 +157,7 @@ impl Transaction {
         self.start_at(reading)
     }
 
-    fn start_at(&mut self, reading: OracleReading) -> Result<()> {
+    fn start_at(&mut self, reading: ReadTimestampInfo) -> Result<()> {
         if reading.catalog_id != self.catalog.id && !planted("plan-unconfirmed") {
             self.deferred = Some(DeferredStart::Outdated(reading));
             return Err(Error::RestartStatement);
@@ -161,7 +169,7 @@ impl Transaction {
 
     /// Like [`Transaction::send_read`], for a request with no other beside it: that may bring the S of a deferred start.
     /// Also returns `None` after it has reclaimed lost locks.
-    pub(super) async fn send_only_read(
+    pub(super) async fn send_sole_read(
         &mut self,
         route: &Arc<Route>,
         make: &(dyn Fn() -> Vec<Read> + Sync),
@@ -171,7 +179,8 @@ impl Transaction {
         let mut waited = Duration::ZERO;
         let answer = 'sent: {
             if self.is_deferred()
-                && let Some(answer) = self.send_first(route, make, lock, speculative, &mut waited).await.transpose()
+                && let Some(answer) =
+                    self.send_first_read(route, make, lock, speculative, &mut waited).await.transpose()
             {
                 break 'sent answer.map(Some);
             }
@@ -185,7 +194,7 @@ impl Transaction {
 
     /// Chooses S, and returns the rows if they have come with it.
     #[crate::boxed]
-    async fn send_first(
+    async fn send_first_read(
         &mut self,
         route: &Arc<Route>,
         make: &(dyn Fn() -> Vec<Read> + Sync),
@@ -194,21 +203,21 @@ impl Transaction {
         waited: &mut Duration,
     ) -> Result<Option<ReadReply>> {
         let (router, oracle) = (self.client.router(), self.client.oracle());
-        let leader = router.led_elsewhere(route).filter(|leader| oracle.led_elsewhere() == Some(*leader));
+        let leader = router.remote_leader(route).filter(|leader| oracle.remote_leader() == Some(*leader));
         let (Some(leader), Some(DeferredStart::Pending)) = (leader, self.deferred) else {
-            return self.ask_for_start().await.map(|()| None);
+            return self.request_read_id().await.map(|()| None);
         };
         let asked = router.runtime().now();
-        let start = StartConditions {
+        let start = ReadIdConditions {
             witness: TermWitness::of(router.node(), router.store()),
             catalog_id: Some(self.catalog.id),
         };
         let request = self.request_of(route, make(), lock, speculative);
-        let visited = self.visit(leader, route, request, Some(start), waited).await;
+        let visited = self.send_piggybacked_read(leader, route, request, Some(start), waited).await;
         let visited = visited.inspect_err(|_| self.deferred = Some(DeferredStart::TimedOut))?;
-        let Some(reading) = visited.reading else { return self.ask_for_start().await.map(|()| None) };
-        oracle.learn(DatedReading { reading, asked });
+        let Some(reading) = visited.reading else { return self.request_read_id().await.map(|()| None) };
+        oracle.record_confirmed_read_id(DatedReadTimestamp { reading, asked });
         self.start_at(reading)?;
-        visited.reply.map(|reply| self.rows_of(route, reply)).transpose()
+        visited.reply.map(|reply| self.into_read_reply(route, reply)).transpose()
     }
 }

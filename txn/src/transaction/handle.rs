@@ -10,20 +10,20 @@ use super::named::NamedLockDependencies;
 use super::observer::Observations;
 use super::options::{CommitProtocol, FirstOperation, Isolation, TxnOptions, WriteMark};
 use super::reads::gaps::MissStreaks;
-use super::reads::known::KnownRows;
+use super::reads::known::TxnRowCache;
 use super::reads::read_set::ReadSet;
 use super::reads::speculation::SpeculativeRow;
-use super::reads::validated::ValidatedReads;
-use super::writes::memory::MemoryUse;
-use super::writes::overlay::{NEWEST, WriteOverlay};
-use crate::api::{BaseVersion, LockTerms, TxnMeta};
+use super::reads::validated::ReadsToValidate;
+use super::writes::memory::TxnMemoryUsage;
+use super::writes::overlay::{AFTER_ALL_WRITES, WriteOverlay};
+use crate::api::{BaseVersion, LockOptions, TxnMeta};
 use crate::error::{Error, Result, RetryReason};
 use crate::inspect::OpenTransactionEntry;
 use crate::jobs::Job;
 use crate::lock::TakenLocks;
-use crate::oracle::{CommitIds, OracleReading};
+use crate::oracle::{CommitIds, ReadTimestampInfo};
 use crate::router::FollowerReadMode;
-use crate::{Attempt, CommitToken, StartId, TxnId, UsedColumns};
+use crate::{Attempt, CommitToken, TxnAge, TxnId, UsedColumns};
 use parking_lot::Mutex;
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, RangeId, Span, invariant};
@@ -32,7 +32,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// The number of rows that a single statement locks before it continues without locks.
-const MANY_LOCKS: usize = 4096;
+const MAX_STATEMENT_ROW_LOCKS: usize = 4096;
 
 /// One attempt of a transaction. Dropping it without commit rolls it back.
 #[derive(Debug, quorate_derive::SendSync)]
@@ -44,7 +44,7 @@ pub struct Transaction {
     pub(super) first: Attempt,
     /// The entry of this transaction in the gateway's list of open ones.
     pub(super) listed: OpenTransactionEntry,
-    pub(super) start: StartId,
+    pub(super) start: TxnAge,
     pub(super) read_id: TxnId,
     /// Set while the running statement has no S, and `read_id` is an older ID.
     pub(super) deferred: Option<DeferredStart>,
@@ -52,9 +52,9 @@ pub struct Transaction {
     pub(super) fixed_at: TxnId,
     /// Set if reads may be answered by this node's replicas.
     pub(super) wish: Option<FollowerReadMode>,
-    /// Whether it was begun by [`Client::begin_call`] for distant data.
+    /// Whether it was begun by [`Client::begin_routine_call`] for distant data.
     pub(super) is_call: bool,
-    /// See [`Transaction::before_streaming`].
+    /// See [`Transaction::prepare_for_streaming`].
     pub(super) is_streaming: bool,
     /// The lock requests up to this number include postponed ones, which may stem from before any savepoint.
     pub(super) kept_locks: u32,
@@ -76,13 +76,13 @@ pub struct Transaction {
     /// Reads see the writes before this position.
     pub(super) sees: u64,
     /// Memory that the overlay takes.
-    pub(super) memory: MemoryUse,
+    pub(super) memory: TxnMemoryUsage,
     /// A cache of the rows read from their ranges.
-    pub(super) known: KnownRows,
+    pub(super) known: TxnRowCache,
     pub(super) gaps: MissStreaks,
     /// The ranges whose local copies it has read. Held for one lookup or addition.
     pub(super) copies: Mutex<Vec<RangeId>>,
-    pub(super) large_reads: super::reads::large_values::LargeReads,
+    pub(super) large_reads: super::reads::large_values::LargeValueReadState,
     pub(super) requests: super::reads::scan_many::RequestCounter,
     /// A row that was read before it was applied.
     pub(super) speculated: Option<SpeculativeRow>,
@@ -91,7 +91,7 @@ pub struct Transaction {
     /// The reads at S that must stay valid below SERIALIZABLE.
     pub(super) validated: ReadSet,
     /// The reads of earlier statements that must stay valid (READ COMMITTED only).
-    pub(super) validated_before: Vec<ValidatedReads>,
+    pub(super) validated_before: Vec<ReadsToValidate>,
     /// Whether anything was read at S, at any level.
     pub(super) has_read: bool,
     /// Ranges that may hold volatile locks of the transaction.
@@ -123,7 +123,7 @@ pub struct Transaction {
     /// The greatest ID at which a former holder of its row locks may have committed, as far as no version tells it.
     pub(super) former_holder: TxnId,
     /// The terms of the running request for locks.
-    pub(super) terms: LockTerms,
+    pub(super) terms: LockOptions,
     /// The attempt under which the locks were taken; the node's heartbeats list it. It keeps them through all attempts to
     /// commit, so that no other transaction gets in between.
     pub(super) locker: Option<Attempt>,
@@ -140,15 +140,15 @@ impl Transaction {
         client: Client,
         options: TxnOptions,
         attempt: Attempt,
-        start: StartId,
-        reading: OracleReading,
+        start: TxnAge,
+        reading: ReadTimestampInfo,
         drawn: Option<CommitIds>,
         watch: Option<Box<Observations>>,
     ) -> Transaction {
         Transaction {
-            memory: MemoryUse::of(client.write_memory()),
+            memory: TxnMemoryUsage::of(client.write_memory()),
             large_writes: client.version().has(Feature::LargeWrites),
-            listed: client.open().begins(attempt, options.isolation),
+            listed: client.open().register(attempt, options.isolation),
             client,
             options,
             attempt,
@@ -171,8 +171,8 @@ impl Transaction {
             lock_timeout: None,
             protocol: CommitProtocol::Auto,
             overlay: WriteOverlay::default(),
-            sees: NEWEST,
-            known: KnownRows::default(),
+            sees: AFTER_ALL_WRITES,
+            known: TxnRowCache::default(),
             gaps: MissStreaks::default(),
             copies: Mutex::default(),
             large_reads: Default::default(),
@@ -196,7 +196,7 @@ impl Transaction {
             locks_at_read_id: 0,
             keeps_out: false,
             former_holder: TxnId(0),
-            terms: LockTerms::ORDINARY,
+            terms: LockOptions::DEFAULT_OPTIONS,
             locker: None,
             is_laying: false,
             named: NamedLockDependencies::default(),
@@ -211,12 +211,12 @@ impl Transaction {
     }
 
     /// The transaction's age; pass it in [`TxnOptions::start`] when running the transaction again.
-    pub fn start_id(&self) -> StartId {
+    pub fn start_id(&self) -> TxnAge {
         self.start
     }
 
     /// Whether this is a retry of a transaction that failed to commit.
-    pub fn is_again(&self) -> bool {
+    pub fn is_retry(&self) -> bool {
         self.start.first != self.first
     }
 
@@ -248,10 +248,10 @@ impl Transaction {
 
     /// Whether rows should be locked before they are changed. A lock costs more than the write, so a large statement that is a
     /// transaction of its own relies on the validation at its commit. If that fails it is run again, and locks every row.
-    pub fn locks_to_write(&self) -> bool {
+    pub fn should_lock_before_write(&self) -> bool {
         let is_validated =
             self.options.isolation == Isolation::Serializable && self.options.first == FirstOperation::OnlyWrite;
-        self.memory.locked_rows() < MANY_LOCKS || !is_validated || self.is_again()
+        self.memory.locked_rows() < MAX_STATEMENT_ROW_LOCKS || !is_validated || self.is_retry()
     }
 
     /// Whether anything has been written.
@@ -260,17 +260,17 @@ impl Transaction {
     }
 
     /// Records the session and statement that `quorate.locks` shows for this transaction.
-    pub fn works_on(&mut self, job: Arc<Job>) {
-        self.client.open().works_on(self.listed, job);
+    pub fn set_job(&mut self, job: Arc<Job>) {
+        self.client.open().set_job(self.listed, job);
     }
 
     /// Continues as another attempt.
     pub(super) fn become_attempt(&mut self, attempt: Attempt) {
         if attempt != self.attempt {
             invariant!(attempt.counter > self.attempt.counter, "an attempt is used again");
-            self.end_laying();
+            self.end_writing_intents();
             self.attempt = attempt;
-            self.client.open().goes_on(self.listed, attempt, self.locker);
+            self.client.open().set_attempt(self.listed, attempt, self.locker);
         }
     }
 
@@ -285,15 +285,15 @@ impl Transaction {
     }
 
     /// Buffers a write; `commit` refuses it in a read-only transaction. If the write exceeds the memory limit
-    /// ([`Client::limit_writes`]), later operations fail with [`Error::OutOfMemory`] until it is undone. A caller that
-    /// writes much without reading must call [`Transaction::make_room`].
+    /// ([`Client::set_write_memory_limit`]), later operations fail with [`Error::OutOfMemory`] until it is undone. A caller that
+    /// writes much without reading must call [`Transaction::spill_if_needed`].
     pub fn put(&mut self, key: Vec<u8>, value: Vec<u8>) {
         self.write(&key, Some(&value));
     }
 
     /// A blind [`Transaction::put`]: it does not conflict with other writes of the key since S.
-    pub fn put_any(&mut self, key: Vec<u8>, value: Vec<u8>) {
-        self.write_over(BaseVersion::Any, &key, Some(&value));
+    pub fn put_blind(&mut self, key: Vec<u8>, value: Vec<u8>) {
+        self.write_with_base(BaseVersion::Any, &key, Some(&value));
     }
 
     /// Buffers a deletion.
@@ -302,22 +302,22 @@ impl Transaction {
     }
 
     /// A blind [`Transaction::delete`]: it does not conflict with other writes of the key since S.
-    pub fn delete_any(&mut self, key: Vec<u8>) {
-        self.write_over(BaseVersion::Any, &key, None);
+    pub fn delete_blind(&mut self, key: Vec<u8>) {
+        self.write_with_base(BaseVersion::Any, &key, None);
     }
 
     /// As [`Transaction::put`] with a value, and [`Transaction::delete`] without one.
     pub fn write(&mut self, key: &[u8], value: Option<&[u8]>) {
-        self.write_over(self.base(), key, value);
+        self.write_with_base(self.write_base(), key, value);
     }
 
-    fn write_over(&mut self, base: BaseVersion, key: &[u8], value: Option<&[u8]>) {
+    fn write_with_base(&mut self, base: BaseVersion, key: &[u8], value: Option<&[u8]>) {
         self.memory.write(key.len(), value.map_or(0, <[u8]>::len));
         self.overlay.write(key, value, base);
     }
 
     /// The base of a new write. At SERIALIZABLE the read set determines it at commit.
-    pub(super) fn base(&self) -> BaseVersion {
+    pub(super) fn write_base(&self) -> BaseVersion {
         match self.options.isolation {
             Isolation::Serializable => BaseVersion::Any,
             Isolation::Snapshot | Isolation::ReadCommitted => BaseVersion::NotAfter(self.read_id),
@@ -327,37 +327,37 @@ impl Transaction {
     /// Requires the reads of `span` at S to be still valid at the commit ID, even below SERIALIZABLE. Used for foreign
     /// keys, and for rows locked `FOR UPDATE` or `FOR SHARE`, whose locks may be lost. A key that the same statement
     /// writes does not need this.
-    pub fn must_stay_valid(&mut self, span: Span, columns: &UsedColumns) {
+    pub fn require_valid_at_commit(&mut self, span: Span, columns: &UsedColumns) {
         if self.options.isolation != Isolation::Serializable {
             self.validated.add_span(span, columns);
-            self.validated.bound(|_| false, 0);
+            self.validated.enforce_limits(|_| false, 0);
         }
     }
 
     /// Makes any version of a written key above the present S a conflict, also after S has moved. At SERIALIZABLE, a move passes
     /// versions that leave the columns of a read as they were; at the other levels the base of the write sees to this.
-    pub fn must_stay_unwritten(&mut self, key: &[u8]) {
-        if self.notes_reads() {
-            self.bound_reads();
+    pub fn require_no_newer_version(&mut self, key: &[u8]) {
+        if self.tracks_reads() {
+            self.shrink_read_set();
             self.reads.add_point(key, &None);
         }
     }
 
     /// Shrinks the read set to its limits. This runs before a read rather than after: by then the keys of the previous
     /// read have been written, if they ever will be.
-    pub(super) fn bound_reads(&mut self) {
+    pub(super) fn shrink_read_set(&mut self) {
         // If the disk cannot be read, the read stays in the set, which is safe.
-        self.reads.bound(|key| self.overlay.has(key), self.overlay.mark());
+        self.reads.enforce_limits(|key| self.overlay.has(key), self.overlay.mark());
     }
 
-    /// Like [`Transaction::must_stay_valid`], for a row that is locked explicitly (`FOR UPDATE` and the like).
-    pub fn must_be_held(&mut self, key: &[u8], columns: &UsedColumns) {
+    /// Like [`Transaction::require_valid_at_commit`], for a row that is locked explicitly (`FOR UPDATE` and the like).
+    pub fn require_locked_row_valid(&mut self, key: &[u8], columns: &UsedColumns) {
         self.keeps_out = true;
-        self.must_stay_valid(Span::point(key), columns);
+        self.require_valid_at_commit(Span::point(key), columns);
     }
 
     /// Marks the transaction as changing the catalog: its commit ID becomes the oracle's catalog ID.
-    pub fn changes_catalog(&mut self) {
+    pub fn mark_catalog_change(&mut self) {
         self.changes_catalog = true;
     }
 
@@ -375,13 +375,13 @@ impl Transaction {
     /// Undoes the writes since `mark`, and drops the reads that had to stay valid for them. Locks and the read set
     /// stay.
     pub fn rollback_to(&mut self, mark: WriteMark) {
-        let before = self.overlay.writes();
+        let before = self.overlay.write_counts();
         self.overlay.undo(mark.writes);
         self.reads.undo(mark.writes);
         if self.options.isolation == Isolation::ReadCommitted {
             self.catalog.undo(mark.relied);
         }
-        self.memory.undo(before, self.overlay.writes(), self.overlay.spilled.resident());
+        self.memory.undo(before, self.overlay.write_counts(), self.overlay.spilled.resident());
         // Otherwise the statement that took the mark is still running.
         if self.validated_before.len() >= mark.validated {
             self.validated_before.truncate(mark.validated);
@@ -396,11 +396,11 @@ impl Transaction {
     /// [`Error::Retry`] if a catalog definition that earlier writes rely on has changed;
     /// [`Error::Unavailable`] when the oracle cannot be reached.
     pub async fn restart_statement(&mut self) -> Result<()> {
-        if self.restart_statement_now() { Ok(()) } else { self.restart_statement_waiting().await }
+        if self.restart_statement_now() { Ok(()) } else { self.restart_statement_slow_path().await }
     }
 
     #[crate::boxed]
-    async fn restart_statement_waiting(&mut self) -> Result<()> {
+    async fn restart_statement_slow_path(&mut self) -> Result<()> {
         self.check_open()?;
         if self.options.isolation == Isolation::ReadCommitted || self.is_deferred() {
             let reading = self.client.oracle().read_id().await?;
@@ -435,7 +435,7 @@ impl Transaction {
     /// A transaction's first read continues at `newest`: that ID was handed out, so nothing acknowledged before the
     /// transaction began is above it. After other reads it continues at a fresh S, so that the rows that it locks next
     /// are not newer again.
-    pub(super) async fn overtaken(&mut self, newest: TxnId, alone: bool) -> Result<bool> {
+    pub(super) async fn advance_after_newer_lock(&mut self, newest: TxnId, alone: bool) -> Result<bool> {
         match self.options.isolation {
             Isolation::ReadCommitted => return Err(Error::RestartStatement),
             Isolation::Snapshot if self.has_read || !self.overlay.is_empty() => {
@@ -452,7 +452,7 @@ impl Transaction {
             self.catalog_assumed = true;
             return Ok(true);
         }
-        self.go_on_at_fresh_id().await?;
+        self.continue_at_fresh_read_id().await?;
         Ok(false)
     }
 
@@ -461,24 +461,24 @@ impl Transaction {
     /// # Errors
     /// [`Error::Retry`] if a read is no longer valid, or at REPEATABLE READ if anything was read.
     #[crate::boxed]
-    pub async fn advance(&mut self) -> Result<()> {
-        self.fix_start().await?;
+    pub async fn advance_read_id(&mut self) -> Result<()> {
+        self.resolve_deferred_start().await?;
         match self.options.isolation {
             Isolation::ReadCommitted => Ok(()),
             Isolation::Snapshot if self.has_read || !self.overlay.is_empty() => {
                 Err(Error::Retry(RetryReason::ReadConflict))
             }
-            Isolation::Snapshot | Isolation::Serializable => self.go_on_at_fresh_id().await,
+            Isolation::Snapshot | Isolation::Serializable => self.continue_at_fresh_read_id().await,
         }
     }
 
-    async fn go_on_at_fresh_id(&mut self) -> Result<()> {
+    async fn continue_at_fresh_read_id(&mut self) -> Result<()> {
         if self.has_postponed() {
             return Err(Error::Retry(RetryReason::ReadConflict));
         }
         let reading = self.client.oracle().read_id_to_write().await?;
-        self.move_catalog(reading).await?;
-        self.bound_reads();
+        self.advance_catalog(reading).await?;
+        self.shrink_read_set();
         let mut spans = self.reads.spans(|_| false);
         spans.extend(self.reads.overwritten().cloned());
         if !self.refresh(spans, reading.read_id).await? {

@@ -106,18 +106,24 @@ impl Observations {
         self.seen.reads.push(ObservedRead { read_id, span, pairs, reduced: None, columns });
     }
 
-    pub(super) fn reduced(&mut self, read_id: TxnId, span: Span, reduced: (Bytes, Bytes), columns: UsedColumns) {
+    pub(super) fn record_reduced_scan(
+        &mut self,
+        read_id: TxnId,
+        span: Span,
+        reduced: (Bytes, Bytes),
+        columns: UsedColumns,
+    ) {
         self.seen.reads.push(ObservedRead { read_id, span, pairs: Vec::new(), reduced: Some(reduced), columns });
     }
 
     /// Notes that an attempt to commit begins; its outcome counts as unknown until one is reported.
-    pub(super) fn commits(&mut self, attempt: Attempt, writes: Vec<(Vec<u8>, Option<Bytes>)>) {
+    pub(super) fn record_commit_attempt(&mut self, attempt: Attempt, writes: Vec<(Vec<u8>, Option<Bytes>)>) {
         self.seen.attempts.push(attempt);
         self.seen.writes = writes;
         self.seen.end = TransactionEnd::Unknown;
     }
 
-    pub(super) fn ends(&mut self, end: TransactionEnd) {
+    pub(super) fn record_end(&mut self, end: TransactionEnd) {
         self.seen.end = end;
     }
 }

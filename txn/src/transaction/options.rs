@@ -2,7 +2,7 @@
 
 use crate::api::{LockMode, LockWait};
 use crate::trace::{CommitPath, CommitTrace};
-use crate::{StartId, TxnId};
+use crate::{TxnAge, TxnId};
 use bytes::Bytes;
 use quorate_storage::Span;
 
@@ -55,10 +55,10 @@ pub struct TxnOptions {
     /// The transaction's first operation, if known.
     pub first: FirstOperation,
     /// The caller reveals nothing that the transaction reads, nor any resulting error, before it has committed or
-    /// [confirmed](super::Transaction::confirm) its reads. So a locked row may be read before it is applied.
+    /// [confirmed](super::Transaction::confirm_speculation) its reads. So a locked row may be read before it is applied.
     pub speculative: bool,
     /// Age kept from an earlier attempt of the same transaction.
-    pub start: Option<StartId>,
+    pub start: Option<TxnAge>,
 }
 
 /// A read of many keys.
@@ -106,7 +106,7 @@ pub struct WriteMark {
 
 /// How a transaction was committed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Committed {
+pub struct CommitInfo {
     /// The ID of its writes; `None` if it wrote nothing.
     pub commit_id: Option<TxnId>,
     /// The commit path taken.

@@ -14,9 +14,9 @@
 
 use super::client::Client;
 use super::handle::Transaction;
-use super::options::{Committed, FirstOperation, Isolation, Page, Scan, TxnOptions};
-use super::reads::large_values::is_wide;
-use super::reads::read::{before, check_key};
+use super::options::{CommitInfo, FirstOperation, Isolation, Page, Scan, TxnOptions};
+use super::reads::large_values::has_large_values;
+use super::reads::read::{check_key, scanned_part};
 use super::request::{ReadReply, RequestedLock};
 use crate::UsedColumns;
 use crate::api::{LockMode, LockWait, RangeRequest, Read};
@@ -29,12 +29,12 @@ use crate::trace::{CommitPath, CommitTrace};
 use bytes::Bytes;
 
 /// One read by key in so many declines, and then lets other tasks run. A loop of plain reads would never do so otherwise.
-pub(super) const TURN_READS: u32 = 1_024;
+pub(super) const READS_PER_YIELD: u32 = 1_024;
 
 impl Client {
     /// [`Client::begin`] as a plain call; `None` if the oracle must be waited for.
     pub fn begin_now(&self, options: TxnOptions) -> Option<Transaction> {
-        let mut watch = self.watch(options, false);
+        let mut watch = self.begin_observations(options, false);
         let ids = match options.first {
             FirstOperation::Read | FirstOperation::Write => self.oracle().read_id_now().map(|reading| (reading, None)),
             FirstOperation::OnlyWrite => {
@@ -47,7 +47,7 @@ impl Client {
             }
             return None;
         };
-        Some(self.begin_drawn(options, reading, drawn, watch))
+        Some(self.begin_with_commit_id(options, reading, drawn, watch))
     }
 }
 
@@ -80,7 +80,7 @@ impl Transaction {
     /// As [`Transaction::get`].
     pub fn get_now(&mut self, key: &[u8], lock: RequestedLock, columns: &UsedColumns) -> Result<Option<Option<Bytes>>> {
         let found = self.get_stored_now(key, lock, columns)?;
-        Ok(found.filter(|value| value.as_ref().is_none_or(|row| !self.lacks_values(row, columns))))
+        Ok(found.filter(|value| value.as_ref().is_none_or(|row| !self.needs_large_values(row, columns))))
     }
 
     /// Like [`Transaction::get_now`], but attaches no large values.
@@ -92,30 +92,30 @@ impl Transaction {
     ) -> Result<Option<Option<Bytes>>> {
         self.check_open()?;
         check_key(key)?;
-        if self.ends_turn() || self.needs_room() {
+        if self.count_read_and_check_yield() || self.needs_spill() {
             return Ok(None);
         }
-        self.bound_reads();
+        self.shrink_read_set();
         if let Some(value) = self.overlay.get_before(key, self.sees)? {
             return Ok((!self.needs_upgrade(lock)).then_some(value));
         }
         if lock.is_some() && self.postponed.is_some() {
             return Ok(None);
         }
-        let found = match self.known(key, lock) {
+        let found = match self.cached_row(key, lock) {
             None => self.get_from_own_node(key, lock)?,
             known => known,
         };
         if let Some(value) = &found {
-            self.note_point(key, value.as_ref(), lock, columns);
+            self.record_point_read(key, value.as_ref(), lock, columns);
         }
         Ok(found)
     }
 
     /// Counts a read by key, and returns whether it is the last before other tasks run.
-    fn ends_turn(&mut self) -> bool {
+    fn count_read_and_check_yield(&mut self) -> bool {
         self.gets = self.gets.wrapping_add(1);
-        let is_last = self.gets.is_multiple_of(TURN_READS);
+        let is_last = self.gets.is_multiple_of(READS_PER_YIELD);
         self.owes_yield |= is_last;
         is_last
     }
@@ -123,7 +123,7 @@ impl Transaction {
     /// Asks the leaseholder of `key`, if that is on this node. It counts as a request once it is answered.
     fn get_from_own_node(&mut self, key: &[u8], lock: RequestedLock) -> Result<Option<Option<Bytes>>> {
         let router = self.client.router();
-        let Some(route) = router.cached(key).filter(|_| !self.is_deferred()) else { return Ok(None) };
+        let Some(route) = router.cached_route(key).filter(|_| !self.is_deferred()) else { return Ok(None) };
         let Some(leader) = router.participants.get(route.descriptor.id) else { return Ok(None) };
         let found = match lock {
             None => self.get_unlocked(&route, &leader, key),
@@ -131,13 +131,13 @@ impl Transaction {
         };
         if let Some(value) = &found {
             self.count_read(&route);
-            self.keep(key, value.as_ref(), lock);
+            self.cache_row(key, value.as_ref(), lock);
         }
         Ok(found)
     }
 
     fn get_unlocked(&mut self, route: &Route, leader: &Participant, key: &[u8]) -> Option<Option<Bytes>> {
-        let tracked = self.tracks_misses(route);
+        let tracked = self.is_remote_if_tracking(route);
         // The request that brings a gap saves many reads.
         if tracked.is_some_and(|is_remote| self.wanted_gap(route, key, is_remote).is_some()) {
             return None;
@@ -156,17 +156,17 @@ impl Transaction {
         key: &[u8],
         (mode, wait): (LockMode, LockWait),
     ) -> Result<Option<Option<Bytes>>> {
-        if !self.keeps_track() {
+        if !self.tracks_lock_grants() {
             return Ok(None);
         }
         // This may begin another attempt, so it comes before `meta`.
         self.note_key_lock(route.descriptor.id, key, Some((mode, wait)));
-        let lock = LockSpec { mode, terms: self.sent_terms() };
+        let lock = LockSpec { mode, terms: self.compatible_lock_options() };
         let mut request = LockRequest::new(self.meta(), lock, self.lock_requests, self.grant_in(route));
         let Some(value) = leader.lock_now(route.descriptor.generation, &mut request, key) else { return Ok(None) };
         if let Some(grant) = request.grant {
-            if self.lists_locks() {
-                self.note_taken_key(key, value.is_some(), (mode, wait));
+            if self.should_list_locks() {
+                self.record_taken_key(key, value.is_some(), (mode, wait));
             }
             self.note_grant(route, grant)?;
         }
@@ -183,24 +183,24 @@ impl Transaction {
         let span = &scan.span;
         let Some(limit) = scan.limit.filter(|limit| *limit > 0 && scan.lock.is_none()) else { return Ok(None) };
         let is_ordinary = span.start < span.end && check_key(&span.start).and(check_key(&span.end)).is_ok();
-        if !is_ordinary || self.is_deferred() || self.needs_room() {
+        if !is_ordinary || self.is_deferred() || self.needs_spill() {
             return Ok(None);
         }
         if self.has_writes() && self.overlay.may_overlap(span) {
             return Ok(None);
         }
         let router = self.client.router();
-        let Some(route) = router.cached(&span.start) else { return Ok(None) };
+        let Some(route) = router.cached_route(&span.start) else { return Ok(None) };
         let Some(leader) = router.participants.get(route.descriptor.id) else { return Ok(None) };
         let scanned = leader.scan_now(route.descriptor.generation, &self.meta(), span, limit, scan.reverse);
         let Some(ScanResult { pairs, resume, .. }) = scanned else { return Ok(None) };
-        if pairs.iter().any(|(_, value)| is_wide(value)) {
+        if pairs.iter().any(|(_, value)| has_large_values(value)) {
             return Ok(None);
         }
         self.count_read(&route);
-        self.bound_reads();
-        let covered = resume.as_ref().map(|resume| before(span, resume, scan.reverse));
-        self.note_span(covered.as_ref().unwrap_or(span), &pairs, scan, columns);
+        self.shrink_read_set();
+        let covered = resume.as_ref().map(|resume| scanned_part(span, resume, scan.reverse));
+        self.record_span_read(covered.as_ref().unwrap_or(span), &pairs, scan, columns);
         Ok(Some(Page { pairs, resume }))
     }
 
@@ -215,16 +215,16 @@ impl Transaction {
     }
 
     /// [`Transaction::commit`] as a plain call, for a transaction that has only read; `None` if it must wait.
-    pub fn commit_now(&mut self) -> Option<Committed> {
-        let has_changes = self.has_writes() || self.has_pieces();
+    pub fn commit_now(&mut self) -> Option<CommitInfo> {
+        let has_changes = self.has_writes() || self.may_have_record_or_notes();
         let has_locks = self.locker.is_some() || self.postponed.is_some() || self.owes_locks;
         let has_checks = self.speculated.is_some() || self.catalog_assumed;
-        if self.finished || has_changes || has_locks || has_checks || !self.named.holdings().is_empty() {
+        if self.finished || has_changes || has_locks || has_checks || !self.named.held_locks().is_empty() {
             return None;
         }
         let path = CommitPath::ReadOnly;
-        self.conclude(&Ok((None, path)));
-        self.client.committed(path);
-        Some(Committed { commit_id: None, path, trace: CommitTrace::default() })
+        self.finish_commit(&Ok((None, path)));
+        self.client.count_commit(path);
+        Some(CommitInfo { commit_id: None, path, trace: CommitTrace::default() })
     }
 }

@@ -19,20 +19,20 @@ use quorate_storage::keys::END_PREFIX;
 use quorate_storage::mutation::planted;
 
 /// The first bytes of the keys of entries.
-const ENTRIES: [u8; 2] = [END_PREFIX, 0];
+const RECORD_ENTRIES_PREFIX: [u8; 2] = [END_PREFIX, 0];
 /// The subject of notes.
-const NOTES_SUBJECT: u32 = u32::MAX;
+const NOTES_SUBJECT_ID: u32 = u32::MAX;
 /// Maximum bytes of a piece, unless it has a single entry.
-pub(super) const PIECE_BYTES: usize = 128 << 10;
+pub(super) const MAX_RECORD_PIECE_BYTES: usize = 128 << 10;
 
 /// All keys that a transaction buffers, including those of entries.
 pub(super) fn buffered_keys() -> Span {
-    Span { end: Span::prefix(&ENTRIES).end, ..Span::all() }
+    Span { end: Span::prefix(&RECORD_ENTRIES_PREFIX).end, ..Span::all() }
 }
 
 /// A part of a transaction's record.
 #[derive(Clone, Copy, Debug)]
-pub struct RecordEntry<'a> {
+pub struct OperationRecordEntry<'a> {
     /// Entries of different subjects never share a piece.
     pub subject: u32,
     /// The entry is found by those who read the changes of the spans with its subject's keys. This is one of them, and should be
@@ -44,14 +44,14 @@ pub struct RecordEntry<'a> {
     pub is_evident: bool,
 }
 
-impl RecordEntry<'_> {
-    fn of(write: WriteRef<'_>) -> Result<RecordEntry<'_>> {
+impl OperationRecordEntry<'_> {
+    fn of(write: WriteRef<'_>) -> Result<OperationRecordEntry<'_>> {
         let read = || {
-            let subject = write.key.strip_prefix(&ENTRIES)?.try_get_u32().ok()?;
+            let subject = write.key.strip_prefix(&RECORD_ENTRIES_PREFIX)?.try_get_u32().ok()?;
             let mut bytes = write.value?;
             let (is_evident, length) = (bytes.try_get_u8().ok()? == 1, bytes.try_get_u32().ok()?);
             let neighbour = bytes.split_off(..length as usize)?;
-            Some(RecordEntry { subject, neighbour, bytes, is_evident })
+            Some(OperationRecordEntry { subject, neighbour, bytes, is_evident })
         };
         read().ok_or_else(|| Error::Stopped("an entry of a transaction's record is malformed".into()))
     }
@@ -59,22 +59,26 @@ impl RecordEntry<'_> {
 
 impl Transaction {
     /// Adds an entry to the record. It counts as a write. Needs [`Feature::OperationRecords`](quorate_storage::Feature).
-    pub fn record(&mut self, entry: RecordEntry<'_>) {
+    pub fn record_operation(&mut self, entry: OperationRecordEntry<'_>) {
         self.add_entry(&[], entry);
     }
 
     /// Leaves a note beside `key`, for [readers of changes](crate::history::ChangeScan::with_notes). It counts as a write. No key with
     /// notes may be a prefix of another. Needs [`Feature::LockRules`](quorate_storage::Feature).
-    pub fn note(&mut self, key: &[u8], bytes: &[u8]) {
-        self.add_entry(key, RecordEntry { subject: NOTES_SUBJECT, neighbour: key, bytes, is_evident: false });
+    pub fn write_note(&mut self, key: &[u8], bytes: &[u8]) {
+        self.add_entry(
+            key,
+            OperationRecordEntry { subject: NOTES_SUBJECT_ID, neighbour: key, bytes, is_evident: false },
+        );
     }
 
     /// Buffers an entry behind the earlier ones of its subject and `group`.
-    fn add_entry(&mut self, group: &[u8], entry: RecordEntry<'_>) {
-        let RecordEntry { subject, neighbour, bytes, is_evident } = entry;
-        let key = [&ENTRIES[..], &subject.to_be_bytes(), group, &self.overlay.mark().to_be_bytes()].concat();
+    fn add_entry(&mut self, group: &[u8], entry: OperationRecordEntry<'_>) {
+        let OperationRecordEntry { subject, neighbour, bytes, is_evident } = entry;
+        let key =
+            [&RECORD_ENTRIES_PREFIX[..], &subject.to_be_bytes(), group, &self.overlay.mark().to_be_bytes()].concat();
         let value = [&[u8::from(is_evident)][..], &(neighbour.len() as u32).to_be_bytes(), neighbour, bytes].concat();
-        self.put_any(key, value);
+        self.put_blind(key, value);
         self.begin_recording(subject);
     }
 
@@ -88,17 +92,17 @@ impl Transaction {
     /// Whether a subject is one of the record's. A rollback to a mark does not change that.
     #[inline]
     pub fn is_recording(&self, subject: u32) -> bool {
-        self.has_record() && self.subjects.binary_search(&subject).is_ok()
+        self.has_operation_record() && self.subjects.binary_search(&subject).is_ok()
     }
 
     /// Whether the record has any subject.
     #[inline]
-    pub fn has_record(&self) -> bool {
-        self.subjects.first().is_some_and(|first| *first != NOTES_SUBJECT)
+    pub fn has_operation_record(&self) -> bool {
+        self.subjects.first().is_some_and(|first| *first != NOTES_SUBJECT_ID)
     }
 
     /// Whether it may have a record or notes.
-    pub(super) fn has_pieces(&self) -> bool {
+    pub(super) fn may_have_record_or_notes(&self) -> bool {
         !self.subjects.is_empty()
     }
 
@@ -114,39 +118,39 @@ impl Transaction {
     ///
     /// # Errors
     /// Spilled writes cannot be read from disk.
-    pub fn own_value(&self, key: &[u8]) -> Result<Option<Bytes>> {
+    pub fn own_written_value(&self, key: &[u8]) -> Result<Option<Bytes>> {
         Ok(self.overlay.get(key)?.flatten())
     }
 
     /// Writes the entries as pieces, or nothing if that fails. No read may follow, since it would see them.
     #[crate::boxed]
     pub(super) async fn seal_record(&mut self) -> Result<()> {
-        if self.is_record_evident()? || planted("record-dropped") {
+        if self.is_record_implied_by_writes()? || planted("record-dropped") {
             return Ok(());
         }
         let mark = self.mark();
-        self.write_pieces().await.inspect_err(|_| self.rollback_to(mark))
+        self.write_record_pieces().await.inspect_err(|_| self.rollback_to(mark))
     }
 
-    fn is_record_evident(&self) -> Result<bool> {
-        let mut entries = self.overlay.iter(&Span::prefix(&ENTRIES), false);
+    fn is_record_implied_by_writes(&self) -> Result<bool> {
+        let mut entries = self.overlay.iter(&Span::prefix(&RECORD_ENTRIES_PREFIX), false);
         let Some(first) = entries.advance()? else { return Ok(true) };
-        Ok(RecordEntry::of(first)?.is_evident && entries.advance()?.is_none())
+        Ok(OperationRecordEntry::of(first)?.is_evident && entries.advance()?.is_none())
     }
 
-    async fn write_pieces(&mut self) -> Result<()> {
-        let (mut rest, mut last) = (Span::prefix(&ENTRIES), None::<(Series, u32)>);
+    async fn write_record_pieces(&mut self) -> Result<()> {
+        let (mut rest, mut last) = (Span::prefix(&RECORD_ENTRIES_PREFIX), None::<(RecordPieceSeries, u32)>);
         while rest.start < rest.end {
             for (series, value) in self.join_entries(&mut rest)? {
                 // Numbers begin anew, so that the commits of one row share a key and leave one tombstone.
                 let number = match last {
-                    Some((before, number)) if before.goes_on(series.subject, &series.neighbour) => number + 1,
-                    _ if series.subject == NOTES_SUBJECT => piece::FIRST_NOTE,
+                    Some((before, number)) if before.is_continued_by(series.subject, &series.neighbour) => number + 1,
+                    _ if series.subject == NOTES_SUBJECT_ID => piece::FIRST_NOTE_PIECE_NUMBER,
                     _ => 0,
                 };
-                self.put_any(piece::key(&series.neighbour, number), value);
+                self.put_blind(piece::key(&series.neighbour, number), value);
                 last = Some((series, number));
-                self.make_room().await?;
+                self.spill_if_needed().await?;
             }
             if rest.start < rest.end {
                 tokio::task::yield_now().await;
@@ -156,21 +160,26 @@ impl Transaction {
     }
 
     /// Joins the first entries of `rest` to the values of some pieces, and moves it behind them.
-    fn join_entries(&self, rest: &mut Span) -> Result<Vec<(Series, Vec<u8>)>> {
-        let (mut entries, mut pieces, mut size) = (self.overlay.iter(rest, false), Vec::<(Series, Vec<u8>)>::new(), 0);
+    fn join_entries(&self, rest: &mut Span) -> Result<Vec<(RecordPieceSeries, Vec<u8>)>> {
+        let (mut entries, mut pieces, mut size) =
+            (self.overlay.iter(rest, false), Vec::<(RecordPieceSeries, Vec<u8>)>::new(), 0);
         while let Some(write) = entries.advance()? {
-            let RecordEntry { subject, neighbour, bytes, .. } = RecordEntry::of(write)?;
+            let OperationRecordEntry { subject, neighbour, bytes, .. } = OperationRecordEntry::of(write)?;
             match pieces.last_mut() {
                 Some((series, value))
-                    if series.goes_on(subject, neighbour) && value.len() + bytes.len() <= PIECE_BYTES =>
+                    if series.is_continued_by(subject, neighbour)
+                        && value.len() + bytes.len() <= MAX_RECORD_PIECE_BYTES =>
                 {
                     value.extend_from_slice(bytes);
                 }
-                Some(_) if size + bytes.len() > PIECE_BYTES => {
+                Some(_) if size + bytes.len() > MAX_RECORD_PIECE_BYTES => {
                     rest.start = write.key.to_vec();
                     return Ok(pieces);
                 }
-                _ => pieces.push((Series { subject, neighbour: neighbour.to_vec() }, [piece::MARK, bytes].concat())),
+                _ => pieces.push((
+                    RecordPieceSeries { subject, neighbour: neighbour.to_vec() },
+                    [piece::PIECE_VALUE_MAGIC, bytes].concat(),
+                )),
             }
             size += bytes.len();
         }
@@ -180,14 +189,14 @@ impl Transaction {
 }
 
 /// The pieces that are numbered together: those of a subject, or the notes of a key.
-struct Series {
+struct RecordPieceSeries {
     subject: u32,
     /// The key beside which the present piece lies.
     neighbour: Vec<u8>,
 }
 
-impl Series {
-    fn goes_on(&self, subject: u32, neighbour: &[u8]) -> bool {
-        self.subject == subject && (subject != NOTES_SUBJECT || self.neighbour == neighbour)
+impl RecordPieceSeries {
+    fn is_continued_by(&self, subject: u32, neighbour: &[u8]) -> bool {
+        self.subject == subject && (subject != NOTES_SUBJECT_ID || self.neighbour == neighbour)
     }
 }

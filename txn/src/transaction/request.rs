@@ -3,9 +3,9 @@
 use super::handle::Transaction;
 use super::options::Isolation;
 use crate::TxnId;
-use crate::admission::{WaitReason, waiting};
-use crate::api::{LockClass, LockMode, LockTerms, LockWait, Read, ReadResult, Reply, Request};
-use crate::coordinator::unexpected;
+use crate::admission::{WaitReason, with_wait_reason};
+use crate::api::{LockClass, LockMode, LockOptions, LockWait, Read, ReadResult, Reply, Request};
+use crate::coordinator::unexpected_reply_error;
 use crate::error::{Error, Result, RetryReason};
 use crate::lock::{GrantId, LockOwner};
 use crate::oracle::CommitIds;
@@ -86,7 +86,7 @@ impl Transaction {
         }
         if self.wish.is_some()
             && lock.is_none()
-            && let Some(rows) = self.read_nearby(route, make(), &mut waited).await?
+            && let Some(rows) = self.read_via_local_replica(route, make(), &mut waited).await?
         {
             return Ok(Some(rows));
         }
@@ -97,8 +97,8 @@ impl Transaction {
             return Ok(Some(rows));
         }
         let sending = pin!(self.client.router().send(route, || self.request_of(route, make(), lock, speculative)));
-        match self.awaiting(route, lock.is_some(), waited, sending).await?.answer {
-            SendOutcome::Reply(reply) => self.rows_of(route, reply).map(Some),
+        match self.await_reply(route, lock.is_some(), waited, sending).await?.answer {
+            SendOutcome::Reply(reply) => self.into_read_reply(route, reply).map(Some),
             SendOutcome::Moved => Ok(None),
             SendOutcome::Unavailable => Err(Error::Unavailable(Some(route.descriptor.id))),
         }
@@ -113,15 +113,17 @@ impl Transaction {
     ) -> Request {
         let meta = self.meta();
         match lock {
-            Some(lock) if self.keeps_track() => {
-                let (terms, order, held) = (self.sent_terms(), self.lock_requests, self.grant_in(route));
-                if terms != LockTerms::ORDINARY {
+            Some(lock) if self.tracks_lock_grants() => {
+                let (terms, order, held) = (self.compatible_lock_options(), self.lock_requests, self.grant_in(route));
+                if terms != LockOptions::DEFAULT_OPTIONS {
                     Request::LockWith { meta, reads, lock, terms, order, held }
                 } else {
                     Request::Lock { meta, reads, lock, speculative, order, held }
                 }
             }
-            Some((mode, wait)) => Request::Read { meta, reads, lock: Some((mode.known_to_all(), wait)), speculative },
+            Some((mode, wait)) => {
+                Request::Read { meta, reads, lock: Some((mode.to_compatible_mode(), wait)), speculative }
+            }
             None => match self.wanted_gaps(route, &reads) {
                 gaps if gaps.is_empty() => Request::Read { meta, reads, lock: None, speculative },
                 gaps => Request::ReadWithGaps { meta, reads, gaps },
@@ -130,23 +132,23 @@ impl Transaction {
     }
 
     /// The terms of the running request for locks, at the transaction's level.
-    pub(super) fn lock_terms(&self) -> LockTerms {
-        if self.has_firm_locks() { LockTerms { class: LockClass::Firm, ..self.terms } } else { self.terms }
+    pub(super) fn lock_options(&self) -> LockOptions {
+        if self.has_firm_locks() { LockOptions { class: LockClass::Firm, ..self.terms } } else { self.terms }
     }
 
-    /// Like [`Transaction::lock_terms`], but the ordinary ones unless all nodes know others.
-    pub(super) fn sent_terms(&self) -> LockTerms {
-        if self.has_lock_rules() { self.lock_terms() } else { LockTerms::ORDINARY }
+    /// Like [`Transaction::lock_options`], but the ordinary ones unless all nodes know others.
+    pub(super) fn compatible_lock_options(&self) -> LockOptions {
+        if self.supports_lock_rules() { self.lock_options() } else { LockOptions::DEFAULT_OPTIONS }
     }
 
     /// Counts a request that reads or locks: for the transaction, and for the placement of its range.
     pub(super) fn count_read(&self, route: &Route) {
         self.count_request(route.descriptor.id);
-        self.note_use(route, false);
+        self.record_range_use(route, false);
     }
 
     /// Counts a request, and waits for its answer within the rest of the lock time-out. The deadlock detector sees the wait of one that `locks`.
-    pub(super) async fn awaiting<F: Future>(
+    pub(super) async fn await_reply<F: Future>(
         &self,
         route: &Route,
         locks: bool,
@@ -155,15 +157,19 @@ impl Transaction {
     ) -> Result<F::Output> {
         self.count_read(route);
         let _timer = if locks { self.lock_timer() } else { None };
-        let _waiting = if locks { self.link(LockOwner { attempt: self.attempt, start: self.start }) } else { None };
-        let answer = waiting(answer, move || if locks { WaitReason::Lock } else { WaitReason::Work });
+        let _waiting = if locks {
+            self.register_session_wait(LockOwner { attempt: self.attempt, start: self.start })
+        } else {
+            None
+        };
+        let answer = with_wait_reason(answer, move || if locks { WaitReason::Lock } else { WaitReason::Work });
         match self.lock_timeout.map(|limit| limit.saturating_sub(waited)) {
             None => Ok(answer.await),
             Some(limit) => self.client.router().runtime().timeout(limit, answer).await.ok_or(Error::LockTimeout),
         }
     }
 
-    pub(super) fn rows_of(&self, route: &Arc<Route>, reply: Reply) -> Result<ReadReply> {
+    pub(super) fn into_read_reply(&self, route: &Arc<Route>, reply: Reply) -> Result<ReadReply> {
         let routed = |grant: Option<GrantId>| grant.map(|grant| (Arc::clone(route), grant));
         match reply {
             Reply::Rows { results, newest, drawn, speculated } => {
@@ -183,7 +189,7 @@ impl Transaction {
             Reply::Aborted => Err(Error::Retry(RetryReason::Aborted)),
             Reply::TooOld { floor } => Err(Error::TooOld { read_id: self.read_id, floor }),
             Reply::LockNotAvailable { key } => Err(Error::LockNotAvailable { key }),
-            other => Err(unexpected(&other)),
+            other => Err(unexpected_reply_error(&other)),
         }
     }
 }

@@ -15,7 +15,7 @@
 
 use super::handle::Transaction;
 use super::options::{Isolation, WriteMark};
-use super::writes::overlay::NEWEST;
+use super::writes::overlay::AFTER_ALL_WRITES;
 use crate::TxnId;
 use crate::error::{Error, Result};
 use quorate_storage::Span;
@@ -23,7 +23,7 @@ use quorate_storage::mutation::planted;
 use std::ops::{Deref, DerefMut};
 
 /// Stands for the S of a deferred start until that is chosen.
-const UNCHOSEN: TxnId = TxnId(u64::MAX);
+const DEFERRED_READ_ID: TxnId = TxnId(u64::MAX);
 
 /// The state of a transaction at one moment: a position among its writes, and its S.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,7 +53,7 @@ pub struct SnapshotReader<'t> {
 
 impl SnapshotReader<'_> {
     /// Declares that its statement only locks rows, and changes none.
-    pub fn only_locks(&mut self) {
+    pub fn mark_lock_only(&mut self) {
         self.txn.terms.is_lock_only = self.txn.has_firm_locks();
     }
 }
@@ -74,7 +74,7 @@ impl DerefMut for SnapshotReader<'_> {
 
 impl Drop for SnapshotReader<'_> {
     fn drop(&mut self) {
-        self.txn.sees = NEWEST;
+        self.txn.sees = AFTER_ALL_WRITES;
         self.txn.terms.is_lock_only = false;
         if let Some(newest) = self.newest {
             self.txn.read_id = newest;
@@ -87,15 +87,15 @@ impl Transaction {
     pub fn snapshot(&self) -> StatementSnapshot {
         StatementSnapshot {
             writes: self.overlay.mark(),
-            read_id: if self.is_deferred() { UNCHOSEN } else { self.read_id },
+            read_id: if self.is_deferred() { DEFERRED_READ_ID } else { self.read_id },
         }
     }
 
     /// A snapshot with its S filled in, if it was taken before that was chosen. One that outlives its statement must be resolved
     /// before the next one begins.
-    pub fn resolved(&self, snapshot: StatementSnapshot) -> StatementSnapshot {
+    pub fn resolve_snapshot(&self, snapshot: StatementSnapshot) -> StatementSnapshot {
         match snapshot.read_id {
-            UNCHOSEN if !self.is_deferred() => StatementSnapshot { read_id: self.fixed_at, ..snapshot },
+            DEFERRED_READ_ID if !self.is_deferred() => StatementSnapshot { read_id: self.fixed_at, ..snapshot },
             _ => snapshot,
         }
     }
@@ -107,9 +107,9 @@ impl Transaction {
             self.sees = snapshot.writes;
             // At the other levels, S moves only if that changes nothing that was read.
             if matches!(self.options.isolation, Isolation::ReadCommitted)
-                && let StatementSnapshot { read_id, .. } = self.resolved(snapshot)
+                && let StatementSnapshot { read_id, .. } = self.resolve_snapshot(snapshot)
                 && read_id != self.read_id
-                && read_id != UNCHOSEN
+                && read_id != DEFERRED_READ_ID
                 && !planted("snapshot-follows-read-id")
             {
                 newest = Some(std::mem::replace(&mut self.read_id, read_id));
@@ -130,28 +130,28 @@ impl Transaction {
     ///
     /// # Errors
     /// As [`Transaction::written_since`].
-    pub fn first_written(&self, span: &Span, reverse: bool) -> Result<Option<Vec<u8>>> {
+    pub fn first_written_key(&self, span: &Span, reverse: bool) -> Result<Option<Vec<u8>>> {
         Ok(self.overlay.iter(span, reverse).advance()?.map(|write| write.key.to_vec()))
     }
 
-    /// Whether a statement inside another must call [`Transaction::catch_up_inside`], since rows were locked after S was chosen.
-    pub fn is_behind_locks(&self) -> bool {
+    /// Whether a statement inside another must call [`Transaction::advance_in_nested_statement`], since rows were locked after S was chosen.
+    pub fn needs_nested_advance(&self) -> bool {
         matches!(self.options.isolation, Isolation::ReadCommitted)
             && self.lock_requests != self.locks_at_read_id
-            && self.keeps_track()
+            && self.tracks_lock_grants()
     }
 
-    /// As [`Transaction::catch_up`], for a statement inside another, and at READ COMMITTED too. There the catalog stays that of
+    /// As [`Transaction::advance_past_lock_holder`], for a statement inside another, and at READ COMMITTED too. There the catalog stays that of
     /// the outermost statement, so each later one inside it calls [`Transaction::check_definitions`].
     ///
     /// # Errors
     /// As [`Transaction::restart_statement`].
     #[crate::boxed]
-    pub async fn catch_up_inside(&mut self) -> Result<()> {
+    pub async fn advance_in_nested_statement(&mut self) -> Result<()> {
         if self.options.isolation != Isolation::ReadCommitted {
-            return self.catch_up().await;
+            return self.advance_past_lock_holder().await;
         }
-        self.fix_start().await?;
+        self.resolve_deferred_start().await?;
         let reading = self.client.oracle().read_id().await?;
         self.newer_catalog = reading.catalog_id;
         self.move_read_id(reading.read_id).await
@@ -160,11 +160,11 @@ impl Transaction {
     /// The own writes of `snapshot` over a fresh S, at which a query at READ COMMITTED can lock the rows that have changed since.
     ///
     /// # Errors
-    /// As [`Transaction::catch_up_inside`].
+    /// As [`Transaction::advance_in_nested_statement`].
     #[crate::boxed]
     pub async fn renew_snapshot(&mut self, snapshot: StatementSnapshot) -> Result<StatementSnapshot> {
         debug_assert!(self.options.isolation == Isolation::ReadCommitted);
-        self.catch_up_inside().await?;
+        self.advance_in_nested_statement().await?;
         Ok(StatementSnapshot { read_id: self.read_id, ..snapshot })
     }
 
@@ -173,8 +173,8 @@ impl Transaction {
     /// # Errors
     /// [`Error::Retry`] if an earlier one of those reads is no longer valid.
     #[crate::boxed]
-    pub async fn begin_step(&mut self) -> Result<WriteMark> {
-        self.fix_start().await?;
+    pub async fn mark_within_statement(&mut self) -> Result<WriteMark> {
+        self.resolve_deferred_start().await?;
         let locks_at_read_id = self.locks_at_read_id;
         self.move_read_id(self.read_id).await?;
         self.locks_at_read_id = locks_at_read_id;
@@ -182,7 +182,7 @@ impl Transaction {
     }
 
     /// Whether S has moved over a change of the catalog that the running statements were not planned with.
-    pub fn has_passed_catalog(&self) -> bool {
+    pub fn has_skipped_catalog_change(&self) -> bool {
         self.newer_catalog > self.catalog.id
     }
 
@@ -206,7 +206,7 @@ impl Transaction {
     /// [`Error::RestartStatement`] if they did.
     #[crate::boxed]
     pub async fn check_definitions(&self) -> Result<()> {
-        if self.statement_holds(self.newer_catalog, self.read_id).await? {
+        if self.is_statement_catalog_unchanged(self.newer_catalog, self.read_id).await? {
             Ok(())
         } else {
             Err(Error::RestartStatement)

@@ -2,7 +2,7 @@
 //!
 //! Names and stamps are left out, since they follow from the descriptors. So is everything specific to one cluster.
 
-use crate::catalog::store::{COMMENT, DESCRIPTOR, RECORD, key, read_id};
+use crate::catalog::store::{COMMENT_PREFIX, DESCRIPTOR_PREFIX, RECORD_PREFIX, key, read_id};
 pub use crate::records::read_spans;
 use crate::state::sequences::SequenceState;
 use bytes::Bytes;
@@ -15,14 +15,14 @@ use quorate_types::error::Result;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-const NEXT_ID: u8 = b'a';
-const COUNTER: u8 = b'b';
+const NEXT_ID_PREFIX: u8 = b'a';
+const SEQUENCE_STATE_PREFIX: u8 = b'b';
 /// The first id of the records of system objects (see `record_id`).
-const SYSTEM_RECORDS: u32 = 0xf000_0000;
+const FIRST_SYSTEM_RECORD_ID: u32 = 0xf000_0000;
 
 /// The meaning of a saved key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SavedKey {
+pub enum SavedKeyKind {
     NextId,
     /// The state of a sequence.
     Counter(u32),
@@ -32,17 +32,17 @@ pub enum SavedKey {
     Record(u32),
 }
 
-impl SavedKey {
+impl SavedKeyKind {
     /// Returns `None` for a key outside [`saved_spans`].
-    pub fn parse(bytes: &[u8]) -> Option<SavedKey> {
+    pub fn parse(bytes: &[u8]) -> Option<SavedKeyKind> {
         let (kind, rest) = bytes.strip_prefix(&prefix(0)[..2])?.split_first()?;
         let number = |at: usize| read_id(rest.get(at..at + 4)?).ok();
         match *kind {
-            NEXT_ID => Some(SavedKey::NextId),
-            COUNTER => number(0).map(SavedKey::Counter),
-            DESCRIPTOR => number(0).map(SavedKey::Descriptor),
-            COMMENT => Some(SavedKey::Comment(number(0)?, number(4)?)),
-            RECORD => number(0).map(SavedKey::Record),
+            NEXT_ID_PREFIX => Some(SavedKeyKind::NextId),
+            SEQUENCE_STATE_PREFIX => number(0).map(SavedKeyKind::Counter),
+            DESCRIPTOR_PREFIX => number(0).map(SavedKeyKind::Descriptor),
+            COMMENT_PREFIX => Some(SavedKeyKind::Comment(number(0)?, number(4)?)),
+            RECORD_PREFIX => number(0).map(SavedKeyKind::Record),
             _ => None,
         }
     }
@@ -54,12 +54,15 @@ fn prefix(kind: u8) -> Vec<u8> {
 
 /// The spans of the catalog that a backup saves.
 pub fn saved_spans() -> Vec<Span> {
-    vec![Span::new(prefix(NEXT_ID), prefix(COUNTER + 1)), Span::new(prefix(DESCRIPTOR), prefix(RECORD + 1))]
+    vec![
+        Span::new(prefix(NEXT_ID_PREFIX), prefix(SEQUENCE_STATE_PREFIX + 1)),
+        Span::new(prefix(DESCRIPTOR_PREFIX), prefix(RECORD_PREFIX + 1)),
+    ]
 }
 
 /// The states of all sequences.
-pub fn counters_span() -> Span {
-    Span::prefix(&prefix(COUNTER))
+pub fn sequence_states_span() -> Span {
+    Span::prefix(&prefix(SEQUENCE_STATE_PREFIX))
 }
 
 /// The catalog of an earlier point in time, or of another cluster.
@@ -82,20 +85,22 @@ impl CatalogImage {
         let (mut entries, mut next_id, mut system_records) = (CatalogEntries::default(), FIRST_USER_OID, Vec::new());
         let mut counters: BTreeMap<u32, Vec<SequenceState>> = BTreeMap::new();
         for (key, value) in rows {
-            match SavedKey::parse(key) {
-                Some(SavedKey::NextId) => next_id = next_id.max(read_id(value)?),
-                Some(SavedKey::Counter(id)) => counters.entry(id).or_default().push(SequenceState::from_bytes(value)?),
-                Some(SavedKey::Descriptor(id)) => {
+            match SavedKeyKind::parse(key) {
+                Some(SavedKeyKind::NextId) => next_id = next_id.max(read_id(value)?),
+                Some(SavedKeyKind::Counter(id)) => {
+                    counters.entry(id).or_default().push(SequenceState::from_bytes(value)?)
+                }
+                Some(SavedKeyKind::Descriptor(id)) => {
                     // An object can commit at a lower ID than the transaction that allocated its ids.
                     let descriptor = Descriptor::from_bytes(value)?;
                     next_id = descriptor.mentioned_ids()?.last().map_or(next_id, |last| next_id.max(last + 1));
                     entries.descriptors.insert(id, descriptor);
                 }
-                Some(SavedKey::Comment(id, column)) => {
+                Some(SavedKeyKind::Comment(id, column)) => {
                     entries.comments.push((id, column, String::from_utf8_lossy(value).into_owned()));
                 }
-                Some(SavedKey::Record(place)) => match OwnershipRecord::from_bytes(value)? {
-                    OwnershipRecord::Object(ownership) if place >= SYSTEM_RECORDS => {
+                Some(SavedKeyKind::Record(place)) => match OwnershipRecord::from_bytes(value)? {
+                    OwnershipRecord::Object(ownership) if place >= FIRST_SYSTEM_RECORD_ID => {
                         system_records.push((place, ownership))
                     }
                     record => entries.records.push((place, record)),
@@ -113,14 +118,14 @@ impl CatalogImage {
     }
 
     /// Whether the image comes from this cluster's own history.
-    pub(crate) fn is_own(&self) -> bool {
+    pub(crate) fn is_from_this_cluster(&self) -> bool {
         self.past.is_some()
     }
 
     /// The furthest known state of a sequence. A row can commit at a lower ID than the allocation of the block of
     /// values that it used.
     pub(crate) fn state_of(&self, sequence: &Sequence) -> SequenceState {
-        let states = self.counters.get(&sequence.counter().0).into_iter().flatten().copied();
+        let states = self.counters.get(&sequence.counter_id().0).into_iter().flatten().copied();
         states.max_by_key(|state| progress(sequence, *state)).unwrap_or(SequenceState::start(&sequence.options))
     }
 }

@@ -12,11 +12,11 @@
 
 use crate::Row;
 use crate::clock::wall_to_pg;
-use crate::cluster::{ClusterTableColumns, number};
-use crate::eval::SessionFacts;
-pub use crate::records::{StoredRecord, all, get, reading};
+use crate::cluster::{ClusterTableColumns, number_value};
+use crate::eval::SessionInfo;
+pub use crate::records::{StoredRecord, begin_read_only, get, read_all_records};
 use bincode::{Decode, Encode};
-use quorate_planner::parser::maintenance::{RestoreSelection, StoreSpec};
+use quorate_planner::parser::maintenance::{BackupStoreSpec, RestoreSelection};
 use quorate_sort::IndirectSort;
 use quorate_txn::Client;
 use quorate_types::error::Result;
@@ -26,10 +26,10 @@ use std::time::Duration;
 
 /// A store as statements and jobs use it.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct NamedStore {
+pub struct NamedBackupStore {
     /// The store's name, or its URL if no CREATE BACKUP STORE has named it.
     pub name: String,
-    pub spec: StoreSpec,
+    pub spec: BackupStoreSpec,
     /// The id in the store's header, by which a node checks that it sees the right store. `None` until the store is
     /// opened.
     pub id: Option<u64>,
@@ -39,7 +39,7 @@ pub struct NamedStore {
 
 /// The series of backups that this cluster writes into a store.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct NewestSeries {
+pub struct NewestBackupSeries {
     pub store_id: u64,
     /// The name or URL of the store.
     pub store: String,
@@ -56,7 +56,7 @@ pub struct NewestSeries {
     pub marks: Vec<u64>,
 }
 
-impl NewestSeries {
+impl NewestBackupSeries {
     /// The suffix of the record's key.
     pub fn suffix(&self) -> Vec<u8> {
         let database = self.database.as_ref().map_or(0, |(id, _)| *id);
@@ -74,8 +74,8 @@ pub enum PointInTime {
 
 /// The parameters of a BACKUP job.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct BackupWork {
-    pub store: NamedStore,
+pub struct BackupJobParams {
+    pub store: NamedBackupStore,
     pub database: Option<u32>,
     pub full: bool,
     pub as_of: Option<PointInTime>,
@@ -85,9 +85,9 @@ pub struct BackupWork {
 
 /// The parameters of a RESTORE job.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct RestoreWork {
+pub struct RestoreJobParams {
     /// `None` for the history of this cluster.
-    pub store: Option<NamedStore>,
+    pub store: Option<NamedBackupStore>,
     pub source: Option<String>,
     pub as_of: Option<PointInTime>,
     pub selection: RestoreSelection,
@@ -97,7 +97,7 @@ pub struct RestoreWork {
 
 /// The subscription that a job runs.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct SubscriptionWork {
+pub struct SubscriptionJobParams {
     pub id: u32,
     pub database: u32,
     pub name: String,
@@ -106,12 +106,12 @@ pub struct SubscriptionWork {
 /// The state of a durable job.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum JobState {
-    Backup(BackupWork),
-    Restore(RestoreWork),
+    Backup(BackupJobParams),
+    Restore(RestoreJobParams),
     /// It ended at this time, with or without an error, while no client waited for it.
     Ended(u64, Option<String>),
     /// Known since `Feature::Replication`.
-    Subscription(SubscriptionWork),
+    Subscription(SubscriptionJobParams),
 }
 
 /// A job that outlives its node.
@@ -152,7 +152,7 @@ pub struct JobHeartbeat {
 
 /// The number of the last job.
 #[derive(Clone, Copy, Debug, Default, Encode, Decode)]
-pub struct LastJob(pub u64);
+pub struct LastJobId(pub u64);
 
 impl StoredRecord for JobHeartbeat {
     const LETTER: u8 = b'a';
@@ -162,21 +162,21 @@ impl StoredRecord for StoredJob {
     const LETTER: u8 = b'j';
 }
 
-impl StoredRecord for LastJob {
+impl StoredRecord for LastJobId {
     const LETTER: u8 = b'k';
 }
 
-impl StoredRecord for NewestSeries {
+impl StoredRecord for NewestBackupSeries {
     const LETTER: u8 = b'n';
 }
 
-impl StoredRecord for NamedStore {
+impl StoredRecord for NamedBackupStore {
     const LETTER: u8 = b's';
 }
 
 /// The newest complete backup in each store that this cluster writes to.
-pub async fn newest(client: &Client) -> Result<Vec<NewestSeries>> {
-    let mut series: Vec<NewestSeries> = all(&mut reading(client).await?).await?;
+pub async fn newest_backups(client: &Client) -> Result<Vec<NewestBackupSeries>> {
+    let mut series: Vec<NewestBackupSeries> = read_all_records(&mut begin_read_only(client).await?).await?;
     series.retain(|series| series.time > 0);
     series.indirect_sort_by_key(|series| std::cmp::Reverse(series.time));
     Ok(series)
@@ -184,16 +184,16 @@ pub async fn newest(client: &Client) -> Result<Vec<NewestSeries>> {
 
 /// All durable jobs with their heartbeats.
 pub async fn jobs(client: &Client) -> Result<Vec<(StoredJob, JobHeartbeat)>> {
-    let mut txn = reading(client).await?;
-    let jobs: Vec<StoredJob> = all(&mut txn).await?;
-    let heartbeats: Vec<JobHeartbeat> = if jobs.is_empty() { Vec::new() } else { all(&mut txn).await? };
+    let mut txn = begin_read_only(client).await?;
+    let jobs: Vec<StoredJob> = read_all_records(&mut txn).await?;
+    let heartbeats: Vec<JobHeartbeat> = if jobs.is_empty() { Vec::new() } else { read_all_records(&mut txn).await? };
     let mut heartbeats: BTreeMap<u64, JobHeartbeat> =
         heartbeats.into_iter().map(|heartbeat| (heartbeat.job, heartbeat)).collect();
     let heartbeats: Vec<JobHeartbeat> = jobs.iter().map(|job| heartbeats.remove(&job.id).unwrap_or_default()).collect();
     Ok(jobs.into_iter().zip(heartbeats).collect())
 }
 
-fn between(from: u64, to: u64) -> Value {
+fn interval_between(from: u64, to: u64) -> Value {
     Interval::new(0, 0, i64::try_from(to.saturating_sub(from) / 1_000 * 1_000).unwrap_or(i64::MAX)).into()
 }
 
@@ -210,33 +210,33 @@ pub(crate) fn job_row(layout: &ClusterTableColumns, now: u64, job: StoredJob, he
         _ => ("running", now, None),
     };
     layout.row([
-        ("node_id", number(job.node)),
+        ("node_id", number_value(job.node)),
         ("session", heartbeat.session.map_or(Value::Null, Value::Int4)),
         ("user_name", job.user.into()),
         ("state", Value::text(state)),
-        ("elapsed", between(job.created, end)),
-        ("rows_read", number(heartbeat.rows_read)),
-        ("rows_written", number(heartbeat.rows_written)),
-        ("done", heartbeat.stage.as_ref().map_or(Value::Null, |stage| number(stage.0))),
-        ("total", heartbeat.stage.as_ref().map_or(Value::Null, |stage| number(stage.1))),
+        ("elapsed", interval_between(job.created, end)),
+        ("rows_read", number_value(heartbeat.rows_read)),
+        ("rows_written", number_value(heartbeat.rows_written)),
+        ("done", heartbeat.stage.as_ref().map_or(Value::Null, |stage| number_value(stage.0))),
+        ("total", heartbeat.stage.as_ref().map_or(Value::Null, |stage| number_value(stage.1))),
         ("unit", text(heartbeat.stage.map(|stage| stage.2))),
         ("statement", job.statement.into()),
-        ("job_id", number(job.id)),
+        ("job_id", number_value(job.id)),
         ("error", text(error)),
     ])
 }
 
 /// The rows of `quorate.backups`, the newest first.
-pub(crate) async fn backup_rows(client: &Client, facts: &SessionFacts) -> Result<Vec<Row>> {
-    let series = newest(client).await?;
-    let (layout, now) = (ClusterTableColumns::of("backups"), facts.runtime.wall());
-    let row = |series: NewestSeries| {
+pub(crate) async fn backup_rows(client: &Client, facts: &SessionInfo) -> Result<Vec<Row>> {
+    let series = newest_backups(client).await?;
+    let (layout, now) = (ClusterTableColumns::of("backups"), facts.runtime.wall_clock_micros());
+    let row = |series: NewestBackupSeries| {
         layout.row([
             ("store", series.store.into()),
             ("database_name", text(series.database.map(|(_, name)| name))),
-            ("restorable_id", number(series.id)),
+            ("restorable_id", number_value(series.id)),
             ("restorable_time", Value::Timestamptz(wall_to_pg(series.time))),
-            ("age", between(series.time, now)),
+            ("age", interval_between(series.time, now)),
         ])
     };
     Ok(series.into_iter().map(row).collect())
@@ -244,15 +244,15 @@ pub(crate) async fn backup_rows(client: &Client, facts: &SessionFacts) -> Result
 
 /// The rows of `quorate.backup_stores`.
 pub(crate) async fn store_rows(client: &Client) -> Result<Vec<Row>> {
-    let stores: Vec<NamedStore> = all(&mut reading(client).await?).await?;
+    let stores: Vec<NamedBackupStore> = read_all_records(&mut begin_read_only(client).await?).await?;
     let layout = ClusterTableColumns::of("backup_stores");
-    let row = |store: NamedStore| {
+    let row = |store: NamedBackupStore| {
         layout.row([
             ("name", store.name.into()),
             ("url", store.spec.url.into()),
             ("endpoint", text(store.spec.endpoint)),
             ("encrypted", Value::Bool(store.spec.key.is_some())),
-            ("node_id", store.node.map_or(Value::Null, number)),
+            ("node_id", store.node.map_or(Value::Null, number_value)),
         ])
     };
     Ok(stores.into_iter().map(row).collect())

@@ -13,7 +13,7 @@
 //!
 //! Invariant: a transaction never works with a view older than its own S.
 
-use super::store::{self, COMMENT, DESCRIPTOR, RECORD, STAMP, read_id};
+use super::store::{self, COMMENT_PREFIX, DESCRIPTOR_PREFIX, RECORD_PREFIX, STAMP_PREFIX, read_id};
 use bytes::Bytes;
 use imbl::OrdMap;
 use parking_lot::RwLock;
@@ -30,27 +30,27 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The low bits of an id that a fine stamp ignores. A coarse stamp ignores twice as many.
-const STAMP_BITS: u32 = 6;
+const IDS_PER_STAMP_LOG2: u32 = 6;
 /// Set in the number of a coarse stamp, so that it sorts after all fine ones.
-const COARSE_FLAG: u32 = 1 << 31;
+const COARSE_STAMP_FLAG: u32 = 1 << 31;
 /// No stamp has this number. Its key is only locked, so a transaction that waits for it finds no newer version.
 const LOCK_ONLY_STAMP: u32 = u32::MAX;
 /// With more separate runs of changed ids, one scan of everything is cheaper.
-const MAX_RUNS: usize = 64;
-const ALL: RangeInclusive<u32> = 0..=u32::MAX;
+const MAX_CHANGED_ID_RANGES: usize = 64;
+const ALL_IDS: RangeInclusive<u32> = 0..=u32::MAX;
 
 /// Stamps by their number.
-type Stamps = OrdMap<u32, Bytes>;
+type ChangeStamps = OrdMap<u32, Bytes>;
 
 /// Notes that the transaction changes a descriptor, comment or record with this id. Stamps are written blindly, so concurrent
 /// changes do not conflict over them.
-pub fn stamp(client: &Client, txn: &mut Transaction, id: u32) {
+pub fn write_change_stamp(client: &Client, txn: &mut Transaction, id: u32) {
     let all_stamp = client.version().has(Feature::TaggedDescriptors);
     let value = [vec![u8::from(all_stamp)], codec::encode(&txn.attempt())].concat();
-    for number in [id >> STAMP_BITS, COARSE_FLAG | (id >> (2 * STAMP_BITS))] {
-        txn.put_any(store::key(STAMP, number), value.clone());
+    for number in [id >> IDS_PER_STAMP_LOG2, COARSE_STAMP_FLAG | (id >> (2 * IDS_PER_STAMP_LOG2))] {
+        txn.put_blind(store::key(STAMP_PREFIX, number), value.clone());
     }
-    txn.changes_catalog();
+    txn.mark_catalog_change();
 }
 
 /// Waits until no other catalog change is committing; call it before committing one. If two multi-range commits wrote
@@ -58,37 +58,37 @@ pub fn stamp(client: &Client, txn: &mut Transaction, id: u32) {
 ///
 /// # Errors
 /// Those of [`Transaction::get`].
-pub async fn await_turn_to_stamp(txn: &mut Transaction) -> Result<()> {
+pub async fn acquire_stamp_lock(txn: &mut Transaction) -> Result<()> {
     if planted("stamps-without-turns") {
         return Ok(());
     }
     txn.set_lock_timeout(None);
-    txn.get(&store::key(STAMP, LOCK_ONLY_STAMP), Some((LockMode::Update, LockWait::Wait))).await?;
+    txn.get(&store::key(STAMP_PREFIX, LOCK_ONLY_STAMP), Some((LockMode::Update, LockWait::Wait))).await?;
     Ok(())
 }
 
-/// Whether a statement that is retried without its client does better without [`await_turn_to_stamp`]. A commit in one range
+/// Whether a statement that is retried without its client does better without [`acquire_stamp_lock`]. A commit in one range
 /// refuses no other, and the turn would cost it a long round trip.
-pub fn may_skip_turn(client: &Client, txn: &Transaction) -> bool {
-    client.is_spread() && !txn.is_again() && txn.writes_only_in(&Span::prefix(&[CATALOG_PREFIX]))
+pub fn may_skip_stamp_lock(client: &Client, txn: &Transaction) -> bool {
+    client.is_geo_distributed() && !txn.is_retry() && txn.writes_only_in(&Span::prefix(&[CATALOG_PREFIX]))
 }
 
 /// Whether every change after this snapshot has left stamps.
-fn is_stamped(stamps: &Stamps) -> bool {
-    stamps.range(COARSE_FLAG..).any(|(_, stamp)| stamp.first() == Some(&1))
+fn are_changes_stamped(stamps: &ChangeStamps) -> bool {
+    stamps.range(COARSE_STAMP_FLAG..).any(|(_, stamp)| stamp.first() == Some(&1))
 }
 
 /// A version of the catalog with its stamps.
 #[derive(Clone, Debug, Default)]
-struct Snapshot {
+struct CatalogSnapshot {
     view: Arc<CatalogView>,
-    stamps: Stamps,
+    stamps: ChangeStamps,
 }
 
 /// The newest catalog that a node has read. The lock is held only to swap a pointer, and never inside another lock.
 #[derive(Debug, Default)]
 pub struct CatalogCache {
-    current: RwLock<Option<Snapshot>>,
+    current: RwLock<Option<CatalogSnapshot>>,
     /// The version of `current`. Reading it writes no memory that threads share.
     version: AtomicU64,
 }
@@ -115,13 +115,13 @@ impl CatalogCache {
     }
 
     /// The catalog as `txn` must see it. A read waits for as long as a commit that changes the catalog is undecided.
-    pub async fn at(&self, txn: &Transaction) -> Result<Arc<CatalogView>> {
+    pub async fn catalog_for(&self, txn: &Transaction) -> Result<Arc<CatalogView>> {
         if let Some(view) = self.cached(txn) {
             return Ok(view);
         }
         let wanted = txn.catalog_id().0;
         let known = self.current.read().clone().unwrap_or_default();
-        let loaded = Box::pin(load(&mut txn.reading_catalog(), known)).await?;
+        let loaded = Box::pin(load(&mut txn.begin_catalog_reader(), known)).await?;
         let view = loaded.view.clone();
         let mut current = self.current.write();
         if current.as_ref().is_none_or(|current| current.view.version() < wanted) {
@@ -133,45 +133,45 @@ impl CatalogCache {
 }
 
 /// The catalog at the transaction's S, made from an older or newer one.
-async fn load(txn: &mut Transaction, known: Snapshot) -> Result<Snapshot> {
-    let Snapshot { view, mut stamps } = known;
+async fn load(txn: &mut Transaction, known: CatalogSnapshot) -> Result<CatalogSnapshot> {
+    let CatalogSnapshot { view, mut stamps } = known;
     let changed = match changed_ids(txn, &mut stamps).await? {
         Some(changed) => changed,
         None => {
-            read_stamps(txn, &mut stamps, ALL).await?;
-            vec![ALL]
+            read_stamps(txn, &mut stamps, ALL_IDS).await?;
+            vec![ALL_IDS]
         }
     };
     let mut entries = CatalogEntries::default();
     for ids in &changed {
         read_entries(txn, ids, &mut entries).await?;
     }
-    Ok(Snapshot { view: Arc::new(view.updated(txn.catalog_id().0, &changed, entries)), stamps })
+    Ok(CatalogSnapshot { view: Arc::new(view.updated(txn.catalog_id().0, &changed, entries)), stamps })
 }
 
 /// Updates the stamps and returns the runs of ids whose rows may differ; `None` if all have to be read.
-async fn changed_ids(txn: &mut Transaction, stamps: &mut Stamps) -> Result<Option<Vec<RangeInclusive<u32>>>> {
-    if !is_stamped(stamps) {
+async fn changed_ids(txn: &mut Transaction, stamps: &mut ChangeStamps) -> Result<Option<Vec<RangeInclusive<u32>>>> {
+    if !are_changes_stamped(stamps) {
         return Ok(None);
     }
-    let coarse = read_stamps(txn, stamps, COARSE_FLAG..=u32::MAX).await?;
-    let fine = runs_below(coarse.into_iter().map(|number| number & !COARSE_FLAG));
-    if !is_stamped(stamps) || fine.len() > MAX_RUNS {
+    let coarse = read_stamps(txn, stamps, COARSE_STAMP_FLAG..=u32::MAX).await?;
+    let fine = ranges_covered_by_stamps(coarse.into_iter().map(|number| number & !COARSE_STAMP_FLAG));
+    if !are_changes_stamped(stamps) || fine.len() > MAX_CHANGED_ID_RANGES {
         return Ok(None);
     }
     let mut changed = BTreeSet::new();
     for numbers in fine {
         changed.extend(read_stamps(txn, stamps, numbers).await?);
     }
-    Ok(Some(runs_below(changed)).filter(|runs| runs.len() <= MAX_RUNS))
+    Ok(Some(ranges_covered_by_stamps(changed)).filter(|runs| runs.len() <= MAX_CHANGED_ID_RANGES))
 }
 
 /// The numbers covered by these ascending stamp numbers, one level down, as contiguous runs.
-fn runs_below(numbers: impl IntoIterator<Item = u32>) -> Vec<RangeInclusive<u32>> {
+fn ranges_covered_by_stamps(numbers: impl IntoIterator<Item = u32>) -> Vec<RangeInclusive<u32>> {
     let mut runs: Vec<RangeInclusive<u32>> = Vec::new();
-    for first in numbers.into_iter().map(|number| number << STAMP_BITS) {
+    for first in numbers.into_iter().map(|number| number << IDS_PER_STAMP_LOG2) {
         let before = runs.pop_if(|run| run.end().checked_add(1) == Some(first));
-        runs.push(before.map_or(first, |run| *run.start())..=first | ((1 << STAMP_BITS) - 1));
+        runs.push(before.map_or(first, |run| *run.start())..=first | ((1 << IDS_PER_STAMP_LOG2) - 1));
     }
     runs
 }
@@ -179,12 +179,12 @@ fn runs_below(numbers: impl IntoIterator<Item = u32>) -> Vec<RangeInclusive<u32>
 /// Replaces some stamps by the stored ones. Returns the numbers of those that differed.
 async fn read_stamps(
     txn: &mut Transaction,
-    stamps: &mut Stamps,
+    stamps: &mut ChangeStamps,
     numbers: RangeInclusive<u32>,
 ) -> Result<BTreeSet<u32>> {
     let mut changed: BTreeSet<u32> = stamps.range(numbers.clone()).map(|(number, _)| *number).collect();
     let mut new = Vec::new();
-    for (number, _, stamp) in rows(txn, STAMP, &numbers).await? {
+    for (number, _, stamp) in read_catalog_rows(txn, STAMP_PREFIX, &numbers).await? {
         if stamps.get(&number) == Some(&stamp) {
             changed.remove(&number);
         } else {
@@ -201,20 +201,24 @@ async fn read_stamps(
 }
 
 async fn read_entries(txn: &mut Transaction, ids: &RangeInclusive<u32>, entries: &mut CatalogEntries) -> Result<()> {
-    for (id, _, value) in rows(txn, DESCRIPTOR, ids).await? {
+    for (id, _, value) in read_catalog_rows(txn, DESCRIPTOR_PREFIX, ids).await? {
         entries.descriptors.insert(id, Descriptor::from_bytes(&value)?);
     }
-    for (id, column, value) in rows(txn, COMMENT, ids).await? {
+    for (id, column, value) in read_catalog_rows(txn, COMMENT_PREFIX, ids).await? {
         entries.comments.push((id, column, String::from_utf8_lossy(&value).into_owned()));
     }
-    for (id, _, value) in rows(txn, RECORD, ids).await? {
+    for (id, _, value) in read_catalog_rows(txn, RECORD_PREFIX, ids).await? {
         entries.records.push((id, OwnershipRecord::from_bytes(&value)?));
     }
     Ok(())
 }
 
 /// The rows of one kind with these ids: id, column or 0, value.
-async fn rows(txn: &mut Transaction, kind: u8, ids: &RangeInclusive<u32>) -> Result<Vec<(u32, u32, Bytes)>> {
+async fn read_catalog_rows(
+    txn: &mut Transaction,
+    kind: u8,
+    ids: &RangeInclusive<u32>,
+) -> Result<Vec<(u32, u32, Bytes)>> {
     let end = Span::prefix(&store::key(kind, *ids.end())).end;
     let (mut rows, mut next) = (Vec::new(), Some(Span::new(store::key(kind, *ids.start()), end)));
     while let Some(span) = next {
@@ -234,6 +238,9 @@ mod tests {
 
     #[test]
     fn neighbours_become_one_run() {
-        assert_eq!(runs_below([1, 2, 4, u32::MAX >> STAMP_BITS]), [64..=191, 256..=319, u32::MAX - 63..=u32::MAX]);
+        assert_eq!(
+            ranges_covered_by_stamps([1, 2, 4, u32::MAX >> IDS_PER_STAMP_LOG2]),
+            [64..=191, 256..=319, u32::MAX - 63..=u32::MAX]
+        );
     }
 }

@@ -1,32 +1,36 @@
 //! Comparisons for the transaction layer: whether two rows agree in some columns, and whether plans made for one definition
 //! stay valid under another.
 
-use super::gates::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES};
+use super::gates::{ROW_EXCLUSIVE_LEVEL, ROW_SHARE_LEVEL};
 use quorate_planner::catalog::{CheckConstraint, Descriptor, Index, Table, UserType};
-use quorate_txn::{DEFINITION, LOCKED, ValueComparator, WRITTEN};
-use quorate_types::row::RowCompare;
+use quorate_txn::{DEFINITION_PSEUDO_COLUMN, LOCKED_USE_MARKER, ValueComparator, WRITTEN_USE_MARKER};
+use quorate_types::row::ColumnComparator;
 
 /// Compares rows and definitions.
 #[derive(Clone, Copy, Debug)]
-pub struct ValueCompare;
+pub struct StoredValueComparator;
 
-impl ValueComparator for ValueCompare {
+impl ValueComparator for StoredValueComparator {
     fn passes(&self, value: &[u8], filter: &[u32]) -> bool {
-        super::read_filter::passes(value, filter).unwrap_or(true)
+        super::read_filter::matches_filter(value, filter).unwrap_or(true)
     }
 
     fn same(&self, one: &[u8], other: &[u8], columns: &[u32]) -> bool {
         let serves = match columns {
-            [DEFINITION, LOCKED] => serves_locks_of,
-            [DEFINITION, WRITTEN] => serves_writes_of,
-            [DEFINITION, ..] => serves_plans_of,
-            _ => return RowCompare.same(one, other, columns),
+            [DEFINITION_PSEUDO_COLUMN, LOCKED_USE_MARKER] => keeps_locks_valid,
+            [DEFINITION_PSEUDO_COLUMN, WRITTEN_USE_MARKER] => keeps_writes_valid,
+            [DEFINITION_PSEUDO_COLUMN, ..] => keeps_plans_valid,
+            _ => return ColumnComparator.same(one, other, columns),
         };
         match (Descriptor::from_bytes(one), Descriptor::from_bytes(other)) {
             (Ok(Descriptor::Table(before)), Ok(Descriptor::Table(after))) => serves(&before, &after),
-            (Ok(Descriptor::Sequence(before)), Ok(Descriptor::Sequence(after))) => before.counter() == after.counter(),
-            (Ok(Descriptor::Type(before)), Ok(Descriptor::Type(after))) if columns == [DEFINITION, WRITTEN] => {
-                admits_values_of(&before, &after)
+            (Ok(Descriptor::Sequence(before)), Ok(Descriptor::Sequence(after))) => {
+                before.counter_id() == after.counter_id()
+            }
+            (Ok(Descriptor::Type(before)), Ok(Descriptor::Type(after)))
+                if columns == [DEFINITION_PSEUDO_COLUMN, WRITTEN_USE_MARKER] =>
+            {
+                keeps_values_valid(&before, &after)
             }
             // A plan needs only that these exist.
             (Ok(Descriptor::Database(_) | Descriptor::Schema(_)), Ok(_)) => true,
@@ -38,27 +42,27 @@ impl ValueComparator for ValueCompare {
 
 /// Whether a plan made for `before` is valid for `now`. Names do not matter, nor whether an index that the plan writes
 /// to is ready, nor whether a constraint that it checks has been validated for old rows.
-fn serves_plans_of(before: &Table, now: &Table) -> bool {
+fn keeps_plans_valid(before: &Table, now: &Table) -> bool {
     // A plan made for a closed table only reads it.
     let is_open = before.closed || !now.closed;
-    is_open && plain(before) == plain(now)
+    is_open && normalized_for_comparison(before) == normalized_for_comparison(now)
 }
 
 /// Whether rows that were written for `before` are right for `now`. Those of a partitioned table rely on their own partitions too.
-fn serves_writes_of(before: &Table, now: &Table) -> bool {
+fn keeps_writes_valid(before: &Table, now: &Table) -> bool {
     let mut before = before.clone();
-    let needed = |index: &&Index| now.index(index.id).is_some() || guards_rows(&before, index);
+    let needed = |index: &&Index| now.index(index.id).is_some() || may_enforce_constraint(&before, index);
     before.indexes = before.indexes.iter().filter(needed).cloned().collect();
     if before.links.partition_changes == now.links.partition_changes {
-        return serves_plans_of(&before, now);
+        return keeps_plans_valid(&before, now);
     }
-    serves_plans_of(&before.without_partition_changes(), &now.clone().without_partition_changes())
+    keeps_plans_valid(&before.without_partition_changes(), &now.clone().without_partition_changes())
 }
 
 /// Whether the rows that were locked or looked up under `before` still have the same keys and meaning.
-fn serves_locks_of(before: &Table, now: &Table) -> bool {
-    let mut keys = before.indexes.iter().filter(|index| guards_rows(before, index));
-    let (old, new) = (plain(before), plain(now));
+fn keeps_locks_valid(before: &Table, now: &Table) -> bool {
+    let mut keys = before.indexes.iter().filter(|index| may_enforce_constraint(before, index));
+    let (old, new) = (normalized_for_comparison(before), normalized_for_comparison(now));
     (before.partition_of, before.primary.id) == (now.partition_of, now.primary.id)
         && keys.all(|index| now.index(index.id).is_some())
         && old.columns.iter().all(|column| new.column(column.id).is_some_and(|kept| kept.ty == column.ty))
@@ -66,26 +70,27 @@ fn serves_locks_of(before: &Table, now: &Table) -> bool {
 
 /// Whether an index may have been used to check a constraint. Any other index can be dropped without harm to
 /// transactions that have written its entries.
-fn guards_rows(table: &Table, index: &Index) -> bool {
+fn may_enforce_constraint(table: &Table, index: &Index) -> bool {
     let finds_children = || table.foreign_keys.iter().any(|key| index.begins_with(&key.columns));
-    index.deferral.is_deferrable() || index.ready && (index.keeps_rows_out() || finds_children())
+    index.deferral.is_deferrable() || index.ready && (index.is_unique_or_exclusion() || finds_children())
 }
 
 /// Whether every constraint that the type has now was already checked under `before`.
-pub(crate) fn admits_values_of(before: &UserType, now: &UserType) -> bool {
+pub(crate) fn keeps_values_valid(before: &UserType, now: &UserType) -> bool {
     (before.not_null || !now.not_null)
         && now.checks.iter().all(|check| before.checks.iter().any(|it| it.id == check.id))
 }
 
 /// The lowest gate whose transactions cannot commit after a change of a table.
-pub(crate) fn gate_of_change(before: &Table, after: &Table) -> Option<u8> {
-    if !serves_locks_of(before, after) {
-        return Some(GATE_OF_ROW_LOCKS);
+pub(crate) fn lowest_invalidated_gate(before: &Table, after: &Table) -> Option<u8> {
+    if !keeps_locks_valid(before, after) {
+        return Some(ROW_SHARE_LEVEL);
     }
-    (!serves_writes_of(&before.without_lists(), &after.without_lists())).then_some(GATE_OF_WRITES)
+    (!keeps_writes_valid(&before.without_derived_lists(), &after.without_derived_lists()))
+        .then_some(ROW_EXCLUSIVE_LEVEL)
 }
 
-fn plain(before: &Table) -> Table {
+fn normalized_for_comparison(before: &Table) -> Table {
     let mut table = Table { name: String::new(), closed: false, ..before.clone() };
     table.set_identity(Default::default(), None);
     for column in before.checks.iter().filter_map(CheckConstraint::not_null_column) {
@@ -135,7 +140,7 @@ mod tests {
             let mut changed = table.clone();
             change(&mut changed);
             let [before, after] = [&table, &changed].map(|table| Descriptor::Table(table.clone()).to_bytes().unwrap());
-            ValueCompare.same(&before, &after, &[DEFINITION])
+            StoredValueComparator.same(&before, &after, &[DEFINITION_PSEUDO_COLUMN])
         };
         assert!(same(|table| table.indexes[0].ready = true));
         assert!(same(|table| table.columns[0].name = "b".into()));
@@ -145,11 +150,11 @@ mod tests {
         let gate = |change: fn(&mut Table)| {
             let mut changed = table.clone();
             change(&mut changed);
-            gate_of_change(&table, &changed)
+            lowest_invalidated_gate(&table, &changed)
         };
         assert_eq!(gate(|table| table.indexes.clear()), None);
-        assert_eq!(gate(|table| table.indexes[0].id = IndexId(3)), Some(GATE_OF_WRITES));
-        assert_eq!(gate(|table| table.links.bound_changes += 1), Some(GATE_OF_WRITES));
-        assert_eq!(gate(|table| table.primary.id = IndexId(3)), Some(GATE_OF_ROW_LOCKS));
+        assert_eq!(gate(|table| table.indexes[0].id = IndexId(3)), Some(ROW_EXCLUSIVE_LEVEL));
+        assert_eq!(gate(|table| table.links.bound_changes += 1), Some(ROW_EXCLUSIVE_LEVEL));
+        assert_eq!(gate(|table| table.primary.id = IndexId(3)), Some(ROW_SHARE_LEVEL));
     }
 }

@@ -9,14 +9,14 @@ use bincode::{Decode, Encode};
 use quorate_net::codec;
 use quorate_storage::Span;
 use quorate_txn::detached::{DetachedRecord, DetachedStage};
-use quorate_txn::history::holds::PREPARED;
+use quorate_txn::history::holds::PREPARED_TXN_PREFIX;
 use quorate_txn::{Attempt, TxnId};
 use quorate_types::error::{Error, Result, SqlState};
 
 /// Maximum length of a gid in bytes, as in PostgreSQL.
-const MAX_GID: usize = 199;
+const MAX_GID_BYTES: usize = 199;
 /// Maximum size of an encoded `PreparedAttributes`, in bytes.
-const MAX_ABOUT: usize = 4 << 10;
+const MAX_ATTRIBUTES_BYTES: usize = 4 << 10;
 
 /// The SQL-level attributes of a prepared transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -53,7 +53,7 @@ impl PreparedAttributes {
     /// # Errors
     /// XX001 when it is damaged.
     pub fn of(detached: &DetachedRecord) -> Result<PreparedAttributes> {
-        codec::decode(&detached.about, MAX_ABOUT).map_err(|error| {
+        codec::decode(&detached.about, MAX_ATTRIBUTES_BYTES).map_err(|error| {
             Error::new(
                 SqlState::DATA_CORRUPTED,
                 format!("the record of a prepared transaction cannot be read: {error}"),
@@ -64,12 +64,12 @@ impl PreparedAttributes {
 
 /// The key of a prepared transaction.
 pub fn detached_key(gid: &str) -> Vec<u8> {
-    [&PREPARED, gid.as_bytes()].concat()
+    [&PREPARED_TXN_PREFIX, gid.as_bytes()].concat()
 }
 
 /// The keys of all prepared transactions.
 pub fn detached_span() -> Span {
-    Span::prefix(&PREPARED)
+    Span::prefix(&PREPARED_TXN_PREFIX)
 }
 
 /// Whether a gid may be used.
@@ -77,18 +77,18 @@ pub fn detached_span() -> Span {
 /// # Errors
 /// 22023 when it is too long.
 pub fn check_gid(gid: &str) -> Result<()> {
-    if gid.len() <= MAX_GID {
+    if gid.len() <= MAX_GID_BYTES {
         return Ok(());
     }
     let message = format!("transaction identifier \"{gid}\" is too long");
-    Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message).with_hint(format!("Use {MAX_GID} bytes at most.")))
+    Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message).with_hint(format!("Use {MAX_GID_BYTES} bytes at most.")))
 }
 
 /// Selects the records of transactions that are prepared and wait for their client.
 ///
 /// # Errors
 /// XX001 when a record is damaged.
-pub fn prepared(all: &[(Vec<u8>, DetachedRecord)]) -> Result<Vec<PreparedTransaction>> {
+pub fn prepared_transactions(all: &[(Vec<u8>, DetachedRecord)]) -> Result<Vec<PreparedTransaction>> {
     let mut prepared = Vec::new();
     for (key, detached) in all {
         let (DetachedStage::Prepared(commit_id), Some(gid)) = (detached.stage, key.get(2..)) else { continue };

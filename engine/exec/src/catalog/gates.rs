@@ -1,36 +1,36 @@
 //! The gates of a plan. A gate is a cheap table-level lock: a statement passes one for each object that it relies on,
 //! and LOCK TABLE or a schema change can close it.
 
-use super::relied::uses;
+use super::relied::used_objects;
 use quorate_planner::plan::{Plan, PlanBody};
-use quorate_txn::{CatalogUse, Gate};
+use quorate_txn::{CatalogUseKind, ObjectLockGate};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The level of PostgreSQL's ACCESS SHARE lock.
-pub const GATE_OF_READS: u8 = 0;
+pub const ACCESS_SHARE_LEVEL: u8 = 0;
 /// The level of ROW SHARE.
-pub const GATE_OF_ROW_LOCKS: u8 = 1;
+pub const ROW_SHARE_LEVEL: u8 = 1;
 /// The level of ROW EXCLUSIVE.
-pub const GATE_OF_WRITES: u8 = 2;
+pub const ROW_EXCLUSIVE_LEVEL: u8 = 2;
 
 /// The gates of a plan. LOCK TABLE chooses its own, and schema changes wait for it at the descriptor instead.
-pub fn gates(plan: &Plan) -> Arc<[Gate]> {
+pub fn table_gates_of_plan(plan: &Plan) -> Arc<[ObjectLockGate]> {
     if matches!(plan.body, PlanBody::LockTables { .. }) {
         return Arc::default();
     }
     let mut levels = BTreeMap::<u32, u8>::new();
-    for Gate { object, level } in uses(plan).iter().map(gate) {
+    for ObjectLockGate { object, level } in used_objects(plan).iter().map(table_gate_for_use) {
         levels.entry(object).and_modify(|known| *known = level.max(*known)).or_insert(level);
     }
-    levels.into_iter().map(|(object, level)| Gate { object, level }).collect()
+    levels.into_iter().map(|(object, level)| ObjectLockGate { object, level }).collect()
 }
 
-pub(super) fn gate(&(object, reliance): &(u32, CatalogUse)) -> Gate {
+pub(super) fn table_gate_for_use(&(object, reliance): &(u32, CatalogUseKind)) -> ObjectLockGate {
     let level = match reliance {
-        CatalogUse::Read | CatalogUse::Whole => GATE_OF_READS,
-        CatalogUse::Lock => GATE_OF_ROW_LOCKS,
-        CatalogUse::Write => GATE_OF_WRITES,
+        CatalogUseKind::Read | CatalogUseKind::Whole => ACCESS_SHARE_LEVEL,
+        CatalogUseKind::Lock => ROW_SHARE_LEVEL,
+        CatalogUseKind::Write => ROW_EXCLUSIVE_LEVEL,
     };
-    Gate { object, level }
+    ObjectLockGate { object, level }
 }

@@ -12,27 +12,29 @@ use quorate_types::error::Result;
 use std::ops::Range;
 
 /// The ids that a statement takes at a time on a local network.
-const FOR_STATEMENT: u32 = 8;
+const STATEMENT_ID_BATCH_SIZE: u32 = 8;
 /// The ids that a node takes at a time elsewhere.
-const FOR_NODE: u32 = 128;
+const NODE_ID_BATCH_SIZE: u32 = 128;
 
 /// The ids that this node has allocated and not given out. The lock is held for one change.
 #[derive(Debug, Default)]
-pub(crate) struct ObjectIds(Mutex<Range<u32>>);
+pub(crate) struct ObjectIdPool(Mutex<Range<u32>>);
 
-impl ObjectIds {
+impl ObjectIdPool {
     /// One or more ids that were never used, for objects that are added to `view`.
     pub(crate) async fn take(&self, client: &Client, view: &CatalogView) -> Result<Range<u32>> {
-        if !client.is_spread() {
-            return allocate_ids(client, FOR_STATEMENT).await.map(|first| first..first + FOR_STATEMENT);
+        if !client.is_geo_distributed() {
+            return allocate_ids(client, STATEMENT_ID_BATCH_SIZE)
+                .await
+                .map(|first| first..first + STATEMENT_ID_BATCH_SIZE);
         }
         let greatest = view.greatest_id();
         let kept = self.0.lock().next().filter(|id| *id > greatest);
         let id = match kept {
             Some(id) => id,
             None => {
-                let first = allocate_ids(client, FOR_NODE).await?;
-                *self.0.lock() = first + 1..first + FOR_NODE;
+                let first = allocate_ids(client, NODE_ID_BATCH_SIZE).await?;
+                *self.0.lock() = first + 1..first + NODE_ID_BATCH_SIZE;
                 first
             }
         };

@@ -22,12 +22,12 @@ mod spans;
 pub mod store;
 mod table_lock;
 
-pub use cache::{CatalogCache, await_turn_to_stamp, may_skip_turn, stamp};
-pub use compare::ValueCompare;
-pub use gates::{GATE_OF_READS, GATE_OF_ROW_LOCKS, GATE_OF_WRITES, gates};
-pub use relied::{closed_table, relied_spans};
-pub use table_lock::{AfterTableLocks, lock_tables, need_named_locks};
+pub use cache::{CatalogCache, acquire_stamp_lock, may_skip_stamp_lock, write_change_stamp};
+pub use compare::StoredValueComparator;
+pub use gates::{ACCESS_SHARE_LEVEL, ROW_EXCLUSIVE_LEVEL, ROW_SHARE_LEVEL, table_gates_of_plan};
+pub use relied::{catalog_dependencies, closed_table};
+pub use table_lock::{TableLockFollowUp, lock_tables, require_named_locks};
 
-pub(crate) use compare::{admits_values_of, gate_of_change};
-pub(crate) use relied::{enter_partition, must_be_current, relied_ids, wholly_relied};
+pub(crate) use compare::{keeps_values_valid, lowest_invalidated_gate};
+pub(crate) use relied::{add_partition_dependency, dependency_ids, ensure_catalog_current, strict_dependency_ids};
 pub(crate) use spans::{index_span, rows_span, table_of_key, table_spans};

@@ -8,21 +8,21 @@
 //!
 //! Invariant: a row that could break the constraint passes.
 
-use quorate_function::inverted::{TermClass, intervals};
+use quorate_function::inverted::{TermOpClass, intervals};
 use quorate_planner::catalog::codec::DescriptorField;
 use quorate_txn::LockExtent;
 use quorate_types::{Type, Value, row};
 use std::collections::BTreeSet;
 
-const KEYS: u32 = 0;
-const OVERLAP: u32 = 1;
+const KEYS_FILTER_TAG: u32 = 0;
+const OVERLAP_FILTER_TAG: u32 = 1;
 
 /// The columns of a key, as tagged fields. Each has its id, the type that it is stored as, and a type with the collation that decides
 /// which strings are equal, unless their bytes do.
 type KeyColumns = Vec<(u32, (Type, Option<Type>))>;
 
 /// The filter for rows that have one of `keys`. Each column comes with its id, its type, and the type whose collation compares it.
-pub fn with_keys(columns: &[(u32, &Type, &Type)], keys: &[Vec<Value>]) -> Vec<u32> {
+pub fn keys_filter(columns: &[(u32, &Type, &Type)], keys: &[Vec<Value>]) -> Vec<u32> {
     let described = |(id, ty, compared): &(u32, &Type, &Type)| {
         // The labels of an enum would only make the filter longer.
         let stored = if ty.base().labels().is_some() { ty.stored() } else { ty.base() };
@@ -30,22 +30,23 @@ pub fn with_keys(columns: &[(u32, &Type, &Type)], keys: &[Vec<Value>]) -> Vec<u3
     };
     let (columns, mut bytes): (KeyColumns, _) = (columns.iter().map(described).collect(), Vec::new());
     columns.write(&mut bytes);
-    let mut filter = vec![KEYS, bytes.len() as u32];
+    let mut filter = vec![KEYS_FILTER_TAG, bytes.len() as u32];
     filter.extend(bytes.chunks(4).map(|word| word.iter().rev().fold(0, |sum, byte| sum << 8 | u32::from(*byte))));
     filter.extend(BTreeSet::from_iter(keys.iter().map(|key| hash(&columns, key))));
     filter
 }
 
 /// The filter for entries in which the [extent](intervals::extent) of a field overlaps `extent`.
-pub fn overlapping((field, ty): (u32, &Type), class: TermClass, touching: bool, extent: LockExtent) -> Vec<u32> {
-    let head = [OVERLAP, field, ty.base().oid(), u32::from(class == TermClass::Network), u32::from(touching)];
-    head.into_iter().chain(extent.to_words()).collect()
+pub fn overlap_filter((field, ty): (u32, &Type), class: TermOpClass, touching: bool, extent: LockExtent) -> Vec<u32> {
+    let head =
+        [OVERLAP_FILTER_TAG, field, ty.base().oid(), u32::from(class == TermOpClass::Network), u32::from(touching)];
+    head.into_iter().chain(extent.to_column_words()).collect()
 }
 
 /// Whether a stored value passes a filter; `None` if either cannot be read.
-pub(super) fn passes(stored: &[u8], filter: &[u32]) -> Option<bool> {
+pub(super) fn matches_filter(stored: &[u8], filter: &[u32]) -> Option<bool> {
     match *filter {
-        [KEYS, length, ref rest @ ..] => {
+        [KEYS_FILTER_TAG, length, ref rest @ ..] => {
             let (words, hashes) = rest.split_at_checked(length.div_ceil(4) as usize)?;
             let bytes = Vec::from_iter(words.iter().flat_map(|word| word.to_le_bytes()).take(length as usize));
             let columns = KeyColumns::read(&bytes).ok()?;
@@ -53,11 +54,11 @@ pub(super) fn passes(stored: &[u8], filter: &[u32]) -> Option<bool> {
                 columns.iter().map(|(id, (ty, _))| field_of(stored, *id, ty.clone())).collect::<Option<_>>()?;
             Some(hashes.binary_search(&hash(&columns, &key)).is_ok())
         }
-        [OVERLAP, field, oid, is_network, touching, ref extent @ ..] => {
-            let class = if is_network == 1 { TermClass::Network } else { TermClass::Range };
+        [OVERLAP_FILTER_TAG, field, oid, is_network, touching, ref extent @ ..] => {
+            let class = if is_network == 1 { TermOpClass::Network } else { TermOpClass::Range };
             let value = field_of(stored, field, Type::from_oid(oid, -1)?).filter(|value| !value.is_null())?;
             let (low, high) = intervals::extent(class, &value, touching == 1)?;
-            Some(LockExtent { low, high }.overlaps(LockExtent::from_words(extent)))
+            Some(LockExtent { low, high }.overlaps(LockExtent::from_column_words(extent)))
         }
         _ => None,
     }

@@ -15,8 +15,8 @@
 //! Keys that change without a catalog change sort first. The reads of a large transaction are merged into wide spans,
 //! from its first catalog key to its last row, and these must not cover the counters that it advanced itself.
 
-use super::stamp;
-use crate::retry::retry;
+use super::write_change_stamp;
+use crate::retry::run_txn_with_retries;
 pub use quorate_planner::catalog::NameKind;
 use quorate_planner::catalog::{
     DEFAULT_TEMPLATE, Database, DatabaseId, Descriptor, FIRST_USER_OID, POSTGRES_DATABASE, POSTGRES_ROLE,
@@ -27,37 +27,37 @@ use quorate_storage::keys::CATALOG_PREFIX;
 use quorate_txn::Client;
 use quorate_types::error::{Error, Result, SqlState};
 
-const CATALOG: u8 = b'c';
-pub(super) const STAMP: u8 = b'c';
-pub(crate) const DESCRIPTOR: u8 = b'd';
-pub(crate) const COMMENT: u8 = b'e';
-pub(crate) const RECORD: u8 = b'f';
+const SQL_CATALOG_PREFIX: u8 = b'c';
+pub(super) const STAMP_PREFIX: u8 = b'c';
+pub(crate) const DESCRIPTOR_PREFIX: u8 = b'd';
+pub(crate) const COMMENT_PREFIX: u8 = b'e';
+pub(crate) const RECORD_PREFIX: u8 = b'f';
 
 pub(crate) fn key(kind: u8, id: u32) -> Vec<u8> {
-    let mut key = vec![CATALOG_PREFIX, CATALOG, kind];
+    let mut key = vec![CATALOG_PREFIX, SQL_CATALOG_PREFIX, kind];
     key.extend_from_slice(&id.to_be_bytes());
     key
 }
 
 /// The key of a descriptor.
 pub fn descriptor_key(id: u32) -> Vec<u8> {
-    key(DESCRIPTOR, id)
+    key(DESCRIPTOR_PREFIX, id)
 }
 
 /// The key of a comment on an object (`column` 0) or a column.
 pub fn comment_key(id: u32, column: u32) -> Vec<u8> {
-    let mut key = key(COMMENT, id);
+    let mut key = key(COMMENT_PREFIX, id);
     key.extend_from_slice(&column.to_be_bytes());
     key
 }
 
 /// The key of the record beside a descriptor.
 pub fn record_key(id: u32) -> Vec<u8> {
-    key(RECORD, id)
+    key(RECORD_PREFIX, id)
 }
 
 /// The key that a new dependent of an object writes, so that a concurrent change of the object conflicts with it.
-pub fn users_key(id: u32) -> Vec<u8> {
+pub fn dependents_conflict_key(id: u32) -> Vec<u8> {
     key(b'u', id)
 }
 
@@ -80,19 +80,19 @@ pub fn name_key(kind: NameKind, parent: u32, name: &str) -> Vec<u8> {
         NameKind::Publication => b'p',
         NameKind::Statistics => b'e',
     };
-    let mut key = vec![CATALOG_PREFIX, CATALOG, b'n', letter];
+    let mut key = vec![CATALOG_PREFIX, SQL_CATALOG_PREFIX, b'n', letter];
     key.extend_from_slice(&parent.to_be_bytes());
     key.extend_from_slice(name.as_bytes());
     key
 }
 
 fn next_id_key() -> Vec<u8> {
-    vec![CATALOG_PREFIX, CATALOG, b'a']
+    vec![CATALOG_PREFIX, SQL_CATALOG_PREFIX, b'a']
 }
 
 /// Allocates `count` consecutive ids, and returns the first.
 pub async fn allocate_ids(client: &Client, count: u32) -> Result<u32> {
-    retry(client, |txn| {
+    run_txn_with_retries(client, |txn| {
         Box::pin(async move {
             let first = match txn.get(&next_id_key(), None).await? {
                 Some(bytes) => read_id(&bytes)?,
@@ -107,7 +107,7 @@ pub async fn allocate_ids(client: &Client, count: u32) -> Result<u32> {
 
 /// Allocates all ids below `end` that are still free, and returns the first.
 pub async fn skip_ids(client: &Client, end: u32) -> Result<u32> {
-    retry(client, |txn| {
+    run_txn_with_retries(client, |txn| {
         Box::pin(async move {
             let first = txn.get(&next_id_key(), None).await?.map_or(Ok(FIRST_USER_OID), |bytes| read_id(&bytes))?;
             txn.put(next_id_key(), first.max(end).to_be_bytes().to_vec());
@@ -125,7 +125,7 @@ pub(crate) fn read_id(bytes: &[u8]) -> Result<u32> {
 /// Writes the first catalog, unless there is one: database `postgres` with schema `public`, roles `root` and `postgres`.
 #[crate::boxed]
 pub async fn bootstrap(client: &Client) -> Result<()> {
-    retry(client, |txn| {
+    run_txn_with_retries(client, |txn| {
         let client = client.clone();
         Box::pin(async move {
             if txn.get(&descriptor_key(POSTGRES_DATABASE.0), None).await?.is_some() {
@@ -161,7 +161,7 @@ pub async fn bootstrap(client: &Client) -> Result<()> {
 #[crate::boxed]
 pub async fn create_default_template(client: &Client) -> Result<()> {
     let first = allocate_ids(client, 2).await?;
-    retry(client, |txn| {
+    run_txn_with_retries(client, |txn| {
         let client = client.clone();
         Box::pin(async move {
             if txn.get(&name_key(NameKind::Database, 0, DEFAULT_TEMPLATE), None).await?.is_some() {
@@ -183,7 +183,7 @@ fn put_built_in(client: &Client, txn: &mut quorate_txn::Transaction, descriptor:
         txn.put(name_key(kind, parent, &name), descriptor.id().to_be_bytes().to_vec());
     }
     txn.put(descriptor_key(descriptor.id()), encode(client, descriptor)?);
-    stamp(client, txn, descriptor.id());
+    write_change_stamp(client, txn, descriptor.id());
     Ok(())
 }
 
@@ -201,30 +201,30 @@ pub fn encode(client: &Client, descriptor: &Descriptor) -> Result<Vec<u8>> {
     // A node that has not yet learned the new version may be rewriting a descriptor that another node wrote in the new
     // format.
     let required = client.version().required();
-    if matches!(descriptor, Descriptor::Statistics(_)) && required < Feature::StatisticsObjects.since() {
-        return Err(needs_version(descriptor, Feature::StatisticsObjects));
+    if matches!(descriptor, Descriptor::Statistics(_)) && required < Feature::StatisticsObjects.min_version() {
+        return Err(version_required_error(descriptor, Feature::StatisticsObjects));
     }
-    if required < Feature::NewerSchemas.since() {
+    if required < Feature::NewerSchemas.min_version() {
         let limited = limited.insert(descriptor.clone());
         if !limited.limit_to_version_5() {
-            return Err(needs_version(descriptor, Feature::NewerSchemas));
+            return Err(version_required_error(descriptor, Feature::NewerSchemas));
         }
-        if required < Feature::ResolvedNames.since() && !limited.limit_to_version_4() {
-            return Err(needs_version(descriptor, Feature::ExactKeys));
+        if required < Feature::ResolvedNames.min_version() && !limited.limit_to_version_4() {
+            return Err(version_required_error(descriptor, Feature::ExactKeys));
         }
     }
     let descriptor = limited.as_ref().unwrap_or(descriptor);
     if client.version().has(Feature::TaggedDescriptors) {
         return match descriptor {
-            Descriptor::Table(table) => Descriptor::Table(table.without_lists()).to_bytes(),
+            Descriptor::Table(table) => Descriptor::Table(table.without_derived_lists()).to_bytes(),
             other => other.to_bytes(),
         };
     }
-    descriptor.to_format1().ok_or_else(|| needs_version(descriptor, Feature::TaggedDescriptors))
+    descriptor.to_format1().ok_or_else(|| version_required_error(descriptor, Feature::TaggedDescriptors))
 }
 
-fn needs_version(descriptor: &Descriptor, feature: Feature) -> Error {
-    let (noun, name, version) = (descriptor.noun(), descriptor.name().shown().to_owned(), feature.since());
+fn version_required_error(descriptor: &Descriptor, feature: Feature) -> Error {
+    let (noun, name, version) = (descriptor.noun(), descriptor.name().display_name().to_owned(), feature.min_version());
     let message = format!("this definition of {noun} \"{name}\" needs cluster version {version}");
     Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first.")
 }

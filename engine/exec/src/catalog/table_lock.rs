@@ -16,19 +16,19 @@
 //!
 //! A node that does not answer cannot be kept out. Then the transaction commits only if no other has written to the table.
 
-use super::gates::{GATE_OF_READS, GATE_OF_ROW_LOCKS, GATE_OF_WRITES};
+use super::gates::{ACCESS_SHARE_LEVEL, ROW_EXCLUSIVE_LEVEL, ROW_SHARE_LEVEL};
 use super::store::descriptor_key;
 use super::table_spans;
 use quorate_planner::catalog::{CatalogView, TableId};
-use quorate_planner::parser::TableLock;
+use quorate_planner::parser::TableLockMode;
 use quorate_storage::Feature;
 use quorate_storage::Span;
-use quorate_txn::{Client, Error as TxnError, Gate, LockSharing, LockWait, Transaction};
+use quorate_txn::{Client, Error as TxnError, LockSharing, LockWait, ObjectLockGate, Transaction};
 use quorate_types::error::{Error, Result, SqlState};
 
 /// The work that is left after tables were locked.
 #[derive(Debug, Default)]
-pub struct AfterTableLocks {
+pub struct TableLockFollowUp {
     /// The next statement must see what the former holder has committed.
     pub may_have_waited: bool,
     /// The rows of tables that an unresponsive node could still write.
@@ -40,13 +40,13 @@ pub async fn lock_tables(
     (txn, client): (&mut Transaction, &Client),
     catalog: &CatalogView,
     tables: &[TableId],
-    mode: TableLock,
+    mode: TableLockMode,
     no_wait: bool,
-) -> Result<AfterTableLocks> {
-    if mode > TableLock::RowExclusive {
-        need_named_locks(client, "table locks in this mode")?;
+) -> Result<TableLockFollowUp> {
+    if mode > TableLockMode::RowExclusive {
+        require_named_locks(client, "table locks in this mode")?;
     }
-    let (wait, mut locked) = (if no_wait { LockWait::NoWait } else { LockWait::Wait }, AfterTableLocks::default());
+    let (wait, mut locked) = (if no_wait { LockWait::NoWait } else { LockWait::Wait }, TableLockFollowUp::default());
     for table in tables {
         match locked.add(txn, catalog, *table, mode, wait).await {
             Err(TxnError::LockNotAvailable { .. }) => {
@@ -60,24 +60,24 @@ pub async fn lock_tables(
     Ok(locked)
 }
 
-impl AfterTableLocks {
+impl TableLockFollowUp {
     async fn add(
         &mut self,
         txn: &mut Transaction,
         catalog: &CatalogView,
         table: TableId,
-        mode: TableLock,
+        mode: TableLockMode,
         wait: LockWait,
     ) -> Result<(), TxnError> {
-        use TableLock as M;
-        let gate = |level| Gate { object: table.0, level };
+        use TableLockMode as M;
+        let gate = |level| ObjectLockGate { object: table.0, level };
         let gate = match mode {
-            M::AccessShare | M::AccessExclusive => gate(GATE_OF_READS),
-            M::RowShare | M::Exclusive => gate(GATE_OF_ROW_LOCKS),
-            M::RowExclusive | M::ShareUpdateExclusive | M::Share | M::ShareRowExclusive => gate(GATE_OF_WRITES),
+            M::AccessShare | M::AccessExclusive => gate(ACCESS_SHARE_LEVEL),
+            M::RowShare | M::Exclusive => gate(ROW_SHARE_LEVEL),
+            M::RowExclusive | M::ShareUpdateExclusive | M::Share | M::ShareRowExclusive => gate(ROW_EXCLUSIVE_LEVEL),
         };
         if mode <= M::RowExclusive {
-            self.may_have_waited |= txn.pass(&[gate], wait).await?;
+            self.may_have_waited |= txn.pass_gates(&[gate], wait).await?;
         } else {
             self.may_have_waited = true;
             let sharing = if mode == M::Share { LockSharing::Shared } else { LockSharing::Exclusive };
@@ -86,17 +86,17 @@ impl AfterTableLocks {
                 self.unguarded.extend(catalog.table(table).into_iter().flat_map(|table| table_spans(table)));
             }
         }
-        txn.hold_definition(&descriptor_key(table.0), wait).await?;
-        txn.goes_before_changes(table.0);
+        txn.lock_catalog_key(&descriptor_key(table.0), wait).await?;
+        txn.note_definition_locked(table.0);
         Ok(())
     }
 }
 
 /// Fails while nodes of an earlier release may be in the cluster.
-pub fn need_named_locks(client: &Client, what: &str) -> Result<()> {
+pub fn require_named_locks(client: &Client, what: &str) -> Result<()> {
     if client.version().has(Feature::NamedLocks) {
         return Ok(());
     }
-    let message = format!("{what} need cluster version {}", Feature::NamedLocks.since());
+    let message = format!("{what} need cluster version {}", Feature::NamedLocks.min_version());
     Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
 }

@@ -7,7 +7,7 @@
 //! Invariant: a reader gets exactly the centroids of its own head.
 //! Invariant: the cache learns only from reads, never from a transaction that may still fail.
 
-use super::VectorSpace;
+use super::VectorIndexLayout;
 use super::format::{IndexRoot, VectorKeyKind, hash};
 use parking_lot::Mutex;
 use quorate_planner::catalog::IndexId;
@@ -21,9 +21,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 /// Sets that are kept for one index, since statements that overlap a split have different heads. They share their sketches.
-const MAX_CACHED_SETS: usize = 4;
+const MAX_CACHED_CENTROID_SETS: usize = 4;
 /// Bytes of a centroid in a set, besides its levels.
-const OVERHEAD_BYTES: usize = 64;
+const CENTROID_OVERHEAD_BYTES: usize = 64;
 
 /// The cells of an index, by ascending number.
 #[derive(Clone, Debug, Default)]
@@ -42,7 +42,7 @@ impl Centroids {
 
     /// Adds a cell whose number is above all others.
     pub fn push(&mut self, cell: u64, centroid: QuantizedVector) {
-        self.digest = self.digest.wrapping_add(term(cell, &centroid));
+        self.digest = self.digest.wrapping_add(digest_term(cell, &centroid));
         self.numbers.push(cell);
         self.sketches.push(centroid);
     }
@@ -50,28 +50,33 @@ impl Centroids {
     pub fn remove(&mut self, cell: u64) {
         let Ok(at) = self.numbers.binary_search(&cell) else { return };
         self.numbers.remove(at);
-        self.digest = self.digest.wrapping_sub(term(cell, &self.sketches.remove(at)));
+        self.digest = self.digest.wrapping_sub(digest_term(cell, &self.sketches.remove(at)));
     }
 
-    fn is_of(&self, head: &IndexRoot) -> bool {
+    fn matches_root(&self, head: &IndexRoot) -> bool {
         (self.next, self.digest) == (head.next, head.digest)
     }
 
     /// Reads all centroids.
-    pub async fn read(txn: &mut Transaction, space: &VectorSpace, head: &IndexRoot) -> Result<Centroids> {
-        let all = Centroids::default().updated(txn, space, head).await?;
-        if all.is_of(head) { Ok(all) } else { Err(space.damaged("a centroid")) }
+    pub async fn read(txn: &mut Transaction, space: &VectorIndexLayout, head: &IndexRoot) -> Result<Centroids> {
+        let all = Centroids::default().update_to_root(txn, space, head).await?;
+        if all.matches_root(head) { Ok(all) } else { Err(space.corruption_error("a centroid")) }
     }
 
-    async fn updated(mut self, txn: &mut Transaction, space: &VectorSpace, head: &IndexRoot) -> Result<Centroids> {
+    async fn update_to_root(
+        mut self,
+        txn: &mut Transaction,
+        space: &VectorIndexLayout,
+        head: &IndexRoot,
+    ) -> Result<Centroids> {
         head.ended.iter().for_each(|cell| self.remove(*cell));
         let newer = Span::new(space.centroid_key(self.next), space.span(VectorKeyKind::Centroids).end);
         let mut rest = (self.next < head.next).then_some(newer);
         while let Some(span) = rest {
             let page = txn.scan(Scan { looks_only: true, ..Scan::all(span) }).await?;
             for (key, value) in &page.pairs {
-                interrupt::turn(space.steps(16)).await?;
-                self.push(space.numbered(key)?.0, space.sketch(value)?);
+                interrupt::spend_and_yield(space.interrupt_steps(16)).await?;
+                self.push(space.split_key_number(key)?.0, space.decode_sketch(value)?);
             }
             rest = page.resume;
         }
@@ -81,7 +86,7 @@ impl Centroids {
 }
 
 /// A centroid's share of the digest.
-fn term(cell: u64, centroid: &QuantizedVector) -> u64 {
+fn digest_term(cell: u64, centroid: &QuantizedVector) -> u64 {
     let mut stored = Vec::new();
     centroid.write(&mut stored);
     hash(&[&cell.to_be_bytes(), &stored])
@@ -89,7 +94,7 @@ fn term(cell: u64, centroid: &QuantizedVector) -> u64 {
 
 /// The sets of one index, in the order in which they were read.
 #[derive(Debug, Default)]
-struct Kept {
+struct CachedCentroidSets {
     sets: VecDeque<Arc<Centroids>>,
     /// The value of the clock at the last use.
     used: u64,
@@ -97,41 +102,42 @@ struct Kept {
 }
 
 #[derive(Debug, Default)]
-struct State {
-    indexes: BTreeMap<IndexId, Kept>,
+struct CentroidCacheState {
+    indexes: BTreeMap<IndexId, CachedCentroidSets>,
     clock: u64,
     bytes: usize,
 }
 
 /// The centroids that a node has read. The lock is held for one look or change, inside no other.
 #[derive(Debug, Default)]
-pub(super) struct CentroidCache(Mutex<State>);
+pub(super) struct CentroidCache(Mutex<CentroidCacheState>);
 
 impl CentroidCache {
     /// The centroids of `head`, which `txn` has read. Beyond `limit` bytes, the other indexes are dropped, the longest unused first.
-    pub async fn at(
+    pub async fn get_or_load(
         &self,
         txn: &mut Transaction,
-        space: &VectorSpace,
+        space: &VectorIndexLayout,
         head: &IndexRoot,
         limit: usize,
     ) -> Result<Arc<Centroids>> {
         let mut updated = Centroids::default();
-        match self.closest(space.id.1, head) {
-            Some(known) if known.is_of(head) || planted("centroids-ahead") && known.next > head.next => {
+        match self.newest_set_up_to(space.id.1, head) {
+            Some(known) if known.matches_root(head) || planted("centroids-ahead") && known.next > head.next => {
                 return Ok(known);
             }
-            Some(known) => updated = Centroids::clone(&known).updated(txn, space, head).await?,
+            Some(known) => updated = Centroids::clone(&known).update_to_root(txn, space, head).await?,
             None => {}
         }
-        let read = Arc::new(if updated.is_of(head) { updated } else { Centroids::read(txn, space, head).await? });
-        self.keep(space.id.1, read.clone(), limit);
+        let read =
+            Arc::new(if updated.matches_root(head) { updated } else { Centroids::read(txn, space, head).await? });
+        self.insert_set(space.id.1, read.clone(), limit);
         Ok(read)
     }
 
     /// The newest set that is not ahead of `head`.
-    fn closest(&self, index: IndexId, head: &IndexRoot) -> Option<Arc<Centroids>> {
-        let State { indexes, clock, .. } = &mut *self.0.lock();
+    fn newest_set_up_to(&self, index: IndexId, head: &IndexRoot) -> Option<Arc<Centroids>> {
+        let CentroidCacheState { indexes, clock, .. } = &mut *self.0.lock();
         let kept = indexes.get_mut(&index)?;
         *clock += 1;
         kept.used = *clock;
@@ -139,16 +145,17 @@ impl CentroidCache {
         usable.max_by_key(|set| set.next).cloned()
     }
 
-    fn keep(&self, index: IndexId, set: Arc<Centroids>, limit: usize) {
-        let State { indexes, clock, bytes } = &mut *self.0.lock();
-        let own = OVERHEAD_BYTES * MAX_CACHED_SETS
-            + set.sketches.len() * set.sketches.first().map_or(0, |it| it.bytes() + OVERHEAD_BYTES * MAX_CACHED_SETS);
+    fn insert_set(&self, index: IndexId, set: Arc<Centroids>, limit: usize) {
+        let CentroidCacheState { indexes, clock, bytes } = &mut *self.0.lock();
+        let own = CENTROID_OVERHEAD_BYTES * MAX_CACHED_CENTROID_SETS
+            + set.sketches.len()
+                * set.sketches.first().map_or(0, |it| it.bytes() + CENTROID_OVERHEAD_BYTES * MAX_CACHED_CENTROID_SETS);
         let kept = indexes.entry(index).or_default();
         *clock += 1;
         *bytes = *bytes - kept.bytes + own;
         (kept.used, kept.bytes) = (*clock, own);
         kept.sets.retain(|other| other.next != set.next);
-        if kept.sets.len() == MAX_CACHED_SETS {
+        if kept.sets.len() == MAX_CACHED_CENTROID_SETS {
             kept.sets.pop_front();
         }
         kept.sets.push_back(set);

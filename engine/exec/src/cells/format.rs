@@ -15,7 +15,7 @@
 //!
 //! Invariant: damaged bytes give XX001, never a panic or a large allocation.
 
-use super::VectorSpace;
+use super::VectorIndexLayout;
 use bytes::Bytes;
 use quorate_storage::Span;
 use quorate_txn::TxnId;
@@ -33,7 +33,7 @@ pub(super) enum VectorKeyKind {
 }
 
 /// No counter gets so far, so sums of stored ones cannot overflow.
-const MAX_COUNTED: u64 = 1 << 62;
+const MAX_COUNTER_VALUE: u64 = 1 << 62;
 
 /// The root of an index.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -70,21 +70,21 @@ impl CellAssignment {
 
 /// Keys with their codes, as stored. The codes stand together, so that a search reads no key of a row that is far away.
 #[derive(Clone, Debug, Default)]
-pub(super) struct CodeList {
+pub(super) struct VectorCodeList {
     codes: Bytes,
     ends: Bytes,
     keys: Bytes,
 }
 
-impl CodeList {
+impl VectorCodeList {
     /// Splits a list off the front of `stored`.
-    fn take(stored: &mut Bytes, code_bytes: usize) -> Option<CodeList> {
+    fn take(stored: &mut Bytes, code_bytes: usize) -> Option<VectorCodeList> {
         let mut take = |length: usize| (length <= stored.len()).then(|| stored.split_to(length));
         let count = u32::from_be_bytes(*take(4)?.first_chunk()?) as usize;
         let (codes, ends) = (take(count.checked_mul(code_bytes)?)?, take(count.checked_mul(4)?)?);
         let ascending = |before: u32, end: &[u8; 4]| Some(u32::from_be_bytes(*end)).filter(|end| *end >= before);
         let keys = take(ends.as_chunks().0.iter().try_fold(0, ascending)? as usize)?;
-        Some(CodeList { codes, ends, keys })
+        Some(VectorCodeList { codes, ends, keys })
     }
 
     /// Appends the list of these keys and codes.
@@ -146,15 +146,15 @@ pub(super) struct CellSize {
 #[derive(Clone, Debug, Default)]
 pub(super) struct CellDelta {
     pub size: CellSize,
-    pub added: CodeList,
-    pub gone: CodeList,
+    pub added: VectorCodeList,
+    pub gone: VectorCodeList,
 }
 
 impl CellDelta {
     pub fn encode(size: CellSize, added: &[(Bytes, Bytes)], gone: &[Bytes]) -> Vec<u8> {
         let mut out = [size.entries.to_be_bytes(), size.bytes.to_be_bytes()].concat();
-        CodeList::write(added.iter().map(|(key, code)| (&key[..], &code[..])), &mut out);
-        CodeList::write(gone.iter().map(|key| (&key[..], &[][..])), &mut out);
+        VectorCodeList::write(added.iter().map(|(key, code)| (&key[..], &code[..])), &mut out);
+        VectorCodeList::write(gone.iter().map(|key| (&key[..], &[][..])), &mut out);
         out
     }
 
@@ -162,12 +162,12 @@ impl CellDelta {
         let number = |at: usize| Some(u32::from_be_bytes(*stored.get(at..)?.first_chunk()?));
         let size = CellSize { entries: number(0)?, bytes: number(4)? };
         stored = stored.slice(8..);
-        let (added, gone) = (CodeList::take(&mut stored, code_bytes)?, CodeList::take(&mut stored, 0)?);
+        let (added, gone) = (VectorCodeList::take(&mut stored, code_bytes)?, VectorCodeList::take(&mut stored, 0)?);
         stored.is_empty().then_some(CellDelta { size, added, gone })
     }
 }
 
-impl VectorSpace {
+impl VectorIndexLayout {
     fn key_of(&self, part: VectorKeyKind, first: &[u8], second: &[u8]) -> Vec<u8> {
         [&self.prefix[..], &[part as u8], first, second].concat()
     }
@@ -198,49 +198,51 @@ impl VectorSpace {
     }
 
     /// The rest of a key after the byte of its part.
-    pub(super) fn rest(&self, key: &Bytes) -> Bytes {
+    pub(super) fn key_after_kind(&self, key: &Bytes) -> Bytes {
         key.slice(key.len().min(self.prefix.len() + 1)..)
     }
 
     /// The number or stamp in the key of a centroid, a cell or a note, and the bytes that follow.
-    pub(super) fn numbered(&self, key: &Bytes) -> Result<(u64, Bytes)> {
-        let rest = self.rest(key);
-        let number = rest.first_chunk().ok_or_else(|| self.damaged("a key"))?;
+    pub(super) fn split_key_number(&self, key: &Bytes) -> Result<(u64, Bytes)> {
+        let rest = self.key_after_kind(key);
+        let number = rest.first_chunk().ok_or_else(|| self.corruption_error("a key"))?;
         Ok((u64::from_be_bytes(*number), rest.slice(8..)))
     }
 
-    pub(super) fn head(&self, stored: Option<&Bytes>) -> Result<IndexRoot> {
+    pub(super) fn decode_root(&self, stored: Option<&Bytes>) -> Result<IndexRoot> {
         let Some(stored) = stored else { return Ok(IndexRoot::default()) };
-        let ([next, digest, homes, ended @ ..], []) = stored.as_chunks() else { return Err(self.damaged("the head")) };
+        let ([next, digest, homes, ended @ ..], []) = stored.as_chunks() else {
+            return Err(self.corruption_error("the head"));
+        };
         let [next, digest, homes] = [*next, *digest, *homes].map(u64::from_be_bytes);
         let head = IndexRoot { next, digest, homes, ended: ended.iter().copied().map(u64::from_be_bytes).collect() };
-        if next.max(homes) < MAX_COUNTED { Ok(head) } else { Err(self.damaged("the head")) }
+        if next.max(homes) < MAX_COUNTER_VALUE { Ok(head) } else { Err(self.corruption_error("the head")) }
     }
 
-    pub(super) fn sketch(&self, stored: &[u8]) -> Result<QuantizedVector> {
-        QuantizedVector::read(stored, self.key.dimensions).ok_or_else(|| self.damaged("a vector"))
+    pub(super) fn decode_sketch(&self, stored: &[u8]) -> Result<QuantizedVector> {
+        QuantizedVector::read(stored, self.key.dimensions).ok_or_else(|| self.corruption_error("a vector"))
     }
 
     /// The sketch of a note; `None` for a removal.
-    pub(super) fn noted(&self, stored: &[u8]) -> Result<Option<QuantizedVector>> {
-        (!stored.is_empty()).then(|| self.sketch(stored)).transpose()
+    pub(super) fn decode_note(&self, stored: &[u8]) -> Result<Option<QuantizedVector>> {
+        (!stored.is_empty()).then(|| self.decode_sketch(stored)).transpose()
     }
 
-    pub(super) fn home(&self, stored: &[u8]) -> Result<CellAssignment> {
-        let (cell, sketch) = stored.split_first_chunk().ok_or_else(|| self.damaged("a vector"))?;
-        Ok(CellAssignment { cell: u64::from_be_bytes(*cell), sketch: self.sketch(sketch)? })
+    pub(super) fn decode_assignment(&self, stored: &[u8]) -> Result<CellAssignment> {
+        let (cell, sketch) = stored.split_first_chunk().ok_or_else(|| self.corruption_error("a vector"))?;
+        Ok(CellAssignment { cell: u64::from_be_bytes(*cell), sketch: self.decode_sketch(sketch)? })
     }
 
-    pub(super) fn base(&self, stored: Option<Bytes>) -> Result<CodeList> {
-        let Some(mut stored) = stored else { return Ok(CodeList::default()) };
-        CodeList::take(&mut stored, self.code_bytes())
+    pub(super) fn decode_cell_base(&self, stored: Option<Bytes>) -> Result<VectorCodeList> {
+        let Some(mut stored) = stored else { return Ok(VectorCodeList::default()) };
+        VectorCodeList::take(&mut stored, self.code_bytes())
             .filter(|_| stored.is_empty())
-            .ok_or_else(|| self.damaged("a cell"))
+            .ok_or_else(|| self.corruption_error("a cell"))
     }
 
-    pub(super) fn tail(&self, stored: Option<Bytes>) -> Result<CellDelta> {
+    pub(super) fn decode_cell_delta(&self, stored: Option<Bytes>) -> Result<CellDelta> {
         let Some(stored) = stored else { return Ok(CellDelta::default()) };
-        CellDelta::decode(stored, self.code_bytes()).ok_or_else(|| self.damaged("a cell"))
+        CellDelta::decode(stored, self.code_bytes()).ok_or_else(|| self.corruption_error("a cell"))
     }
 
     pub(super) fn code_bytes(&self) -> usize {

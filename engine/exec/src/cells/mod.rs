@@ -39,31 +39,31 @@ mod verify;
 mod walk;
 mod worker;
 
-pub use due::{SessionNotes, VectorIndexes};
-pub(crate) use verify::{FoundRecord, IndexInconsistency, verify};
+pub use due::{SessionVectorNotes, VectorIndexes};
+pub(crate) use verify::{IndexInconsistency, VectorIndexRecord, verify};
 pub(crate) use walk::VectorSearch;
-pub(crate) use worker::drain;
+pub(crate) use worker::drain_notes;
 
 use quorate_planner::catalog::{Index, IndexId, Table, TableId, VectorKey};
 use quorate_txn::TxnId;
 use quorate_types::Value;
 use quorate_types::error::{Error, SqlState};
-use quorate_vector::{Metric, RotatedVector};
+use quorate_vector::{DistanceMetric, RotatedVector};
 
 /// A vector index: the place of its keys, its vectors and its limits.
 #[derive(Clone, Debug)]
-pub struct VectorSpace {
+pub struct VectorIndexLayout {
     id: (TableId, IndexId),
     name: String,
     prefix: Vec<u8>,
     key: VectorKey,
 }
 
-impl VectorSpace {
+impl VectorIndexLayout {
     /// `None` for another kind of index.
-    pub fn of(table: &Table, index: &Index) -> Option<VectorSpace> {
+    pub fn of(table: &Table, index: &Index) -> Option<VectorIndexLayout> {
         let key = index.vector_key()?;
-        Some(VectorSpace {
+        Some(VectorIndexLayout {
             id: (table.id, index.id),
             name: index.name.clone(),
             prefix: table.key_prefix(index.id),
@@ -72,16 +72,16 @@ impl VectorSpace {
     }
 
     /// Whether a row with this vector has an entry: not for NULL, nor for zero under the cosine, which have no distance.
-    pub fn holds(&self, vector: &Value) -> bool {
+    pub fn is_indexable(&self, vector: &Value) -> bool {
         self.elements(vector)
-            .is_some_and(|mut elements| self.key.metric != Metric::Cosine || elements.any(|it| it != 0.0))
+            .is_some_and(|mut elements| self.key.metric != DistanceMetric::Cosine || elements.any(|it| it != 0.0))
     }
 
     /// The note that gives a row this vector, or removes it. `key` is the row's key without its prefix.
-    pub fn note(&self, stamp: TxnId, key: &[u8], vector: Option<&Value>) -> (Vec<u8>, Vec<u8>) {
+    pub fn encode_note(&self, stamp: TxnId, key: &[u8], vector: Option<&Value>) -> (Vec<u8>, Vec<u8>) {
         let mut value = Vec::new();
-        if let Some(point) = vector.and_then(|vector| self.point(vector)) {
-            point.sketch().write(&mut value);
+        if let Some(point) = vector.and_then(|vector| self.rotate_vector(vector)) {
+            point.quantize().write(&mut value);
         }
         (self.note_key(stamp, key), value)
     }
@@ -91,21 +91,21 @@ impl VectorSpace {
         Some(self.key.precision.elements(stored)).filter(|elements| elements.len() == self.key.dimensions)
     }
 
-    fn point(&self, vector: &Value) -> Option<RotatedVector> {
+    fn rotate_vector(&self, vector: &Value) -> Option<RotatedVector> {
         RotatedVector::new(self.key.metric, self.elements(vector)?)
     }
 
     /// The notes for which the worker is started. Fewer may stay for ever, and cost a search less than one cell does.
-    fn due_notes(&self) -> usize {
+    fn worker_start_threshold(&self) -> usize {
         self.key.cell_size / 8
     }
 
     /// The steps of `interrupt` for so many distances between sketches.
-    fn steps(&self, distances: usize) -> usize {
+    fn interrupt_steps(&self, distances: usize) -> usize {
         distances * (2 + self.key.dimensions / 128)
     }
 
-    fn damaged(&self, part: &str) -> Error {
+    fn corruption_error(&self, part: &str) -> Error {
         Error::new(SqlState::DATA_CORRUPTED, format!("{part} of index \"{}\" is damaged", self.name))
             .with_hint("REINDEX builds the index again.")
     }

@@ -6,8 +6,8 @@
 //! Invariant: no key is given out twice, and no candidate is dropped for being far.
 
 use super::centroids::Centroids;
-use super::format::{CodeList, VectorKeyKind};
-use super::{VectorIndexes, VectorSpace};
+use super::format::{VectorCodeList, VectorKeyKind};
+use super::{VectorIndexLayout, VectorIndexes};
 use ahash::{HashMap, HashSet};
 use bytes::Bytes;
 use quorate_storage::Span;
@@ -15,19 +15,19 @@ use quorate_storage::mutation::planted;
 use quorate_txn::{Page, Scan, Transaction, TxnId};
 use quorate_types::error::Result;
 use quorate_types::{Value, interrupt};
-use quorate_vector::SearchTarget;
+use quorate_vector::IndexSearchQuery;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::sync::Arc;
 
 /// With more notes than this, and more than one for so many homes, the exact scan is no slower.
-const MAX_NOTES: u64 = 4_096;
-const HOMES_PER_NOTE: u64 = 8;
+const EXACT_SCAN_NOTE_THRESHOLD: u64 = 4_096;
+const MIN_INDEXED_ROWS_PER_NOTE: u64 = 8;
 /// Notes, and cells, in one request.
 const NOTES_PER_READ: u64 = 1_024;
 const CELLS_PER_READ: usize = 256;
 /// Centroids that are ranked between two looks at the clock.
-const CENTROIDS_PER_SLICE: usize = 4_096;
+const CENTROIDS_PER_TIME_SLICE: usize = 4_096;
 
 /// The work of a search.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -39,48 +39,55 @@ pub struct SearchCounts {
 
 /// Numbers by ascending score. Both share a word, so that a comparison is one instruction.
 #[derive(Debug, Default)]
-struct Queue(BinaryHeap<Reverse<u64>>);
+struct MinScoreHeap(BinaryHeap<Reverse<u64>>);
 
-impl Queue {
+impl MinScoreHeap {
     /// The bits of a score, which order as it does.
-    fn bits(score: f32) -> u64 {
+    fn ordered_score_bits(score: f32) -> u64 {
         let bits = (score + 0.0).to_bits();
         u64::from(if bits >> 31 == 0 { bits | (1 << 31) } else { !bits })
     }
 
     /// Adds the numbers from `first` on, with these scores.
     fn extend(&mut self, first: usize, scores: &[f32]) {
-        self.0.extend(scores.iter().zip(first as u64..).map(|(score, at)| Reverse((Queue::bits(*score) << 32) | at)));
+        self.0.extend(
+            scores
+                .iter()
+                .zip(first as u64..)
+                .map(|(score, at)| Reverse((MinScoreHeap::ordered_score_bits(*score) << 32) | at)),
+        );
     }
 
     /// The number with the least score, unless that is above `most`. A NaN is above all.
     fn pop(&mut self, most: f32) -> Option<usize> {
-        self.0.peek().filter(|Reverse(least)| most.is_nan() || least >> 32 <= Queue::bits(most))?;
+        self.0
+            .peek()
+            .filter(|Reverse(least)| most.is_nan() || least >> 32 <= MinScoreHeap::ordered_score_bits(most))?;
         self.0.pop().map(|Reverse(least)| least as u32 as usize)
     }
 }
 
 /// A base or the additions of a tail.
 #[derive(Debug)]
-struct Opened {
+struct OpenedCodeList {
     /// The number of its first candidate.
     first: usize,
-    entries: CodeList,
-    gone: CodeList,
+    entries: VectorCodeList,
+    gone: VectorCodeList,
 }
 
 /// The state of a walk that belongs to one S.
 #[derive(Debug, Default)]
-struct View {
+struct SnapshotSearchState {
     read_id: TxnId,
     centroids: Arc<Centroids>,
     /// The positions among the centroids of the cells that are not open.
-    closed: Queue,
+    closed: MinScoreHeap,
     /// The rows of `noted` have the first numbers, and the entries of `opened` the next.
-    candidates: Queue,
+    candidates: MinScoreHeap,
     numbered: usize,
     noted: Vec<Bytes>,
-    opened: Vec<Opened>,
+    opened: Vec<OpenedCodeList>,
     /// The bounds of all rows with notes, whose entries are out of date; `None` for a removal.
     notes: HashMap<Bytes, Option<f32>>,
     homes: u64,
@@ -89,10 +96,10 @@ struct View {
 
 /// One search of a vector index.
 pub struct VectorSearch {
-    space: VectorSpace,
+    space: VectorIndexLayout,
     node: Arc<VectorIndexes>,
-    target: SearchTarget,
-    view: View,
+    target: IndexSearchQuery,
+    view: SnapshotSearchState,
     taken: HashSet<Bytes>,
     counts: SearchCounts,
 }
@@ -108,45 +115,49 @@ impl VectorSearch {
     /// scanned instead: the index could not hold the query as a vector, or too many notes wait.
     pub async fn begin(
         txn: &mut Transaction,
-        space: &VectorSpace,
+        space: &VectorIndexLayout,
         node: &Arc<VectorIndexes>,
         query: &Value,
         margin: f32,
     ) -> Result<Option<VectorSearch>> {
-        let Some(point) = space.point(query) else { return Ok(None) };
+        let Some(point) = space.rotate_vector(query) else { return Ok(None) };
         let mut walk = VectorSearch {
             space: space.clone(),
             node: node.clone(),
-            target: SearchTarget::new(space.key.metric, point, margin),
-            view: View::default(),
+            target: IndexSearchQuery::new(space.key.metric, point, margin),
+            view: SnapshotSearchState::default(),
             taken: HashSet::default(),
             counts: SearchCounts::default(),
         };
-        Ok(walk.look(txn).await?.then_some(walk))
+        Ok(walk.reload_view(txn).await?.then_some(walk))
     }
 
     /// Replaces the view by one without open cells. False if too many notes wait.
-    async fn look(&mut self, txn: &mut Transaction) -> Result<bool> {
+    async fn reload_view(&mut self, txn: &mut Transaction) -> Result<bool> {
         let space = &self.space;
         let scan = |span: Span| Scan { limit: Some(NOTES_PER_READ), looks_only: true, ..Scan::all(span) };
         let scans = [scan(Span::point(&space.head_key())), scan(space.span(VectorKeyKind::Notes))];
         let mut pages = txn.scan_many(&scans, &None).await?.into_iter();
-        let head = space.head(pages.next().unwrap_or_default().pairs.first().map(|(_, head)| head))?;
-        let mut view = View { read_id: txn.read_id(), homes: head.homes, ..View::default() };
+        let head = space.decode_root(pages.next().unwrap_or_default().pairs.first().map(|(_, head)| head))?;
+        let mut view =
+            SnapshotSearchState { read_id: txn.read_id(), homes: head.homes, ..SnapshotSearchState::default() };
         let (mut page, mut count) = (pages.next().unwrap_or_default(), 0);
         loop {
             let Page { pairs, resume } = page;
             count += pairs.len();
             self.counts.notes += pairs.len() as u64;
-            if count >= space.due_notes() {
-                self.node.count(space, count);
+            if count >= space.worker_start_threshold() {
+                self.node.add_pending_notes(space, count);
             }
-            if count as u64 > MAX_NOTES.max(head.homes / HOMES_PER_NOTE) {
+            if count as u64 > EXACT_SCAN_NOTE_THRESHOLD.max(head.homes / MIN_INDEXED_ROWS_PER_NOTE) {
                 return Ok(false);
             }
             for (key, value) in pairs.iter().filter(|_| !planted("notes-unsearched")) {
-                interrupt::turn(space.steps(8)).await?;
-                let (key, bound) = (space.numbered(key)?.1, space.noted(value)?.map(|it| self.target.bound(&it)));
+                interrupt::spend_and_yield(space.interrupt_steps(8)).await?;
+                let (key, bound) = (
+                    space.split_key_number(key)?.1,
+                    space.decode_note(value)?.map(|it| self.target.score_lower_bound(&it)),
+                );
                 view.bytes += key.len() + 128;
                 // A copy, since the key may keep its whole page in memory.
                 view.notes.insert(Bytes::copy_from_slice(&key), bound);
@@ -164,9 +175,9 @@ impl VectorSearch {
         view.candidates.extend(0, &bounds);
         view.numbered = bounds.len();
         view.centroids = self.node.centroids(txn, space, &head).await?;
-        for (at, centroids) in view.centroids.sketches.chunks(CENTROIDS_PER_SLICE).enumerate() {
-            interrupt::turn(space.steps(centroids.len())).await?;
-            view.closed.extend(at * CENTROIDS_PER_SLICE, &self.target.scores(centroids));
+        for (at, centroids) in view.centroids.sketches.chunks(CENTROIDS_PER_TIME_SLICE).enumerate() {
+            interrupt::spend_and_yield(space.interrupt_steps(centroids.len())).await?;
+            view.closed.extend(at * CENTROIDS_PER_TIME_SLICE, &self.target.centroid_scores(centroids));
         }
         self.view = view;
         Ok(true)
@@ -176,9 +187,10 @@ impl VectorSearch {
     /// to as many cells as it had open. False if the table must be scanned instead.
     pub async fn open(&mut self, txn: &mut Transaction, mut cells: usize) -> Result<bool> {
         if txn.read_id() != self.view.read_id && !planted("walk-keeps-moved-id") {
-            let (open, was_whole) = (self.view.centroids.numbers.len() - self.closed(), self.closed() == 0);
+            let (open, was_whole) =
+                (self.view.centroids.numbers.len() - self.unopened_cell_count(), self.unopened_cell_count() == 0);
             cells = if was_whole { usize::MAX } else { cells.saturating_add(open) };
-            if !self.look(txn).await? {
+            if !self.reload_view(txn).await? {
                 return Ok(false);
             }
         }
@@ -190,17 +202,19 @@ impl VectorSearch {
             places.sort_unstable();
             let keys: Vec<Vec<u8>> =
                 places.iter().flat_map(|at| self.space.cell_keys(view.centroids.numbers[*at])).collect();
-            let mut stored = txn.look_at_many(&keys, &None).await?.into_iter();
+            let mut stored = txn.peek_many(&keys, &None).await?.into_iter();
             for at in places {
-                let (base, tail) =
-                    (self.space.base(stored.next().flatten())?, self.space.tail(stored.next().flatten())?);
-                interrupt::turn(self.space.steps(32 + base.len())).await?;
-                let probe = self.target.probe(&view.centroids.sketches[at]);
-                for (entries, gone) in [(base, tail.gone), (tail.added, CodeList::default())] {
-                    probe.bounds(entries.codes(), &mut bounds);
+                let (base, tail) = (
+                    self.space.decode_cell_base(stored.next().flatten())?,
+                    self.space.decode_cell_delta(stored.next().flatten())?,
+                );
+                interrupt::spend_and_yield(self.space.interrupt_steps(32 + base.len())).await?;
+                let probe = self.target.quantize_for_cell(&view.centroids.sketches[at]);
+                for (entries, gone) in [(base, tail.gone), (tail.added, VectorCodeList::default())] {
+                    probe.lower_bounds(entries.codes(), &mut bounds);
                     view.candidates.extend(view.numbered, &bounds);
-                    view.bytes += entries.bytes() + gone.bytes() + 8 * bounds.len() + size_of::<Opened>();
-                    view.opened.push(Opened { first: view.numbered, entries, gone });
+                    view.bytes += entries.bytes() + gone.bytes() + 8 * bounds.len() + size_of::<OpenedCodeList>();
+                    view.opened.push(OpenedCodeList { first: view.numbered, entries, gone });
                     view.numbered += bounds.len();
                     self.counts.entries += bounds.len() as u64;
                 }
@@ -212,7 +226,7 @@ impl VectorSearch {
 
     /// The keys, without their prefix, of up to `most` candidates whose distance may be at most `below`; the least bound first.
     pub fn take(&mut self, below: f64, most: usize) -> Vec<Bytes> {
-        let (below, mut keys) = (self.target.score_of(below), Vec::new());
+        let (below, mut keys) = (self.target.max_score_at_distance(below), Vec::new());
         while keys.len() < most
             && let Some(number) = self.view.candidates.pop(below)
         {
@@ -222,7 +236,7 @@ impl VectorSearch {
     }
 
     /// The cells that are not open.
-    pub fn closed(&self) -> usize {
+    pub fn unopened_cell_count(&self) -> usize {
         self.view.closed.0.len()
     }
 
@@ -233,7 +247,7 @@ impl VectorSearch {
 
     /// The memory that the walk holds.
     pub fn bytes(&self) -> usize {
-        self.view.bytes + 8 * self.closed() + 2 * size_of::<Bytes>() * self.taken.len()
+        self.view.bytes + 8 * self.unopened_cell_count() + 2 * size_of::<Bytes>() * self.taken.len()
     }
 
     pub fn counts(&self) -> SearchCounts {
@@ -241,7 +255,7 @@ impl VectorSearch {
     }
 }
 
-impl View {
+impl SnapshotSearchState {
     /// The key of a candidate; `None` for an entry that a tail or a note has replaced.
     fn key(&self, number: usize) -> Option<Bytes> {
         if let Some(key) = self.noted.get(number) {

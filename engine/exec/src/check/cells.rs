@@ -1,9 +1,9 @@
 //! Checks a vector index against the rows: the last note of each row, or else its home, must have the sketch of its vector. As for
 //! other indexes, rows are looked up only if two sums of hashes differ.
 
-use super::index::{EntryChecksum, entries};
-use super::{Checker, finding_of};
-use crate::cells::{FoundRecord, IndexInconsistency, VectorSpace, verify};
+use super::index::{EntryChecksum, for_each_expected_entry};
+use super::{TableChecker, error_as_finding};
+use crate::cells::{IndexInconsistency, VectorIndexLayout, VectorIndexRecord, verify};
 use crate::eval::Context;
 use crate::memory::MemoryCharge;
 use quorate_storage::Span;
@@ -12,10 +12,10 @@ use quorate_types::error::Result;
 use std::collections::BTreeMap;
 
 /// Bytes of an entry of a map, besides those of its key.
-const OVERHEAD_BYTES: usize = 96;
+const ENTRY_OVERHEAD_BYTES: usize = 96;
 
 /// The entry that a build would write for this sketch; none for a removal.
-fn as_built(space: &VectorSpace, key: &[u8], sketch: &[u8]) -> EntryChecksum {
+fn expected_checksum(space: &VectorIndexLayout, key: &[u8], sketch: &[u8]) -> EntryChecksum {
     let mut sum = EntryChecksum::default();
     if !sketch.is_empty() {
         sum.add(&space.note_key(TxnId(0), key), sketch);
@@ -24,25 +24,28 @@ fn as_built(space: &VectorSpace, key: &[u8], sketch: &[u8]) -> EntryChecksum {
 }
 
 /// Entries by the keys of their rows, without the prefix.
-struct Held {
+struct EntriesByRowKey {
     rows: BTreeMap<Vec<u8>, EntryChecksum>,
     charge: MemoryCharge,
 }
 
-impl Held {
-    fn new(context: &Context<'_>) -> Held {
-        Held { rows: BTreeMap::new(), charge: context.env.facts.memory.reserve("the check of a vector index") }
+impl EntriesByRowKey {
+    fn new(context: &Context<'_>) -> EntriesByRowKey {
+        EntriesByRowKey {
+            rows: BTreeMap::new(),
+            charge: context.env.facts.memory.reserve("the check of a vector index"),
+        }
     }
 
     fn set(&mut self, key: &[u8], entry: EntryChecksum) -> Result<()> {
         match self.rows.insert(key.to_vec(), entry) {
             Some(_) => Ok(()),
-            None => self.charge.grow(key.len() + OVERHEAD_BYTES),
+            None => self.charge.grow(key.len() + ENTRY_OVERHEAD_BYTES),
         }
     }
 }
 
-impl Checker {
+impl TableChecker {
     pub(super) async fn check_cells(
         &mut self,
         context: &mut Context<'_>,
@@ -51,12 +54,12 @@ impl Checker {
     ) -> Result<()> {
         let Some(space) = self.layout.secondary[place].space.clone() else { return Ok(()) };
         let subject = format!("index {}", self.layout.table.indexes[place].name);
-        let (mut noted, mut stored) = (Held::new(context), EntryChecksum::default());
+        let (mut noted, mut stored) = (EntriesByRowKey::new(context), EntryChecksum::default());
         let verified = verify(context.txn, &space, &mut |found| match found {
-            FoundRecord::Note(key, sketch) => noted.set(key, as_built(&space, key, sketch)),
-            FoundRecord::Home(key, _) if noted.rows.contains_key(key) => Ok(()),
-            FoundRecord::Home(key, sketch) => {
-                stored.join(as_built(&space, key, sketch));
+            VectorIndexRecord::Note(key, sketch) => noted.set(key, expected_checksum(&space, key, sketch)),
+            VectorIndexRecord::Home(key, _) if noted.rows.contains_key(key) => Ok(()),
+            VectorIndexRecord::Home(key, sketch) => {
+                stored.merge(expected_checksum(&space, key, sketch));
                 Ok(())
             }
         })
@@ -64,32 +67,32 @@ impl Checker {
         let flaws = match verified {
             Ok(flaws) => flaws,
             Err(error) => {
-                let (reason, prefix) = (finding_of(error)?, self.layout.secondary[place].prefix.clone());
-                self.fail(&subject, &prefix, &format!("cannot be read: {reason}"));
+                let (reason, prefix) = (error_as_finding(error)?, self.layout.secondary[place].prefix.clone());
+                self.record_failure(&subject, &prefix, &format!("cannot be read: {reason}"));
                 return Ok(());
             }
         };
-        flaws.into_iter().for_each(|IndexInconsistency { key, what }| self.fail(&subject, &key, what));
-        noted.rows.values().for_each(|entry| stored.join(*entry));
+        flaws.into_iter().for_each(|IndexInconsistency { key, what }| self.record_failure(&subject, &key, what));
+        noted.rows.values().for_each(|entry| stored.merge(*entry));
         if stored != derived {
             drop(noted);
-            self.find_differing(context, (place, &space), &subject).await?;
+            self.report_mismatched_rows(context, (place, &space), &subject).await?;
         }
         Ok(())
     }
 
     /// Reports each row on which the index and the table disagree.
-    async fn find_differing(
+    async fn report_mismatched_rows(
         &mut self,
         context: &mut Context<'_>,
-        (place, space): (usize, &VectorSpace),
+        (place, space): (usize, &VectorIndexLayout),
         subject: &str,
     ) -> Result<()> {
-        let (mut held, prefix) = (Held::new(context), self.layout.primary.prefix.clone());
+        let (mut held, prefix) = (EntriesByRowKey::new(context), self.layout.primary.prefix.clone());
         verify(context.txn, space, &mut |found| match found {
-            FoundRecord::Home(key, _) if held.rows.contains_key(key) => Ok(()),
-            FoundRecord::Note(key, sketch) | FoundRecord::Home(key, sketch) => {
-                held.set(key, as_built(space, key, sketch))
+            VectorIndexRecord::Home(key, _) if held.rows.contains_key(key) => Ok(()),
+            VectorIndexRecord::Note(key, sketch) | VectorIndexRecord::Home(key, sketch) => {
+                held.set(key, expected_checksum(space, key, sketch))
             }
         })
         .await?;
@@ -100,10 +103,10 @@ impl Checker {
             for (key, value) in &page.pairs {
                 let (stored, mut derived) = (held.rows.remove(&key[prefix.len()..]).unwrap_or(none), none);
                 // A row that cannot be decoded has been reported already.
-                let Ok(row) = self.decoded(context, value).await else { continue };
-                entries(&self.layout, place, &row, &mut |key, value| derived.add(key, value))?;
+                let Ok(row) = self.decode_row(context, value).await else { continue };
+                for_each_expected_entry(&self.layout, place, &row, &mut |key, value| derived.add(key, value))?;
                 if stored != derived {
-                    self.fail(
+                    self.record_failure(
                         subject,
                         key,
                         if stored == none { "has no entry" } else { "has an entry with other values" },
@@ -112,7 +115,7 @@ impl Checker {
             }
         }
         for (key, _) in held.rows.iter().filter(|(_, stored)| **stored != none) {
-            self.fail(subject, &[&prefix[..], &key[..]].concat(), "has an entry, but no row");
+            self.record_failure(subject, &[&prefix[..], &key[..]].concat(), "has an entry, but no row");
         }
         Ok(())
     }

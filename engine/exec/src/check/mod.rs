@@ -13,11 +13,11 @@ mod index;
 use crate::Row;
 use crate::cluster::{CheckFinding, CheckVerdict};
 use crate::ddl;
-use crate::dml::{ExclusionConstraint, belongs, check_children};
+use crate::dml::{ExclusionConstraint, check_children, routes_to_partition};
 use crate::eval::Context;
 use crate::layout::TableLayout;
 use index::EntryChecksum;
-use quorate_planner::binder::{bind_indexes, bind_row_rules, splits_above};
+use quorate_planner::binder::{bind_indexes, bind_row_rules, partitioned_ancestors};
 use quorate_planner::catalog::{CatalogView, Table};
 use quorate_planner::plan::partition::PartitionedTable;
 use quorate_planner::plan::{BoundIndex, Expr, ForeignKeyLink, TableCheck};
@@ -30,10 +30,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Findings of one kind that are listed for an object; the rest is counted.
-const MAX_LISTED: u64 = 10;
+const MAX_LISTED_FINDINGS: u64 = 10;
 
 /// The check of one table.
-struct Checker {
+struct TableChecker {
     catalog: Arc<CatalogView>,
     object: String,
     layout: TableLayout,
@@ -52,7 +52,7 @@ struct Checker {
 pub async fn check_table(context: &mut Context<'_>, table: &Table) -> Result<Vec<CheckFinding>> {
     let catalog = context.env.facts.catalog.clone();
     let context = &mut *crate::eval::as_table_owner(context, &catalog, table)?;
-    Checker::new(&catalog, table)?.run(context).await
+    TableChecker::new(&catalog, table)?.run(context).await
 }
 
 /// A table as findings name it, with its database and schema.
@@ -62,20 +62,20 @@ pub fn full_name(catalog: &CatalogView, table: &Table) -> String {
     format!("{}.{schema}.{}", database.map_or("", |it| it.name.as_str()), table.name)
 }
 
-impl Checker {
-    fn new(catalog: &Arc<CatalogView>, table: &Table) -> Result<Checker> {
+impl TableChecker {
+    fn new(catalog: &Arc<CatalogView>, table: &Table) -> Result<TableChecker> {
         let mut table = table.clone();
         table.indexes.retain(|index| index.ready);
         let table = Arc::new(table);
         let (checks, generated) = bind_row_rules(catalog, &table)?;
         let keys = table.foreign_keys.iter().filter(|key| key.validated);
-        Ok(Checker {
+        Ok(TableChecker {
             catalog: catalog.clone(),
             object: full_name(catalog, &table),
             bound: bind_indexes(catalog, &table)?,
             checks,
             generated,
-            above: splits_above(catalog, &table)?,
+            above: partitioned_ancestors(catalog, &table)?,
             links: keys.map(|key| ForeignKeyLink::of_child(catalog, &table, key)).collect::<Result<_>>()?,
             layout: TableLayout::new(table),
             findings: Vec::new(),
@@ -93,11 +93,11 @@ impl Checker {
             context.env.facts.job.read(page.pairs.len());
             let mut rows = Vec::with_capacity(page.pairs.len());
             for (key, value) in &page.pairs {
-                let Some(row) = self.row(context, key, value).await? else { continue };
+                let Some(row) = self.read_row_with_computed(context, key, value).await? else { continue };
                 self.check_row(context, key, &row).await?;
                 for (place, sum) in sums.iter_mut().enumerate() {
-                    interrupt::spend(self.layout.secondary[place].steps(&row))?;
-                    index::entries(&self.layout, place, &row, &mut |key, value| sum.add(key, value))?;
+                    interrupt::spend(self.layout.secondary[place].interrupt_steps(&row))?;
+                    index::for_each_expected_entry(&self.layout, place, &row, &mut |key, value| sum.add(key, value))?;
                 }
                 rows.push(row);
             }
@@ -114,21 +114,26 @@ impl Checker {
     }
 
     /// A row with the values that its indexes compute; `None`, and a finding, if it cannot be read.
-    async fn row(&mut self, context: &mut Context<'_>, key: &[u8], value: &[u8]) -> Result<Option<Row>> {
-        match self.decoded(context, value).await {
+    async fn read_row_with_computed(
+        &mut self,
+        context: &mut Context<'_>,
+        key: &[u8],
+        value: &[u8],
+    ) -> Result<Option<Row>> {
+        match self.decode_row(context, value).await {
             Ok(row) => Ok(Some(row)),
             Err(error) => {
-                let reason = finding_of(error)?;
-                self.fail("rows", key, &format!("cannot be read: {reason}"));
+                let reason = error_as_finding(error)?;
+                self.record_failure("rows", key, &format!("cannot be read: {reason}"));
                 Ok(None)
             }
         }
     }
 
-    async fn decoded(&mut self, context: &mut Context<'_>, value: &[u8]) -> Result<Row> {
-        interrupt::turn(8).await?;
+    async fn decode_row(&mut self, context: &mut Context<'_>, value: &[u8]) -> Result<Row> {
+        interrupt::spend_and_yield(8).await?;
         let mut rows = [self.layout.decode(value)?];
-        ddl::compute_again(context.env, &self.layout, &self.bound, &mut rows).await?;
+        ddl::recompute_index_values(context.env, &self.layout, &self.bound, &mut rows).await?;
         let [row] = rows;
         Ok(row)
     }
@@ -142,7 +147,9 @@ impl Checker {
         for (column, _) in stored.filter(|(column, value)| !column.nullable && value.is_null()) {
             failures.push((format!("column {}", column.name), "is NULL there".to_owned()));
         }
-        if !belongs(context.env, table.id, &self.above, row).or_else(|error| finding_of(error).map(|_| false))? {
+        if !routes_to_partition(context.env, table.id, &self.above, row)
+            .or_else(|error| error_as_finding(error).map(|_| false))?
+        {
             failures.push(("partition bound".to_owned(), "lies outside of it".to_owned()));
         }
         for check in &self.checks {
@@ -169,7 +176,7 @@ impl Checker {
                 failures.push((format!("index {}", index.name), "shares its unique key with another row".to_owned()));
             }
         }
-        failures.into_iter().for_each(|(subject, failure)| self.fail(&subject, key, &failure));
+        failures.into_iter().for_each(|(subject, failure)| self.record_failure(&subject, key, &failure));
         Ok(())
     }
 
@@ -183,7 +190,7 @@ impl Checker {
                     (Err(error), _) if !error.is(SqlState::FOREIGN_KEY_VIOLATION) => return Err(error),
                     (Err(_), [row]) => {
                         let (key, parent) = (self.layout.primary.row_key(row), &link.parent.name);
-                        self.fail(&subject, &key, &format!("has no parent in table {parent}"));
+                        self.record_failure(&subject, &key, &format!("has no parent in table {parent}"));
                     }
                     (Err(_), _) => waiting.extend([&rows[rows.len() / 2..], &rows[..rows.len() / 2]]),
                 }
@@ -196,23 +203,27 @@ impl Checker {
         for place in 0..self.layout.secondary.len() {
             let Some(exclusion) = ExclusionConstraint::of(&self.layout, place, &self.bound) else { continue };
             let subject = format!("constraint {}", self.layout.table.indexes[place].name);
-            let breaches = match exclusion.breaches(context.txn, rows, true).await {
+            let breaches = match exclusion.find_violations(context.txn, rows, true).await {
                 // The check of the index reports an entry that cannot be read.
-                Err(error) => finding_of(error).map(|_| Vec::new())?,
+                Err(error) => error_as_finding(error).map(|_| Vec::new())?,
                 Ok(breaches) => breaches,
             };
             for breach in breaches {
-                self.fail(&subject, &self.layout.primary.row_key(&rows[breach.at]), "conflicts with another row");
+                self.record_failure(
+                    &subject,
+                    &self.layout.primary.row_key(&rows[breach.at]),
+                    "conflicts with another row",
+                );
             }
         }
         Ok(())
     }
 
     /// Notes a failure of the row or entry with this key.
-    fn fail(&mut self, subject: &str, key: &[u8], failure: &str) {
+    fn record_failure(&mut self, subject: &str, key: &[u8], failure: &str) {
         let count = self.counts.entry(subject.to_owned()).or_default();
         *count += 1;
-        if *count <= MAX_LISTED {
+        if *count <= MAX_LISTED_FINDINGS {
             let detail = format!("{} {failure}", crate::cluster::key_text(&self.catalog, key));
             let (object, subject) = (self.object.clone(), subject.to_owned());
             self.findings.push(CheckFinding { object, subject, verdict: CheckVerdict::Failed, detail });
@@ -221,8 +232,8 @@ impl Checker {
 
     fn report(mut self, rows: usize) -> Vec<CheckFinding> {
         let object = self.object;
-        for (subject, count) in self.counts.into_iter().filter(|(_, count)| *count > MAX_LISTED) {
-            let detail = format!("and {} more", count - MAX_LISTED);
+        for (subject, count) in self.counts.into_iter().filter(|(_, count)| *count > MAX_LISTED_FINDINGS) {
+            let detail = format!("and {} more", count - MAX_LISTED_FINDINGS);
             self.findings.push(CheckFinding { object: object.clone(), subject, verdict: CheckVerdict::Failed, detail });
         }
         if self.findings.is_empty() {
@@ -244,12 +255,12 @@ impl Checker {
 async fn value_of(context: &mut Context<'_>, expr: &Expr, row: &Row) -> Result<Result<Value, String>> {
     match context.evaluate(std::slice::from_ref(expr), row).await {
         Ok(mut values) => Ok(Ok(values.pop().unwrap_or_default())),
-        Err(error) => Ok(Err(format!("raises an error: {}", finding_of(error)?))),
+        Err(error) => Ok(Err(format!("raises an error: {}", error_as_finding(error)?))),
     }
 }
 
 /// The message of an error caused by a row's values or the owner's rights. Any other error aborts the check.
-fn finding_of(error: Error) -> Result<String> {
+fn error_as_finding(error: Error) -> Result<String> {
     let is_of_data =
         |state: SqlState| ["22", "23", "42501", "XX001", "P0"].iter().any(|class| state.as_str().starts_with(class));
     if error.sqlstate().is_some_and(is_of_data) { Ok(error.message().to_owned()) } else { Err(error) }

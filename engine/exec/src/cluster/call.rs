@@ -36,7 +36,7 @@ pub enum ClusterCall {
 }
 
 /// The error for a cluster function in a context that cannot wait for the call.
-pub fn call_is_misplaced(function: &str) -> Error {
+pub fn misplaced_call_error(function: &str) -> Error {
     Error::new(SqlState::FEATURE_NOT_SUPPORTED, format!("quorate.{function} is not supported here"))
         .with_hint(format!("Use it alone: SELECT quorate.{function}."))
 }

@@ -7,12 +7,12 @@ use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{ActingRole, CatalogView, FIRST_USER_OID, Index, IndexId, Table};
 use quorate_storage::Span;
 use quorate_storage::keys::{ARBITER_PREFIX, USER_PREFIX};
-use quorate_types::row::{TableKey, decode_key};
+use quorate_types::row::{TableKeyPrefix, decode_key};
 use std::sync::Arc;
 
 /// A role that looks at keys without reading their rows.
 #[derive(Clone, Copy)]
-pub struct KeyViewer<'a> {
+pub struct KeyRedactor<'a> {
     pub actor: &'a ActingRole,
     /// The source of names and types.
     pub catalog: &'a CatalogView,
@@ -20,12 +20,12 @@ pub struct KeyViewer<'a> {
     pub rights: &'a CatalogView,
 }
 
-impl<'a> KeyViewer<'a> {
+impl<'a> KeyRedactor<'a> {
     /// Whether the role may see the values in a key: it is a monitor or may read the table, and no policy applies to
     /// it.
-    pub fn sees_values(self, key: &[u8]) -> bool {
-        let KeyViewer { actor, rights, .. } = self;
-        if actor.superuser || !is_of_user(key) {
+    pub fn may_see_values(self, key: &[u8]) -> bool {
+        let KeyRedactor { actor, rights, .. } = self;
+        if actor.superuser || !is_user_key(key) {
             return true;
         }
         let Some(table) = table_of_key(rights, key) else { return false };
@@ -33,13 +33,13 @@ impl<'a> KeyViewer<'a> {
             actor.rights_on(rights, ObjectClass::Schema, table.schema.0).has(Rights::USAGE)
                 && actor.rights_on(rights, ObjectClass::Table, table.id.0).has(Rights::SELECT)
         };
-        (actor.sees_others() || with_ancestors(rights, table).any(reads))
+        (actor.can_see_other_sessions() || with_ancestors(rights, table).any(reads))
             && !with_ancestors(rights, table).any(|table| rights.hides_rows(actor, table))
     }
 
     /// The text of a key, with `<hidden>` for values that the role may not see.
     pub fn key_text(self, key: &[u8]) -> String {
-        text_of(self.catalog, key, self.sees_values(key))
+        text_of(self.catalog, key, self.may_see_values(key))
     }
 }
 
@@ -51,12 +51,12 @@ pub fn key_text(view: &CatalogView, key: &[u8]) -> String {
 /// The text of a key that is kept for any monitor to read later: without its values if the table has row security.
 pub fn recorded_key_text(view: &CatalogView, key: &[u8]) -> String {
     let is_open = |table: &Arc<Table>| !with_ancestors(view, table).any(|table| table.security.enabled);
-    text_of(view, key, !is_of_user(key) || table_of_key(view, key).is_some_and(is_open))
+    text_of(view, key, !is_user_key(key) || table_of_key(view, key).is_some_and(is_open))
 }
 
 /// Whether a key is that of a table, and not the system's own.
-fn is_of_user(key: &[u8]) -> bool {
-    TableKey::parse(key).is_some_and(|(storage, ..)| storage >= FIRST_USER_OID)
+fn is_user_key(key: &[u8]) -> bool {
+    TableKeyPrefix::parse(key).is_some_and(|(storage, ..)| storage >= FIRST_USER_OID)
 }
 
 fn with_ancestors<'a>(view: &'a CatalogView, table: &'a Arc<Table>) -> impl Iterator<Item = &'a Arc<Table>> {
@@ -64,12 +64,13 @@ fn with_ancestors<'a>(view: &'a CatalogView, table: &'a Arc<Table>) -> impl Iter
 }
 
 fn text_of(view: &CatalogView, key: &[u8], with_values: bool) -> String {
-    let Some((storage, index, rest)) = TableKey::parse(key) else {
+    let Some((storage, index, rest)) = TableKeyPrefix::parse(key) else {
         if let [ARBITER_PREFIX, slot] = key {
             return format!("/arbiter/{slot}");
         }
         if let [USER_PREFIX, storage @ ..] = key
-            && let Some(group) = storage.try_into().ok().map(u32::from_be_bytes).filter(|id| TableKey::is_group(*id))
+            && let Some(group) =
+                storage.try_into().ok().map(u32::from_be_bytes).filter(|id| TableKeyPrefix::is_group(*id))
         {
             return format!("/{}", storage_name(group));
         }
@@ -82,13 +83,13 @@ fn text_of(view: &CatalogView, key: &[u8], with_values: bool) -> String {
     if !with_values && !rest.is_empty() {
         return format!("/{name}/{index_name}/<hidden>");
     }
-    let values = found.map_or_else(|| hex(rest), |(table, index)| show_columns(table, index, rest));
+    let values = found.map_or_else(|| hex(rest), |(table, index)| format_key_columns(table, index, rest));
     format!("/{name}/{index_name}{values}")
 }
 
 /// Stands for a table that is not known.
 fn storage_name(storage: u32) -> String {
-    if TableKey::is_group(storage) { format!("group {storage:08x}") } else { storage.to_string() }
+    if TableKeyPrefix::is_group(storage) { format!("group {storage:08x}") } else { storage.to_string() }
 }
 
 fn hex(bytes: &[u8]) -> String {
@@ -99,7 +100,7 @@ fn hex(bytes: &[u8]) -> String {
     format!("/0x{digits}")
 }
 
-fn show_columns(table: &Table, index: &Index, mut rest: &[u8]) -> String {
+fn format_key_columns(table: &Table, index: &Index, mut rest: &[u8]) -> String {
     let mut out = String::new();
     for key in &index.columns {
         let Some(column) = table.column(key.column).filter(|_| !rest.is_empty()) else {
@@ -122,7 +123,7 @@ fn show_columns(table: &Table, index: &Index, mut rest: &[u8]) -> String {
 }
 
 /// Names of the tables with keys in the span.
-pub(super) fn tables_of(view: &CatalogView, span: &Span) -> Option<String> {
+pub(super) fn table_names_in_span(view: &CatalogView, span: &Span) -> Option<String> {
     let names: Vec<String> = view
         .tables()
         .filter(|table| table.all_indexes().any(|index| index_span(table, index.id).overlaps(span)))

@@ -17,22 +17,22 @@
 pub(crate) mod call;
 mod keys;
 
-pub use keys::{KeyViewer, key_text, recorded_key_text};
+pub use keys::{KeyRedactor, key_text, recorded_key_text};
 
 use crate::Row;
 use crate::catalog::detached::PreparedTransaction;
 use crate::catalog::table_spans;
 use crate::clock::wall_to_pg;
-use crate::monitor::{HIDDEN, Monitor, MonitorReplies, MonitorRequest};
+use crate::monitor::{INSUFFICIENT_PRIVILEGE_TEXT, Monitor, MonitorReplies, MonitorRequest};
 use async_trait::async_trait;
-use keys::tables_of;
+use keys::table_names_in_span;
 use quorate_net::identity::ServerCertificate;
 use quorate_planner::catalog::{Table, system};
 use quorate_sort::IndirectSort;
 use quorate_storage::Span;
 use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};
 use quorate_txn::api::RegisterState;
-use quorate_txn::inspect::{CurrentStatement, InDoubt, Inspection, LockEntry};
+use quorate_txn::inspect::{CurrentStatement, InDoubtAttempt, LockEntry, NodeTxnReport};
 use quorate_txn::{Attempt, Client, CommitToken, LockMode, TxnStatus};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Interval, Text, Type, Value};
@@ -154,7 +154,7 @@ pub trait ClusterInfo: Send + Sync {
     /// The transactions that are prepared under a gid, by gid.
     async fn prepared(&self) -> Result<Vec<PreparedTransaction>>;
     /// The ranges, locks, transactions and commit counts of each reachable node.
-    async fn inspect(&self) -> Result<Vec<(u64, Inspection)>>;
+    async fn inspect(&self) -> Result<Vec<(u64, NodeTxnReport)>>;
     /// The settings that describe this node, with their values.
     #[doc(hidden)]
     fn presets(&self) -> Vec<(&'static str, String)> {
@@ -172,11 +172,11 @@ pub trait ClusterInfo: Send + Sync {
     }
     /// Starts moving a node's replicas to other nodes, or cancels that.
     async fn decommission(&self, _node: u64, _leaves: bool) -> Result<()> {
-        Err(no_authority())
+        Err(not_cluster_node_error())
     }
     /// Removes a node from the cluster. It must be down or hold no replicas.
     async fn remove_node(&self, _node: u64) -> Result<()> {
-        Err(no_authority())
+        Err(not_cluster_node_error())
     }
     /// Asks a node to transfer the leadership of its ranges and stop.
     async fn drain(&self, node: u64) -> Result<()>;
@@ -190,7 +190,7 @@ pub trait ClusterInfo: Send + Sync {
     /// Compares the replicas of the ranges that share a key with `span`.
     #[doc(hidden)]
     async fn check_replicas(&self, _span: &Span) -> Result<Vec<CheckFinding>> {
-        Err(no_authority())
+        Err(not_cluster_node_error())
     }
     /// Revokes a join token. Returns `false` if there is none with this id.
     async fn revoke_join_token(&self, id: &str) -> Result<bool>;
@@ -204,11 +204,11 @@ pub trait ClusterInfo: Send + Sync {
     }
     /// The authority's certificate, as PEM.
     async fn authority(&self) -> Result<String> {
-        Err(no_authority())
+        Err(not_cluster_node_error())
     }
     /// A new certificate of the authority for clients that know this node by `names`.
     async fn server_certificate(&self, _names: &[String]) -> Result<ServerCertificate> {
-        Err(no_authority())
+        Err(not_cluster_node_error())
     }
     /// Whether the cluster setting requires a password of every client.
     async fn requires_password(&self) -> Result<bool> {
@@ -226,12 +226,12 @@ pub trait ClusterInfo: Send + Sync {
     }
     /// A secret that all nodes have and clients never see.
     async fn shared_secret(&self) -> Result<[u8; 32]> {
-        Err(no_authority())
+        Err(not_cluster_node_error())
     }
 }
 
 /// The error of a database that is not run as a cluster's node.
-pub fn no_authority() -> Error {
+pub fn not_cluster_node_error() -> Error {
     Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "this database is not a cluster node")
         .with_hint("Start it with: quorate start DIR")
 }
@@ -253,7 +253,7 @@ pub async fn txn_status(client: &Client, token: &CommitToken) -> Result<TxnStatu
 }
 
 /// All keys, those of the system's own ranges among them.
-pub(crate) fn every_key() -> Span {
+pub(crate) fn full_key_span() -> Span {
     Span::new([DIRECTORY_PREFIX], [END_PREFIX])
 }
 
@@ -265,7 +265,7 @@ pub(super) struct ClusterTableColumns {
 
 impl ClusterTableColumns {
     pub(super) fn of(table: &'static str) -> ClusterTableColumns {
-        let defined = system::by_name(system::QUORATE_ID, table);
+        let defined = system::by_name(system::QUORATE_SCHEMA_ID, table);
         ClusterTableColumns {
             table,
             columns: defined.iter().flat_map(|table| &table.columns).map(|(name, _)| *name).collect(),
@@ -274,10 +274,10 @@ impl ClusterTableColumns {
 
     /// A row from one value for each column, in any order.
     pub(super) fn row<const N: usize>(&self, mut values: [(&str, Value); N]) -> Row {
-        self.arrange(&mut values)
+        self.row_in_column_order(&mut values)
     }
 
-    fn arrange(&self, values: &mut [(&str, Value)]) -> Row {
+    fn row_in_column_order(&self, values: &mut [(&str, Value)]) -> Row {
         values.indirect_sort_by_key(|(name, _)| self.columns.iter().position(|column| column == name));
         let names: Vec<&str> = values.iter().map(|(name, _)| *name).collect();
         assert_eq!(self.columns, names, "a row of quorate.{} names each column of the catalog once", self.table);
@@ -293,16 +293,16 @@ pub async fn node_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
     let layout = ClusterTableColumns::of("nodes");
     let row = |node: NodeStatus| {
         layout.row([
-            ("node_id", number(node.id)),
+            ("node_id", number_value(node.id)),
             ("address", text(node.address)),
             ("sql_address", node.sql_address.map_or(Value::Null, text)),
             ("status", text(if node.live { "live" } else { "down" })),
-            ("ranges", number(node.replicas)),
-            ("leases", number(node.leases)),
+            ("ranges", number_value(node.replicas)),
+            ("leases", number_value(node.leases)),
             ("version", text(node.version)),
             ("max_cluster_version", Value::Int4(node.max_cluster_version.into())),
             ("standing", text(node.standing)),
-            ("size_mb", number(node.bytes >> 20)),
+            ("size_mb", number_value(node.bytes >> 20)),
             ("locality", text(node.locality)),
         ])
     };
@@ -313,11 +313,11 @@ pub async fn node_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
 ///
 /// # Errors
 /// Those of the cluster.
-pub async fn range_rows(cluster: &dyn ClusterInfo, viewer: KeyViewer<'_>, table: Option<&Table>) -> Result<Vec<Row>> {
+pub async fn range_rows(cluster: &dyn ClusterInfo, viewer: KeyRedactor<'_>, table: Option<&Table>) -> Result<Vec<Row>> {
     let leaves = |table| viewer.catalog.table(table).map(|table| viewer.catalog.leaves_of(table)).unwrap_or_default();
     let spans = match table {
         Some(table) => leaves(table.id).iter().flat_map(|leaf| table_spans(leaf)).collect(),
-        None => vec![every_key()],
+        None => vec![full_key_span()],
     };
     let layout = ClusterTableColumns::of("ranges");
     let (start, end) = (spans.iter().map(|span| &span.start).min(), spans.iter().map(|span| &span.end).max());
@@ -334,16 +334,16 @@ pub async fn range_rows(cluster: &dyn ClusterInfo, viewer: KeyViewer<'_>, table:
     let row = |range: RangeStatus| {
         let (copies, learners) = range.learners.iter().partition(|node| standing.contains(&(range.id, **node)));
         layout.row([
-            ("range_id", number(range.id)),
+            ("range_id", number_value(range.id)),
             ("start_key", text(viewer.key_text(&range.span.start))),
             ("end_key", text(viewer.key_text(&range.span.end))),
-            ("table_name", tables_of(viewer.catalog, &range.span).map_or(Value::Null, text)),
-            ("lease_holder", range.leaseholder.map_or(Value::Null, number)),
-            ("replicas", numbers(range.voters)),
-            ("learners", numbers(learners)),
-            ("size_mb", range.bytes.map_or(Value::Null, |bytes| number(bytes >> 20))),
-            ("lagging", numbers(lagging.remove(&range.id).unwrap_or_default())),
-            ("copies", numbers(copies)),
+            ("table_name", table_names_in_span(viewer.catalog, &range.span).map_or(Value::Null, text)),
+            ("lease_holder", range.leaseholder.map_or(Value::Null, number_value)),
+            ("replicas", number_array(range.voters)),
+            ("learners", number_array(learners)),
+            ("size_mb", range.bytes.map_or(Value::Null, |bytes| number_value(bytes >> 20))),
+            ("lagging", number_array(lagging.remove(&range.id).unwrap_or_default())),
+            ("copies", number_array(copies)),
         ])
     };
     Ok(ranges.into_iter().map(row).collect())
@@ -352,13 +352,17 @@ pub async fn range_rows(cluster: &dyn ClusterInfo, viewer: KeyViewer<'_>, table:
 /// Rows of `quorate.locks` for one node, ordered by range and key. `sessions` are those of all nodes. If `own` is
 /// given, only those sessions show their statements.
 pub(crate) fn lock_rows(
-    shown: &Inspection,
-    viewer: KeyViewer<'_>,
+    shown: &NodeTxnReport,
+    viewer: KeyRedactor<'_>,
     sessions: &BTreeMap<Attempt, &CurrentStatement>,
     own: Option<&BTreeSet<i32>>,
 ) -> Vec<Row> {
     let statement = |work: &CurrentStatement| {
-        text(if own.is_none_or(|own| own.contains(&work.session)) { &work.statement } else { HIDDEN })
+        text(if own.is_none_or(|own| own.contains(&work.session)) {
+            &work.statement
+        } else {
+            INSUFFICIENT_PRIVILEGE_TEXT
+        })
     };
     let mut holders: BTreeMap<&[u8], Vec<Attempt>> = BTreeMap::new();
     for lock in shown.locks.iter().filter(|lock| lock.granted) {
@@ -380,13 +384,13 @@ pub(crate) fn lock_rows(
         let held_by = holders.get(lock.key.as_slice()).filter(|_| !lock.granted);
         let others = held_by.map(|held_by| held_by.iter().filter(|holder| **holder != lock.attempt));
         layout.row([
-            ("range_id", number(lock.range.0)),
-            ("table_name", tables_of(viewer.catalog, &Span::point(&lock.key)).map_or(Value::Null, text)),
+            ("range_id", number_value(lock.range.0)),
+            ("table_name", table_names_in_span(viewer.catalog, &Span::point(&lock.key)).map_or(Value::Null, text)),
             ("key", text(viewer.key_text(&lock.key))),
             ("mode", text(mode)),
             ("transaction", text(lock.attempt.to_string())),
             ("granted", Value::Bool(lock.granted)),
-            ("waits_for", others.map_or(Value::Null, |others| texts(others.map(Attempt::to_string)))),
+            ("waits_for", others.map_or(Value::Null, |others| text_array(others.map(Attempt::to_string)))),
             ("session", session.map_or(Value::Null, |work| Value::Int4(work.session))),
             ("statement", session.map_or(Value::Null, |work| statement(work))),
         ])
@@ -395,9 +399,13 @@ pub(crate) fn lock_rows(
 }
 
 /// Rows of `quorate.in_doubt` of one node; `named` are the prepared transactions.
-pub(crate) fn in_doubt_rows(shown: &Inspection, viewer: KeyViewer<'_>, named: &BTreeMap<Attempt, String>) -> Vec<Row> {
+pub(crate) fn in_doubt_rows(
+    shown: &NodeTxnReport,
+    viewer: KeyRedactor<'_>,
+    named: &BTreeMap<Attempt, String>,
+) -> Vec<Row> {
     let layout = ClusterTableColumns::of("in_doubt");
-    let row = |txn: &InDoubt| {
+    let row = |txn: &InDoubtAttempt| {
         let state = match (txn.state, txn.commit_id) {
             (RegisterState::Pending, _) => "laying intents",
             (RegisterState::Prepared, None) => "prepared",
@@ -410,12 +418,12 @@ pub(crate) fn in_doubt_rows(shown: &Inspection, viewer: KeyViewer<'_>, named: &B
         };
         let silent = i64::try_from(txn.silence.as_millis()).unwrap_or(i64::MAX / 1000) * 1000;
         layout.row([
-            ("range_id", number(txn.range.0)),
+            ("range_id", number_value(txn.range.0)),
             ("transaction", text(txn.record.attempt.to_string())),
-            ("coordinator", number(txn.record.attempt.gateway)),
+            ("coordinator", number_value(txn.record.attempt.gateway)),
             ("state", text(state)),
-            ("commit_id", txn.commit_id.map_or(Value::Null, |id| number(id.0))),
-            ("keys", number(txn.keys)),
+            ("commit_id", txn.commit_id.map_or(Value::Null, |id| number_value(id.0))),
+            ("keys", number_value(txn.keys)),
             ("key", text(viewer.key_text(&txn.record.part_key))),
             ("silent", Value::Interval(Interval { months: 0, days: 0, micros: silent })),
             ("recovering", Value::Bool(txn.recovering)),
@@ -443,14 +451,14 @@ pub async fn prepared_rows(cluster: &dyn ClusterInfo) -> Result<Vec<Row>> {
 }
 
 /// Rows of `quorate.commits` of one node.
-pub(crate) fn commit_rows((node, shown): (u64, Inspection)) -> Vec<Row> {
+pub(crate) fn commit_rows((node, shown): (u64, NodeTxnReport)) -> Vec<Row> {
     let layout = ClusterTableColumns::of("commits");
     let row = move |(path, reason, count): (String, Option<String>, u64)| {
         layout.row([
-            ("node_id", number(node)),
+            ("node_id", number_value(node)),
             ("path", text(path)),
             ("reason", reason.map_or(Value::Null, text)),
-            ("transactions", number(count)),
+            ("transactions", number_value(count)),
         ])
     };
     shown.commits.into_iter().map(row).collect()
@@ -487,15 +495,15 @@ pub(crate) fn text(text: impl Into<Text>) -> Value {
     Value::Text(text.into())
 }
 
-pub(super) fn number(number: u64) -> Value {
+pub(super) fn number_value(number: u64) -> Value {
     Value::Int8(i64::try_from(number).unwrap_or(i64::MAX))
 }
 
-fn numbers(all: Vec<u64>) -> Value {
-    Value::Array(Arc::new(Array::new(Type::Int8, all.into_iter().map(number).collect())))
+fn number_array(all: Vec<u64>) -> Value {
+    Value::Array(Arc::new(Array::new(Type::Int8, all.into_iter().map(number_value).collect())))
 }
 
-fn texts(all: impl Iterator<Item = String>) -> Value {
+fn text_array(all: impl Iterator<Item = String>) -> Value {
     Value::Array(Arc::new(Array::new(Type::Text, all.map(text).collect())))
 }
 

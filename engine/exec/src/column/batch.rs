@@ -125,7 +125,7 @@ impl<'s> SelectedRows<'s> {
 
     /// Like [`ColumnBatch::read`], for the last use. A column that has not been asked for is read in these `rows` alone.
     pub fn into_batch(mut self, needed: &[bool], rows: &[u32]) -> Option<ColumnBatch> {
-        let in_source = self.in_source(rows);
+        let in_source = self.source_row_numbers(rows);
         let column = |(slot, is_needed): (usize, &bool)| match self.columns.get_mut(slot).and_then(OnceCell::take) {
             _ if !is_needed => Some(ColumnVector::nulls(rows.len())),
             Some(read) if rows.len() == self.rows.len() => read.map(Cow::into_owned),
@@ -135,7 +135,7 @@ impl<'s> SelectedRows<'s> {
         Some(ColumnBatch { count: rows.len(), columns: needed.iter().enumerate().map(column).collect::<Option<_>>()? })
     }
 
-    fn in_source(&self, rows: &[u32]) -> Vec<u32> {
+    fn source_row_numbers(&self, rows: &[u32]) -> Vec<u32> {
         rows.iter().map(|row| self.rows[*row as usize]).collect()
     }
 }
@@ -151,10 +151,10 @@ impl ColumnSource for SelectedRows<'_> {
     }
 
     fn json_member(&self, slot: usize, key: &str, rows: &[u32]) -> Option<ColumnVector> {
-        self.source.json_member(slot, key, &self.in_source(rows))
+        self.source.json_member(slot, key, &self.source_row_numbers(rows))
     }
 
     fn byte_strings(&self, slot: usize, rows: &[u32]) -> Option<Vec<Option<&[u8]>>> {
-        self.source.byte_strings(slot, &self.in_source(rows))
+        self.source.byte_strings(slot, &self.source_row_numbers(rows))
     }
 }

@@ -2,7 +2,7 @@
 //! the row evaluator takes the batch.
 
 use super::batch::ColumnBatch;
-use super::kernel::{Kernel, KernelReader, member};
+use super::kernel::{Kernel, KernelDecoder, membership_kernel};
 use super::vector::ColumnVector;
 use crate::eval::{Context, Env};
 use quorate_planner::plan::Expr;
@@ -58,7 +58,7 @@ impl CompiledExpr {
         }
         let (mut row, mut values) = (vec![Value::Null; batch.columns.len()], ColumnVector::default());
         // A batch has a bounded number of rows, but each computed value may be of any size.
-        let mut memory = context.reserve("computed values");
+        let mut memory = context.new_memory_charge("computed values");
         for number in rows {
             self.load(batch, *number, &mut row);
             let value = context.evaluate(std::slice::from_ref(expr), &row).await?.pop().unwrap_or_default();
@@ -101,7 +101,7 @@ impl CompiledExpr {
 }
 
 /// The values of several expressions in the selected `rows`.
-pub async fn values_of<'b>(
+pub async fn evaluate_all<'b>(
     formulas: &[CompiledExpr],
     exprs: &[Expr],
     batch: &'b ColumnBatch,
@@ -115,7 +115,7 @@ pub async fn values_of<'b>(
     Ok(values)
 }
 
-pub fn formulas_of(exprs: &[Expr], context: &Context<'_>) -> Vec<CompiledExpr> {
+pub fn compile_all(exprs: &[Expr], context: &Context<'_>) -> Vec<CompiledExpr> {
     exprs.iter().map(|expr| CompiledExpr::new(expr, context)).collect()
 }
 
@@ -127,26 +127,26 @@ fn compile(expr: &Expr, env: &Env) -> Option<Kernel> {
     if expr.any(&mut |part| matches!(part, Expr::Column { ty: Type::Jsonb, .. })) {
         return None;
     }
-    of_code(expr, env).or_else(|| of_long_list(expr, env))
+    kernel_via_fragment_code(expr, env).or_else(|| long_in_list_kernel(expr, env))
 }
 
 /// The kernel for an IN list with more constants than a fragment's code can hold. In a subquery it would sort them on
 /// each run, so there the row evaluator's set is used instead.
-fn of_long_list(expr: &Expr, env: &Env) -> Option<Kernel> {
+fn long_in_list_kernel(expr: &Expr, env: &Env) -> Option<Kernel> {
     let Expr::InList { input, list, negated } = expr else { return None };
     let varies = &mut |part: &Expr| !matches!(part, Expr::Literal { .. } | Expr::Parameter { .. } | Expr::Cast { .. });
     if !env.outer.is_empty() || list.iter().any(|candidate| candidate.any(varies)) {
         return None;
     }
     let values = list.iter().map(|candidate| env.eval(candidate, &[]).ok());
-    let kernel = member(Box::new(of_code(input, env)?), values.collect::<Option<_>>()?);
+    let kernel = membership_kernel(Box::new(kernel_via_fragment_code(input, env)?), values.collect::<Option<_>>()?);
     Some(if *negated { Kernel::Not(Box::new(kernel)) } else { kernel })
 }
 
-fn of_code(expr: &Expr, env: &Env) -> Option<Kernel> {
-    let mut compiler = FragmentCompiler::extended();
-    let code = compiler.code(expr)?;
+fn kernel_via_fragment_code(expr: &Expr, env: &Env) -> Option<Kernel> {
+    let mut compiler = FragmentCompiler::with_extended_ops();
+    let code = compiler.compile_expr(expr)?;
     // The error of a constant counts only if a row needs its value.
     let constants = compiler.constants().iter().map(|constant| env.eval(constant, &[]).ok());
-    KernelReader::new(constants.collect::<Option<_>>()?).read(&code)
+    KernelDecoder::new(constants.collect::<Option<_>>()?).read(&code)
 }

@@ -7,9 +7,9 @@ use super::vector::{ColumnVector, NO_ROW};
 use quorate_types::Value;
 use std::hash::{Hash, Hasher};
 
-const EMPTY: u64 = u64::MAX;
+const EMPTY_SLOT: u64 = u64::MAX;
 /// Bytes of slots for each key: the table is a quarter to half full.
-const SLOT_BYTES: usize = 4 * size_of::<u64>();
+const SLOT_BYTES_PER_KEY: usize = 4 * size_of::<u64>();
 
 /// Distinct keys. NULL is a key like others.
 pub struct GroupTable {
@@ -22,7 +22,7 @@ pub struct GroupTable {
 impl GroupTable {
     /// A table for keys of `width` values.
     pub fn new(width: usize) -> GroupTable {
-        GroupTable { keys: vec![ColumnVector::default(); width], count: 0, slots: vec![EMPTY; 16], bytes: 0 }
+        GroupTable { keys: vec![ColumnVector::default(); width], count: 0, slots: vec![EMPTY_SLOT; 16], bytes: 0 }
     }
 
     /// The number of keys.
@@ -76,12 +76,12 @@ impl GroupTable {
         let mut place = hash as usize & mask;
         loop {
             let slot = self.slots[place];
-            if slot == EMPTY {
+            if slot == EMPTY_SLOT {
                 return Err(place);
             }
             let number = slot as u32;
             if (slot >> 32) as u32 == hash
-                && self.keys.iter().zip(keys).all(|(own, key)| own.same(number as usize, key, row))
+                && self.keys.iter().zip(keys).all(|(own, key)| own.is_not_distinct(number as usize, key, row))
             {
                 return Ok(number);
             }
@@ -104,7 +104,7 @@ impl GroupTable {
             self.bytes += key.size_of_row(row);
         }
         self.count += 1;
-        self.bytes += SLOT_BYTES;
+        self.bytes += SLOT_BYTES_PER_KEY;
         if 2 * self.count > self.slots.len() {
             self.grow();
         }
@@ -112,11 +112,11 @@ impl GroupTable {
     }
 
     fn grow(&mut self) {
-        let mut slots = vec![EMPTY; 2 * self.slots.len()];
+        let mut slots = vec![EMPTY_SLOT; 2 * self.slots.len()];
         let mask = slots.len() - 1;
-        for slot in self.slots.iter().filter(|slot| **slot != EMPTY) {
+        for slot in self.slots.iter().filter(|slot| **slot != EMPTY_SLOT) {
             let mut place = (*slot >> 32) as usize & mask;
-            while slots[place] != EMPTY {
+            while slots[place] != EMPTY_SLOT {
                 place = (place + 1) & mask;
             }
             slots[place] = *slot;
@@ -127,7 +127,7 @@ impl GroupTable {
 
 /// The hash of each row's key. Every form of a vector feeds the hasher as [`Value`] does.
 fn hashes(keys: &[&ColumnVector], count: usize) -> Vec<u32> {
-    let mut hashers = vec![Mixer(0x243f_6a88_85a3_08d3); count];
+    let mut hashers = vec![FoldedMultiplyHasher(0x243f_6a88_85a3_08d3); count];
     for key in keys {
         let rows = hashers.iter_mut().enumerate();
         match key {
@@ -146,9 +146,9 @@ fn hashes(keys: &[&ColumnVector], count: usize) -> Vec<u32> {
 
 /// One folded multiplication for each eight bytes; the same in every run.
 #[derive(Clone, Copy)]
-struct Mixer(u64);
+struct FoldedMultiplyHasher(u64);
 
-impl Hasher for Mixer {
+impl Hasher for FoldedMultiplyHasher {
     #[inline]
     fn write_u64(&mut self, word: u64) {
         let product = u128::from(self.0 ^ word) * 0x9e37_79b9_7f4a_7c15;

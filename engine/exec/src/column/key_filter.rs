@@ -9,9 +9,9 @@ use bincode::{Decode, Encode};
 use quorate_types::row::{FieldLocation, locate_fields};
 
 /// Maximum bits of a filter: 256 KiB. It is sent with each piece of a scan.
-const MAX_BITS: u64 = 1 << 21;
+const MAX_FILTER_BITS: u64 = 1 << 21;
 /// Maximum bits per key.
-const BITS_PER_KEY: u64 = 256;
+const MAX_BITS_PER_KEY: u64 = 256;
 
 /// A superset of some integers.
 #[derive(Clone, Debug, Encode, Decode)]
@@ -30,16 +30,16 @@ impl KeyFilter {
         }
         let ColumnVector::Words(keys) = keys else { return None };
         let count = keys.words.len() as u64;
-        if !keys.kind.is_integer() || count > MAX_BITS / 2 {
+        if !keys.kind.is_integer() || count > MAX_FILTER_BITS / 2 {
             return None;
         }
         let words =
             || keys.words.iter().enumerate().filter(|(row, _)| !keys.nulls.contains(*row)).map(|(_, word)| *word);
         let (least, greatest) = (words().min()?, words().max()?);
-        let bits = greatest.abs_diff(least).saturating_add(1).min(count * BITS_PER_KEY).clamp(8, MAX_BITS);
+        let bits = greatest.abs_diff(least).saturating_add(1).min(count * MAX_BITS_PER_KEY).clamp(8, MAX_FILTER_BITS);
         let mut filter = KeyFilter { least, greatest, bits: vec![0; bits.next_power_of_two() as usize / 8] };
         for word in words() {
-            let (byte, bit) = filter.place(word);
+            let (byte, bit) = filter.bit_position(word);
             filter.bits[byte] |= bit;
         }
         Some(filter)
@@ -56,14 +56,14 @@ impl KeyFilter {
     }
 
     #[inline]
-    fn place(&self, word: i64) -> (usize, u8) {
+    fn bit_position(&self, word: i64) -> (usize, u8) {
         let distance = word.wrapping_sub(self.least).cast_unsigned();
         ((distance / 8) as usize & (self.bits.len() - 1), 1 << (distance % 8))
     }
 
     #[inline]
     fn may_contain(&self, word: i64) -> bool {
-        let (byte, bit) = self.place(word);
+        let (byte, bit) = self.bit_position(word);
         (self.least..=self.greatest).contains(&word) & (self.bits[byte] & bit != 0)
     }
 

@@ -3,14 +3,14 @@
 //! A piece of a scan sends each as a count and a value, which the gateway adds to its own with the count as a weight.
 
 use super::vector::{ColumnVector, WordColumn, WordKind};
-use quorate_function::aggregate::keep_best;
-use quorate_planner::plan::fragment::FoldKind;
+use quorate_function::aggregate::update_min_max;
+use quorate_planner::plan::fragment::PartialAggregateKind;
 use quorate_types::error::{Error, Result};
 use quorate_types::{Numeric, Value};
 
 /// One aggregate call over all groups.
 pub struct PartialAggregates {
-    fold: FoldKind,
+    fold: PartialAggregateKind,
     /// The number of non-NULL values, or of rows, in each group.
     counts: Vec<i64>,
     /// Sums of the words of one scale. They cannot overflow: there are fewer than 2^64 words.
@@ -22,7 +22,7 @@ pub struct PartialAggregates {
 }
 
 impl PartialAggregates {
-    pub fn new(fold: FoldKind) -> PartialAggregates {
+    pub fn new(fold: PartialAggregateKind) -> PartialAggregates {
         PartialAggregates {
             fold,
             counts: Vec::new(),
@@ -36,7 +36,7 @@ impl PartialAggregates {
     /// Makes room for so many groups.
     pub fn resize(&mut self, groups: usize) {
         self.counts.resize(groups, 0);
-        if self.fold == FoldKind::Sum {
+        if self.fold == PartialAggregateKind::Sum {
             self.totals.resize(groups, 0);
         }
     }
@@ -44,7 +44,7 @@ impl PartialAggregates {
     /// Adds one value to each of `groups`; without `values`, counts one row each.
     pub fn add(&mut self, groups: &[u32], values: Option<&ColumnVector>) -> Result<()> {
         match values {
-            Some(values) if self.fold != FoldKind::Count => return self.fold_values(groups, values, None),
+            Some(values) if self.fold != PartialAggregateKind::Count => return self.fold_values(groups, values, None),
             Some(values) if values.may_have_nulls() => {
                 for (row, group) in groups.iter().enumerate() {
                     self.counts[*group as usize] += i64::from(!values.is_null(row));
@@ -57,8 +57,8 @@ impl PartialAggregates {
 
     /// Merges the [`PartialAggregates::columns`] of later rows.
     pub fn merge(&mut self, groups: &[u32], counts: &ColumnVector, values: &ColumnVector) -> Result<()> {
-        let counts = counts.words().ok_or_else(misfit)?;
-        if self.fold != FoldKind::Count {
+        let counts = counts.words().ok_or_else(partial_mismatch_error)?;
+        if self.fold != PartialAggregateKind::Count {
             return self.fold_values(groups, values, Some(&counts.words));
         }
         for (group, count) in groups.iter().zip(&counts.words) {
@@ -69,7 +69,7 @@ impl PartialAggregates {
 
     fn fold_values(&mut self, groups: &[u32], values: &ColumnVector, weights: Option<&[i64]>) -> Result<()> {
         let weight = |row: usize| weights.map_or(1, |weights| weights[row]);
-        if self.fold == FoldKind::Sum
+        if self.fold == PartialAggregateKind::Sum
             && let Some(words) = values.words()
             && let Some(scale) = words.kind.scale()
             && *self.scale.get_or_insert(scale) == scale
@@ -87,8 +87,8 @@ impl PartialAggregates {
             let (kept, count) = &mut self.others[*group as usize];
             let (value, before) = (values.value(row), kept.as_ref().map_or(0, Value::heap_size));
             match self.fold {
-                FoldKind::Sum => *kept = Some(sum(kept.as_ref(), &value)?),
-                fold => keep_best(kept, &value, fold == FoldKind::Min),
+                PartialAggregateKind::Sum => *kept = Some(sum(kept.as_ref(), &value)?),
+                fold => update_min_max(kept, &value, fold == PartialAggregateKind::Min),
             }
             self.heap_bytes = self.heap_bytes + kept.as_ref().map_or(0, Value::heap_size) - before;
             *count = count.wrapping_add(weight(row));
@@ -130,7 +130,7 @@ impl PartialAggregates {
 fn sum(kept: Option<&Value>, value: &Value) -> Result<Value> {
     let number = match value {
         Value::Numeric(number) => number.clone(),
-        other => Numeric::from(other.as_i64().ok_or_else(misfit)?),
+        other => Numeric::from(other.as_i64().ok_or_else(partial_mismatch_error)?),
     };
     Ok(Value::Numeric(match kept {
         Some(Value::Numeric(kept)) => kept.add(&number)?,
@@ -138,6 +138,6 @@ fn sum(kept: Option<&Value>, value: &Value) -> Result<Value> {
     }))
 }
 
-fn misfit() -> Error {
+fn partial_mismatch_error() -> Error {
     Error::internal("a partial aggregate does not fit its function")
 }

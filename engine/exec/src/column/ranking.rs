@@ -11,13 +11,13 @@ use quorate_types::interrupt;
 use std::cmp::Ordering;
 
 /// The greatest limit for which rows are dropped as they arrive.
-pub const MAX_RANKED: usize = 16_384;
+pub const MAX_TOP_N_LIMIT: usize = 16_384;
 /// Rows that are sorted without yielding to other tasks.
-const SORT_SLICE_ROWS: usize = 65_536;
+const SORT_ROWS_PER_YIELD: usize = 65_536;
 /// Rows that are merged without yielding to other tasks.
-const MERGE_SLICE_ROWS: usize = 4_096;
+const MERGE_ROWS_PER_YIELD: usize = 4_096;
 /// The minimum number of rows kept before any are dropped.
-const MIN_KEPT: usize = 64;
+const MIN_ROWS_BEFORE_TRIM: usize = 64;
 
 /// The order of one key.
 #[derive(Clone, Copy, Debug, Encode, Decode)]
@@ -33,7 +33,7 @@ impl SortDirection {
 }
 
 /// The abbreviations of a row's keys, and its number.
-type Entry = ([u64; 2], u32);
+type SortEntry = ([u64; 2], u32);
 
 /// Rows to be sorted.
 pub struct ColumnSorter {
@@ -57,15 +57,15 @@ impl ColumnSorter {
 
     /// Bytes in memory, with those that sorting takes.
     pub fn size(&self) -> usize {
-        self.bytes + 2 * self.rows.count * size_of::<Entry>()
+        self.bytes + 2 * self.rows.count * size_of::<SortEntry>()
     }
 
     pub fn add(&mut self, batch: &ColumnBatch) {
-        self.append(batch, &self.admitted(batch));
+        self.append(batch, &self.candidate_rows(batch));
     }
 
     /// The rows of a batch that may come out. Only the columns of the keys are read.
-    pub fn admitted(&self, batch: &ColumnBatch) -> Vec<u32> {
+    pub fn candidate_rows(&self, batch: &ColumnBatch) -> Vec<u32> {
         let mut rows = all_rows(batch.count);
         if let Some(last) = self.last_kept {
             rows.retain(|row| self.compare((batch, *row as usize), (&self.rows, last)).is_lt());
@@ -83,7 +83,10 @@ impl ColumnSorter {
     pub fn append(&mut self, batch: &ColumnBatch, rows: &[u32]) {
         self.rows.extend_from(batch, rows);
         self.bytes += batch.size() * rows.len() / batch.count.max(1);
-        if self.limit.is_some_and(|limit| limit <= MAX_RANKED && self.rows.count > MIN_KEPT.max(2 * limit)) {
+        if self
+            .limit
+            .is_some_and(|limit| limit <= MAX_TOP_N_LIMIT && self.rows.count > MIN_ROWS_BEFORE_TRIM.max(2 * limit))
+        {
             self.trim();
         }
     }
@@ -93,7 +96,7 @@ impl ColumnSorter {
         let mut entries = self.entries();
         #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         entries.sort_unstable_by(|one, other| self.compare_entries(one, other));
-        self.rows = self.rows.gather(&vec![true; self.rows.columns.len()], &self.first_of(entries));
+        self.rows = self.rows.gather(&vec![true; self.rows.columns.len()], &self.rows_within_limit(entries));
         self.bytes = self.rows.size();
         self.last_kept = self.rows.count.checked_sub(1).filter(|_| self.limit == Some(self.rows.count));
     }
@@ -101,41 +104,46 @@ impl ColumnSorter {
     /// The numbers of the rows within the limit, in order. Yields to other tasks regularly.
     pub async fn sorted(&self) -> Result<Vec<u32>> {
         let mut entries = self.entries();
-        for run in entries.chunks_mut(SORT_SLICE_ROWS) {
+        for run in entries.chunks_mut(SORT_ROWS_PER_YIELD) {
             #[expect(clippy::disallowed_methods, reason = "a hot sort")]
             run.sort_unstable_by(|one, other| self.compare_entries(one, other));
-            interrupt::turn(run.len()).await?;
+            interrupt::spend_and_yield(run.len()).await?;
         }
-        let mut run = SORT_SLICE_ROWS;
+        let mut run = SORT_ROWS_PER_YIELD;
         while run < entries.len() {
             let mut merged = Vec::with_capacity(entries.len());
             for pair in entries.chunks(2 * run) {
                 let (mut left, mut right) = pair.split_at(run.min(pair.len()));
                 while !left.is_empty() && !right.is_empty() {
-                    self.merge_some(&mut left, &mut right, &mut merged);
-                    interrupt::turn(MERGE_SLICE_ROWS).await?;
+                    self.merge_slice_of_rows(&mut left, &mut right, &mut merged);
+                    interrupt::spend_and_yield(MERGE_ROWS_PER_YIELD).await?;
                 }
                 merged.extend_from_slice(left);
                 merged.extend_from_slice(right);
             }
             (entries, run) = (merged, 2 * run);
         }
-        Ok(self.first_of(entries))
+        Ok(self.rows_within_limit(entries))
     }
 
-    fn merge_some<'e>(&self, left: &mut &'e [Entry], right: &mut &'e [Entry], merged: &mut Vec<Entry>) {
-        for _ in 0..MERGE_SLICE_ROWS {
+    fn merge_slice_of_rows<'e>(
+        &self,
+        left: &mut &'e [SortEntry],
+        right: &mut &'e [SortEntry],
+        merged: &mut Vec<SortEntry>,
+    ) {
+        for _ in 0..MERGE_ROWS_PER_YIELD {
             let (Some(one), Some(other)) = (left.first(), right.first()) else { return };
             let from = if self.compare_entries(one, other).is_lt() { &mut *left } else { &mut *right };
             merged.extend(from.split_off_first().copied());
         }
     }
 
-    fn first_of(&self, entries: Vec<Entry>) -> Vec<u32> {
+    fn rows_within_limit(&self, entries: Vec<SortEntry>) -> Vec<u32> {
         entries.into_iter().take(self.limit.unwrap_or(usize::MAX)).map(|(_, row)| row).collect()
     }
 
-    fn entries(&self) -> Vec<Entry> {
+    fn entries(&self) -> Vec<SortEntry> {
         let key = |place: usize| {
             let (column, direction) = self.keys.get(place)?;
             Some((self.rows.columns.get(*column)?, *direction))
@@ -150,7 +158,7 @@ impl ColumnSorter {
     }
 
     #[inline]
-    fn compare_entries(&self, one: &Entry, other: &Entry) -> Ordering {
+    fn compare_entries(&self, one: &SortEntry, other: &SortEntry) -> Ordering {
         let by_keys = || self.compare((&self.rows, one.1 as usize), (&self.rows, other.1 as usize));
         (one.0[0], one.0[1]).cmp(&(other.0[0], other.0[1])).then_with(by_keys).then(one.1.cmp(&other.1))
     }
@@ -174,7 +182,7 @@ impl ColumnSorter {
 
 /// A word that is less for a row that comes earlier, or equal.
 fn abbreviate(column: &ColumnVector, row: usize, direction: SortDirection) -> u64 {
-    const SIGN: u64 = 1 << 63;
+    const SIGN_BIT: u64 = 1 << 63;
     let word = match column {
         _ if column.is_null(row) => return if direction.nulls_first { 0 } else { u64::MAX },
         ColumnVector::Words(words) if words.kind == WordKind::Float8 => {
@@ -182,17 +190,17 @@ fn abbreviate(column: &ColumnVector, row: usize, direction: SortDirection) -> u6
             let number = f64::from_bits(words.words[row].cast_unsigned()) + 0.0;
             match number.to_bits() {
                 _ if number.is_nan() => u64::MAX,
-                bits if bits & SIGN == 0 => bits | SIGN,
+                bits if bits & SIGN_BIT == 0 => bits | SIGN_BIT,
                 bits => !bits,
             }
         }
-        ColumnVector::Words(words) => words.words[row].cast_unsigned() ^ SIGN,
+        ColumnVector::Words(words) => words.words[row].cast_unsigned() ^ SIGN_BIT,
         ColumnVector::Texts(texts) => {
             let mut first = [0; 8];
             first.iter_mut().zip(texts.bytes(row)).for_each(|(into, byte)| *into = *byte);
             u64::from_be_bytes(first)
         }
-        ColumnVector::Repeated(..) | ColumnVector::Values(_) => SIGN,
+        ColumnVector::Repeated(..) | ColumnVector::Values(_) => SIGN_BIT,
     };
     if direction.descending { !word } else { word }
 }

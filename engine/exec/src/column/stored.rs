@@ -6,12 +6,12 @@ use super::texts::TextColumn;
 use super::vector::{ColumnVector, WordColumn, WordKind};
 use crate::keys::{KeyPart, decode_parts};
 use quorate_types::json_text::{plain_member, plain_string};
-use quorate_types::row::{FieldLocation, TableKey, locate_fields, locate_in_rows};
+use quorate_types::row::{FieldLocation, TableKeyPrefix, locate_fields, locate_in_rows};
 use quorate_types::{Type, Value};
 use std::borrow::Cow;
 
 /// Of longer rows only the bytes up to the last wanted field are copied.
-const SHORT_ROW: usize = 320;
+const MAX_FULL_COPY_ROW_BYTES: usize = 320;
 
 /// A column of stored rows.
 pub struct StoredColumn {
@@ -23,7 +23,7 @@ pub struct StoredColumn {
 }
 
 /// The pairs of one batch.
-pub enum StoredPairs {
+pub enum KeyValueBatch {
     Rows(StoredRows),
     /// Index entries, which are decoded at once.
     Entries {
@@ -45,33 +45,33 @@ pub struct StoredRows {
     fields: Vec<FieldLocation>,
 }
 
-impl StoredPairs {
+impl KeyValueBatch {
     /// For rows with these columns, whose ids ascend.
-    pub fn of_rows(columns: Vec<StoredColumn>) -> StoredPairs {
+    pub fn of_rows(columns: Vec<StoredColumn>) -> KeyValueBatch {
         let ids = columns.iter().map(|column| column.id).collect();
-        StoredPairs::Rows(StoredRows { columns, ids, bytes: Vec::new(), ends: Vec::new(), fields: Vec::new() })
+        KeyValueBatch::Rows(StoredRows { columns, ids, bytes: Vec::new(), ends: Vec::new(), fields: Vec::new() })
     }
 
     /// For index entries, of whose parts the first `in_key` are in the key; their slots are below `width`.
-    pub fn of_entries(in_key: usize, parts: Vec<KeyPart>, width: usize) -> StoredPairs {
-        StoredPairs::Entries { in_key, parts, row: vec![Value::Null; width], batch: ColumnBatch::empty(width) }
+    pub fn of_entries(in_key: usize, parts: Vec<KeyPart>, width: usize) -> KeyValueBatch {
+        KeyValueBatch::Entries { in_key, parts, row: vec![Value::Null; width], batch: ColumnBatch::empty(width) }
     }
 
     /// `None` if the pair is damaged.
     #[inline]
     pub fn push(&mut self, key: &[u8], value: &[u8]) -> Option<()> {
         match self {
-            StoredPairs::Rows(rows) => {
+            KeyValueBatch::Rows(rows) => {
                 let mut used = value.len();
-                if used > SHORT_ROW || rows.ids.is_empty() {
+                if used > MAX_FULL_COPY_ROW_BYTES || rows.ids.is_empty() {
                     let last = rows.ids.last_chunk::<1>().map_or(&[][..], |last| &last[..]);
                     used = locate_fields(value, 0, last, &mut [FieldLocation::ABSENT])?;
                 }
                 rows.bytes.extend_from_slice(&value[..used]);
                 rows.ends.push(u32::try_from(rows.bytes.len()).ok()?);
             }
-            StoredPairs::Entries { in_key, parts, row, batch } => {
-                decode_parts(parts, *in_key, (TableKey::parse(key)?.2, value), row).ok()?;
+            KeyValueBatch::Entries { in_key, parts, row, batch } => {
+                decode_parts(parts, *in_key, (TableKeyPrefix::parse(key)?.2, value), row).ok()?;
                 batch.columns.iter_mut().zip(row).for_each(|(column, value)| column.push(std::mem::take(value)));
                 batch.count += 1;
             }
@@ -80,42 +80,42 @@ impl StoredPairs {
     }
 
     /// Ends the batch, so that its columns can be read. `None` if a row is damaged.
-    pub fn seal(&mut self) -> Option<()> {
-        let StoredPairs::Rows(rows) = self else { return Some(()) };
+    pub fn finish_batch(&mut self) -> Option<()> {
+        let KeyValueBatch::Rows(rows) = self else { return Some(()) };
         rows.fields.resize(rows.ends.len() * rows.ids.len(), FieldLocation::ABSENT);
         locate_in_rows(&rows.bytes, &rows.ends, &rows.ids, &mut rows.fields)
     }
 
     pub fn clear(&mut self) {
         match self {
-            StoredPairs::Rows(rows) => {
+            KeyValueBatch::Rows(rows) => {
                 rows.ends.clear();
                 rows.bytes.clear();
                 rows.fields.clear();
             }
-            StoredPairs::Entries { row, batch, .. } => *batch = ColumnBatch::empty(row.len()),
+            KeyValueBatch::Entries { row, batch, .. } => *batch = ColumnBatch::empty(row.len()),
         }
     }
 }
 
-impl ColumnSource for StoredPairs {
+impl ColumnSource for KeyValueBatch {
     #[inline]
     fn count(&self) -> usize {
         match self {
-            StoredPairs::Rows(rows) => rows.ends.len(),
-            StoredPairs::Entries { batch, .. } => batch.count,
+            KeyValueBatch::Rows(rows) => rows.ends.len(),
+            KeyValueBatch::Entries { batch, .. } => batch.count,
         }
     }
 
     fn column(&self, slot: usize, rows: &[u32]) -> Option<Cow<'_, ColumnVector>> {
         match self {
-            StoredPairs::Rows(stored) => stored.decode(slot, rows).map(Cow::Owned),
-            StoredPairs::Entries { batch, .. } => batch.column(slot, rows),
+            KeyValueBatch::Rows(stored) => stored.decode(slot, rows).map(Cow::Owned),
+            KeyValueBatch::Entries { batch, .. } => batch.column(slot, rows),
         }
     }
 
     fn json_member(&self, slot: usize, key: &str, rows: &[u32]) -> Option<ColumnVector> {
-        let StoredPairs::Rows(stored) = self else { return None };
+        let KeyValueBatch::Rows(stored) = self else { return None };
         let (column, fields) = stored.fields(slot, rows).filter(|(column, _)| column.ty == Type::Jsonb)?;
         // A document is stored in its printed form, and so is each of its members.
         let member = |field: &FieldLocation| {
@@ -132,7 +132,7 @@ impl ColumnSource for StoredPairs {
     }
 
     fn byte_strings(&self, slot: usize, rows: &[u32]) -> Option<Vec<Option<&[u8]>>> {
-        let StoredPairs::Rows(stored) = self else { return None };
+        let KeyValueBatch::Rows(stored) = self else { return None };
         let (column, fields) = stored.fields(slot, rows).filter(|(column, _)| column.ty == Type::Bytea)?;
         let string =
             |field: FieldLocation| field.bytes(&stored.bytes).map(Some).or(column.is_null(field).then_some(None));
@@ -149,7 +149,7 @@ impl StoredRows {
 
     fn decode(&self, slot: usize, rows: &[u32]) -> Option<ColumnVector> {
         let (column, fields) = self.fields(slot, rows)?;
-        column.typed(&fields, &self.bytes).or_else(|| {
+        column.decode_typed_column(&fields, &self.bytes).or_else(|| {
             let value = |field: &FieldLocation| match *field {
                 FieldLocation::ABSENT => Some(column.default.clone()),
                 field => field.value(&self.bytes, &column.ty).ok(),
@@ -161,9 +161,9 @@ impl StoredRows {
 
 impl StoredColumn {
     /// The fields as words or texts, without making values of them; `None` if one has another form.
-    fn typed(&self, fields: &[FieldLocation], bytes: &[u8]) -> Option<ColumnVector> {
-        let integers = |kind| self.words(kind, fields, |field| field.integer(bytes));
-        let words = |kind| self.words(kind, fields, |field| field.word(bytes));
+    fn decode_typed_column(&self, fields: &[FieldLocation], bytes: &[u8]) -> Option<ColumnVector> {
+        let integers = |kind| self.decode_words(kind, fields, |field| field.integer(bytes));
+        let words = |kind| self.decode_words(kind, fields, |field| field.word(bytes));
         match self.ty {
             Type::Bool => integers(WordKind::Bool),
             Type::Int2 => integers(WordKind::Int2),
@@ -178,10 +178,10 @@ impl StoredColumn {
                 let (_, scale) = fields.iter().find_map(|field| field.decimal(bytes))?;
                 let read =
                     |field: FieldLocation| field.decimal(bytes).filter(|(_, own)| *own == scale).map(|(word, _)| word);
-                self.words(WordKind::Decimal(scale), fields, read)
+                self.decode_words(WordKind::Decimal(scale), fields, read)
             }
-            Type::Text | Type::Varchar(_) => self.texts(false, fields, |field| Some((field.bytes(bytes)?, 0))),
-            Type::Char(_) => self.texts(true, fields, |field| field.padded(bytes)),
+            Type::Text | Type::Varchar(_) => self.decode_texts(false, fields, |field| Some((field.bytes(bytes)?, 0))),
+            Type::Char(_) => self.decode_texts(true, fields, |field| field.padded(bytes)),
             _ => None,
         }
     }
@@ -190,7 +190,7 @@ impl StoredColumn {
         field.is_null() || (field == FieldLocation::ABSENT && self.default.is_null())
     }
 
-    fn words(
+    fn decode_words(
         &self,
         kind: WordKind,
         fields: &[FieldLocation],
@@ -205,10 +205,10 @@ impl StoredColumn {
                 None => *word = default.filter(|_| *field == FieldLocation::ABSENT)?,
             }
         }
-        kind.admits(&words.words).then_some(ColumnVector::Words(words))
+        kind.all_in_range(&words.words).then_some(ColumnVector::Words(words))
     }
 
-    fn texts<'b>(
+    fn decode_texts<'b>(
         &self,
         is_padded: bool,
         fields: &[FieldLocation],

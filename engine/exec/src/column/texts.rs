@@ -11,7 +11,7 @@ use quorate_types::{Text, Value};
 use std::borrow::Cow;
 
 /// Longer strings stay values, which a join repeats without copying them.
-const MAX_PACKED_BYTES: usize = 1_024;
+const MAX_PACKED_STRING_BYTES: usize = 1_024;
 
 /// Strings that are all `text`, or all `char(n)`.
 #[derive(Clone, Debug, Encode, Decode)]
@@ -47,7 +47,7 @@ impl TextColumn {
                 texts.nulls.insert(row);
                 (&[][..], 0)
             });
-            if !fits(string, usize::try_from(blanks).ok()?) {
+            if !is_packable(string, usize::try_from(blanks).ok()?) {
                 return None;
             }
             match string {
@@ -137,7 +137,7 @@ impl TextColumn {
             }
             _ => return false,
         };
-        let fits = fits(string.as_bytes(), blanks);
+        let fits = is_packable(string.as_bytes(), blanks);
         if fits {
             self.text.push_str(string);
             self.end_string(self.text.len(), blanks as u16);
@@ -172,6 +172,6 @@ impl TextColumn {
 
 /// A string that ends with a zero byte is a `citext`, which is not compared by all its bytes.
 #[inline]
-fn fits(string: &[u8], blanks: usize) -> bool {
-    string.len().saturating_add(blanks) <= MAX_PACKED_BYTES && string.last() != Some(&0)
+fn is_packable(string: &[u8], blanks: usize) -> bool {
+    string.len().saturating_add(blanks) <= MAX_PACKED_STRING_BYTES && string.last() != Some(&0)
 }

@@ -89,7 +89,7 @@ impl WordKind {
     }
 
     /// Whether all `words` lie in the range of this kind.
-    pub fn admits(self, words: &[i64]) -> bool {
+    pub fn all_in_range(self, words: &[i64]) -> bool {
         let (least, greatest): (i64, i64) = match self {
             WordKind::Bool => (0, 1),
             WordKind::Int2 => (i16::MIN.into(), i16::MAX.into()),
@@ -333,7 +333,7 @@ impl ColumnVector {
 
     /// Whether two values are one group: NULL equals NULL.
     #[inline]
-    pub fn same(&self, row: usize, other: &ColumnVector, other_row: usize) -> bool {
+    pub fn is_not_distinct(&self, row: usize, other: &ColumnVector, other_row: usize) -> bool {
         match (self, other) {
             (ColumnVector::Words(own), ColumnVector::Words(other))
                 if own.kind == other.kind && own.kind != WordKind::Float8 =>

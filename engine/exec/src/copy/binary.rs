@@ -5,9 +5,9 @@
 //!   row       i16 fields, then for each an i32 length (-1 is NULL) and its bytes
 //!   trailer   i16 -1
 //! ```
-//! Invariant: at most the unfinished row is buffered, and it is bounded by `MAX_LINE`.
+//! Invariant: at most the unfinished row is buffered, and it is bounded by `MAX_LINE_BYTES`.
 
-use super::{MAX_LINE, bad};
+use super::{MAX_LINE_BYTES, bad_format_error};
 use crate::Row;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Encoding, Type, Value};
@@ -25,7 +25,7 @@ pub fn encode_row(row: &[Value], types: &[Type], encoding: Encoding, out: &mut V
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Stage {
+enum DecoderStage {
     Header,
     Rows,
     Ended,
@@ -38,7 +38,7 @@ pub struct RowDecoder {
     columns: Vec<(String, Type)>,
     encoding: Encoding,
     buffer: Vec<u8>,
-    stage: Stage,
+    stage: DecoderStage,
     number: u64,
 }
 
@@ -54,7 +54,7 @@ impl<'a> Reader<'a> {
         Some(i32::from_be_bytes(self.bytes(4)?.try_into().ok()?))
     }
 
-    fn short(&mut self) -> Option<i16> {
+    fn read_i16(&mut self) -> Option<i16> {
         Some(i16::from_be_bytes(self.bytes(2)?.try_into().ok()?))
     }
 }
@@ -63,7 +63,14 @@ impl RowDecoder {
     /// A decoder at the beginning of the data for these columns of a table.
     pub fn new(table: &str, names: &[String], types: &[Type], encoding: Encoding) -> RowDecoder {
         let columns = names.iter().cloned().zip(types.iter().cloned()).collect();
-        RowDecoder { table: table.to_owned(), columns, encoding, buffer: Vec::new(), stage: Stage::Header, number: 0 }
+        RowDecoder {
+            table: table.to_owned(),
+            columns,
+            encoding,
+            buffer: Vec::new(),
+            stage: DecoderStage::Header,
+            number: 0,
+        }
     }
 
     /// Consumes a chunk of data, and calls `out` with each completed row and its number.
@@ -74,16 +81,22 @@ impl RowDecoder {
         while !rest.is_empty() {
             let mut reader = Reader(rest);
             let read = match self.stage {
-                Stage::Header => header(&mut reader).map(|read| read.map(|()| self.stage = Stage::Rows)),
-                Stage::Rows => self.row(&mut reader, &mut out),
-                Stage::Ended => Some(Err(self.located(bad("received copy data after EOF marker")))),
+                DecoderStage::Header => {
+                    read_header(&mut reader).map(|read| read.map(|()| self.stage = DecoderStage::Rows))
+                }
+                DecoderStage::Rows => self.decode_row(&mut reader, &mut out),
+                DecoderStage::Ended => {
+                    Some(Err(self.add_error_context(bad_format_error("received copy data after EOF marker"))))
+                }
             };
             let Some(read) = read else { break };
             read?;
             rest = reader.0;
         }
-        if rest.len() > MAX_LINE {
-            return Err(self.located(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "row of COPY data is too long")));
+        if rest.len() > MAX_LINE_BYTES {
+            return Err(
+                self.add_error_context(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "row of COPY data is too long"))
+            );
         }
         let used = buffer.len() - rest.len();
         buffer.drain(..used);
@@ -94,36 +107,36 @@ impl RowDecoder {
     /// Ends the input. As in PostgreSQL, the trailer may be missing.
     pub fn finish(&self) -> Result<()> {
         match self.stage {
-            Stage::Header => Err(bad("COPY file signature not recognized")),
+            DecoderStage::Header => Err(bad_format_error("COPY file signature not recognized")),
             _ if self.buffer.is_empty() => Ok(()),
-            _ => Err(self.located(bad("unexpected EOF in COPY data"))),
+            _ => Err(self.add_error_context(bad_format_error("unexpected EOF in COPY data"))),
         }
     }
 
-    fn row(&mut self, reader: &mut Reader<'_>, out: &mut impl FnMut(u64, Row)) -> Option<Result<()>> {
-        let (count, expected) = (reader.short()?, self.columns.len());
+    fn decode_row(&mut self, reader: &mut Reader<'_>, out: &mut impl FnMut(u64, Row)) -> Option<Result<()>> {
+        let (count, expected) = (reader.read_i16()?, self.columns.len());
         if count == -1 {
-            self.stage = Stage::Ended;
+            self.stage = DecoderStage::Ended;
             return Some(Ok(()));
         }
         if usize::try_from(count) != Ok(expected) {
             let message = format!("row field count is {count}, expected {expected}");
-            return Some(Err(self.located(Error::new(SqlState::BAD_COPY_FILE_FORMAT, message))));
+            return Some(Err(self.add_error_context(Error::new(SqlState::BAD_COPY_FILE_FORMAT, message))));
         }
         // Values are decoded only once the row is whole, however many pieces it comes in.
         let mut fields = Vec::with_capacity(expected);
         for _ in 0..expected {
             fields.push(match reader.int()? {
                 -1 => None,
-                ..-1 => return Some(Err(self.located(bad("invalid field size")))),
+                ..-1 => return Some(Err(self.add_error_context(bad_format_error("invalid field size")))),
                 length => Some(reader.bytes(length.unsigned_abs() as usize)?),
             });
         }
         self.number += 1;
-        Some(self.values(&fields).map(|row| out(self.number, row)))
+        Some(self.decode_values(&fields).map(|row| out(self.number, row)))
     }
 
-    fn values(&self, fields: &[Option<&[u8]>]) -> Result<Row> {
+    fn decode_values(&self, fields: &[Option<&[u8]>]) -> Result<Row> {
         let value = |(field, (name, ty)): (&Option<&[u8]>, &(String, Type))| {
             let value = field.map_or(Ok(Value::Null), |bytes| self.encoding.decode_binary(bytes, ty));
             value.map_err(|error| {
@@ -133,21 +146,21 @@ impl RowDecoder {
         fields.iter().zip(&self.columns).map(value).collect()
     }
 
-    fn located(&self, error: Error) -> Error {
+    fn add_error_context(&self, error: Error) -> Error {
         error.with_context(format!("COPY {}, line {}", self.table, self.number + 1))
     }
 }
 
-fn header(reader: &mut Reader<'_>) -> Option<Result<()>> {
+fn read_header(reader: &mut Reader<'_>) -> Option<Result<()>> {
     if reader.bytes(SIGNATURE.len())? != SIGNATURE {
-        return Some(Err(bad("COPY file signature not recognized")));
+        return Some(Err(bad_format_error("COPY file signature not recognized")));
     }
     if reader.int()? >> 16 != 0 {
-        return Some(Err(bad("unrecognized critical flags in COPY file header")));
+        return Some(Err(bad_format_error("unrecognized critical flags in COPY file header")));
     }
     match usize::try_from(reader.int()?) {
         Ok(extension) => reader.bytes(extension).map(|_| Ok(())),
-        Err(_) => Some(Err(bad("invalid COPY file header (missing length)"))),
+        Err(_) => Some(Err(bad_format_error("invalid COPY file header (missing length)"))),
     }
 }
 

@@ -1,7 +1,7 @@
 //! COPY's CSV layout.
 
 use super::diagnose::BYTE_ORDER_MARK;
-use super::{CopyFields, Layout, bad, decoded};
+use super::{CopyFields, Layout, bad_format_error, decode_field_text};
 use quorate_types::error::Error;
 
 /// Cuts a line (whose quoted newlines are inside) into fields.
@@ -33,7 +33,7 @@ pub fn split(line: &[u8], layout: &Layout) -> Result<CopyFields, Error> {
         }
     }
     if quoted {
-        return Err(bad("unterminated CSV quoted field"));
+        return Err(bad_format_error("unterminated CSV quoted field"));
     }
     fields.push(finish(field, was_quoted, layout)?);
     Ok(fields)
@@ -43,7 +43,7 @@ fn finish(field: Vec<u8>, was_quoted: bool, layout: &Layout) -> Result<Option<St
     if !was_quoted && field == layout.null.as_bytes() {
         return Ok(None);
     }
-    decoded(field, layout).map(Some)
+    decode_field_text(field, layout).map(Some)
 }
 
 /// Writes a field, quoted where it must be or `force` says so.

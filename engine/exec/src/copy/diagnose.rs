@@ -8,7 +8,7 @@ use quorate_types::error::{Error, SqlState};
 pub const BYTE_ORDER_MARK: &str = "\u{feff}";
 
 /// The first line without its byte-order mark; an error if it shows that the data are not in the encoding of the statement.
-pub fn first_line<'a>(line: &'a [u8], layout: &Layout) -> Result<&'a [u8], Error> {
+pub fn check_first_line<'a>(line: &'a [u8], layout: &Layout) -> Result<&'a [u8], Error> {
     let wrong = |found: &str, hint: &'static str| {
         let message = format!("the data are in {found}, not in encoding \"{}\"", layout.encoding.name());
         Err(Error::new(SqlState::CHARACTER_NOT_IN_REPERTOIRE, message).with_hint(hint))
@@ -23,7 +23,7 @@ pub fn first_line<'a>(line: &'a [u8], layout: &Layout) -> Result<&'a [u8], Error
 }
 
 /// Adds the likely cause to the error of a line that should have had `columns` fields.
-pub fn with_cause(error: Error, line: &[u8], layout: &Layout, columns: usize) -> Error {
+pub fn add_likely_cause(error: Error, line: &[u8], layout: &Layout, columns: usize) -> Error {
     if error.is(SqlState::CHARACTER_NOT_IN_REPERTOIRE) {
         return match std::str::from_utf8(line) {
             Err(_) if layout.encoding == Encoding::Utf8 => {

@@ -3,12 +3,12 @@
 //! The first line fixes the terminator for all: a newline, a carriage return, or both. A different terminator later is
 //! an error, because it would be lost silently.
 
-use super::{Layout, bad};
+use super::{Layout, bad_format_error};
 use quorate_types::error::Error;
 
 /// The line terminator of the data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Ending {
+enum LineEnding {
     Newline,
     Return,
     Both,
@@ -17,7 +17,7 @@ enum Ending {
 /// A scan for the end of a line, which resumes where it stopped when more data arrive.
 #[derive(Debug, Default)]
 pub struct LineScanner {
-    ending: Option<Ending>,
+    ending: Option<LineEnding>,
     in_quotes: bool,
     after_escape: bool,
     /// The byte before was a backslash of the text layout.
@@ -34,7 +34,7 @@ impl LineScanner {
 
     /// Scans from `at`. `Ok(Some((end, next)))`: the line ends before `end`, and the next begins at `next`. Otherwise
     /// more data are needed, and `at` is where to resume.
-    pub fn end(
+    pub fn find_line_end(
         &mut self,
         data: &[u8],
         at: &mut usize,
@@ -42,14 +42,14 @@ impl LineScanner {
         is_all: bool,
     ) -> Result<Option<(usize, usize)>, Error> {
         while let Some(&byte) = data.get(*at) {
-            if byte == b'\r' && !self.is_inside() && *at + 1 == data.len() && !is_all {
+            if byte == b'\r' && !self.is_quoted_or_escaped() && *at + 1 == data.len() && !is_all {
                 // Only the next chunk shows whether a newline follows.
                 return Ok(None);
             }
             let here = *at;
             *at += 1;
             if layout.csv {
-                self.note_quotes(byte, layout);
+                self.track_quotes(byte, layout);
             } else if std::mem::take(&mut self.after_backslash) {
                 continue;
             } else if byte == b'\\' {
@@ -60,31 +60,31 @@ impl LineScanner {
                 continue;
             }
             if self.in_quotes {
-                let counted = if self.ending == Some(Ending::Newline) { b'\n' } else { b'\r' };
+                let counted = if self.ending == Some(LineEnding::Newline) { b'\n' } else { b'\r' };
                 self.inner_lines += u64::from(byte == counted);
                 continue;
             }
             let found = match (byte, data.get(*at)) {
-                (b'\r', Some(b'\n')) if self.ending != Some(Ending::Return) => {
+                (b'\r', Some(b'\n')) if self.ending != Some(LineEnding::Return) => {
                     *at += 1;
-                    Ending::Both
+                    LineEnding::Both
                 }
-                (b'\r', _) => Ending::Return,
-                _ => Ending::Newline,
+                (b'\r', _) => LineEnding::Return,
+                _ => LineEnding::Newline,
             };
             if *self.ending.get_or_insert(found) != found {
-                return Err(stray(found, layout.csv));
+                return Err(mixed_line_ending_error(found, layout.csv));
             }
             return Ok(Some((here, *at)));
         }
         Ok(None)
     }
 
-    fn is_inside(&self) -> bool {
+    fn is_quoted_or_escaped(&self) -> bool {
         self.in_quotes || self.after_backslash
     }
 
-    fn note_quotes(&mut self, byte: u8, layout: &Layout) {
+    fn track_quotes(&mut self, byte: u8, layout: &Layout) {
         // A doubled quote closes and opens again, which needs no escape.
         let is_escape = byte == layout.escape && layout.escape != layout.quote;
         if is_escape && self.in_quotes {
@@ -100,8 +100,8 @@ impl LineScanner {
 }
 
 /// The error for a terminator that differs from that of the earlier lines.
-fn stray(found: Ending, csv: bool) -> Error {
-    let (what, hint) = match (found == Ending::Newline, csv) {
+fn mixed_line_ending_error(found: LineEnding, csv: bool) -> Error {
+    let (what, hint) = match (found == LineEnding::Newline, csv) {
         (true, true) => ("unquoted newline found in data", "Use quoted CSV field to represent newline."),
         (true, false) => ("literal newline found in data", "Use \"\\n\" to represent newline."),
         (false, true) => {
@@ -109,5 +109,7 @@ fn stray(found: Ending, csv: bool) -> Error {
         }
         (false, false) => ("literal carriage return found in data", "Use \"\\r\" to represent carriage return."),
     };
-    bad(what).with_detail("This line ends differently from the first: the data mix LF, CRLF or CR.").with_hint(hint)
+    bad_format_error(what)
+        .with_detail("This line ends differently from the first: the data mix LF, CRLF or CR.")
+        .with_hint(hint)
 }

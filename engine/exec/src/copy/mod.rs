@@ -5,7 +5,7 @@
 //!          a line of only \. ends the data
 //!   csv    RFC 4180: quoted fields may hold delimiters and newlines; "" is a quote; an unquoted NULL string is NULL
 //! ```
-//! Invariant: at most the unfinished line is buffered, and it is bounded by `MAX_LINE`.
+//! Invariant: at most the unfinished line is buffered, and it is bounded by `MAX_LINE_BYTES`.
 
 pub mod binary;
 mod csv;
@@ -21,9 +21,9 @@ use quorate_types::Encoding;
 use quorate_types::error::{Error, SqlState};
 
 /// Longest line that COPY takes.
-const MAX_LINE: usize = 64 << 20;
+const MAX_LINE_BYTES: usize = 64 << 20;
 /// Characters of the data that a message shows.
-const MAX_SHOWN: usize = 100;
+const MAX_ERROR_EXCERPT_CHARS: usize = 100;
 
 /// One line's fields; `None` is NULL.
 pub type CopyFields = Vec<Option<String>>;
@@ -80,7 +80,7 @@ impl CopyDecoder {
     /// Consumes a chunk of data, and appends the completed lines to `out`.
     pub fn feed(&mut self, data: &[u8], out: &mut Vec<CopyLine>) -> Result<(), Error> {
         self.take(data, false, out)?;
-        if self.buffer.len() > MAX_LINE {
+        if self.buffer.len() > MAX_LINE_BYTES {
             return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, "line of COPY data is too long"));
         }
         Ok(())
@@ -94,8 +94,8 @@ impl CopyDecoder {
             return Ok(());
         }
         if self.lines.is_in_quotes() {
-            let error = bad("unterminated CSV quoted field");
-            return Err(self.located(error, self.number + 1 + self.lines.inner_lines, Some(&line)));
+            let error = bad_format_error("unterminated CSV quoted field");
+            return Err(self.add_error_context(error, self.number + 1 + self.lines.inner_lines, Some(&line)));
         }
         self.take_line(&line, out)
     }
@@ -117,8 +117,10 @@ impl CopyDecoder {
         let buffer = std::mem::take(&mut self.buffer);
         let mut start = 0;
         loop {
-            let end = self.lines.end(&buffer, &mut self.scanned, &self.layout, is_all);
-            let Some((end, next)) = end.map_err(|error| self.located(error, self.number + 1, None))? else { break };
+            let end = self.lines.find_line_end(&buffer, &mut self.scanned, &self.layout, is_all);
+            let Some((end, next)) = end.map_err(|error| self.add_error_context(error, self.number + 1, None))? else {
+                break;
+            };
             self.take_line(&buffer[start..end], out)?;
             start = next;
             if self.ended {
@@ -134,7 +136,8 @@ impl CopyDecoder {
 
     fn take_line(&mut self, line: &[u8], out: &mut Vec<CopyLine>) -> Result<(), Error> {
         let line = match self.number {
-            0 => diagnose::first_line(line, &self.layout).map_err(|error| self.located(error, 1, None))?,
+            0 => diagnose::check_first_line(line, &self.layout)
+                .map_err(|error| self.add_error_context(error, 1, None))?,
             _ => line,
         };
         self.number += 1 + std::mem::take(&mut self.lines.inner_lines);
@@ -151,7 +154,7 @@ impl CopyDecoder {
         let fields = fields.and_then(|fields| match is_header {
             true => self.check_header(fields).map(|()| None),
             false if self.names.is_empty() && line.is_empty() => Ok(Some(Vec::new())),
-            false => self.complete(fields).map(Some),
+            false => self.finalize_fields(fields).map(Some),
         });
         match fields {
             Ok(Some(fields)) => out.push(CopyLine { number, fields }),
@@ -159,21 +162,21 @@ impl CopyDecoder {
             Err(error) => {
                 // The bytes of another encoding cannot be shown.
                 let is_readable = !error.is(SqlState::CHARACTER_NOT_IN_REPERTOIRE);
-                let error = diagnose::with_cause(error, line, &self.layout, self.names.len());
-                return Err(self.located(error, number, is_readable.then_some(line)));
+                let error = diagnose::add_likely_cause(error, line, &self.layout, self.names.len());
+                return Err(self.add_error_context(error, number, is_readable.then_some(line)));
             }
         }
         Ok(())
     }
 
     /// Checks that there is one field per column, and applies the NULL options.
-    fn complete(&self, mut fields: CopyFields) -> Result<CopyFields, Error> {
+    fn finalize_fields(&self, mut fields: CopyFields) -> Result<CopyFields, Error> {
         if let Some(missing) = self.names.get(fields.len()) {
             let message = format!("missing data for column \"{missing}\"");
             return Err(Error::new(SqlState::BAD_COPY_FILE_FORMAT, message));
         }
         if fields.len() > self.names.len() {
-            return Err(bad("extra data after last expected column"));
+            return Err(bad_format_error("extra data after last expected column"));
         }
         for (at, field) in fields.iter_mut().enumerate() {
             if field.is_none() && self.never_null[at] {
@@ -203,38 +206,38 @@ impl CopyDecoder {
         Ok(())
     }
 
-    fn located(&self, error: Error, number: u64, line: Option<&[u8]>) -> Error {
+    fn add_error_context(&self, error: Error, number: u64, line: Option<&[u8]>) -> Error {
         let place = format!("COPY {}, line {number}", self.table);
         error.with_context(match line {
-            Some(line) => format!("{place}: \"{}\"", shortened(&String::from_utf8_lossy(line))),
+            Some(line) => format!("{place}: \"{}\"", truncate_for_message(&String::from_utf8_lossy(line))),
             None => place,
         })
     }
 
     /// Adds the number of the next line to an error.
-    pub fn at_next_line(&self, error: Error) -> Error {
-        self.located(error, self.number + 1, None)
+    pub fn add_next_line_context(&self, error: Error) -> Error {
+        self.add_error_context(error, self.number + 1, None)
     }
 
     /// Adds the line number to an error, and the line's content if that explains it.
-    pub fn at_line(&self, error: Error, number: u64, fields: Option<&CopyFields>) -> Error {
+    pub fn add_line_context(&self, error: Error, number: u64, fields: Option<&CopyFields>) -> Error {
         let mut text = Vec::new();
         let is_shown = fields.is_some_and(|fields| encode_line(&self.layout, fields, &[], &mut text).is_ok());
         let text = text.strip_suffix(b"\n").unwrap_or(&text);
-        self.located(error, number, is_shown.then_some(text))
+        self.add_error_context(error, number, is_shown.then_some(text))
     }
 
     /// Adds the line and the field to the error of a value.
-    pub fn at_field(&self, error: Error, number: u64, column: usize, value: Option<&str>) -> Error {
+    pub fn add_field_context(&self, error: Error, number: u64, column: usize, value: Option<&str>) -> Error {
         let name = self.names.get(column).map_or("", String::as_str);
-        let value = value.map_or("null input".to_owned(), |value| format!("\"{}\"", shortened(value)));
+        let value = value.map_or("null input".to_owned(), |value| format!("\"{}\"", truncate_for_message(value)));
         error.with_context(format!("COPY {}, line {number}, column {name}: {value}", self.table))
     }
 }
 
 /// Truncates long data for a message.
-fn shortened(text: &str) -> String {
-    match text.char_indices().nth(MAX_SHOWN) {
+fn truncate_for_message(text: &str) -> String {
+    match text.char_indices().nth(MAX_ERROR_EXCERPT_CHARS) {
         Some((end, _)) => format!("{}...", &text[..end]),
         None => text.to_owned(),
     }
@@ -274,12 +277,12 @@ pub fn encode_line(
     Ok(())
 }
 
-fn bad(message: &'static str) -> Error {
+fn bad_format_error(message: &'static str) -> Error {
     Error::new(SqlState::BAD_COPY_FILE_FORMAT, message)
 }
 
 /// The text of a field's bytes.
-fn decoded(bytes: Vec<u8>, layout: &Layout) -> Result<String, Error> {
+fn decode_field_text(bytes: Vec<u8>, layout: &Layout) -> Result<String, Error> {
     layout.encoding.text(bytes)
 }
 

@@ -1,7 +1,7 @@
 //! COPY's text layout.
 
 use super::diagnose::BYTE_ORDER_MARK;
-use super::{CopyFields, Layout, decoded};
+use super::{CopyFields, Layout, decode_field_text};
 use quorate_types::error::Error;
 
 /// Cuts a line into fields.
@@ -13,23 +13,23 @@ pub fn split(line: &[u8], layout: &Layout) -> Result<CopyFields, Error> {
         match line[at] {
             b'\\' => at += 2,
             byte if byte == layout.delimiter => {
-                fields.push(field(&line[start..at], layout)?);
+                fields.push(parse_field(&line[start..at], layout)?);
                 at += 1;
                 start = at;
             }
             _ => at += 1,
         }
     }
-    fields.push(field(&line[start..], layout)?);
+    fields.push(parse_field(&line[start..], layout)?);
     Ok(fields)
 }
 
-fn field(raw: &[u8], layout: &Layout) -> Result<Option<String>, Error> {
+fn parse_field(raw: &[u8], layout: &Layout) -> Result<Option<String>, Error> {
     if raw == layout.null.as_bytes() {
         return Ok(None);
     }
     if !raw.contains(&b'\\') {
-        return decoded(raw.to_vec(), layout).map(Some);
+        return decode_field_text(raw.to_vec(), layout).map(Some);
     }
     let mut out = Vec::with_capacity(raw.len());
     let mut rest = raw;
@@ -41,7 +41,7 @@ fn field(raw: &[u8], layout: &Layout) -> Result<Option<String>, Error> {
             rest = unescape(rest, &mut out);
         }
     }
-    decoded(out, layout).map(Some)
+    decode_field_text(out, layout).map(Some)
 }
 
 /// Decodes the escape after a backslash, and returns the remaining input.
@@ -57,9 +57,9 @@ fn unescape<'a>(rest: &'a [u8], out: &mut Vec<u8>) -> &'a [u8] {
         b'r' => (b'\r', 1),
         b't' => (b'\t', 1),
         b'v' => (11, 1),
-        b'0'..=b'7' => number(rest, 8, 3),
+        b'0'..=b'7' => parse_digits(rest, 8, 3),
         b'x' if tail.first().is_some_and(u8::is_ascii_hexdigit) => {
-            let (byte, used) = number(tail, 16, 2);
+            let (byte, used) = parse_digits(tail, 16, 2);
             (byte, used + 1)
         }
         other => (*other, 1),
@@ -68,7 +68,7 @@ fn unescape<'a>(rest: &'a [u8], out: &mut Vec<u8>) -> &'a [u8] {
     &rest[used..]
 }
 
-fn number(digits: &[u8], radix: u32, most: usize) -> (u8, usize) {
+fn parse_digits(digits: &[u8], radix: u32, most: usize) -> (u8, usize) {
     let mut value = 0u32;
     let mut used = 0;
     while used < most

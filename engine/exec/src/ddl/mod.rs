@@ -42,12 +42,12 @@ mod undrop;
 pub(crate) mod user_type;
 pub(crate) mod writer;
 
-use crate::authority::Authority;
+use crate::authority::RoleSource;
 use crate::cluster::SplitRequest;
 use crate::eval::{Context, HasEnv, as_owner};
-use crate::operator::run_init;
-pub(crate) use backfill::build::compute_again;
-pub use backfill::closing::open_abandoned;
+use crate::operator::run_init_plans;
+pub(crate) use backfill::build::recompute_index_values;
+pub use backfill::closing::reopen_abandoned_table;
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{CatalogView, RoleId, SchemaId, SharedDescriptor};
 use quorate_planner::parser::AccessStatement;
@@ -56,7 +56,7 @@ use quorate_planner::plan::changes::ddl::AccessChange;
 use quorate_storage::Feature;
 use quorate_txn::Isolation;
 use quorate_types::error::{Error, Result};
-pub use routine::adopt;
+pub use routine::adopt_new_catalog;
 use std::sync::Arc;
 use writer::CatalogWriter;
 
@@ -94,76 +94,81 @@ pub async fn run_ddl(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<Cata
     let with_triggers = routine::truncated_with_triggers(&facts.catalog, ddl);
     let changed = match ddl {
         Ddl::Refresh { table, .. } => {
-            Box::pin(fill_view(ddl_context, ddl, facts.catalog.owner(ObjectClass::Table, table.id.0))).await
+            Box::pin(fill_materialized_view(ddl_context, ddl, facts.catalog.owner(ObjectClass::Table, table.id.0)))
+                .await
         }
         Ddl::CreateTable(create) if create.view.is_some() && create.source.is_some() => {
-            Box::pin(fill_view(ddl_context, ddl, Some(facts.actor.role))).await
+            Box::pin(fill_materialized_view(ddl_context, ddl, Some(facts.actor.role))).await
         }
-        _ if with_triggers.is_empty() => run_plainly(ddl_context, ddl).await,
+        _ if with_triggers.is_empty() => run_ordinary_ddl(ddl_context, ddl).await,
         _ => Box::pin(routine::truncate(ddl_context, ddl, &with_triggers)).await,
     };
-    changed.inspect_err(|_| crate::eval::abandon(ddl_context.context.env))
+    changed.inspect_err(|_| crate::eval::undo_call_effects(ddl_context.context.env))
 }
 
 /// The query of a materialized view runs as its owner. It is restricted at CREATE too, so that it does not fail later.
-async fn fill_view(ddl_context: &mut DdlContext<'_>, ddl: &Ddl, owner: Option<RoleId>) -> Result<CatalogChange> {
-    let ddl_context = &mut *as_owner(ddl_context, owner, Authority::Restricted)?;
-    run_plainly(ddl_context, ddl).await
+async fn fill_materialized_view(
+    ddl_context: &mut DdlContext<'_>,
+    ddl: &Ddl,
+    owner: Option<RoleId>,
+) -> Result<CatalogChange> {
+    let ddl_context = &mut *as_owner(ddl_context, owner, RoleSource::Restricted)?;
+    run_ordinary_ddl(ddl_context, ddl).await
 }
 
-async fn run_plainly(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
+async fn run_ordinary_ddl(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
     if let Ddl::Type(change) = ddl {
         let catalog = &ddl_context.context.env.facts.catalog;
         let tables = Vec::from_iter(change.validate.iter().filter_map(|it| catalog.table(it.table)).cloned());
-        backfill::writer_wait::before_scan(&mut ddl_context.context, &tables, ddl).await?;
+        backfill::writer_wait::close_gates_for_scan(&mut ddl_context.context, &tables, ddl).await?;
     }
     if ddl_context.in_block {
-        table::key_change::refuse_with_open_checks(ddl_context.context.env, ddl)?;
+        table::key_change::refuse_with_pending_checks(ddl_context.context.env, ddl)?;
         let tables =
-            backfill::closing::looks_through(ddl, &ddl_context.context.env.facts.catalog, ddl_context.context.client);
-        backfill::writer_wait::before_scan(&mut ddl_context.context, &tables, ddl).await?;
-        return change(ddl_context, ddl).await;
+            backfill::closing::tables_to_scan(ddl, &ddl_context.context.env.facts.catalog, ddl_context.context.client);
+        backfill::writer_wait::close_gates_for_scan(&mut ddl_context.context, &tables, ddl).await?;
+        return change_catalog(ddl_context, ddl).await;
     }
-    change_alone(ddl_context, ddl).await.map_err(backfill::separate_txn::without_locks)
+    run_outside_txn_block(ddl_context, ddl).await.map_err(backfill::separate_txn::escalate_to_txn_retry)
 }
 
 /// Outside a block, a statement may take steps in transactions of their own.
-async fn change_alone(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
+async fn run_outside_txn_block(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
     if let Ddl::ReindexConcurrently(indexes) = ddl {
         Box::pin(backfill::online::reindex(&mut ddl_context.context, indexes)).await?;
         return Ok(CatalogChange::default());
     }
     if let Ddl::CreateIndex { table, index, concurrently } = ddl
         && (*concurrently && !ddl_context.context.env.facts.catalog.is_temporary(table.schema)
-            || !backfill::closing::is_quick(&mut ddl_context.context, table).await?)
+            || !backfill::closing::is_small_and_idle(&mut ddl_context.context, table).await?)
     {
         backfill::online::create_index(&mut ddl_context.context, table, index, *concurrently).await?;
         return Ok(CatalogChange::default());
     }
     let tables =
-        backfill::closing::looks_through(ddl, &ddl_context.context.env.facts.catalog, ddl_context.context.client);
-    backfill::closing::keep_out(&mut ddl_context.context, &tables, ddl).await?;
-    let changed = change(ddl_context, ddl).await;
+        backfill::closing::tables_to_scan(ddl, &ddl_context.context.env.facts.catalog, ddl_context.context.client);
+    backfill::closing::close_tables_to_writers(&mut ddl_context.context, &tables, ddl).await?;
+    let changed = change_catalog(ddl_context, ddl).await;
     if changed.as_ref().is_err_and(|error| !error.is_retryable()) {
         for table in tables.iter().filter(|table| table.closed) {
-            backfill::closing::open_again(&ddl_context.context, table.id);
+            backfill::closing::reopen_in_background(&ddl_context.context, table.id);
         }
     }
     changed
 }
 
-async fn change(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
+async fn change_catalog(ddl_context: &mut DdlContext<'_>, ddl: &Ddl) -> Result<CatalogChange> {
     if let Ddl::SchemaWith { schema, elements } = ddl {
         return Box::pin(schema_elements::create(ddl_context, schema, elements)).await;
     }
     // Subqueries of CREATE TABLE AS.
-    run_init(&mut ddl_context.context).await?;
+    run_init_plans(&mut ddl_context.context).await?;
     let view = ddl_context.context.env.facts.catalog.clone();
-    change_in(ddl_context, ddl, view, None).await
+    change_catalog_version(ddl_context, ddl, view, None).await
 }
 
 /// Changes this version of the catalog; new objects belong to `owner`, or else to the current role.
-async fn change_in(
+async fn change_catalog_version(
     ddl_context: &mut DdlContext<'_>,
     ddl: &Ddl,
     view: Arc<CatalogView>,
@@ -175,23 +180,27 @@ async fn change_in(
     writer.only_validates = backfill::closing::only_validates(ddl);
     let mut rows = None;
     let mut splits = Vec::new();
-    Box::pin(resolve::before_change(&mut writer, ddl)).await?;
+    Box::pin(resolve::resolve_before_ddl(&mut writer, ddl)).await?;
     match ddl {
         Ddl::Nothing => {}
         Ddl::Routine(change) => Box::pin(routine::apply(&mut writer, change)).await?,
-        Ddl::Type(change) => user_type::put(&mut writer, change).await?,
+        Ddl::Type(change) => user_type::create_or_alter_type(&mut writer, change).await?,
         Ddl::SchemaWith { .. } => return Err(Error::internal("a schema is made inside another")),
         Ddl::CreateDatabase(new) => object::create_database(&mut writer, new).await?,
         Ddl::SetTemplate { database, is_template } => {
             object::set_template(&mut writer, database.id, *is_template).await?
         }
         Ddl::CreateCollation(collation) => object::create_collation(&mut writer, collation).await?,
-        Ddl::Statistics(changed) => Box::pin(statistics_object::put(&mut writer, changed)).await.map(|_| ())?,
+        Ddl::Statistics(changed) => {
+            Box::pin(statistics_object::put_statistics_object(&mut writer, changed)).await.map(|_| ())?
+        }
         Ddl::CreateExtension(extension) => object::create_extension(&mut writer, extension).await?,
-        Ddl::Publication(changed) => Box::pin(publication::put(&mut writer, changed)).await?,
+        Ddl::Publication(changed) => Box::pin(publication::create_or_alter_publication(&mut writer, changed)).await?,
         Ddl::DropDatabase { database, force } => object::drop_database(&mut writer, database, *force).await?,
-        Ddl::OnCommit { schema } => table::temporary::before_commit(&mut writer, *schema).await?,
-        Ddl::DiscardTemporary { schema, whole } => table::temporary::discard(&mut writer, *schema, *whole).await?,
+        Ddl::OnCommit { schema } => table::temporary::run_on_commit_actions(&mut writer, *schema).await?,
+        Ddl::DiscardTemporary { schema, whole } => {
+            table::temporary::discard_temporary_objects(&mut writer, *schema, *whole).await?
+        }
         Ddl::CreateSchema { database, name, owner } => {
             object::create_schema(&mut writer, *database, name.as_deref(), owner.as_ref()).await?;
         }
@@ -204,18 +213,18 @@ async fn change_in(
         Ddl::CreateIndex { table, index, .. } => table::create::create_index(&mut writer, table.id, index).await?,
         Ddl::RenameRelation { relation, name, checks } => {
             table::alter::rename_relation(&mut writer, relation, name, checks).await?;
-            definition::rename(&mut writer, &view, database).await?;
+            definition::rename_in_stored_sql(&mut writer, &view, database).await?;
         }
         Ddl::SetSchema { id, schema } => {
             name::set_schema(&mut writer, *id, *schema).await?;
-            definition::rename(&mut writer, &view, database).await?;
+            definition::rename_in_stored_sql(&mut writer, &view, database).await?;
         }
         Ddl::Rename { id, name } => {
             name::rename(&mut writer, *id, name).await?;
-            definition::rename(&mut writer, &view, database).await?;
+            definition::rename_in_stored_sql(&mut writer, &view, database).await?;
         }
         Ddl::Policy { table, policy, roles } => {
-            Box::pin(access::policy::put(&mut writer, *table, policy, roles.as_deref())).await?
+            Box::pin(access::policy::create_or_alter_policy(&mut writer, *table, policy, roles.as_deref())).await?
         }
         Ddl::Partition(change) => Box::pin(partition::run(&mut writer, change)).await?,
         Ddl::AlterSequence(change) => object::alter_sequence(&mut writer, change).await?,
@@ -237,30 +246,30 @@ async fn change_in(
             Box::pin(undrop::undrop(&mut writer, schemas, name, new_name)).await?
         }
         Ddl::SplitAt { table, index, rows, unpins } => {
-            splits = table::split::boundaries(writer.context, table, *index, rows, *unpins)?
+            splits = table::split::split_boundaries(writer.context, table, *index, rows, *unpins)?
         }
-        Ddl::Access(change) => Box::pin(access(&mut writer, change)).await?,
+        Ddl::Access(change) => Box::pin(run_access_change(&mut writer, change)).await?,
         Ddl::SetOwner { class, id, owner } => access::owner::set(&mut writer, (*class, *id), owner).await?,
     }
-    user_type::refresh_users(&mut writer, &view).await?;
+    user_type::refresh_embedded_types(&mut writer, &view).await?;
     if ddl_context.in_block && writer.context.txn.isolation() == Isolation::ReadCommitted {
         if writer.has_waited {
             // The rows that the statement has checked may be stale. Outside a block, the commit detects that and the
             // statement is retried.
             return Err(quorate_txn::Error::RestartStatement.into());
         }
-        keep_named(&mut writer).await?;
+        lock_named_objects(&mut writer).await?;
     }
     Ok(CatalogChange { temporary: writer.temporary, view: writer.finish().await?, rows, splits })
 }
 
 /// Blocks concurrent changes of the objects that the statement names, since they would abort this transaction.
-async fn keep_named(writer: &mut CatalogWriter<'_, '_>) -> Result<()> {
-    let mut named = crate::catalog::wholly_relied(&writer.context.program.plan);
+async fn lock_named_objects(writer: &mut CatalogWriter<'_, '_>) -> Result<()> {
+    let mut named = crate::catalog::strict_dependency_ids(&writer.context.program.plan);
     // Nearly every statement names a schema, and only a rename or a drop changes that.
     named.retain(|id| {
         matches!(
-            writer.view.holder(*id),
+            writer.view.containing_descriptor(*id),
             Some(
                 SharedDescriptor::Table(_)
                     | SharedDescriptor::Sequence(_)
@@ -271,19 +280,19 @@ async fn keep_named(writer: &mut CatalogWriter<'_, '_>) -> Result<()> {
     });
     if writer.context.client.version().has(Feature::Reliance) {
         for id in named {
-            writer.rely_on(id).await?;
+            writer.lock_dependency(id).await?;
         }
     }
     Ok(())
 }
 
 /// Statements about roles and rights.
-async fn access(writer: &mut CatalogWriter<'_, '_>, change: &AccessChange) -> Result<()> {
+async fn run_access_change(writer: &mut CatalogWriter<'_, '_>, change: &AccessChange) -> Result<()> {
     let facts = writer.context.env.facts.clone();
     match change {
         AccessChange::Roles(statement) => change_roles(writer, statement).await?,
         AccessChange::Rights { grant, objects, as_tables } => {
-            access::grant::rights(writer, grant, objects, *as_tables).await?
+            access::grant::grant_or_revoke_rights(writer, grant, objects, *as_tables).await?
         }
     }
     // The changes would take effect in this transaction at once, although they rest on revoked attributes or
@@ -306,9 +315,9 @@ async fn change_roles(writer: &mut CatalogWriter<'_, '_>, statement: &AccessStat
         AccessStatement::Settings { role, database, change } => {
             access::role::set(writer, role.as_ref(), database.as_deref(), change).await
         }
-        AccessStatement::Membership(grant) => access::role::membership(writer, grant).await,
+        AccessStatement::Membership(grant) => access::role::grant_or_revoke_roles(writer, grant).await,
         AccessStatement::Defaults { roles, schemas, grant, kind } => {
-            access::grant::defaults(writer, roles, schemas, grant, kind).await
+            access::grant::alter_default_privileges(writer, roles, schemas, grant, kind).await
         }
         AccessStatement::ReassignOwned { from, to } => access::owner::reassign(writer, from, to).await,
         AccessStatement::DropOwned { roles, cascade } => access::owner::drop_owned(writer, roles, *cascade).await,

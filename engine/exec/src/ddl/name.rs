@@ -2,7 +2,7 @@
 
 use super::writer::CatalogWriter;
 use crate::system::ObjectDescriber;
-use quorate_planner::catalog::{Descriptor, Object, ObjectName, SchemaId};
+use quorate_planner::catalog::{Descriptor, ObjectAddress, ObjectName, SchemaId};
 use quorate_types::error::Result;
 
 /// RENAME TO.
@@ -28,7 +28,7 @@ async fn change_name(
         let name = new(descriptor.name());
         descriptor.set_name(name);
     };
-    writer.change(id, change).await
+    writer.update_descriptor(id, change).await
 }
 
 impl CatalogWriter<'_, '_> {
@@ -38,11 +38,11 @@ impl CatalogWriter<'_, '_> {
 
     /// The kind and name of a relation or of an object with a descriptor, such as `table app.t`.
     pub fn describe(&self, id: u32) -> String {
-        self.describer().holder(id)
+        self.describer().describe_by_id(id)
     }
 
     /// The kind and name of any object or part, such as `constraint positive on table t`.
-    pub fn describe_object(&self, object: Object) -> String {
-        self.describer().object(object)
+    pub fn describe_object(&self, object: ObjectAddress) -> String {
+        self.describer().describe_object(object)
     }
 }

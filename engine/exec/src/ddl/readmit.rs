@@ -7,14 +7,15 @@
 //! Invariant: old rows become live only if they mean the same and pass today's constraints.
 //! Invariant: a constraint is evaluated as its owner.
 
-use super::table::constraint::must_hold;
+use super::table::constraint::check_row_satisfies;
 use super::writer::CatalogWriter;
 use crate::Row;
-use crate::dml::belongs;
-use quorate_planner::binder::{bind_condition, bind_domain_rules, bind_indexes, splits_above};
+use crate::dml::routes_to_partition;
+use quorate_planner::binder::{bind_condition, bind_domain_rules, bind_indexes, partitioned_ancestors};
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{
-    CatalogView, CheckConstraint, Column, DomainCheck, PartitionBound, SharedDescriptor, Table, UserType, id_within,
+    CatalogView, CheckConstraint, Column, DomainCheck, PartitionBound, SharedDescriptor, Table, UserType,
+    base_id_of_oid,
 };
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{RowType, Type, interrupt};
@@ -44,16 +45,16 @@ impl CatalogComparison<'_> {
     pub fn misread_type<'t>(&self, new: &Table, old: &'t Table) -> Option<(&'t Type, Option<&'t Column>)> {
         let mut keys =
             new.partitioning.iter().zip(&old.partitioning).flat_map(|(new, old)| new.keys.iter().zip(&old.keys));
-        if let Some((_, key)) = keys.find(|(new, old)| !self.holds_values(&new.ty, &old.ty, false)) {
+        if let Some((_, key)) = keys.find(|(new, old)| !self.is_storage_compatible(&new.ty, &old.ty, false)) {
             return Some((&key.ty, None));
         }
         let is_misread = |column: &&Column| {
             // A key holds all fields of a composite value, whereas a row may lack the last ones.
             let is_key = || old.all_indexes().flat_map(|index| &index.columns).any(|key| key.column == column.id);
             new.column(column.id)
-                .is_some_and(|new| new.ty != column.ty && !self.holds_values(&new.ty, &column.ty, !is_key()))
+                .is_some_and(|new| new.ty != column.ty && !self.is_storage_compatible(&new.ty, &column.ty, !is_key()))
         };
-        let column = old.columns.iter().filter(|_| old.plain_view().is_none()).find(is_misread)?;
+        let column = old.columns.iter().filter(|_| old.non_materialized_view().is_none()).find(is_misread)?;
         Some((&column.ty, Some(column)))
     }
 
@@ -67,23 +68,27 @@ impl CatalogComparison<'_> {
         before.iter().find_map(|index| {
             let mut keys = after.iter().find(|it| it.id == index.id)?.keys.iter().zip(&index.keys);
             let (_, key) =
-                keys.find(|(new, old)| has_fields(old.ty()) && !self.holds_values(new.ty(), old.ty(), false))?;
+                keys.find(|(new, old)| has_fields(old.ty()) && !self.is_storage_compatible(new.ty(), old.ty(), false))?;
             Some((old.index(index.id)?.name.as_str(), key.ty().clone()))
         })
     }
 
     /// Whether the values that were stored as `old` mean the same as values of `new`. With `may_grow`, a composite value may lack
     /// the last fields.
-    pub fn holds_values(&self, new: &Type, old: &Type, may_grow: bool) -> bool {
+    pub fn is_storage_compatible(&self, new: &Type, old: &Type, may_grow: bool) -> bool {
         let (new, old) = (new.base(), old.base());
         let is_same = self.origin != CatalogOrigin::Foreign && new.oid() == old.oid();
         match (new, old, new.labels().zip(old.labels())) {
-            (Type::Array(new), Type::Array(old), _) => self.holds_values(new, old, may_grow),
+            (Type::Array(new), Type::Array(old), _) => self.is_storage_compatible(new, old, may_grow),
             (Type::Row(new), Type::Row(old), _) => {
                 let (count, stored) = (new.fields.len(), old.fields.len());
                 (count == stored || may_grow && count > stored)
-                    && self.keeps_places(new, old, is_same)
-                    && new.fields.iter().zip(&old.fields).all(|(new, old)| self.holds_values(&new.1, &old.1, may_grow))
+                    && self.has_same_field_positions(new, old, is_same)
+                    && new
+                        .fields
+                        .iter()
+                        .zip(&old.fields)
+                        .all(|(new, old)| self.is_storage_compatible(&new.1, &old.1, may_grow))
             }
             (.., Some((new, old))) => old.all().iter().all(|label| {
                 new.position(&label.value()).is_some_and(|place| is_same || new.all()[place].text == label.text)
@@ -94,8 +99,8 @@ impl CatalogComparison<'_> {
 
     /// Whether each field of `old` has the same position in `new`. Names decide, unless the catalogs can distinguish a
     /// rename from a drop.
-    fn keeps_places(&self, new: &RowType, old: &RowType, is_same: bool) -> bool {
-        let id = old.oids.filter(|_| is_same).map_or(0, |(oid, _)| id_within(oid));
+    fn has_same_field_positions(&self, new: &RowType, old: &RowType, is_same: bool) -> bool {
+        let id = old.oids.filter(|_| is_same).map_or(0, |(oid, _)| base_id_of_oid(oid));
         match self.then.descriptor(id).zip(self.now.descriptor(id)) {
             Some((SharedDescriptor::Table(then), SharedDescriptor::Table(now))) => {
                 then.visible_columns().zip(now.visible_columns()).all(|((_, then), (_, now))| then.id == now.id)
@@ -111,9 +116,14 @@ impl CatalogComparison<'_> {
     /// The constraints of `new` that the rows of `old` may not satisfy. The two have the same columns, and `now`
     /// contains `new` with everything restored alongside. `is_restored` is true for the tables and domains that have
     /// their definitions from `then`.
-    pub fn recheck(&self, new: &Table, old: &Table, is_restored: impl Fn(u32) -> bool) -> PendingConstraints {
+    pub fn constraints_to_recheck(
+        &self,
+        new: &Table,
+        old: &Table,
+        is_restored: impl Fn(u32) -> bool,
+    ) -> PendingConstraints {
         let mut recheck = PendingConstraints::default();
-        if new.plain_view().is_some() || new.partitioning.is_some() {
+        if new.non_materialized_view().is_some() || new.partitioning.is_some() {
             return recheck;
         }
         for (place, column) in new.columns.iter().enumerate() {
@@ -180,7 +190,7 @@ impl PendingConstraints {
             let rules = bind_domain_rules(&writer.view, table, *place, *domain)?;
             let writer = &mut *writer.as_owner(ObjectClass::Type, *domain)?;
             for row in rows {
-                interrupt::turn(8).await?;
+                interrupt::spend_and_yield(8).await?;
                 writer.context.check_value(&row[*place], &rules).await?;
             }
         }
@@ -188,16 +198,16 @@ impl PendingConstraints {
             let condition = bind_condition(&writer.view, table, &check.expression)?;
             let writer = &mut *writer.as_owner(ObjectClass::Table, table.id.0)?;
             for row in rows {
-                interrupt::turn(8).await?;
-                must_hold(writer.context, table, &check.name, &condition, row).await?;
+                interrupt::spend_and_yield(8).await?;
+                check_row_satisfies(writer.context, table, &check.name, &condition, row).await?;
             }
         }
         let Some(parent) = table.partition_of.filter(|_| self.bounds) else { return Ok(()) };
-        let above = splits_above(&writer.view, table)?;
+        let above = partitioned_ancestors(&writer.view, table)?;
         let writer = &mut *writer.as_owner(ObjectClass::Table, parent.0)?;
         for row in rows {
-            interrupt::turn(8).await?;
-            if !belongs(writer.context.env, table.id, &above, row)? {
+            interrupt::spend_and_yield(8).await?;
+            if !routes_to_partition(writer.context.env, table.id, &above, row)? {
                 let message = format!("partition constraint of relation \"{}\" is violated by some row", table.name);
                 return Err(Error::new(SqlState::CHECK_VIOLATION, message));
             }
@@ -207,7 +217,7 @@ impl PendingConstraints {
 }
 
 /// Adds a hint on how to recover the rows to a constraint violation.
-pub fn with_way_out(error: Error, table: &Table, hint: String) -> Error {
+pub fn add_recovery_hint(error: Error, table: &Table, hint: String) -> Error {
     match error.sqlstate().filter(|state| state.as_str().starts_with("23")) {
         Some(state) => {
             let message = format!("the former rows of table \"{}\" break a constraint of today", table.name);

@@ -13,16 +13,16 @@ use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::publication::Publication;
 use quorate_planner::catalog::{ColumnId, Descriptor, SharedDescriptor, Table, TableId};
 use quorate_storage::Feature;
-use quorate_txn::transaction::RecordEntry;
+use quorate_txn::transaction::OperationRecordEntry;
 use quorate_types::error::Result;
 use std::sync::Arc;
 
 /// The subject of these entries. That of a row's entry is the id of its table.
-const CATALOG_SUBJECT: u32 = 0;
+const CATALOG_SUBJECT_ID: u32 = 0;
 
 /// The recorded edits of the running statement.
 #[derive(Default)]
-pub struct RecordedEdits {
+pub struct RecordedCatalogEdits {
     /// The id of the last descriptor.
     last: Option<u32>,
     /// The published tables that have got another primary index or parent, or are new.
@@ -39,7 +39,7 @@ impl CatalogWriter<'_, '_> {
 
     /// Records that a descriptor is about to be replaced by `after`, or removed.
     pub(super) fn record_edit(&mut self, id: u32, after: Option<&Descriptor>) -> Result<()> {
-        let (view, has_record) = (self.view.clone(), self.context.txn.has_record());
+        let (view, has_record) = (self.view.clone(), self.context.txn.has_operation_record());
         let has_publication =
             view.all::<Publication>().next().is_some() || matches!(after, Some(Descriptor::Publication(_)));
         if !(has_record || has_publication && self.context.client.version().has(Feature::OperationRecords)) {
@@ -68,7 +68,7 @@ impl CatalogWriter<'_, '_> {
         }
         let before = before.map(|before| store::encode(self.context.client, &before)).transpose()?;
         self.edits.last = Some(id);
-        self.add_entry(id, &RecordedEntry::Edit { time: format::now(self.context.txn), id, before })
+        self.add_entry(id, &RecordedEntry::Edit { time: format::next_entry_time(self.context.txn), id, before })
     }
 
     /// Notes that the statement is TRUNCATE.
@@ -78,7 +78,7 @@ impl CatalogWriter<'_, '_> {
 
     /// Notes that a table gets a new primary index, of which the statement records any changed rows. Returns whether the table
     /// has a record at all.
-    pub(super) fn account_for(&mut self, table: &Arc<Table>) -> bool {
+    pub(super) fn record_new_primary_index(&mut self, table: &Arc<Table>) -> bool {
         let is_recorded = self.is_recorded(table);
         self.edits.statement.accounted.extend(is_recorded.then_some(table.id.0));
         is_recorded
@@ -106,22 +106,27 @@ impl CatalogWriter<'_, '_> {
     }
 
     /// Records the end of the statement, if it has recorded an edit.
-    pub(super) fn record_end(&mut self) -> Result<()> {
-        let RecordedEdits { last: Some(id), moved, statement } = std::mem::take(&mut self.edits) else { return Ok(()) };
+    pub(super) fn record_statement_end(&mut self) -> Result<()> {
+        let RecordedCatalogEdits { last: Some(id), moved, statement } = std::mem::take(&mut self.edits) else {
+            return Ok(());
+        };
         // The sender needs the rows that these tables have now, so it must learn of all later writes.
         for leaf in moved.into_iter().filter_map(|id| self.view.table(id)).flat_map(|it| self.view.leaves_of(it)) {
             self.context.txn.begin_recording(leaf.id.0);
         }
         self.add_entry(
             id,
-            &RecordedEntry::Statement(RecordedStatement { time: format::now(self.context.txn), ..statement }),
+            &RecordedEntry::Statement(RecordedStatement {
+                time: format::next_entry_time(self.context.txn),
+                ..statement
+            }),
         )
     }
 
     fn add_entry(&mut self, descriptor: u32, entry: &RecordedEntry) -> Result<()> {
         let (neighbour, bytes) = (store::descriptor_key(descriptor), entry.to_bytes()?);
-        self.context.txn.record(RecordEntry {
-            subject: CATALOG_SUBJECT,
+        self.context.txn.record_operation(OperationRecordEntry {
+            subject: CATALOG_SUBJECT_ID,
             neighbour: &neighbour,
             bytes: &bytes,
             is_evident: false,

@@ -1,11 +1,11 @@
 //! Records the name references of stored SQL in the executor: for the statements of a new routine body, and for older
 //! texts before a change that they would otherwise miss. See `binder::resolve_again`.
 
-use super::definition::settled;
+use super::definition::to_stored_form;
 use super::writer::CatalogWriter;
 use quorate_planner::binder::{BindContext, resolve_again, resolve_body};
 use quorate_planner::catalog::codec::change_parts;
-use quorate_planner::catalog::definition::for_all;
+use quorate_planner::catalog::definition::session_neutral_context;
 use quorate_planner::catalog::routine::Routine;
 use quorate_planner::catalog::stored::NameTarget;
 use quorate_planner::catalog::{CatalogNames, Descriptor, SearchPath, SharedDescriptor, StoredSql, TableId};
@@ -17,7 +17,7 @@ use quorate_types::error::Result;
 use std::sync::Arc;
 
 /// The statements of a standard SQL body in stored form; none while the cluster version cannot store them.
-pub async fn statements(writer: &mut CatalogWriter<'_, '_>, routine: &Routine) -> Result<Vec<StoredSql>> {
+pub async fn stored_body_statements(writer: &mut CatalogWriter<'_, '_>, routine: &Routine) -> Result<Vec<StoredSql>> {
     if !writer.context.client.version().has(Feature::ResolvedNames) {
         return Ok(Vec::new());
     }
@@ -26,13 +26,13 @@ pub async fn statements(writer: &mut CatalogWriter<'_, '_>, routine: &Routine) -
     let mut statements =
         resolve_body(routine, BindContext { catalog: &view, path, sql: "", parameters: &[], literals: false, actor })?;
     for statement in &mut statements {
-        *statement = settled(writer, statement).await?;
+        *statement = to_stored_form(writer, statement).await?;
     }
     Ok(statements)
 }
 
 /// Resolves the older texts of the database before a statement changes a name, a label or the attributes of a row type.
-pub async fn before_change(writer: &mut CatalogWriter<'_, '_>, ddl: &Ddl) -> Result<()> {
+pub async fn resolve_before_ddl(writer: &mut CatalogWriter<'_, '_>, ddl: &Ddl) -> Result<()> {
     let changes_names = match ddl {
         Ddl::Rename { .. } | Ddl::RenameRelation { .. } | Ddl::SetSchema { .. } => true,
         Ddl::Type(change) => writer.view.user_type(change.after.id).is_some_and(|known| known.ty != change.after.ty),
@@ -42,16 +42,20 @@ pub async fn before_change(writer: &mut CatalogWriter<'_, '_>, ddl: &Ddl) -> Res
         Ddl::Routine(change) => matches!(&**change, RoutineChange::Put { .. }),
         _ => false,
     };
-    if changes_names { resolve_older(writer).await } else { Ok(()) }
+    if changes_names { resolve_legacy_texts(writer).await } else { Ok(()) }
 }
 
-/// Like [`before_change`], for ALTER TABLE.
-pub async fn before_actions(writer: &mut CatalogWriter<'_, '_>, id: TableId, actions: &[AlterAction]) -> Result<()> {
+/// Like [`resolve_before_ddl`], for ALTER TABLE.
+pub async fn resolve_before_alter_table(
+    writer: &mut CatalogWriter<'_, '_>,
+    id: TableId,
+    actions: &[AlterAction],
+) -> Result<()> {
     use AlterAction::{AddColumn, DropColumn, RenameColumn};
     let changes_row =
         actions.iter().any(|action| matches!(action, AddColumn { .. } | DropColumn { .. } | RenameColumn { .. }));
     // A partition changes with its parent, which came first.
-    if changes_row && writer.table(id)?.partition_of.is_none() { resolve_older(writer).await } else { Ok(()) }
+    if changes_row && writer.table(id)?.partition_of.is_none() { resolve_legacy_texts(writer).await } else { Ok(()) }
 }
 
 /// Resolves the routine bodies that have no name references yet, since a new routine could capture their calls.
@@ -60,14 +64,14 @@ pub async fn resolve_bodies(writer: &mut CatalogWriter<'_, '_>) -> Result<()> {
     let is_older = |it: &&SharedDescriptor| {
         is_possible && matches!(it, SharedDescriptor::Routine(routine) if routine.is_unresolved())
     };
-    let older: Vec<_> = view.unresolved(writer.database()).filter(is_older).collect();
+    let older: Vec<_> = view.unresolved_descriptors(writer.database()).filter(is_older).collect();
     for routine in older {
         resolve(writer, routine.to_descriptor(), |_| false).await?;
     }
     Ok(())
 }
 
-async fn resolve_older(writer: &mut CatalogWriter<'_, '_>) -> Result<()> {
+async fn resolve_legacy_texts(writer: &mut CatalogWriter<'_, '_>) -> Result<()> {
     if !writer.context.client.version().has(Feature::ResolvedNames) {
         return Ok(());
     }
@@ -77,7 +81,7 @@ async fn resolve_older(writer: &mut CatalogWriter<'_, '_>) -> Result<()> {
             || matches!(it, SharedDescriptor::Routine(routine) if routine.is_unresolved())
     };
     let view = writer.view.clone();
-    let older: Vec<&SharedDescriptor> = view.unresolved(writer.database()).filter(has_older).collect();
+    let older: Vec<&SharedDescriptor> = view.unresolved_descriptors(writer.database()).filter(has_older).collect();
     for descriptor in older {
         resolve(writer, descriptor.to_descriptor(), is_older).await?;
     }
@@ -86,8 +90,8 @@ async fn resolve_older(writer: &mut CatalogWriter<'_, '_>) -> Result<()> {
 
 /// Resolves the calls in a table's stored SQL again after column types have changed, since they may now match other
 /// routines.
-pub async fn after_new_types(writer: &mut CatalogWriter<'_, '_>, id: TableId) -> Result<()> {
-    let calls = |text: &StoredSql| text.places().iter().any(|place| matches!(place.name, NameTarget::Routine(_)));
+pub async fn resolve_after_type_change(writer: &mut CatalogWriter<'_, '_>, id: TableId) -> Result<()> {
+    let calls = |text: &StoredSql| text.name_refs().iter().any(|place| matches!(place.name, NameTarget::Routine(_)));
     let table = writer.table(id)?;
     resolve(writer, Descriptor::Table(table.as_ref().clone()), calls).await
 }
@@ -100,14 +104,15 @@ async fn resolve(writer: &mut CatalogWriter<'_, '_>, known: Descriptor, wants: f
     let schemas = known.schema().and_then(|schema| view.schema_name(schema)).into_iter().chain(["public"]);
     let path = SearchPath::new(database, schemas.map(str::to_owned).collect());
     let names = CatalogNames { view: view.clone(), path, actor: None, escapes_bytea: false, records: None };
-    let (at_home, for_all) =
-        (TypeContext { names: Some(Arc::new(names)), ..TypeContext::default() }, for_all(&view, database));
+    let (at_home, for_all) = (
+        TypeContext { names: Some(Arc::new(names)), ..TypeContext::default() },
+        session_neutral_context(&view, database),
+    );
     let mut is_readable = true;
-    change_parts(&mut descriptor, &mut |text: &mut StoredSql| match text.settled(&at_home, &for_all) {
+    change_parts(&mut descriptor, &mut |text: &mut StoredSql| match text.normalize_constants(&at_home, &for_all) {
         Ok(settled) => *text = settled,
         Err(_) => is_readable = false,
     });
-    let is_view =
-        matches!(&descriptor, Descriptor::Table(table) if table.plain_view().is_some_and(|it| it.query.is_resolved()));
+    let is_view = matches!(&descriptor, Descriptor::Table(table) if table.non_materialized_view().is_some_and(|it| it.query.is_resolved()));
     if is_readable && (is_view || descriptor != known) { writer.put(descriptor).await } else { Ok(()) }
 }

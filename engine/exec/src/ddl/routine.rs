@@ -1,11 +1,11 @@
 //! CREATE and ALTER of routines and triggers, and the triggers of TRUNCATE.
 
-use super::definition::settled;
+use super::definition::to_stored_form;
 use super::writer::CatalogWriter;
 use super::{CatalogChange, DdlContext};
 use crate::dml;
-use crate::eval::{Env, derive};
-use crate::settings::{canonical, joined, unknown_setting};
+use crate::eval::{Env, recompute_derived_state};
+use crate::settings::{canonical_name, join_list_value, unknown_setting_error};
 use quorate_planner::binder::bind_triggers;
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::routine::{AggregateDefinition, Routine};
@@ -18,7 +18,7 @@ use std::sync::Arc;
 pub async fn apply(writer: &mut CatalogWriter<'_, '_>, change: &RoutineChange) -> Result<()> {
     match change {
         RoutineChange::Put { routine, settings, check } => {
-            put(writer, Routine::clone(routine), settings, check.as_ref()).await
+            create_or_alter_routine(writer, Routine::clone(routine), settings, check.as_ref()).await
         }
         RoutineChange::Triggers { table, triggers, replaced } => {
             let before = writer.table(*table)?;
@@ -28,22 +28,27 @@ pub async fn apply(writer: &mut CatalogWriter<'_, '_>, change: &RoutineChange) -
                     trigger.id = writer.id().await?;
                 }
                 if let Some(condition) = &mut trigger.condition {
-                    *condition = settled(writer, condition).await?;
+                    *condition = to_stored_form(writer, condition).await?;
                 }
             }
             writer.put_table(table).await?;
             if replaced.is_some() {
-                Box::pin(super::table::trigger_switch::set_below(writer, before.id, *replaced, FiringMode::Origin))
-                    .await?;
+                Box::pin(super::table::trigger_switch::set_in_partitions(
+                    writer,
+                    before.id,
+                    *replaced,
+                    FiringMode::Origin,
+                ))
+                .await?;
             }
             let level = |all: &[Trigger], name: &str| all.iter().find(|it| it.name == name).map(|it| it.for_each_row);
             let is_new = |name: &str| level(triggers, name) != level(&before.triggers, name);
-            super::partition::refuse_equal_triggers(writer, before.id, is_new)
+            super::partition::refuse_duplicate_trigger_names(writer, before.id, is_new)
         }
     }
 }
 
-async fn put(
+async fn create_or_alter_routine(
     writer: &mut CatalogWriter<'_, '_>,
     mut routine: Routine,
     settings: &[(String, Option<Vec<String>>)],
@@ -54,23 +59,23 @@ async fn put(
         (routine.parameters, routine.statements) = (known.parameters.clone(), known.statements.clone());
     }
     let was_leakproof = writer.view.routine(routine.id).is_some_and(|known| known.is_leakproof) && check.is_none();
-    if routine.is_leakproof && !was_leakproof && !writer.actor().superuser {
+    if routine.is_leakproof && !was_leakproof && !writer.acting_role().superuser {
         return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, "only superuser can define a leakproof function"));
     }
     check_functions(writer, &routine)?;
     add_settings(writer.context.env, &mut routine, settings)?;
-    routine.schema = writer.schema(routine.schema).await?;
+    routine.schema = writer.resolve_or_create_schema(routine.schema).await?;
     if routine.id == 0 {
         routine.id = writer.id().await?;
     }
     for parameter in &mut routine.parameters {
         if let Some(default) = &mut parameter.default {
-            *default = settled(writer, default).await?;
+            *default = to_stored_form(writer, default).await?;
         }
     }
     writer.put(Descriptor::Routine(routine.clone())).await?;
     let Some(call) = check else { return Ok(()) };
-    let kept = super::resolve::statements(writer, &routine).await;
+    let kept = super::resolve::stored_body_statements(writer, &routine).await;
     if let Some(statements) = kept.as_ref().ok().filter(|statements| !statements.is_empty()) {
         routine.statements.clone_from(statements);
         writer.put(Descriptor::Routine(routine.clone())).await?;
@@ -95,7 +100,8 @@ async fn put(
 fn check_functions(writer: &CatalogWriter<'_, '_>, routine: &Routine) -> Result<()> {
     let known = writer.view.routine(routine.id).and_then(|known| known.aggregate.as_ref());
     let mut given = routine.aggregate.iter().filter(|it| Some(*it) != known).flat_map(AggregateDefinition::functions);
-    let is_denied = |id: &u32| !writer.actor().rights_on(&writer.view, ObjectClass::Function, *id).has(Rights::EXECUTE);
+    let is_denied =
+        |id: &u32| !writer.acting_role().rights_on(&writer.view, ObjectClass::Function, *id).has(Rights::EXECUTE);
     let Some(id) = given.find(is_denied) else { return Ok(()) };
     let name = writer.view.routine(id).map(|it| it.name.as_str()).or_else(|| system::function_name(id));
     let message = format!("permission denied for function {}", name.unwrap_or_default());
@@ -106,12 +112,12 @@ fn check_functions(writer: &CatalogWriter<'_, '_>, routine: &Routine) -> Result<
 fn add_settings(env: &Env, routine: &mut Routine, settings: &[(String, Option<Vec<String>>)]) -> Result<()> {
     for (name, values) in settings {
         let value = match values {
-            Some(values) => joined(name, values)?,
-            None => env.setting(name).ok_or_else(|| unknown_setting(name))?,
+            Some(values) => join_list_value(name, values)?,
+            None => env.setting(name).ok_or_else(|| unknown_setting_error(name))?,
         };
-        env.setter().set(&mut env.settings.as_ref().clone(), name, Some(&value), true)?;
+        env.setting_permissions().set(&mut env.settings.as_ref().clone(), name, Some(&value), true)?;
         routine.settings.retain(|(known, _)| !known.eq_ignore_ascii_case(name));
-        routine.settings.push((canonical(name), value));
+        routine.settings.push((canonical_name(name), value));
     }
     Ok(())
 }
@@ -121,7 +127,7 @@ pub fn truncated_with_triggers(catalog: &CatalogView, ddl: &Ddl) -> Vec<Arc<Tabl
     let Ddl::Truncate { tables, cascade, .. } = ddl else { return Vec::new() };
     let (mut all, mut place) = (tables.clone(), 0);
     while let Some(table) = all.get(place).cloned().filter(|_| *cascade) {
-        let above = catalog.references_above(&table);
+        let above = catalog.foreign_keys_to_ancestors(&table);
         for child in table.referenced_by.iter().chain(&above).filter_map(|reference| catalog.table(reference.child)) {
             if all.iter().all(|known| known.id != child.id) {
                 all.push(child.clone());
@@ -129,19 +135,19 @@ pub fn truncated_with_triggers(catalog: &CatalogView, ddl: &Ddl) -> Vec<Arc<Tabl
         }
         place += 1;
     }
-    all.retain(|table| table.triggers.iter().any(|trigger| trigger.events.has(Events::TRUNCATE)));
+    all.retain(|table| table.triggers.iter().any(|trigger| trigger.events.intersects(Events::TRUNCATE)));
     all
 }
 
 /// TRUNCATE between its triggers. The new catalog is left in the effects, like one that a trigger has made.
 pub async fn truncate(ddl_context: &mut DdlContext<'_>, ddl: &Ddl, tables: &[Arc<Table>]) -> Result<CatalogChange> {
     ddl_context.in_block = true;
-    ddl_context.context.env.before_call()?;
+    ddl_context.context.env.prepare_for_call()?;
     for timing in [Timing::Before, Timing::After] {
         if timing == Timing::After {
-            super::table::key_change::refuse_with_open_checks(ddl_context.context.env, ddl)?;
-            let mut change = super::change(ddl_context, ddl).await?;
-            adopt(ddl_context.context.env, &mut change);
+            super::table::key_change::refuse_with_pending_checks(ddl_context.context.env, ddl)?;
+            let mut change = super::change_catalog(ddl_context, ddl).await?;
+            adopt_new_catalog(ddl_context.context.env, &mut change);
         }
         for table in tables {
             let facts = ddl_context.context.env.facts.clone();
@@ -154,9 +160,9 @@ pub async fn truncate(ddl_context: &mut DdlContext<'_>, ddl: &Ddl, tables: &[Arc
 }
 
 /// Continues with the catalog that a DDL statement has produced.
-pub fn adopt(env: &mut Env, change: &mut CatalogChange) {
+pub fn adopt_new_catalog(env: &mut Env, change: &mut CatalogChange) {
     let Some(catalog) = change.view.take() else { return };
     let nested = &mut env.effects.get_mut().nested;
     (nested.catalog, nested.temporary) = (Some(catalog.clone()), change.temporary.take().or(nested.temporary));
-    derive(env, Some(catalog));
+    recompute_derived_state(env, Some(catalog));
 }

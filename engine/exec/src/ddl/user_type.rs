@@ -1,13 +1,13 @@
 //! CREATE and ALTER of types, and the copies of a type that other descriptors hold.
 
 use super::backfill::build::TablePager;
-use super::definition::settled;
+use super::definition::to_stored_form;
 use super::readmit::{CatalogComparison, CatalogOrigin};
-use super::writer::{CatalogWriter, name_taken};
+use super::writer::{CatalogWriter, name_taken_error};
 use crate::layout::TableLayout;
-use quorate_planner::catalog::codec::{change_parts, parts_of};
+use quorate_planner::catalog::codec::{change_parts, collect_parts};
 use quorate_planner::catalog::{
-    CatalogView, ColumnId, Descriptor, NameKind, Object, SharedDescriptor, StoredSql, Table, UserType,
+    CatalogView, ColumnId, Descriptor, NameKind, ObjectAddress, SharedDescriptor, StoredSql, Table, UserType,
 };
 use quorate_planner::plan::{DomainValidation, TypeChange};
 use quorate_storage::Feature;
@@ -17,12 +17,12 @@ use quorate_types::{Type, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Stores a new or changed type.
-pub async fn put(writer: &mut CatalogWriter<'_, '_>, change: &TypeChange) -> Result<()> {
+pub async fn create_or_alter_type(writer: &mut CatalogWriter<'_, '_>, change: &TypeChange) -> Result<()> {
     let mut after = change.after.clone();
     if after.id == 0 {
-        after.schema = writer.schema(after.schema).await?;
+        after.schema = writer.resolve_or_create_schema(after.schema).await?;
         after.id = writer.id().await?;
-        after.stamp();
+        after.sync_id_and_name();
     }
     if let Some(NamedKind::Enum(labels)) = after.ty.form() {
         let mut labels = labels.clone();
@@ -32,10 +32,10 @@ pub async fn put(writer: &mut CatalogWriter<'_, '_>, change: &TypeChange) -> Res
         after.redefine(UserType::unnamed(NamedKind::Enum(labels)));
     }
     if let Some(default) = &mut after.default {
-        *default = settled(writer, default).await?;
+        *default = to_stored_form(writer, default).await?;
     }
     for check in after.checks.iter_mut().filter(|check| check.id == 0) {
-        (check.id, check.condition) = (writer.id().await?, settled(writer, &check.condition).await?);
+        (check.id, check.condition) = (writer.id().await?, to_stored_form(writer, &check.condition).await?);
     }
     refuse_used_attributes(writer, &after, change.is_rename)?;
     if after.attributes().is_some() && writer.context.client.version().has(Feature::ResolvedNames) {
@@ -65,7 +65,7 @@ fn refuse_used_attributes(writer: &CatalogWriter<'_, '_>, after: &UserType, is_r
         return Ok(());
     };
     for (place, (name, ty)) in old.iter().enumerate() {
-        let used = Object::column(after.id, ColumnId(place as u32 + 1));
+        let used = ObjectAddress::column(after.id, ColumnId(place as u32 + 1));
         let Some(edge) = writer.view.users_of(used).next() else { continue };
         let (user, used) = (writer.describe_object(edge.user), writer.describe_object(used));
         let now = new.iter().find(|(known, _)| known == name).or(new.get(place).filter(|_| is_rename));
@@ -88,7 +88,11 @@ fn refuse_used_attributes(writer: &CatalogWriter<'_, '_>, after: &UserType, is_r
 }
 
 /// Renumbers the references of stored SQL to the attributes of a composite type, after some attributes were dropped.
-async fn move_attributes(writer: &mut CatalogWriter<'_, '_>, before: &CatalogView, id: u32) -> Result<()> {
+async fn renumber_attribute_references(
+    writer: &mut CatalogWriter<'_, '_>,
+    before: &CatalogView,
+    id: u32,
+) -> Result<()> {
     let view = writer.view.clone();
     if view.user_type(id).is_none() {
         return Ok(());
@@ -96,8 +100,9 @@ async fn move_attributes(writer: &mut CatalogWriter<'_, '_>, before: &CatalogVie
     let (old, new) = (before.attributes_of(id), view.attributes_of(id));
     let now = |(id, name): &(ColumnId, &str)| Some((*id, new.iter().find(|it| it.1 == *name && it.0 != *id)?.0));
     let moved: BTreeMap<ColumnId, ColumnId> = old.iter().filter_map(now).collect();
-    let edges = moved.keys().flat_map(|number| view.users_of(Object::column(id, *number)));
-    let users: BTreeSet<u32> = edges.filter_map(|edge| view.holder(edge.user.id)).map(|holder| holder.id()).collect();
+    let edges = moved.keys().flat_map(|number| view.users_of(ObjectAddress::column(id, *number)));
+    let users: BTreeSet<u32> =
+        edges.filter_map(|edge| view.containing_descriptor(edge.user.id)).map(|holder| holder.id()).collect();
     for mut user in users
         .into_iter()
         .filter_map(|user| view.descriptor(user))
@@ -105,7 +110,7 @@ async fn move_attributes(writer: &mut CatalogWriter<'_, '_>, before: &CatalogVie
         .collect::<Vec<_>>()
     {
         change_parts(&mut user, &mut |text: &mut StoredSql| {
-            text.move_attributes(id, &|old| *moved.get(&old).unwrap_or(&old))
+            text.renumber_attributes(id, &|old| *moved.get(&old).unwrap_or(&old))
         });
         writer.put(user).await?;
     }
@@ -135,25 +140,26 @@ async fn validate(writer: &mut CatalogWriter<'_, '_>, validation: &DomainValidat
 }
 
 /// At the end of a statement, copies each changed type or table definition into the descriptors that use it.
-pub async fn refresh_users(writer: &mut CatalogWriter<'_, '_>, before: &CatalogView) -> Result<()> {
-    let mut waiting: BTreeSet<u32> = writer.redefined(before);
+pub async fn refresh_embedded_types(writer: &mut CatalogWriter<'_, '_>, before: &CatalogView) -> Result<()> {
+    let mut waiting: BTreeSet<u32> = writer.redefined_ids(before);
     for id in &waiting {
-        refuse_shared_name(&writer.view, before, *id)?;
-        move_attributes(writer, before, *id).await?;
+        refuse_row_type_name_conflict(&writer.view, before, *id)?;
+        renumber_attribute_references(writer, before, *id).await?;
     }
     let mut users = BTreeSet::new();
     while let Some(id) = waiting.pop_first() {
         let view = writer.view.clone();
-        let holders = view.users_of(Object::whole(id)).filter_map(|edge| view.holder(edge.user.id));
+        let holders =
+            view.users_of(ObjectAddress::whole(id)).filter_map(|edge| view.containing_descriptor(edge.user.id));
         for user in holders.map(|holder| holder.id()).collect::<BTreeSet<u32>>() {
             let Some(known) = view.descriptor(user) else { continue };
             // An index may hold the values that a routine returns.
             if users.insert(user) && matches!(known, SharedDescriptor::Routine(_)) {
                 waiting.insert(user);
             }
-            let Some(refreshed) = refreshed(&view, known)? else { continue };
+            let Some(refreshed) = refreshed_descriptor(&view, known)? else { continue };
             if let (Descriptor::Table(new), SharedDescriptor::Table(old)) = (&refreshed, known) {
-                refuse_changed_values(
+                check_stored_values_compatible(
                     CatalogComparison { then: before, now: &view, origin: CatalogOrigin::Statement },
                     new,
                     old,
@@ -174,17 +180,17 @@ pub async fn refresh_users(writer: &mut CatalogWriter<'_, '_>, before: &CatalogV
 }
 
 /// The name of a table is that of its row type too.
-fn refuse_shared_name(now: &CatalogView, before: &CatalogView, id: u32) -> Result<()> {
+fn refuse_row_type_name_conflict(now: &CatalogView, before: &CatalogView, id: u32) -> Result<()> {
     let Some(SharedDescriptor::Table(table)) = now.descriptor(id) else { return Ok(()) };
     let is_new = before.table(table.id).is_none_or(|old| (old.schema, &old.name) != (table.schema, &table.name));
     match now.id_named(NameKind::Type, table.schema.0, &table.name) {
-        Some(_) if is_new => Err(name_taken(NameKind::Type, &table.name)),
+        Some(_) if is_new => Err(name_taken_error(NameKind::Type, &table.name)),
         _ => Ok(()),
     }
 }
 
 /// Fails if the type of a column or of a partition key has changed so that the stored values would mean something else.
-fn refuse_changed_values(comparison: CatalogComparison<'_>, new: &Table, table: &Table) -> Result<()> {
+fn check_stored_values_compatible(comparison: CatalogComparison<'_>, new: &Table, table: &Table) -> Result<()> {
     let Some((ty, column)) = comparison.misread_type(new, table) else { return Ok(()) };
     let (user, hint) = match column {
         None => (format!("the key of \"{}\"", table.name), "The fields of a partition key can only be renamed."),
@@ -197,7 +203,7 @@ fn refuse_changed_values(comparison: CatalogComparison<'_>, new: &Table, table: 
 }
 
 /// A table or type with its embedded types brought up to date; `None` if they already are.
-pub(crate) fn refreshed(view: &CatalogView, descriptor: &SharedDescriptor) -> Result<Option<Descriptor>> {
+pub(crate) fn refreshed_descriptor(view: &CatalogView, descriptor: &SharedDescriptor) -> Result<Option<Descriptor>> {
     Ok(match descriptor {
         SharedDescriptor::Table(table) => refreshed_table(view, table)?.map(Descriptor::Table),
         SharedDescriptor::Type(known) => refreshed_type(view, known)?.map(Descriptor::Type),
@@ -207,7 +213,7 @@ pub(crate) fn refreshed(view: &CatalogView, descriptor: &SharedDescriptor) -> Re
 
 /// The table with its column types brought up to date; `None` if they already are.
 pub(crate) fn refreshed_table(view: &CatalogView, table: &Table) -> Result<Option<Table>> {
-    if parts_of::<Type>(table).into_iter().all(|ty| !ty.has_named() || view.current_type(ty) == *ty) {
+    if collect_parts::<Type>(table).into_iter().all(|ty| !ty.has_named() || view.current_type(ty) == *ty) {
         return Ok(None);
     }
     let mut changed = table.clone();

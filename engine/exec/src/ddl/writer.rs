@@ -1,18 +1,20 @@
 //! `CatalogWriter`: writes descriptors to the transaction, and to the catalog view that its later statements use.
 
-use super::access::grant::default_letter;
+use super::access::grant::default_acl_type_code;
 use super::backfill::writer_wait;
-use crate::authority::Authority;
+use crate::authority::RoleSource;
 use crate::catalog::store::{self, NameKind};
-use crate::catalog::{GATE_OF_ROW_LOCKS, GATE_OF_WRITES, admits_values_of, gate_of_change, stamp};
-use crate::eval::{AsOwner, Context, Env, HasEnv, as_owner};
+use crate::catalog::{
+    ROW_EXCLUSIVE_LEVEL, ROW_SHARE_LEVEL, keeps_values_valid, lowest_invalidated_gate, write_change_stamp,
+};
+use crate::eval::{Context, Env, HasEnv, OwnerRoleGuard, as_owner};
 use crate::sequence;
 use crate::state::sequences::SequenceState;
 use bytes::Bytes;
 use quorate_planner::catalog::access::acl::{Acl, ObjectClass};
 use quorate_planner::catalog::access::rights::record_id;
 use quorate_planner::catalog::{
-    ActingRole, CatalogView, DatabaseId, Descriptor, Object, Ownership, OwnershipRecord, POSTGRES_ROLE, RoleId,
+    ActingRole, CatalogView, DatabaseId, Descriptor, ObjectAddress, Ownership, OwnershipRecord, POSTGRES_ROLE, RoleId,
     SchemaId, Sequence, SequenceId, SharedDescriptor, Table, TableId, TableLinks,
 };
 use quorate_storage::mutation::planted;
@@ -24,7 +26,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The steps that writing a descriptor or record counts for. One statement may write thousands without waiting.
-const WRITE_STEPS: usize = 256;
+const INTERRUPT_STEPS_PER_WRITE: usize = 256;
 
 /// Changes the catalog.
 pub struct CatalogWriter<'w, 'a> {
@@ -44,7 +46,7 @@ pub struct CatalogWriter<'w, 'a> {
     pub has_waited: bool,
     /// See [`super::backfill::closing::only_validates`].
     pub only_validates: bool,
-    pub(super) edits: super::record::RecordedEdits,
+    pub(super) edits: super::record::RecordedCatalogEdits,
     changed: bool,
     /// The descriptors that this statement has locked and written.
     written: BTreeSet<u32>,
@@ -85,18 +87,18 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
         if !used.is_empty() {
             self.lock_keys(used.iter().map(|id| store::descriptor_key(*id)).collect(), LockMode::Share).await?;
         }
-        used.iter().chain(&self.written).for_each(|id| self.context.txn.goes_before_changes(*id));
+        used.iter().chain(&self.written).for_each(|id| self.context.txn.note_definition_locked(*id));
         for id in used.into_iter().filter(|_| !planted("new-user-unnoted")) {
-            self.context.txn.put_any(store::users_key(id), Vec::new());
+            self.context.txn.put_blind(store::dependents_conflict_key(id), Vec::new());
         }
-        self.record_end()?;
+        self.record_statement_end()?;
         Ok(self.changed.then_some(self.view))
     }
 
     /// The ids of the descriptors that the statement has written, except those that define the same type as in
     /// `before`. A table that only gained a partition or a reference may have thousands of dependents, none of which is
     /// affected.
-    pub fn redefined(&self, before: &CatalogView) -> BTreeSet<u32> {
+    pub fn redefined_ids(&self, before: &CatalogView) -> BTreeSet<u32> {
         let differs = |id: &u32| match (before.descriptor(*id), self.view.descriptor(*id)) {
             (Some(SharedDescriptor::Table(old)), Some(SharedDescriptor::Table(new))) => {
                 (old.schema, &old.name, &old.columns) != (new.schema, &new.name, &new.columns)
@@ -107,14 +109,14 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
     }
 
     /// The current role.
-    pub fn actor(&self) -> Arc<ActingRole> {
+    pub fn acting_role(&self) -> Arc<ActingRole> {
         self.context.env.facts.actor.clone()
     }
 
     /// Makes the writer evaluate expressions as the owner of a table or domain, until the result is dropped.
-    pub fn as_owner(&mut self, class: ObjectClass, id: u32) -> Result<AsOwner<'_, Self>> {
+    pub fn as_owner(&mut self, class: ObjectClass, id: u32) -> Result<OwnerRoleGuard<'_, Self>> {
         let owner = self.view.owner(class, id);
-        as_owner(self, owner, Authority::Restricted)
+        as_owner(self, owner, RoleSource::Restricted)
     }
 
     /// The database of the session.
@@ -127,13 +129,13 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
         if let Some(known) = self.view.ownership(class, id) {
             return known.as_ref().clone();
         }
-        let acl = self.view.written_acl(class, id).map(std::borrow::Cow::into_owned);
-        Ownership { acl, ..Ownership::of(self.view.owner(class, id).unwrap_or(self.actor().role)) }
+        let acl = self.view.stored_acl(class, id).map(std::borrow::Cow::into_owned);
+        Ownership { acl, ..Ownership::of(self.view.owner(class, id).unwrap_or(self.acting_role().role)) }
     }
 
     /// Changes the record of an object.
     pub async fn put_ownership(&mut self, class: ObjectClass, id: u32, ownership: Ownership) -> Result<()> {
-        interrupt::turn(WRITE_STEPS).await?;
+        interrupt::spend_and_yield(INTERRUPT_STEPS_PER_WRITE).await?;
         let place = record_id(class, id);
         self.lock_keys(vec![store::record_key(place)], LockMode::Update).await?;
         self.put_record(place, OwnershipRecord::Object(ownership))
@@ -150,7 +152,7 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
 
     /// Records the owner of a new object: its creator, with that role's default privileges, or the table's owner for
     /// the sequence of a column. An object of `postgres` without default privileges needs no record.
-    fn own(&mut self, descriptor: &Descriptor) -> Result<()> {
+    fn record_initial_owner(&mut self, descriptor: &Descriptor) -> Result<()> {
         let Some(class) = descriptor.class() else { return Ok(()) };
         let of_table = match descriptor {
             Descriptor::Sequence(Sequence { owned_by: Some((table, _)), .. }) => self.view.table(*table),
@@ -169,7 +171,7 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
     /// The rights that ALTER DEFAULT PRIVILEGES asks for.
     fn acl_for_new(&self, class: ObjectClass, owner: RoleId, schema: Option<SchemaId>) -> Option<Acl> {
         let defaults = &self.view.role(owner)?.record.defaults;
-        let letter = default_letter(class);
+        let letter = default_acl_type_code(class);
         let database = self.database();
         let find = |schema| defaults.iter().find(|known| known.is_for(database, schema, letter));
         let (everywhere, here) = (find(None), schema.and_then(|schema| find(Some(schema))));
@@ -206,8 +208,10 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
     /// Keeps an object that a definition uses from being dropped or changed by a concurrent transaction. Many
     /// transactions may do so at once. While older nodes may exist, the descriptor is rewritten instead, since they
     /// detect nothing else.
-    pub async fn rely_on(&mut self, object: u32) -> Result<()> {
-        let Some(holder) = self.view.holder(object).filter(|holder| !self.written.contains(&holder.id())) else {
+    pub async fn lock_dependency(&mut self, object: u32) -> Result<()> {
+        let Some(holder) =
+            self.view.containing_descriptor(object).filter(|holder| !self.written.contains(&holder.id()))
+        else {
             return Ok(());
         };
         if !self.context.client.version().has(Feature::Reliance) {
@@ -219,7 +223,7 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
 
     /// At READ COMMITTED, locks a table for a statement that leaves its descriptor unchanged. Schema changes and other
     /// such statements wait until the transaction ends, then see that the table's users key has changed, and restart.
-    pub async fn occupy(&mut self, TableId(id): TableId) -> Result<()> {
+    pub async fn lock_table_descriptor(&mut self, TableId(id): TableId) -> Result<()> {
         let waits = self.context.txn.isolation() == Isolation::ReadCommitted;
         if waits && self.context.client.version().has(Feature::Reliance) {
             self.lock(id).await?;
@@ -229,23 +233,27 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
     }
 
     /// Waits for the transactions at READ COMMITTED that could not commit once an object is replaced by `after`, or is gone.
-    async fn await_users(&mut self, id: u32, after: Option<&Descriptor>) -> Result<()> {
+    async fn await_conflicting_txns(&mut self, id: u32, after: Option<&Descriptor>) -> Result<()> {
         let level = match (self.view.descriptor(id), after) {
-            (Some(SharedDescriptor::Table(before)), _) if !writer_wait::is_shared(self.context, before) => None,
-            (Some(SharedDescriptor::Table(before)), Some(Descriptor::Table(after))) => {
-                // Writers survive a new name, but their rows would be missed by a copy to the table that takes the old one.
-                let is_renamed = (before.schema, &before.name) != (after.schema, &after.name);
-                gate_of_change(before, after).or(is_renamed.then_some(GATE_OF_WRITES))
-            }
-            (Some(SharedDescriptor::Table(before)), None) if !self.view.is_temporary(before.schema) => {
-                Some(GATE_OF_ROW_LOCKS)
-            }
-            (Some(SharedDescriptor::Type(before)), Some(Descriptor::Type(after)))
-                if admits_values_of(before, after) =>
+            (Some(SharedDescriptor::Table(before)), _)
+                if !writer_wait::is_visible_to_other_sessions(self.context, before) =>
             {
                 None
             }
-            (Some(SharedDescriptor::Type(_)), _) => Some(GATE_OF_WRITES),
+            (Some(SharedDescriptor::Table(before)), Some(Descriptor::Table(after))) => {
+                // Writers survive a new name, but their rows would be missed by a copy to the table that takes the old one.
+                let is_renamed = (before.schema, &before.name) != (after.schema, &after.name);
+                lowest_invalidated_gate(before, after).or(is_renamed.then_some(ROW_EXCLUSIVE_LEVEL))
+            }
+            (Some(SharedDescriptor::Table(before)), None) if !self.view.is_temporary(before.schema) => {
+                Some(ROW_SHARE_LEVEL)
+            }
+            (Some(SharedDescriptor::Type(before)), Some(Descriptor::Type(after)))
+                if keeps_values_valid(before, after) =>
+            {
+                None
+            }
+            (Some(SharedDescriptor::Type(_)), _) => Some(ROW_EXCLUSIVE_LEVEL),
             _ => None,
         };
         if let Some(level) = level {
@@ -256,14 +264,14 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
 
     /// Waits for all transactions that write or lock rows of a table, before the statement turns to its partitions or
     /// dependents. Otherwise they would be blocked there while the statement waits for them here.
-    pub async fn await_table(&mut self, id: TableId) -> Result<()> {
-        self.await_users(id.0, None).await
+    pub async fn await_table_writers(&mut self, id: TableId) -> Result<()> {
+        self.await_conflicting_txns(id.0, None).await
     }
 
     /// Locks a descriptor and writes its row.
     async fn store(&mut self, descriptor: &Descriptor) -> Result<()> {
         let (id, bytes) = (descriptor.id(), store::encode(self.context.client, descriptor)?);
-        self.await_users(id, Some(descriptor)).await?;
+        self.await_conflicting_txns(id, Some(descriptor)).await?;
         if self.written.insert(id) {
             self.lock(id).await?;
         }
@@ -274,8 +282,9 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
     }
 
     /// Changes a descriptor of any kind. This reopens a closed table.
-    pub async fn change(&mut self, id: u32, change: impl FnOnce(&mut Descriptor)) -> Result<()> {
-        let mut descriptor = self.current(id).ok_or_else(|| Error::internal("a plan names an object that is gone"))?;
+    pub async fn update_descriptor(&mut self, id: u32, change: impl FnOnce(&mut Descriptor)) -> Result<()> {
+        let mut descriptor =
+            self.current_descriptor(id).ok_or_else(|| Error::internal("a plan names an object that is gone"))?;
         change(&mut descriptor);
         match descriptor {
             Descriptor::Table(table) => self.put_table(table).await,
@@ -284,24 +293,24 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
     }
 
     /// Makes the commit fail if another transaction adds a name to this database or schema.
-    pub fn rely_on_names(&mut self, kind: NameKind, parent: u32) {
+    pub fn depend_on_namespace(&mut self, kind: NameKind, parent: u32) {
         let names = Span::prefix(&store::name_key(kind, parent, ""));
-        self.context.txn.rely_on(&[names]);
+        self.context.txn.depend_on_catalog_spans(&[names]);
     }
 
     /// The descriptor of this id as it is now.
-    fn current(&self, id: u32) -> Option<Descriptor> {
+    fn current_descriptor(&self, id: u32) -> Option<Descriptor> {
         self.view.descriptor(id).map(SharedDescriptor::to_descriptor)
     }
 
     /// Adds or replaces an object.
     pub async fn put(&mut self, mut descriptor: Descriptor) -> Result<()> {
-        interrupt::turn(WRITE_STEPS).await?;
+        interrupt::spend_and_yield(INTERRUPT_STEPS_PER_WRITE).await?;
         let id = descriptor.id();
         if let Descriptor::Table(table) = &mut descriptor {
-            self.settle_links(table);
+            self.update_table_links(table);
         }
-        let known = self.current(id);
+        let known = self.current_descriptor(id);
         let before = known.as_ref().map(store::names_of).unwrap_or_default();
         let after = store::names_of(&descriptor);
         if after.iter().any(|name| !before.contains(name)) {
@@ -312,15 +321,15 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
             self.context.txn.delete(store::name_key(*kind, *parent, name));
         }
         for (kind, parent, name) in after.iter().filter(|name| !before.contains(name)) {
-            self.take_name(*kind, *parent, name, id).await?;
+            self.claim_name(*kind, *parent, name, id).await?;
         }
         if let Descriptor::Role(role) = &descriptor {
             self.context.txn.put(store::record_key(id), OwnershipRecord::Role(role.record.clone()).to_bytes()?);
         }
         if let (Some(Descriptor::Table(before)), Descriptor::Table(after)) = (&known, &descriptor) {
-            self.keep_comments(before, after);
-            self.forget_dropped_columns(after).await?;
-            self.free_rows(before, Some(after)).await?;
+            self.update_table_comments(before, after);
+            self.remove_dropped_column_rights(after).await?;
+            self.delete_dropped_index_entries(before, Some(after)).await?;
         }
         if let Descriptor::Table(table) = &descriptor {
             let before = self.view.table(table.id);
@@ -331,29 +340,31 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
             }
         }
         let made = known.is_none().then(|| descriptor.clone());
-        let used: BTreeSet<Object> = self.view.uses_of(id).iter().map(|edge| edge.used).collect();
+        let used: BTreeSet<ObjectAddress> = self.view.uses_of(id).iter().map(|edge| edge.used).collect();
         let view = Arc::new(self.view.with(descriptor));
         self.view = view.clone();
         for edge in view.uses_of(id).iter().filter(|edge| !used.contains(&edge.used)) {
-            self.rely_on(edge.used.id).await?;
+            self.lock_dependency(edge.used.id).await?;
         }
-        made.map_or(Ok(()), |made| self.own(&made))
+        made.map_or(Ok(()), |made| self.record_initial_owner(&made))
     }
 
-    fn settle_links(&self, table: &mut Table) {
+    fn update_table_links(&self, table: &mut Table) {
         if table.partition_of.is_none() {
             table.links.bound = None;
         }
         match self.view.table(table.id) {
             // This node may be the last to learn the cluster version.
-            Some(before) if self.derives_lists || before.links != TableLinks::default() => table.revise(before),
+            Some(before) if self.derives_lists || before.links != TableLinks::default() => {
+                table.update_revision(before)
+            }
             None if !self.derives_lists => table.links = TableLinks::default(),
             _ => {}
         }
     }
 
     /// Removes the rights on dropped columns.
-    async fn forget_dropped_columns(&mut self, table: &Table) -> Result<()> {
+    async fn remove_dropped_column_rights(&mut self, table: &Table) -> Result<()> {
         let mut ownership = self.ownership(ObjectClass::Table, table.id.0);
         let granted = ownership.columns.len();
         ownership.columns.retain(|(column, _)| table.column(*column).is_some());
@@ -364,7 +375,7 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
     }
 
     /// Moves the comments of indexes that get a new id, and deletes those of dropped parts of the table.
-    fn keep_comments(&mut self, before: &Table, after: &Table) {
+    fn update_table_comments(&mut self, before: &Table, after: &Table) {
         for index in before.all_indexes().filter(|index| after.index(index.id).is_none()) {
             let next = after.all_indexes().find(|next| next.name == index.name);
             self.move_comments(index.id.0, next.map(|next| next.id.0));
@@ -431,10 +442,10 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
 
     /// Removes an object.
     pub async fn remove(&mut self, id: u32) -> Result<()> {
-        let Some(before) = self.current(id) else { return Ok(()) };
-        self.await_users(id, None).await?;
+        let Some(before) = self.current_descriptor(id) else { return Ok(()) };
+        self.await_conflicting_txns(id, None).await?;
         if self.lock(id).await? {
-            self.context.txn.delete(store::users_key(id));
+            self.context.txn.delete(store::dependents_conflict_key(id));
         }
         for (kind, parent, name) in store::names_of(&before) {
             self.context.txn.delete(store::name_key(kind, parent, &name));
@@ -445,19 +456,19 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
             self.context.txn.delete(store::record_key(id));
         }
         if let Descriptor::Table(table) = &before {
-            self.free_rows(table, None).await?;
+            self.delete_dropped_index_entries(table, None).await?;
         }
         self.move_comments(id, None);
-        before.members().into_iter().for_each(|member| self.move_comments(member, None));
+        before.index_and_constraint_ids().into_iter().for_each(|member| self.move_comments(member, None));
         self.view = Arc::new(self.view.without(id));
         self.mark_changed(id);
         Ok(())
     }
 
-    async fn take_name(&mut self, kind: NameKind, parent: u32, name: &str, id: u32) -> Result<()> {
+    async fn claim_name(&mut self, kind: NameKind, parent: u32, name: &str, id: u32) -> Result<()> {
         let key = store::name_key(kind, parent, name);
         if self.read(key.clone()).await? {
-            return Err(name_taken(kind, name));
+            return Err(name_taken_error(kind, name));
         }
         self.context.txn.put(key, id.to_be_bytes().to_vec());
         Ok(())
@@ -471,8 +482,10 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
         }
         let mut keys = vec![store::descriptor_key(id)];
         // Another node may have learned the cluster version first.
-        if self.view.descriptor(id).is_some() && self.context.client.version().required() >= Feature::Reliance.since() {
-            keys.push(store::users_key(id));
+        if self.view.descriptor(id).is_some()
+            && self.context.client.version().required() >= Feature::Reliance.min_version()
+        {
+            keys.push(store::dependents_conflict_key(id));
         }
         Ok(self.lock_keys(keys, LockMode::Update).await?.get(1).is_some_and(Option::is_some))
     }
@@ -485,23 +498,23 @@ impl<'w, 'a> CatalogWriter<'w, 'a> {
             return Err(TxnError::Retry(RetryReason::CatalogChanged).into());
         }
         // From here on a wait leaves the transaction with its version of the catalog.
-        txn.changes_catalog();
+        txn.mark_catalog_change();
         let spans: Vec<Span> = keys.iter().map(|key| Span::point(key)).collect();
         if !planted("descriptor-unrelied") {
-            txn.rely_on(&spans);
+            txn.depend_on_catalog_spans(&spans);
         }
         Ok(txn.get_many(keys, Some((mode, LockWait::Wait))).await?)
     }
 
     /// Reads a key of the catalog so that a concurrent change of it fails the commit. Returns whether the key exists.
     async fn read(&mut self, key: Vec<u8>) -> Result<bool> {
-        self.context.txn.must_stay_valid(Span::point(&key), &None);
+        self.context.txn.require_valid_at_commit(Span::point(&key), &None);
         Ok(self.context.txn.get(&key, None).await?.is_some())
     }
 
     fn mark_changed(&mut self, id: u32) {
         self.changed = true;
-        stamp(self.context.client, self.context.txn, id);
+        write_change_stamp(self.context.client, self.context.txn, id);
     }
 }
 
@@ -512,7 +525,7 @@ impl HasEnv for CatalogWriter<'_, '_> {
 }
 
 /// The error of a name that is in use.
-pub fn name_taken(kind: NameKind, name: &str) -> Error {
+pub fn name_taken_error(kind: NameKind, name: &str) -> Error {
     let (code, what) = match kind {
         NameKind::Database => (SqlState::DUPLICATE_DATABASE, "database"),
         NameKind::Schema => (SqlState::DUPLICATE_SCHEMA, "schema"),

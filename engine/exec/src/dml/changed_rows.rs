@@ -36,7 +36,7 @@ impl SourceRows {
         if context.env.nesting.calls.may_write() {
             (context.env.row_by_row, most) = (true, 1);
         }
-        let is_plain = context.ctes.is_empty() && is_plain_scan(tree);
+        let is_plain = context.ctes.is_empty() && is_single_table_scan(tree);
         Ok(SourceRows { operator: Operator::new(tree), rest: VecDeque::new(), most, is_plain, claimed: None })
     }
 
@@ -71,7 +71,7 @@ impl SourceRows {
     ///
     /// # Errors
     /// 27000 if a trigger or function of the statement has, whose change would be lost.
-    pub fn claim(&mut self, context: &Context<'_>, old: &[Value], verb: &str) -> Result<bool> {
+    pub fn try_claim_row(&mut self, context: &Context<'_>, old: &[Value], verb: &str) -> Result<bool> {
         let (nesting, Some(snapshot)) = (&context.env.nesting, context.env.snapshot) else { return Ok(true) };
         if self.is_plain && !nesting.has_inner_writes() || self.claimed.is_none() && context.txn.snapshot() == snapshot
         {
@@ -84,7 +84,7 @@ impl SourceRows {
         }
         let key = super::partition::row_key(context.env, context.program, &layout, old)?;
         match context.txn.written_since(&key, snapshot)? {
-            Some(position) if nesting.is_inner_write(position) => Err(changed_by_trigger(verb)),
+            Some(position) if nesting.is_inner_write(position) => Err(changed_by_trigger_error(verb)),
             Some(_) => Ok(false),
             None => Ok(self.claimed.as_mut().is_none_or(|claimed| claimed.insert(key))),
         }
@@ -93,25 +93,25 @@ impl SourceRows {
 
 /// The error for a row that cannot be "updated" or "deleted", because a trigger or function of the statement changed it
 /// first.
-pub fn changed_by_trigger(verb: &str) -> Error {
+pub fn changed_by_trigger_error(verb: &str) -> Error {
     let message = format!("tuple to be {verb} was already modified by an operation triggered by the current command");
     Error::new(SqlState::TRIGGERED_DATA_CHANGE_VIOLATION, message)
         .with_hint("Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to other rows.")
 }
 
 /// Whether setting the columns at these positions may change a unique key of the table or one of its partitions.
-pub fn sets_key(table: &Table, rules: &WriteRules, places: impl Iterator<Item = usize>) -> bool {
+pub fn may_change_unique_key(table: &Table, rules: &WriteRules, places: impl Iterator<Item = usize>) -> bool {
     let set: BTreeSet<&str> = places.map(|place| table.columns[place].name.as_str()).collect();
     let leaves = rules.routing.iter().flat_map(|routing| &routing.leaves).map(|leaf| &*leaf.rules.table);
     leaves.chain([table]).any(|table| {
         let used = table.all_indexes().filter(|index| index.unique).flat_map(|index| index.used_columns());
-        let mut columns = used.filter_map(|id| table.place(id)).map(|place| &table.columns[place]);
+        let mut columns = used.filter_map(|id| table.column_position(id)).map(|place| &table.columns[place]);
         columns.any(|column| column.generated || set.contains(column.name.as_str()))
     })
 }
 
 /// Whether a tree reads one table and nothing else.
-fn is_plain_scan(mut tree: &ProgramNode) -> bool {
+fn is_single_table_scan(mut tree: &ProgramNode) -> bool {
     loop {
         match (&tree.step, tree.inputs.first()) {
             (ProgramOp::Filter(_) | ProgramOp::Gate(_) | ProgramOp::Project(_), Some(input)) => tree = input,

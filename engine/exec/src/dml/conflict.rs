@@ -3,17 +3,17 @@
 
 use super::Row;
 use super::constraints::exclusion::{ExclusionConstraint, ExclusionEntry, PendingEntries};
-use super::constraints::unique::{depend_on, find_keys, read_keys, waits};
+use super::constraints::unique::{add_read_dependency, find_keys, read_keys, waits_for_other_writers};
 use super::constraints::{foreign_key, presence};
 use super::partition::{self, RoutedChange};
 use super::store::TableStore;
-use super::writer::{TableWriter, postponed};
+use super::writer::{TableWriter, postpone_row_error};
 use crate::change::RowChange;
 use crate::eval::Context;
 use crate::keys::UniqueKey;
 use crate::memory::HASH_ROW_OVERHEAD;
 use bytes::Bytes;
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_planner::plan::changes::dml::ConflictUpdate;
 use quorate_planner::plan::security::PolicyEvent;
 use quorate_planner::plan::{CteId, Expr, OnConflict};
@@ -24,7 +24,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 /// Rows of DO UPDATE whose keys are read at a time.
-const READ_AHEAD: usize = 256;
+const READ_AHEAD_ROWS: usize = 256;
 
 /// Like [`TableWriter::apply`], for new rows that are written as the clause says. `touched` has the keys of the rows
 /// that the statement has written. Afterwards, an updated row is only good for the expressions of `returning`.
@@ -42,9 +42,9 @@ pub async fn apply(
     while writer.first < changes.len() {
         let (first, mut end, mut refusal) = (writer.first, writer.first, None);
         while end < first + step && refusal.is_none() {
-            match writer.admit(context, changes, end, since).await {
+            match writer.admit_change(context, changes, end, since).await {
                 Ok(()) => end += 1,
-                Err(error) => refusal = Some(postponed(error)?),
+                Err(error) => refusal = Some(postpone_row_error(error)?),
             }
         }
         match &clause.update {
@@ -60,7 +60,11 @@ pub async fn apply(
 
 /// The admitted row at `at`, with the index of its partition. If there are partitions, `routed` has the copies from
 /// `first` on.
-fn admitted<'c>(changes: &'c [RowChange], (routed, first): (&'c [RoutedChange], usize), at: usize) -> (usize, &'c Row) {
+fn admitted_row_at<'c>(
+    changes: &'c [RowChange],
+    (routed, first): (&'c [RoutedChange], usize),
+    at: usize,
+) -> (usize, &'c Row) {
     routed.get(at - first).map_or((0, changes[at].row()), |copy| (copy.leaf, copy.change.row()))
 }
 
@@ -72,34 +76,34 @@ async fn do_nothing(
     changes: &mut [RowChange],
 ) -> Result<()> {
     let (first, mut keys, mut owners) = (writer.first, Vec::new(), Vec::new());
-    let (layout, rules, mut excluded) = (writer.layout.clone(), writer.rules, Excluded::default());
+    let (layout, rules, mut excluded) = (writer.layout.clone(), writer.rules, ExclusionArbiters::default());
     for at in first..changes.len() {
-        let (leaf, row) = admitted(changes, (&writer.routed, first), at);
-        let store = partition::store(&layout, rules, leaf);
+        let (leaf, row) = admitted_row_at(changes, (&writer.routed, first), at);
+        let store = partition::partition_store(&layout, rules, leaf);
         excluded.propose((leaf, store), clause, at, row);
         for (index, key) in arbiter_keys(store, clause, row) {
             keys.push(key);
             owners.push((at, store.layout, index));
         }
     }
-    let entries = entries_of(context, &keys).await?;
+    let entries = read_existing_entries(context, &keys).await?;
     if context.txn.has_firm_locks() && entries.iter().any(Option::is_some) {
         let (mut rows, mut taken) = (Vec::new(), Vec::new());
         for ((key, entry), (_, layout, index)) in keys.iter().zip(&entries).zip(&owners) {
             let Some(entry) = entry else { continue };
-            rows.push(presence::row_with(layout, *index, key, entry)?);
+            rows.push(presence::row_key_of_unique_entry(layout, *index, key, entry)?);
             taken.push(key);
         }
-        boxed(|| presence::await_writers(context.txn, &rows, &taken)).await?;
+        box_in_place(|| presence::await_writers(context.txn, &rows, &taken)).await?;
     }
     if !excluded.arbiters.is_empty() {
-        boxed(|| excluded.read(context)).await?;
+        box_in_place(|| excluded.read(context)).await?;
     }
     // Rows are taken in order; a row that conflicts with an earlier one of the statement is left out too.
     let (mut taken, mut own, mut end) = (BTreeSet::new(), 0..0, first);
     for at in first..changes.len() {
         own = own.end..own.end + owners[own.end..].iter().take_while(|owner| owner.0 == at).count();
-        if own.clone().any(|key| entries[key].is_some() || taken.contains(&keys[key])) || !excluded.admits(at)? {
+        if own.clone().any(|key| entries[key].is_some() || taken.contains(&keys[key])) || !excluded.try_admit_row(at)? {
             continue;
         }
         taken.extend(&keys[own.clone()]);
@@ -119,9 +123,9 @@ async fn do_nothing(
 
 /// The exclusion constraints that are arbiters of DO NOTHING, and the rows that they keep out.
 #[derive(Default)]
-struct Excluded<'s> {
+struct ExclusionArbiters<'s> {
     /// By partition and index.
-    arbiters: BTreeMap<(usize, usize), Proposed<'s>>,
+    arbiters: BTreeMap<(usize, usize), ProposedEntries<'s>>,
     /// The entries of each row, as an arbiter and a position among its entries.
     entries: BTreeMap<usize, Vec<((usize, usize), usize)>>,
     /// The rows that clash with a stored one.
@@ -130,19 +134,19 @@ struct Excluded<'s> {
 }
 
 /// The entries that are proposed for a constraint, and the positions of their rows.
-struct Proposed<'s> {
+struct ProposedEntries<'s> {
     exclusion: ExclusionConstraint<'s>,
     entries: Vec<ExclusionEntry>,
     rows: Vec<usize>,
 }
 
-impl<'s> Excluded<'s> {
+impl<'s> ExclusionArbiters<'s> {
     fn propose(&mut self, (leaf, store): (usize, TableStore<'s>), clause: &OnConflict, at: usize, row: &Row) {
         for (place, index) in store.layout.secondary.iter().enumerate() {
             let Some(exclusion) = ExclusionConstraint::of(store.layout, place, &store.rules.indexes) else { continue };
             let is_meant = !index.deferrable && is_arbiter(store, clause, Some(place));
             let Some(entry) = exclusion.entry(row).filter(|_| is_meant) else { continue };
-            let new = Proposed { exclusion, entries: Vec::new(), rows: Vec::new() };
+            let new = ProposedEntries { exclusion, entries: Vec::new(), rows: Vec::new() };
             let proposed = self.arbiters.entry((leaf, place)).or_insert(new);
             self.entries.entry(at).or_default().push(((leaf, place), proposed.entries.len()));
             proposed.entries.push(entry);
@@ -151,14 +155,15 @@ impl<'s> Excluded<'s> {
     }
 
     async fn read(&mut self, context: &mut Context<'_>) -> Result<()> {
-        for Proposed { exclusion, entries, rows } in self.arbiters.values() {
-            self.refused.extend(exclusion.taken(context.txn, entries).await?.into_iter().map(|at| rows[at]));
+        for ProposedEntries { exclusion, entries, rows } in self.arbiters.values() {
+            self.refused
+                .extend(exclusion.conflicting_positions(context.txn, entries).await?.into_iter().map(|at| rows[at]));
         }
         Ok(())
     }
 
     /// Whether a row clashes with no stored one, and with none that was admitted before.
-    fn admits(&mut self, at: usize) -> Result<bool> {
+    fn try_admit_row(&mut self, at: usize) -> Result<bool> {
         if self.refused.contains(&at) {
             return Ok(false);
         }
@@ -167,7 +172,7 @@ impl<'s> Excluded<'s> {
             own.iter().map(|(arbiter, at)| (&self.arbiters[arbiter].exclusion, &self.arbiters[arbiter].entries[*at]))
         };
         for (exclusion, entry) in own() {
-            if exclusion.is_excluded_by(&self.pending, entry)? {
+            if exclusion.conflicts_with_pending(&self.pending, entry)? {
                 return Ok(false);
             }
         }
@@ -188,42 +193,44 @@ async fn do_update(
     let (layout, rules, first) = (writer.layout.clone(), writer.rules, writer.first);
     let mut copies = std::mem::take(&mut writer.routed).into_iter();
     for at in first..changes.len() {
-        if (at - first) % READ_AHEAD == 0 && changes.len() - at > 1 {
-            let rows = (&*changes, copies.as_slice(), at..changes.len().min(at + READ_AHEAD));
-            boxed(|| read_ahead(context, writer, (clause, update.lock), rows)).await?;
+        if (at - first) % READ_AHEAD_ROWS == 0 && changes.len() - at > 1 {
+            let rows = (&*changes, copies.as_slice(), at..changes.len().min(at + READ_AHEAD_ROWS));
+            box_in_place(|| read_ahead(context, writer, (clause, update.lock), rows)).await?;
         }
-        let (leaf, proposed) = admitted(changes, (copies.as_slice(), at), at);
-        let store = partition::store(&layout, rules, leaf);
-        let (existing, copy) = (existing_row(context, store, clause, update, proposed).await?, copies.next());
+        let (leaf, proposed) = admitted_row_at(changes, (copies.as_slice(), at), at);
+        let store = partition::partition_store(&layout, rules, leaf);
+        let (existing, copy) = (lock_conflicting_row(context, store, clause, update, proposed).await?, copies.next());
         if let Some((key, mut old)) = existing {
             let since = context.txn.snapshot();
             if let Some(leaf) = store.leaf {
-                old = partition::row_above(&layout.table, &leaf.places, old);
+                old = partition::to_ancestor_row(&layout.table, &leaf.places, old);
             }
             if !rules.policies.is_empty() {
-                boxed(|| writer.conditions.must_pass(context, rules, PolicyEvent::Conflict, &old)).await?;
+                box_in_place(|| writer.conditions.enforce_policies(context, rules, PolicyEvent::Conflict, &old))
+                    .await?;
             }
-            let Some(new) = updated(context, update, (&key, &old, changes[at].row()), touched).await? else {
+            let Some(new) = compute_updated_row(context, update, (&key, &old, changes[at].row()), touched).await?
+            else {
                 writer.skip(context, changes, at).await?;
                 continue;
             };
             changes[at] = RowChange::Update { old, new };
-            writer.admit(context, changes, at, since).await?;
+            writer.admit_change(context, changes, at, since).await?;
         } else {
             writer.routed.extend(copy);
         }
         if writer.first == at {
-            let key = store.layout.primary.row_key(admitted(changes, (&writer.routed, at), at).1);
-            touch(context, touched, key)?;
+            let key = store.layout.primary.row_key(admitted_row_at(changes, (&writer.routed, at), at).1);
+            mark_row_affected(context, touched, key)?;
             writer.flush(context, changes, at + 1).await?;
         }
-        keep_returned(&mut changes[at], returning);
+        drop_unreturned_values(&mut changes[at], returning);
     }
     Ok(())
 }
 
 /// Frees the values of an update that RETURNING does not read. A batch of narrow rows may conflict with very wide ones.
-fn keep_returned(change: &mut RowChange, returning: &[Expr]) {
+fn drop_unreturned_values(change: &mut RowChange, returning: &[Expr]) {
     let RowChange::Update { old, new } = change else { return };
     old.clear();
     for (place, value) in new.iter_mut().enumerate() {
@@ -243,11 +250,11 @@ async fn read_ahead(
 ) -> Result<()> {
     let (mut partitions, first) = (BTreeMap::<usize, Vec<&Row>>::new(), places.start);
     for at in places {
-        let (leaf, row) = admitted(changes, (routed, first), at);
+        let (leaf, row) = admitted_row_at(changes, (routed, first), at);
         partitions.entry(leaf).or_default().push(row);
     }
     let keys_of = |store: TableStore<'_>| 1 + store.layout.secondary.len() + store.rules.foreign_keys.len();
-    let store = |leaf: &usize| partition::store(&writer.layout, writer.rules, *leaf);
+    let store = |leaf: &usize| partition::partition_store(&writer.layout, writer.rules, *leaf);
     let count: usize = partitions.iter().map(|(leaf, rows)| rows.len() * keys_of(store(leaf))).sum();
     context.txn.expect_reads(2 * count);
     for (leaf, rows) in &partitions {
@@ -264,7 +271,7 @@ async fn read_keys_ahead(
 ) -> Result<()> {
     let layout = store.layout;
     let (mut rows, mut keys, mut arbiters) = (Vec::new(), Vec::new(), Vec::new());
-    for index in layout.indexes().filter(|index| layout.checks_keys(*index)) {
+    for index in layout.indexes().filter(|index| layout.needs_uniqueness_check(*index)) {
         let is_arbiter = is_arbiter(store, clause, index);
         let unique = proposed.iter().filter_map(|row| layout.index(index).unique_key(row));
         for UniqueKey { key, .. } in unique.filter(|key| !key.is_prefix) {
@@ -286,14 +293,14 @@ async fn read_keys_ahead(
             (None, _) => free.push(key),
         }
     }
-    if waits(context.txn) {
-        context.txn.inserter().read_ahead(&free, Some((LockMode::NoKeyUpdate, LockWait::Wait))).await?;
+    if waits_for_other_writers(context.txn) {
+        context.txn.for_insert().read_ahead(&free, Some((LockMode::NoKeyUpdate, LockWait::Wait))).await?;
     }
     rows.sort_unstable();
     rows.dedup();
     context.txn.read_ahead(&rows, Some((row_lock, LockWait::Wait))).await?;
     for link in &store.rules.foreign_keys {
-        foreign_key::read_parents_ahead(context, link, proposed).await?;
+        foreign_key::prefetch_parents(context, link, proposed).await?;
     }
     Ok(())
 }
@@ -308,14 +315,15 @@ fn is_arbiter(store: TableStore<'_>, clause: &OnConflict, index: Option<usize>) 
 /// The keys of an admitted row in the arbiters, each with the position of its index.
 fn arbiter_keys(store: TableStore<'_>, clause: &OnConflict, row: &Row) -> Vec<(Option<usize>, UniqueKey)> {
     let layout = store.layout;
-    let arbiters = layout.indexes().filter(|index| layout.checks_keys(*index) && is_arbiter(store, clause, *index));
+    let arbiters =
+        layout.indexes().filter(|index| layout.needs_uniqueness_check(*index) && is_arbiter(store, clause, *index));
     arbiters.filter_map(|index| Some((index, layout.index(index).unique_key(row)?))).collect()
 }
 
 /// The value of each key that exists. Keys that are taken are not locked: a transaction that holds a row must be able
 /// to change its key while this statement skips the row or waits for it.
-async fn entries_of(context: &mut Context<'_>, keys: &[UniqueKey]) -> Result<Vec<Option<Bytes>>> {
-    if !waits(context.txn) {
+async fn read_existing_entries(context: &mut Context<'_>, keys: &[UniqueKey]) -> Result<Vec<Option<Bytes>>> {
+    if !waits_for_other_writers(context.txn) {
         return read_keys(context.txn, keys).await;
     }
     let mut entries = find_keys(context.txn, keys, None).await?;
@@ -328,7 +336,7 @@ async fn entries_of(context: &mut Context<'_>, keys: &[UniqueKey]) -> Result<Vec
 }
 
 /// DO UPDATE: the new version of the row that conflicts with `proposed`, unless WHERE excludes it.
-async fn updated(
+async fn compute_updated_row(
     context: &mut Context<'_>,
     update: &ConflictUpdate,
     (row_key, existing, proposed): (&[u8], &Row, &Row),
@@ -347,13 +355,13 @@ async fn updated(
     }
     let both = [existing.as_slice(), &proposed[..existing.len()]].concat();
     let read = match (&update.query, &update.filter) {
-        (Some((cte, _)), _) => queried(context, *cte, both).await?,
+        (Some((cte, _)), _) => run_update_query(context, *cte, both).await?,
         (None, Some(filter)) => context.holds(filter, &both).await?.then_some(both),
         (None, None) => Some(both),
     };
     let Some(read) = read else {
         // The row is not written, so the commit must validate the read.
-        depend_on(context.txn, row_key);
+        add_read_dependency(context.txn, row_key);
         return Ok(None);
     };
     let mut new = existing.clone();
@@ -364,7 +372,7 @@ async fn updated(
 }
 
 /// The row of the query of DO UPDATE, which does not see the statement's own writes.
-async fn queried(context: &mut Context<'_>, cte: CteId, both: Row) -> Result<Option<Row>> {
+async fn run_update_query(context: &mut Context<'_>, cte: CteId, both: Row) -> Result<Option<Row>> {
     let tree = context.program.ctes.get(cte.0).ok_or_else(|| Error::internal("DO UPDATE has lost its query"))?;
     context.env.outer.push(both);
     let rows = context.collect(tree).await;
@@ -373,13 +381,13 @@ async fn queried(context: &mut Context<'_>, cte: CteId, both: Row) -> Result<Opt
 }
 
 /// Remembers until the end of the statement that it has affected a row.
-fn touch(context: &mut Context<'_>, touched: &mut BTreeSet<Vec<u8>>, key: Vec<u8>) -> Result<()> {
+fn mark_row_affected(context: &mut Context<'_>, touched: &mut BTreeSet<Vec<u8>>, key: Vec<u8>) -> Result<()> {
     let bytes = HASH_ROW_OVERHEAD + key.len();
     if touched.insert(key) { context.env.memory.grow(bytes) } else { Ok(()) }
 }
 
 /// Finds and locks the row that conflicts with `row`, and returns it with its key.
-async fn existing_row(
+async fn lock_conflicting_row(
     context: &mut Context<'_>,
     store: TableStore<'_>,
     clause: &OnConflict,
@@ -391,14 +399,16 @@ async fn existing_row(
         let row_key = match index {
             None => key.key.clone(),
             Some(_) => {
-                let Some(entry) = entries_of(context, std::slice::from_ref(&key)).await?.pop().flatten() else {
+                let Some(entry) = read_existing_entries(context, std::slice::from_ref(&key)).await?.pop().flatten()
+                else {
                     continue;
                 };
                 layout.index(index).row_key_of(&layout.primary.prefix, &entry)?
             }
         };
         let mark = context.txn.mark();
-        let found = context.txn.loading(&layout.loaded).get(&row_key, Some((update.lock, LockWait::Wait))).await;
+        let found =
+            context.txn.with_large_values_of(&layout.loaded).get(&row_key, Some((update.lock, LockWait::Wait))).await;
         // A row that has given up the key during the wait is no longer in the way.
         if matches!(found, Err(quorate_txn::Error::RestartStatement))
             && index.is_some()

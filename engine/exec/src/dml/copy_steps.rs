@@ -23,7 +23,7 @@ pub(super) async fn write(
     let computed = (!store.rules.indexes.is_empty()).then(|| changes.to_vec());
     loop {
         let written = store.write(context, changes, place).await;
-        if !retry.goes_again(context.txn, context.env, written.as_ref().err()).await? {
+        if !retry.finish_or_retry(context.txn, context.env, written.as_ref().err()).await? {
             return written;
         }
         context.env.events.queue.truncate(queued);
@@ -39,7 +39,7 @@ pub(super) async fn verify(txn: &mut Transaction, env: &mut Env, checks: &[&KeyC
     let mut retry = StepRetry::begin(txn, env).await?;
     loop {
         let verified = events::verify(txn, env, checks).await;
-        if !retry.goes_again(txn, env, verified.as_ref().err()).await? {
+        if !retry.finish_or_retry(txn, env, verified.as_ref().err()).await? {
             return verified;
         }
     }

@@ -3,7 +3,7 @@
 use super::changed_rows::SourceRows;
 use super::layout;
 use super::writer::TableWriter;
-use super::{Row, return_changed};
+use super::{Row, append_returning_rows};
 use crate::change::RowChange;
 use crate::eval::Context;
 use quorate_planner::plan::Delete;
@@ -17,7 +17,7 @@ pub async fn run(context: &mut Context<'_>, delete: &Delete) -> Result<(u64, Opt
     while let Some(rows) = source.next(context, || false).await? {
         let (mut changes, mut extras) = (Vec::with_capacity(rows.len()), Vec::new());
         for mut row in rows {
-            if source.claim(context, &row, "deleted")? {
+            if source.try_claim_row(context, &row, "deleted")? {
                 let joined = row.split_off(delete.table.columns.len());
                 extras.extend(delete.returning.is_some().then_some(joined));
                 changes.push(RowChange::Delete(row));
@@ -27,7 +27,7 @@ pub async fn run(context: &mut Context<'_>, delete: &Delete) -> Result<(u64, Opt
         writer.drop_skipped(&mut changes);
         writer.drop_skipped(&mut extras);
         count += changes.len() as u64;
-        return_changed(context, delete.returning.as_deref(), changes, extras, &mut out).await?;
+        append_returning_rows(context, delete.returning.as_deref(), changes, extras, &mut out).await?;
     }
     Ok((count, delete.returning.is_some().then_some(out)))
 }

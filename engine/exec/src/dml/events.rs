@@ -15,9 +15,9 @@ use crate::Row;
 use crate::eval::{Context, Env};
 use crate::state::deferred::DeferredWork;
 use crate::state::events::{
-    CHECKED_AT_ONCE, ChangeHalf, CheckCause, EventOrder, EventQueue, EventWork, KeyCheck, RowEvent,
+    CheckCause, EventAction, EventOrder, EventQueue, KEY_CHECK_BATCH_SIZE, KeyCheck, RowChangePart, RowEvent,
 };
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_planner::catalog::{Index, IndexId, Table};
 use quorate_planner::plan::ForeignKeyLink;
 use quorate_txn::Transaction;
@@ -25,22 +25,22 @@ use quorate_types::error::{Result, SqlState};
 use std::collections::{BTreeMap, VecDeque};
 
 /// Queues an event for the row at this position in its batch.
-pub(super) fn queue(env: &mut Env, row: usize, turn: EventOrder, work: EventWork) -> Result<()> {
+pub(super) fn queue_event(env: &mut Env, row: usize, turn: EventOrder, work: EventAction) -> Result<()> {
     let (values, overhead) = work.size();
     env.memory.charge(values, overhead)?;
     env.events.checks += usize::from(work.as_check().is_some());
-    env.events.queue.push_back(RowEvent { order: (row, ChangeHalf::Whole, turn), work });
+    env.events.queue.push_back(RowEvent { order: (row, RowChangePart::Whole, turn), work });
     Ok(())
 }
 
 /// Whether the checks of this many new entries of a deferrable index can all wait. Otherwise the entries are checked now,
 /// and only those that fail are queued.
-pub(super) fn can_all_wait(env: &Env, entries: usize) -> bool {
-    env.events.has_room(entries) && env.facts.deferred.has_room(entries)
+pub(super) fn can_defer_all_checks(env: &Env, entries: usize) -> bool {
+    env.events.can_queue_keys(entries) && env.facts.deferred.can_defer_keys(entries)
 }
 
 /// Queues the check of a new entry of a deferrable index, for the row at this position in its batch.
-pub(super) fn queue_entry(
+pub(super) fn queue_entry_check(
     env: &mut Env,
     row: usize,
     (table, index): (&Table, &Index),
@@ -48,39 +48,39 @@ pub(super) fn queue_entry(
     cause: CheckCause,
 ) -> Result<()> {
     let check = KeyCheck { table: table.id, constraint: index.id.0, deferral: index.deferral, values, cause };
-    queue(env, row, EventOrder::Key, EventWork::Check(check))
+    queue_event(env, row, EventOrder::Key, EventAction::Check(check))
 }
 
 /// Ends a statement that has written rows: runs its events.
 pub async fn finish_statement(context: &mut Context<'_>) -> Result<()> {
     if !context.env.events.queue.is_empty() {
-        boxed(|| run_queue(context)).await?;
+        box_in_place(|| run_queue(context)).await?;
     }
-    if context.env.events.later.is_empty() { Ok(()) } else { hand_over(context.env) }
+    if context.env.events.later.is_empty() { Ok(()) } else { hand_over_deferred_events(context.env) }
 }
 
 async fn run_queue(context: &mut Context<'_>) -> Result<()> {
     let (mut due, mut looks_ahead) = (Vec::new(), true);
     while let Some(event) = context.env.events.queue.pop_front() {
         match event.work {
-            EventWork::Check(check) => due.push(check),
-            EventWork::Cascade(first) => boxed(|| cascade::run(context, first)).await?,
-            EventWork::Trigger(queued) if context.env.events.statements.is_replaced(&queued) => {}
-            EventWork::Trigger(queued) => {
+            EventAction::Check(check) => due.push(check),
+            EventAction::Cascade(first) => box_in_place(|| cascade::run(context, first)).await?,
+            EventAction::Trigger(queued) if context.env.events.statements.is_replaced(&queued) => {}
+            EventAction::Trigger(queued) => {
                 if !due.is_empty() {
-                    boxed(|| check_before_trigger(context, std::mem::take(&mut due), &mut looks_ahead)).await?;
+                    box_in_place(|| check_before_trigger(context, std::mem::take(&mut due), &mut looks_ahead)).await?;
                 }
                 // The trigger's statements queue their deferred events after these. A failure undoes them all.
-                context.env.before_call()?;
-                hand_over(context.env)?;
-                boxed(|| queued.fire(context)).await?;
+                context.env.prepare_for_call()?;
+                hand_over_deferred_events(context.env)?;
+                box_in_place(|| queued.fire(context)).await?;
             }
         }
     }
     verify(context.txn, context.env, &Vec::from_iter(&due)).await
 }
 
-fn hand_over(env: &mut Env) -> Result<()> {
+fn hand_over_deferred_events(env: &mut Env) -> Result<()> {
     let later = std::mem::take(&mut env.events.later);
     DeferredWork::add(env, later)
 }
@@ -91,19 +91,19 @@ async fn check_before_trigger(context: &mut Context<'_>, due: Vec<KeyCheck>, loo
     if *looks_ahead {
         let mut queue = std::mem::take(&mut context.env.events.queue);
         let all = Vec::from_iter(due.iter().chain(queue.iter().filter_map(|event| event.work.as_check())));
-        *looks_ahead = all_hold(context.txn, context.env, &all).await?;
+        *looks_ahead = all_checks_pass(context.txn, context.env, &all).await?;
         queue.retain(|event| !*looks_ahead || event.work.as_check().is_none());
         context.env.events.queue = queue;
     }
     let due = Vec::from_iter(&due);
-    if *looks_ahead || all_hold(context.txn, context.env, &due).await? {
+    if *looks_ahead || all_checks_pass(context.txn, context.env, &due).await? {
         return Ok(());
     }
     // A key is a violation only if it still is after all cascades. The triggers between them keep their order.
     let mut passed = VecDeque::new();
     while let Some(event) = context.env.events.queue.pop_front() {
         match event.work {
-            EventWork::Cascade(first) => cascade::run(context, first).await?,
+            EventAction::Cascade(first) => cascade::run(context, first).await?,
             _ => passed.push_back(event),
         }
     }
@@ -112,7 +112,7 @@ async fn check_before_trigger(context: &mut Context<'_>, due: Vec<KeyCheck>, loo
 }
 
 /// Like [`verify`], but returns false for a violation.
-pub(super) async fn all_hold(txn: &mut Transaction, env: &mut Env, checks: &[&KeyCheck]) -> Result<bool> {
+pub(super) async fn all_checks_pass(txn: &mut Transaction, env: &mut Env, checks: &[&KeyCheck]) -> Result<bool> {
     let violations = [SqlState::FOREIGN_KEY_VIOLATION, SqlState::UNIQUE_VIOLATION, SqlState::EXCLUSION_VIOLATION];
     match verify(txn, env, checks).await {
         Err(error) if violations.into_iter().any(|state| error.is(state)) => Ok(false),
@@ -138,13 +138,13 @@ pub(super) async fn verify(txn: &mut Transaction, env: &mut Env, checks: &[&KeyC
         let Some(table) = catalog.table(table) else { continue };
         if let Some(key) = table.foreign_keys.iter().find(|key| key.id == id) {
             let link = ForeignKeyLink::of_child(&catalog, table, key)?;
-            for checks in group.chunks(CHECKED_AT_ONCE) {
-                foreign_key::verify(txn, env, &link, checks).await?;
+            for checks in group.chunks(KEY_CHECK_BATCH_SIZE) {
+                foreign_key::verify_foreign_key(txn, env, &link, checks).await?;
             }
         } else if let Some(index) = table.index(IndexId(id)).filter(|index| !index.unique) {
-            boxed(|| exclusion::verify(txn, env, (table.as_ref(), index), &group)).await?;
+            box_in_place(|| exclusion::verify_exclusion(txn, env, (table.as_ref(), index), &group)).await?;
         } else if let Some(index) = table.index(IndexId(id)) {
-            deferrable_key::verify(txn, env, (table.as_ref(), index), &group).await?;
+            deferrable_key::verify_unique(txn, env, (table.as_ref(), index), &group).await?;
         }
     }
     Ok(())
@@ -152,9 +152,9 @@ pub(super) async fn verify(txn: &mut Transaction, env: &mut Env, checks: &[&KeyC
 
 impl EventQueue {
     /// Ends a batch, whose events begin at `first`: sorts them by row, and sets aside those that are deferred.
-    pub(super) fn put_in_order(&mut self, first: usize, deferred: &DeferredWork) {
+    pub(super) fn sort_batch_events(&mut self, first: usize, deferred: &DeferredWork) {
         let waits =
-            |event: &RowEvent| event.work.constraint().is_some_and(|(id, deferral)| deferred.defers(id, deferral));
+            |event: &RowEvent| event.work.constraint().is_some_and(|(id, deferral)| deferred.is_deferred(id, deferral));
         if self.queue.range(first..).is_sorted_by_key(|event| event.order) && !self.queue.range(first..).any(waits) {
             return;
         }

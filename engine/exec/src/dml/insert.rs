@@ -2,11 +2,11 @@
 
 use super::changed_rows::SourceRows;
 use super::writer::TableWriter;
-use super::{Row, conflict, layout, returning};
+use super::{Row, append_returning_row, conflict, layout};
 use crate::change::RowChange;
 use crate::eval::Context;
 use crate::layout::TableLayout;
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_planner::plan::{Expr, Insert};
 use quorate_types::Value;
 use quorate_types::error::Result;
@@ -43,7 +43,7 @@ impl Inserter {
     }
 
     /// Whether each row must be inserted before the next is computed: a volatile function sees the rows before its own.
-    pub fn takes_single_rows(program: &crate::program::Program) -> bool {
+    pub fn needs_row_by_row(program: &crate::program::Program) -> bool {
         program.calls.may_write()
     }
 
@@ -61,8 +61,10 @@ impl Inserter {
             None => writer.apply(context, &mut changes).await,
             Some(clause) => {
                 let returning = insert.returning.as_deref().unwrap_or_default();
-                boxed(|| conflict::apply(context, &mut writer, clause, returning, &mut changes, &mut self.touched))
-                    .await
+                box_in_place(|| {
+                    conflict::apply(context, &mut writer, clause, returning, &mut changes, &mut self.touched)
+                })
+                .await
             }
         };
         self.place = writer.place;
@@ -78,7 +80,7 @@ impl Inserter {
             let mut row = change.into_row();
             row.truncate(width);
             row.extend(reads_xmax.then_some(Value::Oid(xmax)));
-            returning(context, Some(exprs), &row, &mut self.returned).await?;
+            append_returning_row(context, Some(exprs), &row, &mut self.returned).await?;
         }
         Ok(())
     }

@@ -42,17 +42,17 @@ mod update;
 mod writer;
 
 pub use constraints::exclusion::ExclusionConstraint;
-pub use constraints::foreign_key::{check_children, check_children_in, check_parents, check_parents_stay};
-pub use constraints::unique::{are_new, find_keys};
-pub use constraints::violation::{clashing_keys, duplicated_key};
-pub use encoding::large_values::detached;
+pub use constraints::foreign_key::{check_children, check_children_in, check_parents, check_parents_survive_detach};
+pub use constraints::unique::{are_row_keys_free, find_keys};
+pub use constraints::violation::{conflicting_keys_detail, index_key_detail};
+pub use encoding::large_values::envelope_if_too_wide;
 pub use encoding::newer_values::refuse_newer_values;
-pub use encoding::stamp::stamp_of;
+pub use encoding::stamp::xmin_stamp;
 pub use events::finish_statement;
 pub use insert::Inserter;
-pub use partition::belongs;
+pub use partition::routes_to_partition;
 pub use replica::{ReplicatedTable, StreamedChange};
-pub use single::{SingleWriter, WriterBuffers};
+pub use single::{SingleRowWriter, WriterBuffers};
 pub use trigger::fire_statement;
 pub use writer::TableWriter;
 
@@ -79,7 +79,7 @@ async fn change_rows(context: &mut Context<'_>) -> Result<(u64, Option<Vec<Row>>
     let program = context.program;
     let triggers = triggers_of(&program.plan.body);
     if let Some(triggers) = triggers {
-        Box::pin(trigger::begin(context, triggers, triggers.events)).await?;
+        Box::pin(trigger::begin_events(context, triggers, triggers.events)).await?;
     }
     let done = match &program.plan.body {
         PlanBody::Merge(merge) => Box::pin(merge::run(context, merge)).await,
@@ -92,7 +92,7 @@ async fn change_rows(context: &mut Context<'_>) -> Result<(u64, Option<Vec<Row>>
         _ => Err(Error::internal("this statement changes no rows")),
     };
     if let (Some(triggers), Ok(_)) = (triggers, &done) {
-        Box::pin(trigger::end(context, triggers, triggers.events)).await?;
+        Box::pin(trigger::end_events(context, triggers, triggers.events)).await?;
     }
     done
 }
@@ -103,7 +103,7 @@ pub async fn begin_copy(context: &mut Context<'_>) -> Result<()> {
     context.env.snapshot.get_or_insert(context.txn.snapshot());
     context.env.nesting.retries_steps = context.txn.has_firm_locks();
     match triggers_of(&context.program.plan.body) {
-        Some(triggers) => Box::pin(trigger::begin(context, triggers, triggers.events)).await,
+        Some(triggers) => Box::pin(trigger::begin_events(context, triggers, triggers.events)).await,
         None => Ok(()),
     }
 }
@@ -112,9 +112,9 @@ pub async fn begin_copy(context: &mut Context<'_>) -> Result<()> {
 #[crate::boxed]
 pub async fn finish_copy(context: &mut Context<'_>) -> Result<()> {
     if let Some(triggers) = triggers_of(&context.program.plan.body) {
-        Box::pin(trigger::end(context, triggers, triggers.events)).await?;
+        Box::pin(trigger::end_events(context, triggers, triggers.events)).await?;
     }
-    finish_statement(context).await.inspect_err(|_| crate::eval::abandon(context.env))
+    finish_statement(context).await.inspect_err(|_| crate::eval::undo_call_effects(context.env))
 }
 
 /// The triggers of the table that a statement names.
@@ -130,7 +130,7 @@ fn triggers_of(body: &PlanBody) -> Option<&std::sync::Arc<quorate_planner::plan:
 }
 
 /// Appends the row of RETURNING.
-async fn returning(
+async fn append_returning_row(
     context: &mut Context<'_>,
     exprs: Option<&[Expr]>,
     row: &[quorate_types::Value],
@@ -145,7 +145,7 @@ async fn returning(
 }
 
 /// Appends the rows of RETURNING for changed rows, each followed by the values that FROM or USING joined to it.
-async fn return_changed(
+async fn append_returning_rows(
     context: &mut Context<'_>,
     exprs: Option<&[Expr]>,
     changes: Vec<RowChange>,
@@ -158,7 +158,7 @@ async fn return_changed(
     for (change, joined) in changes.into_iter().zip(joined) {
         let mut row = change.into_row();
         row.extend(joined);
-        returning(context, exprs, &row, out).await?;
+        append_returning_row(context, exprs, &row, out).await?;
     }
     Ok(())
 }

@@ -5,8 +5,8 @@
 
 use super::{Row, change_rows, trigger, triggers_of};
 use crate::eval::Context;
-use crate::operator::{CteSpool, Operator, run_init_up_to};
-use quorate_net::runtime::boxed;
+use crate::operator::{CteSpool, Operator, run_init_plans_up_to};
+use quorate_net::runtime::box_in_place;
 use quorate_planner::plan::{DmlPart, PlanBody};
 use quorate_types::error::Result;
 
@@ -16,10 +16,10 @@ pub async fn run(context: &mut Context<'_>, parts: &[DmlPart]) -> Result<(u64, O
     // In PostgreSQL the parts before the main one run inside it, and their statement triggers fire there.
     let main = parts.iter().position(|part| part.cte.is_none()).unwrap_or_default();
     if let Some(triggers) = triggers_of(&parts[main].plan.body) {
-        boxed(|| trigger::begin(context, triggers, triggers.events)).await?;
+        box_in_place(|| trigger::begin_events(context, triggers, triggers.events)).await?;
     }
     for (part, program) in parts.iter().zip(&context.program.parts) {
-        run_init_up_to(context, part.init).await?;
+        run_init_plans_up_to(context, part.init).await?;
         let mut own =
             Context { txn: context.txn, client: context.client, env: context.env, ctes: context.ctes, program };
         let (count, rows) = match (&program.plan.body, &program.source) {
@@ -27,7 +27,7 @@ pub async fn run(context: &mut Context<'_>, parts: &[DmlPart]) -> Result<(u64, O
                 let rows = Operator::new(source).collect(&mut own).await?;
                 (rows.len() as u64, Some(rows))
             }
-            _ => boxed(|| change_rows(&mut own)).await?,
+            _ => box_in_place(|| change_rows(&mut own)).await?,
         };
         match part.cte {
             Some(cte) => context.ctes.all()[cte.0] = CteSpool::of(rows.unwrap_or_default()),
@@ -35,7 +35,7 @@ pub async fn run(context: &mut Context<'_>, parts: &[DmlPart]) -> Result<(u64, O
                 result = (count, rows);
                 for inner in &parts[..=main] {
                     let Some(triggers) = triggers_of(&inner.plan.body) else { continue };
-                    boxed(|| trigger::end(context, triggers, triggers.events)).await?;
+                    box_in_place(|| trigger::end_events(context, triggers, triggers.events)).await?;
                 }
             }
         }

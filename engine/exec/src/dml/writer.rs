@@ -12,20 +12,20 @@
 //! Invariant: the caller's changes stay in the columns of the table that it names; a partition gets copies, unless it is the
 //! statement's only one and has the same columns.
 
-use super::changed_rows::changed_by_trigger;
+use super::changed_rows::changed_by_trigger_error;
 use super::constraints::cascade;
 use super::constraints::check_option::CheckOptionEvaluator;
-use super::encoding::large_values::refusal;
+use super::encoding::large_values::rebuild_error_with_full_row;
 use super::partition::{self, RoutedChange};
-use super::single::SingleWriter;
+use super::single::SingleRowWriter;
 use super::store::TableStore;
 use super::{Row, record, trigger};
 use crate::change::RowChange;
 use crate::eval::{Context, Env};
-use crate::key_changes::note_leaving;
+use crate::key_changes::record_partition_move;
 use crate::layout::TableLayout;
-use crate::state::events::ChangeHalf;
-use quorate_net::runtime::boxed;
+use crate::state::events::RowChangePart;
+use quorate_net::runtime::box_in_place;
 use quorate_planner::catalog::table::trigger::Events;
 use quorate_planner::plan::security::PolicyEvent;
 use quorate_planner::plan::{ForeignKeyAction, WriteRules};
@@ -70,7 +70,7 @@ impl<'r> TableWriter<'r> {
     }
 
     /// The writer as a part of the statement that has these actions.
-    pub(super) fn within(self, actions: &'r Arc<[ForeignKeyAction]>) -> TableWriter<'r> {
+    pub(super) fn with_foreign_key_actions(self, actions: &'r Arc<[ForeignKeyAction]>) -> TableWriter<'r> {
         TableWriter { actions, ..self }
     }
 
@@ -80,16 +80,16 @@ impl<'r> TableWriter<'r> {
         self.skipped.clear();
         self.first = 0;
         if let [change] = changes
-            && is_worth_single_try(context, change)
-            && SingleWriter::of(context).is_some_and(|writer| writer.apply(context, change).is_some())
+            && should_try_single_row_path(context, change)
+            && SingleRowWriter::of(context).is_some_and(|writer| writer.apply(context, change).is_some())
         {
             return Ok(());
         }
         let (since, mut end, mut refusal) = (context.txn.snapshot(), 0, None);
         while end < changes.len() && refusal.is_none() {
-            match self.admit(context, changes, end, since).await {
+            match self.admit_change(context, changes, end, since).await {
                 Ok(()) => end += 1,
-                Err(error) => refusal = Some((self.place, postponed(error)?)),
+                Err(error) => refusal = Some((self.place, postpone_row_error(error)?)),
             }
         }
         self.flush(context, changes, end).await?;
@@ -107,7 +107,7 @@ impl<'r> TableWriter<'r> {
     }
 
     /// Takes the change at `at` through the steps before it is stored. Its old row was read at `since`.
-    pub(super) async fn admit(
+    pub(super) async fn admit_change(
         &mut self,
         context: &mut Context<'_>,
         changes: &mut [RowChange],
@@ -117,52 +117,57 @@ impl<'r> TableWriter<'r> {
         self.place = at;
         let (layout, rules) = (self.layout.clone(), self.rules);
         let from = partition::route(context.env, rules, &changes[at])?;
-        let mut store = partition::store(&layout, rules, from);
+        let mut store = partition::partition_store(&layout, rules, from);
         if !rules.policies.is_empty() && changes[at].before().is_some() {
             let old = changes[at].before().map_or(&[][..], Vec::as_slice);
             let event = if changes[at].after().is_some() { PolicyEvent::MergeUpdate } else { PolicyEvent::MergeDelete };
-            boxed(|| self.conditions.must_pass(context, rules, event, old)).await?;
+            box_in_place(|| self.conditions.enforce_policies(context, rules, event, old)).await?;
         }
         if store.rules.triggers.is_some() {
             let event = trigger::event_of(&changes[at]);
-            if !boxed(|| self.before_row(context, store, event, changes, at)).await? {
-                return boxed(|| self.skip(context, changes, at)).await;
+            if !box_in_place(|| self.fire_before_row_triggers(context, store, event, changes, at)).await? {
+                return box_in_place(|| self.skip(context, changes, at)).await;
             }
-            if layout.table.plain_view().is_some() {
+            if layout.table.non_materialized_view().is_some() {
                 return Ok(());
             }
         }
         let mut to = from;
         if let (RowChange::Update { new, .. }, false) = (&changes[at], store.rules.above.is_empty() || store.is_sole())
         {
-            to = partition::route_again(context.env, (rules, store), new, self.is_upsert)?;
+            to = partition::route_updated_row(context.env, (rules, store), new, self.is_upsert)?;
         }
         if to != from {
-            let source = std::mem::replace(&mut store, partition::store(&layout, rules, to));
-            if !boxed(|| self.leave(context, (from, source, store), changes, at, since)).await? {
+            let source = std::mem::replace(&mut store, partition::partition_store(&layout, rules, to));
+            if !box_in_place(|| self.move_to_partition(context, (from, source, store), changes, at, since)).await? {
                 return Ok(());
             }
         }
         let mut copy = match store.leaf {
-            Some(leaf) if is_copied(rules) => Some(partition::change_in(leaf, &changes[at], to != from)),
+            Some(leaf) if needs_partition_copies(rules) => {
+                Some(partition::to_partition_change(leaf, &changes[at], to != from))
+            }
             _ => None,
         };
         if let RowChange::Insert(row) | RowChange::Update { new: row, .. } = copy.as_mut().unwrap_or(&mut changes[at]) {
-            store.complete(context.env, context.txn, row)?;
+            store.fill_generated_values(context.env, context.txn, row)?;
             if let Some(copy) = &copy {
-                partition::copy_completed(store, copy.row(), &mut changes[at]);
+                partition::copy_back_generated_values(store, copy.row(), &mut changes[at]);
             }
             if !rules.policies.is_empty() {
                 let event = if changes[at].before().is_some() { PolicyEvent::Update } else { PolicyEvent::Insert };
-                boxed(|| self.conditions.must_pass(context, rules, event, changes[at].row())).await?;
+                box_in_place(|| self.conditions.enforce_policies(context, rules, event, changes[at].row())).await?;
             }
             let row = copy.as_ref().unwrap_or(&changes[at]).row();
             if let Err(error) = store.check_columns(context.env, row) {
-                return boxed(|| refusal(context, store, row, error, |env, row| store.check_columns(env, row))).await;
+                return box_in_place(|| {
+                    rebuild_error_with_full_row(context, store, row, error, |env, row| store.check_columns(env, row))
+                })
+                .await;
             }
             for check in &store.rules.checks {
                 if context.env.nesting.calls.may_write() && !self.is_upsert && check.condition.calls_routine() {
-                    boxed(|| self.flush(context, changes, at)).await?;
+                    box_in_place(|| self.flush(context, changes, at)).await?;
                 }
                 let row = copy.as_ref().unwrap_or(&changes[at]).row();
                 if context.value(&check.condition, row).await?.as_bool() == Some(false) {
@@ -170,21 +175,24 @@ impl<'r> TableWriter<'r> {
                         super::constraints::violation::check(env, &store.layout.table, &check.name, row)
                     };
                     let error = violated(context.env, row);
-                    return boxed(|| refusal(context, store, row, error, |env, row| Err(violated(env, row)))).await;
+                    return box_in_place(|| {
+                        rebuild_error_with_full_row(context, store, row, error, |env, row| Err(violated(env, row)))
+                    })
+                    .await;
                 }
             }
         }
         let own = copy.as_mut().unwrap_or(&mut changes[at]);
         if context.txn.snapshot() != since {
-            must_be_unchanged(context, store, own, since)?;
+            check_row_unchanged(context, store, own, since)?;
         }
         if let (RowChange::Insert(row) | RowChange::Update { new: row, .. }, false) =
             (own, store.rules.indexes.is_empty())
         {
-            store.layout.compute_new(context.env, store.rules, row)?;
+            store.layout.compute_new_index_values(context.env, store.rules, row)?;
         }
         if let Some(change) = copy {
-            let half = if to == from { ChangeHalf::Whole } else { ChangeHalf::Arrives };
+            let half = if to == from { RowChangePart::Whole } else { RowChangePart::Arrives };
             self.routed.push(RoutedChange { leaf: to, origin: at, half, change });
         }
         Ok(())
@@ -192,7 +200,7 @@ impl<'r> TableWriter<'r> {
 
     /// Deletes a moving row from its old partition, and prepares its insertion into the new one, with the triggers of
     /// both. Returns false if a trigger has cancelled the move.
-    async fn leave(
+    async fn move_to_partition(
         &mut self,
         context: &mut Context<'_>,
         (leaf, source, target): (usize, TableStore<'_>, TableStore<'_>),
@@ -200,15 +208,15 @@ impl<'r> TableWriter<'r> {
         at: usize,
         since: StatementSnapshot,
     ) -> Result<bool> {
-        partition::refuse_move(context.env, self.rules, source)?;
-        if !self.before_row(context, source, Events::DELETE, changes, at).await? {
+        partition::check_cross_partition_move(context.env, self.rules, source)?;
+        if !self.fire_before_row_triggers(context, source, Events::DELETE, changes, at).await? {
             return self.skip(context, changes, at).await.map(|()| false);
         }
         let old = changes[at].before().map_or(&[][..], Vec::as_slice);
-        let change = RowChange::Delete(partition::row_in(source.leaf, old));
-        must_be_unchanged(context, source, &change, since)?;
-        self.routed.push(RoutedChange { leaf, origin: at, half: ChangeHalf::Leaves, change });
-        if self.before_row(context, target, Events::INSERT, changes, at).await? {
+        let change = RowChange::Delete(partition::to_partition_row(source.leaf, old));
+        check_row_unchanged(context, source, &change, since)?;
+        self.routed.push(RoutedChange { leaf, origin: at, half: RowChangePart::Leaves, change });
+        if self.fire_before_row_triggers(context, target, Events::INSERT, changes, at).await? {
             return Ok(true);
         }
         // The row is gone and does not count, as in PostgreSQL.
@@ -229,7 +237,7 @@ impl<'r> TableWriter<'r> {
     }
 
     /// Whether there are pending changes before the one at `at`.
-    pub(super) fn has_admitted(&self, at: usize) -> bool {
+    pub(super) fn has_pending_before(&self, at: usize) -> bool {
         self.first < at || !self.routed.is_empty()
     }
 
@@ -240,18 +248,19 @@ impl<'r> TableWriter<'r> {
         changes: &mut [RowChange],
         end: usize,
     ) -> Result<()> {
-        if !self.has_admitted(end) {
+        if !self.has_pending_before(end) {
             return Ok(());
         }
         let (rules, first, queued) = (self.rules, std::mem::replace(&mut self.first, end), context.env.events.len());
         let changes = &mut changes[first..end];
-        if is_copied(rules) {
-            boxed(|| self.store_routed(context, first)).await?;
-        } else if self.layout.table.plain_view().is_none() {
-            let (store, mut blamed) = (partition::store(&self.layout, rules, 0), 0);
+        if needs_partition_copies(rules) {
+            box_in_place(|| self.store_routed(context, first)).await?;
+        } else if self.layout.table.non_materialized_view().is_none() {
+            let (store, mut blamed) = (partition::partition_store(&self.layout, rules, 0), 0);
             if record::is_recorded(context, store.layout) {
-                let (time, numbers) = (record::format::now(context.txn), Vec::from_iter(0..changes.len() as u64));
-                boxed(|| record::batch(context, store, time, changes, &numbers)).await?;
+                let (time, numbers) =
+                    (record::format::next_entry_time(context.txn), Vec::from_iter(0..changes.len() as u64));
+                box_in_place(|| record::record_batch(context, store, time, changes, &numbers)).await?;
             }
             if let Err(error) = store.write(context, changes, &mut blamed).await {
                 self.place = first + blamed;
@@ -259,20 +268,20 @@ impl<'r> TableWriter<'r> {
             }
             if let (Some(leaf), false) = (store.leaf, self.actions.is_empty()) {
                 let keys = (store.rules.table.id, Some(leaf.referring.as_slice()));
-                cascade::parents_written(context.env, self.actions, keys, changes)?;
+                cascade::queue_referential_actions(context.env, self.actions, keys, changes)?;
             }
         }
         if !rules.check_options.is_empty() {
-            boxed(|| self.conditions.must_show(context, rules, changes)).await?;
+            box_in_place(|| self.conditions.enforce_check_options(context, rules, changes)).await?;
         }
         if let Some(triggers) = &rules.triggers {
-            boxed(|| trigger::rows_written(context, triggers, changes)).await?;
+            box_in_place(|| trigger::queue_after_row_triggers(context, triggers, changes)).await?;
         }
         if !self.actions.is_empty() {
-            cascade::parents_written(context.env, self.actions, (rules.table.id, None), changes)?;
+            cascade::queue_referential_actions(context.env, self.actions, (rules.table.id, None), changes)?;
         }
         if context.env.events.len() > queued {
-            context.env.events.put_in_order(queued, &context.env.facts.deferred);
+            context.env.events.sort_batch_events(queued, &context.env.facts.deferred);
         }
         Ok(())
     }
@@ -280,20 +289,21 @@ impl<'r> TableWriter<'r> {
     /// Writes the copies for partitions, one partition at a time. `first` is the position of the first of their
     /// changes.
     async fn store_routed(&mut self, context: &mut Context<'_>, first: usize) -> Result<()> {
-        let time = record::format::now(context.txn);
-        for (leaf, mut changes, origins) in partition::batches(std::mem::take(&mut self.routed)) {
+        let time = record::format::next_entry_time(context.txn);
+        for (leaf, mut changes, origins) in partition::group_by_partition(std::mem::take(&mut self.routed)) {
             let (store, queued, mut blamed) =
-                (partition::store(&self.layout, self.rules, leaf), context.env.events.len(), 0);
+                (partition::partition_store(&self.layout, self.rules, leaf), context.env.events.len(), 0);
             if record::is_recorded(context, store.layout) {
                 // A row that moves leaves before it arrives.
-                let number =
-                    |(origin, half): &(usize, ChangeHalf)| 2 * *origin as u64 + u64::from(*half == ChangeHalf::Arrives);
+                let number = |(origin, half): &(usize, RowChangePart)| {
+                    2 * *origin as u64 + u64::from(*half == RowChangePart::Arrives)
+                };
                 let numbers = Vec::from_iter(origins.iter().map(number));
-                boxed(|| record::batch(context, store, time, &changes, &numbers)).await?;
+                box_in_place(|| record::record_batch(context, store, time, &changes, &numbers)).await?;
             }
             for (change, (_, half)) in changes.iter().zip(&origins) {
-                if *half == ChangeHalf::Leaves && context.client.version().has(Feature::LockRules) {
-                    note_leaving(context.txn, &store.layout.primary.row_key(change.row())).await?;
+                if *half == RowChangePart::Leaves && context.client.version().has(Feature::LockRules) {
+                    record_partition_move(context.txn, &store.layout.primary.row_key(change.row())).await?;
                 }
             }
             if let Err(error) = store.write(context, &mut changes, &mut blamed).await {
@@ -301,10 +311,10 @@ impl<'r> TableWriter<'r> {
                 return Err(error);
             }
             if let Some(triggers) = &store.rules.triggers {
-                trigger::rows_written(context, triggers, &changes).await?;
+                trigger::queue_after_row_triggers(context, triggers, &changes).await?;
             }
             let keys = store.leaf.map(|leaf| leaf.referring.as_slice());
-            cascade::parents_written(context.env, self.actions, (store.rules.table.id, keys), &changes)?;
+            cascade::queue_referential_actions(context.env, self.actions, (store.rules.table.id, keys), &changes)?;
             context.env.events.renumber(queued, |row| (origins[row].0 - first, origins[row].1));
         }
         Ok(())
@@ -313,23 +323,23 @@ impl<'r> TableWriter<'r> {
 
 /// Whether the change is that of a plan for one key whose operators have run for the sake of its source. The fused operator gives up
 /// a repeatable INSERT only because of its write.
-fn is_worth_single_try(context: &Context<'_>, change: &RowChange) -> bool {
+fn should_try_single_row_path(context: &Context<'_>, change: &RowChange) -> bool {
     context.program.point.as_ref().is_some_and(|point| !point.is_repeatable || change.before().is_some())
 }
 
 /// Whether partitions get copies of the changes.
-fn is_copied(rules: &WriteRules) -> bool {
+fn needs_partition_copies(rules: &WriteRules) -> bool {
     matches!(&rules.routing, Some(routing) if !routing.is_direct)
 }
 
 /// The refusal of a row is postponed until the rows before it are written, since their errors come first. Other errors are not.
-pub(super) fn postponed(error: Error) -> Result<Error> {
+pub(super) fn postpone_row_error(error: Error) -> Result<Error> {
     let is_refusal = |state: SqlState| state.as_str().starts_with("23") || state == SqlState::INSUFFICIENT_PRIVILEGE;
     if error.sqlstate().is_some_and(is_refusal) { Ok(error) } else { Err(error) }
 }
 
 /// Fails if code has changed the old row of a change since it was read: its index entries are found by its values.
-fn must_be_unchanged(
+fn check_row_unchanged(
     context: &Context<'_>,
     store: TableStore<'_>,
     change: &RowChange,
@@ -339,5 +349,5 @@ fn must_be_unchanged(
     if context.txn.written_since(&store.layout.primary.row_key(old), since)?.is_none() {
         return Ok(());
     }
-    Err(changed_by_trigger(if change.after().is_some() { "updated" } else { "deleted" }))
+    Err(changed_by_trigger_error(if change.after().is_some() { "updated" } else { "deleted" }))
 }

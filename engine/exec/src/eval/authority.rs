@@ -12,13 +12,13 @@
 //! Invariant: restricted code stays restricted in all that it calls, and leaves the session as it found it.
 
 use super::Context;
-use super::env::{Env, SessionFacts};
-use super::nesting::{derive, follow};
-use crate::authority::{Authority, AuthorityMode};
-use crate::settings::{SettingRole, Settings, split_names};
+use super::env::{Env, SessionInfo};
+use super::nesting::{recompute_derived_state, sync_env_with_effects};
+use crate::authority::{RoleSource, RoleSourceConstructor};
+use crate::settings::{SettingPermissions, Settings, split_names};
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{ActingRole, CatalogView, RoleId, SearchPath, Table, quote_ident};
-use quorate_planner::plan::needs::may_execute;
+use quorate_planner::plan::needs::check_execute_privilege;
 use quorate_types::TypeContext;
 use quorate_types::error::{Error, Result, SqlState};
 use std::ops::{Deref, DerefMut};
@@ -27,13 +27,13 @@ use std::sync::Arc;
 impl Env {
     /// The authority for an owner's code that is called from the current code. Fails if the object or the role no
     /// longer exists.
-    pub(crate) fn authority_of(&self, owner: Option<RoleId>, mode: AuthorityMode) -> Result<Authority> {
+    pub(crate) fn authority_of(&self, owner: Option<RoleId>, mode: RoleSourceConstructor) -> Result<RoleSource> {
         let Some(owner) = owner.filter(|owner| self.facts.rights.role(*owner).is_some()) else {
             let message = "permission denied to run code of an object whose owner no longer exists";
             return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message));
         };
         Ok(match self.nesting.authority {
-            Authority::Restricted(_) => Authority::Restricted(owner),
+            RoleSource::Restricted(_) => RoleSource::Restricted(owner),
             _ => mode(owner),
         })
     }
@@ -42,25 +42,25 @@ impl Env {
     ///
     /// # Errors
     /// 42501 if the role no longer exists.
-    pub fn restrict_to(&mut self, owner: RoleId) -> Result<()> {
-        let authority = self.authority_of(Some(owner), Authority::Restricted)?;
+    pub fn run_restricted_as(&mut self, owner: RoleId) -> Result<()> {
+        let authority = self.authority_of(Some(owner), RoleSource::Restricted)?;
         self.nesting.issuer = Some((self.nesting.authority, self.facts.actor.clone()));
         self.nesting.authority = authority;
-        derive(self, None);
+        recompute_derived_state(self, None);
         Ok(())
     }
 
     /// Whether its code is restricted.
     pub fn is_restricted(&self) -> bool {
-        matches!(self.nesting.authority, Authority::Restricted(_))
+        matches!(self.nesting.authority, RoleSource::Restricted(_))
     }
 
     /// Switches to the roles that the settings name, if they differ from `before`. A name is looked up only then,
     /// because it may later refer to another role.
-    pub(crate) fn follow_role(&mut self, before: &Settings) {
+    pub(crate) fn sync_role_with_settings(&mut self, before: &Settings) {
         let changed = |name| self.settings.get(name).filter(|value| before.get(name) != Some(*value));
         let (session, current) = (changed("session_authorization"), changed("role"));
-        if self.nesting.authority != Authority::Session || session.or(current).is_none() {
+        if self.nesting.authority != RoleSource::Session || session.or(current).is_none() {
             return;
         }
         let facts = Arc::make_mut(&mut self.facts);
@@ -76,22 +76,22 @@ impl Env {
     }
 
     /// The authority and the role of the statement itself, also during a step that [`as_owner`] runs.
-    pub(crate) fn issuer(&self) -> (Authority, &Arc<ActingRole>) {
+    pub(crate) fn statement_authority(&self) -> (RoleSource, &Arc<ActingRole>) {
         let own = (self.nesting.authority, &self.facts.actor);
         self.nesting.issuer.as_ref().map_or(own, |(authority, actor)| (*authority, actor))
     }
 
     /// Fails unless the current role may call a routine. This holds for every expression, with or without a plan around it.
-    pub(crate) fn may_call(&self, routine: u32) -> Result<()> {
+    pub(crate) fn check_execute_privilege(&self, routine: u32) -> Result<()> {
         if self.facts.actor.superuser || self.nesting.skips_execute.get() {
             return Ok(());
         }
-        may_execute(&self.facts.rights, &self.facts.actor, routine)
+        check_execute_privilege(&self.facts.rights, &self.facts.actor, routine)
     }
 
     /// Computes keys or generated columns, and checks EXECUTE only if the values may be new. Old rows must be found and
     /// restored even if rights were revoked since.
-    pub(crate) fn execute_if<T>(&self, is_new: bool, compute: impl FnOnce() -> T) -> T {
+    pub(crate) fn with_execute_check_if_new<T>(&self, is_new: bool, compute: impl FnOnce() -> T) -> T {
         let outer = self.nesting.skips_execute.replace(!is_new);
         let computed = compute();
         self.nesting.skips_execute.set(outer);
@@ -99,9 +99,9 @@ impl Env {
     }
 
     /// The current role of a statement, which is always in a transaction.
-    pub(crate) fn setter(&self) -> SettingRole<'_> {
+    pub(crate) fn setting_permissions(&self) -> SettingPermissions<'_> {
         let facts = &*self.facts;
-        SettingRole {
+        SettingPermissions {
             actor: &facts.actor,
             authority: self.nesting.authority,
             rights: &facts.rights,
@@ -130,17 +130,17 @@ impl HasEnv for Context<'_> {
 }
 
 /// Evaluates as an owner until it is dropped.
-pub struct AsOwner<'h, H: HasEnv> {
+pub struct OwnerRoleGuard<'h, H: HasEnv> {
     holder: &'h mut H,
     /// `None` if nothing had to change.
-    outer: Option<Box<Outer>>,
+    outer: Option<Box<SavedRoleState>>,
 }
 
 /// The state of an `Env` before it took on an owner's authority.
-struct Outer {
-    authority: Authority,
-    issuer: Option<(Authority, Arc<ActingRole>)>,
-    facts: Arc<SessionFacts>,
+struct SavedRoleState {
+    authority: RoleSource,
+    issuer: Option<(RoleSource, Arc<ActingRole>)>,
+    facts: Arc<SessionInfo>,
     types: TypeContext,
     settings: Arc<Settings>,
     /// The pending changes of settings, saved so that the owner's own changes can be undone.
@@ -151,19 +151,23 @@ struct Outer {
 ///
 /// # Errors
 /// 42501 if there is no owner.
-pub fn as_owner<H: HasEnv>(holder: &mut H, owner: Option<RoleId>, mode: AuthorityMode) -> Result<AsOwner<'_, H>> {
+pub fn as_owner<H: HasEnv>(
+    holder: &mut H,
+    owner: Option<RoleId>,
+    mode: RoleSourceConstructor,
+) -> Result<OwnerRoleGuard<'_, H>> {
     let env = holder.env();
     let authority = env.authority_of(owner, mode)?;
     if authority == env.nesting.authority && env.nesting.issuer.is_some() {
-        return Ok(AsOwner { holder, outer: None });
+        return Ok(OwnerRoleGuard { holder, outer: None });
     }
-    let trusted = match owner.filter(|owner| !env.facts.actor.holds(*owner)) {
-        Some(owner) => follow(env).and_then(|()| with_trusted_path(env, owner))?,
+    let trusted = match owner.filter(|owner| !env.facts.actor.has_privileges_of(*owner)) {
+        Some(owner) => sync_env_with_effects(env).and_then(|()| with_trusted_path(env, owner))?,
         None => None,
     };
-    let undoes = trusted.is_some() || matches!(mode(RoleId::default()), Authority::Restricted(_));
+    let undoes = trusted.is_some() || matches!(mode(RoleId::default()), RoleSource::Restricted(_));
     let effects = env.effects.get_mut();
-    let outer = Outer {
+    let outer = SavedRoleState {
         pending: undoes.then(|| (effects.settings.clone(), effects.nested.settings.clone())),
         authority: env.nesting.authority,
         issuer: env.nesting.issuer.clone(),
@@ -175,11 +179,11 @@ pub fn as_owner<H: HasEnv>(holder: &mut H, owner: Option<RoleId>, mode: Authorit
     env.nesting.authority = authority;
     if let Some(settings) = trusted {
         let search_path = Arc::new(SearchPath { skips_temporary: true, ..SearchPath::clone(&env.facts.search_path) });
-        env.facts = Arc::new(SessionFacts { search_path, ..SessionFacts::clone(&env.facts) });
+        env.facts = Arc::new(SessionInfo { search_path, ..SessionInfo::clone(&env.facts) });
         (env.effects.get_mut().nested.settings, env.settings) = (Some(settings.clone()), settings);
     }
-    derive(env, None);
-    Ok(AsOwner { holder, outer: Some(Box::new(outer)) })
+    recompute_derived_state(env, None);
+    Ok(OwnerRoleGuard { holder, outer: Some(Box::new(outer)) })
 }
 
 /// The settings with only those schemas of the search path that `owner` trusts; `None` if the session has no others. The bodies of the
@@ -206,10 +210,10 @@ fn with_trusted_path(env: &Env, owner: RoleId) -> Result<Option<Arc<Settings>>> 
     Ok(Some(Arc::new(settings)))
 }
 
-impl<H: HasEnv> Drop for AsOwner<'_, H> {
+impl<H: HasEnv> Drop for OwnerRoleGuard<'_, H> {
     fn drop(&mut self) {
         let Some(outer) = self.outer.take() else { return };
-        let (env, Outer { authority, issuer, facts, types, settings, pending }) = (self.holder.env(), *outer);
+        let (env, SavedRoleState { authority, issuer, facts, types, settings, pending }) = (self.holder.env(), *outer);
         if let Some(pending) = pending {
             let effects = env.effects.get_mut();
             ((effects.settings, effects.nested.settings), env.settings) = (pending, settings.clone());
@@ -217,13 +221,13 @@ impl<H: HasEnv> Drop for AsOwner<'_, H> {
         let changed = Some(env.facts.catalog.clone()).filter(|catalog| !Arc::ptr_eq(catalog, &facts.catalog));
         (env.nesting.authority, env.nesting.issuer, env.facts, env.types) = (authority, issuer, facts, types);
         if changed.is_some() || !Arc::ptr_eq(&env.settings, &settings) {
-            env.follow_role(&settings);
-            derive(env, changed);
+            env.sync_role_with_settings(&settings);
+            recompute_derived_state(env, changed);
         }
     }
 }
 
-impl<H: HasEnv> Deref for AsOwner<'_, H> {
+impl<H: HasEnv> Deref for OwnerRoleGuard<'_, H> {
     type Target = H;
 
     fn deref(&self) -> &H {
@@ -231,7 +235,7 @@ impl<H: HasEnv> Deref for AsOwner<'_, H> {
     }
 }
 
-impl<H: HasEnv> DerefMut for AsOwner<'_, H> {
+impl<H: HasEnv> DerefMut for OwnerRoleGuard<'_, H> {
     fn deref_mut(&mut self) -> &mut H {
         self.holder
     }
@@ -243,7 +247,7 @@ pub(crate) fn as_table_owner<'h, 'a>(
     context: &'h mut Context<'a>,
     catalog: &Arc<CatalogView>,
     table: &Table,
-) -> Result<AsOwner<'h, Context<'a>>> {
+) -> Result<OwnerRoleGuard<'h, Context<'a>>> {
     let env = &mut *context.env;
     let database_id = catalog.schema(table.schema).map_or(env.facts.database_id, |schema| schema.database);
     let schemas = format!("{}, public", quote_ident(catalog.schema_name(table.schema).unwrap_or("public")));
@@ -251,5 +255,5 @@ pub(crate) fn as_table_owner<'h, 'a>(
     let facts = Arc::make_mut(&mut env.facts);
     (facts.catalog, facts.rights, facts.database_id) = (catalog.clone(), catalog.clone(), database_id);
     facts.search_path = Arc::new(SearchPath::new(database_id, Vec::new()));
-    as_owner(context, catalog.owner(ObjectClass::Table, table.id.0), Authority::Restricted)
+    as_owner(context, catalog.owner(ObjectClass::Table, table.id.0), RoleSource::Restricted)
 }

@@ -4,21 +4,21 @@
 //! others are hosted: they have a tag, which [`Upcalls::call_hosted`](super::Upcalls::call_hosted) matches.
 
 use super::env::Env;
-use quorate_function::Body;
-use quorate_function::value::length;
+use quorate_function::BuiltinBody;
+use quorate_function::value::work_bytes;
 use quorate_planner::plan::{Expr, Function};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Type, Value, interrupt};
 
 /// A call together with the session that makes it.
-pub struct HostedCall<'a> {
+pub struct SessionFunctionCall<'a> {
     values: quorate_function::Call<'a>,
     /// The arguments, for their types.
     pub exprs: &'a [Expr],
     pub env: &'a Env,
 }
 
-impl<'a> std::ops::Deref for HostedCall<'a> {
+impl<'a> std::ops::Deref for SessionFunctionCall<'a> {
     type Target = quorate_function::Call<'a>;
 
     fn deref(&self) -> &Self::Target {
@@ -27,7 +27,7 @@ impl<'a> std::ops::Deref for HostedCall<'a> {
 }
 
 /// Calls a function over a row.
-pub(super) fn built_in(env: &Env, function: Function, exprs: &[Expr], ty: &Type, row: &[Value]) -> Result<Value> {
+pub(super) fn call_built_in(env: &Env, function: Function, exprs: &[Expr], ty: &Type, row: &[Value]) -> Result<Value> {
     // `eval_all` would release the memory of the arguments before the call.
     let mut args = Vec::with_capacity(exprs.len());
     for expr in exprs {
@@ -46,16 +46,16 @@ pub(super) fn built_in(env: &Env, function: Function, exprs: &[Expr], ty: &Type,
         Some(_) if function.name() != "format" => return Ok(Value::Null),
         _ => {}
     }
-    let steps = args.iter().map(length).sum::<usize>() / 64;
+    let steps = args.iter().map(work_bytes).sum::<usize>() / 64;
     if steps > 0 && !quorate_function::array::reads_shape_only(function) {
         interrupt::spend(steps)?;
     }
     let arg_types = &|index: usize| fixed.get(index).map(Expr::ty).or(spread);
     let values = quorate_function::Call { args: &args, arg_types, ty, types: &env.types, regexes: &env.regexes };
-    let call = &HostedCall { values, exprs, env };
+    let call = &SessionFunctionCall { values, exprs, env };
     match function.body() {
-        Body::Pure(body) => body(call),
-        Body::Series => Err(Error::internal("a series is called like a function of one value")),
-        Body::Hosted(tag) => env.facts.upcalls.call_hosted(tag, call),
+        BuiltinBody::Pure(body) => body(call),
+        BuiltinBody::Series => Err(Error::internal("a series is called like a function of one value")),
+        BuiltinBody::Hosted(tag) => env.facts.upcalls.call_hosted(tag, call),
     }
 }

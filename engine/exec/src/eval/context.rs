@@ -5,9 +5,9 @@ use crate::Row;
 use crate::memory::MemoryCharge;
 use crate::notify::{self, NotifyingSession};
 use crate::program::{CalledRoutines, Program};
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_planner::plan::Expr;
-use quorate_txn::admission::{WaitReason, waiting};
+use quorate_txn::admission::{WaitReason, with_wait_reason};
 use quorate_txn::{Client, SnapshotReader, Transaction};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Value, interrupt};
@@ -58,7 +58,7 @@ impl Context<'_> {
     pub(crate) fn reader_at(&mut self, snapshot: Option<quorate_txn::StatementSnapshot>) -> SnapshotReader<'_> {
         let mut reader = self.txn.reader(snapshot);
         if matches!(self.program.plan.body, quorate_planner::plan::PlanBody::Query(_)) {
-            reader.only_locks();
+            reader.mark_lock_only();
         }
         reader
     }
@@ -68,7 +68,7 @@ impl Context<'_> {
         if self.env.nesting.calls != CalledRoutines::None && exprs.iter().any(Expr::calls_routine) {
             return self.env.facts.upcalls.values(self, exprs, row).await;
         }
-        self.compute(|env| env.eval_all(exprs, row)).await
+        self.evaluate_with_retry(|env| env.eval_all(exprs, row)).await
     }
 
     /// Like [`Context::evaluate`], of one expression.
@@ -76,7 +76,7 @@ impl Context<'_> {
         if self.env.nesting.calls != CalledRoutines::None && expr.calls_routine() {
             return self.env.facts.upcalls.value(self, expr, row).await;
         }
-        self.compute(|env| env.operands.around(|| env.eval(expr, row))).await
+        self.evaluate_with_retry(|env| env.operands.scoped(|| env.eval(expr, row))).await
     }
 
     /// Whether `condition` holds for `row`.
@@ -84,30 +84,30 @@ impl Context<'_> {
         if self.env.nesting.calls != CalledRoutines::None && condition.calls_routine() {
             return Ok(self.env.facts.upcalls.value(self, condition, row).await?.is_true());
         }
-        self.compute(|env| env.holds(condition, row)).await
+        self.evaluate_with_retry(|env| env.holds(condition, row)).await
     }
 
     /// Evaluates expressions whose routines have already been called. Retries whenever a function needs to wait.
-    pub(crate) async fn compute<T>(&mut self, evaluate: impl Fn(&Env) -> Result<T>) -> Result<T> {
-        interrupt::turn(1).await?;
+    pub(crate) async fn evaluate_with_retry<T>(&mut self, evaluate: impl Fn(&Env) -> Result<T>) -> Result<T> {
+        interrupt::spend_and_yield(1).await?;
         loop {
             match evaluate(self.env) {
                 Ok(value) => {
                     let effects = self.env.effects.get_mut();
-                    effects.forget_answers();
+                    effects.clear_call_results();
                     if effects.sleep > 0 {
-                        boxed(|| self.sleep()).await?;
+                        box_in_place(|| self.sleep()).await?;
                     }
                     return Ok(value);
                 }
-                Err(error) => self.provide(error).await?,
+                Err(error) => self.serve_pending_request(error).await?,
             }
         }
     }
 
     /// Handles an evaluation that failed only because it needs more sequence values or a call to the cluster. Returns
     /// any other error.
-    async fn provide(&mut self, error: Error) -> Result<()> {
+    async fn serve_pending_request(&mut self, error: Error) -> Result<()> {
         let (sequence, call) = {
             let mut effects = self.env.effects.borrow_mut();
             // The row is evaluated again, and replays the values that it got before.
@@ -117,15 +117,15 @@ impl Context<'_> {
         match (sequence, call) {
             _ if self.env.nesting.is_detached => Err(error),
             (Some(id), _) => {
-                self.fix_start().await?;
+                self.choose_read_id().await?;
                 let earlier = self.env.effects.get_mut().refills;
                 self.env.effects.get_mut().refills = earlier.saturating_add(1);
                 self.env.facts.upcalls.refill(self, id, earlier).await
             }
             (None, Some(call)) => {
                 self.txn.refuse_if_stale()?;
-                self.fix_start().await?;
-                self.txn.take_postponed().await?;
+                self.choose_read_id().await?;
+                self.txn.acquire_postponed_locks().await?;
                 let answer = self.env.facts.upcalls.perform(self, &call).await?;
                 self.env.effects.borrow_mut().answers.0.push(answer);
                 Ok(())
@@ -135,8 +135,8 @@ impl Context<'_> {
     }
 
     /// Chooses a deferred S. Call it before anything that has effects outside of the transaction, or that shows more than its rows.
-    pub(crate) async fn fix_start(&mut self) -> Result<()> {
-        self.txn.fix_start().await?;
+    pub(crate) async fn choose_read_id(&mut self) -> Result<()> {
+        self.txn.resolve_deferred_start().await?;
         self.env.effects.get_mut().revocable = None;
         Ok(())
     }
@@ -149,9 +149,9 @@ impl Context<'_> {
             return Err(Error::unsupported("a function that waits cannot be called here", "Use a trigger."));
         }
         effects.nested.is_behind = true;
-        self.fix_start().await?;
-        self.txn.take_postponed().await?;
-        waiting(std::pin::pin!(self.env.facts.runtime.sleep(time)), || WaitReason::Idle).await;
+        self.choose_read_id().await?;
+        self.txn.acquire_postponed_locks().await?;
+        with_wait_reason(std::pin::pin!(self.env.facts.runtime.sleep(time)), || WaitReason::Idle).await;
         Ok(())
     }
 
@@ -169,7 +169,7 @@ impl Context<'_> {
     }
 
     /// An empty reservation of memory.
-    pub fn reserve(&self, purpose: &'static str) -> MemoryCharge {
-        self.env.reserve(purpose)
+    pub fn new_memory_charge(&self, purpose: &'static str) -> MemoryCharge {
+        self.env.new_memory_charge(purpose)
     }
 }

@@ -2,23 +2,23 @@
 
 use super::Context;
 use super::env::Env;
-use quorate_planner::plan::ValueRule;
+use quorate_planner::plan::DomainValueRule;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
 
 /// Visits each NOT NULL and CHECK among `rules`, with the part of `value` that it is about.
-fn each_rule<'v>(
+fn for_each_rule<'v>(
     value: &'v Value,
-    rules: &'v [ValueRule],
-    visit: &mut dyn FnMut(&'v ValueRule, &'v Value) -> Result<()>,
+    rules: &'v [DomainValueRule],
+    visit: &mut dyn FnMut(&'v DomainValueRule, &'v Value) -> Result<()>,
 ) -> Result<()> {
     rules.iter().try_for_each(|rule| match (rule, value) {
-        (ValueRule::NotNull(_) | ValueRule::Check { .. }, _) => visit(rule, value),
-        (ValueRule::Elements(rules), Value::Array(array)) => {
-            array.values().iter().try_for_each(|element| each_rule(element, rules, visit))
+        (DomainValueRule::NotNull(_) | DomainValueRule::Check { .. }, _) => visit(rule, value),
+        (DomainValueRule::Elements(rules), Value::Array(array)) => {
+            array.values().iter().try_for_each(|element| for_each_rule(element, rules, visit))
         }
-        (ValueRule::Field(at, rules), Value::Record(fields)) => {
-            each_rule(fields.get(*at).unwrap_or(&Value::Null), rules, visit)
+        (DomainValueRule::Field(at, rules), Value::Record(fields)) => {
+            for_each_rule(fields.get(*at).unwrap_or(&Value::Null), rules, visit)
         }
         _ => Ok(()),
     })
@@ -26,9 +26,9 @@ fn each_rule<'v>(
 
 impl Context<'_> {
     /// Fails with the first rule that the value breaks.
-    pub(crate) async fn check_value(&mut self, value: &Value, rules: &[ValueRule]) -> Result<()> {
+    pub(crate) async fn check_value(&mut self, value: &Value, rules: &[DomainValueRule]) -> Result<()> {
         let mut checks = Vec::new();
-        each_rule(value, rules, &mut |rule, part| {
+        for_each_rule(value, rules, &mut |rule, part| {
             checks.push((rule, part));
             Ok(())
         })?;
@@ -37,7 +37,7 @@ impl Context<'_> {
                 Some(condition) => self.value(condition, std::slice::from_ref(part)).await?,
                 None => Value::Bool(!part.is_null()),
             };
-            self.env.must_obey(rule, &outcome)?;
+            self.env.check_rule_outcome(rule, &outcome)?;
         }
         Ok(())
     }
@@ -45,35 +45,35 @@ impl Context<'_> {
 
 impl Env {
     /// Like [`Context::check_value`], for contexts that cannot wait.
-    pub(crate) fn check_value(&self, value: &Value, rules: &[ValueRule]) -> Result<()> {
-        each_rule(value, rules, &mut |rule, part| match rule.condition() {
-            Some(condition) => self.must_obey(rule, &self.eval(condition, std::slice::from_ref(part))?),
-            None => self.must_obey(rule, &Value::Bool(!part.is_null())),
+    pub(crate) fn check_value(&self, value: &Value, rules: &[DomainValueRule]) -> Result<()> {
+        for_each_rule(value, rules, &mut |rule, part| match rule.condition() {
+            Some(condition) => self.check_rule_outcome(rule, &self.eval(condition, std::slice::from_ref(part))?),
+            None => self.check_rule_outcome(rule, &Value::Bool(!part.is_null())),
         })
     }
 
     /// Fails if the outcome of a rule is false.
-    fn must_obey(&self, rule: &ValueRule, outcome: &Value) -> Result<()> {
+    fn check_rule_outcome(&self, rule: &DomainValueRule, outcome: &Value) -> Result<()> {
         match (rule, outcome) {
-            (ValueRule::NotNull(domain), Value::Bool(false)) => {
+            (DomainValueRule::NotNull(domain), Value::Bool(false)) => {
                 let message = format!("domain {} does not allow null values", self.domain_name(domain));
-                Err(self.of_domain(Error::new(SqlState::NOT_NULL_VIOLATION, message), domain))
+                Err(self.with_domain_schema(Error::new(SqlState::NOT_NULL_VIOLATION, message), domain))
             }
-            (ValueRule::Check { domain, name, .. }, Value::Bool(false)) => {
+            (DomainValueRule::Check { domain, name, .. }, Value::Bool(false)) => {
                 let shown = self.domain_name(domain);
                 let message = format!("value for domain {shown} violates check constraint \"{name}\"");
                 let error = Error::new(SqlState::CHECK_VIOLATION, message).with_constraint(name.clone());
-                Err(self.of_domain(error, domain))
+                Err(self.with_domain_schema(error, domain))
             }
             _ => Ok(()),
         }
     }
 
     fn domain_name(&self, domain: &Type) -> String {
-        self.facts.catalog.spelled_type(Some(&self.facts.search_path), domain)
+        self.facts.catalog.type_sql_name(Some(&self.facts.search_path), domain)
     }
 
-    fn of_domain(&self, error: Error, domain: &Type) -> Error {
+    fn with_domain_schema(&self, error: Error, domain: &Type) -> Error {
         error.with_schema(self.facts.catalog.schema_name(self.facts.catalog.schema_of_type(domain)).unwrap_or_default())
     }
 }

@@ -5,15 +5,15 @@ use super::upcalls::Upcalls;
 use crate::Row;
 use crate::clock::wall_to_pg;
 use crate::cluster::call::ClusterCall;
-use crate::cluster::{ClusterInfo, KeyViewer};
-use crate::memory::hold::{MemoryHold, ValueOrigin};
+use crate::cluster::{ClusterInfo, KeyRedactor};
+use crate::memory::hold::{ValueMemoryGuard, ValueOrigin};
 use crate::memory::{MemoryCharge, SessionMemory};
 use crate::notice::Notice;
 use crate::settings::Settings;
 use crate::state::batching::SubqueryBatching;
 use crate::state::deferred::DeferredWork;
 use crate::state::events::EventQueue;
-use crate::state::lists::SessionLists;
+use crate::state::lists::CursorAndStatementLists;
 use crate::state::sequences::SequenceCache;
 use crate::state::session::SessionState;
 use parking_lot::Mutex;
@@ -21,7 +21,7 @@ use quorate_function::regexes::RegexCache;
 use quorate_net::runtime::Runtime;
 use quorate_planner::catalog::{ActingRole, CatalogView, DatabaseId, RoleId, SearchPath, SequenceId};
 use quorate_planner::plan::RequiredPrivileges;
-use quorate_txn::jobs::{Job, JobListing};
+use quorate_txn::jobs::{Job, JobListingGuard};
 use quorate_types::error::{Result, SqlState};
 use quorate_types::{TypeContext, Value};
 use std::cell::RefCell;
@@ -29,11 +29,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// An environment that is used again keeps room for so many parameters.
-const KEPT_PARAMS: usize = 64;
+const RETAINED_PARAM_CAPACITY: usize = 64;
 
 /// Facts of a session that stay the same while a statement runs.
 #[derive(Clone)]
-pub struct SessionFacts {
+pub struct SessionInfo {
     /// The role whose rights count.
     pub actor: Arc<ActingRole>,
     /// The role that connected.
@@ -80,22 +80,22 @@ pub struct SessionFacts {
     /// The locks of the session, and the ID of its transaction.
     pub state: Arc<SessionState>,
     /// The cursors and prepared statements of the session, if the statement may look at them.
-    pub lists: Option<Arc<SessionLists>>,
+    pub lists: Option<Arc<CursorAndStatementLists>>,
     /// When the node started, in microseconds since 2000.
     pub started: i64,
     /// The layers above evaluation.
     pub upcalls: &'static dyn Upcalls,
 }
 
-impl SessionFacts {
+impl SessionInfo {
     /// The current role as a reader of keys.
-    pub(crate) fn key_viewer(&self) -> KeyViewer<'_> {
-        KeyViewer { actor: &self.actor, catalog: &self.catalog, rights: &self.rights }
+    pub(crate) fn key_redactor(&self) -> KeyRedactor<'_> {
+        KeyRedactor { actor: &self.actor, catalog: &self.catalog, rights: &self.rights }
     }
 
     /// Fails unless the current role may run a plan that was made with its catalog.
-    pub(crate) fn permit(&self, needs: &RequiredPrivileges) -> Result<()> {
-        needs.check_past(&self.rights, &self.catalog, &self.actor, self.is_as_of)
+    pub(crate) fn check_privileges(&self, needs: &RequiredPrivileges) -> Result<()> {
+        needs.check_for_older_catalog(&self.rights, &self.catalog, &self.actor, self.is_as_of)
     }
 }
 
@@ -126,9 +126,9 @@ pub struct Env {
     /// Time of the statement, in microseconds since 2000.
     pub statement_time: i64,
     /// The session.
-    pub facts: Arc<SessionFacts>,
+    pub facts: Arc<SessionInfo>,
     /// Keeps the statement in SHOW JOBS.
-    running: Option<JobListing>,
+    running: Option<JobListingGuard>,
     /// Compiled patterns.
     pub regexes: RegexCache,
     /// Values of the [`Expr::Share`]s under evaluation, the innermost last.
@@ -136,7 +136,7 @@ pub struct Env {
     /// [`Expr::Share`]: quorate_planner::plan::Expr::Share
     pub shared: RefCell<Vec<Value>>,
     /// Large values that the expressions under evaluation have computed.
-    pub(crate) operands: super::operands::Operands,
+    pub(crate) operands: super::operands::OperandMemory,
     /// Cached sets and relations that were used more than once.
     pub kept: ExecutionCache,
     /// Memory for rows that stay until the statement ends.
@@ -218,7 +218,7 @@ impl EvalEffects {
     }
 
     /// Ends the evaluation of a row, and drops the results of its cluster calls.
-    pub fn forget_answers(&mut self) {
+    pub fn clear_call_results(&mut self) {
         self.taken.0.clear();
         self.taken.1 = 0;
         if !self.answers.0.is_empty() {
@@ -233,7 +233,7 @@ impl Env {
         params: Vec<Value>,
         types: TypeContext,
         statement_time: i64,
-        facts: Arc<SessionFacts>,
+        facts: Arc<SessionInfo>,
         settings: Arc<Settings>,
     ) -> Env {
         Env {
@@ -293,15 +293,15 @@ impl Env {
             is_alone: _,
         } = self;
         params.clear();
-        params.shrink_to(KEPT_PARAMS);
-        release(init);
-        release(outer);
-        release(outer_values);
-        release(shared.get_mut());
+        params.shrink_to(RETAINED_PARAM_CAPACITY);
+        free_list(init);
+        free_list(outer);
+        free_list(outer_values);
+        free_list(shared.get_mut());
         if !kept.is_empty() {
             *kept = ExecutionCache::default();
         }
-        if events.is_used() {
+        if events.is_dirty() {
             *events = EventQueue::default();
         }
         memory.clear();
@@ -327,7 +327,7 @@ impl Env {
     }
 
     /// An empty reservation of memory for the running operator.
-    pub fn reserve(&self, purpose: &'static str) -> MemoryCharge {
+    pub fn new_memory_charge(&self, purpose: &'static str) -> MemoryCharge {
         let mut memory = self.facts.memory.reserve(purpose);
         let gauges = self.profile.as_ref().and_then(|profile| profile.gauges());
         memory.configure(self.settings.derived().operator_memory, gauges);
@@ -335,8 +335,8 @@ impl Env {
     }
 
     /// The time now, in microseconds since 2000.
-    pub fn clock(&self) -> i64 {
-        wall_to_pg(self.facts.runtime.wall())
+    pub fn clock_micros(&self) -> i64 {
+        wall_to_pg(self.facts.runtime.wall_clock_micros())
     }
 
     /// The value of a setting that belongs to the open transaction.
@@ -363,25 +363,25 @@ impl Env {
 }
 
 /// Frees a list, which most statements have not used.
-fn release<T>(list: &mut Vec<T>) {
+fn free_list<T>(list: &mut Vec<T>) {
     if list.capacity() > 0 {
         *list = Vec::new();
     }
 }
 
 /// Up to this depth of nested calls, rows in flight between operators are not charged, as in the outermost statement.
-const FREE_LEVELS: u32 = 2;
+const MAX_UNCHARGED_CALL_DEPTH: u32 = 2;
 
 impl Env {
     /// Whether this statement may be one level of a recursion, where every level has rows in flight between its
     /// operators.
     #[inline]
     pub(crate) fn may_recurse(&self) -> bool {
-        self.nesting.depth > FREE_LEVELS && self.nesting.plan.is_some()
+        self.nesting.depth > MAX_UNCHARGED_CALL_DEPTH && self.nesting.plan.is_some()
     }
 
     /// Charges the memory of values that are held while a routine is called.
-    pub(crate) fn hold(&self, values: &[Value]) -> Result<Option<MemoryHold>> {
+    pub(crate) fn charge_held_values(&self, values: &[Value]) -> Result<Option<ValueMemoryGuard>> {
         self.facts
             .memory
             .hold_all(values, if self.nesting.depth == 0 { ValueOrigin::Statement } else { ValueOrigin::Routine })

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 /// How much of a table's definition a plan relies on. Each variant includes those before it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Use {
+enum TableUseLevel {
     /// The encoding of the table's keys and values.
     Layout,
     /// The table's position in a tree of partitions.
@@ -28,9 +28,11 @@ pub(super) fn refuse_in_use(plan: &Plan, old: &CatalogView, new: &CatalogView) -
         }
         _ => {}
     }
-    for (id, used) in uses(plan, old) {
+    for (id, used) in table_uses(plan, old) {
         let Some(before) = old.table(id) else { continue };
-        if !new.table(id).is_some_and(|after| serves(before, after, used) && keeps_bound(before, (old, new), used)) {
+        if !new.table(id).is_some_and(|after| {
+            is_plan_still_valid(before, after, used) && has_same_partition_bound(before, (old, new), used)
+        }) {
             let message =
                 format!("cannot change \"{}\" because it is being used by active queries in this session", before.name);
             return Err(Error::new(SqlState::OBJECT_IN_USE, message));
@@ -39,18 +41,22 @@ pub(super) fn refuse_in_use(plan: &Plan, old: &CatalogView, new: &CatalogView) -
     Ok(())
 }
 
-fn uses(plan: &Plan, catalog: &CatalogView) -> BTreeMap<TableId, Use> {
-    let mut uses =
-        BTreeMap::from_iter(crate::catalog::relied_ids(plan).into_iter().map(|id| (TableId(id), Use::Layout)));
+fn table_uses(plan: &Plan, catalog: &CatalogView) -> BTreeMap<TableId, TableUseLevel> {
+    let mut uses = BTreeMap::from_iter(
+        crate::catalog::dependency_ids(plan).into_iter().map(|id| (TableId(id), TableUseLevel::Layout)),
+    );
     let mut named = Vec::new();
     for need in plan.needs.iter() {
         if let RequiredPrivilege::Rows { relation, rights, .. } = need {
-            named.push((TableId(*relation), if *rights == Rights::SELECT { Use::Read } else { Use::Written }));
+            named.push((
+                TableId(*relation),
+                if *rights == Rights::SELECT { TableUseLevel::Read } else { TableUseLevel::Written },
+            ));
         }
     }
-    each_rules(&plan.body, &mut |rules| {
+    for_each_write_rules(&plan.body, &mut |rules| {
         let followed = rules.referenced_by.iter().filter_map(|action| action.rules.as_ref());
-        named.extend(followed.map(|rules| (rules.table.id, Use::Written)));
+        named.extend(followed.map(|rules| (rules.table.id, TableUseLevel::Written)));
     });
     for (table, used) in named.into_iter().filter_map(|(id, used)| Some((catalog.table(id)?, used))) {
         for below in catalog.partition_tree(table) {
@@ -60,20 +66,20 @@ fn uses(plan: &Plan, catalog: &CatalogView) -> BTreeMap<TableId, Use> {
     uses
 }
 
-fn each_rules(body: &PlanBody, visit: &mut dyn FnMut(&WriteRules)) {
+fn for_each_write_rules(body: &PlanBody, visit: &mut dyn FnMut(&WriteRules)) {
     match body {
         PlanBody::Insert(insert) => visit(&insert.rules),
         PlanBody::Update(update) => visit(&update.rules),
         PlanBody::Delete(delete) => visit(&delete.rules),
         PlanBody::Merge(merge) => visit(&merge.rules),
-        PlanBody::With(parts) => parts.iter().for_each(|part| each_rules(&part.plan.body, visit)),
+        PlanBody::With(parts) => parts.iter().for_each(|part| for_each_write_rules(&part.plan.body, visit)),
         _ => {}
     }
 }
 
 /// Whether a plan made for one descriptor is still valid for another. A new field does not compile until it is handled
 /// here.
-fn serves(before: &Arc<Table>, after: &Arc<Table>, used: Use) -> bool {
+fn is_plan_still_valid(before: &Arc<Table>, after: &Arc<Table>, used: TableUseLevel) -> bool {
     let Table {
         columns,
         primary,
@@ -109,16 +115,19 @@ fn serves(before: &Arc<Table>, after: &Arc<Table>, used: Use) -> bool {
             && foreign_keys.iter().all(|key| before.foreign_keys.iter().any(|known| known.id == key.id))
     };
     Arc::ptr_eq(before, after)
-        || has_layout() && (used < Use::Read || has_place()) && (used < Use::Written || has_no_new_constraint())
+        || has_layout()
+            && (used < TableUseLevel::Read || has_place())
+            && (used < TableUseLevel::Written || has_no_new_constraint())
 }
 
 /// Whether the same rows belong to a partition as before. A default partition loses some to each new one beside it.
-fn keeps_bound(table: &Arc<Table>, (old, new): (&CatalogView, &CatalogView), used: Use) -> bool {
+fn has_same_partition_bound(table: &Arc<Table>, (old, new): (&CatalogView, &CatalogView), used: TableUseLevel) -> bool {
     let keeps = |(below, above): (&Arc<Table>, &Arc<Table>)| {
         let is_default = above.partitioning.as_ref().is_some_and(|it| it.default_partition() == Some(below.id));
         new.table(above.id).is_some_and(|now| {
             now.partition_of == above.partition_of && (!is_default || now.partitioning == above.partitioning)
         })
     };
-    used < Use::Written || std::iter::once(table).chain(old.ancestors(table)).zip(old.ancestors(table)).all(keeps)
+    used < TableUseLevel::Written
+        || std::iter::once(table).chain(old.ancestors(table)).zip(old.ancestors(table)).all(keeps)
 }

@@ -9,7 +9,7 @@
 
 use super::compare_rows;
 use crate::Row;
-use crate::hashed::{BuildSide, JoinTable, table};
+use crate::hashed::{BuildSide, JoinTable, new_join_table};
 use crate::memory::MemoryCharge;
 use quorate_planner::plan::CompareOp;
 use quorate_types::Value;
@@ -20,8 +20,8 @@ use std::sync::Arc;
 /// The cached values of one execution.
 #[derive(Default)]
 pub struct ExecutionCache {
-    members: Uses<InSet>,
-    relations: Uses<ByKey>,
+    members: CacheSlots<InSet>,
+    relations: CacheSlots<RowsByKey>,
     /// Hashed sides of joins that are reused across runs.
     pub hashed: BTreeMap<usize, Arc<BuildSide>>,
     /// The nodes whose column operators have run out of memory.
@@ -36,9 +36,9 @@ impl ExecutionCache {
     }
 }
 
-type Uses<T> = RefCell<BTreeMap<usize, Use<T>>>;
+type CacheSlots<T> = RefCell<BTreeMap<usize, CacheSlot<T>>>;
 
-enum Use<T> {
+enum CacheSlot<T> {
     Once,
     Kept(Arc<T>),
     /// Never cached: recomputing it is better.
@@ -57,41 +57,41 @@ pub enum EvalStrategy<T> {
 
 impl ExecutionCache {
     /// The candidates from `list` as a set, from the second use on. `None` if they must be scanned.
-    pub fn members(&self, part: usize, list: impl FnOnce() -> Option<Vec<Row>>) -> Option<Arc<InSet>> {
+    pub fn cached_in_set(&self, part: usize, list: impl FnOnce() -> Option<Vec<Row>>) -> Option<Arc<InSet>> {
         match next(&self.members, part) {
             EvalStrategy::Pass => None,
-            EvalStrategy::Make => keep(&self.members, part, list().map(InSet::new)),
+            EvalStrategy::Make => cache_value(&self.members, part, list().map(InSet::new)),
             EvalStrategy::Ask(members) => Some(members),
         }
     }
 
     /// How to evaluate a relation that is looked up by key.
-    pub fn relation(&self, part: usize) -> EvalStrategy<ByKey> {
+    pub fn relation_strategy(&self, part: usize) -> EvalStrategy<RowsByKey> {
         next(&self.relations, part)
     }
 
     /// Caches a relation. Pass `None` if it is too large.
-    pub fn keep_relation(&self, part: usize, relation: Option<ByKey>) -> Option<Arc<ByKey>> {
-        keep(&self.relations, part, relation)
+    pub fn cache_relation(&self, part: usize, relation: Option<RowsByKey>) -> Option<Arc<RowsByKey>> {
+        cache_value(&self.relations, part, relation)
     }
 }
 
-fn next<T>(uses: &Uses<T>, part: usize) -> EvalStrategy<T> {
+fn next<T>(uses: &CacheSlots<T>, part: usize) -> EvalStrategy<T> {
     let mut uses = uses.borrow_mut();
     match uses.get(&part) {
         None => {
-            uses.insert(part, Use::Once);
+            uses.insert(part, CacheSlot::Once);
             EvalStrategy::Pass
         }
-        Some(Use::Once) => EvalStrategy::Make,
-        Some(Use::Kept(kept)) => EvalStrategy::Ask(kept.clone()),
-        Some(Use::Never) => EvalStrategy::Pass,
+        Some(CacheSlot::Once) => EvalStrategy::Make,
+        Some(CacheSlot::Kept(kept)) => EvalStrategy::Ask(kept.clone()),
+        Some(CacheSlot::Never) => EvalStrategy::Pass,
     }
 }
 
-fn keep<T>(uses: &Uses<T>, part: usize, made: Option<T>) -> Option<Arc<T>> {
+fn cache_value<T>(uses: &CacheSlots<T>, part: usize, made: Option<T>) -> Option<Arc<T>> {
     let kept = made.map(Arc::new);
-    uses.borrow_mut().insert(part, kept.clone().map_or(Use::Never, Use::Kept));
+    uses.borrow_mut().insert(part, kept.clone().map_or(CacheSlot::Never, CacheSlot::Kept));
     kept
 }
 
@@ -105,7 +105,7 @@ pub struct InSet {
 impl InSet {
     /// Candidates of one value, or of several for `(a, b) IN ...`.
     pub fn new(rows: Vec<Row>) -> InSet {
-        let mut members = InSet { whole: table(), open: Vec::new() };
+        let mut members = InSet { whole: new_join_table(), open: Vec::new() };
         for row in rows {
             if row.iter().any(Value::is_null) {
                 members.open.push(row);
@@ -132,16 +132,16 @@ impl InSet {
 }
 
 /// Rows of a relation by the values of some expressions over them. NULL equals nothing.
-pub struct ByKey {
+pub struct RowsByKey {
     rows: Vec<Row>,
     places: JoinTable<Vec<usize>>,
     _memory: MemoryCharge,
 }
 
-impl ByKey {
+impl RowsByKey {
     /// Rows with their keys, and the memory for them.
-    pub fn new(keyed: Vec<(Vec<Value>, Row)>, memory: MemoryCharge) -> ByKey {
-        let mut made = ByKey { rows: Vec::with_capacity(keyed.len()), places: table(), _memory: memory };
+    pub fn new(keyed: Vec<(Vec<Value>, Row)>, memory: MemoryCharge) -> RowsByKey {
+        let mut made = RowsByKey { rows: Vec::with_capacity(keyed.len()), places: new_join_table(), _memory: memory };
         for (key, row) in keyed {
             if !key.iter().any(Value::is_null) {
                 made.places.entry(key).or_default().push(made.rows.len());

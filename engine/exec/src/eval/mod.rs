@@ -45,21 +45,21 @@ pub(super) mod step_retry;
 mod upcalls;
 
 pub(crate) use authority::as_table_owner;
-pub use authority::{AsOwner, HasEnv, as_owner};
-pub use call::HostedCall;
+pub use authority::{HasEnv, OwnerRoleGuard, as_owner};
+pub use call::SessionFunctionCall;
 pub use context::{Context, CteSpools};
 pub(crate) use env::SequenceDraw;
-pub use env::{Env, EvalEffects, SessionFacts, SessionSequences};
+pub use env::{Env, EvalEffects, SessionInfo, SessionSequences};
 pub use nested_future::NestedFuture;
 pub(crate) use nested_future::deeper;
-pub(crate) use nesting::derive;
-pub use nesting::{CallNesting, NestedEffects, abandon};
-pub use upcalls::{CallHost, TriggerCall, Upcalls};
+pub(crate) use nesting::recompute_derived_state;
+pub use nesting::{CallNesting, NestedEffects, undo_call_effects};
+pub use upcalls::{CallTransaction, TriggerCall, Upcalls};
 
 use quorate_function::json;
 use quorate_function::regexes::RegexFlags;
 use quorate_function::syntax::ROW_FIELD;
-pub use quorate_function::value::{as_array, quantify, same};
+pub use quorate_function::value::{as_array, fold_any_or_all, is_not_distinct};
 use quorate_planner::plan::{CompareOp, Expr, Operator};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Array, Value, interrupt, stack};
@@ -67,45 +67,52 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 /// Below this length, scanning a list is faster than hashing it.
-const MIN_HASHED_LIST: usize = 24;
+const MIN_HASHED_LIST_LEN: usize = 24;
 
 impl Env {
     /// The value of `expr` over `row`.
     pub fn eval(&self, expr: &Expr, row: &[Value]) -> Result<Value> {
-        Ok(self.look(expr, row)?.into_owned())
+        Ok(self.eval_borrowed(expr, row)?.into_owned())
     }
 
     /// Whether a condition holds: true, not NULL.
     pub fn holds(&self, condition: &Expr, row: &[Value]) -> Result<bool> {
-        Ok(self.look(condition, row)?.is_true())
+        Ok(self.eval_borrowed(condition, row)?.is_true())
     }
 
     /// The values of `exprs` over `row`.
     pub fn eval_all(&self, exprs: &[Expr], row: &[Value]) -> Result<Vec<Value>> {
-        self.operands.around(|| exprs.iter().map(|expr| self.eval(expr, row)).collect())
+        self.operands.scoped(|| exprs.iter().map(|expr| self.eval(expr, row)).collect())
     }
 
     /// The value of `expr`, borrowed where it exists already.
-    pub fn look<'a>(&'a self, expr: &'a Expr, row: &'a [Value]) -> Result<Cow<'a, Value>> {
+    pub fn eval_borrowed<'a>(&'a self, expr: &'a Expr, row: &'a [Value]) -> Result<Cow<'a, Value>> {
         match expr {
             Expr::Literal { value, .. } => Ok(Cow::Borrowed(value)),
-            Expr::Column { slot, .. } => row.get(*slot).map(Cow::Borrowed).ok_or_else(|| missing("column", *slot)),
-            Expr::Parameter { index, .. } => {
-                self.params.get(*index).map(Cow::Borrowed).ok_or_else(|| missing("parameter", *index))
+            Expr::Column { slot, .. } => {
+                row.get(*slot).map(Cow::Borrowed).ok_or_else(|| missing_index_error("column", *slot))
             }
-            Expr::Init { index, .. } => match self.init.get(*index).ok_or_else(|| missing("init plan", *index))? {
-                Ok(value) => Ok(Cow::Borrowed(value)),
-                Err((state, message)) => Err(Error::new(*state, message.clone())),
-            },
+            Expr::Parameter { index, .. } => {
+                self.params.get(*index).map(Cow::Borrowed).ok_or_else(|| missing_index_error("parameter", *index))
+            }
+            Expr::Init { index, .. } => {
+                match self.init.get(*index).ok_or_else(|| missing_index_error("init plan", *index))? {
+                    Ok(value) => Ok(Cow::Borrowed(value)),
+                    Err((state, message)) => Err(Error::new(*state, message.clone())),
+                }
+            }
             Expr::Outer { depth, slot, .. } => {
                 let outer = self.outer.len().checked_sub(*depth).and_then(|at| self.outer.get(at));
-                outer.and_then(|row| row.get(*slot)).map(Cow::Borrowed).ok_or_else(|| missing("outer column", *slot))
+                outer
+                    .and_then(|row| row.get(*slot))
+                    .map(Cow::Borrowed)
+                    .ok_or_else(|| missing_index_error("outer column", *slot))
             }
             Expr::Call { .. } if let Some(field) = self.field(expr, row) => Ok(Cow::Borrowed(field)),
             awaited if let Some(value) = self.nesting.value_of(awaited) => Ok(Cow::Borrowed(value)),
             computed => {
-                let value = self.operands.around(|| stack::deeper(|| self.compute(computed, row)))?;
-                self.operands.hold(&value)?;
+                let value = self.operands.scoped(|| stack::with_enough_stack(|| self.compute(computed, row)))?;
+                self.operands.charge(&value)?;
                 Ok(Cow::Owned(value))
             }
         }
@@ -118,27 +125,27 @@ impl Env {
         let whole = match whole {
             Expr::Parameter { index, .. } => self.params.get(*index),
             Expr::Column { slot, .. } => row.get(*slot),
-            inner => stack::deeper(|| self.field(inner, row)),
+            inner => stack::with_enough_stack(|| self.field(inner, row)),
         };
         if let Value::Record(fields) = whole? { fields.get(at) } else { None }
     }
 
     fn compute(&self, expr: &Expr, row: &[Value]) -> Result<Value> {
         match expr {
-            Expr::Not(input) => Ok(truth(self.look(input, row)?.as_bool().map(|value| !value))),
+            Expr::Not(input) => Ok(truth_to_value(self.eval_borrowed(input, row)?.as_bool().map(|value| !value))),
             Expr::And(parts) => self.connect(parts, row, false),
             Expr::Or(parts) => self.connect(parts, row, true),
             Expr::IsNull { input, negated } => Ok(Value::Bool(self.is_null(input, row, *negated)?)),
             Expr::IsTruth { input, value, negated } => {
-                Ok(Value::Bool((self.look(input, row)?.as_bool() == *value) != *negated))
+                Ok(Value::Bool((self.eval_borrowed(input, row)?.as_bool() == *value) != *negated))
             }
             Expr::Compare { op, left, right } => self.compare(*op, left, right, row),
             Expr::Distinct { left, right, negated } => {
-                let same = same(&*self.look(left, row)?, &*self.look(right, row)?);
+                let same = is_not_distinct(&*self.eval_borrowed(left, row)?, &*self.eval_borrowed(right, row)?);
                 Ok(Value::Bool(same == *negated))
             }
             Expr::InList { input, list, negated } => self.in_list(input, list, *negated, row),
-            Expr::Quantified { op, left, array, all } => self.quantified(*op, left, array, *all, row),
+            Expr::Quantified { op, left, array, all } => self.eval_any_all(*op, left, array, *all, row),
             Expr::Share { value, body } => {
                 let value = self.eval(value, row)?;
                 self.shared.borrow_mut().push(value);
@@ -150,13 +157,15 @@ impl Env {
                 let value = self.eval(input, row)?;
                 self.check_value(&value, rules).map(|()| value)
             }
-            Expr::Shared { .. } => self.shared.borrow().last().cloned().ok_or_else(|| missing("shared value", 0)),
+            Expr::Shared { .. } => {
+                self.shared.borrow().last().cloned().ok_or_else(|| missing_index_error("shared value", 0))
+            }
             Expr::Case { branches, otherwise, .. } => self.case(branches, otherwise.as_deref(), row),
             Expr::Coalesce { args, .. } => self.coalesce(args, row),
             Expr::Array { elements, ty } => self.array(elements, ty, row),
             Expr::Row { fields, .. } => Ok(Value::Record(self.eval_all(fields, row)?.into())),
             Expr::Routine { call, args, .. } => self.facts.upcalls.call_detached(self, call, args, row),
-            Expr::Call { function, args, ty } => call::built_in(self, function, args, ty, row),
+            Expr::Call { function, args, ty } => call::call_built_in(self, function, args, ty, row),
             other => self.compute_strict(other, row),
         }
     }
@@ -164,32 +173,32 @@ impl Env {
     fn compute_strict(&self, expr: &Expr, row: &[Value]) -> Result<Value> {
         match expr {
             Expr::Cast { input, to, kind } => {
-                let value = self.look(input, row)?;
+                let value = self.eval_borrowed(input, row)?;
                 quorate_types::cast(&value, input.ty(), to, *kind, &self.types)
             }
             Expr::Binary { op: op @ (Operator::JsonGet | Operator::JsonGetText), left, right, .. }
                 if matches!(**left, Expr::Binary { op: Operator::JsonGet, ty: quorate_types::Type::Jsonb, .. }) =>
             {
-                self.json_chain(left, right, *op == Operator::JsonGetText, row)
+                self.eval_json_path_chain(left, right, *op == Operator::JsonGetText, row)
             }
             Expr::Binary { op, left, right, .. } => {
-                let (left, right) = (self.look(left, row)?, self.look(right, row)?);
+                let (left, right) = (self.eval_borrowed(left, row)?, self.eval_borrowed(right, row)?);
                 if left.is_null() || right.is_null() {
-                    return operator_kernel::with_null(*op, &left, &right, expr.ty());
+                    return operator_kernel::apply_with_null_operand(*op, &left, &right, expr.ty());
                 }
-                operator_kernel::binary(*op, &left, &right, expr, &self.types)
+                operator_kernel::apply_binary_operator(*op, &left, &right, expr, &self.types)
             }
             Expr::Negate { input, .. } => {
-                let value = self.look(input, row)?;
+                let value = self.eval_borrowed(input, row)?;
                 if value.is_null() { Ok(Value::Null) } else { quorate_types::arith::neg(&value) }
             }
             Expr::Like { input, pattern, escape, case_insensitive, negated } => {
                 self.like(input, pattern, escape.as_deref(), *case_insensitive, *negated, row)
             }
             Expr::Regex { input, pattern, case_insensitive, negated } => {
-                let (text, pattern) = (self.look(input, row)?, self.look(pattern, row)?);
+                let (text, pattern) = (self.eval_borrowed(input, row)?, self.eval_borrowed(pattern, row)?);
                 let (Some(text), Some(pattern)) = (text.as_str(), pattern.as_str()) else { return Ok(Value::Null) };
-                let found = self.regexes.is_match(pattern, RegexFlags::folding(*case_insensitive), text)?;
+                let found = self.regexes.is_match(pattern, RegexFlags::with_ignore_case(*case_insensitive), text)?;
                 Ok(Value::Bool(found != *negated))
             }
             Expr::Subscript { array, indexes, .. } => self.subscript(array, indexes, row),
@@ -199,17 +208,17 @@ impl Env {
     }
 
     /// `doc -> 'items' -> i` without a copy of all items.
-    fn json_chain(&self, mut root: &Expr, last: &Expr, as_text: bool, row: &[Value]) -> Result<Value> {
+    fn eval_json_path_chain(&self, mut root: &Expr, last: &Expr, as_text: bool, row: &[Value]) -> Result<Value> {
         let mut steps = vec![last];
         while let Expr::Binary { op: Operator::JsonGet, left, right, .. } = root {
             steps.push(right);
             root = left;
         }
-        let root = self.look(root, row)?;
+        let root = self.eval_borrowed(root, row)?;
         let steps = steps.into_iter().rev().map(|step| self.eval(step, row)).collect::<Result<Vec<Value>>>()?;
         match &*root {
-            Value::Jsonb(json) => json::get_each(json, &steps, as_text),
-            Value::Json(unparsed) => quorate_function::jsonb_text::get_each(unparsed, &steps, as_text),
+            Value::Jsonb(json) => json::get_by_steps(json, &steps, as_text),
+            Value::Json(unparsed) => quorate_function::jsonb_text::get_by_steps(unparsed, &steps, as_text),
             _ => Ok(Value::Null),
         }
     }
@@ -218,7 +227,7 @@ impl Env {
     fn connect(&self, parts: &[Expr], row: &[Value], decides: bool) -> Result<Value> {
         let mut unknown = false;
         for part in parts {
-            match self.look(part, row)?.as_bool() {
+            match self.eval_borrowed(part, row)?.as_bool() {
                 Some(value) if value == decides => return Ok(Value::Bool(decides)),
                 Some(_) => {}
                 None => unknown = true,
@@ -229,7 +238,7 @@ impl Env {
 
     /// A row IS NULL if all its fields are, and IS NOT NULL if none is.
     fn is_null(&self, input: &Expr, row: &[Value], negated: bool) -> Result<bool> {
-        let value = self.look(input, row)?;
+        let value = self.eval_borrowed(input, row)?;
         Ok(match (&*value, negated) {
             (Value::Record(fields), negated) => fields.iter().all(|field| field.is_null() != negated),
             (value, negated) => value.is_null() != negated,
@@ -242,8 +251,8 @@ impl Env {
         if let (true, Expr::Row { fields: left, .. }, Expr::Row { fields: right, .. }) = (is_written, left, right) {
             return self.compare_fields(op, left, right, row);
         }
-        let (left, right) = (self.look(left, row)?, self.look(right, row)?);
-        Ok(truth(match (&*left, &*right) {
+        let (left, right) = (self.eval_borrowed(left, row)?, self.eval_borrowed(right, row)?);
+        Ok(truth_to_value(match (&*left, &*right) {
             (Value::Record(left), Value::Record(right)) if is_written => compare_rows(op, left, right),
             _ => compare(op, &left, &right),
         }))
@@ -252,10 +261,10 @@ impl Env {
     /// Compares row constructors with `<` and similar operators. Fields after the first unequal pair are not evaluated.
     fn compare_fields(&self, op: CompareOp, left: &[Expr], right: &[Expr], row: &[Value]) -> Result<Value> {
         for (left, right) in left.iter().zip(right) {
-            let (left, right) = (self.look(left, row)?, self.look(right, row)?);
+            let (left, right) = (self.eval_borrowed(left, row)?, self.eval_borrowed(right, row)?);
             match compare(CompareOp::Eq, &left, &right) {
                 Some(true) => {}
-                Some(false) => return Ok(truth(compare(op, &left, &right))),
+                Some(false) => return Ok(truth_to_value(compare(op, &left, &right))),
                 None => return Ok(Value::Null),
             }
         }
@@ -263,18 +272,20 @@ impl Env {
     }
 
     fn in_list(&self, input: &Expr, list: &[Expr], negated: bool, row: &[Value]) -> Result<Value> {
-        let input = self.look(input, row)?;
-        if list.len() >= MIN_HASHED_LIST {
-            let members = self.kept.members(list.as_ptr().addr(), || {
-                list.iter().map(|candidate| Some(vec![self.constant(candidate)?.clone()])).collect()
+        let input = self.eval_borrowed(input, row)?;
+        if list.len() >= MIN_HASHED_LIST_LEN {
+            let members = self.kept.cached_in_set(list.as_ptr().addr(), || {
+                list.iter().map(|candidate| Some(vec![self.constant_value(candidate)?.clone()])).collect()
             });
             if let Some(members) = members {
-                return Ok(truth(members.contains(std::slice::from_ref(&*input)).map(|found| found != negated)));
+                return Ok(truth_to_value(
+                    members.contains(std::slice::from_ref(&*input)).map(|found| found != negated),
+                ));
             }
         }
         let mut unknown = false;
         for candidate in list {
-            match compare(CompareOp::Eq, &input, &*self.look(candidate, row)?) {
+            match compare(CompareOp::Eq, &input, &*self.eval_borrowed(candidate, row)?) {
                 Some(true) => return Ok(Value::Bool(!negated)),
                 Some(false) => {}
                 None => unknown = true,
@@ -284,7 +295,7 @@ impl Env {
     }
 
     /// The value of an expression that is the same for every row.
-    fn constant<'a>(&'a self, expr: &'a Expr) -> Option<&'a Value> {
+    fn constant_value<'a>(&'a self, expr: &'a Expr) -> Option<&'a Value> {
         match expr {
             Expr::Literal { value, .. } => Some(value),
             Expr::Parameter { index, .. } => self.params.get(*index),
@@ -293,21 +304,21 @@ impl Env {
         }
     }
 
-    fn quantified(&self, op: CompareOp, left: &Expr, list: &Expr, all: bool, row: &[Value]) -> Result<Value> {
-        let (left, array) = (self.look(left, row)?, self.look(list, row)?);
+    fn eval_any_all(&self, op: CompareOp, left: &Expr, list: &Expr, all: bool, row: &[Value]) -> Result<Value> {
+        let (left, array) = (self.eval_borrowed(left, row)?, self.eval_borrowed(list, row)?);
         let Some(array) = as_array(&array) else { return Ok(Value::Null) };
         let is_membership = matches!((op, all), (CompareOp::Eq, false) | (CompareOp::Ne, true));
-        if array.values().len() >= MIN_HASHED_LIST && is_membership {
-            let members = self.kept.members(std::ptr::from_ref(list).addr(), || {
-                self.constant(list)?;
+        if array.values().len() >= MIN_HASHED_LIST_LEN && is_membership {
+            let members = self.kept.cached_in_set(std::ptr::from_ref(list).addr(), || {
+                self.constant_value(list)?;
                 Some(array.values().iter().map(|value| vec![value.clone()]).collect())
             });
             if let Some(members) = members {
-                return Ok(truth(members.contains(std::slice::from_ref(&*left)).map(|found| found != all)));
+                return Ok(truth_to_value(members.contains(std::slice::from_ref(&*left)).map(|found| found != all)));
             }
         }
         interrupt::spend(array.values().len())?;
-        Ok(quantify(array.values().iter().map(|value| compare(op, &left, value)), all))
+        Ok(fold_any_or_all(array.values().iter().map(|value| compare(op, &left, value)), all))
     }
 
     fn case(&self, branches: &[(Expr, Expr)], otherwise: Option<&Expr>, row: &[Value]) -> Result<Value> {
@@ -343,11 +354,11 @@ impl Env {
     }
 
     fn subscript(&self, array: &Expr, indexes: &[Expr], row: &[Value]) -> Result<Value> {
-        let array = self.look(array, row)?;
+        let array = self.eval_borrowed(array, row)?;
         let Some(array) = as_array(&array) else { return Ok(Value::Null) };
         let mut places = Vec::with_capacity(indexes.len());
         for index in indexes {
-            match self.look(index, row)?.as_i64() {
+            match self.eval_borrowed(index, row)?.as_i64() {
                 Some(place) => places.push(place),
                 None => return Ok(Value::Null),
             }
@@ -364,11 +375,11 @@ impl Env {
         negated: bool,
         row: &[Value],
     ) -> Result<Value> {
-        let (text, pattern) = (self.look(input, row)?, self.look(pattern, row)?);
+        let (text, pattern) = (self.eval_borrowed(input, row)?, self.eval_borrowed(pattern, row)?);
         let (Some(text), Some(pattern)) = (text.as_str(), pattern.as_str()) else { return Ok(Value::Null) };
         let escape = match escape {
             None => Some('\\'),
-            Some(escape) => match self.look(escape, row)?.as_str() {
+            Some(escape) => match self.eval_borrowed(escape, row)?.as_str() {
                 Some(escape) => quorate_types::like::escape_char(escape)?,
                 None => return Ok(Value::Null),
             },
@@ -389,12 +400,12 @@ pub(crate) fn field_of(expr: &Expr) -> Option<(&Expr, usize)> {
     }
 }
 
-fn missing(what: &str, index: usize) -> Error {
+fn missing_index_error(what: &str, index: usize) -> Error {
     Error::internal(format!("{what} {index} is not there"))
 }
 
 /// TRUE, FALSE, or NULL for unknown.
-pub fn truth(value: Option<bool>) -> Value {
+pub fn truth_to_value(value: Option<bool>) -> Value {
     value.map_or(Value::Null, Value::Bool)
 }
 

@@ -10,7 +10,7 @@ use std::task::Poll;
 pub struct NestedFuture<'a, T>(Option<BoxFuture<'a, T>>);
 
 pub(crate) fn deeper<'a, F: Future + Send + 'a>(make: impl FnOnce() -> F) -> NestedFuture<'a, F::Output> {
-    let future: BoxFuture<'a, F::Output> = stack::deeper(|| Box::pin(make()));
+    let future: BoxFuture<'a, F::Output> = stack::with_enough_stack(|| Box::pin(make()));
     NestedFuture(Some(future))
 }
 
@@ -18,13 +18,13 @@ impl<T> Future for NestedFuture<'_, T> {
     type Output = T;
 
     fn poll(mut self: Pin<&mut Self>, task: &mut std::task::Context<'_>) -> Poll<T> {
-        self.0.as_mut().map_or(Poll::Pending, |future| stack::deeper(|| future.as_mut().poll(task)))
+        self.0.as_mut().map_or(Poll::Pending, |future| stack::with_enough_stack(|| future.as_mut().poll(task)))
     }
 }
 
 impl<T> Drop for NestedFuture<'_, T> {
     fn drop(&mut self) {
         let future = self.0.take();
-        stack::deeper(|| drop(future));
+        stack::with_enough_stack(|| drop(future));
     }
 }

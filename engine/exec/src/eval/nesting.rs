@@ -1,11 +1,11 @@
 //! The state that passes between a statement and the routines and statements inside it.
 //!
 //! Only one of them runs at a time, so they share one `EvalEffects`, which moves to the innermost. Changes of settings and of the
-//! catalog travel in it; each level [follows](follow) them when it resumes, and the session adopts them at the end.
+//! catalog travel in it; each level [follows](sync_env_with_effects) them when it resumes, and the session adopts them at the end.
 
 use super::in_use::refuse_in_use;
-use crate::authority::Authority;
-use crate::eval::{Env, SessionFacts};
+use crate::authority::RoleSource;
+use crate::eval::{Env, SessionInfo};
 use crate::program::CalledRoutines;
 use crate::settings::Settings;
 use crate::state::deferred::DeferredMark;
@@ -31,9 +31,9 @@ pub struct CallNesting {
     pub is_detached: bool,
     /// Whether the outermost statement cannot start again, so that a step which meets a newer row is repeated alone.
     pub(crate) retries_steps: bool,
-    pub authority: Authority,
+    pub authority: RoleSource,
     /// The authority and role of its statement, while a step of that runs as an owner.
-    pub(crate) issuer: Option<(Authority, Arc<ActingRole>)>,
+    pub(crate) issuer: Option<(RoleSource, Arc<ActingRole>)>,
     /// Whether the routines that it calls directly need no EXECUTE.
     pub(crate) skips_execute: Cell<bool>,
     /// For a statement: the positions of the writes that its functions and triggers have made in the transaction,
@@ -42,7 +42,7 @@ pub struct CallNesting {
     /// Values of parts of the expression under evaluation, by the addresses of the parts.
     pub(crate) awaited: Vec<(usize, Value)>,
     /// For the outermost statement: the state before its first call.
-    start: Option<DeferredCheckpoint>,
+    start: Option<DeferredWorkCheckpoint>,
     /// For the outermost statement: whether routines had cursors open then.
     has_cursors: bool,
 }
@@ -76,7 +76,7 @@ impl CallNesting {
     }
 
     /// Whether this is the outermost statement, and it has called a routine.
-    pub fn has_called(&self) -> bool {
+    pub fn has_called_routine(&self) -> bool {
         self.start.is_some()
     }
 }
@@ -100,22 +100,22 @@ pub struct NestedEffects {
 
 /// The work that waits for the end of the transaction, at one moment.
 #[derive(Clone, Copy)]
-pub(crate) struct DeferredCheckpoint {
+pub(crate) struct DeferredWorkCheckpoint {
     deferred: DeferredMark,
     cursors: u64,
     listens: usize,
 }
 
-impl DeferredCheckpoint {
-    pub(crate) fn of(facts: &SessionFacts) -> DeferredCheckpoint {
-        DeferredCheckpoint {
-            deferred: facts.deferred.mark(),
+impl DeferredWorkCheckpoint {
+    pub(crate) fn of(facts: &SessionInfo) -> DeferredWorkCheckpoint {
+        DeferredWorkCheckpoint {
+            deferred: facts.deferred.savepoint_mark(),
             cursors: facts.state.routines.cursor_mark(),
-            listens: facts.state.channels.mark(),
+            listens: facts.state.channels.savepoint_mark(),
         }
     }
 
-    pub(crate) fn restore(self, facts: &SessionFacts) {
+    pub(crate) fn restore(self, facts: &SessionInfo) {
         facts.deferred.rollback_to(self.deferred);
         facts.state.channels.rollback_to(self.listens);
         facts.state.routines.close_cursors_since(self.cursors);
@@ -125,8 +125,8 @@ impl DeferredCheckpoint {
 /// The state of an `Env` and its session at one moment, apart from writes and locks.
 #[derive(Clone)]
 pub(crate) struct SavedEnv {
-    checkpoint: DeferredCheckpoint,
-    env: (Arc<SessionFacts>, Arc<Settings>, TypeContext),
+    checkpoint: DeferredWorkCheckpoint,
+    env: (Arc<SessionInfo>, Arc<Settings>, TypeContext),
     changed: (Option<Arc<Settings>>, Option<Arc<CatalogView>>, Option<SchemaId>),
 }
 
@@ -134,7 +134,7 @@ impl SavedEnv {
     pub fn of(env: &mut Env) -> SavedEnv {
         let nested = &env.effects.get_mut().nested;
         SavedEnv {
-            checkpoint: DeferredCheckpoint::of(&env.facts),
+            checkpoint: DeferredWorkCheckpoint::of(&env.facts),
             env: (env.facts.clone(), env.settings.clone(), env.types.clone()),
             changed: (nested.settings.clone(), nested.catalog.clone(), nested.temporary),
         }
@@ -146,15 +146,15 @@ impl SavedEnv {
         let effects = env.effects.get_mut();
         (effects.nested.settings, effects.nested.catalog, effects.nested.temporary) = self.changed;
         (effects.settings, effects.wanted_call, effects.wanted_sequence) = (None, None, None);
-        effects.forget_answers();
+        effects.clear_call_results();
         env.shared.get_mut().clear();
-        follow(env)
+        sync_env_with_effects(env)
     }
 }
 
 impl Env {
     /// The `Env` of a call or statement inside this one.
-    pub(crate) fn inner(&self, params: Vec<Value>) -> Env {
+    pub(crate) fn nested_env(&self, params: Vec<Value>) -> Env {
         let mut inner =
             Env::new(params, self.types.clone(), self.statement_time, self.facts.clone(), self.settings.clone());
         let CallNesting { triggers, depth, is_detached, retries_steps, authority, .. } = self.nesting;
@@ -178,18 +178,18 @@ impl Env {
     }
 
     /// Passes control to an `Env` inside this one, or takes it back.
-    pub(crate) fn exchange(&mut self, inner: &mut Env) {
+    pub(crate) fn swap_state_with(&mut self, inner: &mut Env) {
         std::mem::swap(self.effects.get_mut(), inner.effects.get_mut());
         std::mem::swap(&mut self.regexes, &mut inner.regexes);
     }
 
     /// Prepares for a call.
-    pub(crate) fn before_call(&mut self) -> Result<()> {
+    pub(crate) fn prepare_for_call(&mut self) -> Result<()> {
         if self.nesting.depth == 0 && self.nesting.start.is_none() {
-            self.nesting.start = Some(DeferredCheckpoint::of(&self.facts));
+            self.nesting.start = Some(DeferredWorkCheckpoint::of(&self.facts));
             self.nesting.has_cursors = self.facts.state.routines.begin_statement();
         }
-        follow(self)
+        sync_env_with_effects(self)
     }
 
     /// Undoes the FETCH and CLOSE of the routines of a statement that will start again. Other errors leave them, as in PostgreSQL.
@@ -201,7 +201,7 @@ impl Env {
 }
 
 /// Brings an `Env` up to date with the settings and the catalog in its effects.
-pub(crate) fn follow(env: &mut Env) -> Result<()> {
+pub(crate) fn sync_env_with_effects(env: &mut Env) -> Result<()> {
     let effects = env.effects.get_mut();
     if let Some(settings) = effects.settings.take() {
         effects.nested.settings = Some(Arc::new(settings));
@@ -216,15 +216,15 @@ pub(crate) fn follow(env: &mut Env) -> Result<()> {
     }
     if let Some(settings) = settings {
         let before = std::mem::replace(&mut env.settings, settings);
-        env.follow_role(&before);
+        env.sync_role_with_settings(&before);
     }
-    derive(env, catalog);
+    recompute_derived_state(env, catalog);
     Ok(())
 }
 
 /// Recomputes the state that depends on the settings, the catalog and the authority.
-pub(crate) fn derive(env: &mut Env, catalog: Option<Arc<CatalogView>>) {
-    let mut facts = SessionFacts::clone(&env.facts);
+pub(crate) fn recompute_derived_state(env: &mut Env, catalog: Option<Arc<CatalogView>>) {
+    let mut facts = SessionInfo::clone(&env.facts);
     if let Some(catalog) = catalog {
         facts.rights = match Arc::ptr_eq(&facts.rights, &facts.catalog) {
             true => catalog.clone(),
@@ -252,7 +252,7 @@ pub(crate) fn derive(env: &mut Env, catalog: Option<Arc<CatalogView>>) {
 }
 
 /// Undoes the effects, other than writes, of the calls of a failed statement.
-pub fn abandon(env: &mut Env) {
+pub fn undo_call_effects(env: &mut Env) {
     let Some(start) = env.nesting.start.take() else { return };
     start.restore(&env.facts);
     let nested = &mut env.effects.get_mut().nested;

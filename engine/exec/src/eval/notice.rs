@@ -6,7 +6,7 @@ use crate::notice::Notice;
 use quorate_types::error::{Error, Result, SqlState};
 
 /// Bytes of notices that a statement may gather. They are sent when it ends, since it may be run again.
-const MAX_BYTES: usize = 64 << 20;
+const MAX_NOTICE_BYTES: usize = 64 << 20;
 
 /// The charge for the notices of a statement.
 #[derive(Default)]
@@ -22,8 +22,8 @@ impl Env {
         let effects = &mut *self.effects.borrow_mut();
         let texts = [&notice.detail, &notice.hint].into_iter().flatten().chain([&notice.message]);
         let bytes = 4 * LIST_ROW_OVERHEAD + texts.map(String::len).sum::<usize>();
-        if effects.nested.notice_bytes + bytes > MAX_BYTES {
-            let message = format!("the notices of a statement are limited to {} MiB", MAX_BYTES >> 20);
+        if effects.nested.notice_bytes + bytes > MAX_NOTICE_BYTES {
+            let message = format!("the notices of a statement are limited to {} MiB", MAX_NOTICE_BYTES >> 20);
             return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message).with_hint("Raise client_min_messages."));
         }
         let reserve = || Box::new(self.facts.memory.reserve("the notices of a statement"));

@@ -4,7 +4,7 @@
 //! is done in turn, so that many large operands cannot add up unseen.
 
 use quorate_types::Value;
-use quorate_types::budget::{ValueBudget, weight};
+use quorate_types::budget::{ValueBudget, charged_bytes};
 use quorate_types::error::Result;
 use std::cell::{Cell, RefCell};
 
@@ -12,16 +12,16 @@ use std::cell::{Cell, RefCell};
 const MIN_CHARGED_BYTES: usize = 1 << 10;
 
 #[derive(Default)]
-pub(crate) struct Operands {
+pub(crate) struct OperandMemory {
     budget: RefCell<ValueBudget>,
     /// Expressions under evaluation.
     depth: Cell<usize>,
 }
 
-impl Operands {
+impl OperandMemory {
     /// Runs `work`, and releases the values that were computed for it.
     #[inline]
-    pub fn around<T>(&self, work: impl FnOnce() -> T) -> T {
+    pub fn scoped<T>(&self, work: impl FnOnce() -> T) -> T {
         let (depth, before) = (self.depth.get(), self.budget.borrow().used());
         self.depth.set(depth + 1);
         let result = work();
@@ -35,8 +35,8 @@ impl Operands {
 
     /// Charges a computed value. A top-level result only has to fit, since operators charge the values that they keep.
     #[inline]
-    pub fn hold(&self, value: &Value) -> Result<()> {
-        match weight(value)? {
+    pub fn charge(&self, value: &Value) -> Result<()> {
+        match charged_bytes(value)? {
             bytes if bytes < MIN_CHARGED_BYTES => quorate_types::interrupt::spend(1 + bytes / 16),
             bytes if self.depth.get() == 0 => ValueBudget::of(bytes).map(drop),
             bytes => self.budget.borrow_mut().grow(bytes),
@@ -45,10 +45,10 @@ impl Operands {
 }
 
 /// Refuses a result row that would not fit once it is written out: its columns may all share one large value.
-pub(crate) fn check_row(row: &[Value]) -> Result<()> {
+pub(crate) fn check_row_size(row: &[Value]) -> Result<()> {
     let mut large = 0usize;
     for value in row {
-        let bytes = weight(value)?;
+        let bytes = charged_bytes(value)?;
         if bytes >= MIN_CHARGED_BYTES {
             large = large.saturating_add(bytes);
         }

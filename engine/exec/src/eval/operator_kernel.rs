@@ -10,7 +10,7 @@ use quorate_types::{Type, TypeContext, Value};
 
 /// The result when a side is NULL: NULL, except for arrays: NULL is an element like others, and a missing array an
 /// empty one.
-pub fn with_null(op: Operator, left: &Value, right: &Value, ty: &Type) -> Result<Value> {
+pub fn apply_with_null_operand(op: Operator, left: &Value, right: &Value, ty: &Type) -> Result<Value> {
     match (op, left, right) {
         (Operator::ArrayCat, array @ Value::Array(_), Value::Null)
         | (Operator::ArrayCat, Value::Null, array @ Value::Array(_)) => Ok(array.clone()),
@@ -21,7 +21,13 @@ pub fn with_null(op: Operator, left: &Value, right: &Value, ty: &Type) -> Result
 }
 
 /// `left op right`.
-pub fn binary(op: Operator, left: &Value, right: &Value, expr: &Expr, types: &TypeContext) -> Result<Value> {
+pub fn apply_binary_operator(
+    op: Operator,
+    left: &Value,
+    right: &Value,
+    expr: &Expr,
+    types: &TypeContext,
+) -> Result<Value> {
     match op {
         Operator::Add => arith::eval(ArithOp::Add, left, right, types),
         Operator::Sub => arith::eval(ArithOp::Sub, left, right, types),
@@ -41,14 +47,14 @@ pub fn binary(op: Operator, left: &Value, right: &Value, expr: &Expr, types: &Ty
         Operator::Contains => contains(left, right),
         Operator::ContainedBy => contains(right, left),
         Operator::Overlaps => overlaps(left, right),
-        Operator::JsonGet | Operator::JsonGetText if let Some(text) = unparsed(left, expr) => {
-            jsonb_text::get_each(text, std::slice::from_ref(right), op == Operator::JsonGetText)
+        Operator::JsonGet | Operator::JsonGetText if let Some(text) = unparsed_jsonb_text(left, expr) => {
+            jsonb_text::get_by_steps(text, std::slice::from_ref(right), op == Operator::JsonGetText)
         }
-        Operator::JsonGet => json::get_one(left, right, false),
-        Operator::JsonGetText => json::get_one(left, right, true),
+        Operator::JsonGet => json::get_by_key_or_index(left, right, false),
+        Operator::JsonGetText => json::get_by_key_or_index(left, right, true),
         Operator::JsonGetPath | Operator::JsonGetPathText => {
             let path = as_array(right).map(|path| path.values()).unwrap_or_default();
-            let get = if unparsed(left, expr).is_some() { jsonb_text::get } else { json::get };
+            let get = if unparsed_jsonb_text(left, expr).is_some() { jsonb_text::get } else { json::get };
             get(left, path, op == Operator::JsonGetPathText)
         }
         Operator::JsonExists => json::exists(left, right),
@@ -56,7 +62,7 @@ pub fn binary(op: Operator, left: &Value, right: &Value, expr: &Expr, types: &Ty
 }
 
 /// The text of a left operand of type jsonb that its scan has not parsed.
-fn unparsed<'v>(operand: &'v Value, expr: &Expr) -> Option<&'v str> {
+fn unparsed_jsonb_text<'v>(operand: &'v Value, expr: &Expr) -> Option<&'v str> {
     operand.as_str().filter(|_| matches!(expr, Expr::Binary { left, .. } if matches!(left.ty(), Type::Jsonb)))
 }
 
@@ -77,7 +83,7 @@ fn concat(left: &Value, right: &Value, types: &TypeContext) -> Result<Value> {
 
 fn contains(whole: &Value, part: &Value) -> Result<Value> {
     match (whole, part) {
-        (Value::Array(whole), Value::Array(part)) => array::finds(whole, part, true).map(Value::Bool),
+        (Value::Array(whole), Value::Array(part)) => array::contains_elements(whole, part, true).map(Value::Bool),
         (Value::Jsonb(whole), Value::Jsonb(part)) => json::contains(whole, part).map(Value::Bool),
         (Value::Json(whole), Value::Jsonb(part)) => jsonb_text::contains(whole, part).map(Value::Bool),
         _ => Err(Error::internal("@> of values that are neither arrays nor jsonb")),
@@ -86,7 +92,7 @@ fn contains(whole: &Value, part: &Value) -> Result<Value> {
 
 fn overlaps(left: &Value, right: &Value) -> Result<Value> {
     match (left, right) {
-        (Value::Array(left), Value::Array(right)) => array::finds(left, right, false).map(Value::Bool),
+        (Value::Array(left), Value::Array(right)) => array::contains_elements(left, right, false).map(Value::Bool),
         _ => Err(Error::internal("&& of values that are no arrays")),
     }
 }

@@ -3,11 +3,11 @@
 //! SQL is recursive: an expression or a trigger calls a routine, whose statements use all layers. The top layer implements the
 //! interface once, and each session has it in its facts.
 
-use super::{Context, Env, HostedCall, NestedFuture};
+use super::{Context, Env, NestedFuture, SessionFunctionCall};
 use crate::Row;
 use crate::cluster::call::ClusterCall;
 use futures::future::BoxFuture;
-use quorate_function::hosted::HostedTag;
+use quorate_function::hosted::ExecutorFnTag;
 use quorate_planner::catalog::{CatalogView, SequenceId};
 use quorate_planner::plan::{Expr, RoutineCall};
 use quorate_txn::{Client, Transaction};
@@ -18,7 +18,7 @@ use std::sync::Arc;
 /// The work that expressions, triggers and DDL ask of the layers above them.
 pub trait Upcalls: Send + Sync {
     /// Calls a built-in function that needs the session or the catalog.
-    fn call_hosted(&self, tag: HostedTag, call: &HostedCall<'_>) -> Result<Value>;
+    fn call_hosted(&self, tag: ExecutorFnTag, call: &SessionFunctionCall<'_>) -> Result<Value>;
 
     /// Performs the request that a hosted function has left in [`EvalEffects::wanted_call`](super::EvalEffects::wanted_call).
     fn perform<'a>(&self, context: &'a mut Context<'_>, call: &'a ClusterCall) -> BoxFuture<'a, Result<Value>>;
@@ -61,14 +61,18 @@ pub trait Upcalls: Send + Sync {
 /// The call of a trigger's function, until it returns.
 pub trait TriggerCall: Send {
     /// Runs as long as the function only computes. `None` if it has paused before a step that may read tables.
-    fn compute<'a>(&'a mut self, host: CallHost<'a>, caller: &'a mut Env) -> NestedFuture<'a, Result<Option<Value>>>;
+    fn compute<'a>(
+        &'a mut self,
+        host: CallTransaction<'a>,
+        caller: &'a mut Env,
+    ) -> NestedFuture<'a, Result<Option<Value>>>;
 
     /// Runs to the end.
-    fn run<'a>(&'a mut self, host: CallHost<'a>, caller: &'a mut Env) -> NestedFuture<'a, Result<Value>>;
+    fn run<'a>(&'a mut self, host: CallTransaction<'a>, caller: &'a mut Env) -> NestedFuture<'a, Result<Value>>;
 }
 
 /// The transaction that a call runs in; a detached call has none.
-pub struct CallHost<'a> {
+pub struct CallTransaction<'a> {
     pub txn: Option<&'a mut Transaction>,
     pub client: &'a Client,
 }

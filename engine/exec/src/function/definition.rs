@@ -2,10 +2,10 @@
 //! relatives give them: tools print and parse these texts.
 
 use crate::eval::Env;
-use quorate_planner::binder::ShownExpression;
+use quorate_planner::binder::ExpressionToDeparse;
 use quorate_planner::catalog::quote_ident;
 use quorate_planner::catalog::{
-    CheckConstraint, Column, ColumnId, ForeignKey, ForeignKeyRule, OF_CONSTRAINT, SchemaId, Table, system,
+    CONSTRAINT_COMMENT_COLUMN, CheckConstraint, Column, ColumnId, ForeignKey, ForeignKeyRule, SchemaId, Table, system,
 };
 use quorate_types::{ObjectKind, Type, Value};
 
@@ -26,45 +26,45 @@ pub fn column_list(table: &Table, columns: impl Iterator<Item = ColumnId>) -> St
 }
 
 /// An expression of the catalog as the session would write it.
-pub fn shown_expression(env: &Env, expression: ShownExpression<'_>) -> String {
+pub fn expression_text(env: &Env, expression: ExpressionToDeparse<'_>) -> String {
     expression.write(&env.facts.catalog, &env.facts.search_path, &env.types)
 }
 
 /// The default or generation expression of a column, unless it is implicit.
-pub fn shown_default(env: &Env, table: &Table, column: &Column) -> Option<String> {
-    let text = &column.shown_default()?.sql(&env.facts.catalog, env.facts.database_id, Some(table));
+pub fn default_text(env: &Env, table: &Table, column: &Column) -> Option<String> {
+    let text = &column.catalog_visible_default()?.sql(&env.facts.catalog, env.facts.database_id, Some(table));
     let table = Some(table).filter(|_| column.generated);
-    Some(shown_expression(env, ShownExpression { text, table, target: Some(&column.ty), pretty: false }))
+    Some(expression_text(env, ExpressionToDeparse { text, table, target: Some(&column.ty), pretty: false }))
 }
 
 /// The default of a column in the form of `pg_attrdef.adbin`, which `pg_get_expr` can print. Only a literal depends on
 /// the column's type.
-pub fn kept_default(env: &Env, table: &Table, column: &Column) -> Option<String> {
-    let text = &column.shown_default()?.sql(&env.facts.catalog, env.facts.database_id, Some(table));
+pub fn adbin_default(env: &Env, table: &Table, column: &Column) -> Option<String> {
+    let text = &column.catalog_visible_default()?.sql(&env.facts.catalog, env.facts.database_id, Some(table));
     let quoted = text.strip_prefix('\'').and_then(|rest| rest.strip_suffix('\''));
     if text.eq_ignore_ascii_case("null") || quoted.is_some_and(|inner| !inner.replace("''", "").contains('\'')) {
         return Some(format!(
             "{text}::{}",
-            env.facts.catalog.spelled_type(None, &column.ty.base().without_modifiers())
+            env.facts.catalog.type_sql_name(None, &column.ty.base().without_modifiers())
         ));
     }
-    if text.contains('\'') && !text.ends_with("::regclass)") && ShownExpression::can_be_shown_twice(text) {
-        shown_default(env, table, column)
+    if text.contains('\'') && !text.ends_with("::regclass)") && ExpressionToDeparse::can_deparse_twice(text) {
+        default_text(env, table, column)
     } else {
         Some(text.to_string())
     }
 }
 
 /// The condition of a check.
-pub fn shown_check(env: &Env, table: &Table, check: &CheckConstraint, pretty: bool) -> String {
+pub fn check_condition_text(env: &Env, table: &Table, check: &CheckConstraint, pretty: bool) -> String {
     let text = &check.expression.sql(&env.facts.catalog, env.facts.database_id, Some(table));
-    shown_expression(env, ShownExpression { text, table: Some(table), target: Some(&Type::Bool), pretty })
+    expression_text(env, ExpressionToDeparse { text, table: Some(table), target: Some(&Type::Bool), pretty })
 }
 
 /// The columns that a check looks at, in the order in which it names them.
-pub fn check_columns(env: &Env, table: &Table, check: &CheckConstraint) -> Vec<ColumnId> {
+pub fn columns_of_check(env: &Env, table: &Table, check: &CheckConstraint) -> Vec<ColumnId> {
     let text = &check.expression.sql(&env.facts.catalog, env.facts.database_id, Some(table));
-    let expression = ShownExpression { text, table: Some(table), target: None, pretty: false };
+    let expression = ExpressionToDeparse { text, table: Some(table), target: None, pretty: false };
     expression.columns(&env.facts.catalog, &env.facts.search_path)
 }
 
@@ -79,7 +79,7 @@ pub fn constraint_definition(env: &Env, oid: u32, pretty: bool) -> Option<String
     }
     if let Some(check) = table.checks.iter().find(|check| check.id == oid) {
         let valid = if check.validated { "" } else { " NOT VALID" };
-        return Some(format!("CHECK ({}){valid}", shown_check(env, table, check, pretty)));
+        return Some(format!("CHECK ({}){valid}", check_condition_text(env, table, check, pretty)));
     }
     if let Some(deferral) = table.triggers.iter().find(|trigger| trigger.id == oid).and_then(|it| it.deferral) {
         return Some(format!("TRIGGER{}", deferral.clause()));
@@ -120,7 +120,7 @@ fn foreign_key_definition(env: &Env, table: &Table, key: &ForeignKey) -> String 
 }
 
 /// OID of `pg_constraint`.
-const CONSTRAINT_CLASS: u32 = 2_606;
+const PG_CONSTRAINT_OID: u32 = 2_606;
 
 /// A type by its OID, as `format_type(oid, NULL)` has it.
 pub fn type_name(env: &Env, oid: u32) -> String {
@@ -132,26 +132,26 @@ pub fn type_name(env: &Env, oid: u32) -> String {
 }
 
 /// A built-in function, as the catalog facts describe it.
-struct BuiltIn<'a> {
+struct BuiltInFunction<'a> {
     env: &'a Env,
     oid: u32,
 }
 
-impl BuiltIn<'_> {
-    fn fact(&self, name: &str) -> Option<&'static Value> {
+impl BuiltInFunction<'_> {
+    fn attribute(&self, name: &str) -> Option<&'static Value> {
         system::fixed_value("pg_proc", self.oid, name)
     }
 
     fn text(&self, name: &str) -> &'static str {
-        self.fact(name).and_then(Value::as_str).unwrap_or_default()
+        self.attribute(name).and_then(Value::as_str).unwrap_or_default()
     }
 
-    fn is(&self, name: &str) -> bool {
-        self.fact(name).is_some_and(Value::is_true)
+    fn has_flag(&self, name: &str) -> bool {
+        self.attribute(name).is_some_and(Value::is_true)
     }
 
-    fn list(&self, name: &str) -> Option<&'static [Value]> {
-        match self.fact(name) {
+    fn list_attribute(&self, name: &str) -> Option<&'static [Value]> {
+        match self.attribute(name) {
             Some(Value::Array(array)) => Some(array.values()),
             _ => None,
         }
@@ -159,8 +159,9 @@ impl BuiltIn<'_> {
 
     /// Arguments with their modes, names and types; those of the result only if `table`.
     fn arguments(&self, table: bool, defaults: bool) -> String {
-        let types = self.list("proallargtypes").or_else(|| self.list("proargtypes")).unwrap_or_default();
-        let (modes, names) = (self.list("proargmodes"), self.list("proargnames"));
+        let types =
+            self.list_attribute("proallargtypes").or_else(|| self.list_attribute("proargtypes")).unwrap_or_default();
+        let (modes, names) = (self.list_attribute("proargmodes"), self.list_attribute("proargnames"));
         let at = |list: Option<&'static [Value]>, place: usize| list?.get(place)?.as_str();
         let inputs = (0..types.len()).filter(|place| matches!(at(modes, *place), None | Some("i" | "b" | "v"))).count();
         // The defaults belong to the last of the inputs.
@@ -195,16 +196,16 @@ impl BuiltIn<'_> {
     }
 
     fn result(&self) -> String {
-        if self.list("proargmodes").is_some_and(|modes| modes.iter().any(|mode| mode.as_str() == Some("t"))) {
+        if self.list_attribute("proargmodes").is_some_and(|modes| modes.iter().any(|mode| mode.as_str() == Some("t"))) {
             return format!("TABLE({})", self.arguments(true, false));
         }
-        let ty = self.fact("prorettype").and_then(Value::as_i64).and_then(|oid| u32::try_from(oid).ok());
-        let set = if self.is("proretset") { "SETOF " } else { "" };
+        let ty = self.attribute("prorettype").and_then(Value::as_i64).and_then(|oid| u32::try_from(oid).ok());
+        let set = if self.has_flag("proretset") { "SETOF " } else { "" };
         format!("{set}{}", type_name(self.env, ty.unwrap_or_default()))
     }
 
     fn definition(&self) -> String {
-        let language = self.fact("prolang").and_then(Value::as_i64).and_then(|oid| u32::try_from(oid).ok());
+        let language = self.attribute("prolang").and_then(Value::as_i64).and_then(|oid| u32::try_from(oid).ok());
         let language = language.and_then(|oid| system::fixed_value("pg_language", oid, "lanname")?.as_str());
         let mut traits = Vec::new();
         traits.extend(match self.text("provolatile") {
@@ -217,8 +218,8 @@ impl BuiltIn<'_> {
             "r" => Some("PARALLEL RESTRICTED"),
             _ => None,
         });
-        traits.extend(self.is("proisstrict").then_some("STRICT"));
-        traits.extend(self.is("proleakproof").then_some("LEAKPROOF"));
+        traits.extend(self.has_flag("proisstrict").then_some("STRICT"));
+        traits.extend(self.has_flag("proleakproof").then_some("LEAKPROOF"));
         let traits = if traits.is_empty() { String::new() } else { format!(" {}\n", traits.join(" ")) };
         let facts = &self.env.facts;
         let extension =
@@ -239,7 +240,7 @@ impl BuiltIn<'_> {
 /// The parts of a function's definition that `pg_get_functiondef`, `pg_get_function_arguments` and their relatives
 /// return.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FunctionPart {
+pub enum FunctionDefinitionPart {
     /// CREATE FUNCTION.
     Definition,
     /// The arguments with their defaults.
@@ -251,30 +252,30 @@ pub enum FunctionPart {
 }
 
 /// A part of the definition of a function; `None` if there is none with this OID.
-pub fn function_definition(env: &Env, oid: u32, part: FunctionPart) -> Option<String> {
+pub fn function_definition(env: &Env, oid: u32, part: FunctionDefinitionPart) -> Option<String> {
     if let Some(routine) = env.facts.catalog.routine(oid) {
         return super::routine_definition::routine_definition(env, routine, part);
     }
-    let function = BuiltIn { env, oid };
-    function.fact("oid")?;
+    let function = BuiltInFunction { env, oid };
+    function.attribute("oid")?;
     Some(match part {
-        FunctionPart::Definition => function.definition(),
-        FunctionPart::Arguments => function.arguments(false, true),
-        FunctionPart::Identity => function.arguments(false, false),
-        FunctionPart::Result => function.result(),
+        FunctionDefinitionPart::Definition => function.definition(),
+        FunctionDefinitionPart::Arguments => function.arguments(false, true),
+        FunctionDefinitionPart::Identity => function.arguments(false, false),
+        FunctionDefinitionPart::Result => function.result(),
     })
 }
 
 /// The description of an object by its OID and, if that is known, the catalog that it is in.
 pub fn description(env: &Env, oid: u32, class: Option<u32>) -> Option<&str> {
     // The index of a PRIMARY KEY or UNIQUE has the constraint's OID.
-    let of_constraint = class == Some(CONSTRAINT_CLASS) && env.facts.catalog.relation(oid).is_some();
-    let column = if of_constraint { OF_CONSTRAINT } else { 0 };
+    let of_constraint = class == Some(PG_CONSTRAINT_OID) && env.facts.catalog.relation(oid).is_some();
+    let column = if of_constraint { CONSTRAINT_COMMENT_COLUMN } else { 0 };
     if let Some(comment) = env.facts.catalog.comment(oid, column) {
         return Some(comment);
     }
     let is_public = || env.facts.catalog.schema(SchemaId(oid)).is_some_and(|schema| schema.name == "public");
-    if class.is_none_or(|class| class == system::NAMESPACE_CLASS) && is_public() {
+    if class.is_none_or(|class| class == system::PG_NAMESPACE_OID) && is_public() {
         return Some("standard public schema");
     }
     system::description(oid, class)

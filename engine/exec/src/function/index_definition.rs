@@ -1,8 +1,8 @@
 //! Definitions of indexes and of their constraints as SQL, in the form of `pg_get_indexdef`.
 
-use super::definition::{column_list, column_name, relation_name, shown_expression};
+use super::definition::{column_list, column_name, expression_text, relation_name};
 use crate::eval::Env;
-use quorate_planner::binder::{ShownExpression, bind_indexes};
+use quorate_planner::binder::{ExpressionToDeparse, bind_indexes};
 use quorate_planner::catalog::{CatalogView, Index, IndexColumn, StoredSql, Table, quote_ident, system};
 use quorate_types::{Type, Value};
 
@@ -12,19 +12,19 @@ pub fn index_definition(env: &Env, table: &Table, index: &Index, pretty: bool) -
     let on = if pretty { relation_name(env, table.id.0) } else { format!("{schema}.{}", quote_ident(&table.name)) };
     let on = if table.partitioning.is_some() { format!("ONLY {on}") } else { on };
     let keys = key_texts(env, table, index, pretty).into_iter().zip(&index.columns);
-    let keys: Vec<String> = keys.map(|(text, key)| text + &key_order(env, key)).collect();
+    let keys: Vec<String> = keys.map(|(text, key)| text + &key_options_text(env, key)).collect();
     let mut text = format!(
         "CREATE {}INDEX {} ON {on} USING {} ({}){}{}",
         if index.unique { "UNIQUE " } else { "" },
         quote_ident(&index.name),
         index.method.name(),
         keys.join(", "),
-        included(table, index),
+        include_clause(table, index),
         nulls_clause(index),
     );
     text.push_str(&with_clause(index));
     if let Some(predicate) = &index.predicate {
-        text.push_str(&format!(" WHERE {}", shown_stored(env, table, predicate, pretty)));
+        text.push_str(&format!(" WHERE {}", stored_sql_text(env, table, predicate, pretty)));
     }
     text
 }
@@ -33,19 +33,19 @@ pub fn index_definition(env: &Env, table: &Table, index: &Index, pretty: bool) -
 pub fn key_definition(table: &Table, index: &Index) -> String {
     let kind = if table.is_primary_key(index) { "PRIMARY KEY" } else { "UNIQUE" };
     let columns = column_list(table, index.columns.iter().map(|key| key.column));
-    format!("{kind}{} ({columns}){}{}", nulls_clause(index), included(table, index), index.deferral.clause())
+    format!("{kind}{} ({columns}){}{}", nulls_clause(index), include_clause(table, index), index.deferral.clause())
 }
 
 /// `EXCLUDE USING gist (a WITH =, b WITH &&) WHERE (c) DEFERRABLE`
 pub fn exclusion_definition(env: &Env, table: &Table, index: &Index, pretty: bool) -> String {
     let keys = key_texts(env, table, index, pretty).into_iter().zip(&index.columns).zip(&index.exclusion);
-    let keys = keys.map(|((text, key), clash)| format!("{text}{} WITH {}", key_order(env, key), clash.symbol()));
-    let predicate = index.predicate.as_ref().map(|it| format!(" WHERE ({})", shown_stored(env, table, it, pretty)));
+    let keys = keys.map(|((text, key), clash)| format!("{text}{} WITH {}", key_options_text(env, key), clash.symbol()));
+    let predicate = index.predicate.as_ref().map(|it| format!(" WHERE ({})", stored_sql_text(env, table, it, pretty)));
     format!(
         "EXCLUDE USING {} ({}){}{}{}",
         index.method.name(),
         Vec::from_iter(keys).join(", "),
-        included(table, index) + &with_clause(index),
+        include_clause(table, index) + &with_clause(index),
         predicate.unwrap_or_default(),
         index.deferral.clause(),
     )
@@ -56,7 +56,7 @@ pub fn key_texts(env: &Env, table: &Table, index: &Index, pretty: bool) -> Vec<S
     let texts = index.keys().map(|(key, expression)| match expression {
         None => column_name(table, key.column),
         Some(expression) => {
-            let text = shown_stored(env, table, &expression.sql, pretty);
+            let text = stored_sql_text(env, table, &expression.sql, pretty);
             if is_call(&text) { text } else { format!("({text})") }
         }
     });
@@ -76,9 +76,9 @@ pub fn key_types(catalog: &CatalogView, table: &Table, index: &Index) -> Vec<Typ
 }
 
 /// An expression or the predicate of an index.
-pub fn shown_stored(env: &Env, table: &Table, stored: &StoredSql, pretty: bool) -> String {
+pub fn stored_sql_text(env: &Env, table: &Table, stored: &StoredSql, pretty: bool) -> String {
     let text = &stored.sql(&env.facts.catalog, env.facts.database_id, Some(table));
-    shown_expression(env, ShownExpression { text, table: Some(table), target: None, pretty })
+    expression_text(env, ExpressionToDeparse { text, table: Some(table), target: None, pretty })
 }
 
 /// Whether a text is one call, which needs no parentheses to be a key.
@@ -100,14 +100,14 @@ pub(super) fn is_call(text: &str) -> bool {
 }
 
 /// The suffix of a key: its collation, operator class and order, unless they are the defaults.
-fn key_order(env: &Env, key: &IndexColumn) -> String {
-    let schema = |extension| env.facts.catalog.qualifier(&env.facts.search_path, extension);
+fn key_options_text(env: &Env, key: &IndexColumn) -> String {
+    let schema = |extension| env.facts.catalog.extension_qualifier(&env.facts.search_path, extension);
     let class = match key.operator_class() {
         Some(class) => (!class.is_default).then(|| class.extension.map(schema).unwrap_or_default() + &class.name),
         None => system::fixed_value("pg_opclass", key.class, "opcname").and_then(Value::as_str).map(str::to_owned),
     };
     let collation =
-        key.collate.then(|| env.facts.catalog.spelled_collation(Some(&env.facts.search_path), key.collation));
+        key.collate.then(|| env.facts.catalog.collation_sql_name(Some(&env.facts.search_path), key.collation));
     let collation = collation.flatten().map(|name| format!(" COLLATE {name}")).unwrap_or_default();
     let order = match (key.descending, key.nulls_flipped) {
         (false, false) => "",
@@ -118,7 +118,7 @@ fn key_order(env: &Env, key: &IndexColumn) -> String {
     collation + &class.map_or_else(|| order.to_owned(), |class| format!(" {class}{order}"))
 }
 
-fn included(table: &Table, index: &Index) -> String {
+fn include_clause(table: &Table, index: &Index) -> String {
     if index.include.is_empty() {
         return String::new();
     }

@@ -16,9 +16,11 @@ pub(crate) mod session;
 pub mod sets;
 pub(crate) mod statistics_definition;
 
-pub use definition::{check_columns, description, kept_default, shown_check, shown_default, shown_expression};
+pub use definition::{
+    adbin_default, check_condition_text, columns_of_check, default_text, description, expression_text,
+};
 
-pub use index_definition::{index_definition, key_texts, key_types, shown_stored};
+pub use index_definition::{index_definition, key_texts, key_types, stored_sql_text};
 pub use privilege::acl_value;
 
 pub use routine_definition::{parameter_default, trigger_action, trigger_condition};

@@ -1,9 +1,9 @@
 //! The arguments and rights of the functions that [`MonitorCall`] carries out.
 
-use super::session::{ask_cluster, refuse_others};
+use super::session::{request_cluster_call, require_superuser};
 use crate::broadcast::Broadcast;
 use crate::cluster::call::{ClusterCall, MonitorCall, TableCounter};
-use crate::eval::HostedCall;
+use crate::eval::SessionFunctionCall;
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{DatabaseId, Index, Relation, RoleId, Table};
 use quorate_planner::plan::CatalogFn;
@@ -12,114 +12,117 @@ use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Type, Value};
 use std::time::Duration;
 
-const DEFAULT_TABLESPACE: u32 = 1_663;
+const DEFAULT_TABLESPACE_OID: u32 = 1_663;
 
-fn ask(call: &HostedCall<'_>, wanted: MonitorCall) -> Result<Value> {
-    ask_cluster(call, ClusterCall::Monitor(wanted), "a function that asks all nodes")
+fn request_monitor_call(call: &SessionFunctionCall<'_>, wanted: MonitorCall) -> Result<Value> {
+    request_cluster_call(call, ClusterCall::Monitor(wanted), "a function that asks all nodes")
 }
 
-fn pid(call: &HostedCall<'_>) -> i32 {
+fn pid_argument(call: &SessionFunctionCall<'_>) -> i32 {
     i32::try_from(call.int(0)).unwrap_or(0)
 }
 
-fn oid(call: &HostedCall<'_>) -> u32 {
+fn oid_argument(call: &SessionFunctionCall<'_>) -> u32 {
     u32::try_from(call.int(0)).unwrap_or(0)
 }
 
-pub fn cancel(call: &HostedCall<'_>) -> Result<Value> {
-    ask(call, MonitorCall::Cancel(pid(call)))
+pub fn cancel(call: &SessionFunctionCall<'_>) -> Result<Value> {
+    request_monitor_call(call, MonitorCall::Cancel(pid_argument(call)))
 }
 
-pub fn terminate(call: &HostedCall<'_>) -> Result<Value> {
-    let timeout = u64::try_from(call.given(1).and_then(Value::as_i64).unwrap_or(0))
+pub fn terminate(call: &SessionFunctionCall<'_>) -> Result<Value> {
+    let timeout = u64::try_from(call.optional_arg(1).and_then(Value::as_i64).unwrap_or(0))
         .map_err(|_| Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, "\"timeout\" must not be negative"))?;
-    ask(call, MonitorCall::Terminate(pid(call), Duration::from_millis(timeout)))
+    request_monitor_call(call, MonitorCall::Terminate(pid_argument(call), Duration::from_millis(timeout)))
 }
 
-pub fn blocking_pids(call: &HostedCall<'_>) -> Result<Value> {
-    ask(call, MonitorCall::Blocking(pid(call)))
+pub fn blocking_pids(call: &SessionFunctionCall<'_>) -> Result<Value> {
+    request_monitor_call(call, MonitorCall::Blocking(pid_argument(call)))
 }
 
-pub fn reset(call: &HostedCall<'_>, function: &str, broadcast: Broadcast) -> Result<Value> {
-    refuse_others(call, function)?;
-    ask(call, MonitorCall::Reset(broadcast))
+pub fn reset(call: &SessionFunctionCall<'_>, function: &str, broadcast: Broadcast) -> Result<Value> {
+    require_superuser(call, function)?;
+    request_monitor_call(call, MonitorCall::Reset(broadcast))
 }
 
-pub fn scrub(call: &HostedCall<'_>) -> Result<Value> {
-    refuse_others(call, "scrub")?;
-    ask(call, MonitorCall::Scrub)
+pub fn scrub(call: &SessionFunctionCall<'_>) -> Result<Value> {
+    require_superuser(call, "scrub")?;
+    request_monitor_call(call, MonitorCall::Scrub)
 }
 
-pub fn count(call: &HostedCall<'_>, counter: TableCounter) -> Result<Value> {
-    ask(call, MonitorCall::Count(oid(call), counter))
+pub fn table_counter_value(call: &SessionFunctionCall<'_>, counter: TableCounter) -> Result<Value> {
+    request_monitor_call(call, MonitorCall::Count(oid_argument(call), counter))
 }
 
-pub fn live_rows(call: &HostedCall<'_>) -> Result<Value> {
-    ask(call, MonitorCall::LiveRows(oid(call)))
+pub fn live_rows(call: &SessionFunctionCall<'_>) -> Result<Value> {
+    request_monitor_call(call, MonitorCall::LiveRows(oid_argument(call)))
 }
 
 /// The size of a table or an index. Rows are stored in the primary index, which counts as the table and has no size of
 /// its own.
-pub fn relation_size(call: &HostedCall<'_>, function: CatalogFn) -> Result<Value> {
-    let fork = call.given(1).and_then(Value::as_str).unwrap_or("main");
+pub fn relation_size(call: &SessionFunctionCall<'_>, function: CatalogFn) -> Result<Value> {
+    let fork = call.optional_arg(1).and_then(Value::as_str).unwrap_or("main");
     let (rows, indexes) = match function {
         CatalogFn::IndexesSize => (false, true),
         CatalogFn::TotalRelationSize => (true, true),
         _ => (fork == "main", false),
     };
-    let spans = match call.env.facts.catalog.relation(oid(call)) {
+    let spans = match call.env.facts.catalog.relation(oid_argument(call)) {
         None => return Ok(Value::Null),
         Some(Relation::Table(table)) => {
-            spans(&table, |index| if index.id == table.primary.id { rows } else { indexes })
+            index_spans(&table, |index| if index.id == table.primary.id { rows } else { indexes })
         }
-        Some(Relation::Index(table, id)) => spans(&table, |index| rows && index.id == id && id != table.primary.id),
+        Some(Relation::Index(table, id)) => {
+            index_spans(&table, |index| rows && index.id == id && id != table.primary.id)
+        }
         Some(Relation::Sequence(_) | Relation::Virtual(_)) => Vec::new(),
     };
-    size(call, spans)
+    size_of_spans(call, spans)
 }
 
-pub fn database_size(call: &HostedCall<'_>) -> Result<Value> {
+pub fn database_size(call: &SessionFunctionCall<'_>) -> Result<Value> {
     let (view, actor) = (&call.env.facts.catalog, &call.env.facts.actor);
     let database = match call.arg(0).as_str() {
         Some(name) => view
             .database_named(name)
             .ok_or_else(|| Error::new(SqlState::INVALID_CATALOG_NAME, format!("database \"{name}\" does not exist")))?,
-        None => match view.database(DatabaseId(oid(call))) {
+        None => match view.database(DatabaseId(oid_argument(call))) {
             Some(database) => database,
             None => return Ok(Value::Null),
         },
     };
     let rights = actor.rights_on(&call.env.facts.rights, ObjectClass::Database, database.id.0);
-    if !rights.has(Rights::CONNECT) && !actor.sees_others() {
+    if !rights.has(Rights::CONNECT) && !actor.can_see_other_sessions() {
         let message = format!("permission denied for database {}", database.name);
         return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message));
     }
-    size(call, view.tables_of(database.id).flat_map(|table| spans(table, |_| true)).collect())
+    size_of_spans(call, view.tables_of(database.id).flat_map(|table| index_spans(table, |_| true)).collect())
 }
 
 /// All tables are in the only tablespace, `pg_default`.
-pub fn tablespace_size(call: &HostedCall<'_>) -> Result<Value> {
-    let is_default = call.arg(0).as_str().map_or_else(|| oid(call) == DEFAULT_TABLESPACE, |name| name == "pg_default");
+pub fn tablespace_size(call: &SessionFunctionCall<'_>) -> Result<Value> {
+    let is_default =
+        call.arg(0).as_str().map_or_else(|| oid_argument(call) == DEFAULT_TABLESPACE_OID, |name| name == "pg_default");
     let tables = call.env.facts.catalog.tables().filter(|_| is_default);
-    size(call, tables.flat_map(|table| spans(table, |_| true)).collect())
+    size_of_spans(call, tables.flat_map(|table| index_spans(table, |_| true)).collect())
 }
 
 /// `pg_ls_tmpdir`. The files of spilled rows have no names, so one row stands for all of the node.
-pub fn spilled_files(call: &HostedCall<'_>) -> Result<Value> {
-    const MONITOR: RoleId = RoleId(3_373);
-    if !call.env.facts.actor.holds(MONITOR) {
-        refuse_others(call, "pg_ls_tmpdir")?;
+pub fn spilled_files(call: &SessionFunctionCall<'_>) -> Result<Value> {
+    const PG_MONITOR_ROLE: RoleId = RoleId(3_373);
+    if !call.env.facts.actor.has_privileges_of(PG_MONITOR_ROLE) {
+        require_superuser(call, "pg_ls_tmpdir")?;
     }
-    let is_default = call.given(0).is_none() || oid(call) == DEFAULT_TABLESPACE;
+    let is_default = call.optional_arg(0).is_none() || oid_argument(call) == DEFAULT_TABLESPACE_OID;
     let bytes = i64::try_from(call.env.facts.memory.spill_area().used()).ok().filter(|bytes| is_default && *bytes > 0);
     let file = bytes.map(|bytes| Value::Record(["spilled rows".into(), bytes.into(), Value::Null].into()));
     Ok(Value::Array(Array::new(Type::Record, Vec::from_iter(file)).into()))
 }
 
-fn spans(table: &Table, wanted: impl Fn(&Index) -> bool) -> Vec<Span> {
+fn index_spans(table: &Table, wanted: impl Fn(&Index) -> bool) -> Vec<Span> {
     table.all_indexes().filter(|index| wanted(index)).map(|index| crate::catalog::index_span(table, index.id)).collect()
 }
 
-fn size(call: &HostedCall<'_>, spans: Vec<Span>) -> Result<Value> {
-    if spans.is_empty() { Ok(Value::Int8(0)) } else { ask(call, MonitorCall::Size(spans)) }
+fn size_of_spans(call: &SessionFunctionCall<'_>, spans: Vec<Span>) -> Result<Value> {
+    if spans.is_empty() { Ok(Value::Int8(0)) } else { request_monitor_call(call, MonitorCall::Size(spans)) }
 }

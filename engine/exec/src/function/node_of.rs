@@ -2,24 +2,24 @@
 //!
 //! The first values are the partition keys, level by level. The others continue the primary key of that partition.
 
-use super::session::ask_cluster;
+use super::session::request_cluster_call;
 use crate::cluster::call::{ClusterCall, MonitorCall};
-use crate::eval::HostedCall;
+use crate::eval::SessionFunctionCall;
 use crate::keys::IndexLayout;
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Table, TableId};
-use quorate_planner::plan::needs::denied_object;
+use quorate_planner::plan::needs::fail_object_denied;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type, Value, can_cast, cast};
 use std::sync::Arc;
 
 /// The arguments that have not been used.
-struct Given<'c, 'a> {
-    call: &'c HostedCall<'a>,
+struct RemainingArguments<'c, 'a> {
+    call: &'c SessionFunctionCall<'a>,
     next: usize,
 }
 
-impl Given<'_, '_> {
+impl RemainingArguments<'_, '_> {
     fn is_empty(&self) -> bool {
         self.next >= self.call.args.len()
     }
@@ -39,30 +39,33 @@ impl Given<'_, '_> {
 }
 
 /// NULL if no partition takes the key, or its range has no leader now.
-pub fn call(call: &HostedCall<'_>) -> Result<Value> {
+pub fn call(call: &SessionFunctionCall<'_>) -> Result<Value> {
     let (facts, id) = (&call.env.facts, u32::try_from(call.int(0)).unwrap_or(0));
-    let Some(table) = facts.catalog.table(TableId(id)).filter(|table| table.plain_view().is_none()) else {
+    let Some(table) = facts.catalog.table(TableId(id)).filter(|table| table.non_materialized_view().is_none()) else {
         let name = super::definition::relation_name(call.env, id);
         return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, format!("\"{name}\" is not a table")));
     };
-    if !facts.actor.sees_others() && !facts.actor.rights_on(&facts.rights, ObjectClass::Table, id).has(Rights::SELECT) {
-        return denied_object(&facts.catalog, ObjectClass::Table, id);
+    if !facts.actor.can_see_other_sessions()
+        && !facts.actor.rights_on(&facts.rights, ObjectClass::Table, id).has(Rights::SELECT)
+    {
+        return fail_object_denied(&facts.catalog, ObjectClass::Table, id);
     }
-    let Some((leaf, values)) = locate(table, Given { call, next: 1 })? else { return Ok(Value::Null) };
+    let Some((leaf, values)) = locate(table, RemainingArguments { call, next: 1 })? else { return Ok(Value::Null) };
     let layout = IndexLayout::new(&leaf, &leaf.primary);
     // Ranges are cut at the keys of rows, which a search with this function would reveal.
-    let values = if facts.key_viewer().sees_values(&layout.prefix) { &values[..] } else { &[] };
-    ask_cluster(call, ClusterCall::Monitor(MonitorCall::Leader(layout.prefix_key(values))), "node_of")
+    let values = if facts.key_redactor().may_see_values(&layout.prefix) { &values[..] } else { &[] };
+    request_cluster_call(call, ClusterCall::Monitor(MonitorCall::Leader(layout.prefix_key(values))), "node_of")
 }
 
 /// The table that stores the key, and the first values of its primary key.
-fn locate(named: &Arc<Table>, mut given: Given<'_, '_>) -> Result<Option<(Arc<Table>, Vec<Value>)>> {
+fn locate(named: &Arc<Table>, mut given: RemainingArguments<'_, '_>) -> Result<Option<(Arc<Table>, Vec<Value>)>> {
     let (catalog, mut table, mut routed) = (&given.call.env.facts.catalog, named, Vec::new());
     while let Some(partitioning) = &table.partitioning {
         let partition = if given.is_empty() && table.id != named.id {
             partitioning.partitions().first().map(|first| first.table)
         } else {
-            let key = partitioning.keys.iter().map(|key| given.take(&key.ty)?.ok_or_else(|| too_few(table)));
+            let key =
+                partitioning.keys.iter().map(|key| given.take(&key.ty)?.ok_or_else(|| too_few_values_error(table)));
             let key = key.collect::<Result<Vec<Value>>>()?;
             let columns = partitioning.keys.iter().map(|key| table.column(key.column).map(|column| &column.name));
             routed.extend(columns.zip(key.clone()));
@@ -84,7 +87,7 @@ fn locate(named: &Arc<Table>, mut given: Given<'_, '_>) -> Result<Option<(Arc<Ta
     Ok(Some((table.clone(), values)))
 }
 
-fn too_few(table: &Table) -> Error {
+fn too_few_values_error(table: &Table) -> Error {
     let message = format!("a value is needed for each column of the partition key of table \"{}\"", table.name);
     Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
 }

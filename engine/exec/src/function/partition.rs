@@ -2,10 +2,10 @@
 
 use super::definition::column_name;
 use super::index_definition::is_call;
-use super::shown_stored;
-use crate::eval::{Env, HostedCall};
+use super::stored_sql_text;
+use crate::eval::{Env, SessionFunctionCall};
 use quorate_function::value::text_value;
-use quorate_planner::catalog::stored::quoted;
+use quorate_planner::catalog::stored::quote_string_literal;
 use quorate_planner::catalog::{
     BoundDatum, CatalogView, PartitionBound, PartitionKey, PartitionStrategy, Relation, Table, TableId,
 };
@@ -14,7 +14,7 @@ use quorate_types::error::Result;
 use quorate_types::{Array, Collation, Type, Value};
 use std::sync::Arc;
 
-pub fn call(function: CatalogFn, call: &HostedCall<'_>) -> Result<Value> {
+pub fn call(function: CatalogFn, call: &SessionFunctionCall<'_>) -> Result<Value> {
     let (env, catalog) = (call.env, &*call.env.facts.catalog);
     let id = u32::try_from(call.int(0)).unwrap_or_default();
     let table = catalog.table(TableId(id));
@@ -22,12 +22,14 @@ pub fn call(function: CatalogFn, call: &HostedCall<'_>) -> Result<Value> {
     let array = |ty, values| Value::Array(Arc::new(Array::new(ty, values)));
     Ok(match function {
         CatalogFn::GetPartkeydef => table.and_then(|table| key_definition(env, table)).map_or(Value::Null, text_value),
-        CatalogFn::PartitionConstraint => {
-            table.map(|table| constraint(env, table)).transpose()?.flatten().map_or(Value::Null, text_value)
-        }
+        CatalogFn::PartitionConstraint => table
+            .map(|table| partition_constraint_text(env, table))
+            .transpose()?
+            .flatten()
+            .map_or(Value::Null, text_value),
         CatalogFn::PartitionAncestors => array(Type::Regclass, line().map(Value::Oid).collect()),
         CatalogFn::PartitionRoot => line().last().map_or(Value::Null, Value::Oid),
-        CatalogFn::PartitionTree => array(Type::Record, tree(catalog, id)),
+        CatalogFn::PartitionTree => array(Type::Record, partition_tree_rows(catalog, id)),
         _ => {
             let partition = table.and_then(|table| table.partitioning.as_ref()?.table_for(&call.args[1..]));
             partition.map_or(Value::Null, |partition| Value::Oid(partition.0))
@@ -63,7 +65,7 @@ fn is_in_tree(catalog: &CatalogView, id: u32) -> bool {
 }
 
 /// The rows of `pg_partition_tree`.
-fn tree(catalog: &CatalogView, id: u32) -> Vec<Value> {
+fn partition_tree_rows(catalog: &CatalogView, id: u32) -> Vec<Value> {
     let (mut open, mut rows) = (Vec::from_iter(is_in_tree(catalog, id).then_some((id, 0))), Vec::new());
     while let Some(&(id, level)) = open.get(rows.len()) {
         let below = children(catalog, id);
@@ -78,7 +80,9 @@ fn tree(catalog: &CatalogView, id: u32) -> Vec<Value> {
 
 /// One part of a partition key.
 pub fn key_text(env: &Env, table: &Table, key: &PartitionKey) -> String {
-    key.expression.as_ref().map_or_else(|| column_name(table, key.column), |text| shown_stored(env, table, text, false))
+    key.expression
+        .as_ref()
+        .map_or_else(|| column_name(table, key.column), |text| stored_sql_text(env, table, text, false))
 }
 
 /// `RANGE (day)`
@@ -86,7 +90,7 @@ fn key_definition(env: &Env, table: &Table) -> Option<String> {
     let partitioning = table.partitioning.as_ref()?;
     let is_range = partitioning.strategy == PartitionStrategy::Range;
     let keys = partitioning.keys.iter().map(|key| match key_text(env, table, key) {
-        text if key.expression.is_none() && is_range => text + &other_order(env, table, key).unwrap_or_default(),
+        text if key.expression.is_none() && is_range => text + &collate_clause(env, table, key).unwrap_or_default(),
         text if key.expression.is_none() || is_call(&text) => text,
         text => format!("({text})"),
     });
@@ -94,7 +98,7 @@ fn key_definition(env: &Env, table: &Table) -> Option<String> {
 }
 
 /// The COLLATE clause of a column whose ranges have another order than its own.
-fn other_order(env: &Env, table: &Table, key: &PartitionKey) -> Option<String> {
+fn collate_clause(env: &Env, table: &Table, key: &PartitionKey) -> Option<String> {
     let catalog = &env.facts.catalog;
     if !key.ty.is_string() || key.ty.is_citext() || *key.ty.base() == Type::Name && key.order.is_none() {
         return None;
@@ -102,15 +106,15 @@ fn other_order(env: &Env, table: &Table, key: &PartitionKey) -> Option<String> {
     let of_database = catalog.database(catalog.schema(table.schema)?.database)?.locale.collation;
     let own = key.ty.collation().filter(|own| *own != Collation::DEFAULT).or(Collation::from_oid(of_database));
     let oid = |collation: Option<Collation>| collation.filter(|it| it.is_linguistic()).unwrap_or(Collation::C).oid();
-    let name = catalog.spelled_collation(Some(&env.facts.search_path), oid(key.collation()))?;
+    let name = catalog.collation_sql_name(Some(&env.facts.search_path), oid(key.collation()))?;
     (oid(own) != oid(key.collation())).then(|| format!(" COLLATE {name}"))
 }
 
 /// A value of a bound as a constant, and whether that is quoted.
-fn constant(env: &Env, datum: &BoundDatum, ty: &Type) -> Result<(String, bool)> {
+fn bound_datum_text(env: &Env, datum: &BoundDatum, ty: &Type) -> Result<(String, bool)> {
     let mut text = String::new();
     let is_bare = match datum.value(ty)? {
-        None => return Ok((if datum.is_greatest() { "MAXVALUE" } else { "MINVALUE" }.to_owned(), false)),
+        None => return Ok((if datum.is_maxvalue() { "MAXVALUE" } else { "MINVALUE" }.to_owned(), false)),
         Some(Value::Null) => return Ok(("NULL".to_owned(), false)),
         Some(Value::Bool(value)) => return Ok((value.to_string(), false)),
         Some(value) => {
@@ -119,7 +123,7 @@ fn constant(env: &Env, datum: &BoundDatum, ty: &Type) -> Result<(String, bool)> 
             is_plain && (*ty == Type::Int4 || matches!(ty, Type::Numeric(_)) && text.contains('.'))
         }
     };
-    Ok(if is_bare { (text, false) } else { (quoted(&text), true) })
+    Ok(if is_bare { (text, false) } else { (quote_string_literal(&text), true) })
 }
 
 /// `FOR VALUES IN (1, 2)`, of a partition.
@@ -127,7 +131,10 @@ pub fn bound_text(env: &Env, table: &Table) -> Result<Option<String>> {
     let Some((partitioning, bound)) = env.facts.catalog.bound_of(table) else { return Ok(None) };
     let list = |datums: &[BoundDatum]| -> Result<String> {
         let pairs = datums.iter().zip(partitioning.keys.iter().cycle());
-        Ok(pairs.map(|(datum, key)| Ok(constant(env, datum, &key.ty)?.0)).collect::<Result<Vec<_>>>()?.join(", "))
+        Ok(pairs
+            .map(|(datum, key)| Ok(bound_datum_text(env, datum, &key.ty)?.0))
+            .collect::<Result<Vec<_>>>()?
+            .join(", "))
     };
     Ok(Some(match bound {
         PartitionBound::Default => "DEFAULT".to_owned(),
@@ -140,26 +147,26 @@ pub fn bound_text(env: &Env, table: &Table) -> Result<Option<String>> {
 }
 
 /// The condition that the rows of a partition meet; `None` if any row does.
-fn constraint(env: &Env, table: &Arc<Table>) -> Result<Option<String>> {
+fn partition_constraint_text(env: &Env, table: &Arc<Table>) -> Result<Option<String>> {
     let (catalog, mut parts) = (&env.facts.catalog, Vec::new());
     for below in [table].into_iter().chain(catalog.ancestors(table)) {
         let (Some(parent), Some((_, bound))) = (catalog.parent_of(below), catalog.bound_of(below)) else { continue };
-        parts.splice(0..0, conditions(env, parent, bound)?);
+        parts.splice(0..0, bound_conditions(env, parent, bound)?);
     }
-    Ok((!parts.is_empty()).then(|| joined(&parts, "AND")))
+    Ok((!parts.is_empty()).then(|| join_conditions(&parts, "AND")))
 }
 
-fn joined(parts: &[String], word: &str) -> String {
+fn join_conditions(parts: &[String], word: &str) -> String {
     if let [only] = parts { only.clone() } else { format!("({})", parts.join(&format!(" {word} "))) }
 }
 
 /// The conditions of one bound.
-fn conditions(env: &Env, parent: &Table, bound: &PartitionBound) -> Result<Vec<String>> {
+fn bound_conditions(env: &Env, parent: &Table, bound: &PartitionBound) -> Result<Vec<String>> {
     let Some(partitioning) = &parent.partitioning else { return Ok(Vec::new()) };
     let names: Vec<String> = partitioning.keys.iter().map(|key| key_text(env, parent, key)).collect();
     let typed = |datum: &BoundDatum, place: usize| -> Result<String> {
         let ty = &partitioning.keys[place].ty;
-        let (text, is_quoted) = constant(env, datum, ty)?;
+        let (text, is_quoted) = bound_datum_text(env, datum, ty)?;
         Ok(if is_quoted { format!("{text}::{}", ty.sql_name()) } else { text })
     };
     let mut parts: Vec<String> = names.iter().map(|name| format!("({name} IS NOT NULL)")).collect();
@@ -170,9 +177,9 @@ fn conditions(env: &Env, parent: &Table, bound: &PartitionBound) -> Result<Vec<S
         }
         PartitionBound::Default => {
             let others = partitioning.partitions().iter().filter(|other| other.bound != *bound);
-            let others = others.map(|other| Ok(joined(&conditions(env, parent, &other.bound)?, "AND")));
+            let others = others.map(|other| Ok(join_conditions(&bound_conditions(env, parent, &other.bound)?, "AND")));
             let others = others.collect::<Result<Vec<String>>>()?;
-            parts = Vec::from_iter((!others.is_empty()).then(|| format!("(NOT {})", joined(&others, "OR"))));
+            parts = Vec::from_iter((!others.is_empty()).then(|| format!("(NOT {})", join_conditions(&others, "OR"))));
         }
         PartitionBound::List(datums) => {
             let mut values = datums.iter().map(|datum| typed(datum, 0)).collect::<Result<Vec<String>>>()?;
@@ -183,8 +190,10 @@ fn conditions(env: &Env, parent: &Table, bound: &PartitionBound) -> Result<Vec<S
                 all => Some(format!("({} = ANY (ARRAY[{}]))", names[0], all.join(", "))),
             };
             if values.len() < datums.len() {
-                parts =
-                    vec![joined(&Vec::from_iter([format!("({} IS NULL)", names[0])].into_iter().chain(equal)), "OR")];
+                parts = vec![join_conditions(
+                    &Vec::from_iter([format!("({} IS NULL)", names[0])].into_iter().chain(equal)),
+                    "OR",
+                )];
             } else {
                 parts.extend(equal);
             }
@@ -197,7 +206,7 @@ fn conditions(env: &Env, parent: &Table, bound: &PartitionBound) -> Result<Vec<S
                         values.push(typed(datum, place)?);
                     }
                 }
-                let op = ops[end.get(values.len()).map_or(0, |open| 1 + usize::from(open.is_greatest()))];
+                let op = ops[end.get(values.len()).map_or(0, |open| 1 + usize::from(open.is_maxvalue()))];
                 let row = |parts: &[String]| {
                     if let [only] = parts { only.clone() } else { format!("ROW({})", parts.join(", ")) }
                 };

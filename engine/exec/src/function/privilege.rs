@@ -2,7 +2,7 @@
 //!
 //! Roles and objects are given by name or by OID. An unknown OID gives NULL.
 
-use crate::eval::{Env, HostedCall};
+use crate::eval::{Env, SessionFunctionCall};
 use quorate_function::value::text_value;
 use quorate_planner::catalog::access::acl::{Acl, AclItem, ObjectClass, Rights};
 use quorate_planner::catalog::names::parse_qualified;
@@ -15,7 +15,7 @@ use quorate_types::{Array, Type, Value};
 use std::borrow::Cow;
 use std::sync::Arc;
 
-pub fn call(function: PrivilegeFn, call: &HostedCall<'_>) -> Result<Value> {
+pub fn call(function: PrivilegeFn, call: &SessionFunctionCall<'_>) -> Result<Value> {
     use PrivilegeFn as F;
     match function {
         F::HasTablePrivilege => has_privilege(call, ObjectClass::Table),
@@ -30,28 +30,28 @@ pub fn call(function: PrivilegeFn, call: &HostedCall<'_>) -> Result<Value> {
         F::HasAnyColumnPrivilege => has_any_column_privilege(call),
         F::HasParameterPrivilege => has_parameter_privilege(call),
         F::HasRole => has_role(call),
-        F::AclDefault => Ok(default_access(call)),
-        F::AclExplode => explode(call),
-        F::MakeAclItem => make_item(call),
+        F::AclDefault => Ok(acl_default(call)),
+        F::AclExplode => acl_explode(call),
+        F::MakeAclItem => make_acl_item(call),
         F::MayExecute => {
             let mut functions = call.args.iter().filter_map(|oid| u32::try_from(oid.as_i64()?).ok());
-            functions.try_for_each(|id| call.env.may_call(id)).map(|()| Value::Bool(true))
+            functions.try_for_each(|id| call.env.check_execute_privilege(id)).map(|()| Value::Bool(true))
         }
     }
 }
 
-fn view<'a>(call: &'a HostedCall<'_>) -> &'a Arc<CatalogView> {
+fn statement_catalog<'a>(call: &'a SessionFunctionCall<'_>) -> &'a Arc<CatalogView> {
     &call.env.facts.catalog
 }
 
 /// The catalog whose rights count. Names come from the statement's catalog, but roles and rights are current even when
 /// it reads the past.
-fn rights<'a>(call: &'a HostedCall<'_>) -> &'a Arc<CatalogView> {
+fn privileges_catalog<'a>(call: &'a SessionFunctionCall<'_>) -> &'a Arc<CatalogView> {
     &call.env.facts.rights
 }
 
 /// The role to check: the first argument if `given`, else the current role. `None` for an OID that is not a role.
-fn asked<'a>(call: &'a HostedCall<'_>, given: bool) -> Result<Option<Cow<'a, ActingRole>>> {
+fn role_to_check<'a>(call: &'a SessionFunctionCall<'_>, given: bool) -> Result<Option<Cow<'a, ActingRole>>> {
     let facts = &call.env.facts;
     if !given {
         return Ok(Some(Cow::Borrowed(&facts.actor)));
@@ -61,17 +61,17 @@ fn asked<'a>(call: &'a HostedCall<'_>, given: bool) -> Result<Option<Cow<'a, Act
         Some(Value::Text(name)) => role_named(call, name.as_str())?,
         other => RoleId(other.and_then(Value::as_i64).and_then(|oid| u32::try_from(oid).ok()).unwrap_or_default()),
     };
-    let known = rights(call).role(role).is_some();
-    Ok(known.then(|| Cow::Owned(ActingRole::new(rights(call), facts.database_id, role))))
+    let known = privileges_catalog(call).role(role).is_some();
+    Ok(known.then(|| Cow::Owned(ActingRole::new(privileges_catalog(call), facts.database_id, role))))
 }
 
-fn role_named(call: &HostedCall<'_>, name: &str) -> Result<RoleId> {
-    let found = rights(call).role_named(name).map(|role| role.id);
+fn role_named(call: &SessionFunctionCall<'_>, name: &str) -> Result<RoleId> {
+    let found = privileges_catalog(call).role_named(name).map(|role| role.id);
     found.ok_or_else(|| Error::new(SqlState::UNDEFINED_OBJECT, format!("role \"{name}\" does not exist")))
 }
 
 /// Rights as `SELECT, UPDATE WITH GRANT OPTION`: any of them is enough.
-fn wanted(text: &str, allowed: Rights) -> Result<Vec<(Rights, bool)>> {
+fn parse_privileges(text: &str, allowed: Rights) -> Result<Vec<(Rights, bool)>> {
     let one = |word: &str| {
         let word = word.trim();
         let upper = word.to_uppercase();
@@ -87,52 +87,54 @@ fn wanted(text: &str, allowed: Rights) -> Result<Vec<(Rights, bool)>> {
     text.split(',').map(one).collect()
 }
 
-fn is_any(wanted: &[(Rights, bool)], has: Rights, grantable: Rights) -> Value {
+fn has_any_requested(wanted: &[(Rights, bool)], has: Rights, grantable: Rights) -> Value {
     Value::Bool(wanted.iter().any(|(right, option)| if *option { grantable.has(*right) } else { has.has(*right) }))
 }
 
-fn has_privilege(call: &HostedCall<'_>, class: ObjectClass) -> Result<Value> {
+fn has_privilege(call: &SessionFunctionCall<'_>, class: ObjectClass) -> Result<Value> {
     let usual = if class == ObjectClass::Column { 3 } else { 2 };
     let first = usize::from(call.args.len() > usual);
-    let wanted = wanted(call.text(call.args.len() - 1), class.every())?;
-    let Some(actor) = asked(call, first == 1)? else { return Ok(Value::Null) };
-    let Some(id) = object(call, class, first)? else { return Ok(Value::Null) };
-    let view = rights(call);
+    let wanted = parse_privileges(call.text(call.args.len() - 1), class.all_existing_rights())?;
+    let Some(actor) = role_to_check(call, first == 1)? else { return Ok(Value::Null) };
+    let Some(id) = object_argument(call, class, first)? else { return Ok(Value::Null) };
+    let view = privileges_catalog(call);
     let class = if class == ObjectClass::Column { ObjectClass::Table } else { class };
     let class = if class == ObjectClass::Table { class_of(view, id) } else { class };
     let (mut has, mut grantable) = (actor.rights_on(view, class, id), actor.grantable_on(view, class, id));
-    if class == ObjectClass::Table && actor.maintains(view, id) {
-        has = has.and(Rights::MAINTAIN);
+    if class == ObjectClass::Table && actor.can_maintain(view, id) {
+        has = has.union_with(Rights::MAINTAIN);
     }
     if usual == 3 {
-        let Some(column) = column(call, id, first + 1)? else { return Ok(Value::Null) };
-        has = has.and(actor.rights_on_column(view, id, column));
+        let Some(column) = column_argument(call, id, first + 1)? else { return Ok(Value::Null) };
+        has = has.union_with(actor.rights_on_column(view, id, column));
         let acl = view.ownership(ObjectClass::Table, id).and_then(|known| known.column_acl(column).cloned());
-        let own = view.owner(class, id).map(|owner| acl.unwrap_or_default().grantable_by(owner, |it| actor.holds(it)));
-        grantable = grantable.and(own.unwrap_or(Rights::NONE));
+        let own = view
+            .owner(class, id)
+            .map(|owner| acl.unwrap_or_default().grantable_by(owner, |it| actor.has_privileges_of(it)));
+        grantable = grantable.union_with(own.unwrap_or(Rights::NONE));
     }
-    Ok(is_any(&wanted, has, grantable))
+    Ok(has_any_requested(&wanted, has, grantable))
 }
 
-fn has_any_column_privilege(call: &HostedCall<'_>) -> Result<Value> {
+fn has_any_column_privilege(call: &SessionFunctionCall<'_>) -> Result<Value> {
     let first = usize::from(call.args.len() > 2);
-    let wanted = wanted(call.text(call.args.len() - 1), ObjectClass::Column.all())?;
-    let Some(actor) = asked(call, first == 1)? else { return Ok(Value::Null) };
-    let Some(id) = object(call, ObjectClass::Table, first)? else { return Ok(Value::Null) };
-    let view = rights(call);
-    let has = actor.rights_on(view, class_of(view, id), id).and(actor.rights_on_any_column(view, id));
-    Ok(is_any(&wanted, has, actor.grantable_on(view, class_of(view, id), id)))
+    let wanted = parse_privileges(call.text(call.args.len() - 1), ObjectClass::Column.grant_all_rights())?;
+    let Some(actor) = role_to_check(call, first == 1)? else { return Ok(Value::Null) };
+    let Some(id) = object_argument(call, ObjectClass::Table, first)? else { return Ok(Value::Null) };
+    let view = privileges_catalog(call);
+    let has = actor.rights_on(view, class_of(view, id), id).union_with(actor.rights_on_any_column(view, id));
+    Ok(has_any_requested(&wanted, has, actor.grantable_on(view, class_of(view, id), id)))
 }
 
 /// Rights on settings cannot be granted, so only superusers have them. Other roles need none for the ordinary settings.
-fn has_parameter_privilege(call: &HostedCall<'_>) -> Result<Value> {
-    wanted(call.text(call.args.len() - 1), ObjectClass::Parameter.all())?;
-    Ok(asked(call, call.args.len() > 2)?.map(|actor| actor.superuser).into())
+fn has_parameter_privilege(call: &SessionFunctionCall<'_>) -> Result<Value> {
+    parse_privileges(call.text(call.args.len() - 1), ObjectClass::Parameter.grant_all_rights())?;
+    Ok(role_to_check(call, call.args.len() > 2)?.map(|actor| actor.superuser).into())
 }
 
 /// The object that the argument at this position names; `None` for an unknown OID.
-fn object(call: &HostedCall<'_>, class: ObjectClass, place: usize) -> Result<Option<u32>> {
-    let (view, facts) = (view(call), &call.env.facts);
+fn object_argument(call: &SessionFunctionCall<'_>, class: ObjectClass, place: usize) -> Result<Option<u32>> {
+    let (view, facts) = (statement_catalog(call), &call.env.facts);
     let Some(Value::Text(name)) = call.args.get(place) else {
         let id = u32::try_from(call.int(place)).unwrap_or_default();
         let exists = match class {
@@ -193,8 +195,8 @@ fn object(call: &HostedCall<'_>, class: ObjectClass, place: usize) -> Result<Opt
 }
 
 /// The column that the argument names, or numbers.
-fn column(call: &HostedCall<'_>, relation: u32, place: usize) -> Result<Option<ColumnId>> {
-    let found = view(call).relation(relation);
+fn column_argument(call: &SessionFunctionCall<'_>, relation: u32, place: usize) -> Result<Option<ColumnId>> {
+    let found = statement_catalog(call).relation(relation);
     let Some(Value::Text(name)) = call.args.get(place) else {
         let number = ColumnId::of_number(call.int(place));
         let exists = match &found {
@@ -221,10 +223,10 @@ fn column(call: &HostedCall<'_>, relation: u32, place: usize) -> Result<Option<C
 }
 
 /// `pg_has_role([user,] role, privilege)`
-fn has_role(call: &HostedCall<'_>) -> Result<Value> {
+fn has_role(call: &SessionFunctionCall<'_>) -> Result<Value> {
     let first = usize::from(call.args.len() > 2);
     let database = call.env.facts.database_id;
-    let Some(actor) = asked(call, first == 1)? else { return Ok(Value::Null) };
+    let Some(actor) = role_to_check(call, first == 1)? else { return Ok(Value::Null) };
     let role = match call.args.get(first) {
         Some(Value::Text(name)) => role_named(call, name.as_str())?,
         _ => RoleId(u32::try_from(call.int(first)).unwrap_or_default()),
@@ -234,13 +236,15 @@ fn has_role(call: &HostedCall<'_>) -> Result<Value> {
     let asks_admin = ["ADMIN", "GRANT"].iter().any(|option| upper.ends_with(&format!(" WITH {option} OPTION")));
     let kind = upper.split_whitespace().next().unwrap_or_default();
     match kind {
-        "MEMBER" | "USAGE" if asks_admin => Ok(Value::Bool(rights(call).is_admin(actor.role, role, database))),
+        "MEMBER" | "USAGE" if asks_admin => {
+            Ok(Value::Bool(privileges_catalog(call).is_admin(actor.role, role, database)))
+        }
         "MEMBER" if upper == kind => {
-            let is_member = || rights(call).roles_of(actor.role, database, false).contains(&role);
+            let is_member = || privileges_catalog(call).roles_of(actor.role, database, false).contains(&role);
             Ok(Value::Bool(actor.superuser || is_member()))
         }
-        "SET" if upper == kind => Ok(Value::Bool(rights(call).is_member(actor.role, role, database))),
-        "USAGE" if upper == kind => Ok(Value::Bool(actor.holds(role))),
+        "SET" if upper == kind => Ok(Value::Bool(privileges_catalog(call).is_member(actor.role, role, database))),
+        "USAGE" if upper == kind => Ok(Value::Bool(actor.has_privileges_of(role))),
         _ => {
             let message = format!("unrecognized privilege type: \"{word}\"");
             Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message))
@@ -264,7 +268,7 @@ fn role_text(view: &CatalogView, role: RoleId) -> String {
 }
 
 /// `acldefault(kind, owner)`: the default privileges of an object's owner and of PUBLIC.
-fn default_access(call: &HostedCall<'_>) -> Value {
+fn acl_default(call: &SessionFunctionCall<'_>) -> Value {
     let owner = RoleId(u32::try_from(call.int(1)).unwrap_or_default());
     let class = match call.text(0) {
         "c" => ObjectClass::Column,
@@ -278,26 +282,26 @@ fn default_access(call: &HostedCall<'_>) -> Value {
         "t" => ObjectClass::Tablespace,
         "p" => ObjectClass::Parameter,
         // Foreign servers and their wrappers, of which there are none.
-        _ => return acl_value(view(call), &Acl::default()),
+        _ => return acl_value(statement_catalog(call), &Acl::default()),
     };
-    acl_value(view(call), &Acl::default_of(class, owner))
+    acl_value(statement_catalog(call), &Acl::default_of(class, owner))
 }
 
 /// `makeaclitem(grantee, grantor, privilege, is_grantable)`
-fn make_item(call: &HostedCall<'_>) -> Result<Value> {
+fn make_acl_item(call: &SessionFunctionCall<'_>) -> Result<Value> {
     let role = |place| RoleId(u32::try_from(call.int(place)).unwrap_or_default());
     let name = call.text(2);
     let rights = Rights::named(name).ok_or_else(|| {
         Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("unrecognized privilege type: \"{name}\""))
     })?;
-    let grantable = if call.given(3).is_some_and(Value::is_true) { rights } else { Rights::NONE };
+    let grantable = if call.optional_arg(3).is_some_and(Value::is_true) { rights } else { Rights::NONE };
     let item = AclItem { grantee: role(0), grantor: role(1), rights, grantable };
-    Ok(text_value(item.to_text(|role| role_text(view(call), role))))
+    Ok(text_value(item.to_text(|role| role_text(statement_catalog(call), role))))
 }
 
 /// `aclexplode(acl)`: grantor, grantee, privilege, grantable, of each right in the list.
-fn explode(call: &HostedCall<'_>) -> Result<Value> {
-    let (view, Value::Array(acl)) = (view(call), call.arg(0)) else { return Ok(Value::Null) };
+fn acl_explode(call: &SessionFunctionCall<'_>) -> Result<Value> {
+    let (view, Value::Array(acl)) = (statement_catalog(call), call.arg(0)) else { return Ok(Value::Null) };
     let role = |name: &str| {
         let by_number = || name.parse().ok().map(RoleId);
         view.role_named(name).map(|role| role.id).or_else(by_number)
@@ -307,7 +311,7 @@ fn explode(call: &HostedCall<'_>) -> Result<Value> {
         let item = AclItem::parse(text, role).ok_or_else(|| {
             Error::new(SqlState::INVALID_TEXT_REPRESENTATION, format!("invalid access list item: \"{text}\""))
         })?;
-        for (right, name) in item.rights.each() {
+        for (right, name) in item.rights.iter_named() {
             let grantable = Value::Bool(item.grantable.has(right));
             let row = [Value::Oid(item.grantor.0), Value::Oid(item.grantee.0), text_value(name), grantable];
             rows.push(Value::Record(row.into()))?;
@@ -318,19 +322,20 @@ fn explode(call: &HostedCall<'_>) -> Result<Value> {
 
 /// Fails unless the current role may use a sequence in one of these ways. The sequence of an identity column is covered by
 /// the right to write to its table.
-pub fn check_sequence(env: &Env, id: SequenceId, rights: Rights) -> Result<()> {
+pub fn check_sequence_privilege(env: &Env, id: SequenceId, rights: Rights) -> Result<()> {
     let (actor, view) = (&env.facts.actor, &env.facts.rights);
-    if actor.superuser || !actor.rights_on(view, ObjectClass::Sequence, id.0).common(rights).is_none() {
+    if actor.superuser || !actor.rights_on(view, ObjectClass::Sequence, id.0).intersect_with(rights).is_none() {
         return Ok(());
     }
     let table = view.sequence(id).and_then(|sequence| sequence.owned_by).and_then(|(table, column)| {
         let table = view.table(table)?;
         table.column(column)?.identity.map(|_| table.id.0)
     });
-    let writes = |table| actor.rights_on(view, ObjectClass::Table, table).and(actor.rights_on_any_column(view, table));
-    let changes = Rights::INSERT.and(Rights::UPDATE);
-    if rights.has(Rights::USAGE) && table.is_some_and(|table| !writes(table).common(changes).is_none()) {
+    let writes =
+        |table| actor.rights_on(view, ObjectClass::Table, table).union_with(actor.rights_on_any_column(view, table));
+    let changes = Rights::INSERT.union_with(Rights::UPDATE);
+    if rights.has(Rights::USAGE) && table.is_some_and(|table| !writes(table).intersect_with(changes).is_none()) {
         return Ok(());
     }
-    quorate_planner::plan::needs::denied_object(view, ObjectClass::Sequence, id.0)
+    quorate_planner::plan::needs::fail_object_denied(view, ObjectClass::Sequence, id.0)
 }

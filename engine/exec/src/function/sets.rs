@@ -3,7 +3,7 @@
 use crate::Row;
 use quorate_function::series::SeriesState;
 use quorate_planner::plan::TableFunction;
-use quorate_types::budget::{ValueBudget, weight};
+use quorate_types::budget::{ValueBudget, charged_bytes};
 use quorate_types::error::Result;
 use quorate_types::{Array, Type, TypeContext, Value};
 use std::sync::Arc;
@@ -42,7 +42,7 @@ fn row_of(value: &Value, fields: Option<usize>) -> Row {
 }
 
 /// The rows of a function, from the values of the plan's arguments.
-pub fn set_returning(function: TableFunction, args: Vec<Value>) -> Result<PendingRows> {
+pub fn call_set_returning(function: TableFunction, args: Vec<Value>) -> Result<PendingRows> {
     let (array, fields) = match (function, args.first()) {
         (TableFunction::Series, _) => return SeriesState::new(&args).map(PendingRows::Series),
         (TableFunction::Changes, _) => {
@@ -53,6 +53,6 @@ pub fn set_returning(function: TableFunction, args: Vec<Value>) -> Result<Pendin
         (TableFunction::Elements { fields, .. }, _) => (Arc::new(Array::new(Type::Unknown, Vec::new())), fields),
         (TableFunction::Scalar { fields }, _) => (Arc::new(Array::new(Type::Unknown, args)), fields),
     };
-    let _memory = ValueBudget::of(weight(&Value::Array(array.clone()))?)?;
+    let _memory = ValueBudget::of(charged_bytes(&Value::Array(array.clone()))?)?;
     Ok(PendingRows::Elements { array, next: 0, fields, _memory })
 }

@@ -3,9 +3,9 @@
 //! A cursor is a hold and nothing else: the ID up to which its reader has handled the changes. It is changed in the caller's
 //! transaction, so a reader that writes its results to the same database handles each change exactly once.
 
-use super::rows::shown_tables;
-use super::timeline::lineage;
-use super::{descriptors, id_value, need_changes, of_history};
+use super::rows::visible_tables;
+use super::timeline::table_and_ancestors;
+use super::{descriptors_span, history_read_error, id_value, require_changes_feature};
 use crate::Row;
 use crate::clock::wall_to_pg;
 use crate::cluster::ClusterTableColumns;
@@ -23,7 +23,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The kind of the holds that are cursors: a hold's name is its kind, a colon, and the rest.
-const CURSOR: &str = "cursor";
+const CURSOR_HOLD_KIND: &str = "cursor";
 /// Bytes of a cursor's name, as of any identifier.
 const MAX_NAME_BYTES: usize = 63;
 /// How far a feed trails the oracle. A writer that takes longer between getting its ID and voting must get a new ID.
@@ -35,7 +35,7 @@ impl HistoryCall {
     /// The type of the future is erased, as in [`crate::session_call::SessionCall::perform`].
     pub(crate) fn perform<'a>(&'a self, context: &'a mut Context<'_>) -> BoxFuture<'a, Result<Value>> {
         Box::pin(async move {
-            need_changes(context.client, "the feed of changes")?;
+            require_changes_feature(context.client, "the feed of changes")?;
             match self {
                 HistoryCall::CreateCursor(name, after) => create(context, name, *after).await.map(id_value),
                 HistoryCall::AdvanceCursor(name, upto) => advance(context, name, *upto).await.map(id_value),
@@ -46,7 +46,7 @@ impl HistoryCall {
                 }
                 HistoryCall::Slot(call) => call.perform(context).await,
                 HistoryCall::Wait(after, timeout, relation) => {
-                    wait(context, *after, *timeout, *relation).await.map(id_value)
+                    wait_for_changes(context, *after, *timeout, *relation).await.map(id_value)
                 }
             }
         })
@@ -54,11 +54,11 @@ impl HistoryCall {
 }
 
 fn hold_name(cursor: &str) -> String {
-    format!("{CURSOR}:{cursor}")
+    format!("{CURSOR_HOLD_KIND}:{cursor}")
 }
 
 /// The position of a cursor, for a role that may change it.
-async fn find(context: &mut Context<'_>, name: &str) -> Result<Option<TxnId>> {
+async fn find_cursor_position(context: &mut Context<'_>, name: &str) -> Result<Option<TxnId>> {
     let facts = context.env.facts.clone();
     if !facts.actor.superuser && !facts.rights.role(facts.actor.role).is_some_and(|role| role.record.replication) {
         return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, "permission denied to change cursors")
@@ -74,14 +74,14 @@ async fn find(context: &mut Context<'_>, name: &str) -> Result<Option<TxnId>> {
 }
 
 async fn position(context: &mut Context<'_>, name: &str) -> Result<TxnId> {
-    find(context, name).await?.ok_or_else(|| {
+    find_cursor_position(context, name).await?.ok_or_else(|| {
         Error::new(SqlState::UNDEFINED_OBJECT, format!("cursor \"{name}\" does not exist"))
             .with_hint("quorate.holds lists the cursors of the feed.")
     })
 }
 
 async fn create(context: &mut Context<'_>, name: &str, after: Option<TxnId>) -> Result<TxnId> {
-    if find(context, name).await?.is_some() {
+    if find_cursor_position(context, name).await?.is_some() {
         return Err(Error::new(SqlState::DUPLICATE_OBJECT, format!("cursor \"{name}\" already exists")));
     }
     let after = after.unwrap_or(context.txn.read_id());
@@ -100,27 +100,33 @@ async fn advance(context: &mut Context<'_>, name: &str, upto: TxnId) -> Result<T
 
 async fn set(context: &mut Context<'_>, name: &str, id: TxnId) -> Result<TxnId> {
     if id > context.txn.read_id() {
-        newest_beyond(context, id).await?;
+        newest_id_at_least(context, id).await?;
     }
-    holds::set(context.txn, &hold_name(name), id).await.map_err(of_history)?;
+    holds::set(context.txn, &hold_name(name), id).await.map_err(history_read_error)?;
     Ok(id)
 }
 
 /// The newest ID, which must not be below `id`.
-async fn newest_beyond(context: &mut Context<'_>, id: TxnId) -> Result<TxnId> {
+async fn newest_id_at_least(context: &mut Context<'_>, id: TxnId) -> Result<TxnId> {
     let newest = context.client.oracle().read_id().await?.read_id;
     if id > newest { Err(quorate_txn::Error::NotYet { read_id: id, newest }.into()) } else { Ok(newest) }
 }
 
 /// An ID above `after` up to which the changes are decided; `after` if there is none within the time.
-async fn wait(context: &mut Context<'_>, after: TxnId, timeout: Duration, relation: Option<u32>) -> Result<TxnId> {
+async fn wait_for_changes(
+    context: &mut Context<'_>,
+    after: TxnId,
+    timeout: Duration,
+    relation: Option<u32>,
+) -> Result<TxnId> {
     let facts = context.env.facts.clone();
-    let roots = shown_tables(&facts.catalog, &facts, relation)?;
-    let is_shown = |table: &&Arc<Table>| lineage(&facts.catalog, table).any(|above| roots.contains(&above.id.0));
+    let roots = visible_tables(&facts.catalog, &facts, relation)?;
+    let is_shown =
+        |table: &&Arc<Table>| table_and_ancestors(&facts.catalog, table).any(|above| roots.contains(&above.id.0));
     let tables = facts.catalog.tables().filter(is_shown).map(|table| crate::catalog::rows_span(table));
-    let (spans, began) = (tables.chain([descriptors()]).collect::<Vec<Span>>(), facts.runtime.now());
+    let (spans, began) = (tables.chain([descriptors_span()]).collect::<Vec<Span>>(), facts.runtime.now());
     loop {
-        let newest = newest_beyond(context, after).await?;
+        let newest = newest_id_at_least(context, after).await?;
         if newest > after {
             facts.runtime.sleep(FEED_LAG).await;
             let reached = context.client.frontier(&spans, newest).await?.reached;
@@ -143,7 +149,7 @@ pub async fn hold_rows(context: &mut Context<'_>) -> Result<Vec<Row>> {
         return Ok(Vec::new());
     }
     let (client, cluster) = (context.client, context.env.facts.cluster.clone());
-    let spans = [descriptors(), Span::new([USER_PREFIX], [END_PREFIX])];
+    let spans = [descriptors_span(), Span::new([USER_PREFIX], [END_PREFIX])];
     let blocker = match client.frontier(&spans, context.txn.read_id()).await?.prepared {
         Some(attempt) => cluster.prepared().await?.into_iter().find(|txn| txn.attempt == attempt).map(|txn| txn.gid),
         None => None,

@@ -25,8 +25,10 @@ pub(crate) mod timeline;
 pub(crate) use cursors::hold_rows;
 pub(crate) use rows::ChangeRows;
 pub(crate) use slot_calls::slot_rows;
-pub use timeline::with_dropped;
-pub(crate) use timeline::{CatalogTimeline, lineage, needed_rights, object_of, own_rights};
+pub use timeline::catalog_with_dropped_objects;
+pub(crate) use timeline::{
+    CatalogTimeline, direct_table_rights, object_of, require_select_rights, table_and_ancestors,
+};
 
 use crate::catalog::store::descriptor_key;
 use quorate_storage::{Feature, Span};
@@ -35,25 +37,25 @@ use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 
 /// The keys of all descriptors.
-pub(crate) fn descriptors() -> Span {
+pub(crate) fn descriptors_span() -> Span {
     Span::new(descriptor_key(0), Span::point(&descriptor_key(u32::MAX)).end)
 }
 
 /// Fails while nodes of an earlier release may be in the cluster.
-pub(crate) fn need_changes(client: &Client, what: &str) -> Result<()> {
-    need_feature(client, Feature::Changes, what)
+pub(crate) fn require_changes_feature(client: &Client, what: &str) -> Result<()> {
+    require_feature(client, Feature::Changes, what)
 }
 
-fn need_feature(client: &Client, feature: Feature, what: &str) -> Result<()> {
+fn require_feature(client: &Client, feature: Feature, what: &str) -> Result<()> {
     if client.version().has(feature) {
         return Ok(());
     }
-    let message = format!("{what} needs cluster version {}", feature.since());
+    let message = format!("{what} needs cluster version {}", feature.min_version());
     Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
 }
 
 /// Begins a transaction that reads the newest state.
-pub(crate) async fn newest_state(client: &Client) -> Result<Transaction> {
+pub(crate) async fn begin_latest_read(client: &Client) -> Result<Transaction> {
     Ok(client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?)
 }
 
@@ -68,7 +70,7 @@ fn id_value(id: TxnId) -> Value {
 }
 
 /// Rewords an error of a history read for the SQL user.
-pub(crate) fn of_history(error: quorate_txn::Error) -> Error {
+pub(crate) fn history_read_error(error: quorate_txn::Error) -> Error {
     let quorate_txn::Error::TooOld { read_id, floor } = error else { return error.into() };
     Error::new(SqlState::SNAPSHOT_TOO_OLD, format!("the changes after transaction {read_id} are no longer kept"))
         .with_detail(format!("The history that is kept begins at {floor}."))

@@ -6,11 +6,13 @@
 //! A partition is shown while it belongs to a table that is shown, so it may appear and disappear like a new or a dropped table.
 
 use super::stored::{StoredChange, StoredChanges};
-use super::timeline::{CatalogTimeline, QualifiedTable, lasting_tables, needed_rights, own_rights};
-use super::{id_of, id_value, json, need_changes, newest_state, of_history, steps};
+use super::timeline::{
+    CatalogTimeline, QualifiedTable, direct_table_rights, require_select_rights, tables_with_history,
+};
+use super::{begin_latest_read, history_read_error, id_of, id_value, json, require_changes_feature, steps};
 use crate::Row;
 use crate::clock::wall_to_pg;
-use crate::eval::{Context, SessionFacts};
+use crate::eval::{Context, SessionInfo};
 use crate::layout::TableLayout;
 use quorate_planner::catalog::access::acl::Rights;
 use quorate_planner::catalog::{CatalogView, ColumnId, TableId};
@@ -23,9 +25,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Rows, and their stored bytes, after which a batch ends.
-const BATCH_SIZE: (usize, usize) = (512, 1 << 20);
+const MAX_BATCH_ROWS_AND_BYTES: (usize, usize) = (512, 1 << 20);
 /// The precision of the column `time`.
-const TIME_STEP: Duration = Duration::from_millis(1);
+const COMMIT_TIME_PRECISION: Duration = Duration::from_millis(1);
 /// Attempts to begin at the horizon, which may move meanwhile.
 const MAX_ATTEMPTS: u32 = 3;
 
@@ -38,14 +40,14 @@ pub struct ChangeRows {
     /// Dropped columns whose values the role is not shown.
     withdrawn: BTreeSet<(TableId, ColumnId)>,
     changes: StoredChanges,
-    sources: BTreeMap<u32, Arc<Source>>,
+    sources: BTreeMap<u32, Arc<ChangeSourceTable>>,
     marks: Option<TimeMarks>,
     /// Keeps the history of the interval while the call is open.
     _beginning: Transaction,
 }
 
 /// A table as it is at the ID reached.
-struct Source {
+struct ChangeSourceTable {
     placed: QualifiedTable,
     layout: TableLayout,
     /// The positions of the columns that are shown, and of the key columns.
@@ -54,9 +56,9 @@ struct Source {
 }
 
 /// One row of the result, without its time.
-struct Event {
+struct ChangeEvent {
     id: TxnId,
-    source: Arc<Source>,
+    source: Arc<ChangeSourceTable>,
     op: &'static str,
     /// The old row, the new row and the key.
     documents: [Option<Json>; 3],
@@ -65,7 +67,7 @@ struct Event {
 impl ChangeRows {
     /// Begins a call with these arguments.
     pub async fn open(context: &mut Context<'_>, args: &[Value]) -> Result<ChangeRows> {
-        need_changes(context.client, "quorate.changes")?;
+        require_changes_feature(context.client, "quorate.changes")?;
         let id = |place: usize| args.get(place).map_or(Ok(None), id_of);
         let (after, upto) = (id(0)?, id(1)?.unwrap_or(context.txn.read_id()));
         let relation = args.get(2).and_then(Value::as_i64).map(|oid| u32::try_from(oid).unwrap_or(0));
@@ -74,7 +76,7 @@ impl ChangeRows {
         }
         let mut attempt = 1;
         loop {
-            let horizon = holds::horizon(&mut newest_state(context.client).await?).await?;
+            let horizon = holds::horizon(&mut begin_latest_read(context.client).await?).await?;
             match ChangeRows::between(context, (horizon, upto), relation).await {
                 Err(error) if error.is(SqlState::SNAPSHOT_TOO_OLD) && attempt < MAX_ATTEMPTS => {
                     // An earlier release has collected old versions without recording a horizon.
@@ -91,13 +93,15 @@ impl ChangeRows {
         let _beginning = context.client.begin_as_of(after).await?;
         if after == TxnId(0) {
             // A cursor that a recovery has invalidated fails here, even if no version has been collected.
-            holds::require(&mut newest_state(context.client).await?, after).await.map_err(of_history)?;
+            holds::require_history_from(&mut begin_latest_read(context.client).await?, after)
+                .await
+                .map_err(history_read_error)?;
         }
         let timeline = CatalogTimeline::read(context, after, upto).await?;
-        let roots = shown_tables(&timeline.known, &context.env.facts, relation)?;
+        let roots = visible_tables(&timeline.known, &context.env.facts, relation)?;
         let wanted = timeline.with_partitions(&roots);
-        let withdrawn = timeline.withdrawn(context.client, &context.env.facts, &wanted).await?;
-        let changes = StoredChanges::open(context.client, timeline.primaries(&wanted), interval).await?;
+        let withdrawn = timeline.unreadable_dropped_columns(context.client, &context.env.facts, &wanted).await?;
+        let changes = StoredChanges::open(context.client, timeline.primary_indexes(&wanted), interval).await?;
         Ok(ChangeRows {
             interval,
             timeline,
@@ -114,52 +118,54 @@ impl ChangeRows {
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Vec<Row>> {
         let (mut events, mut bytes) = (Vec::new(), 0);
         // Skipped changes count too, but must not end a batch that is still empty: that would end the call.
-        while events.is_empty() || events.len() < BATCH_SIZE.0 && bytes < BATCH_SIZE.1 {
+        while events.is_empty() || events.len() < MAX_BATCH_ROWS_AND_BYTES.0 && bytes < MAX_BATCH_ROWS_AND_BYTES.1 {
             let next_row = self.changes.peek(context.client).await?;
             if let Some(id) = self.timeline.next_commit().filter(|id| next_row.is_none_or(|row| *id <= row)) {
-                self.change_catalog(id, &context.env.types, &mut events)?;
+                self.apply_catalog_change(id, &context.env.types, &mut events)?;
             } else if let Some(change) = self.changes.take() {
                 bytes += change.bytes();
-                self.changed_row(&change, &context.env.types, &mut events)?;
+                self.add_row_change_events(&change, &context.env.types, &mut events)?;
             } else {
                 break;
             }
         }
         if self.marks.is_none() && !events.is_empty() {
-            self.marks = Some(context.client.time_marks(self.interval.0, self.interval.1, TIME_STEP).await?);
+            self.marks =
+                Some(context.client.time_marks(self.interval.0, self.interval.1, COMMIT_TIME_PRECISION).await?);
         }
         context.env.facts.job.read(events.len());
         Ok(events.into_iter().map(|event| event.into_row(self.marks.as_ref())).collect())
     }
 
     /// A table at the ID reached, if it stores rows and is shown there.
-    fn shown(&self, table: u32) -> Option<QualifiedTable> {
-        let is_shown = self.timeline.lineage(table).any(|above| self.roots.contains(&above.id.0));
+    fn visible_table(&self, table: u32) -> Option<QualifiedTable> {
+        let is_shown = self.timeline.table_and_ancestors(table).any(|above| self.roots.contains(&above.id.0));
         is_shown.then(|| self.timeline.table(table))?.filter(|placed| placed.table.partitioning.is_none())
     }
 
-    fn source(&mut self, table: u32) -> Option<Arc<Source>> {
+    fn source(&mut self, table: u32) -> Option<Arc<ChangeSourceTable>> {
         if let Some(source) = self.sources.get(&table) {
             return Some(source.clone());
         }
-        let source = Source::of(self.shown(table)?, &self.withdrawn);
+        let source = ChangeSourceTable::of(self.visible_table(table)?, &self.withdrawn);
         self.sources.insert(table, source.clone());
         Some(source)
     }
 
     /// Applies the next change of the catalog, and adds what it means for each table.
-    fn change_catalog(&mut self, id: TxnId, types: &TypeContext, events: &mut Vec<Event>) -> Result<()> {
-        let concerned = self.timeline.concerned();
-        let before: Vec<Option<QualifiedTable>> = concerned.iter().map(|table| self.shown(*table)).collect();
+    fn apply_catalog_change(&mut self, id: TxnId, types: &TypeContext, events: &mut Vec<ChangeEvent>) -> Result<()> {
+        let concerned = self.timeline.tables_of_next_change();
+        let before: Vec<Option<QualifiedTable>> = concerned.iter().map(|table| self.visible_table(*table)).collect();
         self.timeline.apply_next();
         self.sources.retain(|table, _| !concerned.contains(table));
-        let steps = steps::in_order(before.into_iter().zip(concerned.iter().map(|table| self.shown(*table))));
+        let steps =
+            steps::order_transitions(before.into_iter().zip(concerned.iter().map(|table| self.visible_table(*table))));
         for (before, after) in steps {
             let Some(placed) = after.as_ref().or(before.as_ref()) else { continue };
-            let (now, source) = (&placed.table, Source::of(placed.clone(), &self.withdrawn));
-            let [old, new] = [&before, &after].map(|placed| placed.as_ref().map(json::definition));
+            let (now, source) = (&placed.table, ChangeSourceTable::of(placed.clone(), &self.withdrawn));
+            let [old, new] = [&before, &after].map(|placed| placed.as_ref().map(json::table_definition_json));
             let mut add =
-                |op, old, new| events.push(Event { id, source: source.clone(), op, documents: [old, new, None] });
+                |op, old, new| events.push(ChangeEvent { id, source: source.clone(), op, documents: [old, new, None] });
             match (&before, new) {
                 (_, None) => {
                     add("drop", old, None);
@@ -168,7 +174,7 @@ impl ChangeRows {
                 (None, new) => add("create", None, new),
                 (Some(before), Some(new)) => {
                     if old.as_ref() != Some(&new) {
-                        add("alter", old, Some(json::with_fill(new, &before.table, &source.layout, types)?));
+                        add("alter", old, Some(json::add_fill_values(new, &before.table, &source.layout, types)?));
                     }
                     if !steps::is_rewritten(&before.table, now) {
                         continue;
@@ -183,7 +189,12 @@ impl ChangeRows {
         Ok(())
     }
 
-    fn changed_row(&mut self, change: &StoredChange, types: &TypeContext, events: &mut Vec<Event>) -> Result<()> {
+    fn add_row_change_events(
+        &mut self,
+        change: &StoredChange,
+        types: &TypeContext,
+        events: &mut Vec<ChangeEvent>,
+    ) -> Result<()> {
         match self.source(change.table) {
             Some(source) if source.placed.table.primary.id.0 == change.index => {
                 source.add_row(change.id, (change.old.as_deref(), change.new.as_deref()), types, events)
@@ -193,13 +204,13 @@ impl ChangeRows {
     }
 }
 
-impl Source {
-    fn of(placed: QualifiedTable, withdrawn: &BTreeSet<(TableId, ColumnId)>) -> Arc<Source> {
+impl ChangeSourceTable {
+    fn of(placed: QualifiedTable, withdrawn: &BTreeSet<(TableId, ColumnId)>) -> Arc<ChangeSourceTable> {
         let table = &placed.table;
         let is_shown = |place: &usize| !withdrawn.contains(&(table.id, table.columns[*place].id));
         let shown = table.visible_columns().map(|(place, _)| place).filter(is_shown).collect();
-        let key = table.key_places(&table.primary).into_iter().filter(is_shown).collect();
-        Arc::new(Source { layout: TableLayout::new(table.clone()), placed, shown, key })
+        let key = table.key_positions(&table.primary).into_iter().filter(is_shown).collect();
+        Arc::new(ChangeSourceTable { layout: TableLayout::new(table.clone()), placed, shown, key })
     }
 
     /// Adds the events of a row with these stored values before and after.
@@ -208,14 +219,19 @@ impl Source {
         id: TxnId,
         (old, new): (Option<&[u8]>, Option<&[u8]>),
         types: &TypeContext,
-        events: &mut Vec<Event>,
+        events: &mut Vec<ChangeEvent>,
     ) -> Result<()> {
         let decode = |value: Option<&[u8]>| value.map(|value| self.layout.decode(value)).transpose();
         let (table, old, new) = (&self.placed.table, decode(old)?, decode(new)?);
         let mut add = |op, keyed: &Row, old: Option<&Row>, new: Option<&Row>| {
-            let whole = |row: &Row| json::object(table, self.shown.iter().copied(), row, types);
-            let key = json::object(table, self.key.iter().copied(), keyed, types);
-            events.push(Event { id, source: self.clone(), op, documents: [old.map(whole), new.map(whole), Some(key)] });
+            let whole = |row: &Row| json::row_to_json(table, self.shown.iter().copied(), row, types);
+            let key = json::row_to_json(table, self.key.iter().copied(), keyed, types);
+            events.push(ChangeEvent {
+                id,
+                source: self.clone(),
+                op,
+                documents: [old.map(whole), new.map(whole), Some(key)],
+            });
         };
         // Keys that compare as equal, such as two spellings of a citext, are different ones to a reader.
         let is_respelled = |old: &Row, new: &Row| {
@@ -232,7 +248,7 @@ impl Source {
     }
 }
 
-impl Event {
+impl ChangeEvent {
     /// The columns are those of the function's declaration.
     fn into_row(self, marks: Option<&TimeMarks>) -> Row {
         let time = marks.and_then(|marks| marks.time_of(self.id)).map(|time| Value::Timestamptz(wall_to_pg(time)));
@@ -244,22 +260,22 @@ impl Event {
 }
 
 /// The tables whose changes a role is shown with those of their partitions: all that it may read whole, or the one that it names.
-pub(super) fn shown_tables(
+pub(super) fn visible_tables(
     catalog: &CatalogView,
-    facts: &SessionFacts,
+    facts: &SessionInfo,
     relation: Option<u32>,
 ) -> Result<BTreeSet<u32>> {
-    let tables = || lasting_tables(catalog, facts.database_id);
+    let tables = || tables_with_history(catalog, facts.database_id);
     if let Some(id) = relation {
         let Some(table) = tables().find(|table| table.id.0 == id) else {
             let name = catalog.relation(id).map_or_else(|| id.to_string(), |relation| relation.name().to_owned());
             return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, format!("\"{name}\" has no history of changes"))
                 .with_detail("Only tables have one, unless they are temporary."));
         };
-        return needed_rights(catalog, &facts.actor, table).map(|_| [id].into());
+        return require_select_rights(catalog, &facts.actor, table).map(|_| [id].into());
     }
     Ok(tables()
-        .filter(|table| own_rights(catalog, &facts.actor, table).has(Rights::SELECT))
+        .filter(|table| direct_table_rights(catalog, &facts.actor, table).has(Rights::SELECT))
         .map(|it| it.id.0)
         .collect())
 }

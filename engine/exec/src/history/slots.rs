@@ -13,12 +13,12 @@
 //! Invariant: a slot is moved or dropped only under its lock, which the commit checks.
 //! Invariant: a slot never moves back, and a lost one never moves.
 
-use super::{need_feature, newest_state};
+use super::{begin_latest_read, require_feature};
 use crate::catalog::store::descriptor_key;
 use crate::cluster::ClusterInfo;
-use crate::eval::SessionFacts;
-use crate::monitor::{MonitorRequest, SlotClaim, SlotUse};
-use crate::retry::retry;
+use crate::eval::SessionInfo;
+use crate::monitor::{ActiveSlotStatus, MonitorRequest, SlotLockGuard};
+use crate::retry::run_txn_with_retries;
 use crate::state::session::SessionState;
 use parking_lot::Mutex;
 use quorate_pgclient::replication::Lsn;
@@ -33,34 +33,34 @@ use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 use std::time::Duration;
 
-const RECORDS: [u8; 3] = [CATALOG_PREFIX, b'a', b'r'];
+const SLOT_RECORDS_PREFIX: [u8; 3] = [CATALOG_PREFIX, b'a', b'r'];
 /// The names of the holds that are slots begin with this.
-pub const SLOT_HOLD: &str = "slot:";
+pub const SLOT_HOLD_PREFIX: &str = "slot:";
 /// The only output plugin.
-pub const PLUGIN: &str = "pgoutput";
+pub const OUTPUT_PLUGIN: &str = "pgoutput";
 /// `max_replication_slots`
 const MAX_SLOTS: usize = 256;
 const MAX_NAME_BYTES: usize = 63;
 /// The low bits of a position, which tell the messages of one commit apart.
-pub(crate) const WINDOW_BITS: u32 = 16;
+pub(crate) const LSN_MESSAGE_INDEX_BITS: u32 = 16;
 /// How long a request waits for a slot that is in use: a consumer that has just left still has its position stored.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(1);
 /// The pause between two requests for the lock.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// The position behind a commit.
-pub fn end_of(commit: TxnId) -> Lsn {
-    Lsn(commit.0 << WINDOW_BITS)
+pub fn commit_end_lsn(commit: TxnId) -> Lsn {
+    Lsn(commit.0 << LSN_MESSAGE_INDEX_BITS)
 }
 
 /// The last commit that ends at or before a position.
 pub fn commit_before(position: Lsn) -> TxnId {
-    TxnId(position.0 >> WINDOW_BITS)
+    TxnId(position.0 >> LSN_MESSAGE_INDEX_BITS)
 }
 
 /// The position behind all commits so far.
 pub async fn newest_position(client: &Client) -> Result<Lsn> {
-    Ok(end_of(client.oracle().read_id().await?.read_id))
+    Ok(commit_end_lsn(client.oracle().read_id().await?.read_id))
 }
 
 /// A slot as it is stored.
@@ -74,7 +74,7 @@ pub struct SlotRecord {
 }
 
 /// A session that may use slots.
-pub struct SlotUser {
+pub struct SlotSession {
     state: Arc<SessionState>,
     cluster: Arc<dyn ClusterInfo>,
     database: DatabaseId,
@@ -84,7 +84,7 @@ pub struct SlotUser {
 /// A slot that a session has locked.
 pub struct LockedSlot {
     pub(crate) record: SlotRecord,
-    pub(crate) claim: Arc<SlotClaim>,
+    pub(crate) claim: Arc<SlotLockGuard>,
     pub(crate) client: Client,
 }
 
@@ -94,18 +94,18 @@ pub fn may_replicate(rights: &CatalogView, role: RoleId) -> bool {
 }
 
 /// Fails unless [`may_replicate`].
-pub(crate) fn permit(rights: &CatalogView, role: RoleId) -> Result<()> {
+pub(crate) fn require_replication_right(rights: &CatalogView, role: RoleId) -> Result<()> {
     if may_replicate(rights, role) {
         return Ok(());
     }
     Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, "must be superuser or replication role to use replication slots"))
 }
 
-impl SlotUser {
+impl SlotSession {
     /// The session of a statement.
-    pub(crate) fn of(facts: &SessionFacts) -> Result<SlotUser> {
+    pub(crate) fn of(facts: &SessionInfo) -> Result<SlotSession> {
         let role = (facts.rights.as_ref(), facts.actor.role);
-        SlotUser::new(facts.state.clone(), facts.cluster.clone(), role, facts.database_id, facts.process_id)
+        SlotSession::new(facts.state.clone(), facts.cluster.clone(), role, facts.database_id, facts.process_id)
     }
 
     /// # Errors
@@ -116,31 +116,31 @@ impl SlotUser {
         (rights, role): (&CatalogView, RoleId),
         database: DatabaseId,
         process_id: i32,
-    ) -> Result<SlotUser> {
-        need_feature(&state.client, Feature::Replication, "logical replication")?;
-        permit(rights, role)?;
-        Ok(SlotUser { state, cluster, database, process_id })
+    ) -> Result<SlotSession> {
+        require_feature(&state.client, Feature::Replication, "logical replication")?;
+        require_replication_right(rights, role)?;
+        Ok(SlotSession { state, cluster, database, process_id })
     }
 
     /// Makes a slot, and returns the ID behind which its changes begin.
     #[crate::boxed]
     pub async fn create(&self, name: &str, plugin: &str, is_temporary: bool) -> Result<TxnId> {
         check_name(name)?;
-        if plugin != PLUGIN {
+        if plugin != OUTPUT_PLUGIN {
             let hint = "Use pgoutput, or `quorate changes` for JSON.";
             return Err(Error::unsupported(format!("output plugin \"{plugin}\" is not supported"), hint));
         }
         let (client, database) = (&self.state.client, self.database);
-        let known = list(&mut newest_state(client).await?).await?;
+        let known = list(&mut begin_latest_read(client).await?).await?;
         let is_in_the_way = |slot: &&SlotRecord| slot.name == name || known.len() >= MAX_SLOTS;
         for slot in known.iter().filter(is_in_the_way).filter(|slot| slot.is_temporary) {
             drop_if_orphaned(client, &slot.name).await?;
         }
         let claim = match is_temporary {
-            true => Some(self.try_claim(name).await?.ok_or_else(|| name_taken(name))?),
+            true => Some(self.try_claim(name).await?.ok_or_else(|| name_taken_error(name))?),
             false => None,
         };
-        let made = retry(client, |txn| {
+        let made = run_txn_with_retries(client, |txn| {
             let slot = SlotRecord { name: name.to_owned(), database, is_temporary, position: None };
             Box::pin(insert(txn, slot))
         });
@@ -169,7 +169,7 @@ impl SlotUser {
                 let message = format!("replication slot \"{name}\" was not created in this database");
                 Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
             }
-            None => lost(name),
+            None => slot_lost_error(name),
         };
         slot.release().await;
         Err(error)
@@ -182,34 +182,34 @@ impl SlotUser {
         }
         let to = to.min(newest_position(&self.state.client).await?);
         let (slot, position) = self.acquire(name).await?;
-        let moved = if to < end_of(position) {
-            let message = format!("cannot advance replication slot to {to}, minimum is {}", end_of(position));
+        let moved = if to < commit_end_lsn(position) {
+            let message = format!("cannot advance replication slot to {to}, minimum is {}", commit_end_lsn(position));
             Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message))
         } else {
-            slot.store(commit_before(to)).await
+            slot.advance_to_commit(commit_before(to)).await
         };
         slot.release().await;
-        moved.map(|()| end_of(commit_before(to)))
+        moved.map(|()| commit_end_lsn(commit_before(to)))
     }
 
     async fn lock(&self, name: &str, waits: bool) -> Result<LockedSlot> {
         let client = &self.state.client;
-        let (runtime, missing) = (client.router().runtime(), || does_not_exist(name));
+        let (runtime, missing) = (client.router().runtime(), || undefined_slot_error(name));
         let due = runtime.now() + HANDOVER_TIMEOUT;
         let own = self.state.temporary_slots.lock().get(name).filter(|claim| !claim.keeper.is_lost()).cloned();
         let is_own = own.is_some();
         let claim = match own {
             Some(claim) => claim,
             None => loop {
-                find(&mut newest_state(client).await?, name).await?.ok_or_else(missing)?;
+                find(&mut begin_latest_read(client).await?, name).await?.ok_or_else(missing)?;
                 match self.try_claim(name).await? {
                     Some(claim) => break claim,
                     None if waits || runtime.now() < due => runtime.sleep(RETRY_PAUSE).await,
-                    None => return Err(in_use(self.cluster.as_ref(), name).await),
+                    None => return Err(slot_in_use_error(self.cluster.as_ref(), name).await),
                 }
             },
         };
-        match find(&mut newest_state(client).await?, name).await? {
+        match find(&mut begin_latest_read(client).await?, name).await? {
             Some(record) if is_own || !record.is_temporary => Ok(LockedSlot { record, claim, client: client.clone() }),
             _ => {
                 erase(client, &claim.keeper, name).await?;
@@ -219,12 +219,12 @@ impl SlotUser {
         }
     }
 
-    async fn try_claim(&self, name: &str) -> Result<Option<Arc<SlotClaim>>> {
+    async fn try_claim(&self, name: &str) -> Result<Option<Arc<SlotLockGuard>>> {
         let Some(keeper) = try_lock(&self.state.client, name).await? else { return Ok(None) };
-        let status = Mutex::new(SlotUse { name: name.to_owned(), pid: self.process_id, stream: None });
-        let claim = Arc::new(SlotClaim { keeper, status });
+        let status = Mutex::new(ActiveSlotStatus { name: name.to_owned(), pid: self.process_id, stream: None });
+        let claim = Arc::new(SlotLockGuard { keeper, status });
         if let Some(monitor) = self.cluster.monitor() {
-            monitor.slots.enter(&claim);
+            monitor.slots.register(&claim);
         }
         Ok(Some(claim))
     }
@@ -232,13 +232,13 @@ impl SlotUser {
 
 impl LockedSlot {
     /// Moves the slot forward to a commit.
-    pub(crate) async fn store(&self, id: TxnId) -> Result<()> {
-        let moved = retry(&self.client, |txn| {
+    pub(crate) async fn advance_to_commit(&self, id: TxnId) -> Result<()> {
+        let moved = run_txn_with_retries(&self.client, |txn| {
             let name = self.record.name.clone();
-            txn.belongs_to(&self.claim.keeper);
+            txn.attach_session(&self.claim.keeper);
             Box::pin(async move {
-                match find(txn, &name).await?.ok_or_else(|| does_not_exist(&name))?.position {
-                    None => Err(lost(&name)),
+                match find(txn, &name).await?.ok_or_else(|| undefined_slot_error(&name))?.position {
+                    None => Err(slot_lost_error(&name)),
                     Some(stored) if stored >= id => Ok(()),
                     Some(_) => Ok(holds::set(txn, &hold_name(&name), id).await?),
                 }
@@ -277,8 +277,8 @@ pub async fn drop_temporary(state: &SessionState) {
 /// costs no request.
 #[crate::boxed]
 pub async fn drop_orphans(client: &Client, held: &[RetentionHold]) -> Result<()> {
-    if held.iter().any(|hold| hold.name.starts_with(SLOT_HOLD)) {
-        for slot in list(&mut newest_state(client).await?).await?.iter().filter(|slot| slot.is_temporary) {
+    if held.iter().any(|hold| hold.name.starts_with(SLOT_HOLD_PREFIX)) {
+        for slot in list(&mut begin_latest_read(client).await?).await?.iter().filter(|slot| slot.is_temporary) {
             drop_if_orphaned(client, &slot.name).await?;
         }
     }
@@ -287,11 +287,11 @@ pub async fn drop_orphans(client: &Client, held: &[RetentionHold]) -> Result<()>
 
 /// Drops the slots of a database in the transaction that drops it. A stream that begins meanwhile ends when it finds the
 /// database gone.
-pub(crate) async fn drop_with(txn: &mut Transaction, client: &Client, database: &Database) -> Result<()> {
+pub(crate) async fn drop_database_slots(txn: &mut Transaction, client: &Client, database: &Database) -> Result<()> {
     if !client.version().has(Feature::Replication) {
         return Ok(());
     }
-    txn.must_stay_valid(Span::prefix(&RECORDS), &None);
+    txn.require_valid_at_commit(Span::prefix(&SLOT_RECORDS_PREFIX), &None);
     let runtime = client.router().runtime();
     let due = runtime.now() + HANDOVER_TIMEOUT;
     for slot in list(txn).await?.iter().filter(|slot| slot.database == database.id) {
@@ -314,7 +314,7 @@ pub(crate) async fn drop_with(txn: &mut Transaction, client: &Client, database: 
 
 /// All slots, by name.
 pub(crate) async fn list(txn: &mut Transaction) -> Result<Vec<SlotRecord>> {
-    let (mut stored, mut rest) = (Vec::new(), Some(Span::prefix(&RECORDS)));
+    let (mut stored, mut rest) = (Vec::new(), Some(Span::prefix(&SLOT_RECORDS_PREFIX)));
     while let Some(span) = rest {
         let page = txn.scan(Scan::all(span)).await?;
         stored.extend(page.pairs);
@@ -323,8 +323,12 @@ pub(crate) async fn list(txn: &mut Transaction) -> Result<Vec<SlotRecord>> {
     let held = if stored.is_empty() { Vec::new() } else { holds::list(txn).await? };
     let mut slots = Vec::new();
     for (key, value) in &stored {
-        let name = String::from_utf8_lossy(&key[RECORDS.len()..]);
-        slots.push(decode(&name, value, held.iter().find(|hold| hold.name.strip_prefix(SLOT_HOLD) == Some(&*name)))?);
+        let name = String::from_utf8_lossy(&key[SLOT_RECORDS_PREFIX.len()..]);
+        slots.push(decode(
+            &name,
+            value,
+            held.iter().find(|hold| hold.name.strip_prefix(SLOT_HOLD_PREFIX) == Some(&*name)),
+        )?);
     }
     Ok(slots)
 }
@@ -352,14 +356,14 @@ fn decode(name: &str, value: &[u8], hold: Option<&RetentionHold>) -> Result<Slot
 async fn insert(txn: &mut Transaction, slot: SlotRecord) -> Result<TxnId> {
     let known = list(txn).await?;
     if known.iter().any(|other| other.name == slot.name) {
-        return Err(name_taken(&slot.name));
+        return Err(name_taken_error(&slot.name));
     }
     if known.len() >= MAX_SLOTS {
         let error = Error::new(SqlState::CONFIGURATION_LIMIT_EXCEEDED, "all replication slots are in use");
         return Err(error.with_hint(format!("A cluster has {MAX_SLOTS} slots. Drop one.")));
     }
     if txn.get(&descriptor_key(slot.database.0), None).await?.is_none() {
-        return Err(database_gone());
+        return Err(database_dropped_error());
     }
     let id = txn.read_id();
     holds::set(txn, &hold_name(&slot.name), id).await?;
@@ -378,9 +382,9 @@ async fn erase(client: &Client, keeper: &SessionLocks, name: &str) -> Result<()>
 }
 
 async fn erase_if(client: &Client, keeper: &SessionLocks, name: &str, is_meant: fn(&SlotRecord) -> bool) -> Result<()> {
-    let erased = retry(client, |txn| {
+    let erased = run_txn_with_retries(client, |txn| {
         let name = name.to_owned();
-        txn.belongs_to(keeper);
+        txn.attach_session(keeper);
         Box::pin(async move {
             if find(txn, &name).await?.as_ref().is_some_and(is_meant) {
                 delete(txn, &name);
@@ -404,23 +408,23 @@ async fn try_lock(client: &Client, name: &str) -> Result<Option<SessionLocks>> {
     let name = [&b"s"[..], name.as_bytes(), &[0]].concat();
     let claim = NamedLockRequest { name, sharing: LockSharing::Exclusive, scope: LockScope::Session };
     let mut txn = client.begin(TxnOptions::default()).await?;
-    txn.belongs_to(&keeper);
-    let granted = txn.claim(&claim, LockWait::NoWait).await;
+    txn.attach_session(&keeper);
+    let granted = txn.acquire_named_lock(&claim, LockWait::NoWait).await;
     txn.rollback().await;
     Ok(granted?.then_some(keeper))
 }
 
 async fn unlock(keeper: &SessionLocks) {
-    keeper.give_up_all();
-    keeper.settle().await;
+    keeper.release_session_claims();
+    keeper.release_unneeded_locks().await;
 }
 
 fn key(name: &str) -> Vec<u8> {
-    [&RECORDS, name.as_bytes()].concat()
+    [&SLOT_RECORDS_PREFIX, name.as_bytes()].concat()
 }
 
 fn hold_name(name: &str) -> String {
-    format!("{SLOT_HOLD}{name}")
+    format!("{SLOT_HOLD_PREFIX}{name}")
 }
 
 fn check_name(name: &str) -> Result<()> {
@@ -438,23 +442,23 @@ fn check_name(name: &str) -> Result<()> {
 }
 
 /// The refusal of the option `two_phase`, of a slot or of a stream.
-pub fn no_two_phase() -> Error {
+pub fn two_phase_unsupported_error() -> Error {
     Error::unsupported("two_phase is not supported", "A prepared transaction is sent when it commits.")
 }
 
-fn name_taken(name: &str) -> Error {
+fn name_taken_error(name: &str) -> Error {
     Error::new(SqlState::DUPLICATE_OBJECT, format!("replication slot \"{name}\" already exists"))
 }
 
-fn does_not_exist(name: &str) -> Error {
+fn undefined_slot_error(name: &str) -> Error {
     Error::new(SqlState::UNDEFINED_OBJECT, format!("replication slot \"{name}\" does not exist"))
 }
 
-pub(crate) fn database_gone() -> Error {
+pub(crate) fn database_dropped_error() -> Error {
     Error::new(SqlState::INVALID_CATALOG_NAME, "the database of this session has been dropped")
 }
 
-pub(crate) fn lost(name: &str) -> Error {
+pub(crate) fn slot_lost_error(name: &str) -> Error {
     let message = format!("cannot read from logical replication slot \"{name}\"");
     Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
         .with_detail(
@@ -463,9 +467,9 @@ pub(crate) fn lost(name: &str) -> Error {
         .with_hint("Drop it, create it again, and copy the tables anew.")
 }
 
-async fn in_use(cluster: &dyn ClusterInfo, name: &str) -> Error {
+async fn slot_in_use_error(cluster: &dyn ClusterInfo, name: &str) -> Error {
     let answers = cluster.ask(&MonitorRequest::Slots).await.answers;
-    let uses = answers.iter().filter_map(|(_, answer)| codec::decode::<Vec<SlotUse>>(answer).ok());
+    let uses = answers.iter().filter_map(|(_, answer)| codec::decode::<Vec<ActiveSlotStatus>>(answer).ok());
     let holder = uses.flatten().find(|slot| slot.name == name).map(|slot| format!(" for PID {}", slot.pid));
     Error::new(SqlState::OBJECT_IN_USE, format!("replication slot \"{name}\" is active{}", holder.unwrap_or_default()))
 }

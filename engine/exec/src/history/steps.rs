@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 pub(super) type TableTransition = (Option<QualifiedTable>, Option<QualifiedTable>);
 
 /// Drops first, then changes, then new tables. Of tables that exchange their names, one is dropped and recreated.
-pub(super) fn in_order(steps: impl Iterator<Item = TableTransition>) -> Vec<TableTransition> {
+pub(super) fn order_transitions(steps: impl Iterator<Item = TableTransition>) -> Vec<TableTransition> {
     let name = |placed: &QualifiedTable| (placed.schema.clone(), placed.table.name.clone());
     let (mut ordered, mut created, mut names, mut waiting) = (Vec::new(), Vec::new(), Vec::new(), BTreeMap::new());
     for step in steps {
@@ -46,16 +46,20 @@ pub(super) fn in_order(steps: impl Iterator<Item = TableTransition>) -> Vec<Tabl
 /// Whether the rows of a table have been replaced or now read differently, although no row was written.
 pub(super) fn is_rewritten(before: &Table, after: &Table) -> bool {
     let mut types = after.columns.iter().filter_map(|column| Some((&column.ty, &before.column(column.id)?.ty)));
-    before.primary.id != after.primary.id || types.any(|(new, old)| new != old && !reads_alike(new, old))
+    before.primary.id != after.primary.id || types.any(|(new, old)| new != old && !decodes_identically(new, old))
 }
 
 /// Whether stored values have the same labels and the same fields under both types.
-fn reads_alike(new: &Type, old: &Type) -> bool {
+fn decodes_identically(new: &Type, old: &Type) -> bool {
     match (new.base(), old.base(), new.labels().zip(old.labels())) {
-        (Type::Array(new), Type::Array(old), _) => reads_alike(new, old),
+        (Type::Array(new), Type::Array(old), _) => decodes_identically(new, old),
         (Type::Row(new), Type::Row(old), _) => {
             new.fields.len() == old.fields.len()
-                && new.fields.iter().zip(&old.fields).all(|(new, old)| new.0 == old.0 && reads_alike(&new.1, &old.1))
+                && new
+                    .fields
+                    .iter()
+                    .zip(&old.fields)
+                    .all(|(new, old)| new.0 == old.0 && decodes_identically(&new.1, &old.1))
         }
         (.., Some((new, old))) => old
             .all()

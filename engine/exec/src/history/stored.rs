@@ -3,7 +3,7 @@
 //! A primary index is read in full at the commit that puts it into the catalog, since a rewrite, a restore or UNDROP
 //! has written its rows under lower IDs. Its changes in that commit are skipped.
 
-use super::of_history;
+use super::history_read_error;
 use super::timeline::PrimaryIndexes;
 use crate::catalog::rows_span;
 use bytes::Bytes;
@@ -34,7 +34,7 @@ pub(crate) struct StoredChanges {
     changes: Option<OrderedChanges>,
     primaries: PrimaryIndexes,
     page: VecDeque<StoredChange>,
-    loads: VecDeque<TableRows>,
+    loads: VecDeque<TableSnapshotRows>,
     /// Rows of those tables, which come before `page`.
     loaded: VecDeque<StoredChange>,
     /// For some tables, the commit whose changes are left out.
@@ -42,7 +42,7 @@ pub(crate) struct StoredChanges {
 }
 
 /// All rows of a table as of one ID, as inserts.
-struct TableRows {
+struct TableSnapshotRows {
     id: TxnId,
     rest: Option<Span>,
 }
@@ -66,14 +66,14 @@ impl StoredChanges {
     pub fn load(&mut self, id: TxnId, table: &Table) {
         if !planted("new-index-unread") {
             self.skipped.insert(table.id.0, id);
-            self.loads.push_back(TableRows::new(id, table));
+            self.loads.push_back(TableSnapshotRows::new(id, table));
         }
     }
 
     /// The commit of the next change; `None` at the end.
     pub async fn peek(&mut self, client: &Client) -> Result<Option<TxnId>> {
         loop {
-            interrupt::turn(8).await?;
+            interrupt::spend_and_yield(8).await?;
             if let Some(row) = self.loaded.front() {
                 return Ok(Some(row.id));
             } else if let Some(load) = self.loads.front_mut() {
@@ -87,7 +87,7 @@ impl StoredChanges {
                 }
                 self.page.pop_front();
             } else if let Some(changes) = &mut self.changes {
-                match changes.next(client).await.map_err(of_history)? {
+                match changes.next(client).await.map_err(history_read_error)? {
                     Some(page) => {
                         self.page = page.into_iter().filter_map(|it| StoredChange::of(it, &self.primaries)).collect()
                     }
@@ -107,7 +107,7 @@ impl StoredChanges {
 
 impl StoredChange {
     fn of(KeyChange { key, id, value, old }: KeyChange, primaries: &PrimaryIndexes) -> Option<StoredChange> {
-        let (table, index) = primaries.of_key(&key)?;
+        let (table, index) = primaries.table_and_index_of(&key)?;
         Some(StoredChange { id, table, index, old, new: value })
     }
 
@@ -117,16 +117,16 @@ impl StoredChange {
     }
 }
 
-impl TableRows {
-    fn new(id: TxnId, table: &Table) -> TableRows {
-        TableRows { id, rest: Some(rows_span(table)) }
+impl TableSnapshotRows {
+    fn new(id: TxnId, table: &Table) -> TableSnapshotRows {
+        TableSnapshotRows { id, rest: Some(rows_span(table)) }
     }
 
     /// The next rows, of which there may be none; `None` at the end.
     async fn next(&mut self, client: &Client, primaries: &PrimaryIndexes) -> Result<Option<VecDeque<StoredChange>>> {
         let Some(span) = self.rest.clone() else { return Ok(None) };
         let mut txn = client.begin_as_of(self.id).await?;
-        let page = txn.scan(Scan { limit: Some(PAGE_ROWS), ..Scan::all(span) }).await.map_err(of_history)?;
+        let page = txn.scan(Scan { limit: Some(PAGE_ROWS), ..Scan::all(span) }).await.map_err(history_read_error)?;
         self.rest = page.resume;
         let id = self.id;
         let insert = |(key, value)| StoredChange::of(KeyChange { key, id, value: Some(value), old: None }, primaries);

@@ -3,26 +3,26 @@
 //! The newest catalog is rolled back to the beginning of the interval by the old values of its changes, so the cost follows
 //! the number of schema changes and not the size of the catalog.
 
-use super::{descriptors, of_history};
+use super::{descriptors_span, history_read_error};
 use crate::catalog::CatalogCache;
 use crate::catalog::store::{descriptor_key, record_key};
-use crate::eval::{Context, SessionFacts};
+use crate::eval::{Context, SessionInfo};
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{
     ActingRole, CatalogView, ColumnId, DatabaseId, Descriptor, OwnershipRecord, Schema, SchemaId, SharedDescriptor,
     Table, TableId,
 };
-use quorate_planner::plan::needs::denied_object;
+use quorate_planner::plan::needs::fail_object_denied;
 use quorate_storage::{Feature, Span};
 use quorate_txn::history::{ChangeInterval, KeyChange, OrderedChanges};
 use quorate_txn::{Client, Error as TxnError, TxnId, TxnOptions};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::row::TableKey;
+use quorate_types::row::TableKeyPrefix;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 /// The new state of an object by its id; `None` if it is gone.
-type Edit = (u32, Option<Descriptor>);
+type CatalogEdit = (u32, Option<Descriptor>);
 
 /// The catalog at one ID, and its later changes within an interval.
 pub(crate) struct CatalogTimeline {
@@ -31,7 +31,7 @@ pub(crate) struct CatalogTimeline {
     tables: BTreeMap<u32, Arc<Table>>,
     schemas: BTreeMap<u32, Arc<Schema>>,
     /// The commits that changed the catalog and are not applied yet.
-    commits: VecDeque<(TxnId, Vec<Edit>)>,
+    commits: VecDeque<(TxnId, Vec<CatalogEdit>)>,
     /// The columns that were dropped since the interval began, each with its table, by their commits.
     dropped: BTreeMap<TxnId, Vec<(TableId, ColumnId)>>,
 }
@@ -50,12 +50,12 @@ pub(crate) struct PrimaryIndexes(BTreeMap<(u32, u32), u32>);
 impl PrimaryIndexes {
     /// Their keys, in order.
     pub fn spans(&self) -> Vec<Span> {
-        self.0.keys().map(|(storage, index)| TableKey::span(*storage, *index)).collect()
+        self.0.keys().map(|(storage, index)| TableKeyPrefix::span(*storage, *index)).collect()
     }
 
     /// The table and the index of a key.
-    pub fn of_key(&self, key: &[u8]) -> Option<(u32, u32)> {
-        let (storage, index, _) = TableKey::parse(key)?;
+    pub fn table_and_index_of(&self, key: &[u8]) -> Option<(u32, u32)> {
+        let (storage, index, _) = TableKeyPrefix::parse(key)?;
         Some((*self.0.get(&(storage, index))?, index))
     }
 }
@@ -69,19 +69,24 @@ impl CatalogTimeline {
         }
         let planned = context.env.facts.catalog.clone();
         let is_newest = planned.version() == txn.catalog_id().0 && !context.txn.is_changing_catalog();
-        let newest = if is_newest { planned } else { CatalogCache::new().at(&txn).await? };
-        CatalogTimeline::behind(context.client, &newest, after, upto).await
+        let newest = if is_newest { planned } else { CatalogCache::new().catalog_for(&txn).await? };
+        CatalogTimeline::rewind_from_newest(context.client, &newest, after, upto).await
     }
 
     /// The catalog at `after`, without later changes: for the rights on what has been dropped since.
-    pub async fn since(client: &Client, newest: &CatalogView, after: TxnId) -> Result<CatalogTimeline> {
-        CatalogTimeline::behind(client, newest, after, after).await
+    pub async fn starting_at(client: &Client, newest: &CatalogView, after: TxnId) -> Result<CatalogTimeline> {
+        CatalogTimeline::rewind_from_newest(client, newest, after, after).await
     }
 
-    async fn behind(client: &Client, newest: &CatalogView, after: TxnId, upto: TxnId) -> Result<CatalogTimeline> {
+    async fn rewind_from_newest(
+        client: &Client,
+        newest: &CatalogView,
+        after: TxnId,
+        upto: TxnId,
+    ) -> Result<CatalogTimeline> {
         let spans = vec![Span::new(descriptor_key(0), Span::point(&record_key(u32::MAX)).end)];
         let interval = ChangeInterval { spans, after, upto: TxnId(newest.version()), old_values: true };
-        CatalogTimeline::of(newest, &all_changes(client, interval).await.map_err(of_history)?, upto)
+        CatalogTimeline::of(newest, &all_changes(client, interval).await.map_err(history_read_error)?, upto)
     }
 
     fn of(newest: &CatalogView, changes: &[KeyChange], upto: TxnId) -> Result<CatalogTimeline> {
@@ -93,7 +98,7 @@ impl CatalogTimeline {
             dropped: BTreeMap::new(),
         };
         let (descriptors, decode) =
-            (descriptors(), |bytes: Option<&[u8]>| bytes.map(Descriptor::from_bytes).transpose());
+            (descriptors_span(), |bytes: Option<&[u8]>| bytes.map(Descriptor::from_bytes).transpose());
         for change in changes.iter().rev().filter(|change| descriptors.contains(&change.key)) {
             let (id, old) = (object_of(change), decode(change.old.as_deref())?);
             if let (Some(Descriptor::Table(old)), Some(new)) = (&old, timeline.tables.get(&id)) {
@@ -112,7 +117,7 @@ impl CatalogTimeline {
                 edits.push((id, decode(change.value.as_deref())?));
             }
             if newest.descriptor(id).is_none() {
-                keep_last(&mut timeline.known, change)?;
+                retain_deleted_entry(&mut timeline.known, change)?;
             }
         }
         Ok(timeline)
@@ -128,10 +133,10 @@ impl CatalogTimeline {
     }
 
     /// The dropped columns of these tables that the role could not read when they were dropped: a later grant does not include them.
-    pub async fn withdrawn(
+    pub async fn unreadable_dropped_columns(
         &self,
         client: &Client,
-        facts: &SessionFacts,
+        facts: &SessionInfo,
         tables: &BTreeSet<u32>,
     ) -> Result<BTreeSet<(TableId, ColumnId)>> {
         let mut withdrawn = BTreeSet::new();
@@ -139,10 +144,10 @@ impl CatalogTimeline {
             if facts.actor.superuser || !columns.iter().any(|(table, _)| tables.contains(&table.0)) {
                 continue;
             }
-            let then = CatalogCache::new().at(&client.begin_as_of(TxnId(commit.0 - 1)).await?).await?;
+            let then = CatalogCache::new().catalog_for(&client.begin_as_of(TxnId(commit.0 - 1)).await?).await?;
             let actor = ActingRole::new(&then, facts.database_id, facts.actor.role);
             let could_read =
-                |table| then.table(table).is_some_and(|it| whole_rights(&then, &actor, it).has(Rights::SELECT));
+                |table| then.table(table).is_some_and(|it| full_table_rights(&then, &actor, it).has(Rights::SELECT));
             withdrawn.extend(columns.iter().filter(|(table, _)| !could_read(*table)));
         }
         Ok(withdrawn)
@@ -157,7 +162,7 @@ impl CatalogTimeline {
     }
 
     /// A table and the partitioned ones above it, at the ID reached.
-    pub fn lineage(&self, id: u32) -> impl Iterator<Item = &Arc<Table>> {
+    pub fn table_and_ancestors(&self, id: u32) -> impl Iterator<Item = &Arc<Table>> {
         std::iter::successors(self.tables.get(&id), |table| self.tables.get(&table.partition_of?.0))
     }
 
@@ -172,11 +177,11 @@ impl CatalogTimeline {
 
     /// These tables, and all that are below one of them at some time in the interval.
     pub fn with_partitions(&self, roots: &BTreeSet<u32>) -> BTreeSet<u32> {
-        below(roots.iter().copied(), self.versions())
+        with_descendants(roots.iter().copied(), self.versions())
     }
 
     /// The indexes in which these tables have had their rows during the interval.
-    pub fn primaries(&self, wanted: &BTreeSet<u32>) -> PrimaryIndexes {
+    pub fn primary_indexes(&self, wanted: &BTreeSet<u32>) -> PrimaryIndexes {
         let tables = self.versions().filter(|table| wanted.contains(&table.id.0) && table.partitioning.is_none());
         PrimaryIndexes(tables.map(|table| ((table.storage_id(), table.primary.id.0), table.id.0)).collect())
     }
@@ -187,7 +192,7 @@ impl CatalogTimeline {
     }
 
     /// The tables that the next change concerns.
-    pub fn concerned(&self) -> BTreeSet<u32> {
+    pub fn tables_of_next_change(&self) -> BTreeSet<u32> {
         let (mut concerned, mut moved) = (BTreeSet::new(), Vec::new());
         for (id, descriptor) in self.commits.front().iter().flat_map(|(_, edits)| edits) {
             match (self.tables.get(id), descriptor) {
@@ -205,7 +210,7 @@ impl CatalogTimeline {
             }
         }
         if !moved.is_empty() {
-            concerned.extend(below(moved, self.tables.values().map(Arc::as_ref)));
+            concerned.extend(with_descendants(moved, self.tables.values().map(Arc::as_ref)));
         }
         concerned
     }
@@ -219,7 +224,10 @@ impl CatalogTimeline {
 }
 
 /// Some tables, with those among `tables` that are below them at any depth.
-fn below<'t>(roots: impl IntoIterator<Item = u32>, tables: impl Iterator<Item = &'t Table>) -> BTreeSet<u32> {
+fn with_descendants<'t>(
+    roots: impl IntoIterator<Item = u32>,
+    tables: impl Iterator<Item = &'t Table>,
+) -> BTreeSet<u32> {
     let edges: BTreeSet<(u32, u32)> = tables.filter_map(|table| Some((table.partition_of?.0, table.id.0))).collect();
     let (mut found, mut waiting) = (BTreeSet::new(), Vec::from_iter(roots));
     while let Some(id) = waiting.pop() {
@@ -232,7 +240,7 @@ fn below<'t>(roots: impl IntoIterator<Item = u32>, tables: impl Iterator<Item = 
 
 /// Puts the descriptor or record that a change deletes into `known`. Dropped roles and SECURITY DEFINER routines are
 /// left out, so that they confer no rights.
-fn keep_last(known: &mut CatalogView, change: &KeyChange) -> Result<()> {
+fn retain_deleted_entry(known: &mut CatalogView, change: &KeyChange) -> Result<()> {
     let (id, Some(last)) = (object_of(change), change.old.as_deref().filter(|_| change.value.is_none())) else {
         return Ok(());
     };
@@ -250,7 +258,11 @@ fn keep_last(known: &mut CatalogView, change: &KeyChange) -> Result<()> {
 
 /// The catalog `newest` with the objects of `then` that have been dropped, each with its last definition and rights. An object
 /// whose last state cannot be read stays out, and so gives no rights.
-pub async fn with_dropped(client: &Client, newest: Arc<CatalogView>, then: &CatalogView) -> Result<Arc<CatalogView>> {
+pub async fn catalog_with_dropped_objects(
+    client: &Client,
+    newest: Arc<CatalogView>,
+    then: &CatalogView,
+) -> Result<Arc<CatalogView>> {
     let is_lasting = |it: &&SharedDescriptor| !then.is_temporary(it.schema().unwrap_or(SchemaId(it.id())));
     let ids: BTreeSet<u32> = then.dropped_in(&newest).filter(is_lasting).map(|it| it.id()).collect();
     if ids.is_empty() || !client.version().has(Feature::Changes) {
@@ -270,7 +282,7 @@ pub async fn with_dropped(client: &Client, newest: Arc<CatalogView>, then: &Cata
         }
     };
     let mut known = CatalogView::clone(&newest);
-    changes.iter().try_for_each(|change| keep_last(&mut known, change))?;
+    changes.iter().try_for_each(|change| retain_deleted_entry(&mut known, change))?;
     Ok(Arc::new(known))
 }
 
@@ -288,42 +300,46 @@ pub(crate) fn object_of(change: &KeyChange) -> u32 {
 }
 
 /// The tables of a database that have a history: neither views of any kind nor temporary tables.
-pub(crate) fn lasting_tables(catalog: &CatalogView, database: DatabaseId) -> impl Iterator<Item = &Arc<Table>> {
+pub(crate) fn tables_with_history(catalog: &CatalogView, database: DatabaseId) -> impl Iterator<Item = &Arc<Table>> {
     catalog.tables().filter(move |table| {
-        table.view.is_none() && catalog.is_in(table.schema, database) && !catalog.is_temporary(table.schema)
+        table.view.is_none()
+            && catalog.is_schema_in_database(table.schema, database)
+            && !catalog.is_temporary(table.schema)
     })
 }
 
 /// A table, and the partitioned ones above it.
-pub(crate) fn lineage<'c>(catalog: &'c CatalogView, table: &'c Table) -> impl Iterator<Item = &'c Table> {
+pub(crate) fn table_and_ancestors<'c>(catalog: &'c CatalogView, table: &'c Table) -> impl Iterator<Item = &'c Table> {
     std::iter::once(table).chain(catalog.ancestors(table).map(Arc::as_ref))
 }
 
 /// The rights of a role on all rows and columns of a table, directly or through a partitioned table above it. Rights that row
 /// security narrows do not count.
-fn whole_rights(catalog: &CatalogView, actor: &ActingRole, table: &Table) -> Rights {
-    lineage(catalog, table).map(|table| own_rights(catalog, actor, table)).fold(Rights::NONE, Rights::and)
+fn full_table_rights(catalog: &CatalogView, actor: &ActingRole, table: &Table) -> Rights {
+    table_and_ancestors(catalog, table)
+        .map(|table| direct_table_rights(catalog, actor, table))
+        .fold(Rights::NONE, Rights::union_with)
 }
 
-/// Like [`whole_rights`], but ignores the partitioned tables above.
-pub(crate) fn own_rights(catalog: &CatalogView, actor: &ActingRole, table: &Table) -> Rights {
+/// Like [`full_table_rights`], but ignores the partitioned tables above.
+pub(crate) fn direct_table_rights(catalog: &CatalogView, actor: &ActingRole, table: &Table) -> Rights {
     let is_open = actor.rights_on(catalog, ObjectClass::Schema, table.schema.0).has(Rights::USAGE)
         && !catalog.hides_rows(actor, table);
     if is_open { actor.rights_on(catalog, ObjectClass::Table, table.id.0) } else { Rights::NONE }
 }
 
-/// Like [`whole_rights`], for a table that a statement must read.
+/// Like [`full_table_rights`], for a table that a statement must read.
 ///
 /// # Errors
 /// 42501 unless they include SELECT.
-pub(crate) fn needed_rights(catalog: &CatalogView, actor: &ActingRole, table: &Table) -> Result<Rights> {
-    let rights = whole_rights(catalog, actor, table);
+pub(crate) fn require_select_rights(catalog: &CatalogView, actor: &ActingRole, table: &Table) -> Result<Rights> {
+    let rights = full_table_rights(catalog, actor, table);
     if rights.has(Rights::SELECT) {
         Ok(rights)
     } else if catalog.hides_rows(actor, table) {
         let message = format!("the changes of table \"{}\" would be affected by row-level security", table.name);
         Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message))
     } else {
-        denied_object(catalog, ObjectClass::Table, table.id.0)
+        fail_object_denied(catalog, ObjectClass::Table, table.id.0)
     }
 }

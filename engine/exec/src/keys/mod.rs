@@ -9,16 +9,16 @@
 //! inverted indexes are in `dml/encoding/inverted.rs`, the keys of vector indexes in `cells/`.
 //!
 //! The values of predicates and expressions are appended to the columns of a row, index by index
-//! (`TableLayout::compute`).
+//! (`TableLayout::compute_index_values`).
 //!
 //! Invariant: an index entry of a row is a function of the row, so that deleting it needs no search. Only the worker of a vector
 //! index keeps keys that are not.
 
 mod scan_layout;
 
-use crate::cells::VectorSpace;
-use quorate_function::inverted::{TermClass, term};
-use quorate_planner::catalog::{ExclusionOperator, GroupingKeys, Index, IndexColumn, Table};
+use crate::cells::VectorIndexLayout;
+use quorate_function::inverted::{TermOpClass, value_to_term};
+use quorate_planner::catalog::{ExclusionOperator, Index, IndexColumn, InvertedIndexGrouping, Table};
 use quorate_types::error::Result;
 use quorate_types::{Collation, Type, Value, row};
 
@@ -46,8 +46,8 @@ impl KeyColumn {
     pub(crate) fn encode(&self, key: &mut Vec<u8>, value: &Value) {
         let inverted = if value.is_null() { self.nulls_first } else { self.descending };
         match self.language {
-            Some(collation) => row::encode_key_with(key, &collation.key(value), inverted, self.has_shapes),
-            None => row::encode_key_with(key, value, inverted, self.has_shapes),
+            Some(collation) => row::encode_key_with_shapes(key, &collation.key(value), inverted, self.has_shapes),
+            None => row::encode_key_with_shapes(key, value, inverted, self.has_shapes),
         }
     }
 }
@@ -56,14 +56,14 @@ impl KeyColumn {
 fn key_columns(table: &Table, index: &Index, computed: usize) -> Vec<KeyColumn> {
     let mut computed = computed..;
     let column = |key: &IndexColumn| {
-        let place = table.place(key.column).or_else(|| computed.next())?;
+        let place = table.column_position(key.column).or_else(|| computed.next())?;
         let ty = table.columns.get(place).map_or(Type::Unknown, |column| column.ty.clone());
         Some(KeyColumn {
             place,
             ty,
             descending: key.descending,
             nulls_first: key.nulls_first(),
-            language: key.language(),
+            language: key.sort_key_collation(),
             has_shapes: index.has_shapes,
         })
     };
@@ -90,10 +90,10 @@ pub struct IndexLayout {
     /// The key columns.
     pub columns: Vec<KeyColumn>,
     /// The operator class of each key column, if the index is inverted.
-    pub classes: Vec<TermClass>,
-    pub grouping: Option<Box<GroupingKeys>>,
+    pub classes: Vec<TermOpClass>,
+    pub grouping: Option<Box<InvertedIndexGrouping>>,
     /// The stored form of a vector index.
-    pub space: Option<Box<VectorSpace>>,
+    pub space: Option<Box<VectorIndexLayout>>,
     /// The operator of each key column, if the index is that of an exclusion constraint.
     pub exclusion: Vec<ExclusionOperator>,
     /// Whether keys without NULL are unique.
@@ -115,16 +115,16 @@ impl IndexLayout {
     /// The layout of an index of `table`.
     pub fn new(table: &Table, index: &Index) -> IndexLayout {
         let before = table.indexes.iter().take_while(|other| other.id != index.id);
-        let computed = table.columns.len() + before.map(|other| other.texts().count()).sum::<usize>();
+        let computed = table.columns.len() + before.map(|other| other.stored_sql().count()).sum::<usize>();
         let predicate = index.predicate.as_ref().map(|_| computed);
-        let included = table.included_places(index);
+        let included = table.included_positions(index);
         let suffix = table.primary.columns.iter().filter(|_| !included.is_empty()).map(|key| key.descending).collect();
         IndexLayout {
             prefix: table.key_prefix(index.id),
             columns: key_columns(table, index, computed + usize::from(predicate.is_some())),
-            classes: index.columns.iter().filter_map(IndexColumn::terms).collect(),
+            classes: index.columns.iter().filter_map(IndexColumn::term_class).collect(),
             grouping: index.grouping().map(Box::new),
-            space: VectorSpace::of(table, index).map(Box::new),
+            space: VectorIndexLayout::of(table, index).map(Box::new),
             exclusion: index.exclusion.clone(),
             unique: index.unique,
             nulls_equal: index.nulls_equal,
@@ -147,17 +147,17 @@ impl IndexLayout {
     }
 
     /// The positions of the values that determine a row's entries, besides its primary key.
-    pub fn places(&self) -> impl Iterator<Item = usize> {
+    pub fn key_positions(&self) -> impl Iterator<Item = usize> {
         self.columns.iter().map(|column| column.place).chain(self.predicate)
     }
 
-    /// Like [`Self::places`], plus the INCLUDE values.
-    pub fn all_places(&self) -> impl Iterator<Item = usize> {
-        self.places().chain(self.included.iter().copied())
+    /// Like [`Self::key_positions`], plus the INCLUDE values.
+    pub fn key_and_include_positions(&self) -> impl Iterator<Item = usize> {
+        self.key_positions().chain(self.included.iter().copied())
     }
 
     /// Whether the index has an entry for a row.
-    pub fn holds(&self, row: &[Value]) -> bool {
+    pub fn has_entry_for(&self, row: &[Value]) -> bool {
         self.predicate.is_none_or(|place| row[place].is_true())
     }
 
@@ -186,7 +186,7 @@ impl IndexLayout {
 
     /// The row's unique key in this index, if it has one.
     pub fn unique_key(&self, row: &[Value]) -> Option<UniqueKey> {
-        if !self.unique || !self.holds(row) {
+        if !self.unique || !self.has_entry_for(row) {
             return None;
         }
         let mut key = Vec::with_capacity(self.prefix.len() + 10 * self.columns.len());
@@ -200,7 +200,7 @@ impl IndexLayout {
     }
 
     /// Sets `key` to the key of a row in this index. For a secondary index, `suffix` is its encoded primary key.
-    pub fn set_key(&self, key: &mut Vec<u8>, row: &[Value], suffix: &[u8]) {
+    pub fn encode_key_into(&self, key: &mut Vec<u8>, row: &[Value], suffix: &[u8]) {
         key.clear();
         key.extend_from_slice(&self.prefix);
         if self.append_columns(row, key) || !self.unique || self.deferrable {
@@ -209,13 +209,18 @@ impl IndexLayout {
     }
 
     /// Sets the pair to a row's entry in this ordered secondary index. Returns whether the row has an entry.
-    pub fn set_entry(&self, (key, value): &mut (Vec<u8>, Vec<u8>), primary: &IndexLayout, row: &[Value]) -> bool {
-        if !self.holds(row) || !self.is_ordered() {
+    pub fn encode_entry_into(
+        &self,
+        (key, value): &mut (Vec<u8>, Vec<u8>),
+        primary: &IndexLayout,
+        row: &[Value],
+    ) -> bool {
+        if !self.has_entry_for(row) || !self.is_ordered() {
             return false;
         }
         value.clear();
         primary.append_columns(row, value);
-        self.set_key(key, row, value);
+        self.encode_key_into(key, row, value);
         self.included.iter().for_each(|place| row::encode_key(value, &row[*place], false));
         true
     }
@@ -233,7 +238,7 @@ impl IndexLayout {
     }
 
     /// Encodes the longest prefix of key columns that are among the positions `places`, whose values are `values`.
-    pub fn key_from(&self, places: &[usize], values: &[Value]) -> Vec<u8> {
+    pub fn key_prefix_from_positions(&self, places: &[usize], values: &[Value]) -> Vec<u8> {
         let mut key = self.prefix.clone();
         for column in &self.columns {
             let Some(at) = places.iter().position(|place| *place == column.place) else { break };
@@ -258,14 +263,14 @@ impl IndexLayout {
 }
 
 /// The first bytes of all entries of a key of an inverted index.
-pub fn key_prefix(mut index_prefix: Vec<u8>, place: usize) -> Vec<u8> {
+pub fn inverted_key_prefix(mut index_prefix: Vec<u8>, place: usize) -> Vec<u8> {
     row::encode_key(&mut index_prefix, &Value::Int8(place as i64), false);
     index_prefix
 }
 
 /// The first bytes of the entries of a group of an inverted index with so many keys.
 pub fn group_prefix<'v>(index_prefix: Vec<u8>, keys: usize, equal: impl Iterator<Item = &'v Value>) -> Vec<u8> {
-    let mut key = key_prefix(index_prefix, keys);
-    row::encode_key(&mut key, &Value::Record(equal.map(term).collect()), false);
+    let mut key = inverted_key_prefix(index_prefix, keys);
+    row::encode_key(&mut key, &Value::Record(equal.map(value_to_term).collect()), false);
     key
 }

@@ -78,7 +78,7 @@ impl ScanLayout {
         let mut row_columns: Vec<_> = columns.collect();
         row_columns.indirect_sort_by_key(|(id, ..)| *id);
         let may_cover = !is_primary && scan.lock.is_none() && index.is_decodable();
-        let covering = if may_cover { covering(scan, &layout) } else { None };
+        let covering = if may_cover { index_only_key_parts(scan, &layout) } else { None };
         Ok(ScanLayout {
             is_primary,
             primary_prefix: table.key_prefix(table.primary.id),
@@ -107,15 +107,15 @@ impl ScanLayout {
         out.resize_with(self.width, || Value::Null);
         self.defaults.iter().for_each(|(slot, value)| out[*slot] = value.clone());
         match &self.partial {
-            Some(partial) if row::is_plain(value) => {
+            Some(partial) if row::is_fully_inline(value) => {
                 partial.carrier.iter().for_each(|slot| out[*slot] = Value::bytea(value));
                 row::decode_row(value, &partial.columns, out)
             }
-            _ => row::decode_needed(value, &self.row_columns, &|id| needs_column(&self.used, id), out),
+            _ => row::decode_needed_columns(value, &self.row_columns, &|id| needs_column(&self.used, id), out),
         }
     }
 
-    /// Like [`ScanLayout::decode_row`], for the filter. A row that passes goes through [`ScanLayout::complete`].
+    /// Like [`ScanLayout::decode_row`], for the filter. A row that passes goes through [`ScanLayout::parse_lazy_documents`].
     pub fn decode_lazily(&self, value: &[u8]) -> Result<Vec<Value>> {
         self.lazy().decode_row(value)
     }
@@ -126,7 +126,7 @@ impl ScanLayout {
     }
 
     /// Parses the documents of a row that the operators above need whole.
-    pub fn complete(&self, mut row: Vec<Value>) -> Result<Vec<Value>> {
+    pub fn parse_lazy_documents(&self, mut row: Vec<Value>) -> Result<Vec<Value>> {
         let Some(unparsed) = &self.unparsed else { return Ok(row) };
         for slot in &unparsed.parsed_later {
             if let Value::Json(text) = &row[*slot] {
@@ -139,7 +139,7 @@ impl ScanLayout {
     /// Decodes the wanted columns of an index entry that holds them all.
     pub fn decode_entry(&self, parts: &[KeyPart], key: &[u8], suffix: &[u8]) -> Result<Vec<Value>> {
         let mut out = vec![Value::Null; self.width];
-        let columns = key.get(self.index.prefix.len()..).ok_or_else(damaged)?;
+        let columns = key.get(self.index.prefix.len()..).ok_or_else(corrupt_entry_error)?;
         decode_parts(parts, self.index.columns.len(), (columns, suffix), &mut out)?;
         Ok(out)
     }
@@ -170,12 +170,12 @@ pub fn decode_parts(
     Ok(())
 }
 
-fn damaged() -> Error {
+fn corrupt_entry_error() -> Error {
     Error::new(SqlState::DATA_CORRUPTED, "an index entry is damaged")
 }
 
 /// How to answer from the index alone, if its key holds every wanted column in a form that decodes to the same value.
-fn covering(scan: &Scan, layout: &IndexLayout) -> Option<Vec<KeyPart>> {
+fn index_only_key_parts(scan: &Scan, layout: &IndexLayout) -> Option<Vec<KeyPart>> {
     let table = &scan.table;
     let included = layout.included.iter().map(|place| KeyColumn {
         place: *place,
@@ -189,8 +189,10 @@ fn covering(scan: &Scan, layout: &IndexLayout) -> Option<Vec<KeyPart>> {
     let mut wanted: Vec<Option<usize>> = scan.columns.iter().copied().map(Some).collect();
     let mut parts = Vec::new();
     for column in columns {
-        let slot =
-            wanted.iter().position(|place| *place == Some(column.place)).filter(|_| row::is_exact_in_key(&column.ty));
+        let slot = wanted
+            .iter()
+            .position(|place| *place == Some(column.place))
+            .filter(|_| row::round_trips_through_key(&column.ty));
         if let Some(slot) = slot {
             wanted[slot] = None;
         }

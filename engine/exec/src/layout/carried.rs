@@ -1,5 +1,5 @@
 //! Finds the columns that a change only *carries*: it takes them from the old row to the new one, or drops them, and nothing looks at
-//! them on the way. Their large values are not fetched; rows hold [`UNREAD`](quorate_types::row::UNREAD) in their place.
+//! them on the way. Their large values are not fetched; rows hold [`UNREAD_LARGE_VALUE`](quorate_types::row::UNREAD_LARGE_VALUE) in their place.
 //!
 //! Invariant: a row with a carried column keeps its key and its partition, and no trigger sees it.
 //! Invariant: an index that depends on a carried column keeps its entries.
@@ -28,26 +28,26 @@ impl ColumnUsage {
     /// The use that an update makes before its rules and RETURNING.
     pub fn of_update(update: &Update) -> ColumnUsage {
         let mut usage = ColumnUsage::default();
-        usage.reads_all_but(&update.table, &update.passed);
-        usage.assigns(&update.set);
+        usage.add_all_reads_except(&update.table, &update.passed);
+        usage.add_assignments(&update.set);
         usage
     }
 
-    pub fn reads<'e>(&mut self, exprs: impl IntoIterator<Item = &'e Expr>) {
+    pub fn add_reads<'e>(&mut self, exprs: impl IntoIterator<Item = &'e Expr>) {
         exprs.into_iter().for_each(|expr| collect_columns(expr, &mut self.read));
     }
 
-    fn reads_all_but(&mut self, table: &Table, passed: &[usize]) {
+    fn add_all_reads_except(&mut self, table: &Table, passed: &[usize]) {
         self.read.extend((0..table.columns.len()).filter(|place| passed.binary_search(place).is_err()));
     }
 
-    fn assigns(&mut self, set: &[(usize, Expr)]) {
+    fn add_assignments(&mut self, set: &[(usize, Expr)]) {
         self.set.extend(set.iter().map(|(place, _)| place));
-        self.reads(set.iter().map(|(_, value)| value));
+        self.add_reads(set.iter().map(|(_, value)| value));
     }
 
     /// Adds the columns that the rules of one table read; `None` if they may read any. Every field is named, since a new one may.
-    pub fn obeys(&mut self, rules: &WriteRules) -> Option<()> {
+    pub fn add_write_rule_reads(&mut self, rules: &WriteRules) -> Option<()> {
         let WriteRules {
             table,
             generated,
@@ -65,9 +65,9 @@ impl ColumnUsage {
             has_new_keys: _,
             locks_changed_keys: _,
         } = rules;
-        self.assigns(generated);
-        self.set.extend(table.stamp_place());
-        let mut placing = BTreeSet::from_iter(table.key_places(&table.primary));
+        self.add_assignments(generated);
+        self.set.extend(table.xmin_stamp_position());
+        let mut placing = BTreeSet::from_iter(table.key_positions(&table.primary));
         let mut routes = Vec::from_iter(routing.iter().map(|routing| &routing.root));
         while let Some(route) = routes.pop() {
             if let RouteStep::Split(split, ways) = route {
@@ -82,13 +82,14 @@ impl ColumnUsage {
         self.read.extend(placing);
         for policy in policies {
             let ViewCondition::Plain(condition) = &policy.condition else { return None };
-            self.reads([condition]);
+            self.add_reads([condition]);
         }
-        self.reads(checks.iter().map(|check| &check.condition));
+        self.add_reads(checks.iter().map(|check| &check.condition));
         self.read.extend(foreign_keys.iter().flat_map(|link| &link.child_columns));
         for index in &table.indexes {
-            let places = Vec::from_iter(index.used_columns().into_iter().filter_map(|column| table.place(column)));
-            if self.deletes || index.keeps_rows_out() || places.iter().any(|place| self.set.contains(place)) {
+            let places =
+                Vec::from_iter(index.used_columns().into_iter().filter_map(|column| table.column_position(column)));
+            if self.deletes || index.is_unique_or_exclusion() || places.iter().any(|place| self.set.contains(place)) {
                 self.read.extend(places);
             }
         }
@@ -106,12 +107,12 @@ impl<'r> CarriedColumns<'r> {
                 (&update.rules, &update.returning)
             }
             PlanBody::Delete(delete) => {
-                usage.reads_all_but(&delete.table, &delete.passed);
+                usage.add_all_reads_except(&delete.table, &delete.passed);
                 usage.deletes = true;
                 (&delete.rules, &delete.returning)
             }
             PlanBody::Merge(merge) => {
-                usage.reads_all_but(&merge.table, &merge.passed);
+                usage.add_all_reads_except(&merge.table, &merge.passed);
                 for action in &merge.actions {
                     match action {
                         MergeAction::Update(set) => usage.set.extend(set.iter().map(|(place, _)| place)),
@@ -126,13 +127,13 @@ impl<'r> CarriedColumns<'r> {
                 let Some(update) = update.filter(|update| update.query.is_none()) else {
                     return CarriedColumns::default();
                 };
-                usage.assigns(&update.set);
-                usage.reads(&update.filter);
+                usage.add_assignments(&update.set);
+                usage.add_reads(&update.filter);
                 (&insert.rules, &insert.returning)
             }
             _ => return CarriedColumns::default(),
         };
-        usage.reads(returning.iter().flatten());
+        usage.add_reads(returning.iter().flatten());
         CarriedColumns::of(rules, usage).unwrap_or_default()
     }
 
@@ -142,11 +143,11 @@ impl<'r> CarriedColumns<'r> {
         if !columns.iter().any(may_be_large) || rules.table.view.is_some() {
             return None;
         }
-        usage.obeys(rules)?;
+        usage.add_write_rule_reads(rules)?;
         for leaf in rules.routing.iter().flat_map(|routing| &routing.leaves) {
             let set = (0..leaf.places.len()).filter(|own| leaf.places[*own].is_some_and(|it| usage.set.contains(&it)));
             let mut own = ColumnUsage { read: BTreeSet::new(), set: set.collect(), deletes: usage.deletes };
-            own.obeys(&leaf.rules)?;
+            own.add_write_rule_reads(&leaf.rules)?;
             usage.read.extend(own.read.into_iter().filter_map(|own| *leaf.places.get(own)?));
         }
         let carried = columns.iter().enumerate().filter(|(place, it)| may_be_large(it) && !usage.read.contains(place));
@@ -158,7 +159,7 @@ impl<'r> CarriedColumns<'r> {
     }
 
     /// Whether a column of the table, or of one of its partitions, is carried.
-    pub fn has(&self, column: &Column) -> bool {
+    pub fn is_carried(&self, column: &Column) -> bool {
         self.0.contains(column.name.as_str())
     }
 }

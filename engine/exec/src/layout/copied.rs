@@ -34,17 +34,17 @@ pub struct CopiedColumns {
 impl CopiedColumns {
     /// Makes the scan that is the source of an update decode only the columns that are read. Returns those that are copied, if any.
     pub fn of_update(update: &Update, scan: &Scan, layout: &mut ScanLayout) -> Option<CopiedColumns> {
-        let (columns, stored) = (&update.table.columns, update.rules.of_sole_store()?);
+        let (columns, stored) = (&update.table.columns, update.rules.single_storage_table_rules()?);
         if scan.lock.is_none() || scan.nearest.is_some() || layout.width != columns.len() || update.table.view.is_some()
         {
             return None;
         }
         let mut usage = ColumnUsage::of_update(update);
-        usage.reads(update.returning.iter().flatten().chain(&scan.filter));
+        usage.add_reads(update.returning.iter().flatten().chain(&scan.filter));
         for rules in [&*update.rules, stored] {
-            usage.obeys(rules)?;
+            usage.add_write_rule_reads(rules)?;
             let indexed = rules.table.all_indexes().flat_map(|index| index.used_columns());
-            usage.read.extend(indexed.filter_map(|column| rules.table.place(column)));
+            usage.read.extend(indexed.filter_map(|column| rules.table.column_position(column)));
         }
         let ColumnUsage { read, set, .. } = usage;
         let is_copied = Vec::from_iter((0..columns.len()).map(|it| !read.contains(&it) && !set.contains(&it)));
@@ -93,7 +93,7 @@ impl<'r> PartialRow<'r> {
     }
 
     /// The row with all its values.
-    pub fn whole(self) -> Result<Vec<Value>> {
+    pub fn decode_whole_row(self) -> Result<Vec<Value>> {
         let mut whole = self.layout.decode(self.stored)?;
         for (place, value) in whole.iter_mut().enumerate().filter(|(place, _)| !self.is_copied(*place)) {
             value.clone_from(&self.values[place]);

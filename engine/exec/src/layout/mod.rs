@@ -25,13 +25,13 @@ use std::sync::{Arc, OnceLock};
 pub type PairBuffer = (Vec<u8>, Vec<u8>);
 
 /// A pair with room for most rows.
-pub fn spare_pair() -> PairBuffer {
+pub fn new_pair_buffer() -> PairBuffer {
     (Vec::with_capacity(64), Vec::with_capacity(256))
 }
 
 /// The effect of a change on the entry that its old row has in an index.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum OldEntry {
+pub(crate) enum OldEntryAction {
     /// There is none.
     Absent,
     /// The row keeps its key there, or still has none.
@@ -41,7 +41,7 @@ pub(crate) enum OldEntry {
 
 /// The write that the new row of a change needs in an index.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum NewEntry {
+pub(crate) enum NewEntryAction {
     Needless,
     Plain,
     /// A row that may need an envelope (`dml/encoding/large_values.rs`).
@@ -61,7 +61,7 @@ pub struct TableLayout {
     pub all_columns: Vec<(u32, usize, quorate_types::Type)>,
     /// The non-NULL values, by position, of columns that a stored row may lack; `None` if one is damaged.
     defaults: Option<Vec<(usize, Value)>>,
-    /// The columns whose large values [`TableLayout::decode`] needs. The others become [`row::UNREAD`].
+    /// The columns whose large values [`TableLayout::decode`] needs. The others become [`row::UNREAD_LARGE_VALUE`].
     pub loaded: UsedColumns,
     /// The columns that the statement, an UPDATE, copies as bytes.
     pub(crate) copied: Option<CopiedColumns>,
@@ -72,7 +72,7 @@ pub struct TableLayout {
     /// The number of values that its indexes compute from a row.
     pub(crate) computed: usize,
     pub(crate) leaves: LeafLayouts,
-    pub(crate) is_published: IsPublished,
+    pub(crate) is_published: PublishedFlagCache,
 }
 
 impl TableLayout {
@@ -86,9 +86,9 @@ impl TableLayout {
             secondary: table.indexes.iter().map(|index| IndexLayout::new(&table, index)).collect(),
             all_columns,
             defaults: table.missing_values(0..table.columns.len()).ok(),
-            computed: table.indexes.iter().map(|index| index.texts().count()).sum(),
-            rowid: table.rowid_place(),
-            stamp: table.stamp_place(),
+            computed: table.indexes.iter().map(|index| index.stored_sql().count()).sum(),
+            rowid: table.rowid_position(),
+            stamp: table.xmin_stamp_position(),
             loaded: None,
             copied: None,
             leaves: Default::default(),
@@ -102,11 +102,11 @@ impl TableLayout {
         let mut layout = TableLayout::new(Arc::new(Table { indexes: vec![index.clone()], ..table.clone() }));
         let used = [index.used_columns(), table.primary.used_columns()].concat();
         layout.all_columns.retain(|(id, ..)| used.iter().any(|column| column.0 == *id));
-        layout.loading(|_, column| used.contains(&column.id))
+        layout.with_large_values_of(|_, column| used.contains(&column.id))
     }
 
     /// The layout for a reader that needs the large values of only some columns, chosen by position or descriptor.
-    pub fn loading(mut self, is_needed: impl Fn(usize, &Column) -> bool) -> TableLayout {
+    pub fn with_large_values_of(mut self, is_needed: impl Fn(usize, &Column) -> bool) -> TableLayout {
         let columns = || self.table.columns.iter().enumerate();
         if !columns().all(|(place, column)| is_needed(place, column)) {
             self.loaded = Some(columns().filter(|(place, it)| is_needed(*place, it)).map(|(_, it)| it.id.0).collect());
@@ -115,14 +115,14 @@ impl TableLayout {
     }
 
     /// The layout for an UPDATE that copies these columns.
-    pub(crate) fn copying(self, copied: Option<CopiedColumns>) -> TableLayout {
+    pub(crate) fn with_copied_columns(self, copied: Option<CopiedColumns>) -> TableLayout {
         TableLayout { copied, ..self }
     }
 
     /// Sets `pair` to the key and value of a row in an index (`None` is the primary one). Returns whether the row has
     /// an entry there.
-    pub fn set_pair(&self, pair: &mut PairBuffer, index: Option<usize>, row: &[Value]) -> bool {
-        let has_entry = self.set_keys(pair, index, row);
+    pub fn encode_pair_into(&self, pair: &mut PairBuffer, index: Option<usize>, row: &[Value]) -> bool {
+        let has_entry = self.encode_keys_into(pair, index, row);
         if index.is_none() {
             self.encode(row, &mut pair.1);
         }
@@ -138,13 +138,13 @@ impl TableLayout {
     }
 
     /// Puts the stored form of a change's new row, whole or partial, into the empty `out`. Returns the write that it needs.
-    pub(crate) fn encode_new(&self, client: &Client, new: &[Value], out: &mut Vec<u8>) -> Result<NewEntry> {
+    pub(crate) fn encode_new_row(&self, client: &Client, new: &[Value], out: &mut Vec<u8>) -> Result<NewEntryAction> {
         match PartialRow::of(self, new) {
             Some(partial) => partial.encode(out)?,
             None => self.encode(new, out),
         }
-        let is_wide = client.is_too_wide(out.len()) || new.iter().any(row::is_unread);
-        Ok(if is_wide { NewEntry::Wide } else { NewEntry::Plain })
+        let is_wide = client.exceeds_inline_row_size(out.len()) || new.iter().any(row::is_unread);
+        Ok(if is_wide { NewEntryAction::Wide } else { NewEntryAction::Plain })
     }
 
     /// Adds the value of the column with this id and position to a stored row.
@@ -157,59 +157,59 @@ impl TableLayout {
     }
 
     /// The effect of a change on its old entry in an ordered index. The key of one that goes is left in `before`.
-    pub(crate) fn old_entry(
+    pub(crate) fn old_entry_action(
         &self,
         index: Option<usize>,
         change: &RowChange,
         before: &mut PairBuffer,
         after: &mut PairBuffer,
-    ) -> OldEntry {
-        let Some(old) = change.before() else { return OldEntry::Absent };
+    ) -> OldEntryAction {
+        let Some(old) = change.before() else { return OldEntryAction::Absent };
         if change.after().is_some_and(|new| self.has_same_keys(index, old, new)) {
-            return OldEntry::Stays;
+            return OldEntryAction::Stays;
         }
-        if !self.set_keys(before, index, old) {
-            return OldEntry::Absent;
+        if !self.encode_keys_into(before, index, old) {
+            return OldEntryAction::Absent;
         }
-        let has_entry = change.after().is_some_and(|new| self.set_keys(after, index, new));
-        if has_entry && before.0 == after.0 { OldEntry::Stays } else { OldEntry::Goes }
+        let has_entry = change.after().is_some_and(|new| self.encode_keys_into(after, index, new));
+        if has_entry && before.0 == after.0 { OldEntryAction::Stays } else { OldEntryAction::Goes }
     }
 
     /// The write that a change needs in an ordered index, whose pair is left in `after`.
-    pub(crate) fn new_entry(
+    pub(crate) fn new_entry_action(
         &self,
         client: &Client,
         index: Option<usize>,
         change: &RowChange,
         before: &mut PairBuffer,
         after: &mut PairBuffer,
-    ) -> Result<NewEntry> {
-        let Some(new) = change.after() else { return Ok(NewEntry::Needless) };
+    ) -> Result<NewEntryAction> {
+        let Some(new) = change.after() else { return Ok(NewEntryAction::Needless) };
         if index.is_none() {
-            self.set_keys(after, None, new);
-            return self.encode_new(client, new, &mut after.1);
+            self.encode_keys_into(after, None, new);
+            return self.encode_new_row(client, new, &mut after.1);
         }
         let old = change.before();
         let is_needless = old.is_some_and(|old| self.has_same_keys(index, old, new))
-            || !self.set_keys(after, index, new)
-            || old.is_some_and(|old| self.set_keys(before, index, old)) && before == after;
-        Ok(if is_needless { NewEntry::Needless } else { NewEntry::Plain })
+            || !self.encode_keys_into(after, index, new)
+            || old.is_some_and(|old| self.encode_keys_into(before, index, old)) && before == after;
+        Ok(if is_needless { NewEntryAction::Needless } else { NewEntryAction::Plain })
     }
 
     /// Key and value of a row in the primary index.
     pub fn row_pair(&self, row: &[Value]) -> PairBuffer {
         let mut pair = PairBuffer::default();
-        self.set_pair(&mut pair, None, row);
+        self.encode_pair_into(&mut pair, None, row);
         pair
     }
 
-    /// Like [`TableLayout::set_pair`], without the row's value.
-    pub fn set_keys(&self, pair: &mut PairBuffer, index: Option<usize>, row: &[Value]) -> bool {
+    /// Like [`TableLayout::encode_pair_into`], without the row's value.
+    pub fn encode_keys_into(&self, pair: &mut PairBuffer, index: Option<usize>, row: &[Value]) -> bool {
         pair.1.clear();
         match index {
-            Some(place) => self.secondary[place].set_entry(pair, &self.primary, row),
+            Some(place) => self.secondary[place].encode_entry_into(pair, &self.primary, row),
             None => {
-                self.primary.set_key(&mut pair.0, row, &[]);
+                self.primary.encode_key_into(&mut pair.0, row, &[]);
                 true
             }
         }
@@ -218,7 +218,8 @@ impl TableLayout {
     /// Whether two rows surely have the same key in an index, and in a secondary one the same entry; cheaper than making both.
     pub fn has_same_keys(&self, index: Option<usize>, old: &[Value], new: &[Value]) -> bool {
         let is_same = |place: usize| is_identical(&old[place], &new[place]);
-        self.primary.places().all(is_same) && index.is_none_or(|place| self.secondary[place].all_places().all(is_same))
+        self.primary.key_positions().all(is_same)
+            && index.is_none_or(|place| self.secondary[place].key_and_include_positions().all(is_same))
     }
 
     /// The positions of all indexes, starting with the primary one.
@@ -231,12 +232,12 @@ impl TableLayout {
         let mut out = vec![Value::Null; self.table.columns.len()];
         let damaged = || Error::new(SqlState::DATA_CORRUPTED, "the default of a column is damaged");
         self.defaults.as_ref().ok_or_else(damaged)?.iter().for_each(|(place, value)| out[*place] = value.clone());
-        row::decode_needed(value, &self.all_columns, &|id| needs_column(&self.loaded, id), &mut out)?;
+        row::decode_needed_columns(value, &self.all_columns, &|id| needs_column(&self.loaded, id), &mut out)?;
         Ok(out)
     }
 
-    /// Whether a new key of this index has to be free when it is written. A hidden row id is new by construction (`SequenceCache::rowid`).
-    pub fn checks_keys(&self, index: Option<usize>) -> bool {
+    /// Whether a new key of this index has to be free when it is written. A hidden row id is new by construction (`SequenceCache::next_rowid`).
+    pub fn needs_uniqueness_check(&self, index: Option<usize>) -> bool {
         index.map_or(self.rowid.is_none(), |place| self.secondary[place].unique && !self.secondary[place].deferrable)
     }
 
@@ -274,4 +275,4 @@ pub struct LeafLayouts(pub(crate) OnceLock<Vec<OnceLock<Box<TableLayout>>>>);
 /// Caches whether a table is published. Plans outlive changes of publications, so it holds the version of the catalog, plus
 /// one, above the bit of the answer.
 #[derive(Debug, Default)]
-pub struct IsPublished(pub(crate) AtomicU64);
+pub struct PublishedFlagCache(pub(crate) AtomicU64);

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   MemoryCharge     one sort, hash table or buffer    counts bytes, and returns them when it is dropped
-//!   SessionMemory   all reservations of a session     charges the node for each full `STEP_BYTES`
+//!   SessionMemory   all reservations of a session     charges the node for each full `ACCOUNTING_UNIT_BYTES`
 //!   QueryMemory     all sessions of a node            refuses a step beyond its limit: 53200
 //! ```
 //! A session that holds less than one step never touches the node's account, so small statements cost no shared write
@@ -32,13 +32,13 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 
 /// One MiB, the unit of the node's account.
-const STEP_BYTES: usize = 1 << 20;
+const ACCOUNTING_UNIT_BYTES: usize = 1 << 20;
 /// Overhead of a row in a list: its allocation, and its slot in a list that grows by doubling.
 pub const LIST_ROW_OVERHEAD: usize = 64;
 /// Overhead of a row in a hash table.
 pub const HASH_ROW_OVERHEAD: usize = 160;
 /// Shorter strings are counted for each row that shares them.
-const SHARED_BYTES: usize = 256;
+const MIN_SHARED_STRING_BYTES: usize = 256;
 
 /// The account of a node, in steps.
 #[derive(Debug)]
@@ -61,17 +61,17 @@ impl Default for QueryMemory {
 
 impl QueryMemory {
     /// Sets the limit, in bytes.
-    pub fn limit(&self, bytes: u64) {
-        self.limit.store(usize::try_from(bytes).unwrap_or(usize::MAX) / STEP_BYTES, Relaxed);
+    pub fn set_limit(&self, bytes: u64) {
+        self.limit.store(usize::try_from(bytes).unwrap_or(usize::MAX) / ACCOUNTING_UNIT_BYTES, Relaxed);
     }
 
     /// The bytes that count against the limit now.
     pub fn used(&self) -> u64 {
-        self.used.load(Relaxed).saturating_mul(STEP_BYTES) as u64
+        self.used.load(Relaxed).saturating_mul(ACCOUNTING_UNIT_BYTES) as u64
     }
 
     /// Sets the area for spilled rows.
-    pub fn spill_to(&self, area: SpillArea) {
+    pub fn set_spill_area(&self, area: SpillArea) {
         self.has_disk.store(area.is_on_disk(), Relaxed);
         *self.area.lock() = Arc::new(area);
     }
@@ -82,12 +82,12 @@ impl QueryMemory {
     }
 
     /// Bytes that one operator may hold before it spills.
-    fn share(&self) -> usize {
-        self.limit.load(Relaxed).max(1).saturating_mul(STEP_BYTES) / 4
+    fn operator_budget(&self) -> usize {
+        self.limit.load(Relaxed).max(1).saturating_mul(ACCOUNTING_UNIT_BYTES) / 4
     }
 
     /// The account of a new session.
-    pub fn session(self: &Arc<Self>) -> Arc<SessionMemory> {
+    pub fn new_session_account(self: &Arc<Self>) -> Arc<SessionMemory> {
         Arc::new(SessionMemory {
             node: self.clone(),
             bytes: AtomicUsize::new(0),
@@ -119,8 +119,8 @@ impl SessionMemory {
 
     pub(crate) fn take(&self, bytes: usize, purpose: &str) -> Result<()> {
         let before = self.bytes.fetch_add(bytes, Relaxed);
-        let own = (before + bytes) / STEP_BYTES;
-        let steps = own - before / STEP_BYTES;
+        let own = (before + bytes) / ACCOUNTING_UNIT_BYTES;
+        let steps = own - before / ACCOUNTING_UNIT_BYTES;
         if steps == 0 {
             return Ok(());
         }
@@ -129,7 +129,7 @@ impl SessionMemory {
         if used <= limit {
             return Ok(());
         }
-        self.give_back(bytes);
+        self.release_bytes(bytes);
         let others = used.saturating_sub(own);
         Err(Error::new(SqlState::OUT_OF_MEMORY, format!("out of memory for {purpose}"))
             .with_detail(format!(
@@ -138,9 +138,9 @@ impl SessionMemory {
             .with_hint("Work on fewer rows or columns at a time, or start the node with a larger --query-memory."))
     }
 
-    pub(crate) fn give_back(&self, bytes: usize) {
+    pub(crate) fn release_bytes(&self, bytes: usize) {
         let before = self.bytes.fetch_sub(bytes, Relaxed);
-        let steps = before / STEP_BYTES - (before - bytes) / STEP_BYTES;
+        let steps = before / ACCOUNTING_UNIT_BYTES - (before - bytes) / ACCOUNTING_UNIT_BYTES;
         if steps > 0 {
             self.node.used.fetch_sub(steps, Relaxed);
         }
@@ -153,7 +153,7 @@ impl MemoryAccount for SessionMemory {
     }
 
     fn refund(&self, bytes: usize) {
-        self.give_back(bytes);
+        self.release_bytes(bytes);
     }
 }
 
@@ -181,7 +181,7 @@ impl MemoryCharge {
     }
 
     /// An empty charge of the same holder.
-    pub(crate) fn another(&self) -> MemoryCharge {
+    pub(crate) fn new_sibling(&self) -> MemoryCharge {
         let mut charge = self.session.reserve(self.purpose);
         charge.configure(self.share, self.gauges.clone());
         charge
@@ -196,9 +196,9 @@ impl MemoryCharge {
     }
 
     /// Bytes beyond which its holder spills.
-    pub fn share(&self) -> usize {
+    pub fn spill_threshold(&self) -> usize {
         match self.share {
-            0 if self.session.node.has_disk.load(Relaxed) => self.session.node.share(),
+            0 if self.session.node.has_disk.load(Relaxed) => self.session.node.operator_budget(),
             0 => usize::MAX,
             share => share,
         }
@@ -206,19 +206,19 @@ impl MemoryCharge {
 
     /// Whether its holder should move rows to disk instead of keeping more.
     pub fn must_spill(&self) -> bool {
-        self.bytes > self.share() || self.is_node_short()
+        self.bytes > self.spill_threshold() || self.is_node_memory_low()
     }
 
     /// Whether a cache should stop growing: at half its share, even on a node without a disk.
-    pub fn fills_cache(&self) -> bool {
-        self.bytes > self.share().min(self.session.node.share()) / 2 || self.is_node_short()
+    pub fn is_cache_budget_full(&self) -> bool {
+        self.bytes > self.spill_threshold().min(self.session.node.operator_budget()) / 2 || self.is_node_memory_low()
     }
 
     /// Whether the node has only its last quarter left, and this charge is large enough to be worth spilling.
-    pub fn is_node_short(&self) -> bool {
+    pub fn is_node_memory_low(&self) -> bool {
         let node = &self.session.node;
-        self.bytes > node.share() / 16
-            && node.used.load(Relaxed) * STEP_BYTES / 3 >= node.share()
+        self.bytes > node.operator_budget() / 16
+            && node.used.load(Relaxed) * ACCOUNTING_UNIT_BYTES / 3 >= node.operator_budget()
             && node.has_disk.load(Relaxed)
     }
 
@@ -250,14 +250,14 @@ impl MemoryCharge {
             if let Some(gauges) = &self.gauges {
                 gauges.memory.remove(self.bytes);
             }
-            self.session.give_back(std::mem::take(&mut self.bytes));
+            self.session.release_bytes(std::mem::take(&mut self.bytes));
             self.shared.clear();
         }
     }
 
     fn size<'v>(&mut self, values: impl IntoIterator<Item = &'v Value>) -> usize {
         let size = |(column, value): (usize, &Value)| {
-            let Some(address) = address(value) else { return value.size() };
+            let Some(address) = heap_address(value) else { return value.size() };
             self.shared.resize(self.shared.len().max(column + 1), 0);
             if std::mem::replace(&mut self.shared[column], address) == address {
                 size_of::<Value>()
@@ -276,13 +276,13 @@ impl Drop for MemoryCharge {
 }
 
 /// The address of a value's contents, if they may be large.
-pub(crate) fn address(value: &Value) -> Option<usize> {
+pub(crate) fn heap_address(value: &Value) -> Option<usize> {
     match value {
-        Value::Bytea(bytes) => (bytes.len() >= SHARED_BYTES).then(|| bytes.as_ptr().addr()),
+        Value::Bytea(bytes) => (bytes.len() >= MIN_SHARED_STRING_BYTES).then(|| bytes.as_ptr().addr()),
         Value::Jsonb(json) => Some(Arc::as_ptr(json).addr()),
         Value::Array(array) => Some(Arc::as_ptr(array).addr()),
         Value::Record(fields) => Some(fields.as_ptr().addr()),
-        other => other.as_str().filter(|text| text.len() >= SHARED_BYTES).map(|text| text.as_ptr().addr()),
+        other => other.as_str().filter(|text| text.len() >= MIN_SHARED_STRING_BYTES).map(|text| text.as_ptr().addr()),
     }
 }
 
@@ -293,15 +293,15 @@ mod tests {
     #[test]
     fn sessions_share_the_limit_and_small_ones_always_fit() {
         let node = Arc::new(QueryMemory::default());
-        node.limit(3 << 20);
-        let [mut large, mut small] = [(); 2].map(|()| node.session().reserve("a sort"));
-        large.grow(3 * STEP_BYTES).unwrap();
-        small.grow(STEP_BYTES - 1).unwrap();
+        node.set_limit(3 << 20);
+        let [mut large, mut small] = [(); 2].map(|()| node.new_session_account().reserve("a sort"));
+        large.grow(3 * ACCOUNTING_UNIT_BYTES).unwrap();
+        small.grow(ACCOUNTING_UNIT_BYTES - 1).unwrap();
         let error = small.grow(1).unwrap_err();
         assert_eq!(error.to_string().lines().next(), Some("ERROR 53200: out of memory for a sort"));
         assert!(error.detail().unwrap().ends_with("needs at least 1 MiB, and others hold 3 MiB."));
         drop(large);
-        small.grow(3 * STEP_BYTES).unwrap();
+        small.grow(3 * ACCOUNTING_UNIT_BYTES).unwrap();
         drop(small);
         assert_eq!(node.used.load(Relaxed), 0);
     }

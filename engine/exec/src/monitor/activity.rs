@@ -23,9 +23,9 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 /// Bytes of a statement that are kept, as PostgreSQL's `track_activity_query_size`.
-const TEXT_BYTES: usize = 1024;
+const MAX_QUERY_TEXT_BYTES: usize = 1024;
 /// A session that has counted for more tables and indexes hands its counters to the node.
-const OWN_TABLES: usize = 256;
+const MAX_SESSION_TABLE_COUNTERS: usize = 256;
 
 /// The column `state` of `pg_stat_activity`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
@@ -159,7 +159,7 @@ impl DatabaseCounters {
     }
 
     /// The counters of one index, or with `None` those of the table as a whole.
-    pub fn of(&self, table: u32, index: Option<u32>) -> TableCounts {
+    pub fn table_counts(&self, table: u32, index: Option<u32>) -> TableCounts {
         self.tables.get(&(table, index)).copied().unwrap_or_default()
     }
 
@@ -172,7 +172,7 @@ impl DatabaseCounters {
 }
 
 #[derive(Debug, Default)]
-struct Live {
+struct LiveSessionState {
     status: SessionStatus,
     began: Option<Instant>,
     changed: Option<Instant>,
@@ -185,28 +185,28 @@ struct Live {
 #[derive(Debug, Default)]
 pub(super) struct SessionList(
     /// Held while sessions are added up; their own mutexes are locked inside.
-    Mutex<Register>,
+    Mutex<SessionRegistry>,
 );
 
 #[derive(Debug, Default)]
-struct Register {
+struct SessionRegistry {
     serial: u64,
-    present: BTreeMap<u64, (Arc<Mutex<Live>>, SessionLocks)>,
+    present: BTreeMap<u64, (Arc<Mutex<LiveSessionState>>, SessionLocks)>,
     /// The counters that sessions have handed over to the node, by database.
     retired: BTreeMap<u32, DatabaseCounters>,
 }
 
-impl Register {
-    fn retire(&mut self, live: &mut Live) {
+impl SessionRegistry {
+    fn absorb_session_counters(&mut self, live: &mut LiveSessionState) {
         self.retired.entry(live.status.database).or_default().merge(&std::mem::take(&mut live.tally));
     }
 }
 
 impl SessionList {
     pub(super) fn list(&self, runtime: &Runtime) -> Vec<SessionStatus> {
-        let (now, wall) = (runtime.now(), wall_to_pg(runtime.wall()));
+        let (now, wall) = (runtime.now(), wall_to_pg(runtime.wall_clock_micros()));
         let time = |at: Instant| wall - now.saturating_duration_since(at).as_micros() as i64;
-        let status = |(live, _): &(Arc<Mutex<Live>>, SessionLocks)| {
+        let status = |(live, _): &(Arc<Mutex<LiveSessionState>>, SessionLocks)| {
             let live = live.lock();
             let (statement, changed) = (live.began.map(time), live.changed.map(time));
             SessionStatus { statement, changed, query: shown_statement(&live.status.query), ..live.status.clone() }
@@ -230,7 +230,7 @@ impl SessionList {
         holders
     }
 
-    pub(super) fn tallies(&self) -> BTreeMap<u32, DatabaseCounters> {
+    pub(super) fn database_counters(&self) -> BTreeMap<u32, DatabaseCounters> {
         let register = self.0.lock();
         let mut all = register.retired.clone();
         for (live, _) in register.present.values() {
@@ -269,11 +269,11 @@ impl SessionList {
     }
 }
 
-/// A session's entry in the monitor of its node. It is listed from [`SessionActivity::enter`] until it is dropped.
+/// A session's entry in the monitor of its node. It is listed from [`SessionActivity::register_session`] until it is dropped.
 #[derive(Debug)]
 pub struct SessionActivity {
     monitor: Arc<Monitor>,
-    live: Arc<Mutex<Live>>,
+    live: Arc<Mutex<LiveSessionState>>,
     serial: std::sync::OnceLock<u64>,
 }
 
@@ -284,9 +284,9 @@ impl SessionActivity {
     }
 
     /// Lists the session, which has logged in.
-    pub fn enter(&self, pid: i32, role: u32, database: u32, keeper: &SessionLocks) {
+    pub fn register_session(&self, pid: i32, role: u32, database: u32, keeper: &SessionLocks) {
         self.serial.get_or_init(|| {
-            let connected = wall_to_pg(self.monitor.runtime.wall());
+            let connected = wall_to_pg(self.monitor.runtime.wall_clock_micros());
             let mut register = self.monitor.sessions.0.lock();
             let mut live = self.live.lock();
             live.status = SessionStatus { pid, role, database, connected, ..std::mem::take(&mut live.status) };
@@ -304,12 +304,12 @@ impl SessionActivity {
         (live.status.peer, live.server) = (Some(peer), Some(server));
     }
 
-    pub(crate) fn server(&self) -> Option<IpAddr> {
+    pub(crate) fn server_address(&self) -> Option<IpAddr> {
         self.live.lock().server
     }
 
     /// Lists a command of the session on a relation, until the result is dropped.
-    pub fn track(&self, command: ProgressCommand, relation: u32) -> ProgressTracker {
+    pub fn track_progress(&self, command: ProgressCommand, relation: u32) -> ProgressTracker {
         let mut live = self.live.lock();
         let SessionStatus { pid, role, database, .. } = live.status;
         let tracker = ProgressTracker::new(CommandProgress::new((pid, role, database), command, relation));
@@ -327,16 +327,16 @@ impl SessionActivity {
     }
 
     /// The session begins to work on `text`.
-    pub fn begin(&self, text: &str, now: Instant) {
+    pub fn begin_statement(&self, text: &str, now: Instant) {
         let mut live = self.live.lock();
-        text[..text.floor_char_boundary(TEXT_BYTES)].clone_into(&mut live.status.query);
+        text[..text.floor_char_boundary(MAX_QUERY_TEXT_BYTES)].clone_into(&mut live.status.query);
         (live.status.state, live.status.query_id, live.began, live.changed) =
             (ActivityState::Active, None, Some(now), Some(now));
     }
 
     /// Marks the session as waiting for its client. `transaction` is the start of its transaction block, if any.
     /// `finished` is the statement that has just ended, with its id.
-    pub fn rest(
+    pub fn mark_idle(
         &self,
         state: ActivityState,
         transaction: Option<i64>,
@@ -361,13 +361,13 @@ impl SessionActivity {
     }
 
     /// Counts a transaction that has ended.
-    pub fn transaction_ended(&self, committed: bool) {
+    pub fn count_transaction_end(&self, committed: bool) {
         let counts = &mut self.live.lock().tally.counts;
         *if committed { &mut counts.commits } else { &mut counts.rollbacks } += 1;
     }
 
     /// Counts `scans` searches of the index of `scan`, and the `read` entries that they returned.
-    pub(crate) fn scanned(&self, scan: &Scan, scans: usize, read: usize) {
+    pub(crate) fn count_scans(&self, scan: &Scan, scans: usize, read: usize) {
         let is_whole = |span: &IndexSpan| {
             span.equal.is_empty() && matches!((&span.lower, &span.upper), (SpanBound::Unbounded, SpanBound::Unbounded))
         };
@@ -375,11 +375,11 @@ impl SessionActivity {
         let searched = scan.search.as_ref().and_then(|search| Some(search.keys().first()?.index.0));
         let searched = searched.or(scan.nearest.as_ref().map(|nearest| nearest.index.0));
         let key = (scan.table.id.0, searched.or((!is_sequential).then_some(scan.index.0)));
-        self.count(key, TableCounts { scans: scans as u64, read: read as u64, ..TableCounts::default() });
+        self.add_table_counts(key, TableCounts { scans: scans as u64, read: read as u64, ..TableCounts::default() });
     }
 
     /// Counts written rows, whether their transaction will commit or not.
-    pub(crate) fn wrote(&self, table: u32, changes: &[RowChange]) {
+    pub(crate) fn count_written_rows(&self, table: u32, changes: &[RowChange]) {
         let mut counts = TableCounts::default();
         for change in changes {
             *match change {
@@ -388,17 +388,17 @@ impl SessionActivity {
                 RowChange::Delete(_) => &mut counts.deleted,
             } += 1;
         }
-        self.count((table, None), counts);
+        self.add_table_counts((table, None), counts);
     }
 
-    fn count(&self, key: (u32, Option<u32>), more: TableCounts) {
+    fn add_table_counts(&self, key: (u32, Option<u32>), more: TableCounts) {
         let mut live = self.live.lock();
         let counts = live.tally.tables.entry(key).or_default();
         *counts = counts.and(more);
-        if live.tally.tables.len() > OWN_TABLES {
+        if live.tally.tables.len() > MAX_SESSION_TABLE_COUNTERS {
             drop(live);
             let mut register = self.monitor.sessions.0.lock();
-            register.retire(&mut self.live.lock());
+            register.absorb_session_counters(&mut self.live.lock());
         }
     }
 }
@@ -407,7 +407,7 @@ impl Drop for SessionActivity {
     fn drop(&mut self) {
         let Some(serial) = self.serial.get() else { return };
         let mut register = self.monitor.sessions.0.lock();
-        register.retire(&mut self.live.lock());
+        register.absorb_session_counters(&mut self.live.lock());
         let entry = register.present.remove(serial);
         // The keeper releases the session's locks when it is dropped.
         drop(register);

@@ -4,14 +4,14 @@ use crate::clock::wall_to_pg;
 use bincode::{Decode, Encode};
 use parking_lot::Mutex;
 use quorate_net::Runtime;
-use quorate_txn::heat::HeatSample;
-use quorate_types::row::TableKey;
+use quorate_txn::heat::KeyAccessSample;
+use quorate_types::row::TableKeyPrefix;
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 /// The columns of `quorate.metrics` that a [`MetricSample`] holds, in its order.
-pub const SERIES: [&str; 16] = [
+pub const METRIC_COLUMNS: [&str; 16] = [
     "statements",
     "errors",
     "retries",
@@ -31,13 +31,13 @@ pub const SERIES: [&str; 16] = [
 ];
 
 /// Samples that are averaged into one when they leave the first ring: five minutes of them.
-const AVERAGED_SAMPLES: usize = 60;
+const SAMPLES_PER_AVERAGE: usize = 60;
 /// The buckets that one sample of keys is cut into, besides the cuts between indexes.
-const HEAT_BUCKETS: usize = 64;
+const HEAT_MAP_BUCKETS: usize = 64;
 /// How long samples of the key heat map are kept.
-const HEAT_MICROS: i64 = 15 * 60 * 1_000_000;
+const HEAT_MAP_RETENTION_MICROS: i64 = 15 * 60 * 1_000_000;
 /// The minimum time between two sampled commits.
-const COMMIT_MICROS: i64 = 50_000;
+const COMMIT_SAMPLE_INTERVAL_MICROS: i64 = 50_000;
 
 /// A row of `quorate.events`.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -105,7 +105,7 @@ pub struct HeatBucket {
 #[derive(Clone, Copy, Debug, PartialEq, Encode, Decode)]
 pub struct MetricSample {
     pub time: i64,
-    pub values: [f64; SERIES.len()],
+    pub values: [f64; METRIC_COLUMNS.len()],
 }
 
 /// The last `CAPACITY` entries. The mutex is held for one addition or copy.
@@ -165,17 +165,18 @@ impl MonitorHistory {
 
     /// The time now.
     pub fn now(&self) -> i64 {
-        wall_to_pg(self.runtime.wall())
+        wall_to_pg(self.runtime.wall_clock_micros())
     }
 
     /// Notes something that has just happened.
-    pub fn event(&self, kind: &str, message: String) {
+    pub fn record_event(&self, kind: &str, message: String) {
         self.events.push(MonitorEvent { time: self.now(), kind: kind.to_owned(), message });
     }
 
     /// Whether a commit at `time` is one of those that are kept.
-    pub fn wants_commit(&self, time: i64) -> bool {
-        let is_due = time.abs_diff(self.last_commit.load(Ordering::Relaxed)) >= COMMIT_MICROS.unsigned_abs();
+    pub fn should_sample_commit(&self, time: i64) -> bool {
+        let is_due =
+            time.abs_diff(self.last_commit.load(Ordering::Relaxed)) >= COMMIT_SAMPLE_INTERVAL_MICROS.unsigned_abs();
         if is_due {
             self.last_commit.store(time, Ordering::Relaxed);
         }
@@ -183,12 +184,12 @@ impl MonitorHistory {
     }
 
     /// Keeps a sample of keys, as buckets with about the same number of requests. A single hot key gets a bucket of its own.
-    pub fn add_heat(&self, mut sample: HeatSample) {
+    pub fn add_heat(&self, mut sample: KeyAccessSample) {
         let (time, weight) = (self.now(), sample.weight());
-        let index_of = |key: &[u8]| TableKey::parse(key).map(|(storage, index, _)| (storage, index));
+        let index_of = |key: &[u8]| TableKeyPrefix::parse(key).map(|(storage, index, _)| (storage, index));
         sample.touches.retain(|touch| index_of(&touch.key).is_some());
         sample.touches.sort_unstable();
-        let full = sample.touches.len().div_ceil(HEAT_BUCKETS) as u64 * weight;
+        let full = sample.touches.len().div_ceil(HEAT_MAP_BUCKETS) as u64 * weight;
         let mut buckets: Vec<HeatBucket> = Vec::new();
         for touches in sample.touches.chunk_by(|one, next| one.key == next.key) {
             let (key, all) = (&touches[0].key, touches.len() as u64 * weight);
@@ -208,7 +209,7 @@ impl MonitorHistory {
                 }),
             }
         }
-        self.heat.0.lock().retain(|bucket| bucket.time > time - HEAT_MICROS);
+        self.heat.0.lock().retain(|bucket| bucket.time > time - HEAT_MAP_RETENTION_MICROS);
         for bucket in buckets {
             self.heat.push(bucket);
         }
@@ -219,7 +220,7 @@ impl MonitorHistory {
         let Some(oldest) = self.recent.push(sample) else { return };
         let mut leaving = self.leaving.lock();
         leaving.push(oldest);
-        if leaving.len() == AVERAGED_SAMPLES {
+        if leaving.len() == SAMPLES_PER_AVERAGE {
             let mean = |at: usize| {
                 let known = || leaving.iter().map(|sample| sample.values[at]).filter(|value| !value.is_nan());
                 known().sum::<f64>() / known().count() as f64
@@ -242,8 +243,9 @@ mod tests {
     #[test]
     fn old_samples_are_averaged_and_then_dropped() {
         let history = MonitorHistory::new(Runtime::seeded(1));
-        (0..24_000)
-            .for_each(|time| history.add_sample(MetricSample { time, values: [(time % 2) as f64; SERIES.len()] }));
+        (0..24_000).for_each(|time| {
+            history.add_sample(MetricSample { time, values: [(time % 2) as f64; METRIC_COLUMNS.len()] })
+        });
         let samples = history.samples();
         assert_eq!((samples.len(), samples[0].values[0]), (276 + 720, 0.5));
         assert!(samples.is_sorted_by_key(|sample| sample.time));

@@ -7,7 +7,7 @@
 //!           ──► slots.rs        the replication slots that it uses
 //!   node    ──► history.rs      rings of events, slow statements, commits, heat and samples of metrics
 //!
-//!   system table, function (`monitor_call`) ──MonitorRequest──► every node ──► Monitor::answer
+//!   system table, function (`monitor_call`) ──MonitorRequest──► every node ──► Monitor::handle_request
 //! ```
 //! All of it lives in memory, so it is reset when the node restarts, and stays available when no range has a majority.
 //!
@@ -24,11 +24,11 @@ pub use activity::{
     ActivityCounts, ActivityState, ClientPeer, DatabaseCounters, SessionActivity, SessionStatus, TableCounts,
 };
 pub use history::{
-    CommitSample, CommitStep, HeatBucket, MetricSample, MonitorEvent, MonitorHistory, SERIES, SlowStatement,
+    CommitSample, CommitStep, HeatBucket, METRIC_COLUMNS, MetricSample, MonitorEvent, MonitorHistory, SlowStatement,
 };
 pub use progress::{CommandProgress, ProgressCommand, ProgressPhase, ProgressTracker};
-pub use slots::{SlotClaim, SlotUse, StreamProgress};
-pub use statements::{FinishedStatement, ShapeCounts, ShapeStatus, StatementStats, StatementStatsTable};
+pub use slots::{ActiveSlotStatus, SlotLockGuard, StreamProgress};
+pub use statements::{FinishedStatement, StatementCounters, StatementStats, StatementStatsRow, StatementStatsTable};
 
 use activity::SessionList;
 use bincode::{Decode, Encode};
@@ -41,14 +41,14 @@ use std::net::IpAddr;
 use std::sync::atomic::AtomicU64;
 
 /// The text that stands for a statement which the role may not see, as in PostgreSQL.
-pub(crate) const HIDDEN: &str = "<insufficient privilege>";
+pub(crate) const INSUFFICIENT_PRIVILEGE_TEXT: &str = "<insufficient privilege>";
 
 /// The counters and history of one node.
 #[derive(Debug)]
 pub struct Monitor {
     runtime: Runtime,
     sessions: SessionList,
-    pub(crate) slots: slots::SlotClaims,
+    pub(crate) slots: slots::SlotLockRegistry,
     /// `pg_stat_statements`
     pub shapes: StatementStatsTable,
     pub history: MonitorHistory,
@@ -61,9 +61,9 @@ pub struct Monitor {
 pub enum MonitorRequest {
     /// A list of [`SessionStatus`].
     Sessions,
-    /// A [`quorate_txn::inspect::Contention`].
+    /// A [`quorate_txn::inspect::LockContentionReport`].
     Contention,
-    /// A list of [`ShapeStatus`].
+    /// A list of [`StatementStatsRow`].
     Shapes,
     /// A [`DatabaseCounters`] by database.
     Tallies,
@@ -83,9 +83,9 @@ pub enum MonitorRequest {
     Scrubs,
     /// Begins a scrub; `true`.
     BeginScrub,
-    /// A list of [`MemoryPart`]. Requires `Feature::MemoryUse`.
+    /// A list of [`MemoryComponent`]. Requires `Feature::MemoryUse`.
     Memory,
-    /// A list of [`SlotUse`]. Requires `Feature::Replication`.
+    /// A list of [`ActiveSlotStatus`]. Requires `Feature::Replication`.
     Slots,
     /// A list of the sessions that wait for admission, each an `i32`. Requires `Feature::Health`.
     Delayed,
@@ -119,7 +119,7 @@ pub struct NodeCounters {
 
 /// A part of the memory of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct MemoryPart {
+pub struct MemoryComponent {
     pub name: String,
     /// An estimate of its use.
     pub bytes: u64,
@@ -166,7 +166,7 @@ impl Monitor {
     }
 
     /// The encoded answer; `None` if only the node's store knows it.
-    pub fn answer(&self, question: &MonitorRequest, client: &Client) -> Option<Vec<u8>> {
+    pub fn handle_request(&self, question: &MonitorRequest, client: &Client) -> Option<Vec<u8>> {
         Some(match question {
             MonitorRequest::Sessions => codec::encode(&self.sessions()),
             MonitorRequest::Contention => {
@@ -178,7 +178,7 @@ impl Monitor {
             MonitorRequest::Slots => codec::encode(&self.slots.list()),
             MonitorRequest::Delayed => codec::encode(&client.admission().delayed_sessions()),
             MonitorRequest::Shapes => codec::encode(&self.shapes.list()),
-            MonitorRequest::Tallies => codec::encode(&self.sessions.tallies()),
+            MonitorRequest::Tallies => codec::encode(&self.sessions.database_counters()),
             MonitorRequest::Slow => codec::encode(&self.history.slow.list()),
             MonitorRequest::Events => codec::encode(&self.history.events.list()),
             MonitorRequest::Commits => codec::encode(&self.history.commits.list()),
@@ -216,6 +216,6 @@ impl Monitor {
 }
 
 /// The address of an end of a connection. It is a `text`, unlike in PostgreSQL: programs and stored definitions of earlier releases rely on that.
-pub(crate) fn address(address: IpAddr) -> Value {
+pub(crate) fn address_value(address: IpAddr) -> Value {
     Value::text(address.to_canonical().to_string())
 }

@@ -7,7 +7,7 @@ use std::sync::{Arc, Weak};
 
 /// A slot that a session uses.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct SlotUse {
+pub struct ActiveSlotStatus {
     pub name: String,
     pub pid: i32,
     /// Set while its changes are sent.
@@ -33,27 +33,27 @@ pub struct StreamProgress {
 
 /// The lock of a slot, which is released when this is dropped.
 #[derive(Debug)]
-pub struct SlotClaim {
+pub struct SlotLockGuard {
     /// Holds no other lock, so that `pg_advisory_unlock_all` does not concern it.
     pub keeper: SessionLocks,
     /// Held for one look or change.
-    pub status: Mutex<SlotUse>,
+    pub status: Mutex<ActiveSlotStatus>,
 }
 
 /// The claims of a node's sessions.
 #[derive(Debug, Default)]
-pub(crate) struct SlotClaims(Mutex<Vec<Weak<SlotClaim>>>);
+pub(crate) struct SlotLockRegistry(Mutex<Vec<Weak<SlotLockGuard>>>);
 
-impl SlotClaims {
+impl SlotLockRegistry {
     /// Lists a claim until it is dropped.
-    pub fn enter(&self, claim: &Arc<SlotClaim>) {
+    pub fn register(&self, claim: &Arc<SlotLockGuard>) {
         let mut claims = self.0.lock();
         claims.retain(|known| known.strong_count() > 0);
         claims.push(Arc::downgrade(claim));
     }
 
-    pub fn list(&self) -> Vec<SlotUse> {
-        let claims: Vec<Arc<SlotClaim>> = self.0.lock().iter().filter_map(Weak::upgrade).collect();
+    pub fn list(&self) -> Vec<ActiveSlotStatus> {
+        let claims: Vec<Arc<SlotLockGuard>> = self.0.lock().iter().filter_map(Weak::upgrade).collect();
         claims.iter().filter(|claim| !claim.keeper.is_lost()).map(|claim| claim.status.lock().clone()).collect()
     }
 }

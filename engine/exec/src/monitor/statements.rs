@@ -14,9 +14,9 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// Maximum shapes per node. Beyond that, the 5 % with the fewest calls are evicted.
-const MAX_SHAPES: usize = 5_000;
+const MAX_STATEMENT_FINGERPRINTS: usize = 5_000;
 /// Bytes of a shape's text that are kept.
-const TEXT_BYTES: usize = 2_000;
+const MAX_QUERY_TEXT_BYTES: usize = 2_000;
 
 /// The outcome of one statement.
 #[derive(Clone, Copy, Debug, Default)]
@@ -32,23 +32,23 @@ pub struct FinishedStatement {
 }
 
 /// Role, database and query id.
-type Key = (u32, u32, i64);
+type StatementStatsKey = (u32, u32, i64);
 
 /// The statements of one role in one database that differ only in their values.
 #[derive(Debug)]
 pub struct StatementStats {
-    key: Key,
+    key: StatementStatsKey,
     text: Arc<str>,
     /// The objects that its first plan has used.
     relations: OnceLock<Vec<u32>>,
     /// Held for one addition or copy.
-    counts: Mutex<ShapeCounts>,
+    counts: Mutex<StatementCounters>,
     is_forgotten: AtomicBool,
 }
 
 /// The counters of a [`StatementStats`]. As in PostgreSQL, only statements that succeed count as calls.
 #[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
-pub struct ShapeCounts {
+pub struct StatementCounters {
     pub calls: Histogram,
     pub shortest: Option<Duration>,
     pub longest: Duration,
@@ -64,17 +64,17 @@ pub struct ShapeCounts {
 
 /// A [`StatementStats`] as it is listed.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
-pub struct ShapeStatus {
+pub struct StatementStatsRow {
     /// Role, database and query id.
     pub key: (u32, u32, i64),
     pub text: String,
     pub relations: Vec<u32>,
-    pub counts: ShapeCounts,
+    pub counts: StatementCounters,
 }
 
-impl ShapeCounts {
+impl StatementCounters {
     /// Adds the counters of the same shape on another node.
-    pub fn merge(&mut self, other: &ShapeCounts) {
+    pub fn merge(&mut self, other: &StatementCounters) {
         self.calls.merge(&other.calls);
         self.shortest = self.shortest.into_iter().chain(other.shortest).min();
         self.longest = self.longest.max(other.longest);
@@ -99,12 +99,12 @@ impl StatementStats {
     }
 
     /// Notes the objects that the statement uses, unless they are known.
-    pub fn uses(&self, relations: impl Iterator<Item = u32>) {
+    pub fn record_relations(&self, relations: impl Iterator<Item = u32>) {
         self.relations.get_or_init(|| relations.collect());
     }
 
     /// Counts one statement.
-    pub fn count(&self, finished: &FinishedStatement) {
+    pub fn record_execution(&self, finished: &FinishedStatement) {
         let mut counts = self.counts.lock();
         counts.retries += finished.retries;
         counts.lock_wait += finished.lock_wait;
@@ -131,12 +131,12 @@ impl StatementStats {
 #[derive(Debug, Default)]
 pub struct StatementStatsTable(
     /// Held for one look-up; the mutexes of shapes are locked inside.
-    Mutex<BTreeMap<Key, Arc<StatementStats>>>,
+    Mutex<BTreeMap<StatementStatsKey, Arc<StatementStats>>>,
 );
 
 impl StatementStatsTable {
     /// The shape of `sql` for a role in a database. `known` caches the first shape found for this text.
-    pub fn of(
+    pub fn stats_for(
         &self,
         known: &OnceLock<Arc<StatementStats>>,
         sql: &str,
@@ -144,8 +144,10 @@ impl StatementStatsTable {
         database: u32,
     ) -> Arc<StatementStats> {
         let first = known.get_or_init(|| {
-            let text = parser::shape(sql);
-            self.entry((role, database, fnv(text.as_bytes())), || text[..text.floor_char_boundary(TEXT_BYTES)].into())
+            let text = parser::statement_shape(sql);
+            self.entry((role, database, fnv(text.as_bytes())), || {
+                text[..text.floor_char_boundary(MAX_QUERY_TEXT_BYTES)].into()
+            })
         });
         let key = (role, database, first.query_id());
         if first.key == key && !first.is_forgotten.load(Ordering::Relaxed) {
@@ -154,15 +156,15 @@ impl StatementStatsTable {
         self.entry(key, || first.text.clone())
     }
 
-    fn entry(&self, key: Key, text: impl FnOnce() -> Arc<str>) -> Arc<StatementStats> {
+    fn entry(&self, key: StatementStatsKey, text: impl FnOnce() -> Arc<str>) -> Arc<StatementStats> {
         let mut all = self.0.lock();
         if let Some(shape) = all.get(&key) {
             return shape.clone();
         }
-        if all.len() >= MAX_SHAPES {
+        if all.len() >= MAX_STATEMENT_FINGERPRINTS {
             let mut used: Vec<_> = all.values().map(|shape| (shape.counts.lock().calls.count(), shape.key)).collect();
             used.sort_unstable();
-            for shape in used[..MAX_SHAPES / 20].iter().filter_map(|(_, key)| all.remove(key)) {
+            for shape in used[..MAX_STATEMENT_FINGERPRINTS / 20].iter().filter_map(|(_, key)| all.remove(key)) {
                 shape.is_forgotten.store(true, Ordering::Relaxed);
             }
         }
@@ -174,15 +176,15 @@ impl StatementStatsTable {
 
     /// `pg_stat_statements_reset()`
     pub fn reset(&self) {
-        self.0.lock().values().for_each(|shape| *shape.counts.lock() = ShapeCounts::default());
+        self.0.lock().values().for_each(|shape| *shape.counts.lock() = StatementCounters::default());
     }
 
-    pub(super) fn list(&self) -> Vec<ShapeStatus> {
+    pub(super) fn list(&self) -> Vec<StatementStatsRow> {
         let shapes: Vec<Arc<StatementStats>> = self.0.lock().values().cloned().collect();
         let status = |shape: Arc<StatementStats>| {
             let counts = Some(shape.counts.lock().clone()).filter(|counts| counts.calls.count() + counts.errors > 0)?;
             let relations = shape.relations.get().cloned().unwrap_or_default();
-            Some(ShapeStatus { key: shape.key, text: shape.text.to_string(), relations, counts })
+            Some(StatementStatsRow { key: shape.key, text: shape.text.to_string(), relations, counts })
         };
         shapes.into_iter().filter_map(status).collect()
     }
@@ -201,12 +203,14 @@ mod tests {
     #[test]
     fn the_least_called_shapes_make_room() {
         let (shapes, known) = (StatementStatsTable::default(), OnceLock::new());
-        let call = |known: &OnceLock<_>, sql: &str| shapes.of(known, sql, 1, 1).count(&FinishedStatement::default());
+        let call = |known: &OnceLock<_>, sql: &str| {
+            shapes.stats_for(known, sql, 1, 1).record_execution(&FinishedStatement::default())
+        };
         call(&known, "SELECT 1");
         call(&known, "SELECT 1");
-        (0..2 * MAX_SHAPES).for_each(|number| call(&OnceLock::new(), &format!("SELECT c{number}")));
+        (0..2 * MAX_STATEMENT_FINGERPRINTS).for_each(|number| call(&OnceLock::new(), &format!("SELECT c{number}")));
         let listed = shapes.list();
-        assert!(listed.len() <= MAX_SHAPES);
+        assert!(listed.len() <= MAX_STATEMENT_FINGERPRINTS);
         assert!(listed.iter().any(|shape| shape.text == "select $1" && shape.counts.calls.count() == 2));
     }
 }

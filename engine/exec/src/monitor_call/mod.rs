@@ -1,6 +1,6 @@
 //! The functions that ask all nodes or act on their sessions: sizes, counters, waits, cancel and terminate.
 //!
-//! System tables ask the nodes through [`ask`] too. `waits.rs` finds the sessions that block each other.
+//! System tables ask the nodes through [`query_all_nodes`] too. `waits.rs` finds the sessions that block each other.
 
 pub(crate) mod waits;
 
@@ -22,29 +22,33 @@ use std::time::Duration;
 use waits::ClusterWaits;
 
 /// `pg_signal_backend`
-const SIGNAL_BACKEND: RoleId = RoleId(4_200);
+const PG_SIGNAL_BACKEND_ROLE: RoleId = RoleId(4_200);
 /// The polling interval while waiting for a session to terminate.
 const TERMINATE_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 impl MonitorCall {
     pub(crate) fn perform<'a>(&'a self, context: &'a mut Context<'_>) -> BoxFuture<'a, Result<Value>> {
-        Box::pin(self.answer(context))
+        Box::pin(self.compute_result(context))
     }
 
-    async fn answer(&self, context: &mut Context<'_>) -> Result<Value> {
+    async fn compute_result(&self, context: &mut Context<'_>) -> Result<Value> {
         let number = |number: u64| Value::Int8(i64::try_from(number).unwrap_or(i64::MAX));
         Ok(match self {
             MonitorCall::Cancel(pid) => signal(context, *pid, Broadcast::Cancel(*pid)).await?.into(),
             MonitorCall::Terminate(pid, timeout) => {
                 let is_told = signal(context, *pid, Broadcast::Terminate(*pid)).await?;
-                (is_told && (timeout.is_zero() || ends(context.env, *pid, *timeout).await)).into()
+                (is_told && (timeout.is_zero() || wait_for_session_end(context.env, *pid, *timeout).await)).into()
             }
             MonitorCall::Blocking(pid) => {
-                let pids = ClusterWaits::ask(context.env).await.blocking(*pid);
+                let pids = ClusterWaits::collect_from_nodes(context.env).await.blocking_pids(*pid);
                 Value::Array(Arc::new(Array::new(Type::Int4, pids.into_iter().map(Value::Int4).collect())))
             }
             MonitorCall::Size(spans) => number(
-                ask::<u64>(context.env, MonitorRequest::Size(spans.clone())).await.iter().map(|(_, bytes)| bytes).sum(),
+                query_all_nodes::<u64>(context.env, MonitorRequest::Size(spans.clone()))
+                    .await
+                    .iter()
+                    .map(|(_, bytes)| bytes)
+                    .sum(),
             ),
             MonitorCall::LiveRows(relation) => {
                 let facts = &context.env.facts;
@@ -62,10 +66,12 @@ impl MonitorCall {
                     TableCounter::Deleted => counts.deleted,
                 })
             }
-            MonitorCall::Scrub => number(ask::<bool>(context.env, MonitorRequest::BeginScrub).await.len() as u64),
+            MonitorCall::Scrub => {
+                number(query_all_nodes::<bool>(context.env, MonitorRequest::BeginScrub).await.len() as u64)
+            }
             MonitorCall::Leader(key) => leader_of(context.env, key).await?.map_or(Value::Null, number),
             MonitorCall::Reset(broadcast) => {
-                broadcast.tell(context.client).await;
+                broadcast.send_to_all_nodes(context.client).await;
                 Value::text("")
             }
         })
@@ -83,21 +89,21 @@ async fn leader_of(env: &mut Env, key: &[u8]) -> Result<Option<u64>> {
 }
 
 async fn counts_of(env: &mut Env, relation: u32) -> TableCounts {
-    let tally = tallies(env).await.remove(&env.facts.database_id.0).unwrap_or_default();
+    let tally = database_counters(env).await.remove(&env.facts.database_id.0).unwrap_or_default();
     match env.facts.catalog.relation(relation) {
-        Some(Relation::Index(table, index)) => tally.of(table.id.0, Some(index.0)),
-        _ => tally.of(relation, None),
+        Some(Relation::Index(table, index)) => tally.table_counts(table.id.0, Some(index.0)),
+        _ => tally.table_counts(relation, None),
     }
 }
 
-async fn find(env: &mut Env, pid: i32) -> Option<SessionStatus> {
-    let sessions = ask_all::<SessionStatus>(env, MonitorRequest::Sessions).await;
+async fn find_session(env: &mut Env, pid: i32) -> Option<SessionStatus> {
+    let sessions = collect_node_lists::<SessionStatus>(env, MonitorRequest::Sessions).await;
     sessions.into_iter().map(|(_, session)| session).find(|session| session.pid == pid)
 }
 
 /// Sends `broadcast` to a session, under PostgreSQL's permission rules. Returns whether the session exists.
 async fn signal(context: &mut Context<'_>, pid: i32, broadcast: Broadcast) -> Result<bool> {
-    let Some(session) = find(context.env, pid).await else {
+    let Some(session) = find_session(context.env, pid).await else {
         context
             .env
             .notice(Notice::warning(SqlState::WARNING, format!("PID {pid} is not a PostgreSQL backend process")));
@@ -110,24 +116,26 @@ async fn signal(context: &mut Context<'_>, pid: i32, broadcast: Broadcast) -> Re
     if facts.rights.role(role).is_none_or(|role| role.superuser) && !facts.actor.superuser {
         return refused(format!("must be a superuser to {verb} superuser {object}"));
     }
-    if !facts.actor.holds(role) && !facts.actor.holds(SIGNAL_BACKEND) {
+    if !facts.actor.has_privileges_of(role) && !facts.actor.has_privileges_of(PG_SIGNAL_BACKEND_ROLE) {
         let done = if broadcast == Broadcast::Cancel(pid) { "canceled" } else { "terminated" };
         return refused(format!(
             "must be a member of the role whose {object} is being {done} or member of pg_signal_backend"
         ));
     }
     if let Some(monitor) = facts.cluster.monitor() {
-        monitor.history.event("session", format!("{} asked to {verb} the {object} of session {pid}", facts.actor.name));
+        monitor
+            .history
+            .record_event("session", format!("{} asked to {verb} the {object} of session {pid}", facts.actor.name));
     }
-    broadcast.tell(context.client).await;
+    broadcast.send_to_all_nodes(context.client).await;
     Ok(true)
 }
 
 /// Whether the session ends within `timeout`.
-async fn ends(env: &mut Env, pid: i32, timeout: Duration) -> bool {
+async fn wait_for_session_end(env: &mut Env, pid: i32, timeout: Duration) -> bool {
     let runtime = env.facts.runtime.clone();
     let began = runtime.now();
-    while find(env, pid).await.is_some() {
+    while find_session(env, pid).await.is_some() {
         if runtime.now() - began >= timeout {
             let message =
                 format!("backend with PID {pid} did not terminate within {} milliseconds", timeout.as_millis());
@@ -140,7 +148,7 @@ async fn ends(env: &mut Env, pid: i32, timeout: Duration) -> bool {
 }
 
 /// The answers of all nodes. The client is warned of the nodes that have given none.
-pub(crate) async fn ask<T: Decode<()>>(env: &mut Env, question: MonitorRequest) -> Vec<(u64, T)> {
+pub(crate) async fn query_all_nodes<T: Decode<()>>(env: &mut Env, question: MonitorRequest) -> Vec<(u64, T)> {
     let cluster = env.facts.cluster.clone();
     let MonitorReplies { answers, mut silent } = cluster.ask(&question).await;
     let mut decoded = Vec::with_capacity(answers.len());
@@ -161,15 +169,15 @@ pub(crate) async fn ask<T: Decode<()>>(env: &mut Env, question: MonitorRequest) 
 }
 
 /// The entries of the lists that all nodes answer with, each with its node.
-pub(crate) async fn ask_all<T: Decode<()>>(env: &mut Env, question: MonitorRequest) -> Vec<(u64, T)> {
-    let lists = ask::<Vec<T>>(env, question).await;
+pub(crate) async fn collect_node_lists<T: Decode<()>>(env: &mut Env, question: MonitorRequest) -> Vec<(u64, T)> {
+    let lists = query_all_nodes::<Vec<T>>(env, question).await;
     lists.into_iter().flat_map(|(node, list)| list.into_iter().map(move |entry| (node, entry))).collect()
 }
 
 /// The counters of all nodes, added up by database.
-pub(crate) async fn tallies(env: &mut Env) -> BTreeMap<u32, DatabaseCounters> {
+pub(crate) async fn database_counters(env: &mut Env) -> BTreeMap<u32, DatabaseCounters> {
     let mut all = BTreeMap::<u32, DatabaseCounters>::new();
-    for (_, tallies) in ask::<BTreeMap<u32, DatabaseCounters>>(env, MonitorRequest::Tallies).await {
+    for (_, tallies) in query_all_nodes::<BTreeMap<u32, DatabaseCounters>>(env, MonitorRequest::Tallies).await {
         tallies.iter().for_each(|(database, tally)| all.entry(*database).or_default().merge(tally));
     }
     all

@@ -1,23 +1,23 @@
 //! The locks of all nodes, and the sessions that wait for each other.
 
-use super::ask;
+use super::query_all_nodes;
 use crate::eval::Env;
 use crate::monitor::MonitorRequest;
 use quorate_txn::Attempt;
-use quorate_txn::inspect::Contention;
+use quorate_txn::inspect::LockContentionReport;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The combined answers of all nodes. They are not a consistent snapshot.
 pub struct ClusterWaits {
-    pub all: Contention,
+    pub all: LockContentionReport,
     sessions: BTreeMap<Attempt, i32>,
 }
 
 impl ClusterWaits {
-    pub async fn ask(env: &mut Env) -> ClusterWaits {
-        let mut all = Contention::default();
-        for (_, Contention { locks, waits, sessions, gates }) in
-            ask::<Contention>(env, MonitorRequest::Contention).await
+    pub async fn collect_from_nodes(env: &mut Env) -> ClusterWaits {
+        let mut all = LockContentionReport::default();
+        for (_, LockContentionReport { locks, waits, sessions, gates }) in
+            query_all_nodes::<LockContentionReport>(env, MonitorRequest::Contention).await
         {
             all.locks.extend(locks);
             all.waits.extend(waits);
@@ -39,7 +39,7 @@ impl ClusterWaits {
     }
 
     /// The sessions that `pid` waits for. As in PostgreSQL, 0 stands for a transaction without one, such as a prepared one.
-    pub fn blocking(&self, pid: i32) -> BTreeSet<i32> {
+    pub fn blocking_pids(&self, pid: i32) -> BTreeSet<i32> {
         let own = self.all.waits.iter().filter(|(waiter, _)| self.session_of(*waiter) == Some(pid));
         own.map(|(_, holder)| self.session_of(*holder).unwrap_or(0)).filter(|holder| *holder != pid).collect()
     }

@@ -1,7 +1,7 @@
 //! The channels of one session: those that it listens on, the changes that its transaction will make to them, and its inbox.
 
 use super::hub::{NotificationHub, NotifyChannel};
-use super::{Notification, need_version, slot};
+use super::{Notification, require_cluster_version, slot};
 use parking_lot::Mutex;
 use quorate_planner::catalog::DatabaseId;
 use quorate_txn::TxnId;
@@ -11,7 +11,7 @@ use std::sync::Arc;
 use tokio::sync::Notify;
 
 /// Maximum bytes of notifications queued for one session. Beyond that, notifications are lost.
-const INBOX_BYTES: usize = 16 << 20;
+const MAX_INBOX_BYTES: usize = 16 << 20;
 /// Maximum channels of one session, and maximum changes of them in one transaction.
 const MAX_CHANNELS: usize = 100_000;
 
@@ -20,12 +20,12 @@ const MAX_CHANNELS: usize = 100_000;
 pub struct NotificationInbox {
     pub(super) number: u64,
     /// Held to add or take one.
-    queue: Mutex<Queue>,
+    queue: Mutex<NotificationQueue>,
     filled: Notify,
 }
 
 #[derive(Debug, Default)]
-struct Queue {
+struct NotificationQueue {
     waiting: VecDeque<Notification>,
     bytes: usize,
     has_lost: bool,
@@ -42,14 +42,14 @@ impl NotificationInbox {
     }
 
     /// The newest commit that the session has been notified of.
-    pub fn newest(&self) -> TxnId {
+    pub fn last_notified_commit(&self) -> TxnId {
         self.queue.lock().newest
     }
 
     pub(super) fn push(&self, notification: Notification, id: TxnId) {
         let mut queue = self.queue.lock();
         queue.newest = queue.newest.max(id);
-        queue.has_lost |= queue.bytes + size(&notification) > INBOX_BYTES;
+        queue.has_lost |= queue.bytes + size(&notification) > MAX_INBOX_BYTES;
         if !queue.has_lost {
             queue.bytes += size(&notification);
             queue.waiting.push_back(notification);
@@ -58,7 +58,7 @@ impl NotificationInbox {
     }
 
     /// Records that notifications were lost.
-    pub(super) fn lose(&self) {
+    pub(super) fn mark_notifications_lost(&self) {
         self.queue.lock().has_lost = true;
         self.filled.notify_waiters();
     }
@@ -80,27 +80,27 @@ impl NotificationInbox {
     }
 
     /// Waits until [`NotificationInbox::take`] has a notification or an error to return.
-    pub async fn filled(&self) {
+    pub async fn wait_until_nonempty(&self) {
         loop {
             let filled = self.filled.notified();
-            if self.has_news() {
+            if self.has_pending() {
                 return;
             }
             filled.await;
         }
     }
 
-    fn has_news(&self) -> bool {
+    fn has_pending(&self) -> bool {
         let queue = self.queue.lock();
         queue.has_lost || !queue.waiting.is_empty()
     }
 
     /// The fraction of the inbox's capacity that is used.
     pub fn usage(&self) -> f64 {
-        self.queue.lock().bytes as f64 / INBOX_BYTES as f64
+        self.queue.lock().bytes as f64 / MAX_INBOX_BYTES as f64
     }
 
-    fn forget(&self, channel: &str) {
+    fn discard_channel(&self, channel: &str) {
         let mut queue = self.queue.lock();
         queue.waiting.retain(|notification| *notification.channel != *channel);
         queue.bytes = queue.waiting.iter().map(size).sum();
@@ -121,11 +121,11 @@ pub struct SessionChannels {
     hub: Arc<NotificationHub>,
     inbox: Arc<NotificationInbox>,
     /// Only the session itself takes this lock, and never across a wait.
-    state: Mutex<State>,
+    state: Mutex<SessionChannelsState>,
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct SessionChannelsState {
     listening: BTreeSet<NotifyChannel>,
     /// Channels that are subscribed for a transaction that is committing.
     coming: BTreeSet<NotifyChannel>,
@@ -135,9 +135,9 @@ struct State {
     sent: Option<(u32, u64)>,
 }
 
-impl State {
+impl SessionChannelsState {
     /// The channels after the changes of the transaction.
-    fn wanted(&self) -> BTreeSet<NotifyChannel> {
+    fn channels_after_commit(&self) -> BTreeSet<NotifyChannel> {
         let mut wanted = self.listening.clone();
         for (database, change) in &self.changes {
             match change {
@@ -167,21 +167,21 @@ impl SessionChannels {
     }
 
     /// Whether the session listens on any channel.
-    pub fn listens(&self) -> bool {
+    pub fn is_listening(&self) -> bool {
         !self.state.lock().listening.is_empty()
     }
 
     /// Whether the open transaction has run LISTEN, UNLISTEN or NOTIFY.
-    pub fn is_involved(&self) -> bool {
+    pub fn is_used_in_txn(&self) -> bool {
         let state = self.state.lock();
         state.sent.is_some() || !state.changes.is_empty()
     }
 
     /// Notes a change, which takes effect when the transaction commits.
-    pub fn change(&self, database: DatabaseId, change: ListenChange) -> Result<()> {
+    pub fn queue_listen_change(&self, database: DatabaseId, change: ListenChange) -> Result<()> {
         let mut state = self.state.lock();
         if matches!(change, ListenChange::On(_)) {
-            need_version(&self.hub.client)?;
+            require_cluster_version(&self.hub.client)?;
             if state.listening.len() + state.changes.len() >= MAX_CHANNELS {
                 let message = format!("a session can listen on at most {MAX_CHANNELS} channels");
                 return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
@@ -195,7 +195,7 @@ impl SessionChannels {
     }
 
     /// The position of a savepoint among the changes.
-    pub fn mark(&self) -> usize {
+    pub fn savepoint_mark(&self) -> usize {
         self.state.lock().changes.len()
     }
 
@@ -207,7 +207,7 @@ impl SessionChannels {
     /// The key of the transaction's next notification.
     pub(super) fn next_key(&self) -> Vec<u8> {
         let mut state = self.state.lock();
-        let (slot, count) = state.sent.get_or_insert_with(|| (self.hub.take_slot(), 0));
+        let (slot, count) = state.sent.get_or_insert_with(|| (self.hub.acquire_slot(), 0));
         *count += 1;
         slot::key(self.hub.node, *slot, *count - 1)
     }
@@ -220,7 +220,10 @@ impl SessionChannels {
             if state.changes.is_empty() {
                 return Ok(());
             }
-            (state.wanted().difference(&state.listening).cloned().collect(), read_id.filter(|_| state.sent.is_some()))
+            (
+                state.channels_after_commit().difference(&state.listening).cloned().collect(),
+                read_id.filter(|_| state.sent.is_some()),
+            )
         };
         let after = match own {
             _ if new.is_empty() => return Ok(()),
@@ -244,7 +247,7 @@ impl SessionChannels {
         if has_sent {
             self.hub.announce(id);
             if listens {
-                self.hub.delivered(id).await;
+                self.hub.wait_for_delivery(id).await;
             }
         }
     }
@@ -253,23 +256,23 @@ impl SessionChannels {
     pub fn end_transaction(&self, committed: bool) {
         let mut state = self.state.lock();
         if let Some((slot, count)) = state.sent.take() {
-            self.hub.give_slot(slot, if committed { count } else { 0 });
+            self.hub.release_slot(slot, if committed { count } else { 0 });
         }
         if !state.changes.is_empty() {
-            let wanted = if committed { state.wanted() } else { state.listening.clone() };
-            self.keep(&mut state, wanted);
+            let wanted = if committed { state.channels_after_commit() } else { state.listening.clone() };
+            self.retain_channels(&mut state, wanted);
         }
     }
 
     /// Stops listening at once.
-    pub fn leave_all(&self) {
-        self.keep(&mut self.state.lock(), BTreeSet::new());
+    pub fn unlisten_all(&self) {
+        self.retain_channels(&mut self.state.lock(), BTreeSet::new());
     }
 
-    fn keep(&self, state: &mut State, wanted: BTreeSet<NotifyChannel>) {
+    fn retain_channels(&self, state: &mut SessionChannelsState, wanted: BTreeSet<NotifyChannel>) {
         for channel in state.listening.union(&state.coming).filter(|channel| !wanted.contains(*channel)) {
             self.hub.unsubscribe(channel, &self.inbox);
-            self.inbox.forget(&channel.1);
+            self.inbox.discard_channel(&channel.1);
         }
         (state.listening, state.coming, state.changes) = (wanted, BTreeSet::new(), Vec::new());
     }
@@ -278,6 +281,6 @@ impl SessionChannels {
 impl Drop for SessionChannels {
     fn drop(&mut self) {
         self.end_transaction(false);
-        self.leave_all();
+        self.unlisten_all();
     }
 }

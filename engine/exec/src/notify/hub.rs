@@ -30,7 +30,7 @@ pub struct NotificationHub {
     runtime: Runtime,
     pub(super) node: u64,
     /// Held for a look-up or for the delivery of one page; the lock of an inbox is taken inside it.
-    state: Mutex<State>,
+    state: Mutex<HubState>,
     /// Wakes the reading task.
     news: Notify,
     /// Signals that `position` has advanced.
@@ -38,7 +38,7 @@ pub struct NotificationHub {
 }
 
 #[derive(Default)]
-struct State {
+struct HubState {
     /// The inboxes of each channel by their numbers, each with the ID after which it listens.
     listeners: BTreeMap<NotifyChannel, BTreeMap<u64, (TxnId, Arc<NotificationInbox>)>>,
     /// While the task runs: all notifications up to this ID are delivered.
@@ -72,7 +72,7 @@ impl NotificationHub {
     }
 
     /// Notes that a transaction with notifications has committed at this ID.
-    pub fn hear(&self, id: TxnId) {
+    pub fn on_notifying_commit(&self, id: TxnId) {
         let mut state = self.state.lock();
         state.heard = state.heard.max(id);
         if state.position.is_some() {
@@ -80,9 +80,9 @@ impl NotificationHub {
         }
     }
 
-    /// Like [`Self::hear`], for a transaction of this node. Also announces it to the other nodes.
+    /// Like [`Self::on_notifying_commit`], for a transaction of this node. Also announces it to the other nodes.
     pub(super) fn announce(self: &Arc<Self>, id: TxnId) {
-        self.hear(id);
+        self.on_notifying_commit(id);
         if !self.client.has_peers() {
             return;
         }
@@ -94,13 +94,13 @@ impl NotificationHub {
             drop(self.runtime.spawn(async move {
                 hub.runtime.sleep(BROADCAST_DELAY).await;
                 let id = hub.state.lock().untold.take();
-                Broadcast::Notified(id.unwrap_or_default()).tell(&hub.client).await;
+                Broadcast::Notified(id.unwrap_or_default()).send_to_all_nodes(&hub.client).await;
             }));
         }
     }
 
     /// Waits a limited time until the notifications of a commit are in the inboxes.
-    pub(super) async fn delivered(&self, id: TxnId) {
+    pub(super) async fn wait_for_delivery(&self, id: TxnId) {
         let reached = async {
             loop {
                 let moved = self.progress.notified();
@@ -114,7 +114,7 @@ impl NotificationHub {
     }
 
     /// A slot that no other transaction of this node has.
-    pub(super) fn take_slot(&self) -> u32 {
+    pub(super) fn acquire_slot(&self) -> u32 {
         let mut state = self.state.lock();
         state.free_slots.pop().unwrap_or_else(|| {
             state.slots += 1;
@@ -122,9 +122,9 @@ impl NotificationHub {
         })
     }
 
-    /// Frees a slot that holds up to `stored` keys. If that exceeds `slot::KEPT_KEYS`, the slot is trimmed first.
-    pub(super) fn give_slot(self: &Arc<Self>, slot: u32, stored: u64) {
-        if stored <= slot::KEPT_KEYS {
+    /// Frees a slot that holds up to `stored` keys. If that exceeds `slot::RETAINED_KEYS_PER_SLOT`, the slot is trimmed first.
+    pub(super) fn release_slot(self: &Arc<Self>, slot: u32, stored: u64) {
+        if stored <= slot::RETAINED_KEYS_PER_SLOT {
             return self.state.lock().free_slots.push(slot);
         }
         let hub = self.clone();
@@ -148,7 +148,7 @@ impl NotificationHub {
         state.listeners.entry(channel).or_default().insert(inbox.number, (after, inbox.clone()));
         if state.position.is_none() {
             state.position = Some(after);
-            drop(self.runtime.spawn(self.clone().follow()));
+            drop(self.runtime.spawn(self.clone().run_reader_task()));
         }
     }
 
@@ -175,7 +175,7 @@ impl NotificationHub {
         Some((state.position?, state.heard))
     }
 
-    async fn follow(self: Arc<Self>) {
+    async fn run_reader_task(self: Arc<Self>) {
         while let Some((after, heard)) = self.next_interval() {
             if heard > after {
                 self.read(after, heard).await;
@@ -185,7 +185,7 @@ impl NotificationHub {
             } else if self.runtime.timeout(POLL_INTERVAL, self.news.notified()).await.is_none()
                 && let Ok(now) = self.client.oracle().read_id().await
             {
-                self.hear(now.read_id);
+                self.on_notifying_commit(now.read_id);
             }
         }
     }
@@ -202,7 +202,9 @@ impl NotificationHub {
                 Err(TxnError::TooOld { .. }) => {
                     let state = self.state.lock();
                     let inboxes = state.listeners.values().flat_map(BTreeMap::values);
-                    return inboxes.filter(|(since, _)| *since < upto).for_each(|(_, inbox)| inbox.lose());
+                    return inboxes
+                        .filter(|(since, _)| *since < upto)
+                        .for_each(|(_, inbox)| inbox.mark_notifications_lost());
                 }
                 Err(error) => {
                     tracing::debug!(%error, "notifications cannot be read now");

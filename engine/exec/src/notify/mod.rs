@@ -27,8 +27,8 @@ use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
 /// Bytes of a channel's name and of a payload, as in PostgreSQL.
-const MAX_CHANNEL: usize = 63;
-const MAX_PAYLOAD: usize = 7_999;
+const MAX_CHANNEL_NAME_BYTES: usize = 63;
+const MAX_PAYLOAD_BYTES: usize = 7_999;
 
 /// A message of NOTIFY or `pg_notify`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -58,8 +58,8 @@ pub(crate) async fn send(
 ) -> Result<()> {
     let refusals = [
         (channel.is_empty(), "channel name cannot be empty"),
-        (channel.len() > MAX_CHANNEL, "channel name too long"),
-        (payload.len() > MAX_PAYLOAD, "payload string too long"),
+        (channel.len() > MAX_CHANNEL_NAME_BYTES, "channel name too long"),
+        (payload.len() > MAX_PAYLOAD_BYTES, "payload string too long"),
     ];
     if let Some((_, message)) = refusals.into_iter().find(|(is_wrong, _)| *is_wrong) {
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
@@ -70,16 +70,16 @@ pub(crate) async fn send(
             "cannot execute NOTIFY in a read-only transaction",
         ));
     }
-    need_version(sender.client)?;
+    require_cluster_version(sender.client)?;
     let value = slot::encode(sender.database, sender.process_id, channel, payload);
-    txn.put_any(sender.channels.next_key(), value);
-    Ok(txn.make_room().await?)
+    txn.put_blind(sender.channels.next_key(), value);
+    Ok(txn.spill_if_needed().await?)
 }
 
-fn need_version(client: &Client) -> Result<()> {
+fn require_cluster_version(client: &Client) -> Result<()> {
     if client.version().has(Feature::Changes) {
         return Ok(());
     }
-    let message = format!("notifications need cluster version {}", Feature::Changes.since());
+    let message = format!("notifications need cluster version {}", Feature::Changes.min_version());
     Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
 }

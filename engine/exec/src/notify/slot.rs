@@ -13,19 +13,19 @@ use quorate_storage::keys::CATALOG_PREFIX;
 use quorate_txn::{Client, TxnOptions};
 
 /// Below the catalog's own keys: the reads of a large transaction are merged into spans that begin there.
-const PREFIX: [u8; 2] = [CATALOG_PREFIX, b'N'];
+const NOTIFICATION_PREFIX: [u8; 2] = [CATALOG_PREFIX, b'N'];
 /// Keys of a slot that are kept. Any beyond are deleted before the slot is reused.
-pub(super) const KEPT_KEYS: u64 = 32;
+pub(super) const RETAINED_KEYS_PER_SLOT: u64 = 32;
 /// Keys that one transaction deletes.
-const DELETED_AT_ONCE: usize = 4_096;
+const DELETE_BATCH_KEYS: usize = 4_096;
 
 /// The keys of all notifications.
 pub(super) fn span() -> Span {
-    Span::prefix(&PREFIX)
+    Span::prefix(&NOTIFICATION_PREFIX)
 }
 
 pub(super) fn key(node: u64, slot: u32, number: u64) -> Vec<u8> {
-    [&PREFIX[..], &node.to_be_bytes(), &slot.to_be_bytes(), &number.to_be_bytes()].concat()
+    [&NOTIFICATION_PREFIX[..], &node.to_be_bytes(), &slot.to_be_bytes(), &number.to_be_bytes()].concat()
 }
 
 pub(super) fn encode(database: DatabaseId, process_id: i32, channel: &str, payload: &str) -> Vec<u8> {
@@ -43,9 +43,9 @@ pub(super) fn decode(value: &[u8]) -> Option<(DatabaseId, Notification)> {
 
 /// Deletes the keys of a slot beyond those that stay.
 pub(super) async fn trim(client: &Client, node: u64, slot: u32, used: u64) -> Result<(), quorate_txn::Error> {
-    for first in (KEPT_KEYS..used).step_by(DELETED_AT_ONCE) {
+    for first in (RETAINED_KEYS_PER_SLOT..used).step_by(DELETE_BATCH_KEYS) {
         let mut txn = client.begin(TxnOptions::default()).await?;
-        (first..used).take(DELETED_AT_ONCE).for_each(|number| txn.delete_any(key(node, slot, number)));
+        (first..used).take(DELETE_BATCH_KEYS).for_each(|number| txn.delete_blind(key(node, slot, number)));
         txn.commit().await?;
     }
     Ok(())

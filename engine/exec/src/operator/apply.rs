@@ -1,15 +1,15 @@
 //! Subqueries in expressions: the value of each is appended to the row.
 
-use super::collect::{enough_rows, quantified, value_of_rows};
+use super::collect::{eval_any_all, rows_needed, value_of_rows};
 use super::memoize::MemoizedSide;
 use super::{BatchSize, Operator, subquery_value};
 use crate::Row;
 use crate::eval::kept::InSet;
-use crate::eval::{Context, truth};
+use crate::eval::{Context, truth_to_value};
 use crate::memory::{HASH_ROW_OVERHEAD, LIST_ROW_OVERHEAD, MemoryCharge};
 use crate::program::{ProgramNode, ProgramOp};
 use quorate_planner::plan::{ApplyKind, CompareOp, Expr};
-use quorate_txn::transaction::PART_BYTES;
+use quorate_txn::transaction::MAX_READ_BATCH_BYTES;
 use quorate_types::Value;
 use quorate_types::error::Result;
 use std::sync::Arc;
@@ -24,12 +24,12 @@ pub struct ApplyOperator {
     begun: Option<(Vec<Row>, Vec<usize>)>,
     size: BatchSize,
     subquery: MemoizedSide,
-    once: Option<Once>,
+    once: Option<CachedSubqueryResult>,
     memory: Option<MemoryCharge>,
 }
 
 /// The cached result of an uncorrelated subquery.
-enum Once {
+enum CachedSubqueryResult {
     Value(Value),
     Rows(Vec<Row>),
     /// For IN and NOT IN.
@@ -40,7 +40,7 @@ impl ApplyOperator {
     /// An operator that has not started.
     pub fn new(tree: Arc<ProgramNode>) -> ApplyOperator {
         let input = Operator::new(&tree.inputs[0]);
-        let enough = if let ProgramOp::Apply(kind, ..) = &tree.step { enough_rows(kind) } else { usize::MAX };
+        let enough = if let ProgramOp::Apply(kind, ..) = &tree.step { rows_needed(kind) } else { usize::MAX };
         let subquery = MemoizedSide::new(&tree.inputs[1], enough);
         ApplyOperator {
             tree,
@@ -54,11 +54,11 @@ impl ApplyOperator {
         }
     }
 
-    /// See `Operator::expect`.
-    pub fn expect(&mut self, rows: usize) {
+    /// See `Operator::set_limit_hint`.
+    pub fn set_limit_hint(&mut self, rows: usize) {
         self.size = BatchSize::beginning_at(rows);
-        self.subquery.expect(rows);
-        self.input.expect(rows);
+        self.subquery.set_limit_hint(rows);
+        self.input.set_limit_hint(rows);
     }
 
     /// The next rows.
@@ -66,17 +66,20 @@ impl ApplyOperator {
         let tree = self.tree.clone();
         let ProgramOp::Apply(kind, correlated, guard) = &tree.step else { return Ok(None) };
         let Some((mut batch, reached)) = self.next_batch(guard.as_ref(), context).await? else { return Ok(None) };
-        let (mut memory, mut values) = (context.reserve("a subquery"), vec![Value::Null; batch.len()]);
+        let (mut memory, mut values) = (context.new_memory_charge("a subquery"), vec![Value::Null; batch.len()]);
         let mut reached = &reached[..];
         while let Some(&first) = reached.first() {
-            if memory.bytes() >= PART_BYTES {
+            if memory.bytes() >= MAX_READ_BATCH_BYTES {
                 self.begun = Some((batch.split_off(first), reached.iter().map(|place| place - first).collect()));
                 break;
             }
             let mut made = Vec::new();
             if *correlated {
                 let mut outer = Vec::new();
-                reached.iter().take(self.subquery.at_once(reached.len())).for_each(|place| outer.push(&batch[*place]));
+                reached
+                    .iter()
+                    .take(self.subquery.outer_batch_size(reached.len()))
+                    .for_each(|place| outer.push(&batch[*place]));
                 for (rows, row) in self.subquery.run(&outer, context).await?.into_iter().zip(&outer) {
                     made.push(value_of_rows(context, kind, &tree.inputs[1], rows, row).await?);
                 }
@@ -126,27 +129,31 @@ impl ApplyOperator {
             none => {
                 let result = match kind {
                     ApplyKind::Quantified { op, all, .. } => {
-                        let memory = self.memory.insert(context.reserve("a subquery"));
+                        let memory = self.memory.insert(context.new_memory_charge("a subquery"));
                         let rows = Operator::new(subquery).collect_into(memory, context).await?;
                         memory.grow(rows.len() * (HASH_ROW_OVERHEAD - LIST_ROW_OVERHEAD))?;
                         let is_membership = matches!((op, all), (CompareOp::Eq, false) | (CompareOp::Ne, true));
-                        if is_membership { Once::Members(InSet::new(rows)) } else { Once::Rows(rows) }
+                        if is_membership {
+                            CachedSubqueryResult::Members(InSet::new(rows))
+                        } else {
+                            CachedSubqueryResult::Rows(rows)
+                        }
                     }
-                    other => Once::Value(subquery_value(context, other, subquery, row).await?),
+                    other => CachedSubqueryResult::Value(subquery_value(context, other, subquery, row).await?),
                 };
                 none.insert(result)
             }
         };
         match (once, kind) {
-            (Once::Value(value), _) => Ok(value.clone()),
-            (Once::Rows(rows), ApplyKind::Quantified { left, op, all }) => {
-                Ok(quantified(&context.evaluate(left, row).await?, *op, *all, rows))
+            (CachedSubqueryResult::Value(value), _) => Ok(value.clone()),
+            (CachedSubqueryResult::Rows(rows), ApplyKind::Quantified { left, op, all }) => {
+                Ok(eval_any_all(&context.evaluate(left, row).await?, *op, *all, rows))
             }
-            (Once::Members(members), ApplyKind::Quantified { left, all, .. }) => {
+            (CachedSubqueryResult::Members(members), ApplyKind::Quantified { left, all, .. }) => {
                 let values = context.evaluate(left, row).await?;
-                Ok(truth(members.contains(&values).map(|found| found != *all)))
+                Ok(truth_to_value(members.contains(&values).map(|found| found != *all)))
             }
-            (Once::Rows(_) | Once::Members(_), _) => Ok(Value::Null),
+            (CachedSubqueryResult::Rows(_) | CachedSubqueryResult::Members(_), _) => Ok(Value::Null),
         }
     }
 }

@@ -5,43 +5,48 @@
 
 use crate::eval::Context;
 use bytes::Bytes;
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_txn::{LockMode, LockWait, Page, Scan, UsedColumns};
 use quorate_types::error::Result;
 
-type Lock = Option<(LockMode, LockWait)>;
+type OptionalRowLock = Option<(LockMode, LockWait)>;
 
 impl Context<'_> {
     /// Like [`Transaction::get_columns`](quorate_txn::Transaction::get_columns).
-    pub(super) async fn get_row(&mut self, key: &[u8], lock: Lock, columns: &UsedColumns) -> Result<Option<Bytes>> {
+    pub(super) async fn get_row(
+        &mut self,
+        key: &[u8],
+        lock: OptionalRowLock,
+        columns: &UsedColumns,
+    ) -> Result<Option<Bytes>> {
         if let Some(batching) = &mut self.env.batching
-            && let Some(mut values) = batching.rows(&[key.to_vec()], columns)?
+            && let Some(mut values) = batching.batched_rows(&[key.to_vec()], columns)?
         {
             return Ok(values.pop().flatten());
         }
         Ok(self.reader().get_columns(key, lock, columns).await?)
     }
 
-    /// Like [`Transaction::get_part`](quorate_txn::Transaction::get_part).
+    /// Like [`Transaction::get_many_partial`](quorate_txn::Transaction::get_many_partial).
     pub(super) async fn get_rows(
         &mut self,
         keys: &[Vec<u8>],
-        lock: Lock,
+        lock: OptionalRowLock,
         columns: &UsedColumns,
     ) -> Result<Vec<Option<Bytes>>> {
         if let Some(batching) = &mut self.env.batching
-            && let Some(values) = batching.rows(keys, columns)?
+            && let Some(values) = batching.batched_rows(keys, columns)?
         {
             return Ok(values);
         }
-        Ok(self.reader().get_part(keys, lock, columns).await?)
+        Ok(self.reader().get_many_partial(keys, lock, columns).await?)
     }
 
     /// Like [`Transaction::scan_columns`](quorate_txn::Transaction::scan_columns).
     pub(super) async fn scan_page(&mut self, scan: Scan, columns: &UsedColumns) -> Result<Page> {
         if self.env.batching.is_some() {
             let scans = [scan];
-            return Ok(boxed(|| self.scan_pages(&scans, columns)).await?.pop().unwrap_or_default());
+            return Ok(box_in_place(|| self.scan_pages(&scans, columns)).await?.pop().unwrap_or_default());
         }
         Ok(self.reader().scan_columns(scan, columns).await?)
     }
@@ -49,7 +54,7 @@ impl Context<'_> {
     /// Like [`Transaction::scan_many`](quorate_txn::Transaction::scan_many).
     pub(super) async fn scan_pages(&mut self, scans: &[Scan], columns: &UsedColumns) -> Result<Vec<Page>> {
         if let Some(batching) = &mut self.env.batching
-            && let Some(pages) = batching.pages(scans, columns)?
+            && let Some(pages) = batching.batched_pages(scans, columns)?
         {
             return Ok(pages);
         }

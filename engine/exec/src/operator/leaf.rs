@@ -1,12 +1,12 @@
 //! Rows that do not come from tables: VALUES, functions in FROM, WITH queries, system tables.
 
-use super::{BATCH_ROWS, recursive, some_rows, spool};
+use super::{BATCH_ROWS, non_empty_batch, recursive, spool};
 use crate::Row;
 use crate::eval::Context;
-use crate::function::sets::{PendingRows, set_returning};
+use crate::function::sets::{PendingRows, call_set_returning};
 use crate::history::ChangeRows;
 use crate::program::{ProgramNode, ProgramOp};
-use crate::system::{self, ColumnFilter, SystemQuery};
+use crate::system::{self, ColumnFilter, SystemTableQuery};
 use quorate_planner::plan::{CellInput, Expr, TableFunction, ValueList};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Value, interrupt};
@@ -28,8 +28,8 @@ impl LeafOperator {
         LeafOperator { tree, place: 0, returned: None, changes: None, keys: Vec::new() }
     }
 
-    /// See `Operator::ask_for`.
-    pub fn ask_for(&mut self, slot: usize, values: &[Value]) {
+    /// See `Operator::set_wanted_values`.
+    pub fn set_wanted_values(&mut self, slot: usize, values: &[Value]) {
         if let ProgramOp::VirtualScan { columns, .. } = &self.tree.step
             && let Some(column) = columns.get(slot)
         {
@@ -41,7 +41,7 @@ impl LeafOperator {
     pub fn is_exhausted(&self) -> bool {
         match &self.tree.step {
             ProgramOp::Values(rows) => self.place >= rows.len(),
-            ProgramOp::ValueList(list) => self.place >= list.count(),
+            ProgramOp::ValueList(list) => self.place >= list.row_count(),
             _ => false,
         }
     }
@@ -50,14 +50,16 @@ impl LeafOperator {
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();
         match &tree.step {
-            ProgramOp::Values(rows) => self.values(rows, context).await,
-            ProgramOp::ValueList(list) => quorate_net::runtime::boxed(|| self.listed(list, context)).await,
+            ProgramOp::Values(rows) => self.next_values_rows(rows, context).await,
+            ProgramOp::ValueList(list) => {
+                quorate_net::runtime::box_in_place(|| self.next_value_list_rows(list, context)).await
+            }
             ProgramOp::FunctionScan { function: TableFunction::Changes, args, ordinality } => {
-                context.fix_start().await?;
-                quorate_net::runtime::boxed(|| self.changes(args, *ordinality, context)).await
+                context.choose_read_id().await?;
+                quorate_net::runtime::box_in_place(|| self.next_change_rows(args, *ordinality, context)).await
             }
             ProgramOp::FunctionScan { function, args, ordinality } => {
-                self.function(*function, args, *ordinality, context).await
+                self.next_function_rows(*function, args, *ordinality, context).await
             }
             ProgramOp::CteScan(cte) => {
                 let batch = spool::read(*cte, self.place, context).await?;
@@ -68,30 +70,30 @@ impl LeafOperator {
                 let batch: Vec<Row> =
                     context.env.outer_values.iter().skip(self.place).take(BATCH_ROWS).cloned().collect();
                 self.place += batch.len();
-                Ok(some_rows(batch))
+                Ok(non_empty_batch(batch))
             }
             ProgramOp::WorkTableScan(round) => {
-                let batch = recursive::round_rows(&*context.env.look(round, &[])?, self.place);
+                let batch = recursive::round_rows(&*context.env.eval_borrowed(round, &[])?, self.place);
                 self.place += batch.len();
-                Ok(some_rows(batch))
+                Ok(non_empty_batch(batch))
             }
             ProgramOp::VirtualScan { table, columns, keys } if self.place == 0 => {
-                context.fix_start().await?;
+                context.choose_read_id().await?;
                 self.place = 1;
                 let mut found = std::mem::take(&mut self.keys);
                 for (column, values) in keys {
                     found.push(ColumnFilter::new(*column, context.evaluate(values, &[]).await?));
                 }
-                let asked = SystemQuery { table, columns, keys: found };
-                Ok(some_rows(system::rows(&asked, context).await?))
+                let asked = SystemTableQuery { table, columns, keys: found };
+                Ok(non_empty_batch(system::rows(&asked, context).await?))
             }
             _ => Ok(None),
         }
     }
 
-    async fn values(&mut self, rows: &[Vec<Expr>], context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+    async fn next_values_rows(&mut self, rows: &[Vec<Expr>], context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let mut out = Vec::with_capacity(BATCH_ROWS.min(rows.len() - self.place.min(rows.len())));
-        let mut memory = (rows.len() > 1).then(|| context.reserve("computed values"));
+        let mut memory = (rows.len() > 1).then(|| context.new_memory_charge("computed values"));
         while let Some(exprs) = rows.get(self.place)
             && out.len() < BATCH_ROWS
         {
@@ -106,16 +108,16 @@ impl LeafOperator {
                 break;
             }
         }
-        Ok(some_rows(out))
+        Ok(non_empty_batch(out))
     }
 
-    async fn listed(&mut self, list: &ValueList, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
-        let mut out = Vec::with_capacity(BATCH_ROWS.min(list.count() - self.place));
-        let mut memory = context.reserve("computed values");
+    async fn next_value_list_rows(&mut self, list: &ValueList, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
+        let mut out = Vec::with_capacity(BATCH_ROWS.min(list.row_count() - self.place));
+        let mut memory = context.new_memory_charge("computed values");
         while let Some(cells) = list.row(self.place)
             && out.len() < BATCH_ROWS
         {
-            interrupt::turn(1).await?;
+            interrupt::spend_and_yield(1).await?;
             let mut row = Vec::with_capacity(cells.len());
             for cell in cells {
                 let given = match &cell.given {
@@ -136,10 +138,10 @@ impl LeafOperator {
                 break;
             }
         }
-        Ok(some_rows(out))
+        Ok(non_empty_batch(out))
     }
 
-    async fn changes(
+    async fn next_change_rows(
         &mut self,
         args: &[Expr],
         ordinality: bool,
@@ -157,10 +159,10 @@ impl LeafOperator {
             self.place += 1;
             row.push(Value::Int8(self.place as i64));
         }
-        Ok(some_rows(rows))
+        Ok(non_empty_batch(rows))
     }
 
-    async fn function(
+    async fn next_function_rows(
         &mut self,
         function: TableFunction,
         args: &[Expr],
@@ -171,7 +173,7 @@ impl LeafOperator {
             Some(returned) => returned,
             none => {
                 let values = context.evaluate(args, &[]).await?;
-                none.insert(set_returning(function, values)?)
+                none.insert(call_set_returning(function, values)?)
             }
         };
         let mut out = Vec::new();
@@ -184,6 +186,6 @@ impl LeafOperator {
             }
             out.push(row);
         }
-        Ok(some_rows(out))
+        Ok(non_empty_batch(out))
     }
 }

@@ -14,36 +14,36 @@
 //!
 //! Invariant: a row that comes out was computed from the values that its stored rows have under their locks.
 
-use super::recheck::{find_departures, recheck, refresh};
-use super::scan::{has_moved, hold, lock_request, locks_rows};
+use super::recheck::{find_moved_rows, recheck, refresh_row_values};
+use super::scan::{has_snapshot_advanced, hold_row_lock, lock_request, locks_rows};
 use super::subquery::is_repeatable;
 use super::{BATCH_ROWS, Operator};
 use crate::Row;
-use crate::catalog::enter_partition;
+use crate::catalog::add_partition_dependency;
 use crate::eval::{Context, Env};
-use crate::key_changes::{KeyDeparture, KeyMoment};
+use crate::key_changes::{KeyHistoryPosition, RowMoveEvent};
 use crate::keys::ScanLayout;
 use crate::program::{ProgramNode, ProgramOp};
 use bytes::Bytes;
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_planner::plan::partition::RouteStep;
-use quorate_planner::plan::{LockRows, MarkedLeaf, PlanBody, RowMark};
-use quorate_txn::{CatalogUse, Error as TxnError, LockWait, RetryReason, StatementSnapshot};
+use quorate_planner::plan::{LockRows, PlanBody, RowMark, RowMarkPartition};
+use quorate_txn::{CatalogUseKind, Error as TxnError, LockWait, RetryReason, StatementSnapshot};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Value, interrupt, stack};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// A caller that may stop at any row gets one more locked at once for every so many that it has taken.
-const TAKEN_PER_SPARE: u64 = 8;
+const FETCHED_ROWS_PER_EXTRA_LOCK: u64 = 8;
 /// Runs of the input at most. Each keeps the locks of those before, so the second usually succeeds.
-const MAX_RUNS: usize = 16;
+const MAX_INPUT_ATTEMPTS: usize = 16;
 /// Requests that are sent one after the other for the sake of ORDER BY. Later ones go to all ranges at once.
-const MAX_IN_ORDER: usize = 1_024;
+const MAX_SEQUENTIAL_LOCK_REQUESTS: usize = 1_024;
 
 /// The rows to lock at once for a caller that has `taken` some, and may stop at any row.
-pub(super) fn on_demand(taken: u64) -> u64 {
-    (taken / TAKEN_PER_SPARE).max(1)
+pub(super) fn lazy_lock_batch_size(taken: u64) -> u64 {
+    (taken / FETCHED_ROWS_PER_EXTRA_LOCK).max(1)
 }
 
 /// State of `LockRows`.
@@ -76,13 +76,13 @@ pub struct LockOperator {
 
 /// Stored rows of one table or partition that are locked together.
 #[derive(Default)]
-struct Group {
+struct LockGroup {
     leaf: usize,
     keys: Vec<Vec<u8>>,
     /// For each key, the positions of the input rows that were made of it.
     rows: Vec<Vec<usize>>,
     /// For each key, the moment at which its row has moved there; empty for the keys that the input has read.
-    arrivals: Vec<KeyMoment>,
+    arrivals: Vec<KeyHistoryPosition>,
 }
 
 impl LockOperator {
@@ -106,8 +106,8 @@ impl LockOperator {
         }
     }
 
-    /// See `Operator::expect`.
-    pub fn expect(&mut self, rows: usize) {
+    /// See `Operator::set_limit_hint`.
+    pub fn set_limit_hint(&mut self, rows: usize) {
         self.wanted = Some(rows as u64);
     }
 
@@ -119,22 +119,22 @@ impl LockOperator {
             return self.next_locked(locking, layouts, false, context).await;
         }
         if let Some(limit) = &locking.limit {
-            self.wanted = context.env.look(limit, &[])?.as_i64().map(|limit| limit.max(0) as u64);
+            self.wanted = context.env.eval_borrowed(limit, &[])?.as_i64().map(|limit| limit.max(0) as u64);
         }
         let is_query = matches!(context.program.plan.body, PlanBody::Query(_));
         self.rechecks = locking.recheck.is_some() && is_query && context.txn.has_firm_locks();
-        self.in_order = if locking.is_ordered { MAX_IN_ORDER } else { 0 };
+        self.in_order = if locking.is_ordered { MAX_SEQUENTIAL_LOCK_REQUESTS } else { 0 };
         let input = &tree.inputs[0];
-        let mut runs = if is_repeatable(input) && !keeps_rows(input) { MAX_RUNS } else { 1 };
+        let mut runs = if is_repeatable(input) && !caches_rows_across_runs(input) { MAX_INPUT_ATTEMPTS } else { 1 };
         loop {
-            let stops_at_newer = runs == MAX_RUNS;
+            let stops_at_newer = runs == MAX_INPUT_ATTEMPTS;
             runs -= 1;
             if let Some(wanted) = self.wanted.or(context.env.asked_rows) {
-                self.input.expect(usize::try_from(wanted).unwrap_or(BATCH_ROWS));
+                self.input.set_limit_hint(usize::try_from(wanted).unwrap_or(BATCH_ROWS));
             }
             let saved = if runs > 0 { context.txn.save_reads() } else { None };
             match (self.next_locked(locking, layouts, stops_at_newer, context).await, saved) {
-                (Err(_), Some(saved)) if self.is_outdated => context.txn.advance_from(saved).await?,
+                (Err(_), Some(saved)) if self.is_outdated => context.txn.restore_reads_and_advance(saved).await?,
                 // A worker must not find its queue empty because the jobs have changed.
                 (Ok(None), _) if runs > 0 && self.has_skipped_newer => {}
                 (rows, _) => return rows,
@@ -161,7 +161,7 @@ impl LockOperator {
             let mut rows: Vec<Option<Row>> =
                 self.rest.by_ref().take(most.min(BATCH_ROWS as u64) as usize).map(Some).collect();
             for (mark, layouts) in locking.marks.iter().zip(layouts) {
-                for mut group in self.groups(locking, (mark, layouts), &rows, context).await? {
+                for mut group in self.group_rows_to_lock(locking, (mark, layouts), &rows, context).await? {
                     let (leaf, layout) = (&mark.leaves[group.leaf], &layouts[group.leaf]);
                     while !group.keys.is_empty() {
                         group = self.lock(leaf, layout, &group, &mut rows, context).await?;
@@ -173,7 +173,7 @@ impl LockOperator {
             }
             for (at, changed) in std::mem::take(&mut self.changed) {
                 if let (Some(steps), Some(row)) = (&locking.recheck, rows[at].take()) {
-                    rows[at] = boxed(|| recheck((steps, &self.tree.inputs[1..]), row, changed, context)).await?;
+                    rows[at] = box_in_place(|| recheck((steps, &self.tree.inputs[1..]), row, changed, context)).await?;
                 }
             }
             let rows: Vec<Row> = rows.into_iter().flatten().collect();
@@ -186,12 +186,13 @@ impl LockOperator {
 
     /// The most rows to lock at once.
     fn batch_size(&self, locking: &LockRows, context: &Context<'_>) -> u64 {
-        let asked = context.env.asked_rows.map(|asked| if asked > 0 { asked } else { on_demand(self.overdrawn) });
+        let asked =
+            context.env.asked_rows.map(|asked| if asked > 0 { asked } else { lazy_lock_batch_size(self.overdrawn) });
         let most = match self.wanted {
             Some(wanted) if wanted > self.returned => wanted - self.returned,
-            Some(wanted) => on_demand(self.returned - wanted),
+            Some(wanted) => lazy_lock_batch_size(self.returned - wanted),
             None if asked.is_none() && context.env.row_by_row && locking.marks[0].lock.must_hold => {
-                on_demand(self.returned)
+                lazy_lock_batch_size(self.returned)
             }
             None => u64::MAX,
         };
@@ -207,17 +208,17 @@ impl LockOperator {
     }
 
     /// The stored rows of a marked table that `rows` need locked, in the order of the requests.
-    async fn groups(
+    async fn group_rows_to_lock(
         &mut self,
         locking: &LockRows,
         (mark, layouts): (&RowMark, &[ScanLayout]),
         rows: &[Option<Row>],
         context: &mut Context<'_>,
-    ) -> Result<Vec<Group>> {
-        let (mut groups, mut last_range) = (Vec::<Group>::new(), None);
+    ) -> Result<Vec<LockGroup>> {
+        let (mut groups, mut last_range) = (Vec::<LockGroup>::new(), None);
         let (mut of_leaf, mut of_key) = (BTreeMap::new(), BTreeMap::<Vec<u8>, (usize, usize)>::new());
         for (at, row) in rows.iter().enumerate() {
-            interrupt::turn(1).await?;
+            interrupt::spend_and_yield(1).await?;
             let Some(row) = row.as_ref().filter(|row| !row[mark.witness].is_null()) else { continue };
             if let Some(condition) = &locking.condition
                 && !context.holds(condition, row).await?
@@ -242,7 +243,7 @@ impl LockOperator {
                 }
             }
             let group = *of_leaf.entry(leaf).or_insert_with(|| {
-                groups.push(Group { leaf, ..Group::default() });
+                groups.push(LockGroup { leaf, ..LockGroup::default() });
                 groups.len() - 1
             });
             of_key.insert(key.clone(), (group, groups[group].keys.len()));
@@ -255,47 +256,52 @@ impl LockOperator {
     /// Locks a group, and takes those out of `rows` that must not come out. Returns the rows that have moved to other keys.
     async fn lock(
         &mut self,
-        leaf: &MarkedLeaf,
+        leaf: &RowMarkPartition,
         layout: &ScanLayout,
-        group: &Group,
+        group: &LockGroup,
         rows: &mut [Option<Row>],
         context: &mut Context<'_>,
-    ) -> Result<Group> {
+    ) -> Result<LockGroup> {
         let scan = &leaf.scan;
         if scan.table.partition_of.is_some() && self.entered.insert(scan.table.id.0) {
-            enter_partition(context.txn, &context.env.facts.catalog, &scan.table, CatalogUse::Lock).await?;
+            add_partition_dependency(context.txn, &context.env.facts.catalog, &scan.table, CatalogUseKind::Lock)
+                .await?;
         }
-        let (mut done, mut moved) = (0, Group::default());
+        let (mut done, mut moved) = (0, LockGroup::default());
         while done < group.keys.len() {
-            let values = self.lock_part(leaf, layout, &group.keys[done..], context).await?;
+            let values = self.lock_next_keys(leaf, layout, &group.keys[done..], context).await?;
             // SKIP LOCKED does not tell a key that has lost its row from a locked one. Only a cursor is open long enough to care.
             let may_have_moved = scan.skips_locked() && context.env.asked_rows.is_some() && values.contains(&None);
             if let (true, Some(snapshot)) = (self.rechecks && may_have_moved, context.env.snapshot) {
                 self.lock_snapshot = Some(context.txn.renew_snapshot(snapshot).await?);
             }
             let mut departures = match self.lock_snapshot {
-                Some(now) => boxed(|| group.departures(leaf, done, (&values, now), context)).await?.into_iter(),
+                Some(now) => {
+                    box_in_place(|| group.find_row_moves(leaf, done, (&values, now), context)).await?.into_iter()
+                }
                 None => Default::default(),
             };
-            let may_differ = self.lock_snapshot.is_some() || scan.skips_locked() && has_moved(context);
+            let may_differ = self.lock_snapshot.is_some() || scan.skips_locked() && has_snapshot_advanced(context);
             for value in values {
                 let (key, places) = (&group.keys[done], &group.rows[done]);
                 done += 1;
                 let value = match departures.next().flatten() {
                     None => value,
-                    Some((moment, KeyDeparture::Moved(to))) => {
+                    Some((moment, RowMoveEvent::Moved(to))) => {
                         moved.keys.push(to);
                         moved.rows.push(places.clone());
                         moved.arrivals.push(moment);
                         continue;
                     }
-                    Some((_, KeyDeparture::LeftPartition)) if !scan.skips_locked() => return Err(left_partition()),
-                    Some((_, KeyDeparture::LeftPartition | KeyDeparture::Deleted)) => None,
+                    Some((_, RowMoveEvent::LeftPartition)) if !scan.skips_locked() => {
+                        return Err(moved_partition_error());
+                    }
+                    Some((_, RowMoveEvent::LeftPartition | RowMoveEvent::Deleted)) => None,
                 };
-                let is_held = value.is_some() && hold(scan, key, context)?;
+                let is_held = value.is_some() && hold_row_lock(scan, key, context)?;
                 for at in places {
                     let changed = match (&value, &mut rows[*at]) {
-                        (Some(value), Some(row)) if may_differ => refresh(leaf, layout, value, row)?,
+                        (Some(value), Some(row)) if may_differ => refresh_row_values(leaf, layout, value, row)?,
                         _ => Vec::new(),
                     };
                     let is_skipped = !changed.is_empty() && !self.rechecks;
@@ -312,16 +318,17 @@ impl LockOperator {
     }
 
     /// Locks the first of `keys`, and returns their values. With a recheck, it goes on at a newer S if one has changed.
-    async fn lock_part(
+    async fn lock_next_keys(
         &mut self,
-        leaf: &MarkedLeaf,
+        leaf: &RowMarkPartition,
         layout: &ScanLayout,
         keys: &[Vec<u8>],
         context: &mut Context<'_>,
     ) -> Result<Vec<Option<Bytes>>> {
         loop {
             let snapshot = self.lock_snapshot.or(context.env.snapshot);
-            let values = context.reader_at(snapshot).get_part(keys, lock_request(leaf.scan.lock), &layout.used).await;
+            let values =
+                context.reader_at(snapshot).get_many_partial(keys, lock_request(leaf.scan.lock), &layout.used).await;
             let (Err(TxnError::RestartStatement), Some(snapshot), true) = (&values, snapshot, self.rechecks) else {
                 self.is_outdated = matches!(values, Err(TxnError::Retry(RetryReason::ReadConflict)));
                 return Ok(values?);
@@ -331,23 +338,24 @@ impl LockOperator {
     }
 }
 
-impl Group {
+impl LockGroup {
     /// The departures up to `now` of the rows from `first` on, for whose keys a locking read has given `values`.
-    async fn departures(
+    async fn find_row_moves(
         &self,
-        leaf: &MarkedLeaf,
+        leaf: &RowMarkPartition,
         first: usize,
         (values, now): (&[Option<Bytes>], StatementSnapshot),
         context: &mut Context<'_>,
-    ) -> Result<Vec<Option<(KeyMoment, KeyDeparture)>>> {
-        let read = KeyMoment::after(context.txn.resolved(context.env.snapshot.unwrap_or(now)).read_id());
+    ) -> Result<Vec<Option<(KeyHistoryPosition, RowMoveEvent)>>> {
+        let read =
+            KeyHistoryPosition::after(context.txn.resolve_snapshot(context.env.snapshot.unwrap_or(now)).read_id());
         let row = |at: usize| (self.keys[at].as_slice(), self.arrivals.get(at).copied().unwrap_or(read));
         let rows = Vec::from_iter((first..first + values.len()).map(row));
-        find_departures(leaf, &rows, (values, now.read_id()), context).await
+        find_moved_rows(leaf, &rows, (values, now.read_id()), context).await
     }
 }
 
-fn left_partition() -> Error {
+fn moved_partition_error() -> Error {
     let message = "tuple to be locked was already moved to another partition due to concurrent update";
     Error::new(SqlState::SERIALIZATION_FAILURE, message)
 }
@@ -358,7 +366,7 @@ fn leaf_of(mut route: &RouteStep, row: &[Value], env: &Env) -> Result<usize> {
             RouteStep::Leaf(leaf) => return Ok(*leaf),
             RouteStep::Split(split, ways) => {
                 // A stored row must be found without the right to call the functions of its key.
-                let key = env.execute_if(false, || env.eval_all(&split.keys, row))?;
+                let key = env.with_execute_check_if_new(false, || env.eval_all(&split.keys, row))?;
                 let way = split.partitioning.route(&key).and_then(|place| ways.get(place));
                 route = way.ok_or_else(|| Error::internal("a row to lock is in no partition"))?;
             }
@@ -366,13 +374,13 @@ fn leaf_of(mut route: &RouteStep, row: &[Value], env: &Env) -> Result<usize> {
     }
 }
 
-fn key_of(leaf: &MarkedLeaf, layout: &ScanLayout, row: &[Value]) -> Vec<u8> {
+fn key_of(leaf: &RowMarkPartition, layout: &ScanLayout, row: &[Value]) -> Vec<u8> {
     let values: Row = leaf.slots[..layout.index.columns.len()].iter().map(|slot| row[*slot].clone()).collect();
     layout.index.prefix_key(&values)
 }
 
 /// Whether rows that a tree reads outlive its operators, so that a second run would not read them again.
-fn keeps_rows(tree: &ProgramNode) -> bool {
+fn caches_rows_across_runs(tree: &ProgramNode) -> bool {
     matches!(tree.step, ProgramOp::CteScan(_) | ProgramOp::Probe(..) | ProgramOp::HashJoin { reuse: true, .. })
-        || tree.inputs.iter().any(|input| stack::deeper(|| keeps_rows(input)))
+        || tree.inputs.iter().any(|input| stack::with_enough_stack(|| caches_rows_across_runs(input)))
 }

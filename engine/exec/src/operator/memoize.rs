@@ -21,7 +21,7 @@ use crate::memory::{HASH_ROW_OVERHEAD, LIST_ROW_OVERHEAD, MemoryCharge};
 use crate::program::{ProgramNode, ProgramOp};
 use crate::spill::put_value;
 use ahash::RandomState;
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_planner::plan::Expr;
 use quorate_planner::plan::node::Memoize;
 use quorate_types::error::{Error, Result, SqlState};
@@ -29,43 +29,43 @@ use quorate_types::{Value, interrupt};
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
-/// Under a LIMIT, the first pass serves at least so many outer rows, and each further one [`GROWTH`] times as many.
-const MIN_AHEAD: usize = 64;
-const GROWTH: usize = 8;
+/// Under a LIMIT, the first pass serves at least so many outer rows, and each further one [`PASS_GROWTH_FACTOR`] times as many.
+const MIN_FIRST_PASS_OUTER_ROWS: usize = 64;
+const PASS_GROWTH_FACTOR: usize = 8;
 /// Rows that one call hands out, unless a single outer row has more.
-const HELD_ROWS: usize = 8 * BATCH_ROWS;
+const MAX_ROWS_PER_CALL: usize = 8 * BATCH_ROWS;
 
 /// A map by the bytes of outer values, whose order of iteration decides nothing.
-type ByValues<V> = HashMap<Vec<u8>, V, RandomState>;
+type OuterValuesMap<V> = HashMap<Vec<u8>, V, RandomState>;
 
-fn by_values<V>() -> ByValues<V> {
+fn new_outer_values_map<V>() -> OuterValuesMap<V> {
     HashMap::with_hasher(RandomState::with_seeds(1, 2, 3, 4))
 }
 
 /// The dependent side of an Apply or a lateral join, with a cache if its plan asks for one.
 pub struct MemoizedSide {
     subquery: SubqueryRunner,
-    cache: Option<Box<Cache>>,
+    cache: Option<Box<MemoizeCache>>,
 }
 
-struct Cache {
+struct MemoizeCache {
     /// The Memoize node.
     tree: Arc<ProgramNode>,
     keys: Vec<usize>,
     /// Rows for one value that are enough for the caller.
     enough: usize,
-    rows: ByValues<Vec<Row>>,
+    rows: OuterValuesMap<Vec<Row>>,
     memory: Option<MemoryCharge>,
     /// The pass and its condition on outer rows, until it is abandoned.
     pass: Option<(Arc<ProgramNode>, Expr)>,
-    ahead: Ahead,
+    ahead: ReadAheadRows,
     /// For EXPLAIN ANALYZE.
     passes: usize,
     runs: usize,
 }
 
 /// Outer rows that have been read ahead.
-struct Ahead {
+struct ReadAheadRows {
     batches: VecDeque<Vec<Row>>,
     /// The first batches, whose values a pass has served.
     served: usize,
@@ -83,86 +83,86 @@ impl MemoizedSide {
         let ProgramOp::Memoize(memoize) = &tree.step else {
             return MemoizedSide { subquery: SubqueryRunner::new(tree, enough), cache: None };
         };
-        let most = Memoize::MOST_AHEAD;
-        let cache = Cache {
+        let most = Memoize::MAX_OUTER_ROWS_PER_PASS;
+        let cache = MemoizeCache {
             tree: tree.clone(),
             keys: memoize.keys.clone(),
             enough,
-            rows: by_values(),
+            rows: new_outer_values_map(),
             memory: None,
             pass: tree.inputs.get(1).map(|pass| (pass.clone(), memoize.condition.clone())),
-            ahead: Ahead { batches: VecDeque::new(), served: 0, failed: None, size: most, most, memory: None },
+            ahead: ReadAheadRows { batches: VecDeque::new(), served: 0, failed: None, size: most, most, memory: None },
             passes: 0,
             runs: 0,
         };
         MemoizedSide { subquery: SubqueryRunner::new(&tree.inputs[0], enough), cache: Some(Box::new(cache)) }
     }
 
-    /// See `Operator::expect`.
-    pub fn expect(&mut self, rows: usize) {
+    /// See `Operator::set_limit_hint`.
+    pub fn set_limit_hint(&mut self, rows: usize) {
         if let Some(cache) = &mut self.cache {
-            cache.ahead.size = rows.max(MIN_AHEAD);
+            cache.ahead.size = rows.max(MIN_FIRST_PASS_OUTER_ROWS);
         }
     }
 
     /// The next rows of the outer side.
     pub async fn next_outer(&mut self, outer: &mut Operator, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         match &mut self.cache {
-            Some(cache) => boxed(|| cache.next_outer(outer, context)).await,
+            Some(cache) => box_in_place(|| cache.next_outer(outer, context)).await,
             None => outer.next(context).await,
         }
     }
 
-    /// See [`SubqueryRunner::at_once`].
-    pub fn at_once(&self, rows: usize) -> usize {
-        if self.cache.is_some() { rows } else { self.subquery.at_once(rows) }
+    /// See [`SubqueryRunner::outer_batch_size`].
+    pub fn outer_batch_size(&self, rows: usize) -> usize {
+        if self.cache.is_some() { rows } else { self.subquery.outer_batch_size(rows) }
     }
 
     /// See [`SubqueryRunner::run`].
     pub async fn run(&mut self, outer: &[&Row], context: &mut Context<'_>) -> Result<Vec<Vec<Row>>> {
         let Some(cache) = &mut self.cache else { return self.subquery.run(outer, context).await };
-        let mut results = cache.known(outer);
+        let mut results = cache.cached_rows(outer);
         if results.is_empty() {
-            results = boxed(|| cache.run_missing(&mut self.subquery, outer, context)).await?;
+            results = box_in_place(|| cache.run_missing(&mut self.subquery, outer, context)).await?;
         }
         let rows = results.iter().map(Vec::len).sum::<usize>();
         context.count_rows(&cache.tree, rows);
-        interrupt::turn(results.len() + rows).await?;
+        interrupt::spend_and_yield(results.len() + rows).await?;
         Ok(results)
     }
 }
 
-impl Cache {
+impl MemoizeCache {
     fn write_key(&self, row: &Row, key: &mut Vec<u8>) {
         key.clear();
         self.keys.iter().for_each(|slot| put_value(&row[*slot], key));
     }
 
     /// The cached rows for the leading `outer` rows, up to the first that is not cached.
-    fn known(&self, outer: &[&Row]) -> Vec<Vec<Row>> {
+    fn cached_rows(&self, outer: &[&Row]) -> Vec<Vec<Row>> {
         let (mut results, mut key, mut held) = (Vec::new(), Vec::new(), 0);
         for row in outer {
             self.write_key(row, &mut key);
-            let Some(rows) = self.rows.get(&key).filter(|_| held < HELD_ROWS) else { break };
+            let Some(rows) = self.rows.get(&key).filter(|_| held < MAX_ROWS_PER_CALL) else { break };
             held += rows.len();
             results.push(rows.clone());
         }
         results
     }
 
-    /// Like [`Self::known`], after running the subquery for uncached values. The first outer row must be uncached.
+    /// Like [`Self::cached_rows`], after running the subquery for uncached values. The first outer row must be uncached.
     async fn run_missing(
         &mut self,
         subquery: &mut SubqueryRunner,
         outer: &[&Row],
         context: &mut Context<'_>,
     ) -> Result<Vec<Vec<Row>>> {
-        if self.memory.as_ref().is_some_and(MemoryCharge::fills_cache) {
-            self.forget();
+        if self.memory.as_ref().is_some_and(MemoryCharge::is_cache_budget_full) {
+            self.clear_cached_rows();
         }
-        let (mut seen, mut keys, mut missing, mut key) = (by_values(), Vec::new(), Vec::new(), Vec::new());
+        let (mut seen, mut keys, mut missing, mut key) = (new_outer_values_map(), Vec::new(), Vec::new(), Vec::new());
         for row in outer {
-            if missing.len() == subquery.at_once(outer.len()) {
+            if missing.len() == subquery.outer_batch_size(outer.len()) {
                 break;
             }
             self.write_key(row, &mut key);
@@ -173,8 +173,8 @@ impl Cache {
         }
         let mut results = subquery.run(&missing, context).await?;
         self.runs += results.len();
-        context.remark(&self.tree, "Single Runs", self.runs);
-        let memory = self.memory.get_or_insert_with(|| context.reserve("a subquery"));
+        context.set_explain_detail(&self.tree, "Single Runs", self.runs);
+        let memory = self.memory.get_or_insert_with(|| context.new_memory_charge("a subquery"));
         let mut made = keys.iter().zip(&results);
         if made
             .try_for_each(|(key, rows)| {
@@ -182,22 +182,22 @@ impl Cache {
             })
             .is_err()
         {
-            self.forget();
+            self.clear_cached_rows();
             results.truncate(1);
             return Ok(results);
         }
         self.rows.extend(keys.into_iter().zip(results));
-        Ok(self.known(outer))
+        Ok(self.cached_rows(outer))
     }
 
-    fn forget(&mut self) {
-        (self.rows, self.memory) = (by_values(), None);
+    fn clear_cached_rows(&mut self) {
+        (self.rows, self.memory) = (new_outer_values_map(), None);
     }
 
     async fn next_outer(&mut self, outer: &mut Operator, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         if self.ahead.served == 0 && self.pass.is_some() {
             self.ahead.read(outer, context).await?;
-            self.serve_ahead(context).await?;
+            self.run_pass_for_read_ahead(context).await?;
         }
         let Some(batch) = self.ahead.batches.pop_front() else {
             return match self.ahead.failed.take() {
@@ -213,12 +213,12 @@ impl Cache {
     }
 
     /// Runs the pass for as many of the batches that were read ahead as the memory allows.
-    async fn serve_ahead(&mut self, context: &mut Context<'_>) -> Result<()> {
-        let mut batches = self.ahead.first_batches();
+    async fn run_pass_for_read_ahead(&mut self, context: &mut Context<'_>) -> Result<()> {
+        let mut batches = self.ahead.next_pass_batch_count();
         loop {
             let had_rows = !self.rows.is_empty();
             let Err(error) = self.run_pass(batches, context).await else { break };
-            self.forget();
+            self.clear_cached_rows();
             if error.is(SqlState::OUT_OF_MEMORY) && (had_rows || batches > 1) {
                 if !had_rows {
                     batches = batches.div_ceil(4);
@@ -226,27 +226,27 @@ impl Cache {
                 }
                 continue;
             }
-            if !may_be_unasked(&error) {
+            if !is_data_dependent_error(&error) {
                 return Err(error);
             }
             // The message could show a value of a row that the statement does not read.
             let state = error.sqlstate().map(|state| state.to_string()).unwrap_or_default();
-            context.remark(&self.tree, "Pass Given Up", state);
+            context.set_explain_detail(&self.tree, "Pass Given Up", state);
             self.pass = None;
             break;
         }
         self.ahead.served = batches;
-        self.ahead.size = (self.ahead.size * GROWTH).min(self.ahead.most);
+        self.ahead.size = (self.ahead.size * PASS_GROWTH_FACTOR).min(self.ahead.most);
         Ok(())
     }
 
     /// Adds the rows for the new values of the first `batches`.
     async fn run_pass(&mut self, batches: usize, context: &mut Context<'_>) -> Result<()> {
         let Some((pass, condition)) = &self.pass else { return Ok(()) };
-        let mut memory = self.memory.take().unwrap_or_else(|| context.reserve("a subquery"));
-        let (mut numbers, mut values, mut key) = (by_values::<usize>(), Vec::new(), Vec::new());
+        let mut memory = self.memory.take().unwrap_or_else(|| context.new_memory_charge("a subquery"));
+        let (mut numbers, mut values, mut key) = (new_outer_values_map::<usize>(), Vec::new(), Vec::new());
         for row in self.ahead.batches.iter().take(batches).flatten() {
-            interrupt::turn(1).await?;
+            interrupt::spend_and_yield(1).await?;
             self.write_key(row, &mut key);
             let is_new = !self.rows.contains_key(&key) && !numbers.contains_key(&key);
             // A condition that fails for a row does so again when the row has its turn.
@@ -260,9 +260,9 @@ impl Cache {
         }
         if !values.is_empty() {
             self.passes += 1;
-            context.remark(&self.tree, "Passes", self.passes);
+            context.set_explain_detail(&self.tree, "Passes", self.passes);
             let around = std::mem::replace(&mut context.env.outer_values, values);
-            let found = rows_by_number(pass, self.enough, &mut memory, context).await;
+            let found = rows_per_outer_value(pass, self.enough, &mut memory, context).await;
             context.env.outer_values = around;
             let mut found = found?;
             self.rows.extend(numbers.into_iter().map(|(key, number)| (key, std::mem::take(&mut found[number]))));
@@ -273,7 +273,7 @@ impl Cache {
 }
 
 /// The first `enough` rows of a pass for each of the outer values.
-async fn rows_by_number(
+async fn rows_per_outer_value(
     pass: &Arc<ProgramNode>,
     enough: usize,
     memory: &mut MemoryCharge,
@@ -290,19 +290,19 @@ async fn rows_by_number(
                 rows.push(row);
             }
         }
-        if memory.fills_cache() {
+        if memory.is_cache_budget_full() {
             return Err(Error::new(SqlState::OUT_OF_MEMORY, "out of memory for a subquery"));
         }
     }
     Ok(found)
 }
 
-impl Ahead {
+impl ReadAheadRows {
     /// Reads outer rows until there are enough for a pass.
     async fn read(&mut self, outer: &mut Operator, context: &mut Context<'_>) -> Result<()> {
-        let memory = self.memory.get_or_insert_with(|| context.reserve("a subquery"));
+        let memory = self.memory.get_or_insert_with(|| context.new_memory_charge("a subquery"));
         let mut rows: usize = self.batches.iter().map(Vec::len).sum();
-        while rows < self.size && self.failed.is_none() && (rows == 0 || !memory.fills_cache()) {
+        while rows < self.size && self.failed.is_none() && (rows == 0 || !memory.is_cache_budget_full()) {
             match outer.next(context).await {
                 Ok(Some(batch)) => {
                     let has_room = memory.charge_rows(&batch).is_ok();
@@ -313,7 +313,7 @@ impl Ahead {
                     }
                 }
                 Ok(None) => break,
-                Err(error) if may_be_unasked(&error) => self.failed = Some(error),
+                Err(error) if is_data_dependent_error(&error) => self.failed = Some(error),
                 Err(error) => return Err(error),
             }
         }
@@ -321,7 +321,7 @@ impl Ahead {
     }
 
     /// The number of batches that hold the rows for the next pass.
-    fn first_batches(&self) -> usize {
+    fn next_pass_batch_count(&self) -> usize {
         let mut rows = 0;
         let begins_within = |batch: &&Vec<Row>| {
             rows += batch.len();
@@ -333,7 +333,9 @@ impl Ahead {
 
 /// Whether an error was caused by the values or the number of rows, of which the statement may need only some.
 /// Conflicts, a cancel and cluster failures always end the statement.
-pub(super) fn may_be_unasked(error: &Error) -> bool {
-    const CLASSES: [&str; 8] = ["0A", "21", "22", "23", "3F", "42", "53", "54"];
-    error.sqlstate().is_some_and(|state| CLASSES.iter().any(|class| state.as_str().starts_with(class)))
+pub(super) fn is_data_dependent_error(error: &Error) -> bool {
+    const DATA_DEPENDENT_ERROR_CLASSES: [&str; 8] = ["0A", "21", "22", "23", "3F", "42", "53", "54"];
+    error
+        .sqlstate()
+        .is_some_and(|state| DATA_DEPENDENT_ERROR_CLASSES.iter().any(|class| state.as_str().starts_with(class)))
 }

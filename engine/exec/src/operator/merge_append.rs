@@ -6,7 +6,7 @@
 //! not depend on how many more are read.
 
 use super::sort::{compare_keys, key_values};
-use super::{BATCH_ROWS, Operator, some_rows};
+use super::{BATCH_ROWS, Operator, non_empty_batch};
 use crate::Row;
 use crate::eval::Context;
 use crate::memory::MemoryCharge;
@@ -20,21 +20,21 @@ use std::sync::Arc;
 /// State of a merge.
 pub struct MergeAppend {
     tree: Arc<ProgramNode>,
-    inputs: Vec<Input>,
+    inputs: Vec<MergeInput>,
     /// The inputs that must be pulled before another row can come out.
     drained: Vec<usize>,
     /// The next row of each other input that has not ended, the least one last.
-    heads: Vec<Head>,
+    heads: Vec<InputHeadRow>,
 }
 
-struct Input {
+struct MergeInput {
     operator: Operator,
     /// The rest of its batch, and the charge for all of that batch.
     rows: VecDeque<Row>,
     memory: Option<MemoryCharge>,
 }
 
-struct Head {
+struct InputHeadRow {
     keys: Vec<Value>,
     input: usize,
     row: Row,
@@ -43,7 +43,7 @@ struct Head {
 impl MergeAppend {
     /// An operator that has not started.
     pub fn new(tree: Arc<ProgramNode>) -> MergeAppend {
-        let input = |tree| Input { operator: Operator::new(tree), rows: VecDeque::new(), memory: None };
+        let input = |tree| MergeInput { operator: Operator::new(tree), rows: VecDeque::new(), memory: None };
         let inputs = Vec::from_iter(tree.inputs.iter().map(input));
         MergeAppend { drained: (0..inputs.len()).collect(), heads: Vec::new(), inputs, tree }
     }
@@ -56,7 +56,7 @@ impl MergeAppend {
             let input = &mut self.inputs[place];
             input.memory = None;
             if let Some(batch) = input.operator.next(context).await? {
-                input.memory.insert(context.reserve("a merge")).charge_rows(&batch)?;
+                input.memory.insert(context.new_memory_charge("a merge")).charge_rows(&batch)?;
                 input.rows = batch.into();
                 self.advance(place, keys, context).await?;
             }
@@ -69,7 +69,7 @@ impl MergeAppend {
             merged.push(head.row);
             self.advance(head.input, keys, context).await?;
         }
-        Ok(some_rows(merged))
+        Ok(non_empty_batch(merged))
     }
 
     /// Puts the next row of an input among the heads.
@@ -78,9 +78,10 @@ impl MergeAppend {
             self.drained.push(input);
             return Ok(());
         };
-        let head = Head { keys: key_values(keys, &row, context).await?, input, row };
-        let is_later = |other: &Head| compare_keys(keys, &other.keys, &head.keys).then(other.input.cmp(&input)).is_gt();
+        let head = InputHeadRow { keys: key_values(keys, &row, context).await?, input, row };
+        let is_later =
+            |other: &InputHeadRow| compare_keys(keys, &other.keys, &head.keys).then(other.input.cmp(&input)).is_gt();
         self.heads.insert(self.heads.partition_point(is_later), head);
-        interrupt::turn(1).await
+        interrupt::spend_and_yield(1).await
     }
 }

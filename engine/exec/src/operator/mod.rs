@@ -41,22 +41,22 @@ mod window;
 use crate::Row;
 use crate::eval::Context;
 use crate::memory::MemoryCharge;
-use crate::memory::hold::MemoryHold;
+use crate::memory::hold::ValueMemoryGuard;
 use crate::program::{ProgramNode, ProgramOp};
 use column::ColumnOperator;
 use pull::NextRows;
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_types::Value;
 use quorate_types::error::Result;
 use quorate_types::stack;
 use std::sync::Arc;
 
-pub use collect::{run_init, run_init_up_to, subquery_value};
+pub use collect::{run_init_plans, run_init_plans_up_to, subquery_value};
 pub use scan::ScanOperator;
 pub use scan::reduced::{EvaluationSite, next_piece};
 pub use scan::single::{KeyRead, allows_row, read_key};
 pub use scan::undecoded::{RowReader, UndecodedCell, UndecodedRows};
-pub use sort::{SORT_ROW_OVERHEAD, compare_keys, sorted};
+pub use sort::{SORT_ROW_OVERHEAD, compare_keys, sort_by_keys};
 pub use spool::CteSpool;
 
 /// Rows that are made at a time, where an operator has the choice.
@@ -65,16 +65,16 @@ const BATCH_ROWS: usize = 1_024;
 /// An operator with its inputs.
 #[derive(quorate_derive::SendSync)]
 pub struct Operator {
-    state: State,
+    state: RowOperatorState,
     /// See [`ProgramNode::origin`].
     origin: usize,
     /// Whether the operator has been pulled, for EXPLAIN ANALYZE.
     is_begun: bool,
     /// In a recursion of routines: the memory charges for the rows that it returned last.
-    given: Option<Box<[MemoryHold]>>,
+    given: Option<Box<[ValueMemoryGuard]>>,
 }
 
-enum State {
+enum RowOperatorState {
     Columns(Box<ColumnOperator>),
     Scan(Box<scan::ScanOperator>),
     Nearest(Box<scan::nearest::NearestScan>),
@@ -102,8 +102,8 @@ enum State {
 /// Operators own those below them.
 impl Drop for Operator {
     fn drop(&mut self) {
-        let state = std::mem::replace(&mut self.state, State::Gone);
-        stack::deeper(|| drop(state));
+        let state = std::mem::replace(&mut self.state, RowOperatorState::Gone);
+        stack::with_enough_stack(|| drop(state));
     }
 }
 
@@ -111,10 +111,10 @@ impl Operator {
     /// The operator of a tree, at its beginning.
     pub fn new(tree: &Arc<ProgramNode>) -> Operator {
         if !tree.suitability.runs_in_columns() {
-            return Operator::by_rows(tree);
+            return Operator::new_row_operator(tree);
         }
         Operator {
-            state: State::Columns(Box::new(ColumnOperator::new(tree))),
+            state: RowOperatorState::Columns(Box::new(ColumnOperator::new(tree))),
             origin: tree.origin,
             is_begun: false,
             given: None,
@@ -122,8 +122,13 @@ impl Operator {
     }
 
     /// Like [`Self::new`], but the root is always a row operator.
-    pub fn by_rows(tree: &Arc<ProgramNode>) -> Operator {
-        stack::deeper(|| Operator { state: State::new(tree), origin: tree.origin, is_begun: false, given: None })
+    pub fn new_row_operator(tree: &Arc<ProgramNode>) -> Operator {
+        stack::with_enough_stack(|| Operator {
+            state: RowOperatorState::new(tree),
+            origin: tree.origin,
+            is_begun: false,
+            given: None,
+        })
     }
 
     /// The next rows; `None` at the end.
@@ -132,9 +137,9 @@ impl Operator {
             return if context.env.may_recurse() { self.pull_charged(context) } else { self.pull(context) };
         }
         NextRows::new(Box::pin(async move {
-            let entered = context.enter(self.origin, !std::mem::replace(&mut self.is_begun, true));
+            let entered = context.begin_operator_call(self.origin, !std::mem::replace(&mut self.is_begun, true));
             let rows = self.pull(context).await;
-            context.leave(entered, rows.iter().flatten().map(Vec::len).sum());
+            context.end_operator_call(entered, rows.iter().flatten().map(Vec::len).sum());
             rows
         }))
     }
@@ -143,7 +148,7 @@ impl Operator {
         NextRows::new(Box::pin(async move {
             self.given = None;
             let rows = self.pull(context).await?;
-            let holds = rows.iter().flatten().filter_map(|row| context.env.hold(row).transpose());
+            let holds = rows.iter().flatten().filter_map(|row| context.env.charge_held_values(row).transpose());
             self.given = Some(holds.collect::<Result<_>>()?);
             Ok(rows)
         }))
@@ -155,82 +160,82 @@ impl Operator {
             return NextRows::ended();
         }
         NextRows::new(match &mut self.state {
-            State::Columns(operator) => boxed(|| operator.next_rows(context)),
-            State::Scan(operator) => boxed(|| operator.next(context)),
-            State::Nearest(operator) => boxed(|| operator.next(context)),
-            State::Leaf(operator) => boxed(|| async move {
-                give_way().await;
+            RowOperatorState::Columns(operator) => box_in_place(|| operator.next_rows(context)),
+            RowOperatorState::Scan(operator) => box_in_place(|| operator.next(context)),
+            RowOperatorState::Nearest(operator) => box_in_place(|| operator.next(context)),
+            RowOperatorState::Leaf(operator) => box_in_place(|| async move {
+                yield_in_simulation().await;
                 operator.next(context).await
             }),
-            State::Rowwise(operator) => boxed(|| operator.next(context)),
-            State::ProjectSet(operator) => boxed(|| operator.next(context)),
-            State::Gate(operator) => boxed(|| operator.next(context)),
-            State::Lock(operator) => boxed(|| operator.next(context)),
-            State::Limit(operator) => boxed(|| operator.next(context)),
-            State::NestedLoop(operator) => boxed(|| operator.next(context)),
-            State::HashJoin(operator) => boxed(|| operator.next(context)),
-            State::Lookup(operator) => boxed(|| operator.next(context)),
-            State::Probe(operator) => boxed(|| operator.next(context)),
-            State::Aggregate(operator) => boxed(|| operator.next(context)),
-            State::Sort(operator) => boxed(|| operator.next(context)),
-            State::Set(operator) => boxed(|| operator.next(context)),
-            State::MergeAppend(operator) => boxed(|| operator.next(context)),
-            State::Apply(operator) => boxed(|| operator.next(context)),
-            State::Recursive(operator) => boxed(|| operator.next(context)),
-            State::Window(operator) => boxed(|| operator.next(context)),
-            State::Gone => Box::pin(std::future::ready(Ok(None))),
+            RowOperatorState::Rowwise(operator) => box_in_place(|| operator.next(context)),
+            RowOperatorState::ProjectSet(operator) => box_in_place(|| operator.next(context)),
+            RowOperatorState::Gate(operator) => box_in_place(|| operator.next(context)),
+            RowOperatorState::Lock(operator) => box_in_place(|| operator.next(context)),
+            RowOperatorState::Limit(operator) => box_in_place(|| operator.next(context)),
+            RowOperatorState::NestedLoop(operator) => box_in_place(|| operator.next(context)),
+            RowOperatorState::HashJoin(operator) => box_in_place(|| operator.next(context)),
+            RowOperatorState::Lookup(operator) => box_in_place(|| operator.next(context)),
+            RowOperatorState::Probe(operator) => box_in_place(|| operator.next(context)),
+            RowOperatorState::Aggregate(operator) => box_in_place(|| operator.next(context)),
+            RowOperatorState::Sort(operator) => box_in_place(|| operator.next(context)),
+            RowOperatorState::Set(operator) => box_in_place(|| operator.next(context)),
+            RowOperatorState::MergeAppend(operator) => box_in_place(|| operator.next(context)),
+            RowOperatorState::Apply(operator) => box_in_place(|| operator.next(context)),
+            RowOperatorState::Recursive(operator) => box_in_place(|| operator.next(context)),
+            RowOperatorState::Window(operator) => box_in_place(|| operator.next(context)),
+            RowOperatorState::Gone => Box::pin(std::future::ready(Ok(None))),
         })
     }
 
     /// Whether the end is known without asking, which spares a point statement a second round through its operators.
     pub fn is_exhausted(&self) -> bool {
         match &self.state {
-            State::Scan(scan) => scan.is_exhausted(),
-            State::Leaf(leaf) => leaf.is_exhausted(),
-            State::Rowwise(operator) => operator.is_exhausted(),
+            RowOperatorState::Scan(scan) => scan.is_exhausted(),
+            RowOperatorState::Leaf(leaf) => leaf.is_exhausted(),
+            RowOperatorState::Rowwise(operator) => operator.is_exhausted(),
             _ => false,
         }
     }
 
     /// Tells an operator that has not started which values in a slot matter; it may omit rows with other values. Only
     /// scans of system tables use this.
-    pub fn ask_for(&mut self, slot: usize, values: &[Value]) {
-        stack::deeper(|| match &mut self.state {
-            State::Leaf(leaf) => leaf.ask_for(slot, values),
-            State::Rowwise(filter) => filter.ask_for(slot, values),
-            State::HashJoin(join) => join.ask_for(slot, values),
+    pub fn set_wanted_values(&mut self, slot: usize, values: &[Value]) {
+        stack::with_enough_stack(|| match &mut self.state {
+            RowOperatorState::Leaf(leaf) => leaf.set_wanted_values(slot, values),
+            RowOperatorState::Rowwise(filter) => filter.set_wanted_values(slot, values),
+            RowOperatorState::HashJoin(join) => join.set_wanted_values(slot, values),
             _ => {}
         });
     }
 
     /// Tells an operator that has not started that only its first `rows` rows may be wanted, so that it reads little
     /// ahead.
-    pub fn expect(&mut self, rows: usize) {
-        stack::deeper(|| match &mut self.state {
+    pub fn set_limit_hint(&mut self, rows: usize) {
+        stack::with_enough_stack(|| match &mut self.state {
             _ if rows >= BATCH_ROWS => {}
-            State::Columns(operator) => operator.expect(rows),
-            State::Scan(scan) => scan.expect(rows),
-            State::Rowwise(operator) => operator.expect(rows),
-            State::Lock(operator) => operator.expect(rows),
-            State::Gate(gate) => gate.expect(rows),
-            State::NestedLoop(join) => join.expect(rows),
-            State::HashJoin(join) => join.expect(rows),
-            State::Lookup(join) => join.expect(rows),
-            State::Apply(apply) => apply.expect(rows),
+            RowOperatorState::Columns(operator) => operator.set_limit_hint(rows),
+            RowOperatorState::Scan(scan) => scan.set_limit_hint(rows),
+            RowOperatorState::Rowwise(operator) => operator.set_limit_hint(rows),
+            RowOperatorState::Lock(operator) => operator.set_limit_hint(rows),
+            RowOperatorState::Gate(gate) => gate.set_limit_hint(rows),
+            RowOperatorState::NestedLoop(join) => join.set_limit_hint(rows),
+            RowOperatorState::HashJoin(join) => join.set_limit_hint(rows),
+            RowOperatorState::Lookup(join) => join.set_limit_hint(rows),
+            RowOperatorState::Apply(apply) => apply.set_limit_hint(rows),
             _ => {}
         });
     }
 
     /// Tells an operator that has not started that the caller looks at [`Operator::take_undecoded`] after the last batch.
-    pub fn spare_decoding(&mut self) {
-        if let State::Scan(scan) = &mut self.state {
-            scan.spare_decoding();
+    pub fn allow_undecoded_result(&mut self) {
+        if let RowOperatorState::Scan(scan) = &mut self.state {
+            scan.allow_undecoded_result();
         }
     }
 
     /// The whole result of an operator that has ended without a batch, if it has left one undecoded.
     pub fn take_undecoded(&mut self) -> Option<UndecodedRows> {
-        if let State::Scan(scan) = &mut self.state { scan.take_undecoded() } else { None }
+        if let RowOperatorState::Scan(scan) = &mut self.state { scan.take_undecoded() } else { None }
     }
 
     /// All remaining rows, charged to `memory`.
@@ -254,43 +259,47 @@ impl Operator {
     }
 }
 
-impl State {
-    fn new(tree: &Arc<ProgramNode>) -> State {
+impl RowOperatorState {
+    fn new(tree: &Arc<ProgramNode>) -> RowOperatorState {
         let own = tree.clone();
         match &tree.step {
             ProgramOp::Scan(scan, _) if scan.nearest.is_some() => {
-                State::Nearest(Box::new(scan::nearest::NearestScan::new(own)))
+                RowOperatorState::Nearest(Box::new(scan::nearest::NearestScan::new(own)))
             }
-            ProgramOp::Scan(..) => State::Scan(Box::new(scan::ScanOperator::new(own))),
+            ProgramOp::Scan(..) => RowOperatorState::Scan(Box::new(scan::ScanOperator::new(own))),
             ProgramOp::VirtualScan { .. }
             | ProgramOp::CteScan(_)
             | ProgramOp::FunctionScan { .. }
             | ProgramOp::Values(_)
             | ProgramOp::ValueList(_)
             | ProgramOp::OuterValues
-            | ProgramOp::WorkTableScan(_) => State::Leaf(Box::new(leaf::LeafOperator::new(own))),
+            | ProgramOp::WorkTableScan(_) => RowOperatorState::Leaf(Box::new(leaf::LeafOperator::new(own))),
             ProgramOp::Filter(_) | ProgramOp::Project(_) => {
-                State::Rowwise(Box::new(rowwise::RowwiseOperator::new(own)))
+                RowOperatorState::Rowwise(Box::new(rowwise::RowwiseOperator::new(own)))
             }
-            ProgramOp::Gate(_) => State::Gate(Box::new(rowwise::OneTimeFilter::new(own))),
-            ProgramOp::ProjectSet(_) => State::ProjectSet(Box::new(project_set::ProjectSet::new(own))),
-            ProgramOp::LockRows(..) => State::Lock(Box::new(lock::LockOperator::new(own))),
-            ProgramOp::Limit(..) => State::Limit(Box::new(rowwise::LimitOperator::new(own))),
-            ProgramOp::NestedLoop { .. } => State::NestedLoop(Box::new(join::NestedLoop::new(own))),
-            ProgramOp::HashJoin { .. } => State::HashJoin(Box::new(join::hash::HashJoin::new(own))),
-            ProgramOp::LookupJoin { .. } => State::Lookup(Box::new(join::lookup::LookupJoinOperator::new(own))),
-            ProgramOp::Probe(..) => State::Probe(Box::new(probe::ProbeOperator::new(own))),
-            ProgramOp::Aggregate { .. } => State::Aggregate(Box::new(aggregate::AggregateOperator::new(own))),
-            ProgramOp::Sort(..) => State::Sort(Box::new(sort::SortOperator::new(own))),
+            ProgramOp::Gate(_) => RowOperatorState::Gate(Box::new(rowwise::OneTimeFilter::new(own))),
+            ProgramOp::ProjectSet(_) => RowOperatorState::ProjectSet(Box::new(project_set::ProjectSet::new(own))),
+            ProgramOp::LockRows(..) => RowOperatorState::Lock(Box::new(lock::LockOperator::new(own))),
+            ProgramOp::Limit(..) => RowOperatorState::Limit(Box::new(rowwise::LimitOperator::new(own))),
+            ProgramOp::NestedLoop { .. } => RowOperatorState::NestedLoop(Box::new(join::NestedLoop::new(own))),
+            ProgramOp::HashJoin { .. } => RowOperatorState::HashJoin(Box::new(join::hash::HashJoin::new(own))),
+            ProgramOp::LookupJoin { .. } => {
+                RowOperatorState::Lookup(Box::new(join::lookup::LookupJoinOperator::new(own)))
+            }
+            ProgramOp::Probe(..) => RowOperatorState::Probe(Box::new(probe::ProbeOperator::new(own))),
+            ProgramOp::Aggregate { .. } => {
+                RowOperatorState::Aggregate(Box::new(aggregate::AggregateOperator::new(own)))
+            }
+            ProgramOp::Sort(..) => RowOperatorState::Sort(Box::new(sort::SortOperator::new(own))),
             ProgramOp::Distinct(_) | ProgramOp::Append(_) | ProgramOp::SetOp(..) => {
-                State::Set(Box::new(set::SetOperator::new(own)))
+                RowOperatorState::Set(Box::new(set::SetOperator::new(own)))
             }
-            ProgramOp::MergeAppend(_) => State::MergeAppend(Box::new(merge_append::MergeAppend::new(own))),
-            ProgramOp::Recursive(_) => State::Recursive(Box::new(recursive::RecursiveOperator::new(own))),
-            ProgramOp::Window(_) => State::Window(Box::new(window::WindowOperator::new(own))),
+            ProgramOp::MergeAppend(_) => RowOperatorState::MergeAppend(Box::new(merge_append::MergeAppend::new(own))),
+            ProgramOp::Recursive(_) => RowOperatorState::Recursive(Box::new(recursive::RecursiveOperator::new(own))),
+            ProgramOp::Window(_) => RowOperatorState::Window(Box::new(window::WindowOperator::new(own))),
             // The cache belongs to the Apply or the join above it.
-            ProgramOp::Memoize(_) => State::new(&tree.inputs[0]),
-            ProgramOp::Apply(..) => State::Apply(Box::new(apply::ApplyOperator::new(own))),
+            ProgramOp::Memoize(_) => RowOperatorState::new(&tree.inputs[0]),
+            ProgramOp::Apply(..) => RowOperatorState::Apply(Box::new(apply::ApplyOperator::new(own))),
         }
     }
 }
@@ -318,11 +327,11 @@ impl BatchSize {
 
 /// Yields now and then where time stands still while a statement computes, as in a simulation. Elsewhere `NextRows` yields
 /// by the clock.
-pub async fn give_way() {
+pub async fn yield_in_simulation() {
     tokio::task::coop::consume_budget().await;
 }
 
 /// Turns an empty batch into `None`.
-fn some_rows(rows: Vec<Row>) -> Option<Vec<Row>> {
+fn non_empty_batch(rows: Vec<Row>) -> Option<Vec<Row>> {
     (!rows.is_empty()).then_some(rows)
 }

@@ -1,10 +1,10 @@
 //! The rows of a relation whose keys equal outer values, as a correlated subquery reads them for each outer row. From
 //! the second run on, the relation is cached and looked up by key.
 
-use super::{BATCH_ROWS, Operator, some_rows};
+use super::{BATCH_ROWS, Operator, non_empty_batch};
 use crate::Row;
 use crate::eval::Context;
-use crate::eval::kept::{ByKey, EvalStrategy};
+use crate::eval::kept::{EvalStrategy, RowsByKey};
 use crate::memory::{HASH_ROW_OVERHEAD, LIST_ROW_OVERHEAD};
 use crate::program::{ProgramNode, ProgramOp};
 use quorate_planner::plan::Expr;
@@ -13,74 +13,74 @@ use quorate_types::error::Result;
 use std::sync::Arc;
 
 /// Larger relations are not cached.
-const MAX_ROWS: usize = 2_000_000;
+const MAX_CACHED_ROWS: usize = 2_000_000;
 
 /// State of a probe.
 pub struct ProbeOperator {
     tree: Arc<ProgramNode>,
-    source: Source,
+    source: ProbeSource,
 }
 
-enum Source {
+enum ProbeSource {
     New,
     /// The relation itself, and the values wanted.
     Input(Operator, Vec<Value>),
     /// The cached relation, the values wanted, and the number of rows returned so far.
-    Kept(Arc<ByKey>, Vec<Value>, usize),
+    Kept(Arc<RowsByKey>, Vec<Value>, usize),
     Done,
 }
 
 impl ProbeOperator {
     /// An operator that has not started.
     pub fn new(tree: Arc<ProgramNode>) -> ProbeOperator {
-        ProbeOperator { tree, source: Source::New }
+        ProbeOperator { tree, source: ProbeSource::New }
     }
 
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();
         let ProgramOp::Probe(keys, values) = &tree.step else { return Ok(None) };
-        if let Source::New = self.source {
+        if let ProbeSource::New = self.source {
             let wanted = context.evaluate(values, &[]).await?;
             let is_null = wanted.iter().any(Value::is_null);
-            self.source = if is_null { Source::Done } else { self.begin(keys, wanted, context).await? };
+            self.source = if is_null { ProbeSource::Done } else { self.begin(keys, wanted, context).await? };
         }
         match &mut self.source {
-            Source::Input(input, wanted) => matching(input, keys, wanted, context).await,
-            Source::Kept(kept, wanted, returned) => {
+            ProbeSource::Input(input, wanted) => next_matching_rows(input, keys, wanted, context).await,
+            ProbeSource::Kept(kept, wanted, returned) => {
                 let rows: Vec<Row> = kept.rows(wanted, *returned).take(BATCH_ROWS).cloned().collect();
                 *returned += rows.len();
-                Ok(some_rows(rows))
+                Ok(non_empty_batch(rows))
             }
-            Source::New | Source::Done => Ok(None),
+            ProbeSource::New | ProbeSource::Done => Ok(None),
         }
     }
 
-    async fn begin(&self, keys: &[Expr], wanted: Vec<Value>, context: &mut Context<'_>) -> Result<Source> {
+    async fn begin(&self, keys: &[Expr], wanted: Vec<Value>, context: &mut Context<'_>) -> Result<ProbeSource> {
         let part = Arc::as_ptr(&self.tree).addr();
         let input = || Operator::new(&self.tree.inputs[0]);
-        let kept = match context.env.kept.relation(part) {
+        let kept = match context.env.kept.relation_strategy(part) {
             EvalStrategy::Pass => None,
             EvalStrategy::Ask(kept) => Some(kept),
             EvalStrategy::Make => {
                 // A relation that serves all runs must not wait for the batch of one.
                 let batching = context.env.batching.take();
-                let made = by_key(input(), keys, context).await;
+                let made = index_rows_by_key(input(), keys, context).await;
                 context.env.batching = batching;
-                context.env.kept.keep_relation(part, made?)
+                context.env.kept.cache_relation(part, made?)
             }
         };
         Ok(match kept {
-            Some(kept) => Source::Kept(kept, wanted, 0),
-            None => Source::Input(input(), wanted),
+            Some(kept) => ProbeSource::Kept(kept, wanted, 0),
+            None => ProbeSource::Input(input(), wanted),
         })
     }
 }
 
 /// All rows by their keys; `None` if there are too many, or the memory does not suffice.
-async fn by_key(mut input: Operator, keys: &[Expr], context: &mut Context<'_>) -> Result<Option<ByKey>> {
+async fn index_rows_by_key(mut input: Operator, keys: &[Expr], context: &mut Context<'_>) -> Result<Option<RowsByKey>> {
     let mut keyed = Vec::new();
-    let mut memory = context.reserve("a subquery");
+    let mut memory = context.new_memory_charge("a subquery");
     while let Some(batch) = input.next(context).await? {
         for row in batch {
             let key = context.evaluate(keys, &row).await?;
@@ -89,15 +89,15 @@ async fn by_key(mut input: Operator, keys: &[Expr], context: &mut Context<'_>) -
             }
             keyed.push((key, row));
         }
-        if keyed.len() > MAX_ROWS {
+        if keyed.len() > MAX_CACHED_ROWS {
             return Ok(None);
         }
     }
-    Ok(Some(ByKey::new(keyed, memory)))
+    Ok(Some(RowsByKey::new(keyed, memory)))
 }
 
 /// The next rows that have these keys.
-async fn matching(
+async fn next_matching_rows(
     input: &mut Operator,
     keys: &[Expr],
     wanted: &[Value],

@@ -1,9 +1,9 @@
 //! Set-returning functions in the select list: each row is repeated for every row that they return, side by side.
 
-use super::{BATCH_ROWS, Operator, some_rows};
+use super::{BATCH_ROWS, Operator, non_empty_batch};
 use crate::Row;
 use crate::eval::Context;
-use crate::function::sets::{PendingRows, set_returning};
+use crate::function::sets::{PendingRows, call_set_returning};
 use crate::program::{ProgramNode, ProgramOp};
 use quorate_types::error::Result;
 use quorate_types::interrupt;
@@ -31,9 +31,9 @@ impl ProjectSet {
         let ProgramOp::ProjectSet(functions) = &tree.step else { return Ok(None) };
         let mut out = Vec::new();
         while out.len() < BATCH_ROWS {
-            interrupt::turn(1).await?;
+            interrupt::spend_and_yield(1).await?;
             if let Some((row, returned)) = &mut self.current {
-                match side_by_side(row, returned, context)? {
+                match next_zipped_row(row, returned, context)? {
                     Some(row) => out.push(row),
                     None => self.current = None,
                 }
@@ -41,7 +41,7 @@ impl ProjectSet {
                 let mut returned = Vec::with_capacity(functions.len());
                 for (function, args) in functions {
                     let values = context.evaluate(args, &row).await?;
-                    returned.push(set_returning(*function, values)?);
+                    returned.push(call_set_returning(*function, values)?);
                 }
                 self.current = Some((row, returned));
             } else if !out.is_empty() {
@@ -51,12 +51,12 @@ impl ProjectSet {
                 self.rows = batch.into_iter();
             }
         }
-        Ok(some_rows(out))
+        Ok(non_empty_batch(out))
     }
 }
 
 /// The row with the next value of each function, or NULL for an exhausted one. `None` when all are exhausted.
-fn side_by_side(row: &Row, returned: &mut [PendingRows], context: &Context<'_>) -> Result<Option<Row>> {
+fn next_zipped_row(row: &Row, returned: &mut [PendingRows], context: &Context<'_>) -> Result<Option<Row>> {
     let mut values = Vec::with_capacity(row.len() + returned.len());
     values.extend_from_slice(row);
     let mut any = false;

@@ -36,11 +36,11 @@ impl Future for NextRows<'_> {
     fn poll(mut self: Pin<&mut Self>, task: &mut Context<'_>) -> Poll<Self::Output> {
         // Only once: a deep tree could use up each turn on its way back down to the operator that works.
         if !self.started {
-            ready!(interrupt::poll_turn(1, task))?;
+            ready!(interrupt::poll_spend_and_yield(1, task))?;
             self.started = true;
         }
         let Some(rows) = &mut self.rows else { return Poll::Ready(Ok(None)) };
-        let rows = ready!(stack::deeper(|| rows.as_mut().poll(task)))?;
+        let rows = ready!(stack::with_enough_stack(|| rows.as_mut().poll(task)))?;
         interrupt::spend(rows.as_ref().map_or(0, Vec::len))?;
         Poll::Ready(Ok(rows))
     }
@@ -50,7 +50,7 @@ impl Future for NextRows<'_> {
 impl Drop for NextRows<'_> {
     fn drop(&mut self) {
         if let Some(rows) = self.rows.take() {
-            stack::deeper(|| drop(rows));
+            stack::with_enough_stack(|| drop(rows));
         }
     }
 }

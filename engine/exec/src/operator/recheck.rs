@@ -3,11 +3,11 @@
 use super::subquery::SubqueryRunner;
 use crate::Row;
 use crate::eval::Context;
-use crate::key_changes::{KeyDeparture, KeyMoment, departures};
+use crate::key_changes::{KeyHistoryPosition, RowMoveEvent, find_row_moves};
 use crate::keys::ScanLayout;
 use crate::program::ProgramNode;
 use bytes::Bytes;
-use quorate_planner::plan::{MarkedLeaf, RecheckAction, RecheckPlan, RecheckValue, is_identical};
+use quorate_planner::plan::{RecheckAction, RecheckPlan, RecheckValue, RowMarkPartition, is_identical};
 use quorate_storage::Span;
 use quorate_txn::TxnId;
 use quorate_types::Value;
@@ -16,24 +16,29 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// For each row that was at a key at some moment: its departure from there up to `upto`. A locking read at `upto` has given `values`.
-pub(super) async fn find_departures(
-    leaf: &MarkedLeaf,
-    rows: &[(&[u8], KeyMoment)],
+pub(super) async fn find_moved_rows(
+    leaf: &RowMarkPartition,
+    rows: &[(&[u8], KeyHistoryPosition)],
     (values, upto): (&[Option<Bytes>], TxnId),
     context: &mut Context<'_>,
-) -> Result<Vec<Option<(KeyMoment, KeyDeparture)>>> {
+) -> Result<Vec<Option<(KeyHistoryPosition, RowMoveEvent)>>> {
     // A read of changes would wait for a prepared writer, which SKIP LOCKED must pass.
     let missing = rows.iter().zip(values).filter(|(_, value)| leaf.scan.skips_locked() && value.is_none());
     let missing = Vec::from_iter(BTreeSet::from_iter(missing.map(|((key, _), _)| Span::prefix(key))));
     let skips = !missing.is_empty() && context.client.frontier(&missing, upto).await?.prepared.is_some();
     let is_asked = |place: &usize| !skips || values[*place].is_some();
     let asked = Vec::from_iter((0..rows.len()).filter(is_asked).map(|place| rows[place]));
-    let mut found = departures(context.client, &asked, upto).await?.into_iter();
+    let mut found = find_row_moves(context.client, &asked, upto).await?.into_iter();
     Ok((0..rows.len()).map(|place| if is_asked(&place) { found.next().flatten() } else { None }).collect())
 }
 
 /// Gives `row` the values of a stored row that it was made of, and returns the slots that this has changed.
-pub(super) fn refresh(leaf: &MarkedLeaf, layout: &ScanLayout, stored: &Bytes, row: &mut [Value]) -> Result<Vec<usize>> {
+pub(super) fn refresh_row_values(
+    leaf: &RowMarkPartition,
+    layout: &ScanLayout,
+    stored: &Bytes,
+    row: &mut [Value],
+) -> Result<Vec<usize>> {
     let (mut stored, mut changed) = (layout.decode_row(stored)?, Vec::new());
     for (_, at, ty) in &layout.row_columns {
         let slot = leaf.slots[*at];

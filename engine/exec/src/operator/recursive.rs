@@ -2,10 +2,10 @@
 //!
 //! A round runs only when its rows are asked for, so LIMIT ends a recursion that has no end of its own.
 
-use super::{BATCH_ROWS, Operator, some_rows};
+use super::{BATCH_ROWS, Operator, non_empty_batch};
 use crate::Row;
 use crate::eval::Context;
-use crate::hashed::{JoinTable, table};
+use crate::hashed::{JoinTable, new_join_table};
 use crate::memory::{HASH_ROW_OVERHEAD, LIST_ROW_OVERHEAD, MemoryCharge};
 use crate::program::{ProgramNode, ProgramOp};
 use quorate_types::Value;
@@ -40,7 +40,7 @@ impl RecursiveOperator {
             let batch = self.term.next(context).await;
             context.env.outer.truncate(depth);
             if let Some(batch) = batch? {
-                if let Some(rows) = some_rows(self.keep(batch, context)?) {
+                if let Some(rows) = non_empty_batch(self.retain_new_rows(batch, context)?) {
                     return Ok(Some(rows));
                 }
                 continue;
@@ -52,12 +52,12 @@ impl RecursiveOperator {
     }
 
     /// The new rows of a batch, which are also kept for the next round.
-    fn keep(&mut self, batch: Vec<Row>, context: &Context<'_>) -> Result<Vec<Row>> {
-        let reserve = || context.reserve("a recursive query");
+    fn retain_new_rows(&mut self, batch: Vec<Row>, context: &Context<'_>) -> Result<Vec<Row>> {
+        let reserve = || context.new_memory_charge("a recursive query");
         let mut kept = Vec::with_capacity(batch.len());
         for row in batch {
             if matches!(self.tree.step, ProgramOp::Recursive(false)) {
-                let (seen, memory) = self.seen.get_or_insert_with(|| (table(), reserve()));
+                let (seen, memory) = self.seen.get_or_insert_with(|| (new_join_table(), reserve()));
                 if seen.insert(row.clone(), ()).is_some() {
                     continue;
                 }

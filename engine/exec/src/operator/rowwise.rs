@@ -1,7 +1,7 @@
 //! Operators that look at one row at a time: filter, projection, limit.
 
 use super::sort::key_values;
-use super::{Operator, compare_keys, some_rows};
+use super::{Operator, compare_keys, non_empty_batch};
 use crate::Row;
 use crate::eval::Context;
 use crate::program::{ProgramNode, ProgramOp};
@@ -36,18 +36,18 @@ impl RowwiseOperator {
         self.is_last && self.rest.len() == 0 && self.failed.is_none()
     }
 
-    /// See `Operator::expect`.
-    pub fn expect(&mut self, rows: usize) {
-        self.input.expect(rows);
+    /// See `Operator::set_limit_hint`.
+    pub fn set_limit_hint(&mut self, rows: usize) {
+        self.input.set_limit_hint(rows);
     }
 
-    /// Passes on which values matter; see `Operator::ask_for`.
-    pub fn ask_for(&mut self, slot: usize, values: &[Value]) {
+    /// Passes on which values matter; see `Operator::set_wanted_values`.
+    pub fn set_wanted_values(&mut self, slot: usize, values: &[Value]) {
         match &self.tree.step {
-            ProgramOp::Filter(_) => self.input.ask_for(slot, values),
+            ProgramOp::Filter(_) => self.input.set_wanted_values(slot, values),
             ProgramOp::Project(exprs) => {
                 if let Some(Expr::Column { slot, .. }) = exprs.get(slot) {
-                    self.input.ask_for(*slot, values);
+                    self.input.set_wanted_values(*slot, values);
                 }
             }
             _ => {}
@@ -66,7 +66,7 @@ impl RowwiseOperator {
                 let Some(batch) = self.input.next(context).await? else { return Ok(None) };
                 (self.rest, self.is_last) = (batch.into_iter(), self.input.is_exhausted());
             }
-            match self.work(context, &mut out).await {
+            match self.process_pending_rows(context, &mut out).await {
                 Err(error) if error.sqlstate().is_some_and(|state| state.to_string().starts_with("22")) => {
                     self.failed = Some(error);
                 }
@@ -78,7 +78,7 @@ impl RowwiseOperator {
 
     /// Processes the rows of `rest` into `out`. Takes only the first one if rows that are never asked for must have no
     /// side effects.
-    async fn work(&mut self, context: &mut Context<'_>, out: &mut Vec<Row>) -> Result<()> {
+    async fn process_pending_rows(&mut self, context: &mut Context<'_>, out: &mut Vec<Row>) -> Result<()> {
         let (exprs, is_filter) = match &self.tree.step {
             ProgramOp::Filter(predicate) => (std::slice::from_ref(predicate), true),
             ProgramOp::Project(exprs) => (&exprs[..], false),
@@ -86,7 +86,7 @@ impl RowwiseOperator {
         };
         let is_volatile = || exprs.iter().any(Expr::is_volatile);
         // A batch has a bounded number of rows, but what is computed for each may be of any size.
-        let mut memory = (!is_filter && self.rest.len() > 1).then(|| context.reserve("computed values"));
+        let mut memory = (!is_filter && self.rest.len() > 1).then(|| context.new_memory_charge("computed values"));
         out.reserve(if context.env.row_by_row { 1 } else { self.rest.len() });
         for row in self.rest.by_ref() {
             if !is_filter {
@@ -121,9 +121,9 @@ impl OneTimeFilter {
         OneTimeFilter { tree, input, is_open: false }
     }
 
-    /// See `Operator::expect`.
-    pub fn expect(&mut self, rows: usize) {
-        self.input.expect(rows);
+    /// See `Operator::set_limit_hint`.
+    pub fn set_limit_hint(&mut self, rows: usize) {
+        self.input.set_limit_hint(rows);
     }
 
     /// The next rows.
@@ -159,10 +159,10 @@ impl LimitOperator {
         let (skip, left) = match &mut self.window {
             Some((skip, left)) => (skip, left),
             none => {
-                let skip = count(offset.as_ref(), "OFFSET", context).await?.unwrap_or(0);
-                let (skip, left) =
-                    none.insert((skip, count(limit.as_ref(), "LIMIT", context).await?.unwrap_or(u64::MAX)));
-                self.input.expect(usize::try_from(skip.saturating_add(*left)).unwrap_or(usize::MAX));
+                let skip = eval_limit_or_offset(offset.as_ref(), "OFFSET", context).await?.unwrap_or(0);
+                let (skip, left) = none
+                    .insert((skip, eval_limit_or_offset(limit.as_ref(), "LIMIT", context).await?.unwrap_or(u64::MAX)));
+                self.input.set_limit_hint(usize::try_from(skip.saturating_add(*left)).unwrap_or(usize::MAX));
                 (skip, left)
             }
         };
@@ -177,7 +177,7 @@ impl LimitOperator {
                 self.last = Some(key_values(ties, row, context).await?);
                 take_ties(ties, &mut self.last, rest, &mut batch, context).await?;
             }
-            if let Some(rows) = some_rows(batch) {
+            if let Some(rows) = non_empty_batch(batch) {
                 return Ok(Some(rows));
             }
         }
@@ -187,7 +187,7 @@ impl LimitOperator {
         {
             take_ties(ties, &mut self.last, batch, &mut more, context).await?;
         }
-        Ok(some_rows(more))
+        Ok(non_empty_batch(more))
     }
 }
 
@@ -214,7 +214,7 @@ async fn take_ties(
 }
 
 /// The value of LIMIT or OFFSET; `None` for NULL.
-async fn count(expr: Option<&Expr>, clause: &str, context: &mut Context<'_>) -> Result<Option<u64>> {
+async fn eval_limit_or_offset(expr: Option<&Expr>, clause: &str, context: &mut Context<'_>) -> Result<Option<u64>> {
     let Some(expr) = expr else { return Ok(None) };
     let value = match expr {
         Expr::Literal { value, .. } => value.as_i64(),

@@ -3,22 +3,22 @@
 //! A hash table counts the rows of the right side, and those already returned. When it exceeds its share of the memory,
 //! its counts and all further rows are sorted on disk, and the same rule is applied to one key at a time.
 
-use super::{Operator, some_rows};
+use super::{Operator, non_empty_batch};
 use crate::Row;
 use crate::eval::Context;
-use crate::hashed::{JoinTable, table};
+use crate::hashed::{JoinTable, new_join_table};
 use crate::memory::{HASH_ROW_OVERHEAD, MemoryCharge};
 use crate::program::{ProgramNode, ProgramOp};
 use crate::spill::{RowSorter, SortedRows};
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_planner::plan::{Expr, SetOperation};
 use quorate_types::error::Result;
 use quorate_types::{Value, interrupt};
 use std::sync::Arc;
 
-const PURPOSE: &str = "distinct rows";
+const MEMORY_CHARGE_LABEL: &str = "distinct rows";
 /// Tags the number that is stored with a spilled row: with this bit it is a count, without it the row's position.
-const COUNT_FLAG: u64 = 1;
+const SPILLED_COUNT_FLAG: u64 = 1;
 
 /// State of a set operator.
 pub struct SetOperator {
@@ -40,19 +40,19 @@ pub struct SetOperator {
 
 /// Decides whether a row comes out. DISTINCT and UNION are an EXCEPT without a right side.
 #[derive(Clone, Copy)]
-struct Rule {
+struct SetOpRule {
     intersects: bool,
     all: bool,
 }
 
-impl Rule {
-    fn of(step: &ProgramOp) -> Option<Rule> {
+impl SetOpRule {
+    fn of(step: &ProgramOp) -> Option<SetOpRule> {
         match step {
             ProgramOp::Distinct(None) | ProgramOp::SetOp(SetOperation::Union, _) => {
-                Some(Rule { intersects: false, all: false })
+                Some(SetOpRule { intersects: false, all: false })
             }
             ProgramOp::SetOp(operation, all) => {
-                Some(Rule { intersects: *operation == SetOperation::Intersect, all: *all })
+                Some(SetOpRule { intersects: *operation == SetOperation::Intersect, all: *all })
             }
             _ => None,
         }
@@ -60,7 +60,7 @@ impl Rule {
 
     /// The count of equal right rows is used up by the left ones. Without ALL, a row comes out once: EXCEPT by adding it to the
     /// count, INTERSECT by taking all of it.
-    fn passes(self, count: &mut usize) -> bool {
+    fn should_emit(self, count: &mut usize) -> bool {
         let has_partner = *count > 0;
         *count = if self.all { count.saturating_sub(1) } else { usize::from(!self.intersects) };
         has_partner == self.intersects
@@ -81,7 +81,7 @@ impl SetOperator {
             is_selecting,
             right,
             rest: Vec::new(),
-            seen: table(),
+            seen: new_join_table(),
             last: None,
             memory: None,
             spilled: None,
@@ -91,31 +91,31 @@ impl SetOperator {
     /// The next rows.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let tree = self.tree.clone();
-        let rule = Rule::of(&tree.step);
+        let rule = SetOpRule::of(&tree.step);
         loop {
             if let Some(rule) = rule.filter(|_| !self.rest.is_empty()) {
-                self.spilled = Some(boxed(|| self.spill(rule, context)).await?);
+                self.spilled = Some(box_in_place(|| self.spill(rule, context)).await?);
             }
             if let Some(spilled) = &mut self.spilled {
                 return spilled.next_batch().await;
             }
             if let Some(right) = &mut self.right {
                 match right.next(context).await? {
-                    Some(batch) => self.count(batch, context)?,
+                    Some(batch) => self.count_right_rows(batch, context)?,
                     None => self.right = None,
                 }
                 continue;
             }
             let Some(mut batch) = self.next_input(context).await? else {
-                (self.seen, self.memory) = (table(), None);
+                (self.seen, self.memory) = (new_join_table(), None);
                 return Ok(None);
             };
             match (&tree.step, rule) {
-                (ProgramOp::Distinct(Some(on)), _) => self.first_of_each(on, &mut batch, context).await?,
-                (_, Some(rule)) => batch = self.passing(rule, batch, context)?,
+                (ProgramOp::Distinct(Some(on)), _) => self.apply_distinct_on(on, &mut batch, context).await?,
+                (_, Some(rule)) => batch = self.rows_to_emit(rule, batch, context)?,
                 _ => {}
             }
-            if let Some(rows) = some_rows(batch) {
+            if let Some(rows) = non_empty_batch(batch) {
                 return Ok(Some(rows));
             }
         }
@@ -136,7 +136,7 @@ impl SetOperator {
         Ok(None)
     }
 
-    fn count(&mut self, batch: Vec<Row>, context: &Context<'_>) -> Result<()> {
+    fn count_right_rows(&mut self, batch: Vec<Row>, context: &Context<'_>) -> Result<()> {
         for row in batch {
             if self.is_full() {
                 self.rest.push(row);
@@ -150,13 +150,13 @@ impl SetOperator {
         Ok(())
     }
 
-    fn passing(&mut self, rule: Rule, batch: Vec<Row>, context: &Context<'_>) -> Result<Vec<Row>> {
+    fn rows_to_emit(&mut self, rule: SetOpRule, batch: Vec<Row>, context: &Context<'_>) -> Result<Vec<Row>> {
         let mut passed = Vec::new();
         for row in batch {
             let mut new = 0;
             if self.is_full() {
                 self.rest.push(row);
-            } else if rule.passes(self.seen.get_mut(&row).unwrap_or(&mut new)) {
+            } else if rule.should_emit(self.seen.get_mut(&row).unwrap_or(&mut new)) {
                 if new > 0 {
                     self.remember(row.clone(), context)?;
                 }
@@ -171,26 +171,28 @@ impl SetOperator {
     }
 
     fn remember(&mut self, row: Row, context: &Context<'_>) -> Result<()> {
-        self.memory.get_or_insert_with(|| context.reserve(PURPOSE)).charge(&row, HASH_ROW_OVERHEAD)?;
+        self.memory
+            .get_or_insert_with(|| context.new_memory_charge(MEMORY_CHARGE_LABEL))
+            .charge(&row, HASH_ROW_OVERHEAD)?;
         self.seen.insert(row, 1);
         Ok(())
     }
 
     /// All rows that have yet to come out. The sort is stable, so the counts of a key come before its rows.
-    async fn spill(&mut self, rule: Rule, context: &mut Context<'_>) -> Result<SortedRows> {
-        let mut sorter = RowSorter::new(context.env, PURPOSE);
+    async fn spill(&mut self, rule: SetOpRule, context: &mut Context<'_>) -> Result<SortedRows> {
+        let mut sorter = RowSorter::new(context.env, MEMORY_CHARGE_LABEL);
         // The sorter is charged only after the table is freed, so the table's iteration order has no effect.
-        for (row, count) in std::mem::replace(&mut self.seen, table()) {
-            interrupt::turn(1).await?;
-            sorter.push(&[&row[..]], (count as u64) << 1 | COUNT_FLAG, &[])?;
+        for (row, count) in std::mem::replace(&mut self.seen, new_join_table()) {
+            interrupt::spend_and_yield(1).await?;
+            sorter.push(&[&row[..]], (count as u64) << 1 | SPILLED_COUNT_FLAG, &[])?;
         }
         self.memory = None;
         let mut next = Some(std::mem::take(&mut self.rest));
         if let Some(mut right) = self.right.take() {
             while let Some(batch) = next {
                 for row in batch {
-                    sorter.push(&[&row[..]], 1 << 1 | COUNT_FLAG, &[])?;
-                    sorter.make_room().await?;
+                    sorter.push(&[&row[..]], 1 << 1 | SPILLED_COUNT_FLAG, &[])?;
+                    sorter.spill_if_needed().await?;
                 }
                 next = right.next(context).await?;
             }
@@ -200,18 +202,18 @@ impl SetOperator {
         while let Some(batch) = next {
             for row in batch {
                 sorter.push(&[&row[..]], place << 1, &[&row[..]])?;
-                sorter.make_room().await?;
+                sorter.spill_if_needed().await?;
                 place += 1;
             }
             next = self.next_input(context).await?;
         }
-        let (mut sorted, mut passed) = (sorter.finish().await?, RowSorter::new(context.env, PURPOSE));
+        let (mut sorted, mut passed) = (sorter.finish().await?, RowSorter::new(context.env, MEMORY_CHARGE_LABEL));
         while let Some(key) = sorted.key().map(<[u8]>::to_vec) {
             let mut count = 0;
             while let Some((number, row)) = sorted.take(&key).await? {
-                if number & COUNT_FLAG != 0 {
+                if number & SPILLED_COUNT_FLAG != 0 {
                     count += (number >> 1) as usize;
-                } else if rule.passes(&mut count) {
+                } else if rule.should_emit(&mut count) {
                     passed.push_at(number, &row).await?;
                 }
             }
@@ -220,7 +222,7 @@ impl SetOperator {
     }
 
     /// DISTINCT ON: the input is sorted by the expressions.
-    async fn first_of_each(&mut self, on: &[Expr], batch: &mut Vec<Row>, context: &mut Context<'_>) -> Result<()> {
+    async fn apply_distinct_on(&mut self, on: &[Expr], batch: &mut Vec<Row>, context: &mut Context<'_>) -> Result<()> {
         let mut kept = Vec::new();
         for row in batch.drain(..) {
             let values = context.evaluate(on, &row).await?;

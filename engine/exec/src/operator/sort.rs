@@ -1,13 +1,13 @@
 //! ORDER BY. With a limit, only the rows that can come out are kept. Rows that exceed the share of the memory are
 //! sorted on disk (`spill`).
 
-use super::{BATCH_ROWS, Operator, some_rows};
+use super::{BATCH_ROWS, Operator, non_empty_batch};
 use crate::Row;
 use crate::eval::Context;
 use crate::memory::{LIST_ROW_OVERHEAD, MemoryCharge};
 use crate::program::{ProgramNode, ProgramOp};
 use crate::spill::{RowSorter, SortedRows};
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_planner::plan::SortKey;
 use quorate_types::Value;
 use quorate_types::error::Result;
@@ -16,20 +16,20 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 /// Rows that are sorted at a time; longer lists are merged from such runs.
-const RUN_ROWS: usize = 4_096;
+const ROWS_PER_SORT_RUN: usize = 4_096;
 /// Bytes of a row besides its values and keys: both are listed, and a merge copies the list.
 pub const SORT_ROW_OVERHEAD: usize = 3 * LIST_ROW_OVERHEAD;
 
 /// State of a sort.
 pub struct SortOperator {
     tree: Arc<ProgramNode>,
-    output: Option<Output>,
+    output: Option<SortOutput>,
 }
 
 /// The sorted rows that have yet to come out.
-enum Output {
+enum SortOutput {
     Memory {
-        rows: std::vec::IntoIter<Keyed>,
+        rows: std::vec::IntoIter<KeyedRow>,
         _memory: MemoryCharge,
     },
     /// With the number of rows that are still wanted.
@@ -37,7 +37,7 @@ enum Output {
     Done,
 }
 
-type Keyed = (Vec<Value>, Row);
+type KeyedRow = (Vec<Value>, Row);
 
 impl SortOperator {
     /// An operator that has not started.
@@ -52,7 +52,9 @@ impl SortOperator {
             Some(output) => output,
             none => {
                 let limit = match limit {
-                    Some(limit) => context.env.look(limit, &[])?.as_i64().and_then(|limit| usize::try_from(limit).ok()),
+                    Some(limit) => {
+                        context.env.eval_borrowed(limit, &[])?.as_i64().and_then(|limit| usize::try_from(limit).ok())
+                    }
                     None => None,
                 };
                 let input = Operator::new(&self.tree.inputs[0]);
@@ -60,25 +62,25 @@ impl SortOperator {
             }
         };
         let batch: Vec<Row> = match output {
-            Output::Memory { rows, .. } => rows.by_ref().take(BATCH_ROWS).map(|(_, row)| row).collect(),
-            Output::Disk(rows, wanted) => {
+            SortOutput::Memory { rows, .. } => rows.by_ref().take(BATCH_ROWS).map(|(_, row)| row).collect(),
+            SortOutput::Disk(rows, wanted) => {
                 let mut batch = rows.next_batch().await?.unwrap_or_default();
                 batch.truncate(*wanted);
                 *wanted -= batch.len();
                 batch
             }
-            Output::Done => Vec::new(),
+            SortOutput::Done => Vec::new(),
         };
         if batch.is_empty() {
-            *output = Output::Done;
+            *output = SortOutput::Done;
         }
-        Ok(some_rows(batch))
+        Ok(non_empty_batch(batch))
     }
 }
 
 /// The first `limit` rows of `input` in the order of `keys`.
-async fn sort(mut input: Operator, keys: &[SortKey], limit: usize, context: &mut Context<'_>) -> Result<Output> {
-    let (mut memory, mut rows) = (context.reserve("a sort"), Vec::<Keyed>::new());
+async fn sort(mut input: Operator, keys: &[SortKey], limit: usize, context: &mut Context<'_>) -> Result<SortOutput> {
+    let (mut memory, mut rows) = (context.new_memory_charge("a sort"), Vec::<KeyedRow>::new());
     while let Some(batch) = input.next(context).await? {
         let mut batch = batch.into_iter();
         while let Some(row) = batch.next() {
@@ -86,25 +88,28 @@ async fn sort(mut input: Operator, keys: &[SortKey], limit: usize, context: &mut
             memory.charge(values.iter().chain(&row), SORT_ROW_OVERHEAD)?;
             rows.push((values, row));
             if rows.len() > limit.saturating_mul(2) && (rows.len() > BATCH_ROWS || memory.must_spill()) {
-                rows = sorted(rows, keys).await?;
+                rows = sort_by_keys(rows, keys).await?;
                 rows.truncate(limit);
                 memory.clear();
                 rows.iter().try_for_each(|(values, row)| memory.charge(values.iter().chain(row), SORT_ROW_OVERHEAD))?;
             }
             if memory.must_spill() {
                 let rest = (batch.collect(), input);
-                return Ok(Output::Disk(boxed(|| on_disk((rows, memory), rest, keys, context)).await?, limit));
+                return Ok(SortOutput::Disk(
+                    box_in_place(|| sort_on_disk((rows, memory), rest, keys, context)).await?,
+                    limit,
+                ));
             }
         }
     }
-    rows = sorted(rows, keys).await?;
+    rows = sort_by_keys(rows, keys).await?;
     rows.truncate(limit);
-    Ok(Output::Memory { rows: rows.into_iter(), _memory: memory })
+    Ok(SortOutput::Memory { rows: rows.into_iter(), _memory: memory })
 }
 
 /// Sorts the rows kept so far, the current batch and the rest of the input on disk.
-async fn on_disk(
-    (kept, memory): (Vec<Keyed>, MemoryCharge),
+async fn sort_on_disk(
+    (kept, memory): (Vec<KeyedRow>, MemoryCharge),
     (batch, mut input): (Vec<Row>, Operator),
     keys: &[SortKey],
     context: &mut Context<'_>,
@@ -112,15 +117,15 @@ async fn on_disk(
     let mut sorter = RowSorter::new(context.env, "a sort");
     drop(memory);
     for (values, row) in kept {
-        interrupt::turn(1).await?;
+        interrupt::spend_and_yield(1).await?;
         sorter.push_ordered(keys, &values, &row)?;
-        sorter.make_room().await?;
+        sorter.spill_if_needed().await?;
     }
     let mut next = Some(batch);
     while let Some(batch) = next {
         for row in batch {
             sorter.push_ordered(keys, &key_values(keys, &row, context).await?, &row)?;
-            sorter.make_room().await?;
+            sorter.spill_if_needed().await?;
         }
         next = input.next(context).await?;
     }
@@ -137,23 +142,23 @@ pub(super) async fn key_values(keys: &[SortKey], row: &[Value], context: &mut Co
 }
 
 /// Sorts the list by `keys`, stably. Yields to other tasks regularly.
-pub async fn sorted<T: Send>(mut list: Vec<(Vec<Value>, T)>, keys: &[SortKey]) -> Result<Vec<(Vec<Value>, T)>> {
-    if list.len() <= RUN_ROWS {
+pub async fn sort_by_keys<T: Send>(mut list: Vec<(Vec<Value>, T)>, keys: &[SortKey]) -> Result<Vec<(Vec<Value>, T)>> {
+    if list.len() <= ROWS_PER_SORT_RUN {
         #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         list.sort_by(|left, right| compare_keys(keys, &left.0, &right.0));
-        interrupt::turn(list.len()).await?;
+        interrupt::spend_and_yield(list.len()).await?;
         return Ok(list);
     }
-    let mut runs = Vec::with_capacity(list.len().div_ceil(RUN_ROWS));
+    let mut runs = Vec::with_capacity(list.len().div_ceil(ROWS_PER_SORT_RUN));
     let mut rest = list.into_iter();
     loop {
-        let mut run: Vec<_> = rest.by_ref().take(RUN_ROWS).collect();
+        let mut run: Vec<_> = rest.by_ref().take(ROWS_PER_SORT_RUN).collect();
         if run.is_empty() {
             break;
         }
         #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         run.sort_by(|left, right| compare_keys(keys, &left.0, &right.0));
-        interrupt::turn(run.len()).await?;
+        interrupt::spend_and_yield(run.len()).await?;
         runs.push(run);
     }
     while runs.len() > 1 {
@@ -161,7 +166,7 @@ pub async fn sorted<T: Send>(mut list: Vec<(Vec<Value>, T)>, keys: &[SortKey]) -
         let mut pairs = runs.into_iter();
         while let Some(left) = pairs.next() {
             longer.push(match pairs.next() {
-                Some(right) => merged(left, right, keys).await?,
+                Some(right) => merge_runs(left, right, keys).await?,
                 None => left,
             });
         }
@@ -170,7 +175,7 @@ pub async fn sorted<T: Send>(mut list: Vec<(Vec<Value>, T)>, keys: &[SortKey]) -
     Ok(runs.pop().unwrap_or_default())
 }
 
-async fn merged<T: Send>(
+async fn merge_runs<T: Send>(
     left: Vec<(Vec<Value>, T)>,
     right: Vec<(Vec<Value>, T)>,
     keys: &[SortKey],
@@ -180,7 +185,7 @@ async fn merged<T: Send>(
     while let (Some(first), Some(second)) = (left.peek(), right.peek()) {
         let from_left = compare_keys(keys, &first.0, &second.0).is_le();
         out.extend(if from_left { left.next() } else { right.next() });
-        interrupt::turn(1).await?;
+        interrupt::spend_and_yield(1).await?;
     }
     out.extend(left);
     out.extend(right);
@@ -217,10 +222,10 @@ mod tests {
     async fn long_lists_are_sorted_as_short_ones_are() {
         let keys = [SortKey { expr: Expr::column(0, Type::Int4), descending: false, nulls_first: false }];
         let list: Vec<_> =
-            (0..3 * RUN_ROWS + 7).map(|at| (vec![Value::Int4((at * 7_919 % 1_000) as i32)], at)).collect();
+            (0..3 * ROWS_PER_SORT_RUN + 7).map(|at| (vec![Value::Int4((at * 7_919 % 1_000) as i32)], at)).collect();
         let mut expected = list.clone();
         expected.indirect_sort_by_key(|(key, _)| key[0].as_i64());
-        let found = sorted(list, &keys).await.unwrap();
+        let found = sort_by_keys(list, &keys).await.unwrap();
         let places = |list: Vec<(Vec<Value>, usize)>| list.into_iter().map(|(_, at)| at).collect::<Vec<_>>();
         assert_eq!(places(found), places(expected));
     }

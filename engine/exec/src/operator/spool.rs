@@ -1,7 +1,7 @@
 //! The rows of a WITH query that several scans read. It runs once, and only as far as one of them has read.
 
-use super::memoize::may_be_unasked;
-use super::{BATCH_ROWS, Operator, some_rows};
+use super::memoize::is_data_dependent_error;
+use super::{BATCH_ROWS, Operator, non_empty_batch};
 use crate::Row;
 use crate::eval::Context;
 use crate::spill::RowBuffer;
@@ -29,7 +29,7 @@ impl CteSpool {
     }
 
     /// Drops the rows of a query that has failed.
-    pub fn forget_if_broken(&mut self) {
+    pub fn discard_if_failed(&mut self) {
         if self.source.is_none() && !self.is_complete {
             (self.read, self.failed) = (None, None);
         }
@@ -55,27 +55,27 @@ pub async fn read(cte: CteId, skip: usize, context: &mut Context<'_>) -> Result<
             Ok(Some(batch)) => {
                 let new = || Box::new(RowBuffer::new(context.env, "the rows of a statement"));
                 let rows = spool.read.get_or_insert_with(new);
-                keep(rows, &batch).await.map(|()| Some(batch))
+                buffer_rows(rows, &batch).await.map(|()| Some(batch))
             }
             other => other,
         };
         match &kept {
             Ok(Some(_)) => spool.source = Some(source),
             Ok(None) => spool.is_complete = true,
-            Err(error) if may_be_unasked(error) => {
+            Err(error) if is_data_dependent_error(error) => {
                 spool.failed = error.sqlstate().map(|state| (state, error.message().to_owned()));
             }
             Err(_) => {}
         }
         return kept;
     }
-    Ok(some_rows(match &spool.read {
+    Ok(non_empty_batch(match &spool.read {
         Some(rows) => rows.read(skip).await?.into_owned(),
         None => spool.given.iter().skip(skip).take(BATCH_ROWS).cloned().collect(),
     }))
 }
 
-async fn keep(rows: &mut RowBuffer, batch: &[Row]) -> Result<()> {
+async fn buffer_rows(rows: &mut RowBuffer, batch: &[Row]) -> Result<()> {
     for row in batch {
         rows.push(row.clone()).await?;
     }

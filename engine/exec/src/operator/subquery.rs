@@ -19,9 +19,9 @@ use crate::eval::Context;
 use crate::memory::MemoryCharge;
 use crate::program::{ProgramNode, ProgramOp};
 use crate::state::batching::SubqueryBatching;
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_planner::plan::{AggregateCall, ApplyKind, Expr, IndexSpan, Scan, SortKey, TableFunction};
-use quorate_txn::transaction::PART_BYTES;
+use quorate_txn::transaction::MAX_READ_BATCH_BYTES;
 use quorate_types::error::Result;
 use quorate_types::stack;
 use std::sync::Arc;
@@ -29,8 +29,8 @@ use std::sync::Arc;
 /// After this many rounds, the remaining runs do their own reads.
 const MAX_ROUNDS: usize = 8;
 /// Result rows, and reads of a round, after which the other outer rows are left to the next call.
-const HELD_ROWS: usize = 8 * BATCH_ROWS;
-const ROUND_READS: usize = 16 * BATCH_ROWS;
+const MAX_RESULT_ROWS_PER_CALL: usize = 8 * BATCH_ROWS;
+const MAX_READS_PER_ROUND: usize = 16 * BATCH_ROWS;
 
 /// A subquery and its way of running.
 pub struct SubqueryRunner {
@@ -51,24 +51,24 @@ impl SubqueryRunner {
     }
 
     /// How many of the next `rows` outer rows are worth offering to [`SubqueryRunner::run`].
-    pub fn at_once(&self, rows: usize) -> usize {
+    pub fn outer_batch_size(&self, rows: usize) -> usize {
         if self.is_repeatable == Some(false) { 1 } else { rows.min(self.width) }
     }
 
     /// The rows of the subquery for each of the first `outer` rows; for at least one, if there is any.
     pub async fn run(&mut self, outer: &[&Row], context: &mut Context<'_>) -> Result<Vec<Vec<Row>>> {
-        let mut memory = context.reserve("a subquery");
+        let mut memory = context.new_memory_charge("a subquery");
         let is_inner = context.env.batching.as_ref().is_some_and(|batching| batching.may_wait());
         if outer.len() < 2 || !*self.is_repeatable.get_or_insert_with(|| is_repeatable(&self.tree)) {
             let Some(row) = outer.first() else { return Ok(Vec::new()) };
             return Ok(vec![self.run_once(row, &mut memory, context).await?]);
         }
         if is_inner {
-            return boxed(|| self.run_within(outer, &mut memory, context)).await;
+            return box_in_place(|| self.run_nested(outer, &mut memory, context)).await;
         }
         let around = context.env.batching.take();
         let results = if self.is_remote {
-            boxed(|| self.run_in_rounds(outer, &mut memory, context)).await
+            box_in_place(|| self.run_in_rounds(outer, &mut memory, context)).await
         } else {
             self.run_while_local(outer, &mut memory, context).await
         };
@@ -79,7 +79,7 @@ impl SubqueryRunner {
     async fn run_once(&self, outer: &Row, memory: &mut MemoryCharge, context: &mut Context<'_>) -> Result<Vec<Row>> {
         let (mut operator, mut rows) = (Operator::new(&self.tree), Vec::new());
         if self.enough == 1 {
-            operator.expect(1);
+            operator.set_limit_hint(1);
         }
         context.env.outer.push(outer.clone());
         let read = async {
@@ -104,13 +104,13 @@ impl SubqueryRunner {
         memory: &mut MemoryCharge,
         context: &mut Context<'_>,
     ) -> Result<Vec<Vec<Row>>> {
-        let (mut results, mut held, before) = (Vec::new(), 0, context.txn.requests().remote);
+        let (mut results, mut held, before) = (Vec::new(), 0, context.txn.read_request_counts().remote);
         for row in outer {
             let rows = self.run_once(row, memory, context).await?;
             held += rows.len();
             results.push(rows);
-            self.is_remote = context.txn.requests().remote > before;
-            if self.is_remote || held >= BATCH_ROWS || memory.bytes() >= PART_BYTES || memory.must_spill() {
+            self.is_remote = context.txn.read_request_counts().remote > before;
+            if self.is_remote || held >= BATCH_ROWS || memory.bytes() >= MAX_READ_BATCH_BYTES || memory.must_spill() {
                 break;
             }
         }
@@ -124,13 +124,17 @@ impl SubqueryRunner {
         context: &mut Context<'_>,
     ) -> Result<Vec<Vec<Row>>> {
         let mut results: Vec<Option<Vec<Row>>> = vec![None; outer.len().min(self.width)];
-        context.env.batching = Some(Box::new(SubqueryBatching::new(context.reserve("a subquery"))));
+        context.env.batching = Some(Box::new(SubqueryBatching::new(context.new_memory_charge("a subquery"))));
         for round in 0..=MAX_ROUNDS {
             let (mut held, mut at) = (0, 0);
             while at < results.len() {
                 let Some(batching) = &mut context.env.batching else { break };
-                let is_full = results[at].is_none() && memory.bytes() >= PART_BYTES;
-                if at > 0 && (is_full || held > HELD_ROWS || batching.wanted() > ROUND_READS) {
+                let is_full = results[at].is_none() && memory.bytes() >= MAX_READ_BATCH_BYTES;
+                if at > 0
+                    && (is_full
+                        || held > MAX_RESULT_ROWS_PER_CALL
+                        || batching.pending_read_count() > MAX_READS_PER_ROUND)
+                {
                     results.truncate(at);
                     self.width = at;
                     break;
@@ -153,7 +157,7 @@ impl SubqueryRunner {
     }
 
     /// Inside of a run of another subquery: notes the reads of all rows, and then lets that run wait.
-    async fn run_within(
+    async fn run_nested(
         &mut self,
         outer: &[&Row],
         memory: &mut MemoryCharge,
@@ -170,7 +174,7 @@ impl SubqueryRunner {
             }
         }
         match &mut context.env.batching {
-            Some(batching) if waits => Err(batching.wait()),
+            Some(batching) if waits => Err(batching.suspend_run_error()),
             _ => Ok(results),
         }
     }
@@ -184,11 +188,11 @@ impl SubqueryRunner {
     ) -> Result<Option<Vec<Row>>> {
         let counts = context.env.profile.as_ref().map(|profile| profile.counts());
         let rows = self.run_once(outer, memory, context).await;
-        if !context.env.batching.as_mut().is_some_and(|batching| batching.take_waiting()) {
+        if !context.env.batching.as_mut().is_some_and(|batching| batching.take_suspended_flag()) {
             return rows.map(Some);
         }
         if let (Some(profile), Some(counts)) = (&mut context.env.profile, counts) {
-            profile.return_to(&counts);
+            profile.restore_counts(&counts);
         }
         Ok(None)
     }
@@ -199,8 +203,10 @@ pub(super) fn is_repeatable(tree: &ProgramNode) -> bool {
     let mut exprs: Vec<&Expr> = Vec::new();
     match &tree.step {
         // A search of a vector index does its own reads, and would do them again in each round.
-        ProgramOp::Scan(scan, _) if scan.lock.is_none() && scan.nearest.is_none() => exprs.extend(of_scan(scan)),
-        ProgramOp::LookupJoin { scan, filter, .. } if scan.lock.is_none() => exprs.extend(of_scan(scan).chain(filter)),
+        ProgramOp::Scan(scan, _) if scan.lock.is_none() && scan.nearest.is_none() => exprs.extend(scan_exprs(scan)),
+        ProgramOp::LookupJoin { scan, filter, .. } if scan.lock.is_none() => {
+            exprs.extend(scan_exprs(scan).chain(filter))
+        }
         ProgramOp::Filter(expr) | ProgramOp::Gate(expr) | ProgramOp::WorkTableScan(expr) => exprs.push(expr),
         ProgramOp::Project(list) | ProgramOp::Distinct(Some(list)) => exprs.extend(list),
         ProgramOp::FunctionScan { function, args, .. } if *function != TableFunction::Changes => exprs.extend(args),
@@ -212,11 +218,11 @@ pub(super) fn is_repeatable(tree: &ProgramNode) -> bool {
         ProgramOp::NestedLoop { filter, .. } => exprs.extend(filter),
         ProgramOp::Probe(keys, values) => exprs.extend(keys.iter().chain(values)),
         ProgramOp::Aggregate { groups, aggregates, .. } => {
-            exprs.extend(groups.iter().chain(aggregates.iter().flat_map(of_aggregate)));
+            exprs.extend(groups.iter().chain(aggregates.iter().flat_map(aggregate_exprs)));
         }
-        ProgramOp::Sort(keys, limit) => exprs.extend(of_keys(keys).chain(limit)),
-        ProgramOp::MergeAppend(keys) => exprs.extend(of_keys(keys)),
-        ProgramOp::Limit(limit, offset, ties) => exprs.extend(of_keys(ties).chain(limit).chain(offset)),
+        ProgramOp::Sort(keys, limit) => exprs.extend(sort_key_exprs(keys).chain(limit)),
+        ProgramOp::MergeAppend(keys) => exprs.extend(sort_key_exprs(keys)),
+        ProgramOp::Limit(limit, offset, ties) => exprs.extend(sort_key_exprs(ties).chain(limit).chain(offset)),
         ProgramOp::Apply(ApplyKind::Quantified { left, .. }, _, guard) => exprs.extend(left.iter().chain(guard)),
         ProgramOp::Apply(_, _, guard) => exprs.extend(guard),
         ProgramOp::CteScan(_)
@@ -227,21 +233,22 @@ pub(super) fn is_repeatable(tree: &ProgramNode) -> bool {
         ProgramOp::Memoize(_) | ProgramOp::OuterValues => {}
         _ => return false,
     }
-    exprs.into_iter().all(Expr::is_repeatable) && tree.inputs.iter().all(|input| stack::deeper(|| is_repeatable(input)))
+    exprs.into_iter().all(Expr::is_repeatable)
+        && tree.inputs.iter().all(|input| stack::with_enough_stack(|| is_repeatable(input)))
 }
 
-fn of_scan(scan: &Scan) -> impl Iterator<Item = &Expr> {
-    scan.spans.iter().flat_map(of_span).chain(&scan.filter).chain(&scan.limit)
+fn scan_exprs(scan: &Scan) -> impl Iterator<Item = &Expr> {
+    scan.spans.iter().flat_map(span_exprs).chain(&scan.filter).chain(&scan.limit)
 }
 
-fn of_span(span: &IndexSpan) -> impl Iterator<Item = &Expr> {
+fn span_exprs(span: &IndexSpan) -> impl Iterator<Item = &Expr> {
     span.equal.iter().chain(span.lower.value()).chain(span.upper.value())
 }
 
-fn of_aggregate(call: &AggregateCall) -> impl Iterator<Item = &Expr> {
-    call.args.iter().chain(of_keys(&call.order_by)).chain(&call.filter)
+fn aggregate_exprs(call: &AggregateCall) -> impl Iterator<Item = &Expr> {
+    call.args.iter().chain(sort_key_exprs(&call.order_by)).chain(&call.filter)
 }
 
-fn of_keys(keys: &[SortKey]) -> impl Iterator<Item = &Expr> {
+fn sort_key_exprs(keys: &[SortKey]) -> impl Iterator<Item = &Expr> {
     keys.iter().map(|key| &key.expr)
 }

@@ -18,7 +18,7 @@ use quorate_planner::plan::{
     AggregateCall, ApplyKind, CteId, Delete, Expr, JoinKind, LockRows, Node, NodeKind, Plan, PlanBody,
     RequiredPrivilege, RowMark, Scan, SetOperation, SortKey, TableFunction, Window, WriteRules, actual,
 };
-use quorate_txn::{CARRIED, LockMode};
+use quorate_txn::{CARRIED_COLUMN_BIT, LockMode};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::meter::{self, MemoryFootprint};
 use quorate_types::{Type, stack};
@@ -42,17 +42,17 @@ pub struct Program {
     pub target: Option<Arc<TableLayout>>,
     pub(crate) calls: CalledRoutines,
     /// Set for a plan for one key.
-    pub(crate) point: Option<PointLayout>,
+    pub(crate) point: Option<PointQueryLayout>,
     /// The memory of the plan and of its trees.
     pub footprint: MemoryFootprint,
 }
 
 /// The facts that the fused operator of a plan for one key needs beside its trees.
 #[derive(Debug)]
-pub(crate) struct PointLayout {
+pub(crate) struct PointQueryLayout {
     /// See [`PointPlan::is_repeatable`](quorate_planner::plan::point::PointPlan::is_repeatable).
     pub is_repeatable: bool,
-    /// See [`parents_of`].
+    /// See [`parent_index_layouts`].
     pub parents: Vec<IndexLayout>,
 }
 
@@ -198,11 +198,11 @@ impl Program {
             && !calls.may_write()
             && !delete.rules.has_triggers()
         {
-            tree.narrow_for(delete);
+            tree.prune_columns_for_delete(delete);
         }
         let carried = CarriedColumns::of_statement(&plan.body);
         if let Some(tree) = source.as_mut().filter(|_| !carried.is_empty()).and_then(Arc::get_mut) {
-            tree.carry(&carried);
+            tree.skip_carried_columns(&carried);
         }
         let copied = match (&plan.body, source.as_mut().and_then(Arc::get_mut)) {
             (PlanBody::Update(update), Some(ProgramNode { step: ProgramOp::Scan(scan, layout), .. })) => {
@@ -222,12 +222,13 @@ impl Program {
             PlanBody::CopyFrom(copy) => Some(&copy.insert.table),
             _ => None,
         };
-        let target = target.map(|table| TableLayout::new(table.clone()).loading(|_, it| !carried.has(it)));
-        let target = target.map(|layout| Arc::new(layout.copying(copied)));
-        let point = plan
-            .point()
-            .filter(|_| calls == CalledRoutines::None)
-            .map(|point| PointLayout { is_repeatable: point.is_repeatable, parents: parents_of(&plan.body) });
+        let target =
+            target.map(|table| TableLayout::new(table.clone()).with_large_values_of(|_, it| !carried.is_carried(it)));
+        let target = target.map(|layout| Arc::new(layout.with_copied_columns(copied)));
+        let point = plan.as_point_plan().filter(|_| calls == CalledRoutines::None).map(|point| PointQueryLayout {
+            is_repeatable: point.is_repeatable,
+            parents: parent_index_layouts(&plan.body),
+        });
         let parts = match &plan.body {
             PlanBody::With(parts) => {
                 let mut programs =
@@ -238,30 +239,32 @@ impl Program {
             _ => Vec::new(),
         };
         // The trees are copies of the plan's nodes, which take as much again.
-        meter::keep(meter::kept());
-        let footprint = meter::retain()?;
+        meter::count_bytes(meter::counted_bytes());
+        let footprint = meter::take_footprint()?;
         Ok(Program { source, init, ctes, parts, target, calls, point, footprint, plan })
     }
 
-    /// Whether a [`PointRun`](crate::PointRun) can run it.
-    pub fn is_point(&self) -> bool {
-        matches!(self.point, Some(PointLayout { is_repeatable: true, .. }))
+    /// Whether a [`PointQueryRunner`](crate::PointQueryRunner) can run it.
+    pub fn is_point_query(&self) -> bool {
+        matches!(self.point, Some(PointQueryLayout { is_repeatable: true, .. }))
     }
 
     /// Fails if a read-only transaction may not run it.
-    pub fn refuse_writes(&self) -> Result<()> {
-        let Some(verb) = self.plan.writes().or_else(|| self.locking_clause()) else { return Ok(()) };
+    pub fn check_allowed_read_only(&self) -> Result<()> {
+        let Some(verb) = self.plan.write_command_name().or_else(|| self.locking_clause()) else { return Ok(()) };
         let message = format!("cannot execute {verb} in a read-only transaction");
         Err(Error::new(SqlState::READ_ONLY_SQL_TRANSACTION, message))
     }
 
     /// Whether it is a query that locks no rows and calls no routine that may write.
-    pub fn only_reads(&self) -> bool {
-        matches!(self.plan.body, PlanBody::Query(_)) && !self.calls.may_write() && self.refuse_writes().is_ok()
+    pub fn is_read_only(&self) -> bool {
+        matches!(self.plan.body, PlanBody::Query(_))
+            && !self.calls.may_write()
+            && self.check_allowed_read_only().is_ok()
     }
 
     /// Whether it is a query or a CALL that runs a routine which may write.
-    pub fn calls_writer(&self) -> bool {
+    pub fn calls_writing_routine(&self) -> bool {
         matches!(self.plan.body, PlanBody::Query(_)) && self.calls.may_write()
     }
 
@@ -289,7 +292,8 @@ impl Program {
     /// Whether it locks rows only when they are asked for, and goes on past those that others have changed by then.
     pub fn locks_lazily(&self) -> bool {
         let init = self.init.iter().map(|(_, tree)| tree);
-        self.lock().is_some() && self.source.iter().chain(&self.ctes).chain(init).all(|tree| tree.rechecks())
+        self.lock().is_some()
+            && self.source.iter().chain(&self.ctes).chain(init).all(|tree| tree.rechecks_changed_rows())
     }
 }
 
@@ -304,34 +308,39 @@ impl Drop for Program {
 impl ProgramNode {
     /// Makes a tree of a node and all below it.
     pub fn new(node: &Node) -> Result<Arc<ProgramNode>> {
-        meter::keep(size_of::<ProgramNode>() + size_of_val(node.types.as_slice()));
+        meter::count_bytes(size_of::<ProgramNode>() + size_of_val(node.types.as_slice()));
         let (mut inputs, mut below) = (Vec::new(), node.inputs());
         if let NodeKind::LockRows { locking, .. } = &node.kind {
             below.extend(locking.recheck.iter().flat_map(|recheck| &recheck.subqueries));
         }
         for input in below {
-            inputs.push(stack::descend(|| ProgramNode::new(input))?);
+            inputs.push(stack::recurse_metered(|| ProgramNode::new(input))?);
         }
-        let (step, origin) = (step(&node.kind)?, actual::origin(node));
+        let (step, origin) = (to_program_op(&node.kind)?, actual::node_identity(node));
         let suitability = ColumnarSuitability::of(&step, &inputs, node.rows);
         Ok(Arc::new(ProgramNode { step, inputs, types: node.types.clone(), origin, suitability }))
     }
 
     /// Keeps the scans of the rows to change from fetching carried values. Only those scans have a lock that prepares a write.
-    fn carry(&mut self, carried: &CarriedColumns<'_>) {
+    fn skip_carried_columns(&mut self, carried: &CarriedColumns<'_>) {
         if let ProgramOp::Scan(scan, layout) | ProgramOp::LookupJoin { scan, layout, .. } = &mut self.step
             && scan.lock.or(scan.lock_above).is_some_and(|lock| !lock.must_hold)
             && scan.nearest.is_none()
             && let Some(used) = &mut layout.used
         {
-            let is_carried = |id: &&u32| scan.table.column(ColumnId(**id)).is_some_and(|column| carried.has(column));
-            *used = used.iter().copied().chain(used.iter().filter(is_carried).map(|id| id | CARRIED)).collect();
+            let is_carried =
+                |id: &&u32| scan.table.column(ColumnId(**id)).is_some_and(|column| carried.is_carried(column));
+            *used =
+                used.iter().copied().chain(used.iter().filter(is_carried).map(|id| id | CARRIED_COLUMN_BIT)).collect();
         }
-        self.inputs.iter_mut().filter_map(Arc::get_mut).for_each(|input| stack::deeper(|| input.carry(carried)));
+        self.inputs
+            .iter_mut()
+            .filter_map(Arc::get_mut)
+            .for_each(|input| stack::with_enough_stack(|| input.skip_carried_columns(carried)));
     }
 
     /// Skips decoding the columns of a plain scan that a DELETE does not need. They are most of a wide row.
-    fn narrow_for(&mut self, delete: &Delete) {
+    fn prune_columns_for_delete(&mut self, delete: &Delete) {
         let ProgramOp::Scan(scan, layout) = &mut self.step else { return };
         let Scan { table, filter, .. } = scan.as_ref();
         if delete.returning.is_some() || !delete.rules.referenced_by.is_empty() {
@@ -345,13 +354,13 @@ impl ProgramNode {
     }
 
     /// Whether all its locks recheck the rows that have changed.
-    fn rechecks(&self) -> bool {
+    fn rechecks_changed_rows(&self) -> bool {
         let own = match &self.step {
             ProgramOp::Scan(scan, _) | ProgramOp::LookupJoin { scan, .. } => scan.lock.is_none(),
             ProgramOp::LockRows(locking, _) => locking.recheck.is_some(),
             _ => true,
         };
-        own && self.inputs.iter().all(|input| stack::deeper(|| input.rechecks()))
+        own && self.inputs.iter().all(|input| stack::with_enough_stack(|| input.rechecks_changed_rows()))
     }
 
     fn lock(&self) -> Option<LockMode> {
@@ -360,7 +369,7 @@ impl ProgramNode {
             ProgramOp::LockRows(locking, _) => locking.marks.iter().map(|mark| mark.lock.mode).max(),
             _ => None,
         };
-        self.inputs.iter().filter_map(|input| stack::deeper(|| input.lock())).chain(own).max()
+        self.inputs.iter().filter_map(|input| stack::with_enough_stack(|| input.lock())).chain(own).max()
     }
 }
 
@@ -370,7 +379,7 @@ fn reads_row(condition: &Expr) -> bool {
 }
 
 /// The node without its inputs.
-fn step(kind: &NodeKind) -> Result<ProgramOp> {
+fn to_program_op(kind: &NodeKind) -> Result<ProgramOp> {
     Ok(match kind {
         NodeKind::Scan(scan) => ProgramOp::Scan(scan.clone(), ScanLayout::new(scan)?),
         NodeKind::VirtualScan { table, columns, keys } => {
@@ -465,7 +474,8 @@ pub(crate) fn rules_of(body: &PlanBody) -> Option<&WriteRules> {
 }
 
 /// The layouts that the writer of a plan for one key needs to look up parents.
-fn parents_of(body: &PlanBody) -> Vec<IndexLayout> {
-    let links = rules_of(body).and_then(WriteRules::of_sole_store).into_iter().flat_map(|it| &it.foreign_keys);
+fn parent_index_layouts(body: &PlanBody) -> Vec<IndexLayout> {
+    let links =
+        rules_of(body).and_then(WriteRules::single_storage_table_rules).into_iter().flat_map(|it| &it.foreign_keys);
     links.map(|link| IndexLayout::new(&link.parent, &link.parent_index)).collect()
 }

@@ -6,7 +6,7 @@ use quorate_planner::plan::{AggregateCall, AggregateFunction, Expr, JoinKind, Sc
 use std::sync::Arc;
 
 /// Estimated rows from which it pays to turn the rows of another operator into columns.
-const MANY_ROWS: f64 = 10_000.0;
+const MIN_ROWS_FOR_COLUMNAR: f64 = 10_000.0;
 
 /// The facts about a node and all below it that decide how it runs.
 #[derive(Clone, Copy, Debug, Default)]
@@ -24,11 +24,11 @@ impl ColumnarSuitability {
         let all = |test: fn(&ColumnarSuitability) -> bool| inputs.iter().all(|input| test(&input.suitability));
         let is_repeatable = all(|input| input.is_repeatable) && has_no_effects(step);
         let takes_columns = !all(|input| !input.runs_in_columns);
-        let takes_many = !all(|input| !input.runs_in_columns && input.rows < MANY_ROWS);
+        let takes_many = !all(|input| !input.runs_in_columns && input.rows < MIN_ROWS_FOR_COLUMNAR);
         let runs_in_columns = is_repeatable
             && match step {
                 ProgramOp::Scan(scan, layout) => {
-                    scan.suits_columns(rows) && (layout.is_primary || layout.covering.is_some())
+                    scan.suits_columnar_read(rows) && (layout.is_primary || layout.covering.is_some())
                 }
                 ProgramOp::Filter(_)
                 | ProgramOp::Gate(_)
@@ -37,7 +37,7 @@ impl ColumnarSuitability {
                 | ProgramOp::Append(_) => takes_columns,
                 // Every field is named: a new one may change which rows come out.
                 ProgramOp::HashJoin { kind, left_keys: _, right_keys: _, filter: _, reuse } => {
-                    takes_many && !reuse && JOINS.contains(kind)
+                    takes_many && !reuse && COLUMNAR_JOIN_KINDS.contains(kind)
                 }
                 ProgramOp::Aggregate { groups: _, aggregates, sets } => {
                     takes_many && sets.is_empty() && aggregates.iter().all(is_unordered)
@@ -57,7 +57,7 @@ impl ColumnarSuitability {
     }
 }
 
-const JOINS: [JoinKind; 6] =
+const COLUMNAR_JOIN_KINDS: [JoinKind; 6] =
     [JoinKind::Inner, JoinKind::Left, JoinKind::Right, JoinKind::Full, JoinKind::Semi, JoinKind::Anti];
 
 fn is_unordered(call: &AggregateCall) -> bool {

@@ -6,10 +6,10 @@
 //! ```
 //! Edits that no publication knew of are not recorded. They lie between the catalog before the commit and `first`.
 
-use super::selection::{PublishedMember, PublishedTables, RequestedPublications};
+use super::selection::{PublishedTableInfo, PublishedTables, RequestedPublications};
 use super::transition::CatalogTransition;
 use crate::catalog::rows_span;
-use crate::dml::record::format::{RecordedEntry, RecordedStatement, damaged};
+use crate::dml::record::format::{RecordedEntry, RecordedStatement, corrupt_record_error};
 use quorate_planner::catalog::{CatalogEntries, CatalogView, Descriptor, SharedDescriptor, Table, TableId};
 use quorate_sort::IndirectSort;
 use quorate_storage::Span;
@@ -20,20 +20,20 @@ use std::sync::Arc;
 
 /// The recorded changes of the catalog in one commit.
 #[derive(Default)]
-pub(super) struct CommitEdits {
+pub(super) struct CommitCatalogEdits {
     /// The published tables before the first edit, if there is one.
     pub first: Option<PublishedTables>,
     /// Those of the statements that move rows, in order.
     pub transitions: Vec<CatalogTransition>,
     /// In order.
-    edits: Vec<Edit>,
+    edits: Vec<DescriptorEdit>,
     /// The tables that are published between any two statements, and may be missing from the catalogs around the commit.
     published: BTreeSet<u32>,
     /// The primary indexes that those, and the edited tables, have at any time, each with its table.
     indexes: BTreeSet<(u32, Span)>,
 }
 
-struct Edit {
+struct DescriptorEdit {
     time: u64,
     id: u32,
     /// The catalog up to then. Its tables may lack their lists.
@@ -41,25 +41,25 @@ struct Edit {
 }
 
 /// An edit as it is recorded: its time, the id, and the descriptor before.
-type Recorded = (u64, u32, Option<Descriptor>);
+type RecordedEdit = (u64, u32, Option<Descriptor>);
 
-impl CommitEdits {
+impl CommitCatalogEdits {
     /// Goes back from `after`, the catalog of the commit.
     pub async fn of(
         entries: Vec<RecordedEntry>,
         after: &Arc<CatalogView>,
         wanted: &RequestedPublications,
-    ) -> Result<CommitEdits> {
-        let (mut edits, mut catalog) = (CommitEdits::default(), after.clone());
-        for (recorded, statement) in statements(entries)?.into_iter().rev() {
-            interrupt::turn(256 * recorded.len()).await?;
+    ) -> Result<CommitCatalogEdits> {
+        let (mut edits, mut catalog) = (CommitCatalogEdits::default(), after.clone());
+        for (recorded, statement) in group_edits_by_statement(entries)?.into_iter().rev() {
+            interrupt::spend_and_yield(256 * recorded.len()).await?;
             let edited = Vec::from_iter(recorded.iter().map(|(_, id, _)| *id));
-            let before = Arc::new(edits.take_back(recorded, &catalog));
+            let before = Arc::new(edits.undo_edits(recorded, &catalog));
             edits.add_statement(&statement, &edited, [&before, &catalog], wanted)?;
             catalog = before;
         }
         if !edits.is_empty() {
-            edits.first = Some(wanted.select(catalog)?);
+            edits.first = Some(wanted.published_tables(catalog)?);
         }
         edits.edits.reverse();
         edits.transitions.reverse();
@@ -77,48 +77,62 @@ impl CommitEdits {
     }
 
     /// The number of edits before a time; `None` if that is all of them.
-    pub fn passed(&self, time: u64) -> Option<usize> {
+    pub fn edit_count_before(&self, time: u64) -> Option<usize> {
         Some(self.edits.partition_point(|edit| edit.time < time)).filter(|passed| *passed < self.edits.len())
     }
 
     /// The catalog after so many edits.
-    pub fn catalog<'c>(&'c self, passed: Option<usize>, after: &'c Arc<CatalogView>) -> &'c Arc<CatalogView> {
+    pub fn catalog_after_edits<'c>(
+        &'c self,
+        passed: Option<usize>,
+        after: &'c Arc<CatalogView>,
+    ) -> &'c Arc<CatalogView> {
         passed.and_then(|passed| self.edits.get(passed)).map_or(after, |edit| &edit.before)
     }
 
     /// For a conversion that begins after so many edits: the versions of the table that have its old and its new rows, and the
     /// way in which these are published.
-    pub fn conversion(
+    pub fn conversion_table_versions(
         &self,
         (table, is_rewrite): (u32, bool),
         passed: Option<usize>,
         after: &Arc<CatalogView>,
         wanted: &RequestedPublications,
-    ) -> Result<Option<(PublishedMember, [Arc<Table>; 2])>> {
+    ) -> Result<Option<(PublishedTableInfo, [Arc<Table>; 2])>> {
         let begun = passed.unwrap_or(self.edits.len());
         // A rewrite stores the descriptor after the rows.
         let stored = match is_rewrite {
-            true => begun + 1 + self.edits[begun..].iter().position(|edit| edit.id == table).ok_or_else(damaged)?,
+            true => {
+                begun
+                    + 1
+                    + self.edits[begun..].iter().position(|edit| edit.id == table).ok_or_else(corrupt_record_error)?
+            }
             false => begun,
         };
-        let version = |passed| self.catalog(Some(passed), after).table(TableId(table)).cloned().ok_or_else(damaged);
+        let version = |passed| {
+            self.catalog_after_edits(Some(passed), after)
+                .table(TableId(table))
+                .cloned()
+                .ok_or_else(corrupt_record_error)
+        };
         let tables = [version(begun)?, version(stored)?];
         // A partitioned table takes all actions of an ALTER TABLE before its partitions take the first.
-        let member = |passed| wanted.member(self.catalog(Some(passed), after), table);
-        let fits = |member: &Option<PublishedMember>| member.as_ref().is_none_or(PublishedMember::has_published_types);
+        let member = |passed| wanted.published_table(self.catalog_after_edits(Some(passed), after), table);
+        let fits =
+            |member: &Option<PublishedTableInfo>| member.as_ref().is_none_or(PublishedTableInfo::has_published_types);
         let fitting = (stored..self.edits.len()).find_map(|passed| member(passed).ok().filter(fits));
         Ok(fitting.map_or_else(|| member(self.edits.len()), Ok)?.map(|member| (member, tables)))
     }
 
     /// Adds the edits of a statement, the last one first. Returns the catalog before it.
-    fn take_back(&mut self, recorded: Vec<Recorded>, after: &Arc<CatalogView>) -> CatalogView {
+    fn undo_edits(&mut self, recorded: Vec<RecordedEdit>, after: &Arc<CatalogView>) -> CatalogView {
         let (mut catalog, mut earliest) = (after.clone(), BTreeMap::new());
         for (time, id, before) in recorded.into_iter().rev() {
             let earlier = before.clone().map_or_else(|| catalog.without(id), |before| catalog.with(before));
             let versions = [&earlier, &*catalog].map(|catalog| catalog.table(TableId(id)));
             self.indexes.extend(versions.into_iter().flatten().map(|table| (id, rows_span(table))));
             catalog = Arc::new(earlier);
-            self.edits.push(Edit { time, id, before: catalog.clone() });
+            self.edits.push(DescriptorEdit { time, id, before: catalog.clone() });
             earliest.insert(id, before);
         }
         let changed = Vec::from_iter(earliest.keys().map(|id| *id..=*id));
@@ -139,7 +153,7 @@ impl CommitEdits {
         for catalog in catalogs {
             let tables = match edited.iter().any(is_publication) {
                 true => catalog.tables().map(|table| table.id.0).collect(),
-                false => leaves(catalogs, edited),
+                false => edited_leaf_tables(catalogs, edited),
             };
             for table in tables.into_iter().filter_map(|id| catalog.table(TableId(id))) {
                 if wanted.includes(catalog, table) {
@@ -150,9 +164,10 @@ impl CommitEdits {
         }
         let place = |catalog: &CatalogView, id| catalog.table(TableId(id)).map(|it| (it.primary.id, it.partition_of));
         if statement.truncation.is_some() || edited.iter().any(|id| place(before, *id) != place(after, *id)) {
-            let mut tables = leaves(catalogs, edited);
+            let mut tables = edited_leaf_tables(catalogs, edited);
             tables.extend(edited.iter().filter(|_| statement.truncation.is_some()));
-            let [before, after] = catalogs.map(|catalog| wanted.select_among(catalog.clone(), tables.iter().copied()));
+            let [before, after] =
+                catalogs.map(|catalog| wanted.published_tables_among(catalog.clone(), tables.iter().copied()));
             let transition = CatalogTransition::of_statement(&before?, &after?, statement, edited);
             self.transitions.extend((!transition.is_empty()).then_some(transition));
         }
@@ -161,7 +176,7 @@ impl CommitEdits {
 }
 
 /// The edits of each statement, with its end.
-fn statements(mut entries: Vec<RecordedEntry>) -> Result<Vec<(Vec<Recorded>, RecordedStatement)>> {
+fn group_edits_by_statement(mut entries: Vec<RecordedEntry>) -> Result<Vec<(Vec<RecordedEdit>, RecordedStatement)>> {
     // Pieces come in the order of their keys.
     entries.indirect_sort_by_key(RecordedEntry::time);
     let (mut statements, mut recorded) = (Vec::new(), Vec::new());
@@ -171,14 +186,14 @@ fn statements(mut entries: Vec<RecordedEntry>) -> Result<Vec<(Vec<Recorded>, Rec
                 recorded.push((time, id, before.as_deref().map(Descriptor::from_bytes).transpose()?));
             }
             RecordedEntry::Statement(end) => statements.push((std::mem::take(&mut recorded), end)),
-            RecordedEntry::Rows(_) => return Err(damaged()),
+            RecordedEntry::Rows(_) => return Err(corrupt_record_error()),
         }
     }
-    if recorded.is_empty() { Ok(statements) } else { Err(damaged()) }
+    if recorded.is_empty() { Ok(statements) } else { Err(corrupt_record_error()) }
 }
 
 /// The tables that store the rows of the edited ones, in either catalog.
-fn leaves(catalogs: [&Arc<CatalogView>; 2], edited: &[u32]) -> BTreeSet<u32> {
+fn edited_leaf_tables(catalogs: [&Arc<CatalogView>; 2], edited: &[u32]) -> BTreeSet<u32> {
     let (edited, mut leaves) = (BTreeSet::from_iter(edited), BTreeSet::new());
     for catalog in catalogs {
         let tables = edited.iter().filter_map(|id| catalog.table(TableId(**id)));

@@ -1,10 +1,10 @@
 //! The rows of one published table as messages.
 
 use super::replay::{ReplayedOperation as RowOperation, UpdatePhase};
-use super::selection::PublishedMember;
+use super::selection::PublishedTableInfo;
 use crate::Row;
-use crate::dml::record::format::damaged;
-use crate::dml::record::{is_converted, recast};
+use crate::dml::record::format::corrupt_record_error;
+use crate::dml::record::{cast_row_to_version, is_converted};
 use crate::eval::Env;
 use crate::layout::TableLayout;
 use crate::spill::put_value;
@@ -19,7 +19,7 @@ use quorate_types::{Encoding, Type, Value, row};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// Types from this OID on are announced by name, as in PostgreSQL.
-const FIRST_ANNOUNCED_TYPE: u32 = 10_000;
+const FIRST_ANNOUNCED_TYPE_OID: u32 = 10_000;
 
 /// The form of values that a consumer has asked for, with buffers to write them.
 pub(super) struct ValueFormat {
@@ -41,17 +41,17 @@ pub(super) struct TableEncoder {
     /// The position in the row of each column that is sent, and whether it is part of the identity.
     columns: Vec<(usize, bool)>,
     is_full: bool,
-    inserts: Filter,
-    updates: Filter,
-    deletes: Filter,
-    constraints: Vec<Constraint>,
+    inserts: PublishedRowFilter,
+    updates: PublishedRowFilter,
+    deletes: PublishedRowFilter,
+    constraints: Vec<IndexConstraint>,
 }
 
 /// The conditions of which one must hold, unless there are none; `None` if the operation is not published.
-struct Filter(Option<Vec<Expr>>);
+struct PublishedRowFilter(Option<Vec<Expr>>);
 
 /// A secondary index that keeps rows out.
-enum Constraint {
+enum IndexConstraint {
     /// By its position among the indexes.
     Unique(usize),
     /// One with expressions, a predicate or operators, of which only the positions of its columns are known.
@@ -60,13 +60,13 @@ enum Constraint {
 
 /// The hashes of the key that an update gives up in one index, and of the key that it takes. Those of an opaque constraint
 /// are all equal.
-pub(super) type KeyMove = (Option<u64>, Option<u64>);
+pub(super) type UniqueKeyChange = (Option<u64>, Option<u64>);
 
 /// The message of a net change.
 pub(super) enum EncodedChange {
     Plain(Change),
     /// An update of unique values: it may have to be sent as the delete and the insert that follow it here.
-    Moving([Change; 3], Vec<KeyMove>),
+    Moving([Change; 3], Vec<UniqueKeyChange>),
 }
 
 impl ValueFormat {
@@ -97,7 +97,7 @@ impl ValueFormat {
     }
 }
 
-impl Filter {
+impl PublishedRowFilter {
     fn passes(&self, env: &Env, row: &[Value]) -> Result<bool> {
         let Some(conditions) = &self.0 else { return Ok(false) };
         for condition in conditions {
@@ -111,8 +111,8 @@ impl Filter {
 
 impl TableEncoder {
     /// `must_identify` describes a table that has no identity with all its columns as one, so that its rows can be deleted.
-    pub fn new(member: &PublishedMember, format: &ValueFormat, must_identify: bool) -> Result<TableEncoder> {
-        let PublishedMember { catalog, table, published } = member;
+    pub fn new(member: &PublishedTableInfo, format: &ValueFormat, must_identify: bool) -> Result<TableEncoder> {
+        let PublishedTableInfo { catalog, table, published } = member;
         let has_key = published.columns.iter().any(|column| column.is_key);
         let identity = match published.identity {
             _ if must_identify && !has_key => ReplicaIdentity::Full,
@@ -122,23 +122,23 @@ impl TableEncoder {
             _ => ReplicaIdentity::Default,
         };
         let is_full = identity == ReplicaIdentity::Full;
-        let filter = |operation| -> Result<Filter> {
+        let filter = |operation| -> Result<PublishedRowFilter> {
             let bound = published.filters(operation).iter().map(|filter| bind_condition(catalog, table, filter));
-            Ok(Filter(published.publishes(operation).then(|| bound.collect::<Result<_>>()).transpose()?))
+            Ok(PublishedRowFilter(published.publishes(operation).then(|| bound.collect::<Result<_>>()).transpose()?))
         };
         let constraints =
-            table.indexes.iter().enumerate().filter(|(_, it)| it.keeps_rows_out()).map(|(place, index)| {
+            table.indexes.iter().enumerate().filter(|(_, it)| it.is_unique_or_exclusion()).map(|(place, index)| {
                 if index.is_computed() || !index.exclusion.is_empty() {
-                    let places = index.used_columns().into_iter().filter_map(|column| table.place(column));
-                    Constraint::Opaque(index.id.0, places.collect())
+                    let places = index.used_columns().into_iter().filter_map(|column| table.column_position(column));
+                    IndexConstraint::Opaque(index.id.0, places.collect())
                 } else {
-                    Constraint::Unique(place)
+                    IndexConstraint::Unique(place)
                 }
             });
         Ok(TableEncoder {
             layout: TableLayout::new(table.clone()),
-            relation: member.target(),
-            description: describe(catalog, member, identity, format.encoding)?,
+            relation: member.published_as_id(),
+            description: describe_relation(catalog, member, identity, format.encoding)?,
             columns: published.columns.iter().map(|column| (column.place, column.is_key || is_full)).collect(),
             is_full,
             inserts: filter(PublishedOperation::Insert)?,
@@ -149,18 +149,18 @@ impl TableEncoder {
     }
 
     /// The message for a row with these stored values before and after a commit, if the change is published.
-    pub fn net_change(
+    pub fn encode_net_change(
         &self,
         (old, new): (Option<&[u8]>, Option<&[u8]>),
         format: &mut ValueFormat,
         env: &Env,
     ) -> Result<Option<EncodedChange>> {
-        let rows = self.filtered([self.decode(old)?, self.decode(new)?], env)?;
+        let rows = self.apply_row_filter([self.decode(old)?, self.decode(new)?], env)?;
         let moves = match &rows {
-            [Some(old), Some(new)] if self.can_split() => self.moves(old, new),
+            [Some(old), Some(new)] if self.can_split_update() => self.unique_key_changes(old, new),
             _ => Vec::new(),
         };
-        let mut message = |phase| self.message(&rows, phase, format, env);
+        let mut message = |phase| self.encode_message(&rows, phase, format, env);
         let whole = message(UpdatePhase::Whole)?;
         if moves.is_empty() {
             return Ok(whole.map(EncodedChange::Plain));
@@ -170,32 +170,38 @@ impl TableEncoder {
     }
 
     /// The message of an operation, if it is published.
-    pub fn operation(&self, operation: &RowOperation, format: &mut ValueFormat, env: &Env) -> Result<Option<Change>> {
+    pub fn encode_operation(
+        &self,
+        operation: &RowOperation,
+        format: &mut ValueFormat,
+        env: &Env,
+    ) -> Result<Option<Change>> {
         let rows = [self.decode(operation.old.as_deref())?, self.decode(operation.new.as_deref())?];
-        self.message(&self.filtered(rows, env)?, operation.phase, format, env)
+        self.encode_message(&self.apply_row_filter(rows, env)?, operation.phase, format, env)
     }
 
-    /// Like [`TableEncoder::operation`], for an update by a schema change whose rows have these layouts. `None` unless the consumer would
+    /// Like [`TableEncoder::encode_operation`], for an update by a schema change whose rows have these layouts. `None` unless the consumer would
     /// notice it.
-    pub fn conversion(
+    pub fn encode_conversion(
         &self,
         operation: &RowOperation,
         [from, to]: &[TableLayout; 2],
         format: &mut ValueFormat,
         env: &Env,
     ) -> Result<Option<Change>> {
-        let (Some(old), Some(new)) = (&operation.old, &operation.new) else { return Err(damaged()) };
+        let (Some(old), Some(new)) = (&operation.old, &operation.new) else { return Err(corrupt_record_error()) };
         let (old, new, table) = (from.decode(old)?, to.decode(new)?, &self.layout.table);
         let stored = [(&*from.table, &old[..]), (&*to.table, &new[..])];
         let is_sent = self.columns.iter().any(|(place, _)| is_converted(table.columns[*place].id, stored, &env.types));
         let mut empty = Vec::new();
         row::encode_row([], &mut empty);
-        let new = recast(stored[1], table, &self.layout.decode(&empty)?, &env.types);
-        let rows = self.filtered([Some(recast(stored[0], table, &new, &env.types)), Some(new)], env)?;
+        let new = cast_row_to_version(stored[1], table, &self.layout.decode(&empty)?, &env.types);
+        let rows =
+            self.apply_row_filter([Some(cast_row_to_version(stored[0], table, &new, &env.types)), Some(new)], env)?;
         if !is_sent && rows.iter().all(Option::is_some) {
             return Ok(None);
         }
-        self.message(&rows, operation.phase, format, env)
+        self.encode_message(&rows, operation.phase, format, env)
     }
 
     fn decode(&self, value: Option<&[u8]>) -> Result<Option<Row>> {
@@ -203,7 +209,7 @@ impl TableEncoder {
     }
 
     /// Those of the old and the new row of a change that pass the filter for its kind.
-    fn filtered(&self, rows: [Option<Row>; 2], env: &Env) -> Result<[Option<Row>; 2]> {
+    fn apply_row_filter(&self, rows: [Option<Row>; 2], env: &Env) -> Result<[Option<Row>; 2]> {
         let filter = match &rows {
             [Some(_), Some(_)] => &self.updates,
             [None, _] => &self.inserts,
@@ -217,12 +223,12 @@ impl TableEncoder {
     }
 
     /// Whether an update can be sent as a delete and an insert.
-    fn can_split(&self) -> bool {
+    fn can_split_update(&self) -> bool {
         self.inserts.0.is_some() && self.deletes.0.is_some()
     }
 
     /// The message of filtered rows. So an update that takes a row into the filter or out of it becomes an insert or a delete.
-    fn message(
+    fn encode_message(
         &self,
         [old, new]: &[Option<Row>; 2],
         phase: UpdatePhase,
@@ -230,8 +236,8 @@ impl TableEncoder {
         env: &Env,
     ) -> Result<Option<Change>> {
         let rows = match phase {
-            UpdatePhase::Early if self.can_split() => (old.as_ref(), None),
-            UpdatePhase::Late if self.can_split() => (None, new.as_ref()),
+            UpdatePhase::Early if self.can_split_update() => (old.as_ref(), None),
+            UpdatePhase::Late if self.can_split_update() => (None, new.as_ref()),
             UpdatePhase::Early => (None, None),
             UpdatePhase::Whole | UpdatePhase::Late => (old.as_ref(), new.as_ref()),
         };
@@ -244,13 +250,13 @@ impl TableEncoder {
     }
 
     /// The insert of a stored row, if that is published.
-    pub fn addition(&self, value: &[u8], format: &mut ValueFormat, env: &Env) -> Result<Option<Change>> {
+    pub fn encode_insert(&self, value: &[u8], format: &mut ValueFormat, env: &Env) -> Result<Option<Change>> {
         let row = self.layout.decode(value)?;
         self.inserts.passes(env, &row)?.then(|| self.insert(&row, format, env)).transpose()
     }
 
     /// The delete of a stored row, if the consumer may have it.
-    pub fn removal(&self, value: &[u8], format: &mut ValueFormat, env: &Env) -> Result<Option<Change>> {
+    pub fn encode_delete(&self, value: &[u8], format: &mut ValueFormat, env: &Env) -> Result<Option<Change>> {
         let row = self.layout.decode(value)?;
         let was_sent = self.inserts.0.is_none() || self.inserts.passes(env, &row)? || self.updates.passes(env, &row)?;
         was_sent.then(|| self.delete(&row, format, env)).transpose()
@@ -285,13 +291,13 @@ impl TableEncoder {
         Ok(tuple)
     }
 
-    fn moves(&self, old: &[Value], new: &[Value]) -> Vec<KeyMove> {
-        let moved = |constraint: &Constraint| match constraint {
-            Constraint::Unique(place) => {
+    fn unique_key_changes(&self, old: &[Value], new: &[Value]) -> Vec<UniqueKeyChange> {
+        let moved = |constraint: &IndexConstraint| match constraint {
+            IndexConstraint::Unique(place) => {
                 let [old, new] = [old, new].map(|row| self.layout.secondary[*place].unique_key(row).map(|it| it.key));
                 (old != new).then(|| (old.map(hash), new.map(hash)))
             }
-            Constraint::Opaque(index, places) => {
+            IndexConstraint::Opaque(index, places) => {
                 let [old, new] = [old, new].map(|row| {
                     let mut bytes = Vec::new();
                     places.iter().for_each(|place| put_value(&row[*place], &mut bytes));
@@ -311,9 +317,9 @@ fn hash(key: impl Hash) -> u64 {
     hasher.finish()
 }
 
-fn describe(
+fn describe_relation(
     catalog: &CatalogView,
-    member: &PublishedMember,
+    member: &PublishedTableInfo,
     identity: ReplicaIdentity,
     encoding: Encoding,
 ) -> Result<Vec<Bytes>> {
@@ -331,7 +337,7 @@ fn describe(
     for sent in &member.published.columns {
         let (ty, is_key) = (&sent.column.ty, sent.is_key || identity == ReplicaIdentity::Full);
         columns.push(Column { is_key, name: name(&sent.column.name)?, type_id: ty.oid(), modifier: ty.typmod() });
-        if ty.oid() >= FIRST_ANNOUNCED_TYPE {
+        if ty.oid() >= FIRST_ANNOUNCED_TYPE_OID {
             let base = ty.base();
             let extension = base.extension().and_then(|name| catalog.extension(database, name));
             let schema = schema_name(extension.map_or_else(|| catalog.schema_of_type(base), |it| it.schema))?;

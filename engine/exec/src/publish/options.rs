@@ -1,14 +1,14 @@
 //! The options of the plugin `pgoutput`.
 
-use crate::history::slots::no_two_phase;
-use crate::settings::boolean;
+use crate::history::slots::two_phase_unsupported_error;
+use crate::settings::parse_boolean;
 use quorate_types::error::{Error, Result, SqlState};
 use std::collections::BTreeSet;
 
 /// The newest version of the protocol. Versions after the first only add messages that a sender may do without.
-const NEWEST_VERSION: u32 = 4;
+const MAX_PROTOCOL_VERSION: u32 = 4;
 /// Bytes of a name; longer ones are cut, as in SQL.
-const NAME_BYTES: usize = 63;
+const MAX_NAME_BYTES: usize = 63;
 const MAX_PUBLICATIONS: usize = 1_024;
 
 /// The request of a consumer.
@@ -30,11 +30,13 @@ impl StreamOptions {
             let text = value.as_deref().unwrap_or_default();
             let is_on = || {
                 let unreadable = || Error::new(SqlState::SYNTAX_ERROR, format!("{name} requires a Boolean value"));
-                value.as_deref().map_or(Some(true), boolean).ok_or_else(unreadable)
+                value.as_deref().map_or(Some(true), parse_boolean).ok_or_else(unreadable)
             };
             match name.as_str() {
-                "proto_version" => version = Some(text.parse::<u32>().map_err(|_| invalid("invalid proto_version"))?),
-                "publication_names" => options.publications = names(text)?,
+                "proto_version" => {
+                    version = Some(text.parse::<u32>().map_err(|_| invalid_option_error("invalid proto_version"))?)
+                }
+                "publication_names" => options.publications = split_identifiers(text)?,
                 "binary" => options.is_binary = is_on()?,
                 // A transaction is read only after its commit, so none is ever sent ahead of it.
                 "streaming" if text.eq_ignore_ascii_case("parallel") => needed_version = 4,
@@ -46,16 +48,16 @@ impl StreamOptions {
                     let hint = "Commits do not record whether a subscription has made them. Use origin = any.";
                     return Err(Error::unsupported("origin = none is not supported", hint));
                 }
-                "origin" => return Err(invalid(format!("unrecognized origin value: \"{text}\""))),
-                "two_phase" if is_on()? => return Err(no_two_phase()),
+                "origin" => return Err(invalid_option_error(format!("unrecognized origin value: \"{text}\""))),
+                "two_phase" if is_on()? => return Err(two_phase_unsupported_error()),
                 "two_phase" => {}
-                _ => return Err(invalid(format!("unrecognized pgoutput option: {name}"))),
+                _ => return Err(invalid_option_error(format!("unrecognized pgoutput option: {name}"))),
             }
         }
-        let version = version.ok_or_else(|| invalid("option \"proto_version\" missing"))?;
-        if !(1..=NEWEST_VERSION).contains(&version) {
+        let version = version.ok_or_else(|| invalid_option_error("option \"proto_version\" missing"))?;
+        if !(1..=MAX_PROTOCOL_VERSION).contains(&version) {
             let message =
-                format!("client sent proto_version={version} but we only support protocol 1 to {NEWEST_VERSION}");
+                format!("client sent proto_version={version} but we only support protocol 1 to {MAX_PROTOCOL_VERSION}");
             return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message));
         }
         if version < needed_version {
@@ -65,18 +67,18 @@ impl StreamOptions {
             return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message));
         }
         if options.publications.is_empty() {
-            return Err(invalid("publication_names parameter missing"));
+            return Err(invalid_option_error("publication_names parameter missing"));
         }
         Ok(options)
     }
 }
 
-fn invalid(message: impl Into<std::borrow::Cow<'static, str>>) -> Error {
+fn invalid_option_error(message: impl Into<std::borrow::Cow<'static, str>>) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
 }
 
 /// Splits a list of identifiers at its commas. Those without quotes are folded to lower case.
-fn names(list: &str) -> Result<Vec<String>> {
+fn split_identifiers(list: &str) -> Result<Vec<String>> {
     let malformed = || Error::new(SqlState::INVALID_NAME, "invalid publication_names syntax");
     let (mut names, mut rest) = (Vec::new(), list.trim());
     while !rest.is_empty() {
@@ -92,7 +94,7 @@ fn names(list: &str) -> Result<Vec<String>> {
             let end = rest.find(|it: char| it == ',' || it.is_whitespace()).unwrap_or(rest.len());
             (name, rest) = (rest[..end].to_ascii_lowercase(), &rest[end..]);
         }
-        name.truncate(name.floor_char_boundary(NAME_BYTES));
+        name.truncate(name.floor_char_boundary(MAX_NAME_BYTES));
         rest = match rest.trim_start().strip_prefix(',').map(str::trim_start) {
             Some(more) if !more.is_empty() && !name.is_empty() => more,
             None if rest.is_empty() && !name.is_empty() => rest,
@@ -113,9 +115,9 @@ mod tests {
 
     #[test]
     fn names_are_identifiers() {
-        assert_eq!(names(r#" One , "T""w,o",x"#).unwrap(), ["one", "T\"w,o", "x"]);
+        assert_eq!(split_identifiers(r#" One , "T""w,o",x"#).unwrap(), ["one", "T\"w,o", "x"]);
         for list in ["a,", ",a", "a b", "\"a", "\"a\"b", "\"\""] {
-            assert!(names(list).unwrap_err().is(SqlState::INVALID_NAME), "{list}");
+            assert!(split_identifiers(list).unwrap_err().is(SqlState::INVALID_NAME), "{list}");
         }
     }
 }

@@ -10,7 +10,7 @@
 //!   value   table (4), count (2), count * (hash of a key (8), whether this update frees it too (1)), message
 //! ```
 
-use super::encoder::{EncodedChange, KeyMove};
+use super::encoder::{EncodedChange, UniqueKeyChange};
 use crate::eval::Env;
 use crate::spill::{ExternalSorter, SortedCursor, SpillBudget};
 use bytes::{Buf, BufMut, TryGetError};
@@ -19,44 +19,44 @@ use quorate_types::error::{Error, Result};
 use std::collections::BTreeMap;
 
 /// Keys that are remembered. Beyond that, each update of a unique value counts as taking a freed one.
-const MAX_FREED: usize = 1 << 18;
-const UPDATE: u8 = 1;
+const MAX_TRACKED_FREED_KEYS: usize = 1 << 18;
+const UPDATE_TAG: u8 = 1;
 
 /// The messages of a commit that is being read.
 pub(super) struct UnorderedMessages {
     sorter: ExternalSorter,
-    freed: Freed,
+    freed: FreedKeyCounts,
     record: Vec<u8>,
 }
 
 /// Those messages in the order in which they are sent.
 pub(super) struct OrderedMessages {
     sorted: SortedCursor,
-    freed: Freed,
+    freed: FreedKeyCounts,
 }
 
 /// The hashes of the keys that updates give up, each with the number of such updates.
 #[derive(Default)]
-struct Freed(BTreeMap<u64, u8>);
+struct FreedKeyCounts(BTreeMap<u64, u8>);
 
-impl Freed {
+impl FreedKeyCounts {
     fn add(&mut self, hash: u64) {
-        if self.0.len() < MAX_FREED {
+        if self.0.len() < MAX_TRACKED_FREED_KEYS {
             let count = self.0.entry(hash).or_default();
             *count = count.saturating_add(1);
         }
     }
 
     /// Whether more than `own` updates may have given a key up.
-    fn has(&self, hash: u64, own: u8) -> bool {
-        self.0.len() >= MAX_FREED || self.0.get(&hash).is_some_and(|count| *count > own)
+    fn is_freed_by_others(&self, hash: u64, own: u8) -> bool {
+        self.0.len() >= MAX_TRACKED_FREED_KEYS || self.0.get(&hash).is_some_and(|count| *count > own)
     }
 }
 
 impl UnorderedMessages {
     pub fn new(env: &Env) -> UnorderedMessages {
         let sorter = ExternalSorter::new(SpillBudget::of(env, "the changes of a transaction"));
-        UnorderedMessages { sorter, freed: Freed::default(), record: Vec::new() }
+        UnorderedMessages { sorter, freed: FreedKeyCounts::default(), record: Vec::new() }
     }
 
     /// Adds the change of a row of this table.
@@ -73,14 +73,14 @@ impl UnorderedMessages {
                 }
             }
         }
-        self.sorter.make_room().await
+        self.sorter.spill_if_needed().await
     }
 
-    fn push(&mut self, table: u32, change: Change, moves: &[KeyMove]) -> Result<()> {
+    fn push(&mut self, table: u32, change: Change, moves: &[UniqueKeyChange]) -> Result<()> {
         let phase = match change {
-            Change::Delete { .. } | Change::Truncate { .. } => UPDATE - 1,
-            Change::Update { .. } => UPDATE,
-            Change::Insert { .. } => UPDATE + 1,
+            Change::Delete { .. } | Change::Truncate { .. } => UPDATE_TAG - 1,
+            Change::Update { .. } => UPDATE_TAG,
+            Change::Insert { .. } => UPDATE_TAG + 1,
         };
         self.record.clear();
         self.record.put_u32(table);
@@ -109,9 +109,9 @@ impl OrderedMessages {
         let mut head = || -> std::result::Result<Option<u32>, TryGetError> {
             let (table, count, mut is_split) = (record.try_get_u32()?, record.try_get_u16()?, false);
             for _ in 0..count {
-                is_split |= self.freed.has(record.try_get_u64()?, record.try_get_u8()?);
+                is_split |= self.freed.is_freed_by_others(record.try_get_u64()?, record.try_get_u8()?);
             }
-            Ok((count == 0 || is_split != (phase == [UPDATE])).then_some(table))
+            Ok((count == 0 || is_split != (phase == [UPDATE_TAG])).then_some(table))
         };
         let table = head().map_err(|_| Error::internal("a sorted change cannot be read"))?;
         Ok(table.map(|table| (table, record)))

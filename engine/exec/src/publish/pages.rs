@@ -9,16 +9,16 @@
 //! A consumer that resumes behind the first message with some position can get changes again, but never misses one.
 
 use super::encoder::TableEncoder;
-use crate::history::slots::{WINDOW_BITS, end_of};
+use crate::history::slots::{LSN_MESSAGE_INDEX_BITS, commit_end_lsn};
 use bytes::Bytes;
-use quorate_pgclient::replication::{Change, FromSender, Lsn, Message};
+use quorate_pgclient::replication::{Change, Lsn, Message, WalSenderMessage};
 use quorate_txn::TxnId;
 use std::collections::BTreeMap;
 
 /// Bytes after which a page is handed over.
-const PAGE_BYTES: usize = 256 << 10;
+const PAGE_FLUSH_BYTES: usize = 256 << 10;
 /// The different positions that the changes of a commit have.
-const CHANGE_POSITIONS: u64 = (1 << WINDOW_BITS) - 4;
+const CHANGE_LSNS_PER_COMMIT: u64 = (1 << LSN_MESSAGE_INDEX_BITS) - 4;
 
 /// Some messages of a stream.
 #[derive(Debug, Default)]
@@ -62,20 +62,20 @@ impl PageBuilder {
 
     /// Adds an encoded change of a table.
     pub fn add_encoded(&mut self, table: &TableEncoder, message: &[u8]) {
-        self.introduce(table);
+        self.add_begin_and_relation(table);
         let position = self.next_position();
         self.put(position, |bytes| bytes.extend_from_slice(message));
     }
 
     /// Adds a change of these tables.
     pub fn add<'e>(&mut self, tables: impl IntoIterator<Item = &'e TableEncoder>, change: Change) {
-        tables.into_iter().for_each(|table| self.introduce(table));
+        tables.into_iter().for_each(|table| self.add_begin_and_relation(table));
         let position = self.next_position();
         self.put(position, |bytes| Message::Change(change).encode(bytes));
     }
 
     pub fn commit(&mut self) {
-        let (end, time) = (end_of(self.commit.0), self.commit.1);
+        let (end, time) = (commit_end_lsn(self.commit.0), self.commit.1);
         if self.changes > 0 {
             self.put(end, |bytes| Message::Commit { commit: Lsn(end.0 - 1), end, time }.encode(bytes));
             self.page.last_commit = end;
@@ -83,25 +83,25 @@ impl PageBuilder {
     }
 
     pub fn is_full(&self) -> bool {
-        self.page.bytes.len() >= PAGE_BYTES
+        self.page.bytes.len() >= PAGE_FLUSH_BYTES
     }
 
     /// Takes the page, behind which all commits up to `reached` are complete.
     pub fn take(&mut self, reached: TxnId, is_newest: bool) -> MessagePage {
-        MessagePage { reached: end_of(reached), is_newest, ..std::mem::take(&mut self.page) }
+        MessagePage { reached: commit_end_lsn(reached), is_newest, ..std::mem::take(&mut self.page) }
     }
 
     /// Forgets the descriptions of tables that are gone.
-    pub fn retain(&mut self, exists: impl Fn(u32) -> bool) {
+    pub fn retain_tables(&mut self, exists: impl Fn(u32) -> bool) {
         self.described.retain(|table, _| exists(*table));
     }
 
     /// Adds Begin and the description of a table, unless the consumer has them.
-    fn introduce(&mut self, table: &TableEncoder) {
+    fn add_begin_and_relation(&mut self, table: &TableEncoder) {
         if self.changes == 0 {
             self.changes = 1;
             let (id, time) = self.commit;
-            let begin = Message::Begin { commit: Lsn(end_of(id).0 - 1), time, xid: id.0 as u32 };
+            let begin = Message::Begin { commit: Lsn(commit_end_lsn(id).0 - 1), time, xid: id.0 as u32 };
             self.put(Lsn(self.start() + 1), |bytes| begin.encode(bytes));
         }
         if self.described.get(&table.relation) != Some(&table.description) {
@@ -113,17 +113,17 @@ impl PageBuilder {
     }
 
     fn start(&self) -> u64 {
-        end_of(self.commit.0).0 - (1 << WINDOW_BITS)
+        commit_end_lsn(self.commit.0).0 - (1 << LSN_MESSAGE_INDEX_BITS)
     }
 
     fn next_position(&mut self) -> Lsn {
-        let position = self.start() + 2 + (self.changes - 1) % CHANGE_POSITIONS;
+        let position = self.start() + 2 + (self.changes - 1) % CHANGE_LSNS_PER_COMMIT;
         self.changes += 1;
         Lsn(position)
     }
 
     fn put(&mut self, position: Lsn, body: impl FnOnce(&mut Vec<u8>)) {
-        let head = FromSender::Data { start: position, end: position, time: self.now, body: Bytes::new() };
+        let head = WalSenderMessage::Data { start: position, end: position, time: self.now, body: Bytes::new() };
         head.encode(&mut self.page.bytes);
         body(&mut self.page.bytes);
         self.page.ends.push(self.page.bytes.len());

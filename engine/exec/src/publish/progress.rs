@@ -4,7 +4,7 @@
 //! no transaction was sent is stored only if it is far ahead, or before the hold grows old.
 
 use super::MessagePage;
-use crate::history::slots::{LockedSlot, commit_before, end_of};
+use crate::history::slots::{LockedSlot, commit_before, commit_end_lsn};
 use crate::monitor::StreamProgress;
 use quorate_pgclient::replication::{Lsn, StandbyStatus};
 use quorate_txn::TxnId;
@@ -12,13 +12,13 @@ use quorate_types::error::{Error, SqlState};
 use std::time::Duration;
 
 /// The pause between two moves of a slot.
-const STORE_PAUSE: Duration = Duration::from_secs(1);
+const SLOT_ADVANCE_INTERVAL: Duration = Duration::from_secs(1);
 /// A slot is moved over this many IDs at once, even without transactions for it. The moves of all other slots draw fewer.
-const QUIET_IDS: u64 = 1_024;
+const IDLE_SLOT_ADVANCE_IDS: u64 = 1_024;
 /// It is moved over fewer after this time, or after a quarter of `hold_limit`.
-const QUIET_TIME: Duration = Duration::from_secs(600);
+const IDLE_SLOT_ADVANCE_INTERVAL: Duration = Duration::from_secs(600);
 /// The time that a stream which ends waits for the last move.
-const LAST_STORE: Duration = Duration::from_secs(5);
+const FINAL_SLOT_ADVANCE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A slot whose changes are being sent.
 pub struct SlotProgress {
@@ -30,22 +30,23 @@ pub struct SlotProgress {
 impl SlotProgress {
     /// For a slot at `first`, of which the commits up to `start` are not sent.
     pub(super) fn new(slot: LockedSlot, first: TxnId, start: TxnId) -> SlotProgress {
-        slot.claim.status.lock().stream = Some(StreamProgress { sent: end_of(start).0, ..StreamProgress::default() });
+        slot.claim.status.lock().stream =
+            Some(StreamProgress { sent: commit_end_lsn(start).0, ..StreamProgress::default() });
         SlotProgress { slot, first }
     }
 
-    fn with<T>(&self, change: impl FnOnce(&mut StreamProgress) -> T) -> T {
+    fn with_progress<T>(&self, change: impl FnOnce(&mut StreamProgress) -> T) -> T {
         change(self.slot.claim.status.lock().stream.get_or_insert_default())
     }
 
     /// The position for a keepalive.
-    pub fn sent(&self) -> Lsn {
-        Lsn(self.with(|progress| progress.sent))
+    pub fn sent_lsn(&self) -> Lsn {
+        Lsn(self.with_progress(|progress| progress.sent))
     }
 
-    /// Notes that a page is written next. Returns whether that moves [`SlotProgress::sent`].
-    pub fn sends(&self, page: &MessagePage) -> bool {
-        self.with(|progress| {
+    /// Notes that a page is written next. Returns whether that moves [`SlotProgress::sent_lsn`].
+    pub fn record_page_sent(&self, page: &MessagePage) -> bool {
+        self.with_progress(|progress| {
             progress.has_caught_up |= page.is_newest;
             progress.last_commit = progress.last_commit.max(page.last_commit.0);
             std::mem::replace(&mut progress.sent, page.reached.0) < page.reached.0
@@ -53,8 +54,8 @@ impl SlotProgress {
     }
 
     /// Takes a report of the consumer, which cannot confirm more than it has been sent.
-    pub fn hears(&self, status: &StandbyStatus) {
-        self.with(|progress| {
+    pub fn on_standby_status(&self, status: &StandbyStatus) {
+        self.with_progress(|progress| {
             progress.flushed = progress.flushed.max(status.flushed.0.min(progress.sent));
             (progress.written, progress.applied) = (status.written.0, status.applied.0);
             progress.replied = Some(status.time);
@@ -63,20 +64,20 @@ impl SlotProgress {
 
     /// Moves the slot as the consumer confirms. Returns only when the slot is lost, or another session has taken it.
     #[crate::boxed]
-    pub async fn keep(&self) -> Error {
+    pub async fn run_slot_advancer(&self) -> Error {
         let client = &self.slot.client;
         let runtime = client.router().runtime();
         let (mut stored, mut stored_at) = (self.first, None);
-        while runtime.timeout(STORE_PAUSE, self.slot.claim.keeper.lost()).await.is_none() {
-            let (flushed, last_commit) = self.with(|progress| (progress.flushed, progress.last_commit));
-            let (confirmed, timeout) = (commit_before(Lsn(flushed)), client.participants().hold_limit() / 4);
-            let is_due = last_commit > end_of(stored).0
-                || confirmed.0 >= stored.0 + QUIET_IDS
-                || stored_at.is_none_or(|at| runtime.now() - at >= timeout.min(QUIET_TIME));
+        while runtime.timeout(SLOT_ADVANCE_INTERVAL, self.slot.claim.keeper.await_lost()).await.is_none() {
+            let (flushed, last_commit) = self.with_progress(|progress| (progress.flushed, progress.last_commit));
+            let (confirmed, timeout) = (commit_before(Lsn(flushed)), client.participants().hold_age_limit() / 4);
+            let is_due = last_commit > commit_end_lsn(stored).0
+                || confirmed.0 >= stored.0 + IDLE_SLOT_ADVANCE_IDS
+                || stored_at.is_none_or(|at| runtime.now() - at >= timeout.min(IDLE_SLOT_ADVANCE_INTERVAL));
             if confirmed > stored && is_due {
-                match self.slot.store(confirmed).await {
+                match self.slot.advance_to_commit(confirmed).await {
                     Ok(()) => (stored, stored_at) = (confirmed, Some(runtime.now())),
-                    Err(error) if is_final(&error) => return error,
+                    Err(error) if is_slot_lost_error(&error) => return error,
                     Err(error) => tracing::debug!(%error, slot = self.slot.record.name, "a slot cannot be moved now"),
                 }
             }
@@ -88,9 +89,15 @@ impl SlotProgress {
     /// Stores the last confirmed position, and frees the slot.
     #[crate::boxed]
     pub async fn finish(self) {
-        let confirmed = commit_before(Lsn(self.with(|progress| progress.flushed)));
+        let confirmed = commit_before(Lsn(self.with_progress(|progress| progress.flushed)));
         if confirmed > self.first && !self.slot.claim.keeper.is_lost() {
-            let stored = self.slot.client.router().runtime().timeout(LAST_STORE, self.slot.store(confirmed)).await;
+            let stored = self
+                .slot
+                .client
+                .router()
+                .runtime()
+                .timeout(FINAL_SLOT_ADVANCE_TIMEOUT, self.slot.advance_to_commit(confirmed))
+                .await;
             if !matches!(stored, Some(Ok(()))) {
                 tracing::debug!(slot = self.slot.record.name, "the last position of a slot is not stored");
             }
@@ -100,6 +107,6 @@ impl SlotProgress {
 }
 
 /// Whether the slot is lost or gone.
-fn is_final(error: &Error) -> bool {
+fn is_slot_lost_error(error: &Error) -> bool {
     error.is(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE) || error.is(SqlState::UNDEFINED_OBJECT)
 }

@@ -1,6 +1,6 @@
 //! Reads the history for a stream: the changes of each commit with its record, and the rows of an index as of one ID.
 
-use crate::history::of_history;
+use crate::history::history_read_error;
 use bytes::Bytes;
 use quorate_storage::Span;
 use quorate_txn::history::{ChangeInterval, KeyChange, OrderedChanges};
@@ -10,7 +10,7 @@ use quorate_types::interrupt;
 use std::collections::VecDeque;
 
 /// Rows of one read of an index.
-const PAGE_ROWS: u64 = 4_096;
+const ROWS_PER_PAGE: u64 = 4_096;
 
 /// The changes of an interval, commit by commit.
 pub(super) struct CommitReader {
@@ -21,7 +21,7 @@ pub(super) struct CommitReader {
 }
 
 /// A cursor over the rows of an index.
-pub(super) struct IndexRows {
+pub(super) struct IndexRowCursor {
     client: Client,
     id: TxnId,
     pub span: Span,
@@ -37,11 +37,11 @@ impl CommitReader {
 
     /// The commit of the next change; `None` at the end.
     pub async fn peek(&mut self) -> Result<Option<TxnId>> {
-        interrupt::turn(8).await?;
+        interrupt::spend_and_yield(8).await?;
         while self.page.is_empty()
             && let Some(changes) = &mut self.changes
         {
-            match changes.next(&self.client).await.map_err(of_history)? {
+            match changes.next(&self.client).await.map_err(history_read_error)? {
                 Some(page) => self.page = page.into(),
                 None => self.changes = None,
             }
@@ -50,14 +50,14 @@ impl CommitReader {
     }
 
     /// Takes the next change, if it is one of this commit.
-    pub async fn next_of(&mut self, id: TxnId) -> Result<Option<KeyChange>> {
+    pub async fn next_change_of_commit(&mut self, id: TxnId) -> Result<Option<KeyChange>> {
         Ok(if self.peek().await? == Some(id) { self.page.pop_front() } else { None })
     }
 }
 
-impl IndexRows {
-    pub fn new(client: &Client, id: TxnId, span: Span) -> IndexRows {
-        IndexRows { client: client.clone(), id, page: VecDeque::new(), rest: Some(span.clone()), span }
+impl IndexRowCursor {
+    pub fn new(client: &Client, id: TxnId, span: Span) -> IndexRowCursor {
+        IndexRowCursor { client: client.clone(), id, page: VecDeque::new(), rest: Some(span.clone()), span }
     }
 
     /// The key of the next row; `None` at the end.
@@ -88,7 +88,8 @@ impl IndexRows {
 
     async fn fetch(&mut self, span: Span) -> Result<()> {
         let mut txn = self.client.begin_as_of(self.id).await?;
-        let page = txn.scan(Scan { limit: Some(PAGE_ROWS), ..Scan::all(span) }).await.map_err(of_history)?;
+        let page =
+            txn.scan(Scan { limit: Some(ROWS_PER_PAGE), ..Scan::all(span) }).await.map_err(history_read_error)?;
         (self.page, self.rest) = (page.pairs.into(), page.resume);
         Ok(())
     }

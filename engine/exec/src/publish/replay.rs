@@ -14,8 +14,10 @@
 //! A statement that moves rows needs those of its moment. They are the rows of the commit, except where a later operation has changed
 //! them. For such keys the join leaves *corrections* among the operations.
 
-use super::reader::{CommitReader, IndexRows};
-use crate::dml::record::format::{BatchPosition, KeyEffect, RecordedEntry, RowEntry, RowSide, damaged};
+use super::reader::{CommitReader, IndexRowCursor};
+use crate::dml::record::format::{
+    BatchPosition, KeyEffect, RecordedEntry, RowOperationsEntry, RowSide, corrupt_record_error,
+};
 use crate::spill::{ExternalSorter, SortedCursor, SpillBudget};
 use bincode::{Decode, Encode};
 use bytes::{Buf, Bytes};
@@ -23,16 +25,16 @@ use quorate_net::codec;
 use quorate_storage::large_value::LargeRow;
 use quorate_txn::{Client, TxnId};
 use quorate_types::error::{Error, Result};
-use quorate_types::row::TableKey;
+use quorate_types::row::TableKeyPrefix;
 use std::collections::BTreeMap;
 
 /// The bytes behind a row's key in the first sort: the time, and whether the row is the new one.
-const TIME_BYTES: usize = size_of::<u64>() + 1;
+const TIME_SUFFIX_BYTES: usize = size_of::<u64>() + 1;
 
 /// A stored row, if the key has one.
 pub(super) type RowState = Option<Vec<u8>>;
 /// A table and one of its primary indexes.
-pub(super) type IndexKey = (u32, u32);
+pub(super) type TableAndIndexId = (u32, u32);
 
 /// An insert, update or delete.
 pub(super) struct ReplayedOperation {
@@ -63,14 +65,14 @@ pub(super) enum UpdatePhase {
 
 /// A need for the rows that an index has at a time. `number` tells it from others of that time.
 #[derive(Clone, Copy)]
-pub(super) struct IndexWatch {
+pub(super) struct IndexSnapshotRequest {
     pub time: u64,
     pub number: u64,
 }
 
 /// A value of the first sort.
 #[derive(Encode, Decode)]
-enum Keyed {
+enum KeySortedValue {
     Version(RowState, RowState),
     /// With [`KeyEffect::overwritten`].
     Old(OperationOrigin, BatchPosition, RowState),
@@ -79,7 +81,7 @@ enum Keyed {
 
 /// A value of the second sort.
 #[derive(Encode, Decode)]
-enum Timed {
+enum TimeSortedValue {
     Row { table: u32, origin: OperationOrigin, phase: UpdatePhase, is_new: bool, row: Vec<u8> },
     Correction(RowState),
 }
@@ -90,11 +92,11 @@ pub(super) struct CommitReplay {
     id: TxnId,
     by_key: SortedCursor,
     by_time: ExternalSorter,
-    watches: BTreeMap<IndexKey, Vec<IndexWatch>>,
+    watches: BTreeMap<TableAndIndexId, Vec<IndexSnapshotRequest>>,
     /// The table of each index in the first sort.
     tables: BTreeMap<u32, u32>,
     /// The rows before and after the commit, for keys whose version is not at hand.
-    around: [Option<IndexRows>; 2],
+    around: [Option<IndexRowCursor>; 2],
 }
 
 /// The operations of a commit, in order.
@@ -104,7 +106,7 @@ fn decode<T: Decode<()>>(bytes: &[u8]) -> Result<T> {
     codec::decode(bytes, usize::MAX).map_err(|_| Error::internal("a sorted operation cannot be read"))
 }
 
-impl IndexWatch {
+impl IndexSnapshotRequest {
     fn prefix(self) -> Vec<u8> {
         [self.time, self.number].map(u64::to_be_bytes).concat()
     }
@@ -118,37 +120,37 @@ impl CommitReplay {
         spills: [SpillBudget; 2],
         with_net_changes: impl Fn(u32, u32) -> Option<u32>,
         may_be_sent: impl Fn(u32) -> bool,
-        watches: BTreeMap<IndexKey, Vec<IndexWatch>>,
+        watches: BTreeMap<TableAndIndexId, Vec<IndexSnapshotRequest>>,
     ) -> Result<CommitReplay> {
         let (client, [mut by_key, by_time]) = (commits.client.clone(), spills.map(ExternalSorter::new));
         let mut tables = BTreeMap::new();
-        while let Some(change) = commits.next_of(id).await? {
-            let Some((storage, index, _)) = TableKey::parse(&change.key) else { continue };
+        while let Some(change) = commits.next_change_of_commit(id).await? {
+            let Some((storage, index, _)) = TableKeyPrefix::parse(&change.key) else { continue };
             if let Some(entries) = change.entries() {
-                for entry in RecordedEntry::all(entries)? {
-                    let RecordedEntry::Rows(rows) = entry else { return Err(damaged()) };
+                for entry in RecordedEntry::decode_all(entries)? {
+                    let RecordedEntry::Rows(rows) = entry else { return Err(corrupt_record_error()) };
                     if may_be_sent(rows.table) {
                         tables.extend(rows.converted_from.into_iter().chain([rows.index]).map(|it| (it, rows.table)));
-                        add_touches(&mut by_key, storage, rows)?;
+                        add_key_effects(&mut by_key, storage, rows)?;
                     }
                 }
             } else if let Some(table) = with_net_changes(storage, index) {
                 tables.insert(index, table);
-                let version = Keyed::Version(change.old.map(Vec::from), change.value.map(Vec::from));
-                by_key.push(&[&change.key[..], &[0; TIME_BYTES]].concat(), &codec::encode(&version))?;
+                let version = KeySortedValue::Version(change.old.map(Vec::from), change.value.map(Vec::from));
+                by_key.push(&[&change.key[..], &[0; TIME_SUFFIX_BYTES]].concat(), &codec::encode(&version))?;
             }
-            by_key.make_room().await?;
+            by_key.spill_if_needed().await?;
         }
         Ok(CommitReplay { client, id, by_key: by_key.finish().await?, by_time, watches, tables, around: [None, None] })
     }
 
     /// Joins keys up to the next one that has a net change. Returns its index, and its old and new row.
-    pub async fn next_net_change(&mut self) -> Result<Option<(IndexKey, RowState, RowState)>> {
+    pub async fn next_net_change(&mut self) -> Result<Option<(TableAndIndexId, RowState, RowState)>> {
         while let Some((key, _)) = self.by_key.current() {
-            let key = key[..key.len() - TIME_BYTES].to_vec();
-            let (_, index, _) = TableKey::parse(&key).ok_or_else(damaged)?;
-            let table = *self.tables.get(&index).ok_or_else(damaged)?;
-            if let Some((old, new)) = self.join(&key, (table, index)).await? {
+            let key = key[..key.len() - TIME_SUFFIX_BYTES].to_vec();
+            let (_, index, _) = TableKeyPrefix::parse(&key).ok_or_else(corrupt_record_error)?;
+            let table = *self.tables.get(&index).ok_or_else(corrupt_record_error)?;
+            if let Some((old, new)) = self.replay_key(&key, (table, index)).await? {
                 return Ok(Some(((table, index), old, new)));
             }
         }
@@ -161,18 +163,18 @@ impl CommitReplay {
     }
 
     /// Follows one key through the transaction, and returns its net change.
-    async fn join(&mut self, key: &[u8], index: IndexKey) -> Result<Option<(RowState, RowState)>> {
+    async fn replay_key(&mut self, key: &[u8], index: TableAndIndexId) -> Result<Option<(RowState, RowState)>> {
         let (mut version, mut net) = (None, None);
         // The time of the last touch, and the operation that waits for its new row.
         let (mut since, mut waiting) = (None, None);
-        while let Some((time, keyed)) = self.next_of(key).await? {
+        while let Some((time, keyed)) = self.next_value_of_key(key).await? {
             let (origin, place, overwritten, is_new) = match keyed {
-                Keyed::Version(old, new) => {
+                KeySortedValue::Version(old, new) => {
                     version = Some((old, new));
                     continue;
                 }
-                Keyed::Old(origin, place, overwritten) => (origin, place, overwritten, false),
-                Keyed::New(origin, place) => (origin, place, None, true),
+                KeySortedValue::Old(origin, place, overwritten) => (origin, place, overwritten, false),
+                KeySortedValue::New(origin, place) => (origin, place, None, true),
             };
             let state = if is_new { None } else { self.old_row(key, overwritten.as_deref(), version.as_ref()).await? };
             if since.is_none() && (is_new || overwritten.is_some()) {
@@ -181,14 +183,14 @@ impl CommitReplay {
             if let Some(earlier) = waiting.take() {
                 self.add_row(earlier, true, state.as_deref())?;
             }
-            self.correct(key, index, since.replace(time).unwrap_or(0)..time, state.as_deref())?;
+            self.record_state_for_watches(key, index, since.replace(time).unwrap_or(0)..time, state.as_deref())?;
             let operation = (time, index.0, origin, place);
             if is_new {
                 waiting = Some(operation);
             } else {
                 self.add_row(operation, false, state.as_deref())?;
             }
-            self.by_time.make_room().await?;
+            self.by_time.spill_if_needed().await?;
         }
         if since.is_none() {
             return Ok(version);
@@ -196,18 +198,20 @@ impl CommitReplay {
         if let Some(operation) = waiting {
             let row = match version {
                 Some((_, new)) => new,
-                None => self.stored(key, true).await?,
+                None => self.stored_row(key, true).await?,
             };
             self.add_row(operation, true, row.as_deref())?;
-            self.by_time.make_room().await?;
+            self.by_time.spill_if_needed().await?;
         }
         Ok(net.filter(|(old, new)| old.is_some() || new.is_some()))
     }
 
     /// Takes the next value of the first sort with its time, if it belongs to `key`.
-    async fn next_of(&mut self, key: &[u8]) -> Result<Option<(u64, Keyed)>> {
+    async fn next_value_of_key(&mut self, key: &[u8]) -> Result<Option<(u64, KeySortedValue)>> {
         let Some((own, value)) = self.by_key.current() else { return Ok(None) };
-        let Some(mut time) = own.strip_prefix(key).filter(|rest| rest.len() == TIME_BYTES) else { return Ok(None) };
+        let Some(mut time) = own.strip_prefix(key).filter(|rest| rest.len() == TIME_SUFFIX_BYTES) else {
+            return Ok(None);
+        };
         let next = (time.get_u64(), decode(value)?);
         self.by_key.advance().await.map(|()| Some(next))
     }
@@ -225,7 +229,7 @@ impl CommitReplay {
         }
         let committed = match version {
             Some((old, _)) => old.clone(),
-            None => self.stored(key, false).await?,
+            None => self.stored_row(key, false).await?,
         };
         let Some(lacking) = lacking else { return Ok(committed) };
         // A write refers only to the values of the version that it replaces.
@@ -234,11 +238,12 @@ impl CommitReplay {
     }
 
     /// The row of a key before the commit, or after it.
-    async fn stored(&mut self, key: &[u8], is_after: bool) -> Result<RowState> {
-        let (storage, index, _) = TableKey::parse(key).ok_or_else(damaged)?;
+    async fn stored_row(&mut self, key: &[u8], is_after: bool) -> Result<RowState> {
+        let (storage, index, _) = TableKeyPrefix::parse(key).ok_or_else(corrupt_record_error)?;
         let (id, rows) = (TxnId(self.id.0 - u64::from(!is_after)), &mut self.around[usize::from(is_after)]);
         rows.take_if(|rows| !rows.span.contains(key));
-        let rows = rows.get_or_insert_with(|| IndexRows::new(&self.client, id, TableKey::span(storage, index)));
+        let rows =
+            rows.get_or_insert_with(|| IndexRowCursor::new(&self.client, id, TableKeyPrefix::span(storage, index)));
         Ok(rows.seek(key).await?.map(Vec::from))
     }
 
@@ -250,49 +255,51 @@ impl CommitReplay {
     ) -> Result<()> {
         let ((time, table, origin, place), Some(row)) = (operation, row) else { return Ok(()) };
         let phases: &[_] = match place.is_split {
-            true => &[(UpdatePhase::Early, place.early()), (UpdatePhase::Late, place)],
+            true => &[(UpdatePhase::Early, place.before_dependents()), (UpdatePhase::Late, place)],
             false => &[(UpdatePhase::Whole, place)],
         };
         for &(phase, BatchPosition { slot, depth, number, .. }) in phases {
             let key = [time, slot, depth, number, table.into()].map(u64::to_be_bytes);
-            let value = Timed::Row { table, origin, phase, is_new, row: row.to_vec() };
+            let value = TimeSortedValue::Row { table, origin, phase, is_new, row: row.to_vec() };
             self.by_time.push(key.as_flattened(), &codec::encode(&value))?;
         }
         Ok(())
     }
 
     /// Notes the state that a key has during these times, for the watches among them.
-    fn correct(
+    fn record_state_for_watches(
         &mut self,
         key: &[u8],
-        index: IndexKey,
+        index: TableAndIndexId,
         times: std::ops::Range<u64>,
         state: Option<&[u8]>,
     ) -> Result<()> {
         for watch in self.watches.get(&index).into_iter().flatten().filter(|watch| times.contains(&watch.time)) {
-            self.by_time
-                .push(&[&watch.prefix(), key].concat(), &codec::encode(&Timed::Correction(state.map(Vec::from))))?;
+            self.by_time.push(
+                &[&watch.prefix(), key].concat(),
+                &codec::encode(&TimeSortedValue::Correction(state.map(Vec::from))),
+            )?;
         }
         Ok(())
     }
 }
 
-fn add_touches(by_key: &mut ExternalSorter, storage: u32, entry: RowEntry) -> Result<()> {
-    let RowEntry { time, table: _, index, converted_from, touches } = entry;
+fn add_key_effects(by_key: &mut ExternalSorter, storage: u32, entry: RowOperationsEntry) -> Result<()> {
+    let RowOperationsEntry { time, table: _, index, converted_from, touches } = entry;
     let origin = converted_from.map_or(OperationOrigin::Dml, |from| {
         if from == index { OperationOrigin::Fill } else { OperationOrigin::Rewrite }
     });
-    let prefixes = [converted_from.unwrap_or(index), index].map(|index| TableKey::prefix(storage, index));
+    let prefixes = [converted_from.unwrap_or(index), index].map(|index| TableKeyPrefix::prefix(storage, index));
     for KeyEffect { side, place, key, overwritten } in touches {
-        let mut push = |is_new: bool, keyed: Keyed| {
+        let mut push = |is_new: bool, keyed: KeySortedValue| {
             let key = [&prefixes[usize::from(is_new)][..], &key, &time.to_be_bytes(), &[u8::from(is_new)]].concat();
             by_key.push(&key, &codec::encode(&keyed))
         };
         if side != RowSide::New {
-            push(false, Keyed::Old(origin, place, overwritten))?;
+            push(false, KeySortedValue::Old(origin, place, overwritten))?;
         }
         if side != RowSide::Old {
-            push(true, Keyed::New(origin, place))?;
+            push(true, KeySortedValue::New(origin, place))?;
         }
     }
     Ok(())
@@ -303,11 +310,11 @@ impl CommitOperations {
     pub async fn next_before(&mut self, end: u64) -> Result<Option<ReplayedOperation>> {
         let (mut operation, mut own_key) = (None::<ReplayedOperation>, Vec::new());
         while let Some((key, value)) = self.0.current() {
-            let time = { key }.try_get_u64().map_err(|_| damaged())?;
+            let time = { key }.try_get_u64().map_err(|_| corrupt_record_error())?;
             if time >= end || operation.is_some() && own_key != key {
                 break;
             }
-            if let Timed::Row { table, origin, phase, is_new, row } = decode(value)? {
+            if let TimeSortedValue::Row { table, origin, phase, is_new, row } = decode(value)? {
                 key.clone_into(&mut own_key);
                 let ReplayedOperation { old, new, .. } =
                     operation.get_or_insert(ReplayedOperation { time, table, origin, phase, old: None, new: None });
@@ -319,7 +326,7 @@ impl CommitOperations {
     }
 
     /// The next row that an index has at the time of a watch. `rows` are those of the commit, and all earlier operations are taken.
-    pub async fn next_row(&mut self, rows: &mut IndexRows, watch: IndexWatch) -> Result<Option<Bytes>> {
+    pub async fn next_row(&mut self, rows: &mut IndexRowCursor, watch: IndexSnapshotRequest) -> Result<Option<Bytes>> {
         let prefix = watch.prefix();
         loop {
             let stored = rows.peek().await?;
@@ -328,7 +335,7 @@ impl CommitOperations {
             if *key >= *prefix {
                 let is_next = |key: &&[u8]| stored.as_deref().is_none_or(|stored| *key <= stored);
                 let Some(key) = key.strip_prefix(&prefix[..]).filter(is_next) else { return rows.next().await };
-                let Timed::Correction(corrected) = decode(value)? else { return Err(damaged()) };
+                let TimeSortedValue::Correction(corrected) = decode(value)? else { return Err(corrupt_record_error()) };
                 if stored.as_deref() == Some(key) {
                     rows.next().await?;
                 }

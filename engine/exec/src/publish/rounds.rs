@@ -3,9 +3,9 @@
 //! A round costs a fixed number of requests, however many commits it covers. The published tables and their encoders are kept
 //! until a commit changes the catalog.
 
-use super::access::StreamAccess;
+use super::access::StreamPrivileges;
 use super::commit::CatalogDelta;
-use super::edits::CommitEdits;
+use super::edits::CommitCatalogEdits;
 use super::encoder::{TableEncoder, ValueFormat};
 use super::pages::PageBuilder;
 use super::reader::CommitReader;
@@ -14,9 +14,9 @@ use super::{MessagePage, SlotProgress, StreamOptions};
 use crate::catalog::CatalogCache;
 use crate::clock::wall_to_pg;
 use crate::dml::record::format::RecordedEntry;
-use crate::eval::{Env, derive};
-use crate::history::slots::{self, SlotUser, commit_before};
-use crate::history::{descriptors, newest_state, object_of};
+use crate::eval::{Env, recompute_derived_state};
+use crate::history::slots::{self, SlotSession, commit_before};
+use crate::history::{begin_latest_read, descriptors_span, object_of};
 use quorate_pgclient::replication::Lsn;
 use quorate_planner::catalog::{CatalogView, DatabaseId, Descriptor, TableId};
 use quorate_storage::Span;
@@ -32,9 +32,9 @@ use tokio::sync::mpsc;
 /// The pause between two rounds. A round ends at the ID from before the pause, so that it seldom makes a writer get a new one.
 const ROUND_PAUSE: Duration = Duration::from_millis(50);
 /// The precision of the times of commits.
-const TIME_STEP: Duration = Duration::from_millis(1);
+const COMMIT_TIME_PRECISION: Duration = Duration::from_millis(1);
 /// Versions of the catalog in one round.
-const MAX_VERSIONS: usize = 16;
+const MAX_CATALOG_VERSIONS_PER_ROUND: usize = 16;
 
 /// The changes of some publications from one position on.
 pub struct PublicationStream {
@@ -51,7 +51,7 @@ pub struct PublicationStream {
     pub(super) selection: Arc<PublishedTables>,
     /// Made when a table first changes.
     encoders: BTreeMap<u32, Arc<TableEncoder>>,
-    pub(super) access: StreamAccess,
+    pub(super) access: StreamPrivileges,
     pub(super) format: ValueFormat,
     pub(super) pages: PageBuilder,
 }
@@ -75,7 +75,7 @@ impl PublicationStream {
         options: StreamOptions,
     ) -> Result<(PublicationStream, SlotProgress)> {
         let client = env.facts.state.client.clone();
-        let (user, newest) = (SlotUser::of(&env.facts)?, slots::newest_position(&client).await?);
+        let (user, newest) = (SlotSession::of(&env.facts)?, slots::newest_position(&client).await?);
         if commit_before(start) > commit_before(newest) {
             let message = format!("requested starting point {start} is ahead of this cluster's position {newest}");
             return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
@@ -83,19 +83,20 @@ impl PublicationStream {
         let (locked, first) = user.acquire(slot).await?;
         let position = first.max(commit_before(start));
         let progress = SlotProgress::new(locked, first, position);
-        match PublicationStream::at(env, slot, position, options).await {
+        match PublicationStream::starting_at(env, slot, position, options).await {
             Ok(stream) => Ok((stream, progress)),
             Err(error) => {
                 progress.finish().await;
-                Err(of_slot(error, slot))
+                Err(slot_read_error(error, slot))
             }
         }
     }
 
-    async fn at(env: Env, slot: &str, position: TxnId, options: StreamOptions) -> Result<PublicationStream> {
+    async fn starting_at(env: Env, slot: &str, position: TxnId, options: StreamOptions) -> Result<PublicationStream> {
         let (client, versions) = (env.facts.state.client.clone(), CatalogCache::new());
         let wanted = RequestedPublications::new(&env.facts.rights, env.facts.database_id, &options.publications)?;
-        let selection = Arc::new(wanted.select(versions.at(&client.begin_as_of(position).await?).await?)?);
+        let selection =
+            Arc::new(wanted.published_tables(versions.catalog_for(&client.begin_as_of(position).await?).await?)?);
         let encoding = Encoding::named(env.settings.get("client_encoding").unwrap_or_default());
         let mut stream = PublicationStream {
             client,
@@ -108,10 +109,10 @@ impl PublicationStream {
             versions,
             selection: selection.clone(),
             encoders: BTreeMap::new(),
-            access: StreamAccess::default(),
+            access: StreamPrivileges::default(),
             pages: PageBuilder::default(),
         };
-        stream.enter(selection).await?;
+        stream.switch_catalog_version(selection).await?;
         Ok(stream)
     }
 
@@ -120,14 +121,14 @@ impl PublicationStream {
     pub async fn run(mut self, newest: &CatalogCache, pages: mpsc::Sender<MessagePage>) -> Error {
         let (outlet, mut has_caught_up) = (StreamSink { newest, pages: &pages }, false);
         loop {
-            if let Err(error) = self.round(outlet, &mut has_caught_up).await {
-                return of_slot(error, &self.slot);
+            if let Err(error) = self.run_round(outlet, &mut has_caught_up).await {
+                return slot_read_error(error, &self.slot);
             }
         }
     }
 
-    async fn round(&mut self, outlet: StreamSink<'_>, has_caught_up: &mut bool) -> Result<()> {
-        let (newest, last_change) = self.follow_rights(outlet).await?;
+    async fn run_round(&mut self, outlet: StreamSink<'_>, has_caught_up: &mut bool) -> Result<()> {
+        let (newest, last_change) = self.refresh_privileges(outlet).await?;
         self.client.router().runtime().sleep(ROUND_PAUSE).await;
         let before = self.position;
         if newest > before {
@@ -136,21 +137,21 @@ impl PublicationStream {
         let is_newest = self.position >= newest;
         if self.position > before || is_newest && !*has_caught_up {
             *has_caught_up |= is_newest;
-            self.hand_over(is_newest, outlet).await?;
+            self.flush_page(is_newest, outlet).await?;
         }
         Ok(())
     }
 
     /// Takes over the rights of the newest catalog. Returns the newest ID, and that of the last change of the catalog.
-    async fn follow_rights(&mut self, outlet: StreamSink<'_>) -> Result<(TxnId, TxnId)> {
-        let txn = newest_state(&self.client).await?;
+    async fn refresh_privileges(&mut self, outlet: StreamSink<'_>) -> Result<(TxnId, TxnId)> {
+        let txn = begin_latest_read(&self.client).await?;
         if txn.catalog_id().0 != self.env.facts.rights.version() {
-            let (newest, database) = (outlet.newest.at(&txn).await?, self.env.facts.database_id);
-            newest.database(database).ok_or_else(slots::database_gone)?;
-            slots::permit(&newest, self.env.facts.actor.role)?;
+            let (newest, database) = (outlet.newest.catalog_for(&txn).await?, self.env.facts.database_id);
+            newest.database(database).ok_or_else(slots::database_dropped_error)?;
+            slots::require_replication_right(&newest, self.env.facts.actor.role)?;
             RequestedPublications::new(&newest, database, &self.options.publications)?;
             Arc::make_mut(&mut self.env.facts).rights = newest;
-            derive(&mut self.env, None);
+            recompute_derived_state(&mut self.env, None);
             let members = Vec::from_iter(self.selection.members.values());
             self.access.check(&self.client, &self.env.facts, &members, self.position).await?;
         }
@@ -158,12 +159,12 @@ impl PublicationStream {
     }
 
     /// Switches to another version of the catalog.
-    pub(super) async fn enter(&mut self, selection: Arc<PublishedTables>) -> Result<()> {
+    pub(super) async fn switch_catalog_version(&mut self, selection: Arc<PublishedTables>) -> Result<()> {
         Arc::make_mut(&mut self.env.facts).catalog = selection.catalog.clone();
-        derive(&mut self.env, None);
+        recompute_derived_state(&mut self.env, None);
         let members = Vec::from_iter(selection.members.values());
         self.access.check(&self.client, &self.env.facts, &members, self.position).await?;
-        self.pages.retain(|table| selection.catalog.table(TableId(table)).is_some());
+        self.pages.retain_tables(|table| selection.catalog.table(TableId(table)).is_some());
         self.encoders.clear();
         self.selection = selection;
         Ok(())
@@ -173,22 +174,22 @@ impl PublicationStream {
     async fn send_up_to(&mut self, newest: TxnId, has_new_catalog: bool, outlet: StreamSink<'_>) -> Result<()> {
         let (client, after) = (self.client.clone(), self.position);
         let mut spans: BTreeSet<Span> = self.selection.spans().collect();
-        let watched: Vec<Span> = spans.iter().cloned().chain(has_new_catalog.then(descriptors)).collect();
+        let watched: Vec<Span> = spans.iter().cloned().chain(has_new_catalog.then(descriptors_span)).collect();
         let (mut upto, mut versions) = (client.frontier(&watched, newest).await?.reached, VecDeque::new());
         if upto <= after {
             return Ok(());
         }
         if has_new_catalog {
-            upto = self.read_versions(upto, &mut versions).await?;
+            upto = self.read_catalog_versions(upto, &mut versions).await?;
             spans.extend(versions.iter().flat_map(|version| version.after.spans().chain(version.edits.spans())));
         }
         let interval = ChangeInterval { spans: spans.into_iter().collect(), after, upto, old_values: true };
         let (mut commits, mut marks) = (CommitReader::new(&client, interval), None);
         while let Some(id) = commits.peek().await?.into_iter().chain(versions.front().map(|it| it.id)).min() {
             if marks.is_none() {
-                marks = Some(client.time_marks(after, upto, TIME_STEP).await?);
+                marks = Some(client.time_marks(after, upto, COMMIT_TIME_PRECISION).await?);
             }
-            let (now, time) = (self.env.clock(), marks.as_ref().and_then(|marks| marks.time_of(id)));
+            let (now, time) = (self.env.clock_micros(), marks.as_ref().and_then(|marks| marks.time_of(id)));
             self.position = TxnId(id.0 - 1);
             self.pages.begin(id, time.map_or(now, wall_to_pg), now);
             self.send_commit(id, versions.pop_front_if(|version| version.id == id), &mut commits, outlet).await?;
@@ -199,26 +200,29 @@ impl PublicationStream {
     }
 
     /// Reads the catalogs of the commits up to `upto` that may concern the stream. Returns the ID up to which the list is whole.
-    async fn read_versions(&mut self, upto: TxnId, versions: &mut VecDeque<CatalogDelta>) -> Result<TxnId> {
-        let interval = ChangeInterval { spans: vec![descriptors()], after: self.position, upto, old_values: false };
+    async fn read_catalog_versions(&mut self, upto: TxnId, versions: &mut VecDeque<CatalogDelta>) -> Result<TxnId> {
+        let interval =
+            ChangeInterval { spans: vec![descriptors_span()], after: self.position, upto, old_values: false };
         let (mut commits, database) = (CommitReader::new(&self.client, interval), self.env.facts.database_id);
         while let Some(id) = commits.peek().await? {
             let known = versions.back().map_or(&self.selection, |version| &version.after);
             let (mut entries, mut matters) = (Vec::new(), false);
-            while let Some(change) = commits.next_of(id).await? {
-                entries.extend(RecordedEntry::all(change.entries().unwrap_or_default())?);
-                matters = matters || !entries.is_empty() || !is_apart(&change, &known.catalog, database)?;
+            while let Some(change) = commits.next_change_of_commit(id).await? {
+                entries.extend(RecordedEntry::decode_all(change.entries().unwrap_or_default())?);
+                matters =
+                    matters || !entries.is_empty() || !is_irrelevant_table_change(&change, &known.catalog, database)?;
             }
             if !matters {
                 continue;
             }
-            if versions.len() == MAX_VERSIONS {
+            if versions.len() == MAX_CATALOG_VERSIONS_PER_ROUND {
                 return Ok(TxnId(id.0 - 1));
             }
-            let catalog = self.versions.at(&self.client.begin_as_of(id).await?).await?;
-            let edits = CommitEdits::of(entries, &catalog, &self.wanted).await;
-            match edits.and_then(|edits| Ok(CatalogDelta { id, after: Arc::new(self.wanted.select(catalog)?), edits }))
-            {
+            let catalog = self.versions.catalog_for(&self.client.begin_as_of(id).await?).await?;
+            let edits = CommitCatalogEdits::of(entries, &catalog, &self.wanted).await;
+            match edits.and_then(|edits| {
+                Ok(CatalogDelta { id, after: Arc::new(self.wanted.published_tables(catalog)?), edits })
+            }) {
                 Ok(version) => versions.push_back(version),
                 // The commits before it are sent first.
                 Err(_) if id.0 - 1 > self.position.0 => return Ok(TxnId(id.0 - 1)),
@@ -240,24 +244,26 @@ impl PublicationStream {
     }
 
     /// Hands a full page over. A round may take long, so the rights are read again.
-    pub(super) async fn relieve(&mut self, outlet: StreamSink<'_>) -> Result<()> {
+    pub(super) async fn flush_page_if_full(&mut self, outlet: StreamSink<'_>) -> Result<()> {
         if self.pages.is_full() {
-            Box::pin(self.follow_rights(outlet)).await?;
-            self.hand_over(false, outlet).await?;
+            Box::pin(self.refresh_privileges(outlet)).await?;
+            self.flush_page(false, outlet).await?;
         }
         Ok(())
     }
 
-    async fn hand_over(&mut self, is_newest: bool, outlet: StreamSink<'_>) -> Result<()> {
+    async fn flush_page(&mut self, is_newest: bool, outlet: StreamSink<'_>) -> Result<()> {
         let sent = outlet.pages.send(self.pages.take(self.position, is_newest)).await;
         sent.map_err(|_| Error::new(SqlState::CONNECTION_FAILURE, "connection to client lost"))
     }
 }
 
 /// Whether a changed descriptor is that of a temporary table, or of a table of another database. `catalog` is from before.
-fn is_apart(change: &KeyChange, catalog: &CatalogView, database: DatabaseId) -> Result<bool> {
-    let is_other =
-        |schema| catalog.schema(schema).is_some() && (catalog.is_temporary(schema) || !catalog.is_in(schema, database));
+fn is_irrelevant_table_change(change: &KeyChange, catalog: &CatalogView, database: DatabaseId) -> Result<bool> {
+    let is_other = |schema| {
+        catalog.schema(schema).is_some()
+            && (catalog.is_temporary(schema) || !catalog.is_schema_in_database(schema, database))
+    };
     Ok(match change.value.as_deref().map(Descriptor::from_bytes).transpose()? {
         Some(Descriptor::Table(table)) => is_other(table.schema),
         Some(_) => false,
@@ -267,6 +273,6 @@ fn is_apart(change: &KeyChange, catalog: &CatalogView, database: DatabaseId) -> 
 }
 
 /// Rewords the error of a read below the horizon.
-fn of_slot(error: Error, slot: &str) -> Error {
-    if error.is(SqlState::SNAPSHOT_TOO_OLD) { slots::lost(slot) } else { error }
+fn slot_read_error(error: Error, slot: &str) -> Error {
+    if error.is(SqlState::SNAPSHOT_TOO_OLD) { slots::slot_lost_error(slot) } else { error }
 }

@@ -1,6 +1,6 @@
 //! The tables that the publications of a stream have in one version of the catalog.
 
-use crate::history::lineage;
+use crate::history::table_and_ancestors;
 use quorate_planner::catalog::publication::{Publication, PublicationRules};
 use quorate_planner::catalog::{CatalogView, DatabaseId, Table, TableId};
 use quorate_storage::Span;
@@ -18,14 +18,14 @@ pub(super) struct RequestedPublications {
 pub(super) struct PublishedTables {
     pub catalog: Arc<CatalogView>,
     /// Only tables that store rows, by id.
-    pub members: BTreeMap<u32, PublishedMember>,
+    pub members: BTreeMap<u32, PublishedTableInfo>,
     /// Those of the chosen partitioned tables under whose names rows are sent, by id.
-    pub roots: BTreeMap<u32, PublishedMember>,
+    pub roots: BTreeMap<u32, PublishedTableInfo>,
 }
 
 /// A table, and the way in which its rows are published.
 #[derive(Clone)]
-pub(super) struct PublishedMember {
+pub(super) struct PublishedTableInfo {
     pub catalog: Arc<CatalogView>,
     pub table: Arc<Table>,
     pub published: PublicationRules,
@@ -43,14 +43,14 @@ impl RequestedPublications {
     }
 
     /// The published tables of a catalog that store rows.
-    pub fn select(&self, catalog: Arc<CatalogView>) -> Result<PublishedTables> {
+    pub fn published_tables(&self, catalog: Arc<CatalogView>) -> Result<PublishedTables> {
         let has_rows = |table: &&Arc<Table>| table.partitioning.is_none();
         let tables = Vec::from_iter(catalog.tables_of(self.database).filter(has_rows).map(|table| table.id.0));
-        self.select_among(catalog, tables.into_iter())
+        self.published_tables_among(catalog, tables.into_iter())
     }
 
-    /// Like [`RequestedPublications::select`], for some tables, which may be partitioned.
-    pub fn select_among(
+    /// Like [`RequestedPublications::published_tables`], for some tables, which may be partitioned.
+    pub fn published_tables_among(
         &self,
         catalog: Arc<CatalogView>,
         tables: impl Iterator<Item = u32>,
@@ -59,25 +59,26 @@ impl RequestedPublications {
         let (mut members, mut roots) = (BTreeMap::new(), BTreeMap::new());
         for table in tables.filter_map(|id| catalog.table(TableId(id))) {
             let has_rows = table.partitioning.is_none();
-            if (has_rows || publications.iter().any(|it| it.own_source(&catalog, table).is_some()))
-                && let Some(published) = catalog.published(&publications, table)?
+            if (has_rows || publications.iter().any(|it| it.published_as_itself(&catalog, table).is_some()))
+                && let Some(published) = catalog.publication_rules(&publications, table)?
                 && (has_rows || published.table.id == table.id)
             {
-                let member = PublishedMember { catalog: catalog.clone(), table: table.clone(), published };
+                let member = PublishedTableInfo { catalog: catalog.clone(), table: table.clone(), published };
                 if has_rows { &mut members } else { &mut roots }.insert(table.id.0, member);
             }
         }
         Ok(PublishedTables { catalog, members, roots })
     }
 
-    /// Like [`RequestedPublications::select`], for one table.
-    pub fn member(&self, catalog: &Arc<CatalogView>, table: u32) -> Result<Option<PublishedMember>> {
-        Ok(self.select_among(catalog.clone(), std::iter::once(table))?.members.remove(&table))
+    /// Like [`RequestedPublications::published_tables`], for one table.
+    pub fn published_table(&self, catalog: &Arc<CatalogView>, table: u32) -> Result<Option<PublishedTableInfo>> {
+        Ok(self.published_tables_among(catalog.clone(), std::iter::once(table))?.members.remove(&table))
     }
 
     /// Whether a table stores rows that are published, even if the publications disagree about its columns.
     pub fn includes(&self, catalog: &CatalogView, table: &Arc<Table>) -> bool {
-        table.partitioning.is_none() && self.publications(catalog).iter().any(|it| it.source(catalog, table).is_some())
+        table.partitioning.is_none()
+            && self.publications(catalog).iter().any(|it| it.published_as(catalog, table).is_some())
     }
 
     /// A name means the publication that has it in the catalog, or else the one that has it now, which publishes nothing from before
@@ -93,23 +94,23 @@ impl RequestedPublications {
 impl PublishedTables {
     /// The spans of the rows of its tables.
     pub fn spans(&self) -> impl Iterator<Item = Span> {
-        self.members.values().map(PublishedMember::span)
+        self.members.values().map(PublishedTableInfo::span)
     }
 
     /// Whether a table is the one with the id `above`, or one of its partitions.
-    pub fn is_within(&self, table: &Table, above: u32) -> bool {
-        lineage(&self.catalog, table).any(|it| it.id.0 == above)
+    pub fn is_same_or_partition_of(&self, table: &Table, above: u32) -> bool {
+        table_and_ancestors(&self.catalog, table).any(|it| it.id.0 == above)
     }
 }
 
-impl PublishedMember {
+impl PublishedTableInfo {
     /// The id of the table under whose name the rows are sent.
-    pub fn target(&self) -> u32 {
+    pub fn published_as_id(&self) -> u32 {
         self.published.table.id.0
     }
 
     /// The ids of the table and of its primary index.
-    pub fn index(&self) -> (u32, u32) {
+    pub fn table_and_index_id(&self) -> (u32, u32) {
         (self.table.id.0, self.table.primary.id.0)
     }
 
@@ -119,8 +120,8 @@ impl PublishedMember {
     }
 
     /// Whether another version of the table has the same rows, and sends them under the same name.
-    pub fn is_like(&self, other: &PublishedMember) -> bool {
-        (self.index(), self.target()) == (other.index(), other.target())
+    pub fn publishes_same_rows(&self, other: &PublishedTableInfo) -> bool {
+        (self.table_and_index_id(), self.published_as_id()) == (other.table_and_index_id(), other.published_as_id())
     }
 
     /// Whether the table has the types under which its rows are sent, as it has between any two statements.

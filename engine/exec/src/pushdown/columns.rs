@@ -1,13 +1,13 @@
 //! Programs whose output is column batches, since `Feature::ColumnScans`.
 //!
 //! ```text
-//!   program   `WireProgram`, by the codec of all messages; it begins with a number that no `SlotSource` has
+//!   program   `WireColumnProgram`, by the codec of all messages; it begins with a number that no `SlotSource` has
 //!   output    one item (`wire.rs`) for each batch: the number of rows, and a `WireVector` for each column
 //!   groups    the keys, then the counts and the values of each aggregate
 //! ```
 
 use super::wire::{
-    SlotSource, constant_values, decode_values, encode_values, put_item, source_of, take_item, unreadable,
+    SlotSource, constant_values, decode_values, encode_values, malformed_output_error, put_item, source_of, take_item,
 };
 use crate::column::{ColumnBatch, ColumnVector, KeyFilter, SortDirection, TextColumn, WordColumn, mark_slots};
 use crate::eval::Env;
@@ -15,7 +15,9 @@ use crate::keys::ScanLayout;
 use bincode::{Decode, Encode};
 use bytes::Bytes;
 use quorate_net::codec;
-use quorate_planner::plan::fragment::{FragmentCode, FragmentCompiler, FragmentGrouping, PartialCall, is_simple};
+use quorate_planner::plan::fragment::{
+    FragmentCode, FragmentCompiler, FragmentGrouping, PartialAggregateCall, is_pushdown_type,
+};
 use quorate_planner::plan::{Expr, Scan, SortKey};
 use quorate_sort::IndirectSort;
 use quorate_storage::{ClusterVersion, Feature};
@@ -25,7 +27,7 @@ use quorate_types::{Type, Value};
 /// The first four bytes of a program.
 pub(super) const PROGRAM_MAGIC: u32 = 2;
 /// Bytes of a program, which is sent for each piece.
-pub(super) const MAX_BYTES: usize = 1 << 20;
+pub(super) const MAX_PROGRAM_BYTES: usize = 1 << 20;
 /// The part of those bytes that key filters may take.
 const MAX_FILTER_BYTES: usize = 512 << 10;
 
@@ -39,7 +41,7 @@ pub enum ColumnDemand<'p> {
 }
 
 /// All that is known of the use of a scan's rows.
-pub struct ScanUsage<'p> {
+pub struct ScanOutputUsage<'p> {
     /// For each slot, its type and whether it is needed.
     pub types: &'p [Type],
     pub needed: &'p [bool],
@@ -51,7 +53,7 @@ pub struct ScanUsage<'p> {
 
 /// All that a leaseholder needs.
 #[derive(Debug, Encode, Decode)]
-pub(super) struct WireProgram {
+pub(super) struct WireColumnProgram {
     pub mark: u32,
     pub source: SlotSource,
     /// For each slot, its value in rows that were written before the column was added.
@@ -61,15 +63,15 @@ pub(super) struct WireProgram {
     pub key_filters: Vec<(u16, KeyFilter)>,
     /// Filter conditions, which must all hold.
     pub conditions: Vec<FragmentCode>,
-    pub output: OutputForm,
+    pub output: PushdownOutputKind,
 }
 
 /// The form of a program's output. Variants are only appended.
 #[derive(Debug, Encode, Decode)]
-pub(super) enum OutputForm {
+pub(super) enum PushdownOutputKind {
     /// For each slot, whether it is sent.
     Rows(Vec<bool>),
-    Groups(Vec<FragmentCode>, Vec<PartialCall<FragmentCode>>),
+    Groups(Vec<FragmentCode>, Vec<PartialAggregateCall<FragmentCode>>),
     /// Like `Rows`, but only the first rows in an order, up to the given number.
     First(Vec<bool>, Vec<(FragmentCode, SortDirection)>, usize),
     /// Like `First`, with the computed values of a projection that are no keys: one that fails in any row fails the statement.
@@ -107,11 +109,11 @@ pub fn conjuncts(scan: &Scan) -> &[Expr] {
 
 impl ColumnProgram {
     /// `None` if a needed column is of a type that is cheaper to send as it is stored, or a constant fails.
-    pub fn new(scan: &Scan, layout: &ScanLayout, wanted: ScanUsage<'_>, env: &Env) -> Option<ColumnProgram> {
-        let (mut compiler, mut sent) = (FragmentCompiler::extended(), wanted.needed.to_vec());
+    pub fn new(scan: &Scan, layout: &ScanLayout, wanted: ScanOutputUsage<'_>, env: &Env) -> Option<ColumnProgram> {
+        let (mut compiler, mut sent) = (FragmentCompiler::with_extended_ops(), wanted.needed.to_vec());
         let (mut conditions, mut residual) = (Vec::new(), Vec::new());
         for (place, condition) in conjuncts(scan).iter().enumerate() {
-            if let Some(code) = compiler.code(condition) {
+            if let Some(code) = compiler.compile_expr(condition) {
                 conditions.push(code);
             } else {
                 mark_slots(condition, &mut sent);
@@ -119,30 +121,30 @@ impl ColumnProgram {
             }
         }
         let demand = if residual.is_empty() { wanted.demand } else { ColumnDemand::Rows };
-        let output = reduced_output(demand, &sent, wanted.version, &mut compiler);
-        let output = output.unwrap_or_else(|| OutputForm::Rows(sent.clone()));
+        let output = choose_output_kind(demand, &sent, wanted.version, &mut compiler);
+        let output = output.unwrap_or_else(|| PushdownOutputKind::Rows(sent.clone()));
         // Documents are parsed to be sent, which pays only if most rows are dropped before.
-        let is_first = matches!(output, OutputForm::First(..) | OutputForm::CheckedFirst(..));
-        let can_send = |ty: &Type| is_simple(ty) || is_first && matches!(ty.stored(), Type::Json | Type::Jsonb);
+        let is_first = matches!(output, PushdownOutputKind::First(..) | PushdownOutputKind::CheckedFirst(..));
+        let can_send = |ty: &Type| is_pushdown_type(ty) || is_first && matches!(ty.stored(), Type::Json | Type::Jsonb);
         let width = match &output {
-            OutputForm::Groups(keys, calls) => keys.len() + 2 * calls.len(),
+            PushdownOutputKind::Groups(keys, calls) => keys.len() + 2 * calls.len(),
             _ if wanted.types.iter().zip(&sent).any(|(ty, is_sent)| *is_sent && !can_send(ty)) => return None,
             _ => sent.len(),
         };
         let mut defaults = vec![quorate_types::Value::Null; layout.defaults.last().map_or(0, |(slot, _)| slot + 1)];
         layout.defaults.iter().for_each(|(slot, value)| defaults[*slot] = value.clone());
-        let wire = WireProgram {
+        let wire = WireColumnProgram {
             mark: PROGRAM_MAGIC,
             source: source_of(layout)?,
             defaults: encode_values(defaults),
             constants: constant_values(compiler.constants(), env)?,
             batch_rows: wanted.batch_rows,
-            key_filters: smallest(wanted.key_filters),
+            key_filters: smallest_fitting_filters(wanted.key_filters),
             conditions,
             output,
         };
-        let (bytes, is_grouped) = (codec::encode(&wire), matches!(wire.output, OutputForm::Groups(..)));
-        (bytes.len() <= MAX_BYTES).then(|| ColumnProgram {
+        let (bytes, is_grouped) = (codec::encode(&wire), matches!(wire.output, PushdownOutputKind::Groups(..)));
+        (bytes.len() <= MAX_PROGRAM_BYTES).then(|| ColumnProgram {
             bytes: bytes.into(),
             is_grouped,
             residual,
@@ -152,64 +154,66 @@ impl ColumnProgram {
     }
 
     /// The batches in the output of a piece.
-    pub fn batches(&self, mut output: &[u8]) -> Result<Vec<ColumnBatch>> {
+    pub fn decode_batches(&self, mut output: &[u8]) -> Result<Vec<ColumnBatch>> {
         let mut batches = Vec::new();
         while !output.is_empty() {
             let batch = decode_batch(take_item(&mut output)?);
-            batches.push(batch.filter(|batch| batch.columns.len() == self.width).ok_or_else(unreadable)?);
+            batches.push(batch.filter(|batch| batch.columns.len() == self.width).ok_or_else(malformed_output_error)?);
         }
         Ok(batches)
     }
 }
 
-impl WireProgram {
+impl WireColumnProgram {
     fn summary(&self) -> String {
         let output = match &self.output {
-            OutputForm::Rows(_) => "projection",
-            OutputForm::Groups(_, calls) if calls.is_empty() => "distinct",
-            OutputForm::Groups(..) => "aggregate",
-            OutputForm::First(..) | OutputForm::CheckedFirst(..) => "top N",
+            PushdownOutputKind::Rows(_) => "projection",
+            PushdownOutputKind::Groups(_, calls) if calls.is_empty() => "distinct",
+            PushdownOutputKind::Groups(..) => "aggregate",
+            PushdownOutputKind::First(..) | PushdownOutputKind::CheckedFirst(..) => "top N",
         };
         let filters = [(!self.key_filters.is_empty(), "join keys, "), (!self.conditions.is_empty(), "filter, ")];
         filters.iter().filter(|(is_there, _)| *is_there).map(|(_, name)| *name).chain([output]).collect()
     }
 }
 
-fn reduced_output<'p>(
+fn choose_output_kind<'p>(
     demand: ColumnDemand<'p>,
     sent: &[bool],
     version: &ClusterVersion,
     compiler: &mut FragmentCompiler<'p>,
-) -> Option<OutputForm> {
-    compiler.attempt(|compiler| match demand {
+) -> Option<PushdownOutputKind> {
+    compiler.try_or_roll_back(|compiler| match demand {
         ColumnDemand::Rows => None,
         ColumnDemand::Groups(grouping) => {
-            compiler.grouping(grouping).map(|(keys, calls)| OutputForm::Groups(keys, calls))
+            compiler.compile_grouping(grouping).map(|(keys, calls)| PushdownOutputKind::Groups(keys, calls))
         }
         ColumnDemand::First(keys, limit, None) => {
-            let keys = keys.iter().map(|key| Some((compiler.code(&key.expr)?, SortDirection::of(key))));
-            Some(OutputForm::First(sent.to_vec(), keys.collect::<Option<_>>()?, limit))
+            let keys = keys.iter().map(|key| Some((compiler.compile_expr(&key.expr)?, SortDirection::of(key))));
+            Some(PushdownOutputKind::First(sent.to_vec(), keys.collect::<Option<_>>()?, limit))
         }
         ColumnDemand::First(keys, limit, Some(projection)) => {
             let is_key = |at| keys.iter().any(|key| matches!(key.expr, Expr::Column { slot, .. } if slot == at));
             let may_fail = |expr: &Expr| !matches!(expr, Expr::Column { .. } | Expr::Literal { .. });
             let checked = projection.iter().enumerate().filter(|(at, expr)| may_fail(expr) && !is_key(*at));
-            let checks: Vec<FragmentCode> = checked.map(|(_, expr)| compiler.code(expr)).collect::<Option<_>>()?;
-            let keys =
-                keys.iter().map(|key| Some((compiler.code_through(&key.expr, projection)?, SortDirection::of(key))));
+            let checks: Vec<FragmentCode> =
+                checked.map(|(_, expr)| compiler.compile_expr(expr)).collect::<Option<_>>()?;
+            let keys = keys
+                .iter()
+                .map(|key| Some((compiler.compile_over_projection(&key.expr, projection)?, SortDirection::of(key))));
             let (sent, keys) = (sent.to_vec(), keys.collect::<Option<_>>()?);
             match checks.is_empty() {
-                true => Some(OutputForm::First(sent, keys, limit)),
-                false => {
-                    version.has(Feature::CheckedTopN).then_some(OutputForm::CheckedFirst(sent, keys, limit, checks))
-                }
+                true => Some(PushdownOutputKind::First(sent, keys, limit)),
+                false => version
+                    .has(Feature::CheckedTopN)
+                    .then_some(PushdownOutputKind::CheckedFirst(sent, keys, limit, checks)),
             }
         }
     })
 }
 
 /// As many filters as fit into a program. Small ones come first, since they tend to drop the most.
-fn smallest(mut filters: Vec<(usize, KeyFilter)>) -> Vec<(u16, KeyFilter)> {
+fn smallest_fitting_filters(mut filters: Vec<(usize, KeyFilter)>) -> Vec<(u16, KeyFilter)> {
     filters.indirect_sort_by_key(|(_, filter)| filter.size());
     let mut bytes = 0;
     let fitting = filters.into_iter().take_while(|(_, filter)| {
@@ -236,9 +240,9 @@ pub(super) fn put_batch(batch: ColumnBatch, output: &mut Vec<u8>) {
 
 fn decode_batch(bytes: &[u8]) -> Option<ColumnBatch> {
     /// More rows than any piece has.
-    const MAX_ROWS: u32 = 1 << 20;
+    const MAX_DECODED_BATCH_ROWS: u32 = 1 << 20;
     let (count, columns): (u32, Vec<WireVector>) = codec::decode(bytes, bytes.len()).ok()?;
-    let count = (1..=MAX_ROWS).contains(&count).then_some(count as usize)?;
+    let count = (1..=MAX_DECODED_BATCH_ROWS).contains(&count).then_some(count as usize)?;
     let column = |column: WireVector| {
         let column = match column {
             WireVector::Nulls => ColumnVector::nulls(count),
@@ -263,10 +267,10 @@ mod tests {
         let output = |projection: &[Expr], reached| {
             let (demand, version) =
                 (ColumnDemand::First(&keys, 3, Some(projection)), ClusterVersion::new(5, reached, reached));
-            reduced_output(demand, &[true], &version, &mut FragmentCompiler::extended())
+            choose_output_kind(demand, &[true], &version, &mut FragmentCompiler::with_extended_ops())
         };
-        assert!(matches!(output(&projection, 5), Some(OutputForm::CheckedFirst(..))));
+        assert!(matches!(output(&projection, 5), Some(PushdownOutputKind::CheckedFirst(..))));
         assert!(output(&projection, 4).is_none());
-        assert!(matches!(output(&projection[..1], 4), Some(OutputForm::First(..))));
+        assert!(matches!(output(&projection[..1], 4), Some(PushdownOutputKind::First(..))));
     }
 }

@@ -21,9 +21,9 @@ mod output;
 mod reduction;
 mod wire;
 
-pub use columns::{ColumnDemand, ColumnProgram, ScanUsage, conjuncts};
-pub use reduction::RowReduce;
-pub use wire::{groups, pairs, program};
+pub use columns::{ColumnDemand, ColumnProgram, ScanOutputUsage, conjuncts};
+pub use reduction::SqlPushdownEvaluator;
+pub use wire::{build_pushdown_program, decode_groups, decode_pairs};
 
 #[cfg(test)]
 mod tests;

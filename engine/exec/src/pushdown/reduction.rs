@@ -2,45 +2,45 @@
 //!
 //! A batch ends by the number and the size of its pairs alone, so the output does not depend on how the pairs arrive.
 
-use super::columns::{self, PROGRAM_MAGIC, WireProgram};
+use super::columns::{self, PROGRAM_MAGIC, WireColumnProgram};
 use super::cutoff::DistanceCutoff;
 use super::output::OutputBuilder;
 use super::wire::{MAX_PROGRAM_BYTES, PushdownProgram, SlotSource, decode_values};
-use crate::column::{ColumnSource, Kernel, KernelReader, KeyFilter, StoredColumn, StoredPairs, all_rows, type_of};
+use crate::column::{ColumnSource, Kernel, KernelDecoder, KeyFilter, KeyValueBatch, StoredColumn, all_rows, type_of};
 use crate::keys::KeyPart;
-use crate::settings::{BATCH_ROWS, MAX_BATCH_ROWS};
+use crate::settings::{DEFAULT_BATCH_ROWS, MAX_BATCH_ROWS};
 use quorate_net::codec;
 use quorate_sort::IndirectSort;
 use quorate_storage::large_value::LargeRow;
 use quorate_txn::reduce::{Reducer, Reduction};
 use quorate_types::Value;
-use quorate_types::row::plain_row;
+use quorate_types::row::to_inline_row;
 use std::collections::BTreeSet;
 
 /// Bytes of pairs after which a batch ends.
-const BATCH_BYTES: usize = 256 << 10;
+const MAX_BATCH_BYTES: usize = 256 << 10;
 
 /// Runs the programs of SQL scans.
 #[derive(Clone, Copy, Debug)]
-pub struct RowReduce;
+pub struct SqlPushdownEvaluator;
 
-impl Reducer for RowReduce {
+impl Reducer for SqlPushdownEvaluator {
     fn begin(&self, program: &[u8]) -> Option<Box<dyn Reduction>> {
         let reduction = if program.starts_with(&PROGRAM_MAGIC.to_le_bytes()) {
-            RowReduction::of_columns(codec::decode(program, columns::MAX_BYTES).ok()?)?
+            PushdownExecution::of_columns(codec::decode(program, columns::MAX_PROGRAM_BYTES).ok()?)?
         } else {
-            RowReduction::of_rows(codec::decode(program, MAX_PROGRAM_BYTES).ok()?)?
+            PushdownExecution::of_rows(codec::decode(program, MAX_PROGRAM_BYTES).ok()?)?
         };
         Some(Box::new(reduction))
     }
 }
 
-struct RowReduction {
+struct PushdownExecution {
     /// The ids of the columns that are read or sent.
     needed: Vec<u32>,
     /// The ids of the columns that decide whether a row passes.
     tested: Vec<u32>,
-    pairs: StoredPairs,
+    pairs: KeyValueBatch,
     /// Bytes of the pairs in the batch.
     bytes: usize,
     batch_rows: usize,
@@ -52,22 +52,22 @@ struct RowReduction {
     output: OutputBuilder,
 }
 
-impl RowReduction {
-    fn of_rows(PushdownProgram { source, constants, fragment }: PushdownProgram) -> Option<RowReduction> {
-        let mut reader = KernelReader::new(decode_values(&constants)?);
-        let conditions = reader.optional(fragment.filter.as_deref())?.into_iter().collect();
+impl PushdownExecution {
+    fn of_rows(PushdownProgram { source, constants, fragment }: PushdownProgram) -> Option<PushdownExecution> {
+        let mut reader = KernelDecoder::new(decode_values(&constants)?);
+        let conditions = reader.read_optional_kernel(fragment.filter.as_deref())?.into_iter().collect();
         let tested = column_ids(&source, |slot| reader.slots.contains(&slot));
         let sends_pairs = fragment.grouping.is_none();
         let output = OutputBuilder::of_rows(fragment.grouping, &mut reader)?;
         let needed = column_ids(&source, |slot| sends_pairs || reader.slots.contains(&slot));
-        let pairs = stored_pairs(source, &reader.slots, &[])?;
+        let pairs = empty_key_value_batch(source, &reader.slots, &[])?;
         let (row_filters, key_filters, cutoff) = Default::default();
-        Some(RowReduction {
+        Some(PushdownExecution {
             needed,
             tested,
             pairs,
             bytes: 0,
-            batch_rows: BATCH_ROWS,
+            batch_rows: DEFAULT_BATCH_ROWS,
             row_filters,
             key_filters,
             cutoff,
@@ -76,24 +76,24 @@ impl RowReduction {
         })
     }
 
-    fn of_columns(wire: WireProgram) -> Option<RowReduction> {
-        let WireProgram { source, defaults, constants, batch_rows, key_filters, conditions, output, .. } = wire;
+    fn of_columns(wire: WireColumnProgram) -> Option<PushdownExecution> {
+        let WireColumnProgram { source, defaults, constants, batch_rows, key_filters, conditions, output, .. } = wire;
         if !(1..=MAX_BATCH_ROWS).contains(&batch_rows) || !key_filters.iter().all(|(_, filter)| filter.is_valid()) {
             return None;
         }
-        let mut reader = KernelReader::new(decode_values(&constants)?);
+        let mut reader = KernelDecoder::new(decode_values(&constants)?);
         let output = OutputBuilder::of_columns(output, batch_rows, &mut reader)?;
         // A condition must see every row, since it may fail, and it spares the distances of those that it drops.
         let cutoff = if conditions.is_empty() { cutoff_of(&output, &source) } else { None };
         let output_slots = std::mem::take(&mut reader.slots);
         let conditions = conditions.iter().map(|condition| reader.read(condition)).collect::<Option<_>>()?;
-        let (row_filters, key_filters) = divide_filters(key_filters, &source);
+        let (row_filters, key_filters) = partition_key_filters(key_filters, &source);
         reader.slots.extend(key_filters.iter().map(|(slot, _)| usize::from(*slot)));
         let tested = column_ids(&source, |slot| reader.slots.contains(&slot));
         reader.slots.extend(output_slots);
         let needed = column_ids(&source, |slot| reader.slots.contains(&slot));
-        let pairs = stored_pairs(source, &reader.slots, &decode_values(&defaults)?)?;
-        Some(RowReduction {
+        let pairs = empty_key_value_batch(source, &reader.slots, &decode_values(&defaults)?)?;
+        Some(PushdownExecution {
             needed,
             tested,
             pairs,
@@ -108,8 +108,8 @@ impl RowReduction {
     }
 
     /// Seals the batch, and returns the rows of it that pass.
-    fn select(&mut self) -> Option<Vec<u32>> {
-        self.pairs.seal()?;
+    fn filter_batch(&mut self) -> Option<Vec<u32>> {
+        self.pairs.finish_batch()?;
         let mut rows = all_rows(self.pairs.count());
         for (slot, filter) in &self.key_filters {
             rows = filter.select(&self.pairs, usize::from(*slot), rows)?;
@@ -121,7 +121,7 @@ impl RowReduction {
     }
 
     fn end_batch(&mut self) -> Option<()> {
-        let rows = self.select()?;
+        let rows = self.filter_batch()?;
         self.output.add(&self.pairs, &rows)?;
         if let Some(cutoff) = &mut self.cutoff {
             cutoff.distance = self.output.cutoff();
@@ -132,7 +132,7 @@ impl RowReduction {
     }
 }
 
-impl Reduction for RowReduction {
+impl Reduction for PushdownExecution {
     fn needs(&self, column: u32) -> bool {
         self.needed.contains(&column)
     }
@@ -149,7 +149,7 @@ impl Reduction for RowReduction {
             self.end_batch()?;
         }
         self.pairs.push(key, row.inline)?;
-        let is_rejected = self.select()?.is_empty();
+        let is_rejected = self.filter_batch()?.is_empty();
         self.pairs.clear();
         Some(is_rejected)
     }
@@ -158,7 +158,7 @@ impl Reduction for RowReduction {
         let plain;
         let mut value = stored;
         if LargeRow::parse(stored).is_some() {
-            plain = plain_row(stored, &|id| self.needs(id)).ok()?;
+            plain = to_inline_row(stored, &|id| self.needs(id)).ok()?;
             value = &plain;
         }
         if self.row_filters.iter().any(|(id, filter)| filter.excludes(value, *id))
@@ -169,7 +169,7 @@ impl Reduction for RowReduction {
         self.pairs.push(key, value)?;
         self.output.keep_pair(key, stored);
         self.bytes += key.len() + value.len();
-        if self.pairs.count() >= self.batch_rows || self.bytes >= BATCH_BYTES { self.end_batch() } else { Some(()) }
+        if self.pairs.count() >= self.batch_rows || self.bytes >= MAX_BATCH_BYTES { self.end_batch() } else { Some(()) }
     }
 
     fn is_full(&self) -> bool {
@@ -188,12 +188,12 @@ fn column_ids(source: &SlotSource, has_slot: impl Fn(usize) -> bool) -> Vec<u32>
 }
 
 fn cutoff_of(output: &OutputBuilder, source: &SlotSource) -> Option<DistanceCutoff> {
-    let (SlotSource::Row(columns), (slot, query)) = (source, output.nearest()?) else { return None };
+    let (SlotSource::Row(columns), (slot, query)) = (source, output.distance_ordering()?) else { return None };
     columns.iter().find(|(_, own, _)| *own == slot).map(|(id, ..)| DistanceCutoff::new(*id, query.clone()))
 }
 
 /// The filters on integer columns of rows, by ascending id since the first columns are found soonest, and the others.
-fn divide_filters(
+fn partition_key_filters(
     filters: Vec<(u16, KeyFilter)>,
     source: &SlotSource,
 ) -> (Vec<(u32, KeyFilter)>, Vec<(u16, KeyFilter)>) {
@@ -211,7 +211,7 @@ fn divide_filters(
 }
 
 /// An empty batch of a [`SlotSource`], narrowed to the slots that are read.
-fn stored_pairs(source: SlotSource, slots: &BTreeSet<usize>, defaults: &[Value]) -> Option<StoredPairs> {
+fn empty_key_value_batch(source: SlotSource, slots: &BTreeSet<usize>, defaults: &[Value]) -> Option<KeyValueBatch> {
     Some(match source {
         SlotSource::Row(columns) => {
             let read = columns.into_iter().filter(|(_, slot, _)| slots.contains(slot)).map(|(id, slot, ty)| {
@@ -222,7 +222,7 @@ fn stored_pairs(source: SlotSource, slots: &BTreeSet<usize>, defaults: &[Value])
                     default: defaults.get(slot).cloned().unwrap_or_default(),
                 })
             });
-            StoredPairs::of_rows(read.collect::<Option<_>>()?)
+            KeyValueBatch::of_rows(read.collect::<Option<_>>()?)
         }
         SlotSource::Entry(in_key, parts) => {
             let parts = parts.into_iter().map(|(ty, descending, slot)| {
@@ -230,7 +230,7 @@ fn stored_pairs(source: SlotSource, slots: &BTreeSet<usize>, defaults: &[Value])
             });
             let mut parts: Vec<KeyPart> = parts.collect::<Option<_>>()?;
             parts.truncate(parts.iter().rposition(|part| part.slot.is_some()).map_or(0, |last| last + 1));
-            StoredPairs::of_entries(in_key, parts, slots.last().map_or(0, |last| last + 1))
+            KeyValueBatch::of_entries(in_key, parts, slots.last().map_or(0, |last| last + 1))
         }
     })
 }

@@ -1,9 +1,11 @@
 //! Programs as bytes: their layout is fixed, and damaged ones are declined. Results are tested in `session/tests/pushdown.rs`.
 
-use super::RowReduce;
+use super::SqlPushdownEvaluator;
 use super::wire::{PushdownProgram, SlotSource, encode_values};
 use quorate_net::codec;
-use quorate_planner::plan::fragment::{FoldKind, Fragment, FragmentOp, MAX_DEPTH, PartialCall, type_code};
+use quorate_planner::plan::fragment::{
+    FragmentOp, MAX_EXPR_DEPTH, PartialAggregateCall, PartialAggregateKind, PushdownFragment, type_code,
+};
 use quorate_txn::reduce::Reducer;
 use quorate_types::row::encode_row;
 use quorate_types::{Type, Value};
@@ -12,17 +14,21 @@ const PARITY: [FragmentOp; 3] = [FragmentOp::Remainder, FragmentOp::Column(0), F
 
 /// `SELECT key, sum(n) GROUP BY 1`, with the constant 2.
 fn sums_by(key: &[FragmentOp]) -> Vec<u8> {
-    let sum = PartialCall { fold: FoldKind::Sum, argument: Some(vec![FragmentOp::Column(0)]), filter: None };
+    let sum = PartialAggregateCall {
+        fold: PartialAggregateKind::Sum,
+        argument: Some(vec![FragmentOp::Column(0)]),
+        filter: None,
+    };
     codec::encode(&PushdownProgram {
         source: SlotSource::Row(vec![(1, 0, type_code(&Type::Int4))]),
         constants: encode_values(vec![Value::Int4(2)]),
-        fragment: Fragment { filter: None, grouping: Some((vec![key.to_vec()], vec![sum])) },
+        fragment: PushdownFragment { filter: None, grouping: Some((vec![key.to_vec()], vec![sum])) },
     })
 }
 
 /// The output for the rows `1..=rows`.
 fn run(program: &[u8], rows: i32) -> Option<Vec<u8>> {
-    let mut reduction = RowReduce.begin(program)?;
+    let mut reduction = SqlPushdownEvaluator.begin(program)?;
     for n in 1..=rows {
         let mut row = Vec::new();
         encode_row([(1, &Value::Int4(n))], &mut row);
@@ -48,8 +54,8 @@ fn programs_and_outputs_keep_their_layout() {
 #[test]
 fn malformed_programs_and_too_many_groups_are_declined() {
     let nested = |depth| sums_by(&[vec![FragmentOp::Negate; depth], vec![FragmentOp::Column(0)]].concat());
-    assert!(run(&nested(MAX_DEPTH), 3).is_some());
-    assert_eq!(run(&nested(MAX_DEPTH + 1), 3), None);
+    assert!(run(&nested(MAX_EXPR_DEPTH), 3).is_some());
+    assert_eq!(run(&nested(MAX_EXPR_DEPTH + 1), 3), None);
     assert_eq!(run(&nested(0), 20_000), None);
     for key in [&PARITY[..2], &PARITY[1..], &[FragmentOp::Constant(1)], &[FragmentOp::And(u16::MAX)]] {
         assert_eq!(run(&sums_by(key), 3), None, "{key:?}");

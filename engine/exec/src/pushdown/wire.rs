@@ -14,7 +14,7 @@ use crate::keys::ScanLayout;
 use bincode::{Decode, Encode};
 use bytes::{Buf, Bytes};
 use quorate_net::codec;
-use quorate_planner::plan::fragment::{Fragment, FragmentGrouping, TypeCode, type_code};
+use quorate_planner::plan::fragment::{FragmentGrouping, PushdownFragment, TypeCode, type_code};
 use quorate_planner::plan::{Expr, Scan};
 use quorate_types::error::{Error, Result};
 use quorate_types::row::{decode_row, encode_row};
@@ -28,7 +28,7 @@ pub(super) const MAX_PROGRAM_BYTES: usize = 16 << 10;
 pub(super) struct PushdownProgram {
     pub source: SlotSource,
     pub constants: Vec<u8>,
-    pub fragment: Fragment,
+    pub fragment: PushdownFragment,
 }
 
 /// Where the slots of a row come from.
@@ -41,9 +41,14 @@ pub(super) enum SlotSource {
 }
 
 /// The program for a scan; `None` if the gateway has to do the work.
-pub fn program(scan: &Scan, layout: &ScanLayout, grouping: Option<FragmentGrouping<'_>>, env: &Env) -> Option<Bytes> {
+pub fn build_pushdown_program(
+    scan: &Scan,
+    layout: &ScanLayout,
+    grouping: Option<FragmentGrouping<'_>>,
+    env: &Env,
+) -> Option<Bytes> {
     // This format cannot carry the values of columns that a stored row lacks.
-    let (fragment, constants) = Fragment::of(scan, grouping).filter(|_| layout.defaults.is_empty())?;
+    let (fragment, constants) = PushdownFragment::of(scan, grouping).filter(|_| layout.defaults.is_empty())?;
     let (mut source, constants) = (source_of(layout)?, constant_values(&constants, env)?);
     if let SlotSource::Row(columns) = &mut source {
         columns.retain(|(id, ..)| quorate_txn::needs_column(&layout.used, *id));
@@ -67,7 +72,7 @@ pub(super) fn constant_values(constants: &[&Expr], env: &Env) -> Option<Vec<u8>>
 }
 
 /// The pairs in the output of a filter.
-pub fn pairs(mut output: &[u8]) -> Result<Vec<(&[u8], &[u8])>> {
+pub fn decode_pairs(mut output: &[u8]) -> Result<Vec<(&[u8], &[u8])>> {
     let mut pairs = Vec::new();
     while !output.is_empty() {
         pairs.push((take_item(&mut output)?, take_item(&mut output)?));
@@ -76,11 +81,13 @@ pub fn pairs(mut output: &[u8]) -> Result<Vec<(&[u8], &[u8])>> {
 }
 
 /// The groups in the output of `grouping`.
-pub fn groups(mut output: &[u8], (keys, calls): FragmentGrouping<'_>) -> Result<Vec<Row>> {
+pub fn decode_groups(mut output: &[u8], (keys, calls): FragmentGrouping<'_>) -> Result<Vec<Row>> {
     let mut groups = Vec::new();
     while !output.is_empty() {
         let group = decode_values(take_item(&mut output)?);
-        groups.push(group.filter(|group| group.len() == keys.len() + 2 * calls.len()).ok_or_else(unreadable)?);
+        groups.push(
+            group.filter(|group| group.len() == keys.len() + 2 * calls.len()).ok_or_else(malformed_output_error)?,
+        );
     }
     Ok(groups)
 }
@@ -104,9 +111,13 @@ pub(super) fn put_item(item: &[u8], output: &mut Vec<u8>) {
 }
 
 pub(super) fn take_item<'a>(output: &mut &'a [u8]) -> Result<&'a [u8]> {
-    output.try_get_u32_le().ok().and_then(|length| output.split_off(..length as usize)).ok_or_else(unreadable)
+    output
+        .try_get_u32_le()
+        .ok()
+        .and_then(|length| output.split_off(..length as usize))
+        .ok_or_else(malformed_output_error)
 }
 
-pub(super) fn unreadable() -> Error {
+pub(super) fn malformed_output_error() -> Error {
     Error::internal("the answer of a leaseholder to a reduced scan cannot be read")
 }

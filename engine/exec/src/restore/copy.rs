@@ -2,21 +2,21 @@
 //!
 //! An object keeps its id if this cluster has never allocated that id, so a restore into a new cluster keeps all OIDs.
 
-use super::object_ids::NewIds;
-use super::select::{RestoredObjects, differs};
+use super::object_ids::ObjectIdMapping;
+use super::select::{RestoredObjects, definition_mismatch_error};
 use super::{CatalogRestore, sequences, withdrawn};
 use crate::catalog::store;
 use crate::ddl::readmit::CatalogComparison;
-use crate::ddl::user_type::{refreshed, refreshed_table};
-use crate::history::with_dropped;
+use crate::ddl::user_type::{refreshed_descriptor, refreshed_table};
+use crate::history::catalog_with_dropped_objects;
 use crate::notice::Notice;
-use quorate_planner::catalog::access::acl::{Acl, AclItem, ObjectClass, PUBLIC};
-use quorate_planner::catalog::definition::{for_all, retold_where_known};
-use quorate_planner::catalog::user_type::definer;
+use quorate_planner::catalog::access::acl::{Acl, AclItem, ObjectClass, PUBLIC_ROLE};
+use quorate_planner::catalog::definition::{reformat_known_constants, session_neutral_context};
+use quorate_planner::catalog::user_type::defining_descriptor_id;
 use quorate_planner::catalog::{
     CatalogView, ColumnId, DatabaseId, DefaultAcl, Descriptor, FIRST_USER_OID, ForeignKey, IncomingForeignKey,
     Membership, NameKind, ObjectName, Ownership, POSTGRES_ROLE, Role, RoleId, RoleRecord, SchemaId, Sequence,
-    SequenceId, SharedDescriptor, StoredSql, Table, TableGroup, View, id_within, renumbered_oid,
+    SequenceId, SharedDescriptor, StoredSql, Table, TableGroup, View, base_id_of_oid, renumbered_oid,
 };
 use quorate_storage::Feature;
 use quorate_txn::Client;
@@ -25,7 +25,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The state of the copying. Descriptors have the ids of the image until `copy_descriptors`.
-struct Copier<'a> {
+struct CatalogCopier<'a> {
     choice: RestoredObjects<'a>,
     /// The role that gets the objects whose owner is missing.
     caller: RoleId,
@@ -44,28 +44,28 @@ pub async fn plan(client: &Client, choice: RestoredObjects<'_>, caller: RoleId) 
     let descriptors = choice.copied.iter().filter_map(|id| Some((*id, catalog.descriptor(*id)?.to_descriptor())));
     let descriptors = descriptors.collect();
     let (outward, ids, restoration) = Default::default();
-    let last = match choice.image.is_own() {
-        true => Some(with_dropped(client, Arc::new(choice.target.clone()), catalog).await?),
+    let last = match choice.image.is_from_this_cluster() {
+        true => Some(catalog_with_dropped_objects(client, Arc::new(choice.target.clone()), catalog).await?),
         false => None,
     };
-    let mut copier = Copier { choice, caller, last, descriptors, outward, ids, restoration };
-    copier.settle_tables()?;
+    let mut copier = CatalogCopier { choice, caller, last, descriptors, outward, ids, restoration };
+    copier.fix_indexes_and_foreign_keys()?;
     copier.rename();
-    copier.number(client).await?;
+    copier.assign_ids(client).await?;
     copier.copy_descriptors(client.version().has(Feature::StorageIds))?;
     copier.resume_sequences(client).await?;
-    copier.admit_tables()?;
+    copier.adapt_tables_to_current_types()?;
     Ok(copier.finish())
 }
 
-impl Copier<'_> {
+impl CatalogCopier<'_> {
     /// Removes unfinished indexes, and points foreign keys at the tables that will exist after the restore.
-    fn settle_tables(&mut self) -> Result<()> {
+    fn fix_indexes_and_foreign_keys(&mut self) -> Result<()> {
         let mut descriptors = std::mem::take(&mut self.descriptors);
         for descriptor in descriptors.values_mut() {
             let Descriptor::Table(table) = descriptor else { continue };
             (table.closed, table.provenance.undropped, table.provenance.vacated) = (false, None, None);
-            if self.last.as_ref().is_some_and(|last| withdrawn::secure(table, last)) {
+            if self.last.as_ref().is_some_and(|last| withdrawn::apply_newer_row_security(table, last)) {
                 let message =
                     format!("{} \"{}\" is restored with its later security settings", table.kind(), table.name);
                 let hint = "Policies that were changed or added since are missing.".to_owned();
@@ -73,7 +73,7 @@ impl Copier<'_> {
                 self.restoration.notices.push(Notice { hint, ..Notice::new(message) });
             }
             if table.partition_of.is_some_and(|parent| !self.choice.copied.contains(&parent.0)) {
-                table.leave_parent();
+                table.detach_from_parent();
                 let message = format!("partition \"{}\" is restored as a table by itself", table.name);
                 let hint = Some("ALTER TABLE ... ATTACH PARTITION makes it a partition again.".to_owned());
                 self.restoration.notices.push(Notice { hint, ..Notice::new(message) });
@@ -81,7 +81,11 @@ impl Copier<'_> {
             table.indexes.retain(|index| index.ready);
             table.referenced_by.retain(|reference| self.choice.copied.contains(&reference.child.0));
             for key in std::mem::take(&mut table.foreign_keys) {
-                let kept = if self.choice.copied.contains(&key.parent.0) { Some(key) } else { self.tie(table, key)? };
+                let kept = if self.choice.copied.contains(&key.parent.0) {
+                    Some(key)
+                } else {
+                    self.retarget_foreign_key(table, key)?
+                };
                 table.foreign_keys.extend(kept);
             }
         }
@@ -91,7 +95,7 @@ impl Copier<'_> {
 
     /// Points a foreign key whose parent is not restored at the existing table. `None` if this cluster has no such
     /// table or key.
-    fn tie(&mut self, child: &Table, key: ForeignKey) -> Result<Option<ForeignKey>> {
+    fn retarget_foreign_key(&mut self, child: &Table, key: ForeignKey) -> Result<Option<ForeignKey>> {
         let image = self.choice.image;
         let Some(described @ SharedDescriptor::Table(old)) = image.catalog.descriptor(key.parent.0) else {
             return Ok(None);
@@ -104,8 +108,8 @@ impl Copier<'_> {
             self.restoration.notices.push(Notice { detail, ..Notice::new(message) });
             return Ok(None);
         }
-        if let Some(SharedDescriptor::Table(new)) = self.choice.look_for(described)?
-            && let Some(parent_columns) = self.columns_here(old, new, &key.parent_columns)
+        if let Some(SharedDescriptor::Table(new)) = self.choice.find_counterpart(described)?
+            && let Some(parent_columns) = self.map_referenced_columns(old, new, &key.parent_columns)
         {
             self.choice.found.insert(old.id.0, new.id.0);
             if old.referenced_by.iter().any(|reference| reference.foreign_key == key.id) || child.partition_of.is_none()
@@ -120,14 +124,14 @@ impl Copier<'_> {
     }
 
     /// The columns of `new` that a foreign key to these columns of `old` can refer to.
-    fn columns_here(&self, old: &Table, new: &Table, columns: &[ColumnId]) -> Option<Vec<ColumnId>> {
-        let is_same = self.choice.image.is_own() && old.id == new.id;
+    fn map_referenced_columns(&self, old: &Table, new: &Table, columns: &[ColumnId]) -> Option<Vec<ColumnId>> {
+        let is_same = self.choice.image.is_from_this_cluster() && old.id == new.id;
         let here = |id: &ColumnId| {
             let old = old.column(*id)?;
-            let new = if is_same { new.column(*id)? } else { &new.columns[new.place_of_name(&old.name)?] };
-            self.choice.comparison().holds_values(&new.ty, &old.ty, false).then_some(new.id)
+            let new = if is_same { new.column(*id)? } else { &new.columns[new.position_of_name(&old.name)?] };
+            self.choice.comparison().is_storage_compatible(&new.ty, &old.ty, false).then_some(new.id)
         };
-        columns.iter().map(here).collect::<Option<Vec<_>>>().filter(|columns| new.unique_over(columns).is_some())
+        columns.iter().map(here).collect::<Option<Vec<_>>>().filter(|columns| new.unique_index_over(columns).is_some())
     }
 
     /// Gives the table or database its new name, and picks free names for the objects that come with a table.
@@ -146,8 +150,8 @@ impl Copier<'_> {
             };
             let rest = name.text.strip_prefix(&old.text).filter(|rest| rest.starts_with('_'));
             let stem = rest.map_or(name.text.clone(), |rest| format!("{new_name}{rest}"));
-            let numbered = (1..).map(|number| format!("{}{number}", cut(&stem, 55)));
-            let mut texts = [cut(&stem, 63).to_owned()].into_iter().chain(numbered);
+            let numbered = (1..).map(|number| format!("{}{number}", truncate_to_bytes(&stem, 55)));
+            let mut texts = [truncate_to_bytes(&stem, 63).to_owned()].into_iter().chain(numbered);
             let text = texts.find(|text| !is_here(text) && given.insert((name.kind, name.parent, text.clone())));
             text.unwrap_or_default()
         };
@@ -165,32 +169,34 @@ impl Copier<'_> {
                 }
             }
         }
-        self.retell();
+        self.rename_in_legacy_sql();
     }
 
     /// Applies the new names to SQL that releases before 0.3.0 stored as plain text.
-    fn retell(&mut self) {
+    fn rename_in_legacy_sql(&mut self) {
         let before = &self.choice.image.catalog;
         let after = Arc::new(self.descriptors.values().fold(before.as_ref().clone(), |view, it| view.with(it.clone())));
         for descriptor in self.descriptors.values_mut() {
             let Descriptor::Table(table) = descriptor else { continue };
             let database = before.schema(table.schema).map_or(DatabaseId::default(), |schema| schema.database);
-            let (from, to) = (for_all(before, database), for_all(&after, database));
+            let (from, to) = (session_neutral_context(before, database), session_neutral_context(&after, database));
             let defaults = table.columns.iter_mut().filter_map(|column| column.default.as_mut());
             let checks = table.checks.iter_mut().map(|check| &mut check.expression);
             for text in defaults.chain(checks).filter(|text| text.is_bare()) {
-                *text = StoredSql::bare(retold_where_known(text.written(), &from, &to));
+                *text = StoredSql::bare(reformat_known_constants(text.original_text(), &from, &to));
             }
         }
     }
 
     /// Chooses the ids.
-    async fn number(&mut self, client: &Client) -> Result<()> {
+    async fn assign_ids(&mut self, client: &Client) -> Result<()> {
         let image = self.choice.image;
         let mut wanted = self.choice.copied.clone();
         for descriptor in self.descriptors.values() {
             // Parts without a holder are, for example, the labels of an enum.
-            let is_part = |id: &u32| image.catalog.holder(*id).is_none_or(|it| self.choice.copied.contains(&it.id()));
+            let is_part = |id: &u32| {
+                image.catalog.containing_descriptor(*id).is_none_or(|it| self.choice.copied.contains(&it.id()))
+            };
             wanted.extend(descriptor.mentioned_ids()?.into_iter().filter(|id| *id >= FIRST_USER_OID).filter(is_part));
         }
         let defaults = image.catalog.roles().flat_map(|role| &role.record.defaults);
@@ -213,7 +219,7 @@ impl Copier<'_> {
 
     /// The group of a table's copy. Its definition has the IDs of this cluster, so that the copy lies with the tables that
     /// exist here, and with those that are created later.
-    fn group(&self, old: &Table) -> Option<TableGroup> {
+    fn table_group_for(&self, old: &Table) -> Option<TableGroup> {
         let catalog = &self.choice.image.catalog;
         let schema = |table: &Table| SchemaId(self.id(table.schema.0));
         let of_schema = |table: &Table| {
@@ -222,7 +228,7 @@ impl Copier<'_> {
         let before = catalog.schema(old.schema)?.database;
         let database = self.choice.target.schema(schema(old)).map_or(DatabaseId(self.id(before.0)), |it| it.database);
         let of_root = catalog.ancestors(old).last().and_then(|root| of_schema(root));
-        let of_tree = || of_root.or_else(|| catalog.group_by_bounds(old, database));
+        let of_tree = || of_root.or_else(|| catalog.group_from_partition_bounds(old, database));
         let own = || of_schema(old).or(old.group.filter(|_| database == before));
         old.partitioning.is_none().then(of_tree).flatten().or_else(own)
     }
@@ -232,7 +238,8 @@ impl Copier<'_> {
         for (id, descriptor) in std::mem::take(&mut self.descriptors) {
             let mut copy = descriptor.renumbered(&mut |id| self.id(id))?;
             if let Descriptor::Table(table) = &mut copy {
-                table.group = image.catalog.get::<Table>(id).filter(|_| has_groups).and_then(|old| self.group(old));
+                table.group =
+                    image.catalog.get::<Table>(id).filter(|_| has_groups).and_then(|old| self.table_group_for(old));
             }
             if let (Descriptor::Role(old), Descriptor::Role(new)) = (&descriptor, &mut copy) {
                 new.record = self.role_record(&old.record);
@@ -241,19 +248,23 @@ impl Copier<'_> {
             }
             if let Some(class) = descriptor.class() {
                 let mut before = ownership_in(&image.catalog, class, id);
-                if self.last.as_ref().is_some_and(|last| withdrawn::revoke(&mut before, last, class, id)) {
+                if self.last.as_ref().is_some_and(|last| withdrawn::remove_revoked_rights(&mut before, last, class, id))
+                {
                     let (noun, name) = (copy.noun(), copy.name());
-                    let message =
-                        format!("{noun} \"{}\" is restored without the rights that were revoked since", name.shown());
+                    let message = format!(
+                        "{noun} \"{}\" is restored without the rights that were revoked since",
+                        name.display_name()
+                    );
                     self.restoration.notices.push(Notice::new(message));
                 }
-                if self.role(before.owner).is_none() {
-                    self.restoration.disown(&mut copy);
+                if self.mapped_role(before.owner).is_none() {
+                    self.restoration.handle_missing_owner(&mut copy);
                 }
-                self.restoration.ownerships.push((class, copy.id(), self.ownership(&before)));
+                self.restoration.ownerships.push((class, copy.id(), self.mapped_ownership(&before)));
             }
             if self.choice.needed.contains(&id) {
-                let message = format!("{} \"{}\" was missing, and is restored too", copy.noun(), copy.name().shown());
+                let message =
+                    format!("{} \"{}\" was missing, and is restored too", copy.noun(), copy.name().display_name());
                 self.restoration.notices.push(Notice::new(message));
             }
             if target.descriptor(copy.id()).is_none_or(|here| here.to_descriptor() != copy) {
@@ -268,12 +279,14 @@ impl Copier<'_> {
         let (image, target) = (self.choice.image, self.choice.target);
         for old in image.catalog.sequences() {
             if self.choice.copied.contains(&old.id.0) {
-                let state = sequences::furthest(client, image, self.last.as_deref().unwrap_or(target), old).await?;
-                self.restoration.counters.push((SequenceId(self.id(old.counter().0)), state));
+                let state =
+                    sequences::furthest_sequence_state(client, image, self.last.as_deref().unwrap_or(target), old)
+                        .await?;
+                self.restoration.counters.push((SequenceId(self.id(old.counter_id().0)), state));
             } else if let Some(new) = self.choice.found.get(&old.id.0).and_then(|id| target.get::<Sequence>(*id))
                 && !self.choice.is_aside
             {
-                self.restoration.advance(client, (image, target), old, new).await?;
+                self.restoration.advance_existing_sequence(client, (image, target), old, new).await?;
             }
         }
         Ok(())
@@ -281,7 +294,7 @@ impl Copier<'_> {
 
     /// Updates the copies to this cluster's definitions of their types, and records the type constraints that the rows
     /// have not been checked against.
-    fn admit_tables(&mut self) -> Result<()> {
+    fn adapt_tables_to_current_types(&mut self) -> Result<()> {
         let (image, descriptors) = (self.choice.image, &mut self.restoration.descriptors);
         let mut now = descriptors.iter().fold(self.choice.target.clone(), |view, it| view.with(it.clone()));
         let originals: BTreeMap<u32, u32> = self.ids.iter().map(|(old, new)| (*new, *old)).collect();
@@ -291,7 +304,7 @@ impl Copier<'_> {
         while std::mem::take(&mut has_changed) {
             for descriptor in descriptors.iter_mut() {
                 let Some(known) = now.descriptor(descriptor.id()).cloned() else { continue };
-                let Some(fresh) = refreshed(&now, &known)? else { continue };
+                let Some(fresh) = refreshed_descriptor(&now, &known)? else { continue };
                 (now, *descriptor, has_changed) = (now.with(fresh.clone()), fresh, true);
             }
         }
@@ -301,11 +314,13 @@ impl Copier<'_> {
             // Release 0.3.0 left some embedded copies of types out of date.
             let settled = refreshed_table(&image.catalog, old)?;
             if let Some((ty, _)) = comparison.misread_type(new, settled.as_ref().unwrap_or(old)) {
-                let used = definer(ty.oid()).and_then(|id| image.catalog.descriptor(id));
-                return Err(used.map_or_else(|| Error::internal("a built-in type has changed"), differs));
+                let used = defining_descriptor_id(ty.oid()).and_then(|id| image.catalog.descriptor(id));
+                return Err(
+                    used.map_or_else(|| Error::internal("a built-in type has changed"), definition_mismatch_error)
+                );
             }
-            if old.plain_view().is_none() && old.partitioning.is_none() {
-                let recheck = comparison.recheck(new, old, is_copy);
+            if old.non_materialized_view().is_none() && old.partitioning.is_none() {
+                let recheck = comparison.constraints_to_recheck(new, old, is_copy);
                 self.restoration.tables.insert((old.storage_id(), old.primary.id.0), (Table::clone(new), recheck));
             }
         }
@@ -319,7 +334,7 @@ impl Copier<'_> {
         self.fill_databases();
         // The rows of a single table go on to name the objects that were there.
         if self.choice.image.catalog.databases().any(|it| self.choice.copied.contains(&it.id.0)) {
-            self.restoration.new_ids = NewIds::of(&self.ids, &self.restoration.descriptors);
+            self.restoration.new_ids = ObjectIdMapping::of(&self.ids, &self.restoration.descriptors);
         }
         let is_relied =
             |it: &&SharedDescriptor| !matches!(it, SharedDescriptor::Role(_)) || self.restoration.changes(it.id());
@@ -341,8 +356,10 @@ impl Copier<'_> {
     fn copy_comments(&mut self) {
         let image = self.choice.image;
         for (oid, column, text) in image.catalog.comments() {
-            let is_copied = match image.catalog.holder(id_within(oid)) {
-                Some(holder) => self.choice.copied.contains(&holder.id()) && self.ids.contains_key(&id_within(oid)),
+            let is_copied = match image.catalog.containing_descriptor(base_id_of_oid(oid)) {
+                Some(holder) => {
+                    self.choice.copied.contains(&holder.id()) && self.ids.contains_key(&base_id_of_oid(oid))
+                }
                 None => self.choice.is_cluster && oid < FIRST_USER_OID,
             };
             if is_copied {
@@ -364,13 +381,13 @@ impl Copier<'_> {
         }
         if self.choice.is_cluster {
             for (place, ownership) in &image.system_records {
-                let ownership = self.ownership(ownership);
+                let ownership = self.mapped_ownership(ownership);
                 self.restoration.ownerships.push((ObjectClass::Table, *place, ownership));
             }
             return;
         }
         for old in image.catalog.roles() {
-            let Some(here) = self.role(old.id).and_then(|id| target.role(id)) else { continue };
+            let Some(here) = self.mapped_role(old.id).and_then(|id| target.role(id)) else { continue };
             let RoleRecord { mut settings, defaults, .. } = self.role_record(&old.record);
             settings.retain(|(database, _)| database.is_some());
             if settings.is_empty() && defaults.is_empty() {
@@ -386,15 +403,19 @@ impl Copier<'_> {
     }
 
     /// `None` if this cluster will have no such role.
-    fn role(&self, role: RoleId) -> Option<RoleId> {
-        if role == PUBLIC { Some(role) } else { self.ids.get(&role.0).copied().map(RoleId) }
+    fn mapped_role(&self, role: RoleId) -> Option<RoleId> {
+        if role == PUBLIC_ROLE { Some(role) } else { self.ids.get(&role.0).copied().map(RoleId) }
     }
 
     /// A role's record without the entries for databases that are not restored.
     fn role_record(&self, old: &RoleRecord) -> RoleRecord {
         let database = |id: DatabaseId| self.choice.copied.contains(&id.0).then(|| DatabaseId(self.id(id.0)));
         let member_of = old.member_of.iter().filter_map(|it| {
-            Some(Membership { role: self.role(it.role)?, grantor: self.role(it.grantor).unwrap_or(self.caller), ..*it })
+            Some(Membership {
+                role: self.mapped_role(it.role)?,
+                grantor: self.mapped_role(it.grantor).unwrap_or(self.caller),
+                ..*it
+            })
         });
         let settings = old.settings.iter().filter_map(|(place, settings)| match place {
             Some(id) => Some((Some(database(*id)?), settings.clone())),
@@ -407,7 +428,7 @@ impl Copier<'_> {
                 database: database(it.database)?,
                 schema,
                 kind: it.kind,
-                acl: self.acl(&it.acl, PUBLIC),
+                acl: self.mapped_acl(&it.acl, PUBLIC_ROLE),
             })
         });
         RoleRecord {
@@ -418,18 +439,18 @@ impl Copier<'_> {
         }
     }
 
-    fn ownership(&self, old: &Ownership) -> Ownership {
+    fn mapped_ownership(&self, old: &Ownership) -> Ownership {
         Ownership {
-            owner: self.role(old.owner).unwrap_or(self.caller),
-            acl: old.acl.as_ref().map(|acl| self.acl(acl, old.owner)),
-            columns: old.columns.iter().map(|(column, acl)| (*column, self.acl(acl, old.owner))).collect(),
+            owner: self.mapped_role(old.owner).unwrap_or(self.caller),
+            acl: old.acl.as_ref().map(|acl| self.mapped_acl(acl, old.owner)),
+            columns: old.columns.iter().map(|(column, acl)| (*column, self.mapped_acl(acl, old.owner))).collect(),
             settings: old.settings.clone(),
         }
     }
 
     /// The rights of missing roles are dropped; those of a missing owner go to the caller.
-    fn acl(&self, old: &Acl, owner: RoleId) -> Acl {
-        let role = |role: RoleId| self.role(role).or((role == owner).then_some(self.caller));
+    fn mapped_acl(&self, old: &Acl, owner: RoleId) -> Acl {
+        let role = |role: RoleId| self.mapped_role(role).or((role == owner).then_some(self.caller));
         let items = old
             .0
             .iter()
@@ -442,9 +463,9 @@ impl Copier<'_> {
 
 impl CatalogRestore {
     /// Records an object whose owner is missing, and keeps it from running with the rights of its new owner.
-    fn disown(&mut self, object: &mut Descriptor) {
+    fn handle_missing_owner(&mut self, object: &mut Descriptor) {
         self.orphans.insert(object.id());
-        let message = format!("the owner of {} \"{}\" is missing", object.noun(), object.name().shown());
+        let message = format!("the owner of {} \"{}\" is missing", object.noun(), object.name().display_name());
         let (effect, then) = match object {
             Descriptor::Routine(routine) if routine.is_definer => {
                 routine.is_definer = false;
@@ -454,7 +475,7 @@ impl CatalogRestore {
                 ("REFRESH would run its query with your rights", "")
             }
             Descriptor::Table(Table { view: Some(view), .. }) if !view.is_on(View::SECURITY_INVOKER) => {
-                withdrawn::turn_on(view, View::SECURITY_INVOKER);
+                withdrawn::enable_view_option(view, View::SECURITY_INVOKER);
                 ("it is security_invoker now", ", then reset the option")
             }
             _ => return,
@@ -474,6 +495,6 @@ fn ownership_in(catalog: &CatalogView, class: ObjectClass, id: u32) -> Ownership
     catalog.ownership(class, id).map_or_else(unrecorded, |known| known.as_ref().clone())
 }
 
-fn cut(text: &str, bytes: usize) -> &str {
+fn truncate_to_bytes(text: &str, bytes: usize) -> &str {
     &text[..text.floor_char_boundary(bytes)]
 }

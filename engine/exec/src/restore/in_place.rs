@@ -16,7 +16,10 @@ pub async fn plan(client: &Client, choice: &RestoredObjects<'_>, root: TableId) 
     let (mut tables, mut used) = (BTreeMap::<TableId, Table>::new(), choice.copied.clone());
     for id in &choice.copied {
         let Some(old) = image.catalog.get::<Table>(*id) else { continue };
-        let new = target.table(old.id).filter(|new| takes_rows(comparison, new, old)).ok_or_else(|| changed(name))?;
+        let new = target
+            .table(old.id)
+            .filter(|new| accepts_old_rows(comparison, new, old))
+            .ok_or_else(|| table_changed_error(name))?;
         let mut table = Table { closed: false, ..new.as_ref().clone() };
         used.extend(Descriptor::Table(table.clone()).mentioned_ids()?);
         if table.partitioning.is_none() {
@@ -27,7 +30,7 @@ pub async fn plan(client: &Client, choice: &RestoredObjects<'_>, root: TableId) 
             }
             // The keys of the rows are copied as they are.
             (table.primary.has_shapes, table.primary.key_version) = (old.primary.has_shapes, old.primary.key_version);
-            let mut recheck = comparison.recheck(new, old, |_| false);
+            let mut recheck = comparison.constraints_to_recheck(new, old, |_| false);
             recheck.bounds = !comparison.keeps_bounds(new);
             restoration.tables.insert((old.storage_id(), old.primary.id.0), (table.clone(), recheck));
         }
@@ -40,7 +43,7 @@ pub async fn plan(client: &Client, choice: &RestoredObjects<'_>, root: TableId) 
         let Some(old) = image.catalog.get::<Sequence>(id) else { continue };
         // A column may have got a new sequence.
         if let Some(new) = old.owned_by.and_then(|column| target.sequence_of(column)).or(target.get(id)) {
-            restoration.advance(client, (image, target), old, new).await?;
+            restoration.advance_existing_sequence(client, (image, target), old, new).await?;
         }
     }
     let above: Vec<&Table> =
@@ -69,7 +72,7 @@ pub async fn plan(client: &Client, choice: &RestoredObjects<'_>, root: TableId) 
 }
 
 /// Whether rows written for `old` are valid rows of `new`.
-fn takes_rows(comparison: CatalogComparison<'_>, new: &Table, old: &Table) -> bool {
+fn accepts_old_rows(comparison: CatalogComparison<'_>, new: &Table, old: &Table) -> bool {
     let columns_agree = new.columns.iter().all(|column| {
         old.column(column.id).is_some_and(|old| {
             column.missing == old.missing && (!column.generated || old.generated && column.default == old.default)
@@ -82,10 +85,10 @@ fn takes_rows(comparison: CatalogComparison<'_>, new: &Table, old: &Table) -> bo
         && new.primary.columns == old.primary.columns
         && partitions(new) == partitions(old)
         && new.view == old.view
-        && new.plain_view().is_none()
+        && new.non_materialized_view().is_none()
 }
 
-fn changed(name: &str) -> Error {
+fn table_changed_error(name: &str) -> Error {
     let message = format!("table \"{name}\" cannot take its former rows, because its definition has changed");
     Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
         .with_hint("Restore it under another name with AS, and copy the rows from there.")

@@ -30,7 +30,7 @@ pub use template::copy_database;
 
 use crate::backup::image::CatalogImage;
 use crate::catalog::store;
-use crate::cells::VectorSpace;
+use crate::cells::VectorIndexLayout;
 use crate::ddl::readmit::PendingConstraints;
 use crate::ddl::writer::CatalogWriter;
 use crate::ddl::{CatalogChange, object, user_type};
@@ -52,13 +52,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// The storage ID and the index ID that begin the keys of a primary index.
-pub type IndexKey = (u32, u32);
+pub type StorageAndIndexId = (u32, u32);
 
 /// The rows of the image that is restored.
 #[async_trait]
 pub trait RowSource: Send {
     /// Names the primary indexes that are wanted. The source may give rows of others too.
-    fn want(&mut self, indexes: &[IndexKey]);
+    fn want(&mut self, indexes: &[StorageAndIndexId]);
 
     /// The next writes in the order in which they apply, `None` as the value of a deletion; `None` at the end.
     async fn next(&mut self) -> Result<Option<Vec<(Bytes, Option<Bytes>)>>>;
@@ -84,9 +84,9 @@ pub struct CatalogRestore {
     /// Existing sequences that must advance to a later state.
     advanced: Vec<(Sequence, SequenceState)>,
     /// For each primary index of the image, the table that gets its rows, and the constraints that they have yet to pass.
-    tables: BTreeMap<IndexKey, (Table, PendingConstraints)>,
+    tables: BTreeMap<StorageAndIndexId, (Table, PendingConstraints)>,
     /// The ids that values in the rows must follow.
-    new_ids: object_ids::NewIds,
+    new_ids: object_ids::ObjectIdMapping,
     /// The number of rows loaded.
     pub rows: u64,
     /// The existing descriptors that the restore was planned against.
@@ -122,21 +122,21 @@ impl CatalogRestore {
     }
 
     /// Whether the existing objects that the restore relies on are unchanged.
-    pub fn holds_in(&self, catalog: &CatalogView) -> bool {
+    pub fn is_still_valid_in(&self, catalog: &CatalogView) -> bool {
         self.relied.iter().all(|known| catalog.descriptor(known.id()) == Some(known))
     }
 
-    /// Writes the descriptors in the transaction of `context`. [`Self::holds_in`] must be true of that transaction's
+    /// Writes the descriptors in the transaction of `context`. [`Self::is_still_valid_in`] must be true of that transaction's
     /// catalog.
     #[crate::boxed]
-    pub async fn publish(&self, context: &mut Context<'_>) -> Result<CatalogChange> {
+    pub async fn write_descriptors(&self, context: &mut Context<'_>) -> Result<CatalogChange> {
         let before = context.env.facts.catalog.clone();
         let relied: Arc<[Span]> = self.relied.iter().map(|it| Span::point(&store::descriptor_key(it.id()))).collect();
-        context.txn.rely_on(&relied);
+        context.txn.depend_on_catalog_spans(&relied);
         // The worker of a vector index needs its descriptor, so the notes that were loaded count as those of this commit.
         for (table, _) in self.tables.values() {
-            for space in table.indexes.iter().filter_map(|index| VectorSpace::of(table, index)) {
-                context.env.facts.state.notes.wrote(&space, self.rows as usize);
+            for space in table.indexes.iter().filter_map(|index| VectorIndexLayout::of(table, index)) {
+                context.env.facts.state.notes.record_written_notes(&space, self.rows as usize);
             }
         }
         let mut writer = CatalogWriter::new(context, before.clone(), false);
@@ -144,7 +144,7 @@ impl CatalogRestore {
         for known in
             self.relied.iter().filter(|known| matches!(known, SharedDescriptor::Type(_) | SharedDescriptor::Table(_)))
         {
-            writer.rely_on(known.id()).await?;
+            writer.lock_dependency(known.id()).await?;
         }
         for id in &self.removed {
             writer.remove(*id).await?;
@@ -166,12 +166,12 @@ impl CatalogRestore {
         for (sequence, state) in &self.advanced {
             object::renew_sequence(&mut writer, sequence, *state).await?;
         }
-        user_type::refresh_users(&mut writer, &before).await?;
+        user_type::refresh_embedded_types(&mut writer, &before).await?;
         Ok(CatalogChange { view: writer.finish().await?, ..CatalogChange::default() })
     }
 
     /// The catalog in which indexes are built. A role without attributes stands in for the missing owners there.
-    fn planned(&self, here: &CatalogView) -> CatalogView {
+    fn catalog_for_index_builds(&self, here: &CatalogView) -> CatalogView {
         let (id, name) = (RoleId(FIRST_USER_OID - 1), "pg_missing_owner".to_owned());
         let stand_in = Role { id, name, login: false, superuser: false, verifier: None, record: RoleRecord::default() };
         let mut view =

@@ -5,7 +5,7 @@
 
 use super::CatalogRestore;
 use crate::backup::image::{CatalogImage, progress};
-use crate::backup::records::reading;
+use crate::backup::records::begin_read_only;
 use crate::catalog::store::sequence_key;
 use crate::sequence;
 use crate::state::sequences::SequenceState;
@@ -17,7 +17,7 @@ use quorate_types::error::Result;
 use std::sync::Arc;
 
 /// The furthest state of a sequence of the image. `last` has the latest definitions of this cluster's objects.
-pub async fn furthest(
+pub async fn furthest_sequence_state(
     client: &Client,
     image: &CatalogImage,
     last: &CatalogView,
@@ -25,10 +25,10 @@ pub async fn furthest(
 ) -> Result<SequenceState> {
     let mut states = vec![image.state_of(old)];
     if let Some(after) = image.past {
-        let mut txn = reading(client).await?;
+        let mut txn = begin_read_only(client).await?;
         // DROP and RESTART delete a counter.
-        let renewed = last.sequence(old.id).map(|later| later.counter()).filter(|later| *later != old.counter());
-        for key in [old.counter()].into_iter().chain(renewed).map(sequence_key) {
+        let renewed = last.sequence(old.id).map(|later| later.counter_id()).filter(|later| *later != old.counter_id());
+        for key in [old.counter_id()].into_iter().chain(renewed).map(sequence_key) {
             let mut stored = txn.get(&key, None).await?;
             if stored.is_none() {
                 let interval =
@@ -45,15 +45,15 @@ pub async fn furthest(
 
 impl CatalogRestore {
     /// Advances an existing sequence past the values that the restored rows took from `old`.
-    pub(super) async fn advance(
+    pub(super) async fn advance_existing_sequence(
         &mut self,
         client: &Client,
         (image, target): (&CatalogImage, &CatalogView),
         old: &Sequence,
         new: &Arc<Sequence>,
     ) -> Result<()> {
-        let then = furthest(client, image, target, old).await?;
-        let now = sequence::state(&mut reading(client).await?, new).await?;
+        let then = furthest_sequence_state(client, image, target, old).await?;
+        let now = sequence::read_sequence_state(&mut begin_read_only(client).await?, new).await?;
         if progress(new, then) > progress(new, now) && (new.options.min..=new.options.max).contains(&then.last) {
             self.advanced.push((Sequence::clone(new), then));
             self.relied.push(SharedDescriptor::Sequence(new.clone()));

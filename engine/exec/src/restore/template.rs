@@ -4,12 +4,12 @@
 //! not freed. If the node falls silent and the horizon passes, the transaction cannot commit, like that of an index build.
 //! The rows of a copy that failed are freed like those of a dropped table.
 
-use super::{CatalogRestore, IndexKey, RowSource};
+use super::{CatalogRestore, RowSource, StorageAndIndexId};
 use crate::backup::image::CatalogImage;
 use crate::catalog::store::NameKind;
-use crate::ddl::writer::{CatalogWriter, name_taken};
+use crate::ddl::writer::{CatalogWriter, name_taken_error};
 use crate::ddl::{CatalogChange, DdlContext, object};
-use crate::eval::SessionFacts;
+use crate::eval::SessionInfo;
 use crate::sequence;
 use crate::state::sequences::SequenceState;
 use async_trait::async_trait;
@@ -21,7 +21,7 @@ use quorate_planner::plan::changes::ddl::NewDatabase;
 use quorate_storage::Span;
 use quorate_txn::{Client, Scan, Transaction};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::row::TableKey;
+use quorate_types::row::TableKeyPrefix;
 use std::collections::BTreeMap;
 
 /// Makes a database with the objects and rows of `template`.
@@ -42,24 +42,27 @@ pub async fn copy_database(ddl: &mut DdlContext<'_>, new: &NewDatabase, template
         return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message));
     }
     if catalog.database_named(&new.name).is_some() {
-        return Err(name_taken(NameKind::Database, &new.name));
+        return Err(name_taken_error(NameKind::Database, &new.name));
     }
-    must_keep_locale(&new.locale, &template.locale)?;
-    let mut rows = Rows { txn: context.client.begin_as_of(context.txn.read_id()).await?, spans: Vec::new() };
-    let image =
-        CatalogImage::of_catalog(catalog.clone(), counters(context.client, &facts, &mut rows.txn, template).await?);
+    check_same_locale(&new.locale, &template.locale)?;
+    let mut rows =
+        TemplateRowSource { txn: context.client.begin_as_of(context.txn.read_id()).await?, spans: Vec::new() };
+    let image = CatalogImage::of_catalog(
+        catalog.clone(),
+        sequence_states(context.client, &facts, &mut rows.txn, template).await?,
+    );
     let selection = RestoreSelection::Database { name: template.name.clone(), rename: Some(new.name.clone()) };
     // The build of indexes leaves the environment with the catalog and the search path of their tables.
     let (settings, types) = (context.env.settings.clone(), context.env.types.clone());
     let loaded = CatalogRestore::load(context, &image, &selection, &[], &mut rows).await;
     (context.env.facts, context.env.settings, context.env.types) = (facts.clone(), settings, types);
-    let mut restoration = loaded.inspect_err(|_| crate::eval::abandon(context.env))?;
-    restoration.start_afresh(catalog, owner, new.is_template);
-    restoration.publish(context).await
+    let mut restoration = loaded.inspect_err(|_| crate::eval::undo_call_effects(context.env))?;
+    restoration.reset_database_attributes(catalog, owner, new.is_template);
+    restoration.write_descriptors(context).await
 }
 
 /// The indexes of the template are ordered by its locale.
-fn must_keep_locale(wanted: &Locale, kept: &Locale) -> Result<()> {
+fn check_same_locale(wanted: &Locale, kept: &Locale) -> Result<()> {
     let ([collate, ctype], plain) = (kept.names(), |name: &str| name.to_lowercase().replace('-', ""));
     let pairs = [(&wanted.collate, collate), (&wanted.ctype, ctype), (&wanted.icu, kept.icu.as_str())];
     let Some((wanted, kept)) = pairs.into_iter().find(|(new, old)| !new.is_empty() && plain(new) != plain(old)) else {
@@ -71,9 +74,9 @@ fn must_keep_locale(wanted: &Locale, kept: &Locale) -> Result<()> {
 
 /// The states of the template's sequences, by their counters. They are those of now, since a row can commit at a lower ID
 /// than the allocation of the block of values that it used.
-async fn counters(
+async fn sequence_states(
     client: &Client,
-    facts: &SessionFacts,
+    facts: &SessionInfo,
     snapshot: &mut Transaction,
     template: &Database,
 ) -> Result<BTreeMap<u32, Vec<SequenceState>>> {
@@ -84,16 +87,16 @@ async fn counters(
         let state = match now.get(&own.id) {
             Some(state) => *state,
             // It has been dropped or restarted since.
-            None => sequence::state(snapshot, own).await?,
+            None => sequence::read_sequence_state(snapshot, own).await?,
         };
-        counters.insert(own.counter().0, vec![state]);
+        counters.insert(own.counter_id().0, vec![state]);
     }
     Ok(counters)
 }
 
 impl CatalogRestore {
     /// Leaves out the owner, rights, comment and settings of the database itself, which a copy does not inherit.
-    fn start_afresh(&mut self, catalog: &CatalogView, owner: RoleId, is_template: bool) {
+    fn reset_database_attributes(&mut self, catalog: &CatalogView, owner: RoleId, is_template: bool) {
         let mut databases = self.descriptors.iter_mut().filter_map(|descriptor| match descriptor {
             Descriptor::Database(database) => Some(database),
             _ => None,
@@ -113,16 +116,16 @@ impl CatalogRestore {
 }
 
 /// The rows of the template.
-struct Rows {
+struct TemplateRowSource {
     txn: Transaction,
     /// The remaining spans, with the next one last.
     spans: Vec<Span>,
 }
 
 #[async_trait]
-impl RowSource for Rows {
-    fn want(&mut self, indexes: &[IndexKey]) {
-        self.spans = indexes.iter().rev().map(|(storage, index)| TableKey::span(*storage, *index)).collect();
+impl RowSource for TemplateRowSource {
+    fn want(&mut self, indexes: &[StorageAndIndexId]) {
+        self.spans = indexes.iter().rev().map(|(storage, index)| TableKeyPrefix::span(*storage, *index)).collect();
     }
 
     async fn next(&mut self) -> Result<Option<Vec<(Bytes, Option<Bytes>)>>> {

@@ -6,7 +6,7 @@ use quorate_planner::catalog::{CatalogView, Ownership, Policy, Table, View};
 use std::sync::Arc;
 
 /// Removes from an object's record the rights that were revoked since. Returns whether there were any.
-pub fn revoke(record: &mut Ownership, last: &CatalogView, class: ObjectClass, id: u32) -> bool {
+pub fn remove_revoked_rights(record: &mut Ownership, last: &CatalogView, class: ObjectClass, id: u32) -> bool {
     if last.owner(class, id).is_none() {
         return false;
     }
@@ -14,8 +14,12 @@ pub fn revoke(record: &mut Ownership, last: &CatalogView, class: ObjectClass, id
     let kept = |acl: &Acl, later: &[&Acl]| {
         let narrowed = |item: &AclItem| {
             let later = || later.iter().flat_map(|acl| &acl.0).filter(|later| later.grantee == item.grantee);
-            let rights = later().map(|later| later.rights).fold(Rights::NONE, Rights::and).common(item.rights);
-            let grantable = later().map(|later| later.grantable).fold(Rights::NONE, Rights::and).common(item.grantable);
+            let rights =
+                later().map(|later| later.rights).fold(Rights::NONE, Rights::union_with).intersect_with(item.rights);
+            let grantable = later()
+                .map(|later| later.grantable)
+                .fold(Rights::NONE, Rights::union_with)
+                .intersect_with(item.grantable);
             if item.grantee == owner { *item } else { AclItem { rights, grantable, ..*item } }
         };
         Acl(acl.0.iter().map(narrowed).filter(|item| !item.rights.is_none()).collect())
@@ -33,7 +37,7 @@ pub fn revoke(record: &mut Ownership, last: &CatalogView, class: ObjectClass, id
 /// Gives a table the row security, and a view the options, that it has gained since. Returns whether anything changed.
 /// Later policies may refer to something that the table lacks, so they are not added. The table keeps its restrictive
 /// policies. It keeps its unchanged permissive ones only if it has all of the later restrictive ones.
-pub fn secure(table: &mut Table, last: &CatalogView) -> bool {
+pub fn apply_newer_row_security(table: &mut Table, last: &CatalogView) -> bool {
     let Some(later) = last.table(table.id) else { return false };
     let before = (table.security.clone(), table.view.clone());
     if later.security.enabled {
@@ -46,15 +50,17 @@ pub fn secure(table: &mut Table, last: &CatalogView) -> bool {
         (own.enabled, own.forced) = (true, own.forced || later.forced);
     }
     for option in [View::SECURITY_INVOKER, View::SECURITY_BARRIER] {
-        if let Some(view) = table.view.as_mut().filter(|_| later.plain_view().is_some_and(|it| it.is_on(option))) {
-            turn_on(view, option);
+        if let Some(view) =
+            table.view.as_mut().filter(|_| later.non_materialized_view().is_some_and(|it| it.is_on(option)))
+        {
+            enable_view_option(view, option);
         }
     }
     (&table.security, &table.view) != (&before.0, &before.1)
 }
 
 /// Sets a boolean option of a view.
-pub fn turn_on(view: &mut Arc<View>, option: &str) {
+pub fn enable_view_option(view: &mut Arc<View>, option: &str) {
     if !view.is_on(option) {
         let options = &mut Arc::make_mut(view).options;
         options.retain(|(name, _)| name != option);

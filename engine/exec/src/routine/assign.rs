@@ -4,9 +4,9 @@
 use super::machine::Interpreter;
 use crate::Row;
 use crate::memory::LIST_ROW_OVERHEAD;
-use quorate_planner::catalog::routine::{Language, TRIGGER};
-use quorate_planner::parser::plpgsql::{AssignmentTarget, SqlId, VariableType};
-use quorate_types::budget::text_of;
+use quorate_planner::catalog::routine::{Language, TRIGGER_OID};
+use quorate_planner::parser::plpgsql::{AssignmentTarget, EmbeddedSqlId, VariableType};
+use quorate_types::budget::to_text_within_budget;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, CastKind, RowType, Type, TypeContext, Value, can_cast, cast, record_types};
 use std::borrow::Cow;
@@ -50,29 +50,29 @@ fn convert(value: Value, from: &Type, to: &Type, types: &TypeContext) -> Result<
             Ok(Value::Record(row.fields.iter().map(field).collect::<Result<_>>()?))
         }
         _ if can_cast(from, to, CastKind::Assignment) => cast(&value, from, to, CastKind::Assignment, types),
-        _ => Value::parse(&text_of(&value, from, types)?, to, types),
+        _ => Value::parse(&to_text_within_budget(&value, from, types)?, to, types),
     }
 }
 
-fn mismatch(message: &'static str) -> Error {
+fn type_mismatch_error(message: &'static str) -> Error {
     Error::new(SqlState::DATATYPE_MISMATCH, message)
 }
 
 impl Interpreter<'_, '_> {
     /// A value as one of type `to`, whose domains it must satisfy.
-    pub(super) fn converted(&self, value: Value, from: &Type, to: &Type) -> Result<Value> {
+    pub(super) fn convert_and_check(&self, value: Value, from: &Type, to: &Type) -> Result<Value> {
         let value = convert(value, from, to, &self.env.types)?;
         if *to == Type::Record {
             self.env.facts.state.records.note(&value, from);
         }
         if to.has_domain() {
-            self.env.check_value(&value, &self.instance.rules(&self.env.facts, to)?)?;
+            self.env.check_value(&value, &self.instance.domain_rules(&self.env.facts, to)?)?;
         }
         Ok(value)
     }
 
     /// Gives the parameters of type `record` the fields of their arguments.
-    pub(super) fn type_records(&mut self) {
+    pub(super) fn resolve_record_param_types(&mut self) {
         for (slot, given) in self.instance.call.parameters.iter().enumerate() {
             if matches!(self.frame.types.get(slot), Some(Type::Record)) && is_row(given) {
                 self.frame.types[slot] = row_type_of(&self.env.params[slot], given, &self.env.types);
@@ -86,7 +86,7 @@ impl Interpreter<'_, '_> {
         }
     }
 
-    pub(super) fn store(&mut self, target: &AssignmentTarget, value: Value, from: &Type) -> Result<()> {
+    pub(super) fn assign_to_target(&mut self, target: &AssignmentTarget, value: Value, from: &Type) -> Result<()> {
         let (slot, instance) = (target.slot, self.instance);
         let (variable, declared) = (&instance.code.variables[slot], &instance.types[slot]);
         if variable.not_null && value.is_null() && target.field.is_none() {
@@ -100,11 +100,11 @@ impl Interpreter<'_, '_> {
                     VariableType::Any => from.clone(),
                     _ if is_row(from) => row_type_of(&value, from, &self.env.types),
                     _ if value.is_null() => Type::Record,
-                    _ => return Err(mismatch("cannot assign non-composite value to a record variable")),
+                    _ => return Err(type_mismatch_error("cannot assign non-composite value to a record variable")),
                 };
                 return self.set(slot, value).map(|()| self.frame.types[slot] = ty);
             }
-            (None, _) => self.converted(value, from, declared)?,
+            (None, _) => self.convert_and_check(value, from, declared)?,
         };
         self.set(slot, value)
     }
@@ -128,10 +128,10 @@ impl Interpreter<'_, '_> {
         let (at, ty) = self.field(slot, field)?;
         let mut values = if let Value::Record(values) = &self.env.params[slot] { values.to_vec() } else { Vec::new() };
         values.resize(fields_of(&self.frame.types[slot]).len(), Value::Null);
-        values[at] = self.converted(value, from, ty)?;
+        values[at] = self.convert_and_check(value, from, ty)?;
         let (row, declared) = (Value::Record(values.into()), &self.frame.types[slot]);
         // A domain over the row type has constraints on the whole.
-        if declared == declared.base() { Ok(row) } else { self.converted(row, declared, declared) }
+        if declared == declared.base() { Ok(row) } else { self.convert_and_check(row, declared, declared) }
     }
 
     /// The declared type of a target.
@@ -149,12 +149,12 @@ impl Interpreter<'_, '_> {
         if let [only] = targets
             && is_row(self.type_of(only)?)
         {
-            return self.store(only, Value::Record(row.into()), ty);
+            return self.assign_to_target(only, Value::Record(row.into()), ty);
         }
         let mut values = row.into_iter().zip(fields.iter().map(|(_, ty)| ty));
         targets.iter().try_for_each(|target| {
             let (value, ty) = values.next().unwrap_or((Value::Null, &Type::Unknown));
-            self.store(target, value, ty)
+            self.assign_to_target(target, value, ty)
         })
     }
 
@@ -164,24 +164,24 @@ impl Interpreter<'_, '_> {
         match (&value, call.result.base()) {
             (Value::Record(values), Type::Row(row)) if values.len() != row.fields.len() => {
                 let (given, wanted) = (values.len(), row.fields.len());
-                let error = mismatch(match call.routine.result {
-                    TRIGGER => "returned row structure does not match the structure of the triggering table",
+                let error = type_mismatch_error(match call.routine.result {
+                    TRIGGER_OID => "returned row structure does not match the structure of the triggering table",
                     _ => "returned record type does not match expected record type",
                 });
                 Err(error.with_detail(format!(
                     "Number of returned columns ({given}) does not match expected column count ({wanted})."
                 )))
             }
-            (Value::Record(_) | Value::Null, _) => self.converted(value, from, &call.result),
+            (Value::Record(_) | Value::Null, _) => self.convert_and_check(value, from, &call.result),
             (_, Type::Row(_) | Type::Record) => {
-                Err(mismatch("cannot return non-composite value from function returning composite type"))
+                Err(type_mismatch_error("cannot return non-composite value from function returning composite type"))
             }
-            _ => self.converted(value, from, &call.result),
+            _ => self.convert_and_check(value, from, &call.result),
         }
     }
 
     /// The value that the OUT parameters make.
-    fn outputs(&self) -> Value {
+    fn out_params_value(&self) -> Value {
         let routine = &self.instance.call.routine;
         let given = routine.parameters.iter().zip(&self.env.params).filter(|(parameter, _)| parameter.mode.is_output());
         let mut values: Row = given.map(|(_, value)| value.clone()).collect();
@@ -197,13 +197,13 @@ impl Interpreter<'_, '_> {
             }
             Type::Void if call.routine.language == Language::Sql => Value::Null,
             Type::Void => Value::text(""),
-            _ => self.outputs(),
+            _ => self.out_params_value(),
         })
     }
 
-    pub(super) async fn return_next(&mut self, value: Option<SqlId>) -> Result<()> {
+    pub(super) async fn return_next(&mut self, value: Option<EmbeddedSqlId>) -> Result<()> {
         let row = match value {
-            None => self.outputs(),
+            None => self.out_params_value(),
             Some(value) => {
                 let (value, ty) = self.value(value).await?;
                 self.as_result(value, &ty)?

@@ -5,7 +5,7 @@
 
 use super::invocation::Invocation;
 use crate::Row;
-use crate::eval::{CallHost, Context, Env, NestedFuture, deeper, truth};
+use crate::eval::{CallTransaction, Context, Env, NestedFuture, deeper, truth_to_value};
 use futures::future::BoxFuture;
 use quorate_planner::plan::{Expr, RoutineCall};
 use quorate_types::error::Result;
@@ -15,13 +15,17 @@ use std::sync::Arc;
 use std::task::{Poll, Waker};
 
 /// The values of `exprs` over `row`.
-pub fn values<'a>(context: &'a mut Context<'_>, exprs: &'a [Expr], row: &'a [Value]) -> BoxFuture<'a, Result<Row>> {
+pub fn evaluate_with_calls<'a>(
+    context: &'a mut Context<'_>,
+    exprs: &'a [Expr],
+    row: &'a [Value],
+) -> BoxFuture<'a, Result<Row>> {
     Box::pin(async move {
         let (mut values, mut holds) = (Vec::with_capacity(exprs.len()), Vec::new());
         let mut held = 0;
         for expr in exprs {
             if held < values.len() && expr.calls_routine() {
-                holds.extend(context.env.hold(&values[held..])?);
+                holds.extend(context.env.charge_held_values(&values[held..])?);
                 held = values.len();
             }
             values.push(value(context, expr, row).await?);
@@ -33,17 +37,17 @@ pub fn values<'a>(context: &'a mut Context<'_>, exprs: &'a [Expr], row: &'a [Val
 /// The value of `expr` over `row`.
 pub fn value<'a>(context: &'a mut Context<'_>, expr: &'a Expr, row: &'a [Value]) -> NestedFuture<'a, Result<Value>> {
     deeper(move || async move {
-        if is_walked(expr) && expr.calls_routine() {
-            return walk(context, expr, row).await;
+        if needs_async_walk(expr) && expr.calls_routine() {
+            return evaluate_async(context, expr, row).await;
         }
         let (mut parts, known) = (Vec::new(), context.env.nesting.awaited.len());
-        waiting_parts(expr, &mut parts);
+        collect_calling_subexprs(expr, &mut parts);
         let (mut result, mut holds) = (Ok(Value::Null), Vec::new());
         let mut parts = parts.into_iter().peekable();
         while let Some(part) = parts.next() {
             let found = value(context, part, row).await.and_then(|found| {
                 if parts.peek().is_some() {
-                    holds.extend(context.env.hold(std::slice::from_ref(&found))?);
+                    holds.extend(context.env.charge_held_values(std::slice::from_ref(&found))?);
                 }
                 Ok(found)
             });
@@ -56,14 +60,14 @@ pub fn value<'a>(context: &'a mut Context<'_>, expr: &'a Expr, row: &'a [Value])
             }
         }
         if result.is_ok() {
-            result = context.compute(|env| env.operands.around(|| env.eval(expr, row))).await;
+            result = context.evaluate_with_retry(|env| env.operands.scoped(|| env.eval(expr, row))).await;
         }
         context.env.nesting.awaited.truncate(known);
         result
     })
 }
 
-fn is_walked(expr: &Expr) -> bool {
+fn needs_async_walk(expr: &Expr) -> bool {
     use Expr as E;
     matches!(
         expr,
@@ -78,20 +82,20 @@ fn is_walked(expr: &Expr) -> bool {
 }
 
 /// The outermost parts below `expr` that are walked and call a routine.
-fn waiting_parts<'e>(expr: &'e Expr, parts: &mut Vec<&'e Expr>) {
-    for part in expr.parts() {
-        if !is_walked(part) {
-            stack::deeper(|| waiting_parts(part, parts));
+fn collect_calling_subexprs<'e>(expr: &'e Expr, parts: &mut Vec<&'e Expr>) {
+    for part in expr.child_exprs() {
+        if !needs_async_walk(part) {
+            stack::with_enough_stack(|| collect_calling_subexprs(part, parts));
         } else if part.calls_routine() {
             parts.push(part);
         }
     }
 }
 
-async fn walk(context: &mut Context<'_>, expr: &Expr, row: &[Value]) -> Result<Value> {
+async fn evaluate_async(context: &mut Context<'_>, expr: &Expr, row: &[Value]) -> Result<Value> {
     match expr {
         Expr::Routine { call, args, .. } => {
-            let mut invocation = match Invocation::resumed(context.env, call)? {
+            let mut invocation = match Invocation::take_suspended(context.env, call)? {
                 Some(resumed) => resumed,
                 None => {
                     let args = if args.is_empty() { Vec::new() } else { context.evaluate(args, row).await? };
@@ -102,7 +106,7 @@ async fn walk(context: &mut Context<'_>, expr: &Expr, row: &[Value]) -> Result<V
                 }
             };
             let txn = (!context.env.nesting.is_detached).then_some(&mut *context.txn);
-            invocation.run(CallHost { txn, client: context.client }, context.env).await
+            invocation.run(CallTransaction { txn, client: context.client }, context.env).await
         }
         Expr::And(parts) | Expr::Or(parts) => {
             let (decides, mut is_unknown) = (matches!(expr, Expr::Or(_)), false);
@@ -112,7 +116,7 @@ async fn walk(context: &mut Context<'_>, expr: &Expr, row: &[Value]) -> Result<V
                     found => is_unknown |= found.is_none(),
                 }
             }
-            Ok(truth((!is_unknown).then_some(!decides)))
+            Ok(truth_to_value((!is_unknown).then_some(!decides)))
         }
         Expr::Case { branches, otherwise, .. } => {
             for (condition, result) in branches {
@@ -134,7 +138,7 @@ async fn walk(context: &mut Context<'_>, expr: &Expr, row: &[Value]) -> Result<V
         }
         Expr::Share { value: shared, body } => {
             let shared = value(context, shared, row).await?;
-            let _hold = context.env.hold(std::slice::from_ref(&shared))?;
+            let _hold = context.env.charge_held_values(std::slice::from_ref(&shared))?;
             context.env.shared.get_mut().push(shared);
             let result = value(context, body, row).await;
             context.env.shared.get_mut().pop();
@@ -149,16 +153,16 @@ async fn walk(context: &mut Context<'_>, expr: &Expr, row: &[Value]) -> Result<V
 }
 
 /// Makes a call where nothing can wait, such as in the key of an index. It may compute, but not read or write tables.
-pub fn call_detached(env: &Env, call: &Arc<RoutineCall>, args: &[Expr], row: &[Value]) -> Result<Value> {
+pub fn call_without_transaction(env: &Env, call: &Arc<RoutineCall>, args: &[Expr], row: &[Value]) -> Result<Value> {
     let args = env.eval_all(args, row)?;
     if call.routine.is_strict && args.iter().any(Value::is_null) {
         return Ok(Value::Null);
     }
-    let (mut caller, state) = (env.inner(Vec::new()), env.facts.state.clone());
+    let (mut caller, state) = (env.nested_env(Vec::new()), env.facts.state.clone());
     caller.nesting.is_detached = true;
     let mut invocation = Invocation::new(&mut caller, call, args)?;
     let result = {
-        let host = CallHost { txn: None, client: &state.client };
+        let host = CallTransaction { txn: None, client: &state.client };
         let mut work = pin!(tokio::task::coop::unconstrained(invocation.run(host, &mut caller)));
         // The future is pending only to yield to other tasks, which it cannot do here.
         loop {

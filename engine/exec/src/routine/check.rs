@@ -2,7 +2,7 @@
 
 use super::assign::{fields_of, is_row};
 use super::instance::RoutineInstance;
-use crate::eval::{Env, SessionFacts};
+use crate::eval::{Env, SessionInfo};
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::catalog::routine::Language;
 use quorate_planner::parser;
@@ -13,13 +13,13 @@ use std::sync::Arc;
 
 /// Fails if the body cannot run. `catalog` has the routine, which may call itself.
 pub fn check_body(env: &Env, catalog: &Arc<CatalogView>, call: RoutineCall) -> Result<()> {
-    let mut env = env.inner(Vec::new());
+    let mut env = env.nested_env(Vec::new());
     env.facts =
-        Arc::new(SessionFacts { catalog: catalog.clone(), rights: catalog.clone(), ..SessionFacts::clone(&env.facts) });
+        Arc::new(SessionInfo { catalog: catalog.clone(), rights: catalog.clone(), ..SessionInfo::clone(&env.facts) });
     let mut settings = env.settings.as_ref().clone();
     call.routine.settings.iter().try_for_each(|(name, value)| settings.set(name, value, true, true))?;
     env.settings = Arc::new(settings);
-    crate::eval::nesting::derive(&mut env, None);
+    crate::eval::nesting::recompute_derived_state(&mut env, None);
     let instance = RoutineInstance::new(&env.facts, &Arc::new(call))?;
     for sql in &instance.code.sql {
         // Any other refusal waits until the statement runs, which it may never do.
@@ -43,11 +43,13 @@ fn check_statements(env: &Env, instance: &RoutineInstance) -> Result<()> {
         let planned = match instance.plan(env, id, &instance.types) {
             // Rights are those of the caller.
             Err(error) if error.is(SqlState::INSUFFICIENT_PRIVILEGE) => return Ok(()),
-            Err(error) if !instance.call.routine.is_standard && may_run_later(&sql.text, &error) => return Ok(()),
+            Err(error) if !instance.call.routine.is_standard && is_deferrable_plan_error(&sql.text, &error) => {
+                return Ok(());
+            }
             planned => planned?,
         };
-        let is_ddl = matches!(&planned.work, super::statement::StatementWork::Program(it) if matches!(it.program.plan.body, PlanBody::Ddl(_)));
-        if is_ddl || planned.changes() == Some("SET") {
+        let is_ddl = matches!(&planned.work, super::statement::BodyStatementKind::Program(it) if matches!(it.program.plan.body, PlanBody::Ddl(_)));
+        if is_ddl || planned.modifying_command_name() == Some("SET") {
             // The following statements may depend on this one.
             return Ok(());
         }
@@ -61,7 +63,7 @@ fn check_statements(env: &Env, instance: &RoutineInstance) -> Result<()> {
 
 /// Whether a statement that cannot be planned now is accepted. A utility statement may name objects that will exist, or be gone, only
 /// when it runs.
-fn may_run_later(sql: &str, error: &Error) -> bool {
+fn is_deferrable_plan_error(sql: &str, error: &Error) -> bool {
     let is_final = [SqlState::FEATURE_NOT_SUPPORTED, SqlState::SYNTAX_ERROR, SqlState::QUERY_CANCELED];
     !is_final.into_iter().any(|state| error.is(state))
         && parser::parse(sql).is_ok_and(|parsed| parsed.iter().all(|statement| statement.kind.is_utility()))

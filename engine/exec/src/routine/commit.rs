@@ -34,12 +34,12 @@ pub(super) struct CallProgress {
 impl SessionState {
     /// Forgets the last CALL or DO. The next may commit if it `is_alone`.
     pub fn reset_call(&self, is_alone: bool) {
-        *self.routines().progress() = CallProgress { is_alone, ..CallProgress::default() };
+        *self.routines().call_progress() = CallProgress { is_alone, ..CallProgress::default() };
     }
 
     /// After an attempt at a CALL or DO: whether it stopped at a COMMIT or ROLLBACK, and must be resumed.
-    pub fn call_goes_on(&self, has_succeeded: bool) -> bool {
-        let mut progress = self.routines().progress();
+    pub fn must_resume_call(&self, has_succeeded: bool) -> bool {
+        let mut progress = self.routines().call_progress();
         let reached = progress.reached.take();
         if has_succeeded {
             progress.committed = reached;
@@ -51,8 +51,8 @@ impl SessionState {
 impl Interpreter<'_, '_> {
     pub(super) fn may_end_transaction(&self) -> bool {
         let routine = &self.instance.call.routine;
-        let is_free = routine.is_called_alone() && !routine.is_definer && routine.settings.is_empty();
-        is_free && self.env.nesting.depth <= 1 && self.env.facts.state.routines().progress().is_alone
+        let is_free = routine.is_called_by_statement() && !routine.is_definer && routine.settings.is_empty();
+        is_free && self.env.nesting.depth <= 1 && self.env.facts.state.routines().call_progress().is_alone
     }
 
     /// Runs a COMMIT or ROLLBACK step, which suspends the call.
@@ -63,12 +63,12 @@ impl Interpreter<'_, '_> {
             return Err(Error::new(SqlState::INVALID_TRANSACTION_TERMINATION, "invalid transaction termination")
                 .with_hint(hint));
         }
-        if self.frame.is_trying() {
+        if self.frame.is_in_exception_block() {
             let message =
                 format!("cannot {} while a subtransaction is active", if commits { "commit" } else { "roll back" });
             return Err(Error::new(SqlState::INVALID_TRANSACTION_TERMINATION, message));
         }
-        self.hold_loops().await?;
+        self.materialize_open_loops().await?;
         if let Some(start) = self.frame.start.take().filter(|_| !commits) {
             self.roll_back(*start).await?;
         }

@@ -4,11 +4,11 @@ use super::assign::fields_of;
 use super::machine::Interpreter;
 use super::portal::RoutinePortal;
 use crate::Row;
-use crate::eval::{CallHost, Env};
+use crate::eval::{CallTransaction, Env};
 use crate::memory::LIST_ROW_OVERHEAD;
 use crate::state::session::SessionState;
 use quorate_planner::parser::FetchDirection;
-use quorate_planner::parser::plpgsql::{AssignmentTarget, RowSource, SqlId};
+use quorate_planner::parser::plpgsql::{AssignmentTarget, EmbeddedSqlId, RowSource};
 use quorate_planner::plan::OutputColumn;
 use quorate_txn::Transaction;
 use quorate_types::error::{Error, Result, SqlState};
@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// Bytes of a cursor beside its name, columns and rows.
-const CURSOR_BYTES: usize = 512;
+const CURSOR_OVERHEAD_BYTES: usize = 512;
 
 /// The open cursors of a transaction.
 #[derive(Default)]
@@ -42,20 +42,20 @@ struct Cursor {
 }
 
 impl TransactionCursors {
-    pub(super) fn mark(&self) -> u64 {
+    pub(super) fn savepoint_mark(&self) -> u64 {
         self.opened
     }
 
     pub(super) fn close_since(&mut self, mark: u64) {
         if mark < self.opened {
-            self.change().retain(|_, cursor| cursor.number <= mark);
+            self.cursors_mut().retain(|_, cursor| cursor.number <= mark);
         }
     }
 
     pub(super) fn close_all(&mut self) {
         if self.opened > 0 {
             self.before = None;
-            self.change().clear();
+            self.cursors_mut().clear();
         }
     }
 
@@ -85,13 +85,13 @@ impl TransactionCursors {
         self.open.0.get(name).cloned()
     }
 
-    fn change(&mut self) -> &mut BTreeMap<String, Cursor> {
+    fn cursors_mut(&mut self) -> &mut BTreeMap<String, Cursor> {
         Arc::make_mut(&mut self.open.0)
     }
 
     /// Keeps the position of a cursor that has moved, unless its own query has closed it.
-    fn moved(&mut self, name: &str, cursor: &Cursor) {
-        if let Some(known) = self.change().get_mut(name).filter(|known| known.number == cursor.number) {
+    fn save_position(&mut self, name: &str, cursor: &Cursor) {
+        if let Some(known) = self.cursors_mut().get_mut(name).filter(|known| known.number == cursor.number) {
             known.position = cursor.position;
         }
     }
@@ -99,7 +99,7 @@ impl TransactionCursors {
 
 impl Cursor {
     /// The number of rows that must be fetched before a move.
-    fn reach(&self, direction: FetchDirection) -> usize {
+    fn rows_needed_for(&self, direction: FetchDirection) -> usize {
         let furthest = match direction {
             FetchDirection::Rows(rows) | FetchDirection::Relative(rows) => self.position.saturating_add(rows).max(0),
             FetchDirection::Absolute(row) if row < 0 => i64::MAX,
@@ -109,7 +109,7 @@ impl Cursor {
     }
 
     /// Moves among the fetched rows; returns the number of rows that it has passed or landed on.
-    fn go(&mut self, direction: FetchDirection) -> u64 {
+    fn move_position(&mut self, direction: FetchDirection) -> u64 {
         let (before, count) = (self.position, self.portal.rows().len() as i64);
         self.position = match direction {
             FetchDirection::Rows(rows) | FetchDirection::Relative(rows) => before.saturating_add(rows),
@@ -148,11 +148,11 @@ impl SessionState {
         txn: &mut Transaction,
         env: &mut Env,
     ) -> Result<Vec<Row>> {
-        let mut cursor = self.routines().cursors().get(name).ok_or_else(|| unknown(name))?;
-        let mut host = CallHost { txn: Some(txn), client: &self.client };
-        cursor.portal.fetch_up_to(cursor.reach(direction), &mut host, env).await?;
-        let (before, count) = (cursor.position as usize, cursor.go(direction) as usize);
-        self.routines().cursors().moved(name, &cursor);
+        let mut cursor = self.routines().cursors().get(name).ok_or_else(|| undefined_cursor_error(name))?;
+        let mut host = CallTransaction { txn: Some(txn), client: &self.client };
+        cursor.portal.fetch_up_to(cursor.rows_needed_for(direction), &mut host, env).await?;
+        let (before, count) = (cursor.position as usize, cursor.move_position(direction) as usize);
+        self.routines().cursors().save_position(name, &cursor);
         let rows = match direction {
             FetchDirection::Rows(rows) if rows > 0 => {
                 cursor.portal.rows().iter().skip(before).take(count).cloned().collect()
@@ -179,14 +179,14 @@ impl SessionState {
     pub fn close_cursor(&self, name: Option<&str>) -> bool {
         let mut cursors = self.routines().cursors();
         cursors.before = None;
-        let open = cursors.change();
+        let open = cursors.cursors_mut();
         let before = open.len();
         open.retain(|known, _| name.is_some_and(|name| name != known));
         open.len() < before
     }
 }
 
-fn unknown(name: &str) -> Error {
+fn undefined_cursor_error(name: &str) -> Error {
     Error::new(SqlState::INVALID_CURSOR_NAME, format!("cursor \"{name}\" does not exist"))
 }
 
@@ -212,10 +212,10 @@ impl Interpreter<'_, '_> {
         if cursors.get(&name).is_some() {
             return Err(Error::new(SqlState::DUPLICATE_CURSOR, format!("cursor \"{name}\" already in use")));
         }
-        portal.charge(CURSOR_BYTES + name.len() + fields_of(&portal.ty).len() * LIST_ROW_OVERHEAD)?;
+        portal.charge(CURSOR_OVERHEAD_BYTES + name.len() + fields_of(&portal.ty).len() * LIST_ROW_OVERHEAD)?;
         self.set(slot, Value::text(name.as_str()))?;
         cursors.opened = number;
-        cursors.change().insert(name, Cursor { number, portal, position: 0 });
+        cursors.cursors_mut().insert(name, Cursor { number, portal, position: 0 });
         Ok(())
     }
 
@@ -224,7 +224,7 @@ impl Interpreter<'_, '_> {
         &mut self,
         slot: usize,
         mut direction: FetchDirection,
-        count: Option<SqlId>,
+        count: Option<EmbeddedSqlId>,
         targets: &[AssignmentTarget],
     ) -> Result<()> {
         if let Some(count) = count {
@@ -235,10 +235,10 @@ impl Interpreter<'_, '_> {
             *number *= count;
         }
         let (name, state) = (self.cursor_name(slot)?, self.env.facts.state.clone());
-        let mut cursor = state.routines().cursors().get(&name).ok_or_else(|| unknown(&name))?;
-        self.fill(&cursor.portal, cursor.reach(direction)).await?;
-        let passed = cursor.go(direction);
-        state.routines().cursors().moved(&name, &cursor);
+        let mut cursor = state.routines().cursors().get(&name).ok_or_else(|| undefined_cursor_error(&name))?;
+        self.fill_portal(&cursor.portal, cursor.rows_needed_for(direction)).await?;
+        let passed = cursor.move_position(direction);
+        state.routines().cursors().save_position(&name, &cursor);
         self.frame.row_count = passed;
         self.set_found(passed > 0);
         self.store_row(targets, cursor.current(), &cursor.portal.ty)
@@ -246,6 +246,14 @@ impl Interpreter<'_, '_> {
 
     pub(super) fn close_cursor(&mut self, slot: usize) -> Result<()> {
         let name = self.cursor_name(slot)?;
-        self.env.facts.state.routines().cursors().change().remove(&name).map(drop).ok_or_else(|| unknown(&name))
+        self.env
+            .facts
+            .state
+            .routines()
+            .cursors()
+            .cursors_mut()
+            .remove(&name)
+            .map(drop)
+            .ok_or_else(|| undefined_cursor_error(&name))
     }
 }

@@ -6,14 +6,14 @@
 use super::commit::CallProgress;
 use super::cursor::TransactionCursors;
 use super::statement::{BodyStatement, plan};
-use crate::eval::{Env, SessionFacts};
+use crate::eval::{Env, SessionInfo};
 use crate::state::session::{RoutineState, SessionState};
 use parking_lot::{Mutex, MutexGuard};
 use quorate_planner::binder::{self, BindContext};
-use quorate_planner::catalog::{CatalogBasis, CatalogView, RoleId, SearchPath};
-use quorate_planner::parser::plpgsql::{RoutineCode, SqlId};
+use quorate_planner::catalog::{CatalogReadSet, CatalogView, RoleId, SearchPath};
+use quorate_planner::parser::plpgsql::{EmbeddedSqlId, RoutineCode};
 use quorate_planner::parser::{self, Statement};
-use quorate_planner::plan::{RoutineCall, ValueRule};
+use quorate_planner::plan::{DomainValueRule, RoutineCall};
 use quorate_types::Type;
 use quorate_types::error::Result;
 use std::any::Any;
@@ -21,8 +21,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 
 /// Maximum cached bodies per session and per routine. A routine has one for each set of types, and for each table.
-const MAX_KEPT: usize = 1_024;
-const MAX_OF_ONE: usize = 128;
+const MAX_CACHED_BODIES: usize = 1_024;
+const MAX_CACHED_BODIES_PER_ROUTINE: usize = 128;
 
 /// The routines' part of the state of a session. Each lock is held for one look-up.
 #[derive(Default, quorate_derive::SendSync)]
@@ -34,7 +34,7 @@ pub struct SessionRoutines {
 
 impl RoutineState for SessionRoutines {
     fn cursor_mark(&self) -> u64 {
-        self.cursors().mark()
+        self.cursors().savepoint_mark()
     }
 
     fn close_cursors_since(&self, mark: u64) {
@@ -66,25 +66,25 @@ impl SessionRoutines {
         self.cursors.lock()
     }
 
-    pub(super) fn progress(&self) -> MutexGuard<'_, CallProgress> {
+    pub(super) fn call_progress(&self) -> MutexGuard<'_, CallProgress> {
         self.progress.lock()
     }
 
-    pub(super) fn instance(&self, facts: &SessionFacts, call: &Arc<RoutineCall>) -> Result<Arc<RoutineInstance>> {
+    pub(super) fn instance(&self, facts: &SessionInfo, call: &Arc<RoutineCall>) -> Result<Arc<RoutineInstance>> {
         let id = call.routine.id;
         let known = self.instances.lock().get(&id).and_then(|all| all.iter().find(|it| it.call == *call).cloned());
-        if let Some(known) = known.filter(|known| known.validity.holds(facts)) {
+        if let Some(known) = known.filter(|known| known.validity.is_valid(facts)) {
             return Ok(known);
         }
         let instance = Arc::new(RoutineInstance::new(facts, call)?);
         if id != 0 {
             let mut instances = self.instances.lock();
-            if instances.len() >= MAX_KEPT {
+            if instances.len() >= MAX_CACHED_BODIES {
                 instances.clear();
             }
             let all = instances.entry(id).or_default();
             all.retain(|other| other.call.routine == call.routine && other.call != *call);
-            all.truncate(MAX_OF_ONE);
+            all.truncate(MAX_CACHED_BODIES_PER_ROUTINE);
             all.insert(0, instance.clone());
         }
         Ok(instance)
@@ -93,7 +93,7 @@ impl SessionRoutines {
 
 /// The conditions under which something was bound.
 pub(super) struct BindingValidity {
-    basis: Arc<CatalogBasis>,
+    basis: Arc<CatalogReadSet>,
     path: Arc<SearchPath>,
     role: RoleId,
     /// The catalog and the rights under which it was last found valid.
@@ -102,25 +102,25 @@ pub(super) struct BindingValidity {
 
 impl BindingValidity {
     /// Runs `bind` with what the statement sees.
-    pub(super) fn of<T>(
-        facts: &SessionFacts,
+    pub(super) fn bind_and_record<T>(
+        facts: &SessionInfo,
         bind: impl FnOnce(BindContext<'_>) -> Result<T>,
     ) -> Result<(T, BindingValidity)> {
         let (path, actor) = (&*facts.search_path, Some(&*facts.actor));
-        let (bound, basis) = CatalogBasis::of(&facts.catalog, |catalog| {
+        let (bound, basis) = CatalogReadSet::of(&facts.catalog, |catalog| {
             bind(BindContext { catalog, path, sql: "", parameters: &[], literals: false, actor })
         });
         let seen = Mutex::new([&facts.catalog, &facts.rights].map(Arc::downgrade));
         Ok((bound?, BindingValidity { basis, path: facts.search_path.clone(), role: facts.actor.role, seen }))
     }
 
-    fn holds(&self, facts: &SessionFacts) -> bool {
-        self.holds_if(facts, || true)
+    fn is_valid(&self, facts: &SessionInfo) -> bool {
+        self.is_valid_if_allowed(facts, || true)
     }
 
     /// Whether the binding is still valid. `is_allowed` is called only if the catalog or the rights have changed since
     /// the last time.
-    pub(super) fn holds_if(&self, facts: &SessionFacts, is_allowed: impl FnOnce() -> bool) -> bool {
+    pub(super) fn is_valid_if_allowed(&self, facts: &SessionInfo, is_allowed: impl FnOnce() -> bool) -> bool {
         if self.role != facts.actor.role || self.path != facts.search_path {
             return false;
         }
@@ -128,7 +128,7 @@ impl BindingValidity {
         if seen.iter().zip(now).all(|(seen, now)| seen.as_ptr() == Arc::as_ptr(now)) {
             return true;
         }
-        let holds = self.basis.is_answered_by(&facts.catalog) && is_allowed();
+        let holds = self.basis.has_same_answers_in(&facts.catalog) && is_allowed();
         if holds {
             *seen = now.map(Arc::downgrade);
         }
@@ -146,39 +146,40 @@ pub(super) struct RoutineInstance {
     validity: BindingValidity,
     plans: Vec<Mutex<Option<Arc<BodyStatement>>>>,
     /// The constraints of the domains that values were assigned to.
-    rules: Mutex<BTreeMap<Type, (Arc<[ValueRule]>, BindingValidity)>>,
+    rules: Mutex<BTreeMap<Type, (Arc<[DomainValueRule]>, BindingValidity)>>,
 }
 
 impl RoutineInstance {
-    pub(super) fn new(facts: &SessionFacts, call: &Arc<RoutineCall>) -> Result<RoutineInstance> {
+    pub(super) fn new(facts: &SessionInfo, call: &Arc<RoutineCall>) -> Result<RoutineInstance> {
         let code = call.code(&facts.catalog)?;
-        let (types, validity) = BindingValidity::of(facts, |context| binder::variable_types(call, &code, context))
-            .map_err(|error| {
-                error.with_context(format!("compilation of PL/pgSQL function \"{}\"", call.routine.name))
-            })?;
+        let (types, validity) =
+            BindingValidity::bind_and_record(facts, |context| binder::variable_types(call, &code, context)).map_err(
+                |error| error.with_context(format!("compilation of PL/pgSQL function \"{}\"", call.routine.name)),
+            )?;
         let plans = code.sql.iter().map(|_| Mutex::default()).collect();
         Ok(RoutineInstance { call: call.clone(), code, types, validity, plans, rules: Mutex::default() })
     }
 
     /// The plan of an embedded statement, when the variables have these types.
-    pub(super) fn plan(&self, env: &Env, id: SqlId, types: &[Type]) -> Result<Arc<BodyStatement>> {
+    pub(super) fn plan(&self, env: &Env, id: EmbeddedSqlId, types: &[Type]) -> Result<Arc<BodyStatement>> {
         let known = self.plans[id].lock().clone();
-        if let Some(known) = known.filter(|known| known.serves(env, types)) {
+        if let Some(known) = known.filter(|known| known.is_plan_still_valid(env, types)) {
             return Ok(known);
         }
         let sql = &self.code.sql[id];
-        let statement = parser::parse(&sql.text)?.pop().unwrap_or_else(Statement::nothing);
+        let statement = parser::parse(&sql.text)?.pop().unwrap_or_else(Statement::empty);
         let variables = binder::VisibleVariables::in_body(&self.call, &self.code, id);
         let planned = Arc::new(plan(env, &statement, (&sql.text, sql.purpose), &variables, types)?);
         *self.plans[id].lock() = Some(planned.clone());
         Ok(planned)
     }
 
-    pub(super) fn rules(&self, facts: &SessionFacts, ty: &Type) -> Result<Arc<[ValueRule]>> {
-        if let Some((rules, _)) = self.rules.lock().get(ty).filter(|(_, validity)| validity.holds(facts)) {
+    pub(super) fn domain_rules(&self, facts: &SessionInfo, ty: &Type) -> Result<Arc<[DomainValueRule]>> {
+        if let Some((rules, _)) = self.rules.lock().get(ty).filter(|(_, validity)| validity.is_valid(facts)) {
             return Ok(rules.clone());
         }
-        let (rules, validity) = BindingValidity::of(facts, |context| binder::rules_of(ty, context))?;
+        let (rules, validity) =
+            BindingValidity::bind_and_record(facts, |context| binder::domain_rules_of_type(ty, context))?;
         self.rules.lock().insert(ty.clone(), (rules.clone(), validity));
         Ok(rules)
     }

@@ -3,16 +3,16 @@
 //! Invariant: a step that meets anything else (another type, NULL, an overflow) changes nothing, and is taken in the general way.
 
 use super::machine::Interpreter;
-use quorate_planner::parser::plpgsql::{AssignmentTarget, Op, SqlId};
+use quorate_planner::parser::plpgsql::{AssignmentTarget, EmbeddedSqlId, Op};
 use quorate_planner::plan::{Expr, Operator};
 use quorate_types::{Type, Value};
 
 /// Steps between two checks for a cancel request.
-const MAX_STEPS: usize = 256;
+const STEPS_PER_CANCEL_CHECK: usize = 256;
 /// Maximum depth of an expression. Deeper ones need the stack checks of the general evaluator.
-const MAX_LEVELS: u32 = 16;
+const MAX_EXPR_DEPTH: u32 = 16;
 
-fn number(value: &Value) -> Option<i64> {
+fn as_integer(value: &Value) -> Option<i64> {
     match value {
         Value::Int2(number) => Some(i64::from(*number)),
         Value::Int4(number) => Some(i64::from(*number)),
@@ -22,7 +22,7 @@ fn number(value: &Value) -> Option<i64> {
 }
 
 /// Whether `ty` is an integer type that can hold `number`.
-fn fits(number: i64, ty: &Type) -> bool {
+fn fits_integer_type(number: i64, ty: &Type) -> bool {
     match ty {
         Type::Int2 => i16::try_from(number).is_ok(),
         Type::Int4 => i32::try_from(number).is_ok(),
@@ -31,14 +31,14 @@ fn fits(number: i64, ty: &Type) -> bool {
     }
 }
 
-fn integer(expr: &Expr, variables: &[Value], levels: u32) -> Option<i64> {
+fn eval_integer(expr: &Expr, variables: &[Value], levels: u32) -> Option<i64> {
     let (found, ty) = match expr {
-        Expr::Literal { value, ty } => (number(value)?, ty),
-        Expr::Parameter { index, ty } => (number(variables.get(*index)?)?, ty),
-        Expr::Cast { input, to, .. } => (integer(input, variables, levels.checked_sub(1)?)?, to),
+        Expr::Literal { value, ty } => (as_integer(value)?, ty),
+        Expr::Parameter { index, ty } => (as_integer(variables.get(*index)?)?, ty),
+        Expr::Cast { input, to, .. } => (eval_integer(input, variables, levels.checked_sub(1)?)?, to),
         Expr::Binary { op, left, right, ty } => {
             let levels = levels.checked_sub(1)?;
-            let (left, right) = (integer(left, variables, levels)?, integer(right, variables, levels)?);
+            let (left, right) = (eval_integer(left, variables, levels)?, eval_integer(right, variables, levels)?);
             let found = match op {
                 Operator::Add => left.checked_add(right),
                 Operator::Sub => left.checked_sub(right),
@@ -51,16 +51,16 @@ fn integer(expr: &Expr, variables: &[Value], levels: u32) -> Option<i64> {
         }
         _ => return None,
     };
-    fits(found, ty).then_some(found)
+    fits_integer_type(found, ty).then_some(found)
 }
 
 impl Interpreter<'_, '_> {
     /// Runs integer steps up to a limit, and returns how many it ran.
     pub(super) fn take_integer_steps(&mut self) -> usize {
-        (0..MAX_STEPS).take_while(|_| self.take_integer_step().is_some()).count()
+        (0..STEPS_PER_CANCEL_CHECK).take_while(|_| self.take_integer_step().is_some()).count()
     }
 
-    fn looped_expr(&self, id: SqlId) -> Option<&Expr> {
+    fn loop_cached_expr(&self, id: EmbeddedSqlId) -> Option<&Expr> {
         self.looped.get(id, &self.env.facts)?.value.as_ref()
     }
 
@@ -72,12 +72,12 @@ impl Interpreter<'_, '_> {
                 self.next_number(*number, targets).filter(|goes_on| *goes_on).map(|_| at + 1)?
             }
             Op::JumpUnless(condition, to) => {
-                let Expr::Compare { op, left, right } = self.looped_expr(*condition)? else { return None };
-                let [left, right] = [left, right].map(|side| integer(side, &self.env.params, MAX_LEVELS));
+                let Expr::Compare { op, left, right } = self.loop_cached_expr(*condition)? else { return None };
+                let [left, right] = [left, right].map(|side| eval_integer(side, &self.env.params, MAX_EXPR_DEPTH));
                 if op.holds(left?.cmp(&right?)) { at + 1 } else { *to }
             }
             Op::Assign(AssignmentTarget { slot, field: None }, value) => {
-                let found = integer(self.looped_expr(*value)?, &self.env.params, MAX_LEVELS)?;
+                let found = eval_integer(self.loop_cached_expr(*value)?, &self.env.params, MAX_EXPR_DEPTH)?;
                 self.env.params[*slot] = match instance.types[*slot] {
                     Type::Int4 => Value::Int4(found.try_into().ok()?),
                     Type::Int8 => Value::Int8(found),

@@ -3,26 +3,26 @@
 use super::assign::{is_row, row_type_of};
 use super::machine::Interpreter;
 use super::portal::RoutinePortal;
-use crate::memory::hold::MemoryHold;
-use quorate_planner::parser::plpgsql::{AssignmentTarget, Iteration, Op, SqlId};
+use crate::memory::hold::ValueMemoryGuard;
+use quorate_planner::parser::plpgsql::{AssignmentTarget, EmbeddedSqlId, LoopIteration, Op};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
 
 /// The rows that PostgreSQL fetches for a loop over a query, at first and later. The loop sees them even if it changes them.
-const PREFETCHED: [usize; 2] = [10, 50];
+const LOOP_PREFETCH_ROWS: [usize; 2] = [10, 50];
 
 /// A running loop.
 #[derive(Clone)]
 pub(super) struct LoopState {
-    items: Items,
+    items: LoopItems,
     rounds: usize,
     /// The charge for the array of FOREACH.
-    _hold: Option<Arc<MemoryHold>>,
+    _hold: Option<Arc<ValueMemoryGuard>>,
 }
 
 #[derive(Clone)]
-enum Items {
+enum LoopItems {
     Range {
         next: i64,
         last: i64,
@@ -41,42 +41,46 @@ enum Items {
 }
 
 impl Interpreter<'_, '_> {
-    pub(super) async fn begin_loop(&mut self, number: usize, iteration: &Iteration) -> Result<()> {
+    pub(super) async fn begin_loop(&mut self, number: usize, iteration: &LoopIteration) -> Result<()> {
         let mut hold = None;
         let items = match iteration {
-            Iteration::Range { from, to, by, reverse } => {
-                let (next, last) = (self.bound(*from, "lower bound").await?, self.bound(*to, "upper bound").await?);
-                let step = if let Some(by) = by { self.bound(*by, "BY value").await? } else { 1 };
+            LoopIteration::Range { from, to, by, reverse } => {
+                let (next, last) = (
+                    self.eval_loop_bound(*from, "lower bound").await?,
+                    self.eval_loop_bound(*to, "upper bound").await?,
+                );
+                let step = if let Some(by) = by { self.eval_loop_bound(*by, "BY value").await? } else { 1 };
                 if step <= 0 {
                     return Err(Error::new(
                         SqlState::INVALID_PARAMETER_VALUE,
                         "BY value of FOR loop must be greater than zero",
                     ));
                 }
-                Items::Range { next, last, step: if *reverse { -step } else { step } }
+                LoopItems::Range { next, last, step: if *reverse { -step } else { step } }
             }
-            Iteration::Rows(source) | Iteration::Cursor(source) => {
-                let prefetches = matches!(iteration, Iteration::Rows(_)) && !self.may_end_transaction();
-                Items::Rows { portal: Arc::new(self.open_portal(source).await?), prefetches }
+            LoopIteration::Rows(source) | LoopIteration::Cursor(source) => {
+                let prefetches = matches!(iteration, LoopIteration::Rows(_)) && !self.may_end_transaction();
+                LoopItems::Rows { portal: Arc::new(self.open_portal(source).await?), prefetches }
             }
-            Iteration::Elements(array, slice) => {
+            LoopIteration::Elements(array, slice) => {
                 let (value, ty) = self.value(*array).await?;
-                hold = self.env.hold(std::slice::from_ref(&value))?.map(Arc::new);
-                elements(value, &ty, *slice)?
+                hold = self.env.charge_held_values(std::slice::from_ref(&value))?.map(Arc::new);
+                foreach_items(value, &ty, *slice)?
             }
         };
         self.frame.loops[number] = Some(LoopState { items, rounds: 0, _hold: hold });
         Ok(())
     }
 
-    async fn bound(&mut self, id: SqlId, what: &str) -> Result<i64> {
+    async fn eval_loop_bound(&mut self, id: EmbeddedSqlId, what: &str) -> Result<i64> {
         let null = || Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, format!("{what} of FOR loop cannot be null"));
         self.value_as(id, &Type::Int4).await?.as_i64().ok_or_else(null)
     }
 
     /// Assigns the next number of a loop over integers: false after the last, and `None` for another kind of loop.
     pub(super) fn next_number(&mut self, number: usize, targets: &[AssignmentTarget]) -> Option<bool> {
-        let Some(LoopState { items: Items::Range { next, last, step }, rounds, .. }) = &mut self.frame.loops[number]
+        let Some(LoopState { items: LoopItems::Range { next, last, step }, rounds, .. }) =
+            &mut self.frame.loops[number]
         else {
             return None;
         };
@@ -89,13 +93,13 @@ impl Interpreter<'_, '_> {
     }
 
     /// The portal of a loop that must fetch before its next round, with the number of rows that it then needs.
-    pub(super) fn due_fetch(&self, number: usize) -> Option<(Arc<RoutinePortal>, usize)> {
-        let Some(LoopState { items: Items::Rows { portal, prefetches }, rounds, .. }) = &self.frame.loops[number]
+    pub(super) fn pending_loop_fetch(&self, number: usize) -> Option<(Arc<RoutinePortal>, usize)> {
+        let Some(LoopState { items: LoopItems::Rows { portal, prefetches }, rounds, .. }) = &self.frame.loops[number]
         else {
             return None;
         };
-        let more = if *prefetches { PREFETCHED[usize::from(*rounds > 0)] } else { 1 };
-        portal.lacks(rounds + 1).then(|| (portal.clone(), rounds + more))
+        let more = if *prefetches { LOOP_PREFETCH_ROWS[usize::from(*rounds > 0)] } else { 1 };
+        portal.needs_fetch(rounds + 1).then(|| (portal.clone(), rounds + more))
     }
 
     /// Assigns the next item; false after the last.
@@ -103,8 +107,8 @@ impl Interpreter<'_, '_> {
         let Some(LoopState { items, rounds, .. }) = &mut self.frame.loops[number] else { return Ok(false) };
         let round = *rounds;
         match items {
-            Items::Range { .. } => return Ok(self.next_number(number, targets) == Some(true)),
-            Items::Rows { portal, .. } => {
+            LoopItems::Range { .. } => return Ok(self.next_number(number, targets) == Some(true)),
+            LoopItems::Rows { portal, .. } => {
                 let (row, ty) = (portal.rows().get(round).cloned(), portal.ty.clone());
                 let goes_on = row.is_some();
                 *rounds += usize::from(goes_on);
@@ -114,8 +118,8 @@ impl Interpreter<'_, '_> {
                 }
                 return Ok(goes_on);
             }
-            Items::Elements { array, element, slice } => {
-                let Some((value, ty)) = item(array, element, *slice, round)? else { return Ok(false) };
+            LoopItems::Elements { array, element, slice } => {
+                let Some((value, ty)) = foreach_item(array, element, *slice, round)? else { return Ok(false) };
                 *rounds += 1;
                 self.store_element(targets, value, &ty)?;
             }
@@ -128,7 +132,7 @@ impl Interpreter<'_, '_> {
         match (targets, ty.element().is_some(), self.type_of(&targets[0])?.element().is_some()) {
             ([_], true, false) => mismatch("FOREACH ... SLICE loop variable must be of an array type"),
             ([_], false, true) => mismatch("FOREACH loop variable must not be of an array type"),
-            ([only], ..) => self.store(only, value, ty),
+            ([only], ..) => self.assign_to_target(only, value, ty),
             _ if !is_row(ty) => mismatch("cannot assign non-composite value to a row variable"),
             _ => {
                 let row = if let Value::Record(values) = &value { Some(values.to_vec()) } else { None };
@@ -138,9 +142,8 @@ impl Interpreter<'_, '_> {
     }
 
     /// Fetches the remaining rows of the running loops, which outlive their transaction.
-    pub(super) async fn hold_loops(&mut self) -> Result<()> {
-        let is_open =
-            |running: &LoopState| matches!(&running.items, Items::Rows { portal, .. } if portal.lacks(usize::MAX));
+    pub(super) async fn materialize_open_loops(&mut self) -> Result<()> {
+        let is_open = |running: &LoopState| matches!(&running.items, LoopItems::Rows { portal, .. } if portal.needs_fetch(usize::MAX));
         if !self.frame.loops.iter().flatten().any(is_open) {
             return Ok(());
         }
@@ -150,9 +153,9 @@ impl Interpreter<'_, '_> {
             if !(at..=exit).contains(&self.frame.next) {
                 // An exception or the EXIT of an outer block has left it.
                 self.frame.loops[number] = None;
-            } else if let Some(LoopState { items: Items::Rows { portal, .. }, .. }) = &self.frame.loops[number] {
+            } else if let Some(LoopState { items: LoopItems::Rows { portal, .. }, .. }) = &self.frame.loops[number] {
                 let portal = portal.clone();
-                self.fill(&portal, usize::MAX).await?;
+                self.fill_portal(&portal, usize::MAX).await?;
             }
         }
         Ok(())
@@ -164,7 +167,7 @@ impl Interpreter<'_, '_> {
     }
 }
 
-fn elements(value: Value, ty: &Type, slice: usize) -> Result<Items> {
+fn foreach_items(value: Value, ty: &Type, slice: usize) -> Result<LoopItems> {
     match (value, ty.element()) {
         (Value::Null, _) => Err(Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "FOREACH expression must not be null")),
         (Value::Array(array), _) if slice > array.dimensions().len() => {
@@ -172,7 +175,7 @@ fn elements(value: Value, ty: &Type, slice: usize) -> Result<Items> {
                 format!("slice dimension ({slice}) is out of the valid range 0..{}", array.dimensions().len());
             Err(Error::new(SqlState::ARRAY_SUBSCRIPT_ERROR, message))
         }
-        (Value::Array(array), Some(element)) => Ok(Items::Elements { array, element: element.clone(), slice }),
+        (Value::Array(array), Some(element)) => Ok(LoopItems::Elements { array, element: element.clone(), slice }),
         _ => {
             let message = format!("FOREACH expression must yield an array, not type {}", ty.sql_name());
             Err(Error::new(SqlState::DATATYPE_MISMATCH, message))
@@ -181,7 +184,7 @@ fn elements(value: Value, ty: &Type, slice: usize) -> Result<Items> {
 }
 
 /// The element or slice of one round, with its type.
-fn item(array: &Array, element: &Type, slice: usize, round: usize) -> Result<Option<(Value, Type)>> {
+fn foreach_item(array: &Array, element: &Type, slice: usize, round: usize) -> Result<Option<(Value, Type)>> {
     if slice == 0 {
         return Ok(array.values().get(round).map(|value| (value.clone(), element.clone())));
     }

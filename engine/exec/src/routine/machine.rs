@@ -6,10 +6,10 @@ use super::loops::LoopState;
 use super::query::LoopPlanCache;
 use super::variables::VariableCharges;
 use crate::eval::nesting::SavedEnv;
-use crate::eval::{CallHost, Env};
+use crate::eval::{CallTransaction, Env};
 use crate::memory::MemoryCharge;
-use quorate_net::runtime::boxed;
-use quorate_planner::catalog::routine::{Language, TRIGGER};
+use quorate_net::runtime::box_in_place;
+use quorate_planner::catalog::routine::{Language, TRIGGER_OID};
 use quorate_planner::parser::plpgsql::{AssignmentTarget, Instruction, Op};
 use quorate_txn::WriteMark;
 use quorate_types::error::{Error, Result, SqlState};
@@ -30,14 +30,14 @@ pub(super) struct CallFrame {
     /// The next step.
     pub next: usize,
     /// The blocks with handlers that the step is in, the innermost last, each with its steps.
-    guards: Vec<(Range<usize>, Guard)>,
+    guards: Vec<(Range<usize>, ExceptionBlockState)>,
     /// The state that ROLLBACK returns to, if the body has one.
     pub start: Option<Box<BlockSavepoint>>,
     /// The last step was COMMIT or ROLLBACK.
     pub has_ended_transaction: bool,
 }
 
-enum Guard {
+enum ExceptionBlockState {
     Trying(Box<BlockSavepoint>),
     /// A handler runs for this error.
     Handling(Arc<(Error, MemoryCharge)>),
@@ -70,9 +70,9 @@ impl CallFrame {
 
     /// A copy that resumes in the next transaction.
     pub(super) fn resumed(&self) -> CallFrame {
-        let handling = |(steps, guard): &(Range<usize>, Guard)| match guard {
-            Guard::Handling(error) => Some((steps.clone(), Guard::Handling(error.clone()))),
-            Guard::Trying(_) => None,
+        let handling = |(steps, guard): &(Range<usize>, ExceptionBlockState)| match guard {
+            ExceptionBlockState::Handling(error) => Some((steps.clone(), ExceptionBlockState::Handling(error.clone()))),
+            ExceptionBlockState::Trying(_) => None,
         };
         let (types, loops, guards) =
             (self.types.clone(), self.loops.clone(), self.guards.iter().filter_map(handling).collect());
@@ -89,22 +89,22 @@ impl CallFrame {
     }
 
     /// Whether the step is in a block with handlers.
-    pub(super) fn is_trying(&self) -> bool {
-        self.guards.iter().any(|(_, guard)| matches!(guard, Guard::Trying(_)))
+    pub(super) fn is_in_exception_block(&self) -> bool {
+        self.guards.iter().any(|(_, guard)| matches!(guard, ExceptionBlockState::Trying(_)))
     }
 
     /// The error that the innermost handler runs for.
-    pub(super) fn handled(&self) -> Option<&Error> {
+    pub(super) fn error_being_handled(&self) -> Option<&Error> {
         self.guards
             .iter()
             .rev()
-            .find_map(|(_, guard)| if let Guard::Handling(error) = guard { Some(&error.0) } else { None })
+            .find_map(|(_, guard)| if let ExceptionBlockState::Handling(error) = guard { Some(&error.0) } else { None })
     }
 }
 
 /// A call while it runs.
 pub(super) struct Interpreter<'a, 'h> {
-    pub host: CallHost<'h>,
+    pub host: CallTransaction<'h>,
     /// The environment, whose parameters are the routine's variables.
     pub env: &'a mut Env,
     pub instance: &'a RoutineInstance,
@@ -119,8 +119,8 @@ impl Interpreter<'_, '_> {
     /// Runs to the result; `None` after a pause.
     pub(super) async fn run(&mut self) -> Result<Option<Value>> {
         let instance = self.instance;
-        self.hold_arguments()?;
-        if instance.call.routine.is_called_alone()
+        self.charge_arguments()?;
+        if instance.call.routine.is_called_by_statement()
             && instance.code.steps.iter().any(|step| matches!(step.op, Op::EndTransaction(false)))
         {
             self.frame.start = Some(self.savepoint(0));
@@ -130,7 +130,7 @@ impl Interpreter<'_, '_> {
             let Some(step) = instance.code.steps.get(self.frame.next) else { break };
             let at = self.frame.next;
             self.frame.next += 1;
-            let taken = match interrupt::turn(4 + fast).await {
+            let taken = match interrupt::spend_and_yield(4 + fast).await {
                 Ok(()) => self.take(&step.op).await,
                 Err(error) => Err(error),
             };
@@ -142,14 +142,15 @@ impl Interpreter<'_, '_> {
                     return Ok(None);
                 }
                 Err(error) => {
-                    boxed(|| super::statement::restart_if_outdated(&mut self.host, self.env, &error)).await?;
-                    let is_old = matches!(step.op, Op::RaiseAgain) && self.frame.handled().is_some();
-                    let error = if is_old { error } else { error.without_span().with_context(self.place_of(step)) };
-                    boxed(|| self.catch(error)).await?;
+                    box_in_place(|| super::statement::restart_if_outdated(&mut self.host, self.env, &error)).await?;
+                    let is_old = matches!(step.op, Op::RaiseAgain) && self.frame.error_being_handled().is_some();
+                    let error =
+                        if is_old { error } else { error.without_span().with_context(self.error_context_for(step)) };
+                    box_in_place(|| self.catch(error)).await?;
                 }
             }
         }
-        let what = if instance.call.routine.result == TRIGGER { "trigger procedure" } else { "function" };
+        let what = if instance.call.routine.result == TRIGGER_OID { "trigger procedure" } else { "function" };
         let error = Error::new(
             SqlState::FUNCTION_EXECUTED_NO_RETURN_STATEMENT,
             format!("control reached end of {what} without RETURN"),
@@ -168,49 +169,51 @@ impl Interpreter<'_, '_> {
                 }
             }
             Op::Assign(target, value) => {
-                if has_long_array(&self.env.params[target.slot]) && boxed(|| self.edit_array(target, *value)).await? {
+                if has_long_array(&self.env.params[target.slot])
+                    && box_in_place(|| self.edit_array(target, *value)).await?
+                {
                     return Ok(None);
                 }
                 let (value, ty) = self.value(*value).await?;
-                self.store(target, value, &ty)?;
+                self.assign_to_target(target, value, &ty)?;
             }
             Op::Declare(slot, value) => {
                 let (value, ty) =
                     if let Some(value) = value { self.value(*value).await? } else { (Value::Null, Type::Unknown) };
-                self.store(&AssignmentTarget { slot: *slot, field: None }, value, &ty)?;
+                self.assign_to_target(&AssignmentTarget { slot: *slot, field: None }, value, &ty)?;
             }
             Op::Next { number, targets, exit } => {
-                if let Some((portal, count)) = self.due_fetch(*number) {
-                    boxed(|| self.fill(&portal, count)).await?;
+                if let Some((portal, count)) = self.pending_loop_fetch(*number) {
+                    box_in_place(|| self.fill_portal(&portal, count)).await?;
                 }
                 if !self.next_item(*number, targets)? {
                     self.jump(*exit);
                 }
             }
             Op::EndLoop(number) => self.end_loop(*number),
-            Op::Try { handlers, .. } => self.begin_guard(handlers.first().map_or(0, |first| first.start))?,
+            Op::Try { handlers, .. } => self.enter_exception_block(handlers.first().map_or(0, |first| first.start))?,
             Op::Return(None) => return self.result().map(Some),
             Op::Return(Some(value)) => {
                 let (value, ty) = self.value(*value).await?;
                 return self.as_result(value, &ty).map(Some);
             }
-            Op::Run(source, usage) => return boxed(|| self.run_statement(source, usage)).await,
+            Op::Run(source, usage) => return box_in_place(|| self.run_statement(source, usage)).await,
             Op::EndTransaction(commits) => {
-                return boxed(|| self.end_transaction(*commits)).await.map(|()| Some(Value::Null));
+                return box_in_place(|| self.end_transaction(*commits)).await.map(|()| Some(Value::Null));
             }
-            other => boxed(|| self.take_rare(other)).await?,
+            other => box_in_place(|| self.execute_rare_op(other)).await?,
         }
         Ok(None)
     }
 
-    async fn take_rare(&mut self, op: &Op) -> Result<()> {
+    async fn execute_rare_op(&mut self, op: &Op) -> Result<()> {
         match op {
             Op::BeginLoop(number, iteration) => self.begin_loop(*number, iteration).await,
             Op::ReturnNext(value) => self.return_next(*value).await,
             Op::Raise(raise) => self.raise(raise).await,
-            Op::RaiseAgain => Err(self.raise_again()),
+            Op::RaiseAgain => Err(self.reraised_error()),
             Op::Assert(condition, message) => self.assert(*condition, *message).await,
-            Op::Diagnostics(items) => self.diagnostics(items),
+            Op::Diagnostics(items) => self.get_diagnostics(items),
             Op::Open(slot, source) => self.open_cursor(*slot, source).await,
             Op::Fetch { cursor, direction, count, targets } => self.fetch(*cursor, *direction, *count, targets).await,
             Op::Close(slot) => self.close_cursor(*slot),
@@ -221,7 +224,7 @@ impl Interpreter<'_, '_> {
     }
 
     /// Returns an error that pauses the call, if it must stop before reading tables.
-    pub(super) fn may_go_on(&mut self) -> Result<()> {
+    pub(super) fn pause_before_table_access(&mut self) -> Result<()> {
         self.is_paused = self.may_pause;
         if self.is_paused { Err(Error::internal("the call is paused")) } else { Ok(()) }
     }
@@ -244,7 +247,7 @@ impl Interpreter<'_, '_> {
     }
 
     /// The line of an error's context for a step.
-    fn place_of(&self, step: &Instruction) -> String {
+    fn error_context_for(&self, step: &Instruction) -> String {
         let routine = &self.instance.call.routine;
         match routine.language {
             Language::Sql => format!("SQL function \"{}\" statement {}", routine.name, step.line),
@@ -253,16 +256,16 @@ impl Interpreter<'_, '_> {
     }
 
     /// The context line for the current step.
-    pub(super) fn place(&self) -> String {
-        self.place_of(&self.instance.code.steps[self.frame.next - 1])
+    pub(super) fn current_error_context(&self) -> String {
+        self.error_context_for(&self.instance.code.steps[self.frame.next - 1])
     }
 
     /// Enters a block whose first handler begins at `end`.
-    fn begin_guard(&mut self, end: usize) -> Result<()> {
-        self.may_go_on()?;
+    fn enter_exception_block(&mut self, end: usize) -> Result<()> {
+        self.pause_before_table_access()?;
         let step = self.frame.next - 1;
         let savepoint = self.savepoint(step);
-        self.frame.guards.push((step + 1..end, Guard::Trying(savepoint)));
+        self.frame.guards.push((step + 1..end, ExceptionBlockState::Trying(savepoint)));
         Ok(())
     }
 
@@ -281,9 +284,10 @@ impl Interpreter<'_, '_> {
         let Some(state) = error.sqlstate().filter(|state| is_catchable(*state)) else { return Err(error) };
         let instance = self.instance;
         while let Some((_, guard)) = self.frame.guards.pop() {
-            let Guard::Trying(savepoint) = guard else { continue };
+            let ExceptionBlockState::Trying(savepoint) = guard else { continue };
             let Op::Try { handlers, variables, end } = &instance.code.steps[savepoint.step].op else { continue };
-            let Some(handler) = handlers.iter().find(|it| it.conditions.iter().any(|named| covers(*named, state)))
+            let Some(handler) =
+                handlers.iter().find(|it| it.conditions.iter().any(|named| condition_matches(*named, state)))
             else {
                 continue;
             };
@@ -292,7 +296,7 @@ impl Interpreter<'_, '_> {
             memory.grow(super::report::size_of_error(&error))?;
             self.set(*variables, Value::text(state.as_str()))?;
             self.set(*variables + 1, Value::text(error.message()))?;
-            self.frame.guards.push((handler.start..*end, Guard::Handling(Arc::new((error, memory)))));
+            self.frame.guards.push((handler.start..*end, ExceptionBlockState::Handling(Arc::new((error, memory)))));
             self.frame.next = handler.start;
             return Ok(());
         }
@@ -302,7 +306,7 @@ impl Interpreter<'_, '_> {
     pub(super) async fn roll_back(&mut self, savepoint: BlockSavepoint) -> Result<()> {
         let env = &mut *self.env;
         if let (Some(txn), Some(mark)) = (&mut self.host.txn, savepoint.mark) {
-            env.facts.state.keeper.give_up_since(savepoint.claims);
+            env.facts.state.keeper.release_claims_since(savepoint.claims);
             txn.rollback_to(mark);
             txn.unlock_since(mark).await;
         }
@@ -318,7 +322,7 @@ fn is_catchable(state: SqlState) -> bool {
 }
 
 /// Whether a handler's condition names an error, or its class. `None` is OTHERS.
-fn covers(condition: Option<SqlState>, state: SqlState) -> bool {
+fn condition_matches(condition: Option<SqlState>, state: SqlState) -> bool {
     condition.map_or(state != SqlState::ASSERT_FAILURE, |named| {
         named == state || named.as_str().strip_suffix("000").is_some_and(|class| state.as_str().starts_with(class))
     })

@@ -33,7 +33,7 @@ mod report;
 mod statement;
 mod variables;
 
-pub use awaited::{call_detached, value, values};
+pub use awaited::{call_without_transaction, evaluate_with_calls, value};
 pub use check::check_body;
 pub use instance::SessionRoutines;
 pub use invocation::Invocation;

@@ -6,7 +6,7 @@
 use super::assign::fields_of;
 use super::statement::StatementResult;
 use crate::Row;
-use crate::eval::{CallHost, Env, nesting};
+use crate::eval::{CallTransaction, Env, nesting};
 use crate::locked_rows::LockedRows;
 use crate::memory::MemoryCharge;
 use crate::run::{PlanRun, RunOutcome};
@@ -19,10 +19,10 @@ use quorate_types::{Type, interrupt};
 pub(super) struct RoutinePortal {
     pub ty: Type,
     /// Only one statement of a session runs at a time, so this lock is never contended.
-    state: Mutex<State>,
+    state: Mutex<PortalState>,
 }
 
-struct State {
+struct PortalState {
     /// The rows that are fetched.
     rows: Vec<Row>,
     rest: UnfetchedRows,
@@ -45,7 +45,7 @@ pub(super) enum UnfetchedRows {
 impl RoutinePortal {
     pub(super) fn new(ty: Type, StatementResult { mut rows, memory, rest, .. }: StatementResult) -> RoutinePortal {
         rows.iter_mut().for_each(|row| row.truncate(fields_of(&ty).len()));
-        RoutinePortal { ty, state: Mutex::new(State { rows, rest, memory }) }
+        RoutinePortal { ty, state: Mutex::new(PortalState { rows, rest, memory }) }
     }
 
     /// The rows that are fetched.
@@ -58,15 +58,15 @@ impl RoutinePortal {
     }
 
     /// Whether it has fetched fewer than `count` rows, and may have more.
-    pub(super) fn lacks(&self, count: usize) -> bool {
+    pub(super) fn needs_fetch(&self, count: usize) -> bool {
         let state = self.state.lock();
         state.rows.len() < count && !matches!(state.rest, UnfetchedRows::None)
     }
 
     /// Fetches inside `env` until there are `count` rows, or no more.
     #[crate::boxed]
-    pub(super) async fn fetch_up_to(&self, count: usize, host: &mut CallHost<'_>, env: &mut Env) -> Result<()> {
-        while self.lacks(count) {
+    pub(super) async fn fetch_up_to(&self, count: usize, host: &mut CallTransaction<'_>, env: &mut Env) -> Result<()> {
+        while self.needs_fetch(count) {
             let wanted = count - self.rows().len();
             let mut rest = std::mem::replace(&mut self.state.lock().rest, UnfetchedRows::Taken);
             let fetched = rest.next(wanted, host, env).await;
@@ -91,7 +91,7 @@ impl RoutinePortal {
 
 impl UnfetchedRows {
     /// The next rows for a caller that wants `count`; `None` at the end.
-    async fn next(&mut self, count: usize, host: &mut CallHost<'_>, env: &mut Env) -> Result<Option<Vec<Row>>> {
+    async fn next(&mut self, count: usize, host: &mut CallTransaction<'_>, env: &mut Env) -> Result<Option<Vec<Row>>> {
         match (self, host.txn.as_deref_mut()) {
             (UnfetchedRows::None, _) => Ok(None),
             (UnfetchedRows::Locked(locked), txn) => {
@@ -104,7 +104,7 @@ impl UnfetchedRows {
                 }
                 Ok(None)
             }
-            (UnfetchedRows::Query(run), Some(txn)) => pull(run, count, (txn, host.client), env).await,
+            (UnfetchedRows::Query(run), Some(txn)) => fetch_next_rows(run, count, (txn, host.client), env).await,
             (UnfetchedRows::Query(_), None) => Err(Error::unsupported(
                 "a cursor that locks rows cannot be fetched here",
                 "In an index, a generated column, a partition key or the SFUNC of an aggregate, a function can only compute.",
@@ -118,26 +118,26 @@ impl UnfetchedRows {
 }
 
 /// The next rows of a suspended query, for a fetch inside `env`.
-async fn pull(
+async fn fetch_next_rows(
     run: &mut PlanRun,
     count: usize,
     (txn, client): (&mut Transaction, &Client),
     env: &mut Env,
 ) -> Result<Option<Vec<Row>>> {
-    nesting::follow(env)?;
+    nesting::sync_env_with_effects(env)?;
     // A query with the rights of another role shares no settings with the code that fetches from it, in either direction.
     let is_foreign = run.env().facts.actor.role != env.facts.actor.role;
     let settings = if is_foreign { run.env().settings.clone() } else { env.settings.clone() };
     let hidden = is_foreign.then(|| env.effects.get_mut().nested.settings.take());
     run.resume(&settings, &env.facts.catalog);
-    run.ask_for(count);
-    env.exchange(run.env_mut());
+    run.set_cursor_fetch_count(count);
+    env.swap_state_with(run.env_mut());
     let outcome = run.next(txn, client).await;
-    env.exchange(run.env_mut());
+    env.swap_state_with(run.env_mut());
     if let Some(hidden) = hidden {
         let effects = env.effects.get_mut();
         (effects.settings, effects.nested.settings) = (None, hidden);
     }
     let rows = if let RunOutcome::Rows(rows) = outcome? { Some(rows) } else { None };
-    nesting::follow(env).map(|()| rows)
+    nesting::sync_env_with_effects(env).map(|()| rows)
 }

@@ -4,15 +4,17 @@ use super::assign::{fields_of, is_row};
 use super::check::check_result;
 use super::machine::Interpreter;
 use super::portal::RoutinePortal;
-use super::statement::{self, BodyStatement, StatementResult, StatementWork};
+use super::statement::{self, BodyStatement, BodyStatementKind, StatementResult};
 use crate::Row;
 use crate::eval::kept::ExecutionCache;
-use crate::eval::{Context, CteSpools, Env, SessionFacts, nesting};
+use crate::eval::{Context, CteSpools, Env, SessionInfo, nesting};
 use crate::program::CalledRoutines;
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_planner::binder::VisibleVariables;
 use quorate_planner::catalog::routine::Language;
-use quorate_planner::parser::plpgsql::{AssignmentTarget, RoutineCode, RowSource, RowUsage, SqlId, SqlPurpose};
+use quorate_planner::parser::plpgsql::{
+    AssignmentTarget, EmbeddedSqlId, EmbeddedSqlKind, RoutineCode, RowSource, RowUsage,
+};
 use quorate_planner::parser::{self, Statement};
 use quorate_planner::plan::{Expr, PlanBody, Volatility};
 use quorate_types::error::{Error, Result, SqlState};
@@ -22,10 +24,10 @@ use std::sync::Arc;
 /// The expression plans that a call with a loop caches for itself, to avoid the locks of its instance.
 #[derive(Default)]
 pub(super) struct LoopPlanCache {
-    /// By `SqlId`; empty before the second round.
+    /// By `EmbeddedSqlId`; empty before the second round.
     plans: Vec<Option<Arc<BodyStatement>>>,
     /// The catalog, role and path for which they hold.
-    facts: Option<Arc<SessionFacts>>,
+    facts: Option<Arc<SessionInfo>>,
 }
 
 impl LoopPlanCache {
@@ -40,19 +42,19 @@ impl LoopPlanCache {
         !self.plans.is_empty()
     }
 
-    fn holds(&self, facts: &Arc<SessionFacts>) -> bool {
+    fn is_valid(&self, facts: &Arc<SessionInfo>) -> bool {
         self.facts.as_ref().is_some_and(|own| Arc::ptr_eq(own, facts))
     }
 
-    pub(super) fn get(&self, id: SqlId, facts: &Arc<SessionFacts>) -> Option<&BodyStatement> {
-        self.plans.get(id)?.as_deref().filter(|_| self.holds(facts))
+    pub(super) fn get(&self, id: EmbeddedSqlId, facts: &Arc<SessionInfo>) -> Option<&BodyStatement> {
+        self.plans.get(id)?.as_deref().filter(|_| self.is_valid(facts))
     }
 
-    fn keep(&mut self, id: SqlId, facts: &Arc<SessionFacts>, planned: Arc<BodyStatement>) {
+    fn cache_plan(&mut self, id: EmbeddedSqlId, facts: &Arc<SessionInfo>, planned: Arc<BodyStatement>) {
         if self.plans.is_empty() {
             return;
         }
-        if !self.holds(facts) {
+        if !self.is_valid(facts) {
             self.plans.fill(None);
             self.facts = Some(facts.clone());
         }
@@ -62,90 +64,95 @@ impl LoopPlanCache {
 
 impl Interpreter<'_, '_> {
     /// The value of an expression, and its type.
-    pub(super) async fn value(&mut self, id: SqlId) -> Result<(Value, Type)> {
-        if let Some(planned) = self.looped.get(id, &self.env.facts).filter(|it| it.suits(&self.frame.types))
-            && let Some(value) = computed(self.env, planned)
+    pub(super) async fn value(&mut self, id: EmbeddedSqlId) -> Result<(Value, Type)> {
+        if let Some(planned) =
+            self.looped.get(id, &self.env.facts).filter(|it| it.matches_variable_types(&self.frame.types))
+            && let Some(value) = try_eval_now(self.env, planned)
         {
             return value;
         }
-        let planned = self.planned(id)?;
-        if let Some(value) = computed(self.env, &planned) {
-            self.looped.keep(id, &self.env.facts, planned);
+        let planned = self.statement_plan(id)?;
+        if let Some(value) = try_eval_now(self.env, &planned) {
+            self.looped.cache_plan(id, &self.env.facts, planned);
             return value;
         }
-        boxed(|| self.awaited_value(id, &planned)).await
+        box_in_place(|| self.awaited_value(id, &planned)).await
     }
 
     /// The value of an expression as one of a type.
-    pub(super) async fn value_as(&mut self, id: SqlId, to: &Type) -> Result<Value> {
+    pub(super) async fn value_as(&mut self, id: EmbeddedSqlId, to: &Type) -> Result<Value> {
         let (value, from) = self.value(id).await?;
-        self.converted(value, &from, to)
+        self.convert_and_check(value, &from, to)
     }
 
-    async fn awaited_value(&mut self, id: SqlId, planned: &BodyStatement) -> Result<(Value, Type)> {
+    async fn awaited_value(&mut self, id: EmbeddedSqlId, planned: &BodyStatement) -> Result<(Value, Type)> {
         if let Some(expr) = &planned.value {
             if expr.calls_routine() {
-                self.may_go_on()?;
+                self.pause_before_table_access()?;
             }
             let value = self.awaited_values(planned, std::slice::from_ref(expr)).await?.pop().unwrap_or_default();
             return Ok((value, expr.declared_ty().clone()));
         }
         let [(_, ty)] = planned.row.as_ref().map_or(&[][..], fields_of) else {
             let count = planned.row.as_ref().map_or(0, |row| fields_of(row).len());
-            return Err(self.in_sql(Error::new(SqlState::SYNTAX_ERROR, format!("query returned {count} columns")), id));
+            return Err(
+                self.add_sql_context(Error::new(SqlState::SYNTAX_ERROR, format!("query returned {count} columns")), id)
+            );
         };
         let params = planned.arguments(&self.env.params);
-        let mut rows = self.execute(planned, params, 2).await.map_err(|error| self.in_sql(error, id))?.rows;
+        let mut rows = self.execute(planned, params, 2).await.map_err(|error| self.add_sql_context(error, id))?.rows;
         if rows.len() > 1 {
-            return Err(
-                self.in_sql(Error::new(SqlState::CARDINALITY_VIOLATION, "query returned more than one row"), id)
-            );
+            return Err(self
+                .add_sql_context(Error::new(SqlState::CARDINALITY_VIOLATION, "query returned more than one row"), id));
         }
         Ok((rows.pop().and_then(|mut row| row.pop()).unwrap_or_default(), ty.clone()))
     }
 
     /// The values of parts of the expression of a plan.
     pub(super) async fn values_of(&mut self, planned: &BodyStatement, parts: &[Expr]) -> Result<Row> {
-        match compute(self.env, planned, |env| env.eval_all(parts, &[])) {
+        match try_eval_with_now(self.env, planned, |env| env.eval_all(parts, &[])) {
             Some(values) => values,
             None => self.awaited_values(planned, parts).await,
         }
     }
 
     async fn awaited_values(&mut self, planned: &BodyStatement, exprs: &[Expr]) -> Result<Row> {
-        let (Some(txn), StatementWork::Program(compiled)) = (&mut self.host.txn, &planned.work) else {
+        let (Some(txn), BodyStatementKind::Program(compiled)) = (&mut self.host.txn, &planned.work) else {
             return self.env.eval_all(exprs, &[]);
         };
         let (client, program) = (self.host.client, &*compiled.program);
         let own = self.env.snapshot;
         if own.is_none() && program.calls != CalledRoutines::None {
-            statement::catch_up(txn, self.env).await?;
+            statement::refresh_snapshot(txn, self.env).await?;
             self.env.snapshot = Some(txn.snapshot());
         }
         let mut context = Context { txn, client, env: self.env, ctes: &mut CteSpools::default(), program };
         let values = context.evaluate(exprs, &[]).await;
         self.env.snapshot = own;
         let values = values?;
-        nesting::follow(self.env).map(|()| values)
+        nesting::sync_env_with_effects(self.env).map(|()| values)
     }
 
-    pub(super) fn planned(&self, id: SqlId) -> Result<Arc<BodyStatement>> {
-        self.instance.plan(self.env, id, &self.frame.types).map_err(|error| self.in_sql(error, id))
+    pub(super) fn statement_plan(&self, id: EmbeddedSqlId) -> Result<Arc<BodyStatement>> {
+        self.instance.plan(self.env, id, &self.frame.types).map_err(|error| self.add_sql_context(error, id))
     }
 
     /// An error with the SQL that it comes from in its context.
-    fn in_sql(&self, error: Error, id: SqlId) -> Error {
+    fn add_sql_context(&self, error: Error, id: EmbeddedSqlId) -> Error {
         let sql = &self.instance.code.sql[id];
         match sql.purpose {
             _ if self.instance.call.routine.language == Language::Sql => error,
-            SqlPurpose::Statement | SqlPurpose::Cursor => error.with_context(format!("SQL statement \"{}\"", sql.text)),
+            EmbeddedSqlKind::Statement | EmbeddedSqlKind::Cursor => {
+                error.with_context(format!("SQL statement \"{}\"", sql.text))
+            }
             _ => error.with_context(format!("SQL expression \"{}\"", sql.text.trim_start_matches("SELECT "))),
         }
     }
 
     async fn execute(&mut self, planned: &BodyStatement, params: Vec<Value>, most: usize) -> Result<StatementResult> {
-        self.may_go_on()?;
-        if let Some(verb) = planned.changes().filter(|_| self.instance.call.routine.volatility != Volatility::Volatile)
+        self.pause_before_table_access()?;
+        if let Some(verb) =
+            planned.modifying_command_name().filter(|_| self.instance.call.routine.volatility != Volatility::Volatile)
         {
             return Err(Error::unsupported(
                 format!("{verb} is not allowed in a non-volatile function"),
@@ -156,33 +163,33 @@ impl Interpreter<'_, '_> {
     }
 
     /// Runs a statement, or the statements of an EXECUTE. Keeps as many rows of the last one as `most` asks for.
-    pub(super) async fn query(
+    pub(super) async fn run_query(
         &mut self,
         source: &RowSource,
-        purpose: SqlPurpose,
+        purpose: EmbeddedSqlKind,
         most: fn(&BodyStatement) -> usize,
     ) -> Result<(Arc<BodyStatement>, StatementResult)> {
-        self.may_go_on()?;
+        self.pause_before_table_access()?;
         match source {
             RowSource::Static(id) => {
-                let planned = self.planned(*id)?;
+                let planned = self.statement_plan(*id)?;
                 let params = planned.arguments(&self.env.params);
                 let done = self.execute(&planned, params, most(&planned)).await;
-                Ok((planned, done.map_err(|error| self.in_sql(error, *id))?))
+                Ok((planned, done.map_err(|error| self.add_sql_context(error, *id))?))
             }
-            RowSource::Dynamic(text, using) => boxed(|| self.dynamic(*text, using, purpose, most)).await,
+            RowSource::Dynamic(text, using) => box_in_place(|| self.run_dynamic_sql(*text, using, purpose, most)).await,
         }
     }
 
-    async fn dynamic(
+    async fn run_dynamic_sql(
         &mut self,
-        text: SqlId,
-        using: &[SqlId],
-        purpose: SqlPurpose,
+        text: EmbeddedSqlId,
+        using: &[EmbeddedSqlId],
+        purpose: EmbeddedSqlKind,
         most: fn(&BodyStatement) -> usize,
     ) -> Result<(Arc<BodyStatement>, StatementResult)> {
         let text = self.value_as(text, &Type::Text).await?;
-        let mut holds = Vec::from_iter(self.env.hold(std::slice::from_ref(&text))?);
+        let mut holds = Vec::from_iter(self.env.charge_held_values(std::slice::from_ref(&text))?);
         let Some(text) = text.as_str() else {
             return Err(Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "query string argument of EXECUTE is null"));
         };
@@ -190,19 +197,19 @@ impl Interpreter<'_, '_> {
         for id in using {
             let (value, ty) = self.value(*id).await?;
             types.push(super::assign::row_type_of(&value, &ty, &self.env.types));
-            holds.extend(self.env.hold(std::slice::from_ref(&value))?);
+            holds.extend(self.env.charge_held_values(std::slice::from_ref(&value))?);
             values.push(value);
         }
         let tables = instance.code.variables.len();
         values.extend_from_slice(&self.env.params[tables..]);
         types.extend_from_slice(&instance.types[tables..]);
-        let (code, in_text) = (RoutineCode::of_parameters(using.len()), |error: Error| {
+        let (code, in_text) = (RoutineCode::with_positional_parameters(using.len()), |error: Error| {
             error.with_context(format!("SQL statement \"{text}\""))
         });
-        let text = self.env.facts.catalog.text_in(&self.instance.call.routine, text);
+        let text = self.env.facts.catalog.text_with_truncated_names(&self.instance.call.routine, text);
         let text = &*text;
         let mut statements = parser::parse(text).map_err(in_text)?.into_iter();
-        let mut next = statements.next().unwrap_or_else(Statement::nothing);
+        let mut next = statements.next().unwrap_or_else(Statement::empty);
         loop {
             let planned = {
                 let variables = VisibleVariables::new(&code, None, &instance.call.tables);
@@ -218,16 +225,16 @@ impl Interpreter<'_, '_> {
 
     /// Begins the statement of a cursor or loop.
     pub(super) async fn open_portal(&mut self, source: &RowSource) -> Result<RoutinePortal> {
-        let (planned, done) = self.query(source, SqlPurpose::Cursor, |_| usize::MAX).await?;
+        let (planned, done) = self.run_query(source, EmbeddedSqlKind::Cursor, |_| usize::MAX).await?;
         let no_rows =
             || Error::new(SqlState::INVALID_CURSOR_DEFINITION, "cannot open a statement without rows as cursor");
         Ok(RoutinePortal::new(planned.row.clone().ok_or_else(no_rows)?, done))
     }
 
     /// Fetches from a portal until it has `count` rows, or no more.
-    pub(super) async fn fill(&mut self, portal: &RoutinePortal, count: usize) -> Result<()> {
-        if portal.lacks(count) {
-            self.may_go_on()?;
+    pub(super) async fn fill_portal(&mut self, portal: &RoutinePortal, count: usize) -> Result<()> {
+        if portal.needs_fetch(count) {
+            self.pause_before_table_access()?;
             portal.fetch_up_to(count, &mut self.host, self.env).await?;
         }
         Ok(())
@@ -242,10 +249,13 @@ impl Interpreter<'_, '_> {
             RowUsage::Result if self.instance.call.routine.returns_set => |_| usize::MAX,
             RowUsage::Into { .. } | RowUsage::Outputs(_) | RowUsage::Result => |_| 1,
         };
-        let (planned, mut done) = self.query(source, SqlPurpose::Statement, most).await?;
-        let (is_static, tag) = (matches!(source, RowSource::Static(_)), counted_tag(&planned));
-        self.frame.row_count =
-            if tag.is_some() || planned.row.is_none() && planned.changes().is_some() { done.count } else { 0 };
+        let (planned, mut done) = self.run_query(source, EmbeddedSqlKind::Statement, most).await?;
+        let (is_static, tag) = (matches!(source, RowSource::Static(_)), row_count_command_tag(&planned));
+        self.frame.row_count = if tag.is_some() || planned.row.is_none() && planned.modifying_command_name().is_some() {
+            done.count
+        } else {
+            0
+        };
         if is_static && tag.is_some() || matches!(usage, RowUsage::Append) {
             self.set_found(done.count > 0);
         }
@@ -261,13 +271,13 @@ impl Interpreter<'_, '_> {
                 return Err(syntax("INTO used with a command that cannot return data"));
             }
             (RowUsage::Into { targets, strict }, Some(row)) => {
-                expect_one(done.count, *strict, is_static && tag != Some("SELECT"))?;
+                check_single_row(done.count, *strict, is_static && tag != Some("SELECT"))?;
                 self.store_row(targets, done.rows.pop(), row)?;
             }
             (RowUsage::Outputs(arguments), Some(row)) => {
                 self.store_outputs(arguments, &planned.outputs, done.rows.pop().unwrap_or_default(), row)?;
             }
-            (RowUsage::Append, Some(row)) => self.append(done.rows, row)?,
+            (RowUsage::Append, Some(row)) => self.append_query_result(done.rows, row)?,
             _ => {}
         }
         Ok(None)
@@ -287,13 +297,13 @@ impl Interpreter<'_, '_> {
                 );
                 return Err(Error::new(SqlState::SYNTAX_ERROR, message));
             };
-            self.store(target, value, ty)?;
+            self.assign_to_target(target, value, ty)?;
         }
         Ok(())
     }
 
     /// RETURN QUERY. The columns must have the types of the result.
-    fn append(&mut self, rows: Vec<Row>, ty: &Type) -> Result<()> {
+    fn append_query_result(&mut self, rows: Vec<Row>, ty: &Type) -> Result<()> {
         let result = &self.instance.call.result;
         let wanted: Vec<&Type> =
             if is_row(result) { fields_of(result).iter().map(|(_, ty)| ty).collect() } else { vec![result] };
@@ -335,8 +345,10 @@ impl Interpreter<'_, '_> {
         let is_whole = check_result(call, ty)?;
         for mut row in rows {
             let value = match fields_of(ty).first() {
-                Some((_, first)) if !is_whole => self.converted(row.pop().unwrap_or_default(), first, &call.result)?,
-                _ => self.converted(Value::Record(row.into()), ty, &call.result)?,
+                Some((_, first)) if !is_whole => {
+                    self.convert_and_check(row.pop().unwrap_or_default(), first, &call.result)?
+                }
+                _ => self.convert_and_check(Value::Record(row.into()), ty, &call.result)?,
             };
             if !call.routine.returns_set {
                 return Ok(value);
@@ -348,16 +360,20 @@ impl Interpreter<'_, '_> {
 }
 
 /// The value of an expression, if it needs no wait.
-fn computed(env: &mut Env, planned: &BodyStatement) -> Option<Result<(Value, Type)>> {
+fn try_eval_now(env: &mut Env, planned: &BodyStatement) -> Option<Result<(Value, Type)>> {
     let expr = planned.value.as_ref();
-    compute(env, planned, |env| {
+    try_eval_with_now(env, planned, |env| {
         let expr = expr.ok_or_else(|| Error::internal("a plain statement has no expression"))?;
         Ok((env.eval(expr, &[])?, expr.declared_ty().clone()))
     })
 }
 
 /// Evaluates the expression of a plan, or parts of it, unless that has to wait.
-fn compute<T>(env: &mut Env, planned: &BodyStatement, evaluate: impl FnOnce(&Env) -> Result<T>) -> Option<Result<T>> {
+fn try_eval_with_now<T>(
+    env: &mut Env,
+    planned: &BodyStatement,
+    evaluate: impl FnOnce(&Env) -> Result<T>,
+) -> Option<Result<T>> {
     // The cached sets are keyed by address, and were built from earlier values of the variables.
     if !env.kept.is_empty() {
         env.kept = ExecutionCache::default();
@@ -369,8 +385,8 @@ fn compute<T>(env: &mut Env, planned: &BodyStatement, evaluate: impl FnOnce(&Env
 }
 
 /// The tag of a statement that counts rows.
-fn counted_tag(planned: &BodyStatement) -> Option<&'static str> {
-    let StatementWork::Program(compiled) = &planned.work else { return None };
+fn row_count_command_tag(planned: &BodyStatement) -> Option<&'static str> {
+    let BodyStatementKind::Program(compiled) = &planned.work else { return None };
     let plan = &compiled.program.plan;
     (!matches!(plan.body, PlanBody::Ddl(_) | PlanBody::Analyze(_) | PlanBody::Nothing)
         && !matches!(plan.tag, "CALL" | "DO"))
@@ -378,7 +394,7 @@ fn counted_tag(planned: &BodyStatement) -> Option<&'static str> {
 }
 
 /// STRICT wants exactly one row; a statement that changes rows may return at most one.
-fn expect_one(count: u64, strict: bool, changes: bool) -> Result<()> {
+fn check_single_row(count: u64, strict: bool, changes: bool) -> Result<()> {
     match count {
         0 if strict => Err(Error::new(SqlState::NO_DATA_FOUND, "query returned no rows")),
         2.. if strict || changes => Err(Error::new(SqlState::TOO_MANY_ROWS, "query returned more than one row")

@@ -2,13 +2,15 @@
 
 use super::machine::Interpreter;
 use crate::notice::{Notice, Severity};
-use quorate_planner::parser::plpgsql::{AssignmentTarget, Diagnostic as D, Raise, RaiseLevel, SqlId, condition_named};
-use quorate_types::budget::{TextBuilder, ValueBudget, text_of};
+use quorate_planner::parser::plpgsql::{
+    AssignmentTarget, DiagnosticItem as D, EmbeddedSqlId, Raise, RaiseLevel, sqlstate_of_condition,
+};
+use quorate_types::budget::{TextBuilder, ValueBudget, to_text_within_budget};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
 
 /// The fields of an error beside its code and message.
-const FIELDS: [D; 8] =
+const DIAGNOSTIC_FIELDS: [D; 8] =
     [D::Detail, D::Hint, D::ErrorContext, D::Column, D::Constraint, D::Datatype, D::Table, D::Schema];
 
 fn field(error: &Error, field: D) -> Option<&str> {
@@ -28,7 +30,7 @@ fn field(error: &Error, field: D) -> Option<&str> {
 
 /// The bytes of an error's texts.
 pub(super) fn size_of_error(error: &Error) -> usize {
-    FIELDS.into_iter().chain([D::Message]).filter_map(|it| field(error, it)).map(str::len).sum()
+    DIAGNOSTIC_FIELDS.into_iter().chain([D::Message]).filter_map(|it| field(error, it)).map(str::len).sum()
 }
 
 fn with_field(error: Error, field: D, text: String) -> Error {
@@ -45,19 +47,19 @@ fn with_field(error: Error, field: D, text: String) -> Error {
     }
 }
 
-fn outside_handler(what: &str) -> Error {
+fn outside_handler_error(what: &str) -> Error {
     let message = format!("{what} cannot be used outside an exception handler");
     Error::new(SqlState::STACKED_DIAGNOSTICS_ACCESSED_WITHOUT_ACTIVE_HANDLER, message)
 }
 
 impl Interpreter<'_, '_> {
-    async fn text(&mut self, id: SqlId) -> Result<Option<String>> {
+    async fn text(&mut self, id: EmbeddedSqlId) -> Result<Option<String>> {
         let (value, ty) = self.value(id).await?;
-        (!value.is_null()).then(|| text_of(&value, &ty, &self.env.types)).transpose()
+        (!value.is_null()).then(|| to_text_within_budget(&value, &ty, &self.env.types)).transpose()
     }
 
     /// The format with an argument in place of each `%`.
-    async fn formatted(&mut self, format: &str, arguments: &[SqlId]) -> Result<String> {
+    async fn format_raise_message(&mut self, format: &str, arguments: &[EmbeddedSqlId]) -> Result<String> {
         let (mut message, mut arguments) = (TextBuilder::default(), arguments.iter());
         let mut letters = format.chars().peekable();
         while let Some(letter) = letters.next() {
@@ -76,7 +78,7 @@ impl Interpreter<'_, '_> {
     pub(super) async fn raise(&mut self, raise: &Raise) -> Result<()> {
         let (mut condition, mut fields) = (raise.condition.clone(), Vec::new());
         if let Some(format) = &raise.format {
-            fields.push((D::Message, self.formatted(format, &raise.arguments).await?));
+            fields.push((D::Message, self.format_raise_message(format, &raise.arguments).await?));
         }
         let mut budget = ValueBudget::default();
         for (option, id) in &raise.options {
@@ -90,7 +92,7 @@ impl Interpreter<'_, '_> {
                 return Err(Error::new(SqlState::SYNTAX_ERROR, format!("RAISE option already specified: {name}")));
             }
             match option {
-                D::State => condition = Some((text.clone(), condition_named(&text)?)),
+                D::State => condition = Some((text.clone(), sqlstate_of_condition(&text)?)),
                 _ => fields.push((*option, text)),
             }
         }
@@ -106,9 +108,9 @@ impl Interpreter<'_, '_> {
             fields.into_iter().fold(Error::new(state, message), |error, (field, text)| with_field(error, field, text));
         match raise.level {
             RaiseLevel::Exception => Err(error),
-            RaiseLevel::Warning => self.tell(Severity::Warning, state, &error),
-            RaiseLevel::Notice => self.tell(Severity::Notice, state, &error),
-            RaiseLevel::Info => self.tell(Severity::Info, state, &error),
+            RaiseLevel::Warning => self.send_notice(Severity::Warning, state, &error),
+            RaiseLevel::Notice => self.send_notice(Severity::Notice, state, &error),
+            RaiseLevel::Info => self.send_notice(Severity::Info, state, &error),
             RaiseLevel::Log => {
                 tracing::debug!(routine = self.instance.call.routine.name, message = error.message(), "RAISE");
                 Ok(())
@@ -116,7 +118,7 @@ impl Interpreter<'_, '_> {
         }
     }
 
-    fn tell(&mut self, severity: Severity, sqlstate: SqlState, report: &Error) -> Result<()> {
+    fn send_notice(&mut self, severity: Severity, sqlstate: SqlState, report: &Error) -> Result<()> {
         if !severity.is_told(self.env.settings.derived().least_severity) {
             return Ok(());
         }
@@ -125,15 +127,18 @@ impl Interpreter<'_, '_> {
     }
 
     /// A copy of the error that is being handled.
-    pub(super) fn raise_again(&self) -> Error {
-        let Some(handled) = self.frame.handled() else { return outside_handler("RAISE without parameters") };
+    pub(super) fn reraised_error(&self) -> Error {
+        let Some(handled) = self.frame.error_being_handled() else {
+            return outside_handler_error("RAISE without parameters");
+        };
         let copy = Error::new(handled.sqlstate().unwrap_or(SqlState::RAISE_EXCEPTION), handled.message().to_owned());
-        let fields = FIELDS.into_iter().filter_map(|it| Some((it, field(handled, it)?.to_owned())));
+        let fields = DIAGNOSTIC_FIELDS.into_iter().filter_map(|it| Some((it, field(handled, it)?.to_owned())));
         fields.fold(copy, |copy, (field, text)| with_field(copy, field, text))
     }
 
-    pub(super) async fn assert(&mut self, condition: SqlId, message: Option<SqlId>) -> Result<()> {
-        let is_off = self.env.settings.get("plpgsql.check_asserts").and_then(crate::settings::boolean) == Some(false);
+    pub(super) async fn assert(&mut self, condition: EmbeddedSqlId, message: Option<EmbeddedSqlId>) -> Result<()> {
+        let is_off =
+            self.env.settings.get("plpgsql.check_asserts").and_then(crate::settings::parse_boolean) == Some(false);
         if is_off || self.value_as(condition, &Type::Bool).await?.is_true() {
             return Ok(());
         }
@@ -141,16 +146,16 @@ impl Interpreter<'_, '_> {
         Err(Error::new(SqlState::ASSERT_FAILURE, message.unwrap_or_else(|| "assertion failed".to_owned())))
     }
 
-    pub(super) fn diagnostics(&mut self, items: &[(AssignmentTarget, D)]) -> Result<()> {
+    pub(super) fn get_diagnostics(&mut self, items: &[(AssignmentTarget, D)]) -> Result<()> {
         for (target, item) in items {
-            let (value, ty) = match (item, self.frame.handled()) {
+            let (value, ty) = match (item, self.frame.error_being_handled()) {
                 (D::RowCount, _) => (Value::Int8(self.frame.row_count as i64), Type::Int8),
-                (D::Context, _) => (Value::text(self.place()), Type::Text),
-                (_, None) => return Err(outside_handler("GET STACKED DIAGNOSTICS")),
+                (D::Context, _) => (Value::text(self.current_error_context()), Type::Text),
+                (_, None) => return Err(outside_handler_error("GET STACKED DIAGNOSTICS")),
                 (D::State, Some(error)) => (error.sqlstate().map(|state| state.to_string()).into(), Type::Text),
                 (_, Some(error)) => (Value::text(field(error, *item).unwrap_or_default()), Type::Text),
             };
-            self.store(target, value, &ty)?;
+            self.assign_to_target(target, value, &ty)?;
         }
         Ok(())
     }

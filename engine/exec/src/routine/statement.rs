@@ -4,28 +4,28 @@ use super::instance::BindingValidity;
 use super::portal::UnfetchedRows;
 use crate::Row;
 use crate::catalog::store::descriptor_key;
-use crate::catalog::{closed_table, gates, lock_tables, relied_ids, relied_spans};
+use crate::catalog::{catalog_dependencies, closed_table, dependency_ids, lock_tables, table_gates_of_plan};
 use crate::ddl::{DdlContext, run_ddl};
 use crate::estimate::EstimateEvaluator;
 use crate::eval::step_retry::StepRetry;
-use crate::eval::{CallHost, Env, nesting};
+use crate::eval::{CallTransaction, Env, nesting};
 use crate::locked_rows::LockedRows;
 use crate::memory::MemoryCharge;
 use crate::notice::Notice;
 use crate::notify::ListenChange;
 use crate::program::{CalledRoutines, Program};
 use crate::run::{PlanRun, RunOutcome};
-use crate::settings::{Settings, joined};
+use crate::settings::{Settings, join_list_value};
 use crate::state::deferred::DeferredWork;
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_planner::binder::{BindContext, VisibleVariables};
-use quorate_planner::catalog::stored::quoted;
+use quorate_planner::catalog::stored::quote_string_literal;
 use quorate_planner::catalog::{TableId, quote_ident};
 use quorate_planner::compile;
-use quorate_planner::parser::plpgsql::SqlPurpose;
+use quorate_planner::parser::plpgsql::EmbeddedSqlKind;
 use quorate_planner::parser::{self, Statement, StatementKind};
 use quorate_planner::plan::{Ddl, Expr, PartitionPlans, Plan, PlanBody, RequiredPrivilege, explain};
-use quorate_txn::{Client, Error as TxnError, Gate, Isolation, LockWait, Transaction};
+use quorate_txn::{Client, Error as TxnError, Isolation, LockWait, ObjectLockGate, Transaction};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{RowType, Type, Value};
 use std::sync::Arc;
@@ -33,7 +33,7 @@ use std::sync::Arc;
 /// A statement of a body, ready to run.
 #[derive(quorate_derive::SendSync)]
 pub(super) struct BodyStatement {
-    pub work: StatementWork,
+    pub work: BodyStatementKind,
     /// The expression of a statement that only computes one value.
     pub value: Option<Expr>,
     /// That expression calls nothing that is volatile, and no routine.
@@ -47,7 +47,7 @@ pub(super) struct BodyStatement {
     validity: BindingValidity,
 }
 
-pub(super) enum StatementWork {
+pub(super) enum BodyStatementKind {
     Program(CompiledStatement),
     /// SET, or RESET without a value.
     Set {
@@ -66,7 +66,7 @@ pub(super) enum StatementWork {
 pub(super) struct CompiledStatement {
     pub program: Arc<Program>,
     relied: Arc<[quorate_txn::CatalogDependency]>,
-    gates: Arc<[Gate]>,
+    gates: Arc<[ObjectLockGate]>,
     closed: Option<TableId>,
     /// The command as errors name it, if only a volatile routine may run it.
     changes: Option<&'static str>,
@@ -80,17 +80,17 @@ pub(super) struct CompiledStatement {
 
 impl CompiledStatement {
     /// The form of the statement for the partitions that these values select.
-    fn narrowed(&self, env: &Env, values: &[Value]) -> Result<&CompiledStatement> {
+    fn with_pruned_partitions(&self, env: &Env, values: &[Value]) -> Result<&CompiledStatement> {
         let Some(narrowing) = &self.narrowing else { return Ok(self) };
-        let compile = |plan| self.program.plan.room.provide(|| compiled(plan, Vec::new(), false));
+        let compile = |plan| self.program.plan.room.provide(|| compile_statement(plan, Vec::new(), false));
         let copy = narrowing.get((&self.program.plan, &env.facts.catalog), values, compile)?;
-        copy.map_or(Ok(self), |copy| copy.narrowed(env, values))
+        copy.map_or(Ok(self), |copy| copy.with_pruned_partitions(env, values))
     }
 }
 
 impl Drop for BodyStatement {
     fn drop(&mut self) {
-        if let StatementWork::Program(compiled) = &self.work {
+        if let BodyStatementKind::Program(compiled) = &self.work {
             compiled.program.plan.room.provide(|| drop(self.value.take()));
         }
     }
@@ -109,70 +109,77 @@ pub(super) struct StatementResult {
 pub(super) fn plan(
     env: &Env,
     statement: &Statement,
-    (sql, purpose): (&str, SqlPurpose),
+    (sql, purpose): (&str, EmbeddedSqlKind),
     variables: &VisibleVariables<'_>,
     types: &[Type],
 ) -> Result<BodyStatement> {
     if let StatementKind::Show(Some(name)) = &statement.kind {
-        let sql = format!("SELECT pg_catalog.current_setting({}) AS {}", quoted(name), quote_ident(name));
+        let sql = format!("SELECT pg_catalog.current_setting({}) AS {}", quote_string_literal(name), quote_ident(name));
         return plan(
             env,
-            &parser::parse(&sql)?.pop().unwrap_or_else(Statement::nothing),
+            &parser::parse(&sql)?.pop().unwrap_or_else(Statement::empty),
             (&sql, purpose),
             variables,
             types,
         );
     }
     let parameters: Vec<Option<Type>> = types.iter().cloned().map(Some).collect();
-    let ((work, value), validity) = BindingValidity::of(&env.facts, |context| {
-        if let Some(work) = of_session(&statement.kind)? {
+    let ((work, value), validity) = BindingValidity::bind_and_record(&env.facts, |context| {
+        if let Some(work) = unplanned_statement_kind(&statement.kind)? {
             return Ok((work, None));
         }
         let (context, options) =
             (BindContext { sql, parameters: &parameters, ..context }, env.settings.derived().planning);
-        let knowledge = EstimateEvaluator::beside(env).into_knowledge();
+        let knowledge = EstimateEvaluator::for_session_of(env).into_estimate_inputs();
         let compile::RoutinePlan { plan, value, keys } =
             compile::plan_in_routine(statement, purpose, context, variables, options, &knowledge)?;
-        env.facts.state.statistics.node.note_plan(&plan.choices, env.settings.derived().refreshes_statistics);
-        env.facts.permit(&plan.needs)?;
+        env.facts
+            .state
+            .statistics
+            .node
+            .record_planned_tables(&plan.choices, env.settings.derived().refreshes_statistics);
+        env.facts.check_privileges(&plan.needs)?;
         if env.settings.derived().refuses_policies {
             plan.needs.refuse_policies(&env.facts.catalog)?;
         }
-        Ok((StatementWork::Program(compiled(plan, keys, matches!(purpose, SqlPurpose::Cursor))?), value))
+        Ok((
+            BodyStatementKind::Program(compile_statement(plan, keys, matches!(purpose, EmbeddedSqlKind::Cursor))?),
+            value,
+        ))
     })?;
-    let plan = if let StatementWork::Program(compiled) = &work { Some(&compiled.program.plan) } else { None };
+    let plan = if let BodyStatementKind::Program(compiled) = &work { Some(&compiled.program.plan) } else { None };
     let row = plan.and_then(|plan| plan.columns.as_ref()).map(|columns| {
         let fields = columns.iter().map(|column| (column.name.clone(), column.ty.clone())).collect();
         Type::Row(Arc::new(RowType { table: None, oids: None, fields }))
     });
     let is_plain = plan.is_some_and(|plan| CalledRoutines::of(plan) == CalledRoutines::None)
         && value.as_ref().is_some_and(|it| !it.is_volatile());
-    let used = variables.used().into_iter().map(|slot| (slot, types[slot].clone())).collect();
-    Ok(BodyStatement { work, value, is_plain, row, outputs: variables.outputs(), used, validity })
+    let used = variables.used_slots().into_iter().map(|slot| (slot, types[slot].clone())).collect();
+    Ok(BodyStatement { work, value, is_plain, row, outputs: variables.output_argument_positions(), used, validity })
 }
 
 /// The work of a statement that has no plan; an error for those that only a session can run.
-fn of_session(kind: &StatementKind) -> Result<Option<StatementWork>> {
+fn unplanned_statement_kind(kind: &StatementKind) -> Result<Option<BodyStatementKind>> {
     use StatementKind as K;
     Ok(Some(match kind {
         K::Sql(_) | K::Definition(_) | K::Notify { .. } | K::Vacuum { analyze: true, .. } => return Ok(None),
-        K::Set { name, value, local } => StatementWork::Set {
-            value: value.as_ref().map(|values| joined(name, values)).transpose()?,
+        K::Set { name, value, local } => BodyStatementKind::Set {
+            value: value.as_ref().map(|values| join_list_value(name, values)).transpose()?,
             name: name.clone(),
             local: *local,
         },
-        K::Reset(Some(name)) => StatementWork::Set { name: name.clone(), value: None, local: false },
-        K::Reset(None) => StatementWork::ResetAll,
+        K::Reset(Some(name)) => BodyStatementKind::Set { name: name.clone(), value: None, local: false },
+        K::Reset(None) => BodyStatementKind::ResetAll,
         K::LockTables { .. } => return Ok(None),
-        K::Explain { options, .. } if options.analyze => return Err(only_alone("EXPLAIN ANALYZE")),
+        K::Explain { options, .. } if options.analyze => return Err(top_level_only_error("EXPLAIN ANALYZE")),
         K::Explain { statement, .. } if matches!(statement.kind, K::Sql(_)) => return Ok(None),
         K::SetConstraints { names, deferred } => {
-            StatementWork::SetConstraints { names: names.clone(), deferred: *deferred }
+            BodyStatementKind::SetConstraints { names: names.clone(), deferred: *deferred }
         }
-        K::Listen(channel) => StatementWork::Listen(ListenChange::On(channel.as_str().into())),
-        K::Unlisten(channel) => {
-            StatementWork::Listen(channel.as_deref().map_or(ListenChange::AllOff, |it| ListenChange::Off(it.into())))
-        }
+        K::Listen(channel) => BodyStatementKind::Listen(ListenChange::On(channel.as_str().into())),
+        K::Unlisten(channel) => BodyStatementKind::Listen(
+            channel.as_deref().map_or(ListenChange::AllOff, |it| ListenChange::Off(it.into())),
+        ),
         K::Begin { .. }
         | K::Commit { .. }
         | K::Rollback { .. }
@@ -182,26 +189,26 @@ fn of_session(kind: &StatementKind) -> Result<Option<StatementWork>> {
             let hint = "Use a BEGIN block with an EXCEPTION clause instead.";
             return Err(Error::unsupported("unsupported transaction command in a routine", hint));
         }
-        _ => return Err(only_alone("this statement")),
+        _ => return Err(top_level_only_error("this statement")),
     }))
 }
 
-fn only_alone(what: &str) -> Error {
+fn top_level_only_error(what: &str) -> Error {
     Error::unsupported(format!("{what} cannot be executed from a function"), "Send it by itself.")
 }
 
-fn compiled(plan: Plan, keys: Vec<(TableId, usize)>, is_cursor: bool) -> Result<CompiledStatement> {
+fn compile_statement(plan: Plan, keys: Vec<(TableId, usize)>, is_cursor: bool) -> Result<CompiledStatement> {
     if matches!(&plan.body, PlanBody::Ddl(ddl) if matches!(**ddl, Ddl::DropDatabase { .. } | Ddl::CreateDatabase { .. }))
     {
-        return Err(Error::new(SqlState::ACTIVE_SQL_TRANSACTION, only_alone(plan.tag).message().to_owned()));
+        return Err(Error::new(SqlState::ACTIVE_SQL_TRANSACTION, top_level_only_error(plan.tag).message().to_owned()));
     }
     if matches!(&plan.body, PlanBody::Ddl(ddl) if matches!(**ddl, Ddl::CreateIndex { concurrently: true, .. })) {
         return Err(Error::new(
             SqlState::ACTIVE_SQL_TRANSACTION,
-            only_alone("CREATE INDEX CONCURRENTLY").message().to_owned(),
+            top_level_only_error("CREATE INDEX CONCURRENTLY").message().to_owned(),
         ));
     }
-    let (relied, closed) = (relied_spans(&plan), closed_table(&plan.body));
+    let (relied, closed) = (catalog_dependencies(&plan), closed_table(&plan.body));
     let is_query = matches!(plan.body, PlanBody::Query(_));
     let has_tables = !is_query || plan.needs.iter().any(|need| matches!(need, RequiredPrivilege::Rows { .. }));
     let program = Arc::new(Program::new(Arc::new(plan))?);
@@ -215,7 +222,7 @@ fn compiled(plan: Plan, keys: Vec<(TableId, usize)>, is_cursor: bool) -> Result<
         .then(|| program.plan.room.provide(|| PartitionPlans::of(&program.plan)))
         .flatten();
     Ok(CompiledStatement {
-        gates: gates(&program.plan),
+        gates: table_gates_of_plan(&program.plan),
         program,
         relied,
         closed,
@@ -229,34 +236,37 @@ fn compiled(plan: Plan, keys: Vec<(TableId, usize)>, is_cursor: bool) -> Result<
 
 impl BodyStatement {
     /// Whether it is the plan that would be made now, and the role may still run it.
-    pub(super) fn serves(&self, env: &Env, types: &[Type]) -> bool {
+    pub(super) fn is_plan_still_valid(&self, env: &Env, types: &[Type]) -> bool {
         let facts = &env.facts;
         let is_allowed = || match &self.work {
-            StatementWork::Program(CompiledStatement { program, .. }) => {
+            BodyStatementKind::Program(CompiledStatement { program, .. }) => {
                 let needs = &program.plan.needs;
-                needs.suits(&facts.rights, &facts.actor) && facts.permit(needs).is_ok()
+                needs.policies_match_role(&facts.rights, &facts.actor) && facts.check_privileges(needs).is_ok()
             }
             _ => true,
         };
         let is_current = match &self.work {
-            StatementWork::Program(compiled) => {
-                compiled.program.plan.choices.are_current(&*facts.state.statistics.node)
+            BodyStatementKind::Program(compiled) => {
+                compiled.program.plan.choices.has_current_statistics(&*facts.state.statistics.node)
             }
             _ => true,
         };
         let is_refused = env.settings.derived().refuses_policies
-            && matches!(&self.work, StatementWork::Program(it) if it.program.plan.needs.refuse_policies(&facts.catalog).is_err());
-        is_current && !is_refused && self.suits(types) && self.validity.holds_if(facts, is_allowed)
+            && matches!(&self.work, BodyStatementKind::Program(it) if it.program.plan.needs.refuse_policies(&facts.catalog).is_err());
+        is_current
+            && !is_refused
+            && self.matches_variable_types(types)
+            && self.validity.is_valid_if_allowed(facts, is_allowed)
     }
 
     /// Whether the variables that it reads still have their types.
-    pub(super) fn suits(&self, types: &[Type]) -> bool {
+    pub(super) fn matches_variable_types(&self, types: &[Type]) -> bool {
         self.used.iter().all(|(slot, ty)| types[*slot] == *ty)
     }
 
     /// The name of the statement, if it changes anything.
-    pub(super) fn changes(&self) -> Option<&'static str> {
-        if let StatementWork::Program(compiled) = &self.work { compiled.changes } else { Some("SET") }
+    pub(super) fn modifying_command_name(&self) -> Option<&'static str> {
+        if let BodyStatementKind::Program(compiled) = &self.work { compiled.changes } else { Some("SET") }
     }
 
     /// The values of the variables that it reads; NULL for the others.
@@ -269,7 +279,7 @@ impl BodyStatement {
 
 /// Runs a statement inside `env`, and keeps `most` rows. A query stops once it has them, unless `most` is 0.
 pub(super) async fn run(
-    host: &mut CallHost<'_>,
+    host: &mut CallTransaction<'_>,
     env: &mut Env,
     planned: &BodyStatement,
     params: Vec<Value>,
@@ -278,7 +288,7 @@ pub(super) async fn run(
     if env.nesting.retries_steps
         && let Some(txn) = host.txn.as_deref_mut()
     {
-        return run_as_step((txn, host.client), env, planned, params, most).await;
+        return run_with_step_retry((txn, host.client), env, planned, params, most).await;
     }
     let mut done = StatementResult {
         rows: Vec::new(),
@@ -287,8 +297,8 @@ pub(super) async fn run(
         memory: env.facts.memory.reserve("the rows of a routine"),
     };
     let compiled = match &planned.work {
-        StatementWork::Program(compiled) => compiled.narrowed(env, &params)?,
-        other => return boxed(|| run_unplanned(host, env, other)).await.map(|()| done),
+        BodyStatementKind::Program(compiled) => compiled.with_pruned_partitions(env, &params)?,
+        other => return box_in_place(|| run_unplanned(host, env, other)).await.map(|()| done),
     };
     let mut unused = None;
     let txn = match &mut host.txn {
@@ -298,53 +308,53 @@ pub(super) async fn run(
                         only compute. Use a trigger, or pass the values as arguments.";
             return Err(Error::unsupported("a function that uses tables cannot be called here", hint));
         }
-        None => unused.insert(host.client.begin_unused()),
+        None => unused.insert(host.client.begin_placeholder()),
     };
     if env.snapshot.is_none()
         && (compiled.has_tables || compiled.program.calls != CalledRoutines::None)
         && !env.nesting.is_detached
     {
-        catch_up(txn, env).await?;
+        refresh_snapshot(txn, env).await?;
     }
     if compiled.has_tables {
-        admit(txn, env, compiled).await?;
+        check_before_statement(txn, env, compiled).await?;
     }
-    let mut run = PlanRun::new(compiled.program.clone(), env.inner(params));
+    let mut run = PlanRun::new(compiled.program.clone(), env.nested_env(params));
     if txn.is_changing_catalog() && is_redefined(txn, env, &compiled.program.plan)? {
         run.env_mut().snapshot = None;
     }
     if compiled.is_lazy {
-        txn.fix_start().await?;
-        txn.keep_snapshot();
+        txn.resolve_deferred_start().await?;
+        txn.pin_snapshot();
         if txn.isolation() == Isolation::ReadCommitted {
-            run.retry_steps();
+            run.enable_step_retries();
         }
         let own = run.env_mut();
         (own.snapshot, own.row_by_row) = (Some(txn.snapshot()), true);
         done.rest = UnfetchedRows::Query(Box::new(run));
         return Ok(done);
     }
-    env.exchange(run.env_mut());
+    env.swap_state_with(run.env_mut());
     let result = match &compiled.program.plan.body {
-        PlanBody::Ddl(ddl) => boxed(|| define(&mut run, txn, host.client, ddl, &mut done)).await,
+        PlanBody::Ddl(ddl) => box_in_place(|| run_ddl_statement(&mut run, txn, host.client, ddl, &mut done)).await,
         PlanBody::Explain { .. } | PlanBody::LockTables { .. } => {
-            boxed(|| special(&mut run, txn, host.client, most, &mut done)).await
+            box_in_place(|| run_explain_or_lock(&mut run, txn, host.client, most, &mut done)).await
         }
-        _ => pull(&mut run, txn, host.client, most, &mut done).await,
+        _ => pull_rows(&mut run, txn, host.client, most, &mut done).await,
     };
-    env.exchange(run.env_mut());
+    env.swap_state_with(run.env_mut());
     result?;
     if !compiled.keys.is_empty()
         && let Some(locked) = LockedRows::of(&compiled.keys, &run)
     {
         done.rest = UnfetchedRows::Locked(Box::new((std::mem::take(&mut done.rows).into_iter(), locked)));
     }
-    nesting::follow(env).map(|()| done)
+    nesting::sync_env_with_effects(env).map(|()| done)
 }
 
 /// Like [`run`], and repeats the statement if it meets a newer row.
 #[crate::boxed]
-async fn run_as_step(
+async fn run_with_step_retry(
     (txn, client): (&mut Transaction, &Client),
     env: &mut Env,
     planned: &BodyStatement,
@@ -354,8 +364,8 @@ async fn run_as_step(
     let mut retry = StepRetry::begin(txn, env).await?;
     let cursors = env.facts.state.routines().cursors().save();
     loop {
-        let done = run(&mut CallHost { txn: Some(&mut *txn), client }, env, planned, params.clone(), most).await;
-        if !retry.goes_again(txn, env, done.as_ref().err()).await? {
+        let done = run(&mut CallTransaction { txn: Some(&mut *txn), client }, env, planned, params.clone(), most).await;
+        if !retry.finish_or_retry(txn, env, done.as_ref().err()).await? {
             return done;
         }
         env.facts.state.routines().cursors().restore(cursors.clone());
@@ -365,7 +375,7 @@ async fn run_as_step(
 /// Whether a table of a stable function's plan has been altered since its snapshot, which lacks the entries of new indexes.
 fn is_redefined(txn: &Transaction, env: &Env, plan: &Plan) -> Result<bool> {
     let Some(snapshot) = env.snapshot.filter(|snapshot| *snapshot != txn.snapshot()) else { return Ok(false) };
-    for id in relied_ids(plan) {
+    for id in dependency_ids(plan) {
         if txn.written_since(&descriptor_key(id), snapshot)?.is_some() {
             return Ok(true);
         }
@@ -373,47 +383,49 @@ fn is_redefined(txn: &Transaction, env: &Env, plan: &Plan) -> Result<bool> {
     Ok(false)
 }
 
-async fn run_unplanned(host: &mut CallHost<'_>, env: &mut Env, work: &StatementWork) -> Result<()> {
+async fn run_unplanned(host: &mut CallTransaction<'_>, env: &mut Env, work: &BodyStatementKind) -> Result<()> {
     let mut settings = Settings::clone(&env.settings);
     match work {
-        StatementWork::Listen(change) => {
+        BodyStatementKind::Listen(change) => {
             env.nesting.authority.refuse_restricted("execute LISTEN or UNLISTEN")?;
-            return env.facts.state.channels.change(env.facts.database_id, change.clone());
+            return env.facts.state.channels.queue_listen_change(env.facts.database_id, change.clone());
         }
-        StatementWork::SetConstraints { names, deferred } => {
-            let constraints = DeferredWork::named(env, names, *deferred)?;
+        BodyStatementKind::SetConstraints { names, deferred } => {
+            let constraints = DeferredWork::resolve_constraint_names(env, names, *deferred)?;
             DeferredWork::set(env, constraints.as_deref(), *deferred)?;
             if *deferred {
                 return Ok(());
             }
-            let txn = host.txn.as_deref_mut().ok_or_else(|| only_alone("SET CONSTRAINTS"))?;
+            let txn = host.txn.as_deref_mut().ok_or_else(|| top_level_only_error("SET CONSTRAINTS"))?;
             DeferredWork::verify(txn, env, constraints.as_deref()).await?;
-            return DeferredWork::settle(env, constraints);
+            return DeferredWork::mark_checks_passed(env, constraints);
         }
-        StatementWork::Set { name, value, local } => env.setter().set(&mut settings, name, value.as_deref(), *local)?,
+        BodyStatementKind::Set { name, value, local } => {
+            env.setting_permissions().set(&mut settings, name, value.as_deref(), *local)?
+        }
         _ => settings.reset_all(true)?,
     }
     env.effects.get_mut().settings = Some(settings);
-    nesting::follow(env)
+    nesting::sync_env_with_effects(env)
 }
 
 /// Before a statement of a volatile routine takes its snapshot: it must see what the former holder of a lock has committed.
-pub(super) async fn catch_up(txn: &mut Transaction, env: &mut Env) -> Result<()> {
+pub(super) async fn refresh_snapshot(txn: &mut Transaction, env: &mut Env) -> Result<()> {
     let has_claimed = std::mem::take(&mut env.effects.get_mut().nested.is_behind);
-    if env.facts.is_as_of || !has_claimed && !txn.is_behind_locks() {
+    if env.facts.is_as_of || !has_claimed && !txn.needs_nested_advance() {
         return Ok(());
     }
     let catalog = txn.catalog_id();
-    txn.catch_up_inside().await?;
+    txn.advance_in_nested_statement().await?;
     // A table lock or an advisory lock may guard DDL, which only a new outermost statement sees.
-    if has_claimed && (txn.catalog_id() != catalog || txn.has_passed_catalog()) {
+    if has_claimed && (txn.catalog_id() != catalog || txn.has_skipped_catalog_change()) {
         return Err(TxnError::RestartStatement.into());
     }
     Ok(())
 }
 
 /// Restarts the outermost statement if `error` is about a name that the former holder of a row lock may have created.
-pub(super) async fn restart_if_outdated(host: &mut CallHost<'_>, env: &mut Env, error: &Error) -> Result<()> {
+pub(super) async fn restart_if_outdated(host: &mut CallTransaction<'_>, env: &mut Env, error: &Error) -> Result<()> {
     use SqlState as S;
     let missing =
         [S::UNDEFINED_TABLE, S::UNDEFINED_COLUMN, S::UNDEFINED_FUNCTION, S::UNDEFINED_OBJECT, S::INVALID_SCHEMA_NAME];
@@ -421,32 +433,32 @@ pub(super) async fn restart_if_outdated(host: &mut CallHost<'_>, env: &mut Env, 
     if !missing.into_iter().any(|state| error.is(state)) {
         return Ok(());
     }
-    catch_up(txn, env).await?;
-    if txn.has_passed_catalog() { Err(TxnError::RestartStatement.into()) } else { Ok(()) }
+    refresh_snapshot(txn, env).await?;
+    if txn.has_skipped_catalog_change() { Err(TxnError::RestartStatement.into()) } else { Ok(()) }
 }
 
 /// The checks before a statement that uses tables. After a wait, the outermost statement restarts.
-async fn admit(txn: &mut Transaction, env: &mut Env, compiled: &CompiledStatement) -> Result<()> {
+async fn check_before_statement(txn: &mut Transaction, env: &mut Env, compiled: &CompiledStatement) -> Result<()> {
     if env.facts.read_only {
-        compiled.program.refuse_writes()?;
+        compiled.program.check_allowed_read_only()?;
     }
-    if compiled.program.plan.writes().is_some() {
-        crate::catalog::must_be_current(txn, &env.facts.catalog)?;
+    if compiled.program.plan.write_command_name().is_some() {
+        crate::catalog::ensure_catalog_current(txn, &env.facts.catalog)?;
     }
     let effects = env.effects.get_mut();
     if compiled.closed.is_some() {
         effects.nested.closed = compiled.closed;
         return Err(TxnError::RestartStatement.into());
     }
-    txn.uses(&compiled.relied);
-    if txn.has_passed_catalog() {
+    txn.add_catalog_dependencies(&compiled.relied);
+    if txn.has_skipped_catalog_change() {
         if matches!(compiled.program.plan.body, PlanBody::Ddl(_)) && !txn.is_changing_catalog() {
             return Err(TxnError::RestartStatement.into());
         }
         txn.check_definitions().await?;
     }
-    if !txn.passes_at_once(&compiled.gates) {
-        if txn.pass(&compiled.gates, LockWait::Wait).await? {
+    if !txn.try_pass_gates(&compiled.gates) {
+        if txn.pass_gates(&compiled.gates, LockWait::Wait).await? {
             effects.has_locked = true;
             return Err(TxnError::RestartStatement.into());
         }
@@ -458,7 +470,7 @@ async fn admit(txn: &mut Transaction, env: &mut Env, compiled: &CompiledStatemen
     Ok(())
 }
 
-async fn pull(
+async fn pull_rows(
     run: &mut PlanRun,
     txn: &mut Transaction,
     client: &Client,
@@ -476,12 +488,12 @@ async fn pull(
             break;
         }
     }
-    done.count = if is_query && keeps > 0 { done.rows.len() as u64 } else { run.count() };
+    done.count = if is_query && keeps > 0 { done.rows.len() as u64 } else { run.row_count() };
     Ok(())
 }
 
 /// EXPLAIN and LOCK TABLE.
-async fn special(
+async fn run_explain_or_lock(
     run: &mut PlanRun,
     txn: &mut Transaction,
     client: &Client,
@@ -499,7 +511,7 @@ async fn special(
         }
         PlanBody::LockTables { mode, tables, no_wait } => {
             let locked = lock_tables((&mut *txn, client), &catalog, tables, *mode, *no_wait).await?;
-            locked.unguarded.into_iter().for_each(|rows| txn.must_stay_valid(rows, &None));
+            locked.unguarded.into_iter().for_each(|rows| txn.require_valid_at_commit(rows, &None));
             let effects = run.env_mut().effects.get_mut();
             effects.has_locked |= locked.may_have_waited;
             effects.nested.is_behind |= locked.may_have_waited;
@@ -509,7 +521,7 @@ async fn special(
     Ok(())
 }
 
-async fn define(
+async fn run_ddl_statement(
     run: &mut PlanRun,
     txn: &mut Transaction,
     client: &Client,
@@ -519,7 +531,7 @@ async fn define(
     let mut change = run_ddl(&mut DdlContext { context: run.context(txn, client), in_block: true }, ddl).await?;
     let env = run.env_mut();
     env.effects.get_mut().nested.changes_rights |= matches!(ddl, Ddl::Access(_) | Ddl::SetOwner { .. });
-    crate::ddl::adopt(env, &mut change);
+    crate::ddl::adopt_new_catalog(env, &mut change);
     done.count = change.rows.unwrap_or(0);
     let cluster = env.facts.cluster.clone();
     for boundary in change.splits {

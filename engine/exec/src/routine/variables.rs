@@ -5,7 +5,7 @@
 
 use super::machine::Interpreter;
 use crate::eval::Env;
-use crate::memory::hold::{MIN_HELD_BYTES, MemoryHold, ValueOrigin, is_shared};
+use crate::memory::hold::{MIN_HELD_BYTES, ValueMemoryGuard, ValueOrigin, is_shared};
 use quorate_types::budget::ValueBudget;
 use quorate_types::error::{Error, Result};
 use quorate_types::{Array, Value};
@@ -15,7 +15,7 @@ use std::sync::Arc;
 #[derive(Default)]
 pub(super) struct VariableCharges {
     /// The holds by slot. Slots past the end have small values that need none.
-    holds: Vec<Option<MemoryHold>>,
+    holds: Vec<Option<ValueMemoryGuard>>,
     has_begun: bool,
 }
 
@@ -26,7 +26,7 @@ pub(super) struct ValueGrowth {
 }
 
 impl VariableCharges {
-    fn keep(&mut self, slot: usize, hold: Option<MemoryHold>) {
+    fn set_charge(&mut self, slot: usize, hold: Option<ValueMemoryGuard>) {
         if hold.is_some() && slot >= self.holds.len() {
             self.holds.resize_with(slot + 1, || None);
         }
@@ -37,33 +37,33 @@ impl VariableCharges {
 
     /// Replaces the value of a variable.
     pub(super) fn set(&mut self, env: &mut Env, slot: usize, value: Value) -> Result<()> {
-        self.keep(slot, env.facts.memory.hold(&value, ValueOrigin::Routine)?);
+        self.set_charge(slot, env.facts.memory.hold(&value, ValueOrigin::Routine)?);
         env.params[slot] = value;
         Ok(())
     }
 
     /// Changes an array in place: the variable itself, or the field that `path` leads to. An array that another value shares is
     /// copied first.
-    pub(super) fn change(
+    pub(super) fn edit_array_in_place(
         &mut self,
         env: &mut Env,
         (slot, path): (usize, &[usize]),
         growth: ValueGrowth,
         edit: impl FnOnce(&mut Array),
     ) -> Result<()> {
-        if (0..=path.len()).any(|depth| part(&env.params[slot], &path[..depth]).is_some_and(is_shared)) {
-            let copy = unshared(&env.params[slot], path)?;
+        if (0..=path.len()).any(|depth| field_at_path(&env.params[slot], &path[..depth]).is_some_and(is_shared)) {
+            let copy = unshared_copy(&env.params[slot], path)?;
             self.set(env, slot, copy)?;
         }
         let lost = || Error::internal("a variable has lost its array");
-        let held = part(&env.params[slot], &path[..path.len().min(1)]).ok_or_else(lost)?;
+        let held = field_at_path(&env.params[slot], &path[..path.len().min(1)]).ok_or_else(lost)?;
         env.facts.memory.resize(held, growth.added, growth.removed)?;
         array_mut(&mut env.params[slot], path).map(edit).ok_or_else(lost)
     }
 }
 
 /// The field that `path`, a list of field positions, leads to.
-pub(super) fn part<'v>(value: &'v Value, path: &[usize]) -> Option<&'v Value> {
+pub(super) fn field_at_path<'v>(value: &'v Value, path: &[usize]) -> Option<&'v Value> {
     path.iter().try_fold(value, |value, at| if let Value::Record(fields) = value { fields.get(*at) } else { None })
 }
 
@@ -76,15 +76,16 @@ fn array_mut<'v>(value: &'v mut Value, path: &[usize]) -> Option<&'v mut Array> 
 }
 
 /// A copy that shares nothing on the way to the array at `path`.
-fn unshared(value: &Value, path: &[usize]) -> Result<Value> {
+fn unshared_copy(value: &Value, path: &[usize]) -> Result<Value> {
     Ok(match (value, path) {
         (Value::Array(array), []) => {
             let _copy = ValueBudget::of(size_of_val(array.values()))?;
             Value::Array(Arc::new(Array::clone(array)))
         }
         (Value::Record(fields), [at, rest @ ..]) => {
-            let field =
-                |(place, field): (usize, &Value)| if place == *at { unshared(field, rest) } else { Ok(field.clone()) };
+            let field = |(place, field): (usize, &Value)| {
+                if place == *at { unshared_copy(field, rest) } else { Ok(field.clone()) }
+            };
             Value::Record(fields.iter().enumerate().map(field).collect::<Result<_>>()?)
         }
         _ => value.clone(),
@@ -97,12 +98,12 @@ impl Interpreter<'_, '_> {
     }
 
     /// Charges the initial values of the call, with an average size for each small one.
-    pub(super) fn hold_arguments(&mut self) -> Result<()> {
+    pub(super) fn charge_arguments(&mut self) -> Result<()> {
         if std::mem::replace(&mut self.frame.variables.has_begun, true) {
             return Ok(());
         }
         if self.frame.next == 0 {
-            self.type_records();
+            self.resolve_record_param_types();
         }
         let count = self.instance.code.variables.len();
         self.env.memory.grow(count * MIN_HELD_BYTES / 2)?;
@@ -113,7 +114,7 @@ impl Interpreter<'_, '_> {
             ValueOrigin::Routine
         };
         for (slot, value) in self.env.params.iter().enumerate().take(count).filter(|(_, value)| !value.is_null()) {
-            self.frame.variables.keep(slot, self.env.facts.memory.hold(value, origin)?);
+            self.frame.variables.set_charge(slot, self.env.facts.memory.hold(value, origin)?);
         }
         Ok(())
     }

@@ -7,10 +7,10 @@
 //! ```
 //! Values from the old counter would be given out again after the commit. A node that misses the broadcast goes on with its blocks.
 
-use super::{changed, gone};
+use super::{sequence_changed_error, sequence_dropped_error};
 use crate::broadcast::Broadcast;
 use crate::catalog::store;
-use crate::eval::SessionFacts;
+use crate::eval::SessionInfo;
 use crate::state::sequences::SequenceCache;
 use quorate_planner::catalog::{Descriptor, Sequence, SequenceId};
 use quorate_storage::Feature;
@@ -37,29 +37,29 @@ fn lock_name(SequenceId(id): SequenceId) -> Vec<u8> {
 }
 
 /// Makes other sessions wait for `txn` before they use a sequence.
-pub(crate) async fn begin_change(txn: &Transaction, facts: &SessionFacts, sequence: &Sequence) -> Result<()> {
+pub(crate) async fn begin_change(txn: &Transaction, facts: &SessionInfo, sequence: &Sequence) -> Result<()> {
     let client = &facts.state.client;
     let is_shared = !facts.catalog.is_temporary(sequence.schema);
     if is_shared && client.version().has(Feature::LockRules) && !planted("restart-unannounced") {
         txn.lock_name(lock_name(sequence.id), LockSharing::Exclusive, LockWait::Wait).await?;
-        Broadcast::SequenceChanging(sequence.counter()).tell(client).await;
+        Broadcast::SequenceChanging(sequence.counter_id()).send_to_all_nodes(client).await;
     }
     Ok(())
 }
 
 /// Waits for the announced changes of a sequence, and returns it as they have left it. Without any it makes no request.
-pub(crate) async fn await_change(txn: &Transaction, facts: &SessionFacts, id: SequenceId) -> Result<Arc<Sequence>> {
+pub(crate) async fn await_change(txn: &Transaction, facts: &SessionInfo, id: SequenceId) -> Result<Arc<Sequence>> {
     let (mut sequence, supplies) =
-        (facts.catalog.sequence(id).ok_or_else(|| gone(id))?.clone(), &facts.sequences.supplies);
+        (facts.catalog.sequence(id).ok_or_else(|| sequence_dropped_error(id))?.clone(), &facts.sequences.supplies);
     loop {
-        let known = supplies.lock().get(&sequence.counter()).map(|it| (it.suspension, it.successor.clone()));
+        let known = supplies.lock().get(&sequence.counter_id()).map(|it| (it.suspension, it.successor.clone()));
         match known {
             None | Some((0, _)) => return Ok(sequence),
             Some((_, Some(successor))) => sequence = successor,
             Some((suspension, None)) => {
-                txn.await_name(lock_name(id)).await?;
-                let successor = successor_of(&facts.state.client, &sequence).await?;
-                if let Some(supply) = supplies.lock().get_mut(&sequence.counter()) {
+                txn.await_name_unlocked(lock_name(id)).await?;
+                let successor = replacement_definition(&facts.state.client, &sequence).await?;
+                if let Some(supply) = supplies.lock().get_mut(&sequence.counter_id()) {
                     match successor {
                         Some(_) => supply.successor = successor,
                         None if supply.suspension == suspension => supply.suspension = 0,
@@ -72,14 +72,14 @@ pub(crate) async fn await_change(txn: &Transaction, facts: &SessionFacts, id: Se
 }
 
 /// The committed definition of a sequence, if its counter has been replaced.
-async fn successor_of(client: &Client, sequence: &Sequence) -> Result<Option<Arc<Sequence>>> {
+async fn replacement_definition(client: &Client, sequence: &Sequence) -> Result<Option<Arc<Sequence>>> {
     let mut txn = client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
-    if txn.get(&store::sequence_key(sequence.counter()), None).await?.is_some() {
+    if txn.get(&store::sequence_key(sequence.counter_id()), None).await?.is_some() {
         return Ok(None);
     }
     let stored = txn.get(&store::descriptor_key(sequence.id.0), None).await?;
     match stored.map(|bytes| Descriptor::from_bytes(&bytes)).transpose()? {
-        Some(Descriptor::Sequence(now)) if now.counter() != sequence.counter() => Ok(Some(Arc::new(now))),
-        _ => Err(changed(sequence)),
+        Some(Descriptor::Sequence(now)) if now.counter_id() != sequence.counter_id() => Ok(Some(Arc::new(now))),
+        _ => Err(sequence_changed_error(sequence)),
     }
 }

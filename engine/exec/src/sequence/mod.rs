@@ -17,9 +17,11 @@ mod change;
 pub(crate) use change::{await_change, begin_change};
 
 use crate::catalog::store;
-use crate::eval::{SequenceDraw, SessionFacts};
-use crate::retry::retry;
-use crate::state::sequences::{BLOCK_VALUES, SequenceBlock, SequenceRefill, SequenceState, SequenceSupply};
+use crate::eval::{SequenceDraw, SessionInfo};
+use crate::retry::run_txn_with_retries;
+use crate::state::sequences::{
+    CachedSequenceValues, DEFAULT_BLOCK_VALUES, SequenceBlock, SequenceRefill, SequenceState,
+};
 use futures::FutureExt;
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{Sequence, SequenceId};
@@ -31,46 +33,46 @@ use tokio::sync::oneshot;
 
 /// Each block costs a commit, so a statement doubles the block size after this many blocks, a limited number of times.
 /// The values lost when the node stops stay few compared with those that the statement used.
-const DOUBLING_AFTER: u32 = 16;
-const MAX_DOUBLINGS: u32 = 7;
+const BLOCKS_BEFORE_DOUBLING: u32 = 16;
+const MAX_BLOCK_DOUBLINGS: u32 = 7;
 /// The most that a block grows in one step. A burst leaves up to twice that multiple of its values unused, so the growth is fast only
 /// between regions, where each refill takes long.
-const NEAR_GROWTH: i64 = 2;
-const FAR_GROWTH: i64 = 8;
+const LAN_BLOCK_GROWTH_FACTOR: i64 = 2;
+const WAN_BLOCK_GROWTH_FACTOR: i64 = 8;
 /// A block beyond the usual size takes at most one in so many of the values that are left, since other nodes need some too.
-const SHARE: i128 = 64;
+const REMAINING_VALUES_DIVISOR: i128 = 64;
 
 /// The counter of a sequence. A sequence that is being created uses its own id.
-fn counter_of(facts: &SessionFacts, id: SequenceId) -> SequenceId {
-    facts.catalog.sequence(id).map_or(id, |sequence| sequence.counter())
+fn counter_of(facts: &SessionInfo, id: SequenceId) -> SequenceId {
+    facts.catalog.sequence(id).map_or(id, |sequence| sequence.counter_id())
 }
 
 /// The next value, if the node has one cached. Only a statement that has been through [`refill`] may follow a changed sequence.
-pub(crate) fn take(facts: &SessionFacts, id: SequenceId, has_refilled: bool) -> Option<i64> {
+pub(crate) fn take(facts: &SessionInfo, id: SequenceId, has_refilled: bool) -> Option<i64> {
     let mut supplies = facts.sequences.supplies.lock();
     let mut supply = supplies.get_mut(&counter_of(facts, id))?;
     let mut newer = None;
     while supply.suspension > 0 {
-        let counter = newer.insert(supply.successor.clone().filter(|_| has_refilled)?).counter();
+        let counter = newer.insert(supply.successor.clone().filter(|_| has_refilled)?).counter_id();
         supply = supplies.get_mut(&counter)?;
     }
     let value = supply.take()?;
     if supply.low > 0
-        && supply.left() < supply.low
+        && supply.remaining() < supply.low
         && let Some(sequence) = newer.as_ref().or_else(|| facts.catalog.sequence(id))
     {
-        drop(begin_refill(&facts.state.client, facts, sequence, supply, BLOCK_VALUES));
+        drop(begin_refill(&facts.state.client, facts, sequence, supply, DEFAULT_BLOCK_VALUES));
     }
     Some(value)
 }
 
 /// Takes back the values of a statement that turned out to have an outdated plan, so that its next try leaves no gap. A value
 /// stays taken if a later one is.
-pub(crate) fn give_back(facts: &SessionFacts, drawn: Vec<SequenceDraw>) {
+pub(crate) fn return_drawn_values(facts: &SessionInfo, drawn: Vec<SequenceDraw>) {
     for SequenceDraw { sequence, value, before } in drawn.into_iter().rev() {
         let mut supplies = facts.sequences.supplies.lock();
         let block = supplies.get_mut(&counter_of(facts, sequence)).and_then(|supply| supply.blocks.front_mut());
-        if let Some(block) = block.filter(|block| block.left < block.size && block.after(-1) == value) {
+        if let Some(block) = block.filter(|block| block.left < block.size && block.value_after(-1) == value) {
             (block.next, block.left) = (value, block.left + 1);
         }
         drop(supplies);
@@ -85,26 +87,32 @@ pub(crate) fn give_back(facts: &SessionFacts, drawn: Vec<SequenceDraw>) {
 pub async fn refill(
     txn: &mut Transaction,
     client: &Client,
-    facts: &SessionFacts,
+    facts: &SessionInfo,
     id: SequenceId,
     earlier: u32,
 ) -> Result<()> {
     let sequence = &await_change(txn, facts, id).await?;
-    if sequence.counter() != counter_of(facts, id) {
+    if sequence.counter_id() != counter_of(facts, id) {
         // The change may have emptied a table too, whose old rows would refuse the new values as duplicates.
-        txn.follow_change().await?;
+        txn.adapt_to_schema_change().await?;
     }
     let refill = {
         let mut supplies = facts.sequences.supplies.lock();
-        let supply = supplies.entry(sequence.counter()).or_default();
-        if supply.left() > 0 {
+        let supply = supplies.entry(sequence.counter_id()).or_default();
+        if supply.remaining() > 0 {
             return Ok(());
         }
-        begin_refill(client, facts, sequence, supply, BLOCK_VALUES << (earlier / DOUBLING_AFTER).min(MAX_DOUBLINGS))
+        begin_refill(
+            client,
+            facts,
+            sequence,
+            supply,
+            DEFAULT_BLOCK_VALUES << (earlier / BLOCKS_BEFORE_DOUBLING).min(MAX_BLOCK_DOUBLINGS),
+        )
     };
     match refill.await {
         // A change has overtaken the refill. The next call follows it.
-        Ok(Err(_)) if facts.sequences.is_suspended(sequence.counter()) => Ok(()),
+        Ok(Err(_)) if facts.sequences.is_suspended(sequence.counter_id()) => Ok(()),
         Ok(ended) => ended.map_err(|error| {
             let state = error.sqlstate().unwrap_or(SqlState::INTERNAL_ERROR);
             Error::new(state, error.message().to_owned()).with_kind(error.kind()).with_source(error)
@@ -116,33 +124,33 @@ pub async fn refill(
 /// The refill of a supply that is under way; begins one of at least `least` values if there is none.
 fn begin_refill(
     client: &Client,
-    facts: &SessionFacts,
+    facts: &SessionInfo,
     sequence: &Arc<Sequence>,
-    supply: &mut SequenceSupply,
+    supply: &mut CachedSequenceValues,
     least: i64,
 ) -> SequenceRefill {
     if let Some(refill) = &supply.refill {
         return refill.clone();
     }
     let now = facts.runtime.now();
-    let growth = if client.is_spread() { FAR_GROWTH } else { NEAR_GROWTH };
-    let paced = if client.other_nodes() > 0 { supply.size_at(now, growth) } else { BLOCK_VALUES };
+    let growth = if client.is_geo_distributed() { WAN_BLOCK_GROWTH_FACTOR } else { LAN_BLOCK_GROWTH_FACTOR };
+    let paced = if client.other_node_count() > 0 { supply.paced_block_size(now, growth) } else { DEFAULT_BLOCK_VALUES };
     let (ended, refill) = oneshot::channel();
     let refill = refill.shared();
     (supply.refill, supply.last, supply.low) = (Some(refill.clone()), Some((now, paced)), 0);
     let (own, sequences, sequence, taker) = (refill.clone(), facts.sequences.clone(), sequence.clone(), client.clone());
     client.spawn(async move {
-        let taken = retry(&taker, |txn| {
+        let taken = run_txn_with_retries(&taker, |txn| {
             let sequence = sequence.clone();
             Box::pin(async move { take_block(txn, &sequence, least, paced).await })
         });
         let taken = taken.await;
-        if let Some(supply) = sequences.supplies.lock().get_mut(&sequence.counter())
+        if let Some(supply) = sequences.supplies.lock().get_mut(&sequence.counter_id())
             && supply.refill.take_if(|refill| refill.ptr_eq(&own)).is_some()
             && let Ok(block) = taken
         {
             supply.blocks.push_back(block);
-            supply.low = if paced > BLOCK_VALUES { block.size / 2 } else { 0 };
+            supply.low = if paced > DEFAULT_BLOCK_VALUES { block.size / 2 } else { 0 };
         }
         drop(ended.send(taken.map(drop).map_err(Arc::new)));
     });
@@ -150,7 +158,7 @@ fn begin_refill(
 }
 
 /// Whether the current role may see the last value of a sequence.
-pub(crate) fn may_see_value(facts: &SessionFacts, id: SequenceId) -> bool {
+pub(crate) fn may_see_value(facts: &SessionInfo, id: SequenceId) -> bool {
     let rights = facts.actor.rights_on(&facts.rights, ObjectClass::Sequence, id.0);
     facts.actor.superuser || rights.has(Rights::SELECT) || rights.has(Rights::USAGE)
 }
@@ -158,11 +166,11 @@ pub(crate) fn may_see_value(facts: &SessionFacts, id: SequenceId) -> bool {
 /// The last values handed out, as far as this node knows. The unused rest of its own blocks does not count.
 pub async fn last_states(
     client: &Client,
-    facts: &SessionFacts,
+    facts: &SessionInfo,
     ids: Vec<SequenceId>,
 ) -> Result<BTreeMap<SequenceId, SequenceState>> {
     let ids: Vec<(SequenceId, SequenceId)> = ids.into_iter().map(|id| (id, counter_of(facts, id))).collect();
-    let stored = retry(client, |txn| {
+    let stored = run_txn_with_retries(client, |txn| {
         let ids = ids.clone();
         Box::pin(async move {
             let mut states = BTreeMap::new();
@@ -178,12 +186,12 @@ pub async fn last_states(
     let supplies = facts.sequences.supplies.lock();
     let given = |(id, mut state): (SequenceId, SequenceState)| {
         for block in supplies.get(&counter_of(facts, id)).into_iter().flat_map(|supply| supply.blocks.iter().rev()) {
-            if block.after(block.left - 1) == state.last {
+            if block.value_after(block.left - 1) == state.last {
                 // A block that begins a cycle has no value before its first.
                 state = if block.left == block.size {
                     block.before
                 } else {
-                    SequenceState { last: block.after(-1), ..state }
+                    SequenceState { last: block.value_after(-1), ..state }
                 };
             }
         }
@@ -193,14 +201,14 @@ pub async fn last_states(
 }
 
 /// `setval`
-pub async fn set(client: &Client, facts: &SessionFacts, id: SequenceId, value: i64, called: bool) -> Result<()> {
+pub async fn set(client: &Client, facts: &SessionInfo, id: SequenceId, value: i64, called: bool) -> Result<()> {
     let (id, state) = (counter_of(facts, id), SequenceState { last: value, called });
     let refill = facts.sequences.discard(id);
     if let Some(refill) = refill {
         // If it committed second, it would take the values that follow the new one.
         drop(refill.await);
     }
-    retry(client, |txn| {
+    run_txn_with_retries(client, |txn| {
         Box::pin(async move {
             txn.get(&store::sequence_key(id), None).await?;
             txn.put(store::sequence_key(id), state.to_bytes());
@@ -208,41 +216,41 @@ pub async fn set(client: &Client, facts: &SessionFacts, id: SequenceId, value: i
         })
     })
     .await?;
-    facts.sequences.forget(id);
+    facts.sequences.invalidate(id);
     Ok(())
 }
 
 /// The stored state. Without one the sequence has been dropped, or restarted under another id.
-pub async fn state(txn: &mut Transaction, sequence: &Sequence) -> Result<SequenceState> {
-    match txn.get(&store::sequence_key(sequence.counter()), None).await? {
+pub async fn read_sequence_state(txn: &mut Transaction, sequence: &Sequence) -> Result<SequenceState> {
+    match txn.get(&store::sequence_key(sequence.counter_id()), None).await? {
         Some(bytes) => SequenceState::from_bytes(&bytes),
-        None => Err(changed(sequence)),
+        None => Err(sequence_changed_error(sequence)),
     }
 }
 
 /// The error for a sequence whose counter is gone.
-pub(crate) fn changed(sequence: &Sequence) -> Error {
+pub(crate) fn sequence_changed_error(sequence: &Sequence) -> Error {
     let message = format!("sequence \"{}\" was changed by another transaction", sequence.name);
     Error::new(SqlState::SERIALIZATION_FAILURE, message)
 }
 
 async fn take_block(txn: &mut Transaction, sequence: &Sequence, least: i64, paced: i64) -> Result<SequenceBlock> {
-    if txn.is_again() {
+    if txn.is_retry() {
         // Without a lock, a far node would lose every race with a near one.
-        txn.get(&store::sequence_key(sequence.counter()), Some((LockMode::Update, LockWait::Wait))).await?;
+        txn.get(&store::sequence_key(sequence.counter_id()), Some((LockMode::Update, LockWait::Wait))).await?;
     }
     let options = &sequence.options;
-    let before = state(txn, sequence).await?;
+    let before = read_sequence_state(txn, sequence).await?;
     let next = before.next(sequence)?;
     let end = if options.increment > 0 { options.max } else { options.min };
     let room = (i128::from(end) - i128::from(next)) / i128::from(options.increment);
-    let size = i128::from(options.cache.max(least)).max(i128::from(paced).min(room / SHARE));
+    let size = i128::from(options.cache.max(least)).max(i128::from(paced).min(room / REMAINING_VALUES_DIVISOR));
     let left = size.min(room + 1).max(1) as i64;
     let last = next + (left - 1) * options.increment;
-    txn.put(store::sequence_key(sequence.counter()), SequenceState { last, called: true }.to_bytes());
+    txn.put(store::sequence_key(sequence.counter_id()), SequenceState { last, called: true }.to_bytes());
     Ok(SequenceBlock { next, increment: options.increment, left, size: left, before })
 }
 
-fn gone(id: SequenceId) -> Error {
+fn sequence_dropped_error(id: SequenceId) -> Error {
     Error::new(SqlState::UNDEFINED_TABLE, format!("sequence with OID {id} does not exist"))
 }

@@ -1,11 +1,11 @@
 //! The check of a new value by the kind of its setting, and the kinds with a syntax of their own: encodings, styles and zones.
 
 use super::table::{ISOLATION_LEVELS, SettingContext, SettingDefinition, SettingKind};
-use super::value::{self, SettingUnit, boolean, choose, invalid};
+use super::value::{self, SettingUnit, invalid_value_error, parse_boolean, parse_enum_value};
 use quorate_types::error::{Error, SqlState};
 use quorate_types::{DateOrder, DateStyle, IntervalStyle, Zone};
 
-pub(super) fn changeable(definition: &SettingDefinition) -> Result<(), Error> {
+pub(super) fn check_changeable(definition: &SettingDefinition) -> Result<(), Error> {
     let why = match definition.preset {
         Some(SettingContext::Build) => "cannot be changed",
         Some(SettingContext::Start) => "cannot be changed without restarting the server",
@@ -20,17 +20,19 @@ pub(super) fn check(definition: &SettingDefinition, value: &str) -> Result<Strin
     match definition.kind {
         // `Settings::check` looks at styles, the session at roles.
         SettingKind::Text | SettingKind::Role | SettingKind::DateStyle => Ok(value.to_owned()),
-        SettingKind::Bool => boolean(value).map(|on| if on { "on" } else { "off" }.to_owned()).ok_or_else(|| {
+        SettingKind::Bool => parse_boolean(value).map(|on| if on { "on" } else { "off" }.to_owned()).ok_or_else(|| {
             let message = format!("parameter \"{}\" requires a Boolean value", definition.name);
             Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
         }),
-        SettingKind::Integer(low, high) => value::integer(definition, value, (low, high), SettingUnit::None),
-        SettingKind::Size(low, high, unit) => value::integer(definition, value, (low, high), unit),
-        SettingKind::Duration => value::integer(definition, value, (0, i64::from(i32::MAX)), SettingUnit::Milliseconds),
-        SettingKind::Real(low, high, unit) => value::real(definition, value, (low, high), unit),
-        SettingKind::Choice(words) => choose(definition, value, words),
-        SettingKind::Isolation => choose(definition, value, ISOLATION_LEVELS),
-        SettingKind::Encoding => encoding(value),
+        SettingKind::Integer(low, high) => value::normalize_integer(definition, value, (low, high), SettingUnit::None),
+        SettingKind::Size(low, high, unit) => value::normalize_integer(definition, value, (low, high), unit),
+        SettingKind::Duration => {
+            value::normalize_integer(definition, value, (0, i64::from(i32::MAX)), SettingUnit::Milliseconds)
+        }
+        SettingKind::Real(low, high, unit) => value::normalize_real(definition, value, (low, high), unit),
+        SettingKind::Choice(words) => parse_enum_value(definition, value, words),
+        SettingKind::Isolation => parse_enum_value(definition, value, ISOLATION_LEVELS),
+        SettingKind::Encoding => parse_encoding(value),
         SettingKind::SearchConfiguration => match quorate_types::search::TsConfiguration::named(value) {
             Some(known) => Ok(format!("pg_catalog.{}", known.name())),
             None => {
@@ -38,7 +40,7 @@ pub(super) fn check(definition: &SettingDefinition, value: &str) -> Result<Strin
                 Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message))
             }
         },
-        SettingKind::TimeZone => Ok(zone(value)?.name().to_owned()),
+        SettingKind::TimeZone => Ok(parse_time_zone(value)?.name().to_owned()),
         SettingKind::Transaction => Err(Error::unsupported(
             format!("parameter \"{}\" belongs to the transaction", definition.name),
             "Use SET TRANSACTION.",
@@ -47,23 +49,23 @@ pub(super) fn check(definition: &SettingDefinition, value: &str) -> Result<Strin
 }
 
 /// PostgreSQL encodings that are not supported here, as far as clients are known to ask for them.
-const OTHER_ENCODINGS: [&str; 22] = [
+const UNSUPPORTED_ENCODINGS: [&str; 22] = [
     "BIG5", "EUCCN", "EUCJP", "EUCKR", "EUCTW", "GB18030", "GBK", "KOI8R", "KOI8U", "LATIN2", "LATIN5", "LATIN9",
     "SJIS", "UHC", "WIN1250", "WIN1251", "WIN1253", "WIN1254", "WIN1255", "WIN1256", "WIN1257", "WIN1258",
 ];
 
-fn encoding(value: &str) -> Result<String, Error> {
+fn parse_encoding(value: &str) -> Result<String, Error> {
     let plain: String = value.chars().filter(char::is_ascii_alphanumeric).collect::<String>().to_ascii_uppercase();
     let name = match plain.as_str() {
         "UTF8" | "UNICODE" | "AUTO" => "UTF8",
         "SQLASCII" => "SQL_ASCII",
         "LATIN1" | "ISO88591" => "LATIN1",
         "WIN1252" | "WINDOWS1252" => "WIN1252",
-        other if OTHER_ENCODINGS.contains(&other) => {
+        other if UNSUPPORTED_ENCODINGS.contains(&other) => {
             let message = format!("client encoding \"{value}\" is not supported");
             return Err(Error::unsupported(message, "Use UTF8, LATIN1 or WIN1252."));
         }
-        _ => return Err(invalid("client_encoding", value)),
+        _ => return Err(invalid_value_error("client_encoding", value)),
     };
     Ok(name.to_owned())
 }
@@ -124,7 +126,7 @@ pub(super) fn interval_style(value: &str) -> IntervalStyle {
     }
 }
 
-pub(super) fn zone(value: &str) -> Result<Zone, Error> {
+pub(super) fn parse_time_zone(value: &str) -> Result<Zone, Error> {
     Zone::of_setting(value).ok_or_else(|| {
         Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("invalid value for parameter \"TimeZone\": \"{value}\""))
     })

@@ -3,7 +3,7 @@
 //! Savepoints, exception blocks and routines with SET keep versions of the settings. Versions share their values; each value is
 //! charged while any version has it, and each version for its own maps.
 
-use super::{Key, Settings};
+use super::{SettingKey, Settings};
 use crate::memory::{MemoryCharge, SessionMemory};
 use quorate_types::error::Result;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ pub(super) struct StoredSetting(Arc<(String, Option<MemoryCharge>)>);
 
 impl StoredSetting {
     /// A value that the session itself has decided, or that came with its connection.
-    pub(super) fn free(text: String) -> StoredSetting {
+    pub(super) fn uncharged(text: String) -> StoredSetting {
         StoredSetting(Arc::new((text, None)))
     }
 
@@ -49,15 +49,15 @@ impl Settings {
         self.memory.session = Some(session);
     }
 
-    pub(super) fn keep(&self, text: String) -> Result<StoredSetting> {
+    pub(super) fn store_charged(&self, text: String) -> Result<StoredSetting> {
         let charge = self.memory.charge(text.len() + 2 * ENTRY_OVERHEAD)?;
         Ok(StoredSetting(Arc::new((text, charge))))
     }
 
     /// Begins the version in which `key` changes.
-    pub(super) fn begin_version(&mut self, key: Option<&Key>) -> Result<()> {
+    pub(super) fn begin_version(&mut self, key: Option<&SettingKey>) -> Result<()> {
         let new = match key {
-            Some(Key::Own(name)) if !self.own.contains(name) => Some(name),
+            Some(SettingKey::Own(name)) if !self.own.contains(name) => Some(name),
             _ => None,
         };
         let names = self.memory.names + new.map_or(0, |name| name.len());

@@ -21,10 +21,10 @@ pub mod table;
 mod value;
 
 use crate::notice::Severity;
-use kinds::{changeable, changed_date_style, check, date_style, interval_style, zone};
+use kinds::{changed_date_style, check, check_changeable, date_style, interval_style, parse_time_zone};
 use memory::{SettingsMemory, StoredSetting};
-pub use privilege::{SettingRole, is_of_superusers, may_read, may_set, needs_rights};
-use quorate_planner::catalog::closest;
+pub use privilege::{SettingPermissions, check_may_read, check_may_set, is_superuser_setting, needs_rights};
+use quorate_planner::catalog::closest_name;
 use quorate_planner::optimizer;
 use quorate_planner::parser::IsolationLevel;
 use quorate_txn::CommitProtocol;
@@ -33,11 +33,11 @@ use quorate_types::{TextStyle, Zone};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use table::{DEFINITIONS, SettingDefinition, SettingKind};
-use value::invalid;
-pub use value::{SettingUnit, boolean, joined, plain};
+use value::invalid_value_error;
+pub use value::{SettingUnit, join_list_value, parse_boolean, value_in_base_unit};
 
 /// Rows of a batch, unless the setting `column_batch_rows` says otherwise.
-pub const BATCH_ROWS: usize = 1_024;
+pub const DEFAULT_BATCH_ROWS: usize = 1_024;
 /// The greatest value of that setting.
 pub const MAX_BATCH_ROWS: usize = 8_192;
 
@@ -98,7 +98,7 @@ pub struct DerivedSettings {
 
 /// Which setting.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Key {
+enum SettingKey {
     /// An index into [`DEFINITIONS`].
     Defined(usize),
     /// The name of a custom setting.
@@ -108,10 +108,10 @@ enum Key {
 /// The settings of one session.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    values: BTreeMap<Key, StoredSetting>,
-    local: BTreeMap<Key, StoredSetting>,
-    before_transaction: Option<BTreeMap<Key, StoredSetting>>,
-    defaults: BTreeMap<Key, StoredSetting>,
+    values: BTreeMap<SettingKey, StoredSetting>,
+    local: BTreeMap<SettingKey, StoredSetting>,
+    before_transaction: Option<BTreeMap<SettingKey, StoredSetting>>,
+    defaults: BTreeMap<SettingKey, StoredSetting>,
     /// The names of all custom settings that were ever set.
     own: BTreeSet<Arc<str>>,
     derived: DerivedSettings,
@@ -126,7 +126,7 @@ impl Default for Settings {
 
 impl Settings {
     /// Whether any setting differs from its value at the start of the session.
-    pub fn are_set(&self) -> bool {
+    pub fn has_changed_settings(&self) -> bool {
         !self.values.is_empty() || !self.own.is_empty()
     }
 
@@ -156,7 +156,7 @@ impl Settings {
                 is_replica: false,
                 refuses_policies: false,
                 operator_memory: 0,
-                column_batch_rows: BATCH_ROWS,
+                column_batch_rows: DEFAULT_BATCH_ROWS,
                 scan_page_rows: usize::MAX,
                 temp_file_limit: None,
                 txn_token: false,
@@ -176,26 +176,26 @@ impl Settings {
 
     /// The value of `name` as SHOW prints it.
     pub fn get(&self, name: &str) -> Option<&str> {
-        match find(name).ok()? {
-            Key::Own(name) if !self.own.contains(&name) => None,
+        match find_setting(name).ok()? {
+            SettingKey::Own(name) if !self.own.contains(&name) => None,
             key => Some(self.value(&key)),
         }
     }
 
     /// Every setting with a definition, and its value.
     pub fn all(&self) -> impl Iterator<Item = (&'static SettingDefinition, &str)> {
-        DEFINITIONS.iter().enumerate().map(|(index, definition)| (definition, self.value(&Key::Defined(index))))
+        DEFINITIONS.iter().enumerate().map(|(index, definition)| (definition, self.value(&SettingKey::Defined(index))))
     }
 
     /// The settings whose changes are reported to clients.
     pub fn reported(&self) -> impl Iterator<Item = (&'static str, &str)> {
         let reported = DEFINITIONS.iter().enumerate().filter(|(_, definition)| definition.reported);
-        reported.map(|(index, definition)| (definition.name, self.value(&Key::Defined(index))))
+        reported.map(|(index, definition)| (definition.name, self.value(&SettingKey::Defined(index))))
     }
 
     /// The value that RESET goes back to, and where the present one comes from, as `pg_settings` says it.
-    pub fn origin(&self, definition: &SettingDefinition) -> (&str, &'static str) {
-        let Ok(key) = find(definition.name) else { return (definition.default, "default") };
+    pub fn reset_value_and_source(&self, definition: &SettingDefinition) -> (&str, &'static str) {
+        let Ok(key) = find_setting(definition.name) else { return (definition.default, "default") };
         let default = self.defaults.get(&key);
         let source = match () {
             () if self.local.contains_key(&key) || self.values.contains_key(&key) => "session",
@@ -208,8 +208,8 @@ impl Settings {
 
     /// The value that RESET goes back to.
     pub fn default_of(&self, name: &str) -> Result<&str, Error> {
-        match find(name)? {
-            Key::Defined(index) => Ok(self.origin(&DEFINITIONS[index]).0),
+        match find_setting(name)? {
+            SettingKey::Defined(index) => Ok(self.reset_value_and_source(&DEFINITIONS[index]).0),
             key => Ok(self.defaults.get(&key).map_or("", StoredSetting::as_str)),
         }
     }
@@ -218,14 +218,14 @@ impl Settings {
     pub fn set_default(&mut self, name: &str, value: &str) -> Result<(), Error> {
         let (key, value) = self.check(name, value)?;
         self.begin_version(Some(&key))?;
-        self.defaults.insert(key.clone(), StoredSetting::free(value));
-        self.derive(&key)
+        self.defaults.insert(key.clone(), StoredSetting::uncharged(value));
+        self.update_derived(&key)
     }
 
     /// Sets a value that the server decides, such as `is_superuser`.
     pub fn set_fixed(&mut self, name: &str, value: impl Into<String>) {
-        if let Ok(key) = find(name) {
-            self.defaults.insert(key, StoredSetting::free(value.into()));
+        if let Ok(key) = find_setting(name) {
+            self.defaults.insert(key, StoredSetting::uncharged(value.into()));
         }
     }
 
@@ -233,9 +233,9 @@ impl Settings {
     /// one, a local value is checked and then discarded.
     pub fn set(&mut self, name: &str, value: &str, local: bool, in_transaction: bool) -> Result<(), Error> {
         let (key, value) = self.check(name, value)?;
-        let value = self.keep(value)?;
+        let value = self.store_charged(value)?;
         self.begin_version(Some(&key))?;
-        self.remember(in_transaction);
+        self.save_for_rollback(in_transaction);
         match (local, in_transaction) {
             (true, false) => return Ok(()),
             (true, true) => self.local.insert(key.clone(), value),
@@ -244,37 +244,36 @@ impl Settings {
                 self.values.insert(key.clone(), value)
             }
         };
-        self.derive(&key)
+        self.update_derived(&key)
     }
 
     /// RESET, or SET ... TO DEFAULT.
     pub fn reset(&mut self, name: &str, in_transaction: bool) -> Result<(), Error> {
-        let key = find(name)?;
-        if let Key::Defined(index) = key {
-            changeable(&DEFINITIONS[index])?;
+        let key = find_setting(name)?;
+        if let SettingKey::Defined(index) = key {
+            check_changeable(&DEFINITIONS[index])?;
         }
         self.begin_version(Some(&key))?;
-        self.remember(in_transaction);
+        self.save_for_rollback(in_transaction);
         self.local.remove(&key);
         self.values.remove(&key);
-        self.derive(&key)
+        self.update_derived(&key)
     }
 
     /// RESET ALL, which keeps the session's roles.
     pub fn reset_all(&mut self, in_transaction: bool) -> Result<(), Error> {
         self.begin_version(None)?;
-        self.remember(in_transaction);
-        let stays =
-            |key: &Key| matches!(key, Key::Defined(index) if matches!(DEFINITIONS[*index].kind, SettingKind::Role));
-        let keys: BTreeSet<Key> = self.values.keys().chain(self.local.keys()).cloned().collect();
+        self.save_for_rollback(in_transaction);
+        let stays = |key: &SettingKey| matches!(key, SettingKey::Defined(index) if matches!(DEFINITIONS[*index].kind, SettingKind::Role));
+        let keys: BTreeSet<SettingKey> = self.values.keys().chain(self.local.keys()).cloned().collect();
         self.values.retain(|key, _| stays(key));
         self.local.retain(|key, _| stays(key));
-        keys.iter().try_for_each(|key| self.derive(key))
+        keys.iter().try_for_each(|key| self.update_derived(key))
     }
 
     /// Ends the transaction: drops the local values and, after a rollback, the other values that it set.
     pub fn end_transaction(&mut self, committed: bool) {
-        let mut touched: BTreeSet<Key> = std::mem::take(&mut self.local).into_keys().collect();
+        let mut touched: BTreeSet<SettingKey> = std::mem::take(&mut self.local).into_keys().collect();
         if let Some(before) = self.before_transaction.take()
             && !committed
         {
@@ -282,7 +281,7 @@ impl Settings {
             self.values = before;
         }
         for key in touched {
-            if let Err(error) = self.derive(&key) {
+            if let Err(error) = self.update_derived(&key) {
                 tracing::warn!(%error, "a setting that was valid before is not any more");
             }
         }
@@ -293,32 +292,34 @@ impl Settings {
         !self.local.is_empty() || self.before_transaction.is_some()
     }
 
-    fn value(&self, key: &Key) -> &str {
+    fn value(&self, key: &SettingKey) -> &str {
         let set = self.local.get(key).or_else(|| self.values.get(key)).or_else(|| self.defaults.get(key));
         match (set, key) {
             (Some(value), _) => value.as_str(),
-            (None, Key::Defined(index)) => DEFINITIONS[*index].default,
-            (None, Key::Own(_)) => "",
+            (None, SettingKey::Defined(index)) => DEFINITIONS[*index].default,
+            (None, SettingKey::Own(_)) => "",
         }
     }
 
-    fn remember(&mut self, in_transaction: bool) {
+    fn save_for_rollback(&mut self, in_transaction: bool) {
         if in_transaction && self.before_transaction.is_none() {
             self.before_transaction = Some(self.values.clone());
         }
     }
 
     /// The setting and the value as it is kept.
-    fn check(&self, name: &str, value: &str) -> Result<(Key, String), Error> {
-        let key = find(name)?;
-        let Key::Defined(index) = key else { return Ok((key, value.to_owned())) };
+    fn check(&self, name: &str, value: &str) -> Result<(SettingKey, String), Error> {
+        let key = find_setting(name)?;
+        let SettingKey::Defined(index) = key else { return Ok((key, value.to_owned())) };
         let definition = &DEFINITIONS[index];
-        changeable(definition)?;
+        check_changeable(definition)?;
         let value = match definition.kind {
             // The parts that the new style does not name stay unchanged.
             SettingKind::DateStyle => changed_date_style(value, self.get("DateStyle").unwrap_or_default())
-                .map_err(|detail| invalid(definition.name, value).with_detail(detail))?,
-            SettingKind::Text if definition.name == "optimizer_rules_off" => value::rules(value)?.names().join(", "),
+                .map_err(|detail| invalid_value_error(definition.name, value).with_detail(detail))?,
+            SettingKind::Text if definition.name == "optimizer_rules_off" => {
+                value::parse_optimizer_rules(value)?.names().join(", ")
+            }
             _ => check(definition, value)?,
         };
         if definition.supported.is_empty() || definition.supported.contains(&value.as_str()) {
@@ -328,11 +329,11 @@ impl Settings {
         Err(Error::unsupported(message, format!("Supported: {}.", definition.supported.join(", "))))
     }
 
-    fn derive(&mut self, key: &Key) -> Result<(), Error> {
-        let Key::Defined(index) = key else { return Ok(()) };
+    fn update_derived(&mut self, key: &SettingKey) -> Result<(), Error> {
+        let SettingKey::Defined(index) = key else { return Ok(()) };
         let value = self.value(key).to_owned();
         match DEFINITIONS[*index].name {
-            "TimeZone" => self.derived.zone = zone(&value)?,
+            "TimeZone" => self.derived.zone = parse_time_zone(&value)?,
             "DateStyle" => (self.derived.style.dates, self.derived.style.date_order) = date_style(&value),
             "IntervalStyle" => self.derived.style.intervals = interval_style(&value),
             "bytea_output" => self.derived.escapes_bytea = value == "escape",
@@ -347,7 +348,7 @@ impl Settings {
                 let limit = std::time::Duration::from_millis(milliseconds(&value));
                 self.derived.slow_after = (!value.starts_with('-')).then_some(limit);
             }
-            "client_min_messages" => self.derived.least_severity = least_severity(&value),
+            "client_min_messages" => self.derived.least_severity = min_severity(&value),
             "commit_protocol" => self.derived.commit_protocol = commit_protocol(&value),
             "postpone_locks" => self.derived.postpones_locks = value == "on",
             "row_security" => self.derived.refuses_policies = value == "off",
@@ -365,7 +366,7 @@ impl Settings {
             "enable_hashjoin" => self.derived.planning.hash_joins = value == "on",
             "enable_indexscan" => self.derived.planning.index_scans = value == "on",
             "enable_seqscan" => self.derived.planning.sequential_scans = value == "on",
-            "optimizer_rules_off" => self.derived.planning.rules_off = value::rules(&value)?,
+            "optimizer_rules_off" => self.derived.planning.rules_off = value::parse_optimizer_rules(&value)?,
             "optimizer_seed" => self.derived.planning.seed = value.parse().unwrap_or(0),
             "track_counts" => self.derived.refreshes_statistics = value == "on",
             "optimizer" => self.derived.planning.optimizer = value == "on",
@@ -394,7 +395,7 @@ pub fn milliseconds(value: &str) -> u64 {
 }
 
 /// `None`: errors only.
-fn least_severity(level: &str) -> Option<Severity> {
+fn min_severity(level: &str) -> Option<Severity> {
     match level {
         "error" => None,
         "warning" => Some(Severity::Warning),
@@ -411,15 +412,15 @@ fn commit_protocol(name: &str) -> CommitProtocol {
 }
 
 /// The setting of a name; 42704 if there can be none.
-fn find(name: &str) -> Result<Key, Error> {
+fn find_setting(name: &str) -> Result<SettingKey, Error> {
     let place = DEFINITIONS.binary_search_by(|definition| {
         let lower = |byte: u8| byte.to_ascii_lowercase();
         definition.name.bytes().map(lower).cmp(name.bytes().map(lower))
     });
     match place {
-        Ok(index) => Ok(Key::Defined(index)),
-        Err(_) if !name.contains('.') => Err(unrecognized(name)),
-        Err(_) if name.split('.').all(is_identifier) => Ok(Key::Own(name.to_lowercase().into())),
+        Ok(index) => Ok(SettingKey::Defined(index)),
+        Err(_) if !name.contains('.') => Err(unrecognized_setting_error(name)),
+        Err(_) if name.split('.').all(is_identifier) => Ok(SettingKey::Own(name.to_lowercase().into())),
         Err(_) => Err(Error::new(SqlState::INVALID_NAME, format!("invalid configuration parameter name \"{name}\""))
             .with_detail("Custom parameter names must be two or more simple identifiers separated by dots.")),
     }
@@ -436,33 +437,35 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 }
 
 /// The settings that PostgreSQL 16 to 18 have added for sessions, and Quorate lacks.
-const NEWER: &str = "createrole_self_grant debug_logical_replication_streaming debug_parallel_query \
+const UNSUPPORTED_NEWER_PG_SETTINGS: &str = "createrole_self_grant debug_logical_replication_streaming debug_parallel_query \
     enable_distinct_reordering enable_group_by_reordering enable_presorted_aggregate enable_self_join_elimination \
     event_triggers extension_control_path file_copy_method icu_validation_level io_combine_limit log_lock_failures \
     md5_password_warnings scram_iterations track_cost_delay_timing vacuum_buffer_usage_limit \
     vacuum_max_eager_freeze_failure_rate vacuum_truncate";
 
-fn unrecognized(name: &str) -> Error {
+fn unrecognized_setting_error(name: &str) -> Error {
     let is_listed = |(names, _): &(&str, &str)| names.split(' ').any(|known| known.eq_ignore_ascii_case(name));
-    if let Some((_, hint)) = server::REFUSED.into_iter().chain([(NEWER, "Leave it out.")]).find(is_listed) {
+    if let Some((_, hint)) =
+        server::REFUSED_SETTINGS.into_iter().chain([(UNSUPPORTED_NEWER_PG_SETTINGS, "Leave it out.")]).find(is_listed)
+    {
         return Error::unsupported(format!("the setting \"{name}\" is not supported"), hint);
     }
     let error = Error::new(SqlState::UNDEFINED_OBJECT, format!("unrecognized configuration parameter \"{name}\""));
-    match closest(name, names()) {
+    match closest_name(name, names()) {
         Some(near) => error.with_hint(format!("Perhaps you meant \"{near}\".")),
         None => error,
     }
 }
 
 /// The name of a setting in the case in which PostgreSQL prints it.
-pub fn canonical(name: &str) -> String {
+pub fn canonical_name(name: &str) -> String {
     let known = names().find(|known| known.eq_ignore_ascii_case(name));
     known.map_or_else(|| name.to_lowercase(), str::to_owned)
 }
 
 /// The error of a setting that does not exist.
-pub fn unknown_setting(name: &str) -> Error {
-    unrecognized(name)
+pub fn unknown_setting_error(name: &str) -> Error {
+    unrecognized_setting_error(name)
 }
 
 /// Splits `"$user", public` into names: quoted ones as they are, others in lower case.
@@ -536,7 +539,7 @@ mod tests {
         assert_eq!(settings.get("app.tenant"), Some("7"));
         settings.end_transaction(true);
         assert_eq!(settings.get("app.tenant"), Some(""), "as in PostgreSQL");
-        assert!(settings.are_set(), "the next user of a pooled session could tell");
+        assert!(settings.has_changed_settings(), "the next user of a pooled session could tell");
         for wrong in ["app.", "app..x", "1app.x", "app.x y"] {
             assert_eq!(settings.set(wrong, "1", false, false).unwrap_err().sqlstate(), Some(SqlState::INVALID_NAME));
         }

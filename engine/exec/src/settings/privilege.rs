@@ -1,12 +1,12 @@
 //! The one way in which a role changes a setting: SET, RESET, `set_config`, the SET clause of a routine and start-up options.
 
 use super::Settings;
-use crate::authority::Authority;
+use crate::authority::RoleSource;
 use quorate_planner::catalog::{ActingRole, CatalogView, DatabaseId, RoleId};
 use quorate_types::error::{Error, Result, SqlState};
 
 /// The settings that only superusers change, as in PostgreSQL: they lift limits and rules, or decide what is recorded.
-const OF_SUPERUSERS: &[&str] = &[
+const SUPERUSER_SETTINGS: &[&str] = &[
     "allow_in_place_tablespaces",
     "allow_system_table_mods",
     "commit_delay",
@@ -50,7 +50,7 @@ const OF_SUPERUSERS: &[&str] = &[
 ];
 
 /// The settings that only members of `pg_read_all_settings` read, as in PostgreSQL.
-const SECRET: &[&str] = &[
+const READ_RESTRICTED_SETTINGS: &[&str] = &[
     "config_file",
     "data_directory",
     "external_pid_file",
@@ -64,11 +64,13 @@ const SECRET: &[&str] = &[
     "ssl_min_protocol_version",
     "unix_socket_directories",
 ];
-const READ_ALL_SETTINGS: RoleId = RoleId(3_374);
+const PG_READ_ALL_SETTINGS_ROLE: RoleId = RoleId(3_374);
 
 /// 42501 if the setting is hidden from the role.
-pub fn may_read(actor: &ActingRole, name: &str) -> Result<()> {
-    if !SECRET.iter().any(|known| known.eq_ignore_ascii_case(name)) || actor.holds(READ_ALL_SETTINGS) {
+pub fn check_may_read(actor: &ActingRole, name: &str) -> Result<()> {
+    if !READ_RESTRICTED_SETTINGS.iter().any(|known| known.eq_ignore_ascii_case(name))
+        || actor.has_privileges_of(PG_READ_ALL_SETTINGS_ROLE)
+    {
         return Ok(());
     }
     let message = format!("must be superuser or have privileges of pg_read_all_settings to examine \"{name}\"");
@@ -76,8 +78,8 @@ pub fn may_read(actor: &ActingRole, name: &str) -> Result<()> {
 }
 
 /// Whether only superusers change a setting.
-pub fn is_of_superusers(name: &str) -> bool {
-    OF_SUPERUSERS.iter().any(|known| known.eq_ignore_ascii_case(name))
+pub fn is_superuser_setting(name: &str) -> bool {
+    SUPERUSER_SETTINGS.iter().any(|known| known.eq_ignore_ascii_case(name))
 }
 
 /// The setting of a role that this name means.
@@ -87,21 +89,21 @@ fn role_setting(name: &str) -> Option<&'static str> {
 
 /// Whether a change of the setting depends on the roles and their rights.
 pub fn needs_rights(name: &str) -> bool {
-    is_of_superusers(name) || role_setting(name).is_some()
+    is_superuser_setting(name) || role_setting(name).is_some()
 }
 
 /// 42501 if the setting is for superusers and the role is none.
-pub fn may_set(actor: &ActingRole, name: &str) -> Result<()> {
-    if actor.superuser || !is_of_superusers(name) {
+pub fn check_may_set(actor: &ActingRole, name: &str) -> Result<()> {
+    if actor.superuser || !is_superuser_setting(name) {
         return Ok(());
     }
     Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, format!("permission denied to set parameter \"{name}\"")))
 }
 
 /// A role that changes settings.
-pub struct SettingRole<'s> {
+pub struct SettingPermissions<'s> {
     pub actor: &'s ActingRole,
-    pub authority: Authority,
+    pub authority: RoleSource,
     /// The catalog whose rights count.
     pub rights: &'s CatalogView,
     /// The role that logged in, and that of SET SESSION AUTHORIZATION.
@@ -111,25 +113,25 @@ pub struct SettingRole<'s> {
     pub in_transaction: bool,
 }
 
-impl SettingRole<'_> {
+impl SettingPermissions<'_> {
     /// Fails unless the role may give the setting this value, or reset it.
-    pub fn allow(&self, name: &str, value: Option<&str>) -> Result<()> {
-        let Some(setting) = role_setting(name) else { return may_set(self.actor, name) };
-        if self.authority != Authority::Session {
+    pub fn check_change_allowed(&self, name: &str, value: Option<&str>) -> Result<()> {
+        let Some(setting) = role_setting(name) else { return check_may_set(self.actor, name) };
+        if self.authority != RoleSource::Session {
             let action = format!("set parameter \"{setting}\"");
             self.authority.refuse_restricted(&action)?;
             let message = format!("cannot {action} within security-definer function");
             return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message));
         }
         match value.filter(|value| (setting, *value) != ("role", "none")) {
-            Some(role) => self.rights.role_to_become(setting, role, self.roles, self.database).map(drop),
+            Some(role) => self.rights.resolve_set_role(setting, role, self.roles, self.database).map(drop),
             None => Ok(()),
         }
     }
 
     /// SET; without a value, RESET.
     pub fn set(&self, settings: &mut Settings, name: &str, value: Option<&str>, local: bool) -> Result<()> {
-        self.allow(name, value)?;
+        self.check_change_allowed(name, value)?;
         match value {
             Some(value) => settings.set(name, value, local, self.in_transaction)?,
             None if local => {

@@ -5,7 +5,7 @@
 //! PostgreSQL's planner, memory and logs (`on`, `off`, `int`, `size`, `real`, `word`) are checked and stored, so that
 //! clients may set them, but have no effect.
 
-use super::value::{SettingUnit, general};
+use super::value::{SettingUnit, format_like_printf_g};
 use quorate_sort::IndirectSort;
 use std::sync::LazyLock;
 
@@ -99,7 +99,7 @@ impl SettingDefinition {
             Some(SettingContext::Build) => "internal",
             Some(SettingContext::Start) => "postmaster",
             Some(SettingContext::Reload) => "sighup",
-            None if super::is_of_superusers(self.name) => "superuser",
+            None if super::is_superuser_setting(self.name) => "superuser",
             None => "user",
         }
     }
@@ -131,7 +131,7 @@ impl SettingDefinition {
                 Some((low.to_string(), high.to_string()))
             }
             SettingKind::Duration => Some(("0".into(), MAX.to_string())),
-            SettingKind::Real(low, high, _) => Some((general(low), general(high))),
+            SettingKind::Real(low, high, _) => Some((format_like_printf_g(low), format_like_printf_g(high))),
             _ => None,
         }
     }
@@ -212,16 +212,16 @@ pub(super) const MAX: i64 = i32::MAX as i64;
 const LOG_LEVELS: &[&str] =
     &["debug5", "debug4", "debug3", "debug2", "debug1", "info", "notice", "warning", "error", "log", "fatal", "panic"];
 
-const ALWAYS_ITERATIVE: &str = "Has no effect: a vector search always goes on until it has its rows.";
+const ITERATIVE_SCAN_DESCRIPTION: &str = "Has no effect: a vector search always goes on until it has its rows.";
 
 /// All settings, by name in lower case.
 pub static DEFINITIONS: LazyLock<Vec<SettingDefinition>> = LazyLock::new(|| {
-    let mut all = [OF_SESSIONS, super::server::FACTS, super::server::ABSENT].concat();
+    let mut all = [SESSION_SETTINGS, super::server::SERVER_INFO_SETTINGS, super::server::ALWAYS_OFF_SETTINGS].concat();
     all.indirect_sort_by_key(|definition| definition.name.to_ascii_lowercase());
     all
 });
 
-const OF_SESSIONS: &[SettingDefinition] = &[
+const SESSION_SETTINGS: &[SettingDefinition] = &[
     define(
         "admission_timeout",
         "0",
@@ -371,9 +371,9 @@ const OF_SESSIONS: &[SettingDefinition] = &[
     ),
     real("hash_mem_multiplier", "2", (1.0, 1000.0), "Multiple of work_mem to use for hash tables."),
     define("hnsw.ef_search", "40", SettingKind::Integer(1, 1_000), "Sets the effort of a search of a vector index."),
-    word("hnsw.iterative_scan", "off", &["off", "relaxed_order", "strict_order"], ALWAYS_ITERATIVE),
-    int("hnsw.max_scan_tuples", "20000", (1, MAX), ALWAYS_ITERATIVE),
-    real("hnsw.scan_mem_multiplier", "1", (1.0, 1000.0), ALWAYS_ITERATIVE),
+    word("hnsw.iterative_scan", "off", &["off", "relaxed_order", "strict_order"], ITERATIVE_SCAN_DESCRIPTION),
+    int("hnsw.max_scan_tuples", "20000", (1, MAX), ITERATIVE_SCAN_DESCRIPTION),
+    real("hnsw.scan_mem_multiplier", "1", (1.0, 1000.0), ITERATIVE_SCAN_DESCRIPTION),
     define(
         "idle_in_transaction_session_timeout",
         "0",
@@ -392,8 +392,8 @@ const OF_SESSIONS: &[SettingDefinition] = &[
         SettingKind::Choice(&["postgres", "postgres_verbose", "sql_standard", "iso_8601"]),
         "Sets the display format for interval values.",
     ),
-    word("ivfflat.iterative_scan", "off", &["off", "relaxed_order"], ALWAYS_ITERATIVE),
-    int("ivfflat.max_probes", "32768", (1, 32_768), ALWAYS_ITERATIVE),
+    word("ivfflat.iterative_scan", "off", &["off", "relaxed_order"], ITERATIVE_SCAN_DESCRIPTION),
+    int("ivfflat.max_probes", "32768", (1, 32_768), ITERATIVE_SCAN_DESCRIPTION),
     define(
         "ivfflat.probes",
         "1",

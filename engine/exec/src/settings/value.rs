@@ -9,20 +9,20 @@ use quorate_planner::plan::choices::{OptimizerRule, RuleSet};
 use quorate_types::error::{Error, SqlState};
 
 /// Settings that take several values.
-const LISTS: [&str; 3] = ["search_path", "datestyle", "optimizer_rules_off"];
+const LIST_VALUED_SETTINGS: [&str; 3] = ["search_path", "datestyle", "optimizer_rules_off"];
 
 /// A value given as a list: names of a search path are quoted again where they must be.
 ///
 /// # Errors
 /// 22023 if the setting takes one value only.
-pub fn joined(name: &str, values: &[String]) -> Result<String, Error> {
+pub fn join_list_value(name: &str, values: &[String]) -> Result<String, Error> {
     match values {
         values if name == "search_path" => {
             let quote = |value: &String| quorate_planner::catalog::quote_ident(value);
             Ok(values.iter().map(quote).collect::<Vec<_>>().join(", "))
         }
         [value] => Ok(value.clone()),
-        values if LISTS.contains(&name) => Ok(values.join(", ")),
+        values if LIST_VALUED_SETTINGS.contains(&name) => Ok(values.join(", ")),
         _ => Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("SET {name} takes only one argument"))),
     }
 }
@@ -43,10 +43,10 @@ pub enum SettingUnit {
 }
 
 /// Names of units of memory, in bytes.
-const MEMORY: &[(f64, &str)] =
+const MEMORY_UNITS: &[(f64, &str)] =
     &[(1_099_511_627_776.0, "TB"), (1_073_741_824.0, "GB"), (1_048_576.0, "MB"), (1024.0, "kB"), (1.0, "B")];
 /// Names of units of time, in microseconds.
-const TIME: &[(f64, &str)] = &[(86.4e9, "d"), (3.6e9, "h"), (60e6, "min"), (1e6, "s"), (1e3, "ms"), (1.0, "us")];
+const TIME_UNITS: &[(f64, &str)] = &[(86.4e9, "d"), (3.6e9, "h"), (60e6, "min"), (1e6, "s"), (1e3, "ms"), (1.0, "us")];
 
 impl SettingUnit {
     /// As PostgreSQL names it.
@@ -66,12 +66,12 @@ impl SettingUnit {
     fn scale(self) -> (&'static [(f64, &'static str)], f64) {
         match self {
             SettingUnit::None => (&[], 1.0),
-            SettingUnit::Bytes => (MEMORY, 1.0),
-            SettingUnit::Kilobytes => (MEMORY, 1024.0),
-            SettingUnit::Blocks => (MEMORY, 8192.0),
-            SettingUnit::Megabytes => (MEMORY, 1_048_576.0),
-            SettingUnit::Milliseconds => (TIME, 1e3),
-            SettingUnit::Seconds => (TIME, 1e6),
+            SettingUnit::Bytes => (MEMORY_UNITS, 1.0),
+            SettingUnit::Kilobytes => (MEMORY_UNITS, 1024.0),
+            SettingUnit::Blocks => (MEMORY_UNITS, 8192.0),
+            SettingUnit::Megabytes => (MEMORY_UNITS, 1_048_576.0),
+            SettingUnit::Milliseconds => (TIME_UNITS, 1e3),
+            SettingUnit::Seconds => (TIME_UNITS, 1e6),
         }
     }
 
@@ -97,14 +97,14 @@ impl SettingUnit {
         let (units, own) = self.scale();
         let fits = |factor: f64| value * own >= factor && (value * own / factor).fract() < 1e-8;
         match units.iter().find(|(factor, _)| fits(*factor)) {
-            Some((factor, name)) => format!("{}{name}", general((value * own / factor).round())),
-            None => general(value),
+            Some((factor, name)) => format!("{}{name}", format_like_printf_g((value * own / factor).round())),
+            None => format_like_printf_g(value),
         }
     }
 
     fn hint(self) -> Option<&'static str> {
         match self.scale().0 {
-            units if std::ptr::eq(units, MEMORY) => {
+            units if std::ptr::eq(units, MEMORY_UNITS) => {
                 Some("Valid units for this parameter are \"B\", \"kB\", \"MB\", \"GB\", and \"TB\".")
             }
             [] => None,
@@ -135,7 +135,7 @@ fn number_length(text: &str) -> usize {
 }
 
 /// A number in the shorter of its forms, with six digits: C's `%g`.
-pub fn general(value: f64) -> String {
+pub fn format_like_printf_g(value: f64) -> String {
     if value == 0.0 {
         return "0".to_owned();
     }
@@ -154,75 +154,75 @@ pub fn general(value: f64) -> String {
 }
 
 /// A whole number between two bounds, as SHOW prints it.
-pub(super) fn integer(
+pub(super) fn normalize_integer(
     definition: &SettingDefinition,
     value: &str,
     (low, high): (i64, i64),
     unit: SettingUnit,
 ) -> Result<String, Error> {
-    let number = unit.read(value).map_err(|why| misread(definition, value, why, unit))?.round_ties_even();
+    let number = unit.read(value).map_err(|why| invalid_number_error(definition, value, why, unit))?.round_ties_even();
     if number.abs() > f64::from(i32::MAX) {
-        return Err(invalid(definition.name, value).with_hint("Value exceeds integer range."));
+        return Err(invalid_value_error(definition.name, value).with_hint("Value exceeds integer range."));
     }
     if number < low as f64 || number > high as f64 {
-        return Err(outside(definition.name, number, (low as f64, high as f64), unit));
+        return Err(out_of_range_error(definition.name, number, (low as f64, high as f64), unit));
     }
     // PostgreSQL shows the times of keep-alive probes as the socket has them, in plain seconds.
     let is_of_socket = definition.name.starts_with("tcp_keepalives_");
-    Ok(if is_of_socket { general(number) } else { unit.show(number) })
+    Ok(if is_of_socket { format_like_printf_g(number) } else { unit.show(number) })
 }
 
 /// A number between two bounds, as SHOW prints it.
-pub(super) fn real(
+pub(super) fn normalize_real(
     definition: &SettingDefinition,
     value: &str,
     (low, high): (f64, f64),
     unit: SettingUnit,
 ) -> Result<String, Error> {
-    let number = unit.read(value).map_err(|why| misread(definition, value, why, unit))?;
+    let number = unit.read(value).map_err(|why| invalid_number_error(definition, value, why, unit))?;
     if number < low || number > high {
-        return Err(outside(definition.name, number, (low, high), unit));
+        return Err(out_of_range_error(definition.name, number, (low, high), unit));
     }
     Ok(unit.show(number))
 }
 
 /// A value that SHOW prints, in the unit of `pg_settings`.
-pub fn plain(definition: &SettingDefinition, value: &str) -> String {
+pub fn value_in_base_unit(definition: &SettingDefinition, value: &str) -> String {
     let unit = match definition.kind {
         SettingKind::Size(_, _, unit) | SettingKind::Real(_, _, unit) => unit,
         SettingKind::Duration => SettingUnit::Milliseconds,
         _ => return value.to_owned(),
     };
-    unit.read(value).map_or_else(|_| value.to_owned(), general)
+    unit.read(value).map_or_else(|_| value.to_owned(), format_like_printf_g)
 }
 
 /// SQLSTATE 22023: the value cannot be read.
-pub(super) fn invalid(name: &str, value: &str) -> Error {
+pub(super) fn invalid_value_error(name: &str, value: &str) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("invalid value for parameter \"{name}\": \"{value}\""))
 }
 
-fn misread(definition: &SettingDefinition, value: &str, why: NumberError, unit: SettingUnit) -> Error {
-    let error = invalid(definition.name, value);
+fn invalid_number_error(definition: &SettingDefinition, value: &str, why: NumberError, unit: SettingUnit) -> Error {
+    let error = invalid_value_error(definition.name, value);
     match (why, unit.hint()) {
         (NumberError::NoUnit, Some(hint)) => error.with_hint(hint),
         _ => error,
     }
 }
 
-fn outside(name: &str, number: f64, (low, high): (f64, f64), unit: SettingUnit) -> Error {
+fn out_of_range_error(name: &str, number: f64, (low, high): (f64, f64), unit: SettingUnit) -> Error {
     let space = if unit == SettingUnit::None { "" } else { " " };
     let message = format!(
         "{}{space}{} is outside the valid range for parameter \"{name}\" ({} .. {})",
-        general(number),
+        format_like_printf_g(number),
         unit.name(),
-        general(low),
-        general(high)
+        format_like_printf_g(low),
+        format_like_printf_g(high)
     );
     Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
 }
 
 /// PostgreSQL's words for true and false, and their unique prefixes.
-pub fn boolean(value: &str) -> Option<bool> {
+pub fn parse_boolean(value: &str) -> Option<bool> {
     let value = value.trim().to_ascii_lowercase();
     let is_prefix_of = |word: &str, least: usize| value.len() >= least && word.starts_with(&value);
     match () {
@@ -235,7 +235,7 @@ pub fn boolean(value: &str) -> Option<bool> {
 }
 
 /// One of some words, which may include on and off in their other spellings.
-pub(super) fn choose(definition: &SettingDefinition, value: &str, words: &[&str]) -> Result<String, Error> {
+pub(super) fn parse_enum_value(definition: &SettingDefinition, value: &str, words: &[&str]) -> Result<String, Error> {
     let named = |value: &str| words.iter().find(|word| word.eq_ignore_ascii_case(value)).map(|word| (*word).to_owned());
     let spelt = || match value.to_ascii_lowercase().as_str() {
         "true" | "yes" | "1" => named("on"),
@@ -243,16 +243,16 @@ pub(super) fn choose(definition: &SettingDefinition, value: &str, words: &[&str]
         "debug" => named("debug2"),
         _ => None,
     };
-    named(value)
-        .or_else(spelt)
-        .ok_or_else(|| invalid(definition.name, value).with_hint(format!("Available values: {}.", words.join(", "))))
+    named(value).or_else(spelt).ok_or_else(|| {
+        invalid_value_error(definition.name, value).with_hint(format!("Available values: {}.", words.join(", ")))
+    })
 }
 
 /// The rules of the optimizer in a list of their names.
-pub fn rules(list: &str) -> Result<RuleSet, Error> {
+pub fn parse_optimizer_rules(list: &str) -> Result<RuleSet, Error> {
     RuleSet::parse(list).map_err(|name| {
         let names: Vec<&str> = OptimizerRule::NAMED.iter().map(|(name, _)| *name).collect();
-        invalid("optimizer_rules_off", name).with_hint(format!("Available values: {}.", names.join(", ")))
+        invalid_value_error("optimizer_rules_off", name).with_hint(format!("Available values: {}.", names.join(", ")))
     })
 }
 
@@ -277,7 +277,7 @@ mod tests {
 
     #[test]
     fn numbers_have_six_digits() {
-        let shown = [0.0025, 0.005, 1.5, 1000.0, f64::MAX, 1e-7].map(general);
+        let shown = [0.0025, 0.005, 1.5, 1000.0, f64::MAX, 1e-7].map(format_like_printf_g);
         assert_eq!(shown, ["0.0025", "0.005", "1.5", "1000", "1.79769e+308", "1e-07"]);
     }
 }

@@ -1,7 +1,7 @@
 //! A list of rows that is read any number of times: the first ones stay in memory, the others go to disk.
 
 use super::codec::{put_row, take_row};
-use super::{File, SpillBudget, unreadable};
+use super::{AccountedSpillFile, SpillBudget, corrupt_spill_error};
 use crate::Row;
 use crate::eval::Env;
 use crate::memory::{LIST_ROW_OVERHEAD, MemoryCharge};
@@ -13,7 +13,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 /// Rows of one read from memory, at most.
-const READ_ROWS: usize = 1_024;
+const MAX_ROWS_PER_READ: usize = 1_024;
 /// Decoded blocks that are cached for access by position: a window reads its row and both ends of its frames.
 const CACHED_BLOCKS: usize = 6;
 
@@ -23,14 +23,14 @@ pub struct RowBuffer {
     spill: SpillBudget,
     memory: MemoryCharge,
     head: Vec<Row>,
-    tail: Option<Box<Tail>>,
+    tail: Option<Box<SpilledRows>>,
     count: usize,
 }
 
 /// The rows after those in memory.
 #[derive(Debug)]
-struct Tail {
-    file: Arc<File>,
+struct SpilledRows {
+    file: Arc<AccountedSpillFile>,
     /// The written blocks, each with the position of its first row.
     blocks: Vec<(usize, SpillExtent)>,
     /// The block that is being filled, and the position of its first row.
@@ -43,7 +43,7 @@ impl RowBuffer {
     /// An empty list for an operator; `purpose` completes "out of memory for ...".
     pub fn new(env: &Env, purpose: &'static str) -> RowBuffer {
         let spill = SpillBudget::of(env, purpose);
-        RowBuffer { memory: spill.account.another(), spill, head: Vec::new(), tail: None, count: 0 }
+        RowBuffer { memory: spill.account.new_sibling(), spill, head: Vec::new(), tail: None, count: 0 }
     }
 
     /// The number of rows.
@@ -66,7 +66,7 @@ impl RowBuffer {
         }
         let tail = self.tail.get_or_insert_with(|| {
             let (file, open) = (self.spill.file(), (self.count, Vec::new()));
-            Box::new(Tail { file, blocks: Vec::new(), open, cache: Mutex::default() })
+            Box::new(SpilledRows { file, blocks: Vec::new(), open, cache: Mutex::default() })
         });
         put_row(&[&row[..]], &mut tail.open.1);
         self.count += 1;
@@ -89,7 +89,7 @@ impl RowBuffer {
     pub async fn read(&self, place: usize) -> Result<Cow<'_, [Row]>> {
         let Some(tail) = self.tail.as_ref().filter(|_| place >= self.head.len() && place < self.count) else {
             let rest = self.head.get(place..).unwrap_or_default();
-            return Ok(Cow::Borrowed(&rest[..rest.len().min(READ_ROWS)]));
+            return Ok(Cow::Borrowed(&rest[..rest.len().min(MAX_ROWS_PER_READ)]));
         };
         let (first, mut rows) = match tail.block_of(place) {
             Some((first, extent)) => (first, decode(&Box::pin(tail.file.read(extent)).await?)?),
@@ -101,23 +101,23 @@ impl RowBuffer {
 
     /// Reads the row at position `place`, for code that cannot wait. Blocks the thread for the read of one block,
     /// unless that is cached.
-    pub fn look<T>(&self, place: usize, look: impl FnOnce(&[Value]) -> Result<T>) -> Result<T> {
+    pub fn with_row_at<T>(&self, place: usize, look: impl FnOnce(&[Value]) -> Result<T>) -> Result<T> {
         if let Some(row) = self.head.get(place) {
             return look(row);
         }
-        let (first, rows) = self.tail.as_ref().ok_or_else(unreadable)?.cached(place)?;
-        look(rows.get(place - first).ok_or_else(unreadable)?)
+        let (first, rows) = self.tail.as_ref().ok_or_else(corrupt_spill_error)?.cached_block(place)?;
+        look(rows.get(place - first).ok_or_else(corrupt_spill_error)?)
     }
 }
 
-impl Tail {
+impl SpilledRows {
     /// The written block that has the row at `place`; `None` for the open one.
     fn block_of(&self, place: usize) -> Option<(usize, SpillExtent)> {
         let behind = self.blocks.partition_point(|(first, _)| *first <= place);
         self.blocks[..behind].last().copied().filter(|_| place < self.open.0)
     }
 
-    fn cached(&self, place: usize) -> Result<(usize, Arc<[Row]>)> {
+    fn cached_block(&self, place: usize) -> Result<(usize, Arc<[Row]>)> {
         let mut cache = self.cache.lock();
         match cache.iter().position(|(first, rows)| (*first..first + rows.len()).contains(&place)) {
             Some(at) => cache[..=at].rotate_right(1),

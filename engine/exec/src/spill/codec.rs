@@ -5,20 +5,20 @@
 //!   value   tag, payload        a value names its own variant, so no types are needed to read it
 //! ```
 
-use super::unreadable;
+use super::corrupt_spill_error;
 use crate::Row;
 use quorate_storage::codec;
 use quorate_types::error::Result;
-use quorate_types::row::{decode_row, encode_key_with, encode_row};
+use quorate_types::row::{decode_row, encode_key_with_shapes, encode_row};
 use quorate_types::{Array, Dimension, Text, Type, Value, stack};
 use std::sync::Arc;
 
-const NULL: u8 = 0;
-const INT4: u8 = 1;
-const INT8: u8 = 2;
-const TEXT: u8 = 3;
-const ARRAY: u8 = 4;
-const RECORD: u8 = 5;
+const NULL_TAG: u8 = 0;
+const INT4_TAG: u8 = 1;
+const INT8_TAG: u8 = 2;
+const TEXT_TAG: u8 = 3;
+const ARRAY_TAG: u8 = 4;
+const RECORD_TAG: u8 = 5;
 
 /// Lists the variants whose payload is a stored row of one column, each with its tag and the type that reads it.
 macro_rules! stored {
@@ -72,13 +72,13 @@ pub fn put_number(mut number: u64, out: &mut Vec<u8>) {
 pub fn take_number(bytes: &mut &[u8]) -> Result<u64> {
     let mut number = 0;
     for shift in (0..64).step_by(7) {
-        let byte = *bytes.split_off_first().ok_or_else(unreadable)?;
+        let byte = *bytes.split_off_first().ok_or_else(corrupt_spill_error)?;
         number |= u64::from(byte & 0x7f) << shift;
         if byte < 0x80 {
             return Ok(number);
         }
     }
-    Err(unreadable())
+    Err(corrupt_spill_error())
 }
 
 /// Appends one row, made of the values of all `parts`.
@@ -98,24 +98,24 @@ pub fn take_row(bytes: &mut &[u8]) -> Result<Row> {
 
 pub fn put_value(value: &Value, out: &mut Vec<u8>) {
     match value {
-        Value::Null => out.push(NULL),
+        Value::Null => out.push(NULL_TAG),
         Value::Int4(number) => {
-            out.push(INT4);
+            out.push(INT4_TAG);
             put_number(u64::from(*number as u32), out);
         }
         Value::Int8(number) => {
-            out.push(INT8);
+            out.push(INT8_TAG);
             put_number(*number as u64, out);
         }
-        Value::Text(text) => put_sized(TEXT, out, |out| out.extend_from_slice(text.as_bytes())),
+        Value::Text(text) => put_sized(TEXT_TAG, out, |out| out.extend_from_slice(text.as_bytes())),
         Value::Array(array) => {
             let shape: Vec<(u32, i32)> = array.dimensions().iter().map(|one| (one.length, one.lower)).collect();
-            put_sized(ARRAY, out, |out| out.extend(codec::encode(&(Type::from(array.element_type()), shape))));
-            stack::deeper(|| put_row(&[array.values()], out));
+            put_sized(ARRAY_TAG, out, |out| out.extend(codec::encode(&(Type::from(array.element_type()), shape))));
+            stack::with_enough_stack(|| put_row(&[array.values()], out));
         }
         Value::Record(fields) => {
-            out.push(RECORD);
-            stack::deeper(|| put_row(&[&fields[..]], out));
+            out.push(RECORD_TAG);
+            stack::with_enough_stack(|| put_row(&[&fields[..]], out));
         }
         other => put_stored(other, out),
     }
@@ -138,24 +138,28 @@ fn put_sized(tag: u8, out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
 
 fn take_sized<'b>(bytes: &mut &'b [u8]) -> Result<&'b [u8]> {
     let length = take_number(bytes)? as usize;
-    bytes.split_off(..length).ok_or_else(unreadable)
+    bytes.split_off(..length).ok_or_else(corrupt_spill_error)
 }
 
 fn take_value(bytes: &mut &[u8]) -> Result<Value> {
-    Ok(match *bytes.split_off_first().ok_or_else(unreadable)? {
-        NULL => Value::Null,
-        INT4 => Value::Int4(take_number(bytes)? as i32),
-        INT8 => Value::Int8(take_number(bytes)? as i64),
-        TEXT => Value::Text(Text::new(std::str::from_utf8(take_sized(bytes)?).map_err(|_| unreadable())?)),
-        ARRAY => {
+    Ok(match *bytes.split_off_first().ok_or_else(corrupt_spill_error)? {
+        NULL_TAG => Value::Null,
+        INT4_TAG => Value::Int4(take_number(bytes)? as i32),
+        INT8_TAG => Value::Int8(take_number(bytes)? as i64),
+        TEXT_TAG => Value::Text(Text::new(std::str::from_utf8(take_sized(bytes)?).map_err(|_| corrupt_spill_error())?)),
+        ARRAY_TAG => {
             let (element, shape): (Type, Vec<(u32, i32)>) =
-                codec::decode(take_sized(bytes)?).map_err(|_| unreadable())?;
+                codec::decode(take_sized(bytes)?).map_err(|_| corrupt_spill_error())?;
             let shape = shape.into_iter().map(|(length, lower)| Dimension { length, lower }).collect();
-            Value::Array(Arc::new(Array::with_dimensions(element, shape, stack::deeper(|| take_row(bytes))?)?))
+            Value::Array(Arc::new(Array::with_dimensions(
+                element,
+                shape,
+                stack::with_enough_stack(|| take_row(bytes))?,
+            )?))
         }
-        RECORD => Value::Record(stack::deeper(|| take_row(bytes))?.into()),
+        RECORD_TAG => Value::Record(stack::with_enough_stack(|| take_row(bytes))?.into()),
         tag => {
-            let ty = stored_type(tag).ok_or_else(unreadable)?;
+            let ty = stored_type(tag).ok_or_else(corrupt_spill_error)?;
             let mut row = [Value::Null];
             decode_row(take_sized(bytes)?, &[(0, 0, ty)], &mut row)?;
             let [value] = row;
@@ -166,5 +170,5 @@ fn take_value(bytes: &mut &[u8]) -> Result<Value> {
 
 /// Appends bytes that sort as [`Value::compare`] does. A NULL sorts last, and first when it is inverted.
 pub fn put_key(value: &Value, inverted: bool, out: &mut Vec<u8>) {
-    encode_key_with(out, value, inverted, true);
+    encode_key_with_shapes(out, value, inverted, true);
 }

@@ -1,6 +1,6 @@
 //! The merge of sorted runs, with one block of each in memory.
 
-use super::{File, unreadable};
+use super::{AccountedSpillFile, corrupt_spill_error};
 use crate::memory::MemoryCharge;
 use quorate_sort::IndirectSort;
 use quorate_storage::spill::SpillExtent;
@@ -12,7 +12,7 @@ use std::sync::Arc;
 /// Blocks of records in the order of their keys.
 #[derive(Debug)]
 pub(super) struct SortedRun {
-    pub file: Arc<File>,
+    pub file: Arc<AccountedSpillFile>,
     pub extents: Vec<SpillExtent>,
     /// The bytes of its largest block, which ends with a whole record.
     pub largest_block: usize,
@@ -35,7 +35,7 @@ pub(super) fn record_at(block: &[u8], offset: usize) -> Option<(Range<usize>, Ra
 
 /// A cursor in a run.
 #[derive(Debug)]
-struct Reader {
+struct RunReader {
     /// The index of the run. For equal keys, the earlier run comes first.
     run: usize,
     /// The blocks that are left, the next one last.
@@ -45,8 +45,8 @@ struct Reader {
     value: Range<usize>,
 }
 
-impl Reader {
-    fn order(&self) -> (&[u8], usize) {
+impl RunReader {
+    fn heap_key(&self) -> (&[u8], usize) {
         (&self.block[self.key.clone()], self.run)
     }
 
@@ -58,7 +58,7 @@ impl Reader {
             let Some(extent) = run.extents.pop() else { return Ok(false) };
             (self.block, offset) = (run.file.read(extent).await?, 0);
         }
-        (self.key, self.value) = record_at(&self.block, offset).ok_or_else(unreadable)?;
+        (self.key, self.value) = record_at(&self.block, offset).ok_or_else(corrupt_spill_error)?;
         Ok(true)
     }
 }
@@ -67,32 +67,32 @@ impl Reader {
 #[derive(Debug)]
 pub struct SortedCursor {
     /// A binary heap; the first reader has the smallest key.
-    readers: Vec<Reader>,
+    readers: Vec<RunReader>,
     memory: MemoryCharge,
 }
 
 impl SortedCursor {
     pub(super) async fn of_block(block: Vec<u8>, memory: MemoryCharge) -> Result<SortedCursor> {
-        SortedCursor::begin(vec![Reader { run: 0, rest: None, block, key: 0..0, value: 0..0 }], memory).await
+        SortedCursor::begin(vec![RunReader { run: 0, rest: None, block, key: 0..0, value: 0..0 }], memory).await
     }
 
     pub(super) async fn of_runs(runs: Vec<SortedRun>, memory: MemoryCharge) -> Result<SortedCursor> {
         let mut readers = Vec::with_capacity(runs.len());
         for (run, mut rest) in runs.into_iter().enumerate() {
             rest.extents.reverse();
-            readers.push(Reader { run, rest: Some(rest), block: Vec::new(), key: 0..0, value: 0..0 });
+            readers.push(RunReader { run, rest: Some(rest), block: Vec::new(), key: 0..0, value: 0..0 });
         }
         SortedCursor::begin(readers, memory).await
     }
 
-    async fn begin(all: Vec<Reader>, memory: MemoryCharge) -> Result<SortedCursor> {
+    async fn begin(all: Vec<RunReader>, memory: MemoryCharge) -> Result<SortedCursor> {
         let mut readers = Vec::with_capacity(all.len());
         for mut reader in all {
             if reader.advance().await? {
                 readers.push(reader);
             }
         }
-        readers.indirect_sort_by(|one, other| one.order().cmp(&other.order()));
+        readers.indirect_sort_by(|one, other| one.heap_key().cmp(&other.heap_key()));
         Ok(SortedCursor { readers, memory })
     }
 
@@ -106,7 +106,7 @@ impl SortedCursor {
     /// # Errors
     /// 58030 if the disk fails; 57014 if the statement is cancelled.
     pub async fn advance(&mut self) -> Result<()> {
-        interrupt::turn(4).await?;
+        interrupt::spend_and_yield(4).await?;
         let Some(first) = self.readers.first_mut() else { return Ok(()) };
         if !first.advance().await? {
             self.readers.swap_remove(0);
@@ -127,8 +127,8 @@ impl SortedCursor {
         let (readers, mut at) = (&mut self.readers, 0);
         loop {
             let children = (2 * at + 1..readers.len()).take(2);
-            match children.min_by(|one, other| readers[*one].order().cmp(&readers[*other].order())) {
-                Some(child) if readers[child].order() < readers[at].order() => {
+            match children.min_by(|one, other| readers[*one].heap_key().cmp(&readers[*other].heap_key())) {
+                Some(child) if readers[child].heap_key() < readers[at].heap_key() => {
                     readers.swap(at, child);
                     at = child;
                 }

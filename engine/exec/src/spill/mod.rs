@@ -28,7 +28,7 @@ pub use sorter::ExternalSorter;
 use crate::eval::Env;
 use crate::memory::{MemoryCharge, OperatorGauges, SessionMemory};
 use quorate_net::runtime::Runtime;
-use quorate_storage::spill::{DISK_RESERVE, SpillError, SpillExtent, SpillFile};
+use quorate_storage::spill::{MIN_FREE_DISK_BYTES, SpillError, SpillExtent, SpillFile};
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
@@ -51,7 +51,7 @@ impl SpillBudget {
     /// For an operator of a statement; `purpose` completes "out of memory for ...".
     pub fn of(env: &Env, purpose: &'static str) -> SpillBudget {
         let session_limit = env.settings.derived().temp_file_limit;
-        SpillBudget { account: env.reserve(purpose), runtime: env.facts.runtime.clone(), session_limit }
+        SpillBudget { account: env.new_memory_charge(purpose), runtime: env.facts.runtime.clone(), session_limit }
     }
 
     /// For work outside of a statement, with a share of the node's memory for queries.
@@ -60,12 +60,12 @@ impl SpillBudget {
     }
 
     fn block_bytes(&self) -> usize {
-        (self.account.share() / 16).clamp(MIN_BLOCK_BYTES, BLOCK_BYTES)
+        (self.account.spill_threshold() / 16).clamp(MIN_BLOCK_BYTES, BLOCK_BYTES)
     }
 
-    fn file(&self) -> Arc<File> {
+    fn file(&self) -> Arc<AccountedSpillFile> {
         let session = self.account.session().clone();
-        Arc::new(File {
+        Arc::new(AccountedSpillFile {
             blocks: session.spill_area().file(),
             bytes: AtomicUsize::new(0),
             session,
@@ -78,7 +78,7 @@ impl SpillBudget {
 
 /// A file that counts for its session and its operator.
 #[derive(Debug)]
-struct File {
+struct AccountedSpillFile {
     blocks: SpillFile,
     bytes: AtomicUsize,
     session: Arc<SessionMemory>,
@@ -87,15 +87,15 @@ struct File {
     runtime: Runtime,
 }
 
-impl File {
+impl AccountedSpillFile {
     async fn append(self: &Arc<Self>, block: Vec<u8>) -> Result<SpillExtent> {
         let file = self.clone();
-        blocking(&self.runtime, move || file.append_now(&block)).await
+        run_blocking(&self.runtime, move || file.append_now(&block)).await
     }
 
     async fn read(self: &Arc<Self>, extent: SpillExtent) -> Result<Vec<u8>> {
         let file = self.clone();
-        blocking(&self.runtime, move || file.read_now(extent)).await
+        run_blocking(&self.runtime, move || file.read_now(extent)).await
     }
 
     /// Blocks the thread.
@@ -109,16 +109,16 @@ impl File {
             let message = format!("temporary file size exceeds temp_file_limit ({}kB)", limit >> 10);
             return Err(Error::new(SqlState::CONFIGURATION_LIMIT_EXCEEDED, message));
         }
-        self.blocks.append(block).map_err(told)
+        self.blocks.append(block).map_err(to_sql_error)
     }
 
     /// Blocks the thread.
     fn read_now(&self, extent: SpillExtent) -> Result<Vec<u8>> {
-        self.blocks.read(extent).map_err(told)
+        self.blocks.read(extent).map_err(to_sql_error)
     }
 }
 
-impl Drop for File {
+impl Drop for AccountedSpillFile {
     fn drop(&mut self) {
         let bytes = *self.bytes.get_mut();
         self.session.spilled.fetch_sub(bytes, Relaxed);
@@ -128,14 +128,14 @@ impl Drop for File {
     }
 }
 
-async fn blocking<T: Send + 'static>(
+async fn run_blocking<T: Send + 'static>(
     runtime: &Runtime,
     work: impl FnOnce() -> Result<T> + Send + 'static,
 ) -> Result<T> {
-    runtime.blocking(work).await.unwrap_or_else(|| Err(Error::internal("the thread that spills rows has failed")))
+    runtime.run_blocking(work).await.unwrap_or_else(|| Err(Error::internal("the thread that spills rows has failed")))
 }
 
-fn told(error: SpillError) -> Error {
+fn to_sql_error(error: SpillError) -> Error {
     match error {
         SpillError::Quota(quota) => {
             Error::new(SqlState::CONFIGURATION_LIMIT_EXCEEDED, "out of disk for rows that do not fit in memory")
@@ -144,13 +144,16 @@ fn told(error: SpillError) -> Error {
         }
         SpillError::Disk(error @ quorate_storage::Error::DiskFull(_)) => {
             Error::new(SqlState::DISK_FULL, error.to_string())
-                .with_detail(format!("Statements leave the last {} MiB of the disk to the log.", DISK_RESERVE >> 20))
+                .with_detail(format!(
+                    "Statements leave the last {} MiB of the disk to the log.",
+                    MIN_FREE_DISK_BYTES >> 20
+                ))
                 .with_hint("Work on fewer rows or columns at a time, or free some space.")
         }
         SpillError::Disk(error) => Error::new(SqlState::IO_ERROR, error.to_string()),
     }
 }
 
-fn unreadable() -> Error {
+fn corrupt_spill_error() -> Error {
     Error::internal("spilled rows cannot be read")
 }

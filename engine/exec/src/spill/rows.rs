@@ -48,7 +48,7 @@ impl RowSorter {
         self.key.clear();
         self.key.extend_from_slice(&place.to_be_bytes());
         self.push_value(0, &[row])?;
-        self.make_room().await
+        self.spill_if_needed().await
     }
 
     fn push_value(&mut self, number: u64, row: &[&[Value]]) -> Result<()> {
@@ -58,9 +58,9 @@ impl RowSorter {
         self.sorter.push(&self.key, &self.value)
     }
 
-    /// See [`ExternalSorter::make_room`].
-    pub async fn make_room(&mut self) -> Result<()> {
-        self.sorter.make_room().await
+    /// See [`ExternalSorter::spill_if_needed`].
+    pub async fn spill_if_needed(&mut self) -> Result<()> {
+        self.sorter.spill_if_needed().await
     }
 
     /// All rows in order.

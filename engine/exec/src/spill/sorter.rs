@@ -9,13 +9,13 @@
 //! ```
 
 use super::merge::{SortedCursor, SortedRun, put_record, record_at};
-use super::{BLOCK_BYTES, File, SpillBudget, blocking};
+use super::{AccountedSpillFile, BLOCK_BYTES, SpillBudget, run_blocking};
 use crate::memory::MemoryCharge;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
 /// Bytes of a run at most: a cancelled statement does not stop the thread that sorts one.
-const RUN_BYTES: usize = 32 << 20;
+const MAX_RUN_BYTES: usize = 32 << 20;
 /// Runs that are merged at a time, at most.
 const MAX_FAN_IN: usize = 256;
 /// Runs that are merged at a time even if their blocks exceed the share, as long as the node has the memory.
@@ -25,14 +25,14 @@ const MIN_FAN_IN: usize = 4;
 #[derive(Debug)]
 pub struct ExternalSorter {
     spill: SpillBudget,
-    buffer: Buffer,
+    buffer: SortBuffer,
     memory: MemoryCharge,
-    file: Option<Arc<File>>,
+    file: Option<Arc<AccountedSpillFile>>,
     runs: Vec<SortedRun>,
 }
 
 #[derive(Debug, Default)]
-struct Buffer {
+struct SortBuffer {
     records: Vec<u8>,
     /// The first eight bytes of each key, which decide most comparisons, and the offset of its record.
     entries: Vec<(u64, usize)>,
@@ -42,15 +42,15 @@ impl ExternalSorter {
     /// A sorter without pairs.
     pub fn new(spill: SpillBudget) -> ExternalSorter {
         ExternalSorter {
-            memory: spill.account.another(),
+            memory: spill.account.new_sibling(),
             spill,
-            buffer: Buffer::default(),
+            buffer: SortBuffer::default(),
             file: None,
             runs: Vec::new(),
         }
     }
 
-    /// Adds a pair. Call [`ExternalSorter::make_room`] after each, or after a few.
+    /// Adds a pair. Call [`ExternalSorter::spill_if_needed`] after each, or after a few.
     ///
     /// # Errors
     /// 54000 for a key or a value of 4 GiB.
@@ -68,10 +68,10 @@ impl ExternalSorter {
     ///
     /// # Errors
     /// 53400 if a quota is used up, 53100 if the disk is full, 58030 if it fails.
-    pub async fn make_room(&mut self) -> Result<()> {
+    pub async fn spill_if_needed(&mut self) -> Result<()> {
         let bytes = self.buffer.records.len() + size_of_val(self.buffer.entries.as_slice());
         let is_refused = self.memory.grow(bytes - self.memory.bytes()).is_err();
-        if is_refused || bytes >= RUN_BYTES || self.memory.must_spill() {
+        if is_refused || bytes >= MAX_RUN_BYTES || self.memory.must_spill() {
             Box::pin(self.write_run()).await?;
         }
         Ok(())
@@ -80,14 +80,14 @@ impl ExternalSorter {
     /// Ends the input, and returns a cursor at the first pair.
     ///
     /// # Errors
-    /// Those of [`ExternalSorter::make_room`]; 53200 if the node has no memory left for two blocks.
+    /// Those of [`ExternalSorter::spill_if_needed`]; 53200 if the node has no memory left for two blocks.
     pub async fn finish(mut self) -> Result<SortedCursor> {
         if self.runs.is_empty() {
             let buffer = self.buffer;
             let block = if buffer.records.len() <= BLOCK_BYTES {
                 buffer.into_block()
             } else {
-                blocking(&self.spill.runtime, move || Ok(buffer.into_block())).await?
+                run_blocking(&self.spill.runtime, move || Ok(buffer.into_block())).await?
             };
             return SortedCursor::of_block(block, self.memory).await;
         }
@@ -97,10 +97,10 @@ impl ExternalSorter {
         let ExternalSorter { spill, mut memory, mut runs, file, .. } = self;
         drop(file);
         let (least, blocks) = (2 * spill.block_bytes(), runs.iter().map(|run| run.largest_block));
-        let wanted = (memory.share() / 2).max(MIN_FAN_IN * blocks.clone().max().unwrap_or(0));
+        let wanted = (memory.spill_threshold() / 2).max(MIN_FAN_IN * blocks.clone().max().unwrap_or(0));
         let mut room = wanted.min(blocks.sum());
         // Other statements need the node's last quarter, and so do the rows that come out.
-        while room > least && (memory.grow(room).is_err() || memory.is_node_short()) {
+        while room > least && (memory.grow(room).is_err() || memory.is_node_memory_low()) {
             memory.clear();
             room = least.max(room / 2);
         }
@@ -114,13 +114,13 @@ impl ExternalSorter {
     async fn write_run(&mut self) -> Result<()> {
         let file = self.file.get_or_insert_with(|| self.spill.file()).clone();
         let (buffer, block_bytes) = (std::mem::take(&mut self.buffer), self.spill.block_bytes());
-        self.runs.push(blocking(&self.spill.runtime, move || buffer.into_run(file, block_bytes)).await?);
+        self.runs.push(run_blocking(&self.spill.runtime, move || buffer.into_run(file, block_bytes)).await?);
         self.memory.clear();
         Ok(())
     }
 }
 
-impl Buffer {
+impl SortBuffer {
     fn sorted(&mut self) -> impl Iterator<Item = (&[u8], &[u8])> {
         let records = &self.records;
         let pair = move |offset: usize| {
@@ -139,7 +139,7 @@ impl Buffer {
         block
     }
 
-    fn into_run(mut self, file: Arc<File>, block_bytes: usize) -> Result<SortedRun> {
+    fn into_run(mut self, file: Arc<AccountedSpillFile>, block_bytes: usize) -> Result<SortedRun> {
         let (mut block, mut extents, mut largest_block) = (Vec::new(), Vec::new(), 0);
         for (key, value) in self.sorted() {
             put_record(key, value, &mut block);
@@ -167,7 +167,8 @@ async fn merge_pass(spill: &SpillBudget, runs: Vec<SortedRun>, room: usize) -> R
     let (file, mut merged, mut runs) = (spill.file(), Vec::new(), runs.into_iter());
     while runs.len() > 0 {
         let count = fan_in(runs.as_slice(), room);
-        let mut sorted = SortedCursor::of_runs(runs.by_ref().take(count).collect(), spill.account.another()).await?;
+        let mut sorted =
+            SortedCursor::of_runs(runs.by_ref().take(count).collect(), spill.account.new_sibling()).await?;
         let (mut block, mut extents, mut largest_block) = (Vec::new(), Vec::new(), 0);
         while let Some((key, value)) = sorted.current() {
             put_record(key, value, &mut block);
@@ -194,13 +195,13 @@ mod tests {
         let mut expected: Vec<_> = (0..3_000).map(pair).collect();
         expected.sort_unstable();
         for share in [600, 20_000, 1 << 30] {
-            let session = Arc::new(QueryMemory::default()).session();
+            let session = Arc::new(QueryMemory::default()).new_session_account();
             let mut spill = SpillBudget::new(&session, Runtime::seeded(1), "a sort");
             spill.account.configure(share, None);
             let mut sorter = ExternalSorter::new(spill);
             for (key, value) in (0..3_000).map(pair) {
                 sorter.push(&key, &value).unwrap();
-                sorter.make_room().await.unwrap();
+                sorter.spill_if_needed().await.unwrap();
             }
             let mut sorted = sorter.finish().await.unwrap();
             assert_eq!(session.spill_area().used() > 0, share < 1 << 30);
@@ -215,14 +216,14 @@ mod tests {
     #[tokio::test]
     async fn a_merge_of_wide_records_holds_few_of_them() {
         const RECORDS: u8 = 40;
-        let session = Arc::new(QueryMemory::default()).session();
+        let session = Arc::new(QueryMemory::default()).new_session_account();
         let mut spill = SpillBudget::new(&session, Runtime::seeded(1), "a sort");
         // The share has room for a block of the usual size from each run, but for hardly two records.
         spill.account.configure(128 * BLOCK_BYTES, None);
         let (mut sorter, value) = (ExternalSorter::new(spill), vec![0; 64 * BLOCK_BYTES]);
         for key in (0..RECORDS).rev() {
             sorter.push(&[key], &value).unwrap();
-            sorter.make_room().await.unwrap();
+            sorter.spill_if_needed().await.unwrap();
         }
         let mut sorted = sorter.finish().await.unwrap();
         for key in 0..RECORDS {

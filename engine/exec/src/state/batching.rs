@@ -8,14 +8,14 @@ use quorate_types::error::{Error, Result};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// After this many entries, a run does its own reads: it is long enough to be worth its requests, and costly to repeat.
-const LONG_RUN: usize = 2_048;
+const MAX_BATCHED_ENTRIES_PER_RUN: usize = 2_048;
 
 /// Bytes of answers after which no more are asked for in a round.
-const ANSWER_BYTES: usize = 8 << 20;
+const MAX_RESPONSE_BYTES_PER_ROUND: usize = 8 << 20;
 
 /// The shared reads of the runs of one subquery.
 pub struct SubqueryBatching {
-    by_columns: Vec<Reads>,
+    by_columns: Vec<BatchedReads>,
     /// Entries that the current run has read.
     work: usize,
     /// Whether the current run has stopped to wait for a read.
@@ -25,7 +25,7 @@ pub struct SubqueryBatching {
 
 /// Reads that use the same columns, which is how they enter the read set.
 #[derive(Default)]
-struct Reads {
+struct BatchedReads {
     columns: UsedColumns,
     rows: BTreeMap<Vec<u8>, Option<Bytes>>,
     pages: BTreeMap<ScanKey, Page>,
@@ -47,26 +47,26 @@ impl SubqueryBatching {
 
     /// Begins a run, which waits for missing answers or reads them itself.
     pub(crate) fn begin_run(&mut self, may_wait: bool) {
-        self.work = if may_wait { 0 } else { LONG_RUN };
+        self.work = if may_wait { 0 } else { MAX_BATCHED_ENTRIES_PER_RUN };
     }
 
     pub(crate) fn may_wait(&self) -> bool {
-        self.work < LONG_RUN
+        self.work < MAX_BATCHED_ENTRIES_PER_RUN
     }
 
     /// The error that ends a run until its reads are answered.
-    pub(crate) fn wait(&mut self) -> Error {
+    pub(crate) fn suspend_run_error(&mut self) -> Error {
         self.is_waiting = true;
         Error::internal("a subquery waits for a batch of reads")
     }
 
-    /// Whether the error of the last run was that of [`SubqueryBatching::wait`].
-    pub(crate) fn take_waiting(&mut self) -> bool {
+    /// Whether the error of the last run was that of [`SubqueryBatching::suspend_run_error`].
+    pub(crate) fn take_suspended_flag(&mut self) -> bool {
         std::mem::take(&mut self.is_waiting)
     }
 
     /// The number of reads that wait for an answer.
-    pub(crate) fn wanted(&self) -> usize {
+    pub(crate) fn pending_read_count(&self) -> usize {
         self.by_columns.iter().map(|reads| reads.wanted_rows.len() + reads.wanted_pages.len()).sum()
     }
 
@@ -75,8 +75,8 @@ impl SubqueryBatching {
         let mut has_room = true;
         for reads in &mut self.by_columns {
             let mut keys = Vec::from_iter(std::mem::take(&mut reads.wanted_rows));
-            while !keys.is_empty() && self.memory.bytes() <= ANSWER_BYTES {
-                let values = txn.get_part(&keys, None, &reads.columns).await?;
+            while !keys.is_empty() && self.memory.bytes() <= MAX_RESPONSE_BYTES_PER_ROUND {
+                let values = txn.get_many_partial(&keys, None, &reads.columns).await?;
                 self.memory
                     .grow(values.len() * HASH_ROW_OVERHEAD + values.iter().flatten().map(Bytes::len).sum::<usize>())?;
                 reads.rows.extend(keys.drain(..values.len()).zip(values));
@@ -96,7 +96,7 @@ impl SubqueryBatching {
                     self.memory.grow(HASH_ROW_OVERHEAD + bytes)?;
                     reads.pages.insert(key_of(&scan), page);
                 }
-                if self.memory.bytes() > ANSWER_BYTES || self.memory.must_spill() {
+                if self.memory.bytes() > MAX_RESPONSE_BYTES_PER_ROUND || self.memory.must_spill() {
                     has_room &= scans.is_empty();
                     break;
                 }
@@ -105,39 +105,43 @@ impl SubqueryBatching {
         Ok(has_room)
     }
 
-    fn reads(&mut self, columns: &UsedColumns) -> &mut Reads {
+    fn reads_for_columns(&mut self, columns: &UsedColumns) -> &mut BatchedReads {
         let at = self.by_columns.iter().take_while(|reads| reads.columns != *columns).count();
         if at == self.by_columns.len() {
-            self.by_columns.push(Reads { columns: columns.clone(), ..Reads::default() });
+            self.by_columns.push(BatchedReads { columns: columns.clone(), ..BatchedReads::default() });
         }
         &mut self.by_columns[at]
     }
 
     /// The values of `keys`; `None` if the run has to read them itself.
-    pub(crate) fn rows(&mut self, keys: &[Vec<u8>], columns: &UsedColumns) -> Result<Option<Vec<Option<Bytes>>>> {
+    pub(crate) fn batched_rows(
+        &mut self,
+        keys: &[Vec<u8>],
+        columns: &UsedColumns,
+    ) -> Result<Option<Vec<Option<Bytes>>>> {
         self.work += keys.len();
         let may_wait = self.may_wait();
-        let reads = self.reads(columns);
+        let reads = self.reads_for_columns(columns);
         let known: Option<Vec<_>> = keys.iter().map(|key| reads.rows.get(key).cloned()).collect();
         if known.is_some() || !may_wait {
             return Ok(known);
         }
         reads.wanted_rows.extend(keys.iter().filter(|key| !reads.rows.contains_key(*key)).cloned());
-        Err(self.wait())
+        Err(self.suspend_run_error())
     }
 
     /// The pages of `scans`; `None` if the run has to read them itself.
-    pub(crate) fn pages(&mut self, scans: &[Scan], columns: &UsedColumns) -> Result<Option<Vec<Page>>> {
+    pub(crate) fn batched_pages(&mut self, scans: &[Scan], columns: &UsedColumns) -> Result<Option<Vec<Page>>> {
         self.work += scans.len();
         let may_wait = self.may_wait();
-        let reads = self.reads(columns);
+        let reads = self.reads_for_columns(columns);
         let known: Option<Vec<Page>> = scans.iter().map(|scan| reads.pages.get(&key_of(scan)).cloned()).collect();
         if known.is_some() || !may_wait {
             self.work += known.iter().flatten().map(|page| page.pairs.len()).sum::<usize>();
             return Ok(known);
         }
         reads.wanted_pages.extend(scans.iter().filter(|scan| !reads.pages.contains_key(&key_of(scan))).cloned());
-        Err(self.wait())
+        Err(self.suspend_run_error())
     }
 }
 

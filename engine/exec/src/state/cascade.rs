@@ -16,12 +16,12 @@ pub(crate) struct Cascade {
     pub(crate) action: usize,
     /// The search that led to the parent. The parents of one search are different rows.
     pub(crate) source: u64,
-    pub(crate) key: LostKey,
+    pub(crate) key: RemovedParentKey,
     pub(crate) family: Option<Box<FoundChildren>>,
 }
 
 #[derive(Debug)]
-pub(crate) struct LostKey {
+pub(crate) struct RemovedParentKey {
     pub(crate) old: Row,
     /// `None`: the parent was deleted.
     pub(crate) new: Option<Row>,
@@ -43,7 +43,7 @@ pub(crate) struct ChildRow {
     pub(crate) row_key: Vec<u8>,
 }
 
-impl LostKey {
+impl RemovedParentKey {
     pub(crate) fn rule(&self, link: &ForeignKeyLink) -> ForeignKeyRule {
         if self.new.is_some() { link.key.on_update } else { link.key.on_delete }
     }
@@ -70,7 +70,7 @@ impl Cascade {
     }
 
     /// Whether later keys of this action may be followed before `other`, which stands ahead of them in the queue.
-    pub(crate) fn may_pass(&self, other: &Cascade) -> bool {
+    pub(crate) fn may_overtake(&self, other: &Cascade) -> bool {
         let (own, others) = (&self.action().link, &other.action().link);
         let may_share_children =
             own.child.id == others.child.id || own.child.partition_of.is_some() || others.child.partition_of.is_some();
@@ -80,7 +80,7 @@ impl Cascade {
         !(self.has_action_of(other) || both_fire || is_older && may_share_children)
     }
 
-    pub(crate) fn search(&self) -> Option<u64> {
+    pub(crate) fn search_id(&self) -> Option<u64> {
         self.family.as_ref().map(|family| family.search)
     }
 

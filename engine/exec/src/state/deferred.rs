@@ -1,6 +1,6 @@
 //! The logs of deferred checks and of SET CONSTRAINTS. `dml/constraints/deferred.rs` fills and verifies them.
 
-use super::events::EventWork;
+use super::events::EventAction;
 use crate::memory::MemoryCharge;
 use parking_lot::Mutex;
 use quorate_planner::catalog::{Deferrability, IndexId};
@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 /// Once this many checks are pending, keys are looked up as they are written, and only those that fail for now are
 /// deferred.
-const MANY_WAITING: usize = 4_096;
+const EAGER_CHECK_THRESHOLD: usize = 4_096;
 
 /// The deferred work of a session's open transaction. The lock is held for one step, inside no other.
 #[derive(Debug, Default)]
@@ -19,7 +19,7 @@ pub struct DeferredWork {
 
 #[derive(Debug, Default)]
 pub(crate) struct DeferredLog {
-    pub(crate) checks: Vec<Arc<EventWork>>,
+    pub(crate) checks: Vec<Arc<EventAction>>,
     pub(crate) settings: Vec<ConstraintMode>,
     /// The positions of the triggers that a round of verification has taken. One of them may run SET CONSTRAINTS, which must not
     /// fire these again.
@@ -46,7 +46,7 @@ pub struct DeferredMark {
 
 impl DeferredLog {
     /// The entries from position `from` on that no SET CONSTRAINTS has settled, with their positions, newest first.
-    pub(crate) fn open(&self, from: usize) -> impl Iterator<Item = (usize, &Arc<EventWork>)> {
+    pub(crate) fn open(&self, from: usize) -> impl Iterator<Item = (usize, &Arc<EventAction>)> {
         let settling = || self.settings.iter().rev().filter_map(|it| Some((&it.constraints, it.settled?)));
         let first = settling().find(|(constraints, _)| constraints.is_none()).map_or(0, |(_, checks)| checks);
         let (mut settings, mut settled) = (settling().peekable(), BTreeSet::<u32>::new());
@@ -67,7 +67,7 @@ impl DeferredWork {
     }
 
     /// The position for a savepoint.
-    pub fn mark(&self) -> DeferredMark {
+    pub fn savepoint_mark(&self) -> DeferredMark {
         let log = self.log.lock();
         DeferredMark { checks: log.checks.len(), settings: log.settings.len() }
     }
@@ -81,7 +81,7 @@ impl DeferredWork {
 
     /// Drops the checks when the transaction restarts without its writes. SET CONSTRAINTS is not run again, so its
     /// settings stay.
-    pub fn forget_checks(&self) {
+    pub fn discard_checks(&self) {
         let mut log = self.log.lock();
         (log.checks, log.memory) = (Vec::new(), None);
         log.settings.iter_mut().for_each(|setting| setting.settled = None);
@@ -97,7 +97,7 @@ impl DeferredWork {
     }
 
     /// Whether the checks of a constraint wait for the end of the transaction.
-    pub(crate) fn defers(&self, constraint: u32, deferral: Deferrability) -> bool {
+    pub(crate) fn is_deferred(&self, constraint: u32, deferral: Deferrability) -> bool {
         if !deferral.is_deferrable() {
             return false;
         }
@@ -109,14 +109,14 @@ impl DeferredWork {
 
     /// Carries the SET CONSTRAINTS mode of a key over to the index that replaces it. ROLLBACK TO may bring the old id
     /// back.
-    pub(crate) fn renew(&self, old: IndexId, new: IndexId) {
+    pub(crate) fn transfer_constraint_mode(&self, old: IndexId, new: IndexId) {
         let mut log = self.log.lock();
         let lists = log.settings.iter_mut().filter_map(|setting| setting.constraints.as_mut());
         lists.filter(|ids| ids.contains(&old.0)).for_each(|ids| ids.push(new.0));
     }
 
     /// Whether this many more keys can be deferred without checking them first.
-    pub(crate) fn has_room(&self, keys: usize) -> bool {
-        self.log.lock().checks.len() + keys <= MANY_WAITING
+    pub(crate) fn can_defer_keys(&self, keys: usize) -> bool {
+        self.log.lock().checks.len() + keys <= EAGER_CHECK_THRESHOLD
     }
 }

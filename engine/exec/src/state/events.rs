@@ -10,14 +10,14 @@ use quorate_types::Value;
 use std::collections::VecDeque;
 
 /// Keys of one constraint that are looked up at a time.
-pub(crate) const CHECKED_AT_ONCE: usize = 2_048;
+pub(crate) const KEY_CHECK_BATCH_SIZE: usize = 2_048;
 
 /// The events of one statement.
 #[derive(Default)]
 pub struct EventQueue {
     pub(crate) queue: VecDeque<RowEvent>,
     /// The events of deferred constraints, until the transaction takes them.
-    pub(crate) later: Vec<EventWork>,
+    pub(crate) later: Vec<EventAction>,
     /// The number of checks that were queued.
     pub(crate) checks: usize,
     /// The searches for children so far, and the one whose rows are being written; 0 is the statement itself.
@@ -28,13 +28,13 @@ pub struct EventQueue {
 
 pub(crate) struct RowEvent {
     /// The position of the event's row in its batch, and of the event among those of that row.
-    pub(crate) order: (usize, ChangeHalf, EventOrder),
-    pub work: EventWork,
+    pub(crate) order: (usize, RowChangePart, EventOrder),
+    pub work: EventAction,
 }
 
 /// The part of a change that an event belongs to. A row that moves to another partition has all three.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum ChangeHalf {
+pub(crate) enum RowChangePart {
     Leaves,
     Arrives,
     Whole,
@@ -51,7 +51,7 @@ pub(crate) enum EventOrder {
 }
 
 #[derive(Debug)]
-pub(crate) enum EventWork {
+pub(crate) enum EventAction {
     Check(KeyCheck),
     Cascade(Cascade),
     Trigger(QueuedTrigger),
@@ -89,29 +89,29 @@ impl KeyCheck {
     }
 }
 
-impl EventWork {
+impl EventAction {
     /// The constraint by which it may be deferred.
     pub fn constraint(&self) -> Option<(u32, Deferrability)> {
         match self {
-            EventWork::Check(check) => Some((check.constraint, check.deferral)),
-            EventWork::Cascade(_) => None,
-            EventWork::Trigger(queued) => queued.constraint(),
+            EventAction::Check(check) => Some((check.constraint, check.deferral)),
+            EventAction::Cascade(_) => None,
+            EventAction::Trigger(queued) => queued.constraint(),
         }
     }
 
     pub fn as_check(&self) -> Option<&KeyCheck> {
-        if let EventWork::Check(check) = self { Some(check) } else { None }
+        if let EventAction::Check(check) = self { Some(check) } else { None }
     }
 
     /// The values that it keeps, and the bytes that it takes besides.
     pub fn size(&self) -> (&[Value], usize) {
         let (values, more): (&[Value], usize) = match self {
-            EventWork::Check(KeyCheck {
+            EventAction::Check(KeyCheck {
                 values, cause: CheckCause::Child(key) | CheckCause::Exclusion(key), ..
             }) => (values, key.len()),
-            EventWork::Check(check) => (&check.values, 0),
-            EventWork::Cascade(cascade) => cascade.size(),
-            EventWork::Trigger(queued) => queued.size(),
+            EventAction::Check(check) => (&check.values, 0),
+            EventAction::Cascade(cascade) => cascade.size(),
+            EventAction::Trigger(queued) => queued.size(),
         };
         (values, size_of::<RowEvent>() + LIST_ROW_OVERHEAD + more)
     }
@@ -119,7 +119,7 @@ impl EventWork {
 
 impl EventQueue {
     /// Whether it may differ from a new one.
-    pub(crate) fn is_used(&self) -> bool {
+    pub(crate) fn is_dirty(&self) -> bool {
         let EventQueue { queue, later, checks, searches, source, statements } = self;
         queue.capacity() + later.capacity() + checks > 0 || searches + source > 0 || !statements.is_empty()
     }
@@ -129,12 +129,12 @@ impl EventQueue {
     }
 
     /// Whether this many more keys can be queued without checking them first.
-    pub(crate) fn has_room(&self, keys: usize) -> bool {
-        self.checks + keys <= CHECKED_AT_ONCE
+    pub(crate) fn can_queue_keys(&self, keys: usize) -> bool {
+        self.checks + keys <= KEY_CHECK_BATCH_SIZE
     }
 
     /// Renumbers the events from `first` on, from row positions within a partition to positions in the whole batch.
-    pub(crate) fn renumber(&mut self, first: usize, origin: impl Fn(usize) -> (usize, ChangeHalf)) {
+    pub(crate) fn renumber(&mut self, first: usize, origin: impl Fn(usize) -> (usize, RowChangePart)) {
         for RowEvent { order, .. } in self.queue.range_mut(first..) {
             (order.0, order.1) = origin(order.0);
         }

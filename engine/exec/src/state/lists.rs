@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 /// The lists of a session, as a statement that looks at them found them.
 #[derive(Debug, Default)]
-pub struct SessionLists {
+pub struct CursorAndStatementLists {
     pub cursors: Vec<ListedCursor>,
     pub statements: Vec<ListedStatement>,
 }
@@ -37,7 +37,7 @@ pub struct ListedStatement {
     pub from_sql: bool,
 }
 
-impl SessionLists {
+impl CursorAndStatementLists {
     /// Whether a plan reads one of the two views.
     pub fn are_read_by(plan: &Plan) -> bool {
         let is_list = |id: u32| {

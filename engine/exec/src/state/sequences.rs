@@ -1,6 +1,6 @@
 //! A node's blocks of sequence values, and the stored state of a sequence. `sequence` hands out the values and refills the blocks.
 
-use crate::catalog::ids::ObjectIds;
+use crate::catalog::ids::ObjectIdPool;
 use futures::future::Shared;
 use parking_lot::Mutex;
 use quorate_net::runtime::{Instant, Runtime};
@@ -13,22 +13,22 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 /// Values that a node takes at a time, unless the sequence's CACHE is larger.
-pub(crate) const BLOCK_VALUES: i64 = 64;
+pub(crate) const DEFAULT_BLOCK_VALUES: i64 = 64;
 
 /// The time that a block should last in a cluster, and its greatest size.
-const BLOCK_TARGET: Duration = Duration::from_secs(1);
+const TARGET_BLOCK_DURATION: Duration = Duration::from_secs(1);
 
-const LARGEST_BLOCK: i64 = 1 << 20;
+const MAX_BLOCK_VALUES: i64 = 1 << 20;
 
 /// Blocks of values on this node. The lock is held for one look-up, inside no other.
 #[derive(Debug, Default)]
 pub struct SequenceCache {
-    pub(crate) supplies: Mutex<BTreeMap<SequenceId, SequenceSupply>>,
+    pub(crate) supplies: Mutex<BTreeMap<SequenceId, CachedSequenceValues>>,
     /// The next id of a row without a primary key. It starts at a random 63-bit number, so that nodes do not collide.
     rowids: OnceLock<AtomicU64>,
     /// The time in the last UUID of version 7.
     uuid_time: Mutex<Option<i128>>,
-    pub(crate) objects: ObjectIds,
+    pub(crate) objects: ObjectIdPool,
     /// Counts the announced changes of sequences.
     pub(crate) announced: AtomicU64,
 }
@@ -38,7 +38,7 @@ pub(crate) type SequenceRefill = Shared<oneshot::Receiver<Result<(), Arc<Error>>
 
 /// A node's values of one sequence.
 #[derive(Debug, Default)]
-pub(crate) struct SequenceSupply {
+pub(crate) struct CachedSequenceValues {
     /// The first one is in use. It stays when it has run out, so that values can be given back.
     pub(crate) blocks: VecDeque<SequenceBlock>,
     pub(crate) refill: Option<SequenceRefill>,
@@ -64,13 +64,13 @@ pub(crate) struct SequenceBlock {
 
 impl SequenceBlock {
     /// The value `steps` after the next one.
-    pub(crate) fn after(self, steps: i64) -> i64 {
+    pub(crate) fn value_after(self, steps: i64) -> i64 {
         self.next.wrapping_add(self.increment.wrapping_mul(steps))
     }
 }
 
-impl SequenceSupply {
-    pub(crate) fn left(&self) -> i64 {
+impl CachedSequenceValues {
+    pub(crate) fn remaining(&self) -> i64 {
         self.blocks.iter().fold(0, |sum, block| sum.saturating_add(block.left))
     }
 
@@ -78,16 +78,16 @@ impl SequenceSupply {
         while self.blocks.len() > 1 && self.blocks.pop_front_if(|block| block.left == 0).is_some() {}
         let block = self.blocks.front_mut().filter(|block| block.left > 0)?;
         let value = block.next;
-        (block.next, block.left) = (block.after(1), block.left - 1);
+        (block.next, block.left) = (block.value_after(1), block.left - 1);
         Some(value)
     }
 
-    /// The size of a block that would last for [`BLOCK_TARGET`] if the last one was used up by `now`.
-    pub(crate) fn size_at(&self, now: Instant, growth: i64) -> i64 {
-        let Some((began, size)) = self.last else { return BLOCK_VALUES };
+    /// The size of a block that would last for [`TARGET_BLOCK_DURATION`] if the last one was used up by `now`.
+    pub(crate) fn paced_block_size(&self, now: Instant, growth: i64) -> i64 {
+        let Some((began, size)) = self.last else { return DEFAULT_BLOCK_VALUES };
         let lasted = now.saturating_duration_since(began).as_secs_f64();
-        ((size as f64 * BLOCK_TARGET.as_secs_f64() / lasted) as i64)
-            .clamp(BLOCK_VALUES, (size * growth).min(LARGEST_BLOCK))
+        ((size as f64 * TARGET_BLOCK_DURATION.as_secs_f64() / lasted) as i64)
+            .clamp(DEFAULT_BLOCK_VALUES, (size * growth).min(MAX_BLOCK_VALUES))
     }
 }
 
@@ -117,7 +117,7 @@ impl SequenceState {
             Some(next) => Ok(next),
             None if options.cycle && options.increment > 0 => Ok(options.min),
             None if options.cycle => Ok(options.max),
-            None => Err(exhausted(sequence)),
+            None => Err(exhausted_error(sequence)),
         }
     }
 
@@ -138,7 +138,7 @@ impl SequenceState {
 
 impl SequenceCache {
     /// An id for a row of a table without primary key.
-    pub fn rowid(&self, runtime: &Runtime) -> i64 {
+    pub fn next_rowid(&self, runtime: &Runtime) -> i64 {
         let next = self.rowids.get_or_init(|| AtomicU64::new(runtime.random_u64()));
         (next.fetch_add(1, Ordering::Relaxed) & (u64::MAX >> 1)) as i64
     }
@@ -151,22 +151,22 @@ impl SequenceCache {
     }
 
     /// Discards the cached values of a sequence that was set, changed or dropped, and those of a refill that is under way.
-    pub fn forget(&self, id: SequenceId) {
+    pub fn invalidate(&self, id: SequenceId) {
         self.discard(id);
     }
 
-    /// Like [`SequenceCache::forget`], and returns the refill. A suspension stays, for the transactions that still know the counter.
+    /// Like [`SequenceCache::invalidate`], and returns the refill. A suspension stays, for the transactions that still know the counter.
     pub(crate) fn discard(&self, id: SequenceId) -> Option<SequenceRefill> {
         let mut supplies = self.supplies.lock();
-        let SequenceSupply { refill, suspension, .. } = supplies.remove(&id)?;
+        let CachedSequenceValues { refill, suspension, .. } = supplies.remove(&id)?;
         if suspension > 0 {
-            supplies.insert(id, SequenceSupply { suspension, ..SequenceSupply::default() });
+            supplies.insert(id, CachedSequenceValues { suspension, ..CachedSequenceValues::default() });
         }
         refill
     }
 }
 
-fn exhausted(sequence: &Sequence) -> Error {
+fn exhausted_error(sequence: &Sequence) -> Error {
     let (edge, value) = match sequence.options.increment {
         1.. => ("maximum", sequence.options.max),
         _ => ("minimum", sequence.options.min),

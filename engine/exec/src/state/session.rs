@@ -1,7 +1,7 @@
 //! The state that the statements of one session share.
 
-use crate::cells::SessionNotes;
-use crate::monitor::{SessionActivity, SlotClaim};
+use crate::cells::SessionVectorNotes;
+use crate::monitor::{SessionActivity, SlotLockGuard};
 use crate::statistics::SessionStatistics;
 use quorate_txn::{Client, SessionLocks, TxnId};
 use std::any::Any;
@@ -22,11 +22,11 @@ pub struct SessionState {
     /// The statistics of tables, and its changes that they do not count yet.
     pub statistics: SessionStatistics,
     /// The node's vector indexes, and the session's notes in them that the node has not counted yet.
-    pub notes: SessionNotes,
+    pub notes: SessionVectorNotes,
     /// The session's LISTEN and NOTIFY state.
     pub channels: crate::notify::SessionChannels,
     /// The locks of its temporary replication slots, by name. Held for one look or change.
-    pub(crate) temporary_slots: parking_lot::Mutex<BTreeMap<String, Arc<SlotClaim>>>,
+    pub(crate) temporary_slots: parking_lot::Mutex<BTreeMap<String, Arc<SlotLockGuard>>>,
     /// The answer of `txid_current()` in the open transaction; 0 until it is called.
     pub(crate) transaction_id: AtomicU64,
     /// The ID of the last commit that wrote; 0 before the first.
@@ -60,7 +60,7 @@ impl SessionState {
         client: Client,
         activity: SessionActivity,
         statistics: SessionStatistics,
-        notes: SessionNotes,
+        notes: SessionVectorNotes,
         hub: Arc<crate::notify::NotificationHub>,
         routines: Box<dyn RoutineState>,
     ) -> SessionState {
@@ -79,17 +79,17 @@ impl SessionState {
         }
     }
 
-    /// Clears the state of the transaction. Its locks are released by the next [`SessionLocks::settle`].
+    /// Clears the state of the transaction. Its locks are released by the next [`SessionLocks::release_unneeded_locks`].
     pub fn end_transaction(&self) {
         self.transaction_id.store(0, Ordering::Relaxed);
-        self.keeper.give_up_since(0);
+        self.keeper.release_claims_since(0);
         self.routines.end_transaction();
     }
 
     /// Notes a commit of the session that wrote.
-    pub fn committed(&self, id: TxnId) {
+    pub fn record_commit(&self, id: TxnId) {
         self.last_commit.store(id.0, Ordering::Relaxed);
-        self.keeper.saw(id);
+        self.keeper.record_seen_id(id);
     }
 
     /// The ID of the session's last commit that wrote.

@@ -1,6 +1,6 @@
 //! The AFTER triggers that a statement has queued, and their transition tables. `dml/trigger.rs` fires them.
 
-use crate::authority::Authority;
+use crate::authority::RoleSource;
 use quorate_planner::catalog::table::trigger::{Events, Trigger};
 use quorate_planner::catalog::{Deferrability, RoleId, TableId};
 use quorate_planner::plan::TableTriggers;
@@ -15,7 +15,7 @@ pub(crate) struct TriggerFiring {
     pub(crate) place: usize,
     pub(crate) event: Events,
     /// The authority and the role of the statement that has caused the event.
-    pub(crate) issuer: (Authority, RoleId),
+    pub(crate) issuer: (RoleSource, RoleId),
 }
 
 /// An AFTER trigger whose WHEN condition was true.
@@ -31,13 +31,13 @@ pub(crate) struct QueuedTrigger {
 /// The changes that a statement and its cascades make to tables with triggers.
 #[derive(Default)]
 pub(crate) struct StatementTriggers {
-    pub(crate) all: Vec<TriggerStatement>,
+    pub(crate) all: Vec<TableTriggerState>,
     /// The indexes of the statements that may get more rows, by table and event.
     pub(crate) open: BTreeMap<(TableId, u8), usize>,
 }
 
 /// One kind of change to one table.
-pub(crate) struct TriggerStatement {
+pub(crate) struct TableTriggerState {
     /// The old and the new rows, if a trigger has transition tables.
     pub(crate) rows: Option<[Vec<Value>; 2]>,
     /// These rows as arrays, once a trigger has asked for them.
@@ -56,7 +56,7 @@ impl StatementTriggers {
     }
 
     /// The transition tables, if the trigger has any. No rows are added to them afterwards.
-    pub(crate) fn tables_for(&mut self, queued: &QueuedTrigger) -> Option<[Value; 2]> {
+    pub(crate) fn transition_tables_for(&mut self, queued: &QueuedTrigger) -> Option<[Value; 2]> {
         let (firing, statement) = (&queued.firing, &mut self.all[queued.statement.0]);
         firing.triggers.list[firing.place].call.tables.first()?;
         if let Some(rows) = statement.rows.take() {

@@ -35,14 +35,14 @@ use std::sync::{Arc, OnceLock};
 use tokio::sync::Notify;
 
 /// A table is analyzed again when so many of its rows have changed, and at least a tenth.
-const MIN_CHANGES: u64 = 500;
+const REANALYZE_MIN_CHANGED_ROWS: u64 = 500;
 /// Maximum memory for the rows of a sample, which has fewer if they are wide.
-const SAMPLE_BYTES: u64 = 16 << 20;
+const MAX_SAMPLE_BYTES: u64 = 16 << 20;
 
 /// The statistics that a node knows. The lock is held for one look-up, and no other inside it.
 #[derive(Debug, Default)]
 pub struct StatisticsCache {
-    state: Mutex<State>,
+    state: Mutex<StatisticsCacheState>,
     version: AtomicU64,
     /// Whether a plan has used statistics since the stored headers were last polled.
     is_used: AtomicBool,
@@ -52,11 +52,11 @@ pub struct StatisticsCache {
 }
 
 #[derive(Debug, Default)]
-struct State {
-    tables: BTreeMap<TableId, Entry>,
+struct StatisticsCacheState {
+    tables: BTreeMap<TableId, TableStatisticsEntry>,
     /// Tables whose stored statistics are wanted in memory.
     missing: BTreeSet<TableId>,
-    due: BTreeMap<TableId, Due>,
+    due: BTreeMap<TableId, AnalyzeReason>,
     /// Incremented whenever the stored headers may have changed.
     changes: u64,
     /// The value of `changes` when the headers were last read.
@@ -64,7 +64,7 @@ struct State {
 }
 
 #[derive(Debug, Default)]
-struct Entry {
+struct TableStatisticsEntry {
     header: Option<StatisticsHeader>,
     statistics: Option<Arc<TableStatistics>>,
     epoch: u64,
@@ -74,12 +74,12 @@ struct Entry {
     is_wanted: bool,
     /// The primary index under which the table has been found too small to be analyzed.
     probed: Option<IndexId>,
-    written: Written,
+    written: RowChangeCounts,
 }
 
 /// The rows that were changed under one primary index.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Written {
+pub(crate) struct RowChangeCounts {
     primary: IndexId,
     changed: u64,
     /// Rows inserted less rows deleted.
@@ -88,7 +88,7 @@ pub(crate) struct Written {
 
 /// The reason to analyze a table, the weakest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Due {
+enum AnalyzeReason {
     /// A plan has used the table without statistics. It is analyzed unless it is small.
     IfLarge,
     /// A plan has used the table without statistics, beside a table that has them.
@@ -114,7 +114,7 @@ impl StatisticsReport {
     }
 }
 
-impl Entry {
+impl TableStatisticsEntry {
     fn statistics_of(&self, table: &Table) -> Option<&Arc<TableStatistics>> {
         self.statistics.as_ref().filter(|statistics| statistics.primary == table.primary.id)
     }
@@ -123,8 +123,8 @@ impl Entry {
         self.header.as_ref().filter(|header| header.primary == table.primary.id.0)
     }
 
-    fn written_of(&self, table: &Table) -> Written {
-        if self.written.primary == table.primary.id { self.written } else { Written::default() }
+    fn change_counts_of(&self, table: &Table) -> RowChangeCounts {
+        if self.written.primary == table.primary.id { self.written } else { RowChangeCounts::default() }
     }
 }
 
@@ -132,7 +132,7 @@ impl StatisticsSource for StatisticsCache {
     fn known(&self, table: &Table) -> StatisticsState {
         self.state.lock().tables.get(&table.id).map_or_else(StatisticsState::default, |entry| StatisticsState {
             statistics: entry.statistics_of(table).cloned(),
-            growth: entry.written_of(table).growth as f64,
+            growth: entry.change_counts_of(table).growth as f64,
             epoch: entry.epoch,
         })
     }
@@ -152,18 +152,21 @@ impl StatisticsCache {
     }
 
     pub(crate) fn sample_bytes(&self) -> usize {
-        self.sample_limit.get().map_or(SAMPLE_BYTES, |limit| SAMPLE_BYTES.min(*limit)) as usize
+        self.sample_limit.get().map_or(MAX_SAMPLE_BYTES, |limit| MAX_SAMPLE_BYTES.min(*limit)) as usize
     }
 
     /// Notes the tables that a new plan has asked for. If `analyzes`, those without statistics get them soon.
-    pub fn note_plan(&self, choices: &PlanChoices, analyzes: bool) {
+    pub fn record_planned_tables(&self, choices: &PlanChoices, analyzes: bool) {
         if choices.tables.is_empty() {
             return;
         }
-        let State { tables, missing, due, .. } = &mut *self.state.lock();
+        let StatisticsCacheState { tables, missing, due, .. } = &mut *self.state.lock();
         let has_statistics = |table: &Table| tables.get(&table.id).and_then(|it| it.statistics_of(table)).is_some();
-        let reason =
-            if choices.tables.iter().any(|(table, _)| has_statistics(table)) { Due::IfMissing } else { Due::IfLarge };
+        let reason = if choices.tables.iter().any(|(table, _)| has_statistics(table)) {
+            AnalyzeReason::IfMissing
+        } else {
+            AnalyzeReason::IfLarge
+        };
         for (table, _) in &choices.tables {
             let entry = tables.entry(table.id).or_default();
             entry.is_wanted = true;
@@ -172,7 +175,7 @@ impl StatisticsCache {
             }
             if entry.header_of(table).is_some() {
                 missing.insert(table.id);
-            } else if analyzes && (reason == Due::IfMissing || entry.probed != Some(table.primary.id)) {
+            } else if analyzes && (reason == AnalyzeReason::IfMissing || entry.probed != Some(table.primary.id)) {
                 let known = due.entry(table.id).or_insert(reason);
                 *known = reason.max(*known);
             } else {
@@ -183,13 +186,13 @@ impl StatisticsCache {
     }
 
     /// Whether a plan may have been made without statistics that are stored.
-    pub fn lacks_stored(&self) -> bool {
+    pub fn has_unloaded_statistics(&self) -> bool {
         let state = self.state.lock();
         !state.missing.is_empty() || state.polled.is_none() && !state.tables.is_empty()
     }
 
     /// Notes that another node may have stored new statistics.
-    pub fn outdate(&self) {
+    pub fn mark_stale(&self) {
         let mut state = self.state.lock();
         state.changes += 1;
         if state.polled.is_some() {
@@ -209,7 +212,7 @@ impl StatisticsCache {
         };
         if polled != Some(changes) {
             let headers = store::headers(client).await?;
-            self.take_headers(headers, changes);
+            self.apply_headers(headers, changes);
         }
         let missing: Vec<TableId> = self.state.lock().missing.iter().copied().collect();
         for id in missing {
@@ -231,25 +234,26 @@ impl StatisticsCache {
         self.state.lock().changes += 1;
         self.load(client).await?;
         {
-            let State { tables: entries, missing, .. } = &mut *self.state.lock();
-            let lacks =
-                |entry: &Entry, table: &Table| entry.header_of(table).is_some() && entry.statistics_of(table).is_none();
+            let StatisticsCacheState { tables: entries, missing, .. } = &mut *self.state.lock();
+            let lacks = |entry: &TableStatisticsEntry, table: &Table| {
+                entry.header_of(table).is_some() && entry.statistics_of(table).is_none()
+            };
             let lacking = tables.iter().filter(|table| entries.get(&table.id).is_some_and(|entry| lacks(entry, table)));
             missing.extend(lacking.map(|table| table.id));
         }
         self.load(client).await
     }
 
-    fn take_headers(&self, headers: Vec<(TableId, StatisticsHeader)>, changes: u64) {
-        let State { tables, missing, polled, .. } = &mut *self.state.lock();
+    fn apply_headers(&self, headers: Vec<(TableId, StatisticsHeader)>, changes: u64) {
+        let StatisticsCacheState { tables, missing, polled, .. } = &mut *self.state.lock();
         *polled = Some(changes).max(*polled);
         for (id, header) in headers {
             let entry = tables.entry(id).or_default();
-            if entry.header.as_ref().is_some_and(|known| known.analyses() >= header.analyses()) {
+            if entry.header.as_ref().is_some_and(|known| known.analyze_count() >= header.analyze_count()) {
                 continue;
             }
             if entry.header.is_some() {
-                entry.written = Written::default();
+                entry.written = RowChangeCounts::default();
             }
             entry.header = Some(header);
             if entry.is_wanted || entry.statistics.is_some() {
@@ -259,8 +263,8 @@ impl StatisticsCache {
     }
 
     /// Makes stored statistics those of the node, unless a session still plans with its own.
-    fn install(&self, entry: &mut Entry, header: StatisticsHeader, statistics: TableStatistics) {
-        if entry.header.as_ref().is_none_or(|known| known.analyses() <= header.analyses()) {
+    fn install(&self, entry: &mut TableStatisticsEntry, header: StatisticsHeader, statistics: TableStatistics) {
+        if entry.header.as_ref().is_none_or(|known| known.analyze_count() <= header.analyze_count()) {
             entry.header = Some(header);
             if entry.private_to.is_none() {
                 self.replace(entry, Some(statistics));
@@ -268,50 +272,50 @@ impl StatisticsCache {
         }
     }
 
-    fn replace(&self, entry: &mut Entry, statistics: Option<TableStatistics>) {
+    fn replace(&self, entry: &mut TableStatisticsEntry, statistics: Option<TableStatistics>) {
         entry.statistics = statistics.map(Arc::new);
         entry.epoch = self.version.fetch_add(1, Ordering::Release) + 1;
     }
 
     /// Counts changes that are committed.
-    fn count(&self, id: TableId, more: Written) {
-        let State { tables, due, .. } = &mut *self.state.lock();
+    fn add_committed_changes(&self, id: TableId, more: RowChangeCounts) {
+        let StatisticsCacheState { tables, due, .. } = &mut *self.state.lock();
         let entry = tables.entry(id).or_default();
         if entry.written.primary != more.primary {
-            entry.written = Written { primary: more.primary, ..Written::default() };
+            entry.written = RowChangeCounts { primary: more.primary, ..RowChangeCounts::default() };
         }
         entry.written.changed += more.changed;
         entry.written.growth += more.growth;
         let header = entry.header.as_ref().filter(|header| header.primary == more.primary.0);
-        let enough = MIN_CHANGES.max(header.map_or(0, |header| (header.rows / 10.0) as u64));
-        if entry.written.changed >= enough && due.insert(id, Due::Changed) != Some(Due::Changed) {
+        let enough = REANALYZE_MIN_CHANGED_ROWS.max(header.map_or(0, |header| (header.rows / 10.0) as u64));
+        if entry.written.changed >= enough && due.insert(id, AnalyzeReason::Changed) != Some(AnalyzeReason::Changed) {
             self.work.notify_one();
         }
     }
 
     /// The changes of a table so far, which an analysis that begins now will see.
-    pub(crate) fn written(&self, id: TableId) -> Written {
+    pub(crate) fn change_counts(&self, id: TableId) -> RowChangeCounts {
         self.state.lock().tables.get(&id).map(|entry| entry.written).unwrap_or_default()
     }
 
     /// Stores the result of an analysis that has seen the changes `seen`, and notifies the other nodes.
-    pub(crate) async fn publish(&self, analysis: Analysis, client: &Client) -> Result<()> {
-        let Analysis { table, statistics, seen, time, is_automatic } = analysis;
+    pub(crate) async fn publish(&self, analysis: AnalyzeResult, client: &Client) -> Result<()> {
+        let AnalyzeResult { table, statistics, seen, time, is_automatic } = analysis;
         let before = self.state.lock().tables.get(&table).and_then(|entry| entry.header.clone());
         let header = store::write(client, table, &statistics, before, (time, is_automatic)).await?;
         {
-            let State { tables, due, .. } = &mut *self.state.lock();
+            let StatisticsCacheState { tables, due, .. } = &mut *self.state.lock();
             let entry = tables.entry(table).or_default();
             if entry.written.primary == seen.primary {
                 entry.written.changed = entry.written.changed.saturating_sub(seen.changed);
                 entry.written.growth -= seen.growth;
             }
-            if entry.written.changed < MIN_CHANGES.max((statistics.rows / 10.0) as u64) {
+            if entry.written.changed < REANALYZE_MIN_CHANGED_ROWS.max((statistics.rows / 10.0) as u64) {
                 due.remove(&table);
             }
             self.install(entry, header, statistics);
         }
-        crate::broadcast::Broadcast::Analyzed(table).tell(client).await;
+        crate::broadcast::Broadcast::Analyzed(table).send_to_all_nodes(client).await;
         Ok(())
     }
 
@@ -320,7 +324,7 @@ impl StatisticsCache {
         let state = self.state.lock();
         let Some(entry) = state.tables.get(&table.id) else { return StatisticsReport::default() };
         let statistics = entry.statistics_of(table).filter(|_| entry.private_to.is_none_or(|it| it == process_id));
-        let Written { changed, growth, .. } = entry.written_of(table);
+        let RowChangeCounts { changed, growth, .. } = entry.change_counts_of(table);
         let stored = entry.header_of(table).map(|header| (header.rows, header.width));
         let size = statistics.map(|statistics| (statistics.rows, statistics.width)).or(stored);
         StatisticsReport { header: entry.header.clone(), size, statistics: statistics.cloned(), changed, growth }
@@ -328,10 +332,10 @@ impl StatisticsCache {
 }
 
 /// The result of analyzing a table.
-pub(crate) struct Analysis {
+pub(crate) struct AnalyzeResult {
     pub table: TableId,
     pub statistics: TableStatistics,
-    pub seen: Written,
+    pub seen: RowChangeCounts,
     /// In microseconds since 2000.
     pub time: i64,
     pub is_automatic: bool,

@@ -3,7 +3,10 @@
 //! An analysis reads at an ID that is some seconds old, so that it pushes no writer. Analyses together take a fiftieth of the
 //! time, once they have used up a credit that lets a new database be analyzed at once.
 
-use super::{Analysis, Due, Entry, MIN_CHANGES, StatisticsCache, StatisticsHeader, Written, sample, store, summary};
+use super::{
+    AnalyzeReason, AnalyzeResult, REANALYZE_MIN_CHANGED_ROWS, RowChangeCounts, StatisticsCache, StatisticsHeader,
+    TableStatisticsEntry, sample, store, summary,
+};
 use crate::catalog::CatalogCache;
 use crate::clock::wall_to_pg;
 use crate::cluster::ClusterInfo;
@@ -22,10 +25,10 @@ const SNAPSHOT_AGE: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_secs(30);
 /// A table that keeps changing is analyzed again after this time, or when it has gained this multiple of its rows.
 const REANALYZE_INTERVAL: Duration = Duration::from_secs(60);
-const CHANGING_GROWTH: f64 = 10.0;
+const REANALYZE_GROWTH_FACTOR: f64 = 10.0;
 /// Seconds of pause for a second of work, and the most seconds of work that can be saved up.
-const PAUSE_PER_WORK: f64 = 50.0;
-const MAX_CREDIT: f64 = 20.0;
+const PAUSE_TO_WORK_RATIO: f64 = 50.0;
+const MAX_WORK_CREDIT_SECONDS: f64 = 20.0;
 
 /// The state of the background work between its rounds.
 pub struct StatisticsRefresher {
@@ -37,16 +40,16 @@ pub struct StatisticsRefresher {
 
 impl StatisticsRefresher {
     pub fn new(statistics: Arc<StatisticsCache>, runtime: Runtime) -> StatisticsRefresher {
-        StatisticsRefresher { statistics, runtime, credit: MAX_CREDIT }
+        StatisticsRefresher { statistics, runtime, credit: MAX_WORK_CREDIT_SECONDS }
     }
 
     /// Waits until there is something to load or to analyze.
-    pub async fn wait(&mut self) {
+    pub async fn wait_for_work(&mut self) {
         loop {
             let begin = self.runtime.now();
             let is_woken = self.runtime.timeout(POLL_INTERVAL, self.statistics.work.notified()).await.is_some();
             let idle = self.runtime.now().saturating_duration_since(begin).as_secs_f64();
-            self.credit = (self.credit + idle / PAUSE_PER_WORK).min(MAX_CREDIT);
+            self.credit = (self.credit + idle / PAUSE_TO_WORK_RATIO).min(MAX_WORK_CREDIT_SECONDS);
             let mut state = self.statistics.state.lock();
             if !is_woken && self.statistics.is_used.swap(false, Ordering::Relaxed) && state.polled.is_some() {
                 state.changes += 1;
@@ -60,7 +63,7 @@ impl StatisticsRefresher {
 
     /// Loads new statistics, analyzes the tables that are due, and deletes the statistics of those that are gone. After an
     /// error, a later round does the rest.
-    pub fn round<'a>(
+    pub fn run_round<'a>(
         &'a mut self,
         client: &'a Client,
         catalogs: &'a CatalogCache,
@@ -73,17 +76,18 @@ impl StatisticsRefresher {
         let statistics = self.statistics.clone();
         statistics.load(client).await?;
         if self.credit <= 0.0 || statistics.state.lock().due.is_empty() {
-            return self.forget_dropped(client, catalogs).await;
+            return self.delete_dropped_table_stats(client, catalogs).await;
         }
-        let due: Vec<(TableId, Due)> = statistics.state.lock().due.iter().map(|(id, due)| (*id, *due)).collect();
+        let due: Vec<(TableId, AnalyzeReason)> =
+            statistics.state.lock().due.iter().map(|(id, due)| (*id, *due)).collect();
         let read_id = client.oracle().read_id().await?.read_id;
-        let seen: Vec<Written> = due.iter().map(|(id, _)| statistics.written(*id)).collect();
+        let seen: Vec<RowChangeCounts> = due.iter().map(|(id, _)| statistics.change_counts(*id)).collect();
         self.runtime.sleep(SNAPSHOT_AGE).await;
         statistics.load(client).await?;
         let mut txn = client.begin_as_of(read_id).await?;
-        let catalog = catalogs.at(&txn).await?;
+        let catalog = catalogs.catalog_for(&txn).await?;
         for ((id, due), seen) in due.into_iter().zip(seen) {
-            if catalog.table(id).is_some_and(|table| self.can_wait(&catalog, table, seen)) {
+            if catalog.table(id).is_some_and(|table| self.can_postpone_analysis(&catalog, table, seen)) {
                 statistics.work.notify_one();
                 continue;
             }
@@ -100,28 +104,34 @@ impl StatisticsRefresher {
             }
             analyzed?;
             // The changes made after the state that was read may call for another analysis.
-            statistics.count(id, Written { primary: statistics.written(id).primary, ..Written::default() });
+            statistics.add_committed_changes(
+                id,
+                RowChangeCounts { primary: statistics.change_counts(id).primary, ..RowChangeCounts::default() },
+            );
         }
         txn.rollback().await;
-        self.forget_dropped(client, catalogs).await
+        self.delete_dropped_table_stats(client, catalogs).await
     }
 
     /// Whether a table with recent statistics has gone on changing since `seen`, so that new ones would be outdated at once.
     /// Only this node's plans know of its growth, so that is bounded.
-    fn can_wait(&self, catalog: &CatalogView, table: &Arc<Table>, seen: Written) -> bool {
+    fn can_postpone_analysis(&self, catalog: &CatalogView, table: &Arc<Table>, seen: RowChangeCounts) -> bool {
         // The changes of a partition reach the tables above it only with its next analysis.
         let partitions = if table.partitioning.is_some() { catalog.leaves_of(table) } else { Vec::new() };
-        let has_busy_partition = partitions.iter().any(|partition| self.statistics.written(partition.id).changed > 0);
-        let now = wall_to_pg(self.runtime.wall());
-        self.statistics.state.lock().tables.get(&table.id).is_some_and(|Entry { header, written, .. }| {
-            let will_do = |it: &StatisticsHeader| {
-                let age = Duration::from_micros(now.abs_diff(it.automatic.1.max(it.manual.1)));
-                let has_grown = written.growth as f64 >= CHANGING_GROWTH * it.rows.max(1.0);
-                it.primary == table.primary.id.0 && age < REANALYZE_INTERVAL && !has_grown
-            };
-            // The count falls when another node has analyzed the table.
-            (written.changed != seen.changed || has_busy_partition) && header.as_ref().is_some_and(will_do)
-        })
+        let has_busy_partition =
+            partitions.iter().any(|partition| self.statistics.change_counts(partition.id).changed > 0);
+        let now = wall_to_pg(self.runtime.wall_clock_micros());
+        self.statistics.state.lock().tables.get(&table.id).is_some_and(
+            |TableStatisticsEntry { header, written, .. }| {
+                let will_do = |it: &StatisticsHeader| {
+                    let age = Duration::from_micros(now.abs_diff(it.automatic.1.max(it.manual.1)));
+                    let has_grown = written.growth as f64 >= REANALYZE_GROWTH_FACTOR * it.rows.max(1.0);
+                    it.primary == table.primary.id.0 && age < REANALYZE_INTERVAL && !has_grown
+                };
+                // The count falls when another node has analyzed the table.
+                (written.changed != seen.changed || has_busy_partition) && header.as_ref().is_some_and(will_do)
+            },
+        )
     }
 
     async fn analyze(
@@ -130,31 +140,32 @@ impl StatisticsRefresher {
         (client, cluster): (&Client, &dyn ClusterInfo),
         catalog: &CatalogView,
         table: &Arc<Table>,
-        (due, seen): (Due, Written),
+        (due, seen): (AnalyzeReason, RowChangeCounts),
     ) -> Result<()> {
         let leaves = catalog.leaves_of(table);
         let is_known = self.statistics.report(table, 0).size.is_some();
-        if due != Due::Changed && is_known {
+        if due != AnalyzeReason::Changed && is_known {
             return Ok(());
         }
-        if due == Due::IfLarge && !sample::has_rows(txn, &leaves, MIN_CHANGES).await? {
+        if due == AnalyzeReason::IfLarge && !sample::has_at_least_rows(txn, &leaves, REANALYZE_MIN_CHANGED_ROWS).await?
+        {
             self.statistics.state.lock().tables.entry(table.id).or_default().probed = Some(table.primary.id);
             return Ok(());
         }
-        let sample = sample::of(txn, cluster, table, &leaves, self.statistics.sample_bytes()).await?;
-        let statistics = summary::of(table, sample).await?;
-        let time = wall_to_pg(self.runtime.wall());
+        let sample = sample::sample_table(txn, cluster, table, &leaves, self.statistics.sample_bytes()).await?;
+        let statistics = summary::summarize_sample(table, sample).await?;
+        let time = wall_to_pg(self.runtime.wall_clock_micros());
         self.statistics
-            .publish(Analysis { table: table.id, statistics, seen, time, is_automatic: true }, client)
+            .publish(AnalyzeResult { table: table.id, statistics, seen, time, is_automatic: true }, client)
             .await?;
         // Rows are written to partitions, and their changes add up in the tables above them.
         for above in catalog.ancestors(table).filter(|_| table.partitioning.is_none()) {
-            self.statistics.count(above.id, Written { primary: above.primary.id, ..seen });
+            self.statistics.add_committed_changes(above.id, RowChangeCounts { primary: above.primary.id, ..seen });
         }
         Ok(())
     }
 
-    async fn forget_dropped(&self, client: &Client, catalogs: &CatalogCache) -> Result<()> {
+    async fn delete_dropped_table_stats(&self, client: &Client, catalogs: &CatalogCache) -> Result<()> {
         let absent = |catalog: &CatalogView, ids: &[TableId]| -> Vec<TableId> {
             ids.iter().copied().filter(|id| catalog.table(*id).is_none()).collect()
         };
@@ -165,7 +176,7 @@ impl StatisticsRefresher {
         }
         // Only tables that were committed have a header, so a newer catalog that lacks one has seen it dropped.
         let mut txn = client.begin_as_of(client.oracle().read_id().await?.read_id).await?;
-        let catalog = catalogs.at(&txn).await?;
+        let catalog = catalogs.catalog_for(&txn).await?;
         txn.rollback().await;
         for id in absent(&catalog, &suspects) {
             let (is_private, is_stored) = match self.statistics.state.lock().tables.get(&id) {

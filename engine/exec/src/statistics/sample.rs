@@ -15,20 +15,20 @@ use quorate_storage::Span;
 use quorate_storage::large_value::references;
 use quorate_txn::{Scan, Transaction};
 use quorate_types::error::Result;
-use quorate_types::row::{decode_needed, is_unread};
+use quorate_types::row::{decode_needed_columns, is_unread};
 use quorate_types::{Type, Value, interrupt};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 const SAMPLE_ROWS: usize = 20_000;
 /// A larger value is only counted.
-const LONG_VALUE: usize = 4 << 10;
+const MAX_SAMPLED_VALUE_BYTES: usize = 4 << 10;
 /// After reading this many bytes, the sampler looks up the table's ranges instead of reading on.
-const READ_WHOLE: u64 = 64 << 20;
+const MAX_FULL_SCAN_BYTES: u64 = 64 << 20;
 /// Rows in the runs of all ranges together, and in the shortest run.
-const RUN_ROWS: u64 = 10 * SAMPLE_ROWS as u64;
-const MIN_RUN: u64 = 256;
-const PAGE: u64 = 4_096;
+const TOTAL_SAMPLE_RUN_ROWS: u64 = 10 * SAMPLE_ROWS as u64;
+const MIN_SAMPLE_RUN_ROWS: u64 = 256;
+const ROWS_PER_PAGE: u64 = 4_096;
 
 pub(crate) struct SampledRow {
     /// The row's position among the rows read, which come in key order.
@@ -54,7 +54,7 @@ pub(crate) struct RowSample {
 }
 
 /// Reads one table that stores rows into the sample of another: itself, or a partitioned table above it.
-struct Reader<'a> {
+struct TableSampler<'a> {
     txn: &'a mut Transaction,
     sample: &'a mut RowSample,
     /// The ids of the columns to decode, with their positions in a sampled row and their types.
@@ -64,7 +64,7 @@ struct Reader<'a> {
 }
 
 /// Samples `table`, whose rows are those of `leaves`. The chosen rows take at most `max_bytes`.
-pub(crate) async fn of(
+pub(crate) async fn sample_table(
     txn: &mut Transaction,
     cluster: &dyn ClusterInfo,
     table: &Table,
@@ -73,8 +73,11 @@ pub(crate) async fn of(
 ) -> Result<RowSample> {
     let mut sample = RowSample { max_bytes, ..RowSample::default() };
     for leaf in leaves {
-        let places =
-            if leaf.id == table.id { (0..leaf.columns.len()).map(Some).collect() } else { leaf.places_in(table) };
+        let places = if leaf.id == table.id {
+            (0..leaf.columns.len()).map(Some).collect()
+        } else {
+            leaf.column_positions_in(table)
+        };
         let own = leaf.columns.iter().zip(&places);
         let mut columns: Vec<_> = own.filter_map(|(it, place)| Some((it.id.0, (*place)?, it.ty.clone()))).collect();
         columns.indirect_sort_by_key(|(id, ..)| *id);
@@ -84,38 +87,38 @@ pub(crate) async fn of(
                 blank[place] = value;
             }
         }
-        let mut reader = Reader { txn: &mut *txn, sample: &mut sample, columns, blank };
+        let mut reader = TableSampler { txn: &mut *txn, sample: &mut sample, columns, blank };
         reader.read_table(crate::catalog::rows_span(leaf), cluster).await?;
     }
     Ok(sample)
 }
 
 /// Whether the tables together have at least so many rows.
-pub(super) async fn has_rows(txn: &mut Transaction, leaves: &[Arc<Table>], mut rows: u64) -> Result<bool> {
+pub(super) async fn has_at_least_rows(txn: &mut Transaction, leaves: &[Arc<Table>], mut rows: u64) -> Result<bool> {
     for leaf in leaves {
         let mut rest = Some(crate::catalog::rows_span(leaf));
         while let Some(span) = rest.filter(|_| rows > 0) {
-            let page = txn.loading_nothing().scan(look_at(span, rows)).await?;
+            let page = txn.without_large_values().scan(sampling_scan(span, rows)).await?;
             (rows, rest) = (rows.saturating_sub(page.pairs.len() as u64), page.resume);
         }
     }
     Ok(rows == 0)
 }
 
-fn look_at(span: Span, rows: u64) -> Scan {
+fn sampling_scan(span: Span, rows: u64) -> Scan {
     Scan { limit: Some(rows), looks_only: true, ..Scan::all(span) }
 }
 
-impl Reader<'_> {
+impl TableSampler<'_> {
     async fn read_table(&mut self, span: Span, cluster: &dyn ClusterInfo) -> Result<()> {
-        let (mut rest, until) = (Some(span), self.sample.read.1 + READ_WHOLE);
+        let (mut rest, until) = (Some(span), self.sample.read.1 + MAX_FULL_SCAN_BYTES);
         while let Some(span) = rest.take_if(|_| self.sample.read.1 < until) {
-            let (rows, resume) = self.read(span, PAGE, 1.0).await?;
+            let (rows, resume) = self.read(span, ROWS_PER_PAGE, 1.0).await?;
             (self.sample.rows, rest) = (self.sample.rows + rows as f64, resume);
         }
         let Some(rest) = rest else { return Ok(()) };
         let ranges = cluster.ranges(&rest).await?;
-        let run = (RUN_ROWS / ranges.len().max(1) as u64).max(MIN_RUN);
+        let run = (TOTAL_SAMPLE_RUN_ROWS / ranges.len().max(1) as u64).max(MIN_SAMPLE_RUN_ROWS);
         // The rows and bytes of a range that holds nothing but this index.
         let mut measure: Option<(f64, f64)> = None;
         for range in ranges {
@@ -141,30 +144,34 @@ impl Reader<'_> {
         let hasher = RandomState::with_seeds(1, 2, 3, 4);
         let (mut rows, mut rest) = (0, Some(span));
         while let Some(span) = rest.take_if(|_| rows < most) {
-            let page = self.txn.loading_up_to(LONG_VALUE).scan(look_at(span, PAGE.min(most - rows))).await?;
+            let page = self
+                .txn
+                .with_large_values_up_to(MAX_SAMPLED_VALUE_BYTES)
+                .scan(sampling_scan(span, ROWS_PER_PAGE.min(most - rows)))
+                .await?;
             for (key, value) in &page.pairs {
                 let priority = (hasher.hash_one(key) as f64 / weight) as u64;
                 if self.sample.threshold.is_none_or(|threshold| priority < threshold) {
-                    self.choose(priority, value)?;
+                    self.add_to_sample(priority, value)?;
                 }
                 self.sample.read = (self.sample.read.0 + 1, self.sample.read.1 + value.len() as u64);
             }
             rows += page.pairs.len() as u64;
-            interrupt::turn(4 * page.pairs.len()).await?;
+            interrupt::spend_and_yield(4 * page.pairs.len()).await?;
             rest = page.resume;
         }
         Ok((rows, rest))
     }
 
     /// Adds a row to the sample. The references of its long values tell their sizes.
-    fn choose(&mut self, priority: u64, row: &[u8]) -> Result<()> {
+    fn add_to_sample(&mut self, priority: u64, row: &[u8]) -> Result<()> {
         let length = |id| references(row).find(|it| it.column == id).map_or(0, |it| it.length as usize);
         let mut values = self.blank.clone();
-        decode_needed(row, &self.columns, &|id| length(id) <= LONG_VALUE, &mut values)?;
+        decode_needed_columns(row, &self.columns, &|id| length(id) <= MAX_SAMPLED_VALUE_BYTES, &mut values)?;
         let mut long = Vec::new();
         for (id, place, _) in &self.columns {
             let size = if is_unread(&values[*place]) { length(*id) } else { values[*place].heap_size() };
-            if size > LONG_VALUE {
+            if size > MAX_SAMPLED_VALUE_BYTES {
                 values[*place] = Value::Null;
                 long.push((*place, size));
             }

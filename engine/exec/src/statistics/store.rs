@@ -1,13 +1,13 @@
 //! The stored statistics, since `Feature::Statistics`.
 //!
 //! ```text
-//!   03 'a' 's' table (4, BE)     a `Record`
+//!   03 'a' 's' table (4, BE)     a `StatisticsRecord`
 //!   03 'a' 't' table (4, BE)     its `StatisticsHeader`; all headers are read to learn which records are new
 //! ```
 //! They sort before the descriptors, like all keys that change without a catalog change. Each value begins with a
 //! format byte. One that cannot be read counts as missing, and the next analysis replaces it.
 
-use crate::retry::retry;
+use crate::retry::run_txn_with_retries;
 use bincode::{Decode, Encode};
 use quorate_net::codec;
 use quorate_planner::catalog::{ColumnId, IndexId, TableId};
@@ -21,12 +21,12 @@ use quorate_types::row::{decode_row, encode_row};
 use quorate_types::{Type, Value};
 use std::sync::Arc;
 
-const RECORD: u8 = b's';
-const HEADER: u8 = b't';
-const FORMAT: u8 = 1;
-const MAX_BYTES: usize = 4 << 20;
+const STATISTICS_RECORD_PREFIX: u8 = b's';
+const STATISTICS_HEADER_PREFIX: u8 = b't';
+const FORMAT_VERSION: u8 = 1;
+const MAX_RECORD_BYTES: usize = 4 << 20;
 /// Values in the lists of one column.
-const MAX_VALUES: u32 = 1_024;
+const MAX_VALUES_PER_COLUMN: u32 = 1_024;
 
 /// The history and the size of a table's statistics.
 #[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
@@ -43,20 +43,20 @@ pub(crate) struct StatisticsHeader {
 
 impl StatisticsHeader {
     /// The total number of analyses, which rises with each new record.
-    pub(super) fn analyses(&self) -> u64 {
+    pub(super) fn analyze_count(&self) -> u64 {
         self.manual.0.saturating_add(self.automatic.0)
     }
 }
 
 #[derive(Encode, Decode)]
-struct Record {
-    columns: Vec<StoredColumn>,
+struct StatisticsRecord {
+    columns: Vec<StoredColumnStatistics>,
     prefixes: Vec<(u32, Vec<f64>)>,
     sample: Vec<Vec<u8>>,
 }
 
 #[derive(Encode, Decode)]
-struct StoredColumn {
+struct StoredColumnStatistics {
     id: u32,
     ty: TypeCode,
     nulls: f64,
@@ -76,14 +76,14 @@ fn key(kind: u8, table: TableId) -> Vec<u8> {
 }
 
 fn encode<T: Encode>(value: &T) -> Vec<u8> {
-    [vec![FORMAT], codec::encode(value)].concat()
+    [vec![FORMAT_VERSION], codec::encode(value)].concat()
 }
 
 fn decode<T: Decode<()>>(bytes: &[u8]) -> Option<T> {
-    codec::decode(bytes.strip_prefix(&[FORMAT])?, MAX_BYTES).ok()
+    codec::decode(bytes.strip_prefix(&[FORMAT_VERSION])?, MAX_RECORD_BYTES).ok()
 }
 
-async fn reading(client: &Client) -> Result<Transaction> {
+async fn begin_read_only(client: &Client) -> Result<Transaction> {
     Ok(client.begin(TxnOptions { isolation: Isolation::Snapshot, read_only: true, ..TxnOptions::default() }).await?)
 }
 
@@ -93,8 +93,8 @@ pub(super) async fn headers(client: &Client) -> Result<Vec<(TableId, StatisticsH
     if !client.version().has(Feature::Statistics) {
         return Ok(headers);
     }
-    let mut txn = reading(client).await?;
-    let mut rest = Some(Span::prefix(&[CATALOG_PREFIX, b'a', HEADER]));
+    let mut txn = begin_read_only(client).await?;
+    let mut rest = Some(Span::prefix(&[CATALOG_PREFIX, b'a', STATISTICS_HEADER_PREFIX]));
     while let Some(span) = rest {
         let page = txn.scan(Scan::all(span)).await?;
         for (key, value) in &page.pairs {
@@ -108,19 +108,23 @@ pub(super) async fn headers(client: &Client) -> Result<Vec<(TableId, StatisticsH
 }
 
 pub(super) async fn read(client: &Client, table: TableId) -> Result<Option<(StatisticsHeader, TableStatistics)>> {
-    let mut txn = reading(client).await?;
-    let header = txn.get(&key(HEADER, table), None).await?;
-    let record = txn.get(&key(RECORD, table), None).await?;
+    let mut txn = begin_read_only(client).await?;
+    let header = txn.get(&key(STATISTICS_HEADER_PREFIX, table), None).await?;
+    let record = txn.get(&key(STATISTICS_RECORD_PREFIX, table), None).await?;
     txn.rollback().await;
     let stored = header
         .and_then(|bytes| decode::<StatisticsHeader>(&bytes))
-        .zip(record.and_then(|bytes| decode::<Record>(&bytes)));
+        .zip(record.and_then(|bytes| decode::<StatisticsRecord>(&bytes)));
     Ok(stored.map(|(header, record)| {
         let statistics = TableStatistics {
             primary: IndexId(header.primary),
             rows: header.rows,
             width: header.width,
-            columns: record.columns.iter().map(|column| (ColumnId(column.id), Arc::new(loaded(column)))).collect(),
+            columns: record
+                .columns
+                .iter()
+                .map(|column| (ColumnId(column.id), Arc::new(from_stored_column(column))))
+                .collect(),
             prefixes: record.prefixes.into_iter().map(|(index, values)| (IndexId(index), values)).collect(),
             sample: record.sample,
         };
@@ -147,18 +151,21 @@ pub(super) async fn write(
     if !client.version().has(Feature::Statistics) {
         return Ok(next(before));
     }
-    let record = encode(&Record {
-        columns: statistics.columns.iter().map(|(id, column)| stored(*id, column)).collect(),
+    let record = encode(&StatisticsRecord {
+        columns: statistics.columns.iter().map(|(id, column)| to_stored_column(*id, column)).collect(),
         prefixes: statistics.prefixes.iter().map(|(index, values)| (index.0, values.clone())).collect(),
         sample: statistics.sample.clone(),
     });
-    retry(client, |txn| {
+    run_txn_with_retries(client, |txn| {
         let (record, before) = (record.clone(), before.clone());
         Box::pin(async move {
-            let stored = txn.get(&key(HEADER, table), None).await?.and_then(|bytes| decode::<StatisticsHeader>(&bytes));
-            let header = next(stored.into_iter().chain(before).max_by_key(StatisticsHeader::analyses));
-            txn.put(key(HEADER, table), encode(&header));
-            txn.put_any(key(RECORD, table), record);
+            let stored = txn
+                .get(&key(STATISTICS_HEADER_PREFIX, table), None)
+                .await?
+                .and_then(|bytes| decode::<StatisticsHeader>(&bytes));
+            let header = next(stored.into_iter().chain(before).max_by_key(StatisticsHeader::analyze_count));
+            txn.put(key(STATISTICS_HEADER_PREFIX, table), encode(&header));
+            txn.put_blind(key(STATISTICS_RECORD_PREFIX, table), record);
             Ok(header)
         })
     })
@@ -170,11 +177,11 @@ pub(super) async fn delete(client: &Client, table: TableId) -> Result<()> {
     if !client.version().has(Feature::Statistics) {
         return Ok(());
     }
-    retry(client, |txn| {
+    run_txn_with_retries(client, |txn| {
         Box::pin(async move {
-            if txn.get(&key(HEADER, table), None).await?.is_some() {
-                txn.delete(key(HEADER, table));
-                txn.delete_any(key(RECORD, table));
+            if txn.get(&key(STATISTICS_HEADER_PREFIX, table), None).await?.is_some() {
+                txn.delete(key(STATISTICS_HEADER_PREFIX, table));
+                txn.delete_blind(key(STATISTICS_RECORD_PREFIX, table));
             }
             Ok(())
         })
@@ -182,10 +189,10 @@ pub(super) async fn delete(client: &Client, table: TableId) -> Result<()> {
     .await
 }
 
-fn stored(id: ColumnId, column: &ColumnStatistics) -> StoredColumn {
+fn to_stored_column(id: ColumnId, column: &ColumnStatistics) -> StoredColumnStatistics {
     let mut values = Vec::new();
     encode_row((0..).zip(column.common.iter().map(|(value, _)| value).chain(&column.bounds)), &mut values);
-    StoredColumn {
+    StoredColumnStatistics {
         id: id.0,
         ty: type_code(&column.ty),
         nulls: column.nulls,
@@ -200,16 +207,16 @@ fn stored(id: ColumnId, column: &ColumnStatistics) -> StoredColumn {
 }
 
 /// Values of a type that cannot be decoded without the catalog are left out.
-fn loaded(stored: &StoredColumn) -> ColumnStatistics {
+fn from_stored_column(stored: &StoredColumnStatistics) -> ColumnStatistics {
     let ty = Type::from_oid(stored.ty.0, stored.ty.1).unwrap_or(Type::Unknown);
-    let count = (stored.shares.len() as u32).saturating_add(stored.bounds).min(MAX_VALUES);
+    let count = (stored.shares.len() as u32).saturating_add(stored.bounds).min(MAX_VALUES_PER_COLUMN);
     let wanted: Vec<(u32, usize, Type)> = (0..count).map(|id| (id, id as usize, ty.clone())).collect();
     let mut values = vec![Value::Null; wanted.len()];
     if decode_row(&stored.values, &wanted, &mut values).is_err() {
         values.clear();
     }
     let bounds = values.split_off(stored.shares.len().min(values.len()));
-    let StoredColumn { nulls, width, distinct, correlation, is_sampled, .. } = *stored;
+    let StoredColumnStatistics { nulls, width, distinct, correlation, is_sampled, .. } = *stored;
     let common = values.into_iter().zip(stored.shares.iter().copied()).collect();
     ColumnStatistics { ty, nulls, width, distinct, common, bounds, correlation, is_sampled }
 }

@@ -1,6 +1,6 @@
 //! A session's row changes, for statistics. They count when it commits, since an earlier analysis would not see them.
 
-use super::{Due, State, StatisticsCache, Written};
+use super::{AnalyzeReason, RowChangeCounts, StatisticsCache, StatisticsCacheState};
 use crate::change::RowChange;
 use parking_lot::Mutex;
 use quorate_planner::catalog::{Table, TableId};
@@ -12,12 +12,12 @@ use std::sync::Arc;
 #[derive(Debug)]
 pub struct SessionStatistics {
     pub node: Arc<StatisticsCache>,
-    open: Mutex<Open>,
+    open: Mutex<UncommittedChanges>,
 }
 
 #[derive(Debug, Default)]
-struct Open {
-    written: BTreeMap<TableId, Written>,
+struct UncommittedChanges {
+    written: BTreeMap<TableId, RowChangeCounts>,
     /// Tables that it has analyzed with rows that are not committed.
     analyzed: Vec<TableId>,
 }
@@ -27,19 +27,19 @@ impl SessionStatistics {
         SessionStatistics { node, open: Mutex::default() }
     }
 
-    pub(crate) fn wrote(&self, table: &Table, changes: &[RowChange]) {
+    pub(crate) fn record_changes(&self, table: &Table, changes: &[RowChange]) {
         let growth = |change: &RowChange| i64::from(change.after().is_some()) - i64::from(change.before().is_some());
         let mut open = self.open.lock();
         let written = open.written.entry(table.id).or_default();
         if written.primary != table.primary.id {
-            *written = Written { primary: table.primary.id, ..Written::default() };
+            *written = RowChangeCounts { primary: table.primary.id, ..RowChangeCounts::default() };
         }
         written.changed += changes.len() as u64;
         written.growth += changes.iter().map(growth).sum::<i64>();
     }
 
     /// Lets the node plan with statistics of rows that the transaction has not committed. Only this session is shown them.
-    pub(crate) fn keep_private(&self, id: TableId, statistics: TableStatistics, process_id: i32) {
+    pub(crate) fn set_uncommitted_statistics(&self, id: TableId, statistics: TableStatistics, process_id: i32) {
         {
             let mut open = self.open.lock();
             open.written.remove(&id);
@@ -47,7 +47,7 @@ impl SessionStatistics {
         }
         let mut state = self.node.state.lock();
         let entry = state.tables.entry(id).or_default();
-        (entry.private_to, entry.written) = (Some(process_id), Written::default());
+        (entry.private_to, entry.written) = (Some(process_id), RowChangeCounts::default());
         self.node.replace(entry, Some(statistics));
     }
 
@@ -57,15 +57,18 @@ impl SessionStatistics {
         if open.written.is_empty() && open.analyzed.is_empty() {
             return;
         }
-        let Open { written, analyzed } = std::mem::take(&mut *open);
+        let UncommittedChanges { written, analyzed } = std::mem::take(&mut *open);
         drop(open);
-        written.into_iter().filter(|_| committed).for_each(|(id, written)| self.node.count(id, written));
+        written
+            .into_iter()
+            .filter(|_| committed)
+            .for_each(|(id, written)| self.node.add_committed_changes(id, written));
         for id in analyzed {
-            let State { tables, due, .. } = &mut *self.node.state.lock();
+            let StatisticsCacheState { tables, due, .. } = &mut *self.node.state.lock();
             let entry = tables.entry(id).or_default();
             entry.private_to = None;
             if committed {
-                due.insert(id, Due::Changed);
+                due.insert(id, AnalyzeReason::Changed);
                 self.node.work.notify_one();
             } else {
                 self.node.replace(entry, None);

@@ -2,14 +2,14 @@
 //! table or schema costs the same whether there are ten others or ten thousand.
 
 use super::Env;
-use quorate_planner::catalog::{NameKind, Object, Relation, SchemaId, Sequence, Table, VirtualTable, system};
+use quorate_planner::catalog::{NameKind, ObjectAddress, Relation, SchemaId, Sequence, Table, VirtualTable, system};
 use quorate_sort::IndirectSort;
 use quorate_types::Value;
 use std::mem::discriminant;
 use std::sync::Arc;
 
 /// Columns that name a relation by its OID.
-const BY_OID: [&str; 12] = [
+const RELATION_OID_COLUMNS: [&str; 12] = [
     "attrelid",
     "adrelid",
     "indrelid",
@@ -24,7 +24,7 @@ const BY_OID: [&str; 12] = [
     "ev_class",
 ];
 /// Columns that name the schema of a relation, by its name or its OID.
-const BY_SCHEMA: [&str; 9] = [
+const SCHEMA_COLUMNS: [&str; 9] = [
     "table_schema",
     "schemaname",
     "sequence_schema",
@@ -36,11 +36,11 @@ const BY_SCHEMA: [&str; 9] = [
     "typnamespace",
 ];
 /// Views whose `table_name` is the parent in the rows of foreign keys.
-const OF_PARENTS: [&str; 2] = ["constraint_column_usage", "constraint_table_usage"];
+const REFERENCED_TABLE_VIEWS: [&str; 2] = ["constraint_column_usage", "constraint_table_usage"];
 /// More names than these are not looked up in each schema.
-const MAX_NAMES: usize = 64;
+const MAX_NAME_LOOKUPS: usize = 64;
 /// Columns that name a relation by its name.
-const BY_NAME: [&str; 8] = [
+const RELATION_NAME_COLUMNS: [&str; 8] = [
     "relname",
     "tablename",
     "indexname",
@@ -73,7 +73,7 @@ impl ColumnFilter {
     }
 
     /// Whether a row with this value may be asked for.
-    pub fn admits(&self, value: &Value) -> bool {
+    pub fn may_match(&self, value: &Value) -> bool {
         if self.is_sorted && self.values.first().is_some_and(|first| discriminant(first) == discriminant(value)) {
             return self.values.binary_search(value).is_ok();
         }
@@ -96,7 +96,7 @@ fn is_text(value: &Value) -> bool {
 }
 
 /// A system table with the columns and keys that a query asks of it.
-pub struct SystemQuery<'a> {
+pub struct SystemTableQuery<'a> {
     /// The table.
     pub table: &'a VirtualTable,
     /// Positions of the wanted columns.
@@ -116,16 +116,16 @@ pub struct RelationList {
     pub system: Vec<Arc<VirtualTable>>,
 }
 
-impl SystemQuery<'_> {
+impl SystemTableQuery<'_> {
     /// Whether the query reads this column.
-    pub fn wants(&self, column: &str) -> bool {
+    pub fn reads_column(&self, column: &str) -> bool {
         let place = self.table.columns.iter().position(|(name, _)| *name == column);
         place.is_some_and(|place| self.columns.contains(&place) || self.keys.iter().any(|key| key.column == place))
     }
 
     /// Whether a row with this value in a column may be asked for.
-    pub fn admits(&self, column: usize, value: &Value) -> bool {
-        self.keys.iter().all(|key| key.column != column || key.admits(value))
+    pub fn may_match(&self, column: usize, value: &Value) -> bool {
+        self.keys.iter().all(|key| key.column != column || key.may_match(value))
     }
 
     /// The values that the query wants in a column, if it names any.
@@ -137,15 +137,15 @@ impl SystemQuery<'_> {
     /// The relations that the rows are about.
     pub fn relations(&self, env: &Env) -> RelationList {
         let catalog = &env.facts.catalog;
-        let Some(mut found) = self.by_oid(env).or_else(|| self.by_name(env)) else {
+        let Some(mut found) = self.relations_by_oid(env).or_else(|| self.relations_by_name(env)) else {
             return RelationList {
                 tables: catalog.tables_of(env.facts.database_id).cloned().collect(),
                 sequences: catalog.sequences_of(env.facts.database_id).cloned().collect(),
                 system: system::tables().cloned().collect(),
             };
         };
-        if OF_PARENTS.contains(&self.table.name) {
-            found.extend(Vec::from_iter(found.iter().flat_map(|parent| users_of(env, parent.oid()))));
+        if REFERENCED_TABLE_VIEWS.contains(&self.table.name) {
+            found.extend(Vec::from_iter(found.iter().flat_map(|parent| dependent_relations(env, parent.oid()))));
         }
         RelationList::of(env, found)
     }
@@ -158,10 +158,10 @@ impl SystemQuery<'_> {
             .collect()
     }
 
-    fn by_oid(&self, env: &Env) -> Option<Vec<Relation>> {
+    fn relations_by_oid(&self, env: &Env) -> Option<Vec<Relation>> {
         let catalog = &env.facts.catalog;
         if self.table.name == "pg_depend" {
-            return self.dependent(env);
+            return self.pg_depend_relations(env);
         }
         // A row that refers to nothing has the OID 0 there.
         let references = |column| self.oids_of(column).filter(|oids| !oids.contains(&0));
@@ -172,22 +172,24 @@ impl SystemQuery<'_> {
             );
         }
         let of_class = if self.table.name == "pg_class" { self.oids_of("oid") } else { None };
-        if let Some(oids) = of_class.or_else(|| BY_OID.iter().find_map(|column| self.oids_of(column))) {
+        if let Some(oids) = of_class.or_else(|| RELATION_OID_COLUMNS.iter().find_map(|column| self.oids_of(column))) {
             return Some(oids.into_iter().filter_map(|oid| catalog.relation(oid)).collect());
         }
         if let Some(parents) = references("confrelid") {
-            return Some(parents.into_iter().flat_map(|oid| users_of(env, oid)).collect());
+            return Some(parents.into_iter().flat_map(|oid| dependent_relations(env, oid)).collect());
         }
-        let parents =
-            references("inhparent")?.into_iter().filter_map(|oid| catalog.get::<Table>(catalog.holder(oid)?.id()));
+        let parents = references("inhparent")?
+            .into_iter()
+            .filter_map(|oid| catalog.get::<Table>(catalog.containing_descriptor(oid)?.id()));
         Some(parents.flat_map(|parent| catalog.partitions_of(parent)).map(Relation::Table).collect())
     }
 
     /// The relations with the wanted names in the wanted schemas, if the query names either.
-    fn by_name(&self, env: &Env) -> Option<Vec<Relation>> {
+    fn relations_by_name(&self, env: &Env) -> Option<Vec<Relation>> {
         let catalog = &env.facts.catalog;
-        let are_names = |values: &&[Value]| values.len() <= MAX_NAMES && values.iter().all(is_text);
-        let Some(names) = BY_NAME.iter().find_map(|column| self.values_of(column).filter(are_names)) else {
+        let are_names = |values: &&[Value]| values.len() <= MAX_NAME_LOOKUPS && values.iter().all(is_text);
+        let Some(names) = RELATION_NAME_COLUMNS.iter().find_map(|column| self.values_of(column).filter(are_names))
+        else {
             let schemas = self.schemas(env)?;
             let own = schemas.iter().flat_map(|schema| catalog.ids_in(NameKind::Relation, schema.0));
             let system = system::tables().filter(|table| schemas.contains(&table.schema)).cloned();
@@ -202,7 +204,8 @@ impl SystemQuery<'_> {
     }
 
     fn schemas(&self, env: &Env) -> Option<Vec<SchemaId>> {
-        let columns = if OF_PARENTS.contains(&self.table.name) { &["table_schema"] } else { &BY_SCHEMA[..] };
+        let columns =
+            if REFERENCED_TABLE_VIEWS.contains(&self.table.name) { &["table_schema"] } else { &SCHEMA_COLUMNS[..] };
         columns.iter().find_map(|column| self.schemas_in(column, env))
     }
 
@@ -220,7 +223,7 @@ impl SystemQuery<'_> {
     }
 
     /// For `pg_depend`: the relations whose objects are the dependent or the referenced ones, if the query names any.
-    fn dependent(&self, env: &Env) -> Option<Vec<Relation>> {
+    fn pg_depend_relations(&self, env: &Env) -> Option<Vec<Relation>> {
         let catalog = &env.facts.catalog;
         let mut found = Vec::new();
         let (objects, referenced) = (self.values_of("objid"), self.values_of("refobjid"));
@@ -230,7 +233,7 @@ impl SystemQuery<'_> {
             let table = catalog.table_of_constraint(relation).cloned().map(Relation::Table);
             let relation = table.or_else(|| catalog.relation(relation))?;
             if objects.is_none() {
-                found.extend(users_of(env, relation.oid()));
+                found.extend(dependent_relations(env, relation.oid()));
             }
             found.push(relation);
         }
@@ -239,9 +242,11 @@ impl SystemQuery<'_> {
 }
 
 /// The relations with an object that uses the given relation or one of its columns.
-fn users_of(env: &Env, oid: u32) -> impl Iterator<Item = Relation> {
+fn dependent_relations(env: &Env, oid: u32) -> impl Iterator<Item = Relation> {
     let catalog = &env.facts.catalog;
-    catalog.users_of(Object::whole(oid)).filter_map(move |edge| catalog.relation(catalog.holder(edge.user.id)?.id()))
+    catalog
+        .users_of(ObjectAddress::whole(oid))
+        .filter_map(move |edge| catalog.relation(catalog.containing_descriptor(edge.user.id)?.id()))
 }
 
 impl RelationList {

@@ -1,9 +1,9 @@
 //! `pg_class`, `pg_attribute` and `pg_attrdef`: relations, their columns, and defaults.
 
-use super::{HEAP_AM, SystemRows, int2, letter, named_indexes, oid, rights, statistics, text, user_views};
-use crate::function::{acl_value, kept_default, partition};
+use super::{HEAP_AM, SystemRows, char_value, int2, named_indexes, oid, rights, statistics, text, user_views};
+use crate::function::{acl_value, adbin_default, partition};
 use quorate_planner::catalog::access::acl::ObjectClass;
-use quorate_planner::catalog::table::row_stamp::{STAMP_COLUMN, XMIN, XMIN_NUMBER};
+use quorate_planner::catalog::table::row_stamp::{XMIN_ATTNUM, XMIN_COLUMN_ID, XMIN_NAME};
 use quorate_planner::catalog::{
     CatalogView, Column, ColumnId, FIRST_USER_OID, IdentityColumn, IndexMethod, Persistence, Relation, SchemaId, Table,
     View, system,
@@ -13,16 +13,16 @@ use quorate_types::{Type, Value};
 /// Fills the table if this file provides it. Returns whether it did.
 pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     match rows.name() {
-        "pg_class" => classes(rows),
-        "pg_attribute" => attributes(rows),
-        "pg_attrdef" => defaults(rows),
+        "pg_class" => fill_pg_class(rows),
+        "pg_attribute" => fill_pg_attribute(rows),
+        "pg_attrdef" => fill_pg_attrdef(rows),
         _ => return false,
     }
     true
 }
 
 #[derive(Clone, Copy)]
-struct Class<'a> {
+struct PgClassRow<'a> {
     id: u32,
     name: &'a str,
     schema: SchemaId,
@@ -36,7 +36,7 @@ struct Class<'a> {
 }
 
 /// `relpersistence`: an index or sequence has that of its table.
-fn persistence(catalog: &CatalogView, class: Class<'_>) -> char {
+fn persistence(catalog: &CatalogView, class: PgClassRow<'_>) -> char {
     let table = match catalog.relation(class.id) {
         _ if catalog.is_temporary(class.schema) => return 't',
         Some(Relation::Table(table) | Relation::Index(table, _)) => Some(table),
@@ -50,21 +50,23 @@ fn persistence(catalog: &CatalogView, class: Class<'_>) -> char {
 fn options(catalog: &CatalogView, id: u32) -> Value {
     let relation = catalog.relation(id);
     if let Some(Relation::Table(table)) = &relation
-        && table.has_stamps()
+        && table.has_xmin_stamps()
     {
-        return user_views::options(&[&table.options[..], &[(XMIN.to_owned(), "on".to_owned())]].concat());
+        return user_views::options(&[&table.options[..], &[(XMIN_NAME.to_owned(), "on".to_owned())]].concat());
     }
     let options = match &relation {
-        Some(Relation::Table(table)) => Some(table.plain_view().map_or(&table.options, |view| &view.options)),
+        Some(Relation::Table(table)) => {
+            Some(table.non_materialized_view().map_or(&table.options, |view| &view.options))
+        }
         Some(Relation::Index(table, id)) => table.index(*id).map(|index| &index.options),
         _ => None,
     };
     options.map_or(Value::Null, |options| user_views::options(options))
 }
 
-fn class(rows: &mut SystemRows<'_>, class: Class<'_>) {
+fn add_class_row(rows: &mut SystemRows<'_>, class: PgClassRow<'_>) {
     let composite = rows.env.facts.catalog.composite_of_class(class.id).map(|it| it.id);
-    let class = if composite.is_some() { Class { kind: 'c', ..class } } else { class };
+    let class = if composite.is_some() { PgClassRow { kind: 'c', ..class } } else { class };
     let method = match class.kind {
         'r' | 'm' => HEAP_AM,
         'i' => class.method.oid(),
@@ -77,8 +79,9 @@ fn class(rows: &mut SystemRows<'_>, class: Class<'_>) {
         'v' if class.view.is_none() => (0, 0.0),
         _ => (0, -1.0),
     };
-    let has_size = class.id >= FIRST_USER_OID && (rows.wants("reltuples") || rows.wants("relpages"));
-    let (pages, tuples) = has_size.then(|| statistics::size(rows.env, class.id)).flatten().unwrap_or((pages, tuples));
+    let has_size = class.id >= FIRST_USER_OID && (rows.reads_column("reltuples") || rows.reads_column("relpages"));
+    let (pages, tuples) =
+        has_size.then(|| statistics::pages_and_tuples(rows.env, class.id)).flatten().unwrap_or((pages, tuples));
     let row_type = if matches!(class.kind, 'r' | 'v' | 'm') { system::row_type(class.id) } else { 0 };
     let object = if class.kind == 'S' { ObjectClass::Sequence } else { ObjectClass::Table };
     let view = &rows.env.facts.catalog;
@@ -89,18 +92,19 @@ fn class(rows: &mut SystemRows<'_>, class: Class<'_>) {
         (_, Some(_)) => ('p', 0),
         (kind, None) => (kind, method),
     };
-    let bound = table.filter(|_| rows.wants("relpartbound")).and_then(|it| partition::bound_text(rows.env, it).ok()?);
+    let bound =
+        table.filter(|_| rows.reads_column("relpartbound")).and_then(|it| partition::bound_text(rows.env, it).ok()?);
     // The initial rights of every database are not shown, since dumps would repeat them.
     let acl = view.ownership(object, class.id).and_then(|known| known.acl.as_ref());
     let access = acl.map_or(Value::Null, |acl| acl_value(view, acl));
     let owner = rights::owner(rows, composite.map_or(object, |_| ObjectClass::Type), composite.unwrap_or(class.id));
     let identity = match table {
         _ if !matches!(class.kind, 'r' | 'm') => 'n',
-        Some(table) if rows.wants("relreplident") => view.replica_identity(table).letter(),
+        Some(table) if rows.reads_column("relreplident") => view.replica_identity(table).letter(),
         _ => 'd',
     };
     let has_rows = matches!(kind, 'r' | 'm');
-    let options = if rows.wants("reloptions") { options(view, class.id) } else { Value::Null };
+    let options = if rows.reads_column("reloptions") { options(view, class.id) } else { Value::Null };
     rows.push([
         ("oid", oid(class.id)),
         ("relname", text(class.name)),
@@ -117,8 +121,8 @@ fn class(rows: &mut SystemRows<'_>, class: Class<'_>) {
         ("reltoastrelid", oid(0)),
         ("relhasindex", Value::Bool(class.has_index)),
         ("relisshared", Value::Bool(false)),
-        ("relpersistence", letter(persistence(view, class))),
-        ("relkind", letter(kind)),
+        ("relpersistence", char_value(persistence(view, class))),
+        ("relkind", char_value(kind)),
         ("relnatts", int2(class.columns)),
         ("relchecks", int2(class.checks)),
         ("relhasrules", Value::Bool(matches!(class.kind, 'v' | 'm'))),
@@ -128,26 +132,26 @@ fn class(rows: &mut SystemRows<'_>, class: Class<'_>) {
         ("relforcerowsecurity", Value::Bool(table.is_some_and(|table| table.security.forced))),
         ("relispopulated", Value::Bool(class.view.is_none_or(|view| !view.unpopulated))),
         ("reloptions", options),
-        ("relreplident", letter(identity)),
+        ("relreplident", char_value(identity)),
         ("relispartition", Value::Bool(partition::parent(view, class.id).is_some())),
         ("relpartbound", bound.map_or(Value::Null, text)),
         ("relrewrite", oid(0)),
-        ("relfrozenxid", if has_rows { rows.frozen_id() } else { oid(0) }),
+        ("relfrozenxid", if has_rows { rows.frozen_xid() } else { oid(0) }),
         ("relminmxid", oid(if has_rows { super::FIRST_MULTIXACT } else { 0 })),
         ("relacl", access),
     ]);
 }
 
 /// The relations that the query asks for, and the composite types.
-fn with_composites(rows: &SystemRows<'_>) -> super::asked::RelationList {
+fn relations_with_composite_types(rows: &SystemRows<'_>) -> super::asked::RelationList {
     let (mut relations, facts) = (rows.asked.relations(rows.env), &rows.env.facts);
     relations.tables.extend(facts.catalog.user_types(facts.database_id).filter_map(|it| it.as_table().map(Into::into)));
     relations
 }
 
-fn classes(rows: &mut SystemRows<'_>) {
-    let relations = with_composites(rows);
-    let plain = Class {
+fn fill_pg_class(rows: &mut SystemRows<'_>) {
+    let relations = relations_with_composite_types(rows);
+    let plain = PgClassRow {
         id: 0,
         name: "",
         schema: system::PG_CATALOG_ID,
@@ -162,14 +166,17 @@ fn classes(rows: &mut SystemRows<'_>) {
     for table in relations.system {
         let kind = if table.is_view { 'v' } else { 'r' };
         let columns = table.columns.len();
-        class(rows, Class { id: table.oid, name: table.name, schema: table.schema, kind, columns, ..plain });
+        add_class_row(
+            rows,
+            PgClassRow { id: table.oid, name: table.name, schema: table.schema, kind, columns, ..plain },
+        );
     }
     for table in relations.tables {
-        let own = Class { id: table.id.0, name: &table.name, schema: table.schema, ..plain };
-        class(
+        let own = PgClassRow { id: table.id.0, name: &table.name, schema: table.schema, ..plain };
+        add_class_row(
             rows,
-            Class {
-                columns: numbered(&table).count(),
+            PgClassRow {
+                columns: columns_by_number(&table).count(),
                 kind: user_views::kind(&table),
                 view: table.view.as_deref(),
                 checks: table.checks.len(),
@@ -180,29 +187,29 @@ fn classes(rows: &mut SystemRows<'_>) {
         );
         for index in named_indexes(&table) {
             let (columns, method) = (index.columns.len() + index.include.len(), index.method);
-            class(rows, Class { id: index.id.0, name: &index.name, kind: 'i', columns, method, ..own });
+            add_class_row(rows, PgClassRow { id: index.id.0, name: &index.name, kind: 'i', columns, method, ..own });
         }
     }
     for sequence in relations.sequences {
         let (id, name, schema) = (sequence.id.0, &sequence.name, sequence.schema);
-        class(rows, Class { id, name, schema, kind: 'S', columns: 3, ..plain });
+        add_class_row(rows, PgClassRow { id, name, schema, kind: 'S', columns: 3, ..plain });
     }
 }
 
 /// The number of a column in `pg_attribute`.
-pub fn number(id: ColumnId) -> i16 {
-    if id == STAMP_COLUMN { XMIN_NUMBER } else { i16::try_from(id.0).unwrap_or(i16::MAX) }
+pub fn attribute_number(id: ColumnId) -> i16 {
+    if id == XMIN_COLUMN_ID { XMIN_ATTNUM } else { i16::try_from(id.0).unwrap_or(i16::MAX) }
 }
 
 /// The columns by number; `None` for those that were dropped: their numbers are not given again.
-fn numbered(table: &Table) -> impl Iterator<Item = (i16, Option<&Column>)> {
+fn columns_by_number(table: &Table) -> impl Iterator<Item = (i16, Option<&Column>)> {
     (1..table.next_column).filter_map(|id| match table.column(ColumnId(id)) {
-        Some(column) => (!column.hidden).then_some((number(column.id), Some(column))),
-        None => Some((number(ColumnId(id)), None)),
+        Some(column) => (!column.hidden).then_some((attribute_number(column.id), Some(column))),
+        None => Some((attribute_number(ColumnId(id)), None)),
     })
 }
 
-struct Attribute<'a> {
+struct PgAttributeRow<'a> {
     relation: u32,
     name: &'a str,
     ty: &'a Type,
@@ -211,13 +218,13 @@ struct Attribute<'a> {
     not_null: bool,
 }
 
-fn attribute(rows: &mut SystemRows<'_>, it: Attribute<'_>) {
+fn add_attribute_row(rows: &mut SystemRows<'_>, it: PgAttributeRow<'_>) {
     let identity = match it.column.and_then(|column| column.identity) {
         None => "",
         Some(IdentityColumn::Always) => "a",
         Some(IdentityColumn::ByDefault) => "d",
     };
-    let form = system::form(it.ty);
+    let form = system::type_storage_info(it.ty);
     let view = &rows.env.facts.catalog;
     let ownership = view.ownership(ObjectClass::Table, it.relation).filter(|known| !known.columns.is_empty());
     let acl = ownership.and_then(|known| known.column_acl(ColumnId::of_number(it.number.into())));
@@ -235,11 +242,11 @@ fn attribute(rows: &mut SystemRows<'_>, it: Attribute<'_>) {
         ("attcacheoff", Value::Int4(-1)),
         ("atttypmod", Value::Int4(it.ty.typmod())),
         ("attbyval", Value::Bool(form.by_value)),
-        ("attalign", letter(form.alignment)),
-        ("attstorage", letter(form.storage)),
+        ("attalign", char_value(form.alignment)),
+        ("attstorage", char_value(form.storage)),
         ("attcompression", text("")),
         ("attnotnull", Value::Bool(it.not_null)),
-        ("atthasdef", Value::Bool(it.column.is_some_and(|column| column.shown_default().is_some()))),
+        ("atthasdef", Value::Bool(it.column.is_some_and(|column| column.catalog_visible_default().is_some()))),
         ("atthasmissing", Value::Bool(it.column.is_some_and(|column| !column.missing.is_null()))),
         ("attidentity", text(identity)),
         ("attgenerated", text(it.column.map_or("", generated_letter))),
@@ -251,7 +258,7 @@ fn attribute(rows: &mut SystemRows<'_>, it: Attribute<'_>) {
 }
 
 /// The row for a dropped column.
-fn dropped(rows: &mut SystemRows<'_>, relation: u32, number: i16) {
+fn add_dropped_column_row(rows: &mut SystemRows<'_>, relation: u32, number: i16) {
     rows.push([
         ("attrelid", oid(relation)),
         ("attname", text(format!("........pg.dropped.{number}........"))),
@@ -263,8 +270,8 @@ fn dropped(rows: &mut SystemRows<'_>, relation: u32, number: i16) {
         ("attcacheoff", Value::Int4(-1)),
         ("atttypmod", Value::Int4(-1)),
         ("attbyval", Value::Bool(false)),
-        ("attalign", letter('i')),
-        ("attstorage", letter('x')),
+        ("attalign", char_value('i')),
+        ("attstorage", char_value('x')),
         ("attcompression", text("")),
         ("attnotnull", Value::Bool(false)),
         ("atthasdef", Value::Bool(false)),
@@ -278,28 +285,32 @@ fn dropped(rows: &mut SystemRows<'_>, relation: u32, number: i16) {
     ]);
 }
 
-fn attributes(rows: &mut SystemRows<'_>) {
-    let relations = with_composites(rows);
+fn fill_pg_attribute(rows: &mut SystemRows<'_>) {
+    let relations = relations_with_composite_types(rows);
     for table in relations.system {
         for ((name, ty), number) in table.columns.iter().zip(1..) {
-            attribute(rows, Attribute { relation: table.oid, name, ty, number, column: None, not_null: false });
+            add_attribute_row(
+                rows,
+                PgAttributeRow { relation: table.oid, name, ty, number, column: None, not_null: false },
+            );
         }
     }
     for table in relations.tables {
-        for (number, column) in numbered(&table) {
+        for (number, column) in columns_by_number(&table) {
             let relation = table.id.0;
             match column {
-                None => dropped(rows, relation, number),
+                None => add_dropped_column_row(rows, relation, number),
                 Some(it) => {
                     let (name, ty, not_null) = (&it.name, &it.ty, !it.nullable);
-                    attribute(rows, Attribute { relation, name, ty, number, column: Some(it), not_null });
+                    add_attribute_row(rows, PgAttributeRow { relation, name, ty, number, column: Some(it), not_null });
                 }
             }
         }
         // Dumps find the rights on it here.
-        if let Some(Column { name, ty, .. }) = table.attribute_named(XMIN).filter(|column| column.is_stamp()) {
-            let (relation, number) = (table.id.0, XMIN_NUMBER);
-            attribute(rows, Attribute { relation, name, ty, number, column: None, not_null: true });
+        if let Some(Column { name, ty, .. }) = table.attribute_named(XMIN_NAME).filter(|column| column.is_xmin_stamp())
+        {
+            let (relation, number) = (table.id.0, XMIN_ATTNUM);
+            add_attribute_row(rows, PgAttributeRow { relation, name, ty, number, column: None, not_null: true });
         }
         for index in named_indexes(&table) {
             let types = crate::function::key_types(&rows.env.facts.catalog, &table, index);
@@ -309,25 +320,31 @@ fn attributes(rows: &mut SystemRows<'_>) {
             });
             let included = index.include.iter().filter_map(|id| table.column(*id)).map(|it| (&it.name, &it.ty));
             for ((name, ty), number) in names.zip(&types).chain(included).zip(1..) {
-                attribute(rows, Attribute { relation: index.id.0, name, ty, number, column: None, not_null: false });
+                add_attribute_row(
+                    rows,
+                    PgAttributeRow { relation: index.id.0, name, ty, number, column: None, not_null: false },
+                );
             }
         }
     }
     for sequence in relations.sequences {
         for ((name, ty), number) in system::SEQUENCE_COLUMNS.iter().zip(1..) {
-            attribute(rows, Attribute { relation: sequence.id.0, name, ty, number, column: None, not_null: true });
+            add_attribute_row(
+                rows,
+                PgAttributeRow { relation: sequence.id.0, name, ty, number, column: None, not_null: true },
+            );
         }
     }
 }
 
-fn defaults(rows: &mut SystemRows<'_>) {
+fn fill_pg_attrdef(rows: &mut SystemRows<'_>) {
     for table in rows.asked.relations(rows.env).tables {
-        for (_, column) in table.visible_columns().filter(|(_, column)| column.shown_default().is_some()) {
-            let shown = rows.if_wanted("adbin", || kept_default(rows.env, &table, column).map_or(Value::Null, text));
+        for (_, column) in table.visible_columns().filter(|(_, column)| column.catalog_visible_default().is_some()) {
+            let shown = rows.if_wanted("adbin", || adbin_default(rows.env, &table, column).map_or(Value::Null, text));
             rows.push([
                 ("oid", oid(default_oid(&table, column.id))),
                 ("adrelid", oid(table.id.0)),
-                ("adnum", Value::Int2(number(column.id))),
+                ("adnum", Value::Int2(attribute_number(column.id))),
                 ("adbin", shown),
             ]);
         }

@@ -7,7 +7,7 @@ use crate::cluster::{
 };
 use crate::eval::Env;
 use crate::monitor::{MonitorRequest, SessionStatus};
-use crate::monitor_call::ask_all;
+use crate::monitor_call::collect_node_lists;
 use quorate_planner::catalog::RoleId;
 use quorate_txn::Attempt;
 use quorate_txn::inspect::CurrentStatement;
@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Those of the cluster; 0A000 for a table without rows of its own.
 pub async fn rows(name: &str, env: &mut Env) -> Result<Vec<Row>> {
     let facts = env.facts.clone();
-    let (cluster, viewer) = (facts.cluster.as_ref(), facts.key_viewer());
+    let (cluster, viewer) = (facts.cluster.as_ref(), facts.key_redactor());
     match name {
         "nodes" => node_rows(cluster).await,
         "ranges" => range_rows(cluster, viewer, None).await,
@@ -35,7 +35,7 @@ pub async fn rows(name: &str, env: &mut Env) -> Result<Vec<Row>> {
             let all = cluster.inspect().await?;
             let sessions = all.iter().flat_map(|(_, shown)| &shown.sessions);
             let sessions: BTreeMap<Attempt, &CurrentStatement> = sessions.map(|work| (work.attempt, work)).collect();
-            let own = if viewer.actor.sees_others() { None } else { Some(own_sessions(env).await) };
+            let own = if viewer.actor.can_see_other_sessions() { None } else { Some(visible_session_pids(env).await) };
             Ok(all.iter().flat_map(|(_, shown)| lock_rows(shown, viewer, &sessions, own.as_ref())).collect())
         }
         "in_doubt" => {
@@ -49,8 +49,13 @@ pub async fn rows(name: &str, env: &mut Env) -> Result<Vec<Row>> {
 }
 
 /// The process ids of the sessions of roles whose rights the current role has.
-async fn own_sessions(env: &mut Env) -> BTreeSet<i32> {
-    let sessions =
-        ask_all::<SessionStatus>(env, MonitorRequest::Sessions).await.into_iter().map(|(_, session)| session);
-    sessions.filter(|session| env.facts.actor.holds(RoleId(session.role))).map(|session| session.pid).collect()
+async fn visible_session_pids(env: &mut Env) -> BTreeSet<i32> {
+    let sessions = collect_node_lists::<SessionStatus>(env, MonitorRequest::Sessions)
+        .await
+        .into_iter()
+        .map(|(_, session)| session);
+    sessions
+        .filter(|session| env.facts.actor.has_privileges_of(RoleId(session.role)))
+        .map(|session| session.pid)
+        .collect()
 }

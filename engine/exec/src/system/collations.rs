@@ -1,9 +1,9 @@
 //! `pg_collation`, besides the rows that are among the built-in facts.
 
-use super::{OWNER, SystemRows, letter, oid, rights, text};
+use super::{BUILT_IN_OWNER_OID, SystemRows, char_value, oid, rights, text};
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{UserCollation, system};
-use quorate_types::collation::{HAS_LOCALES, KEY_VERSION};
+use quorate_types::collation::{HAS_LOCALES, SORT_KEY_VERSION};
 use quorate_types::{Collation, Value};
 
 /// The OID of the table.
@@ -17,7 +17,7 @@ pub fn fill(rows: &mut SystemRows<'_>) {
         let locale = if collation == Collation::C_UTF8 { "C.UTF-8" } else { &name };
         let libc = icu.is_none().then(|| (locale.to_owned(), locale.to_owned()));
         let (id, schema, rules) = (collation.oid(), system::PG_CATALOG_ID, collation.rules().0);
-        push(rows, &UserCollation { id, schema, name, icu, libc, rules }, OWNER);
+        push(rows, &UserCollation { id, schema, name, icu, libc, rules }, BUILT_IN_OWNER_OID);
     }
     let facts = &rows.env.facts;
     for known in facts.catalog.user_collations(facts.database_id) {
@@ -33,12 +33,12 @@ fn push(rows: &mut SystemRows<'_>, known: &UserCollation, owner: u32) {
         ("collname", text(&known.name)),
         ("collnamespace", oid(known.schema.0)),
         ("collowner", oid(owner)),
-        ("collprovider", letter(if known.icu.is_some() { 'i' } else { 'c' })),
+        ("collprovider", char_value(if known.icu.is_some() { 'i' } else { 'c' })),
         ("collisdeterministic", Value::Bool(known.collation().is_deterministic())),
         ("collencoding", Value::Int4(if known.icu.is_some() { -1 } else { 6 })),
         ("collcollate", collate.into()),
         ("collctype", ctype.into()),
         ("colliculocale", known.icu.clone().into()),
-        ("collversion", (known.rules != 0).then(|| KEY_VERSION.to_string()).into()),
+        ("collversion", (known.rules != 0).then(|| SORT_KEY_VERSION.to_string()).into()),
     ]);
 }

@@ -2,7 +2,7 @@
 
 use super::{SystemRows, oid, text};
 use crate::eval::Env;
-use quorate_planner::catalog::OF_CONSTRAINT;
+use quorate_planner::catalog::CONSTRAINT_COMMENT_COLUMN;
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_types::Value;
 
@@ -18,7 +18,7 @@ pub fn fill(rows: &mut SystemRows<'_>) {
     let env = rows.env;
     let wants_shared = rows.name() == "pg_shdescription";
     for (id, column, comment) in env.facts.catalog.comments() {
-        let Some((class, column)) = place(env, id, column) else { continue };
+        let Some((class, column)) = catalog_and_column_number(env, id, column) else { continue };
         let is_shared = [PG_DATABASE, PG_AUTHID].contains(&class);
         if is_shared && wants_shared {
             rows.push([("objoid", oid(id)), ("classoid", oid(class)), ("description", text(comment))]);
@@ -34,10 +34,10 @@ pub fn fill(rows: &mut SystemRows<'_>) {
 }
 
 /// The system catalog and the column number of a commented object; `None` if it belongs to another database.
-fn place(env: &Env, id: u32, column: u32) -> Option<(u32, u32)> {
+fn catalog_and_column_number(env: &Env, id: u32, column: u32) -> Option<(u32, u32)> {
     let catalog = &env.facts.catalog;
-    let holder = catalog.holder(id)?;
-    if holder.schema().is_some_and(|schema| !catalog.is_in(schema, env.facts.database_id)) {
+    let holder = catalog.containing_descriptor(id)?;
+    if holder.schema().is_some_and(|schema| !catalog.is_schema_in_database(schema, env.facts.database_id)) {
         return None;
     }
     match holder.class() {
@@ -45,7 +45,7 @@ fn place(env: &Env, id: u32, column: u32) -> Option<(u32, u32)> {
         Some(ObjectClass::Publication) => {
             (holder.name().parent == env.facts.database_id.0).then_some((super::publications::PG_PUBLICATION, 0))
         }
-        _ if column != OF_CONSTRAINT && catalog.relation(id).is_some() => Some((PG_CLASS, column)),
+        _ if column != CONSTRAINT_COMMENT_COLUMN && catalog.relation(id).is_some() => Some((PG_CLASS, column)),
         _ if super::policies::is_policy(catalog, id) => Some((super::policies::PG_POLICY, 0)),
         _ if catalog.trigger(id).is_some() => Some((super::routines::PG_TRIGGER, 0)),
         _ if holder.id() != id => Some((PG_CONSTRAINT, 0)),

@@ -3,8 +3,8 @@
 use super::classes::default_oid;
 use crate::eval::Env;
 use quorate_planner::catalog::{
-    CatalogView, ColumnId, IndexId, IndexMethod, Object, ObjectPart, OperatorClass, RoleId, SchemaId, SharedDescriptor,
-    TableId, quote_ident, system,
+    CatalogView, ColumnId, IndexId, IndexMethod, ObjectAddress, ObjectPart, OperatorClass, RoleId, SchemaId,
+    SharedDescriptor, TableId, quote_ident, system,
 };
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Collation, ObjectKind, Value};
@@ -20,13 +20,13 @@ pub struct ObjectDescriber<'d> {
 
 impl ObjectDescriber<'_> {
     /// The kind and name of a relation or of an object with a descriptor, such as `table app.t`.
-    pub fn holder(&self, id: u32) -> String {
+    pub fn describe_by_id(&self, id: u32) -> String {
         if let Some(routine) = self.view.routine(id) {
             return format!("function {}", self.view.routine_signature(&self.env.facts.search_path, routine));
         }
-        let switched = || self.view.switched_trigger(id).map(|(table, it)| (table, it.trigger));
+        let switched = || self.view.trigger_by_override_oid(id).map(|(table, it)| (table, it.trigger));
         if let Some((table, trigger)) = self.view.trigger(id).or_else(switched) {
-            return format!("trigger {} on {}", trigger.name, self.holder(table.id.0));
+            return format!("trigger {} on {}", trigger.name, self.describe_by_id(table.id.0));
         }
         match (self.view.relation(id), self.view.descriptor(id)) {
             (Some(relation), _) => {
@@ -42,51 +42,57 @@ impl ObjectDescriber<'_> {
     }
 
     /// The kind and name of any object or part.
-    pub fn object(&self, Object { id, part }: Object) -> String {
+    pub fn describe_object(&self, ObjectAddress { id, part }: ObjectAddress) -> String {
         match part {
-            ObjectPart::Column(column) => self.column(id, column),
-            ObjectPart::Default(column) => format!("default value for {}", self.column(id, column)),
+            ObjectPart::Column(column) => self.describe_column(id, column),
+            ObjectPart::Default(column) => format!("default value for {}", self.describe_column(id, column)),
             ObjectPart::Whole => {
-                let member = self.policy(id).or_else(|| self.constraint(id)).or_else(|| self.publication_entry(id));
-                member.unwrap_or_else(|| self.holder(id))
+                let member = self
+                    .describe_policy(id)
+                    .or_else(|| self.describe_constraint(id))
+                    .or_else(|| self.describe_publication_entry(id));
+                member.unwrap_or_else(|| self.describe_by_id(id))
             }
         }
     }
 
     /// `policy p on table t`, if this is the id of a policy.
-    pub fn policy(&self, id: u32) -> Option<String> {
+    pub fn describe_policy(&self, id: u32) -> Option<String> {
         let table = self.view.table_of_constraint(id)?;
-        Some(format!("policy {} on {}", table.security.policy(id)?.name, self.holder(table.id.0)))
+        Some(format!("policy {} on {}", table.security.policy(id)?.name, self.describe_by_id(table.id.0)))
     }
 
     /// `publication of table t in publication p`, if this is the id of such an entry.
-    fn publication_entry(&self, id: u32) -> Option<String> {
+    fn describe_publication_entry(&self, id: u32) -> Option<String> {
         let publication = self.view.publication_of_entry(id)?;
         let table = publication.tables.iter().find(|entry| entry.id == id).map(|entry| entry.table.0);
         let schema = || publication.schemas.iter().find(|entry| entry.id == id).map(|entry| entry.schema.0);
-        Some(format!("publication of {} in {}", self.holder(table.or_else(schema)?), self.holder(publication.id)))
+        Some(format!(
+            "publication of {} in {}",
+            self.describe_by_id(table.or_else(schema)?),
+            self.describe_by_id(publication.id)
+        ))
     }
 
     /// The object with an OID in a system table, or a column of it; `None` if there is none.
-    pub fn address(&self, class: u32, id: u32, column: i64) -> Result<Option<String>> {
+    pub fn describe_address(&self, class: u32, id: u32, column: i64) -> Result<Option<String>> {
         let Some(class) = system::by_oid(class) else {
             return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("unrecognized object class: {class}")));
         };
         let named = |noun: &str, name: Option<String>| Some(format!("{noun} {}", name?));
         let fixed = |column| Some(system::fixed_value(class.name, id, column)?.as_str()?.to_owned());
-        let own = |noun| self.view.descriptor(id).filter(|it| it.noun() == noun).map(|_| self.holder(id));
+        let own = |noun| self.view.descriptor(id).filter(|it| it.noun() == noun).map(|_| self.describe_by_id(id));
         Ok(match class.name {
-            "pg_class" => self.relation(id, column),
+            "pg_class" => self.describe_relation(id, column),
             "pg_attrdef" => self.default(id),
             "pg_rewrite" => {
                 let view = self.view.table(TableId(id)).filter(|table| table.view.is_some());
-                view.map(|_| format!("rule {} on {}", super::user_views::RULE, self.holder(id)))
+                view.map(|_| format!("rule {} on {}", super::user_views::VIEW_RULE_NAME, self.describe_by_id(id)))
             }
-            "pg_constraint" => self.constraint(id).filter(|_| self.policy(id).is_none()),
-            "pg_policy" => self.policy(id),
-            "pg_trigger" => {
-                (self.view.trigger(id).is_some() || self.view.switched_trigger(id).is_some()).then(|| self.holder(id))
-            }
+            "pg_constraint" => self.describe_constraint(id).filter(|_| self.describe_policy(id).is_none()),
+            "pg_policy" => self.describe_policy(id),
+            "pg_trigger" => (self.view.trigger(id).is_some() || self.view.trigger_by_override_oid(id).is_some())
+                .then(|| self.describe_by_id(id)),
             "pg_proc" => named("function", self.env.types.names.as_ref().and_then(|names| names.signature_of(id))),
             "pg_operator" => named("operator", self.env.types.names.as_ref().and_then(|it| it.operator_signature(id))),
             "pg_cast" => {
@@ -100,7 +106,7 @@ impl ObjectDescriber<'_> {
             "pg_database" => own("database"),
             "pg_statistic_ext" => own("statistics object"),
             "pg_publication" => own("publication"),
-            "pg_publication_rel" | "pg_publication_namespace" => self.publication_entry(id),
+            "pg_publication_rel" | "pg_publication_namespace" => self.describe_publication_entry(id),
             "pg_extension" => {
                 own("extension").or_else(|| (id == system::PLPGSQL_OID).then(|| "extension plpgsql".into()))
             }
@@ -108,8 +114,10 @@ impl ObjectDescriber<'_> {
                 .or_else(|| named("collation", Collation::from_oid(id).map(|it| quote_ident(it.name())))),
             "pg_language" => named("language", fixed("lanname")),
             "pg_am" => named("access method", method_name(id).map(str::to_owned)),
-            "pg_opclass" => named("operator class", index_class(id, class.name, ("opcname", "opcmethod"))),
-            "pg_opfamily" => named("operator family", index_class(id, class.name, ("opfname", "opfmethod"))),
+            "pg_opclass" => named("operator class", describe_operator_class(id, class.name, ("opcname", "opcmethod"))),
+            "pg_opfamily" => {
+                named("operator family", describe_operator_class(id, class.name, ("opfname", "opfmethod")))
+            }
             other => {
                 let message = format!("pg_describe_object is not supported for the objects of {other}");
                 return Err(Error::unsupported(message, "Query that table."));
@@ -122,10 +130,10 @@ impl ObjectDescriber<'_> {
     }
 
     /// A relation, or its column with a number other than 0.
-    fn relation(&self, id: u32, number: i64) -> Option<String> {
+    fn describe_relation(&self, id: u32, number: i64) -> Option<String> {
         let place = usize::try_from(number.unsigned_abs()).ok()?.checked_sub(1);
         if let Some(place) = place.filter(|_| number < 0) {
-            let table = self.relation(id, 0).filter(|whole| whole.starts_with("table "))?;
+            let table = self.describe_relation(id, 0).filter(|whole| whole.starts_with("table "))?;
             return Some(format!("column {} of {table}", SYSTEM_COLUMNS.get(place)?));
         }
         if let Some(table) = system::by_oid(id) {
@@ -137,44 +145,50 @@ impl ObjectDescriber<'_> {
         let column = ColumnId(u32::try_from(number).ok()?);
         let composite = self.view.composite_of_class(id);
         match (composite, column.0) {
-            (Some(composite), 0) => Some(format!("composite {}", self.holder(composite.id))),
-            (Some(composite), _) => composite.as_table()?.column(column).map(|_| self.column(composite.id, column)),
-            (None, 0) => self.view.relation(id).map(|_| self.holder(id)),
-            (None, _) => self.view.table(TableId(id))?.column(column).map(|_| self.column(id, column)),
+            (Some(composite), 0) => Some(format!("composite {}", self.describe_by_id(composite.id))),
+            (Some(composite), _) => {
+                composite.as_table()?.column(column).map(|_| self.describe_column(composite.id, column))
+            }
+            (None, 0) => self.view.relation(id).map(|_| self.describe_by_id(id)),
+            (None, _) => self.view.table(TableId(id))?.column(column).map(|_| self.describe_column(id, column)),
         }
     }
 
     fn default(&self, oid: u32) -> Option<String> {
         self.view.tables_of(self.env.facts.database_id).find_map(|table| {
             let column = table.columns.iter().find(|it| it.default.is_some() && default_oid(table, it.id) == oid)?;
-            Some(self.object(Object::default_of(table.id.0, column.id)))
+            Some(self.describe_object(ObjectAddress::default_of(table.id.0, column.id)))
         })
     }
 
-    fn column(&self, id: u32, column: ColumnId) -> String {
+    fn describe_column(&self, id: u32, column: ColumnId) -> String {
         if let Some(composite) = self.view.user_type(id).and_then(|it| it.as_table()) {
             let name = composite.column(column).map_or("", |it| &it.name);
-            return format!("column {name} of composite {}", self.holder(id));
+            return format!("column {name} of composite {}", self.describe_by_id(id));
         }
         let name = self.view.table(TableId(id)).and_then(|table| table.column(column));
-        format!("column {} of {}", name.map_or_else(|| column.to_string(), |it| it.name.clone()), self.holder(id))
+        format!(
+            "column {} of {}",
+            name.map_or_else(|| column.to_string(), |it| it.name.clone()),
+            self.describe_by_id(id)
+        )
     }
 
-    fn constraint(&self, id: u32) -> Option<String> {
-        let holder = self.view.holder(id)?;
+    fn describe_constraint(&self, id: u32) -> Option<String> {
+        let holder = self.view.containing_descriptor(id)?;
         let of_index = match holder {
             SharedDescriptor::Table(table) => table.index(IndexId(id)).filter(|index| index.constraint),
             _ => None,
         };
         let of_others = || holder.constraints().into_iter().find(|(own, _)| *own == id).map(|(_, name)| name);
         let name = of_index.map(|index| index.name.as_str()).or_else(of_others)?;
-        Some(format!("constraint {name} on {}", self.holder(holder.id())))
+        Some(format!("constraint {name} on {}", self.describe_by_id(holder.id())))
     }
 }
 
 /// An operator class or family with its access method. The facts have it in these columns of `table`, unless it is inverted
 /// or for vectors.
-fn index_class(id: u32, table: &str, (name, method): (&str, &str)) -> Option<String> {
+fn describe_operator_class(id: u32, table: &str, (name, method): (&str, &str)) -> Option<String> {
     let (name, method) = match OperatorClass::all().iter().find(|class| class.oid == id) {
         Some(class) => (class.name.as_str(), class.method.oid()),
         None => match (system::fixed_value(table, id, name)?.as_str()?, system::fixed_value(table, id, method)?) {

@@ -1,9 +1,9 @@
 //! `pg_index` and `pg_constraint`.
 
-use super::classes::number;
-use super::{SystemRows, int2, letter, named_indexes, oid, text};
-use crate::function::{check_columns, key_types, shown_stored};
-use quorate_planner::binder::ShownExpression;
+use super::classes::attribute_number;
+use super::{SystemRows, char_value, int2, named_indexes, oid, text};
+use crate::function::{columns_of_check, key_types, stored_sql_text};
+use quorate_planner::binder::ExpressionToDeparse;
 use quorate_planner::catalog::{
     ColumnId, Deferrability, ForeignKey, ForeignKeyRule, Index, IndexColumn, ReplicaIdentity, StoredSql, Table, system,
 };
@@ -13,19 +13,21 @@ use std::sync::Arc;
 /// Fills the table if this file provides it. Returns whether it did.
 pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     match rows.name() {
-        "pg_index" => rows.asked.relations(rows.env).tables.iter().for_each(|table| indexes(rows, table)),
-        "pg_constraint" => rows.asked.relations(rows.env).tables.iter().for_each(|table| constraints(rows, table)),
+        "pg_index" => rows.asked.relations(rows.env).tables.iter().for_each(|table| add_index_rows(rows, table)),
+        "pg_constraint" => {
+            rows.asked.relations(rows.env).tables.iter().for_each(|table| add_constraint_rows(rows, table))
+        }
         _ => return false,
     }
     true
 }
 
 /// An `int2vector` or `oidvector`.
-pub fn vector(ty: Type, values: impl Iterator<Item = Value>) -> Value {
+pub fn catalog_vector(ty: Type, values: impl Iterator<Item = Value>) -> Value {
     Value::Array(Arc::new(Array::with_lower(ty, values.collect(), 0)))
 }
 
-fn indexes(rows: &mut SystemRows<'_>, table: &Table) {
+fn add_index_rows(rows: &mut SystemRows<'_>, table: &Table) {
     let catalog = &rows.env.facts.catalog;
     let is_by_index = table.identity == ReplicaIdentity::Index
         && catalog.table(table.id).is_some_and(|table| catalog.replica_identity(table) == ReplicaIdentity::Index);
@@ -37,18 +39,20 @@ fn indexes(rows: &mut SystemRows<'_>, table: &Table) {
         let class =
             |(key, ty): (&IndexColumn, &Type)| oid(if key.class == 0 { system::btree_class(ty) } else { key.class });
         let collation = |(key, ty): (&IndexColumn, &Type)| {
-            oid(if key.collate { key.collation } else { system::form(ty).collation })
+            oid(if key.collate { key.collation } else { system::type_storage_info(ty).collation })
         };
         let numbers = index.columns.iter().map(|key| key.column).chain(index.include.iter().copied());
         let shown =
             |stored: &StoredSql| match stored.sql(&rows.env.facts.catalog, rows.env.facts.database_id, Some(table)) {
-                kept if ShownExpression::can_be_shown_twice(&kept) => shown_stored(rows.env, table, stored, false),
+                kept if ExpressionToDeparse::can_deparse_twice(&kept) => {
+                    stored_sql_text(rows.env, table, stored, false)
+                }
                 kept => kept.to_string(),
             };
         // `pg_get_expr` shows a single expression again, and a list as it is.
         let expressions: Vec<String> = match &index.expressions[..] {
             [key] => vec![shown(&key.sql)],
-            keys => keys.iter().map(|key| shown_stored(rows.env, table, &key.sql, false)).collect(),
+            keys => keys.iter().map(|key| stored_sql_text(rows.env, table, &key.sql, false)).collect(),
         };
         let predicate = index.predicate.as_ref().map_or(Value::Null, |stored| text(shown(stored)));
         rows.push([
@@ -67,21 +71,21 @@ fn indexes(rows: &mut SystemRows<'_>, table: &Table) {
             ("indisready", Value::Bool(true)),
             ("indislive", Value::Bool(true)),
             ("indisreplident", Value::Bool(is_by_index && index.is_identity)),
-            ("indkey", vector(Type::Int2, numbers.map(|id| Value::Int2(number(id))))),
-            ("indcollation", vector(Type::Oid, index.columns.iter().zip(&types).map(collation))),
-            ("indclass", vector(Type::Oid, index.columns.iter().zip(&types).map(class))),
-            ("indoption", vector(Type::Int2, options)),
+            ("indkey", catalog_vector(Type::Int2, numbers.map(|id| Value::Int2(attribute_number(id))))),
+            ("indcollation", catalog_vector(Type::Oid, index.columns.iter().zip(&types).map(collation))),
+            ("indclass", catalog_vector(Type::Oid, index.columns.iter().zip(&types).map(class))),
+            ("indoption", catalog_vector(Type::Int2, options)),
             ("indexprs", if expressions.is_empty() { Value::Null } else { text(expressions.join(", ")) }),
             ("indpred", predicate),
         ]);
     }
 }
 
-fn columns(ids: impl Iterator<Item = ColumnId>) -> Value {
-    Value::Array(Arc::new(Array::new(Type::Int2, ids.map(|id| Value::Int2(number(id))).collect())))
+fn column_number_array(ids: impl Iterator<Item = ColumnId>) -> Value {
+    Value::Array(Arc::new(Array::new(Type::Int2, ids.map(|id| Value::Int2(attribute_number(id))).collect())))
 }
 
-struct Constraint<'a> {
+struct PgConstraintRow<'a> {
     id: u32,
     name: &'a str,
     kind: char,
@@ -93,14 +97,18 @@ struct Constraint<'a> {
     key: Option<&'a ForeignKey>,
 }
 
-fn constraint(rows: &mut SystemRows<'_>, table: &Table, it: Constraint<'_>) {
-    let [update, delete, matching] = it
-        .key
-        .map_or([' '; 3], |key| [rule(key.on_update), rule(key.on_delete), if key.match_full { 'f' } else { 's' }]);
+fn add_constraint_row(rows: &mut SystemRows<'_>, table: &Table, it: PgConstraintRow<'_>) {
+    let [update, delete, matching] = it.key.map_or([' '; 3], |key| {
+        [
+            foreign_key_action_code(key.on_update),
+            foreign_key_action_code(key.on_delete),
+            if key.match_full { 'f' } else { 's' },
+        ]
+    });
     let index = table.index(quorate_planner::catalog::IndexId(it.id));
     let excluding = index.filter(|index| !index.exclusion.is_empty()).map_or(Value::Null, |index| {
         let keys = index.exclusion.iter().zip(key_types(&rows.env.facts.catalog, table, index));
-        let operators = keys.map(|(clash, ty)| oid(system::own_operator(clash.symbol(), &ty)));
+        let operators = keys.map(|(clash, ty)| oid(system::same_type_operator(clash.symbol(), &ty)));
         Value::Array(Arc::new(Array::new(Type::Oid, operators.collect())))
     });
     let parent = match index {
@@ -116,7 +124,7 @@ fn constraint(rows: &mut SystemRows<'_>, table: &Table, it: Constraint<'_>) {
         ("oid", oid(it.id)),
         ("conname", text(it.name)),
         ("connamespace", oid(table.schema.0)),
-        ("contype", letter(it.kind)),
+        ("contype", char_value(it.kind)),
         ("condeferrable", Value::Bool(it.deferral.is_deferrable())),
         ("condeferred", Value::Bool(it.deferral == Deferrability::Deferred)),
         ("convalidated", Value::Bool(it.validated)),
@@ -125,19 +133,19 @@ fn constraint(rows: &mut SystemRows<'_>, table: &Table, it: Constraint<'_>) {
         ("conindid", oid(it.index)),
         ("conparentid", oid(parent.filter(|_| it.kind != 'c').unwrap_or(0))),
         ("confrelid", oid(it.key.map_or(0, |key| key.parent.0))),
-        ("confupdtype", letter(update)),
-        ("confdeltype", letter(delete)),
-        ("confmatchtype", letter(matching)),
+        ("confupdtype", char_value(update)),
+        ("confdeltype", char_value(delete)),
+        ("confmatchtype", char_value(matching)),
         ("conislocal", Value::Bool(parent.is_none())),
         ("coninhcount", Value::Int4(i32::from(parent.is_some()))),
         ("connoinherit", Value::Bool(it.kind != 'c')),
         ("conkey", it.columns),
-        ("confkey", it.key.map_or(Value::Null, |key| columns(key.parent_columns.iter().copied()))),
+        ("confkey", it.key.map_or(Value::Null, |key| column_number_array(key.parent_columns.iter().copied()))),
         (
             "confdelsetcols",
             it.key
                 .filter(|key| !key.delete_sets.is_empty())
-                .map_or(Value::Null, |key| columns(key.delete_sets.iter().copied())),
+                .map_or(Value::Null, |key| column_number_array(key.delete_sets.iter().copied())),
         ),
         ("conpfeqop", equal.clone()),
         ("conppeqop", equal.clone()),
@@ -147,7 +155,7 @@ fn constraint(rows: &mut SystemRows<'_>, table: &Table, it: Constraint<'_>) {
     ]);
 }
 
-fn rule(rule: ForeignKeyRule) -> char {
+fn foreign_key_action_code(rule: ForeignKeyRule) -> char {
     match rule {
         ForeignKeyRule::NoAction => 'a',
         ForeignKeyRule::Restrict => 'r',
@@ -157,8 +165,8 @@ fn rule(rule: ForeignKeyRule) -> char {
     }
 }
 
-fn constraints(rows: &mut SystemRows<'_>, table: &Table) {
-    let plain = |id, name, kind, columns| Constraint {
+fn add_constraint_rows(rows: &mut SystemRows<'_>, table: &Table) {
+    let plain = |id, name, kind, columns| PgConstraintRow {
         id,
         name,
         kind,
@@ -175,33 +183,45 @@ fn constraints(rows: &mut SystemRows<'_>, table: &Table) {
             true => 'u',
             false => 'x',
         };
-        let keys = columns(index.columns.iter().map(|key| key.column));
-        constraint(
+        let keys = column_number_array(index.columns.iter().map(|key| key.column));
+        add_constraint_row(
             rows,
             table,
-            Constraint { index: index.id.0, deferral: index.deferral, ..plain(index.id.0, &index.name, kind, keys) },
+            PgConstraintRow {
+                index: index.id.0,
+                deferral: index.deferral,
+                ..plain(index.id.0, &index.name, kind, keys)
+            },
         );
     }
     for check in &table.checks {
         let named = rows.if_wanted("conkey", || {
-            let ids = check_columns(rows.env, table, check);
-            if ids.is_empty() { Value::Null } else { columns(ids.into_iter()) }
+            let ids = columns_of_check(rows.env, table, check);
+            if ids.is_empty() { Value::Null } else { column_number_array(ids.into_iter()) }
         });
         let expression = text(check.expression.sql(&rows.env.facts.catalog, rows.env.facts.database_id, Some(table)));
         let validated = check.validated;
-        constraint(rows, table, Constraint { validated, expression, ..plain(check.id, &check.name, 'c', named) });
-    }
-    for (trigger, deferral) in table.triggers.iter().filter_map(|trigger| Some((trigger, trigger.deferral?))) {
-        constraint(rows, table, Constraint { deferral, ..plain(trigger.id, &trigger.name, 't', Value::Null) });
-    }
-    for key in &table.foreign_keys {
-        let own = columns(key.columns.iter().copied());
-        let index = referenced_index(rows, key).map_or(0, |index| index.id.0);
-        let validated = key.validated;
-        constraint(
+        add_constraint_row(
             rows,
             table,
-            Constraint {
+            PgConstraintRow { validated, expression, ..plain(check.id, &check.name, 'c', named) },
+        );
+    }
+    for (trigger, deferral) in table.triggers.iter().filter_map(|trigger| Some((trigger, trigger.deferral?))) {
+        add_constraint_row(
+            rows,
+            table,
+            PgConstraintRow { deferral, ..plain(trigger.id, &trigger.name, 't', Value::Null) },
+        );
+    }
+    for key in &table.foreign_keys {
+        let own = column_number_array(key.columns.iter().copied());
+        let index = referenced_index(rows, key).map_or(0, |index| index.id.0);
+        let validated = key.validated;
+        add_constraint_row(
+            rows,
+            table,
+            PgConstraintRow {
                 validated,
                 index,
                 deferral: key.deferral,
@@ -214,5 +234,5 @@ fn constraints(rows: &mut SystemRows<'_>, table: &Table) {
 
 /// The unique index of the parent that a foreign key relies on.
 pub fn referenced_index<'a>(rows: &SystemRows<'a>, key: &ForeignKey) -> Option<&'a Index> {
-    rows.env.facts.catalog.table(key.parent)?.unique_over(&key.parent_columns)
+    rows.env.facts.catalog.table(key.parent)?.unique_index_over(&key.parent_columns)
 }

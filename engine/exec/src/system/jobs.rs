@@ -5,8 +5,8 @@
 
 use crate::Row;
 use crate::backup::records;
-use crate::cluster::{ClusterTableColumns, number};
-use crate::eval::SessionFacts;
+use crate::cluster::{ClusterTableColumns, number_value};
+use crate::eval::SessionInfo;
 use quorate_sort::IndirectSort;
 use quorate_storage::NodeId;
 use quorate_txn::Client;
@@ -16,15 +16,17 @@ use quorate_types::{Interval, Value};
 use std::cmp::Reverse;
 
 /// The rows: the durable jobs, then the statements, each with the oldest first.
-pub async fn rows(client: &Client, facts: &SessionFacts) -> Result<Vec<Row>> {
-    let is_own = |user: &str| facts.catalog.role_named(user).is_some_and(|role| facts.actor.holds(role.id));
+pub async fn rows(client: &Client, facts: &SessionInfo) -> Result<Vec<Row>> {
+    let is_own = |user: &str| facts.catalog.role_named(user).is_some_and(|role| facts.actor.has_privileges_of(role.id));
     let mut jobs = client.jobs().await;
-    jobs.retain(|(_, job)| job.session != facts.process_id && (facts.actor.sees_others() || is_own(&job.user)));
+    jobs.retain(|(_, job)| {
+        job.session != facts.process_id && (facts.actor.can_see_other_sessions() || is_own(&job.user))
+    });
     jobs.indirect_sort_by_key(|(_, job)| Reverse(job.elapsed));
     let layout = ClusterTableColumns::of("jobs");
     let mut durable = records::jobs(client).await?;
-    durable.retain(|(job, _)| facts.actor.sees_others() || is_own(&job.user));
-    let now = facts.runtime.wall();
+    durable.retain(|(job, _)| facts.actor.can_see_other_sessions() || is_own(&job.user));
+    let now = facts.runtime.wall_clock_micros();
     let durable = durable.into_iter().map(|(job, heartbeat)| records::job_row(&layout, now, job, heartbeat));
     Ok(durable.chain(jobs.into_iter().map(|(node, job)| row(&layout, node, job))).collect())
 }
@@ -36,15 +38,15 @@ fn row(layout: &ClusterTableColumns, node: NodeId, job: JobStatus) -> Row {
         StageUnit::Writes => "writes",
     });
     layout.row([
-        ("node_id", number(node.0)),
+        ("node_id", number_value(node.0)),
         ("session", job.session.into()),
         ("user_name", job.user.into()),
         ("state", Value::text(if job.committing { "committing" } else { "running" })),
         ("elapsed", Interval::new(0, 0, micros).into()),
-        ("rows_read", number(job.rows_read)),
-        ("rows_written", number(job.rows_written)),
-        ("done", job.stage.map(|stage| number(stage.done)).into()),
-        ("total", job.stage.map(|stage| number(stage.total)).into()),
+        ("rows_read", number_value(job.rows_read)),
+        ("rows_written", number_value(job.rows_written)),
+        ("done", job.stage.map(|stage| number_value(stage.done)).into()),
+        ("total", job.stage.map(|stage| number_value(stage.total)).into()),
         ("unit", unit.into()),
         ("statement", job.statement.into()),
         ("job_id", Value::Null),

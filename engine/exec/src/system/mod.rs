@@ -64,14 +64,14 @@ use quorate_types::error::Result;
 use quorate_types::{Text, Type, Value};
 use std::collections::BTreeMap;
 
-pub use asked::{ColumnFilter, SystemQuery};
+pub use asked::{ColumnFilter, SystemTableQuery};
 pub use describe::ObjectDescriber;
-pub use information::type_fact;
+pub use information::type_attribute_value;
 pub use user_types::domain_constraint;
 
 /// A builder of rows. Columns are set by name, and are NULL otherwise.
 pub struct SystemRows<'a> {
-    asked: &'a SystemQuery<'a>,
+    asked: &'a SystemTableQuery<'a>,
     env: &'a Env,
     /// For each column of the table, its position in the query's rows.
     places: Vec<Option<usize>>,
@@ -79,31 +79,31 @@ pub struct SystemRows<'a> {
     guesses: Vec<usize>,
     /// States of sequences, where the query wants them.
     sequences: BTreeMap<SequenceId, SequenceState>,
-    /// The ID at which the query reads, for [`SystemRows::frozen_id`].
+    /// The ID at which the query reads, for [`SystemRows::frozen_xid`].
     read_id: u64,
     rows: Vec<Row>,
 }
 
 /// The wanted columns of the rows of a system table. Rows that no key asks for may be missing.
-pub async fn rows(asked: &SystemQuery<'_>, context: &mut Context<'_>) -> Result<Vec<Row>> {
+pub async fn rows(asked: &SystemTableQuery<'_>, context: &mut Context<'_>) -> Result<Vec<Row>> {
     statistics::load(asked, context).await?;
     if let Some(rows) = monitor::rows(asked, context).await? {
         return Ok(rows);
     }
-    if subscriptions::has(asked) {
+    if subscriptions::is_subscription_view(asked) {
         return Box::pin(subscriptions::rows(asked, context)).await;
     }
     let table = asked.table;
     let facts = context.env.facts.clone();
-    let whole = if table.schema == system::QUORATE_ID && table.name == "jobs" {
+    let whole = if table.schema == system::QUORATE_SCHEMA_ID && table.name == "jobs" {
         Box::pin(jobs::rows(context.client, &facts)).await?
-    } else if table.schema == system::QUORATE_ID && table.name == "backups" {
+    } else if table.schema == system::QUORATE_SCHEMA_ID && table.name == "backups" {
         Box::pin(crate::backup::records::backup_rows(context.client, &facts)).await?
-    } else if table.schema == system::QUORATE_ID && table.name == "backup_stores" {
+    } else if table.schema == system::QUORATE_SCHEMA_ID && table.name == "backup_stores" {
         Box::pin(crate::backup::records::store_rows(context.client)).await?
-    } else if table.schema == system::QUORATE_ID && table.name == "holds" {
+    } else if table.schema == system::QUORATE_SCHEMA_ID && table.name == "holds" {
         Box::pin(crate::history::hold_rows(context)).await?
-    } else if table.schema == system::QUORATE_ID {
+    } else if table.schema == system::QUORATE_SCHEMA_ID {
         Box::pin(cluster_tables::rows(table.name, context.env)).await?
     } else if table.name == "pg_replication_slots" {
         Box::pin(crate::history::slot_rows(context)).await?
@@ -120,7 +120,7 @@ pub async fn rows(asked: &SystemQuery<'_>, context: &mut Context<'_>) -> Result<
         for (job, heartbeat) in
             jobs.iter().filter(|(job, _)| matches!(job.work, crate::backup::records::JobState::Backup(_)))
         {
-            monitor::progress::backup(
+            monitor::progress::add_backup_progress_row(
                 &mut rows,
                 &job.user,
                 heartbeat.session,
@@ -143,10 +143,10 @@ pub async fn rows(asked: &SystemQuery<'_>, context: &mut Context<'_>) -> Result<
 
 /// The states of the sequences that the query asks for, if it reads their values.
 async fn sequence_states(
-    asked: &SystemQuery<'_>,
+    asked: &SystemTableQuery<'_>,
     context: &mut Context<'_>,
 ) -> Result<BTreeMap<SequenceId, SequenceState>> {
-    if !asked.wants("last_value") && !asked.wants("is_called") {
+    if !asked.reads_column("last_value") && !asked.reads_column("is_called") {
         return Ok(BTreeMap::new());
     }
     let sequences = match asked.table.sequence() {
@@ -158,7 +158,11 @@ async fn sequence_states(
 }
 
 impl<'a> SystemRows<'a> {
-    fn new(asked: &'a SystemQuery<'a>, env: &'a Env, sequences: BTreeMap<SequenceId, SequenceState>) -> SystemRows<'a> {
+    fn new(
+        asked: &'a SystemTableQuery<'a>,
+        env: &'a Env,
+        sequences: BTreeMap<SequenceId, SequenceState>,
+    ) -> SystemRows<'a> {
         let place = |column| asked.columns.iter().position(|wanted| *wanted == column);
         let places = (0..asked.table.columns.len()).map(place).collect();
         SystemRows { asked, env, places, guesses: Vec::new(), sequences, read_id: 0, rows: Vec::new() }
@@ -166,7 +170,7 @@ impl<'a> SystemRows<'a> {
 
     fn fill(&mut self) {
         if self.asked.table.sequence().is_some() {
-            return views::sequence_itself(self);
+            return views::fill_sequence_relation(self);
         }
         if session::fill(self)
             || statistics::fill(self)
@@ -177,7 +181,7 @@ impl<'a> SystemRows<'a> {
         {
             return;
         }
-        self.fill_fixed();
+        self.fill_built_in_rows();
         extensions::fill(self);
         routines::fill(self);
         user_types::fill(self);
@@ -193,7 +197,7 @@ impl<'a> SystemRows<'a> {
 
     /// The rows that every database has, with the changed rights on built-in functions and types: their lists are in the
     /// last column.
-    fn fill_fixed(&mut self) {
+    fn fill_built_in_rows(&mut self) {
         let class = match self.name() {
             "pg_proc" => Some(ObjectClass::Function),
             "pg_type" => Some(ObjectClass::Type),
@@ -212,15 +216,15 @@ impl<'a> SystemRows<'a> {
                     let mut row = row.clone();
                     row.pop();
                     row.push(acl.clone());
-                    self.push_whole(&row);
+                    self.push_full_row(&row);
                 }
-                None => self.push_whole(row),
+                None => self.push_full_row(row),
             }
         }
     }
 
     /// `datfrozenxid` and `relfrozenxid`. Rows never need freezing, so this is the present, and its age is 0.
-    fn frozen_id(&self) -> Value {
+    fn frozen_xid(&self) -> Value {
         oid((self.read_id as u32).max(3))
     }
 
@@ -230,13 +234,13 @@ impl<'a> SystemRows<'a> {
     }
 
     /// Whether the query reads this column.
-    pub fn wants(&self, column: &str) -> bool {
-        self.asked.wants(column)
+    pub fn reads_column(&self, column: &str) -> bool {
+        self.asked.reads_column(column)
     }
 
     /// The value of a column that is only made if the query reads it.
     pub fn if_wanted(&self, column: &str, value: impl FnOnce() -> Value) -> Value {
-        if self.wants(column) { value() } else { Value::Null }
+        if self.reads_column(column) { value() } else { Value::Null }
     }
 
     /// Appends a row of these columns, unless the query asks for others.
@@ -256,7 +260,7 @@ impl<'a> SystemRows<'a> {
                 self.guesses[at] = place.unwrap_or_default();
             }
             let place = self.guesses[at];
-            if !self.asked.admits(place, &value) {
+            if !self.asked.may_match(place, &value) {
                 return;
             }
             if let Some(out) = self.places[place] {
@@ -267,18 +271,18 @@ impl<'a> SystemRows<'a> {
     }
 
     /// Appends a row of columns whose number varies.
-    pub fn push_all(&mut self, values: &[(&str, Value)]) {
+    pub fn push_variable_columns(&mut self, values: &[(&str, Value)]) {
         let columns = &self.asked.table.columns;
         let value = |(name, _): &(&str, Type)| {
             values.iter().find(|(column, _)| column == name).map_or(Value::Null, |(_, value)| value.clone())
         };
         let row: Row = columns.iter().map(value).collect();
-        self.push_whole(&row);
+        self.push_full_row(&row);
     }
 
     /// Appends a row of all columns of the table in order, unless the query asks for others.
-    fn push_whole(&mut self, values: &[Value]) {
-        if self.asked.keys.iter().all(|key| values.get(key.column).is_none_or(|value| key.admits(value))) {
+    fn push_full_row(&mut self, values: &[Value]) {
+        if self.asked.keys.iter().all(|key| values.get(key.column).is_none_or(|value| key.may_match(value))) {
             let value = |place: &usize| values.get(*place).cloned().unwrap_or_default();
             self.rows.push(self.asked.columns.iter().map(value).collect());
         }
@@ -306,7 +310,7 @@ pub fn oid(oid: u32) -> Value {
 }
 
 /// A one-letter code.
-pub fn letter(letter: char) -> Value {
+pub fn char_value(letter: char) -> Value {
     Value::Text(Text::from(letter.to_string()))
 }
 
@@ -321,7 +325,7 @@ pub fn yes_no(yes: bool) -> Value {
 }
 
 /// The owner of the built-in objects.
-pub const OWNER: u32 = POSTGRES_ROLE.0;
+pub const BUILT_IN_OWNER_OID: u32 = POSTGRES_ROLE.0;
 /// The access method of tables, as in PostgreSQL.
 pub const HEAP_AM: u32 = 2;
 /// The ID that the first multixact would get. None is ever made.

@@ -1,9 +1,9 @@
 //! Schemas, databases, settings and the like as `pg_catalog` shows them.
 
-use super::{FIRST_MULTIXACT, OWNER, SystemRows, letter, oid, rights, text};
+use super::{BUILT_IN_OWNER_OID, FIRST_MULTIXACT, SystemRows, char_value, oid, rights, text};
 use crate::eval::Env;
 use crate::function::description;
-use crate::settings::{may_read, plain};
+use crate::settings::{check_may_read, value_in_base_unit};
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{SchemaId, system};
 use quorate_types::{Array, Type, Value};
@@ -13,20 +13,20 @@ use std::sync::Arc;
 /// Fills the table if this file provides it. Others stay empty.
 pub fn fill(rows: &mut SystemRows<'_>) {
     match rows.name() {
-        "pg_namespace" => namespaces(rows),
-        "pg_database" => databases(rows),
-        "pg_settings" => settings(rows, rows.env),
+        "pg_namespace" => fill_namespaces(rows),
+        "pg_database" => fill_databases(rows),
+        "pg_settings" => fill_settings(rows, rows.env),
         "pg_timezone_names" | "pg_timezone_abbrevs" => super::zones::fill(rows),
         "pg_tablespace" => {
             for (id, name) in [(1663, "pg_default"), (1664, "pg_global")] {
-                rows.push([("oid", oid(id)), ("spcname", text(name)), ("spcowner", oid(OWNER))]);
+                rows.push([("oid", oid(id)), ("spcname", text(name)), ("spcowner", oid(BUILT_IN_OWNER_OID))]);
             }
         }
         "pg_description" => {
             for schema in rows.env.facts.catalog.schemas(rows.env.facts.database_id) {
                 let id = schema.id.0;
-                if let Some(shown) = description(rows.env, id, Some(system::NAMESPACE_CLASS)) {
-                    let class = oid(system::NAMESPACE_CLASS);
+                if let Some(shown) = description(rows.env, id, Some(system::PG_NAMESPACE_OID)) {
+                    let class = oid(system::PG_NAMESPACE_OID);
                     rows.push([
                         ("objoid", oid(id)),
                         ("classoid", class),
@@ -50,7 +50,7 @@ pub fn fill(rows: &mut SystemRows<'_>) {
     }
 }
 
-fn namespaces(rows: &mut SystemRows<'_>) {
+fn fill_namespaces(rows: &mut SystemRows<'_>) {
     let (catalog, database) = (&rows.env.facts.catalog, rows.env.facts.database_id);
     let asked = ["oid", "nspname"].iter().find_map(|column| rows.asked.schemas_in(column, rows.env));
     let ids: BTreeSet<SchemaId> =
@@ -60,27 +60,27 @@ fn namespaces(rows: &mut SystemRows<'_>) {
     let system = system::schemas().iter().map(|(id, name)| (*id, (*name).to_owned()));
     let schemas: Vec<(SchemaId, String)> = system.chain(own).collect();
     for (id, name) in schemas {
-        let access = rights::written(rows, ObjectClass::Schema, id.0);
+        let access = rights::stored_acl(rows, ObjectClass::Schema, id.0);
         let owner = rights::owner(rows, ObjectClass::Schema, id.0).0;
         rows.push([("oid", oid(id.0)), ("nspname", text(name)), ("nspowner", oid(owner)), ("nspacl", access)]);
     }
 }
 
-fn databases(rows: &mut SystemRows<'_>) {
+fn fill_databases(rows: &mut SystemRows<'_>) {
     for database in rows.env.facts.catalog.databases() {
         let locale = &database.locale;
-        let access = rights::written(rows, ObjectClass::Database, database.id.0);
+        let access = rights::stored_acl(rows, ObjectClass::Database, database.id.0);
         rows.push([
             ("oid", oid(database.id.0)),
             ("datname", text(&database.name)),
             ("datdba", oid(rights::owner(rows, ObjectClass::Database, database.id.0).0)),
             ("encoding", Value::Int4(6)),
-            ("datlocprovider", letter(if locale.icu.is_empty() { 'c' } else { 'i' })),
+            ("datlocprovider", char_value(if locale.icu.is_empty() { 'c' } else { 'i' })),
             ("daticulocale", Some(locale.icu.as_str()).filter(|name| !name.is_empty()).into()),
             ("datistemplate", Value::Bool(database.is_template)),
             ("datallowconn", Value::Bool(true)),
             ("datconnlimit", Value::Int4(-1)),
-            ("datfrozenxid", rows.frozen_id()),
+            ("datfrozenxid", rows.frozen_xid()),
             ("datminmxid", oid(FIRST_MULTIXACT)),
             ("dattablespace", oid(1663)),
             ("datcollate", text(locale.names()[0])),
@@ -90,17 +90,17 @@ fn databases(rows: &mut SystemRows<'_>) {
     }
 }
 
-fn settings(rows: &mut SystemRows<'_>, env: &Env) {
-    for (definition, value) in env.settings.all().filter(|(it, _)| may_read(&env.facts.actor, it.name).is_ok()) {
+fn fill_settings(rows: &mut SystemRows<'_>, env: &Env) {
+    for (definition, value) in env.settings.all().filter(|(it, _)| check_may_read(&env.facts.actor, it.name).is_ok()) {
         let value = env.transaction_setting(definition.name).unwrap_or(value);
-        let (reset, source) = env.settings.origin(definition);
+        let (reset, source) = env.settings.reset_value_and_source(definition);
         let optional = |value: Option<String>| value.map_or(Value::Null, text);
         let (low, high) = definition.bounds().unzip();
         let array = |words: &[&str]| Array::new(Type::Text, words.iter().map(text).collect());
-        let words = definition.words().map(|words| Value::Array(Arc::new(array(words))));
+        let words = definition.enum_values().map(|words| Value::Array(Arc::new(array(words))));
         rows.push([
             ("name", text(definition.name)),
-            ("setting", text(plain(definition, value))),
+            ("setting", text(value_in_base_unit(definition, value))),
             ("unit", definition.unit().map_or(Value::Null, text)),
             ("short_desc", text(definition.about)),
             ("context", text(definition.context())),
@@ -109,8 +109,8 @@ fn settings(rows: &mut SystemRows<'_>, env: &Env) {
             ("min_val", optional(low)),
             ("max_val", optional(high)),
             ("enumvals", words.unwrap_or(Value::Null)),
-            ("boot_val", text(plain(definition, definition.default))),
-            ("reset_val", text(plain(definition, reset))),
+            ("boot_val", text(value_in_base_unit(definition, definition.default))),
+            ("reset_val", text(value_in_base_unit(definition, reset))),
             (
                 "category",
                 text(if definition.preset.is_some() { "Preset Options" } else { "Client Connection Defaults" }),

@@ -1,8 +1,8 @@
 //! `pg_policy` and `pg_policies`.
 
-use super::{SystemRows, letter, oid, schema_name, text};
-use crate::function::shown_expression;
-use quorate_planner::binder::{ShownExpression, condition_text};
+use super::{SystemRows, char_value, oid, schema_name, text};
+use crate::function::expression_text;
+use quorate_planner::binder::{ExpressionToDeparse, condition_text};
 use quorate_planner::catalog::{CatalogView, Policy, StoredSql, Table};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
@@ -31,11 +31,11 @@ pub fn fill(rows: &mut SystemRows<'_>) -> bool {
 fn condition(rows: &SystemRows<'_>, table: &Table, kept: Option<&StoredSql>) -> Value {
     let facts = &rows.env.facts;
     kept.and_then(|kept| condition_text(&facts.catalog, &facts.search_path, table, kept)).map_or(Value::Null, |sql| {
-        if rows.name() == "pg_policy" && !ShownExpression::can_be_shown_twice(&sql) {
+        if rows.name() == "pg_policy" && !ExpressionToDeparse::can_deparse_twice(&sql) {
             return text(&sql);
         }
-        let shown = ShownExpression { text: &sql, table: Some(table), target: Some(&Type::Bool), pretty: false };
-        text(shown_expression(rows.env, shown))
+        let shown = ExpressionToDeparse { text: &sql, table: Some(table), target: Some(&Type::Bool), pretty: false };
+        text(expression_text(rows.env, shown))
     })
 }
 
@@ -45,7 +45,7 @@ fn policy_row(rows: &mut SystemRows<'_>, table: &Table, policy: &Policy) {
         ("oid", oid(policy.id)),
         ("polname", text(&policy.name)),
         ("polrelid", oid(table.id.0)),
-        ("polcmd", letter(policy.command.spelling().1)),
+        ("polcmd", char_value(policy.command.keyword_and_letter().1)),
         ("polpermissive", Value::Bool(!policy.restrictive)),
         ("polroles", Value::Array(Arc::new(Array::new(Type::Oid, roles)))),
         ("polqual", condition(rows, table, policy.using.as_ref())),
@@ -66,7 +66,7 @@ fn view_row(rows: &mut SystemRows<'_>, table: &Table, policy: &Policy) {
         ("policyname", text(&policy.name)),
         ("permissive", text(if policy.restrictive { "RESTRICTIVE" } else { "PERMISSIVE" })),
         ("roles", Value::Array(Arc::new(roles))),
-        ("cmd", text(policy.command.spelling().0)),
+        ("cmd", text(policy.command.keyword_and_letter().0)),
         ("qual", condition(rows, table, policy.using.as_ref())),
         ("with_check", condition(rows, table, policy.check.as_ref())),
     ]);

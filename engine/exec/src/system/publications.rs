@@ -1,10 +1,10 @@
 //! `pg_publication`, `pg_publication_rel`, `pg_publication_namespace` and `pg_publication_tables`.
 
 use super::{SystemRows, oid, rights, schema_name, text};
-use crate::function::publication::{column_numbers, kept_filter};
-use crate::function::shown_stored;
+use crate::function::publication::{column_numbers, stored_row_filter};
+use crate::function::stored_sql_text;
 use quorate_planner::catalog::access::acl::ObjectClass;
-use quorate_planner::catalog::publication::{Publication, PublishedAs, PublishedOperation};
+use quorate_planner::catalog::publication::{Publication, PublishedOperation, PublishedTableRef};
 use quorate_sort::IndirectSort;
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
@@ -15,7 +15,7 @@ const PG_PUBLICATION_REL: u32 = 6_106;
 const PG_PUBLICATION_NAMESPACE: u32 = 6_237;
 
 /// The OID of the table that has a publication, or one of its entries.
-pub fn class_of(publication: &Publication, id: u32) -> u32 {
+pub fn catalog_oid_of(publication: &Publication, id: u32) -> u32 {
     if id == publication.id {
         PG_PUBLICATION
     } else if publication.schemas.iter().any(|entry| entry.id == id) {
@@ -31,7 +31,7 @@ pub fn fill(rows: &mut SystemRows<'_>) -> bool {
         "pg_publication" => publication_row,
         "pg_publication_rel" => table_entries,
         "pg_publication_namespace" => schema_entries,
-        "pg_publication_tables" => tables_sent,
+        "pg_publication_tables" => add_published_table_rows,
         _ => return false,
     };
     let facts = &rows.env.facts;
@@ -61,7 +61,7 @@ fn table_entries(rows: &mut SystemRows<'_>, publication: &Publication) {
     let env = rows.env;
     for entry in &publication.tables {
         let Some(table) = env.facts.catalog.table(entry.table) else { continue };
-        let filter = rows.if_wanted("prqual", || kept_filter(env, table, entry));
+        let filter = rows.if_wanted("prqual", || stored_row_filter(env, table, entry));
         rows.push([
             ("oid", oid(entry.id)),
             ("prpubid", oid(publication.id)),
@@ -78,14 +78,14 @@ fn schema_entries(rows: &mut SystemRows<'_>, publication: &Publication) {
     }
 }
 
-fn tables_sent(rows: &mut SystemRows<'_>, publication: &Publication) {
+fn add_published_table_rows(rows: &mut SystemRows<'_>, publication: &Publication) {
     let env = rows.env;
-    for PublishedAs { table, entry } in env.facts.catalog.tables_sent(publication) {
+    for PublishedTableRef { table, entry } in env.facts.catalog.published_tables(publication) {
         // PostgreSQL 15 shows generated columns here, although it does not send them.
         let listed = entry.map(|entry| &entry.columns).filter(|columns| !columns.is_empty());
         let columns = table.visible_columns().filter(|(_, it)| listed.is_none_or(|listed| listed.contains(&it.id)));
         let names: Vec<Value> = columns.map(|(_, column)| text(&column.name)).collect();
-        let filter = entry.and_then(|entry| entry.filter.as_ref()).filter(|_| rows.wants("rowfilter"));
+        let filter = entry.and_then(|entry| entry.filter.as_ref()).filter(|_| rows.reads_column("rowfilter"));
         rows.push([
             ("pubname", text(&publication.name)),
             ("schemaname", text(schema_name(env, table.schema))),
@@ -94,7 +94,7 @@ fn tables_sent(rows: &mut SystemRows<'_>, publication: &Publication) {
                 "attnames",
                 if names.is_empty() { Value::Null } else { Value::Array(Arc::new(Array::new(Type::Name, names))) },
             ),
-            ("rowfilter", filter.map_or(Value::Null, |filter| text(shown_stored(env, table, filter, false)))),
+            ("rowfilter", filter.map_or(Value::Null, |filter| text(stored_sql_text(env, table, filter, false)))),
         ]);
     }
 }

@@ -1,8 +1,8 @@
 //! Roles, memberships, settings of roles and databases, and default rights as `pg_catalog` shows them.
 
-use super::{SystemRows, letter, oid, text};
+use super::{SystemRows, char_value, oid, text};
 use crate::function::acl_value;
-use quorate_planner::catalog::access::acl::{Acl, AclItem, ObjectClass, PUBLIC, Rights};
+use quorate_planner::catalog::access::acl::{Acl, AclItem, ObjectClass, PUBLIC_ROLE, Rights};
 use quorate_planner::catalog::{DatabaseId, Role, RoleId, RoleSettings, system};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
@@ -11,22 +11,22 @@ use std::sync::Arc;
 pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     let roles: Vec<Arc<Role>> = rows.env.facts.catalog.roles().cloned().collect();
     match rows.name() {
-        "pg_roles" | "pg_authid" => roles.iter().for_each(|it| role(rows, it)),
-        "pg_user" | "pg_shadow" => roles.iter().filter(|role| role.login).for_each(|it| user(rows, it)),
-        "pg_group" => roles.iter().filter(|role| !role.login).for_each(|it| group(rows, it, &roles)),
-        "pg_auth_members" => roles.iter().for_each(|it| memberships(rows, it)),
-        "pg_db_role_setting" => settings(rows, &roles),
-        "pg_default_acl" => roles.iter().for_each(|it| defaults(rows, it)),
-        "pg_init_privs" => initial(rows),
+        "pg_roles" | "pg_authid" => roles.iter().for_each(|it| add_role_row(rows, it)),
+        "pg_user" | "pg_shadow" => roles.iter().filter(|role| role.login).for_each(|it| add_user_row(rows, it)),
+        "pg_group" => roles.iter().filter(|role| !role.login).for_each(|it| add_group_row(rows, it, &roles)),
+        "pg_auth_members" => roles.iter().for_each(|it| add_membership_rows(rows, it)),
+        "pg_db_role_setting" => fill_role_settings(rows, &roles),
+        "pg_default_acl" => roles.iter().for_each(|it| add_default_acl_rows(rows, it)),
+        "pg_init_privs" => fill_initial_privileges(rows),
         _ => return false,
     }
     true
 }
 
 /// The stored access list of an object.
-pub fn written(rows: &SystemRows<'_>, class: ObjectClass, id: u32) -> Value {
+pub fn stored_acl(rows: &SystemRows<'_>, class: ObjectClass, id: u32) -> Value {
     let view = &rows.env.facts.catalog;
-    view.written_acl(class, id).map_or(Value::Null, |acl| acl_value(view, &acl))
+    view.stored_acl(class, id).map_or(Value::Null, |acl| acl_value(view, &acl))
 }
 
 /// The owner of an object; the OID 0 if it does not exist.
@@ -64,11 +64,11 @@ fn config(settings: Option<&RoleSettings>) -> Value {
     Value::Array(Arc::new(Array::new(Type::Text, texts)))
 }
 
-fn own_config(role: &Role) -> Value {
+fn role_config(role: &Role) -> Value {
     config(role.record.settings.iter().find(|(database, _)| database.is_none()).map(|(_, settings)| settings))
 }
 
-fn role(rows: &mut SystemRows<'_>, role: &Role) {
+fn add_role_row(rows: &mut SystemRows<'_>, role: &Role) {
     let record = &role.record;
     let mut columns = vec![
         ("oid", oid(role.id.0)),
@@ -85,12 +85,12 @@ fn role(rows: &mut SystemRows<'_>, role: &Role) {
         ("rolvaliduntil", valid_until(role)),
     ];
     if rows.name() == "pg_roles" {
-        columns.push(("rolconfig", own_config(role)));
+        columns.push(("rolconfig", role_config(role)));
     }
-    rows.push_all(&columns);
+    rows.push_variable_columns(&columns);
 }
 
-fn user(rows: &mut SystemRows<'_>, role: &Role) {
+fn add_user_row(rows: &mut SystemRows<'_>, role: &Role) {
     rows.push([
         ("usename", text(&role.name)),
         ("usesysid", oid(role.id.0)),
@@ -100,18 +100,18 @@ fn user(rows: &mut SystemRows<'_>, role: &Role) {
         ("usebypassrls", Value::Bool(role.record.bypass_rls)),
         ("passwd", password(rows, role)),
         ("valuntil", valid_until(role)),
-        ("useconfig", own_config(role)),
+        ("useconfig", role_config(role)),
     ]);
 }
 
-fn group(rows: &mut SystemRows<'_>, role: &Role, roles: &[Arc<Role>]) {
+fn add_group_row(rows: &mut SystemRows<'_>, role: &Role, roles: &[Arc<Role>]) {
     let is_member = |it: &&Arc<Role>| it.record.member_of.iter().any(|membership| membership.role == role.id);
     let members = roles.iter().filter(is_member).map(|member| oid(member.id.0)).collect();
     let members = Value::Array(Arc::new(Array::new(Type::Oid, members)));
     rows.push([("groname", text(&role.name)), ("grosysid", oid(role.id.0)), ("grolist", members)]);
 }
 
-fn memberships(rows: &mut SystemRows<'_>, role: &Role) {
+fn add_membership_rows(rows: &mut SystemRows<'_>, role: &Role) {
     for membership in &role.record.member_of {
         rows.push([
             ("roleid", oid(membership.role.0)),
@@ -122,7 +122,7 @@ fn memberships(rows: &mut SystemRows<'_>, role: &Role) {
     }
 }
 
-fn settings(rows: &mut SystemRows<'_>, roles: &[Arc<Role>]) {
+fn fill_role_settings(rows: &mut SystemRows<'_>, roles: &[Arc<Role>]) {
     let setting = |rows: &mut SystemRows<'_>, database: Option<DatabaseId>, role: u32, settings: &RoleSettings| {
         if !settings.is_empty() {
             let database = oid(database.map_or(0, |database| database.0));
@@ -145,7 +145,7 @@ fn settings(rows: &mut SystemRows<'_>, roles: &[Arc<Role>]) {
     }
 }
 
-fn defaults(rows: &mut SystemRows<'_>, role: &Role) {
+fn add_default_acl_rows(rows: &mut SystemRows<'_>, role: &Role) {
     let database = rows.env.facts.database_id;
     for default in role.record.defaults.iter().filter(|default| default.database == database) {
         let acl = acl_value(&rows.env.facts.catalog, &default.acl);
@@ -153,26 +153,26 @@ fn defaults(rows: &mut SystemRows<'_>, role: &Role) {
             ("oid", oid(default.id)),
             ("defaclrole", oid(role.id.0)),
             ("defaclnamespace", oid(default.schema.map_or(0, |schema| schema.0))),
-            ("defaclobjtype", letter(default.kind)),
+            ("defaclobjtype", char_value(default.kind)),
             ("defaclacl", acl),
         ]);
     }
 }
 
 /// The rights that system schemas begin with: dumps leave them out.
-fn initial(rows: &mut SystemRows<'_>) {
+fn fill_initial_privileges(rows: &mut SystemRows<'_>) {
     for (id, _) in system::schemas() {
         let view = &rows.env.facts.catalog;
         let owner = owner(rows, ObjectClass::Schema, id.0);
-        let public = AclItem { grantee: PUBLIC, grantor: owner, rights: Rights::USAGE, grantable: Rights::NONE };
+        let public = AclItem { grantee: PUBLIC_ROLE, grantor: owner, rights: Rights::USAGE, grantable: Rights::NONE };
         let mut acl = Acl::default_of(ObjectClass::Schema, owner);
         acl.0.push(public);
         let access = acl_value(view, &acl);
         rows.push([
             ("objoid", oid(id.0)),
-            ("classoid", oid(system::NAMESPACE_CLASS)),
+            ("classoid", oid(system::PG_NAMESPACE_OID)),
             ("objsubid", Value::Int4(0)),
-            ("privtype", letter('i')),
+            ("privtype", char_value('i')),
             ("initprivs", access),
         ]);
     }

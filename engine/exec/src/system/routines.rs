@@ -1,8 +1,8 @@
 //! Routines and triggers of users in `pg_proc`, `pg_aggregate` and `pg_trigger`, and PL/pgSQL in `pg_language`.
 
-use super::classes::number;
-use super::indexes::vector;
-use super::{OWNER, SystemRows, int2, letter, oid, rights, text};
+use super::classes::attribute_number;
+use super::indexes::catalog_vector;
+use super::{BUILT_IN_OWNER_OID, SystemRows, char_value, int2, oid, rights, text};
 use crate::eval::Env;
 use crate::function::{parameter_default, trigger_condition};
 use quorate_planner::binder::body_text;
@@ -21,9 +21,9 @@ const PG_LANGUAGE: u32 = 2_612;
 const PG_EXTENSION: u32 = 3_079;
 
 /// OIDs of languages.
-const INTERNAL: u32 = 12;
-const SQL: u32 = 14;
-const PLPGSQL: u32 = 13_800;
+const INTERNAL_LANGUAGE_OID: u32 = 12;
+const SQL_LANGUAGE_OID: u32 = 14;
+const PLPGSQL_LANGUAGE_OID: u32 = 13_800;
 
 /// Adds the rows that these objects have in the table.
 pub fn fill(rows: &mut SystemRows<'_>) {
@@ -42,29 +42,32 @@ pub fn fill(rows: &mut SystemRows<'_>) {
             }
         }
         "pg_language" => rows.push([
-            ("oid", oid(PLPGSQL)),
+            ("oid", oid(PLPGSQL_LANGUAGE_OID)),
             ("lanname", text(Language::Plpgsql.name())),
-            ("lanowner", oid(OWNER)),
+            ("lanowner", oid(BUILT_IN_OWNER_OID)),
             ("lanispl", Value::Bool(true)),
             ("lanpltrusted", Value::Bool(true)),
             ("lanplcallfoid", oid(0)),
             ("laninline", oid(0)),
             ("lanvalidator", oid(0)),
         ]),
-        "pg_depend" => {
-            super::depend::depends(rows, (PG_LANGUAGE, PLPGSQL, 0), (PG_EXTENSION, system::PLPGSQL_OID, 0), 'e')
-        }
+        "pg_depend" => super::depend::add_dependency_row(
+            rows,
+            (PG_LANGUAGE, PLPGSQL_LANGUAGE_OID, 0),
+            (PG_EXTENSION, system::PLPGSQL_OID, 0),
+            'e',
+        ),
         _ => {}
     }
 }
 
 /// An array, or NULL if its items carry no information.
-fn list_if(is_telling: bool, ty: Type, items: impl Iterator<Item = Value>) -> Value {
+fn array_or_null(is_telling: bool, ty: Type, items: impl Iterator<Item = Value>) -> Value {
     if is_telling { Value::Array(Arc::new(Array::new(ty, items.collect()))) } else { Value::Null }
 }
 
 fn mode(parameter: &Parameter) -> Value {
-    letter(match parameter.mode {
+    char_value(match parameter.mode {
         Mode::In => 'i',
         Mode::Out => 'o',
         Mode::InOut => 'b',
@@ -74,7 +77,7 @@ fn mode(parameter: &Parameter) -> Value {
 }
 
 /// The type of the arguments that a VARIADIC parameter gathers, or 0.
-fn gathered(rows: &SystemRows<'_>, routine: &Routine) -> u32 {
+fn variadic_element_type(rows: &SystemRows<'_>, routine: &Routine) -> u32 {
     let element = |parameter: &Parameter| match rows.env.facts.catalog.declared_type(parameter.ty) {
         Some(ty) => ty.element().map_or(0, Type::oid),
         // `anyarray` has `anyelement`, and `anycompatiblearray` has `anycompatible`.
@@ -85,7 +88,7 @@ fn gathered(rows: &SystemRows<'_>, routine: &Routine) -> u32 {
 }
 
 fn routine_row(rows: &mut SystemRows<'_>, routine: &Routine) {
-    if !rows.asked.admits(0, &oid(routine.id)) || !rows.asked.admits(1, &text(&routine.name)) {
+    if !rows.asked.may_match(0, &oid(routine.id)) || !rows.asked.may_match(1, &text(&routine.name)) {
         return;
     }
     let all = &routine.parameters;
@@ -104,9 +107,9 @@ fn routine_row(rows: &mut SystemRows<'_>, routine: &Routine) {
     };
     let settings = routine.settings.iter().map(|(name, value)| text(format!("{name}={value}")));
     let (language, cost, source) = match routine.language {
-        _ if routine.aggregate.is_some() => (INTERNAL, 1.0, "aggregate_dummy"),
-        Language::Sql => (SQL, 100.0, if routine.is_standard { "" } else { &routine.body }),
-        Language::Plpgsql => (PLPGSQL, 100.0, routine.body.as_str()),
+        _ if routine.aggregate.is_some() => (INTERNAL_LANGUAGE_OID, 1.0, "aggregate_dummy"),
+        Language::Sql => (SQL_LANGUAGE_OID, 100.0, if routine.is_standard { "" } else { &routine.body }),
+        Language::Plpgsql => (PLPGSQL_LANGUAGE_OID, 100.0, routine.body.as_str()),
     };
     rows.push([
         ("oid", oid(routine.id)),
@@ -116,22 +119,22 @@ fn routine_row(rows: &mut SystemRows<'_>, routine: &Routine) {
         ("prolang", oid(language)),
         ("procost", estimate(&routine.cost, cost)),
         ("prorows", estimate(&routine.rows, if routine.returns_set { 1000.0 } else { 0.0 })),
-        ("provariadic", oid(gathered(rows, routine))),
+        ("provariadic", oid(variadic_element_type(rows, routine))),
         ("prosupport", oid(0)),
         ("prokind", text(&routine.kind()[..1])),
         ("prosecdef", Value::Bool(routine.is_definer)),
         ("proleakproof", Value::Bool(routine.is_leakproof)),
         ("proisstrict", Value::Bool(routine.is_strict)),
         ("proretset", Value::Bool(routine.returns_set)),
-        ("provolatile", letter(volatility)),
-        ("proparallel", letter(routine.parallel)),
+        ("provolatile", char_value(volatility)),
+        ("proparallel", char_value(routine.parallel)),
         ("pronargs", int2(routine.inputs().count())),
         ("pronargdefaults", int2(all.iter().filter(|it| it.default.is_some()).count())),
         ("prorettype", oid(routine.result)),
-        ("proargtypes", vector(Type::Oid, routine.inputs().map(|input| oid(input.ty)))),
-        ("proallargtypes", list_if(has_modes, Type::Oid, all.iter().map(|it| oid(it.ty)))),
-        ("proargmodes", list_if(has_modes, Type::InternalChar, all.iter().map(mode))),
-        ("proargnames", list_if(has_names, Type::Text, all.iter().map(|it| text(&it.name)))),
+        ("proargtypes", catalog_vector(Type::Oid, routine.inputs().map(|input| oid(input.ty)))),
+        ("proallargtypes", array_or_null(has_modes, Type::Oid, all.iter().map(|it| oid(it.ty)))),
+        ("proargmodes", array_or_null(has_modes, Type::InternalChar, all.iter().map(mode))),
+        ("proargnames", array_or_null(has_names, Type::Text, all.iter().map(|it| text(&it.name)))),
         ("proargdefaults", defaults),
         ("prosrc", text(source)),
         (
@@ -141,8 +144,8 @@ fn routine_row(rows: &mut SystemRows<'_>, routine: &Routine) {
                 .then(|| body_text(&rows.env.facts.catalog, &rows.env.facts.search_path, routine))
                 .into(),
         ),
-        ("proconfig", list_if(!routine.settings.is_empty(), Type::Text, settings)),
-        ("proacl", rights::written(rows, ObjectClass::Function, routine.id)),
+        ("proconfig", array_or_null(!routine.settings.is_empty(), Type::Text, settings)),
+        ("proacl", rights::stored_acl(rows, ObjectClass::Function, routine.id)),
     ]);
 }
 
@@ -150,7 +153,7 @@ fn aggregate_row(rows: &mut SystemRows<'_>, routine: &Routine) {
     let Some(aggregate) = &routine.aggregate else { return };
     rows.push([
         ("aggfnoid", oid(routine.id)),
-        ("aggkind", letter('n')),
+        ("aggkind", char_value('n')),
         ("aggnumdirectargs", int2(0)),
         ("aggtransfn", oid(aggregate.transition)),
         ("aggfinalfn", oid(aggregate.finish)),
@@ -162,8 +165,8 @@ fn aggregate_row(rows: &mut SystemRows<'_>, routine: &Routine) {
         ("aggmfinalfn", oid(0)),
         ("aggfinalextra", Value::Bool(aggregate.has_extra)),
         ("aggmfinalextra", Value::Bool(false)),
-        ("aggfinalmodify", letter(aggregate.modifies)),
-        ("aggmfinalmodify", letter('r')),
+        ("aggfinalmodify", char_value(aggregate.modifies)),
+        ("aggmfinalmodify", char_value('r')),
         ("aggsortop", oid(0)),
         ("aggtranstype", oid(aggregate.state)),
         ("aggtransspace", Value::Int4(aggregate.space as i32)),
@@ -183,7 +186,7 @@ pub(super) fn has_triggers(env: &Env, table: &Table) -> bool {
 fn trigger_row(rows: &mut SystemRows<'_>, table: &Table, trigger: &Trigger, (owner, parent): (&Table, u32)) {
     let own_column = |id: &ColumnId| {
         let name = &owner.column(*id)?.name;
-        table.columns.iter().find(|own| own.name == *name).map(|own| Value::Int2(number(own.id)))
+        table.columns.iter().find(|own| own.name == *name).map(|own| Value::Int2(attribute_number(own.id)))
     };
     let timing = match trigger.timing {
         Timing::After => 0,
@@ -204,7 +207,7 @@ fn trigger_row(rows: &mut SystemRows<'_>, table: &Table, trigger: &Trigger, (own
         ("tgname", text(&trigger.name)),
         ("tgfoid", oid(trigger.function)),
         ("tgtype", Value::Int2(i16::from(trigger.for_each_row) | timing | i16::from(trigger.events.0))),
-        ("tgenabled", letter(firing)),
+        ("tgenabled", char_value(firing)),
         ("tgisinternal", Value::Bool(false)),
         ("tgconstrrelid", oid(0)),
         ("tgconstrindid", oid(0)),
@@ -212,7 +215,7 @@ fn trigger_row(rows: &mut SystemRows<'_>, table: &Table, trigger: &Trigger, (own
         ("tgdeferrable", Value::Bool(trigger.deferral.is_some_and(Deferrability::is_deferrable))),
         ("tginitdeferred", Value::Bool(trigger.deferral == Some(Deferrability::Deferred))),
         ("tgnargs", int2(trigger.arguments.len())),
-        ("tgattr", vector(Type::Int2, trigger.columns.iter().filter_map(own_column))),
+        ("tgattr", catalog_vector(Type::Int2, trigger.columns.iter().filter_map(own_column))),
         ("tgargs", Value::bytea(&arguments)),
         ("tgqual", rows.if_wanted("tgqual", || trigger_condition(rows.env, owner, trigger, false).into())),
         ("tgoldtable", trigger.old_table.as_deref().into()),

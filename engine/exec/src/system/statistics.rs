@@ -2,7 +2,7 @@
 //!
 //! Invariant: `pg_stats` shows a role only the columns that it may read, of tables whose rows it may all see.
 
-use super::{SystemQuery, SystemRows, schema_name, text};
+use super::{SystemRows, SystemTableQuery, schema_name, text};
 use crate::eval::{Context, Env};
 use crate::statistics::StatisticsReport;
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
@@ -16,10 +16,10 @@ use std::sync::Arc;
 const PAGE_BYTES: f64 = 8_192.0;
 
 /// Brings the node's statistics up to date, if the query reads any.
-pub async fn load(asked: &SystemQuery<'_>, context: &mut Context<'_>) -> Result<()> {
+pub async fn load(asked: &SystemTableQuery<'_>, context: &mut Context<'_>) -> Result<()> {
     let tables = match asked.table.name {
         "pg_stats" => asked.relations(context.env).tables,
-        "pg_class" if asked.wants("reltuples") || asked.wants("relpages") => Vec::new(),
+        "pg_class" if asked.reads_column("reltuples") || asked.reads_column("relpages") => Vec::new(),
         "pg_stat_user_tables" | "pg_stat_all_tables" => Vec::new(),
         _ => return Ok(()),
     };
@@ -32,7 +32,7 @@ pub fn report(env: &Env, table: &Table) -> StatisticsReport {
 }
 
 /// `relpages` and `reltuples` of a table or a full index that has been analyzed.
-pub fn size(env: &Env, relation: u32) -> Option<(i32, f32)> {
+pub fn pages_and_tuples(env: &Env, relation: u32) -> Option<(i32, f32)> {
     let (table, is_index) = match env.facts.catalog.relation(relation)? {
         Relation::Table(table) => (table, false),
         Relation::Index(table, _) if table.all_indexes().any(|it| it.id.0 == relation && it.predicate.is_none()) => {

@@ -1,7 +1,7 @@
 //! `pg_statistic_ext`: the objects of CREATE STATISTICS.
 
-use super::classes::number;
-use super::{SystemRows, letter, oid, rights, text};
+use super::classes::attribute_number;
+use super::{SystemRows, char_value, oid, rights, text};
 use crate::function::statistics_definition::expressions;
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_types::{Array, Type, Value};
@@ -18,8 +18,8 @@ pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     let env = rows.env;
     for object in env.facts.catalog.statistics_objects(env.facts.database_id) {
         let is_computed = !object.expressions.is_empty();
-        let keys = object.columns.iter().map(|id| Value::Int2(number(*id))).collect();
-        let kinds = object.kinds.chars().chain(is_computed.then_some('e')).map(letter).collect();
+        let keys = object.columns.iter().map(|id| Value::Int2(attribute_number(*id))).collect();
+        let kinds = object.kinds.chars().chain(is_computed.then_some('e')).map(char_value).collect();
         let computed = || is_computed.then(|| expressions(env, object, false).join(", ")).into();
         rows.push([
             ("oid", oid(object.id)),

@@ -2,7 +2,7 @@
 //!
 //! Invariant: no row shows a password. Only superusers see connection strings, and errors that may quote rows.
 
-use super::{SystemQuery, SystemRows, letter, oid, schema_name, text};
+use super::{SystemRows, SystemTableQuery, char_value, oid, schema_name, text};
 use crate::Row;
 use crate::clock::{pg_to_wall, wall_to_pg};
 use crate::eval::{Context, Env};
@@ -16,57 +16,58 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// All that is stored about one subscription.
-struct Known {
+struct SubscriptionDetails {
     status: SubscriptionStatus,
     applied: u64,
     /// The members whose tables still exist.
     members: Vec<SubscribedTable>,
 }
 
-type Fill = fn(&mut SystemRows<'_>, &Known);
+type RowFiller = fn(&mut SystemRows<'_>, &SubscriptionDetails);
 
-fn filler(asked: &SystemQuery<'_>) -> Option<Fill> {
+fn row_filler_for(asked: &SystemTableQuery<'_>) -> Option<RowFiller> {
     Some(match (asked.table.schema, asked.table.name) {
-        (system::PG_CATALOG_ID, "pg_subscription") => definition,
-        (system::PG_CATALOG_ID, "pg_subscription_rel") => relations,
-        (system::PG_CATALOG_ID, "pg_stat_subscription") => worker,
+        (system::PG_CATALOG_ID, "pg_subscription") => add_definition_row,
+        (system::PG_CATALOG_ID, "pg_subscription_rel") => add_relation_rows,
+        (system::PG_CATALOG_ID, "pg_stat_subscription") => add_worker_row,
         (system::PG_CATALOG_ID, "pg_stat_subscription_stats") => error_counters,
-        (system::PG_CATALOG_ID, "pg_replication_origin" | "pg_replication_origin_status") => origin,
-        (system::QUORATE_ID, "subscriptions") => progress,
-        (system::QUORATE_ID, "subscription_tables") => tables,
+        (system::PG_CATALOG_ID, "pg_replication_origin" | "pg_replication_origin_status") => add_origin_row,
+        (system::QUORATE_SCHEMA_ID, "subscriptions") => add_progress_row,
+        (system::QUORATE_SCHEMA_ID, "subscription_tables") => add_table_rows,
         _ => return None,
     })
 }
 
 /// Whether the table is one of these.
-pub fn has(asked: &SystemQuery<'_>) -> bool {
-    filler(asked).is_some()
+pub fn is_subscription_view(asked: &SystemTableQuery<'_>) -> bool {
+    row_filler_for(asked).is_some()
 }
 
 /// The rows of the table.
-pub async fn rows(asked: &SystemQuery<'_>, context: &mut Context<'_>) -> Result<Vec<Row>> {
+pub async fn rows(asked: &SystemTableQuery<'_>, context: &mut Context<'_>) -> Result<Vec<Row>> {
     let (catalog, mut all) = (context.env.facts.catalog.clone(), Vec::new());
     // The age of a report is taken at the time of the transaction, whose snapshot may be old.
     let now = pg_to_wall(context.env.types.now);
-    for status in SubscriptionStatus::all(context.txn, now).await? {
+    for status in SubscriptionStatus::read_all(context.txn, now).await? {
         // The position changes all the time, so a transaction that has read it could hardly commit a write.
         let applied =
-            match ["applied_lsn", "source_lsn", "latest_end_lsn", "remote_lsn"].iter().any(|it| asked.wants(it)) {
+            match ["applied_lsn", "source_lsn", "latest_end_lsn", "remote_lsn"].iter().any(|it| asked.reads_column(it))
+            {
                 true => status.subscription.position(context.txn).await?.applied,
                 false => 0,
             };
-        let mut members = status.subscription.members(context.txn).await?;
+        let mut members = status.subscription.read_tables(context.txn).await?;
         members.retain(|member| catalog.table(member.table).is_some());
-        all.push(Known { status, applied, members });
+        all.push(SubscriptionDetails { status, applied, members });
     }
     let mut rows = SystemRows::new(asked, context.env, BTreeMap::new());
-    if let Some(fill) = filler(asked) {
+    if let Some(fill) = row_filler_for(asked) {
         all.iter().for_each(|known| fill(&mut rows, known));
     }
     Ok(rows.rows)
 }
 
-fn definition(rows: &mut SystemRows<'_>, known: &Known) {
+fn add_definition_row(rows: &mut SystemRows<'_>, known: &SubscriptionDetails) {
     let it = &known.status.subscription;
     let connection = if rows.env.facts.actor.superuser { text(&it.shown_connection) } else { Value::Null };
     let publications = Array::new(Type::Text, it.publications.iter().map(text).collect());
@@ -79,7 +80,7 @@ fn definition(rows: &mut SystemRows<'_>, known: &Known) {
         ("subenabled", Value::Bool(it.job.is_some())),
         ("subbinary", Value::Bool(false)),
         ("substream", Value::Bool(false)),
-        ("subtwophasestate", letter('d')),
+        ("subtwophasestate", char_value('d')),
         ("subdisableonerr", Value::Bool(it.disable_on_error)),
         ("subconninfo", connection),
         ("subslotname", it.slot.as_ref().map_or(Value::Null, text)),
@@ -88,7 +89,7 @@ fn definition(rows: &mut SystemRows<'_>, known: &Known) {
     ]);
 }
 
-fn relations(rows: &mut SystemRows<'_>, known: &Known) {
+fn add_relation_rows(rows: &mut SystemRows<'_>, known: &SubscriptionDetails) {
     if known.status.subscription.database != rows.env.facts.database_id {
         return;
     }
@@ -96,13 +97,13 @@ fn relations(rows: &mut SystemRows<'_>, known: &Known) {
         rows.push([
             ("srsubid", oid(member.subscription)),
             ("srrelid", oid(member.table.0)),
-            ("srsubstate", letter(known.state_of(member).0)),
+            ("srsubstate", char_value(known.state_of(member).0)),
             ("srsublsn", position(member.copied_at.unwrap_or(0))),
         ]);
     }
 }
 
-fn worker(rows: &mut SystemRows<'_>, known: &Known) {
+fn add_worker_row(rows: &mut SystemRows<'_>, known: &SubscriptionDetails) {
     let SubscriptionStatus { subscription, activity } = &known.status;
     let named = [("subid", oid(subscription.id)), ("subname", text(&subscription.name))];
     let Some(activity) = activity.as_ref().filter(|it| it.session.is_some()) else { return rows.push(named) };
@@ -117,17 +118,17 @@ fn worker(rows: &mut SystemRows<'_>, known: &Known) {
         ("latest_end_lsn", position(known.applied)),
         ("latest_end_time", time(sent)),
     ];
-    rows.push_all(&[named.as_slice(), &working].concat());
+    rows.push_variable_columns(&[named.as_slice(), &working].concat());
 }
 
 /// Errors are not counted; `quorate.subscriptions` has the last one.
-fn error_counters(rows: &mut SystemRows<'_>, known: &Known) {
+fn error_counters(rows: &mut SystemRows<'_>, known: &SubscriptionDetails) {
     let subscription = &known.status.subscription;
     rows.push([("subid", oid(subscription.id)), ("subname", text(&subscription.name))]);
 }
 
 /// The record of how far a subscription has applied its source, under the name that PostgreSQL gives it.
-fn origin(rows: &mut SystemRows<'_>, known: &Known) {
+fn add_origin_row(rows: &mut SystemRows<'_>, known: &SubscriptionDetails) {
     let id = known.status.subscription.id;
     let name = text(format!("pg_{id}"));
     if rows.name() == "pg_replication_origin" {
@@ -137,7 +138,7 @@ fn origin(rows: &mut SystemRows<'_>, known: &Known) {
     }
 }
 
-fn progress(rows: &mut SystemRows<'_>, known: &Known) {
+fn add_progress_row(rows: &mut SystemRows<'_>, known: &SubscriptionDetails) {
     let (SubscriptionStatus { subscription, activity }, failure) = (&known.status, known.status.failure());
     let copied = known.members.iter().filter(|member| member.copied_at.is_some()).count();
     let is_copied = copied == known.members.len();
@@ -150,7 +151,7 @@ fn progress(rows: &mut SystemRows<'_>, known: &Known) {
     };
     let lag = activity.as_ref().filter(|_| state == "streaming").and_then(|it| i64::try_from(it.lag?).ok());
     let (database, is_superuser) = (database_name(rows.env, known), rows.env.facts.actor.superuser);
-    let error = failure.map(|failure| if is_superuser { failure.text.clone() } else { failure.headline() });
+    let error = failure.map(|failure| if is_superuser { failure.text.clone() } else { failure.redacted_summary() });
     rows.push([
         ("subid", oid(subscription.id)),
         ("name", text(&subscription.name)),
@@ -161,14 +162,14 @@ fn progress(rows: &mut SystemRows<'_>, known: &Known) {
         ("applied_lsn", if is_copied { position(known.applied) } else { Value::Null }),
         ("source_lsn", position(activity.as_ref().map_or(0, |it| it.received).max(known.applied))),
         ("lag", lag.map_or(Value::Null, |micros| Interval::new(0, 0, micros / 1_000 * 1_000).into())),
-        ("tables", number(known.members.len() as u64)),
-        ("tables_copied", number(copied as u64)),
-        ("node_id", activity.as_ref().map_or(Value::Null, |it| number(it.node))),
-        ("job_id", subscription.job.map_or(Value::Null, number)),
+        ("tables", number_value(known.members.len() as u64)),
+        ("tables_copied", number_value(copied as u64)),
+        ("node_id", activity.as_ref().map_or(Value::Null, |it| number_value(it.node))),
+        ("job_id", subscription.job.map_or(Value::Null, number_value)),
     ]);
 }
 
-fn tables(rows: &mut SystemRows<'_>, known: &Known) {
+fn add_table_rows(rows: &mut SystemRows<'_>, known: &SubscriptionDetails) {
     let env = rows.env;
     for member in &known.members {
         let Some(table) = env.facts.catalog.table(member.table) else { continue };
@@ -181,13 +182,13 @@ fn tables(rows: &mut SystemRows<'_>, known: &Known) {
             ("relid", oid(member.table.0)),
             ("table_name", text(name)),
             ("state", text(state)),
-            ("rows_copied", number(copied)),
+            ("rows_copied", number_value(copied)),
             ("copied_lsn", position(member.copied_at.unwrap_or(0))),
         ]);
     }
 }
 
-impl Known {
+impl SubscriptionDetails {
     /// The state of a table, as PostgreSQL's letter and as a word, and its copied rows.
     fn state_of(&self, member: &SubscribedTable) -> (char, &'static str, u64) {
         match self.status.activity.as_ref().and_then(|activity| activity.copying) {
@@ -198,7 +199,7 @@ impl Known {
     }
 }
 
-fn database_name(env: &Env, known: &Known) -> Value {
+fn database_name(env: &Env, known: &SubscriptionDetails) -> Value {
     env.facts.catalog.database(known.status.subscription.database).map_or(Value::Null, |it| text(&it.name))
 }
 
@@ -206,6 +207,6 @@ fn position(position: u64) -> Value {
     if position == 0 { Value::Null } else { lsn::value(position) }
 }
 
-fn number(number: u64) -> Value {
+fn number_value(number: u64) -> Value {
     Value::Int8(i64::try_from(number).unwrap_or(i64::MAX))
 }

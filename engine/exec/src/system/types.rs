@@ -1,13 +1,13 @@
 //! `pg_type`: the row types of tables, and arrays over them. Built-in types are facts.
 
-use super::{SystemRows, letter, oid, rights, text};
+use super::{SystemRows, char_value, oid, rights, text};
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{Relation, SchemaId, system};
 use quorate_types::{Type, Value};
 use std::collections::BTreeSet;
 
 /// A relation with a row type, or a type that a user made.
-pub struct TypeOwner<'a> {
+pub struct TypeSource<'a> {
     pub id: u32,
     pub class: ObjectClass,
     pub name: &'a str,
@@ -27,44 +27,47 @@ pub fn fill(rows: &mut SystemRows<'_>) {
             let is_table = matches!(relation, Relation::Table(_) | Relation::Virtual(_));
             if is_table {
                 let (id, schema) = (relation.oid(), relation.schema());
-                types_of(rows, &TypeOwner { class: ObjectClass::Table, id, name: relation.name(), schema });
+                add_type_rows(rows, &TypeSource { class: ObjectClass::Table, id, name: relation.name(), schema });
             }
         }
         return;
     }
     let relations = rows.asked.relations(rows.env);
     for table in relations.system {
-        types_of(rows, &TypeOwner { class: ObjectClass::Table, id: table.oid, name: table.name, schema: table.schema });
+        add_type_rows(
+            rows,
+            &TypeSource { class: ObjectClass::Table, id: table.oid, name: table.name, schema: table.schema },
+        );
     }
     for table in relations.tables {
-        types_of(
+        add_type_rows(
             rows,
-            &TypeOwner { class: ObjectClass::Table, id: table.id.0, name: &table.name, schema: table.schema },
+            &TypeSource { class: ObjectClass::Table, id: table.id.0, name: &table.name, schema: table.schema },
         );
     }
 }
 
-fn types_of(rows: &mut SystemRows<'_>, owner: &TypeOwner<'_>) {
+fn add_type_rows(rows: &mut SystemRows<'_>, owner: &TypeSource<'_>) {
     let asked = |name: &str| name == owner.name || name.strip_prefix('_') == Some(owner.name);
     if rows.asked.values_of("typname").is_some_and(|names| !names.iter().filter_map(Value::as_str).any(asked)) {
         return;
     }
     let (row, array) = (system::row_type(owner.id), system::row_array_type(owner.id));
     let name = owner.name.to_owned();
-    let plain = TypeColumns { kind: 'c', category: 'C', functions: "record", ..TypeColumns::default() };
-    push(rows, owner, TypeColumns { id: row, name, relation: owner.id, array, ..plain });
+    let plain = PgTypeRow { kind: 'c', category: 'C', functions: "record", ..PgTypeRow::default() };
+    push(rows, owner, PgTypeRow { id: row, name, relation: owner.id, array, ..plain });
     push_array(rows, owner, row, 0);
 }
 
 /// Adds the array over a type of this owner.
-pub fn push_array(rows: &mut SystemRows<'_>, owner: &TypeOwner<'_>, element: u32, collation: u32) {
-    let (id, name, plain) = (system::row_array_type(owner.id), format!("_{}", owner.name), TypeColumns::default());
-    let form = system::StorageForm { collation, ..plain.form };
-    push(rows, owner, TypeColumns { id, name, kind: 'b', category: 'A', element, functions: "array", form, ..plain });
+pub fn push_array(rows: &mut SystemRows<'_>, owner: &TypeSource<'_>, element: u32, collation: u32) {
+    let (id, name, plain) = (system::row_array_type(owner.id), format!("_{}", owner.name), PgTypeRow::default());
+    let form = system::TypeStorageInfo { collation, ..plain.form };
+    push(rows, owner, PgTypeRow { id, name, kind: 'b', category: 'A', element, functions: "array", form, ..plain });
 }
 
 /// The columns of `pg_type` in which the types that are not built in differ. An OID of 0 means none.
-pub struct TypeColumns<'a> {
+pub struct PgTypeRow<'a> {
     pub id: u32,
     pub name: String,
     pub kind: char,
@@ -76,7 +79,7 @@ pub struct TypeColumns<'a> {
     pub functions: &'static str,
     /// Set for the type of an extension, which has such functions of its own.
     pub of_extension: Option<&'a Type>,
-    pub form: system::StorageForm,
+    pub form: system::TypeStorageInfo,
     /// The type right below a domain.
     pub base: Option<&'a Type>,
     pub not_null: bool,
@@ -84,9 +87,9 @@ pub struct TypeColumns<'a> {
     pub acl: Value,
 }
 
-impl Default for TypeColumns<'_> {
+impl Default for PgTypeRow<'_> {
     fn default() -> Self {
-        TypeColumns {
+        PgTypeRow {
             id: 0,
             name: String::new(),
             kind: ' ',
@@ -96,7 +99,7 @@ impl Default for TypeColumns<'_> {
             array: 0,
             functions: "",
             of_extension: None,
-            form: system::form(&Type::Record),
+            form: system::type_storage_info(&Type::Record),
             base: None,
             not_null: false,
             default: Value::Null,
@@ -106,8 +109,8 @@ impl Default for TypeColumns<'_> {
 }
 
 /// Adds one row.
-pub fn push(rows: &mut SystemRows<'_>, owner: &TypeOwner<'_>, derived: TypeColumns<'_>) {
-    let TypeColumns {
+pub fn push(rows: &mut SystemRows<'_>, owner: &TypeSource<'_>, derived: PgTypeRow<'_>) {
+    let PgTypeRow {
         id,
         name,
         kind,
@@ -142,11 +145,11 @@ pub fn push(rows: &mut SystemRows<'_>, owner: &TypeOwner<'_>, derived: TypeColum
         ("typowner", oid(rights::owner(rows, owner.class, owner.id).0)),
         ("typlen", Value::Int2(form.length)),
         ("typbyval", Value::Bool(form.by_value)),
-        ("typtype", letter(kind)),
-        ("typcategory", letter(category)),
+        ("typtype", char_value(kind)),
+        ("typcategory", char_value(category)),
         ("typispreferred", Value::Bool(false)),
         ("typisdefined", Value::Bool(true)),
-        ("typdelim", letter(',')),
+        ("typdelim", char_value(',')),
         ("typrelid", oid(relation)),
         ("typsubscript", function(subscript)),
         ("typelem", oid(element)),
@@ -158,8 +161,8 @@ pub fn push(rows: &mut SystemRows<'_>, owner: &TypeOwner<'_>, derived: TypeColum
         ("typmodin", oid(0)),
         ("typmodout", oid(0)),
         ("typanalyze", analyze),
-        ("typalign", letter(form.alignment)),
-        ("typstorage", letter(form.storage)),
+        ("typalign", char_value(form.alignment)),
+        ("typstorage", char_value(form.storage)),
         ("typnotnull", Value::Bool(not_null)),
         ("typbasetype", oid(base.map_or(0, Type::oid))),
         ("typtypmod", Value::Int4(base.map_or(-1, Type::typmod))),

@@ -1,10 +1,10 @@
 //! Enums, domains and composite types in `pg_type`, `pg_enum` and `pg_constraint`.
 
-use super::types::{TypeColumns, TypeOwner, push, push_array};
-use super::{SystemRows, letter, oid, text};
+use super::types::{PgTypeRow, TypeSource, push, push_array};
+use super::{SystemRows, char_value, oid, text};
 use crate::eval::Env;
-use crate::function::{acl_value, shown_expression};
-use quorate_planner::binder::ShownExpression;
+use crate::function::{acl_value, expression_text};
+use quorate_planner::binder::ExpressionToDeparse;
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{DomainCheck, UserType, system};
 use quorate_types::named::NamedKind;
@@ -30,8 +30,8 @@ fn type_rows(rows: &mut SystemRows<'_>, known: &UserType) {
     };
     let view = &rows.env.facts.catalog;
     let acl = view.ownership(ObjectClass::Type, known.id).and_then(|ownership| ownership.acl.as_ref());
-    let owner = TypeOwner { id: known.id, class: ObjectClass::Type, name: &known.name, schema: known.schema };
-    let derived = TypeColumns {
+    let owner = TypeSource { id: known.id, class: ObjectClass::Type, name: &known.name, schema: known.schema };
+    let derived = PgTypeRow {
         id: known.id,
         name: known.name.clone(),
         kind,
@@ -39,15 +39,15 @@ fn type_rows(rows: &mut SystemRows<'_>, known: &UserType) {
         relation: known.class_oid().unwrap_or(0),
         array: known.ty.array_oid(),
         functions,
-        form: system::form(&known.ty),
+        form: system::type_storage_info(&known.ty),
         base: known.domain_base(),
         not_null: known.not_null,
         default: domain_default(rows.env, known).map_or(Value::Null, text),
         acl: acl.map_or(Value::Null, |acl| acl_value(view, acl)),
-        ..TypeColumns::default()
+        ..PgTypeRow::default()
     };
     push(rows, &owner, derived);
-    push_array(rows, &owner, known.id, system::form(&known.ty).collation);
+    push_array(rows, &owner, known.id, system::type_storage_info(&known.ty).collation);
 }
 
 fn label_rows(rows: &mut SystemRows<'_>, known: &UserType) {
@@ -69,7 +69,7 @@ fn constraint_rows(rows: &mut SystemRows<'_>, known: &UserType) {
             ("oid", oid(check.id)),
             ("conname", text(&check.name)),
             ("connamespace", oid(known.schema.0)),
-            ("contype", letter('c')),
+            ("contype", char_value('c')),
             ("condeferrable", Value::Bool(false)),
             ("condeferred", Value::Bool(false)),
             ("convalidated", Value::Bool(check.validated)),
@@ -78,9 +78,9 @@ fn constraint_rows(rows: &mut SystemRows<'_>, known: &UserType) {
             ("conindid", oid(0)),
             ("conparentid", oid(0)),
             ("confrelid", oid(0)),
-            ("confupdtype", letter(' ')),
-            ("confdeltype", letter(' ')),
-            ("confmatchtype", letter(' ')),
+            ("confupdtype", char_value(' ')),
+            ("confdeltype", char_value(' ')),
+            ("confmatchtype", char_value(' ')),
             ("conislocal", Value::Bool(true)),
             ("coninhcount", Value::Int4(0)),
             ("connoinherit", Value::Bool(false)),
@@ -91,21 +91,21 @@ fn constraint_rows(rows: &mut SystemRows<'_>, known: &UserType) {
 
 /// The default of a domain as the session would write it.
 pub fn domain_default(env: &Env, domain: &UserType) -> Option<String> {
-    let text = domain.shown_default()?.sql(&env.facts.catalog, env.facts.database_id, None);
+    let text = domain.catalog_visible_default()?.sql(&env.facts.catalog, env.facts.database_id, None);
     let target = Some(domain.ty.base());
-    Some(shown_expression(env, ShownExpression { text: &text, table: None, target, pretty: false }))
+    Some(expression_text(env, ExpressionToDeparse { text: &text, table: None, target, pretty: false }))
 }
 
 /// The condition of a domain's constraint as the session would write it.
 pub fn domain_condition(env: &Env, domain: &UserType, check: &DomainCheck, pretty: bool) -> String {
-    let table = domain.value_table();
+    let table = domain.domain_value_table();
     let text = check.condition.sql(&env.facts.catalog, env.facts.database_id, Some(&table));
-    shown_expression(env, ShownExpression { text: &text, table: Some(&table), target: Some(&Type::Bool), pretty })
+    expression_text(env, ExpressionToDeparse { text: &text, table: Some(&table), target: Some(&Type::Bool), pretty })
 }
 
 /// The definition of the constraint with this OID, if it is a domain's.
 pub fn domain_constraint(env: &Env, id: u32, pretty: bool) -> Option<String> {
-    let domain = env.facts.catalog.user_type(env.facts.catalog.holder(id)?.id())?;
+    let domain = env.facts.catalog.user_type(env.facts.catalog.containing_descriptor(id)?.id())?;
     let check = domain.checks.iter().find(|check| check.id == id)?;
     let valid = if check.validated { "" } else { " NOT VALID" };
     Some(format!("CHECK ({}){valid}", domain_condition(env, domain, check, pretty)))

@@ -3,7 +3,7 @@
 //! The rule that PostgreSQL keeps for the query of a view has the view's own OID here.
 
 use super::information::visible_tables;
-use super::{SystemRows, letter, oid, rights, schema_name, text, yes_no};
+use super::{SystemRows, char_value, oid, rights, schema_name, text, yes_no};
 use crate::eval::Env;
 use quorate_planner::binder::{updatable_columns, view_origins, view_text};
 use quorate_planner::catalog::access::acl::ObjectClass;
@@ -15,17 +15,17 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The name of the rule that holds the query of a view.
-pub const RULE: &str = "_RETURN";
+pub const VIEW_RULE_NAME: &str = "_RETURN";
 
 /// Fills the table if this file provides it. Returns whether it did.
 pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     let (row, tables): (fn(&mut SystemRows<'_>, &Arc<Table>, &View), _) = match rows.name() {
-        "pg_views" => (plain, rows.asked.relations(rows.env).tables),
-        "pg_matviews" => (materialized, rows.asked.relations(rows.env).tables),
-        "pg_rewrite" => (rule, rows.asked.relations(rows.env).tables),
-        "views" => (standard, visible_tables(rows)),
+        "pg_views" => (add_view_row, rows.asked.relations(rows.env).tables),
+        "pg_matviews" => (add_materialized_view_row, rows.asked.relations(rows.env).tables),
+        "pg_rewrite" => (add_view_rule, rows.asked.relations(rows.env).tables),
+        "views" => (add_information_schema_row, visible_tables(rows)),
         "view_table_usage" | "view_column_usage" => {
-            (usage, rows.env.facts.catalog.tables_of(rows.env.facts.database_id).cloned().collect())
+            (add_view_usage_rows, rows.env.facts.catalog.tables_of(rows.env.facts.database_id).cloned().collect())
         }
         _ => return false,
     };
@@ -36,19 +36,19 @@ pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     }
     if matches!(rows.name(), "pg_views" | "pg_rewrite") {
         let system = rows.asked.relations(rows.env).system;
-        system.iter().filter(|table| table.is_view).for_each(|view| of_system(rows, view));
+        system.iter().filter(|table| table.is_view).for_each(|view| add_system_view_row(rows, view));
     }
     true
 }
 
 /// The query that stands for a system view, which has none. Tools cannot open a view without one.
-pub fn system_query(view: &VirtualTable) -> String {
+pub fn placeholder_view_query(view: &VirtualTable) -> String {
     let columns = Vec::from_iter(view.columns.iter().map(|(name, _)| quote_ident(name))).join(",\n    ");
     let (schema, name) = (system::schema_name(view.schema).unwrap_or_default(), view.name);
     format!(" /* Quorate computes these rows without a query. */\n SELECT {columns}\n   FROM {schema}.{name};")
 }
 
-fn of_system(rows: &mut SystemRows<'_>, view: &VirtualTable) {
+fn add_system_view_row(rows: &mut SystemRows<'_>, view: &VirtualTable) {
     if rows.name() == "pg_rewrite" {
         return rule_row(rows, view.oid, Value::Null);
     }
@@ -56,7 +56,7 @@ fn of_system(rows: &mut SystemRows<'_>, view: &VirtualTable) {
         ("schemaname", text(schema_name(rows.env, view.schema))),
         ("viewname", text(view.name)),
         ("viewowner", rights::owner_name(rows, ObjectClass::Table, view.oid)),
-        ("definition", rows.if_wanted("definition", || text(system_query(view)))),
+        ("definition", rows.if_wanted("definition", || text(placeholder_view_query(view)))),
     ]);
 }
 
@@ -75,7 +75,7 @@ pub fn options(options: &[(String, String)]) -> Value {
 }
 
 /// For each column of a relation, whether a statement can write it; `None` if none can change its rows.
-pub fn updatable(env: &Env, table: &Arc<Table>) -> Option<Vec<bool>> {
+pub fn writable_columns(env: &Env, table: &Arc<Table>) -> Option<Vec<bool>> {
     match table.view {
         None => Some(vec![true; table.columns.len()]),
         Some(_) => updatable_columns(&env.facts.catalog, &env.facts.search_path, table),
@@ -84,7 +84,7 @@ pub fn updatable(env: &Env, table: &Arc<Table>) -> Option<Vec<bool>> {
 
 /// Whether rows can be inserted into a relation.
 pub fn is_insertable(env: &Env, table: &Arc<Table>) -> bool {
-    updatable(env, table).is_some_and(|columns| columns.contains(&true))
+    writable_columns(env, table).is_some_and(|columns| columns.contains(&true))
 }
 
 fn definition(rows: &SystemRows<'_>, column: &str, table: &Table) -> Value {
@@ -94,7 +94,7 @@ fn definition(rows: &SystemRows<'_>, column: &str, table: &Table) -> Value {
     })
 }
 
-fn plain(rows: &mut SystemRows<'_>, table: &Arc<Table>, view: &View) {
+fn add_view_row(rows: &mut SystemRows<'_>, table: &Arc<Table>, view: &View) {
     if !view.materialized {
         rows.push([
             ("schemaname", text(schema_name(rows.env, table.schema))),
@@ -105,7 +105,7 @@ fn plain(rows: &mut SystemRows<'_>, table: &Arc<Table>, view: &View) {
     }
 }
 
-fn materialized(rows: &mut SystemRows<'_>, table: &Arc<Table>, view: &View) {
+fn add_materialized_view_row(rows: &mut SystemRows<'_>, table: &Arc<Table>, view: &View) {
     if view.materialized {
         rows.push([
             ("schemaname", text(schema_name(rows.env, table.schema))),
@@ -118,7 +118,7 @@ fn materialized(rows: &mut SystemRows<'_>, table: &Arc<Table>, view: &View) {
     }
 }
 
-fn rule(rows: &mut SystemRows<'_>, table: &Arc<Table>, view: &View) {
+fn add_view_rule(rows: &mut SystemRows<'_>, table: &Arc<Table>, view: &View) {
     let action = rows.if_wanted("ev_action", || query_tree(rows.env, view));
     rule_row(rows, table.id.0, action);
 }
@@ -126,10 +126,10 @@ fn rule(rows: &mut SystemRows<'_>, table: &Arc<Table>, view: &View) {
 fn rule_row(rows: &mut SystemRows<'_>, view: u32, action: Value) {
     rows.push([
         ("oid", oid(view)),
-        ("rulename", text(RULE)),
+        ("rulename", text(VIEW_RULE_NAME)),
         ("ev_class", oid(view)),
-        ("ev_type", letter('1')),
-        ("ev_enabled", letter('O')),
+        ("ev_type", char_value('1')),
+        ("ev_enabled", char_value('O')),
         ("is_instead", Value::Bool(true)),
         ("ev_qual", text("<>")),
         ("ev_action", action),
@@ -150,7 +150,7 @@ fn owns(rows: &SystemRows<'_>, relation: u32) -> bool {
     rows.env.facts.actor.owns(&rows.env.facts.catalog, ObjectClass::Table, relation)
 }
 
-fn standard(rows: &mut SystemRows<'_>, table: &Arc<Table>, view: &View) {
+fn add_information_schema_row(rows: &mut SystemRows<'_>, table: &Arc<Table>, view: &View) {
     if view.materialized {
         return;
     }
@@ -170,14 +170,14 @@ fn standard(rows: &mut SystemRows<'_>, table: &Arc<Table>, view: &View) {
         ("check_option", text(option)),
         ("is_updatable", is_updatable),
         ("is_insertable_into", is_insertable_into),
-        ("is_trigger_updatable", yes_no(table.has_instead(Events::UPDATE))),
-        ("is_trigger_deletable", yes_no(table.has_instead(Events::DELETE))),
-        ("is_trigger_insertable_into", yes_no(table.has_instead(Events::INSERT))),
+        ("is_trigger_updatable", yes_no(table.has_instead_of_trigger(Events::UPDATE))),
+        ("is_trigger_deletable", yes_no(table.has_instead_of_trigger(Events::DELETE))),
+        ("is_trigger_insertable_into", yes_no(table.has_instead_of_trigger(Events::INSERT))),
     ]);
 }
 
 /// The relations that a view reads, or their columns, as far as the current role owns them.
-fn usage(rows: &mut SystemRows<'_>, table: &Arc<Table>, view: &View) {
+fn add_view_usage_rows(rows: &mut SystemRows<'_>, table: &Arc<Table>, view: &View) {
     let by_column = rows.name() == "view_column_usage";
     let parts = |source: &FromRelation| -> Vec<_> {
         if by_column {
@@ -192,7 +192,7 @@ fn usage(rows: &mut SystemRows<'_>, table: &Arc<Table>, view: &View) {
         else {
             continue;
         };
-        rows.push_all(&[
+        rows.push_variable_columns(&[
             ("view_catalog", text(&rows.env.facts.database)),
             ("view_schema", text(schema_name(rows.env, table.schema))),
             ("view_name", text(&table.name)),

@@ -11,10 +11,10 @@ pub fn fill(rows: &mut SystemRows<'_>) -> bool {
     match rows.name() {
         "pg_type" => types::fill(rows),
         "pg_depend" => depend::fill(rows),
-        "pg_sequence" => rows.asked.relations(rows.env).sequences.iter().for_each(|it| sequence(rows, it)),
-        "pg_sequences" => rows.asked.relations(rows.env).sequences.iter().for_each(|it| sequence_view(rows, it)),
-        "pg_tables" => tables(rows),
-        "pg_indexes" => indexes(rows),
+        "pg_sequence" => rows.asked.relations(rows.env).sequences.iter().for_each(|it| add_pg_sequence_row(rows, it)),
+        "pg_sequences" => rows.asked.relations(rows.env).sequences.iter().for_each(|it| add_pg_sequences_row(rows, it)),
+        "pg_tables" => fill_tables(rows),
+        "pg_indexes" => fill_indexes(rows),
         "pg_statio_user_tables" => table_counters(rows),
         "pg_statio_sys_tables" | "pg_stat_sys_tables" => system_counters(rows),
         "pg_statio_all_tables" => {
@@ -29,7 +29,7 @@ pub fn fill(rows: &mut SystemRows<'_>) -> bool {
 }
 
 /// `SELECT last_value, is_called FROM a_sequence`.
-pub fn sequence_itself(rows: &mut SystemRows<'_>) {
+pub fn fill_sequence_relation(rows: &mut SystemRows<'_>) {
     for state in std::mem::take(&mut rows.sequences).into_values() {
         rows.push([
             ("last_value", Value::Int8(state.last)),
@@ -39,7 +39,7 @@ pub fn sequence_itself(rows: &mut SystemRows<'_>) {
     }
 }
 
-fn sequence(rows: &mut SystemRows<'_>, sequence: &Sequence) {
+fn add_pg_sequence_row(rows: &mut SystemRows<'_>, sequence: &Sequence) {
     let options = &sequence.options;
     rows.push([
         ("seqrelid", oid(sequence.id.0)),
@@ -59,7 +59,7 @@ fn last_value(rows: &SystemRows<'_>, id: SequenceId) -> Value {
     state.map_or(Value::Null, |state| Value::Int8(state.last))
 }
 
-fn sequence_view(rows: &mut SystemRows<'_>, sequence: &Sequence) {
+fn add_pg_sequences_row(rows: &mut SystemRows<'_>, sequence: &Sequence) {
     let options = &sequence.options;
     rows.push([
         ("schemaname", text(schema_name(rows.env, sequence.schema))),
@@ -76,21 +76,27 @@ fn sequence_view(rows: &mut SystemRows<'_>, sequence: &Sequence) {
     ]);
 }
 
-fn tables(rows: &mut SystemRows<'_>) {
+fn fill_tables(rows: &mut SystemRows<'_>) {
     let relations = rows.asked.relations(rows.env);
     for table in relations.system.iter().filter(|table| !table.is_view) {
         let schema = system::schema_name(table.schema).unwrap_or_default();
-        table_view(rows, table.oid, [schema, table.name], false, false);
+        add_pg_tables_row(rows, table.oid, [schema, table.name], false, false);
     }
     for table in relations.tables.iter().filter(|table| table.view.is_none()) {
         let has_triggers = super::routines::has_triggers(rows.env, table);
         let has_indexes = named_indexes(table).next().is_some();
         let name = [schema_name(rows.env, table.schema), &table.name];
-        table_view(rows, table.id.0, name, has_indexes, has_triggers);
+        add_pg_tables_row(rows, table.id.0, name, has_indexes, has_triggers);
     }
 }
 
-fn table_view(rows: &mut SystemRows<'_>, id: u32, [schema, name]: [&str; 2], has_indexes: bool, has_triggers: bool) {
+fn add_pg_tables_row(
+    rows: &mut SystemRows<'_>,
+    id: u32,
+    [schema, name]: [&str; 2],
+    has_indexes: bool,
+    has_triggers: bool,
+) {
     let table = rows.env.facts.catalog.table(quorate_planner::catalog::TableId(id));
     rows.push([
         ("schemaname", text(schema)),
@@ -103,7 +109,7 @@ fn table_view(rows: &mut SystemRows<'_>, id: u32, [schema, name]: [&str; 2], has
     ]);
 }
 
-fn indexes(rows: &mut SystemRows<'_>) {
+fn fill_indexes(rows: &mut SystemRows<'_>) {
     for table in rows.asked.relations(rows.env).tables {
         for index in named_indexes(&table) {
             let definition = rows.if_wanted("indexdef", || text(index_definition(rows.env, &table, index, false)));
@@ -119,7 +125,7 @@ fn indexes(rows: &mut SystemRows<'_>) {
 
 /// Tables by name; blocks are not counted.
 fn table_counters(rows: &mut SystemRows<'_>) {
-    for table in rows.asked.relations(rows.env).tables.iter().filter(|table| table.plain_view().is_none()) {
+    for table in rows.asked.relations(rows.env).tables.iter().filter(|table| table.non_materialized_view().is_none()) {
         rows.push([
             ("relid", oid(table.id.0)),
             ("schemaname", text(schema_name(rows.env, table.schema))),

@@ -3,7 +3,7 @@
 use super::{AggregateState, CallTypes, Fold};
 use crate::json_write;
 use crate::value::as_array;
-use quorate_types::budget::{ListBuilder, TextBuilder, check_size, weight};
+use quorate_types::budget::{ListBuilder, TextBuilder, charged_bytes, check_size};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Array, Json, Text, Type, TypeContext, Value};
 use std::sync::Arc;
@@ -17,7 +17,7 @@ pub(super) struct CollectedValues {
 
 impl CollectedValues {
     pub(super) fn push(&mut self, value: &Value) -> Result<()> {
-        self.bytes += size_of::<Value>() + weight(value)?;
+        self.bytes += size_of::<Value>() + charged_bytes(value)?;
         self.values.push(value.clone());
         Ok(())
     }
@@ -130,18 +130,22 @@ pub fn array_of_rows(ty: &Type, values: Vec<Value>) -> Result<Value> {
 
 /// The arguments of the rows of `json_agg` and its relatives, in turn.
 #[derive(Clone)]
-struct Members {
+struct JsonAggArguments {
     kept: CollectedValues,
     /// The type of the keys, if the result is an object.
     key: Option<Type>,
     value: Type,
 }
 
-impl Members {
-    fn new(shape: &CallTypes<'_>) -> Members {
+impl JsonAggArguments {
+    fn new(shape: &CallTypes<'_>) -> JsonAggArguments {
         match shape.args {
-            [value, Type::Unknown] => Members { kept: CollectedValues::default(), key: None, value: value.clone() },
-            [key, value] => Members { kept: CollectedValues::default(), key: Some(key.clone()), value: value.clone() },
+            [value, Type::Unknown] => {
+                JsonAggArguments { kept: CollectedValues::default(), key: None, value: value.clone() }
+            }
+            [key, value] => {
+                JsonAggArguments { kept: CollectedValues::default(), key: Some(key.clone()), value: value.clone() }
+            }
         }
     }
 
@@ -155,25 +159,25 @@ impl Members {
 
 /// `json_agg` and `json_object_agg`, which keep the order and duplicate keys.
 #[derive(Clone)]
-pub(super) struct JsonText(Members);
+pub(super) struct JsonAggState(JsonAggArguments);
 
-impl JsonText {
+impl JsonAggState {
     pub(super) fn start(shape: &CallTypes<'_>) -> AggregateState {
-        AggregateState::of(JsonText(Members::new(shape)))
+        AggregateState::of(JsonAggState(JsonAggArguments::new(shape)))
     }
 }
 
-impl Fold for JsonText {
+impl Fold for JsonAggState {
     fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
         self.0.push(args)
     }
 
-    fn merge(&mut self, later: &JsonText) -> Result<()> {
+    fn merge(&mut self, later: &JsonAggState) -> Result<()> {
         self.0.kept.append(&later.0.kept)
     }
 
     fn finish(&self, types: &TypeContext) -> Result<Value> {
-        let Members { kept, key, value: ty } = &self.0;
+        let JsonAggArguments { kept, key, value: ty } = &self.0;
         if kept.values.is_empty() {
             return Ok(Value::Null);
         }
@@ -186,7 +190,7 @@ impl Fold for JsonText {
             out.push(if at == 0 { open } else { ", " })?;
             out.push(if at > 0 && is_wide && !value.is_null() { "\n " } else { "" })?;
             if let Some(key) = key {
-                json_write::string(&json_write::key(&member[0], key, types)?, &mut out)?;
+                json_write::write_quoted_string(&json_write::key(&member[0], key, types)?, &mut out)?;
                 out.push(" : ")?;
             }
             json_write::write(value, ty, types, false, &mut out)?;
@@ -202,35 +206,35 @@ impl Fold for JsonText {
 
 /// `jsonb_agg` and `jsonb_object_agg`
 #[derive(Clone)]
-pub(super) struct JsonTree(Members);
+pub(super) struct JsonbAggState(JsonAggArguments);
 
-impl JsonTree {
+impl JsonbAggState {
     pub(super) fn start(shape: &CallTypes<'_>) -> AggregateState {
-        AggregateState::of(JsonTree(Members::new(shape)))
+        AggregateState::of(JsonbAggState(JsonAggArguments::new(shape)))
     }
 }
 
-impl Fold for JsonTree {
+impl Fold for JsonbAggState {
     fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
         self.0.push(args)
     }
 
-    fn merge(&mut self, later: &JsonTree) -> Result<()> {
+    fn merge(&mut self, later: &JsonbAggState) -> Result<()> {
         self.0.kept.append(&later.0.kept)
     }
 
     fn finish(&self, types: &TypeContext) -> Result<Value> {
-        let Members { kept, key, value: ty } = &self.0;
+        let JsonAggArguments { kept, key, value: ty } = &self.0;
         let mut trees = json_write::JsonBuilder::new(types);
         let json = match key {
             _ if kept.values.is_empty() => return Ok(Value::Null),
-            None => Json::Array(kept.values.iter().map(|value| trees.of(value, ty)).collect::<Result<_>>()?),
+            None => Json::Array(kept.values.iter().map(|value| trees.value_to_tree(value, ty)).collect::<Result<_>>()?),
             Some(key) => {
-                let pair = |pair: &[Value]| Ok((trees.key(&pair[0], key)?, trees.of(&pair[1], ty)?));
+                let pair = |pair: &[Value]| Ok((trees.key(&pair[0], key)?, trees.value_to_tree(&pair[1], ty)?));
                 Json::object(kept.values.chunks(2).map(pair).collect::<Result<_>>()?)
             }
         };
-        json_write::document(json)
+        json_write::checked_jsonb_value(json)
     }
 
     fn size(&self) -> usize {

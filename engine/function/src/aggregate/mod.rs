@@ -14,20 +14,20 @@ mod typing;
 mod vectors;
 
 pub use collect::array_of_rows;
-pub use plain::keep_best;
+pub use plain::update_min_max;
 
 use crate::base::{money, range};
-use collect::{ArrayAggState, JsonText, JsonTree, StringAggState};
-use numbers::{spread, sum};
+use collect::{ArrayAggState, JsonAggState, JsonbAggState, StringAggState};
+use numbers::{new_sum_state, new_variance_state};
 use ordered::{OrderedSetKind, OrderedSetState};
 use plain::{CountState, FoldState, MinMaxState, UserAggregateState};
 use quorate_types::error::{Error, Result};
 use quorate_types::{Type, TypeContext, Value, arith};
-use statistics::{RegressionState, Statistic};
+use statistics::{RegressionState, RegressionStatistic};
 use std::any::Any;
 
 /// The types that the arguments are cast to, and the type of the result.
-pub type AggregateTyping = Option<(Vec<Type>, Type)>;
+pub type AggregateSignature = Option<(Vec<Type>, Type)>;
 
 /// The types of a call.
 pub struct CallTypes<'a> {
@@ -38,7 +38,7 @@ pub struct CallTypes<'a> {
 
 /// Which rows an aggregate leaves out.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Nulls {
+enum NullHandling {
     /// Skips rows whose first argument is NULL.
     Skipped,
     Kept,
@@ -69,15 +69,15 @@ macro_rules! aggregates {
             /// Whether a row counts although its first argument is NULL.
             #[inline]
             pub fn keeps_nulls(self) -> bool {
-                Nulls::Kept == match self {
-                    $(AggregateFunction::$variant => Nulls::$nulls,)+
-                    AggregateFunction::Defined => Nulls::Kept,
+                NullHandling::Kept == match self {
+                    $(AggregateFunction::$variant => NullHandling::$nulls,)+
+                    AggregateFunction::Defined => NullHandling::Kept,
                 }
             }
 
             /// The types of a call with these arguments; `None` if the aggregate does not take them.
-            pub fn typing(self, args: &[Type]) -> AggregateTyping {
-                let typing: fn(&[Type]) -> AggregateTyping = match self {
+            pub fn typing(self, args: &[Type]) -> AggregateSignature {
+                let typing: fn(&[Type]) -> AggregateSignature = match self {
                     $(AggregateFunction::$variant => $typing,)+
                     AggregateFunction::Defined => |_| None,
                 };
@@ -97,58 +97,58 @@ macro_rules! aggregates {
 }
 
 aggregates! {
-    Count ["count"] Skipped, typing::count, |_| AggregateState::of(CountState(0));
+    Count ["count"] Skipped, typing::count_signature, |_| AggregateState::of(CountState(0));
     /// `count(*)`
-    CountRows ["count"] Kept, typing::count_rows, |_| AggregateState::of(CountState(0));
-    Sum ["sum"] Skipped, typing::sum, |shape| match shape.result.base_type() {
+    CountRows ["count"] Kept, typing::count_star_signature, |_| AggregateState::of(CountState(0));
+    Sum ["sum"] Skipped, typing::sum_signature, |shape| match shape.result.base_type() {
         _ if let Some(precision) = shape.result.vector_precision() => vectors::sum(precision),
-        Some(_) => FoldState::by(money::add),
-        None => sum(shape, false),
+        Some(_) => FoldState::with_operator(money::add),
+        None => new_sum_state(shape, false),
     };
-    Avg ["avg"] Skipped, typing::avg, |shape| shape.result.vector_precision().map_or_else(|| sum(shape, true), vectors::mean);
-    Min ["min"] Skipped, typing::best, |_| AggregateState::of(MinMaxState { value: None, smallest: true });
-    Max ["max"] Skipped, typing::best, |_| AggregateState::of(MinMaxState { value: None, smallest: false });
-    BoolAnd ["bool_and", "every"] Skipped, typing::truth, |_| FoldState::by(|a, b| Ok((a.is_true() && b.is_true()).into()));
-    BoolOr ["bool_or"] Skipped, typing::truth, |_| FoldState::by(|a, b| Ok((a.is_true() || b.is_true()).into()));
-    BitAnd ["bit_and"] Skipped, typing::bits, |_| FoldState::by(arith::bit_and);
-    BitOr ["bit_or"] Skipped, typing::bits, |_| FoldState::by(arith::bit_or);
-    BitXor ["bit_xor"] Skipped, typing::bits, |_| FoldState::by(arith::bit_xor);
-    RangeAgg ["range_agg"] Skipped, typing::united, |_| AggregateState::of(ranges::RangeUnion::default());
-    RangeIntersectAgg ["range_intersect_agg"] Skipped, typing::intersected, |_| FoldState::by(range::intersection);
-    StringAgg ["string_agg"] Skipped, typing::joined, StringAggState::start;
-    ArrayAgg ["array_agg"] Kept, typing::array, ArrayAggState::start;
-    JsonAgg ["json_agg"] Kept, |args| typing::json(args, 1, Type::Json), JsonText::start;
-    JsonbAgg ["jsonb_agg"] Kept, |args| typing::json(args, 1, Type::Jsonb), JsonTree::start;
-    JsonObjectAgg ["json_object_agg"] Kept, |args| typing::json(args, 2, Type::Json), JsonText::start;
-    JsonbObjectAgg ["jsonb_object_agg"] Kept, |args| typing::json(args, 2, Type::Jsonb), JsonTree::start;
-    StddevSamp ["stddev", "stddev_samp"] Skipped, typing::spread, |shape| spread(shape, numbers::STDDEV_SAMP);
-    StddevPop ["stddev_pop"] Skipped, typing::spread, |shape| spread(shape, numbers::STDDEV_POP);
-    VarSamp ["variance", "var_samp"] Skipped, typing::spread, |shape| spread(shape, numbers::VAR_SAMP);
-    VarPop ["var_pop"] Skipped, typing::spread, |shape| spread(shape, numbers::VAR_POP);
-    Corr ["corr"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::Correlation);
-    CovarPop ["covar_pop"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::CovariancePop);
-    CovarSamp ["covar_samp"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::CovarianceSamp);
-    RegrAvgx ["regr_avgx"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::MeanX);
-    RegrAvgy ["regr_avgy"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::MeanY);
-    RegrCount ["regr_count"] Skipped, typing::pair_count, |_| RegressionState::start(Statistic::Count);
-    RegrIntercept ["regr_intercept"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::Intercept);
-    RegrR2 ["regr_r2"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::Determination);
-    RegrSlope ["regr_slope"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::Slope);
-    RegrSxx ["regr_sxx"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::SquaresX);
-    RegrSxy ["regr_sxy"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::Products);
-    RegrSyy ["regr_syy"] Skipped, typing::pairs, |_| RegressionState::start(Statistic::SquaresY);
+    Avg ["avg"] Skipped, typing::avg_signature, |shape| shape.result.vector_precision().map_or_else(|| new_sum_state(shape, true), vectors::mean);
+    Min ["min"] Skipped, typing::min_max_signature, |_| AggregateState::of(MinMaxState { value: None, smallest: true });
+    Max ["max"] Skipped, typing::min_max_signature, |_| AggregateState::of(MinMaxState { value: None, smallest: false });
+    BoolAnd ["bool_and", "every"] Skipped, typing::bool_agg_signature, |_| FoldState::with_operator(|a, b| Ok((a.is_true() && b.is_true()).into()));
+    BoolOr ["bool_or"] Skipped, typing::bool_agg_signature, |_| FoldState::with_operator(|a, b| Ok((a.is_true() || b.is_true()).into()));
+    BitAnd ["bit_and"] Skipped, typing::bit_agg_signature, |_| FoldState::with_operator(arith::bit_and);
+    BitOr ["bit_or"] Skipped, typing::bit_agg_signature, |_| FoldState::with_operator(arith::bit_or);
+    BitXor ["bit_xor"] Skipped, typing::bit_agg_signature, |_| FoldState::with_operator(arith::bit_xor);
+    RangeAgg ["range_agg"] Skipped, typing::range_agg_signature, |_| AggregateState::of(ranges::RangeUnion::default());
+    RangeIntersectAgg ["range_intersect_agg"] Skipped, typing::range_intersect_signature, |_| FoldState::with_operator(range::intersection);
+    StringAgg ["string_agg"] Skipped, typing::string_agg_signature, StringAggState::start;
+    ArrayAgg ["array_agg"] Kept, typing::array_agg_signature, ArrayAggState::start;
+    JsonAgg ["json_agg"] Kept, |args| typing::json_agg_signature(args, 1, Type::Json), JsonAggState::start;
+    JsonbAgg ["jsonb_agg"] Kept, |args| typing::json_agg_signature(args, 1, Type::Jsonb), JsonbAggState::start;
+    JsonObjectAgg ["json_object_agg"] Kept, |args| typing::json_agg_signature(args, 2, Type::Json), JsonAggState::start;
+    JsonbObjectAgg ["jsonb_object_agg"] Kept, |args| typing::json_agg_signature(args, 2, Type::Jsonb), JsonbAggState::start;
+    StddevSamp ["stddev", "stddev_samp"] Skipped, typing::variance_signature, |shape| new_variance_state(shape, numbers::STDDEV_SAMP);
+    StddevPop ["stddev_pop"] Skipped, typing::variance_signature, |shape| new_variance_state(shape, numbers::STDDEV_POP);
+    VarSamp ["variance", "var_samp"] Skipped, typing::variance_signature, |shape| new_variance_state(shape, numbers::VAR_SAMP);
+    VarPop ["var_pop"] Skipped, typing::variance_signature, |shape| new_variance_state(shape, numbers::VAR_POP);
+    Corr ["corr"] Skipped, typing::regression_signature, |_| RegressionState::start(RegressionStatistic::Correlation);
+    CovarPop ["covar_pop"] Skipped, typing::regression_signature, |_| RegressionState::start(RegressionStatistic::CovariancePop);
+    CovarSamp ["covar_samp"] Skipped, typing::regression_signature, |_| RegressionState::start(RegressionStatistic::CovarianceSamp);
+    RegrAvgx ["regr_avgx"] Skipped, typing::regression_signature, |_| RegressionState::start(RegressionStatistic::MeanX);
+    RegrAvgy ["regr_avgy"] Skipped, typing::regression_signature, |_| RegressionState::start(RegressionStatistic::MeanY);
+    RegrCount ["regr_count"] Skipped, typing::regr_count_signature, |_| RegressionState::start(RegressionStatistic::Count);
+    RegrIntercept ["regr_intercept"] Skipped, typing::regression_signature, |_| RegressionState::start(RegressionStatistic::Intercept);
+    RegrR2 ["regr_r2"] Skipped, typing::regression_signature, |_| RegressionState::start(RegressionStatistic::Determination);
+    RegrSlope ["regr_slope"] Skipped, typing::regression_signature, |_| RegressionState::start(RegressionStatistic::Slope);
+    RegrSxx ["regr_sxx"] Skipped, typing::regression_signature, |_| RegressionState::start(RegressionStatistic::SquaresX);
+    RegrSxy ["regr_sxy"] Skipped, typing::regression_signature, |_| RegressionState::start(RegressionStatistic::Products);
+    RegrSyy ["regr_syy"] Skipped, typing::regression_signature, |_| RegressionState::start(RegressionStatistic::SquaresY);
     /// Takes the key of WITHIN GROUP and the fraction, in the order of the key.
-    PercentileCont ["percentile_cont"] Skipped, typing::continuous, |shape| OrderedSetState::start(shape, OrderedSetKind::Continuous);
+    PercentileCont ["percentile_cont"] Skipped, typing::percentile_cont_signature, |shape| OrderedSetState::start(shape, OrderedSetKind::Continuous);
     /// Takes the same as `percentile_cont`.
-    PercentileDisc ["percentile_disc"] Skipped, typing::discrete, |shape| OrderedSetState::start(shape, OrderedSetKind::Discrete);
+    PercentileDisc ["percentile_disc"] Skipped, typing::percentile_disc_signature, |shape| OrderedSetState::start(shape, OrderedSetKind::Discrete);
     /// Takes the key of WITHIN GROUP, in its order.
-    Mode ["mode"] Skipped, typing::mode, |shape| OrderedSetState::start(shape, OrderedSetKind::Mode);
+    Mode ["mode"] Skipped, typing::mode_signature, |shape| OrderedSetState::start(shape, OrderedSetKind::Mode);
     /// The value depends on the grouping set and not on rows, so the executor computes it.
-    Grouping ["grouping"] Skipped, typing::grouping, |_| AggregateState::of(CountState(0));
+    Grouping ["grouping"] Skipped, typing::grouping_signature, |_| AggregateState::of(CountState(0));
 }
 
 impl AggregateFunction {
-    pub fn named(name: &str) -> Option<AggregateFunction> {
+    pub fn by_name(name: &str) -> Option<AggregateFunction> {
         AggregateFunction::ALL.iter().copied().find(|function| function.names().contains(&name))
     }
 
@@ -176,7 +176,7 @@ trait Fold: Clone + Send + Sync + 'static {
 
     /// See [`AggregateState::add_partial`].
     fn add_partial(&mut self, _rows: i64, _value: &Value) -> Result<()> {
-        Err(misfit())
+        Err(state_mismatch_error())
     }
 }
 
@@ -198,7 +198,7 @@ impl<F: Fold> AnyFold for F {
     }
 
     fn any_merge(&mut self, later: &dyn Any) -> Result<()> {
-        self.merge(later.downcast_ref().ok_or_else(misfit)?)
+        self.merge(later.downcast_ref().ok_or_else(state_mismatch_error)?)
     }
 
     fn any_finish(&self, types: &TypeContext) -> Result<Value> {
@@ -218,7 +218,7 @@ impl<F: Fold> AnyFold for F {
     }
 }
 
-fn misfit() -> Error {
+fn state_mismatch_error() -> Error {
     Error::internal("a partial aggregate does not fit its function")
 }
 
@@ -253,7 +253,7 @@ impl AggregateState {
     }
 
     /// The last value that a state of [`AggregateFunction::Defined`] has taken.
-    pub fn latest(&self) -> Option<&Value> {
+    pub fn user_state_value(&self) -> Option<&Value> {
         let fold: &dyn Any = &*self.0;
         fold.downcast_ref::<UserAggregateState>()?.0.as_ref()
     }

@@ -1,25 +1,25 @@
 //! Sums, averages, variances and standard deviations.
 
 use super::statistics::Moments;
-use super::{AggregateState, CallTypes, Fold, misfit};
+use super::{AggregateState, CallTypes, Fold, state_mismatch_error};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::numeric::View;
 use quorate_types::{Interval, Numeric, Type, TypeContext, Value};
 
 /// The state of `sum`, or of `avg`.
-pub(super) fn sum(shape: &CallTypes<'_>, average: bool) -> AggregateState {
+pub(super) fn new_sum_state(shape: &CallTypes<'_>, average: bool) -> AggregateState {
     let total = match shape.args[0] {
-        Type::Int2 | Type::Int4 | Type::Int8 => Total::Integers(0),
-        Type::Float4 | Type::Float8 => Total::Floats(0.0),
-        Type::Interval(_) => Total::Intervals(Interval::default()),
-        _ => Total::Numerics(Numeric::ZERO),
+        Type::Int2 | Type::Int4 | Type::Int8 => RunningTotal::Integers(0),
+        Type::Float4 | Type::Float8 => RunningTotal::Floats(0.0),
+        Type::Interval(_) => RunningTotal::Intervals(Interval::default()),
+        _ => RunningTotal::Numerics(Numeric::ZERO),
     };
-    AggregateState::of(Sum { total, count: 0, average, narrow: matches!(shape.result, Type::Int8 | Type::Float4) })
+    AggregateState::of(SumState { total, count: 0, average, narrow: matches!(shape.result, Type::Int8 | Type::Float4) })
 }
 
 #[derive(Clone)]
-struct Sum {
-    total: Total,
+struct SumState {
+    total: RunningTotal,
     count: i64,
     average: bool,
     /// The result is a bigint rather than a numeric, or a real rather than a double.
@@ -27,7 +27,7 @@ struct Sum {
 }
 
 #[derive(Clone)]
-enum Total {
+enum RunningTotal {
     /// An exact sum, which cannot overflow in any realistic run.
     Integers(i128),
     Numerics(Numeric),
@@ -35,27 +35,27 @@ enum Total {
     Intervals(Interval),
 }
 
-impl Total {
+impl RunningTotal {
     fn value(&self) -> Value {
         match self {
-            Total::Integers(sum) => Value::Numeric(Numeric::new(*sum, 0)),
-            Total::Numerics(sum) => Value::Numeric(sum.clone()),
-            Total::Floats(sum) => Value::Float8(*sum),
-            Total::Intervals(sum) => Value::Interval(*sum),
+            RunningTotal::Integers(sum) => Value::Numeric(Numeric::new(*sum, 0)),
+            RunningTotal::Numerics(sum) => Value::Numeric(sum.clone()),
+            RunningTotal::Floats(sum) => Value::Float8(*sum),
+            RunningTotal::Intervals(sum) => Value::Interval(*sum),
         }
     }
 }
 
-pub(super) fn out_of_range(message: &'static str) -> Error {
+pub(super) fn out_of_range_error(message: &'static str) -> Error {
     Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, message)
 }
 
-impl Fold for Sum {
+impl Fold for SumState {
     fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
         self.add_partial(1, &args[0])
     }
 
-    fn merge(&mut self, later: &Sum) -> Result<()> {
+    fn merge(&mut self, later: &SumState) -> Result<()> {
         self.add_partial(later.count, &later.total.value())
     }
 
@@ -63,11 +63,11 @@ impl Fold for Sum {
         Ok(match (&self.total, self.total.value()) {
             _ if self.count == 0 => Value::Null,
             (_, Value::Numeric(sum)) if self.average => Value::Numeric(sum.div(&Numeric::from(self.count))?),
-            (Total::Floats(sum), _) if self.average => Value::Float8(sum / self.count as f64),
-            (Total::Intervals(sum), _) if self.average => Value::Interval(sum.checked_div(self.count as f64)?),
-            (Total::Floats(sum), _) if self.narrow => Value::Float4(*sum as f32),
-            (Total::Integers(sum), _) if self.narrow => {
-                Value::Int8(i64::try_from(*sum).map_err(|_| out_of_range("bigint out of range"))?)
+            (RunningTotal::Floats(sum), _) if self.average => Value::Float8(sum / self.count as f64),
+            (RunningTotal::Intervals(sum), _) if self.average => Value::Interval(sum.checked_div(self.count as f64)?),
+            (RunningTotal::Floats(sum), _) if self.narrow => Value::Float4(*sum as f32),
+            (RunningTotal::Integers(sum), _) if self.narrow => {
+                Value::Int8(i64::try_from(*sum).map_err(|_| out_of_range_error("bigint out of range"))?)
             }
             (_, sum) => sum,
         })
@@ -76,21 +76,21 @@ impl Fold for Sum {
     #[inline]
     fn add_partial(&mut self, rows: i64, value: &Value) -> Result<()> {
         match (&mut self.total, value) {
-            (Total::Integers(sum), Value::Numeric(part)) => match part.view() {
+            (RunningTotal::Integers(sum), Value::Numeric(part)) => match part.view() {
                 View::Small(part, 0) => *sum += part,
-                _ => return Err(misfit()),
+                _ => return Err(state_mismatch_error()),
             },
-            (Total::Integers(sum), _) => *sum += i128::from(value.as_i64().ok_or_else(misfit)?),
-            (Total::Numerics(sum), Value::Numeric(part)) => *sum = sum.add(part)?,
-            (Total::Intervals(sum), Value::Interval(part)) => *sum = sum.checked_add(*part)?,
-            (Total::Floats(sum), _) => {
-                let (before, part) = (*sum, value.as_f64().ok_or_else(misfit)?);
+            (RunningTotal::Integers(sum), _) => *sum += i128::from(value.as_i64().ok_or_else(state_mismatch_error)?),
+            (RunningTotal::Numerics(sum), Value::Numeric(part)) => *sum = sum.add(part)?,
+            (RunningTotal::Intervals(sum), Value::Interval(part)) => *sum = sum.checked_add(*part)?,
+            (RunningTotal::Floats(sum), _) => {
+                let (before, part) = (*sum, value.as_f64().ok_or_else(state_mismatch_error)?);
                 *sum += part;
                 if sum.is_infinite() && before.is_finite() && part.is_finite() {
-                    return Err(out_of_range("value out of range: overflow"));
+                    return Err(out_of_range_error("value out of range: overflow"));
                 }
             }
-            _ => return Err(misfit()),
+            _ => return Err(state_mismatch_error()),
         }
         self.count += rows;
         Ok(())
@@ -99,39 +99,44 @@ impl Fold for Sum {
 
 /// A measure of how far values lie from their mean.
 #[derive(Clone, Copy)]
-pub(super) struct Dispersion {
+pub(super) struct VarianceKind {
     /// The values are a sample: the divisor is one less than their number.
     sample: bool,
     root: bool,
 }
 
-pub(super) const STDDEV_SAMP: Dispersion = Dispersion { sample: true, root: true };
-pub(super) const STDDEV_POP: Dispersion = Dispersion { sample: false, root: true };
-pub(super) const VAR_SAMP: Dispersion = Dispersion { sample: true, root: false };
-pub(super) const VAR_POP: Dispersion = Dispersion { sample: false, root: false };
+pub(super) const STDDEV_SAMP: VarianceKind = VarianceKind { sample: true, root: true };
+pub(super) const STDDEV_POP: VarianceKind = VarianceKind { sample: false, root: true };
+pub(super) const VAR_SAMP: VarianceKind = VarianceKind { sample: true, root: false };
+pub(super) const VAR_POP: VarianceKind = VarianceKind { sample: false, root: false };
 
-pub(super) fn spread(shape: &CallTypes<'_>, measure: Dispersion) -> AggregateState {
+pub(super) fn new_variance_state(shape: &CallTypes<'_>, measure: VarianceKind) -> AggregateState {
     match shape.result {
-        Type::Float8 => AggregateState::of(FloatSpread { moments: Moments::default(), measure }),
-        _ => AggregateState::of(ExactSpread { count: 0, sum: Numeric::ZERO, squares: Numeric::ZERO, measure }),
+        Type::Float8 => AggregateState::of(FloatVarianceState { moments: Moments::default(), measure }),
+        _ => AggregateState::of(ExactVarianceState { count: 0, sum: Numeric::ZERO, squares: Numeric::ZERO, measure }),
     }
 }
 
 #[derive(Clone)]
-struct ExactSpread {
+struct ExactVarianceState {
     count: i64,
     sum: Numeric,
     squares: Numeric,
-    measure: Dispersion,
+    measure: VarianceKind,
 }
 
-impl Fold for ExactSpread {
+impl Fold for ExactVarianceState {
     fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
-        let Value::Numeric(number) = &args[0] else { return Err(misfit()) };
-        self.merge(&ExactSpread { count: 1, sum: number.clone(), squares: number.mul(number)?, measure: self.measure })
+        let Value::Numeric(number) = &args[0] else { return Err(state_mismatch_error()) };
+        self.merge(&ExactVarianceState {
+            count: 1,
+            sum: number.clone(),
+            squares: number.mul(number)?,
+            measure: self.measure,
+        })
     }
 
-    fn merge(&mut self, later: &ExactSpread) -> Result<()> {
+    fn merge(&mut self, later: &ExactVarianceState) -> Result<()> {
         self.count += later.count;
         self.sum = self.sum.add(&later.sum)?;
         self.squares = self.squares.add(&later.squares)?;
@@ -155,17 +160,17 @@ impl Fold for ExactSpread {
 }
 
 #[derive(Clone)]
-struct FloatSpread {
+struct FloatVarianceState {
     moments: Moments,
-    measure: Dispersion,
+    measure: VarianceKind,
 }
 
-impl Fold for FloatSpread {
+impl Fold for FloatVarianceState {
     fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
         self.moments.add(args[0].as_f64().unwrap_or_default()).map(drop)
     }
 
-    fn merge(&mut self, later: &FloatSpread) -> Result<()> {
+    fn merge(&mut self, later: &FloatVarianceState) -> Result<()> {
         self.moments.merge(&later.moments);
         Ok(())
     }

@@ -1,6 +1,6 @@
 //! Aggregates whose state is one value: counts, extremes, and operators applied in turn.
 
-use super::{AggregateState, Fold, misfit};
+use super::{AggregateState, Fold, state_mismatch_error};
 use quorate_types::error::Result;
 use quorate_types::{TypeContext, Value};
 
@@ -34,7 +34,7 @@ pub(super) struct MinMaxState {
 }
 
 /// Keeps the first of the smallest, or of the greatest, values.
-pub fn keep_best(best: &mut Option<Value>, value: &Value, smallest: bool) {
+pub fn update_min_max(best: &mut Option<Value>, value: &Value, smallest: bool) {
     let better = match best {
         None => true,
         Some(best) if smallest => value.compare(best).is_lt(),
@@ -60,11 +60,11 @@ impl Fold for MinMaxState {
 
     /// Rounded up, so that values of similar lengths that replace each other do not count as growth.
     fn size(&self) -> usize {
-        self.value.as_ref().map(crate::value::length).filter(|bytes| *bytes > 0).map_or(0, usize::next_power_of_two)
+        self.value.as_ref().map(crate::value::work_bytes).filter(|bytes| *bytes > 0).map_or(0, usize::next_power_of_two)
     }
 
     fn add_partial(&mut self, _: i64, value: &Value) -> Result<()> {
-        keep_best(&mut self.value, value, self.smallest);
+        update_min_max(&mut self.value, value, self.smallest);
         Ok(())
     }
 }
@@ -77,7 +77,7 @@ pub(super) struct FoldState {
 }
 
 impl FoldState {
-    pub(super) fn by(operator: fn(&Value, &Value) -> Result<Value>) -> AggregateState {
+    pub(super) fn with_operator(operator: fn(&Value, &Value) -> Result<Value>) -> AggregateState {
         AggregateState::of(FoldState { value: None, operator })
     }
 
@@ -119,7 +119,7 @@ impl Fold for UserAggregateState {
     }
 
     fn merge(&mut self, _: &UserAggregateState) -> Result<()> {
-        Err(misfit())
+        Err(state_mismatch_error())
     }
 
     fn finish(&self, _: &TypeContext) -> Result<Value> {

@@ -18,7 +18,7 @@ impl RangeUnion {
         let members = self.members.get_or_insert_default();
         for range in added {
             let mut merged = range.value();
-            while let Some((neighbour, both)) = joined(members, &merged) {
+            while let Some((neighbour, both)) = find_touching_and_union(members, &merged) {
                 interrupt::spend(1)?;
                 self.bytes -= neighbour.size();
                 members.remove(&neighbour);
@@ -33,7 +33,7 @@ impl RangeUnion {
 }
 
 /// A member that touches a range, and the union of the two.
-fn joined(members: &BTreeSet<Value>, stored: &Value) -> Option<(Value, Value)> {
+fn find_touching_and_union(members: &BTreeSet<Value>, stored: &Value) -> Option<(Value, Value)> {
     let range = Range::of(stored)?;
     let neighbours = [members.range(..stored).next_back(), members.range(stored..).next()];
     neighbours.into_iter().flatten().find_map(|member| {

@@ -1,6 +1,6 @@
 //! Correlation, covariance and linear regression. By the recurrence of Youngs and Cramer, a large mean costs no digits.
 
-use super::numbers::out_of_range;
+use super::numbers::out_of_range_error;
 use super::{AggregateState, Fold};
 use quorate_types::error::Result;
 use quorate_types::{TypeContext, Value};
@@ -20,17 +20,17 @@ impl Moments {
         self.count += 1.0;
         self.sum += value;
         let distance = value * self.count - self.sum;
-        self.squares += distance * distance / self.pairs();
+        self.squares += distance * distance / self.pair_count();
         if self.sum.is_infinite() || self.squares.is_infinite() {
             if were_finite {
-                return Err(out_of_range("value out of range: overflow"));
+                return Err(out_of_range_error("value out of range: overflow"));
             }
             self.squares = f64::NAN;
         }
         Ok(distance)
     }
 
-    fn pairs(&self) -> f64 {
+    fn pair_count(&self) -> f64 {
         self.count * (self.count - 1.0).max(1.0)
     }
 
@@ -39,20 +39,20 @@ impl Moments {
     }
 
     /// The distance of the two means, scaled so that its square is what merging adds to the squares.
-    fn gap(&self, later: &Moments) -> f64 {
+    fn scaled_mean_difference(&self, later: &Moments) -> f64 {
         let weight = self.count * later.count;
         if weight == 0.0 { 0.0 } else { (self.mean() - later.mean()) * (weight / (self.count + later.count)).sqrt() }
     }
 
     pub(super) fn merge(&mut self, later: &Moments) {
-        self.squares += later.squares + self.gap(later).powi(2);
+        self.squares += later.squares + self.scaled_mean_difference(later).powi(2);
         self.count += later.count;
         self.sum += later.sum;
     }
 }
 
 #[derive(Clone, Copy)]
-pub(super) enum Statistic {
+pub(super) enum RegressionStatistic {
     Count,
     MeanX,
     MeanY,
@@ -74,11 +74,11 @@ pub(super) struct RegressionState {
     y: Moments,
     /// The sum of the products of the distances from the means.
     products: f64,
-    statistic: Statistic,
+    statistic: RegressionStatistic,
 }
 
 impl RegressionState {
-    pub(super) fn start(statistic: Statistic) -> AggregateState {
+    pub(super) fn start(statistic: RegressionStatistic) -> AggregateState {
         AggregateState::of(RegressionState { x: Moments::default(), y: Moments::default(), products: 0.0, statistic })
     }
 }
@@ -86,13 +86,14 @@ impl RegressionState {
 impl Fold for RegressionState {
     fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
         if let [Value::Float8(y), Value::Float8(x)] = args {
-            self.products += self.x.add(*x)? * self.y.add(*y)? / self.x.pairs();
+            self.products += self.x.add(*x)? * self.y.add(*y)? / self.x.pair_count();
         }
         Ok(())
     }
 
     fn merge(&mut self, later: &RegressionState) -> Result<()> {
-        self.products += later.products + self.x.gap(&later.x) * self.y.gap(&later.y);
+        self.products +=
+            later.products + self.x.scaled_mean_difference(&later.x) * self.y.scaled_mean_difference(&later.y);
         self.x.merge(&later.x);
         self.y.merge(&later.y);
         Ok(())
@@ -101,21 +102,21 @@ impl Fold for RegressionState {
     fn finish(&self, _: &TypeContext) -> Result<Value> {
         let (count, xx, yy, xy) = (self.x.count, self.x.squares, self.y.squares, self.products);
         let value = match self.statistic {
-            Statistic::Count => return Ok(Value::Int8(count as i64)),
+            RegressionStatistic::Count => return Ok(Value::Int8(count as i64)),
             _ if count == 0.0 => None,
-            Statistic::MeanX => Some(self.x.mean()),
-            Statistic::MeanY => Some(self.y.mean()),
-            Statistic::SquaresX => Some(xx),
-            Statistic::SquaresY => Some(yy),
-            Statistic::Products => Some(xy),
-            Statistic::CovariancePop => Some(xy / count),
-            Statistic::CovarianceSamp => (count > 1.0).then(|| xy / (count - 1.0)),
+            RegressionStatistic::MeanX => Some(self.x.mean()),
+            RegressionStatistic::MeanY => Some(self.y.mean()),
+            RegressionStatistic::SquaresX => Some(xx),
+            RegressionStatistic::SquaresY => Some(yy),
+            RegressionStatistic::Products => Some(xy),
+            RegressionStatistic::CovariancePop => Some(xy / count),
+            RegressionStatistic::CovarianceSamp => (count > 1.0).then(|| xy / (count - 1.0)),
             // The points lie on a vertical line.
             _ if xx == 0.0 => None,
-            Statistic::Correlation => (yy != 0.0).then(|| xy / (xx * yy).sqrt()),
-            Statistic::Determination => Some(if yy == 0.0 { 1.0 } else { xy * xy / (xx * yy) }),
-            Statistic::Slope => Some(xy / xx),
-            Statistic::Intercept => Some((self.y.sum - self.x.sum * xy / xx) / count),
+            RegressionStatistic::Correlation => (yy != 0.0).then(|| xy / (xx * yy).sqrt()),
+            RegressionStatistic::Determination => Some(if yy == 0.0 { 1.0 } else { xy * xy / (xx * yy) }),
+            RegressionStatistic::Slope => Some(xy / xx),
+            RegressionStatistic::Intercept => Some((self.y.sum - self.x.sum * xy / xx) / count),
         };
         Ok(value.into())
     }

@@ -1,20 +1,20 @@
 //! The types that aggregates take and give.
 
-use super::AggregateTyping;
+use super::AggregateSignature;
 use quorate_types::named::base::inet::{CIDR, INET};
 use quorate_types::named::base::money::MONEY;
 use quorate_types::{CastKind, Type, can_cast};
 
-fn one(takes: Type, gives: Type) -> AggregateTyping {
+fn unary_signature(takes: Type, gives: Type) -> AggregateSignature {
     Some((vec![takes], gives))
 }
 
-fn only(args: &[Type]) -> Option<Type> {
+fn sole_argument_type(args: &[Type]) -> Option<Type> {
     let [arg] = args else { return None };
-    Some(decided(arg))
+    Some(resolve_unknown_type(arg))
 }
 
-fn decided(ty: &Type) -> Type {
+fn resolve_unknown_type(ty: &Type) -> Type {
     if *ty == Type::Unknown { Type::Text } else { ty.clone() }
 }
 
@@ -22,64 +22,64 @@ fn is_double(ty: &Type) -> bool {
     can_cast(ty, &Type::Float8, CastKind::Implicit)
 }
 
-pub(super) fn count_rows(args: &[Type]) -> AggregateTyping {
+pub(super) fn count_star_signature(args: &[Type]) -> AggregateSignature {
     args.is_empty().then_some((Vec::new(), Type::Int8))
 }
 
-pub(super) fn count(args: &[Type]) -> AggregateTyping {
-    one(only(args)?, Type::Int8)
+pub(super) fn count_signature(args: &[Type]) -> AggregateSignature {
+    unary_signature(sole_argument_type(args)?, Type::Int8)
 }
 
-pub(super) fn sum(args: &[Type]) -> AggregateTyping {
-    match only(args)? {
-        arg @ (Type::Int2 | Type::Int4) => one(arg, Type::Int8),
-        Type::Float4 => one(Type::Float4, Type::Float4),
-        arg if arg.base_type() == Some(&MONEY) => one(arg.clone(), arg),
-        _ => avg(args),
+pub(super) fn sum_signature(args: &[Type]) -> AggregateSignature {
+    match sole_argument_type(args)? {
+        arg @ (Type::Int2 | Type::Int4) => unary_signature(arg, Type::Int8),
+        Type::Float4 => unary_signature(Type::Float4, Type::Float4),
+        arg if arg.base_type() == Some(&MONEY) => unary_signature(arg.clone(), arg),
+        _ => avg_signature(args),
     }
 }
 
-pub(super) fn avg(args: &[Type]) -> AggregateTyping {
-    match only(args)? {
-        arg @ (Type::Int2 | Type::Int4 | Type::Int8 | Type::Numeric(_)) => one(arg, Type::NUMERIC),
-        arg @ (Type::Float4 | Type::Float8) => one(arg, Type::Float8),
-        arg @ Type::Interval(_) => one(arg, Type::INTERVAL),
-        arg if arg.vector_precision().is_some() => one(arg.clone(), arg.without_modifiers()),
+pub(super) fn avg_signature(args: &[Type]) -> AggregateSignature {
+    match sole_argument_type(args)? {
+        arg @ (Type::Int2 | Type::Int4 | Type::Int8 | Type::Numeric(_)) => unary_signature(arg, Type::NUMERIC),
+        arg @ (Type::Float4 | Type::Float8) => unary_signature(arg, Type::Float8),
+        arg @ Type::Interval(_) => unary_signature(arg, Type::INTERVAL),
+        arg if arg.vector_precision().is_some() => unary_signature(arg.clone(), arg.without_modifiers()),
         _ => None,
     }
 }
 
-pub(super) fn best(args: &[Type]) -> AggregateTyping {
-    match only(args)? {
+pub(super) fn min_max_signature(args: &[Type]) -> AggregateSignature {
+    match sole_argument_type(args)? {
         Type::Bool | Type::Uuid | Type::Jsonb | Type::Record | Type::Row(_) => None,
-        arg @ (Type::Name | Type::Varchar(_)) => one(arg, Type::Text),
+        arg @ (Type::Name | Type::Varchar(_)) => unary_signature(arg, Type::Text),
         arg if arg.range_type().is_some() || arg.vector_precision().is_some() => None,
-        arg if arg == CIDR.ty() => one(arg, INET.ty()),
+        arg if arg == CIDR.ty() => unary_signature(arg, INET.ty()),
         arg => arg.is_orderable().then(|| (vec![arg.clone()], arg.without_modifiers())),
     }
 }
 
-pub(super) fn truth(args: &[Type]) -> AggregateTyping {
+pub(super) fn bool_agg_signature(args: &[Type]) -> AggregateSignature {
     matches!(args, [Type::Bool | Type::Unknown]).then(|| (vec![Type::Bool], Type::Bool))
 }
 
-pub(super) fn bits(args: &[Type]) -> AggregateTyping {
-    let arg = only(args).filter(Type::is_integer)?;
-    one(arg.clone(), arg)
+pub(super) fn bit_agg_signature(args: &[Type]) -> AggregateSignature {
+    let arg = sole_argument_type(args).filter(Type::is_integer)?;
+    unary_signature(arg.clone(), arg)
 }
 
-pub(super) fn united(args: &[Type]) -> AggregateTyping {
-    let arg = only(args)?;
+pub(super) fn range_agg_signature(args: &[Type]) -> AggregateSignature {
+    let arg = sole_argument_type(args)?;
     let result = arg.range_type()?.multirange.ty();
-    one(arg, result)
+    unary_signature(arg, result)
 }
 
-pub(super) fn intersected(args: &[Type]) -> AggregateTyping {
-    let arg = only(args).filter(|arg| arg.range_type().is_some())?;
-    one(arg.clone(), arg)
+pub(super) fn range_intersect_signature(args: &[Type]) -> AggregateSignature {
+    let arg = sole_argument_type(args).filter(|arg| arg.range_type().is_some())?;
+    unary_signature(arg.clone(), arg)
 }
 
-pub(super) fn joined(args: &[Type]) -> AggregateTyping {
+pub(super) fn string_agg_signature(args: &[Type]) -> AggregateSignature {
     let ty = match args {
         [text, separator] if text.is_string() && separator.is_string() => Type::Text,
         [Type::Bytea | Type::Unknown, Type::Bytea | Type::Unknown] => Type::Bytea,
@@ -88,50 +88,50 @@ pub(super) fn joined(args: &[Type]) -> AggregateTyping {
     Some((vec![ty.clone(); 2], ty))
 }
 
-pub(super) fn array(args: &[Type]) -> AggregateTyping {
-    let arg = only(args)?;
-    one(arg.clone(), Type::array_of(arg.without_modifiers()))
+pub(super) fn array_agg_signature(args: &[Type]) -> AggregateSignature {
+    let arg = sole_argument_type(args)?;
+    unary_signature(arg.clone(), Type::array_of(arg.without_modifiers()))
 }
 
-pub(super) fn json(args: &[Type], count: usize, result: Type) -> AggregateTyping {
-    (args.len() == count).then(|| (args.iter().map(decided).collect(), result))
+pub(super) fn json_agg_signature(args: &[Type], count: usize, result: Type) -> AggregateSignature {
+    (args.len() == count).then(|| (args.iter().map(resolve_unknown_type).collect(), result))
 }
 
-pub(super) fn spread(args: &[Type]) -> AggregateTyping {
-    match only(args).filter(Type::is_number)? {
-        Type::Float4 | Type::Float8 => one(Type::Float8, Type::Float8),
-        _ => one(Type::NUMERIC, Type::NUMERIC),
+pub(super) fn variance_signature(args: &[Type]) -> AggregateSignature {
+    match sole_argument_type(args).filter(Type::is_number)? {
+        Type::Float4 | Type::Float8 => unary_signature(Type::Float8, Type::Float8),
+        _ => unary_signature(Type::NUMERIC, Type::NUMERIC),
     }
 }
 
-pub(super) fn pairs(args: &[Type]) -> AggregateTyping {
+pub(super) fn regression_signature(args: &[Type]) -> AggregateSignature {
     (args.len() == 2 && args.iter().all(is_double)).then(|| (vec![Type::Float8; 2], Type::Float8))
 }
 
-pub(super) fn pair_count(args: &[Type]) -> AggregateTyping {
-    Some((pairs(args)?.0, Type::Int8))
+pub(super) fn regr_count_signature(args: &[Type]) -> AggregateSignature {
+    Some((regression_signature(args)?.0, Type::Int8))
 }
 
-pub(super) fn continuous(args: &[Type]) -> AggregateTyping {
+pub(super) fn percentile_cont_signature(args: &[Type]) -> AggregateSignature {
     let [key, fraction] = args else { return None };
     let key = if matches!(key, Type::Interval(_)) { Type::INTERVAL } else { is_double(key).then_some(Type::Float8)? };
-    discrete(&[key, fraction.clone()])
+    percentile_disc_signature(&[key, fraction.clone()])
 }
 
-pub(super) fn discrete(args: &[Type]) -> AggregateTyping {
+pub(super) fn percentile_disc_signature(args: &[Type]) -> AggregateSignature {
     let [key, fraction] = args else { return None };
-    let (key, result) = (decided(key), decided(key).without_modifiers());
+    let (key, result) = (resolve_unknown_type(key), resolve_unknown_type(key).without_modifiers());
     match fraction.element() {
         Some(element) => is_double(element).then(|| (vec![key, Type::array_of(Type::Float8)], Type::array_of(result))),
         None => is_double(fraction).then(|| (vec![key, Type::Float8], result)),
     }
 }
 
-pub(super) fn mode(args: &[Type]) -> AggregateTyping {
-    let key = only(args)?;
-    one(key.clone(), key.without_modifiers())
+pub(super) fn mode_signature(args: &[Type]) -> AggregateSignature {
+    let key = sole_argument_type(args)?;
+    unary_signature(key.clone(), key.without_modifiers())
 }
 
-pub(super) fn grouping(args: &[Type]) -> AggregateTyping {
-    (!args.is_empty()).then(|| (args.iter().map(decided).collect(), Type::Int4))
+pub(super) fn grouping_signature(args: &[Type]) -> AggregateSignature {
+    (!args.is_empty()).then(|| (args.iter().map(resolve_unknown_type).collect(), Type::Int4))
 }

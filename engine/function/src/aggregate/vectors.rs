@@ -10,24 +10,24 @@ use quorate_vector::Precision;
 /// Each step rounds to the precision of the vectors, as `+` does.
 pub(super) fn sum(precision: Precision) -> AggregateState {
     match precision {
-        Precision::Single => FoldState::by(|one, other| add(Precision::Single, one, other)),
-        Precision::Half => FoldState::by(|one, other| add(Precision::Half, one, other)),
+        Precision::Single => FoldState::with_operator(|one, other| add(Precision::Single, one, other)),
+        Precision::Half => FoldState::with_operator(|one, other| add(Precision::Half, one, other)),
     }
 }
 
 pub(super) fn mean(precision: Precision) -> AggregateState {
-    AggregateState::of(Mean(precision, VectorSums::default()))
+    AggregateState::of(VectorAvgState(precision, VectorSums::default()))
 }
 
 #[derive(Clone)]
-struct Mean(Precision, VectorSums);
+struct VectorAvgState(Precision, VectorSums);
 
-impl Fold for Mean {
+impl Fold for VectorAvgState {
     fn step(&mut self, args: &[Value], _: &TypeContext) -> Result<()> {
         self.1.add(self.0, &args[0])
     }
 
-    fn merge(&mut self, later: &Mean) -> Result<()> {
+    fn merge(&mut self, later: &VectorAvgState) -> Result<()> {
         self.1.merge(&later.1)
     }
 

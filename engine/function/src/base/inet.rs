@@ -32,10 +32,10 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         let it = inet(c, 0);
         Ok(Inet { address: it.address | it.bits_behind(it.length), ..it }.value())
     }),
-    builtin("netmask(inet) -> inet", Immutable, |c| Ok(mask(inet(c, 0), u128::MAX))),
-    builtin("hostmask(inet) -> inet", Immutable, |c| Ok(mask(inet(c, 0), 0))),
-    builtin("set_masklen(inet, int4) -> inet", Immutable, |c| with_length(c).map(Inet::value)),
-    builtin("set_masklen(cidr, int4) -> cidr", Immutable, |c| Ok(with_length(c)?.network().value())),
+    builtin("netmask(inet) -> inet", Immutable, |c| Ok(host_mask(inet(c, 0), u128::MAX))),
+    builtin("hostmask(inet) -> inet", Immutable, |c| Ok(host_mask(inet(c, 0), 0))),
+    builtin("set_masklen(inet, int4) -> inet", Immutable, |c| with_mask_length(c).map(Inet::value)),
+    builtin("set_masklen(cidr, int4) -> cidr", Immutable, |c| Ok(with_mask_length(c)?.network().value())),
     builtin("inet_same_family(inet, inet) -> bool", Immutable, |c| Ok((inet(c, 0).is_v6 == inet(c, 1).is_v6).into())),
     builtin("inet_merge(inet, inet) -> cidr", Immutable, merge),
     builtin("network_sub(inet, inet) -> bool", Immutable, |c| Ok(contains(c, 1, 0, 1).into())),
@@ -55,11 +55,11 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("int8pl_inet(int8, inet) -> inet", Immutable, |c| add(inet(c, 1), c.int(0).into())),
     builtin("inetmi_int8(inet, int8) -> inet", Immutable, |c| add(inet(c, 0), -i128::from(c.int(1)))),
     builtin("inetmi(inet, inet) -> int8", Immutable, |c| {
-        let (a, b) = of_one_family(c, "subtract")?;
-        let distance = i128::try_from(a.address.abs_diff(b.address)).map_err(|_| out_of_range())?;
+        let (a, b) = same_family_arguments(c, "subtract")?;
+        let distance = i128::try_from(a.address.abs_diff(b.address)).map_err(|_| out_of_range_error())?;
         i64::try_from(if a.address < b.address { -distance } else { distance })
             .map(Value::Int8)
-            .map_err(|_| out_of_range())
+            .map_err(|_| out_of_range_error())
     }),
 ];
 
@@ -80,15 +80,17 @@ fn abbreviated_network(network: Inet) -> String {
 }
 
 /// The host's bits as an address, after those in `flipped` were inverted.
-fn mask(it: Inet, flipped: u128) -> Value {
+fn host_mask(it: Inet, flipped: u128) -> Value {
     Inet { address: (it.bits_behind(it.length) ^ flipped) & it.bits_behind(0), length: it.width(), ..it }.value()
 }
 
-fn with_length(call: &Call<'_>) -> Result<Inet> {
+fn with_mask_length(call: &Call<'_>) -> Result<Inet> {
     let (it, wanted) = (inet(call, 0), call.int(1));
     let length = if wanted == -1 { Some(it.width()) } else { u8::try_from(wanted).ok() };
     let length = length.filter(|length| *length <= it.width());
-    length.map(|length| Inet { length, ..it }).ok_or_else(|| invalid(format!("invalid mask length: {wanted}")))
+    length
+        .map(|length| Inet { length, ..it })
+        .ok_or_else(|| invalid_argument_error(format!("invalid mask length: {wanted}")))
 }
 
 /// Whether one argument's network holds the other, whose length is at least `longer` bits more.
@@ -98,31 +100,35 @@ fn contains(call: &Call<'_>, outer: usize, inner: usize, longer: u8) -> bool {
 }
 
 fn merge(call: &Call<'_>) -> Result<Value> {
-    let (a, b) =
-        of_one_family(call, "").map_err(|_| invalid("cannot merge addresses from different families".to_owned()))?;
+    let (a, b) = same_family_arguments(call, "")
+        .map_err(|_| invalid_argument_error("cannot merge addresses from different families".to_owned()))?;
     let common = ((a.address ^ b.address).leading_zeros() as u8).saturating_sub(128 - a.width());
     Ok(Inet { length: common.min(a.length).min(b.length), ..a }.network().value())
 }
 
-fn of_one_family(call: &Call<'_>, verb: &str) -> Result<(Inet, Inet)> {
+fn same_family_arguments(call: &Call<'_>, verb: &str) -> Result<(Inet, Inet)> {
     let (a, b) = (inet(call, 0), inet(call, 1));
-    if a.is_v6 == b.is_v6 { Ok((a, b)) } else { Err(invalid(format!("cannot {verb} inet values of different sizes"))) }
+    if a.is_v6 == b.is_v6 {
+        Ok((a, b))
+    } else {
+        Err(invalid_argument_error(format!("cannot {verb} inet values of different sizes")))
+    }
 }
 
 fn bitwise(call: &Call<'_>, verb: &str, combine: fn(u128, u128) -> u128) -> Result<Value> {
-    let (a, b) = of_one_family(call, verb)?;
+    let (a, b) = same_family_arguments(call, verb)?;
     Ok(Inet { address: combine(a.address, b.address), length: a.length.max(b.length), ..a }.value())
 }
 
 fn add(it: Inet, step: i128) -> Result<Value> {
     let address = it.address.checked_add_signed(step).filter(|address| *address <= it.bits_behind(0));
-    Ok(Inet { address: address.ok_or_else(out_of_range)?, ..it }.value())
+    Ok(Inet { address: address.ok_or_else(out_of_range_error)?, ..it }.value())
 }
 
-fn out_of_range() -> Error {
+fn out_of_range_error() -> Error {
     Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, "result is out of range")
 }
 
-fn invalid(message: String) -> Error {
+fn invalid_argument_error(message: String) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
 }

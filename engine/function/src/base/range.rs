@@ -5,7 +5,7 @@ use crate::{Builtin, Call, builtin};
 use quorate_types::budget::ListBuilder;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::named::base::range::{
-    EdgeSide, Range, RangeEdge, from_bounds, hull, members, multirange, ranges, stored,
+    EdgeSide, Range, RangeEdge, bounding_range, from_bounds, multirange, multirange_members, ranges, to_stored_value,
 };
 use quorate_types::{Type, Value, interrupt};
 
@@ -75,54 +75,56 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     multirange_of!("tstzmultirange", "tstzrange"),
     builtin("multirange(range) -> multirange", Immutable, make_multirange),
     builtin("unnest(multirange) -> setof range", Immutable, |c| {
-        let found = members(c.arg(0)).unwrap_or_default().iter().cloned().map(Ok);
+        let found = multirange_members(c.arg(0)).unwrap_or_default().iter().cloned().map(Ok);
         Ok(ListBuilder::collect(found)?.finish(Type::Record))
     }),
     builtin(property!("lower", "elem"), Immutable, |c| {
-        Ok(hull(c.arg(0)).and_then(|r| r.lower.value()).cloned().into())
+        Ok(bounding_range(c.arg(0)).and_then(|r| r.lower.value()).cloned().into())
     }),
     builtin(property!("upper", "elem"), Immutable, |c| {
-        Ok(hull(c.arg(0)).and_then(|r| r.upper.value()).cloned().into())
+        Ok(bounding_range(c.arg(0)).and_then(|r| r.upper.value()).cloned().into())
     }),
-    builtin(property!("isempty", "bool"), Immutable, |c| Ok(hull(c.arg(0)).is_none().into())),
+    builtin(property!("isempty", "bool"), Immutable, |c| Ok(bounding_range(c.arg(0)).is_none().into())),
     builtin(property!("lower_inc", "bool"), Immutable, |c| {
-        Ok(hull(c.arg(0)).is_some_and(Range::includes_lower).into())
+        Ok(bounding_range(c.arg(0)).is_some_and(Range::includes_lower).into())
     }),
     builtin(property!("upper_inc", "bool"), Immutable, |c| {
-        Ok(hull(c.arg(0)).is_some_and(Range::includes_upper).into())
+        Ok(bounding_range(c.arg(0)).is_some_and(Range::includes_upper).into())
     }),
     builtin(property!("lower_inf", "bool"), Immutable, |c| {
-        Ok(hull(c.arg(0)).is_some_and(|range| range.lower == RangeEdge::Lowest).into())
+        Ok(bounding_range(c.arg(0)).is_some_and(|range| range.lower == RangeEdge::Lowest).into())
     }),
     builtin(property!("upper_inf", "bool"), Immutable, |c| {
-        Ok(hull(c.arg(0)).is_some_and(|range| range.upper == RangeEdge::Highest).into())
+        Ok(bounding_range(c.arg(0)).is_some_and(|range| range.upper == RangeEdge::Highest).into())
     }),
     builtin(relation!("overlaps"), Immutable, |c| Ok(overlaps(c.arg(0), c.arg(1))?.into())),
     builtin(relation!("contains"), Immutable, |c| contains(c.arg(0), ranges(c.arg(1)))),
     builtin(relation!("contained_by"), Immutable, |c| contains(c.arg(1), ranges(c.arg(0)))),
-    builtin(relation!("before"), Immutable, |c| of_hulls(c, |a, b| a.upper <= b.lower)),
-    builtin(relation!("after"), Immutable, |c| of_hulls(c, |a, b| a.lower >= b.upper)),
-    builtin(relation!("overleft"), Immutable, |c| of_hulls(c, |a, b| a.upper <= b.upper)),
-    builtin(relation!("overright"), Immutable, |c| of_hulls(c, |a, b| a.lower >= b.lower)),
+    builtin(relation!("before"), Immutable, |c| compare_outer_bounds(c, |a, b| a.upper <= b.lower)),
+    builtin(relation!("after"), Immutable, |c| compare_outer_bounds(c, |a, b| a.lower >= b.upper)),
+    builtin(relation!("overleft"), Immutable, |c| compare_outer_bounds(c, |a, b| a.upper <= b.upper)),
+    builtin(relation!("overright"), Immutable, |c| compare_outer_bounds(c, |a, b| a.lower >= b.lower)),
     builtin(relation!("adjacent"), Immutable, |c| Ok(adjacent(c.arg(0), c.arg(1)).into())),
     builtin(
         "range_contains_elem(range, elem) -> bool; multirange_contains_elem(multirange, elem) -> bool",
         Immutable,
-        |c| contains(c.arg(0), point(c.arg(1))),
+        |c| contains(c.arg(0), single_point_range(c.arg(1))),
     ),
     builtin(
         "elem_contained_by_range(elem, range) -> bool; elem_contained_by_multirange(elem, multirange) -> bool",
         Immutable,
-        |c| contains(c.arg(1), point(c.arg(0))),
+        |c| contains(c.arg(1), single_point_range(c.arg(0))),
     ),
-    builtin("range_merge(range, range) -> range; range_merge(multirange) -> range", Immutable, |c| Ok(merged(c))),
-    builtin("range_union(range, range) -> range", Immutable, |c| match hull(c.arg(0)).zip(hull(c.arg(1))) {
-        Some((left, right)) if !left.touches(right) => Err(has_gap("union")),
-        _ => Ok(merged(c)),
+    builtin("range_merge(range, range) -> range; range_merge(multirange) -> range", Immutable, |c| Ok(range_merge(c))),
+    builtin("range_union(range, range) -> range", Immutable, |c| {
+        match bounding_range(c.arg(0)).zip(bounding_range(c.arg(1))) {
+            Some((left, right)) if !left.touches(right) => Err(not_contiguous_error("union")),
+            _ => Ok(range_merge(c)),
+        }
     }),
     builtin("range_minus(range, range) -> range", Immutable, |c| match difference(c.arg(0), c.arg(1))?.as_slice() {
-        [_, _, ..] => Err(has_gap("difference")),
-        left => Ok(stored(left.first().copied())),
+        [_, _, ..] => Err(not_contiguous_error("difference")),
+        left => Ok(to_stored_value(left.first().copied())),
     }),
     builtin("range_intersect(range, range) -> range", Immutable, |c| intersection(c.arg(0), c.arg(1))),
     builtin("multirange_union(multirange, multirange) -> multirange", Immutable, make_multirange),
@@ -135,7 +137,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
 ];
 
 fn make_range(call: &Call<'_>) -> Result<Value> {
-    if call.given(2).is_some_and(Value::is_null) {
+    if call.optional_arg(2).is_some_and(Value::is_null) {
         return Err(Error::new(SqlState::DATA_EXCEPTION, "range constructor flags argument must not be null"));
     }
     let brackets = call.arg(2).as_str().unwrap_or("[)");
@@ -157,16 +159,20 @@ fn make_multirange(call: &Call<'_>) -> Result<Value> {
 }
 
 /// A relation that only the outermost edges decide. Nothing stands in it to an empty range.
-fn of_hulls(call: &Call<'_>, holds: fn(Range<'_>, Range<'_>) -> bool) -> Result<Value> {
-    Ok(hull(call.arg(0)).zip(hull(call.arg(1))).is_some_and(|(left, right)| holds(left, right)).into())
+fn compare_outer_bounds(call: &Call<'_>, holds: fn(Range<'_>, Range<'_>) -> bool) -> Result<Value> {
+    Ok(bounding_range(call.arg(0))
+        .zip(bounding_range(call.arg(1)))
+        .is_some_and(|(left, right)| holds(left, right))
+        .into())
 }
 
 /// `&&` between ranges or multiranges.
 pub(crate) fn overlaps(left: &Value, right: &Value) -> Result<bool> {
-    let (few, many) = if listed(left).len() <= listed(right).len() { (left, right) } else { (right, left) };
+    let (few, many) =
+        if stored_ranges(left).len() <= stored_ranges(right).len() { (left, right) } else { (right, left) };
     for part in ranges(few) {
         interrupt::spend(1)?;
-        if first_ending(many, |upper| upper > part.lower).is_some_and(|next| next.lower < part.upper) {
+        if first_range_by_upper_bound(many, |upper| upper > part.lower).is_some_and(|next| next.lower < part.upper) {
             return Ok(true);
         }
     }
@@ -174,31 +180,33 @@ pub(crate) fn overlaps(left: &Value, right: &Value) -> Result<bool> {
 }
 
 /// The stored ranges of a multirange, or a range itself.
-fn listed(value: &Value) -> &[Value] {
-    members(value).unwrap_or(std::slice::from_ref(value))
+fn stored_ranges(value: &Value) -> &[Value] {
+    multirange_members(value).unwrap_or(std::slice::from_ref(value))
 }
 
 /// The first range of a range or multirange whose upper edge is high enough.
-fn first_ending(whole: &Value, is_high: impl Fn(RangeEdge<'_>) -> bool) -> Option<Range<'_>> {
-    let members = listed(whole);
+fn first_range_by_upper_bound(whole: &Value, is_high: impl Fn(RangeEdge<'_>) -> bool) -> Option<Range<'_>> {
+    let members = stored_ranges(whole);
     let is_below = |member: &Value| Range::of(member).is_none_or(|range| !is_high(range.upper));
     members.get(members.partition_point(is_below)).and_then(Range::of)
 }
 
 /// `-|-` between ranges or multiranges.
 pub(crate) fn adjacent(left: &Value, right: &Value) -> bool {
-    hull(left).zip(hull(right)).is_some_and(|(left, right)| left.upper == right.lower || right.upper == left.lower)
+    bounding_range(left)
+        .zip(bounding_range(right))
+        .is_some_and(|(left, right)| left.upper == right.lower || right.upper == left.lower)
 }
 
-fn merged(call: &Call<'_>) -> Value {
-    stored(call.args.iter().filter_map(hull).reduce(Range::spanning))
+fn range_merge(call: &Call<'_>) -> Value {
+    to_stored_value(call.args.iter().filter_map(bounding_range).reduce(Range::spanning))
 }
 
-fn has_gap(operation: &str) -> Error {
+fn not_contiguous_error(operation: &str) -> Error {
     Error::new(SqlState::DATA_EXCEPTION, format!("result of range {operation} would not be contiguous"))
 }
 
-fn point(value: &Value) -> [Range<'_>; 1] {
+fn single_point_range(value: &Value) -> [Range<'_>; 1] {
     [Range { lower: RangeEdge::At(value, EdgeSide::Before), upper: RangeEdge::At(value, EdgeSide::After) }]
 }
 
@@ -206,7 +214,8 @@ fn point(value: &Value) -> [Range<'_>; 1] {
 fn contains<'a>(whole: &Value, parts: impl IntoIterator<Item = Range<'a>>) -> Result<Value> {
     for part in parts {
         interrupt::spend(1)?;
-        if first_ending(whole, |upper| upper >= part.upper).is_none_or(|around| around.lower > part.lower) {
+        if first_range_by_upper_bound(whole, |upper| upper >= part.upper).is_none_or(|around| around.lower > part.lower)
+        {
             return Ok(false.into());
         }
     }
@@ -214,7 +223,7 @@ fn contains<'a>(whole: &Value, parts: impl IntoIterator<Item = Range<'a>>) -> Re
 }
 
 /// The ranges that two ranges or multiranges have in common, in ascending order.
-fn shared<'a>(left: &'a Value, right: &'a Value) -> impl Iterator<Item = Result<Range<'a>>> {
+fn intersecting_ranges<'a>(left: &'a Value, right: &'a Value) -> impl Iterator<Item = Result<Range<'a>>> {
     let (mut left, mut right) = (ranges(left).peekable(), ranges(right).peekable());
     let pairs = std::iter::from_fn(move || {
         let (one, other) = (*left.peek()?, *right.peek()?);
@@ -225,10 +234,10 @@ fn shared<'a>(left: &'a Value, right: &'a Value) -> impl Iterator<Item = Result<
 
 /// The intersection of two ranges, or of two multiranges.
 pub(crate) fn intersection(left: &Value, right: &Value) -> Result<Value> {
-    let mut found = shared(left, right);
-    match members(left) {
+    let mut found = intersecting_ranges(left, right);
+    match multirange_members(left) {
         Some(_) => multirange(found.collect::<Result<Vec<_>>>()?),
-        None => found.next().transpose().map(stored),
+        None => found.next().transpose().map(to_stored_value),
     }
 }
 

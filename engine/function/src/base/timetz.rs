@@ -16,27 +16,37 @@ pub(super) const OPERATORS: &[(&str, &str)] = &[
 ];
 
 pub(crate) static BUILTINS: &[Builtin] = &[
-    builtin("timetz_pl_interval(timetz, interval) -> timetz", Immutable, |c| Ok(add(time(c, 0), micros(c, 1)?))),
-    builtin("interval_pl_timetz(interval, timetz) -> timetz", Immutable, |c| Ok(add(time(c, 1), micros(c, 0)?))),
-    builtin("timetz_mi_interval(timetz, interval) -> timetz", Immutable, |c| Ok(add(time(c, 0), -micros(c, 1)?))),
-    builtin("datetimetz_pl(date, timetz) -> timestamptz", Immutable, |c| on_day(c.arg(0), time(c, 1))),
-    builtin("timetzdate_pl(timetz, date) -> timestamptz", Immutable, |c| on_day(c.arg(1), time(c, 0))),
+    builtin("timetz_pl_interval(timetz, interval) -> timetz", Immutable, |c| {
+        Ok(add(timetz_argument(c, 0), interval_time_micros(c, 1)?))
+    }),
+    builtin("interval_pl_timetz(interval, timetz) -> timetz", Immutable, |c| {
+        Ok(add(timetz_argument(c, 1), interval_time_micros(c, 0)?))
+    }),
+    builtin("timetz_mi_interval(timetz, interval) -> timetz", Immutable, |c| {
+        Ok(add(timetz_argument(c, 0), -interval_time_micros(c, 1)?))
+    }),
+    builtin("datetimetz_pl(date, timetz) -> timestamptz", Immutable, |c| {
+        combine_with_date(c.arg(0), timetz_argument(c, 1))
+    }),
+    builtin("timetzdate_pl(timetz, date) -> timestamptz", Immutable, |c| {
+        combine_with_date(c.arg(1), timetz_argument(c, 0))
+    }),
     builtin("timezone(text, timetz) -> timetz", Stable, |c| {
-        Ok(with_offset(time(c, 1), TimeTz::at(c.types.now, &Zone::by_name(c.text(0))?).offset))
+        Ok(with_offset(timetz_argument(c, 1), TimeTz::at(c.types.now, &Zone::by_name(c.text(0))?).offset))
     }),
     builtin("timezone(interval, timetz) -> timetz", Immutable, |c| {
-        Ok(with_offset(time(c, 1), (micros(c, 0)? / SECOND) as i32))
+        Ok(with_offset(timetz_argument(c, 1), (interval_time_micros(c, 0)? / SECOND) as i32))
     }),
     builtin("extract(text, timetz) -> numeric", Immutable, |c| extract(c).map(Value::from)),
     builtin("date_part(text, timetz) -> float8", Immutable, |c| Ok(extract(c)?.map(|number| number.to_f64()).into())),
 ];
 
-fn time(call: &Call<'_>, index: usize) -> TimeTz {
+fn timetz_argument(call: &Call<'_>, index: usize) -> TimeTz {
     TimeTz::of(call.arg(index))
 }
 
 /// The part of an interval that is less than a day.
-fn micros(call: &Call<'_>, index: usize) -> Result<i64> {
+fn interval_time_micros(call: &Call<'_>, index: usize) -> Result<i64> {
     let Value::Interval(interval) = call.arg(index) else { return Ok(0) };
     interval.time_of_day().map(|_| interval.micros % DAY)
 }
@@ -49,7 +59,7 @@ fn with_offset(time: TimeTz, offset: i32) -> Value {
     add(TimeTz { micros: time.utc(), offset }, i64::from(offset) * SECOND)
 }
 
-fn on_day(date: &Value, time: TimeTz) -> Result<Value> {
+fn combine_with_date(date: &Value, time: TimeTz) -> Result<Value> {
     let Value::Date(days) = date else { return Ok(Value::Null) };
     let midnight = datetime::date_to_timestamp(*days)?;
     if datetime::is_infinite(midnight) {
@@ -61,7 +71,7 @@ fn on_day(date: &Value, time: TimeTz) -> Result<Value> {
 }
 
 fn extract(call: &Call<'_>) -> Result<Option<Numeric>> {
-    let (field, time) = (call.text(0).to_ascii_lowercase(), time(call, 1));
+    let (field, time) = (call.text(0).to_ascii_lowercase(), timetz_argument(call, 1));
     Ok(Some(match field.as_str() {
         "timezone" => Numeric::new(time.offset.into(), 0),
         "timezone_hour" => Numeric::new((time.offset / 3_600).into(), 0),

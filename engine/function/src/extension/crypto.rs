@@ -1,7 +1,7 @@
 //! The part of `pgcrypto` that is implemented: digests, their keyed forms, password hashes and random bytes.
 
 use crate::Volatility::{Immutable, Volatile};
-use crate::hosted::{SessionFn, session};
+use crate::hosted::{SessionFn, session_builtin};
 use crate::{Builtin, Call, builtin};
 use hmac::{Hmac, KeyInit, Mac};
 use quorate_types::error::{Error, Result, SqlState};
@@ -9,7 +9,7 @@ use quorate_types::{Value, interrupt};
 use sha2::Digest;
 
 /// Bytes that are hashed between two checks for a cancel.
-const CHUNK_BYTES: usize = 64 << 10;
+const BYTES_PER_CANCEL_CHECK: usize = 64 << 10;
 
 pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("pgcrypto.digest(text, text) -> bytea; pgcrypto.digest(bytea, text) -> bytea", Immutable, |c| {
@@ -21,13 +21,13 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("pgcrypto.crypt(text, text) -> text", Immutable, |c| {
         Ok(super::password::crypt(c.text(0), c.text(1))?.into())
     }),
-    session("pgcrypto.gen_salt(text, int4?) -> text", Volatile, SessionFn::Salt),
-    session("pgcrypto.gen_random_bytes(int4) -> bytea", Volatile, SessionFn::RandomBytes),
-    session("pgcrypto.gen_random_uuid() -> uuid", Volatile, SessionFn::GenRandomUuid),
+    session_builtin("pgcrypto.gen_salt(text, int4?) -> text", Volatile, SessionFn::Salt),
+    session_builtin("pgcrypto.gen_random_bytes(int4) -> bytea", Volatile, SessionFn::RandomBytes),
+    session_builtin("pgcrypto.gen_random_uuid() -> uuid", Volatile, SessionFn::GenRandomUuid),
 ];
 
-fn feed(call: &Call<'_>, mut update: impl FnMut(&[u8])) -> Result<()> {
-    for piece in call.bytes(0).chunks(CHUNK_BYTES) {
+fn feed_in_chunks(call: &Call<'_>, mut update: impl FnMut(&[u8])) -> Result<()> {
+    for piece in call.bytes(0).chunks(BYTES_PER_CANCEL_CHECK) {
         interrupt::spend(piece.len() / 4)?;
         update(piece);
     }
@@ -40,11 +40,11 @@ fn hash(call: &Call<'_>, key: Option<&[u8]>, algorithm: &str) -> Result<Value> {
             if let Some(key) = key {
                 let mut mac =
                     Hmac::<$digest>::new_from_slice(key).map_err(|_| Error::internal("HMAC takes any key"))?;
-                feed(call, |piece| Mac::update(&mut mac, piece))?;
+                feed_in_chunks(call, |piece| Mac::update(&mut mac, piece))?;
                 Ok(Value::bytea(&mac.finalize().into_bytes()))
             } else {
                 let mut digest = <$digest as Digest>::new();
-                feed(call, |piece| Digest::update(&mut digest, piece))?;
+                feed_in_chunks(call, |piece| Digest::update(&mut digest, piece))?;
                 Ok(Value::bytea(&digest.finalize()))
             }
         };

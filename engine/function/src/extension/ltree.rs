@@ -37,37 +37,43 @@ pub(crate) const OPERATORS: &[(&str, &str)] = &[
 
 /// One row for each name, since an index and a definition's text know an operator by the first name of its row.
 pub(crate) static BUILTINS: &[Builtin] = &[
-    builtin("ltree.ltree_isparent(ltree, ltree) -> bool", Immutable, |c| any(c, 0, is_ancestor)),
-    builtin("ltree._ltree_isparent(ltree[], ltree) -> bool", Immutable, |c| any(c, 0, is_ancestor)),
-    builtin("ltree._ltree_r_risparent(ltree, ltree[]) -> bool", Immutable, |c| any(c, 0, is_ancestor)),
-    builtin("ltree.ltree_risparent(ltree, ltree) -> bool", Immutable, |c| any(c, 1, is_ancestor)),
-    builtin("ltree._ltree_risparent(ltree[], ltree) -> bool", Immutable, |c| any(c, 1, is_ancestor)),
-    builtin("ltree._ltree_r_isparent(ltree, ltree[]) -> bool", Immutable, |c| any(c, 1, is_ancestor)),
-    builtin("ltree.ltq_regex(ltree, lquery) -> bool", Immutable, |c| any(c, 0, lquery::matches)),
-    builtin("ltree.ltq_rregex(lquery, ltree) -> bool", Immutable, |c| any(c, 1, lquery::matches)),
-    builtin("ltree._ltq_regex(ltree[], lquery) -> bool", Immutable, |c| any(c, 0, lquery::matches)),
-    builtin("ltree._ltq_rregex(lquery, ltree[]) -> bool", Immutable, |c| any(c, 1, lquery::matches)),
-    builtin("ltree.lt_q_regex(ltree, lquery[]) -> bool", Immutable, |c| any(c, 0, lquery::matches)),
-    builtin("ltree.lt_q_rregex(lquery[], ltree) -> bool", Immutable, |c| any(c, 1, lquery::matches)),
-    builtin("ltree._lt_q_regex(ltree[], lquery[]) -> bool", Immutable, |c| any(c, 0, lquery::matches)),
-    builtin("ltree._lt_q_rregex(lquery[], ltree[]) -> bool", Immutable, |c| any(c, 1, lquery::matches)),
-    builtin("ltree.ltxtq_exec(ltree, ltxtquery) -> bool", Immutable, |c| any(c, 0, ltxtquery::matches)),
-    builtin("ltree.ltxtq_rexec(ltxtquery, ltree) -> bool", Immutable, |c| any(c, 1, ltxtquery::matches)),
-    builtin("ltree._ltxtq_exec(ltree[], ltxtquery) -> bool", Immutable, |c| any(c, 0, ltxtquery::matches)),
-    builtin("ltree._ltxtq_rexec(ltxtquery, ltree[]) -> bool", Immutable, |c| any(c, 1, ltxtquery::matches)),
+    builtin("ltree.ltree_isparent(ltree, ltree) -> bool", Immutable, |c| any_element_matches(c, 0, is_ancestor)),
+    builtin("ltree._ltree_isparent(ltree[], ltree) -> bool", Immutable, |c| any_element_matches(c, 0, is_ancestor)),
+    builtin("ltree._ltree_r_risparent(ltree, ltree[]) -> bool", Immutable, |c| any_element_matches(c, 0, is_ancestor)),
+    builtin("ltree.ltree_risparent(ltree, ltree) -> bool", Immutable, |c| any_element_matches(c, 1, is_ancestor)),
+    builtin("ltree._ltree_risparent(ltree[], ltree) -> bool", Immutable, |c| any_element_matches(c, 1, is_ancestor)),
+    builtin("ltree._ltree_r_isparent(ltree, ltree[]) -> bool", Immutable, |c| any_element_matches(c, 1, is_ancestor)),
+    builtin("ltree.ltq_regex(ltree, lquery) -> bool", Immutable, |c| any_element_matches(c, 0, lquery::matches)),
+    builtin("ltree.ltq_rregex(lquery, ltree) -> bool", Immutable, |c| any_element_matches(c, 1, lquery::matches)),
+    builtin("ltree._ltq_regex(ltree[], lquery) -> bool", Immutable, |c| any_element_matches(c, 0, lquery::matches)),
+    builtin("ltree._ltq_rregex(lquery, ltree[]) -> bool", Immutable, |c| any_element_matches(c, 1, lquery::matches)),
+    builtin("ltree.lt_q_regex(ltree, lquery[]) -> bool", Immutable, |c| any_element_matches(c, 0, lquery::matches)),
+    builtin("ltree.lt_q_rregex(lquery[], ltree) -> bool", Immutable, |c| any_element_matches(c, 1, lquery::matches)),
+    builtin("ltree._lt_q_regex(ltree[], lquery[]) -> bool", Immutable, |c| any_element_matches(c, 0, lquery::matches)),
+    builtin("ltree._lt_q_rregex(lquery[], ltree[]) -> bool", Immutable, |c| any_element_matches(c, 1, lquery::matches)),
+    builtin("ltree.ltxtq_exec(ltree, ltxtquery) -> bool", Immutable, |c| any_element_matches(c, 0, ltxtquery::matches)),
+    builtin("ltree.ltxtq_rexec(ltxtquery, ltree) -> bool", Immutable, |c| {
+        any_element_matches(c, 1, ltxtquery::matches)
+    }),
+    builtin("ltree._ltxtq_exec(ltree[], ltxtquery) -> bool", Immutable, |c| {
+        any_element_matches(c, 0, ltxtquery::matches)
+    }),
+    builtin("ltree._ltxtq_rexec(ltxtquery, ltree[]) -> bool", Immutable, |c| {
+        any_element_matches(c, 1, ltxtquery::matches)
+    }),
     builtin("ltree._ltree_extract_isparent(ltree[], ltree) -> ltree", Immutable, |c| first(c, 0, is_ancestor)),
     builtin("ltree._ltree_extract_risparent(ltree[], ltree) -> ltree", Immutable, |c| {
         first(c, 0, |path, ancestor| is_ancestor(ancestor, path))
     }),
     builtin("ltree._ltq_extract_regex(ltree[], lquery) -> ltree", Immutable, |c| first(c, 0, lquery::matches)),
     builtin("ltree._ltxtq_extract_exec(ltree[], ltxtquery) -> ltree", Immutable, |c| first(c, 0, ltxtquery::matches)),
-    builtin("ltree.ltree_addltree(ltree, ltree) -> ltree", Immutable, |c| joined(c.arg(0), c.arg(1))),
-    builtin("ltree.ltree_addtext(ltree, text) -> ltree", Immutable, |c| joined(c.arg(0), &parse(c.text(1))?)),
-    builtin("ltree.ltree_textadd(text, ltree) -> ltree", Immutable, |c| joined(&parse(c.text(0))?, c.arg(1))),
+    builtin("ltree.ltree_addltree(ltree, ltree) -> ltree", Immutable, |c| concat_paths(c.arg(0), c.arg(1))),
+    builtin("ltree.ltree_addtext(ltree, text) -> ltree", Immutable, |c| concat_paths(c.arg(0), &parse(c.text(1))?)),
+    builtin("ltree.ltree_textadd(text, ltree) -> ltree", Immutable, |c| concat_paths(&parse(c.text(0))?, c.arg(1))),
     builtin("ltree.text2ltree(text) -> ltree", Immutable, |c| parse(c.text(0))),
     builtin("ltree.ltree2text(ltree) -> text", Immutable, |c| Ok(to_text(c.arg(0)).into())),
-    builtin("ltree.nlevel(ltree) -> int4", Immutable, |c| Ok(Value::Int4(levels(c.arg(0)) as i32))),
-    builtin("ltree.subltree(ltree, int4, int4) -> ltree", Immutable, |c| part(c.arg(0), c.int(1), c.int(2))),
+    builtin("ltree.nlevel(ltree) -> int4", Immutable, |c| Ok(Value::Int4(level_count(c.arg(0)) as i32))),
+    builtin("ltree.subltree(ltree, int4, int4) -> ltree", Immutable, |c| slice_path(c.arg(0), c.int(1), c.int(2))),
     builtin("ltree.subpath(ltree, int4, int4?) -> ltree", Immutable, subpath),
     builtin("ltree.index(ltree, ltree, int4?) -> int4", Immutable, index),
     builtin("ltree.lca(ltree[]) -> ltree", Immutable, |c| common_ancestor(elements(c.arg(0))?)),
@@ -76,7 +82,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     }),
 ];
 
-type Test = fn(&Value, &Value) -> Result<bool>;
+type PathPredicate = fn(&Value, &Value) -> Result<bool>;
 
 /// A path counts as its own ancestor.
 fn is_ancestor(ancestor: &Value, path: &Value) -> Result<bool> {
@@ -96,7 +102,7 @@ fn elements(value: &Value) -> Result<&[Value]> {
 }
 
 /// The first element of the argument at `place` that passes a test with an element of the other argument, or NULL.
-fn first(call: &Call<'_>, place: usize, test: Test) -> Result<Value> {
+fn first(call: &Call<'_>, place: usize, test: PathPredicate) -> Result<Value> {
     let others = elements(call.arg(1 - place))?;
     for path in elements(call.arg(place))? {
         for other in others {
@@ -109,20 +115,20 @@ fn first(call: &Call<'_>, place: usize, test: Test) -> Result<Value> {
     Ok(Value::Null)
 }
 
-fn any(call: &Call<'_>, place: usize, test: Test) -> Result<Value> {
+fn any_element_matches(call: &Call<'_>, place: usize, test: PathPredicate) -> Result<Value> {
     Ok((!first(call, place, test)?.is_null()).into())
 }
 
-fn levels(path: &Value) -> i64 {
+fn level_count(path: &Value) -> i64 {
     labels(path).count() as i64
 }
 
-fn joined(head: &Value, tail: &Value) -> Result<Value> {
+fn concat_paths(head: &Value, tail: &Value) -> Result<Value> {
     from_labels(labels(head).chain(labels(tail)))
 }
 
-fn part(path: &Value, start: i64, end: i64) -> Result<Value> {
-    if !(0..levels(path)).contains(&start) || end < start {
+fn slice_path(path: &Value, start: i64, end: i64) -> Result<Value> {
+    if !(0..level_count(path)).contains(&start) || end < start {
         return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, "invalid positions"));
     }
     from_labels(labels(path).take(end as usize).skip(start as usize))
@@ -130,20 +136,20 @@ fn part(path: &Value, start: i64, end: i64) -> Result<Value> {
 
 /// A negative start or length counts from the end. As in PostgreSQL, a start may wrap around twice.
 fn subpath(call: &Call<'_>) -> Result<Value> {
-    let count = levels(call.arg(0));
+    let count = level_count(call.arg(0));
     let from_end = |start: i64| if start < 0 { count + start } else { start };
     let start = from_end(from_end(call.int(1)));
-    let end = match call.given(2).and_then(Value::as_i64) {
+    let end = match call.optional_arg(2).and_then(Value::as_i64) {
         None => count,
         Some(length @ ..0) => count + length,
         Some(length) => start + length,
     };
-    part(call.arg(0), start, end)
+    slice_path(call.arg(0), start, end)
 }
 
 fn index(call: &Call<'_>) -> Result<Value> {
     let (wanted, offset) = (bytes(call.arg(1)), call.int(2));
-    let start = if offset < 0 { levels(call.arg(0)) + offset } else { offset };
+    let start = if offset < 0 { level_count(call.arg(0)) + offset } else { offset };
     let mut rest = bytes(call.arg(0));
     for (place, label) in (0..).zip(labels(call.arg(0))).take_while(|_| !wanted.is_empty()) {
         interrupt::spend(1 + wanted.len() / 16)?;

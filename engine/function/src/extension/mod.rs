@@ -31,7 +31,7 @@ const fn available(name: &'static str, version: &'static str, comment: &'static 
 }
 
 /// All extensions, by name.
-pub static AVAILABLE: [AvailableExtension; 14] = [
+pub static AVAILABLE_EXTENSIONS: [AvailableExtension; 14] = [
     available("bloom", "1.0", "bloom access method - signature file based index"),
     available("btree_gin", "1.3", "support for indexing common datatypes in GIN"),
     available("btree_gist", "1.7", "support for indexing common datatypes in GiST"),
@@ -49,18 +49,18 @@ pub static AVAILABLE: [AvailableExtension; 14] = [
 ];
 
 /// The extension of this name.
-pub fn named(name: &str) -> Option<&'static AvailableExtension> {
-    AVAILABLE.iter().find(|extension| extension.name == name)
+pub fn extension_by_name(name: &str) -> Option<&'static AvailableExtension> {
+    AVAILABLE_EXTENSIONS.iter().find(|extension| extension.name == name)
 }
 
 /// The extension that has a function of this bare name, and the name under which it is declared.
-pub fn declaring(name: &str) -> Option<(&'static AvailableExtension, &'static str)> {
-    static BY_BARE_NAME: LazyLock<BTreeMap<&str, (&AvailableExtension, &str)>> = LazyLock::new(|| {
+pub fn extension_of_function(name: &str) -> Option<(&'static AvailableExtension, &'static str)> {
+    static FUNCTIONS_BY_BARE_NAME: LazyLock<BTreeMap<&str, (&AvailableExtension, &str)>> = LazyLock::new(|| {
         let of = |declared: &'static str| {
             let (extension, bare) = declared.split_once('.')?;
-            Some((bare, (named(extension)?, declared)))
+            Some((bare, (extension_by_name(extension)?, declared)))
         };
         crate::names().filter_map(of).collect()
     });
-    BY_BARE_NAME.get(name).copied()
+    FUNCTIONS_BY_BARE_NAME.get(name).copied()
 }

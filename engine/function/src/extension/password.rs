@@ -15,23 +15,23 @@ use std::ops::RangeInclusive;
 const BCRYPT_DIGITS: &[u8; 64] = b"./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
 const MD5_DIGITS: &[u8; 64] = b"./0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 /// The logarithms of the numbers of rounds.
-const COSTS: RangeInclusive<i64> = 4..=31;
+const BCRYPT_COST_RANGE: RangeInclusive<i64> = 4..=31;
 const DEFAULT_COST: i64 = 6;
 const MD5_ROUNDS: i64 = 1_000;
 /// bcrypt ignores the rest of a password.
-const KEY_BYTES: usize = 72;
+const MAX_BCRYPT_PASSWORD_BYTES: usize = 72;
 
 /// A new salt for an algorithm. A `cost` of 0 means the default.
 pub fn salt(algorithm: &str, cost: i64, random: [u8; 16]) -> Result<String> {
     let invalid = |why: &str| Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("gen_salt: {why}")));
     match (algorithm.to_ascii_lowercase().as_str(), cost) {
         ("bf", 0) => salt(algorithm, DEFAULT_COST, random),
-        ("bf", _) if COSTS.contains(&cost) => Ok(format!("$2a${cost:02}${}", bcrypt_text(&random))),
+        ("bf", _) if BCRYPT_COST_RANGE.contains(&cost) => Ok(format!("$2a${cost:02}${}", bcrypt_text(&random))),
         ("md5", 0 | MD5_ROUNDS) => {
             Ok("$1$".chars().chain(random[..8].iter().map(|byte| digit(MD5_DIGITS, (*byte).into()))).collect())
         }
         ("bf" | "md5", _) => invalid("Incorrect number of rounds"),
-        ("des" | "xdes", _) => Err(no_des()),
+        ("des" | "xdes", _) => Err(des_unsupported_error()),
         _ => invalid("Unknown salt algorithm"),
     }
 }
@@ -41,23 +41,23 @@ pub(super) fn crypt(password: &str, setting: &str) -> Result<String> {
     match setting.as_bytes() {
         [b'$', b'1', b'$', rest @ ..] => {
             let length = rest.iter().take(8).take_while(|byte| **byte != b'$').count();
-            md5_crypt(password.as_bytes(), setting.get(3..3 + length).ok_or_else(invalid_salt)?)
+            md5_crypt(password.as_bytes(), setting.get(3..3 + length).ok_or_else(invalid_salt_error)?)
         }
         // This variant repeats an old bug with bytes beyond ASCII.
         [b'$', b'2', b'x', b'$', ..] if !password.is_ascii() => {
             Err(Error::unsupported("$2x$ is not supported for this password", "Hash it anew with gen_salt('bf')."))
         }
         [b'$', b'2', b'a' | b'b' | b'x' | b'y', b'$', ..] => bcrypt(password, setting),
-        [] | [_] => Err(invalid_salt()),
-        _ => Err(no_des()),
+        [] | [_] => Err(invalid_salt_error()),
+        _ => Err(des_unsupported_error()),
     }
 }
 
-fn no_des() -> Error {
+fn des_unsupported_error() -> Error {
     Error::unsupported("password hashes with DES are not supported", "Use gen_salt('bf').")
 }
 
-fn invalid_salt() -> Error {
+fn invalid_salt_error() -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, "invalid salt")
 }
 
@@ -77,7 +77,7 @@ fn bcrypt_text(bytes: &[u8]) -> String {
 /// The cost and the salt.
 fn bcrypt_setting(setting: &[u8]) -> Option<(i64, [u8; 16])> {
     let [_, _, _, _, tens @ b'0'..=b'9', ones @ b'0'..=b'9', b'$', rest @ ..] = setting else { return None };
-    let cost = Some(i64::from(10 * (tens - b'0') + ones - b'0')).filter(|cost| COSTS.contains(cost))?;
+    let cost = Some(i64::from(10 * (tens - b'0') + ones - b'0')).filter(|cost| BCRYPT_COST_RANGE.contains(cost))?;
     let value = |byte: &u8| Some(BCRYPT_DIGITS.iter().position(|known| known == byte)? as u128);
     let (last, first) = rest.get(..22)?.split_last()?;
     let bits = first.iter().try_fold(0, |bits, byte| Some(bits << 6 | value(byte)?))?;
@@ -85,8 +85,8 @@ fn bcrypt_setting(setting: &[u8]) -> Option<(i64, [u8; 16])> {
 }
 
 fn bcrypt(password: &str, setting: &str) -> Result<String> {
-    let (cost, salt) = bcrypt_setting(setting.as_bytes()).ok_or_else(invalid_salt)?;
-    let key: Vec<u8> = password.bytes().chain([0]).take(KEY_BYTES).collect();
+    let (cost, salt) = bcrypt_setting(setting.as_bytes()).ok_or_else(invalid_salt_error)?;
+    let key: Vec<u8> = password.bytes().chain([0]).take(MAX_BCRYPT_PASSWORD_BYTES).collect();
     let mut state = Blowfish::bc_init_state();
     state.salted_expand_key(&salt, &key);
     for _ in 0..1u64 << cost {

@@ -10,9 +10,9 @@ use quorate_types::budget::{ListBuilder, ValueBudget};
 use quorate_types::error::Result;
 use quorate_types::{Text, Type, Value, interrupt};
 
-const SIMILAR: &str = "pg_trgm.similarity_threshold";
-const WORD: &str = "pg_trgm.word_similarity_threshold";
-const STRICT: &str = "pg_trgm.strict_word_similarity_threshold";
+const SIMILARITY_SETTING: &str = "pg_trgm.similarity_threshold";
+const WORD_SIMILARITY_SETTING: &str = "pg_trgm.word_similarity_threshold";
+const STRICT_WORD_SIMILARITY_SETTING: &str = "pg_trgm.strict_word_similarity_threshold";
 
 pub(crate) const OPERATORS: &[(&str, &str)] = &[
     ("%", "pg_trgm.similarity_op"),
@@ -29,42 +29,55 @@ pub(crate) const OPERATORS: &[(&str, &str)] = &[
 
 pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("pg_trgm.show_trgm(text) -> text[]", Immutable, |c| {
-        Ok(ListBuilder::collect(distinct(c.text(0))?.into_iter().map(|it| Ok(value(it))))?.finish(Type::Text))
+        Ok(ListBuilder::collect(distinct_trigrams(c.text(0))?.into_iter().map(|it| Ok(value(it))))?.finish(Type::Text))
     }),
-    builtin("pg_trgm.show_limit() -> float4", Stable, |c| Ok(Value::Float4(threshold(c.arg(0)) as f32))).reads(SIMILAR),
+    builtin("pg_trgm.show_limit() -> float4", Stable, |c| Ok(Value::Float4(threshold(c.arg(0)) as f32)))
+        .with_setting(SIMILARITY_SETTING),
     builtin("pg_trgm.similarity(text, text) -> float4", Immutable, |c| similarity(c).map(Value::Float4)),
     builtin("pg_trgm.similarity_dist(text, text) -> float4", Immutable, |c| distance(similarity(c))),
-    builtin("pg_trgm.similarity_op(text, text) -> bool", Stable, |c| reaches(c, similarity(c))).reads(SIMILAR),
-    builtin("pg_trgm.word_similarity(text, text) -> float4", Immutable, |c| within(c, 1, false).map(Value::Float4)),
-    builtin("pg_trgm.word_similarity_dist_op(text, text) -> float4", Immutable, |c| distance(within(c, 1, false))),
-    builtin("pg_trgm.word_similarity_dist_commutator_op(text, text) -> float4", Immutable, |c| {
-        distance(within(c, 0, false))
+    builtin("pg_trgm.similarity_op(text, text) -> bool", Stable, |c| meets_threshold(c, similarity(c)))
+        .with_setting(SIMILARITY_SETTING),
+    builtin("pg_trgm.word_similarity(text, text) -> float4", Immutable, |c| {
+        word_similarity(c, 1, false).map(Value::Float4)
     }),
-    builtin("pg_trgm.word_similarity_op(text, text) -> bool", Stable, |c| reaches(c, within(c, 1, false))).reads(WORD),
-    builtin("pg_trgm.word_similarity_commutator_op(text, text) -> bool", Stable, |c| reaches(c, within(c, 0, false)))
-        .reads(WORD),
+    builtin("pg_trgm.word_similarity_dist_op(text, text) -> float4", Immutable, |c| {
+        distance(word_similarity(c, 1, false))
+    }),
+    builtin("pg_trgm.word_similarity_dist_commutator_op(text, text) -> float4", Immutable, |c| {
+        distance(word_similarity(c, 0, false))
+    }),
+    builtin("pg_trgm.word_similarity_op(text, text) -> bool", Stable, |c| {
+        meets_threshold(c, word_similarity(c, 1, false))
+    })
+    .with_setting(WORD_SIMILARITY_SETTING),
+    builtin("pg_trgm.word_similarity_commutator_op(text, text) -> bool", Stable, |c| {
+        meets_threshold(c, word_similarity(c, 0, false))
+    })
+    .with_setting(WORD_SIMILARITY_SETTING),
     builtin("pg_trgm.strict_word_similarity(text, text) -> float4", Immutable, |c| {
-        within(c, 1, true).map(Value::Float4)
+        word_similarity(c, 1, true).map(Value::Float4)
     }),
     builtin("pg_trgm.strict_word_similarity_dist_op(text, text) -> float4", Immutable, |c| {
-        distance(within(c, 1, true))
+        distance(word_similarity(c, 1, true))
     }),
     builtin("pg_trgm.strict_word_similarity_dist_commutator_op(text, text) -> float4", Immutable, |c| {
-        distance(within(c, 0, true))
+        distance(word_similarity(c, 0, true))
     }),
-    builtin("pg_trgm.strict_word_similarity_op(text, text) -> bool", Stable, |c| reaches(c, within(c, 1, true)))
-        .reads(STRICT),
-    builtin("pg_trgm.strict_word_similarity_commutator_op(text, text) -> bool", Stable, |c| {
-        reaches(c, within(c, 0, true))
+    builtin("pg_trgm.strict_word_similarity_op(text, text) -> bool", Stable, |c| {
+        meets_threshold(c, word_similarity(c, 1, true))
     })
-    .reads(STRICT),
+    .with_setting(STRICT_WORD_SIMILARITY_SETTING),
+    builtin("pg_trgm.strict_word_similarity_commutator_op(text, text) -> bool", Stable, |c| {
+        meets_threshold(c, word_similarity(c, 0, true))
+    })
+    .with_setting(STRICT_WORD_SIMILARITY_SETTING),
 ];
 
 /// Three characters.
 pub(crate) type Trigram = [char; 3];
 
 /// Visits the trigrams of a part of a text. The flags say that the text is known to begin or end with the part.
-pub(crate) fn each(part: &str, (is_start, is_end): (bool, bool), visit: &mut dyn FnMut(Trigram)) {
+pub(crate) fn for_each_trigram(part: &str, (is_start, is_end): (bool, bool), visit: &mut dyn FnMut(Trigram)) {
     // The two characters before the next, as far as they are known.
     let mut before = [is_start.then_some(' '); 2];
     // A final sigma would depend on what follows the part.
@@ -80,9 +93,9 @@ pub(crate) fn each(part: &str, (is_start, is_end): (bool, bool), visit: &mut dyn
     }
 }
 
-fn in_order(text: &str) -> Result<Vec<Trigram>> {
+fn trigrams_in_order(text: &str) -> Result<Vec<Trigram>> {
     let (_budget, mut all) = (ValueBudget::of(text.len() * size_of::<Trigram>())?, Vec::with_capacity(text.len() + 2));
-    each(text, (true, true), &mut |trigram| all.push(trigram));
+    for_each_trigram(text, (true, true), &mut |trigram| all.push(trigram));
     Ok(all)
 }
 
@@ -93,8 +106,8 @@ fn sorted(mut all: Vec<Trigram>) -> Vec<Trigram> {
 }
 
 /// The trigrams of a text, sorted and each once.
-pub(crate) fn distinct(text: &str) -> Result<Vec<Trigram>> {
-    in_order(text).map(sorted)
+pub(crate) fn distinct_trigrams(text: &str) -> Result<Vec<Trigram>> {
+    trigrams_in_order(text).map(sorted)
 }
 
 pub(crate) fn value(trigram: Trigram) -> Value {
@@ -110,7 +123,7 @@ pub(crate) fn threshold(setting: &Value) -> f64 {
     setting.as_str().and_then(|text| text.parse().ok()).unwrap_or(0.0)
 }
 
-fn reaches(call: &Call<'_>, similarity: Result<f32>) -> Result<Value> {
+fn meets_threshold(call: &Call<'_>, similarity: Result<f32>) -> Result<Value> {
     Ok((f64::from(similarity?) >= threshold(call.arg(2))).into())
 }
 
@@ -119,19 +132,23 @@ fn distance(similarity: Result<f32>) -> Result<Value> {
 }
 
 /// The shared trigrams as a share of all.
-fn share(shared: usize, one: usize, other: usize) -> f32 {
+fn jaccard_similarity(shared: usize, one: usize, other: usize) -> f32 {
     if shared == 0 { 0.0 } else { shared as f32 / (one + other - shared) as f32 }
 }
 
 fn similarity(call: &Call<'_>) -> Result<f32> {
-    let (one, other) = (distinct(call.text(0))?, distinct(call.text(1))?);
-    Ok(share(one.iter().filter(|trigram| other.binary_search(trigram).is_ok()).count(), one.len(), other.len()))
+    let (one, other) = (distinct_trigrams(call.text(0))?, distinct_trigrams(call.text(1))?);
+    Ok(jaccard_similarity(
+        one.iter().filter(|trigram| other.binary_search(trigram).is_ok()).count(),
+        one.len(),
+        other.len(),
+    ))
 }
 
 /// The greatest similarity between one argument and a run of the trigrams of the argument `whole`; if `strict`, of whole words.
 /// As in PostgreSQL, the start of the run only moves forward.
-fn within(call: &Call<'_>, whole: usize, strict: bool) -> Result<f32> {
-    let (wanted, text) = (distinct(call.text(1 - whole))?, in_order(call.text(whole))?);
+fn word_similarity(call: &Call<'_>, whole: usize, strict: bool) -> Result<f32> {
+    let (wanted, text) = (distinct_trigrams(call.text(1 - whole))?, trigrams_in_order(call.text(whole))?);
     let known = sorted(text.clone());
     let ids: Vec<usize> = text.iter().map(|trigram| known.partition_point(|other| other < trigram)).collect();
     let is_wanted: Vec<bool> = known.iter().map(|trigram| wanted.binary_search(trigram).is_ok()).collect();
@@ -149,14 +166,17 @@ fn within(call: &Call<'_>, whole: usize, strict: bool) -> Result<f32> {
         let (mut rest_shared, mut rest_size, run) = (shared, size, start..=end);
         for from in run {
             let may_start = !strict || text[from][1] == ' ';
-            if may_start && share(rest_shared, wanted.len(), rest_size) > share(shared, wanted.len(), size) {
+            if may_start
+                && jaccard_similarity(rest_shared, wanted.len(), rest_size)
+                    > jaccard_similarity(shared, wanted.len(), size)
+            {
                 (start, shared, size) = (from, rest_shared, rest_size);
             }
             if last[ids[from]] == Some(from) {
                 (rest_size, rest_shared) = (rest_size - 1, rest_shared - usize::from(is_wanted[ids[from]]));
             }
         }
-        best = best.max(share(shared, wanted.len(), size));
+        best = best.max(jaccard_similarity(shared, wanted.len(), size));
     }
     Ok(best)
 }

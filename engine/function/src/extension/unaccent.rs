@@ -13,16 +13,16 @@ use std::sync::LazyLock;
 pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("unaccent.unaccent(text) -> text", Stable, |c| unaccent(c.text(0))),
     builtin("unaccent.unaccent(text, text) -> text; unaccent.unaccent(regdictionary, text) -> text", Stable, |c| {
-        let is_own = matches!(c.arg(0), Value::Oid(quorate_types::search::UNACCENT_DICTIONARY));
+        let is_own = matches!(c.arg(0), Value::Oid(quorate_types::search::UNACCENT_DICTIONARY_OID));
         if is_own || c.text(0).rsplit('.').next() == Some("unaccent") {
             return unaccent(c.text(1));
         }
-        let message = format!("text search dictionary \"{}\" does not remove accents", c.shown(0));
+        let message = format!("text search dictionary \"{}\" does not remove accents", c.arg_as_text(0));
         Err(Error::new(SqlState::UNDEFINED_OBJECT, message))
     }),
 ];
 
-static RULES: LazyLock<BTreeMap<char, &'static str>> = LazyLock::new(|| {
+static UNACCENT_RULES: LazyLock<BTreeMap<char, &'static str>> = LazyLock::new(|| {
     let rule = |rule: &'static str| {
         let (code, replacement) = rule.split_once('=')?;
         Some((char::from_u32(u32::from_str_radix(code, 16).ok()?)?, replacement))
@@ -34,7 +34,7 @@ fn unaccent(text: &str) -> Result<Value> {
     let mut out = TextBuilder::default();
     out.push_changed(text, |piece, out| {
         for next in piece.chars() {
-            match (!next.is_ascii()).then(|| RULES.get(&next)).flatten() {
+            match (!next.is_ascii()).then(|| UNACCENT_RULES.get(&next)).flatten() {
                 Some(replacement) => out.push_str(replacement),
                 None => out.push(next),
             }

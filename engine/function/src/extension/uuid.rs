@@ -1,28 +1,28 @@
 //! `uuid-ossp`: time-based, name-based and random UUIDs (RFC 9562). The built-in `uuidv7()` has its layout here too.
 
 use crate::Volatility::{Immutable, Volatile};
-use crate::hosted::{SessionFn, session};
+use crate::hosted::{SessionFn, session_builtin};
 use crate::{Builtin, Call, builtin};
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};
 use sha2::Digest;
 
 /// Microseconds from 1582-10-15, when the clock of UUIDs begins, to 2000-01-01.
-const EPOCH: i64 = 13_165_977_600_000_000;
+const UUID_EPOCH_OFFSET_MICROS: i64 = 13_165_977_600_000_000;
 /// The clock of version 7 counts the twelve bits after its milliseconds too.
 const TICKS_PER_MILLISECOND: i128 = 1 << 12;
 /// The ticks from 1970, when that clock begins, to 2000-01-01.
 const TICKS_BEFORE_2000: i128 = 946_684_800_000 * TICKS_PER_MILLISECOND;
 
 pub(crate) static BUILTINS: &[Builtin] = &[
-    session(
+    session_builtin(
         "uuid-ossp.uuid_generate_v1() -> uuid; uuid-ossp.uuid_generate_v1mc() -> uuid",
         Volatile,
         SessionFn::TimeUuid,
     ),
-    builtin("uuid-ossp.uuid_generate_v3(uuid, text) -> uuid", Immutable, |c| Ok(of_name::<md5::Md5>(c, 3))),
-    session("uuid-ossp.uuid_generate_v4() -> uuid", Volatile, SessionFn::GenRandomUuid),
-    builtin("uuid-ossp.uuid_generate_v5(uuid, text) -> uuid", Immutable, |c| Ok(of_name::<sha1::Sha1>(c, 5))),
+    builtin("uuid-ossp.uuid_generate_v3(uuid, text) -> uuid", Immutable, |c| Ok(name_based_uuid::<md5::Md5>(c, 3))),
+    session_builtin("uuid-ossp.uuid_generate_v4() -> uuid", Volatile, SessionFn::GenRandomUuid),
+    builtin("uuid-ossp.uuid_generate_v5(uuid, text) -> uuid", Immutable, |c| Ok(name_based_uuid::<sha1::Sha1>(c, 5))),
     builtin("uuid-ossp.uuid_nil() -> uuid", Immutable, |_| Ok(Value::Uuid([0; 16]))),
     builtin("uuid-ossp.uuid_ns_dns() -> uuid", Immutable, |_| Ok(namespace(0))),
     builtin("uuid-ossp.uuid_ns_url() -> uuid", Immutable, |_| Ok(namespace(1))),
@@ -35,37 +35,38 @@ fn namespace(number: u128) -> Value {
 }
 
 /// Sets the version and variant bits.
-fn stamped(mut bytes: [u8; 16], version: u8) -> Value {
+fn with_version_and_variant(mut bytes: [u8; 16], version: u8) -> Value {
     bytes[6] = bytes[6] & 0x0f | version << 4;
     bytes[8] = bytes[8] & 0x3f | 0x80;
     Value::Uuid(bytes)
 }
 
-fn of_name<D: Digest>(call: &Call<'_>, version: u8) -> Value {
+fn name_based_uuid<D: Digest>(call: &Call<'_>, version: u8) -> Value {
     let Value::Uuid(namespace) = call.arg(0) else { return Value::Null };
     let digest = D::new().chain_update(namespace).chain_update(call.bytes(1)).finalize();
-    stamped(std::array::from_fn(|at| digest[at]), version)
+    with_version_and_variant(std::array::from_fn(|at| digest[at]), version)
 }
 
 /// A UUID of version 1 for a timestamp. Its node is random, and marked as not being a MAC address.
-pub fn of_time(micros: i64, mut bytes: [u8; 16]) -> Value {
-    let ticks = (micros.wrapping_add(EPOCH).wrapping_mul(10) + i64::from(bytes[0] % 10)).to_be_bytes();
+pub fn uuid_v1(micros: i64, mut bytes: [u8; 16]) -> Value {
+    let ticks =
+        (micros.wrapping_add(UUID_EPOCH_OFFSET_MICROS).wrapping_mul(10) + i64::from(bytes[0] % 10)).to_be_bytes();
     bytes[..8].copy_from_slice(&[4, 5, 6, 7, 2, 3, 0, 1].map(|at| ticks[at]));
     bytes[10] |= 0x03;
-    stamped(bytes, 1)
+    with_version_and_variant(bytes, 1)
 }
 
 /// Microseconds as ticks of the clock of version 7.
-pub fn ticks(micros: i64) -> i128 {
+pub fn micros_to_ticks(micros: i64) -> i128 {
     (i128::from(micros) * TICKS_PER_MILLISECOND).div_euclid(1_000)
 }
 
-/// A UUID of version 7 for a time in [`ticks`] since 2000. The rest of it is taken from `random`.
-pub fn of_ticks(ticks: i128, random: [u8; 16]) -> Result<Value> {
+/// A UUID of version 7 for a time in [`micros_to_ticks`] since 2000. The rest of it is taken from `random`.
+pub fn uuid_v7(ticks: i128, random: [u8; 16]) -> Result<Value> {
     let Some(time) = u128::try_from(TICKS_BEFORE_2000 + ticks).ok().filter(|time| *time < 1 << 60) else {
         return Err(Error::new(SqlState::DATETIME_FIELD_OVERFLOW, "timestamp out of range for UUID version 7"));
     };
     let (milliseconds, fraction) = (time >> 12, time & 0xfff);
     let rest = u128::from_be_bytes(random) >> 64;
-    Ok(stamped(((milliseconds << 80) | (fraction << 64) | rest).to_be_bytes(), 7))
+    Ok(with_version_and_variant(((milliseconds << 80) | (fraction << 64) | rest).to_be_bytes(), 7))
 }

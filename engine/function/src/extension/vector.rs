@@ -5,9 +5,9 @@ use crate::value::as_array;
 use crate::{Builtin, Call, Function, builtin};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::io::binary;
-use quorate_types::named::base::vector::{bytes, expect, from_elements, name};
+use quorate_types::named::base::vector::{bytes, check_typmod_dimensions, from_elements, name};
 use quorate_types::{Array, CastKind, Type, Value, cast, interrupt};
-use quorate_vector::Metric;
+use quorate_vector::DistanceMetric;
 use quorate_vector::Precision::{self, Half, Single};
 use std::sync::Arc;
 
@@ -33,29 +33,29 @@ pub const OPERATORS: &[(&str, &str)] = &[
 ];
 
 /// The metrics, by the ends of the names of their functions. The first that fits counts.
-const METRICS: [(&str, Metric); 6] = [
-    ("l2_distance", Metric::L2),
-    ("l2_squared_distance", Metric::SquaredL2),
-    ("l1_distance", Metric::L1),
-    ("negative_inner_product", Metric::NegativeInnerProduct),
-    ("inner_product", Metric::InnerProduct),
-    ("cosine_distance", Metric::Cosine),
+const METRICS_BY_NAME_SUFFIX: [(&str, DistanceMetric); 6] = [
+    ("l2_distance", DistanceMetric::L2),
+    ("l2_squared_distance", DistanceMetric::SquaredL2),
+    ("l1_distance", DistanceMetric::L1),
+    ("negative_inner_product", DistanceMetric::NegativeInnerProduct),
+    ("inner_product", DistanceMetric::InnerProduct),
+    ("cosine_distance", DistanceMetric::Cosine),
 ];
 
 /// The functions that both types have: `$t` is the name of the type, `$p` its precision.
 macro_rules! functions {
     ($t:literal, $p:ident, norm: $norm:literal, other: $other:literal) => {
         &[
-            functions!(["l2_distance"] ($t, $t) "float8", |c| distance(c, $p, Metric::L2)),
-            functions!(["l1_distance"] ($t, $t) "float8", |c| distance(c, $p, Metric::L1)),
-            functions!(["inner_product"] ($t, $t) "float8", |c| distance(c, $p, Metric::InnerProduct)),
-            functions!(["cosine_distance"] ($t, $t) "float8", |c| distance(c, $p, Metric::Cosine)),
-            functions!([$t "_l2_squared_distance"] ($t, $t) "float8", |c| distance(c, $p, Metric::SquaredL2)),
+            functions!(["l2_distance"] ($t, $t) "float8", |c| distance(c, $p, DistanceMetric::L2)),
+            functions!(["l1_distance"] ($t, $t) "float8", |c| distance(c, $p, DistanceMetric::L1)),
+            functions!(["inner_product"] ($t, $t) "float8", |c| distance(c, $p, DistanceMetric::InnerProduct)),
+            functions!(["cosine_distance"] ($t, $t) "float8", |c| distance(c, $p, DistanceMetric::Cosine)),
+            functions!([$t "_l2_squared_distance"] ($t, $t) "float8", |c| distance(c, $p, DistanceMetric::SquaredL2)),
             functions!([$t "_negative_inner_product"] ($t, $t) "float8", |c| {
-                distance(c, $p, Metric::NegativeInnerProduct)
+                distance(c, $p, DistanceMetric::NegativeInnerProduct)
             }),
             functions!([$t "_spherical_distance"] ($t, $t) "float8", |c| {
-                let product = distance(c, $p, Metric::InnerProduct)?.as_f64().unwrap_or_default();
+                let product = distance(c, $p, DistanceMetric::InnerProduct)?.as_f64().unwrap_or_default();
                 Ok((product.clamp(-1.0, 1.0).acos() / std::f64::consts::PI).into())
             }),
             functions!(["vector_dims"] ($t) "int4", |c| Ok(Value::Int4($p.dimensions(c.bytes(0)) as i32))),
@@ -66,8 +66,8 @@ macro_rules! functions {
             }),
             functions!(["subvector"] ($t, "int4", "int4") $t, |c| subvector($p, c.bytes(0), c.int(1), c.int(2))),
             functions!([$t "_add"] ($t, $t) $t, |c| add($p, c.arg(0), c.arg(1))),
-            functions!([$t "_sub"] ($t, $t) $t, |c| combine($p, c.arg(0), c.arg(1), |a, b| Ok(a - b))),
-            functions!([$t "_mul"] ($t, $t) $t, |c| combine($p, c.arg(0), c.arg(1), |a, b| product($p, a, b))),
+            functions!([$t "_sub"] ($t, $t) $t, |c| apply_elementwise($p, c.arg(0), c.arg(1), |a, b| Ok(a - b))),
+            functions!([$t "_mul"] ($t, $t) $t, |c| apply_elementwise($p, c.arg(0), c.arg(1), |a, b| product($p, a, b))),
             functions!([$t "_concat"] ($t, $t) $t, |c| {
                 from_elements($p, $p.elements(&[c.bytes(0), c.bytes(1)].concat()))
             }),
@@ -102,10 +102,10 @@ macro_rules! functions {
     };
 }
 
-pub static OF_VECTOR: &[Builtin] = functions!("vector", Single, norm: "vector_norm", other: "halfvec");
-pub static OF_HALFVEC: &[Builtin] = functions!("halfvec", Half, norm: "l2_norm", other: "vector");
+pub static VECTOR_BUILTINS: &[Builtin] = functions!("vector", Single, norm: "vector_norm", other: "halfvec");
+pub static HALFVEC_BUILTINS: &[Builtin] = functions!("halfvec", Half, norm: "l2_norm", other: "vector");
 
-pub static OTHERS: &[Builtin] = &[
+pub static OTHER_BUILTINS: &[Builtin] = &[
     // Without it, the implicit cast to `halfvec` would round the elements.
     builtin("vector.l2_norm(vector) -> float8", Immutable, |c| Ok(norm(Single, c.bytes(0)).into())),
     builtin("vector.hamming_distance(bit, bit) -> float8", Immutable, |c| {
@@ -117,20 +117,23 @@ pub static OTHERS: &[Builtin] = &[
 ];
 
 /// A distance function with one argument fixed; `None` for another function, or for NULL.
-pub fn query(function: Function, fixed: &Value) -> Option<QueryVector> {
-    let mut families = [(OF_VECTOR, Single), (OF_HALFVEC, Half)].into_iter();
+pub fn query_vector_for(function: Function, fixed: &Value) -> Option<QueryVector> {
+    let mut families = [(VECTOR_BUILTINS, Single), (HALFVEC_BUILTINS, Half)].into_iter();
     let (_, precision) = families.find(|(family, _)| matches!(fixed, Value::Bytea(_)) && family.contains(function))?;
-    let (_, metric) = METRICS.iter().find(|(end, _)| function.name().ends_with(end))?;
+    let (_, metric) = METRICS_BY_NAME_SUFFIX.iter().find(|(end, _)| function.name().ends_with(end))?;
     Some(QueryVector::new(*metric, precision, bytes(fixed)))
 }
 
-fn distance(call: &Call<'_>, precision: Precision, metric: Metric) -> Result<Value> {
+fn distance(call: &Call<'_>, precision: Precision, metric: DistanceMetric) -> Result<Value> {
     let (one, other) = (call.bytes(0), call.bytes(1));
     interrupt::spend(one.len() / 256)?;
-    metric.between(precision, one, other).map(Value::Float8).ok_or_else(|| different(precision, one, other))
+    metric
+        .distance_between(precision, one, other)
+        .map(Value::Float8)
+        .ok_or_else(|| dimension_mismatch_error(precision, one, other))
 }
 
-fn different(precision: Precision, one: &[u8], other: &[u8]) -> Error {
+fn dimension_mismatch_error(precision: Precision, one: &[u8], other: &[u8]) -> Error {
     let [one, other] = [one, other].map(|stored| precision.dimensions(stored));
     Error::new(SqlState::DATA_EXCEPTION, format!("different {} dimensions {one} and {other}", name(precision)))
 }
@@ -154,28 +157,33 @@ fn subvector(precision: Precision, stored: &[u8], start: i64, count: i64) -> Res
 }
 
 pub(crate) fn add(precision: Precision, one: &Value, other: &Value) -> Result<Value> {
-    combine(precision, one, other, |a, b| Ok(a + b))
+    apply_elementwise(precision, one, other, |a, b| Ok(a + b))
 }
 
 fn product(precision: Precision, a: f32, b: f32) -> Result<f32> {
-    if precision.round(a * b) == 0.0 && a != 0.0 && b != 0.0 { Err(out_of_range("underflow")) } else { Ok(a * b) }
+    if precision.round(a * b) == 0.0 && a != 0.0 && b != 0.0 { Err(out_of_range_error("underflow")) } else { Ok(a * b) }
 }
 
 /// Applies an operator to each pair of elements.
-fn combine(precision: Precision, one: &Value, other: &Value, op: impl Fn(f32, f32) -> Result<f32>) -> Result<Value> {
+fn apply_elementwise(
+    precision: Precision,
+    one: &Value,
+    other: &Value,
+    op: impl Fn(f32, f32) -> Result<f32>,
+) -> Result<Value> {
     let (one, other) = (bytes(one), bytes(other));
     if one.len() != other.len() {
-        return Err(different(precision, one, other));
+        return Err(dimension_mismatch_error(precision, one, other));
     }
     let element = |(a, b)| match precision.round(op(a, b)?) {
         number if number.is_finite() => Ok(number),
-        _ => Err(out_of_range("overflow")),
+        _ => Err(out_of_range_error("overflow")),
     };
     let numbers = precision.elements(one).zip(precision.elements(other)).map(element);
     from_elements(precision, numbers.collect::<Result<Vec<f32>>>()?.into_iter())
 }
 
-fn out_of_range(how: &str) -> Error {
+fn out_of_range_error(how: &str) -> Error {
     Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, format!("value out of range: {how}"))
 }
 
@@ -189,7 +197,7 @@ fn send(call: &Call<'_>) -> Result<Value> {
 fn convert(call: &Call<'_>) -> Result<Value> {
     let value = cast(call.arg(0), call.arg_type(0), call.ty, CastKind::Explicit, call.types)?;
     if let Some(precision) = call.ty.vector_precision() {
-        expect(precision.dimensions(bytes(&value)), call.int(1) as i32)?;
+        check_typmod_dimensions(precision.dimensions(bytes(&value)), call.int(1) as i32)?;
     }
     Ok(value)
 }
@@ -245,10 +253,10 @@ impl VectorSums {
         if self.sums.is_empty() {
             self.sums.resize(numbers.len(), 0.0);
         }
-        expect(numbers.len(), i32::try_from(self.sums.len()).unwrap_or(i32::MAX))?;
+        check_typmod_dimensions(numbers.len(), i32::try_from(self.sums.len()).unwrap_or(i32::MAX))?;
         self.count += count;
         self.sums.iter_mut().zip(numbers).for_each(|(sum, number)| *sum += number);
-        if self.sums.iter().any(|sum| sum.is_infinite()) { Err(out_of_range("overflow")) } else { Ok(()) }
+        if self.sums.iter().any(|sum| sum.is_infinite()) { Err(out_of_range_error("overflow")) } else { Ok(()) }
     }
 
     pub(crate) fn mean(&self, precision: Precision) -> Result<Value> {

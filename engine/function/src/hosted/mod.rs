@@ -4,28 +4,28 @@ pub(crate) mod catalog;
 pub(crate) mod privilege;
 pub(crate) mod session;
 
-pub use catalog::{CatalogFn, PARTITION_OF, TypeFact};
-pub use privilege::{MAY_EXECUTE, PrivilegeFn};
+pub use catalog::{CatalogFn, PARTITION_OF_BUILTIN, TypeAttribute};
+pub use privilege::{MAY_EXECUTE_BUILTIN, PrivilegeFn};
 pub use session::SessionFn;
 
-use crate::{Body, Builtin, Volatility};
+use crate::{Builtin, BuiltinBody, Volatility};
 
 /// Each family has one exhaustive `match` in the executor, so a new tag does not compile until it has a body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum HostedTag {
+pub enum ExecutorFnTag {
     Session(SessionFn),
     Catalog(CatalogFn),
     Privilege(PrivilegeFn),
 }
 
-pub(crate) const fn session(signatures: &'static str, volatility: Volatility, tag: SessionFn) -> Builtin {
-    Builtin::new(signatures, volatility, Body::Hosted(HostedTag::Session(tag)))
+pub(crate) const fn session_builtin(signatures: &'static str, volatility: Volatility, tag: SessionFn) -> Builtin {
+    Builtin::new(signatures, volatility, BuiltinBody::Hosted(ExecutorFnTag::Session(tag)))
 }
 
-const fn catalog(signatures: &'static str, volatility: Volatility, tag: CatalogFn) -> Builtin {
-    Builtin::new(signatures, volatility, Body::Hosted(HostedTag::Catalog(tag)))
+const fn catalog_builtin(signatures: &'static str, volatility: Volatility, tag: CatalogFn) -> Builtin {
+    Builtin::new(signatures, volatility, BuiltinBody::Hosted(ExecutorFnTag::Catalog(tag)))
 }
 
-const fn privilege(signatures: &'static str, volatility: Volatility, tag: PrivilegeFn) -> Builtin {
-    Builtin::new(signatures, volatility, Body::Hosted(HostedTag::Privilege(tag)))
+const fn privilege_builtin(signatures: &'static str, volatility: Volatility, tag: PrivilegeFn) -> Builtin {
+    Builtin::new(signatures, volatility, BuiltinBody::Hosted(ExecutorFnTag::Privilege(tag)))
 }

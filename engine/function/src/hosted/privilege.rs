@@ -1,6 +1,6 @@
 //! Functions that test or build privileges.
 
-use super::privilege;
+use super::privilege_builtin;
 use crate::Builtin;
 use crate::Volatility::{Immutable, Stable};
 use PrivilegeFn as F;
@@ -27,24 +27,24 @@ pub enum PrivilegeFn {
 }
 
 /// True, or an error unless the current role may call all these functions. It guards the stored expressions that have inlined them.
-pub static MAY_EXECUTE: Builtin = privilege("may_execute(oid...) -> bool", Stable, F::MayExecute);
+pub static MAY_EXECUTE_BUILTIN: Builtin = privilege_builtin("may_execute(oid...) -> bool", Stable, F::MayExecute);
 
 pub(crate) static BUILTINS: &[Builtin] = &[
-    privilege("has_table_privilege(any, any, text?) -> bool", Stable, F::HasTablePrivilege),
-    privilege("has_any_column_privilege(any, any, text?) -> bool", Stable, F::HasAnyColumnPrivilege),
-    privilege("has_column_privilege(any, any, any, text?) -> bool", Stable, F::HasColumnPrivilege),
-    privilege("has_schema_privilege(any, any, text?) -> bool", Stable, F::HasSchemaPrivilege),
-    privilege("has_database_privilege(any, any, text?) -> bool", Stable, F::HasDatabasePrivilege),
-    privilege("has_function_privilege(any, any, text?) -> bool", Stable, F::HasFunctionPrivilege),
-    privilege("has_sequence_privilege(any, any, text?) -> bool", Stable, F::HasSequencePrivilege),
-    privilege("has_tablespace_privilege(any, any, text?) -> bool", Stable, F::HasTablespacePrivilege),
-    privilege("has_type_privilege(any, any, text?) -> bool", Stable, F::HasTypePrivilege),
-    privilege("has_language_privilege(any, any, text?) -> bool", Stable, F::HasLanguagePrivilege),
-    privilege("has_parameter_privilege(any, any, text?) -> bool", Stable, F::HasParameterPrivilege),
-    privilege("pg_has_role(any, any, text?) -> bool", Stable, F::HasRole),
-    privilege("acldefault(\"char\", oid) -> text[]", Immutable, F::AclDefault),
-    privilege("makeaclitem(oid, oid, text, bool) -> text", Immutable, F::MakeAclItem),
-    privilege(
+    privilege_builtin("has_table_privilege(any, any, text?) -> bool", Stable, F::HasTablePrivilege),
+    privilege_builtin("has_any_column_privilege(any, any, text?) -> bool", Stable, F::HasAnyColumnPrivilege),
+    privilege_builtin("has_column_privilege(any, any, any, text?) -> bool", Stable, F::HasColumnPrivilege),
+    privilege_builtin("has_schema_privilege(any, any, text?) -> bool", Stable, F::HasSchemaPrivilege),
+    privilege_builtin("has_database_privilege(any, any, text?) -> bool", Stable, F::HasDatabasePrivilege),
+    privilege_builtin("has_function_privilege(any, any, text?) -> bool", Stable, F::HasFunctionPrivilege),
+    privilege_builtin("has_sequence_privilege(any, any, text?) -> bool", Stable, F::HasSequencePrivilege),
+    privilege_builtin("has_tablespace_privilege(any, any, text?) -> bool", Stable, F::HasTablespacePrivilege),
+    privilege_builtin("has_type_privilege(any, any, text?) -> bool", Stable, F::HasTypePrivilege),
+    privilege_builtin("has_language_privilege(any, any, text?) -> bool", Stable, F::HasLanguagePrivilege),
+    privilege_builtin("has_parameter_privilege(any, any, text?) -> bool", Stable, F::HasParameterPrivilege),
+    privilege_builtin("pg_has_role(any, any, text?) -> bool", Stable, F::HasRole),
+    privilege_builtin("acldefault(\"char\", oid) -> text[]", Immutable, F::AclDefault),
+    privilege_builtin("makeaclitem(oid, oid, text, bool) -> text", Immutable, F::MakeAclItem),
+    privilege_builtin(
         "aclexplode(text[]) -> setof (grantor oid, grantee oid, privilege_type text, is_grantable bool)",
         Stable,
         F::AclExplode,

@@ -1,6 +1,6 @@
 //! Functions of the session, its sequences and the cluster.
 
-use super::session;
+use super::session_builtin;
 use crate::Builtin;
 use crate::Volatility::{Stable, Volatile};
 use SessionFn as F;
@@ -90,145 +90,157 @@ pub enum SessionFn {
 }
 
 pub(crate) static BUILTINS: &[Builtin] = &[
-    session("random() -> float8", Volatile, F::Random),
-    session("statement_timestamp() -> timestamptz", Stable, F::StatementTimestamp),
-    session("clock_timestamp() -> timestamptz", Volatile, F::ClockTimestamp),
-    session("timeofday() -> text", Volatile, F::TimeOfDay),
-    session("gen_random_uuid() -> uuid; uuidv4() -> uuid", Volatile, F::GenRandomUuid),
-    session("uuidv7(shift interval?) -> uuid", Volatile, F::OrderedUuid),
-    session("nextval(regclass) -> int8", Volatile, F::NextVal),
-    session("currval(regclass) -> int8", Volatile, F::CurrVal),
-    session("setval(regclass, int8, bool?) -> int8", Volatile, F::SetVal),
-    session("lastval() -> int8", Volatile, F::LastVal),
-    session("version() -> text", Stable, F::Version),
-    session("current_database() -> name", Stable, F::CurrentDatabase),
-    session("current_schema() -> name", Stable, F::CurrentSchema),
-    session("current_schemas(bool) -> name[]", Stable, F::CurrentSchemas),
-    session("current_setting(text, bool?) -> text", Stable, F::CurrentSetting),
-    session("set_config(text, text, bool) -> text", Volatile, F::SetConfig).takes_nulls(),
-    session("pg_backend_pid() -> int4", Stable, F::BackendPid),
-    session("pg_notify(text, text) -> void", Volatile, F::Notify).takes_nulls(),
-    session("pg_listening_channels() -> setof text", Stable, F::ListeningChannels),
-    session("pg_notification_queue_usage() -> float8", Volatile, F::NotificationQueueUsage),
-    session("pg_sleep(float8) -> void", Volatile, F::Sleep),
-    session("pg_typeof(any) -> regtype", Stable, F::TypeOf).takes_nulls(),
-    session("txid_current() -> int8; pg_current_xact_id() -> int8", Volatile, F::TxidCurrent),
-    session(
+    session_builtin("random() -> float8", Volatile, F::Random),
+    session_builtin("statement_timestamp() -> timestamptz", Stable, F::StatementTimestamp),
+    session_builtin("clock_timestamp() -> timestamptz", Volatile, F::ClockTimestamp),
+    session_builtin("timeofday() -> text", Volatile, F::TimeOfDay),
+    session_builtin("gen_random_uuid() -> uuid; uuidv4() -> uuid", Volatile, F::GenRandomUuid),
+    session_builtin("uuidv7(shift interval?) -> uuid", Volatile, F::OrderedUuid),
+    session_builtin("nextval(regclass) -> int8", Volatile, F::NextVal),
+    session_builtin("currval(regclass) -> int8", Volatile, F::CurrVal),
+    session_builtin("setval(regclass, int8, bool?) -> int8", Volatile, F::SetVal),
+    session_builtin("lastval() -> int8", Volatile, F::LastVal),
+    session_builtin("version() -> text", Stable, F::Version),
+    session_builtin("current_database() -> name", Stable, F::CurrentDatabase),
+    session_builtin("current_schema() -> name", Stable, F::CurrentSchema),
+    session_builtin("current_schemas(bool) -> name[]", Stable, F::CurrentSchemas),
+    session_builtin("current_setting(text, bool?) -> text", Stable, F::CurrentSetting),
+    session_builtin("set_config(text, text, bool) -> text", Volatile, F::SetConfig).takes_nulls(),
+    session_builtin("pg_backend_pid() -> int4", Stable, F::BackendPid),
+    session_builtin("pg_notify(text, text) -> void", Volatile, F::Notify).takes_nulls(),
+    session_builtin("pg_listening_channels() -> setof text", Stable, F::ListeningChannels),
+    session_builtin("pg_notification_queue_usage() -> float8", Volatile, F::NotificationQueueUsage),
+    session_builtin("pg_sleep(float8) -> void", Volatile, F::Sleep),
+    session_builtin("pg_typeof(any) -> regtype", Stable, F::TypeOf).takes_nulls(),
+    session_builtin("txid_current() -> int8; pg_current_xact_id() -> int8", Volatile, F::TxidCurrent),
+    session_builtin(
         "txid_current_if_assigned() -> int8; pg_current_xact_id_if_assigned() -> int8",
         Volatile,
         F::TxidIfAssigned,
     ),
-    session("age(xid) -> int4", Volatile, F::TransactionAge),
-    session("pg_ls_tmpdir(oid?) -> setof (name text, size int8, modification timestamptz)", Volatile, F::SpilledFiles),
-    session("pg_is_in_recovery() -> bool", Volatile, F::IsInRecovery),
-    session("pg_postmaster_start_time() -> timestamptz", Stable, F::PostmasterStartTime),
-    session("pg_conf_load_time() -> timestamptz", Stable, F::ConfLoadTime),
-    session("pg_client_encoding() -> name", Stable, F::ClientEncoding),
-    session("inet_client_addr() -> text", Stable, F::InetClientAddr),
-    session("inet_client_port() -> int4", Stable, F::InetClientPort),
-    session("inet_server_addr() -> text", Stable, F::InetServerAddr),
-    session("inet_server_port() -> int4", Stable, F::InetServerPort),
-    session(
+    session_builtin("age(xid) -> int4", Volatile, F::TransactionAge),
+    session_builtin(
+        "pg_ls_tmpdir(oid?) -> setof (name text, size int8, modification timestamptz)",
+        Volatile,
+        F::SpilledFiles,
+    ),
+    session_builtin("pg_is_in_recovery() -> bool", Volatile, F::IsInRecovery),
+    session_builtin("pg_postmaster_start_time() -> timestamptz", Stable, F::PostmasterStartTime),
+    session_builtin("pg_conf_load_time() -> timestamptz", Stable, F::ConfLoadTime),
+    session_builtin("pg_client_encoding() -> name", Stable, F::ClientEncoding),
+    session_builtin("inet_client_addr() -> text", Stable, F::InetClientAddr),
+    session_builtin("inet_client_port() -> int4", Stable, F::InetClientPort),
+    session_builtin("inet_server_addr() -> text", Stable, F::InetServerAddr),
+    session_builtin("inet_server_port() -> int4", Stable, F::InetServerPort),
+    session_builtin(
         "pg_advisory_lock(int8) -> void; pg_advisory_lock(int4, int4) -> void",
         Volatile,
         F::AdvisoryLock { shared: false, xact: false, waits: true },
     ),
-    session(
+    session_builtin(
         "pg_advisory_lock_shared(int8) -> void; pg_advisory_lock_shared(int4, int4) -> void",
         Volatile,
         F::AdvisoryLock { shared: true, xact: false, waits: true },
     ),
-    session(
+    session_builtin(
         "pg_advisory_xact_lock(int8) -> void; pg_advisory_xact_lock(int4, int4) -> void",
         Volatile,
         F::AdvisoryLock { shared: false, xact: true, waits: true },
     ),
-    session(
+    session_builtin(
         "pg_advisory_xact_lock_shared(int8) -> void; pg_advisory_xact_lock_shared(int4, int4) -> void",
         Volatile,
         F::AdvisoryLock { shared: true, xact: true, waits: true },
     ),
-    session(
+    session_builtin(
         "pg_try_advisory_lock(int8) -> bool; pg_try_advisory_lock(int4, int4) -> bool",
         Volatile,
         F::AdvisoryLock { shared: false, xact: false, waits: false },
     ),
-    session(
+    session_builtin(
         "pg_try_advisory_lock_shared(int8) -> bool; pg_try_advisory_lock_shared(int4, int4) -> bool",
         Volatile,
         F::AdvisoryLock { shared: true, xact: false, waits: false },
     ),
-    session(
+    session_builtin(
         "pg_try_advisory_xact_lock(int8) -> bool; pg_try_advisory_xact_lock(int4, int4) -> bool",
         Volatile,
         F::AdvisoryLock { shared: false, xact: true, waits: false },
     ),
-    session(
+    session_builtin(
         "pg_try_advisory_xact_lock_shared(int8) -> bool; pg_try_advisory_xact_lock_shared(int4, int4) -> bool",
         Volatile,
         F::AdvisoryLock { shared: true, xact: true, waits: false },
     ),
-    session(
+    session_builtin(
         "pg_advisory_unlock(int8) -> bool; pg_advisory_unlock(int4, int4) -> bool",
         Volatile,
         F::AdvisoryUnlock { shared: false },
     ),
-    session(
+    session_builtin(
         "pg_advisory_unlock_shared(int8) -> bool; pg_advisory_unlock_shared(int4, int4) -> bool",
         Volatile,
         F::AdvisoryUnlock { shared: true },
     ),
-    session("pg_export_snapshot() -> text", Volatile, F::ExportSnapshot),
-    session("pg_advisory_unlock_all() -> void", Volatile, F::AdvisoryUnlockAll),
-    session("pg_cancel_backend(int4) -> bool", Volatile, F::CancelBackend),
-    session("pg_terminate_backend(int4, int8?) -> bool", Volatile, F::TerminateBackend),
-    session("pg_blocking_pids(int4) -> int4[]", Volatile, F::BlockingPids),
-    session("pg_stat_statements_reset() -> void", Volatile, F::ResetStatements),
-    session("pg_stat_reset() -> void", Volatile, F::ResetCounters),
-    session("quorate.create_join_token() -> text", Volatile, F::CreateJoinToken),
-    session("quorate.revoke_join_token(text) -> bool", Volatile, F::RevokeJoinToken),
-    session("quorate.decommission_node(int8) -> void", Volatile, F::DecommissionNode),
-    session("quorate.recommission_node(int8) -> void", Volatile, F::RecommissionNode),
-    session("quorate.scrub() -> int8", Volatile, F::Scrub),
-    session("quorate.node_of(regclass) -> int8; quorate.node_of(regclass, any...) -> int8", Volatile, F::NodeOf),
-    session("quorate.drain_node(int8) -> void", Volatile, F::DrainNode),
-    session("quorate.set_cluster_setting(text, text) -> void", Volatile, F::SetClusterSetting),
-    session("quorate.remove_node(int8) -> void", Volatile, F::RemoveNode),
-    session("quorate.ca_certificate() -> text", Volatile, F::CaCertificate),
-    session("quorate.txn_status(text) -> text", Volatile, F::TxnStatus),
-    session(
+    session_builtin("pg_export_snapshot() -> text", Volatile, F::ExportSnapshot),
+    session_builtin("pg_advisory_unlock_all() -> void", Volatile, F::AdvisoryUnlockAll),
+    session_builtin("pg_cancel_backend(int4) -> bool", Volatile, F::CancelBackend),
+    session_builtin("pg_terminate_backend(int4, int8?) -> bool", Volatile, F::TerminateBackend),
+    session_builtin("pg_blocking_pids(int4) -> int4[]", Volatile, F::BlockingPids),
+    session_builtin("pg_stat_statements_reset() -> void", Volatile, F::ResetStatements),
+    session_builtin("pg_stat_reset() -> void", Volatile, F::ResetCounters),
+    session_builtin("quorate.create_join_token() -> text", Volatile, F::CreateJoinToken),
+    session_builtin("quorate.revoke_join_token(text) -> bool", Volatile, F::RevokeJoinToken),
+    session_builtin("quorate.decommission_node(int8) -> void", Volatile, F::DecommissionNode),
+    session_builtin("quorate.recommission_node(int8) -> void", Volatile, F::RecommissionNode),
+    session_builtin("quorate.scrub() -> int8", Volatile, F::Scrub),
+    session_builtin(
+        "quorate.node_of(regclass) -> int8; quorate.node_of(regclass, any...) -> int8",
+        Volatile,
+        F::NodeOf,
+    ),
+    session_builtin("quorate.drain_node(int8) -> void", Volatile, F::DrainNode),
+    session_builtin("quorate.set_cluster_setting(text, text) -> void", Volatile, F::SetClusterSetting),
+    session_builtin("quorate.remove_node(int8) -> void", Volatile, F::RemoveNode),
+    session_builtin("quorate.ca_certificate() -> text", Volatile, F::CaCertificate),
+    session_builtin("quorate.txn_status(text) -> text", Volatile, F::TxnStatus),
+    session_builtin(
         "quorate.changes(after int8 = NULL, upto int8 = NULL, relation regclass = NULL) -> setof (commit_id int8, \
          time timestamptz, table_name text, op text, old jsonb, new jsonb, key jsonb, schema_name text)",
         Volatile,
         F::Changes,
     )
     .takes_nulls(),
-    session("quorate.last_commit_id() -> int8", Volatile, F::LastCommitId),
-    session(
+    session_builtin("quorate.last_commit_id() -> int8", Volatile, F::LastCommitId),
+    session_builtin(
         "quorate.wait_for_changes(after int8, timeout interval = NULL, relation regclass = NULL) -> int8",
         Volatile,
         F::WaitForChanges,
     )
     .takes_nulls(),
-    session("quorate.create_cursor(name text, after int8?) -> int8", Volatile, F::CreateCursor),
-    session("quorate.advance_cursor(name text, upto int8) -> int8", Volatile, F::AdvanceCursor),
-    session("quorate.drop_cursor(name text) -> void", Volatile, F::DropCursor),
-    session(
+    session_builtin("quorate.create_cursor(name text, after int8?) -> int8", Volatile, F::CreateCursor),
+    session_builtin("quorate.advance_cursor(name text, upto int8) -> int8", Volatile, F::AdvanceCursor),
+    session_builtin("quorate.drop_cursor(name text) -> void", Volatile, F::DropCursor),
+    session_builtin(
         "pg_create_logical_replication_slot(slot_name name, plugin name, temporary bool = false, twophase bool = false) \
          -> (slot_name name, lsn pg_lsn)",
         Volatile,
         F::CreateSlot,
     ),
-    session("pg_drop_replication_slot(name) -> void", Volatile, F::DropSlot),
-    session(
+    session_builtin("pg_drop_replication_slot(name) -> void", Volatile, F::DropSlot),
+    session_builtin(
         "pg_replication_slot_advance(slot_name name, upto_lsn pg_lsn) -> (slot_name name, end_lsn pg_lsn)",
         Volatile,
         F::AdvanceSlot,
     ),
-    session(
+    session_builtin(
         "pg_current_wal_lsn() -> pg_lsn; pg_current_wal_insert_lsn() -> pg_lsn; pg_current_wal_flush_lsn() -> pg_lsn",
         Volatile,
         F::CurrentPosition,
     ),
-    session("pg_last_wal_receive_lsn() -> pg_lsn; pg_last_wal_replay_lsn() -> pg_lsn", Volatile, F::StandbyPosition),
+    session_builtin(
+        "pg_last_wal_receive_lsn() -> pg_lsn; pg_last_wal_replay_lsn() -> pg_lsn",
+        Volatile,
+        F::StandbyPosition,
+    ),
 ];

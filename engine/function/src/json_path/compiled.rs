@@ -7,7 +7,7 @@
 //! need the whole document.
 
 use super::{Accessor, Expr};
-use crate::json::tree;
+use crate::json::json_tree;
 use quorate_types::error::Result;
 use quorate_types::json::Selection;
 use quorate_types::jsonpath::{self, Invocation, JsonPath, Method};
@@ -15,7 +15,7 @@ use quorate_types::{Json, Value, stack};
 use std::cell::RefCell;
 use std::sync::Arc;
 
-const MAX_CACHED: usize = 16;
+const MAX_CACHED_PATHS: usize = 16;
 /// A longer path is neither cached nor searched for names.
 const MAX_PATH_BYTES: usize = 1 << 10;
 
@@ -42,7 +42,7 @@ impl PathCache {
         }
         let mut keys = Vec::new();
         let compiled = Arc::new(CompiledPath { keys: add_keys(&path.root, &mut keys).map(|()| keys), path });
-        if cached.len() == MAX_CACHED {
+        if cached.len() == MAX_CACHED_PATHS {
             cached.remove(0);
         }
         cached.push((text.to_owned(), compiled.clone()));
@@ -52,10 +52,10 @@ impl PathCache {
 
 impl CompiledPath {
     /// A tree on which the path has the same items as on `document`. Objects among them are whole only if they `are_returned`.
-    pub fn tree(&self, document: &Value, are_returned: bool) -> Result<Arc<Json>> {
+    pub fn parse_reachable_parts(&self, document: &Value, are_returned: bool) -> Result<Arc<Json>> {
         let returned = if are_returned { last_key(&self.path.root).map(Some) } else { Some(None) };
         let (Value::Json(text), Some(keys), Some(returned)) = (document, &self.keys, returned) else {
-            return tree(document);
+            return json_tree(document);
         };
         let select = |key: &str| match keys.iter().any(|named| named == key) {
             true if returned == Some(key) => Selection::Whole,
@@ -74,7 +74,7 @@ fn last_key(expr: &Expr) -> Option<&str> {
 
 /// `None` if the expression may reach members that it does not name.
 fn add_keys(expr: &Expr, keys: &mut Vec<String>) -> Option<()> {
-    stack::deeper(|| match expr {
+    stack::with_enough_stack(|| match expr {
         Expr::Root | Expr::Current | Expr::Last | Expr::Variable(_) | Expr::Literal(_) => Some(()),
         Expr::Sign(_, input)
         | Expr::Not(input)

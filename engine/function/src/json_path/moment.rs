@@ -7,7 +7,7 @@ use quorate_types::{TextStyle, TypeContext};
 use std::cmp::Ordering;
 
 /// The forms that are tried without a template.
-const ISO: [&str; 10] = [
+const ISO_DATETIME_TEMPLATES: [&str; 10] = [
     "YYYY-MM-DD",
     "HH24:MI:SSTZH:TZM",
     "HH24:MI:SSTZH",
@@ -33,17 +33,20 @@ pub(super) struct PathDateTime {
 impl PathDateTime {
     pub(super) fn read(text: &str, template: Option<&str>) -> Result<PathDateTime> {
         if let Some(template) = template {
-            return PathDateTime::by_template(text, template);
+            return PathDateTime::parse_with_template(text, template);
         }
-        ISO.iter().find_map(|template| PathDateTime::by_template(text, template).ok()).ok_or_else(|| {
-            let message = format!("datetime format is not recognized: \"{text}\"");
-            Error::new(SqlState::INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION, message)
-                .with_hint("Use a datetime template argument to specify the input data format.")
-        })
+        ISO_DATETIME_TEMPLATES
+            .iter()
+            .find_map(|template| PathDateTime::parse_with_template(text, template).ok())
+            .ok_or_else(|| {
+                let message = format!("datetime format is not recognized: \"{text}\"");
+                Error::new(SqlState::INVALID_ARGUMENT_FOR_SQL_JSON_DATETIME_FUNCTION, message)
+                    .with_hint("Use a datetime template argument to specify the input data format.")
+            })
     }
 
-    fn by_template(text: &str, template: &str) -> Result<PathDateTime> {
-        let (read, has_date, has_time) = to_char::read_exactly(text, template)?;
+    fn parse_with_template(text: &str, template: &str) -> Result<PathDateTime> {
+        let (read, has_date, has_time) = to_char::parse_datetime_strict(text, template)?;
         let message = match (has_date, has_time, read.offset) {
             (false, false, _) => "datetime format is not dated and not timed",
             (true, false, Some(_)) => "datetime format is zoned but not timed",

@@ -58,7 +58,7 @@ pub fn is_in_postgres(name: &str) -> bool {
 
 /// Whether this is a function of SQL/JSON. They are syntax in PostgreSQL, with clauses among their arguments.
 pub fn is_sql_json(name: &str) -> bool {
-    const ENDINGS: [&str; 10] =
+    const SQL_JSON_NAME_SUFFIXES: [&str; 10] =
         ["array", "arrayagg", "exists", "object", "objectagg", "query", "scalar", "serialize", "table", "value"];
-    name.strip_prefix("json_").is_some_and(|ending| ENDINGS.contains(&ending))
+    name.strip_prefix("json_").is_some_and(|ending| SQL_JSON_NAME_SUFFIXES.contains(&ending))
 }

@@ -21,7 +21,7 @@ pub struct RegexFlags {
 
 impl RegexFlags {
     /// Only the case is ignored, or nothing.
-    pub fn folding(fold: bool) -> RegexFlags {
+    pub fn with_ignore_case(fold: bool) -> RegexFlags {
         RegexFlags { fold, ..RegexFlags::default() }
     }
 

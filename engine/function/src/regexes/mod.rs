@@ -29,9 +29,9 @@ use translate::{TranslatedPattern, translate};
 /// Maximum cached patterns.
 const MAX_CACHED_PATTERNS: usize = 16;
 /// Bound on the memory of one compiled pattern.
-const SIZE_LIMIT: usize = 10 << 20;
+const MAX_COMPILED_PATTERN_BYTES: usize = 10 << 20;
 /// The largest product of the bytes of a text and the width of a pattern that the library is given.
-const LIBRARY_WORK: usize = 1 << 24;
+const MAX_REGEX_LIBRARY_COST: usize = 1 << 24;
 
 /// A few compiled patterns, the newest last.
 #[derive(Debug, Default)]
@@ -71,13 +71,13 @@ pub type RegexMatch = Vec<Option<(usize, usize)>>;
 pub struct Pattern {
     source: TranslatedPattern,
     /// `None` if the library cannot match the pattern.
-    linear: Option<Linear>,
+    linear: Option<LibraryRegexes>,
     automaton: OnceLock<Automaton>,
 }
 
 /// The pattern in the forms that the steps of a search need; the later ones are rarely made.
 #[derive(Debug)]
-struct Linear {
+struct LibraryRegexes {
     first: Regex,
     /// Goes on to the longest match.
     longest: OnceLock<Option<Regex>>,
@@ -86,19 +86,19 @@ struct Linear {
 }
 
 fn build(pattern: &str, kind: MatchKind) -> std::result::Result<Regex, String> {
-    let config = Regex::config().match_kind(kind).nfa_size_limit(Some(SIZE_LIMIT));
+    let config = Regex::config().match_kind(kind).nfa_size_limit(Some(MAX_COMPILED_PATTERN_BYTES));
     Regex::builder().configure(config).build(pattern).map_err(|error| match error.size_limit() {
         Some(_) => "regular expression is too complex".to_owned(),
         None => error.syntax_error().map_or_else(|| error.to_string(), |error| error.to_string()),
     })
 }
 
-fn invalid(reason: impl std::fmt::Display) -> Error {
+fn invalid_regex_error(reason: impl std::fmt::Display) -> Error {
     Error::new(SqlState::INVALID_REGULAR_EXPRESSION, format!("invalid regular expression: {reason}"))
 }
 
-fn too_complex() -> Error {
-    invalid("regular expression is too complex")
+fn too_complex_error() -> Error {
+    invalid_regex_error("regular expression is too complex")
 }
 
 impl Pattern {
@@ -106,16 +106,17 @@ impl Pattern {
         let source = translate(pattern, flags)?;
         interrupt::spend(1_000 + source.text.len())?;
         let first = (!source.has_markers()).then(|| build(&source.text, MatchKind::LeftmostFirst)).transpose();
-        let first =
-            first.map_err(|reason| invalid(reason.lines().last().unwrap_or_default().trim_start_matches("error: ")))?;
-        let linear = first.map(|first| Linear { first, longest: OnceLock::new(), exact: OnceLock::new() });
+        let first = first.map_err(|reason| {
+            invalid_regex_error(reason.lines().last().unwrap_or_default().trim_start_matches("error: "))
+        })?;
+        let linear = first.map(|first| LibraryRegexes { first, longest: OnceLock::new(), exact: OnceLock::new() });
         Ok(Pattern { source, linear, automaton: OnceLock::new() })
     }
 
     /// The library's forms of the pattern, if a search through so many bytes is sure to end soon.
-    fn library(&self, bytes: usize) -> Result<Option<&Linear>> {
+    fn library_regex_if_cheap(&self, bytes: usize) -> Result<Option<&LibraryRegexes>> {
         let work = bytes.saturating_mul(self.source.width);
-        let linear = self.linear.as_ref().filter(|_| work <= LIBRARY_WORK);
+        let linear = self.linear.as_ref().filter(|_| work <= MAX_REGEX_LIBRARY_COST);
         interrupt::spend(linear.map_or(0, |_| work / 64)).map(|()| linear)
     }
 
@@ -128,7 +129,7 @@ impl Pattern {
 
     /// Whether the pattern matches somewhere in `text`.
     pub fn is_match(&self, text: &str) -> Result<bool> {
-        match self.library(text.len())? {
+        match self.library_regex_if_cheap(text.len())? {
             Some(linear) => Ok(linear.first.is_match(text)),
             None => self.automaton()?.is_match(text),
         }
@@ -136,7 +137,7 @@ impl Pattern {
 
     /// The first match that begins at `start` or later.
     pub fn find_at(&self, text: &str, start: usize) -> Result<Option<RegexMatch>> {
-        match self.library(text.len().saturating_sub(start))? {
+        match self.library_regex_if_cheap(text.len().saturating_sub(start))? {
             Some(linear) => Ok(linear.find_at(text, start, &self.source)),
             None => self.automaton()?.find_at(text, start),
         }
@@ -180,7 +181,7 @@ fn groups(captures: &Captures) -> RegexMatch {
     captures.iter().map(|group| group.map(|group| (group.start, group.end))).collect()
 }
 
-impl Linear {
+impl LibraryRegexes {
     fn find_at(&self, text: &str, start: usize, source: &TranslatedPattern) -> Option<RegexMatch> {
         let mut captures = self.first.create_captures();
         self.first.search_captures(&Input::new(text).range(start..), &mut captures);
@@ -190,7 +191,7 @@ impl Linear {
         }
         let end = self.preferred_end(text, whole.start(), source).unwrap_or(whole.end());
         if end != whole.end()
-            && let Some(found) = self.ending_at(text, whole.start(), end, source)
+            && let Some(found) = self.match_ending_at(text, whole.start(), end, source)
         {
             return Some(found);
         }
@@ -204,7 +205,7 @@ impl Linear {
         regex.search_half(&input.earliest(source.prefers_shortest)).map(|half| half.offset())
     }
 
-    fn ending_at(&self, text: &str, start: usize, end: usize, source: &TranslatedPattern) -> Option<RegexMatch> {
+    fn match_ending_at(&self, text: &str, start: usize, end: usize, source: &TranslatedPattern) -> Option<RegexMatch> {
         let exact = || build(&format!(r"(?:{})\z", source.text), MatchKind::LeftmostFirst).ok();
         let regex = self.exact.get_or_init(exact).as_ref()?;
         let mut captures = regex.create_captures();

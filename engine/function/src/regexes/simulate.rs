@@ -7,7 +7,7 @@
 //! kept.
 
 use super::translate::{AssertionMarker, TranslatedPattern};
-use super::{RegexMatch, SIZE_LIMIT, too_complex};
+use super::{MAX_COMPILED_PATTERN_BYTES, RegexMatch, too_complex_error};
 use quorate_types::budget::ValueBudget;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
@@ -18,14 +18,14 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 
 /// The offset of a group that has taken no part.
-const UNSET: usize = usize::MAX;
+const UNSET_OFFSET: usize = usize::MAX;
 
 /// A compiled pattern.
 #[derive(Debug)]
 pub(super) struct Automaton {
     nfa: NFA,
     /// By the automaton's numbers of groups.
-    groups: Vec<Group>,
+    groups: Vec<RegexGroupKind>,
     /// The groups that back references read.
     referenced: Vec<usize>,
     prefers_shortest: bool,
@@ -33,7 +33,7 @@ pub(super) struct Automaton {
 }
 
 #[derive(Debug)]
-enum Group {
+enum RegexGroupKind {
     Captured,
     /// The text of the group with this number of the automaton must follow.
     Repeats(usize),
@@ -50,7 +50,7 @@ enum Group {
 }
 
 #[derive(Clone)]
-struct Path {
+struct NfaThread {
     state: StateID,
     /// The offset at which the path goes on; later than the others while it passes the text of a back reference.
     resumes: usize,
@@ -59,19 +59,19 @@ struct Path {
 }
 
 /// The paths at one offset.
-struct Paths {
-    waiting: Vec<Path>,
+struct NfaThreadSet {
+    waiting: Vec<NfaThread>,
     /// For each state, the last offset at which a path came to it.
     visited: Vec<usize>,
     /// With back references, paths in one state differ by where they resume and by the groups that they will read.
     seen: BTreeSet<(StateID, usize, Vec<usize>)>,
-    stack: Vec<Path>,
+    stack: Vec<NfaThread>,
     budget: ValueBudget,
 }
 
 impl Automaton {
     pub(super) fn new(source: &TranslatedPattern) -> Result<Automaton> {
-        let mut room = SIZE_LIMIT;
+        let mut room = MAX_COMPILED_PATTERN_BYTES;
         Automaton::compile(&source.text, source, &mut room)
     }
 
@@ -79,32 +79,32 @@ impl Automaton {
     fn compile(text: &str, source: &TranslatedPattern, room: &mut usize) -> Result<Automaton> {
         interrupt::spend(text.len())?;
         let nfa = NFA::compiler().configure(NFA::config().nfa_size_limit(Some(*room))).build(text);
-        let nfa = nfa.map_err(|_| too_complex())?;
+        let nfa = nfa.map_err(|_| too_complex_error())?;
         *room = room.saturating_sub(nfa.memory_usage());
         let markers = nfa.group_info().pattern_names(PatternID::ZERO).map(|name| source.marker(name?));
         let markers: Vec<Option<&AssertionMarker>> = markers.collect();
         let captured: Vec<usize> = (0..markers.len()).filter(|group| markers[*group].is_none()).collect();
         let mut group = |marker: &Option<&AssertionMarker>| {
             Ok(match marker {
-                None => Group::Captured,
+                None => RegexGroupKind::Captured,
                 Some(AssertionMarker::Reference(number)) => {
-                    Group::Repeats(*captured.get(*number).ok_or_else(too_complex)?)
+                    RegexGroupKind::Repeats(*captured.get(*number).ok_or_else(too_complex_error)?)
                 }
                 Some(AssertionMarker::Look { text, behind, negated, length }) => {
                     let (automaton, negated) =
                         (Automaton::compile(&source.with_options(text), source, room)?, *negated);
                     let reach = length.map_or(usize::MAX, |characters| characters.saturating_mul(4));
                     if *behind {
-                        Group::Behind { automaton, negated, reach }
+                        RegexGroupKind::Behind { automaton, negated, reach }
                     } else {
-                        Group::Ahead { automaton, negated }
+                        RegexGroupKind::Ahead { automaton, negated }
                     }
                 }
             })
         };
-        let groups: Vec<Group> = markers.iter().map(&mut group).collect::<Result<_>>()?;
+        let groups: Vec<RegexGroupKind> = markers.iter().map(&mut group).collect::<Result<_>>()?;
         let referenced =
-            groups.iter().filter_map(|group| if let Group::Repeats(of) = group { Some(*of) } else { None });
+            groups.iter().filter_map(|group| if let RegexGroupKind::Repeats(of) = group { Some(*of) } else { None });
         Ok(Automaton {
             referenced: referenced.collect(),
             nfa,
@@ -121,7 +121,7 @@ impl Automaton {
     /// The leftmost match from `start` on, and of those the longest or the shortest.
     pub(super) fn find_at(&self, text: &str, start: usize) -> Result<Option<RegexMatch>> {
         let mut best: Option<Rc<[usize]>> = None;
-        let (mut paths, mut current) = (self.paths()?, Vec::new());
+        let (mut paths, mut current) = (self.new_thread_set()?, Vec::new());
         for at in start..=text.len() {
             self.advance(&mut paths, &mut current, text, at, best.is_none())?;
             if let Some(path) = paths.waiting.iter().find(|path| self.has_ended(path, at)) {
@@ -135,14 +135,15 @@ impl Automaton {
             }
         }
         Ok(best.map(|slots| {
-            let captured = slots.chunks(2).zip(&self.groups).filter(|(_, group)| matches!(group, Group::Captured));
-            captured.map(|(ends, _)| (ends[1] != UNSET).then_some((ends[0], ends[1]))).collect()
+            let captured =
+                slots.chunks(2).zip(&self.groups).filter(|(_, group)| matches!(group, RegexGroupKind::Captured));
+            captured.map(|(ends, _)| (ends[1] != UNSET_OFFSET).then_some((ends[0], ends[1]))).collect()
         }))
     }
 
     /// Whether a match begins within `starts`, and ends at `end` if that is given.
     fn has_match(&self, text: &str, starts: std::ops::RangeInclusive<usize>, end: Option<usize>) -> Result<bool> {
-        let (mut paths, mut current) = (self.paths()?, Vec::new());
+        let (mut paths, mut current) = (self.new_thread_set()?, Vec::new());
         for at in *starts.start()..=end.unwrap_or(text.len()) {
             self.advance(&mut paths, &mut current, text, at, starts.contains(&at))?;
             if end.is_none_or(|end| at == end) && paths.waiting.iter().any(|path| self.has_ended(path, at)) {
@@ -155,18 +156,25 @@ impl Automaton {
         Ok(false)
     }
 
-    fn paths(&self) -> Result<Paths> {
-        let (visited, budget) = (vec![UNSET; self.nfa.states().len()], ValueBudget::default());
+    fn new_thread_set(&self) -> Result<NfaThreadSet> {
+        let (visited, budget) = (vec![UNSET_OFFSET; self.nfa.states().len()], ValueBudget::default());
         interrupt::spend(visited.len() / 8)?;
-        Ok(Paths { waiting: Vec::new(), visited, seen: BTreeSet::new(), stack: Vec::new(), budget })
+        Ok(NfaThreadSet { waiting: Vec::new(), visited, seen: BTreeSet::new(), stack: Vec::new(), budget })
     }
 
-    fn has_ended(&self, path: &Path, at: usize) -> bool {
+    fn has_ended(&self, path: &NfaThread, at: usize) -> bool {
         path.resumes == at && matches!(self.nfa.state(path.state), State::Match { .. })
     }
 
     /// Moves all paths over the byte before `at`, and lets a new one begin there if `begins`. `current` is scratch space.
-    fn advance(&self, paths: &mut Paths, current: &mut Vec<Path>, text: &str, at: usize, begins: bool) -> Result<()> {
+    fn advance(
+        &self,
+        paths: &mut NfaThreadSet,
+        current: &mut Vec<NfaThread>,
+        text: &str,
+        at: usize,
+        begins: bool,
+    ) -> Result<()> {
         std::mem::swap(current, &mut paths.waiting);
         paths.seen.clear();
         for path in current.drain(..) {
@@ -179,26 +187,36 @@ impl Automaton {
                 _ => None,
             };
             if let Some(state) = next {
-                self.follow(Path { state, resumes: path.resumes.max(at), slots: path.slots }, paths, text, at)?;
+                self.follow_epsilon_edges(
+                    NfaThread { state, resumes: path.resumes.max(at), slots: path.slots },
+                    paths,
+                    text,
+                    at,
+                )?;
             }
         }
         if begins && text.is_char_boundary(at) {
-            let slots = vec![UNSET; 2 * self.groups.len()].into();
-            self.follow(Path { state: self.nfa.start_anchored(), resumes: at, slots }, paths, text, at)?;
+            let slots = vec![UNSET_OFFSET; 2 * self.groups.len()].into();
+            self.follow_epsilon_edges(
+                NfaThread { state: self.nfa.start_anchored(), resumes: at, slots },
+                paths,
+                text,
+                at,
+            )?;
         }
         Ok(())
     }
 
     /// Follows a path through the states that read no byte.
-    fn follow(&self, path: Path, paths: &mut Paths, text: &str, at: usize) -> Result<()> {
+    fn follow_epsilon_edges(&self, path: NfaThread, paths: &mut NfaThreadSet, text: &str, at: usize) -> Result<()> {
         paths.stack.push(path);
         while let Some(path) = paths.stack.pop() {
             let held = paths.waiting.len() + paths.seen.len();
-            paths.budget.reach(held * (2 * size_of::<Path>() + size_of_val(&*path.slots)))?;
+            paths.budget.reach(held * (2 * size_of::<NfaThread>() + size_of_val(&*path.slots)))?;
             if !self.is_new(&path, paths, at) {
                 continue;
             }
-            let to = |state: &StateID| Path { state: *state, ..path.clone() };
+            let to = |state: &StateID| NfaThread { state: *state, ..path.clone() };
             match self.nfa.state(path.state) {
                 _ if path.resumes > at => paths.waiting.push(path),
                 State::Look { look, next } => {
@@ -207,7 +225,7 @@ impl Automaton {
                 State::Union { alternates } => paths.stack.extend(alternates.iter().rev().map(to)),
                 State::BinaryUnion { alt1, alt2 } => paths.stack.extend([to(alt2), to(alt1)]),
                 State::Capture { next, slot, .. } => {
-                    paths.stack.extend(self.pass(to(next), slot.as_usize(), text, at)?)
+                    paths.stack.extend(self.cross_group_boundary(to(next), slot.as_usize(), text, at)?)
                 }
                 State::Fail => {}
                 _ => paths.waiting.push(path),
@@ -216,7 +234,7 @@ impl Automaton {
         Ok(())
     }
 
-    fn is_new(&self, path: &Path, paths: &mut Paths, at: usize) -> bool {
+    fn is_new(&self, path: &NfaThread, paths: &mut NfaThreadSet, at: usize) -> bool {
         if self.referenced.is_empty() {
             return std::mem::replace(&mut paths.visited[path.state.as_usize()], at) != at;
         }
@@ -225,29 +243,35 @@ impl Automaton {
     }
 
     /// The path after the start or end of a group, unless a marker stops it.
-    fn pass(&self, mut path: Path, slot: usize, text: &str, at: usize) -> Result<Option<Path>> {
+    fn cross_group_boundary(
+        &self,
+        mut path: NfaThread,
+        slot: usize,
+        text: &str,
+        at: usize,
+    ) -> Result<Option<NfaThread>> {
         let holds = match &self.groups[slot / 2] {
-            Group::Captured => {
+            RegexGroupKind::Captured => {
                 interrupt::spend(path.slots.len() / 4)?;
                 Rc::make_mut(&mut path.slots)[slot] = at;
                 true
             }
             _ if slot % 2 == 1 => true,
-            Group::Ahead { automaton, negated } => automaton.has_match(text, at..=at, None)? != *negated,
-            Group::Behind { automaton, negated, reach } => {
+            RegexGroupKind::Ahead { automaton, negated } => automaton.has_match(text, at..=at, None)? != *negated,
+            RegexGroupKind::Behind { automaton, negated, reach } => {
                 automaton.has_match(text, at.saturating_sub(*reach)..=at, Some(at))? != *negated
             }
-            Group::Repeats(group) => {
+            RegexGroupKind::Repeats(group) => {
                 let Some(earlier) = text.get(path.slots[2 * group]..path.slots[2 * group + 1]) else { return Ok(None) };
                 interrupt::spend(earlier.len() / 16)?;
                 path.resumes = at + earlier.len();
-                text.get(at..path.resumes).is_some_and(|again| self.is_same(earlier, again))
+                text.get(at..path.resumes).is_some_and(|again| self.back_reference_matches(earlier, again))
             }
         };
         Ok(holds.then_some(path))
     }
 
-    fn is_same(&self, earlier: &str, again: &str) -> bool {
+    fn back_reference_matches(&self, earlier: &str, again: &str) -> bool {
         earlier == again || self.folds && earlier.to_lowercase() == again.to_lowercase()
     }
 }

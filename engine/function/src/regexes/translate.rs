@@ -5,15 +5,15 @@
 //! or the shortest match. Its first quantifier decides that; see "Regular Expression Matching Rules" in PostgreSQL's
 //! manual.
 
-use super::{RegexFlags, invalid, too_complex};
+use super::{RegexFlags, invalid_regex_error, too_complex_error};
 use quorate_sort::IndirectSort;
 use quorate_types::error::Result;
 
 /// Deepest nesting of groups.
-const MAX_DEPTH: usize = 100;
+const MAX_GROUP_DEPTH: usize = 100;
 /// The library cannot be interrupted while it compiles a pattern, so these two bound its time and memory.
-const MAX_BYTES: usize = 256 << 10;
-const MAX_CLASSES: usize = 2_048;
+const MAX_PATTERN_BYTES: usize = 256 << 10;
+const MAX_CHARACTER_CLASSES: usize = 2_048;
 /// Highest count of a repetition.
 const MAX_REPEAT: u32 = 255;
 
@@ -58,7 +58,7 @@ impl TranslatedPattern {
 
 /// A part of the translation.
 #[derive(Default)]
-struct Piece {
+struct TranslatedFragment {
     text: String,
     /// Whether it prefers the longest match; `None`: it has no choice.
     greedy: Option<bool>,
@@ -83,12 +83,12 @@ struct Translator<'a> {
 }
 
 /// Where an atom began, to read it again.
-type Start<'a> = (&'a str, usize, usize);
+type AtomStart<'a> = (&'a str, usize, usize);
 
 /// Reads a pattern; SQLSTATE 2201B.
 pub(super) fn translate(pattern: &str, mut flags: RegexFlags) -> Result<TranslatedPattern> {
-    if pattern.len() > MAX_BYTES {
-        return Err(too_complex());
+    if pattern.len() > MAX_PATTERN_BYTES {
+        return Err(too_complex_error());
     }
     let mut rest = pattern;
     if let Some(plain) = pattern.strip_prefix("***=") {
@@ -110,11 +110,11 @@ pub(super) fn translate(pattern: &str, mut flags: RegexFlags) -> Result<Translat
         shortest: false,
     };
     let piece = if flags.literal {
-        Piece { text: escaped(rest), greedy: None, length: Some(rest.chars().count()) }
+        TranslatedFragment { text: escaped(rest), greedy: None, length: Some(rest.chars().count()) }
     } else {
         let piece = translator.alternatives()?;
         if !translator.rest.is_empty() {
-            return Err(invalid("parentheses () not balanced"));
+            return Err(invalid_regex_error("parentheses () not balanced"));
         }
         piece
     };
@@ -124,8 +124,8 @@ pub(super) fn translate(pattern: &str, mut flags: RegexFlags) -> Result<Translat
         options.extend(is_on.then_some(letter));
     }
     let text = format!("(?{options}:{})", piece.text);
-    if [r"\w", r"\W", r"\p"].iter().map(|class| text.matches(class).count()).sum::<usize>() > MAX_CLASSES {
-        return Err(too_complex());
+    if [r"\w", r"\W", r"\p"].iter().map(|class| text.matches(class).count()).sum::<usize>() > MAX_CHARACTER_CLASSES {
+        return Err(too_complex_error());
     }
     Ok(TranslatedPattern {
         text,
@@ -143,10 +143,10 @@ fn embedded_options<'a>(pattern: &'a str, flags: &mut RegexFlags) -> Result<&'a 
     else {
         return Ok(pattern);
     };
-    let (letters, rest) = options.split_once(')').ok_or_else(|| invalid("invalid embedded option"))?;
+    let (letters, rest) = options.split_once(')').ok_or_else(|| invalid_regex_error("invalid embedded option"))?;
     for letter in letters.chars() {
         if !flags.set(letter)? {
-            return Err(invalid("invalid embedded option"));
+            return Err(invalid_regex_error("invalid embedded option"));
         }
     }
     Ok(rest)
@@ -167,12 +167,12 @@ fn escaped(text: &str) -> String {
     out
 }
 
-fn one(text: impl Into<String>) -> Piece {
-    Piece { text: text.into(), greedy: None, length: Some(1) }
+fn single_char_fragment(text: impl Into<String>) -> TranslatedFragment {
+    TranslatedFragment { text: text.into(), greedy: None, length: Some(1) }
 }
 
-fn constraint(text: &str) -> Piece {
-    Piece { text: text.to_owned(), greedy: None, length: Some(0) }
+fn assertion_fragment(text: &str) -> TranslatedFragment {
+    TranslatedFragment { text: text.to_owned(), greedy: None, length: Some(0) }
 }
 
 impl<'a> Translator<'a> {
@@ -211,7 +211,7 @@ impl<'a> Translator<'a> {
         }
     }
 
-    fn alternatives(&mut self) -> Result<Piece> {
+    fn alternatives(&mut self) -> Result<TranslatedFragment> {
         let opened = self.opened;
         let mut branches = vec![self.branch()?];
         while self.eat("|") {
@@ -228,11 +228,11 @@ impl<'a> Translator<'a> {
         }
         let length = if same { branches[0].length } else { None };
         let texts: Vec<String> = branches.into_iter().map(|branch| branch.text).collect();
-        Ok(Piece { text: texts.join("|"), greedy: Some(true), length })
+        Ok(TranslatedFragment { text: texts.join("|"), greedy: Some(true), length })
     }
 
-    fn branch(&mut self) -> Result<Piece> {
-        let mut whole = Piece { length: Some(0), ..Piece::default() };
+    fn branch(&mut self) -> Result<TranslatedFragment> {
+        let mut whole = TranslatedFragment { length: Some(0), ..TranslatedFragment::default() };
         loop {
             self.skip_comments();
             if self.rest.is_empty() || self.rest.starts_with(['|', ')']) {
@@ -250,7 +250,12 @@ impl<'a> Translator<'a> {
     }
 
     /// An atom with the quantifier after it, if there is one.
-    fn quantified(&mut self, atom: Piece, start: Start<'a>, is_constraint: bool) -> Result<Piece> {
+    fn quantified(
+        &mut self,
+        atom: TranslatedFragment,
+        start: AtomStart<'a>,
+        is_constraint: bool,
+    ) -> Result<TranslatedFragment> {
         self.skip_comments();
         // `{1,1}` has a preference, `{1}` has not.
         let is_range =
@@ -263,7 +268,7 @@ impl<'a> Translator<'a> {
             _ => return Ok(atom),
         };
         if is_constraint {
-            return Err(invalid("quantifier operand invalid"));
+            return Err(invalid_regex_error("quantifier operand invalid"));
         }
         self.take();
         let lazy = self.eat("?");
@@ -271,7 +276,7 @@ impl<'a> Translator<'a> {
         let is_next = self.rest.starts_with(['*', '+', '?'])
             || self.rest.strip_prefix('{').is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()));
         if is_next {
-            return Err(invalid("quantifier operand invalid"));
+            return Err(invalid_regex_error("quantifier operand invalid"));
         }
         if lazy && is_range && (least, most) == (1, Some(1)) && !self.shortest {
             let after = std::mem::replace(&mut self.rest, start.0);
@@ -281,7 +286,7 @@ impl<'a> Translator<'a> {
             let atom = self.atom()?;
             self.shortest = false;
             self.rest = after;
-            return Ok(Piece { greedy: Some(false), ..atom });
+            return Ok(TranslatedFragment { greedy: Some(false), ..atom });
         }
         self.repeats = self.repeats.saturating_mul(most.unwrap_or(least).max(1) as usize);
         let bounds = match most {
@@ -291,7 +296,7 @@ impl<'a> Translator<'a> {
         };
         let is_fixed = most == Some(least);
         let lazy = lazy || self.shortest;
-        Ok(Piece {
+        Ok(TranslatedFragment {
             text: format!("(?:{}){bounds}{}", atom.text, if lazy && !is_fixed { "?" } else { "" }),
             greedy: if is_fixed && !is_range { atom.greedy } else { Some(!lazy) },
             length: atom
@@ -303,13 +308,14 @@ impl<'a> Translator<'a> {
 
     /// `{m}`, `{m,}`, `{m,n}`, up to but not including the closing brace.
     fn bounds(&mut self) -> Result<(u32, Option<u32>)> {
-        let (inside, _) = self.rest[1..].split_once('}').ok_or_else(|| invalid("braces {} not balanced"))?;
+        let (inside, _) =
+            self.rest[1..].split_once('}').ok_or_else(|| invalid_regex_error("braces {} not balanced"))?;
         let (least, most) = match inside.split_once(',') {
             None => (inside, Some(inside)),
             Some((least, "")) => (least, None),
             Some((least, most)) => (least, Some(most)),
         };
-        let wrong = || invalid("invalid repetition count(s)");
+        let wrong = || invalid_regex_error("invalid repetition count(s)");
         let number = |digits: &str| digits.parse::<u32>().ok().filter(|count| *count <= MAX_REPEAT).ok_or_else(wrong);
         let (least, most) = (number(least)?, most.map(number).transpose()?);
         if most.is_some_and(|most| most < least) {
@@ -319,31 +325,33 @@ impl<'a> Translator<'a> {
         Ok((least, most))
     }
 
-    fn atom(&mut self) -> Result<Piece> {
-        let Some(c) = self.take() else { return Ok(constraint("")) };
+    fn atom(&mut self) -> Result<TranslatedFragment> {
+        let Some(c) = self.take() else { return Ok(assertion_fragment("")) };
         match c {
             '(' => self.group(),
             '[' => self.bracket(),
-            '.' => Ok(one(".")),
-            '^' => Ok(constraint("^")),
-            '$' => Ok(constraint("$")),
+            '.' => Ok(single_char_fragment(".")),
+            '^' => Ok(assertion_fragment("^")),
+            '$' => Ok(assertion_fragment("$")),
             '\\' => self.escape(),
-            '*' | '+' | '?' => Err(invalid("quantifier operand invalid")),
-            '{' if self.rest.starts_with(|c: char| c.is_ascii_digit()) => Err(invalid("quantifier operand invalid")),
-            c => Ok(one(escaped(c.encode_utf8(&mut [0; 4])))),
+            '*' | '+' | '?' => Err(invalid_regex_error("quantifier operand invalid")),
+            '{' if self.rest.starts_with(|c: char| c.is_ascii_digit()) => {
+                Err(invalid_regex_error("quantifier operand invalid"))
+            }
+            c => Ok(single_char_fragment(escaped(c.encode_utf8(&mut [0; 4])))),
         }
     }
 
-    fn group(&mut self) -> Result<Piece> {
+    fn group(&mut self) -> Result<TranslatedFragment> {
         self.depth += 1;
-        if self.depth > MAX_DEPTH {
-            return Err(too_complex());
+        if self.depth > MAX_GROUP_DEPTH {
+            return Err(too_complex_error());
         }
         let looks = ["?<=", "?<!", "?=", "?!"];
         let open = match looks.iter().find(|look| self.rest.starts_with(**look)) {
             Some(look) => *look,
             None if self.rest.starts_with("?:") => "?:",
-            None if self.rest.starts_with('?') => return Err(invalid("quantifier operand invalid")),
+            None if self.rest.starts_with('?') => return Err(invalid_regex_error("quantifier operand invalid")),
             None => "",
         };
         self.rest = &self.rest[open.len()..];
@@ -353,7 +361,7 @@ impl<'a> Translator<'a> {
         let number = self.opened;
         let inner = self.alternatives()?;
         if !self.eat(")") {
-            return Err(invalid("parentheses () not balanced"));
+            return Err(invalid_regex_error("parentheses () not balanced"));
         }
         self.depth -= 1;
         self.looks -= usize::from(is_look);
@@ -362,38 +370,38 @@ impl<'a> Translator<'a> {
             let (behind, negated) = (open.contains('<'), open.ends_with('!'));
             return Ok(self.marker(AssertionMarker::Look { text: inner.text, behind, negated, length: inner.length }));
         }
-        Ok(Piece { text: format!("({}{})", if captures { "" } else { "?:" }, inner.text), ..inner })
+        Ok(TranslatedFragment { text: format!("({}{})", if captures { "" } else { "?:" }, inner.text), ..inner })
     }
 
-    fn marker(&mut self, marker: AssertionMarker) -> Piece {
+    fn marker(&mut self, marker: AssertionMarker) -> TranslatedFragment {
         // The library repeats at most once what can only match the empty string, so a reference gets a part that never matches.
         let never = if matches!(marker, AssertionMarker::Reference(_)) { r"(?:\z0)?" } else { "" };
         self.markers.push(marker);
-        constraint(&format!("(?P<m{}>){never}", self.markers.len() - 1))
+        assertion_fragment(&format!("(?P<m{}>){never}", self.markers.len() - 1))
     }
 
-    fn escape(&mut self) -> Result<Piece> {
-        let Some(c) = self.take() else { return Err(invalid("invalid escape \\ sequence")) };
+    fn escape(&mut self) -> Result<TranslatedFragment> {
+        let Some(c) = self.take() else { return Err(invalid_regex_error("invalid escape \\ sequence")) };
         Ok(match c {
-            'A' => constraint(r"\A"),
-            'Z' => constraint(r"\z"),
-            'm' => constraint(r"\b{start}"),
-            'M' => constraint(r"\b{end}"),
-            'y' => constraint(r"\b"),
-            'Y' => constraint(r"\B"),
-            'd' => one("[0-9]"),
-            'D' => one("[^0-9]"),
-            's' | 'S' | 'w' | 'W' => one(format!("\\{c}")),
+            'A' => assertion_fragment(r"\A"),
+            'Z' => assertion_fragment(r"\z"),
+            'm' => assertion_fragment(r"\b{start}"),
+            'M' => assertion_fragment(r"\b{end}"),
+            'y' => assertion_fragment(r"\b"),
+            'Y' => assertion_fragment(r"\B"),
+            'd' => single_char_fragment("[0-9]"),
+            'D' => single_char_fragment("[^0-9]"),
+            's' | 'S' | 'w' | 'W' => single_char_fragment(format!("\\{c}")),
             '1'..='9' => self.back_reference(c)?,
             c => {
                 let c = self.character(c)?;
-                one(escaped(c.encode_utf8(&mut [0; 4])))
+                single_char_fragment(escaped(c.encode_utf8(&mut [0; 4])))
             }
         })
     }
 
     /// `\1`; of several digits, an octal number if there are not so many groups.
-    fn back_reference(&mut self, first: char) -> Result<Piece> {
+    fn back_reference(&mut self, first: char) -> Result<TranslatedFragment> {
         let more = self.rest.bytes().take(2).take_while(u8::is_ascii_digit).count();
         let long = format!("{first}{}", &self.rest[..more]).parse::<usize>().unwrap_or(usize::MAX);
         let mut number = first as usize - '0' as usize;
@@ -402,17 +410,17 @@ impl<'a> Translator<'a> {
             self.rest = &self.rest[more..];
         } else if more > 0 {
             let octal = self.character(first)?;
-            return Ok(one(escaped(octal.encode_utf8(&mut [0; 4]))));
+            return Ok(single_char_fragment(escaped(octal.encode_utf8(&mut [0; 4]))));
         }
         if !self.closed.contains(&number) || self.looks > 0 {
-            return Err(invalid("invalid backreference number"));
+            return Err(invalid_regex_error("invalid backreference number"));
         }
-        Ok(Piece { length: None, ..self.marker(AssertionMarker::Reference(number)) })
+        Ok(TranslatedFragment { length: None, ..self.marker(AssertionMarker::Reference(number)) })
     }
 
     /// The character of an escape whose first letter was read.
     fn character(&mut self, first: char) -> Result<char> {
-        let wrong = || invalid("invalid escape \\ sequence");
+        let wrong = || invalid_regex_error("invalid escape \\ sequence");
         Ok(match first {
             'a' => '\u{7}',
             'b' => '\u{8}',
@@ -448,12 +456,12 @@ impl<'a> Translator<'a> {
     }
 
     /// `[...]`, after the opening bracket.
-    fn bracket(&mut self) -> Result<Piece> {
+    fn bracket(&mut self) -> Result<TranslatedFragment> {
         if self.eat("[:<:]]") {
-            return Ok(constraint(r"\b{start}"));
+            return Ok(assertion_fragment(r"\b{start}"));
         }
         if self.eat("[:>:]]") {
-            return Ok(constraint(r"\b{end}"));
+            return Ok(assertion_fragment(r"\b{end}"));
         }
         let negated = self.eat("^");
         let mut text = String::from(if negated { "[^" } else { "[" });
@@ -473,21 +481,23 @@ impl<'a> Translator<'a> {
                 continue;
             }
             self.take();
-            let Some(end) = self.element(&mut text)? else { return Err(invalid("invalid character range")) };
+            let Some(end) = self.element(&mut text)? else {
+                return Err(invalid_regex_error("invalid character range"));
+            };
             if end < start {
-                return Err(invalid("invalid character range"));
+                return Err(invalid_regex_error("invalid character range"));
             }
             push_literal(start, &mut text);
             text.push('-');
             push_literal(end, &mut text);
         }
         text.push(']');
-        Ok(one(text))
+        Ok(single_char_fragment(text))
     }
 
     /// One element of a bracket: a character, or `None` for a class, which is written at once.
     fn element(&mut self, out: &mut String) -> Result<Option<char>> {
-        let unbalanced = || invalid("brackets [] not balanced");
+        let unbalanced = || invalid_regex_error("brackets [] not balanced");
         let c = self.take().ok_or_else(unbalanced)?;
         let kind = self.rest.chars().next();
         match (c, kind) {
@@ -495,13 +505,15 @@ impl<'a> Translator<'a> {
                 let (name, rest) = self.rest[1..].split_once(&format!("{kind}]")).ok_or_else(unbalanced)?;
                 self.rest = rest;
                 if kind == ':' {
-                    out.push_str(class(name).ok_or_else(|| invalid("invalid character class"))?);
+                    out.push_str(
+                        named_class_members(name).ok_or_else(|| invalid_regex_error("invalid character class"))?,
+                    );
                     return Ok(None);
                 }
                 let mut chars = name.chars();
                 match (chars.next(), chars.next()) {
                     (Some(only), None) => Ok(Some(only)),
-                    _ => Err(invalid("invalid collating element")),
+                    _ => Err(invalid_regex_error("invalid collating element")),
                 }
             }
             ('\\', _) => {
@@ -524,7 +536,7 @@ impl<'a> Translator<'a> {
 }
 
 /// The members of a named class.
-fn class(name: &str) -> Option<&'static str> {
+fn named_class_members(name: &str) -> Option<&'static str> {
     Some(match name {
         "alnum" => r"\p{Alphabetic}\p{Nd}",
         "alpha" => r"\p{Alphabetic}",

@@ -1,19 +1,19 @@
 //! From text to vectors and queries.
 
-use super::configured;
 use super::dictionary::{DocumentToken, analyze};
+use super::split_off_config;
 use crate::Call;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::search::{
-    MAX_DISTANCE, MAX_POSITIONS, PartialQuery, QueryOp, QueryTerm, TsConfiguration, TsQuery, VectorBuilder,
-    WordPosition, parse_query,
+    MAX_PHRASE_DISTANCE, MAX_POSITIONS_PER_WORD, QueryOp, QueryTerm, StopWordPrunedQuery, TsConfiguration, TsQuery,
+    TsVectorBuilder, WordPosition, parse_query,
 };
 use quorate_types::{Json, Value, interrupt, stack};
 use std::borrow::Cow;
 
 /// The vector of several texts, with `gap` unused positions between them.
 pub fn to_vector<'t>(config: TsConfiguration, texts: impl IntoIterator<Item = &'t str>, gap: usize) -> Result<Value> {
-    let (mut vector, mut before) = (VectorBuilder::default(), 0);
+    let (mut vector, mut before) = (TsVectorBuilder::default(), 0);
     for text in texts {
         let (mut last, mut has_words) = (0, false);
         analyze(config, text, &mut |DocumentToken { place, word, .. }| {
@@ -22,24 +22,24 @@ pub fn to_vector<'t>(config: TsConfiguration, texts: impl IntoIterator<Item = &'
         })?;
         before += last + if has_words { gap } else { 0 };
     }
-    vector.finish(MAX_POSITIONS - 1)
+    vector.finish(MAX_POSITIONS_PER_WORD - 1)
 }
 
 /// The parts of a JSON document that are searched.
 #[derive(Default)]
-struct Parts {
+struct JsonSearchFilter {
     keys: bool,
     strings: bool,
     numbers: bool,
     booleans: bool,
 }
 
-impl Parts {
-    fn named(filter: &Json) -> Result<Parts> {
-        let mut parts = Parts::default();
+impl JsonSearchFilter {
+    fn parse_filter(filter: &Json) -> Result<JsonSearchFilter> {
+        let mut parts = JsonSearchFilter::default();
         for name in if let Json::Array(names) = filter { names.as_slice() } else { std::slice::from_ref(filter) } {
             match if let Json::String(name) = name { name.to_lowercase() } else { name.to_text() }.as_str() {
-                "all" => parts = Parts { keys: true, strings: true, numbers: true, booleans: true },
+                "all" => parts = JsonSearchFilter { keys: true, strings: true, numbers: true, booleans: true },
                 "key" => parts.keys = true,
                 "string" => parts.strings = true,
                 "numeric" => parts.numbers = true,
@@ -57,7 +57,7 @@ impl Parts {
     }
 
     fn collect<'j>(&self, json: &'j Json, texts: &mut Vec<Cow<'j, str>>) {
-        stack::deeper(|| match json {
+        stack::with_enough_stack(|| match json {
             Json::String(text) if self.strings => texts.push(text.as_str().into()),
             Json::Number(_) if self.numbers => texts.push(json.to_text().into()),
             Json::Bool(_) if self.booleans => texts.push(json.to_text().into()),
@@ -74,16 +74,16 @@ impl Parts {
 }
 
 /// `to_tsvector` of a text or of JSON, and `jsonb_to_tsvector`.
-pub(super) fn vector(call: &Call<'_>) -> Result<Value> {
-    let (config, call) = configured(call)?;
+pub(super) fn call_to_tsvector(call: &Call<'_>) -> Result<Value> {
+    let (config, call) = split_off_config(call)?;
     if let Value::Text(text) = call.arg(0) {
         return to_vector(config, [text.as_str()], 0);
     }
-    let parts = match call.given(1) {
-        Some(filter) => Parts::named(&*crate::json::tree(filter)?)?,
-        None => Parts { strings: true, ..Parts::default() },
+    let parts = match call.optional_arg(1) {
+        Some(filter) => JsonSearchFilter::parse_filter(&*crate::json::json_tree(filter)?)?,
+        None => JsonSearchFilter { strings: true, ..JsonSearchFilter::default() },
     };
-    let (json, mut texts) = (crate::json::tree(call.arg(0))?, Vec::new());
+    let (json, mut texts) = (crate::json::json_tree(call.arg(0))?, Vec::new());
     parts.collect(&json, &mut texts);
     to_vector(config, texts.iter().map(|text| &**text), 1)
 }
@@ -104,20 +104,25 @@ pub(super) enum QuerySyntax {
 pub(super) fn to_query(config: TsConfiguration, text: &str, syntax: QuerySyntax) -> Result<TsQuery> {
     match syntax {
         QuerySyntax::Operators => {
-            parse_query(text, &mut |term| words(config, &term.text, (term.weights, term.prefix), true))
+            parse_query(text, &mut |term| text_to_operand(config, &term.text, (term.weights, term.prefix), true))
         }
-        QuerySyntax::Plain => Ok(words(config, text, (0, false), false)?.query),
-        QuerySyntax::Phrase => Ok(words(config, text, (0, false), true)?.query),
-        QuerySyntax::Web => web(config, text),
+        QuerySyntax::Plain => Ok(text_to_operand(config, text, (0, false), false)?.query),
+        QuerySyntax::Phrase => Ok(text_to_operand(config, text, (0, false), true)?.query),
+        QuerySyntax::Web => parse_websearch_query(config, text),
     }
 }
 
 /// The normal forms of a text as one operand.
-fn words(config: TsConfiguration, text: &str, (weights, prefix): (u8, bool), is_phrase: bool) -> Result<PartialQuery> {
+fn text_to_operand(
+    config: TsConfiguration,
+    text: &str,
+    (weights, prefix): (u8, bool),
+    is_phrase: bool,
+) -> Result<StopWordPrunedQuery> {
     let (mut query, mut last) = (TsQuery::default(), 0);
     analyze(config, text, &mut |DocumentToken { place, word, .. }| {
         let Some(text) = word else { return Ok(()) };
-        let distance = (place - std::mem::replace(&mut last, place)).min(usize::from(MAX_DISTANCE));
+        let distance = (place - std::mem::replace(&mut last, place)).min(usize::from(MAX_PHRASE_DISTANCE));
         let op = if is_phrase { QueryOp::Phrase(distance as u16) } else { QueryOp::And };
         query = std::mem::take(&mut query).join(op, TsQuery::term(QueryTerm { text, weights, prefix })?)?;
         Ok(())
@@ -129,7 +134,7 @@ fn is_skipped(next: char) -> bool {
     next.is_whitespace() || "!&|()<".contains(next)
 }
 
-fn web(config: TsConfiguration, text: &str) -> Result<TsQuery> {
+fn parse_websearch_query(config: TsConfiguration, text: &str) -> Result<TsQuery> {
     let (mut any, mut all) = (TsQuery::default(), TsQuery::default());
     let (mut rest, mut negations, mut after_operand) = (text, 0, false);
     loop {
@@ -138,7 +143,7 @@ fn web(config: TsConfiguration, text: &str) -> Result<TsQuery> {
         if rest.is_empty() {
             return any.join(QueryOp::Or, all);
         }
-        if std::mem::take(&mut after_operand) && is_or(rest) {
+        if std::mem::take(&mut after_operand) && starts_with_or(rest) {
             any = any.join(QueryOp::Or, std::mem::take(&mut all))?;
             rest = &rest[2..];
         } else if let Some(after) = rest.strip_prefix('-') {
@@ -151,7 +156,7 @@ fn web(config: TsConfiguration, text: &str) -> Result<TsQuery> {
                     rest.split_at(rest.char_indices().skip(1).find(ends).map_or(rest.len(), |(at, _)| at))
                 }
             };
-            let operand = words(config, operand, (0, false), true)?.query;
+            let operand = text_to_operand(config, operand, (0, false), true)?.query;
             all = all.join(QueryOp::And, (0..negations).try_fold(operand, |query, _| query.negated())?)?;
             (rest, negations, after_operand) = (after, 0, true);
         }
@@ -159,7 +164,7 @@ fn web(config: TsConfiguration, text: &str) -> Result<TsQuery> {
 }
 
 /// Whether a text begins with the word `or`, and has something after it.
-fn is_or(text: &str) -> bool {
+fn starts_with_or(text: &str) -> bool {
     let Some((_, after)) = text.split_at_checked(2).filter(|(word, _)| word.eq_ignore_ascii_case("or")) else {
         return false;
     };

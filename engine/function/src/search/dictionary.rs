@@ -2,19 +2,19 @@
 //!
 //! `stop_words.txt` holds the lists of the Snowball project (BSD licence) as PostgreSQL 15 ships them.
 
-use super::configured;
-use super::parser::{self, KINDS, TokenKind};
+use super::parser::{self, TOKEN_KIND_NAMES, TokenKind};
+use super::split_off_config;
 use crate::Call;
 use quorate_types::budget::ListBuilder;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::search::{MAX_WORD, TsConfiguration};
+use quorate_types::search::{MAX_WORD_BYTES, TsConfiguration};
 use quorate_types::{Text, Type, Value};
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 /// Longer words are no words of a language, and are not stemmed.
-const MAX_STEMMED: usize = 1_000;
+const MAX_STEMMED_WORD_BYTES: usize = 1_000;
 
 /// The algorithm of a language, in the version that PostgreSQL 15 has.
 enum Stemmer {
@@ -107,9 +107,9 @@ fn normal_form(dictionary: TsConfiguration, word: &str) -> Option<Text> {
     if lower.is_empty() || lower.len() <= *longest_stop_word && stop_words.contains(&*lower) {
         return None;
     }
-    let stem = stemmer.as_ref().filter(|_| lower.len() <= MAX_STEMMED).map(|stemmer| stemmer.stem(&lower));
+    let stem = stemmer.as_ref().filter(|_| lower.len() <= MAX_STEMMED_WORD_BYTES).map(|stemmer| stemmer.stem(&lower));
     let form = stem.as_deref().filter(|stem| !stem.is_empty()).unwrap_or(&lower);
-    Some(Text::new(&form[..form.floor_char_boundary(MAX_WORD)]))
+    Some(Text::new(&form[..form.floor_char_boundary(MAX_WORD_BYTES)]))
 }
 
 /// A token of a document.
@@ -130,7 +130,7 @@ pub fn analyze<'t>(
 ) -> Result<()> {
     let mut place = 0;
     parser::parse(text, &mut |kind, text| {
-        let dictionary = dictionary_of(config, kind).filter(|_| text.len() <= MAX_WORD);
+        let dictionary = dictionary_of(config, kind).filter(|_| text.len() <= MAX_WORD_BYTES);
         place += usize::from(dictionary.is_some());
         visit(DocumentToken {
             kind,
@@ -149,7 +149,7 @@ pub(super) fn lexize(call: &Call<'_>) -> Result<Value> {
     array(normal_form(configuration(call.arg(0))?, call.text(1)).map(Value::Text), Type::Text)
 }
 
-fn default_parser(parser: &Value) -> Result<()> {
+fn check_default_parser(parser: &Value) -> Result<()> {
     let name =
         if let Value::Oid(oid) = parser { oid.to_string() } else { parser.as_str().unwrap_or_default().to_owned() };
     if matches!(name.as_str(), "default" | "pg_catalog.default" | "3722") {
@@ -158,8 +158,8 @@ fn default_parser(parser: &Value) -> Result<()> {
     Err(Error::new(SqlState::UNDEFINED_OBJECT, format!("text search parser \"{name}\" does not exist")))
 }
 
-pub(super) fn tokens(call: &Call<'_>) -> Result<Value> {
-    default_parser(call.arg(0))?;
+pub(super) fn ts_parse(call: &Call<'_>) -> Result<Value> {
+    check_default_parser(call.arg(0))?;
     let mut rows = ListBuilder::default();
     parser::parse(call.text(1), &mut |kind, text| {
         rows.push(Value::Record([Value::Int4(kind as i32), text.into()].into()))
@@ -167,16 +167,16 @@ pub(super) fn tokens(call: &Call<'_>) -> Result<Value> {
     Ok(rows.finish(Type::Record))
 }
 
-pub(super) fn kinds(call: &Call<'_>) -> Result<Value> {
-    default_parser(call.arg(0))?;
+pub(super) fn ts_token_type(call: &Call<'_>) -> Result<Value> {
+    check_default_parser(call.arg(0))?;
     let row = |((alias, about), id): ((&str, &str), i32)| Value::Record([id.into(), alias.into(), about.into()].into());
-    array(KINDS.into_iter().zip(1..).map(row), Type::Record)
+    array(TOKEN_KIND_NAMES.into_iter().zip(1..).map(row), Type::Record)
 }
 
-pub(super) fn debug(call: &Call<'_>) -> Result<Value> {
-    let ((config, call), mut rows) = (configured(call)?, ListBuilder::default());
+pub(super) fn ts_debug(call: &Call<'_>) -> Result<Value> {
+    let ((config, call), mut rows) = (split_off_config(call)?, ListBuilder::default());
     analyze(config, call.text(0), &mut |DocumentToken { kind, text, word, .. }| {
-        let (alias, about) = KINDS[kind as usize - 1];
+        let (alias, about) = TOKEN_KIND_NAMES[kind as usize - 1];
         let dictionary = dictionary_of(config, kind).map(|dictionary| Value::Oid(dictionary.dictionary_oid()));
         let words = if dictionary.is_some() { array(word.map(Value::Text), Type::Text)? } else { Value::Null };
         let all = array(dictionary.clone(), Type::Oid)?;

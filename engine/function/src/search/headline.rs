@@ -3,10 +3,10 @@
 //! A cover is a shortest run of tokens that satisfies the query. The headline is the best cover, cut or widened to the wanted
 //! number of words; or with `MaxFragments`, the best few pieces of covers.
 
-use super::configured;
 use super::dictionary::{DocumentToken, analyze};
-use super::matching::holds;
+use super::matching::operand_matches;
 use super::parser::TokenKind;
+use super::split_off_config;
 use crate::Call;
 use quorate_sort::IndirectSort;
 use quorate_types::budget::{TextBuilder, ValueBudget};
@@ -16,7 +16,7 @@ use quorate_types::{Json, Value, interrupt, stack};
 use std::ops::Range;
 use std::sync::Arc;
 
-struct Options {
+struct HeadlineOptions {
     start: String,
     stop: String,
     delimiter: String,
@@ -28,7 +28,7 @@ struct Options {
     highlight_all: bool,
 }
 
-fn invalid(message: String) -> Error {
+fn invalid_option_error(message: String) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
 }
 
@@ -49,12 +49,20 @@ fn take_value(rest: &mut &str) -> Option<String> {
     Some(pieces.join(&quote.to_string()))
 }
 
-impl Options {
-    fn parse(text: &str) -> Result<Options> {
+impl HeadlineOptions {
+    fn parse(text: &str) -> Result<HeadlineOptions> {
         let (start, stop, delimiter) = ("<b>".to_owned(), "</b>".to_owned(), " ... ".to_owned());
         let (min_words, max_words, short_word, max_fragments) = (15, 35, 3, 0);
-        let mut options =
-            Options { start, stop, delimiter, min_words, max_words, short_word, max_fragments, highlight_all: false };
+        let mut options = HeadlineOptions {
+            start,
+            stop,
+            delimiter,
+            min_words,
+            max_words,
+            short_word,
+            max_fragments,
+            highlight_all: false,
+        };
         let malformed = || Error::new(SqlState::SYNTAX_ERROR, format!("invalid parameter list format: \"{text}\""));
         let is_gap = |next: char| next == ',' || next.is_whitespace();
         let mut rest = text.trim_start_matches(is_gap);
@@ -65,16 +73,22 @@ impl Options {
             rest = rest.trim_start_matches(is_gap);
         }
         match options {
-            Options { highlight_all: true, .. } => Ok(options),
-            _ if options.min_words >= options.max_words => Err(invalid("MinWords should be less than MaxWords".into())),
-            Options { min_words: 0, .. } => Err(invalid("MinWords should be positive".into())),
+            HeadlineOptions { highlight_all: true, .. } => Ok(options),
+            _ if options.min_words >= options.max_words => {
+                Err(invalid_option_error("MinWords should be less than MaxWords".into()))
+            }
+            HeadlineOptions { min_words: 0, .. } => Err(invalid_option_error("MinWords should be positive".into())),
             _ => Ok(options),
         }
     }
 
     fn set(&mut self, name: &str, value: String) -> Result<()> {
-        let number =
-            || value.parse::<u32>().map(|it| it as usize).map_err(|_| invalid(format!("{name} should be >= 0")));
+        let number = || {
+            value
+                .parse::<u32>()
+                .map(|it| it as usize)
+                .map_err(|_| invalid_option_error(format!("{name} should be >= 0")))
+        };
         match name.to_lowercase().as_str() {
             "minwords" => self.min_words = number()?,
             "maxwords" => self.max_words = number()?,
@@ -86,7 +100,7 @@ impl Options {
             "highlightall" => {
                 self.highlight_all = ["1", "on", "true", "t", "y", "yes"].contains(&&*value.to_lowercase())
             }
-            _ => return Err(invalid(format!("unrecognized headline parameter: \"{name}\""))),
+            _ => return Err(invalid_option_error(format!("unrecognized headline parameter: \"{name}\""))),
         }
         Ok(())
     }
@@ -95,7 +109,7 @@ impl Options {
 /// The tokens of a document. Only those that the query names have kept their normal form.
 struct Document<'d> {
     tokens: Vec<DocumentToken<'d>>,
-    options: &'d Options,
+    options: &'d HeadlineOptions,
 }
 
 impl Document<'_> {
@@ -115,22 +129,22 @@ impl Document<'_> {
         self.is_hit(at) || self.is_word(at) && is_text && text.len() > self.options.short_word
     }
 
-    fn words(&self, run: Range<usize>) -> usize {
+    fn count_words(&self, run: Range<usize>) -> usize {
         run.filter(|at| self.is_word(*at)).count()
     }
 
-    fn hits(&self, run: Range<usize>) -> usize {
+    fn count_hits(&self, run: Range<usize>) -> usize {
         run.filter(|at| self.is_hit(*at)).count()
     }
 
     /// The end of the first `count` words of a run.
-    fn after_words(&self, run: Range<usize>, count: usize) -> usize {
+    fn end_of_first_words(&self, run: Range<usize>, count: usize) -> usize {
         let Some(nth) = count.checked_sub(1) else { return run.start };
         run.clone().filter(|at| self.is_word(*at)).nth(nth).map_or(run.end, |last| last + 1)
     }
 
     /// The shortest cover from each hit that begins one.
-    fn covers(&self, query: &TsQuery) -> Result<Vec<Range<usize>>> {
+    fn find_covers(&self, query: &TsQuery) -> Result<Vec<Range<usize>>> {
         let Some(root) = query.root() else { return Ok(Vec::new()) };
         let longest = (self.options.max_words * 10).max(100).saturating_mul(self.options.max_fragments.max(1));
         let hits: Vec<usize> = (0..self.tokens.len()).filter(|at| self.is_hit(*at)).collect();
@@ -139,7 +153,7 @@ impl Document<'_> {
             for last in (first..hits.len()).take_while(|last| hits[*last] - start < longest) {
                 interrupt::spend(last - first)?;
                 let tokens = hits[first..=last].iter().map(|at| &self.tokens[*at]);
-                let is_cover = holds(root, &|term| {
+                let is_cover = operand_matches(root, &|term| {
                     let own = tokens.clone().filter(|it| it.word.as_ref().is_some_and(|word| term.matches_word(word)));
                     Some(own.map(|token| token.place).collect())
                 })?;
@@ -153,10 +167,10 @@ impl Document<'_> {
     }
 
     /// A cover with between `min_words` and `max_words` words, and good ends if possible.
-    fn fitted(&self, cover: &Range<usize>) -> Range<usize> {
-        let Options { min_words, max_words, .. } = *self.options;
-        let (mut start, mut end) = (cover.start, self.after_words(cover.clone(), max_words));
-        let mut words = self.words(start..end);
+    fn fit_cover(&self, cover: &Range<usize>) -> Range<usize> {
+        let HeadlineOptions { min_words, max_words, .. } = *self.options;
+        let (mut start, mut end) = (cover.start, self.end_of_first_words(cover.clone(), max_words));
+        let mut words = self.count_words(start..end);
         if words == max_words {
             // PostgreSQL looks for a good end from the token after the cut.
             let mut last = end.min(cover.end - 1);
@@ -179,46 +193,48 @@ impl Document<'_> {
         start..end
     }
 
-    fn best(&self, covers: &[Range<usize>]) -> Option<Range<usize>> {
-        let runs = covers.iter().rev().map(|cover| (self.fitted(cover), cover.end));
-        let best =
-            runs.max_by_key(|(run, end)| (run.end >= *end, self.hits(run.clone()), self.is_good_end(run.end - 1)));
+    fn best_excerpt(&self, covers: &[Range<usize>]) -> Option<Range<usize>> {
+        let runs = covers.iter().rev().map(|cover| (self.fit_cover(cover), cover.end));
+        let best = runs
+            .max_by_key(|(run, end)| (run.end >= *end, self.count_hits(run.clone()), self.is_good_end(run.end - 1)));
         best.map(|(run, _)| run)
     }
 
     /// Cuts a cover into pieces of at most `max_words` words that begin and end with a hit.
-    fn pieces(&self, mut cover: Range<usize>, pieces: &mut Vec<Range<usize>>) {
+    fn split_cover(&self, mut cover: Range<usize>, pieces: &mut Vec<Range<usize>>) {
         while let Some(start) = cover.clone().find(|at| self.is_hit(*at)) {
-            let cut = (self.after_words(start..cover.end, self.options.max_words) + 1).min(cover.end);
+            let cut = (self.end_of_first_words(start..cover.end, self.options.max_words) + 1).min(cover.end);
             cover.start = (start..cut).rfind(|at| self.is_hit(*at)).unwrap_or(start) + 1;
             pieces.push(start..cover.start);
         }
     }
 
     /// A piece with words added on both sides, up to the fragments that are chosen already.
-    fn widened(&self, piece: Range<usize>, chosen: &[Range<usize>]) -> Range<usize> {
+    fn widen_fragment(&self, piece: Range<usize>, chosen: &[Range<usize>]) -> Range<usize> {
         let is_free = |at: &usize| !chosen.iter().any(|run| run.contains(at));
-        let mut spare = self.options.max_words.saturating_sub(self.words(piece.clone())) / 2;
+        let mut spare = self.options.max_words.saturating_sub(self.count_words(piece.clone())) / 2;
         let mut start = piece.start;
         while spare > 0 && start > 0 && is_free(&(start - 1)) {
             start -= 1;
             spare -= usize::from(self.is_word(start));
         }
         let start = (start..piece.start).find(|at| self.is_good_end(*at)).unwrap_or(piece.start);
-        let end = self.after_words(start..self.tokens.len(), self.options.max_words);
+        let end = self.end_of_first_words(start..self.tokens.len(), self.options.max_words);
         let last = (piece.end..end).take_while(is_free).filter(|at| self.is_good_end(*at)).last();
         start..last.map_or(piece.end, |last| last + 1)
     }
 
-    fn fragments(&self, covers: &[Range<usize>]) -> Result<Vec<Range<usize>>> {
+    fn choose_fragments(&self, covers: &[Range<usize>]) -> Result<Vec<Range<usize>>> {
         let (mut pieces, mut chosen) = (Vec::new(), Vec::<Range<usize>>::new());
-        covers.iter().for_each(|cover| self.pieces(cover.clone(), &mut pieces));
-        pieces.sort_by_cached_key(|piece| (std::cmp::Reverse(self.hits(piece.clone())), self.words(piece.clone())));
+        covers.iter().for_each(|cover| self.split_cover(cover.clone(), &mut pieces));
+        pieces.sort_by_cached_key(|piece| {
+            (std::cmp::Reverse(self.count_hits(piece.clone())), self.count_words(piece.clone()))
+        });
         for piece in pieces {
             interrupt::spend(1 + chosen.len())?;
             let overlaps = chosen.iter().any(|run| run.start < piece.end && piece.start < run.end);
             if chosen.len() < self.options.max_fragments && !overlaps {
-                chosen.push(self.widened(piece, &chosen));
+                chosen.push(self.widen_fragment(piece, &chosen));
             }
         }
         chosen.indirect_sort_by_key(|run| run.start);
@@ -247,7 +263,7 @@ impl Document<'_> {
     }
 }
 
-fn of_text(config: TsConfiguration, text: &str, query: &TsQuery, options: &Options) -> Result<String> {
+fn text_headline(config: TsConfiguration, text: &str, query: &TsQuery, options: &HeadlineOptions) -> Result<String> {
     let (mut tokens, mut budget) = (Vec::new(), ValueBudget::default());
     analyze(config, text, &mut |mut token| {
         interrupt::spend(query.size())?;
@@ -258,22 +274,25 @@ fn of_text(config: TsConfiguration, text: &str, query: &TsQuery, options: &Optio
     let (all, document) = (0..tokens.len(), Document { tokens, options });
     let mut runs = match (options.max_fragments, options.highlight_all) {
         (0, true) => vec![all.clone()],
-        (0, false) => Vec::from_iter(document.best(&document.covers(query)?)),
-        _ => document.fragments(&document.covers(query)?)?,
+        (0, false) => Vec::from_iter(document.best_excerpt(&document.find_covers(query)?)),
+        _ => document.choose_fragments(&document.find_covers(query)?)?,
     };
     if runs.is_empty() {
-        runs.push(0..document.after_words(all, options.min_words));
+        runs.push(0..document.end_of_first_words(all, options.min_words));
     }
     document.write(&runs)
 }
 
-fn of_json(json: &Json, of_text: &dyn Fn(&str) -> Result<String>) -> Result<Json> {
-    stack::deeper(|| {
+fn json_headline(json: &Json, of_text: &dyn Fn(&str) -> Result<String>) -> Result<Json> {
+    stack::with_enough_stack(|| {
         Ok(match json {
             Json::String(text) => Json::String(of_text(text)?.into()),
-            Json::Array(all) => Json::Array(all.iter().map(|it| of_json(it, of_text)).collect::<Result<_>>()?),
+            Json::Array(all) => Json::Array(all.iter().map(|it| json_headline(it, of_text)).collect::<Result<_>>()?),
             Json::Object(pairs) => Json::Object(
-                pairs.iter().map(|(key, value)| Ok((key.clone(), of_json(value, of_text)?))).collect::<Result<_>>()?,
+                pairs
+                    .iter()
+                    .map(|(key, value)| Ok((key.clone(), json_headline(value, of_text)?)))
+                    .collect::<Result<_>>()?,
             ),
             other => other.clone(),
         })
@@ -281,11 +300,11 @@ fn of_json(json: &Json, of_text: &dyn Fn(&str) -> Result<String>) -> Result<Json
 }
 
 pub(super) fn headline(call: &Call<'_>) -> Result<Value> {
-    let (config, call) = configured(call)?;
-    let (query, options) = (TsQuery::of(call.arg(1))?, Options::parse(call.text(2))?);
-    let headline = |text: &str| of_text(config, text, &query, &options);
+    let (config, call) = split_off_config(call)?;
+    let (query, options) = (TsQuery::of(call.arg(1))?, HeadlineOptions::parse(call.text(2))?);
+    let headline = |text: &str| text_headline(config, text, &query, &options);
     match call.arg(0) {
-        Value::Jsonb(json) => Ok(Value::Jsonb(Arc::new(of_json(json, &headline)?))),
+        Value::Jsonb(json) => Ok(Value::Jsonb(Arc::new(json_headline(json, &headline)?))),
         _ => headline(call.text(0)).map(Value::from),
     }
 }

@@ -15,7 +15,7 @@ pub(super) fn matches(vector: &Value, query: &TsQuery) -> Result<Value> {
     let words: Vec<Lexeme<'_>> = lexemes(vector).collect();
     let find = |term: &QueryTerm| {
         let mut places = Vec::new();
-        for word in matching(&words, term) {
+        for word in matching_lexemes(&words, term) {
             if !word.has_positions() {
                 return None;
             }
@@ -25,31 +25,37 @@ pub(super) fn matches(vector: &Value, query: &TsQuery) -> Result<Value> {
         places.dedup();
         Some(places)
     };
-    query.root().map_or(Ok(false), |root| holds(root, &find)).map(Value::Bool)
+    query.root().map_or(Ok(false), |root| operand_matches(root, &find)).map(Value::Bool)
 }
 
 /// The words of a vector that a word of a query stands for.
-pub(super) fn matching<'w, 'v>(words: &'w [Lexeme<'v>], term: &QueryTerm) -> &'w [Lexeme<'v>] {
+pub(super) fn matching_lexemes<'w, 'v>(words: &'w [Lexeme<'v>], term: &QueryTerm) -> &'w [Lexeme<'v>] {
     let rest = &words[words.partition_point(|word| word.text < term.text.as_str())..];
     &rest[..rest.partition_point(|word| term.matches_word(word.text))]
 }
 
-pub(super) fn holds(operand: QueryOperand<'_>, find: FindPositions<'_>) -> Result<bool> {
+pub(super) fn operand_matches(operand: QueryOperand<'_>, find: FindPositions<'_>) -> Result<bool> {
     interrupt::spend(1)?;
-    stack::deeper(|| {
+    stack::with_enough_stack(|| {
         Ok(match operand.node() {
             QueryNode::Term(term) => find(term).is_none_or(|places| !places.is_empty()),
-            QueryNode::Not(input) => !holds(input, find)?,
-            QueryNode::Binary(left, QueryOp::And, right) => holds(left, find)? && holds(right, find)?,
-            QueryNode::Binary(left, QueryOp::Or, right) => holds(left, find)? || holds(right, find)?,
-            QueryNode::Binary(_, QueryOp::Phrase(_), _) => ends(operand, find)?.is_some_and(|ends| !ends.is_none()),
+            QueryNode::Not(input) => !operand_matches(input, find)?,
+            QueryNode::Binary(left, QueryOp::And, right) => {
+                operand_matches(left, find)? && operand_matches(right, find)?
+            }
+            QueryNode::Binary(left, QueryOp::Or, right) => {
+                operand_matches(left, find)? || operand_matches(right, find)?
+            }
+            QueryNode::Binary(_, QueryOp::Phrase(_), _) => {
+                match_end_positions(operand, find)?.is_some_and(|ends| !ends.is_none())
+            }
         })
     })
 }
 
 /// The positions at which the matches of an operand end.
 #[derive(Default)]
-struct Ends {
+struct MatchEndPositions {
     places: Vec<usize>,
     /// Whether it matches everywhere except at `places`.
     negated: bool,
@@ -57,27 +63,31 @@ struct Ends {
     width: usize,
 }
 
-impl Ends {
+impl MatchEndPositions {
     fn is_none(&self) -> bool {
         self.places.is_empty() && !self.negated
     }
 }
 
 /// `None` if the answer depends on unknown positions.
-fn ends(operand: QueryOperand<'_>, find: FindPositions<'_>) -> Result<Option<Ends>> {
-    let below = |operand| stack::deeper(|| ends(operand, find));
+fn match_end_positions(operand: QueryOperand<'_>, find: FindPositions<'_>) -> Result<Option<MatchEndPositions>> {
+    let below = |operand| stack::with_enough_stack(|| match_end_positions(operand, find));
     let (left, op, right) = match operand.node() {
-        QueryNode::Term(term) => return Ok(find(term).map(|places| Ends { places, ..Ends::default() })),
-        QueryNode::Not(input) => return Ok(below(input)?.map(|ends| Ends { negated: !ends.negated, ..ends })),
+        QueryNode::Term(term) => {
+            return Ok(find(term).map(|places| MatchEndPositions { places, ..MatchEndPositions::default() }));
+        }
+        QueryNode::Not(input) => {
+            return Ok(below(input)?.map(|ends| MatchEndPositions { negated: !ends.negated, ..ends }));
+        }
         QueryNode::Binary(left, op, right) => (below(left)?, op, below(right)?),
     };
-    let failed = [&left, &right].map(|side| side.as_ref().is_some_and(Ends::is_none));
+    let failed = [&left, &right].map(|side| side.as_ref().is_some_and(MatchEndPositions::is_none));
     if if op == QueryOp::Or { failed == [true; 2] } else { failed.contains(&true) } {
-        return Ok(Some(Ends::default()));
+        return Ok(Some(MatchEndPositions::default()));
     }
     let (Some(left), Some(right)) = (left, right) else { return Ok(None) };
     interrupt::spend(1 + left.places.len() + right.places.len())?;
-    let width_of = |side: &Ends| if side.is_none() { 0 } else { side.width };
+    let width_of = |side: &MatchEndPositions| if side.is_none() { 0 } else { side.width };
     // Matches of different widths begin at the same position.
     let (width, shifts) = match op {
         QueryOp::Phrase(distance) => {
@@ -91,7 +101,7 @@ fn ends(operand: QueryOperand<'_>, find: FindPositions<'_>) -> Result<Option<End
     };
     let combine = |a: bool, b: bool| if op == QueryOp::Or { a || b } else { a && b };
     let negated = combine(left.negated, right.negated);
-    let is_at = |side: &Ends, shift: usize, place: usize| {
+    let is_at = |side: &MatchEndPositions, shift: usize, place: usize| {
         place.checked_sub(shift).is_some_and(|own| side.places.binary_search(&own).is_ok()) != side.negated
     };
     let sides = [&left, &right].into_iter().zip(shifts);
@@ -99,5 +109,5 @@ fn ends(operand: QueryOperand<'_>, find: FindPositions<'_>) -> Result<Option<End
     places.sort_unstable();
     places.dedup();
     places.retain(|place| combine(is_at(&left, shifts[0], *place), is_at(&right, shifts[1], *place)) != negated);
-    Ok(Some(Ends { places, negated, width }))
+    Ok(Some(MatchEndPositions { places, negated, width }))
 }

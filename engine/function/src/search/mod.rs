@@ -24,7 +24,7 @@ use quorate_types::Value;
 use quorate_types::error::Result;
 use quorate_types::search::{QueryOp, TsConfiguration, TsQuery};
 
-const SETTING: &str = "default_text_search_config";
+const DEFAULT_CONFIG_SETTING: &str = "default_text_search_config";
 
 pub(crate) const OPERATORS: &[(&str, &str)] = &[
     ("@@", "ts_match_vq"),
@@ -48,25 +48,29 @@ pub(crate) static BUILTINS: &[Builtin] = &[
          to_tsvector(regconfig, json) -> tsvector; jsonb_to_tsvector(regconfig, jsonb, jsonb) -> tsvector; \
          json_to_tsvector(regconfig, json, jsonb) -> tsvector",
         Immutable,
-        convert::vector,
+        convert::call_to_tsvector,
     ),
     builtin(
         "to_tsvector(text) -> tsvector; to_tsvector(jsonb) -> tsvector; to_tsvector(json) -> tsvector; \
          jsonb_to_tsvector(jsonb, jsonb) -> tsvector; json_to_tsvector(json, jsonb) -> tsvector",
         Stable,
-        convert::vector,
+        convert::call_to_tsvector,
     )
-    .reads(SETTING),
-    builtin("to_tsquery(regconfig, text) -> tsquery", Immutable, |c| query(c, QuerySyntax::Operators)),
-    builtin("to_tsquery(text) -> tsquery", Stable, |c| query(c, QuerySyntax::Operators)).reads(SETTING),
-    builtin("plainto_tsquery(regconfig, text) -> tsquery", Immutable, |c| query(c, QuerySyntax::Plain)),
-    builtin("plainto_tsquery(text) -> tsquery", Stable, |c| query(c, QuerySyntax::Plain)).reads(SETTING),
-    builtin("phraseto_tsquery(regconfig, text) -> tsquery", Immutable, |c| query(c, QuerySyntax::Phrase)),
-    builtin("phraseto_tsquery(text) -> tsquery", Stable, |c| query(c, QuerySyntax::Phrase)).reads(SETTING),
-    builtin("websearch_to_tsquery(regconfig, text) -> tsquery", Immutable, |c| query(c, QuerySyntax::Web)),
-    builtin("websearch_to_tsquery(text) -> tsquery", Stable, |c| query(c, QuerySyntax::Web)).reads(SETTING),
+    .with_setting(DEFAULT_CONFIG_SETTING),
+    builtin("to_tsquery(regconfig, text) -> tsquery", Immutable, |c| parse_query_call(c, QuerySyntax::Operators)),
+    builtin("to_tsquery(text) -> tsquery", Stable, |c| parse_query_call(c, QuerySyntax::Operators))
+        .with_setting(DEFAULT_CONFIG_SETTING),
+    builtin("plainto_tsquery(regconfig, text) -> tsquery", Immutable, |c| parse_query_call(c, QuerySyntax::Plain)),
+    builtin("plainto_tsquery(text) -> tsquery", Stable, |c| parse_query_call(c, QuerySyntax::Plain))
+        .with_setting(DEFAULT_CONFIG_SETTING),
+    builtin("phraseto_tsquery(regconfig, text) -> tsquery", Immutable, |c| parse_query_call(c, QuerySyntax::Phrase)),
+    builtin("phraseto_tsquery(text) -> tsquery", Stable, |c| parse_query_call(c, QuerySyntax::Phrase))
+        .with_setting(DEFAULT_CONFIG_SETTING),
+    builtin("websearch_to_tsquery(regconfig, text) -> tsquery", Immutable, |c| parse_query_call(c, QuerySyntax::Web)),
+    builtin("websearch_to_tsquery(text) -> tsquery", Stable, |c| parse_query_call(c, QuerySyntax::Web))
+        .with_setting(DEFAULT_CONFIG_SETTING),
     builtin("get_current_ts_config() -> regconfig", Stable, |c| Ok(Value::Oid(configuration(c.arg(0))?.oid())))
-        .reads(SETTING),
+        .with_setting(DEFAULT_CONFIG_SETTING),
     builtin("ts_match_vq(tsvector, tsquery) -> bool", Immutable, |c| {
         matching::matches(c.arg(0), &TsQuery::of(c.arg(1))?)
     }),
@@ -76,7 +80,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("ts_match_tq(text, tsquery) -> bool", Stable, |c| {
         matching::matches(&to_vector(configuration(c.arg(2))?, [c.text(0)], 0)?, &TsQuery::of(c.arg(1))?)
     })
-    .reads(SETTING),
+    .with_setting(DEFAULT_CONFIG_SETTING),
     builtin("ts_match_tt(text, text) -> bool", Stable, |c| {
         let config = configuration(c.arg(2))?;
         matching::matches(
@@ -84,16 +88,16 @@ pub(crate) static BUILTINS: &[Builtin] = &[
             &convert::to_query(config, c.text(1), QuerySyntax::Plain)?,
         )
     })
-    .reads(SETTING),
+    .with_setting(DEFAULT_CONFIG_SETTING),
     builtin(
         "ts_rank(tsvector, tsquery, int4?) -> float4; ts_rank(float4[], tsvector, tsquery, int4?) -> float4",
         Immutable,
-        rank::by_frequency,
+        rank::rank_by_frequency,
     ),
     builtin(
         "ts_rank_cd(tsvector, tsquery, int4?) -> float4; ts_rank_cd(float4[], tsvector, tsquery, int4?) -> float4",
         Immutable,
-        rank::by_covers,
+        rank::rank_by_cover_density,
     ),
     builtin(
         "ts_headline(regconfig, text, tsquery, text?) -> text; ts_headline(regconfig, jsonb, tsquery, text?) -> jsonb",
@@ -105,7 +109,7 @@ pub(crate) static BUILTINS: &[Builtin] = &[
         Stable,
         headline::headline,
     )
-    .reads(SETTING),
+    .with_setting(DEFAULT_CONFIG_SETTING),
     builtin("length(tsvector) -> int4", Immutable, edit::length),
     builtin("strip(tsvector) -> tsvector", Immutable, edit::strip),
     builtin("setweight(tsvector, \"char\", text[]?) -> tsvector", Immutable, edit::set_weight),
@@ -115,10 +119,10 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("tsvector_to_array(tsvector) -> text[]", Immutable, edit::to_array),
     builtin("array_to_tsvector(text[]) -> tsvector", Immutable, edit::from_array),
     builtin("unnest(tsvector) -> setof (lexeme text, positions int2[], weights text[])", Immutable, edit::unnest),
-    builtin("tsquery_and(tsquery, tsquery) -> tsquery", Immutable, |c| edit::join(c, QueryOp::And)),
-    builtin("tsquery_or(tsquery, tsquery) -> tsquery", Immutable, |c| edit::join(c, QueryOp::Or)),
+    builtin("tsquery_and(tsquery, tsquery) -> tsquery", Immutable, |c| edit::combine_queries(c, QueryOp::And)),
+    builtin("tsquery_or(tsquery, tsquery) -> tsquery", Immutable, |c| edit::combine_queries(c, QueryOp::Or)),
     builtin("tsquery_phrase(tsquery, tsquery, int4?) -> tsquery", Immutable, |c| {
-        edit::join(c, QueryOp::phrase(c.given(2).map_or(1, |_| c.int(2)))?)
+        edit::combine_queries(c, QueryOp::phrase(c.optional_arg(2).map_or(1, |_| c.int(2)))?)
     }),
     builtin("tsquery_not(tsquery) -> tsquery", Immutable, |c| Ok(TsQuery::of(c.arg(0))?.negated()?.value())),
     builtin("tsq_mcontains(tsquery, tsquery) -> bool", Immutable, |c| edit::contains(c.arg(0), c.arg(1))),
@@ -126,27 +130,35 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("numnode(tsquery) -> int4", Immutable, |c| Ok(Value::Int4(TsQuery::of(c.arg(0))?.size() as i32))),
     builtin("querytree(tsquery) -> text", Immutable, edit::indexable_part),
     builtin("ts_lexize(regdictionary, text) -> text[]", Immutable, dictionary::lexize),
-    builtin("ts_parse(text, text) -> setof (tokid int4, token text)", Stable, dictionary::tokens),
-    builtin("ts_parse(oid, text) -> setof (tokid int4, token text)", Immutable, dictionary::tokens),
-    builtin("ts_token_type(text) -> setof (tokid int4, alias text, description text)", Stable, dictionary::kinds),
-    builtin("ts_token_type(oid) -> setof (tokid int4, alias text, description text)", Immutable, dictionary::kinds),
+    builtin("ts_parse(text, text) -> setof (tokid int4, token text)", Stable, dictionary::ts_parse),
+    builtin("ts_parse(oid, text) -> setof (tokid int4, token text)", Immutable, dictionary::ts_parse),
+    builtin(
+        "ts_token_type(text) -> setof (tokid int4, alias text, description text)",
+        Stable,
+        dictionary::ts_token_type,
+    ),
+    builtin(
+        "ts_token_type(oid) -> setof (tokid int4, alias text, description text)",
+        Immutable,
+        dictionary::ts_token_type,
+    ),
     builtin(
         "ts_debug(regconfig, text) -> setof (alias text, description text, token text, \
          dictionaries regdictionary[], dictionary regdictionary, lexemes text[])",
         Stable,
-        dictionary::debug,
+        dictionary::ts_debug,
     ),
     builtin(
         "ts_debug(text) -> setof (alias text, description text, token text, \
          dictionaries regdictionary[], dictionary regdictionary, lexemes text[])",
         Stable,
-        dictionary::debug,
+        dictionary::ts_debug,
     )
-    .reads(SETTING),
+    .with_setting(DEFAULT_CONFIG_SETTING),
 ];
 
 /// The configuration of a call, given first or taken from the setting, and the call with the other arguments alone.
-fn configured<'a>(call: &Call<'a>) -> Result<(TsConfiguration, Call<'a>)> {
+fn split_off_config<'a>(call: &Call<'a>) -> Result<(TsConfiguration, Call<'a>)> {
     let (config, args) = match call.args {
         [config @ Value::Oid(_), args @ ..] | [args @ .., config] => (config, args),
         [] => (&Value::Null, call.args),
@@ -154,7 +166,7 @@ fn configured<'a>(call: &Call<'a>) -> Result<(TsConfiguration, Call<'a>)> {
     Ok((configuration(config)?, Call { args, ..*call }))
 }
 
-fn query(call: &Call<'_>, syntax: QuerySyntax) -> Result<Value> {
-    let (config, call) = configured(call)?;
+fn parse_query_call(call: &Call<'_>, syntax: QuerySyntax) -> Result<Value> {
+    let (config, call) = split_off_config(call)?;
     Ok(convert::to_query(config, call.text(0), syntax)?.value())
 }

@@ -36,7 +36,7 @@ pub enum TokenKind {
 }
 
 /// The alias and the description of each kind.
-pub const KINDS: [(&str, &str); 23] = [
+pub const TOKEN_KIND_NAMES: [(&str, &str); 23] = [
     ("asciiword", "Word, all ASCII"),
     ("word", "Word, all letters"),
     ("numword", "Word, letters and digits"),
@@ -64,7 +64,7 @@ pub const KINDS: [(&str, &str); 23] = [
 
 impl TokenKind {
     /// All kinds, in order.
-    pub fn all() -> [TokenKind; KINDS.len()] {
+    pub fn all() -> [TokenKind; TOKEN_KIND_NAMES.len()] {
         use TokenKind as K;
         [
             K::AsciiWord,
@@ -107,9 +107,9 @@ pub fn parse<'t>(text: &'t str, visit: TokenVisitor<'_, 't>) -> Result<()> {
     let (mut scanner, mut at) = (Scanner { text, in_script: false }, 0);
     while at < text.len() {
         interrupt::spend(4)?;
-        let (kind, end) = scanner.token(at);
+        let (kind, end) = scanner.scan_token(at);
         visit(kind, &text[at..end])?;
-        at = if kind.is_compound() { scanner.parts(kind, at, end, visit)? } else { end };
+        at = if kind.is_compound() { scanner.visit_parts(kind, at, end, visit)? } else { end };
     }
     Ok(())
 }
@@ -146,7 +146,7 @@ impl<'t> Scanner<'t> {
         self.text.as_bytes().get(at).copied().unwrap_or(0)
     }
 
-    fn is(&self, at: usize, test: impl Fn(char) -> bool) -> bool {
+    fn char_at_matches(&self, at: usize, test: impl Fn(char) -> bool) -> bool {
         self.text.get(at..).and_then(|rest| rest.chars().next()).is_some_and(test)
     }
 
@@ -156,7 +156,7 @@ impl<'t> Scanner<'t> {
         at + rest.find(|next| !test(next)).unwrap_or(rest.len())
     }
 
-    fn digits(&self, at: usize) -> usize {
+    fn skip_digits(&self, at: usize) -> usize {
         self.skip(at, |next| next.is_ascii_digit())
     }
 
@@ -166,15 +166,15 @@ impl<'t> Scanner<'t> {
         })
     }
 
-    fn token(&mut self, at: usize) -> (TokenKind, usize) {
+    fn scan_token(&mut self, at: usize) -> (TokenKind, usize) {
         let found = match self.byte(at) {
-            b'<' => self.tag(at).map(|end| (TokenKind::Tag, end)),
+            b'<' => self.scan_tag(at).map(|end| (TokenKind::Tag, end)),
             _ if self.in_script => None,
-            b'0'..=b'9' => Some(self.unsigned(at)),
-            b'-' | b'+' => self.signed(at),
-            b'&' => self.entity(at).map(|end| (TokenKind::Entity, end)),
-            b'~' | b'/' | b'.' => self.path(at).map(|end| (TokenKind::File, end)),
-            _ if self.is(at, is_letter) => Some(self.word(at)),
+            b'0'..=b'9' => Some(self.scan_unsigned_number(at)),
+            b'-' | b'+' => self.scan_signed_number(at),
+            b'&' => self.scan_entity(at).map(|end| (TokenKind::Entity, end)),
+            b'~' | b'/' | b'.' => self.scan_path(at).map(|end| (TokenKind::File, end)),
+            _ if self.char_at_matches(at, is_letter) => Some(self.scan_word(at)),
             _ => None,
         };
         found.unwrap_or_else(|| {
@@ -185,22 +185,22 @@ impl<'t> Scanner<'t> {
         })
     }
 
-    fn word(&self, at: usize) -> (TokenKind, usize) {
+    fn scan_word(&self, at: usize) -> (TokenKind, usize) {
         let end = self.word_end(at);
         let kind = classify(&self.text[at..end], [TokenKind::AsciiWord, TokenKind::Word, TokenKind::NumWord]);
         let is_ascii = || self.text[at..end].is_ascii();
         if matches!(self.byte(end), b'.' | b'-' | b'_' | b'@')
             && is_ascii()
-            && let Some(address) = self.address(at)
+            && let Some(address) = self.scan_address(at)
         {
             return address;
         }
         let longer = match self.byte(end) {
-            b'-' => self.hyphenated(at, end),
+            b'-' => self.scan_hyphenated(at, end),
             _ if kind == TokenKind::Word => None,
-            b'@' => self.host(end + 1, false).map(|(_, end)| (TokenKind::Email, end)),
-            b'/' => self.path(end).map(|end| (TokenKind::File, end)),
-            b'.' if is_name_byte(self.byte(end + 1)) => self.path(end + 1).map(|end| (TokenKind::File, end)),
+            b'@' => self.scan_host(end + 1, false).map(|(_, end)| (TokenKind::Email, end)),
+            b'/' => self.scan_path(end).map(|end| (TokenKind::File, end)),
+            b'.' if is_name_byte(self.byte(end + 1)) => self.scan_path(end + 1).map(|end| (TokenKind::File, end)),
             b':' if kind == TokenKind::AsciiWord && self.text[end..].starts_with("://") => {
                 Some((TokenKind::Protocol, end + 3))
             }
@@ -210,15 +210,16 @@ impl<'t> Scanner<'t> {
     }
 
     /// The end of a part of a hyphenated word. Digits alone do not make a part.
-    fn part(&self, at: usize) -> Option<usize> {
-        let letters = self.digits(at);
-        (self.is(letters, is_letter) || letters > at && self.is(letters, is_combining_mark)).then(|| self.word_end(at))
+    fn word_part_end(&self, at: usize) -> Option<usize> {
+        let letters = self.skip_digits(at);
+        (self.char_at_matches(letters, is_letter) || letters > at && self.char_at_matches(letters, is_combining_mark))
+            .then(|| self.word_end(at))
     }
 
-    fn hyphenated(&self, at: usize, first: usize) -> Option<(TokenKind, usize)> {
-        let mut end = self.part(first + 1)?;
+    fn scan_hyphenated(&self, at: usize, first: usize) -> Option<(TokenKind, usize)> {
+        let mut end = self.word_part_end(first + 1)?;
         while self.byte(end) == b'-'
-            && let Some(further) = self.part(end + 1)
+            && let Some(further) = self.word_part_end(end + 1)
         {
             end = further;
         }
@@ -232,7 +233,7 @@ impl<'t> Scanner<'t> {
     }
 
     /// Visits the parts of a compound token, and returns the offset at which the next token begins.
-    fn parts(&self, kind: TokenKind, start: usize, end: usize, visit: TokenVisitor<'_, 't>) -> Result<usize> {
+    fn visit_parts(&self, kind: TokenKind, start: usize, end: usize, visit: TokenVisitor<'_, 't>) -> Result<usize> {
         let whole = &self.text[start..end];
         if kind == TokenKind::Url {
             let (host, path) = whole.split_at(whole.find('/').unwrap_or(0));
@@ -250,43 +251,43 @@ impl<'t> Scanner<'t> {
         if is_hyphen { visit(TokenKind::Blank, "-").map(|()| end + 1) } else { Ok(end) }
     }
 
-    fn unsigned(&self, at: usize) -> (TokenKind, usize) {
-        let end = self.digits(at);
-        let longer = self.exponent(end).or_else(|| match self.byte(end) {
-            b'.' => self.address(at).or_else(|| self.fraction(end)),
-            b'-' | b'_' | b'@' => self.address(at),
-            b'/' => self.path(end).map(|end| (TokenKind::File, end)),
-            _ => (self.word_end(at) > end).then(|| self.word(at)),
+    fn scan_unsigned_number(&self, at: usize) -> (TokenKind, usize) {
+        let end = self.skip_digits(at);
+        let longer = self.scan_exponent(end).or_else(|| match self.byte(end) {
+            b'.' => self.scan_address(at).or_else(|| self.scan_fraction(end)),
+            b'-' | b'_' | b'@' => self.scan_address(at),
+            b'/' => self.scan_path(end).map(|end| (TokenKind::File, end)),
+            _ => (self.word_end(at) > end).then(|| self.scan_word(at)),
         });
         longer.unwrap_or((TokenKind::Unsigned, end))
     }
 
-    fn signed(&self, at: usize) -> Option<(TokenKind, usize)> {
-        let end = Some(self.digits(at + 1)).filter(|end| *end > at + 1)?;
-        let number = self.exponent(end).or_else(|| self.fraction(end)).unwrap_or((TokenKind::Int, end));
+    fn scan_signed_number(&self, at: usize) -> Option<(TokenKind, usize)> {
+        let end = Some(self.skip_digits(at + 1)).filter(|end| *end > at + 1)?;
+        let number = self.scan_exponent(end).or_else(|| self.scan_fraction(end)).unwrap_or((TokenKind::Int, end));
         (number.0 != TokenKind::Version).then_some(number)
     }
 
     /// The rest of a number or version from its first point.
-    fn fraction(&self, point: usize) -> Option<(TokenKind, usize)> {
+    fn scan_fraction(&self, point: usize) -> Option<(TokenKind, usize)> {
         let group =
-            |at: usize| (self.byte(at) == b'.' && self.byte(at + 1).is_ascii_digit()).then(|| self.digits(at + 1));
+            |at: usize| (self.byte(at) == b'.' && self.byte(at + 1).is_ascii_digit()).then(|| self.skip_digits(at + 1));
         let end = group(point)?;
         match std::iter::successors(group(end), |end| group(*end)).last() {
             Some(end) => Some((TokenKind::Version, end)),
-            None => self.exponent(end).or(Some((TokenKind::Float, end))),
+            None => self.scan_exponent(end).or(Some((TokenKind::Float, end))),
         }
     }
 
-    fn exponent(&self, at: usize) -> Option<(TokenKind, usize)> {
+    fn scan_exponent(&self, at: usize) -> Option<(TokenKind, usize)> {
         let digits = at + 1 + usize::from(matches!(self.byte(at + 1), b'+' | b'-'));
         let is_exponent = matches!(self.byte(at), b'e' | b'E') && self.byte(digits).is_ascii_digit();
-        is_exponent.then(|| (TokenKind::Scientific, self.digits(digits)))
+        is_exponent.then(|| (TokenKind::Scientific, self.skip_digits(digits)))
     }
 
     /// A host, an email address or a URL.
-    fn address(&self, at: usize) -> Option<(TokenKind, usize)> {
-        let (kind, end) = self.host(at, true)?;
+    fn scan_address(&self, at: usize) -> Option<(TokenKind, usize)> {
+        let (kind, end) = self.scan_host(at, true)?;
         if kind == TokenKind::Email || self.byte(end) != b'/' {
             return Some((kind, end));
         }
@@ -295,19 +296,19 @@ impl<'t> Scanner<'t> {
     }
 
     /// Labels between `.`, `-` and `_`, up to the last that follows a point and has two or more letters and no digit.
-    fn host(&self, start: usize, may_be_email: bool) -> Option<(TokenKind, usize)> {
+    fn scan_host(&self, start: usize, may_be_email: bool) -> Option<(TokenKind, usize)> {
         let (mut at, mut found) = (start, None);
-        while self.byte(at).is_ascii_alphanumeric() && !interrupt::stopped(1) {
+        while self.byte(at).is_ascii_alphanumeric() && !interrupt::should_stop(1) {
             let end = self.skip(at, |next| next.is_ascii_alphanumeric());
             let is_domain = at > start && self.byte(at - 1) == b'.' && end - at >= 2;
             if is_domain && self.text[at..end].bytes().all(|byte| byte.is_ascii_alphabetic()) {
                 let has_port = self.byte(end) == b':' && self.byte(end + 1).is_ascii_digit();
-                found = Some((TokenKind::Host, if has_port { self.digits(end + 1) } else { end }));
+                found = Some((TokenKind::Host, if has_port { self.skip_digits(end + 1) } else { end }));
             }
             match self.byte(end) {
                 b'.' | b'-' | b'_' => at = end + 1,
                 b'@' if may_be_email => {
-                    return self.host(end + 1, false).map(|(_, end)| (TokenKind::Email, end)).or(found);
+                    return self.scan_host(end + 1, false).map(|(_, end)| (TokenKind::Email, end)).or(found);
                 }
                 _ => break,
             }
@@ -316,9 +317,9 @@ impl<'t> Scanner<'t> {
     }
 
     /// The end of a file's name from a separator, or from within the name.
-    fn path(&self, start: usize) -> Option<usize> {
+    fn scan_path(&self, start: usize) -> Option<usize> {
         let (mut at, mut found) = (start, None);
-        while !interrupt::stopped(1) {
+        while !interrupt::should_stop(1) {
             let after_slash = at > start && self.byte(at - 1) == b'/';
             let may_begin = at == start || after_slash;
             at = match (self.byte(at), self.byte(at + 1)) {
@@ -340,46 +341,46 @@ impl<'t> Scanner<'t> {
         found
     }
 
-    fn entity(&self, at: usize) -> Option<usize> {
+    fn scan_entity(&self, at: usize) -> Option<usize> {
         let (start, end) = match (self.byte(at + 1), self.byte(at + 2)) {
             (b'#', b'x' | b'X') => (at + 3, self.skip(at + 3, |next| next.is_ascii_hexdigit())),
-            (b'#', _) => (at + 2, self.digits(at + 2)),
-            _ => (at + 1, self.xml_name(at + 1)?),
+            (b'#', _) => (at + 2, self.skip_digits(at + 2)),
+            _ => (at + 1, self.scan_xml_name(at + 1)?),
         };
         (end > start && self.byte(end) == b';').then_some(end + 1)
     }
 
-    fn xml_name(&self, at: usize) -> Option<usize> {
+    fn scan_xml_name(&self, at: usize) -> Option<usize> {
         let begins = self.byte(at).is_ascii_alphabetic() || matches!(self.byte(at), b':' | b'_');
         begins.then(|| self.skip(at, |next| next.is_alphanumeric() || ":_.-".contains(next)))
     }
 
-    fn tag(&mut self, at: usize) -> Option<usize> {
+    fn scan_tag(&mut self, at: usize) -> Option<usize> {
         let name_end = match (self.byte(at + 1), self.byte(at + 2)) {
             (b'!', b'-') if self.byte(at + 3) == b'-' => {
                 let length = self.text[at + 4..].find("-->");
-                let is_stopped = interrupt::stopped(length.unwrap_or(self.text.len() - at) / 64);
+                let is_stopped = interrupt::should_stop(length.unwrap_or(self.text.len() - at) / 64);
                 return length.filter(|_| !is_stopped).map(|length| at + 4 + length + 3);
             }
-            (b'!', b'D' | b'd') | (b'?', b'x') => return self.attributes(at + 3),
-            (b'/', first) if first.is_ascii_alphabetic() => self.xml_name(at + 2)?,
-            _ => self.xml_name(at + 1)?,
+            (b'!', b'D' | b'd') | (b'?', b'x') => return self.scan_attributes(at + 3),
+            (b'/', first) if first.is_ascii_alphabetic() => self.scan_xml_name(at + 2)?,
+            _ => self.scan_xml_name(at + 1)?,
         };
         if self.text[name_end..].starts_with("/>") {
             return Some(name_end + 2);
         }
-        if self.byte(name_end) != b'>' && !self.is(name_end, char::is_whitespace) {
+        if self.byte(name_end) != b'>' && !self.char_at_matches(name_end, char::is_whitespace) {
             return None;
         }
         let name = &self.text[at + 1..name_end];
         if ["script", "style"].iter().any(|known| known.eq_ignore_ascii_case(name.trim_start_matches('/'))) {
             self.in_script = !name.starts_with('/');
         }
-        self.attributes(name_end)
+        self.scan_attributes(name_end)
     }
 
     /// The offset after the `>` that ends a tag.
-    fn attributes(&self, mut at: usize) -> Option<usize> {
+    fn scan_attributes(&self, mut at: usize) -> Option<usize> {
         loop {
             at = self
                 .skip(at, |next| next.is_ascii_alphanumeric() || next.is_whitespace() || "=-_#/:.&?%~".contains(next));
@@ -391,7 +392,7 @@ impl<'t> Scanner<'t> {
                 _ => return None,
             }
             while self.byte(at) != quote {
-                if at >= self.text.len() || interrupt::stopped(1) {
+                if at >= self.text.len() || interrupt::should_stop(1) {
                     return None;
                 }
                 at += 1 + usize::from(self.byte(at) == b'\\');

@@ -1,6 +1,6 @@
 //! Dates, times and intervals by a format.
 
-use super::picture::{DatePattern, FormatField, FormatNode, LetterCase, nodes, ordinal_ending};
+use super::picture::{DatePattern, FormatField, FormatNode, LetterCase, ordinal_ending, parse_format_nodes};
 use quorate_types::datetime::{
     Civil, DAYS, EPOCH_JULIAN, HOUR, MINUTE, MONTHS, SECOND, civil_from_days, days_from_civil, iso_week,
     split_timestamp,
@@ -11,7 +11,7 @@ use quorate_types::{Interval, Zone, interrupt};
 const ROMAN_MONTHS: [&str; 12] = ["I", "II", "III", "IV", "V", "VI", "VII", "VIII", "IX", "X", "XI", "XII"];
 
 /// The fields that patterns show.
-struct Parts {
+struct DateTimeFields {
     year: i64,
     month: i64,
     day: i64,
@@ -32,7 +32,7 @@ pub fn moment_to_char(local: i64, zone: Option<(&Zone, i64)>, format: &str) -> R
     let date = civil_from_days(days);
     let first = days_from_civil(Civil { month: 1, day: 1, ..date });
     let zone = zone.map_or((String::new(), 0), |(zone, at)| (zone.abbreviation_at(at), zone.offset_at(at)));
-    let parts = Parts {
+    let parts = DateTimeFields {
         year: i64::from(date.year),
         month: i64::from(date.month),
         day: i64::from(date.day),
@@ -50,7 +50,7 @@ pub fn moment_to_char(local: i64, zone: Option<(&Zone, i64)>, format: &str) -> R
 /// Formats an interval. Its hours may exceed a day, and it has no calendar fields.
 pub fn interval_to_char(interval: Interval, format: &str) -> Result<String> {
     let (year, month) = (i64::from(interval.months / 12), i64::from(interval.months % 12));
-    let parts = Parts {
+    let parts = DateTimeFields {
         year,
         month,
         day: i64::from(interval.days),
@@ -66,7 +66,7 @@ pub fn interval_to_char(interval: Interval, format: &str) -> Result<String> {
 }
 
 /// With zeros in front up to `width` digits; a minus is one more.
-fn padded(number: i64, width: usize, fill: bool) -> String {
+fn zero_pad(number: i64, width: usize, fill: bool) -> String {
     let width = match (fill, number < 0) {
         (true, _) => 0,
         (false, true) => width + 1,
@@ -75,7 +75,7 @@ fn padded(number: i64, width: usize, fill: bool) -> String {
     format!("{number:0width$}")
 }
 
-fn cased(name: &str, case: LetterCase) -> String {
+fn apply_case(name: &str, case: LetterCase) -> String {
     match case {
         LetterCase::Upper => name.to_uppercase(),
         LetterCase::Title => name.to_string(),
@@ -83,15 +83,15 @@ fn cased(name: &str, case: LetterCase) -> String {
     }
 }
 
-impl Parts {
+impl DateTimeFields {
     fn write(&self, format: &str) -> Result<String> {
         let mut out = String::new();
-        for node in nodes(format)? {
+        for node in parse_format_nodes(format)? {
             interrupt::spend(4)?;
             match node {
                 FormatNode::Space(c) | FormatNode::Separator(c) | FormatNode::Text(c) => out.push(c),
                 FormatNode::Field(field) => {
-                    let text = self.field(&field)?;
+                    let text = self.format_field(&field)?;
                     out.push_str(&text);
                     if let Some(case) = field.ordinal.filter(|_| field.pattern.is_digits() && !text.is_empty()) {
                         out.push_str(ordinal_ending(&text, case));
@@ -103,16 +103,16 @@ impl Parts {
     }
 
     /// The calendar year, which skips year 0.
-    fn shown_year(&self, year: i64) -> i64 {
+    fn display_year(&self, year: i64) -> i64 {
         if self.zone.is_some() && year <= 0 { 1 - year } else { year }
     }
 
-    fn field(&self, field: &FormatField) -> Result<String> {
-        let number = |value: i64, width: usize| padded(value, width, field.fill);
+    fn format_field(&self, field: &FormatField) -> Result<String> {
+        let number = |value: i64, width: usize| zero_pad(value, width, field.fill);
         let plain = field.fill || field.local;
         let name = |name: &str, width: usize| {
             let width = if plain { 0 } else { width };
-            format!("{:width$}", cased(name, field.case))
+            format!("{:width$}", apply_case(name, field.case))
         };
         Ok(match field.pattern {
             DatePattern::Half(points) => {
@@ -122,7 +122,7 @@ impl Parts {
                     (false, true) => "A.M.",
                     (false, false) => "AM",
                 };
-                cased(half, field.case)
+                apply_case(half, field.case)
             }
             DatePattern::Hour12 if self.hour % 12 == 0 => number(12, 2),
             DatePattern::Hour12 => number(self.hour % 12, 2),
@@ -149,19 +149,19 @@ impl Parts {
             DatePattern::RomanMonth => self.roman_month().map_or_else(String::new, |month| name(month, 4)),
             DatePattern::Century => number(self.century(), 2),
             DatePattern::YearWithComma => {
-                let year = self.shown_year(self.year);
+                let year = self.display_year(self.year);
                 format!("{},{:03}", year / 1000, (year % 1000).abs())
             }
-            DatePattern::Year(4) => number(self.shown_year(self.year), 4),
+            DatePattern::Year(4) => number(self.display_year(self.year), 4),
             DatePattern::Year(digits) => {
-                number(self.shown_year(self.year) % 10i64.pow(u32::from(digits)), usize::from(digits))
+                number(self.display_year(self.year) % 10i64.pow(u32::from(digits)), usize::from(digits))
             }
-            other => return self.calendar_field(other, field, &name),
+            other => return self.format_calendar_field(other, field, &name),
         })
     }
 
     /// Fields that an interval does not have.
-    fn calendar_field(
+    fn format_calendar_field(
         &self,
         pattern: DatePattern,
         field: &FormatField,
@@ -172,7 +172,7 @@ impl Parts {
             return Err(Error::new(SqlState::INVALID_DATETIME_FORMAT, message)
                 .with_hint("Intervals are not tied to specific calendar dates."));
         };
-        let number = |value: i64, width: usize| padded(value, width, field.fill);
+        let number = |value: i64, width: usize| zero_pad(value, width, field.fill);
         let weekday = (self.days + 6).rem_euclid(7);
         let iso = || iso_week(self.days);
         let sign = if *offset < 0 { '-' } else { '+' };
@@ -185,7 +185,7 @@ impl Parts {
                     (false, true) => "A.D.",
                     (false, false) => "AD",
                 };
-                cased(era, field.case)
+                apply_case(era, field.case)
             }
             DatePattern::MonthName => name(MONTHS[(self.month - 1) as usize], 9),
             DatePattern::MonthShort => name(&MONTHS[(self.month - 1) as usize][..3], 0),
@@ -199,7 +199,7 @@ impl Parts {
                 number(i64::from(iso().1 - 1) * 7 + monday + 1, 3)
             }
             DatePattern::IsoYear(digits) => {
-                let year = self.shown_year(i64::from(iso().0));
+                let year = self.display_year(i64::from(iso().0));
                 let cut = if digits == 4 { year } else { year % 10i64.pow(u32::from(digits)) };
                 number(cut, usize::from(digits))
             }

@@ -27,7 +27,7 @@ pub(super) enum NumberPattern {
 
 /// Where `S` stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum SignPlace {
+pub(super) enum SignPosition {
     Before,
     Behind,
 }
@@ -48,7 +48,7 @@ pub(super) struct NumberFormat {
     first_zero: Option<usize>,
     /// Digit positions up to the last `0`.
     last_zero: usize,
-    pub(super) sign: Option<SignPlace>,
+    pub(super) sign: Option<SignPosition>,
     /// Digit positions before `S`.
     before_sign: usize,
     pub(super) minus: bool,
@@ -62,10 +62,10 @@ pub(super) struct NumberFormat {
 }
 
 /// Spellings, in both cases; the longer before the shorter that they begin with.
-const NAMES: [&str; 19] =
+const PATTERN_SPELLINGS: [&str; 19] =
     ["EEEE", "FM", "MI", "PL", "PR", "RN", "SG", "SP", "TH", ",", ".", "0", "9", "B", "C", "D", "G", "L", "S"];
 
-fn wrong(message: &'static str) -> Error {
+fn format_error(message: &'static str) -> Error {
     Error::new(SqlState::SYNTAX_ERROR, message)
 }
 
@@ -79,7 +79,9 @@ impl NumberFormat {
             let named = |name: &&&str| {
                 rest.starts_with(**name) || rest.get(..name.len()).is_some_and(|head| *head == name.to_lowercase())
             };
-            if let Some(name) = NAMES.iter().find(|name| named(name)).or(Some(&"V").filter(|name| named(name))) {
+            if let Some(name) =
+                PATTERN_SPELLINGS.iter().find(|name| named(name)).or(Some(&"V").filter(|name| named(name)))
+            {
                 let case = if first.is_ascii_lowercase() { LetterCase::Lower } else { LetterCase::Upper };
                 rest = &rest[name.len()..];
                 format.take(name, case)?;
@@ -106,16 +108,16 @@ impl NumberFormat {
 
     fn take(&mut self, name: &str, case: LetterCase) -> Result<()> {
         if self.scientific && name != "EEEE" {
-            return Err(wrong("\"EEEE\" must be the last pattern used"));
+            return Err(format_error("\"EEEE\" must be the last pattern used"));
         }
         match name {
-            "9" | "0" => return self.digit(name == "0"),
+            "9" | "0" => return self.add_digit_pattern(name == "0"),
             "." | "D" => {
                 if self.has_point {
-                    return Err(wrong("multiple decimal points"));
+                    return Err(format_error("multiple decimal points"));
                 }
                 if self.shifts {
-                    return Err(wrong("cannot use \"V\" and decimal point together"));
+                    return Err(format_error("cannot use \"V\" and decimal point together"));
                 }
                 self.has_point = true;
                 self.parts.push(NumberPattern::Point);
@@ -132,19 +134,23 @@ impl NumberFormat {
             "TH" => self.parts.push(NumberPattern::Ordinal(case)),
             "V" => {
                 if self.has_point {
-                    return Err(wrong("cannot use \"V\" and decimal point together"));
+                    return Err(format_error("cannot use \"V\" and decimal point together"));
                 }
                 self.shifts = true;
             }
-            "EEEE" => return self.exponent(),
-            _ => return self.sign_pattern(name),
+            "EEEE" => return self.add_exponent_pattern(),
+            _ => return self.add_sign_pattern(name),
         }
         Ok(())
     }
 
-    fn digit(&mut self, is_zero: bool) -> Result<()> {
+    fn add_digit_pattern(&mut self, is_zero: bool) -> Result<()> {
         if self.angles {
-            return Err(wrong(if is_zero { "\"0\" must be ahead of \"PR\"" } else { "\"9\" must be ahead of \"PR\"" }));
+            return Err(format_error(if is_zero {
+                "\"0\" must be ahead of \"PR\""
+            } else {
+                "\"9\" must be ahead of \"PR\""
+            }));
         }
         if self.shifts && !is_zero {
             self.shift += 1;
@@ -163,25 +169,25 @@ impl NumberFormat {
         Ok(())
     }
 
-    fn sign_pattern(&mut self, name: &str) -> Result<()> {
+    fn add_sign_pattern(&mut self, name: &str) -> Result<()> {
         let others = self.plus || self.minus || self.angles;
         match name {
             "S" => {
                 if self.sign.is_some() {
-                    return Err(wrong("cannot use \"S\" twice"));
+                    return Err(format_error("cannot use \"S\" twice"));
                 }
                 if others {
-                    return Err(wrong("cannot use \"S\" and \"PL\"/\"MI\"/\"SG\"/\"PR\" together"));
+                    return Err(format_error("cannot use \"S\" and \"PL\"/\"MI\"/\"SG\"/\"PR\" together"));
                 }
                 self.before_sign = self.before;
-                self.sign = Some(if self.has_point { SignPlace::Behind } else { SignPlace::Before });
+                self.sign = Some(if self.has_point { SignPosition::Behind } else { SignPosition::Before });
             }
             "PR" if self.sign.is_some() || others => {
-                return Err(wrong("cannot use \"PR\" and \"S\"/\"PL\"/\"MI\"/\"SG\" together"));
+                return Err(format_error("cannot use \"PR\" and \"S\"/\"PL\"/\"MI\"/\"SG\" together"));
             }
             "PR" => self.angles = true,
             "MI" | "PL" | "SG" if self.sign.is_some() => {
-                return Err(wrong(match name {
+                return Err(format_error(match name {
                     "MI" => "cannot use \"S\" and \"MI\" together",
                     "PL" => "cannot use \"S\" and \"PL\" together",
                     _ => "cannot use \"S\" and \"SG\" together",
@@ -204,13 +210,13 @@ impl NumberFormat {
         Ok(())
     }
 
-    fn exponent(&mut self) -> Result<()> {
+    fn add_exponent_pattern(&mut self) -> Result<()> {
         if self.scientific {
-            return Err(wrong("cannot use \"EEEE\" twice"));
+            return Err(format_error("cannot use \"EEEE\" twice"));
         }
         let others = self.fill || self.sign.is_some() || self.angles || self.minus || self.plus;
         if others || self.blank || self.roman || self.shifts {
-            return Err(wrong("\"EEEE\" is incompatible with other formats")
+            return Err(format_error("\"EEEE\" is incompatible with other formats")
                 .with_detail("\"EEEE\" may only be used together with digit and decimal point patterns."));
         }
         self.scientific = true;
@@ -220,7 +226,7 @@ impl NumberFormat {
 
 /// A number to be shown, by the type that it has: they round and overflow in their own ways.
 #[derive(Clone, Debug)]
-pub enum Digits {
+pub enum NumberToFormat {
     /// integers and numeric
     Exact(Numeric),
     /// real and double precision, with the decimal digits that the type keeps for sure
@@ -228,17 +234,17 @@ pub enum Digits {
 }
 
 /// `to_char(number, format)`
-pub fn number_to_char(number: &Digits, format: &str) -> Result<String> {
+pub fn number_to_char(number: &NumberToFormat, format: &str) -> Result<String> {
     let mut format = NumberFormat::parse(format)?;
     if format.roman {
-        return roman(number, &format);
+        return format_roman(number, &format);
     }
     if format.scientific {
-        return scientific(number, &format);
+        return format_scientific(number, &format);
     }
     format.before += format.shift;
     let text = match number {
-        Digits::Exact(number) => {
+        NumberToFormat::Exact(number) => {
             let moved = if format.shift == 0 {
                 number.clone()
             } else {
@@ -246,7 +252,7 @@ pub fn number_to_char(number: &Digits, format: &str) -> Result<String> {
             };
             moved.round(format.behind as i32)?.to_string()
         }
-        Digits::Float(number, kept) => {
+        NumberToFormat::Float(number, kept) => {
             let moved = number * 10f64.powi(format.shift as i32);
             let whole = if moved.is_finite() { format!("{:.0}", moved.abs()).len() } else { 8 };
             // No more digits than the type has.
@@ -265,25 +271,25 @@ pub fn number_to_char(number: &Digits, format: &str) -> Result<String> {
     } else {
         digits.to_string()
     };
-    Ok(Writer::new(&format, digits.as_bytes(), format.before.saturating_sub(length), negative).run())
+    Ok(NumberWriter::new(&format, digits.as_bytes(), format.before.saturating_sub(length), negative).run())
 }
 
-fn as_f64(number: &Digits) -> f64 {
+fn as_f64(number: &NumberToFormat) -> f64 {
     match number {
-        Digits::Exact(number) => number.to_f64(),
-        Digits::Float(number, _) => *number,
+        NumberToFormat::Exact(number) => number.to_f64(),
+        NumberToFormat::Float(number, _) => *number,
     }
 }
 
 /// `1.23e+04`
-fn scientific(number: &Digits, format: &NumberFormat) -> Result<String> {
+fn format_scientific(number: &NumberToFormat, format: &NumberFormat) -> Result<String> {
     let float = as_f64(number);
     if !float.is_finite() {
         return Ok(format!(" {}.{}", "#".repeat(format.before), "#".repeat(format.behind + 4)));
     }
     let text = match number {
-        Digits::Exact(number) => exact_scientific(number, format.behind)?,
-        Digits::Float(number, _) => {
+        NumberToFormat::Exact(number) => format_numeric_scientific(number, format.behind)?,
+        NumberToFormat::Float(number, _) => {
             let text = format!("{number:.*e}", format.behind);
             let (mantissa, exponent) = text.split_once('e').unwrap_or((&text, "0"));
             with_exponent(mantissa, exponent.parse().unwrap_or(0))
@@ -297,7 +303,7 @@ fn with_exponent(mantissa: &str, exponent: i32) -> String {
 }
 
 /// The digits of a numeric are exact, however many there are. A first digit that rounds up to 10 stays so: `10.0e+00`.
-fn exact_scientific(number: &Numeric, behind: usize) -> Result<String> {
+fn format_numeric_scientific(number: &Numeric, behind: usize) -> Result<String> {
     let text = number.abs().to_string();
     let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
     let digits = format!("{whole}{fraction}");
@@ -309,8 +315,8 @@ fn exact_scientific(number: &Numeric, behind: usize) -> Result<String> {
     Ok(with_exponent(&format!("{sign}{}", mantissa.round(behind as i32)?), exponent))
 }
 
-fn roman(number: &Digits, format: &NumberFormat) -> Result<String> {
-    const NUMERALS: [(u32, &str); 13] = [
+fn format_roman(number: &NumberToFormat, format: &NumberFormat) -> Result<String> {
+    const ROMAN_NUMERALS: [(u32, &str); 13] = [
         (1000, "M"),
         (900, "CM"),
         (500, "D"),
@@ -326,13 +332,13 @@ fn roman(number: &Digits, format: &NumberFormat) -> Result<String> {
         (1, "I"),
     ];
     let rounded = match number {
-        Digits::Exact(number) => number.round(0)?.to_f64(),
-        Digits::Float(number, _) => number.round_ties_even(),
+        NumberToFormat::Exact(number) => number.round(0)?.to_f64(),
+        NumberToFormat::Float(number, _) => number.round_ties_even(),
     };
     let mut text = String::new();
     if (1.0..4000.0).contains(&rounded) {
         let mut rest = rounded as u32;
-        for (value, numeral) in NUMERALS {
+        for (value, numeral) in ROMAN_NUMERALS {
             while rest >= value {
                 text.push_str(numeral);
                 rest -= value;
@@ -356,7 +362,7 @@ fn roman(number: &Digits, format: &NumberFormat) -> Result<String> {
 }
 
 /// The walk over the positions of a format.
-struct Writer<'a> {
+struct NumberWriter<'a> {
     format: &'a NumberFormat,
     digits: &'a [u8],
     /// The next digit.
@@ -364,7 +370,7 @@ struct Writer<'a> {
     /// Positions before the first digit.
     blanks: usize,
     negative: bool,
-    sign: Option<SignPlace>,
+    sign: Option<SignPosition>,
     sign_written: bool,
     angles: bool,
     /// The last character that counts with `FM`. Zeros after it are left out.
@@ -377,18 +383,20 @@ struct Writer<'a> {
     out: String,
 }
 
-impl<'a> Writer<'a> {
-    fn new(format: &'a NumberFormat, digits: &'a [u8], blanks: usize, negative: bool) -> Writer<'a> {
+impl<'a> NumberWriter<'a> {
+    fn new(format: &'a NumberFormat, digits: &'a [u8], blanks: usize, negative: bool) -> NumberWriter<'a> {
         let has_own_place = format.plus || format.minus;
         let angles = format.angles && (negative || !format.fill);
         let sign_written = if has_own_place { format.minus } else { !negative && format.fill && format.sign.is_none() };
         let sign = match format.sign {
-            Some(SignPlace::Before) if format.before == format.before_sign && !has_own_place => Some(SignPlace::Behind),
+            Some(SignPosition::Before) if format.before == format.before_sign && !has_own_place => {
+                Some(SignPosition::Behind)
+            }
             other => other,
         };
-        let last = if format.fill && format.has_point { last_relevant(digits, format, blanks) } else { None };
+        let last = if format.fill && format.has_point { last_significant_digit(digits, format, blanks) } else { None };
         let places = (format.before + format.behind + usize::from(!sign_written && blanks == 0)).saturating_sub(1);
-        Writer {
+        NumberWriter {
             format,
             digits,
             next: 0,
@@ -409,7 +417,7 @@ impl<'a> Writer<'a> {
         for part in &self.format.parts {
             let fill = self.format.fill;
             match part {
-                NumberPattern::Nine | NumberPattern::Zero | NumberPattern::Point => self.position(*part),
+                NumberPattern::Nine | NumberPattern::Zero | NumberPattern::Point => self.write_position(*part),
                 NumberPattern::Comma | NumberPattern::Group if self.inside => self.out.push(','),
                 NumberPattern::Comma | NumberPattern::Group if fill => {}
                 NumberPattern::Comma | NumberPattern::Group | NumberPattern::Currency => self.out.push(' '),
@@ -443,7 +451,7 @@ impl<'a> Writer<'a> {
         self.last.is_some_and(|last| self.digits.get(last) == Some(&b'.'))
     }
 
-    fn position(&mut self, part: NumberPattern) {
+    fn write_position(&mut self, part: NumberPattern) {
         self.inside = false;
         let zero_due = self.format.first_zero.is_some_and(|first| first <= self.place);
         if !self.sign_written
@@ -460,7 +468,7 @@ impl<'a> Writer<'a> {
                 self.out.push(' ');
             }
         } else {
-            self.digit(part);
+            self.write_digit(part);
         }
         let mut end = self.places + usize::from(self.blanks > 0) + usize::from(self.format.has_point);
         if self.last == Some(self.next) {
@@ -469,7 +477,7 @@ impl<'a> Writer<'a> {
         if self.place + 1 == end {
             if self.sign_written && self.angles {
                 self.out.push(if self.negative { '>' } else { ' ' });
-            } else if self.sign == Some(SignPlace::Behind) {
+            } else if self.sign == Some(SignPosition::Behind) {
                 self.out.push(if self.negative { '-' } else { '+' });
             }
         }
@@ -478,8 +486,8 @@ impl<'a> Writer<'a> {
 
     fn write_sign(&mut self) {
         match self.sign {
-            Some(SignPlace::Before) => self.out.push(if self.negative { '-' } else { '+' }),
-            Some(SignPlace::Behind) => return,
+            Some(SignPosition::Before) => self.out.push(if self.negative { '-' } else { '+' }),
+            Some(SignPosition::Behind) => return,
             None if self.angles => self.out.push(if self.negative { '<' } else { ' ' }),
             None if self.negative => self.out.push('-'),
             None if !self.format.fill => self.out.push(' '),
@@ -488,7 +496,7 @@ impl<'a> Writer<'a> {
         self.sign_written = true;
     }
 
-    fn digit(&mut self, part: NumberPattern) {
+    fn write_digit(&mut self, part: NumberPattern) {
         let digit = self.digits.get(self.next).copied();
         if digit == Some(b'.') {
             if self.format.fill || !self.ends_with_point() {
@@ -513,7 +521,7 @@ impl<'a> Writer<'a> {
 }
 
 /// The last non-zero digit after the point, or the point. A `0` in the format keeps more.
-fn last_relevant(digits: &[u8], format: &NumberFormat, blanks: usize) -> Option<usize> {
+fn last_significant_digit(digits: &[u8], format: &NumberFormat, blanks: usize) -> Option<usize> {
     let point = digits.iter().position(|digit| *digit == b'.')?;
     let last = digits.iter().rposition(|digit| *digit != b'0').map_or(point, |last| last.max(point));
     if format.last_zero > blanks {

@@ -153,7 +153,7 @@ pub enum FormatNode {
 }
 
 /// Cuts a format into nodes.
-pub fn nodes(format: &str) -> Result<Vec<FormatNode>> {
+pub fn parse_format_nodes(format: &str) -> Result<Vec<FormatNode>> {
     let _budget = ValueBudget::of(format.len() * size_of::<FormatNode>())?;
     let mut nodes = Vec::new();
     let mut rest = format;
@@ -176,7 +176,7 @@ pub fn nodes(format: &str) -> Result<Vec<FormatNode>> {
             }
             nodes.push(FormatNode::Field(FormatField { pattern, case, name, fill, local, ordinal }));
         } else if let Some(quoted) = rest.strip_prefix('"') {
-            rest = quoted_text(quoted, &mut nodes);
+            rest = take_quoted_text(quoted, &mut nodes);
         } else {
             // Outside quotes, a backslash takes away the meaning of a quote only.
             let from = if rest.starts_with("\\\"") { 1 } else { 0 };
@@ -190,7 +190,7 @@ pub fn nodes(format: &str) -> Result<Vec<FormatNode>> {
 }
 
 /// Text up to the closing quote, which may be missing; returns what follows.
-fn quoted_text<'a>(text: &'a str, nodes: &mut Vec<FormatNode>) -> &'a str {
+fn take_quoted_text<'a>(text: &'a str, nodes: &mut Vec<FormatNode>) -> &'a str {
     let mut chars = text.chars();
     while let Some(c) = chars.next() {
         match c {

@@ -3,7 +3,7 @@
 //! A number takes as many digits as its pattern has, or all there are if no digits follow in the format. One space or mark of
 //! the format stands for any one of them in the text, or for none.
 
-use super::picture::{DatePattern, FormatField, FormatNode, nodes};
+use super::picture::{DatePattern, FormatField, FormatNode, parse_format_nodes};
 use quorate_types::datetime::{
     Civil, DAY, DAYS, EPOCH_JULIAN, HOUR, MINUTE, MONTHS, SECOND, check_timestamp, civil_from_days, days_from_civil,
     days_in_month, round_micros, timestamp_out_of_range,
@@ -14,7 +14,7 @@ const ROMAN_MONTHS: [&str; 12] = ["XII", "XI", "X", "IX", "VIII", "VII", "VI", "
 
 /// The result of reading a text.
 #[derive(Clone, Copy, Debug)]
-pub struct ReadMoment {
+pub struct ParsedDateTime {
     /// The local timestamp.
     pub local: i64,
     /// Seconds east of UTC, if the format has them.
@@ -30,7 +30,7 @@ enum Calendar {
 
 /// Fields as they stand in the text; `None` if the format does not have them.
 #[derive(Default)]
-struct Found {
+struct ParsedFields {
     calendar: Option<Calendar>,
     century: Option<i32>,
     year: Option<i32>,
@@ -59,25 +59,25 @@ struct Found {
     zone_minutes: i32,
 }
 
-struct Reader<'a> {
+struct DateReader<'a> {
     text: &'a str,
     at: usize,
-    found: Found,
+    found: ParsedFields,
 }
 
 /// Reads `text` by `format`; SQLSTATE 22007 or 22008.
-pub fn read_moment(text: &str, format: &str) -> Result<ReadMoment> {
-    let nodes = nodes(format)?;
-    let mut reader = Reader { text, at: 0, found: Found::default() };
+pub fn parse_datetime(text: &str, format: &str) -> Result<ParsedDateTime> {
+    let nodes = parse_format_nodes(format)?;
+    let mut reader = DateReader { text, at: 0, found: ParsedFields::default() };
     reader.run(&nodes)?;
-    reader.found.moment(text)
+    reader.found.into_datetime(text)
 }
 
 /// Reads as the SQL standard does: the text must have every part of the format and nothing else. Also returns whether
 /// the format has a date and a time of day.
-pub fn read_exactly(text: &str, format: &str) -> Result<(ReadMoment, bool, bool)> {
-    let (nodes, mut has_date, mut has_time) = (nodes(format)?, false, false);
-    let mut reader = Reader { text, at: 0, found: Found::default() };
+pub fn parse_datetime_strict(text: &str, format: &str) -> Result<(ParsedDateTime, bool, bool)> {
+    let (nodes, mut has_date, mut has_time) = (parse_format_nodes(format)?, false, false);
+    let mut reader = DateReader { text, at: 0, found: ParsedFields::default() };
     let misfit =
         || Error::new(SqlState::INVALID_DATETIME_FORMAT, format!("\"{text}\" does not match the format \"{format}\""));
     for (place, node) in nodes.iter().enumerate() {
@@ -89,7 +89,7 @@ pub fn read_exactly(text: &str, format: &str) -> Result<(ReadMoment, bool, bool)
             }
             _ => return Err(misfit()),
         };
-        reader.field(field, ends_itself(field, nodes.get(place + 1)), false)?;
+        reader.read_field(field, is_followed_by_separator(field, nodes.get(place + 1)), false)?;
         match field.pattern {
             DatePattern::ZoneHours | DatePattern::ZoneMinutes => {}
             DatePattern::Half(_)
@@ -107,14 +107,14 @@ pub fn read_exactly(text: &str, format: &str) -> Result<(ReadMoment, bool, bool)
     if !reader.rest().trim_ascii().is_empty() {
         return Err(misfit());
     }
-    Ok((reader.found.moment(text)?, has_date, has_time))
+    Ok((reader.found.into_datetime(text)?, has_date, has_time))
 }
 
-fn invalid(message: String, detail: impl Into<String>) -> Error {
+fn invalid_format_error(message: String, detail: impl Into<String>) -> Error {
     Error::new(SqlState::INVALID_DATETIME_FORMAT, message).with_detail(detail.into())
 }
 
-impl<'a> Reader<'a> {
+impl<'a> DateReader<'a> {
     fn rest(&self) -> &'a str {
         let text: &'a str = self.text;
         text.get(self.at..).unwrap_or("")
@@ -153,8 +153,8 @@ impl<'a> Reader<'a> {
                 FormatNode::Space(_) | FormatNode::Separator(_) | FormatNode::Text(_) => self.skip_one(),
                 FormatNode::Field(field) if field.pattern == DatePattern::Exact => exact = true,
                 FormatNode::Field(field) => {
-                    let ends_itself = ends_itself(field, nodes.get(place + 1));
-                    self.field(field, ends_itself, extra > 0)?;
+                    let ends_itself = is_followed_by_separator(field, nodes.get(place + 1));
+                    self.read_field(field, ends_itself, extra > 0)?;
                     if !exact {
                         extra = self.skip_spaces();
                     }
@@ -164,7 +164,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    fn field(&mut self, field: &FormatField, open: bool, skipped: bool) -> Result<()> {
+    fn read_field(&mut self, field: &FormatField, open: bool, skipped: bool) -> Result<()> {
         self.check_calendar(field.pattern)?;
         let width = field.name.len();
         match field.pattern {
@@ -200,25 +200,25 @@ impl<'a> Reader<'a> {
                     _ => skipped && before == Some(&b'-'),
                 };
                 self.found.zone_negative = Some(negative);
-                self.found.zone_hours = self.number(field, 2, open)?.0;
+                self.found.zone_hours = self.read_number(field, 2, open)?.0;
             }
             DatePattern::ZoneMinutes => {
                 self.found.zone_negative.get_or_insert(false);
-                self.found.zone_minutes = self.number(field, 2, open)?.0;
+                self.found.zone_minutes = self.read_number(field, 2, open)?.0;
             }
-            DatePattern::YearWithComma => self.year_with_comma()?,
+            DatePattern::YearWithComma => self.read_year_with_comma()?,
             DatePattern::Year(digits) | DatePattern::IsoYear(digits) => {
-                let (year, length) = self.number(field, usize::from(digits), open)?;
-                let year = if digits < 4 && length < 4 { near_2020(year) } else { year };
+                let (year, length) = self.read_number(field, usize::from(digits), open)?;
+                let year = if digits < 4 && length < 4 { complete_partial_year(year) } else { year };
                 self.found.year_digits = digits;
                 set(&mut self.found.year, year, field)?;
             }
-            _ => return self.plain_number(field, width, open),
+            _ => return self.read_numeric_field(field, width, open),
         }
         Ok(())
     }
 
-    fn plain_number(&mut self, field: &FormatField, width: usize, open: bool) -> Result<()> {
+    fn read_numeric_field(&mut self, field: &FormatField, width: usize, open: bool) -> Result<()> {
         let width = match field.pattern {
             DatePattern::Hour24 | DatePattern::Hour12 => 2,
             DatePattern::Milliseconds | DatePattern::IsoDayOfYear => 3,
@@ -227,7 +227,7 @@ impl<'a> Reader<'a> {
             DatePattern::IsoDay => 1,
             _ => width,
         };
-        let (number, length) = self.number(field, width, open)?;
+        let (number, length) = self.read_number(field, width, open)?;
         let found = &mut self.found;
         // 5 is half a second, and 005 five milliseconds.
         let scaled = |digits: usize| number.saturating_mul(10i32.pow(digits.saturating_sub(length).min(6) as u32));
@@ -294,38 +294,44 @@ impl<'a> Reader<'a> {
         let begins = |name: &&str| rest.get(..name.len()).is_some_and(|head| head.eq_ignore_ascii_case(name));
         let Some(place) = names.iter().position(begins) else {
             let end = rest.find(|c: char| c.is_ascii_whitespace()).unwrap_or(rest.len());
-            let message = format!("invalid value \"{}\" for \"{}\"", &rest[..end], written(field));
-            return Err(invalid(message, "The given value did not match any of the allowed values for this field."));
+            let message = format!("invalid value \"{}\" for \"{}\"", &rest[..end], pattern_spelling(field));
+            return Err(invalid_format_error(
+                message,
+                "The given value did not match any of the allowed values for this field.",
+            ));
         };
         self.at += names[place].len();
         Ok(place)
     }
 
     /// A number and how many characters it took.
-    fn number(&mut self, field: &FormatField, width: usize, open: bool) -> Result<(i32, usize)> {
+    fn read_number(&mut self, field: &FormatField, width: usize, open: bool) -> Result<(i32, usize)> {
         let start = self.rest().trim_start_matches(|c: char| c.is_ascii_whitespace());
         self.at = self.text.len() - start.len();
         let taken = start.char_indices().nth(width).map_or(start, |(end, _)| &start[..end]);
         let source = if open { start } else { taken };
         if !open && taken.chars().count() < width {
             let left = taken.chars().count();
-            let message = format!("source string too short for \"{}\" formatting field", written(field));
-            return Err(invalid(message, format!("Field requires {width} characters, but only {left} remain."))
-                .with_hint(NOT_FIXED));
+            let message = format!("source string too short for \"{}\" formatting field", pattern_spelling(field));
+            return Err(invalid_format_error(
+                message,
+                format!("Field requires {width} characters, but only {left} remain."),
+            )
+            .with_hint(FIXED_WIDTH_HINT));
         }
         let sign = usize::from(source.starts_with(['+', '-']));
         let digits = source[sign..].bytes().take_while(u8::is_ascii_digit).count();
         let length = if digits == 0 { 0 } else { sign + digits };
-        let message = || format!("invalid value \"{taken}\" for \"{}\"", written(field));
+        let message = || format!("invalid value \"{taken}\" for \"{}\"", pattern_spelling(field));
         if length == 0 {
-            return Err(invalid(message(), "Value must be an integer."));
+            return Err(invalid_format_error(message(), "Value must be an integer."));
         }
         if !open && length < width {
             let detail = format!("Field requires {width} characters, but only {length} could be parsed.");
-            return Err(invalid(message(), detail).with_hint(NOT_FIXED));
+            return Err(invalid_format_error(message(), detail).with_hint(FIXED_WIDTH_HINT));
         }
         let number = source[..length].parse::<i32>().map_err(|_| {
-            let message = format!("value for \"{}\" in source string is out of range", written(field));
+            let message = format!("value for \"{}\" in source string is out of range", pattern_spelling(field));
             Error::new(SqlState::DATETIME_FIELD_OVERFLOW, message)
                 .with_detail("Value must be in the range -2147483648 to 2147483647.")
         })?;
@@ -340,7 +346,7 @@ impl<'a> Reader<'a> {
     }
 
     /// `2,024`
-    fn year_with_comma(&mut self) -> Result<()> {
+    fn read_year_with_comma(&mut self) -> Result<()> {
         let rest = self.rest();
         let parsed = rest.split_once(',').and_then(|(thousands, rest)| {
             let length = rest.bytes().take(3).take_while(u8::is_ascii_digit).count();
@@ -356,15 +362,15 @@ impl<'a> Reader<'a> {
     }
 }
 
-const NOT_FIXED: &str = "If your source string is not fixed-width, try using the \"FM\" modifier.";
+const FIXED_WIDTH_HINT: &str = "If your source string is not fixed-width, try using the \"FM\" modifier.";
 
 /// The pattern as the format has it.
-fn written(field: &FormatField) -> String {
+fn pattern_spelling(field: &FormatField) -> String {
     if field.case == super::picture::LetterCase::Lower { field.name.to_lowercase() } else { field.name.to_string() }
 }
 
 /// Whether no digit can follow a number, so that it may be of any length.
-fn ends_itself(field: &FormatField, next: Option<&FormatNode>) -> bool {
+fn is_followed_by_separator(field: &FormatField, next: Option<&FormatNode>) -> bool {
     field.fill
         || field.ordinal.is_some()
         || match next {
@@ -377,15 +383,18 @@ fn ends_itself(field: &FormatField, next: Option<&FormatNode>) -> bool {
 
 fn set(slot: &mut Option<i32>, number: i32, field: &FormatField) -> Result<()> {
     if slot.is_some_and(|before| before != number) {
-        let message = format!("conflicting values for \"{}\" field in formatting string", written(field));
-        return Err(invalid(message, "This value contradicts a previous setting for the same field type."));
+        let message = format!("conflicting values for \"{}\" field in formatting string", pattern_spelling(field));
+        return Err(invalid_format_error(
+            message,
+            "This value contradicts a previous setting for the same field type.",
+        ));
     }
     *slot = Some(number);
     Ok(())
 }
 
 /// The year with these last digits that is nearest to 2020.
-fn near_2020(year: i32) -> i32 {
+fn complete_partial_year(year: i32) -> i32 {
     match year {
         0..70 => year + 2000,
         70..100 => year + 1900,
@@ -395,8 +404,8 @@ fn near_2020(year: i32) -> i32 {
     }
 }
 
-impl Found {
-    fn moment(mut self, text: &str) -> Result<ReadMoment> {
+impl ParsedFields {
+    fn into_datetime(mut self, text: &str) -> Result<ParsedDateTime> {
         let time = self.time(text)?;
         let date = self.date(text)?;
         let local = days_from_civil(date).checked_mul(DAY).and_then(|midnight| midnight.checked_add(time));
@@ -404,14 +413,14 @@ impl Found {
         let offset = match self.zone_negative {
             None => None,
             Some(_) if !(0..=15).contains(&self.zone_hours) || !(0..60).contains(&self.zone_minutes) => {
-                return Err(overflow(text));
+                return Err(overflow_error(text));
             }
             Some(negative) => {
                 let seconds = self.zone_hours * 3600 + self.zone_minutes * 60;
                 Some(if negative { -seconds } else { seconds })
             }
         };
-        Ok(ReadMoment { local: round_micros(local, self.precision.unwrap_or(6)), offset })
+        Ok(ParsedDateTime { local: round_micros(local, self.precision.unwrap_or(6)), offset })
     }
 
     fn time(&self, text: &str) -> Result<i64> {
@@ -429,7 +438,7 @@ impl Found {
         let micros = i64::from(self.millis.unwrap_or(0)) * 1000 + i64::from(self.micros.unwrap_or(0));
         let in_range = (0..24).contains(&hour) && (0..60).contains(&minute) && (0..60).contains(&second);
         if !in_range || !(0..SECOND).contains(&micros) {
-            return Err(overflow(text));
+            return Err(overflow_error(text));
         }
         Ok(i64::from(hour) * HOUR + i64::from(minute) * MINUTE + i64::from(second) * SECOND + micros)
     }
@@ -457,7 +466,7 @@ impl Found {
     fn date(&mut self, text: &str) -> Result<Civil> {
         let year = self.year();
         let mut date = Civil { year, month: 1, day: 1 };
-        let of_days = |days: i64| i32::try_from(days).map(civil_from_days).map_err(|_| overflow(text));
+        let of_days = |days: i64| i32::try_from(days).map(civil_from_days).map_err(|_| overflow_error(text));
         if let Some(julian) = self.julian {
             date = of_days(i64::from(julian) - i64::from(EPOCH_JULIAN))?;
         }
@@ -488,15 +497,15 @@ impl Found {
             let start = if is_iso { monday(year) } else { days_from_civil(Civil { year, month: 1, day: 1 }) };
             let found = of_days(start + i64::from(day) - 1)?;
             if found.year != year && !is_iso {
-                return Err(overflow(text));
+                return Err(overflow_error(text));
             }
             date = found;
         }
         let in_range = (1..=12).contains(&date.month) && (1..=days_in_month(date.year, date.month)).contains(&date.day);
-        if in_range { Ok(date) } else { Err(overflow(text)) }
+        if in_range { Ok(date) } else { Err(overflow_error(text)) }
     }
 }
 
-fn overflow(text: &str) -> Error {
+fn overflow_error(text: &str) -> Error {
     Error::new(SqlState::DATETIME_FIELD_OVERFLOW, format!("date/time field value out of range: \"{text}\""))
 }

@@ -1,10 +1,10 @@
 //! `to_number`: reads a text by a number format. Parts of the format that the text lacks are skipped, as in PostgreSQL.
 
-use super::number::{NumberFormat, NumberPattern, SignPlace};
+use super::number::{NumberFormat, NumberPattern, SignPosition};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Numeric, Type, TypeContext, Value, cast};
 
-struct Reader<'a> {
+struct NumberReader<'a> {
     format: &'a NumberFormat,
     text: &'a str,
     sign: Option<char>,
@@ -26,8 +26,15 @@ pub fn to_number(text: &str, format: &str, types: &TypeContext) -> Result<Option
             return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, format!("\"{name}\" not supported for input")));
         }
     }
-    let mut reader =
-        Reader { format: &format, text, sign: None, digits: String::new(), before: 0, behind: 0, after_point: false };
+    let mut reader = NumberReader {
+        format: &format,
+        text,
+        sign: None,
+        digits: String::new(),
+        before: 0,
+        behind: 0,
+        after_point: false,
+    };
     reader.run();
     let digits = reader.digits.trim_end_matches('.');
     let signed = format!("{}{digits}", reader.sign.map_or(String::new(), |sign| sign.to_string()));
@@ -47,7 +54,7 @@ pub fn to_number(text: &str, format: &str, types: &TypeContext) -> Result<Option
     }
 }
 
-impl Reader<'_> {
+impl NumberReader<'_> {
     fn first(&self) -> Option<char> {
         self.text.chars().next()
     }
@@ -59,7 +66,7 @@ impl Reader<'_> {
     }
 
     /// Skips up to `count` characters that are not part of a number.
-    fn skip_others(&mut self, count: usize) {
+    fn skip_non_numeric(&mut self, count: usize) {
         for _ in 0..count {
             if self.first().is_none_or(|c| "0123456789.,+-".contains(c)) {
                 return;
@@ -86,28 +93,28 @@ impl Reader<'_> {
                 return;
             }
             match part {
-                NumberPattern::Nine | NumberPattern::Zero | NumberPattern::Point => self.position(*part),
+                NumberPattern::Nine | NumberPattern::Zero | NumberPattern::Point => self.read_position(*part),
                 NumberPattern::Comma | NumberPattern::Group => {
                     if !format.fill && self.first() == Some(',') {
                         self.skip();
                     }
                 }
-                NumberPattern::Currency => self.skip_others(1),
+                NumberPattern::Currency => self.skip_non_numeric(1),
                 NumberPattern::Ordinal(_) if format.has_point => {}
-                NumberPattern::Ordinal(_) => self.skip_others(2),
+                NumberPattern::Ordinal(_) => self.skip_non_numeric(2),
                 NumberPattern::Minus => {
                     if !self.take_sign(&['-']) {
-                        self.skip_others(1);
+                        self.skip_non_numeric(1);
                     }
                 }
                 NumberPattern::Plus => {
                     if !self.take_sign(&['+']) {
-                        self.skip_others(1);
+                        self.skip_non_numeric(1);
                     }
                 }
                 NumberPattern::SignHere => {
                     if !self.take_sign(&['-', '+']) {
-                        self.skip_others(1);
+                        self.skip_non_numeric(1);
                     }
                 }
                 NumberPattern::Text(_) => self.skip(),
@@ -117,13 +124,13 @@ impl Reader<'_> {
     }
 
     /// Reads the position of a digit or the point. A sign may come before the first and after the last.
-    fn position(&mut self, part: NumberPattern) {
+    fn read_position(&mut self, part: NumberPattern) {
         if self.first() == Some(' ') {
             self.skip();
         }
         let format = self.format;
         if self.sign.is_none() && part != NumberPattern::Point && self.before + self.behind == 0 {
-            if format.sign == Some(SignPlace::Before) {
+            if format.sign == Some(SignPosition::Before) {
                 self.take_sign(&['-', '+']);
             } else if format.angles && self.first() == Some('<') {
                 self.sign = Some('-');

@@ -1,8 +1,8 @@
 //! The messages of PostgreSQL's logical replication, for both of its ends.
 //!
 //! ```text
-//!   CopyData, sender to consumer   FromSender::Data ─► one Message of pgoutput
-//!                                  FromSender::Keepalive
+//!   CopyData, sender to consumer   WalSenderMessage::Data ─► one Message of pgoutput
+//!                                  WalSenderMessage::Keepalive
 //!   CopyData, consumer to sender   StandbyStatus
 //! ```
 //! Times are microseconds since 2000-01-01 UTC. Transactions that are streamed before their commit, or in two phases, are
@@ -21,4 +21,4 @@ mod tests;
 pub use lsn::Lsn;
 pub use pgoutput::{Change, Column, Datum, Message, OldRow, Relation, ReplicaIdentity, Tuple};
 pub use reader::MalformedMessage;
-pub use stream::{FromSender, StandbyStatus};
+pub use stream::{StandbyStatus, WalSenderMessage};

@@ -199,7 +199,7 @@ impl Message {
                 out.put_slice(&[b'M', u8::from(*is_transactional)]);
                 out.put_u64(position.0);
                 put_names(out, &[prefix]);
-                put_counted(out, content);
+                put_length_prefixed(out, content);
             }
         }
     }
@@ -215,7 +215,7 @@ impl Message {
             }
             b'O' => Message::Origin { commit: body.lsn()?, name: body.name()? },
             b'R' => Message::Relation(Relation::decode(body)?),
-            b'Y' => Message::Type { id: body.try_get_u32()?, schema: schema(body)?, name: body.name()? },
+            b'Y' => Message::Type { id: body.try_get_u32()?, schema: read_schema_name(body)?, name: body.name()? },
             b'M' => Message::Logical {
                 is_transactional: body.try_get_u8()? & 1 != 0,
                 position: body.lsn()?,
@@ -266,11 +266,13 @@ impl Change {
 
     fn decode(kind: u8, body: &mut Bytes) -> Result<Change, MalformedMessage> {
         Ok(match kind {
-            b'I' => Change::Insert { relation: body.try_get_u32()?, new: new_row(body)? },
-            b'U' => Change::Update { relation: body.try_get_u32()?, old: old_row(body)?, new: new_row(body)? },
+            b'I' => Change::Insert { relation: body.try_get_u32()?, new: read_new_row(body)? },
+            b'U' => {
+                Change::Update { relation: body.try_get_u32()?, old: read_old_row(body)?, new: read_new_row(body)? }
+            }
             b'D' => Change::Delete {
                 relation: body.try_get_u32()?,
-                old: old_row(body)?.ok_or(MalformedMessage("a delete lacks its row"))?,
+                old: read_old_row(body)?.ok_or(MalformedMessage("a delete lacks its row"))?,
             },
             b'T' => {
                 let (count, options) = (body.try_get_u32()?, body.try_get_u8()?);
@@ -306,7 +308,8 @@ impl Relation {
     }
 
     fn decode(body: &mut Bytes) -> Result<Relation, MalformedMessage> {
-        let (id, schema, name, letter) = (body.try_get_u32()?, schema(body)?, body.name()?, body.try_get_u8()?);
+        let (id, schema, name, letter) =
+            (body.try_get_u32()?, read_schema_name(body)?, body.name()?, body.try_get_u8()?);
         let identities =
             [ReplicaIdentity::Default, ReplicaIdentity::Nothing, ReplicaIdentity::Full, ReplicaIdentity::Index];
         let identity = identities.into_iter().find(|identity| *identity as u8 == letter);
@@ -325,25 +328,25 @@ impl Relation {
 }
 
 /// PostgreSQL sends an empty name for its own schema.
-fn schema(body: &mut Bytes) -> Result<String, MalformedMessage> {
+fn read_schema_name(body: &mut Bytes) -> Result<String, MalformedMessage> {
     body.name().map(|name| if name.is_empty() { "pg_catalog".to_owned() } else { name })
 }
 
-fn old_row(body: &mut Bytes) -> Result<Option<OldRow>, MalformedMessage> {
+fn read_old_row(body: &mut Bytes) -> Result<Option<OldRow>, MalformedMessage> {
     let kind = match body.first() {
         Some(b'K') => OldRow::Key,
         Some(b'O') => OldRow::Whole,
         _ => return Ok(None),
     };
     body.advance(1);
-    tuple(body).map(kind).map(Some)
+    read_tuple(body).map(kind).map(Some)
 }
 
-fn new_row(body: &mut Bytes) -> Result<Tuple, MalformedMessage> {
-    if body.try_get_u8()? == b'N' { tuple(body) } else { Err(MalformedMessage("a change lacks its new row")) }
+fn read_new_row(body: &mut Bytes) -> Result<Tuple, MalformedMessage> {
+    if body.try_get_u8()? == b'N' { read_tuple(body) } else { Err(MalformedMessage("a change lacks its new row")) }
 }
 
-fn tuple(body: &mut Bytes) -> Result<Tuple, MalformedMessage> {
+fn read_tuple(body: &mut Bytes) -> Result<Tuple, MalformedMessage> {
     let count = usize::from(body.try_get_u16()?);
     let mut tuple = Vec::with_capacity(count.min(body.len()));
     for _ in 0..count {
@@ -370,12 +373,12 @@ fn put_tuple(out: &mut impl BufMut, kind: u8, tuple: &Tuple) {
         };
         out.put_u8(kind);
         if let Some(value) = value {
-            put_counted(out, value);
+            put_length_prefixed(out, value);
         }
     }
 }
 
-fn put_counted(out: &mut impl BufMut, bytes: &[u8]) {
+fn put_length_prefixed(out: &mut impl BufMut, bytes: &[u8]) {
     out.put_u32(bytes.len() as u32);
     out.put_slice(bytes);
 }

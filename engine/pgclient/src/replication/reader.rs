@@ -8,7 +8,7 @@ use std::fmt;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MalformedMessage(pub &'static str);
 
-const SHORT: MalformedMessage = MalformedMessage("a message ends too early");
+const TRUNCATED_MESSAGE_ERROR: MalformedMessage = MalformedMessage("a message ends too early");
 
 impl fmt::Display for MalformedMessage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -20,7 +20,7 @@ impl std::error::Error for MalformedMessage {}
 
 impl From<TryGetError> for MalformedMessage {
     fn from(_: TryGetError) -> MalformedMessage {
-        SHORT
+        TRUNCATED_MESSAGE_ERROR
     }
 }
 
@@ -39,13 +39,13 @@ impl ReadFields for Bytes {
     }
 
     fn name(&mut self) -> Result<String, MalformedMessage> {
-        let name = self.split_to(self.iter().position(|byte| *byte == 0).ok_or(SHORT)?);
+        let name = self.split_to(self.iter().position(|byte| *byte == 0).ok_or(TRUNCATED_MESSAGE_ERROR)?);
         self.advance(1);
         String::from_utf8(name.into()).map_err(|_| MalformedMessage("a name is not UTF-8"))
     }
 
     fn counted(&mut self) -> Result<Bytes, MalformedMessage> {
         let length = self.try_get_u32()? as usize;
-        if length <= self.len() { Ok(self.split_to(length)) } else { Err(SHORT) }
+        if length <= self.len() { Ok(self.split_to(length)) } else { Err(TRUNCATED_MESSAGE_ERROR) }
     }
 }

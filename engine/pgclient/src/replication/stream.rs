@@ -6,7 +6,7 @@ use bytes::{Buf, BufMut, Bytes};
 
 /// A message of the sender.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum FromSender {
+pub enum WalSenderMessage {
     /// Output of the plugin (XLogData).
     Data {
         /// The position of this message.
@@ -29,18 +29,18 @@ pub enum FromSender {
     },
 }
 
-impl FromSender {
+impl WalSenderMessage {
     /// Appends the message.
     pub fn encode(&self, out: &mut impl BufMut) {
         match self {
-            FromSender::Data { start, end, time, body } => {
+            WalSenderMessage::Data { start, end, time, body } => {
                 out.put_u8(b'w');
                 out.put_u64(start.0);
                 out.put_u64(end.0);
                 out.put_i64(*time);
                 out.put_slice(body);
             }
-            FromSender::Keepalive { sent, time, wants_reply } => {
+            WalSenderMessage::Keepalive { sent, time, wants_reply } => {
                 out.put_u8(b'k');
                 out.put_u64(sent.0);
                 out.put_i64(*time);
@@ -50,12 +50,15 @@ impl FromSender {
     }
 
     /// Reads the contents of one CopyData.
-    pub fn decode(mut bytes: Bytes) -> Result<FromSender, MalformedMessage> {
+    pub fn decode(mut bytes: Bytes) -> Result<WalSenderMessage, MalformedMessage> {
         Ok(match bytes.try_get_u8()? {
-            b'w' => {
-                FromSender::Data { start: bytes.lsn()?, end: bytes.lsn()?, time: bytes.try_get_i64()?, body: bytes }
-            }
-            b'k' => FromSender::Keepalive {
+            b'w' => WalSenderMessage::Data {
+                start: bytes.lsn()?,
+                end: bytes.lsn()?,
+                time: bytes.try_get_i64()?,
+                body: bytes,
+            },
+            b'k' => WalSenderMessage::Keepalive {
                 sent: bytes.lsn()?,
                 time: bytes.try_get_i64()?,
                 wants_reply: bytes.try_get_u8()? != 0,

@@ -9,18 +9,18 @@ use super::{Binder, BoundPlan};
 use crate::catalog::access::acl::{ObjectClass, Rights};
 use crate::catalog::names::parse_qualified;
 use crate::catalog::{ActingRole, ColumnId, Relation, SchemaId, Table, system};
-use crate::parser::{AccessStatement, GrantClauses, GrantedOn, RoleSpec};
+use crate::parser::{AccessStatement, GrantClauses, GrantTarget, RoleSpec};
 use crate::plan::changes::ddl::{AccessChange, AlterAction};
 use crate::plan::logical::{ColId, Rel};
 use crate::plan::partition::PartitionDdl;
 use crate::plan::{Ddl, Expr, RequiredPrivilege, RequiredPrivileges, RoutineChange};
-use quorate_function::hosted::MAY_EXECUTE;
+use quorate_function::hosted::MAY_EXECUTE_BUILTIN;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
 use sqlparser::ast;
 
 /// The objects that rights are granted on.
-type Objects = Vec<(ObjectClass, u32)>;
+type GrantObjects = Vec<(ObjectClass, u32)>;
 
 /// How a catalog expression checks EXECUTE on its functions, which may have been inlined.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -38,10 +38,10 @@ pub(super) enum ExecuteCheck {
 impl Binder<'_> {
     /// Records a needed right. A catalog expression needs USAGE on schemas when it is defined, and afterwards only
     /// EXECUTE.
-    pub(super) fn need(&self, need: RequiredPrivilege) {
-        match need.executed() {
+    pub(super) fn require_privilege(&self, need: RequiredPrivilege) {
+        match need.executed_function() {
             _ if !self.of_catalog => self.needs.borrow_mut().add(need),
-            None if need.used_schema().is_some() && !self.is_stored() => self.needs.borrow_mut().add(need),
+            None if need.used_schema().is_some() && !self.is_binding_stored_sql() => self.needs.borrow_mut().add(need),
             None => {}
             Some(function) => match self.security.execute {
                 ExecuteCheck::Guarded => self.security.guarded_calls.borrow_mut().extend([function]),
@@ -52,7 +52,7 @@ impl Binder<'_> {
     }
 
     /// Binds one catalog expression, wrapped in a check of EXECUTE unless the statement makes that check.
-    pub(super) fn guarding_calls(&mut self, bind: impl FnOnce(&mut Self) -> Result<Expr>) -> Result<Expr> {
+    pub(super) fn bind_with_execute_check(&mut self, bind: impl FnOnce(&mut Self) -> Result<Expr>) -> Result<Expr> {
         let outer = self.security.guarded_calls.take();
         let bound = bind(self);
         let (functions, bound) = (self.security.guarded_calls.replace(outer), bound?);
@@ -60,12 +60,13 @@ impl Binder<'_> {
             return Ok(bound);
         }
         let args = functions.into_iter().map(|id| Expr::literal(Value::Oid(id), Type::Oid)).collect();
-        let (guard, ty) = (Expr::Call { function: &MAY_EXECUTE, args, ty: Type::Bool }, bound.declared_ty().clone());
+        let (guard, ty) =
+            (Expr::Call { function: &MAY_EXECUTE_BUILTIN, args, ty: Type::Bool }, bound.declared_ty().clone());
         Ok(Expr::Case { branches: vec![(guard, bound)], otherwise: None, ty })
     }
 
     /// Binds expressions of the catalog. Their functions need EXECUTE only if the statement evaluates them for the current role.
-    pub(super) fn evaluated_if<T>(&mut self, is_evaluated: bool, bind: impl FnOnce(&mut Self) -> T) -> T {
+    pub(super) fn bind_catalog_exprs<T>(&mut self, is_evaluated: bool, bind: impl FnOnce(&mut Self) -> T) -> T {
         let outer = self.security.execute;
         self.security.execute = if is_evaluated { outer } else { ExecuteCheck::Skipped };
         let bound = bind(self);
@@ -75,47 +76,47 @@ impl Binder<'_> {
 
     /// Whether the body of a function names a schema that not every role may use. Stored SQL asks for no USAGE, so the routines
     /// that such a body calls must not become part of it.
-    pub(super) fn names_closed_schema(&self, body: &RequiredPrivileges) -> bool {
+    pub(super) fn names_restricted_schema(&self, body: &RequiredPrivileges) -> bool {
         let rights = |id| ActingRole::public().rights_on(self.context.catalog, ObjectClass::Schema, id);
         body.iter().filter_map(RequiredPrivilege::used_schema).any(|id| !rights(id).has(Rights::USAGE))
     }
 
     /// Stops recording needed rights. The expressions that are bound from here on only serve the optimizer.
-    pub(super) fn end_needs(&mut self, bound: &BoundPlan) {
+    pub(super) fn stop_recording_privileges(&mut self, bound: &BoundPlan) {
         self.security.execute = ExecuteCheck::Skipped;
         match bound {
             BoundPlan::Ddl(ddl, _) if let Ddl::Refresh { table, .. } = &**ddl => {
-                self.needs.get_mut().give_to_owner(table.id)
+                self.needs.get_mut().transfer_to_view_owner(table.id)
             }
             BoundPlan::Ddl(ddl, None) if !evaluates_expressions(ddl) => {
-                self.needs.get_mut().forget_calls(makes_calls(ddl))
+                self.needs.get_mut().remove_call_privileges(needs_execute_privilege(ddl))
             }
             _ => {}
         }
     }
 
     /// Records that the statement reads or changes rows of a relation.
-    pub(super) fn need_rows(&self, relation: u32, rights: Rights) {
-        if !self.of_catalog && (rights == Rights::SELECT || !self.need_through(relation, rights, None)) {
-            self.needs.borrow_mut().rows(relation, rights);
+    pub(super) fn require_row_rights(&self, relation: u32, rights: Rights) {
+        if !self.of_catalog && (rights == Rights::SELECT || !self.require_right_through_view(relation, rights, None)) {
+            self.needs.borrow_mut().add_row_rights(relation, rights);
         }
     }
 
     /// Records that the statement reads or changes columns of a table.
-    pub(super) fn need_columns(&self, table: &Table, right: Rights, places: &[usize]) {
+    pub(super) fn require_rights_on_columns(&self, table: &Table, right: Rights, places: &[usize]) {
         for column in places.iter().filter_map(|place| table.columns.get(*place)) {
-            self.need_column(table.id.0, right, column.id);
+            self.require_column_right(table.id.0, right, column.id);
         }
     }
 
-    pub(super) fn need_column(&self, relation: u32, right: Rights, column: ColumnId) {
-        if !self.of_catalog && !self.need_through(relation, right, Some(column)) {
-            self.needs.borrow_mut().column(relation, right, column);
+    pub(super) fn require_column_right(&self, relation: u32, right: Rights, column: ColumnId) {
+        if !self.of_catalog && !self.require_right_through_view(relation, right, Some(column)) {
+            self.needs.borrow_mut().add_column_right(relation, right, column);
         }
     }
 
     /// Records that the statement reads a column produced by FROM.
-    pub(super) fn reads(&self, column: ColId) {
+    pub(super) fn record_column_read(&self, column: ColId) {
         self.written_columns.borrow_mut().push(column);
         self.note_read(column);
         if let Some(notes) = self.notes.borrow_mut().as_mut() {
@@ -124,40 +125,45 @@ impl Binder<'_> {
         if let Some((table, column)) =
             self.facts.get(&column).and_then(|facts| facts.origin).filter(|_| !self.of_catalog)
         {
-            self.needs.borrow_mut().column(table.0, Rights::SELECT, column);
-            self.reads_written(table.0);
+            self.needs.borrow_mut().add_column_right(table.0, Rights::SELECT, column);
+            self.note_target_view_read(table.0);
         }
     }
 
-    pub(super) fn need_on_schema(&self, schema: SchemaId, rights: Rights) {
+    pub(super) fn require_schema_rights(&self, schema: SchemaId, rights: Rights) {
         if system::schema_name(schema).is_none() {
-            self.need(RequiredPrivilege::Object { class: ObjectClass::Schema, id: schema.0, rights, any: false });
+            self.require_privilege(RequiredPrivilege::Object {
+                class: ObjectClass::Schema,
+                id: schema.0,
+                rights,
+                any: false,
+            });
         }
     }
 
     /// Records that the statement names a relation in a string.
-    pub(super) fn need_named(&self, name: &str) {
+    pub(super) fn require_named_relation(&self, name: &str) {
         if let Some([schema, _]) = parse_qualified(name).as_deref()
             && let Some(schema) = self.context.catalog.schema_named(self.context.path.database, schema)
         {
-            self.need_on_schema(schema, Rights::USAGE);
+            self.require_schema_rights(schema, Rights::USAGE);
         }
     }
 
     /// Records that the statement alters or drops a relation.
-    pub(super) fn need_relation(&self, relation: &Relation, drops: bool) {
-        self.need(RequiredPrivilege::Relation { id: relation.oid(), or_of_schema: drops });
+    pub(super) fn require_relation_ddl(&self, relation: &Relation, drops: bool) {
+        self.require_privilege(RequiredPrivilege::Relation { id: relation.oid(), or_of_schema: drops });
     }
 
     /// Records that the statement creates something in the database.
-    pub(super) fn need_to_create(&self) {
+    pub(super) fn require_create_in_database(&self) {
         let (class, id) = (ObjectClass::Database, self.context.path.database.0);
-        self.need(RequiredPrivilege::Object { class, id, rights: Rights::CREATE, any: false });
+        self.require_privilege(RequiredPrivilege::Object { class, id, rights: Rights::CREATE, any: false });
     }
 
     /// Records the use of a function whose default privileges were changed. Every overload that the call may mean
     /// counts.
-    pub(super) fn need_function(&self, name: &str, types: &[Option<Type>]) {
+    pub(super) fn require_function_use(&self, name: &str, types: &[Option<Type>]) {
         if self.context.catalog.changed_system_objects(ObjectClass::Function).next().is_none() {
             return;
         }
@@ -172,7 +178,7 @@ impl Binder<'_> {
                 && known.iter().zip(&wanted).all(|(known, wanted)| wanted.is_none_or(|it| it == *known))
         };
         for id in system::functions_named(name).iter().filter(fits) {
-            self.need(RequiredPrivilege::Object {
+            self.require_privilege(RequiredPrivilege::Object {
                 class: ObjectClass::Function,
                 id: *id,
                 rights: Rights::EXECUTE,
@@ -182,27 +188,34 @@ impl Binder<'_> {
     }
 
     /// Records the use of a type whose default privileges were changed.
-    pub(super) fn need_type(&self, ty: &Type) {
+    pub(super) fn require_type_use(&self, ty: &Type) {
         let is_of_user = self.context.catalog.user_type(ty.element().unwrap_or(ty).oid()).is_some();
         if is_of_user || self.context.catalog.changed_system_objects(ObjectClass::Type).next().is_some() {
             let id = ty.element().unwrap_or(ty).oid();
-            self.need(RequiredPrivilege::Object { class: ObjectClass::Type, id, rights: Rights::USAGE, any: false });
+            self.require_privilege(RequiredPrivilege::Object {
+                class: ObjectClass::Type,
+                id,
+                rights: Rights::USAGE,
+                any: false,
+            });
         }
     }
 
     /// FOR UPDATE and FOR SHARE need UPDATE on the tables that they lock.
-    pub(super) fn need_locked(&self, rel: &Rel) {
+    pub(super) fn require_row_lock_rights(&self, rel: &Rel) {
         match rel {
-            Rel::Table { table, columns, lock: Some(lock), .. } if lock.must_hold => self.need_to_lock(table, columns),
+            Rel::Table { table, columns, lock: Some(lock), .. } if lock.must_hold => {
+                self.require_view_lock_rights(table, columns)
+            }
             Rel::Filter { input, .. }
             | Rel::Extend { input, .. }
             | Rel::ExtendSet { input, .. }
             | Rel::Lock { input, .. }
             | Rel::Sort { input, .. }
-            | Rel::Limit { input, .. } => self.need_locked(input),
+            | Rel::Limit { input, .. } => self.require_row_lock_rights(input),
             Rel::Join { left, right, .. } => {
-                self.need_locked(left);
-                self.need_locked(right);
+                self.require_row_lock_rights(left);
+                self.require_row_lock_rights(right);
             }
             _ => {}
         }
@@ -231,7 +244,7 @@ fn evaluates_expressions(ddl: &Ddl) -> bool {
 }
 
 /// Whether DDL needs EXECUTE on the functions that it names itself: those of a trigger, a bound or an argument.
-fn makes_calls(ddl: &Ddl) -> bool {
+fn needs_execute_privilege(ddl: &Ddl) -> bool {
     match ddl {
         Ddl::CreateTable(_) | Ddl::AlterTable { .. } | Ddl::Type(_) | Ddl::Policy { .. } => false,
         Ddl::Routine(change) => !matches!(**change, RoutineChange::Put { .. }),
@@ -244,7 +257,7 @@ fn makes_calls(ddl: &Ddl) -> bool {
 
 /// Statements about roles and rights.
 impl Binder<'_> {
-    pub(super) fn access(&mut self, statement: &AccessStatement) -> Ddl {
+    pub(super) fn bind_access_statement(&mut self, statement: &AccessStatement) -> Ddl {
         self.tag = match statement {
             AccessStatement::CreateRole { .. } => "CREATE ROLE",
             AccessStatement::AlterRole { .. } | AccessStatement::RenameRole { .. } => "ALTER ROLE",
@@ -260,25 +273,25 @@ impl Binder<'_> {
         Ddl::Access(AccessChange::Roles(statement.clone()))
     }
 
-    pub(super) fn grant_rights(&mut self, grant: &GrantClauses, on: &GrantedOn) -> Result<Ddl> {
-        let objects = self.granted_on(on)?;
-        let as_tables = matches!(on, GrantedOn::Tables(_) | GrantedOn::AllIn("tables", _));
+    pub(super) fn grant_rights(&mut self, grant: &GrantClauses, on: &GrantTarget) -> Result<Ddl> {
+        let objects = self.resolve_grant_objects(on)?;
+        let as_tables = matches!(on, GrantTarget::Tables(_) | GrantTarget::AllIn("tables", _));
         self.tag = if grant.grant { "GRANT" } else { "REVOKE" };
         Ok(Ddl::Access(AccessChange::Rights { grant: grant.clone(), objects, as_tables }))
     }
 
-    fn granted_on(&mut self, on: &GrantedOn) -> Result<Objects> {
+    fn resolve_grant_objects(&mut self, on: &GrantTarget) -> Result<GrantObjects> {
         match on {
-            GrantedOn::Tables(names) => names.iter().map(|name| self.granted_relation(name, false)).collect(),
-            GrantedOn::Sequences(names) => names.iter().map(|name| self.granted_relation(name, true)).collect(),
-            GrantedOn::AllIn(kind, schemas) => {
+            GrantTarget::Tables(names) => names.iter().map(|name| self.granted_relation(name, false)).collect(),
+            GrantTarget::Sequences(names) => names.iter().map(|name| self.granted_relation(name, true)).collect(),
+            GrantTarget::AllIn(kind, schemas) => {
                 let mut objects = Vec::new();
                 for schema in schemas {
-                    objects.extend(self.all_in(kind, self.schema_of_name(schema)?)?);
+                    objects.extend(self.all_objects_in_schema(kind, self.schema_of_name(schema)?)?);
                 }
                 Ok(objects)
             }
-            GrantedOn::Databases(names) => {
+            GrantTarget::Databases(names) => {
                 let find = |name: &String| match self.context.catalog.database_named(name) {
                     Some(database) => Ok((ObjectClass::Database, database.id.0)),
                     None => {
@@ -288,11 +301,11 @@ impl Binder<'_> {
                 };
                 names.iter().map(find).collect()
             }
-            GrantedOn::Schemas(names) => {
+            GrantTarget::Schemas(names) => {
                 names.iter().map(|name| Ok((ObjectClass::Schema, self.schema_of_name(name)?.0))).collect()
             }
-            GrantedOn::Functions(functions) => functions.iter().map(|name| self.granted_function(name)).collect(),
-            GrantedOn::Types(types) => {
+            GrantTarget::Functions(functions) => functions.iter().map(|name| self.granted_function(name)).collect(),
+            GrantTarget::Types(types) => {
                 types.iter().map(|ty| Ok((ObjectClass::Type, self.data_type(ty)?.without_modifiers().oid()))).collect()
             }
         }
@@ -317,7 +330,7 @@ impl Binder<'_> {
         }
     }
 
-    fn all_in(&self, kind: &str, schema: SchemaId) -> Result<Objects> {
+    fn all_objects_in_schema(&self, kind: &str, schema: SchemaId) -> Result<GrantObjects> {
         let catalog = self.context.catalog;
         if system::schema_name(schema).is_some() {
             let message = "rights on all objects of a system schema are not supported";
@@ -342,7 +355,7 @@ impl Binder<'_> {
             Err(error) if error.is(SqlState::UNDEFINED_FUNCTION) => error,
             found => return found.map(|routine| (ObjectClass::Function, routine.id)),
         };
-        let (bare, types) = (name_parts(&name.name)?.pop().unwrap_or_default(), self.listed_types(name)?);
+        let (bare, types) = (name_parts(&name.name)?.pop().unwrap_or_default(), self.signature_type_oids(name)?);
         let mut known = system::functions_named(&bare).to_vec();
         known.retain(|oid| types.as_ref().is_none_or(|types| system::argument_types(*oid) == *types));
         match known.as_slice() {
@@ -351,7 +364,7 @@ impl Binder<'_> {
             _ => {
                 let error = Error::new(SqlState::AMBIGUOUS_FUNCTION, format!("function name \"{bare}\" is not unique"));
                 let hint = "Specify the argument list to select the function unambiguously.";
-                Err(self.at(error.with_hint(hint), name_span(&name.name)))
+                Err(self.locate_error(error.with_hint(hint), name_span(&name.name)))
             }
         }
     }

@@ -26,18 +26,18 @@ pub fn bind_undo_rules(catalog: &CatalogView, table: &Arc<Table>) -> Result<Undo
     let path = SearchPath::new(database, Vec::new());
     let context = BindContext { catalog, path: &path, sql: "", parameters: &[], literals: false, actor: None };
     let mut binder = Binder::new(context);
-    let mut rules = binder.own_rules(table, WriteKinds { inserts: true, updates: &[], deletes: true }, false)?;
+    let mut rules = binder.row_level_rules(table, WriteKinds { inserts: true, updates: &[], deletes: true }, false)?;
     // The rows have had their generated values and keys before.
     (rules.triggers, rules.generates, rules.has_new_keys) = (None, false, false);
     let checked = |mut link: ForeignKeyLink| {
         (link.key.on_delete, link.key.on_update) = (ForeignKeyRule::NoAction, ForeignKeyRule::NoAction);
         let whole = link.key.id;
-        ForeignKeyAction::of(link, whole)
+        ForeignKeyAction::without_row_changes(link, whole)
     };
-    rules.referenced_by = binder.enforced_to(table, None)?.into_iter().map(checked).collect();
+    rules.referenced_by = binder.enforced_incoming_keys(table, None)?.into_iter().map(checked).collect();
     let mut domains = Vec::new();
     for (place, column) in table.visible_columns().filter(|(_, column)| column.ty.has_domain()) {
-        domains.push(binder.checked(Expr::column(place, column.ty.base().clone()), &column.ty)?);
+        domains.push(binder.add_domain_check(Expr::column(place, column.ty.base().clone()), &column.ty)?);
     }
     Ok(UndoRules { rules, domains })
 }
@@ -47,12 +47,12 @@ impl Binder<'_> {
         self.tag = "UNDO";
         let Some(written) = id else { return Ok(Ddl::Undo { id: None, skip_changed }) };
         let id = self.expr_without_columns(written, "UNDO TRANSACTION")?;
-        Ok(Ddl::Undo { id: Some(self.assign(id, &Type::Int8, written)?), skip_changed })
+        Ok(Ddl::Undo { id: Some(self.coerce_for_assignment(id, &Type::Int8, written)?), skip_changed })
     }
 
     pub(super) fn undrop(&mut self, written: &ast::ObjectName, new_name: Option<&ast::Ident>) -> Result<Ddl> {
         self.tag = "UNDROP TABLE";
-        let (schema, name) = self.qualified(written)?;
+        let (schema, name) = self.split_qualified_name(written)?;
         let (catalog, path) = (self.context.catalog, self.context.path);
         let schemas = match schema {
             None => catalog.path_schemas(path, false),
@@ -61,7 +61,7 @@ impl Binder<'_> {
                     let message = format!("schema \"{schema}\" does not exist");
                     return self.fail(SqlState::INVALID_SCHEMA_NAME, message, name_span(written));
                 };
-                self.need_on_schema(id, Rights::USAGE);
+                self.require_schema_rights(id, Rights::USAGE);
                 vec![id]
             }
         };

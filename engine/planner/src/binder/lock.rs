@@ -4,8 +4,8 @@ use super::{Binder, BoundPlan};
 use crate::catalog::access::acl::{ObjectClass, Rights};
 use crate::catalog::stored::NameTarget;
 use crate::catalog::{TableId, View};
-use crate::parser::TableLock;
-use crate::plan::needs::denied_object;
+use crate::parser::TableLockMode;
+use crate::plan::needs::fail_object_denied;
 use crate::plan::{PlanBody, RequiredPrivilege};
 use quorate_types::error::Result;
 use sqlparser::ast;
@@ -14,24 +14,24 @@ impl Binder<'_> {
     pub(super) fn lock_tables(
         &mut self,
         names: &[ast::ObjectName],
-        mode: TableLock,
+        mode: TableLockMode,
         no_wait: bool,
     ) -> Result<BoundPlan> {
         self.tag = "LOCK TABLE";
         let mut tables = Vec::with_capacity(names.len());
         for name in names {
             let id = self.table_or_view(name)?.id;
-            self.need(RequiredPrivilege::Object {
+            self.require_privilege(RequiredPrivilege::Object {
                 class: ObjectClass::Table,
                 id: id.0,
-                rights: any_of(mode),
+                rights: rights_for_lock_mode(mode),
                 any: true,
             });
             tables.push(id);
         }
         let mut next = 0;
         while let Some(&id) = tables.get(next) {
-            for below in self.tables_below(id, mode)? {
+            for below in self.underlying_tables(id, mode)? {
                 if !tables.contains(&below) {
                     tables.push(below);
                 }
@@ -42,7 +42,7 @@ impl Binder<'_> {
     }
 
     /// The partitions of a table, or the tables that a view reads. Its owner must be allowed to lock them; with `security_invoker`, the current role.
-    fn tables_below(&self, id: TableId, mode: TableLock) -> Result<Vec<TableId>> {
+    fn underlying_tables(&self, id: TableId, mode: TableLockMode) -> Result<Vec<TableId>> {
         let catalog = self.context.catalog;
         if let Some(partitioning) = catalog.table(id).and_then(|table| table.partitioning.as_ref()) {
             return Ok(partitioning.partitions().iter().map(|partition| partition.table).collect());
@@ -51,7 +51,7 @@ impl Binder<'_> {
         let Some(view) = view.filter(|view| !view.materialized) else { return Ok(Vec::new()) };
         let owner = catalog.owner_of_relation(id);
         let mut tables = Vec::new();
-        for place in view.query.places() {
+        for place in view.query.name_refs() {
             let NameTarget::Source(source) = &place.name else { continue };
             let id = source.relation;
             let Some(table) = catalog.table(TableId(id)) else { continue };
@@ -59,9 +59,18 @@ impl Binder<'_> {
                 continue;
             }
             if view.is_on(View::SECURITY_INVOKER) {
-                self.need(RequiredPrivilege::Object { class: ObjectClass::Table, id, rights: any_of(mode), any: true });
-            } else if owner.rights_on(catalog, ObjectClass::Table, id).common(any_of(mode)).is_none() {
-                return denied_object(catalog, ObjectClass::Table, id);
+                self.require_privilege(RequiredPrivilege::Object {
+                    class: ObjectClass::Table,
+                    id,
+                    rights: rights_for_lock_mode(mode),
+                    any: true,
+                });
+            } else if owner
+                .rights_on(catalog, ObjectClass::Table, id)
+                .intersect_with(rights_for_lock_mode(mode))
+                .is_none()
+            {
+                return fail_object_denied(catalog, ObjectClass::Table, id);
             }
             tables.push(table.id);
         }
@@ -70,11 +79,11 @@ impl Binder<'_> {
 }
 
 /// The rights that permit a lock mode; any one is enough. Readers may take only the mode that their queries take.
-fn any_of(mode: TableLock) -> Rights {
-    let changes = Rights::UPDATE.and(Rights::DELETE).and(Rights::TRUNCATE).and(Rights::MAINTAIN);
+fn rights_for_lock_mode(mode: TableLockMode) -> Rights {
+    let changes = Rights::UPDATE.union_with(Rights::DELETE).union_with(Rights::TRUNCATE).union_with(Rights::MAINTAIN);
     match mode {
-        TableLock::AccessShare => changes.and(Rights::SELECT),
-        TableLock::RowExclusive => changes.and(Rights::INSERT),
+        TableLockMode::AccessShare => changes.union_with(Rights::SELECT),
+        TableLockMode::RowExclusive => changes.union_with(Rights::INSERT),
         _ => changes,
     }
 }

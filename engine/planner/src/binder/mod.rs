@@ -40,12 +40,14 @@ mod stored;
 mod view;
 mod virtual_columns;
 
-pub use dml::current_of::add_keys;
+pub use dml::current_of::append_cursor_keys;
 
 use crate::catalog::access::acl::Rights;
 use crate::catalog::system;
 use crate::catalog::{ActingRole, CatalogView, ColumnId, SearchPath, TableId};
-use crate::parser::{CopySource, DeleteSets, ExpressionTexts, KeyOptions, SourceText, Statement, StatementKind};
+use crate::parser::{
+    CopySource, ExpressionTexts, KeyStorageOptions, OnDeleteSetColumns, SourceText, Statement, StatementKind,
+};
 use crate::plan::bound::{BoundPlan, BoundStatement};
 use crate::plan::logical::{Col, ColId, Query, Rel};
 use crate::plan::{self, Expr, OutputColumn, RequiredPrivileges};
@@ -59,15 +61,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 pub use ddl::database::changes_default_template;
-pub use ddl::indexes::class::fit_indexes;
+pub use ddl::indexes::class::adapt_indexes_to_new_types;
 pub use ddl::indexes::keys::bind_indexes;
 pub use ddl::table::key::index_name;
-pub use deparse::ShownExpression;
-pub use dml::row_rules::{bind_domain_rules, bind_row_rules, bind_value};
+pub use deparse::ExpressionToDeparse;
+pub use dml::row_rules::{bind_column_value, bind_domain_rules, bind_row_rules};
 pub use history::{UndoRules, bind_undo_rules};
-pub use partition::{bind_condition, splits_above};
+pub use partition::{bind_condition, partitioned_ancestors};
 pub use routine::{
-    VisibleVariables, bind_in_routine, bind_triggers, body_text, resolve_body, rules_of, variable_types,
+    VisibleVariables, bind_in_routine, bind_triggers, body_text, domain_rules_of_type, resolve_body, variable_types,
 };
 pub use stored::resolve::resolve_again;
 pub use view::{condition_text, updatable_columns, view_origins, view_text};
@@ -95,8 +97,8 @@ pub struct BindContext<'a> {
 
 /// Binds a statement. Session statements are not bound: 0A000 for those.
 pub fn bind(statement: &Statement, context: BindContext<'_>) -> Result<BoundStatement> {
-    view::with_room(context, statement.room.max(context.catalog.room()), |mut binder| {
-        let bound = binder.statement(statement).and_then(|bound| binder.secured(bound));
+    view::with_view_stack(context, statement.room.max(context.catalog.stored_expr_stack()), |mut binder| {
+        let bound = binder.statement(statement).and_then(|bound| binder.apply_row_security(bound));
         let room = binder.views.max_room;
         let bound = match bound {
             Ok(bound) => binder.finish(bound),
@@ -116,18 +118,18 @@ pub fn bind_arguments(args: &[ast::Expr], types: &[Type], context: BindContext<'
     let mut columns = Vec::with_capacity(args.len());
     for (arg, ty) in args.iter().zip(types) {
         let expr = binder.expr_without_columns(arg, "EXECUTE")?;
-        row.push(binder.assign(expr, ty, arg)?);
+        row.push(binder.coerce_for_assignment(expr, ty, arg)?);
         columns.push(binder.new_col(ty.clone()));
     }
     let query = Query { rel: Rel::Values { rows: vec![row], columns: columns.clone() }, columns };
     binder.result = Some(Vec::new());
-    let bound = binder.secured(BoundPlan::Query(query))?;
+    let bound = binder.apply_row_security(BoundPlan::Query(query))?;
     binder.finish(bound)
 }
 
 /// Where a column of a table came from, by column id.
 #[derive(Clone, Debug)]
-struct ColumnFacts {
+struct ColumnProvenance {
     table: String,
     name: String,
     origin: Option<(TableId, ColumnId)>,
@@ -150,7 +152,7 @@ struct Binder<'a> {
     cte_queries: Vec<Query>,
     /// The index in `ctes` of a query that was named before it was bound, as WITH RECURSIVE allows.
     named_early: Option<usize>,
-    changes: dml::changes::SideChanges,
+    changes: dml::changes::DataModifyingCtes,
     /// Columns that JOIN ... USING computes, with their values.
     merged: BTreeMap<ColId, Expr>,
     /// The alias and the columns of each subquery in FROM, inner ones first, for FOR UPDATE OF.
@@ -158,7 +160,7 @@ struct Binder<'a> {
     /// The markers of optional sides of joins that no expression has read so far.
     unread_markers: RefCell<std::collections::BTreeSet<ColId>>,
     next_col: ColId,
-    facts: BTreeMap<ColId, ColumnFacts>,
+    facts: BTreeMap<ColId, ColumnProvenance>,
     /// The columns that hold the address of a connection.
     addresses: std::collections::BTreeSet<ColId>,
     /// Columns and where they were named, in order.
@@ -169,8 +171,8 @@ struct Binder<'a> {
     tag: &'static str,
     notices: Vec<(SqlState, String)>,
     /// Columns of ON DELETE SET NULL, by foreign key.
-    delete_sets: Vec<DeleteSets>,
-    key_options: Vec<KeyOptions>,
+    delete_sets: Vec<OnDeleteSetColumns>,
+    key_options: Vec<KeyStorageOptions>,
     needs: RefCell<RequiredPrivileges>,
     /// Whether the SQL being bound is stored in the catalog.
     of_catalog: bool,
@@ -187,7 +189,7 @@ struct Binder<'a> {
     variables: Option<&'a VisibleVariables<'a>>,
     /// The nesting depth of routine bodies and defaults that are being inlined.
     expanded_routines: usize,
-    security: security::SecurityState,
+    security: security::RowSecurityState,
     /// Whether the text has no name references, but is interpreted like a stored text (`stored/`).
     reads_as_stored: bool,
     /// For each level of a query that is being shown: the aliases of its relations, and the names that they are shown by.
@@ -208,7 +210,7 @@ impl<'a> Binder<'a> {
             cte_queries: Vec::new(),
             named_early: None,
             merged: BTreeMap::new(),
-            changes: dml::changes::SideChanges::default(),
+            changes: dml::changes::DataModifyingCtes::default(),
             from_subqueries: Vec::new(),
             unread_markers: RefCell::default(),
             next_col: 0,
@@ -231,7 +233,7 @@ impl<'a> Binder<'a> {
             views: view::BoundViews::default(),
             variables: None,
             expanded_routines: 0,
-            security: security::SecurityState::default(),
+            security: security::RowSecurityState::default(),
             reads_as_stored: false,
             shown_aliases: Vec::new(),
         }
@@ -250,8 +252,8 @@ impl<'a> Binder<'a> {
             let message = format!("a result can have at most {MAX_RESULT_COLUMNS} columns");
             return Err(Error::new(SqlState::TOO_MANY_COLUMNS, message));
         }
-        let mut indexes = self.indexes_in_sight();
-        let splits = self.splits_in_sight(&bound, &mut indexes)?;
+        let mut indexes = self.indexes_of_read_tables();
+        let splits = self.partitioned_tables_read(&bound, &mut indexes)?;
         Ok(BoundStatement {
             indexes,
             splits,
@@ -274,7 +276,7 @@ impl<'a> Binder<'a> {
     }
 
     /// Gives an error the source position of a syntax node, unless it already has a better one.
-    fn at(&self, error: Error, span: Span) -> Error {
+    fn locate_error(&self, error: Error, span: Span) -> Error {
         match self.places.span(span) {
             Some((start, end)) => error.or_span(start, end),
             None => error,
@@ -282,7 +284,7 @@ impl<'a> Binder<'a> {
     }
 
     fn fail<T>(&self, state: SqlState, message: String, span: Span) -> Result<T> {
-        Err(self.at(Error::new(state, message), span))
+        Err(self.locate_error(Error::new(state, message), span))
     }
 
     fn statement(&mut self, statement: &Statement) -> Result<BoundPlan> {
@@ -293,14 +295,14 @@ impl<'a> Binder<'a> {
                 self.key_options.clone_from(&statement.key_options);
                 let bound = match &**sql {
                     ast::Statement::Insert(insert) => self.insert(insert, statement.rows.as_deref())?,
-                    other => self.sql(other)?,
+                    other => self.bind_sql_statement(other)?,
                 };
-                Ok(self.with_changes(bound))
+                Ok(self.attach_dml_parts(bound))
             }
             StatementKind::Definition(definition) => {
                 self.delete_sets.clone_from(&statement.delete_sets);
                 self.key_options.clone_from(&statement.key_options);
-                self.definition(definition)
+                self.bind_ddl_statement(definition)
             }
             StatementKind::Copy(copy) => match &copy.source {
                 CopySource::Table { name, columns } if !copy.to => self.copy_from(name, columns, copy),
@@ -324,7 +326,7 @@ impl<'a> Binder<'a> {
         }
     }
 
-    fn sql(&mut self, statement: &ast::Statement) -> Result<BoundPlan> {
+    fn bind_sql_statement(&mut self, statement: &ast::Statement) -> Result<BoundPlan> {
         use ast::Statement as S;
         match statement {
             S::Query(query) => self.query_statement(query),
@@ -338,11 +340,11 @@ impl<'a> Binder<'a> {
 
     fn query_statement(&mut self, query: &ast::Query) -> Result<BoundPlan> {
         self.changes.allowed = self.query_clauses(query)?.with.is_some();
-        if let Some(statement) = dml::changes::data_changing(query) {
-            return self.change_under_with(query, statement);
+        if let Some(statement) = dml::changes::data_modifying_statement(query) {
+            return self.bind_dml_under_with(query, statement);
         }
         let (query, names) = self.query(query)?;
-        let query = self.decide_unknown(query);
+        let query = self.resolve_unknown_columns(query);
         self.result = Some(self.output_columns(&query.columns, names));
         Ok(BoundPlan::Query(query))
     }
@@ -368,22 +370,22 @@ impl<'a> Binder<'a> {
     fn show_ranges(&mut self, table: Option<&ast::ObjectName>) -> Result<BoundPlan> {
         let table = table.map(|name| self.table_named(name)).transpose()?;
         self.tag = "SHOW";
-        self.need_system_table("ranges");
-        self.result = Some(columns_of_system("ranges"));
+        self.require_system_table_read("ranges");
+        self.result = Some(system_table_columns("ranges"));
         Ok(BoundPlan::Body(plan::PlanBody::ShowRanges { table }))
     }
 
     fn show_nodes(&mut self) -> Result<BoundPlan> {
         self.tag = "SHOW";
-        self.need_system_table("nodes");
-        self.result = Some(columns_of_system("nodes"));
+        self.require_system_table_read("nodes");
+        self.result = Some(system_table_columns("nodes"));
         Ok(BoundPlan::Body(plan::PlanBody::ShowNodes))
     }
 
     /// Records that the statement shows the rows of a table of the schema `quorate`.
-    fn need_system_table(&self, name: &str) {
-        if let Some(table) = system::by_name(system::QUORATE_ID, name) {
-            self.need_rows(table.oid, Rights::SELECT);
+    fn require_system_table_read(&self, name: &str) {
+        if let Some(table) = system::by_name(system::QUORATE_SCHEMA_ID, name) {
+            self.require_row_rights(table.oid, Rights::SELECT);
         }
     }
 
@@ -400,7 +402,7 @@ impl<'a> Binder<'a> {
     /// The table, view or materialized view of this name.
     fn table_or_view(&mut self, name: &ast::ObjectName) -> Result<Arc<crate::catalog::Table>> {
         use crate::catalog::Relation;
-        self.forget_written();
+        self.clear_target_view();
         match self.relation(name)? {
             Relation::Table(table) => Ok(table),
             other => {
@@ -412,8 +414,8 @@ impl<'a> Binder<'a> {
 }
 
 /// The columns of a table of the schema `quorate`, for the statement that shows its rows.
-fn columns_of_system(name: &str) -> Vec<OutputColumn> {
-    let table = system::by_name(system::QUORATE_ID, name);
+fn system_table_columns(name: &str) -> Vec<OutputColumn> {
+    let table = system::by_name(system::QUORATE_SCHEMA_ID, name);
     let columns = table.iter().flat_map(|table| &table.columns);
     columns.map(|(name, ty)| OutputColumn { name: (*name).to_owned(), ty: ty.clone(), origin: None }).collect()
 }

@@ -7,11 +7,11 @@
 //! A bare name is looked for among `columns`, a qualified one in `tables`; then one level further out.
 
 use super::expr::window::QueryWindows;
-use super::expr::within_group::HypotheticalCall;
-use super::{Binder, ColumnFacts};
+use super::expr::within_group::HypotheticalSetCall;
+use super::{Binder, ColumnProvenance};
 use crate::catalog::access::acl::Rights;
 use crate::catalog::stored::NameTarget;
-use crate::catalog::{Relation, closest};
+use crate::catalog::{Relation, closest_name};
 use crate::plan::logical::{Col, ColId, Query};
 use crate::plan::{AggregateCall, Expr, TableFunction};
 use quorate_types::Type;
@@ -73,7 +73,7 @@ impl NullableTable {
         NullableTable { schema: table.schema.clone(), alias: table.alias.clone(), witness }
     }
 
-    pub(super) fn is_of(&self, table: &ScopeTable) -> bool {
+    pub(super) fn refers_to(&self, table: &ScopeTable) -> bool {
         self.alias == table.alias && self.schema == table.schema
     }
 }
@@ -94,11 +94,11 @@ impl Scope {
     /// Whether a bare name means a column, or the value of a function.
     pub(super) fn names_column(&self, name: &str) -> bool {
         let mut columns = self.columns.iter();
-        columns.any(|column| column.name == name && !column.hidden) || self.named_value(name).is_some()
+        columns.any(|column| column.name == name && !column.hidden) || self.function_value_by_alias(name).is_some()
     }
 
     /// The value of the function whose alias is a second name of its column.
-    pub(super) fn named_value(&self, alias: &str) -> Option<&Col> {
+    pub(super) fn function_value_by_alias(&self, alias: &str) -> Option<&Col> {
         self.values.iter().find(|value| value.is_named && value.alias == alias).map(|value| &value.col)
     }
 
@@ -128,7 +128,7 @@ pub(super) struct QueryLevel {
     /// Values for its aggregates that are computed once for each row. Each may read those before it.
     pub(super) per_row: Vec<(Col, Expr)>,
     /// The hypothetical ranks that have such values, with their results.
-    pub(super) volatile_ranks: Vec<(HypotheticalCall, Expr)>,
+    pub(super) volatile_ranks: Vec<(HypotheticalSetCall, Expr)>,
     /// In the outermost level: the shapes of the WITH queries in its subqueries, each with the normalized query.
     pub(super) cte_shapes: Vec<(usize, Query)>,
 }
@@ -153,25 +153,25 @@ impl QueryLevel {
     }
 
     /// Whether a column is made by this level: by its FROM, or as one of its aggregates.
-    pub(super) fn makes(&self, id: ColId) -> bool {
+    pub(super) fn produces_column(&self, id: ColId) -> bool {
         let tables = self.scope.tables.iter().flat_map(|table| &table.columns);
-        tables.chain(&self.scope.columns).any(|column| column.col.id == id) || self.aggregates_hold(id)
+        tables.chain(&self.scope.columns).any(|column| column.col.id == id) || self.is_aggregate_column(id)
     }
 
     /// Whether each aggregate in the current clause has its own volatile arguments. A sort key means the column that it repeats.
-    pub(super) fn has_own_calls(&self) -> bool {
+    pub(super) fn has_unshared_volatile_args(&self) -> bool {
         matches!(self.clause, "SELECT" | "HAVING")
     }
 
     /// Whether a column is an aggregate of this level.
-    pub(super) fn aggregates_hold(&self, id: ColId) -> bool {
+    pub(super) fn is_aggregate_column(&self, id: ColId) -> bool {
         self.aggregates.iter().flatten().any(|(col, _)| col.id == id)
     }
 }
 
 /// The name as PostgreSQL keeps it: lower case unless quoted.
 pub(super) fn ident(ident: &ast::Ident) -> String {
-    quorate_types::meter::step(4);
+    quorate_types::meter::spend_or_unwind(4);
     if ident.quote_style.is_some() { ident.value.clone() } else { ident.value.to_lowercase() }
 }
 
@@ -192,7 +192,7 @@ pub(super) fn name_span(name: &ast::ObjectName) -> Span {
 
 impl Binder<'_> {
     /// Schema, if given, and name. A database in front must be the current one.
-    pub(super) fn qualified(&self, name: &ast::ObjectName) -> Result<(Option<String>, String)> {
+    pub(super) fn split_qualified_name(&self, name: &ast::ObjectName) -> Result<(Option<String>, String)> {
         let mut parts = name_parts(name)?;
         let last = parts.pop().unwrap_or_default();
         let schema = parts.pop();
@@ -207,19 +207,19 @@ impl Binder<'_> {
     }
 
     pub(super) fn find_relation(&self, name: &ast::ObjectName) -> Result<Option<Relation>> {
-        if let Some(NameTarget::Target(id, _)) = self.placed(name_span(name)) {
+        if let Some(NameTarget::Target(id, _)) = self.stored_target_at(name_span(name)) {
             let found = self.context.catalog.relation(*id);
-            return found.iter().try_for_each(|relation| self.refuse_of_other_session(relation)).map(|()| found);
+            return found.iter().try_for_each(|relation| self.refuse_other_sessions_temp(relation)).map(|()| found);
         }
-        let (schema, name) = self.qualified(name)?;
+        let (schema, name) = self.split_qualified_name(name)?;
         let named = schema.as_ref().and_then(|it| self.context.catalog.schema_named(self.context.path.database, it));
         if let Some(schema) = named {
-            self.need_on_schema(schema, Rights::USAGE);
+            self.require_schema_rights(schema, Rights::USAGE);
         }
-        let neutral = self.is_stored().then(|| self.neutral_path());
+        let neutral = self.is_binding_stored_sql().then(|| self.fallback_search_path());
         let found =
             self.context.catalog.resolve(neutral.as_ref().unwrap_or(self.context.path), schema.as_deref(), &name);
-        found.iter().try_for_each(|relation| self.refuse_of_other_session(relation))?;
+        found.iter().try_for_each(|relation| self.refuse_other_sessions_temp(relation))?;
         Ok(found)
     }
 
@@ -228,9 +228,9 @@ impl Binder<'_> {
         if let Some(found) = self.find_relation(name)? {
             return Ok(found);
         }
-        let (schema, bare) = self.qualified(name)?;
-        if let Some(refusal) = crate::catalog::system::refusal(schema.as_deref(), &bare) {
-            return Err(self.at(refusal, name_span(name)));
+        let (schema, bare) = self.split_qualified_name(name)?;
+        if let Some(refusal) = crate::catalog::system::unsupported_relation_error(schema.as_deref(), &bare) {
+            return Err(self.locate_error(refusal, name_span(name)));
         }
         let shown = name_parts(name)?.join(".");
         let error = Error::new(SqlState::UNDEFINED_TABLE, format!("relation \"{shown}\" does not exist"));
@@ -238,13 +238,13 @@ impl Binder<'_> {
             Some(near) if schema.is_none() => error.with_hint(format!("Did you mean \"{near}\"?")),
             _ => error,
         };
-        Err(self.at(error, name_span(name)))
+        Err(self.locate_error(error, name_span(name)))
     }
 
     /// Whether a column comes from a query around the one being bound.
-    pub(super) fn is_outside(&self, id: ColId) -> bool {
+    pub(super) fn is_outer_column(&self, id: ColId) -> bool {
         let outside = self.levels.split_last().map_or(&[][..], |(_, outside)| outside);
-        outside.iter().any(|level| level.makes(id))
+        outside.iter().any(|level| level.produces_column(id))
     }
 
     /// Makes a column of a table and remembers its names.
@@ -256,7 +256,7 @@ impl Binder<'_> {
         origin: Option<(crate::catalog::TableId, crate::catalog::ColumnId)>,
     ) -> Col {
         let col = self.new_col(ty);
-        self.facts.insert(col.id, ColumnFacts { table: alias.to_string(), name: name.to_string(), origin });
+        self.facts.insert(col.id, ColumnProvenance { table: alias.to_string(), name: name.to_string(), origin });
         col
     }
 
@@ -274,11 +274,11 @@ impl Binder<'_> {
                     return ambiguous();
                 }
                 let col = first.col.clone();
-                self.reads(col.id);
-                self.see(col.id, &wanted, name.span);
+                self.record_column_read(col.id);
+                self.note_column_ref(col.id, &wanted, name.span);
                 return Ok(col.expr());
             }
-            if let Some(col) = level.scope.named_value(&wanted) {
+            if let Some(col) = level.scope.function_value_by_alias(&wanted) {
                 self.written_columns.borrow_mut().push(col.id);
                 return Ok(col.expr());
             }
@@ -297,7 +297,7 @@ impl Binder<'_> {
                 (None, _) => {}
             }
         }
-        Err(self.no_column(None, &wanted, name.span))
+        Err(self.no_column_error(None, &wanted, name.span))
     }
 
     /// The column of a qualified name: `table.column` or `schema.table.column`.
@@ -316,11 +316,11 @@ impl Binder<'_> {
             }
         };
         let Some(found) = self.scope_table(schema, table) else {
-            return Err(self.no_table(schema, table, span));
+            return Err(self.no_table_error(schema, table, span));
         };
         let mut matches = found.columns.iter().filter(|entry| entry.name == *column && !entry.hidden);
         let Some(first) = matches.next() else {
-            let missing = || Err(self.no_column(Some(table), column, span));
+            let missing = || Err(self.no_column_error(Some(table), column, span));
             return self.system_column(found, column, span).unwrap_or_else(missing);
         };
         if matches.next().is_some() {
@@ -328,8 +328,8 @@ impl Binder<'_> {
             return self.fail(SqlState::AMBIGUOUS_COLUMN, message, span);
         }
         let col = first.col.clone();
-        self.reads(col.id);
-        self.see(col.id, column, span);
+        self.record_column_read(col.id);
+        self.note_column_ref(col.id, column, span);
         Ok(col.expr())
     }
 
@@ -341,18 +341,18 @@ impl Binder<'_> {
         self.levels.iter().rev().find_map(|level| level.scope.tables.iter().find(fits))
     }
 
-    pub(super) fn no_table(&self, schema: Option<&str>, table: &str, span: Span) -> Error {
+    pub(super) fn no_table_error(&self, schema: Option<&str>, table: &str, span: Span) -> Error {
         let shown = schema.map_or(table.to_string(), |schema| format!("{schema}.{table}"));
         let error = Error::new(SqlState::UNDEFINED_TABLE, format!("missing FROM-clause entry for table \"{shown}\""));
         let aliases = self.levels.iter().flat_map(|level| level.scope.tables.iter().map(|table| table.alias.as_str()));
-        let error = match closest(table, aliases) {
+        let error = match closest_name(table, aliases) {
             Some(near) => error.with_hint(format!("Perhaps you meant to reference the table alias \"{near}\".")),
             None => error,
         };
-        self.at(error, span)
+        self.locate_error(error, span)
     }
 
-    fn no_column(&self, table: Option<&str>, name: &str, span: Span) -> Error {
+    fn no_column_error(&self, table: Option<&str>, name: &str, span: Span) -> Error {
         let shown = table.map_or(format!("\"{name}\""), |table| format!("{table}.{name}"));
         let error = Error::new(SqlState::UNDEFINED_COLUMN, format!("column {shown} does not exist"));
         let near = self.levels.iter().rev().find_map(|level| {
@@ -362,13 +362,13 @@ impl Binder<'_> {
                 shown.map(|column| (column.name.as_str(), table.alias.as_str()))
             });
             let names: Vec<(&str, &str)> = names.collect();
-            let near = closest(name, names.iter().map(|(name, _)| *name))?;
+            let near = closest_name(name, names.iter().map(|(name, _)| *name))?;
             names.iter().find(|(name, _)| *name == near).map(|(name, alias)| format!("{alias}.{name}"))
         });
         let error = match near {
             Some(near) => error.with_hint(format!("Perhaps you meant to reference the column \"{near}\".")),
             None => error,
         };
-        self.at(error, span)
+        self.locate_error(error, span)
     }
 }

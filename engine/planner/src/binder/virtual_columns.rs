@@ -9,7 +9,7 @@
 //!
 //! Invariant: an expression calls nothing that users made (`ddl/table/generated.rs`), so it is safe to evaluate for any role.
 
-use super::query::select::extended;
+use super::query::select::extend_with_columns;
 use super::{Binder, BoundPlan};
 use crate::catalog::Table;
 use crate::plan::Expr;
@@ -49,8 +49,8 @@ impl Binder<'_> {
             ViewCondition::Bound(query) if table.has_virtual_columns() => rels_mut(&mut query.rel, &mut |rel| {
                 let Rel::Values { rows, columns } = rel else { return Ok(()) };
                 if matches!(rows.first().and_then(|row| row.first()), Some(Expr::Outer { .. })) {
-                    let computed = self.take_virtual(table, columns)?;
-                    *rel = extended(rel.clone(), computed);
+                    let computed = self.detach_virtual_columns(table, columns)?;
+                    *rel = extend_with_columns(rel.clone(), computed);
                 }
                 Ok(())
             }),
@@ -59,7 +59,7 @@ impl Binder<'_> {
     }
 
     /// Gives the virtual ones among a table's `columns` new ids. Returns their former ids with the expressions to compute.
-    pub(super) fn take_virtual(&mut self, table: &Table, columns: &mut [Col]) -> Result<Vec<(Col, Expr)>> {
+    pub(super) fn detach_virtual_columns(&mut self, table: &Table, columns: &mut [Col]) -> Result<Vec<(Col, Expr)>> {
         let mut computed = Vec::new();
         for (place, column) in table.visible_columns().filter(|(_, column)| column.is_virtual) {
             let mut value = self.generated_value(table, column)?;
@@ -72,16 +72,16 @@ impl Binder<'_> {
     /// Expands the virtual columns that the queries of a finished statement read.
     pub(super) fn expand_virtual(&mut self, bound: &mut BoundPlan) -> Result<()> {
         let mut ctes = std::mem::take(&mut self.cte_queries);
-        ctes.iter_mut().try_for_each(|query| self.expand_in(query, 0))?;
+        ctes.iter_mut().try_for_each(|query| self.expand_virtual_in_query(query, 0))?;
         self.cte_queries = ctes;
-        self.expand_changes(bound)
+        self.expand_virtual_in_dml(bound)
     }
 
-    fn expand_changes(&mut self, bound: &mut BoundPlan) -> Result<()> {
+    fn expand_virtual_in_dml(&mut self, bound: &mut BoundPlan) -> Result<()> {
         let changed = match bound {
             BoundPlan::With(main, changes) => {
-                changes.iter_mut().try_for_each(|(_, change)| self.expand_changes(change))?;
-                return self.expand_changes(main);
+                changes.iter_mut().try_for_each(|(_, change)| self.expand_virtual_in_dml(change))?;
+                return self.expand_virtual_in_dml(main);
             }
             BoundPlan::Update(update, _) => Some(&update.table),
             BoundPlan::Delete(delete, _) => Some(&delete.table),
@@ -89,11 +89,11 @@ impl Binder<'_> {
             _ => None,
         };
         let width = changed.filter(|table| table.has_virtual_columns()).map_or(0, |table| table.columns.len());
-        queries_mut(bound, &mut |query| self.expand_in(query, width))
+        queries_mut(bound, &mut |query| self.expand_virtual_in_query(query, width))
     }
 
     /// The first `width` columns of the query are the old row of a change, which must stay as it is stored.
-    fn expand_in(&mut self, query: &mut Query, width: usize) -> Result<()> {
+    fn expand_virtual_in_query(&mut self, query: &mut Query, width: usize) -> Result<()> {
         let mut has_any = false;
         query.rel.walk(&mut |rel| has_any |= matches!(rel, Rel::Table { table, .. } if table.has_virtual_columns()));
         if !has_any {
@@ -106,7 +106,7 @@ impl Binder<'_> {
                 && table.has_virtual_columns()
             {
                 let former = columns.clone();
-                let own = self.take_virtual(table, columns)?;
+                let own = self.detach_virtual_columns(table, columns)?;
                 computed.insert(columns[0].id, own);
                 stored.extend(former.into_iter().map(|col| col.id).zip(columns.iter().cloned()));
             }
@@ -115,13 +115,13 @@ impl Binder<'_> {
         for col in query.columns.iter_mut().take(width) {
             *col = stored.get(&col.id).unwrap_or(col).clone();
         }
-        let read = read_by(query);
+        let read = columns_read_by(query);
         rels_mut(&mut query.rel, &mut |rel| {
             if let Rel::Table { columns, .. } = rel
                 && let Some(own) = columns.first().and_then(|first| computed.get(&first.id))
             {
                 let own = own.iter().filter(|(col, _)| read.contains(&col.id)).cloned().collect();
-                *rel = extended(rel.clone(), own);
+                *rel = extend_with_columns(rel.clone(), own);
             }
             Ok(())
         })
@@ -129,10 +129,10 @@ impl Binder<'_> {
 }
 
 /// The columns that a query returns, or reads at any level.
-fn read_by(query: &Query) -> BTreeSet<ColId> {
+fn columns_read_by(query: &Query) -> BTreeSet<ColId> {
     let mut read: BTreeSet<ColId> = query.columns.iter().map(|col| col.id).collect();
     query.rel.walk(&mut |rel| {
-        rel.own_exprs(&mut |expr| {
+        rel.visit_own_exprs(&mut |expr| {
             collect_columns(expr, &mut read);
             subqueries_of(expr, &mut |subquery| read.extend(subquery.query.columns.iter().map(|col| col.id)));
         });

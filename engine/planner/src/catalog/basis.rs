@@ -32,28 +32,28 @@ impl LookupTrace {
 
 /// The parts of one version of the catalog that were looked at.
 #[derive(Debug)]
-pub struct CatalogBasis {
+pub struct CatalogReadSet {
     catalog: CatalogView,
     lookups: BTreeSet<CatalogLookup>,
     /// The version that last gave the same answers.
     confirmed: AtomicU64,
 }
 
-impl CatalogBasis {
+impl CatalogReadSet {
     /// Runs `work` with the catalog and notes its look-ups.
-    pub fn of<T>(catalog: &CatalogView, work: impl FnOnce(&CatalogView) -> T) -> (T, Arc<CatalogBasis>) {
+    pub fn of<T>(catalog: &CatalogView, work: impl FnOnce(&CatalogView) -> T) -> (T, Arc<CatalogReadSet>) {
         let trace = Arc::new(LookupTrace::default());
         let result = work(&catalog.traced(trace.clone()));
         let lookups = std::mem::take(&mut *trace.0.lock().unwrap_or_else(PoisonError::into_inner));
-        (result, Arc::new(CatalogBasis { catalog: catalog.clone(), lookups, confirmed: catalog.version().into() }))
+        (result, Arc::new(CatalogReadSet { catalog: catalog.clone(), lookups, confirmed: catalog.version().into() }))
     }
 
     /// Whether a committed version of the catalog gives the same answers.
-    pub fn holds_in(&self, other: &CatalogView) -> bool {
+    pub fn is_valid_in(&self, other: &CatalogView) -> bool {
         if self.confirmed.load(Ordering::Relaxed) == other.version() {
             return true;
         }
-        let holds = self.is_answered_by(other);
+        let holds = self.has_same_answers_in(other);
         if holds {
             self.confirmed.store(other.version(), Ordering::Relaxed);
         }
@@ -61,14 +61,14 @@ impl CatalogBasis {
     }
 
     /// Whether any catalog gives the same answers, even one with uncommitted changes that its version does not reflect.
-    pub fn is_answered_by(&self, other: &CatalogView) -> bool {
-        self.lookups.iter().all(|lookup| self.is_answered_alike(lookup, other))
+    pub fn has_same_answers_in(&self, other: &CatalogView) -> bool {
+        self.lookups.iter().all(|lookup| self.lookup_has_same_answer(lookup, other))
     }
 
-    fn is_answered_alike(&self, lookup: &CatalogLookup, other: &CatalogView) -> bool {
+    fn lookup_has_same_answer(&self, lookup: &CatalogLookup, other: &CatalogView) -> bool {
         let own = &self.catalog;
         match lookup {
-            CatalogLookup::Id(id) => own.holder(*id) == other.holder(*id),
+            CatalogLookup::Id(id) => own.containing_descriptor(*id) == other.containing_descriptor(*id),
             CatalogLookup::Name(kind, parent, name) => {
                 own.id_named(*kind, *parent, name) == other.id_named(*kind, *parent, name)
             }
@@ -99,12 +99,12 @@ mod tests {
     fn only_a_change_of_an_answer_outdates_it() {
         let path = SearchPath::new(DatabaseId(0), vec!["first".into(), "second".into()]);
         let t = (20_010, 20_002, "t");
-        let (found, basis) = CatalogBasis::of(&catalog(1, &[t]), |catalog| catalog.resolve(&path, None, "t"));
+        let (found, basis) = CatalogReadSet::of(&catalog(1, &[t]), |catalog| catalog.resolve(&path, None, "t"));
         assert!(found.is_some());
-        assert!(basis.holds_in(&catalog(2, &[t, (20_011, 20_001, "other")])));
-        assert!(!basis.holds_in(&catalog(3, &[t, (20_011, 20_001, "t")])), "hidden by a new table");
-        assert!(!basis.holds_in(&catalog(4, &[(20_012, 20_002, "t")])), "made anew");
-        let (_, listing) = CatalogBasis::of(&catalog(1, &[t]), |catalog| catalog.tables().count());
-        assert!(!listing.holds_in(&catalog(2, &[t])));
+        assert!(basis.is_valid_in(&catalog(2, &[t, (20_011, 20_001, "other")])));
+        assert!(!basis.is_valid_in(&catalog(3, &[t, (20_011, 20_001, "t")])), "hidden by a new table");
+        assert!(!basis.is_valid_in(&catalog(4, &[(20_012, 20_002, "t")])), "made anew");
+        let (_, listing) = CatalogReadSet::of(&catalog(1, &[t]), |catalog| catalog.tables().count());
+        assert!(!listing.is_valid_in(&catalog(2, &[t])));
     }
 }

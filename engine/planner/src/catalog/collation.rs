@@ -5,8 +5,8 @@
 use super::access::acl::ObjectClass;
 use super::codec::tagged;
 use super::{
-    CatalogObject, CatalogView, DatabaseId, Dependency, DependencyKind, FIRST_USER_OID, NameKind, Object, ObjectName,
-    SchemaId, SearchPath, quote_ident, system,
+    CatalogObject, CatalogView, DatabaseId, Dependency, DependencyKind, FIRST_USER_OID, NameKind, ObjectAddress,
+    ObjectName, SchemaId, SearchPath, quote_ident, system,
 };
 use quorate_types::collation::CollationRules;
 use quorate_types::named::NamedKind;
@@ -59,10 +59,10 @@ impl CatalogObject for UserCollation {
     }
 }
 
-impl Object {
+impl ObjectAddress {
     /// The edge to the collation with this OID, if a user has made it.
     pub fn uses_collation(self, oid: u32) -> Option<Dependency> {
-        (oid >= FIRST_USER_OID).then(|| self.uses(Object::whole(oid), DependencyKind::Normal))
+        (oid >= FIRST_USER_OID).then(|| self.uses(ObjectAddress::whole(oid), DependencyKind::Normal))
     }
 
     /// The edge to the collation that a type or its elements have besides that of their domain.
@@ -83,7 +83,7 @@ impl CatalogView {
 
     /// The collations that users have made in a database.
     pub fn user_collations(&self, database: DatabaseId) -> impl Iterator<Item = &Arc<UserCollation>> {
-        self.all::<UserCollation>().filter(move |it| self.is_in(it.schema, database))
+        self.all::<UserCollation>().filter(move |it| self.is_schema_in_database(it.schema, database))
     }
 
     /// The collation of this name in a schema. Other spellings of the built-in names do not count.
@@ -95,7 +95,7 @@ impl CatalogView {
     }
 
     /// The collation that a bare name means on a search path, whose temporary schema is never searched.
-    pub fn collation_on(&self, path: &SearchPath, name: &str) -> Option<Collation> {
+    pub fn collation_on_path(&self, path: &SearchPath, name: &str) -> Option<Collation> {
         let mut schemas = self.path_schemas(path, true).into_iter().filter(|schema| !self.is_temporary(*schema));
         schemas.find_map(|schema| self.collation_in(schema, name))
     }
@@ -111,11 +111,11 @@ impl CatalogView {
     /// Whether the bare name of a collation finds it; `None` if it does not exist.
     pub fn is_collation_visible(&self, path: &SearchPath, oid: u32) -> Option<bool> {
         let (_, name) = self.collation_name(oid)?;
-        Some(self.collation_on(path, name).is_some_and(|found| found.oid() == oid))
+        Some(self.collation_on_path(path, name).is_some_and(|found| found.oid() == oid))
     }
 
     /// A collation as SQL. One that a user has made gets its schema, unless `path` finds it without.
-    pub fn spelled_collation(&self, path: Option<&SearchPath>, oid: u32) -> Option<String> {
+    pub fn collation_sql_name(&self, path: Option<&SearchPath>, oid: u32) -> Option<String> {
         let (schema, name) = self.collation_name(oid)?;
         let is_bare = path.map_or(oid < FIRST_USER_OID, |path| self.is_collation_visible(path, oid) == Some(true));
         let name = quote_ident(name);

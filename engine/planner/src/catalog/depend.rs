@@ -10,7 +10,7 @@
 
 use super::descriptor::{ForeignKey, Index, Table};
 use super::kind::NameKind;
-use super::object::{Dependency, DependencyKind, Object, ObjectPart};
+use super::object::{Dependency, DependencyKind, ObjectAddress, ObjectPart};
 use super::sequence::Sequence;
 use super::stored::{StoredSql, UsedObject};
 use super::{CatalogView, ColumnId, IndexId, SharedDescriptor, definition, parse_qualified};
@@ -28,7 +28,7 @@ pub(super) struct DependencyGraph {
 impl DependencyGraph {
     /// Replaces the edges that a descriptor states.
     pub(super) fn set(&mut self, id: u32, edges: Vec<Dependency>) {
-        if self.stated_by(id) == edges {
+        if self.edges_of_descriptor(id) == edges {
             return;
         }
         for edge in self.by_descriptor.remove(&id).as_deref().unwrap_or_default() {
@@ -40,55 +40,56 @@ impl DependencyGraph {
         }
     }
 
-    pub(super) fn stated_by(&self, id: u32) -> &[Dependency] {
+    pub(super) fn edges_of_descriptor(&self, id: u32) -> &[Dependency] {
         self.by_descriptor.get(&id).map_or(&[], |edges| edges)
     }
 
-    pub(super) fn to(&self, id: u32) -> impl Iterator<Item = Dependency> {
-        let first = Object::whole(0).uses(Object::whole(id), DependencyKind::Normal);
+    pub(super) fn edges_to(&self, id: u32) -> impl Iterator<Item = Dependency> {
+        let first = ObjectAddress::whole(0).uses(ObjectAddress::whole(id), DependencyKind::Normal);
         self.by_used.range(first..).take_while(move |edge| edge.used.id == id).copied()
     }
 }
 
 /// The edges from an object to those that its stored SQL names.
-pub fn uses_of_sql(user: Object, stored: &StoredSql) -> impl Iterator<Item = Dependency> {
+pub fn uses_of_sql(user: ObjectAddress, stored: &StoredSql) -> impl Iterator<Item = Dependency> {
     stored.uses().into_iter().map(move |used| match used {
         UsedObject::Relation(id) | UsedObject::Type(id) | UsedObject::Routine(id) | UsedObject::Collation(id) => {
-            user.uses(Object::whole(id), DependencyKind::Normal)
+            user.uses(ObjectAddress::whole(id), DependencyKind::Normal)
         }
-        UsedObject::Column(id, column) => user.uses(Object::column(id, column), DependencyKind::Normal),
+        UsedObject::Column(id, column) => user.uses(ObjectAddress::column(id, column), DependencyKind::Normal),
     })
 }
 
 /// The relations that the `regclass` constants of a bare text in a table name.
-fn named_in(text: &str, table: &Table, catalog: &CatalogView) -> Vec<Object> {
+fn regclass_references(text: &str, table: &Table, catalog: &CatalogView) -> Vec<ObjectAddress> {
     let relation = |name: &str| {
         let parts = parse_qualified(name)?;
         let [schema, name] = parts.as_slice() else { return None };
         let schema = catalog.schema_named(catalog.schema(table.schema)?.database, schema)?;
-        catalog.id_named(NameKind::Relation, schema.0, name).map(Object::whole)
+        catalog.id_named(NameKind::Relation, schema.0, name).map(ObjectAddress::whole)
     };
-    let names = definition::constants(text).into_iter().filter(|constant| constant.ty == Type::Regclass);
+    let names = definition::typed_constants(text).into_iter().filter(|constant| constant.ty == Type::Regclass);
     names.filter_map(|constant| relation(&constant.text)).collect()
 }
 
-pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> {
-    let own = |column: ColumnId| Object::column(table.id.0, column);
-    let of_text = |user: Object, text: &StoredSql| -> Vec<Dependency> {
+pub(super) fn table_dependencies(table: &Table, catalog: &CatalogView) -> Vec<Dependency> {
+    let own = |column: ColumnId| ObjectAddress::column(table.id.0, column);
+    let of_text = |user: ObjectAddress, text: &StoredSql| -> Vec<Dependency> {
         let named = if text.is_bare() {
-            named_in(text.current(catalog, Some(table)).written(), table, catalog)
+            regclass_references(text.with_current_names(catalog, Some(table)).original_text(), table, catalog)
         } else {
             Vec::new()
         };
         uses_of_sql(user, text).chain(named.into_iter().map(|used| user.uses(used, DependencyKind::Normal))).collect()
     };
-    let mut edges = table.view.as_ref().map(|view| of_text(Object::whole(table.id.0), &view.query)).unwrap_or_default();
+    let mut edges =
+        table.view.as_ref().map(|view| of_text(ObjectAddress::whole(table.id.0), &view.query)).unwrap_or_default();
     for (_, column) in table.visible_columns() {
         // A view is dropped as a whole.
-        let holder = if table.view.is_some() { Object::whole(table.id.0) } else { own(column.id) };
+        let holder = if table.view.is_some() { ObjectAddress::whole(table.id.0) } else { own(column.id) };
         edges.extend(holder.uses_type(&column.ty).into_iter().chain(holder.uses_collation_of(&column.ty)));
-        let Some(text) = column.shown_default() else { continue };
-        let default = Object::default_of(table.id.0, column.id);
+        let Some(text) = column.catalog_visible_default() else { continue };
+        let default = ObjectAddress::default_of(table.id.0, column.id);
         // A generated column cannot exist without its expression.
         let user = if column.generated { own(column.id) } else { default };
         edges.extend(of_text(user, text));
@@ -100,12 +101,12 @@ pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> 
     }
     edges.extend(table.triggers.iter().flat_map(|trigger| trigger.uses(table)));
     for check in &table.checks {
-        let user = Object::whole(check.id);
+        let user = ObjectAddress::whole(check.id);
         edges.extend(of_text(user, &check.expression));
         edges.extend(check.expression.columns().into_iter().map(|id| user.uses(own(id), DependencyKind::Auto)));
     }
     for index in table.all_indexes().skip(usize::from(!table.has_primary_key())) {
-        let user = Object::whole(index.id.0);
+        let user = ObjectAddress::whole(index.id.0);
         // An exclusion constraint goes without CASCADE only with a column that it lists.
         let is_listed = |id| index.columns.iter().any(|key| key.column == id) || index.include.contains(&id);
         let tie = |id| {
@@ -115,22 +116,23 @@ pub(super) fn of_table(table: &Table, catalog: &CatalogView) -> Vec<Dependency> 
         edges.extend(
             index.columns.iter().filter(|key| key.collate).filter_map(|key| user.uses_collation(key.collation)),
         );
-        edges.extend(index.texts().flat_map(|text| of_text(user, text)));
+        edges.extend(index.stored_sql().flat_map(|text| of_text(user, text)));
     }
     edges.extend(table.security.uses());
     let computed = table.partitioning.iter().flat_map(|it| &it.keys).filter(|key| key.expression.is_some());
-    edges.extend(computed.filter_map(|key| Object::whole(table.id.0).uses_type(&key.ty)));
-    edges.extend(super::table::partition::uses(table, catalog));
+    edges.extend(computed.filter_map(|key| ObjectAddress::whole(table.id.0).uses_type(&key.ty)));
+    edges.extend(super::table::partition::partition_dependencies(table, catalog));
     for key in &table.foreign_keys {
-        let (user, parent) = (Object::whole(key.id), key.parent.0);
-        edges
-            .extend(key.parent_columns.iter().map(|id| user.uses(Object::column(parent, *id), DependencyKind::Normal)));
+        let (user, parent) = (ObjectAddress::whole(key.id), key.parent.0);
+        edges.extend(
+            key.parent_columns.iter().map(|id| user.uses(ObjectAddress::column(parent, *id), DependencyKind::Normal)),
+        );
         edges.extend(key.columns.iter().map(|id| user.uses(own(*id), DependencyKind::Auto)));
     }
     edges
 }
 
-pub(super) fn of_sequence(sequence: &Sequence, catalog: &CatalogView) -> Vec<Dependency> {
+pub(super) fn sequence_dependencies(sequence: &Sequence, catalog: &CatalogView) -> Vec<Dependency> {
     let Some((table, column)) = sequence.owned_by else { return Vec::new() };
     let owner = catalog.table(table).and_then(|table| table.column(column));
     let tie = if owner.is_some_and(|owner| owner.identity.is_some()) {
@@ -138,20 +140,22 @@ pub(super) fn of_sequence(sequence: &Sequence, catalog: &CatalogView) -> Vec<Dep
     } else {
         DependencyKind::Auto
     };
-    vec![Object::whole(sequence.id.0).uses(Object::column(table.0, column), tie)]
+    vec![ObjectAddress::whole(sequence.id.0).uses(ObjectAddress::column(table.0, column), tie)]
 }
 
 impl CatalogView {
     /// The edges from the objects that depend on this one. `is_dropped` is true for the indexes that are dropped too.
-    pub fn dependents(&self, object: Object, is_dropped: impl Fn(Object) -> bool) -> Vec<Dependency> {
+    pub fn dependents(&self, object: ObjectAddress, is_dropped: impl Fn(ObjectAddress) -> bool) -> Vec<Dependency> {
         let mut edges: Vec<Dependency> = self.users_of(object).collect();
         if object.part != ObjectPart::Whole {
             return edges;
         }
-        let edge = |id, tie| Object::whole(id).uses(object, tie);
-        match self.holder(object.id) {
+        let edge = |id, tie| ObjectAddress::whole(id).uses(object, tie);
+        match self.containing_descriptor(object.id) {
             Some(SharedDescriptor::Table(table)) if table.id.0 != object.id => {
-                let keys = self.keys_relying_on(table, IndexId(object.id), |it| is_dropped(Object::whole(it.id.0)));
+                let keys = self.foreign_keys_needing_index(table, IndexId(object.id), |it| {
+                    is_dropped(ObjectAddress::whole(it.id.0))
+                });
                 edges.extend(keys.map(|key| edge(key.id, DependencyKind::Normal)));
                 if table.primary_key().is_some_and(|key| key.id.0 == object.id) {
                     edges.extend(
@@ -159,13 +163,15 @@ impl CatalogView {
                     );
                 }
             }
-            Some(SharedDescriptor::Extension(extension)) => edges.extend(extension.users(self)),
+            Some(SharedDescriptor::Extension(extension)) => edges.extend(extension.dependents(self)),
             Some(holder) if holder.id() == object.id => {
-                edges.extend(holder.members().into_iter().map(|id| edge(id, DependencyKind::Auto)));
-                edges.extend(self.contents(object.id).map(|inner| edge(inner.id(), DependencyKind::Normal)));
+                edges.extend(holder.index_and_constraint_ids().into_iter().map(|id| edge(id, DependencyKind::Auto)));
+                edges.extend(self.child_objects(object.id).map(|inner| edge(inner.id(), DependencyKind::Normal)));
                 if let SharedDescriptor::Table(table) = holder {
                     edges.extend(
-                        self.references_above(table).iter().map(|it| edge(it.foreign_key, DependencyKind::Normal)),
+                        self.foreign_keys_to_ancestors(table)
+                            .iter()
+                            .map(|it| edge(it.foreign_key, DependencyKind::Normal)),
                     );
                 }
             }
@@ -176,14 +182,14 @@ impl CatalogView {
 
     /// The views that need the primary key of a table. Its index changes its id, so they state no edge to it.
     fn views_needing_key(&self, table: &Table) -> std::collections::BTreeSet<u32> {
-        let users = self.users_of(Object::whole(table.id.0)).filter_map(|edge| self.get::<Table>(edge.user.id));
+        let users = self.users_of(ObjectAddress::whole(table.id.0)).filter_map(|edge| self.get::<Table>(edge.user.id));
         let by_key =
             |view: &super::View| view.query.sources().any(|source| source.by_key && source.relation == table.id.0);
         users.filter(|user| user.view.as_deref().is_some_and(by_key)).map(|user| user.id.0).collect()
     }
 
     /// The foreign keys that no other index of their parent serves.
-    fn keys_relying_on<'c>(
+    fn foreign_keys_needing_index<'c>(
         &'c self,
         parent: &'c Table,
         index: IndexId,

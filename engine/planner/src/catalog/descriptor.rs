@@ -9,7 +9,7 @@
 
 use super::codec::tagged;
 use super::table::index::{Deferrability, IndexMethod, KeyExpression};
-use super::table::row_stamp::STAMP_COLUMN;
+use super::table::row_stamp::XMIN_COLUMN_ID;
 use super::{StoredSql, View};
 use bincode::{Decode, Encode};
 use quorate_types::Type;
@@ -28,7 +28,7 @@ pub const POSTGRES_ROLE: RoleId = RoleId(10);
 pub const ROOT_ROLE: RoleId = RoleId(11);
 
 /// The column number under which the comment on a PRIMARY KEY or UNIQUE is kept: its index has the same id.
-pub const OF_CONSTRAINT: u32 = u32::MAX;
+pub const CONSTRAINT_COMMENT_COLUMN: u32 = u32::MAX;
 
 macro_rules! ids {
     ($form:ident: $($(#[$doc:meta])* $name:ident),+) => {$(
@@ -252,7 +252,7 @@ impl Column {
     }
 
     pub fn is_rowid(&self) -> bool {
-        self.hidden && !self.is_stamp()
+        self.hidden && !self.is_xmin_stamp()
     }
 
     /// Changes the default. A generated column without one is an ordinary column.
@@ -263,10 +263,10 @@ impl Column {
 
     /// The default that PostgreSQL's catalog shows. It omits that of an identity column, and a NULL that counts as no
     /// default.
-    pub fn shown_default(&self) -> Option<&StoredSql> {
+    pub fn catalog_visible_default(&self) -> Option<&StoredSql> {
         self.default
             .as_ref()
-            .filter(|text| self.identity.is_none() && (self.generated || !text.is_no_default_of(&self.ty)))
+            .filter(|text| self.identity.is_none() && (self.generated || !text.is_null_default_for(&self.ty)))
     }
 }
 
@@ -296,7 +296,7 @@ pub struct Index {
     pub ready: bool,
     /// NULLS NOT DISTINCT: in a unique index, a NULL is equal to a NULL.
     pub nulls_equal: bool,
-    /// The expressions of the keys whose column is [`IndexColumn::EXPRESSION`], in order.
+    /// The expressions of the keys whose column is [`IndexColumn::EXPRESSION_COLUMN_ID`], in order.
     pub expressions: Vec<KeyExpression>,
     /// WHERE: only rows for which it is true have entries.
     pub predicate: Option<StoredSql>,
@@ -412,7 +412,7 @@ tagged! {
 
 impl ForeignKey {
     /// Whether a row that loses its parent gets another value in this column.
-    pub fn sets(&self, column: ColumnId, gone: bool) -> bool {
+    pub fn action_sets_column(&self, column: ColumnId, gone: bool) -> bool {
         !gone || self.delete_sets.is_empty() || self.delete_sets.contains(&column)
     }
 }
@@ -449,9 +449,9 @@ pub struct IncomingForeignKey {
 tagged! { struct IncomingForeignKey { 1 child, 2 foreign_key, 3 suspended } }
 
 /// Name of the hidden row id of tables without primary key.
-pub const ROWID: &str = "rowid";
+pub const ROWID_NAME: &str = "rowid";
 /// Id of its column: PostgreSQL has at most 1,600 columns in a table. Earlier releases gave it the next free one.
-const ROWID_COLUMN: u32 = 1_601;
+const ROWID_COLUMN_ID: u32 = 1_601;
 
 impl Table {
     /// Adds a column under the next id, after the visible ones. Returns its position.
@@ -466,22 +466,22 @@ impl Table {
     /// Adds the hidden row id of a table without a primary key. Its id is beyond those of all other columns, so these
     /// are numbered without gaps. The rows are rewritten whenever it is added or removed.
     pub fn add_rowid(&mut self) -> ColumnId {
-        let id = self.free_column_id(ROWID_COLUMN.max(self.next_column));
-        self.columns.push(Column { id, nullable: false, hidden: true, ..Column::new(ROWID, Type::Int8) });
+        let id = self.free_column_id(ROWID_COLUMN_ID.max(self.next_column));
+        self.columns.push(Column { id, nullable: false, hidden: true, ..Column::new(ROWID_NAME, Type::Int8) });
         id
     }
 
     /// The first id from `least` on that no hidden column has. A stamp that was switched off may linger in rows under its id.
     fn free_column_id(&self, least: u32) -> ColumnId {
         let mut id = ColumnId(least);
-        while id == STAMP_COLUMN || self.columns.iter().rev().take_while(|it| it.hidden).any(|it| it.id == id) {
+        while id == XMIN_COLUMN_ID || self.columns.iter().rev().take_while(|it| it.hidden).any(|it| it.id == id) {
             id.0 += 1;
         }
         id
     }
 
     /// The position of the hidden row id among the columns, if there is one.
-    pub fn rowid_place(&self) -> Option<usize> {
+    pub fn rowid_position(&self) -> Option<usize> {
         self.columns.iter().position(Column::is_rowid)
     }
 
@@ -492,7 +492,7 @@ impl Table {
     }
 
     /// The position in `columns` of the column with this id.
-    pub fn place(&self, id: ColumnId) -> Option<usize> {
+    pub fn column_position(&self, id: ColumnId) -> Option<usize> {
         // Ids are positions + 1 until a column is dropped.
         let guess = (id.0 as usize).wrapping_sub(1);
         match self.columns.get(guess) {
@@ -518,12 +518,12 @@ impl Table {
 
     /// The column with this id.
     pub fn column(&self, id: ColumnId) -> Option<&Column> {
-        self.place(id).map(|place| &self.columns[place])
+        self.column_position(id).map(|place| &self.columns[place])
     }
 
     /// The position in `columns` of the column of this name.
-    pub fn place_of_name(&self, name: &str) -> Option<usize> {
-        quorate_types::meter::step(self.columns.len() / 4);
+    pub fn position_of_name(&self, name: &str) -> Option<usize> {
+        quorate_types::meter::spend_or_unwind(self.columns.len() / 4);
         self.columns.iter().position(|column| column.name == name && !column.hidden)
     }
 
@@ -548,7 +548,7 @@ impl Table {
     }
 
     /// The unique index over exactly these columns, in any order: what a foreign key to them relies on.
-    pub fn unique_over(&self, columns: &[ColumnId]) -> Option<&Index> {
+    pub fn unique_index_over(&self, columns: &[ColumnId]) -> Option<&Index> {
         self.all_indexes().find(|index| index.is_unique_over(columns))
     }
 
@@ -558,7 +558,7 @@ impl Table {
     }
 
     /// The positions in `columns` of those keys of an index that are columns.
-    pub fn key_places(&self, index: &Index) -> Vec<usize> {
-        index.columns.iter().filter_map(|key| self.place(key.column)).collect()
+    pub fn key_positions(&self, index: &Index) -> Vec<usize> {
+        index.columns.iter().filter_map(|key| self.column_position(key.column)).collect()
     }
 }

@@ -3,12 +3,12 @@
 use super::access::acl::ObjectClass;
 use super::access::role::Role;
 use super::catalog_view::CatalogView;
-use super::codec::{parts_of, tagged};
+use super::codec::{collect_parts, tagged};
 use super::collation::UserCollation;
 use super::depend;
 use super::descriptor::{Database, DatabaseId, Schema, SchemaId, Table};
 use super::extension::Extension;
-use super::object::{Dependency, Object, ObjectPart};
+use super::object::{Dependency, ObjectAddress, ObjectPart};
 use super::publication::Publication;
 use super::routine::Routine;
 use super::sequence::Sequence;
@@ -55,7 +55,7 @@ macro_rules! kinds {
             /// All SQL that it keeps.
             pub fn stored(&self) -> Vec<&StoredSql> {
                 match self {
-                    $(SharedDescriptor::$variant(it) => parts_of(it)),+
+                    $(SharedDescriptor::$variant(it) => collect_parts(it)),+
                 }
             }
 
@@ -178,7 +178,7 @@ pub trait CatalogObject: 'static {
     }
 
     /// Removes one of its indexes, constraints, columns, defaults or entries.
-    fn remove(&mut self, _part: Object) {}
+    fn remove(&mut self, _part: ObjectAddress) {}
 
     /// The SQL that it keeps, which is parsed whenever a statement uses it.
     fn texts(&self) -> Vec<&str> {
@@ -198,7 +198,7 @@ impl dyn CatalogObject {
     }
 
     /// The ids of its indexes and constraints.
-    pub fn members(&self) -> Vec<u32> {
+    pub fn index_and_constraint_ids(&self) -> Vec<u32> {
         let indexes = self.indexes().into_iter().map(|(id, _)| id);
         indexes
             .chain(self.policies())
@@ -211,7 +211,7 @@ impl dyn CatalogObject {
     /// Its schema, if it is in one.
     pub fn schema(&self) -> Option<SchemaId> {
         let name = self.name();
-        NameKind::IN_SCHEMA.contains(&name.kind).then_some(SchemaId(name.parent))
+        NameKind::SCHEMA_SCOPED_KINDS.contains(&name.kind).then_some(SchemaId(name.parent))
     }
 }
 
@@ -242,7 +242,7 @@ pub enum NameKind {
 
 impl NameKind {
     /// The kinds whose parent is a schema.
-    pub const IN_SCHEMA: [NameKind; 5] =
+    pub const SCHEMA_SCOPED_KINDS: [NameKind; 5] =
         [NameKind::Relation, NameKind::Type, NameKind::Routine, NameKind::Collation, NameKind::Statistics];
 }
 
@@ -346,7 +346,7 @@ impl CatalogObject for Table {
         self.triggers.iter().map(|trigger| trigger.id).chain(self.switches.iter().map(|switch| switch.id)).collect()
     }
 
-    fn remove(&mut self, Object { id, part }: Object) {
+    fn remove(&mut self, ObjectAddress { id, part }: ObjectAddress) {
         match part {
             ObjectPart::Whole => {
                 self.indexes.retain(|index| index.id.0 != id);
@@ -363,7 +363,7 @@ impl CatalogObject for Table {
     }
 
     fn uses(&self, catalog: &CatalogView) -> Vec<Dependency> {
-        depend::of_table(self, catalog)
+        depend::table_dependencies(self, catalog)
     }
 
     fn texts(&self) -> Vec<&str> {
@@ -374,8 +374,8 @@ impl CatalogObject for Table {
             .chain(checks)
             .chain(keys)
             .chain(self.triggers.iter().filter_map(|trigger| trigger.condition.as_ref()))
-            .chain(self.indexes.iter().flat_map(super::Index::texts))
-            .map(StoredSql::written)
+            .chain(self.indexes.iter().flat_map(super::Index::stored_sql))
+            .map(StoredSql::original_text)
             .collect()
     }
 }
@@ -402,7 +402,7 @@ impl CatalogObject for Sequence {
     }
 
     fn uses(&self, catalog: &CatalogView) -> Vec<Dependency> {
-        depend::of_sequence(self, catalog)
+        depend::sequence_dependencies(self, catalog)
     }
 }
 

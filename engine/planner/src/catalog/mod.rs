@@ -54,30 +54,32 @@ pub use access::rights::ActingRole;
 pub use access::role::{
     CREATEROLE_NEEDS_ADMIN, DefaultAcl, Membership, MembershipLimits, Ownership, Role, RoleRecord, RoleSettings,
 };
-pub use basis::CatalogBasis;
+pub use basis::CatalogReadSet;
 pub use catalog_view::{CatalogEntries, CatalogView, Relation};
 pub use codec::OwnershipRecord;
 pub use collation::UserCollation;
 pub use descriptor::{
-    CheckConstraint, Column, ColumnId, Database, DatabaseId, FIRST_USER_OID, ForeignKey, ForeignKeyRule,
-    IdentityColumn, IncomingForeignKey, Index, IndexColumn, IndexId, Locale, OF_CONSTRAINT, POSTGRES_DATABASE,
-    POSTGRES_ROLE, PUBLIC_SCHEMA, Persistence, ROOT_ROLE, ROWID, RoleId, Schema, SchemaId, SequenceId, StorageOptions,
-    Table, TableId,
+    CONSTRAINT_COMMENT_COLUMN, CheckConstraint, Column, ColumnId, Database, DatabaseId, FIRST_USER_OID, ForeignKey,
+    ForeignKeyRule, IdentityColumn, IncomingForeignKey, Index, IndexColumn, IndexId, Locale, POSTGRES_DATABASE,
+    POSTGRES_ROLE, PUBLIC_SCHEMA, Persistence, ROOT_ROLE, ROWID_NAME, RoleId, Schema, SchemaId, SequenceId,
+    StorageOptions, Table, TableId,
 };
 pub use extension::Extension;
 pub use kind::{CatalogObject, Descriptor, DescriptorKind, NameKind, ObjectName, SharedDescriptor};
 pub use names::{CatalogNames, parse_qualified};
-pub use object::{Dependency, DependencyKind, Object, ObjectPart};
+pub use object::{Dependency, DependencyKind, ObjectAddress, ObjectPart};
 pub use path::{SearchPath, TEMPORARY_SCHEMA};
-pub use quorate_types::identifier::{closest, quote_ident};
-pub use renumber::{id_within, renumbered_oid};
+pub use quorate_types::identifier::{closest_name, quote_ident};
+pub use renumber::{base_id_of_oid, renumbered_oid};
 pub use sequence::{Sequence, SequenceOptions};
 pub use statistics_object::StatisticsObject;
 pub use stored::StoredSql;
 pub use system::VirtualTable;
 pub use table::group::TableGroup;
 pub(crate) use table::index::integer_option;
-pub use table::index::{Deferrability, ExclusionOperator, GroupingKeys, IndexMethod, KeyExpression, VectorKey};
+pub use table::index::{
+    Deferrability, ExclusionOperator, IndexMethod, InvertedIndexGrouping, KeyExpression, VectorKey,
+};
 pub use table::links::TableLinks;
 pub use table::missing::MissingValue;
 pub use table::operator_class::OperatorClass;

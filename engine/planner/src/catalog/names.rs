@@ -6,7 +6,7 @@ use super::{CatalogView, SchemaId, SearchPath, system};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::identifier::quote_ident;
 use quorate_types::record_types::RecordTypes;
-use quorate_types::spelling::{TypeSpelling, split_signature};
+use quorate_types::spelling::{WrittenTypeName, split_signature};
 use quorate_types::{ObjectKind, ObjectNames, Type, Value};
 use std::sync::Arc;
 
@@ -47,9 +47,9 @@ fn parse_part(text: &str) -> Option<(String, &str)> {
 }
 
 /// The name of a relation or type as SQL, with its schema unless `path` finds it without.
-pub fn spelled_name(catalog: &CatalogView, path: Option<&SearchPath>, kind: ObjectKind, oid: u32) -> Option<String> {
+pub fn object_sql_name(catalog: &CatalogView, path: Option<&SearchPath>, kind: ObjectKind, oid: u32) -> Option<String> {
     if kind == ObjectKind::Type {
-        return Some(catalog.spelled_type(path, &catalog.type_by_oid(oid, -1)?));
+        return Some(catalog.type_sql_name(path, &catalog.type_by_oid(oid, -1)?));
     }
     let relation = catalog.relation(oid)?;
     let name = quote_ident(relation.name());
@@ -85,7 +85,7 @@ impl ObjectNames for CatalogNames {
 
     fn check_name(&self, name: &str) -> Result<()> {
         match parse_qualified(name).as_deref() {
-            Some(parts @ [database, _, _]) if !self.is_current(database) => {
+            Some(parts @ [database, _, _]) if !self.is_current_database(database) => {
                 let message = format!("cross-database references are not implemented: \"{}\"", parts.join("."));
                 Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message))
             }
@@ -101,7 +101,7 @@ impl ObjectNames for CatalogNames {
         let parts: Vec<&str> = parts.iter().map(String::as_str).collect();
         match (kind, parts.as_slice()) {
             (ObjectKind::Relation, [name]) => self.view.resolve(&self.path, None, name).map(|found| found.oid()),
-            (ObjectKind::Relation, [database, _, _]) if !self.is_current(database) => None,
+            (ObjectKind::Relation, [database, _, _]) if !self.is_current_database(database) => None,
             (ObjectKind::Relation, [schema, name] | [_, schema, name]) => {
                 self.usable_schema(schema)?;
                 self.view.resolve(&self.path, Some(schema), name).map(|found| found.oid())
@@ -114,7 +114,7 @@ impl ObjectNames for CatalogNames {
                 Some(only.id)
             }
             (ObjectKind::Function, [schema @ .., name])
-                if let [only] = self.members(schema.last().copied(), name).as_slice() =>
+                if let [only] = self.extension_functions_named(schema.last().copied(), name).as_slice() =>
             {
                 Some(*only)
             }
@@ -144,11 +144,12 @@ impl ObjectNames for CatalogNames {
             ObjectKind::Role => self.view.role(super::RoleId(oid)).map(|role| quote_ident(&role.name)),
             ObjectKind::Function if let Some(routine) = self.view.routine(oid) => {
                 let is_only = self.routines(None, &routine.name).len() == 1;
-                Some(self.view.spelled_routine(is_only.then_some(&self.path), routine))
+                Some(self.view.routine_sql_name(is_only.then_some(&self.path), routine))
             }
             ObjectKind::Function if let Some(extension) = system::extension_of_member(oid) => {
                 let (name, own) = (system::function_name(oid)?, self.view.extension(self.path.database, extension)?);
-                let is_only = self.members(None, name).len() == 1 && system::functions_named(name).is_empty();
+                let is_only =
+                    self.extension_functions_named(None, name).len() == 1 && system::functions_named(name).is_empty();
                 let schema = quote_ident(self.view.schema_name(own.schema)?);
                 Some(if is_only { quote_ident(name) } else { format!("{schema}.{}", quote_ident(name)) })
             }
@@ -160,9 +161,10 @@ impl ObjectNames for CatalogNames {
                 Some(if is_only { shown } else { format!("{}.{shown}", system::PG_CATALOG) })
             }
             ObjectKind::Type => match self.view.type_by_oid(oid, -1) {
-                Some(ty) => Some(self.view.spelled_type(Some(&self.path), &ty)),
+                Some(ty) => Some(self.view.type_sql_name(Some(&self.path), &ty)),
                 None => {
-                    let own = || super::routine::own_types().find(|(_, own)| *own == oid).map(|(name, _)| name);
+                    let own =
+                        || super::routine::routine_only_types().find(|(_, own)| *own == oid).map(|(name, _)| name);
                     system::pseudo_type_name(oid).or_else(own).map(quote_ident)
                 }
             },
@@ -170,7 +172,7 @@ impl ObjectNames for CatalogNames {
     }
 
     fn type_hiding(&self, built_in: &Type) -> Option<u32> {
-        self.view.type_hiding(&self.path, built_in).map(|own| own.oid())
+        self.view.user_type_shadowing(&self.path, built_in).map(|own| own.oid())
     }
 
     fn oid_of_signature(&self, signature: &str) -> Option<u32> {
@@ -178,7 +180,7 @@ impl ObjectNames for CatalogNames {
         let wanted: Vec<u32> = types.into_iter().map(|name| self.type_oid(name)).collect::<Option<_>>()?;
         let parts = parse_qualified(name)?;
         let (name, schema) = parts.split_last()?;
-        let members = self.members(schema.last().map(String::as_str), name);
+        let members = self.extension_functions_named(schema.last().map(String::as_str), name);
         let known = system::functions_named(name).iter().filter(|_| schema.iter().all(|it| it == system::PG_CATALOG));
         let own = self.routines(schema.last().map(String::as_str), name);
         let own = own.iter().find(|routine| routine.input_types() == wanted).map(|routine| routine.id);
@@ -228,11 +230,11 @@ fn as_oid(value: &Value) -> Option<u32> {
 
 impl CatalogNames {
     /// The functions of this name that extensions have in a schema, or else on the search path.
-    fn members(&self, schema: Option<&str>, name: &str) -> Vec<u32> {
+    fn extension_functions_named(&self, schema: Option<&str>, name: &str) -> Vec<u32> {
         let is_found = |extension: &str| {
             self.view.extension(self.path.database, extension).is_some_and(|known| match schema {
                 Some(schema) => self.view.schema_name(known.schema) == Some(schema),
-                None => self.view.qualifier(&self.path, extension).is_empty(),
+                None => self.view.extension_qualifier(&self.path, extension).is_empty(),
             })
         };
         system::members_named(name).filter(|(extension, _)| is_found(extension)).map(|(_, oid)| oid).collect()
@@ -240,7 +242,7 @@ impl CatalogNames {
 
     /// The schema and a dot, for a member of an extension that the search path does not find.
     fn qualifier(&self, oid: u32) -> String {
-        system::extension_of_member(oid).map(|it| self.view.qualifier(&self.path, it)).unwrap_or_default()
+        system::extension_of_member(oid).map(|it| self.view.extension_qualifier(&self.path, it)).unwrap_or_default()
     }
 
     fn type_oid(&self, name: &str) -> Option<u32> {
@@ -254,7 +256,7 @@ impl CatalogNames {
             .or_else(|| self.name_of(ObjectKind::Type, oid))
     }
 
-    fn is_current(&self, database: &str) -> bool {
+    fn is_current_database(&self, database: &str) -> bool {
         self.view.database(self.path.database).is_some_and(|current| current.name == database)
     }
 
@@ -267,7 +269,7 @@ impl CatalogNames {
 
     /// The id of a schema, unless the role may not use it.
     fn usable_schema(&self, name: &str) -> Option<SchemaId> {
-        let id = self.view.schema_on(&self.path, name)?;
+        let id = self.view.schema_on_path(&self.path, name)?;
         let is_usable =
             |actor: &Arc<ActingRole>| actor.rights_on(&self.view, ObjectClass::Schema, id.0).has(Rights::USAGE);
         self.actor.as_ref().is_none_or(is_usable).then_some(id)
@@ -275,10 +277,10 @@ impl CatalogNames {
 
     /// The type that a user made, the row type, or the array of either, that a text names.
     pub fn type_named(&self, text: &str) -> Option<Type> {
-        self.user_type(&self.local_spelling(text)?)
+        self.user_type(&self.parse_local_type_name(text)?)
     }
 
-    fn user_type(&self, spelling: &TypeSpelling) -> Option<Type> {
+    fn user_type(&self, spelling: &WrittenTypeName) -> Option<Type> {
         let schema = match spelling.qualifiers.as_slice() {
             [] => None,
             [schema] => self.usable_schema(schema).map(|_| Some(schema.as_str()))?,
@@ -290,19 +292,20 @@ impl CatalogNames {
 
     /// The OID of a type of any kind, also of a pseudo-type.
     fn oid_of_type(&self, text: &str) -> Option<u32> {
-        let spelling = self.local_spelling(text)?;
+        let spelling = self.parse_local_type_name(text)?;
         if let Some(ty) = self.user_type(&spelling).or_else(|| Type::spelled(&spelling)) {
             return Some(ty.oid());
         }
         let is_in_catalog = spelling.qualifiers.iter().all(|schema| schema == system::PG_CATALOG);
         let name = Some(spelling.name.as_str()).filter(|_| is_in_catalog && !spelling.is_array)?;
-        system::pseudo_type(name).or_else(|| super::routine::own_types().find(|(own, _)| *own == name).map(|it| it.1))
+        system::pseudo_type(name)
+            .or_else(|| super::routine::routine_only_types().find(|(own, _)| *own == name).map(|it| it.1))
     }
 
     /// The parts of a type's name, without the current database in front.
-    fn local_spelling(&self, text: &str) -> Option<TypeSpelling> {
-        let mut spelling = TypeSpelling::parse(text)?;
-        if matches!(spelling.qualifiers.as_slice(), [database, _] if self.is_current(database)) {
+    fn parse_local_type_name(&self, text: &str) -> Option<WrittenTypeName> {
+        let mut spelling = WrittenTypeName::parse(text)?;
+        if matches!(spelling.qualifiers.as_slice(), [database, _] if self.is_current_database(database)) {
             spelling.qualifiers.remove(0);
         }
         Some(spelling)

@@ -4,7 +4,7 @@ use super::descriptor::ColumnId;
 
 /// Anything that can be dropped. Ids are unique over all kinds of objects, indexes and constraints included.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Object {
+pub struct ObjectAddress {
     pub id: u32,
     pub part: ObjectPart,
 }
@@ -18,24 +18,24 @@ pub enum ObjectPart {
     Default(ColumnId),
 }
 
-impl Object {
+impl ObjectAddress {
     /// A table, schema, index, constraint or any other object with an id.
-    pub const fn whole(id: u32) -> Object {
-        Object { id, part: ObjectPart::Whole }
+    pub const fn whole(id: u32) -> ObjectAddress {
+        ObjectAddress { id, part: ObjectPart::Whole }
     }
 
     /// A column of the relation with this id.
-    pub const fn column(id: u32, column: ColumnId) -> Object {
-        Object { id, part: ObjectPart::Column(column) }
+    pub const fn column(id: u32, column: ColumnId) -> ObjectAddress {
+        ObjectAddress { id, part: ObjectPart::Column(column) }
     }
 
     /// The default of a column of the relation with this id.
-    pub const fn default_of(id: u32, column: ColumnId) -> Object {
-        Object { id, part: ObjectPart::Default(column) }
+    pub const fn default_of(id: u32, column: ColumnId) -> ObjectAddress {
+        ObjectAddress { id, part: ObjectPart::Default(column) }
     }
 
     /// The edge from this object to one that it uses.
-    pub const fn uses(self, used: Object, tie: DependencyKind) -> Dependency {
+    pub const fn uses(self, used: ObjectAddress, tie: DependencyKind) -> Dependency {
         Dependency { used, user: self, tie }
     }
 }
@@ -54,7 +54,7 @@ pub enum DependencyKind {
 /// An edge of the graph. Edges sort by the object that is used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Dependency {
-    pub used: Object,
-    pub user: Object,
+    pub used: ObjectAddress,
+    pub user: ObjectAddress,
     pub tie: DependencyKind,
 }

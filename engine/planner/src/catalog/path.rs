@@ -48,21 +48,22 @@ impl CatalogView {
     }
 
     /// The tables of a temporary schema that a commit drops or empties.
-    pub fn ending_with_commit(&self, schema: SchemaId) -> impl Iterator<Item = &Arc<Table>> {
-        let tables =
-            self.contents(schema.0).filter_map(|it| if let SharedDescriptor::Table(it) = it { Some(it) } else { None });
+    pub fn tables_with_on_commit_action(&self, schema: SchemaId) -> impl Iterator<Item = &Arc<Table>> {
+        let tables = self
+            .child_objects(schema.0)
+            .filter_map(|it| if let SharedDescriptor::Table(it) = it { Some(it) } else { None });
         tables.filter(|table| matches!(table.persistence, Persistence::DeleteRows | Persistence::Drop))
     }
 
     /// The schema that a session means by a name.
-    pub fn schema_on(&self, path: &SearchPath, name: &str) -> Option<SchemaId> {
+    pub fn schema_on_path(&self, path: &SearchPath, name: &str) -> Option<SchemaId> {
         if name == TEMPORARY_SCHEMA { self.temporary_schema(path) } else { self.schema_named(path.database, name) }
     }
 
     /// The relation that a name means on a search path.
     pub fn resolve(&self, path: &SearchPath, schema: Option<&str>, name: &str) -> Option<Relation> {
         match schema {
-            Some(schema) => self.relation_in(self.schema_on(path, schema)?, name),
+            Some(schema) => self.relation_in(self.schema_on_path(path, schema)?, name),
             None => self.path_schemas(path, true).into_iter().find_map(|schema| self.relation_in(schema, name)),
         }
     }
@@ -73,7 +74,7 @@ impl CatalogView {
         let unnamed = [TEMPORARY_SCHEMA, system::PG_CATALOG].into_iter();
         let unnamed = unnamed.filter(|name| !path.skips_temporary || *name != TEMPORARY_SCHEMA);
         let unnamed = unnamed.filter(|name| implicit && !named().any(|other| other == *name));
-        unnamed.chain(named()).filter_map(|name| self.schema_on(path, name)).collect()
+        unnamed.chain(named()).filter_map(|name| self.schema_on_path(path, name)).collect()
     }
 
     /// The names of the setting `search_path` for a role: `$user` is replaced, and schemas that it may not use are left out.
@@ -106,7 +107,7 @@ impl CatalogView {
 
     /// The name of that schema; `pg_temp` if that comes first and is yet to be made.
     pub fn current_schema_name(&self, path: &SearchPath) -> Option<&str> {
-        path.schemas.iter().find_map(|name| match self.schema_on(path, name) {
+        path.schemas.iter().find_map(|name| match self.schema_on_path(path, name) {
             Some(id) => self.schema_name(id),
             None => (name == TEMPORARY_SCHEMA).then_some(TEMPORARY_SCHEMA),
         })

@@ -1,16 +1,16 @@
 //! Publications: which changes of which tables logical replication sends.
 //!
 //! A publication holds its entries, so adding a table leaves that table's descriptor and its writers alone. The stream
-//! asks [`CatalogView::published`] and the system tables ask [`CatalogView::tables_sent`]; both rest on
-//! [`Publication::source`].
+//! asks [`CatalogView::publication_rules`] and the system tables ask [`CatalogView::published_tables`]; both rest on
+//! [`Publication::published_as`].
 //!
 //! Invariant: a column that a column list leaves out is never among the published ones, not even as part of a key.
 
 use super::access::acl::ObjectClass;
 use super::codec::tagged;
 use super::{
-    CatalogObject, CatalogView, Column, ColumnId, DatabaseId, Dependency, DependencyKind, NameKind, Object, ObjectName,
-    Persistence, SchemaId, SharedDescriptor, StoredSql, Table, TableId,
+    CatalogObject, CatalogView, Column, ColumnId, DatabaseId, Dependency, DependencyKind, NameKind, ObjectAddress,
+    ObjectName, Persistence, SchemaId, SharedDescriptor, StoredSql, Table, TableId,
 };
 use quorate_types::error::{Error, Result};
 use std::sync::Arc;
@@ -112,25 +112,27 @@ impl CatalogObject for Publication {
         self.tables.iter().map(|entry| entry.id).chain(self.schemas.iter().map(|entry| entry.id)).collect()
     }
 
-    fn remove(&mut self, part: Object) {
+    fn remove(&mut self, part: ObjectAddress) {
         self.tables.retain(|entry| entry.id != part.id);
         self.schemas.retain(|entry| entry.id != part.id);
     }
 
     fn texts(&self) -> Vec<&str> {
-        self.tables.iter().flat_map(|entry| &entry.filter).map(StoredSql::written).collect()
+        self.tables.iter().flat_map(|entry| &entry.filter).map(StoredSql::original_text).collect()
     }
 
     fn uses(&self, _catalog: &CatalogView) -> Vec<Dependency> {
-        let auto = |user, used| Object::whole(user).uses(Object::whole(used), DependencyKind::Auto);
+        let auto = |user, used| ObjectAddress::whole(user).uses(ObjectAddress::whole(used), DependencyKind::Auto);
         let mut edges = vec![auto(self.id, self.database.0)];
         edges.extend(self.schemas.iter().map(|entry| auto(entry.id, entry.schema.0)));
         for entry in &self.tables {
             let mut columns = entry.filter.as_ref().map(StoredSql::columns).unwrap_or_default();
             columns.retain(|column| !entry.columns.contains(column));
             columns.extend(&entry.columns);
-            let uses =
-                |column| Object::whole(entry.id).uses(Object::column(entry.table.0, column), DependencyKind::Normal);
+            let uses = |column| {
+                ObjectAddress::whole(entry.id)
+                    .uses(ObjectAddress::column(entry.table.0, column), DependencyKind::Normal)
+            };
             edges.push(auto(entry.id, entry.table.0));
             edges.extend(columns.into_iter().map(uses));
         }
@@ -140,15 +142,15 @@ impl CatalogObject for Publication {
 
 /// The table under which a publication sends rows.
 #[derive(Clone, Copy, Debug)]
-pub struct PublishedAs<'c> {
+pub struct PublishedTableRef<'c> {
     pub table: &'c Arc<Table>,
     /// The table's entry, unless all its rows and columns are published for another reason.
     pub entry: Option<&'c ListedTable>,
 }
 
-impl PublishedAs<'_> {
+impl PublishedTableRef<'_> {
     /// Whether a column of the table is sent. As in PostgreSQL, the subscriber computes generated ones itself.
-    pub fn sends(&self, column: &Column) -> bool {
+    pub fn publishes_column(&self, column: &Column) -> bool {
         let is_listed = |entry: &ListedTable| entry.columns.is_empty() || entry.columns.contains(&column.id);
         !column.hidden && !column.generated && self.entry.is_none_or(is_listed)
     }
@@ -166,15 +168,19 @@ impl Publication {
     }
 
     /// Whether it sends changes that must find a row.
-    pub fn needs_identity(&self) -> bool {
+    pub fn needs_replica_identity(&self) -> bool {
         self.operations
             .iter()
             .any(|operation| matches!(operation, PublishedOperation::Update | PublishedOperation::Delete))
     }
 
     /// The table under which it sends the rows of `table`; `None` if it does not send them.
-    pub fn source<'c>(&'c self, catalog: &'c CatalogView, table: &'c Arc<Table>) -> Option<PublishedAs<'c>> {
-        if !catalog.is_publishable(table) || !catalog.is_in(table.schema, self.database) {
+    pub fn published_as<'c>(
+        &'c self,
+        catalog: &'c CatalogView,
+        table: &'c Arc<Table>,
+    ) -> Option<PublishedTableRef<'c>> {
+        if !catalog.is_publishable(table) || !catalog.is_schema_in_database(table.schema, self.database) {
             return None;
         }
         let is_whole = |table: &Table| self.all_tables || self.has_schema(table.schema);
@@ -182,13 +188,17 @@ impl Publication {
             |it: &&Arc<Table>| catalog.is_publishable(it) && (is_whole(it) || self.entry_of(it.id).is_some());
         let highest = std::iter::once(table).chain(catalog.ancestors(table)).filter(is_included).last()?;
         let table = if self.via_root { highest } else { table };
-        Some(PublishedAs { table, entry: self.entry_of(table.id).filter(|_| !is_whole(table)) })
+        Some(PublishedTableRef { table, entry: self.entry_of(table.id).filter(|_| !is_whole(table)) })
     }
 
-    /// Like [`Publication::source`], if rows are sent under the name of this very table.
-    pub fn own_source<'c>(&'c self, catalog: &'c CatalogView, table: &'c Arc<Table>) -> Option<PublishedAs<'c>> {
+    /// Like [`Publication::published_as`], if rows are sent under the name of this very table.
+    pub fn published_as_itself<'c>(
+        &'c self,
+        catalog: &'c CatalogView,
+        table: &'c Arc<Table>,
+    ) -> Option<PublishedTableRef<'c>> {
         let has_rows = self.via_root || table.partitioning.is_none();
-        self.source(catalog, table).filter(|source| has_rows && source.table.id == table.id)
+        self.published_as(catalog, table).filter(|source| has_rows && source.table.id == table.id)
     }
 }
 
@@ -241,7 +251,7 @@ impl CatalogView {
 
     /// The publication that has an entry with this id.
     pub fn publication_of_entry(&self, id: u32) -> Option<&Arc<Publication>> {
-        match self.holder(id)? {
+        match self.containing_descriptor(id)? {
             SharedDescriptor::Publication(publication) if publication.id != id => Some(publication),
             _ => None,
         }
@@ -255,12 +265,12 @@ impl CatalogView {
     /// Whether any publication sends the rows of a table.
     pub fn is_published(&self, table: &Arc<Table>) -> bool {
         let mut publications = self.schema(table.schema).into_iter().flat_map(|it| self.publications(it.database));
-        publications.any(|publication| publication.source(self, table).is_some())
+        publications.any(|publication| publication.published_as(self, table).is_some())
     }
 
     /// The tables under whose names a publication sends rows, by id.
-    pub fn tables_sent<'c>(&'c self, publication: &'c Publication) -> impl Iterator<Item = PublishedAs<'c>> {
-        self.tables().filter_map(move |table| publication.own_source(self, table))
+    pub fn published_tables<'c>(&'c self, publication: &'c Publication) -> impl Iterator<Item = PublishedTableRef<'c>> {
+        self.tables().filter_map(move |table| publication.published_as_itself(self, table))
     }
 
     /// How these publications send the changes of a table that stores rows; `None` if they do not.
@@ -270,21 +280,27 @@ impl CatalogView {
     ///
     /// # Errors
     /// 0A000 if their column lists differ.
-    pub fn published(&self, publications: &[Arc<Publication>], table: &Arc<Table>) -> Result<Option<PublicationRules>> {
-        let all: Vec<(&Publication, PublishedAs<'_>)> =
-            publications.iter().filter_map(|it| Some((it.as_ref(), it.source(self, table)?))).collect();
+    pub fn publication_rules(
+        &self,
+        publications: &[Arc<Publication>],
+        table: &Arc<Table>,
+    ) -> Result<Option<PublicationRules>> {
+        let all: Vec<(&Publication, PublishedTableRef<'_>)> =
+            publications.iter().filter_map(|it| Some((it.as_ref(), it.published_as(self, table)?))).collect();
         let highest = all.iter().map(|(_, source)| *source).min_by_key(|it| self.ancestors(it.table).count());
         let Some(source) = highest else { return Ok(None) };
         let shown = source.table;
         let deciding = || all.iter().filter(|(_, other)| other.table.id == shown.id);
-        if deciding().any(|(_, other)| shown.columns.iter().any(|it| other.sends(it) != source.sends(it))) {
+        if deciding()
+            .any(|(_, other)| shown.columns.iter().any(|it| other.publishes_column(it) != source.publishes_column(it)))
+        {
             let name = format!("{}.{}", self.schema_name(shown.schema).unwrap_or_default(), shown.name);
             let message = format!("cannot use different column lists for table \"{name}\" in different publications");
             return Err(Error::unsupported(message, "Give it the same columns in each."));
         }
         let filters = |operation: PublishedOperation| {
             let sending = deciding().filter(|(publication, _)| publication.operations.contains(&operation));
-            let own = |filter: &StoredSql| filter.with_columns(&|id| table.same_column(shown, id));
+            let own = |filter: &StoredSql| filter.remap_columns(&|id| table.corresponding_column(shown, id));
             let filters: Option<Vec<StoredSql>> = sending.map(|(_, it)| it.entry?.filter.as_ref().map(own)).collect();
             (operation, filters.filter(|_| operation != PublishedOperation::Truncate).unwrap_or_default())
         };
@@ -292,17 +308,18 @@ impl CatalogView {
         let operations = PublishedOperation::ALL.into_iter().filter(is_sent).map(filters).collect();
 
         // A publication of a lower table can add operations to a table whose own publications need no identity.
-        let is_lacking = all.iter().any(|(it, _)| it.needs_identity()) && !source.has_identity();
+        let is_lacking = all.iter().any(|(it, _)| it.needs_replica_identity()) && !source.has_identity();
         let identity = if is_lacking { super::ReplicaIdentity::Full } else { self.replica_identity(shown) };
         let key = identity.index(shown);
         let published = |column: &Column| {
             let is_key = identity == super::ReplicaIdentity::Full
                 || key.is_some_and(|index| index.columns.iter().any(|key| key.column == column.id));
-            let place = table.place(table.same_column(shown, column.id));
+            let place = table.column_position(table.corresponding_column(shown, column.id));
             let place = place.ok_or_else(|| Error::internal("a partition does not fit its parent"))?;
             Ok(PublishedColumn { column: column.clone(), place, is_key })
         };
-        let columns = shown.columns.iter().filter(|it| source.sends(it)).map(published).collect::<Result<_>>()?;
+        let columns =
+            shown.columns.iter().filter(|it| source.publishes_column(it)).map(published).collect::<Result<_>>()?;
         Ok(Some(PublicationRules { table: shown.clone(), columns, identity: identity.letter(), operations }))
     }
 }

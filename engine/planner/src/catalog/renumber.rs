@@ -12,13 +12,13 @@ use std::sync::Arc;
 const DERIVED_OID_BITS: u32 = 0xe000_0000;
 
 /// The id that an OID is, or is made of.
-pub fn id_within(oid: u32) -> u32 {
+pub fn base_id_of_oid(oid: u32) -> u32 {
     oid & !DERIVED_OID_BITS
 }
 
 /// The OID that is made of the new id as `oid` is made of the old one.
 pub fn renumbered_oid(oid: u32, new_id: &mut dyn FnMut(u32) -> u32) -> u32 {
-    oid & DERIVED_OID_BITS | new_id(id_within(oid))
+    oid & DERIVED_OID_BITS | new_id(base_id_of_oid(oid))
 }
 
 impl Descriptor {

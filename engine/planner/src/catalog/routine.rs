@@ -7,21 +7,21 @@
 
 use super::access::acl::ObjectClass;
 use super::codec::tagged;
-use super::user_type::definer;
+use super::user_type::defining_descriptor_id;
 use super::{
-    CatalogObject, CatalogView, DatabaseId, Dependency, DependencyKind, FIRST_USER_OID, NameKind, Object, ObjectName,
-    SchemaId, SearchPath, StoredSql, quote_ident, system,
+    CatalogObject, CatalogView, DatabaseId, Dependency, DependencyKind, FIRST_USER_OID, NameKind, ObjectAddress,
+    ObjectName, SchemaId, SearchPath, StoredSql, quote_ident, system,
 };
 use quorate_function::Volatility;
 use quorate_types::Type;
 use std::sync::Arc;
 
 /// OID of the result type of trigger functions.
-pub const TRIGGER: u32 = 2_279;
+pub const TRIGGER_OID: u32 = 2_279;
 /// OID of `refcursor`. Its values are the names of cursors, as text.
-pub const REFCURSOR: u32 = 1_790;
+pub const REFCURSOR_OID: u32 = 1_790;
 /// OID of `anyenum`.
-pub const ANYENUM: u32 = 3_500;
+pub const ANYENUM_OID: u32 = 3_500;
 
 /// A type of parameters that each call decides.
 #[derive(Clone, Copy, Debug)]
@@ -51,11 +51,11 @@ impl PolymorphicShape {
     }
 }
 
-const POLYMORPHIC: [PolymorphicType; 11] = [
+const POLYMORPHIC_TYPES: [PolymorphicType; 11] = [
     PolymorphicType { oid: 2_283, name: "anyelement", is_compatible: false, shape: PolymorphicShape::Element },
     PolymorphicType { oid: 2_277, name: "anyarray", is_compatible: false, shape: PolymorphicShape::Array },
     PolymorphicType { oid: 2_776, name: "anynonarray", is_compatible: false, shape: PolymorphicShape::NonArray },
-    PolymorphicType { oid: ANYENUM, name: "anyenum", is_compatible: false, shape: PolymorphicShape::NonArray },
+    PolymorphicType { oid: ANYENUM_OID, name: "anyenum", is_compatible: false, shape: PolymorphicShape::NonArray },
     PolymorphicType { oid: 3_831, name: "anyrange", is_compatible: false, shape: PolymorphicShape::Range },
     PolymorphicType { oid: 4_537, name: "anymultirange", is_compatible: false, shape: PolymorphicShape::Multirange },
     PolymorphicType { oid: 5_077, name: "anycompatible", is_compatible: true, shape: PolymorphicShape::Element },
@@ -76,13 +76,16 @@ const POLYMORPHIC: [PolymorphicType; 11] = [
 ];
 
 /// The polymorphic type with this OID.
-pub fn polymorphic(oid: u32) -> Option<PolymorphicType> {
-    POLYMORPHIC.into_iter().find(|known| known.oid == oid)
+pub fn polymorphic_type(oid: u32) -> Option<PolymorphicType> {
+    POLYMORPHIC_TYPES.into_iter().find(|known| known.oid == oid)
 }
 
 /// The types that only routines can have, with their OIDs.
-pub fn own_types() -> impl Iterator<Item = (&'static str, u32)> {
-    POLYMORPHIC.into_iter().map(|it| (it.name, it.oid)).chain([("trigger", TRIGGER), ("refcursor", REFCURSOR)])
+pub fn routine_only_types() -> impl Iterator<Item = (&'static str, u32)> {
+    POLYMORPHIC_TYPES
+        .into_iter()
+        .map(|it| (it.name, it.oid))
+        .chain([("trigger", TRIGGER_OID), ("refcursor", REFCURSOR_OID)])
 }
 
 /// A function, a procedure or an aggregate.
@@ -249,7 +252,7 @@ impl Routine {
     }
 
     /// Whether a statement of its own calls it: CALL or DO.
-    pub fn is_called_alone(&self) -> bool {
+    pub fn is_called_by_statement(&self) -> bool {
         self.is_procedure || self.id == 0
     }
 
@@ -275,7 +278,7 @@ impl Routine {
 
     /// Whether its types depend on the call.
     pub fn is_polymorphic(&self) -> bool {
-        self.parameters.iter().any(|parameter| polymorphic(parameter.ty).is_some())
+        self.parameters.iter().any(|parameter| polymorphic_type(parameter.ty).is_some())
     }
 }
 
@@ -302,19 +305,24 @@ impl CatalogObject for Routine {
     }
 
     fn set_name(&mut self, name: ObjectName) {
-        (self.schema, self.name) = (SchemaId(name.parent), name.shown().to_owned());
+        (self.schema, self.name) = (SchemaId(name.parent), name.display_name().to_owned());
     }
 
     fn texts(&self) -> Vec<&str> {
-        self.parameters.iter().filter_map(|parameter| parameter.default.as_ref()).map(StoredSql::written).collect()
+        self.parameters
+            .iter()
+            .filter_map(|parameter| parameter.default.as_ref())
+            .map(StoredSql::original_text)
+            .collect()
     }
 
     fn uses(&self, _catalog: &CatalogView) -> Vec<Dependency> {
-        let whole = Object::whole(self.id);
+        let whole = ObjectAddress::whole(self.id);
         let functions =
             self.aggregate.iter().flat_map(AggregateDefinition::functions).filter(|id| *id >= FIRST_USER_OID);
-        let used = self.types().filter_map(definer).chain(functions);
-        let mut uses: Vec<Dependency> = used.map(|id| whole.uses(Object::whole(id), DependencyKind::Normal)).collect();
+        let used = self.types().filter_map(defining_descriptor_id).chain(functions);
+        let mut uses: Vec<Dependency> =
+            used.map(|id| whole.uses(ObjectAddress::whole(id), DependencyKind::Normal)).collect();
         for text in self.parameters.iter().filter_map(|parameter| parameter.default.as_ref()).chain(&self.statements) {
             uses.extend(super::depend::uses_of_sql(whole, text).filter(|edge| edge.used != whole));
         }
@@ -326,17 +334,17 @@ impl CatalogObject for Routine {
 
 impl ObjectName {
     /// The name as messages show it: that of a routine without its types.
-    pub fn shown(&self) -> &str {
+    pub fn display_name(&self) -> &str {
         self.text.split('\0').next().unwrap_or_default()
     }
 }
 
 /// Whether a word that looks like a call is syntax. Unquoted, it never means a routine, which could otherwise run with the
 /// rights of any role that uses that syntax.
-pub fn is_syntax(word: &str) -> bool {
-    const WORDS: &str = "coalesce current_time current_timestamp extract greatest grouping least localtime localtimestamp \
+pub fn is_call_like_keyword(word: &str) -> bool {
+    const CALL_LIKE_KEYWORDS: &str = "coalesce current_time current_timestamp extract greatest grouping least localtime localtimestamp \
                          normalize nullif position row trim";
-    WORDS.split(' ').any(|it| word.eq_ignore_ascii_case(it))
+    CALL_LIKE_KEYWORDS.split(' ').any(|it| word.eq_ignore_ascii_case(it))
 }
 
 impl CatalogView {
@@ -347,13 +355,13 @@ impl CatalogView {
 
     /// The functions and procedures of a database.
     pub fn routines(&self, database: DatabaseId) -> impl Iterator<Item = &Arc<Routine>> {
-        self.all::<Routine>().filter(move |routine| self.is_in(routine.schema, database))
+        self.all::<Routine>().filter(move |routine| self.is_schema_in_database(routine.schema, database))
     }
 
     /// The routines that a name may mean, in the order of the search path. A temporary one must be named with its schema.
     pub fn routines_named(&self, path: &SearchPath, schema: Option<&str>, name: &str) -> Vec<Arc<Routine>> {
         let schemas = match schema {
-            Some(schema) => self.schema_on(path, schema).into_iter().collect(),
+            Some(schema) => self.schema_on_path(path, schema).into_iter().collect(),
             None => self.path_schemas(path, false),
         };
         let mut found: Vec<Arc<Routine>> = Vec::new();
@@ -382,7 +390,7 @@ impl CatalogView {
     }
 
     /// The name of a routine as SQL, with its schema unless `path` finds it without.
-    pub fn spelled_routine(&self, path: Option<&SearchPath>, routine: &Routine) -> String {
+    pub fn routine_sql_name(&self, path: Option<&SearchPath>, routine: &Routine) -> String {
         let name = quote_ident(&routine.name);
         if path.is_some_and(|path| self.is_routine_visible(path, routine)) {
             return name;
@@ -391,29 +399,29 @@ impl CatalogView {
     }
 
     /// A text of a routine, with its long names cut unless the routine is from an earlier release.
-    pub fn text_in<'t>(&self, routine: &Routine, text: &'t str) -> std::borrow::Cow<'t, str> {
-        if routine.cuts_names { self.cut_names(text).0 } else { text.into() }
+    pub fn text_with_truncated_names<'t>(&self, routine: &Routine, text: &'t str) -> std::borrow::Cow<'t, str> {
+        if routine.cuts_names { self.truncate_long_names(text).0 } else { text.into() }
     }
 
     /// The name of a routine with its input types, as `regprocedure` shows it.
     pub fn routine_signature(&self, path: &SearchPath, routine: &Routine) -> String {
-        let types: Vec<String> = routine.inputs().map(|input| self.declared_name(path, input.ty)).collect();
-        format!("{}({})", self.spelled_routine(Some(path), routine), types.join(","))
+        let types: Vec<String> = routine.inputs().map(|input| self.declared_type_name(path, input.ty)).collect();
+        format!("{}({})", self.routine_sql_name(Some(path), routine), types.join(","))
     }
 
     /// The type of the values of a parameter or result; `None` if the call decides it.
     pub fn declared_type(&self, oid: u32) -> Option<Type> {
-        if oid == REFCURSOR { Some(Type::Text) } else { self.type_by_oid(oid, -1) }
+        if oid == REFCURSOR_OID { Some(Type::Text) } else { self.type_by_oid(oid, -1) }
     }
 
     /// The name of the type of a parameter or result.
-    pub fn declared_name(&self, path: &SearchPath, oid: u32) -> String {
+    pub fn declared_type_name(&self, path: &SearchPath, oid: u32) -> String {
         if let Some(ty) = Type::from_oid(oid, -1) {
-            return if ty.extension().is_some() { self.spelled_type(Some(path), &ty) } else { ty.sql_name() };
+            return if ty.extension().is_some() { self.type_sql_name(Some(path), &ty) } else { ty.sql_name() };
         }
-        match own_types().find(|(_, own)| *own == oid) {
+        match routine_only_types().find(|(_, own)| *own == oid) {
             Some((name, _)) => name.to_owned(),
-            None => self.type_by_oid(oid, -1).map_or_else(|| oid.to_string(), |ty| self.spelled_type(Some(path), &ty)),
+            None => self.type_by_oid(oid, -1).map_or_else(|| oid.to_string(), |ty| self.type_sql_name(Some(path), &ty)),
         }
     }
 }

@@ -23,7 +23,7 @@ tagged! { struct Sequence { 1 id, 2 schema, 3 name, 4 options, 5 owned_by, 6 ren
 
 impl Sequence {
     /// The id under which its state is stored and nodes hold its values.
-    pub fn counter(&self) -> SequenceId {
+    pub fn counter_id(&self) -> SequenceId {
         self.renewed.unwrap_or(self.id)
     }
 }

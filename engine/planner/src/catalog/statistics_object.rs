@@ -5,13 +5,13 @@ use super::access::acl::ObjectClass;
 use super::codec::tagged;
 use super::depend::uses_of_sql;
 use super::{
-    CatalogObject, CatalogView, ColumnId, DatabaseId, Dependency, DependencyKind, NameKind, Object, ObjectName,
+    CatalogObject, CatalogView, ColumnId, DatabaseId, Dependency, DependencyKind, NameKind, ObjectAddress, ObjectName,
     SchemaId, SearchPath, StoredSql, TableId,
 };
 use std::sync::Arc;
 
 /// The kinds of statistics, each with its letter in `pg_statistic_ext`.
-pub const KINDS: [(char, &str); 3] = [('d', "ndistinct"), ('f', "dependencies"), ('m', "mcv")];
+pub const STATISTICS_KINDS: [(char, &str); 3] = [('d', "ndistinct"), ('f', "dependencies"), ('m', "mcv")];
 
 /// The result of CREATE STATISTICS.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -24,7 +24,7 @@ pub struct StatisticsObject {
     /// The plain columns, in ascending order.
     pub columns: Vec<ColumnId>,
     pub expressions: Vec<StoredSql>,
-    /// The letters of its [`KINDS`], in their order.
+    /// The letters of its [`STATISTICS_KINDS`], in their order.
     pub kinds: String,
     /// The number after SET STATISTICS; `None` is the default.
     pub target: Option<u16>,
@@ -56,10 +56,10 @@ impl CatalogObject for StatisticsObject {
     }
 
     fn uses(&self, _catalog: &CatalogView) -> Vec<Dependency> {
-        let own = Object::whole(self.id);
+        let own = ObjectAddress::whole(self.id);
         let columns = self.columns.iter().copied().chain(self.expressions.iter().flat_map(StoredSql::columns));
-        let parts = columns.map(|column| Object::column(self.table.0, column));
-        let whole = self.columns.is_empty().then(|| Object::whole(self.table.0));
+        let parts = columns.map(|column| ObjectAddress::column(self.table.0, column));
+        let whole = self.columns.is_empty().then(|| ObjectAddress::whole(self.table.0));
         let of_table = parts.chain(whole).map(|used| own.uses(used, DependencyKind::Auto));
         of_table.chain(self.expressions.iter().flat_map(|text| uses_of_sql(own, text))).collect()
     }
@@ -68,12 +68,13 @@ impl CatalogObject for StatisticsObject {
 impl CatalogView {
     /// The statistics objects of a database.
     pub fn statistics_objects(&self, database: DatabaseId) -> impl Iterator<Item = &Arc<StatisticsObject>> {
-        self.all::<StatisticsObject>().filter(move |it| self.is_in(it.schema, database))
+        self.all::<StatisticsObject>().filter(move |it| self.is_schema_in_database(it.schema, database))
     }
 
     /// The statistics objects of a table, the oldest first.
     pub fn statistics_objects_of(&self, table: TableId) -> impl Iterator<Item = &Arc<StatisticsObject>> {
-        let users = std::collections::BTreeSet::from_iter(self.users_of(Object::whole(table.0)).map(|it| it.user.id));
+        let users =
+            std::collections::BTreeSet::from_iter(self.users_of(ObjectAddress::whole(table.0)).map(|it| it.user.id));
         users.into_iter().filter_map(|id| self.get::<StatisticsObject>(id)).filter(move |it| it.table == table)
     }
 
@@ -83,7 +84,7 @@ impl CatalogView {
     }
 
     /// The statistics object that a bare name means on a search path.
-    pub fn statistics_object_on(&self, path: &SearchPath, name: &str) -> Option<&Arc<StatisticsObject>> {
+    pub fn statistics_object_on_path(&self, path: &SearchPath, name: &str) -> Option<&Arc<StatisticsObject>> {
         self.path_schemas(path, true).into_iter().find_map(|schema| self.statistics_object_in(schema, name))
     }
 }

@@ -22,9 +22,9 @@
 //! Invariant: name references are in order and do not overlap.
 
 use super::codec::{DescriptorField, UnreadableField, tagged};
-use super::user_type::definer;
+use super::user_type::defining_descriptor_id;
 use super::written_type::built_in_type;
-use super::{ColumnId, FIRST_USER_OID, definition, id_within};
+use super::{ColumnId, FIRST_USER_OID, base_id_of_oid, definition};
 use crate::parser::parse_expr;
 use quorate_sort::IndirectSort;
 use quorate_types::error::Error;
@@ -57,21 +57,23 @@ pub enum SyntaxVersion {
 /// Texts with the same meanings are equal, in whichever form they are stored.
 impl PartialEq for StoredSql {
     fn eq(&self, other: &StoredSql) -> bool {
-        self.sql == other.sql && self.places == other.places && self.positional() == other.positional()
+        self.sql == other.sql
+            && self.places == other.places
+            && self.positional_attributes() == other.positional_attributes()
     }
 }
 
 impl Eq for StoredSql {}
 
 /// The first byte of a stored text with name references. Bare text is stored as a string, and no UTF-8 begins with it.
-const PLACED: u8 = 0xff;
-const RESOLVED: u8 = 0xfe;
+const FORMAT_WITH_NAME_REFS: u8 = 0xff;
+const FORMAT_FULLY_RESOLVED: u8 = 0xfe;
 
 impl DescriptorField for StoredSql {
     fn write(&self, out: &mut Vec<u8>) {
         let Some(places) = &self.places else { return self.sql.write(out) };
         let text = (self.sql.clone(), places.clone());
-        out.push(if self.is_resolved() { RESOLVED } else { PLACED });
+        out.push(if self.is_resolved() { FORMAT_FULLY_RESOLVED } else { FORMAT_WITH_NAME_REFS });
         match &self.positional {
             Some(positional) => (text, positional.clone()).write(out),
             None => text.write(out),
@@ -80,8 +82,10 @@ impl DescriptorField for StoredSql {
 
     fn read(bytes: &[u8]) -> Result<StoredSql, UnreadableField> {
         let ((sql, places), positional): ((String, Vec<NameRef>), _) = match bytes {
-            [RESOLVED, rest @ ..] => DescriptorField::read(rest).map(|(text, positional)| (text, Some(positional)))?,
-            [PLACED, rest @ ..] => (DescriptorField::read(rest)?, None),
+            [FORMAT_FULLY_RESOLVED, rest @ ..] => {
+                DescriptorField::read(rest).map(|(text, positional)| (text, Some(positional)))?
+            }
+            [FORMAT_WITH_NAME_REFS, rest @ ..] => (DescriptorField::read(rest)?, None),
             _ => return String::read(bytes).map(StoredSql::bare),
         };
         let are_within = places.iter().all(|place| sql.get(place.bytes.clone()).is_some());
@@ -147,7 +151,7 @@ pub enum NameTarget {
     Target(u32, Option<String>),
     /// The closing parenthesis of a ROW that is cast to a composite type: the type or relation, and the number of its fields.
     RowEnd(u32, usize),
-    /// A string that the session has yet to read as this type: see [`StoredSql::settled`].
+    /// A string that the session has yet to read as this type: see [`StoredSql::normalize_constants`].
     Unsettled(Type),
     /// A collation that a user made.
     Collation(u32),
@@ -179,7 +183,7 @@ impl NameTarget {
             let mut stored = Vec::new();
             row::encode_row([(0, value)], &mut stored);
             Some(NameTarget::Labels(ty.oid(), stored))
-        } else if definition::names_object(element) && is_list {
+        } else if definition::is_object_name_type(element) && is_list {
             values.iter().map(oid).collect::<Option<_>>().map(|oids| NameTarget::Objects(ty.oid(), oids))
         } else {
             None
@@ -225,10 +229,10 @@ impl UsedObject {
     /// The object that a constant of a `reg*` type or array depends on. Schemas and roles may be dropped: the constant
     /// is then a number.
     fn named_by(ty: u32, oid: u32) -> Option<UsedObject> {
-        let ty = Type::from_oid(ty, -1).filter(|_| id_within(oid) >= FIRST_USER_OID)?;
+        let ty = Type::from_oid(ty, -1).filter(|_| base_id_of_oid(oid) >= FIRST_USER_OID)?;
         match ty.element().unwrap_or(&ty) {
             Type::Regclass => Some(UsedObject::Relation(oid)),
-            Type::Regtype => definer(oid).map(UsedObject::Type),
+            Type::Regtype => defining_descriptor_id(oid).map(UsedObject::Type),
             Type::Regnamespace | Type::Regrole => None,
             _ => Some(UsedObject::Routine(oid)),
         }
@@ -266,20 +270,20 @@ impl StoredSql {
     }
 
     /// The text with the attributes that it means by their positions.
-    pub fn with_positional(self, positional: Vec<(u32, ColumnId)>) -> StoredSql {
+    pub fn with_positional_attributes(self, positional: Vec<(u32, ColumnId)>) -> StoredSql {
         StoredSql { positional: Some(positional), ..self }
     }
 
     /// The text with the mark that older nodes cannot bind it.
-    pub fn with_addition(self, addition: SyntaxVersion) -> StoredSql {
+    pub fn with_syntax_version(self, addition: SyntaxVersion) -> StoredSql {
         StoredSql { addition, ..self }
     }
 
-    pub(super) fn addition(&self) -> SyntaxVersion {
+    pub(super) fn syntax_version(&self) -> SyntaxVersion {
         self.addition
     }
 
-    fn positional(&self) -> &[(u32, ColumnId)] {
+    fn positional_attributes(&self) -> &[(u32, ColumnId)] {
         self.positional.as_deref().unwrap_or_default()
     }
 
@@ -305,13 +309,13 @@ impl StoredSql {
     }
 
     /// The text with the names that objects had when it was written.
-    pub fn written(&self) -> &str {
+    pub fn original_text(&self) -> &str {
         &self.sql
     }
 
     /// Whether PostgreSQL treats the text as no default for a value of `ty`: it is NULL, and needs no conversion. So
     /// NULL does count as a default for a type with a length or precision, and overrides the default of a domain.
-    pub(super) fn is_no_default_of(&self, ty: &Type) -> bool {
+    pub(super) fn is_null_default_for(&self, ty: &Type) -> bool {
         let has_null = self.sql.as_bytes().windows(4).any(|word| word.eq_ignore_ascii_case(b"null"));
         if !has_null || ty.typmod() >= 0 || ty.is_domain() {
             return false;
@@ -336,13 +340,13 @@ impl StoredSql {
         }
         match built_in_type(written) {
             Some(named) => named.same_base(ty) && named.typmod() < 0,
-            None if self.places().is_empty() => written.to_string().eq_ignore_ascii_case(&ty.to_string()),
-            None => self.places().iter().all(|place| place.name == NameTarget::Type(ty.oid())),
+            None if self.name_refs().is_empty() => written.to_string().eq_ignore_ascii_case(&ty.to_string()),
+            None => self.name_refs().iter().all(|place| place.name == NameTarget::Type(ty.oid())),
         }
     }
 
-    /// The name references into [`StoredSql::written`].
-    pub fn places(&self) -> &[NameRef] {
+    /// The name references into [`StoredSql::original_text`].
+    pub fn name_refs(&self) -> &[NameRef] {
         self.places.as_deref().unwrap_or_default()
     }
 
@@ -378,14 +382,14 @@ impl StoredSql {
     ///
     /// # Errors
     /// A constant means nothing in the session, such as the name of a relation that does not exist.
-    pub fn settled(&self, session: &TypeContext, for_all: &TypeContext) -> Result<StoredSql, Error> {
+    pub fn normalize_constants(&self, session: &TypeContext, for_all: &TypeContext) -> Result<StoredSql, Error> {
         let (mut placed, mut edits) = (self.clone(), Vec::new());
         for place in placed.places.iter_mut().flatten() {
             let NameTarget::Unsettled(ty) = &place.name else { continue };
             let text = self.sql.get(place.bytes.start + 1..place.bytes.end - 1).unwrap_or_default().replace("''", "'");
             let (value, mut written) = (Value::parse(&text, ty, session)?, String::new());
             value.write_text(ty, for_all, &mut written);
-            edits.push((place.bytes.clone(), quoted(&written)));
+            edits.push((place.bytes.clone(), quote_string_literal(&written)));
             if let Some(name) = NameTarget::of_constant(&value, ty) {
                 place.name = name;
             }
@@ -399,7 +403,7 @@ impl StoredSql {
     }
 
     /// Gives the attributes of a composite type the numbers that they have after others were dropped.
-    pub fn move_attributes(&mut self, composite: u32, moved: &dyn Fn(ColumnId) -> ColumnId) {
+    pub fn renumber_attributes(&mut self, composite: u32, moved: &dyn Fn(ColumnId) -> ColumnId) {
         for place in self.places.iter_mut().flatten() {
             match &mut place.name {
                 NameTarget::Attribute(holder, id) if *holder == composite => *id = moved(*id),
@@ -415,7 +419,7 @@ impl StoredSql {
     /// The columns of its own table that it names, in order, each once.
     pub fn columns(&self) -> Vec<ColumnId> {
         let mut columns = Vec::new();
-        for place in self.places() {
+        for place in self.name_refs() {
             if let NameTarget::Column(column) = place.name
                 && !columns.contains(&column)
             {
@@ -427,7 +431,7 @@ impl StoredSql {
 
     /// The relations that its `regclass` constants name; those of bare text are looked up in `context`.
     pub fn relations(&self, context: &TypeContext) -> Vec<u32> {
-        let Some(places) = &self.places else { return definition::relations(&self.sql, context) };
+        let Some(places) = &self.places else { return definition::referenced_relations(&self.sql, context) };
         let constant = |place: &NameRef| if let NameTarget::Constant(oid) = place.name { Some(oid) } else { None };
         places.iter().filter_map(constant).collect()
     }
@@ -437,7 +441,7 @@ impl StoredSql {
         let end = self.sql.len();
         let mut cast = self.edited([(0..0, "(".to_owned()), (end..end, format!(")::{ty}"))]);
         let element = ty.element().filter(|_| matches!(ty, Type::Array(_))).unwrap_or(ty);
-        if let (Some(places), Some(_)) = (&mut cast.places, definer(ty.oid())) {
+        if let (Some(places), Some(_)) = (&mut cast.places, defining_descriptor_id(ty.oid())) {
             places.push(NameRef {
                 bytes: end + 4..end + 4 + element.to_string().len(),
                 name: NameTarget::Type(element.oid()),
@@ -447,7 +451,7 @@ impl StoredSql {
     }
 
     /// The text for a table that has the same columns under other ids.
-    pub fn with_columns(&self, id_of: &dyn Fn(ColumnId) -> ColumnId) -> StoredSql {
+    pub fn remap_columns(&self, id_of: &dyn Fn(ColumnId) -> ColumnId) -> StoredSql {
         let mut moved = self.clone();
         for place in moved.places.iter_mut().flatten() {
             if let NameTarget::Column(id) = &mut place.name {
@@ -459,7 +463,7 @@ impl StoredSql {
 
     /// The relations in its FROM clauses, in order.
     pub fn sources(&self) -> impl Iterator<Item = &FromRelation> {
-        self.places().iter().filter_map(|place| match &place.name {
+        self.name_refs().iter().filter_map(|place| match &place.name {
             NameTarget::Source(source) => Some(source),
             _ => None,
         })
@@ -468,13 +472,15 @@ impl StoredSql {
     /// The other objects that it names, each once. A relation whose columns are read is used through them alone.
     pub fn uses(&self) -> Vec<UsedObject> {
         let mut used: Vec<UsedObject> =
-            self.positional().iter().map(|(holder, id)| UsedObject::Column(*holder, *id)).collect();
-        for place in self.places() {
+            self.positional_attributes().iter().map(|(holder, id)| UsedObject::Column(*holder, *id)).collect();
+        for place in self.name_refs() {
             match &place.name {
                 NameTarget::Constant(oid) | NameTarget::Target(oid, _) => used.push(UsedObject::Relation(*oid)),
                 NameTarget::Collation(id) => used.push(UsedObject::Collation(*id)),
                 NameTarget::Routine(id) => used.push(UsedObject::Routine(*id)),
-                NameTarget::Type(oid) | NameTarget::Cast(oid) => used.extend(definer(*oid).map(UsedObject::Type)),
+                NameTarget::Type(oid) | NameTarget::Cast(oid) => {
+                    used.extend(defining_descriptor_id(*oid).map(UsedObject::Type))
+                }
                 NameTarget::Attribute(holder, id) => used.push(UsedObject::Column(*holder, *id)),
                 NameTarget::Attributes(holder, all) => {
                     used.extend(all.iter().map(|(id, _)| UsedObject::Column(*holder, *id)))
@@ -499,7 +505,7 @@ impl StoredSql {
 }
 
 /// A text as a string constant.
-pub fn quoted(text: &str) -> String {
+pub fn quote_string_literal(text: &str) -> String {
     format!("'{}'", text.replace('\'', "''"))
 }
 
@@ -516,8 +522,9 @@ mod tests {
     fn places_follow_edits() {
         let stored = StoredSql::new("a < b + a".to_owned(), vec![column(8..9, 1), column(0..1, 1), column(4..5, 2)]);
         let edited = stored.edited([(0..0, "(".to_owned()), (4..5, "long".to_owned()), (9..9, ")".to_owned())]);
-        assert_eq!(edited.written(), "(a < long + a)");
-        let names: Vec<&str> = edited.places().iter().map(|place| &edited.written()[place.bytes.clone()]).collect();
+        assert_eq!(edited.original_text(), "(a < long + a)");
+        let names: Vec<&str> =
+            edited.name_refs().iter().map(|place| &edited.original_text()[place.bytes.clone()]).collect();
         assert_eq!(names, ["a", "long", "a"]);
         assert_eq!(edited.columns(), [ColumnId(1), ColumnId(2)]);
     }
@@ -527,7 +534,7 @@ mod tests {
         let session = TypeContext { now: 3_600_000_000, ..TypeContext::default() };
         let now = NameRef { bytes: 0..5, name: NameTarget::Unsettled(Type::TIMESTAMPTZ) };
         let stored = StoredSql::new("'now' > a".to_owned(), vec![now, column(8..9, 1)]);
-        let settled = stored.settled(&session, &TypeContext::default()).unwrap();
+        let settled = stored.normalize_constants(&session, &TypeContext::default()).unwrap();
         assert_eq!(settled, StoredSql::new("'2000-01-01 01:00:00+00' > a".to_owned(), vec![column(27..28, 1)]));
     }
 

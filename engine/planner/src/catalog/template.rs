@@ -1,7 +1,7 @@
 //! `template1`, the database that CREATE DATABASE copies by default. It is stored once a session opens or changes it.
 
 use super::access::acl::ObjectClass;
-use super::access::rights::DATABASE_OWNER;
+use super::access::rights::DATABASE_OWNER_ROLE;
 use super::{CatalogView, Database, Locale, NameKind, Ownership};
 
 /// The name of the default template.
@@ -12,10 +12,10 @@ impl CatalogView {
     pub fn is_blank_template(&self, database: &Database) -> bool {
         let (id, is_default) = (database.id, database.name == DEFAULT_TEMPLATE && database.is_template);
         let Some(public) = self.id_named(NameKind::Schema, id.0, "public").filter(|_| is_default) else { return false };
-        let is_changed = |known: &Ownership| known.acl.is_some() || known.owner != DATABASE_OWNER;
+        let is_changed = |known: &Ownership| known.acl.is_some() || known.owner != DATABASE_OWNER_ROLE;
         database.locale == Locale::default()
             && self.schemas(id).all(|schema| schema.id.0 == public || schema.node.is_some())
-            && self.contents(public).next().is_none()
+            && self.child_objects(public).next().is_none()
             && self.ids_in(NameKind::Extension, id.0).chain(self.ids_in(NameKind::Publication, id.0)).next().is_none()
             && !self.ownership(ObjectClass::Schema, public).is_some_and(|known| is_changed(known))
             && self.comment(public, 0).is_none()

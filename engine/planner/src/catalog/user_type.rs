@@ -9,8 +9,8 @@ use super::codec::tagged;
 use super::codec::version4::knows_type;
 use super::{
     CatalogObject, CatalogView, Column, ColumnId, DatabaseId, Dependency, DependencyKind, FIRST_USER_OID, IndexColumn,
-    NameKind, Object, ObjectName, ObjectPart, Relation, SchemaId, SearchPath, StoredSql, Table, TableId, quote_ident,
-    system,
+    NameKind, ObjectAddress, ObjectName, ObjectPart, Relation, SchemaId, SearchPath, StoredSql, Table, TableId,
+    quote_ident, system,
 };
 use quorate_types::named::{NamedKind, NamedType};
 use quorate_types::row::decode_row;
@@ -45,7 +45,7 @@ pub struct DomainCheck {
     /// 0 until the executor gives it one.
     pub id: u32,
     pub name: String,
-    /// A condition over a row of [`UserType::value_table`].
+    /// A condition over a row of [`UserType::domain_value_table`].
     pub condition: StoredSql,
     /// Whether the existing values were checked.
     pub validated: bool,
@@ -54,14 +54,14 @@ pub struct DomainCheck {
 tagged! { struct DomainCheck { 1 id, 2 name, 3 condition, 4 validated } }
 
 /// The OID that a composite type has in `pg_class` is made of its own.
-const COMPOSITE_CLASS: u32 = 0x2000_0000;
+const COMPOSITE_CLASS_OID_BITS: u32 = 0x2000_0000;
 
 impl UserType {
     /// A type without an id and without constraints.
     pub fn new(schema: SchemaId, name: String, ty: Type) -> UserType {
         let mut new =
             UserType { id: 0, schema, name, ty, not_null: false, default: None, checks: Vec::new(), layout: 0 };
-        new.stamp();
+        new.sync_id_and_name();
         new
     }
 
@@ -78,11 +78,11 @@ impl UserType {
     /// Gives the type another definition under the same name.
     pub fn redefine(&mut self, ty: Type) {
         self.ty = ty;
-        self.stamp();
+        self.sync_id_and_name();
     }
 
     /// Copies the id and the name into the definition.
-    pub fn stamp(&mut self) {
+    pub fn sync_id_and_name(&mut self) {
         let (oid, array_oid, name) = (self.id, system::row_array_type(self.id), self.name.clone());
         match &mut self.ty {
             Type::Named(named) => *named = Arc::new(NamedType { oid, array_oid, name, form: named.form.clone() }),
@@ -103,9 +103,9 @@ impl UserType {
     }
 
     /// The default of a domain as PostgreSQL's catalog shows it.
-    pub fn shown_default(&self) -> Option<&StoredSql> {
+    pub fn catalog_visible_default(&self) -> Option<&StoredSql> {
         let base = self.domain_base()?;
-        self.default.as_ref().filter(|text| !text.is_no_default_of(base))
+        self.default.as_ref().filter(|text| !text.is_null_default_for(base))
     }
 
     /// The attributes of a composite type.
@@ -117,7 +117,7 @@ impl UserType {
     }
 
     /// The nameless table whose only column is the VALUE of a domain's constraints.
-    pub fn value_table(&self) -> Table {
+    pub fn domain_value_table(&self) -> Table {
         let mut table = Table { next_column: 1, ..Table::default() };
         table.add_column(Column::new("value", self.ty.base().clone()));
         table
@@ -125,7 +125,7 @@ impl UserType {
 
     /// The OID of a composite type in `pg_class`.
     pub fn class_oid(&self) -> Option<u32> {
-        self.attributes().map(|_| COMPOSITE_CLASS | self.id)
+        self.attributes().map(|_| COMPOSITE_CLASS_OID_BITS | self.id)
     }
 
     /// A composite type as `pg_class` and `pg_attribute` show it.
@@ -159,14 +159,14 @@ impl CatalogObject for UserType {
 
     fn set_name(&mut self, name: ObjectName) {
         (self.schema, self.name) = (SchemaId(name.parent), name.text);
-        self.stamp();
+        self.sync_id_and_name();
     }
 
     fn constraints(&self) -> Vec<(u32, &str)> {
         self.checks.iter().map(|check| (check.id, check.name.as_str())).collect()
     }
 
-    fn remove(&mut self, part: Object) {
+    fn remove(&mut self, part: ObjectAddress) {
         self.checks.retain(|check| check.id != part.id);
         if let (ObjectPart::Column(ColumnId(number)), Some(attributes)) = (part.part, self.attributes()) {
             let others = attributes.iter().zip(1..).filter(|(_, own)| *own != number);
@@ -176,18 +176,22 @@ impl CatalogObject for UserType {
     }
 
     fn texts(&self) -> Vec<&str> {
-        self.default.iter().chain(self.checks.iter().map(|check| &check.condition)).map(StoredSql::written).collect()
+        self.default
+            .iter()
+            .chain(self.checks.iter().map(|check| &check.condition))
+            .map(StoredSql::original_text)
+            .collect()
     }
 
     fn uses(&self, _catalog: &CatalogView) -> Vec<Dependency> {
-        let whole = Object::whole(self.id);
+        let whole = ObjectAddress::whole(self.id);
         let mut uses: Vec<Dependency> = self.domain_base().and_then(|base| whole.uses_type(base)).into_iter().collect();
         uses.extend(self.domain_base().and_then(|base| whole.uses_collation_of(base)));
         for ((_, ty), number) in self.attributes().unwrap_or_default().iter().zip(1..) {
-            uses.extend(Object::column(self.id, ColumnId(number)).uses_type(ty));
-            uses.extend(Object::column(self.id, ColumnId(number)).uses_collation_of(ty));
+            uses.extend(ObjectAddress::column(self.id, ColumnId(number)).uses_type(ty));
+            uses.extend(ObjectAddress::column(self.id, ColumnId(number)).uses_collation_of(ty));
         }
-        let checks = self.checks.iter().map(|check| (Object::whole(check.id), &check.condition));
+        let checks = self.checks.iter().map(|check| (ObjectAddress::whole(check.id), &check.condition));
         for (user, text) in checks.chain(self.default.iter().map(|default| (whole, default))) {
             uses.extend(super::depend::uses_of_sql(user, text));
         }
@@ -195,15 +199,15 @@ impl CatalogObject for UserType {
     }
 }
 
-impl Object {
+impl ObjectAddress {
     /// The edge to the type or table that defines `ty` or its elements; `None` for a built-in type.
     pub fn uses_type(self, ty: &Type) -> Option<Dependency> {
-        Some(self.uses(Object::whole(definer(ty.oid())?), DependencyKind::Normal))
+        Some(self.uses(ObjectAddress::whole(defining_descriptor_id(ty.oid())?), DependencyKind::Normal))
     }
 }
 
 /// The id of the descriptor that defines the type with this OID, or its elements.
-pub fn definer(oid: u32) -> Option<u32> {
+pub fn defining_descriptor_id(oid: u32) -> Option<u32> {
     let id = system::relation_of_type(oid).map_or(oid, |(id, _)| id);
     (id >= FIRST_USER_OID).then_some(id)
 }
@@ -231,12 +235,12 @@ impl CatalogView {
 
     /// The enums, domains and composite types of a database.
     pub fn user_types(&self, database: DatabaseId) -> impl Iterator<Item = &Arc<UserType>> {
-        self.all::<UserType>().filter(move |it| self.is_in(it.schema, database))
+        self.all::<UserType>().filter(move |it| self.is_schema_in_database(it.schema, database))
     }
 
     /// The composite type with this OID in `pg_class`.
     pub fn composite_of_class(&self, oid: u32) -> Option<&Arc<UserType>> {
-        self.user_type(oid ^ COMPOSITE_CLASS).filter(|it| it.class_oid() == Some(oid))
+        self.user_type(oid ^ COMPOSITE_CLASS_OID_BITS).filter(|it| it.class_oid() == Some(oid))
     }
 
     /// Any type by its OID and modifier.
@@ -251,7 +255,7 @@ impl CatalogView {
 
     /// A type as this version of the catalog defines it; as it is if it was dropped.
     pub fn current_type(&self, ty: &Type) -> Type {
-        let found = definer(ty.oid()).and_then(|_| self.type_by_oid(ty.oid(), ty.typmod()));
+        let found = defining_descriptor_id(ty.oid()).and_then(|_| self.type_by_oid(ty.oid(), ty.typmod()));
         match (found, ty.form()) {
             (Some(found), Some(NamedKind::Collated(_, collation))) => found.collated(*collation),
             (found, _) => found.unwrap_or_else(|| ty.clone()),
@@ -264,29 +268,29 @@ impl CatalogView {
             self.type_in(schema, name).or_else(|| self.type_in(schema, name.strip_prefix('_')?).map(Type::array_of))
         };
         match schema {
-            Some(schema) => within(self.schema_on(path, schema)?),
+            Some(schema) => within(self.schema_on_path(path, schema)?),
             None => self.path_schemas(path, true).into_iter().find_map(within),
         }
     }
 
     /// The schemas whose objects keep a name that a built-in one has taken since cluster version 4. A definer must be able to
     /// keep them out, so they are not temporary, and the path does not name `pg_catalog` before them.
-    pub fn schemas_before_additions(&self, path: &SearchPath) -> Vec<SchemaId> {
+    pub fn schemas_shadowing_new_builtins(&self, path: &SearchPath) -> Vec<SchemaId> {
         let names = path.schemas.iter().take_while(|name| *name != system::PG_CATALOG);
-        names.filter_map(|name| self.schema_on(path, name)).filter(|schema| !self.is_temporary(*schema)).collect()
+        names.filter_map(|name| self.schema_on_path(path, name)).filter(|schema| !self.is_temporary(*schema)).collect()
     }
 
     /// The type of a user that the bare name of a built-in type means, as it did in the releases without that one.
-    pub fn type_hiding(&self, path: &SearchPath, built_in: &Type) -> Option<Type> {
+    pub fn user_type_shadowing(&self, path: &SearchPath, built_in: &Type) -> Option<Type> {
         if let Type::Array(element) = built_in {
-            return self.type_hiding(path, element).map(Type::array_of);
+            return self.user_type_shadowing(path, element).map(Type::array_of);
         }
         if built_in.base_type().is_none() || knows_type(built_in) {
             return None;
         }
         let name = built_in.internal_name();
         let within = |schema: SchemaId| self.user_type(self.id_named(NameKind::Type, schema.0, &name)?);
-        self.schemas_before_additions(path).into_iter().find_map(within).map(|own| own.ty.clone())
+        self.schemas_shadowing_new_builtins(path).into_iter().find_map(within).map(|own| own.ty.clone())
     }
 
     /// The type that a user made, or the row type, of this name in this schema.
@@ -309,8 +313,8 @@ impl CatalogView {
         let ty = if let Type::Array(element) = ty { element } else { ty };
         if Type::from_oid(ty.oid(), -1).is_some() {
             return match ty.extension() {
-                Some(extension) => self.qualifier(path, extension).is_empty(),
-                None => self.type_hiding(path, ty).is_none(),
+                Some(extension) => self.extension_qualifier(path, extension).is_empty(),
+                None => self.user_type_shadowing(path, ty).is_none(),
             };
         }
         let name = ty.internal_name();
@@ -319,7 +323,7 @@ impl CatalogView {
 
     /// The current text of a value of an enum or composite type, or of an array of one. `stored` is a row with the
     /// value in column 0.
-    pub fn spelled_labels(&self, ty: u32, stored: &[u8]) -> Option<String> {
+    pub fn current_value_text(&self, ty: u32, stored: &[u8]) -> Option<String> {
         let (ty, mut row, mut text) = (self.type_by_oid(ty, -1)?, [Value::Null], String::new());
         decode_row(stored, &[(0, 0, ty.clone())], &mut row).ok()?;
         row[0].write_text(&ty, &TypeContext::default(), &mut text);
@@ -327,9 +331,9 @@ impl CatalogView {
     }
 
     /// A type as SQL with its modifiers, and with its schema unless `path` finds it without.
-    pub fn spelled_type(&self, path: Option<&SearchPath>, ty: &Type) -> String {
+    pub fn type_sql_name(&self, path: Option<&SearchPath>, ty: &Type) -> String {
         if let Some((path, extension)) = path.zip(ty.extension()) {
-            return format!("{}{ty}", self.qualifier(path, extension));
+            return format!("{}{ty}", self.extension_qualifier(path, extension));
         }
         if path.map_or_else(|| Type::from_oid(ty.oid(), -1).is_some(), |path| self.is_type_visible(path, ty)) {
             return ty.to_string();

@@ -6,7 +6,7 @@ use sqlparser::ast::{CharacterLength, DataType, ExactNumberInfo, TimezoneInfo};
 
 /// The type that is written, if it is built in and no array.
 pub(super) fn built_in_type(data_type: &DataType) -> Option<Type> {
-    if let Some((ty, modifiers)) = builtin(data_type) {
+    if let Some((ty, modifiers)) = keyword_type(data_type) {
         return ty.with_modifiers(&modifiers).ok();
     }
     let name = data_type.to_string().to_lowercase().replace('"', "");
@@ -14,7 +14,7 @@ pub(super) fn built_in_type(data_type: &DataType) -> Option<Type> {
 }
 
 /// Types that sqlparser knows by keyword, with their modifiers.
-pub(crate) fn builtin(data_type: &DataType) -> Option<(Type, Vec<i64>)> {
+pub(crate) fn keyword_type(data_type: &DataType) -> Option<(Type, Vec<i64>)> {
     use DataType as D;
     let plain = |ty: Type| Some((ty, Vec::new()));
     match data_type {
@@ -28,26 +28,28 @@ pub(crate) fn builtin(data_type: &DataType) -> Option<(Type, Vec<i64>)> {
         D::Float(ExactNumberInfo::Precision(bits @ 1..=53)) => {
             plain(if *bits <= 24 { Type::Float4 } else { Type::Float8 })
         }
-        D::Numeric(info) | D::Decimal(info) | D::Dec(info) => Some((Type::NUMERIC, exact(info))),
+        D::Numeric(info) | D::Decimal(info) | D::Dec(info) => Some((Type::NUMERIC, numeric_modifiers(info))),
         D::Text => plain(Type::Text),
         D::Varchar(length) | D::CharacterVarying(length) | D::CharVarying(length) => {
-            Some((Type::VARCHAR, length_of(length)?))
+            Some((Type::VARCHAR, length_modifiers(length)?))
         }
         D::Char(length) | D::Character(length) => {
-            let modifiers = length_of(length)?;
+            let modifiers = length_modifiers(length)?;
             Some((Type::BPCHAR, if modifiers.is_empty() { vec![1] } else { modifiers }))
         }
         D::Bytea => plain(Type::Bytea),
         D::Date => plain(Type::Date),
-        D::Time(digits, TimezoneInfo::None | TimezoneInfo::WithoutTimeZone) => Some((Type::TIME, digits_of(digits))),
-        D::Time(digits, _) => Some((timetz::TIMETZ.ty(), digits_of(digits))),
-        D::Bit(length) => Some((bit::BIT.ty(), vec![length.unwrap_or(1) as i64])),
-        D::BitVarying(length) | D::VarBit(length) => Some((bit::VARBIT.ty(), digits_of(length))),
-        D::Timestamp(digits, TimezoneInfo::None | TimezoneInfo::WithoutTimeZone) => {
-            Some((Type::TIMESTAMP, digits_of(digits)))
+        D::Time(digits, TimezoneInfo::None | TimezoneInfo::WithoutTimeZone) => {
+            Some((Type::TIME, precision_modifiers(digits)))
         }
-        D::Timestamp(digits, _) => Some((Type::TIMESTAMPTZ, digits_of(digits))),
-        D::Interval { fields: None, precision } => Some((Type::INTERVAL, digits_of(precision))),
+        D::Time(digits, _) => Some((timetz::TIMETZ.ty(), precision_modifiers(digits))),
+        D::Bit(length) => Some((bit::BIT.ty(), vec![length.unwrap_or(1) as i64])),
+        D::BitVarying(length) | D::VarBit(length) => Some((bit::VARBIT.ty(), precision_modifiers(length))),
+        D::Timestamp(digits, TimezoneInfo::None | TimezoneInfo::WithoutTimeZone) => {
+            Some((Type::TIMESTAMP, precision_modifiers(digits)))
+        }
+        D::Timestamp(digits, _) => Some((Type::TIMESTAMPTZ, precision_modifiers(digits))),
+        D::Interval { fields: None, precision } => Some((Type::INTERVAL, precision_modifiers(precision))),
         D::Uuid => plain(Type::Uuid),
         D::JSON => plain(Type::Json),
         D::JSONB => plain(Type::Jsonb),
@@ -58,7 +60,7 @@ pub(crate) fn builtin(data_type: &DataType) -> Option<(Type, Vec<i64>)> {
     }
 }
 
-fn exact(info: &ExactNumberInfo) -> Vec<i64> {
+fn numeric_modifiers(info: &ExactNumberInfo) -> Vec<i64> {
     match info {
         ExactNumberInfo::None => Vec::new(),
         ExactNumberInfo::Precision(precision) => vec![*precision as i64],
@@ -66,7 +68,7 @@ fn exact(info: &ExactNumberInfo) -> Vec<i64> {
     }
 }
 
-fn length_of(length: &Option<CharacterLength>) -> Option<Vec<i64>> {
+fn length_modifiers(length: &Option<CharacterLength>) -> Option<Vec<i64>> {
     match length {
         None => Some(Vec::new()),
         Some(CharacterLength::IntegerLength { length, unit: None }) => Some(vec![*length as i64]),
@@ -74,6 +76,6 @@ fn length_of(length: &Option<CharacterLength>) -> Option<Vec<i64>> {
     }
 }
 
-fn digits_of(digits: &Option<u64>) -> Vec<i64> {
+fn precision_modifiers(digits: &Option<u64>) -> Vec<i64> {
     digits.iter().map(|digits| *digits as i64).collect()
 }

@@ -25,7 +25,7 @@ impl Planner {
     ) -> Result<BuiltNode> {
         if groups.is_empty()
             && sets.is_empty()
-            && let Some(apart) = self.extremes_apart(&input, &aggregates)
+            && let Some(apart) = self.split_min_max_aggregates(&input, &aggregates)
         {
             return self.build(apart, conjuncts, &Requirements::columns(want.columns.clone()));
         }
@@ -47,17 +47,21 @@ impl Planner {
                 && !conjunct.is_volatile()
         };
         let (down, here): (Vec<Expr>, Vec<Expr>) = conjuncts.into_iter().partition(goes_down);
-        let kept = Requirements::columns(want.columns.clone()).and_exprs(&here).columns;
+        let kept = Requirements::columns(want.columns.clone()).with_columns_of(&here).columns;
         let (mut groups, mut aggregates) = (groups, aggregates);
-        let input = self.volatile_first(input, &mut groups, &mut aggregates);
+        let input = self.precompute_volatile_exprs(input, &mut groups, &mut aggregates);
         aggregates.retain(|(col, _)| kept.contains(&col.id));
         let parts = |call: &AggregateCall| -> Vec<Expr> {
             call.args.iter().chain(&call.filter).chain(call.order_by.iter().map(|key| &key.expr)).cloned().collect()
         };
         let read: Vec<Expr> = aggregates.iter().flat_map(|(_, call)| parts(call)).collect();
-        let mut below = Requirements::default().and_exprs(groups.iter().map(|(_, expr)| expr)).and_exprs(&read);
-        let extreme =
-            if groups.is_empty() && self.allows(OptimizerRule::MinMax) { extreme_order(&aggregates) } else { None };
+        let mut below =
+            Requirements::default().with_columns_of(groups.iter().map(|(_, expr)| expr)).with_columns_of(&read);
+        let extreme = if groups.is_empty() && self.allows(OptimizerRule::MinMax) {
+            min_max_scan_order(&aggregates)
+        } else {
+            None
+        };
         let mut down = down;
         if let Some((order, not_null)) = extreme {
             below.order = order;
@@ -69,19 +73,21 @@ impl Planner {
             |(_, call): &(Col, AggregateCall)| call.distinct && call.filter.is_none() && call.order_by.is_empty();
         let keys: Vec<Expr> = groups.iter().map(|(_, expr)| expr.clone()).chain(read).collect();
         let needs_no_repeats = aggregates.iter().all(is_set) && below.order.is_empty();
-        if let Some(skipping) = needs_no_repeats.then(|| self.skipping(&input, &down, &keys, 1.0)).flatten() {
+        if let Some(skipping) =
+            needs_no_repeats.then(|| self.skip_scan_requirements(&input, &down, &keys, 1.0)).flatten()
+        {
             let mut built = self.build(input, down, &Requirements { columns: below.columns, ..skipping })?;
-            self.skip(&mut built, &keys, None);
+            self.apply_skip_scan(&mut built, &keys, None);
             return self.aggregate_node(built, groups, sets, aggregates).and_then(|built| self.filter(built, here));
         }
         let built = self.build(input, down, &below)?;
-        let built = self.first_of_order(built, &below);
+        let built = self.limit_to_first_row(built, &below);
         self.aggregate_node(built, groups, sets, aggregates).and_then(|built| self.filter(built, here))
     }
 
     /// Moves volatile expressions into a projection below the groups. They run once for each aggregated row there, and
     /// may wait for values of sequences.
-    fn volatile_first(
+    fn precompute_volatile_exprs(
         &mut self,
         input: Rel,
         groups: &mut [(Col, Expr)],
@@ -113,11 +119,11 @@ impl Planner {
     }
 
     /// MIN and MAX read one row if the rows come in the right order.
-    fn first_of_order(&mut self, built: BuiltNode, want: &Requirements) -> BuiltNode {
-        if want.order.is_empty() || !access::satisfied(&built.order, &want.order) {
+    fn limit_to_first_row(&mut self, built: BuiltNode, want: &Requirements) -> BuiltNode {
+        if want.order.is_empty() || !access::satisfies_order(&built.order, &want.order) {
             return built;
         }
-        self.fire(OptimizerRule::MinMax);
+        self.record_rule_fired(OptimizerRule::MinMax);
         let types = built.node.types.clone();
         let kind =
             NodeKind::Limit { input: Box::new(built.node), limit: want.limit.clone(), offset: None, ties: Vec::new() };
@@ -134,18 +140,18 @@ impl Planner {
         let mut layout = Vec::with_capacity(groups.len() + aggregates.len());
         let mut types = Vec::with_capacity(groups.len() + aggregates.len());
         let mut keys = Vec::with_capacity(groups.len());
-        let rows = self.estimator.groups(groups.iter().map(|(_, expr)| expr), built.node.rows);
+        let rows = self.estimator.estimate_groups(groups.iter().map(|(_, expr)| expr), built.node.rows);
         for (col, expr) in groups {
             self.estimator.note_copy(col.id, &expr);
-            keys.push(self.lift(expr, &mut built)?);
+            keys.push(self.lift_subqueries(expr, &mut built)?);
             layout.push(col.id);
             types.push(col.ty);
         }
         let mut calls = Vec::with_capacity(aggregates.len());
         for (col, mut call) in aggregates {
-            call.filter = call.filter.map(|filter| self.lift(filter, &mut built)).transpose()?;
+            call.filter = call.filter.map(|filter| self.lift_subqueries(filter, &mut built)).transpose()?;
             for expr in call.args.iter_mut().chain(call.order_by.iter_mut().map(|key| &mut key.expr)) {
-                self.lift_under(expr, call.filter.as_slice(), Some(&mut built))?;
+                self.lift_under_guard(expr, call.filter.as_slice(), Some(&mut built))?;
             }
             layout.push(col.id);
             types.push(col.ty);
@@ -156,17 +162,17 @@ impl Planner {
                 call.args.iter_mut().chain(&mut call.filter).chain(call.order_by.iter_mut().map(|key| &mut key.expr))
             {
                 let taken = std::mem::replace(expr, Expr::bool(true));
-                *expr = self.slots(taken, &built.layout)?;
+                *expr = self.resolve_slots(taken, &built.layout)?;
             }
         }
-        let keys = self.all_slots(keys, &built.layout)?;
+        let keys = self.resolve_all_slots(keys, &built.layout)?;
         let kind = NodeKind::Aggregate { input: Box::new(built.node), groups: keys, aggregates: calls, sets };
         Ok(BuiltNode { node: Node { kind, types, rows }, layout, order: ScanOrder::new() })
     }
 }
 
 /// The order in which the first row is the result of the only aggregate, MIN or MAX of a column.
-fn extreme_order(aggregates: &[(Col, AggregateCall)]) -> Option<(ScanOrder, Expr)> {
+fn min_max_scan_order(aggregates: &[(Col, AggregateCall)]) -> Option<(ScanOrder, Expr)> {
     let [(_, call)] = aggregates else { return None };
     let descending = match call.function {
         AggregateFunction::Min => false,

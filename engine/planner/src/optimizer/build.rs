@@ -12,7 +12,7 @@ use super::OptimizerOptions;
 use super::estimate::Estimator;
 use super::rewrite::conjuncts_of;
 use super::scan::access::{self, ScanOrder};
-use super::scan::relaid;
+use super::scan::reorder_scan_columns;
 use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::{OptimizerRule, RuleSet};
 use crate::plan::cost;
@@ -25,9 +25,9 @@ use quorate_types::{CastKind, Type, Value, meter};
 use std::collections::BTreeSet;
 
 /// Maximum nodes of an expression that is merged into another: each step would copy a larger one.
-const MAX_MERGED: usize = 64;
+const MAX_MERGED_EXPR_NODES: usize = 64;
 /// Rows of joins keep up to this many columns that nothing reads any more.
-const MAX_UNREAD: usize = 64;
+const MAX_UNUSED_JOIN_COLUMNS: usize = 64;
 
 /// An operator and the columns of its rows.
 pub(super) struct BuiltNode {
@@ -55,7 +55,7 @@ impl Requirements {
         Requirements { columns, ..Requirements::default() }
     }
 
-    pub(super) fn and_exprs<'e>(mut self, exprs: impl IntoIterator<Item = &'e Expr>) -> Requirements {
+    pub(super) fn with_columns_of<'e>(mut self, exprs: impl IntoIterator<Item = &'e Expr>) -> Requirements {
         exprs.into_iter().for_each(|expr| collect_columns(expr, &mut self.columns));
         self
     }
@@ -123,7 +123,7 @@ impl Planner {
     }
 
     pub(super) fn finish(self) -> (Vec<InitPlan>, Vec<Node>) {
-        (self.init, self.cte_nodes.into_iter().map(|node| node.unwrap_or_else(nothing)).collect())
+        (self.init, self.cte_nodes.into_iter().map(|node| node.unwrap_or_else(placeholder_node)).collect())
     }
 
     pub(super) fn allows(&self, rule: OptimizerRule) -> bool {
@@ -131,19 +131,19 @@ impl Planner {
     }
 
     /// Notes for EXPLAIN that a rule has shaped the plan.
-    pub(super) fn fire(&mut self, rule: OptimizerRule) {
+    pub(super) fn record_rule_fired(&mut self, rule: OptimizerRule) {
         self.fired = self.fired.with(rule);
     }
 
     /// Plans something that may not be used: the rules that it fires are returned instead of noted.
-    pub(super) fn on_trial<T>(&mut self, plan: impl FnOnce(&mut Planner) -> Result<T>) -> Result<(T, RuleSet)> {
+    pub(super) fn plan_tentatively<T>(&mut self, plan: impl FnOnce(&mut Planner) -> Result<T>) -> Result<(T, RuleSet)> {
         let before = std::mem::take(&mut self.fired);
         let planned = plan(self)?;
         Ok((planned, std::mem::replace(&mut self.fired, before)))
     }
 
     /// The number of rows that the operators above will read, if they read only the first ones.
-    pub(super) fn rows_read(&self, want: &Requirements) -> Option<f64> {
+    pub(super) fn expected_rows_read(&self, want: &Requirements) -> Option<f64> {
         want.expected.or_else(|| want.limit.as_ref().map(|limit| self.estimator.limit_rows(limit)))
     }
 
@@ -168,13 +168,13 @@ impl Planner {
         }
         // A scan can lay out its values as they are wanted.
         if let NodeKind::Scan(_) = &built.node.kind
-            && let Some(built) = relaid(&built, &ids)
+            && let Some(built) = reorder_scan_columns(&built, &ids)
         {
             return Ok(built);
         }
         let mut exprs = Vec::with_capacity(columns.len());
         for col in columns {
-            exprs.push(self.slots(col.expr(), &built.layout)?);
+            exprs.push(self.resolve_slots(col.expr(), &built.layout)?);
         }
         let types = columns.iter().map(|col| col.ty.clone()).collect();
         Ok(self.project(built, exprs, types, ids))
@@ -190,10 +190,10 @@ impl Planner {
         let BuiltNode { mut node, order, .. } = built;
         let mut exprs = exprs;
         if let NodeKind::Project { input, exprs: inner } = &mut node.kind
-            && may_merge(&exprs, inner)
+            && can_merge_projections(&exprs, inner)
         {
-            exprs.iter_mut().for_each(|expr| put_in(expr, inner));
-            node = std::mem::replace(&mut **input, nothing());
+            exprs.iter_mut().for_each(|expr| substitute_projection(expr, inner));
+            node = std::mem::replace(&mut **input, placeholder_node());
         }
         let rows = node.rows;
         BuiltNode {
@@ -204,11 +204,11 @@ impl Planner {
     }
 
     /// Replaces column ids by slots, of the current row or of an outer row.
-    pub(super) fn slots(&self, mut expr: Expr, layout: &[ColId]) -> Result<Expr> {
+    pub(super) fn resolve_slots(&self, mut expr: Expr, layout: &[ColId]) -> Result<Expr> {
         let mut missing = None;
         expr.transform(&mut |part| {
             let Expr::Column { slot, ty } = part else { return };
-            meter::step(layout.len() / 16);
+            meter::spend_or_unwind(layout.len() / 16);
             if let Some(place) = layout.iter().position(|id| id == slot) {
                 *slot = place;
                 return;
@@ -228,26 +228,26 @@ impl Planner {
         }
     }
 
-    pub(super) fn all_slots(&self, exprs: Vec<Expr>, layout: &[ColId]) -> Result<Vec<Expr>> {
-        exprs.into_iter().map(|expr| self.slots(expr, layout)).collect()
+    pub(super) fn resolve_all_slots(&self, exprs: Vec<Expr>, layout: &[ColId]) -> Result<Vec<Expr>> {
+        exprs.into_iter().map(|expr| self.resolve_slots(expr, layout)).collect()
     }
 
     pub(super) fn build(&mut self, rel: Rel, conjuncts: Vec<Expr>, want: &Requirements) -> Result<BuiltNode> {
         meter::spend(conjuncts.len())?;
-        meter::keep(want.columns.len() * size_of::<ColId>());
+        meter::count_bytes(want.columns.len() * size_of::<ColId>());
         let built = self.room.descend(|| self.build_relation(rel, conjuncts, want))?;
-        meter::keep(built.layout.len() * size_of::<Type>());
+        meter::count_bytes(built.layout.len() * size_of::<Type>());
         Ok(built)
     }
 
     /// Drops the columns that are not wanted, if they are many: in a chain of joins, each operator would carry all of those below.
-    fn narrowed(&mut self, built: BuiltNode, want: &Requirements) -> BuiltNode {
-        if built.layout.len() <= MAX_UNREAD {
+    fn prune_unused_columns(&mut self, built: BuiltNode, want: &Requirements) -> BuiltNode {
+        if built.layout.len() <= MAX_UNUSED_JOIN_COLUMNS {
             return built;
         }
         let wanted = built.layout.iter().enumerate().filter(|(_, id)| want.columns.contains(id));
         let (slots, layout): (Vec<usize>, Vec<ColId>) = wanted.map(|(slot, id)| (slot, *id)).unzip();
-        if built.layout.len() - layout.len() <= MAX_UNREAD {
+        if built.layout.len() - layout.len() <= MAX_UNUSED_JOIN_COLUMNS {
             return built;
         }
         let types: Vec<Type> = slots.iter().map(|slot| built.node.types[*slot].clone()).collect();
@@ -263,14 +263,14 @@ impl Planner {
                 if self.options.optimizer || matches!(*input, Rel::Table { lock: Some(_), .. }) {
                     return self.build(*input, all, want);
                 }
-                let below = Requirements::columns(want.columns.clone()).and_exprs(&all);
+                let below = Requirements::columns(want.columns.clone()).with_columns_of(&all);
                 let built = self.build(*input, Vec::new(), &below)?;
                 self.filter(built, all)
             }
             Rel::Table { table, columns, alias, lock, view: _ } => {
-                self.table(self.source(table, columns, alias, lock), conjuncts, want)
+                self.plan_table_scan(self.table_source(table, columns, alias, lock), conjuncts, want)
             }
-            Rel::Join { .. } => self.join(rel, conjuncts, want).map(|built| self.narrowed(built, want)),
+            Rel::Join { .. } => self.join(rel, conjuncts, want).map(|built| self.prune_unused_columns(built, want)),
             Rel::Extend { input, columns } => self.extend(*input, columns, conjuncts, want),
             Rel::ExtendSet { input, functions } => self.extend_set(*input, functions, conjuncts, want),
             Rel::Aggregate { input, groups, aggregates, sets } => {
@@ -299,35 +299,43 @@ impl Planner {
                 let built = self.work_table(name, &work, &columns)?;
                 self.filter(built, conjuncts)
             }
-            Rel::OuterValues { columns, rows } => self.filter(leaf(NodeKind::OuterValues, &columns, rows), conjuncts),
+            Rel::OuterValues { columns, rows } => {
+                self.filter(leaf_node(NodeKind::OuterValues, &columns, rows), conjuncts)
+            }
             Rel::Virtual { table, columns } => self.virtual_scan(table, &columns, conjuncts, want),
             Rel::Cte { index, name, columns, .. } => {
                 let built = self.cte(index, name, columns)?;
                 self.filter(built, conjuncts)
             }
             Rel::Function { function, args, ordinality, columns } => {
-                let (arguments, mut args) = self.lifted_without_input(args)?;
+                let (arguments, mut args) = self.lift_function_args(args)?;
                 // As in PostgreSQL, a function that reads no outer row is called once, however often its rows are read.
                 let is_outer = |arg: &Expr| arg.any(&mut |part| matches!(part, Expr::Outer { .. }));
                 if !self.outer.is_empty() && !args.iter().any(is_outer) {
                     for arg in args.iter_mut().filter(|arg| arg.has_effects()) {
-                        *arg = self.init_value(arg.clone());
+                        *arg = self.add_init_plan_value(arg.clone());
                     }
                 }
                 let kind = NodeKind::FunctionScan { function, args, ordinality };
-                let rows = if matches!(function, TableFunction::Scalar { .. }) { 1.0 } else { cost::FUNCTION_ROWS };
+                let rows =
+                    if matches!(function, TableFunction::Scalar { .. }) { 1.0 } else { cost::DEFAULT_FUNCTION_ROWS };
                 let built = match arguments {
-                    Some(arguments) => {
-                        self.nested(arguments, leaf(kind, &columns, rows), JoinKind::Inner, Vec::new(), rows, true)?
-                    }
-                    None => leaf(kind, &columns, rows),
+                    Some(arguments) => self.build_nested_loop_join(
+                        arguments,
+                        leaf_node(kind, &columns, rows),
+                        JoinKind::Inner,
+                        Vec::new(),
+                        rows,
+                        true,
+                    )?,
+                    None => leaf_node(kind, &columns, rows),
                 };
                 self.filter(built, conjuncts)
             }
             Rel::ValueList { mut list, columns } => {
-                let (layout, count) = (Vec::from_iter(columns.iter().map(|col| col.id)), list.count() as f64);
-                list.forms = self.all_slots(list.forms, &layout)?;
-                self.filter(leaf(NodeKind::ValueList(list), &columns, count), conjuncts)
+                let (layout, count) = (Vec::from_iter(columns.iter().map(|col| col.id)), list.row_count() as f64);
+                list.forms = self.resolve_all_slots(list.forms, &layout)?;
+                self.filter(leaf_node(NodeKind::ValueList(list), &columns, count), conjuncts)
             }
             Rel::Values { rows, columns } => {
                 let built = self.values(rows, &columns)?;
@@ -337,13 +345,13 @@ impl Planner {
     }
 
     /// Like [`Planner::filter`], for rows of which those above may read only the first.
-    pub(super) fn filter_for(
+    pub(super) fn filter_with_requirements(
         &mut self,
         built: BuiltNode,
         conjuncts: Vec<Expr>,
         want: &Requirements,
     ) -> Result<BuiltNode> {
-        let first = self.rows_read(want).filter(|_| access::satisfied(&built.order, &want.order));
+        let first = self.expected_rows_read(want).filter(|_| access::satisfies_order(&built.order, &want.order));
         let before =
             std::mem::replace(&mut self.rows_filtered, first.map(|first| first / cost::DEFAULT_FILTER_SELECTIVITY));
         let filtered = self.filter(built, conjuncts);
@@ -355,26 +363,27 @@ impl Planner {
     pub(super) fn filter(&mut self, mut built: BuiltNode, conjuncts: Vec<Expr>) -> Result<BuiltNode> {
         // Conditions without subqueries go first.
         let (later, mut first): (Vec<Expr>, Vec<Expr>) = conjuncts.into_iter().partition(has_subquery);
-        cost::cheapest_first(&mut first);
+        cost::sort_conditions_by_cost(&mut first);
         // Each of the others sees only the rows that have passed those before it.
-        let groups = std::iter::once(self.probe(&mut built, first)?);
+        let groups = std::iter::once(self.add_hash_probe(&mut built, first)?);
         for group in groups.chain(later.into_iter().map(|conjunct| vec![conjunct])) {
             if group.is_empty() {
                 continue;
             }
             let local: BTreeSet<ColId> = built.layout.iter().copied().collect();
-            let share = self.estimator.share(group.iter().filter(|it| !columns_of(it).is_disjoint(&local)), &local);
+            let share =
+                self.estimator.selectivity(group.iter().filter(|it| !columns_of(it).is_disjoint(&local)), &local);
             let mut parts = Vec::with_capacity(group.len());
             for conjunct in group {
-                let lifted = self.lift(conjunct, &mut built)?;
-                parts.push(self.slots(lifted, &built.layout)?);
+                let lifted = self.lift_subqueries(conjunct, &mut built)?;
+                parts.push(self.resolve_slots(lifted, &built.layout)?);
             }
             let predicate = Expr::and(parts);
             if let Expr::Literal { value: Value::Bool(true), .. } = predicate {
                 continue;
             }
             let rows = (built.node.rows * share).max(1.0);
-            meter::keep(built.layout.len() * size_of::<Type>());
+            meter::count_bytes(built.layout.len() * size_of::<Type>());
             let types = built.node.types.clone();
             built.node = Node { kind: NodeKind::Filter { input: Box::new(built.node), predicate }, types, rows };
         }
@@ -386,20 +395,20 @@ impl Planner {
         if !rows.iter().flatten().any(has_subquery) {
             let mut slotted = Vec::with_capacity(rows.len());
             for row in rows {
-                slotted.push(self.all_slots(row, &[])?);
+                slotted.push(self.resolve_all_slots(row, &[])?);
             }
-            return Ok(leaf(NodeKind::Values { rows: slotted.into() }, columns, count));
+            return Ok(leaf_node(NodeKind::Values { rows: slotted.into() }, columns, count));
         }
         // Rows with subqueries in them: each row is a projection of the one empty row.
         let mut inputs = Vec::with_capacity(rows.len());
         for row in rows {
-            let mut built = leaf(NodeKind::Values { rows: vec![Vec::new()].into() }, &[], 1.0);
+            let mut built = leaf_node(NodeKind::Values { rows: vec![Vec::new()].into() }, &[], 1.0);
             let mut exprs = Vec::with_capacity(row.len());
             for expr in row {
-                let lifted = self.lift(expr, &mut built)?;
+                let lifted = self.lift_subqueries(expr, &mut built)?;
                 exprs.push(lifted);
             }
-            let exprs = self.all_slots(exprs, &built.layout)?;
+            let exprs = self.resolve_all_slots(exprs, &built.layout)?;
             let types = columns.iter().map(|col| col.ty.clone()).collect();
             inputs.push(self.project(built, exprs, types, columns.iter().map(|col| col.id).collect()).node);
         }
@@ -409,24 +418,24 @@ impl Planner {
                 layout: columns.iter().map(|col| col.id).collect(),
                 order: ScanOrder::new(),
             }),
-            _ => Ok(leaf(NodeKind::Append { inputs, selector: None }, columns, count)),
+            _ => Ok(leaf_node(NodeKind::Append { inputs, selector: None }, columns, count)),
         }
     }
 
     fn cte(&mut self, index: usize, name: String, columns: Vec<Col>) -> Result<BuiltNode> {
         if let Some(query) = self.cte_queries.get_mut(index).and_then(Option::take) {
-            if !query.free().is_empty() {
+            if !query.free_columns().is_empty() {
                 return Err(Error::unsupported(
                     "a volatile or very large WITH query that refers to the query around it cannot be used more than once",
                     "Write it as a subquery at each place.",
                 ));
             }
-            let mut node = self.apart_from_outer(|planner| planner.query(query, None))?.node;
-            self.compute_once(&mut node);
+            let mut node = self.plan_without_outer_rows(|planner| planner.query(query, None))?.node;
+            self.hoist_constants(&mut node);
             self.cte_nodes[index] = Some(node);
         }
         let rows = self.cte_nodes.get(index).and_then(Option::as_ref).map_or(1.0, |node| node.rows);
-        Ok(leaf(NodeKind::CteScan { cte: crate::plan::CteId(index), name }, &columns, rows))
+        Ok(leaf_node(NodeKind::CteScan { cte: crate::plan::CteId(index), name }, &columns, rows))
     }
 
     fn sort(
@@ -438,10 +447,13 @@ impl Planner {
     ) -> Result<BuiltNode> {
         let order = self.index_order(&keys, &input).filter(|_| self.options.optimizer);
         // The first rows in another order may be any rows of this one.
-        let fits = want.order.is_empty() || order.as_ref().is_some_and(|order| access::satisfied(order, &want.order));
+        let fits =
+            want.order.is_empty() || order.as_ref().is_some_and(|order| access::satisfies_order(order, &want.order));
         let mut limit = want.limit.clone().filter(|_| fits);
-        let ranked =
-            limit.as_ref().filter(|_| conjuncts.is_empty()).and_then(|it| self.limit_ranked(&keys, &mut input, it));
+        let ranked = limit
+            .as_ref()
+            .filter(|_| conjuncts.is_empty())
+            .and_then(|it| self.push_limit_below_rank(&keys, &mut input, it));
         let page = self.take_page(&keys, limit.as_ref());
         if let (Some(distance), Some(page)) = (ranked, &page) {
             let built = self.ranked_page(input, page.clone(), distance, want)?;
@@ -455,7 +467,8 @@ impl Planner {
         let below = match nearest {
             Some(order) => {
                 // Each page has the plan of the first.
-                let expected = page.as_ref().map(|it| self.estimator.limit_rows(&it.size)).or(self.rows_read(want));
+                let expected =
+                    page.as_ref().map(|it| self.estimator.limit_rows(&it.size)).or(self.expected_rows_read(want));
                 Requirements { columns, order, limit: limit.clone(), expected, skipped: 0.0 }
             }
             None => Requirements {
@@ -466,23 +479,24 @@ impl Planner {
                 skipped: want.skipped,
             },
         };
-        let below = below.and_exprs(keys.iter().map(|key| &key.expr));
+        let below = below.with_columns_of(keys.iter().map(|key| &key.expr));
         let mut built = self.build(input, conjuncts, &below)?;
-        if order.as_ref().is_some_and(|order| access::satisfied(&built.order, order)) {
+        if order.as_ref().is_some_and(|order| access::satisfies_order(&built.order, order)) {
             return Ok(built);
         }
-        let page =
-            page.filter(|_| self.nearest_sort(&below.order).is_some() && access::satisfied(&built.order, &below.order));
+        let page = page.filter(|_| {
+            self.nearest_sort(&below.order).is_some() && access::satisfies_order(&built.order, &below.order)
+        });
         if let Some(first) = keys.first() {
-            built = self.first_nearest(built, &below.order, &first.expr)?;
+            built = self.limit_nearest_rows(built, &below.order, &first.expr)?;
         }
         let mut lifted = Vec::with_capacity(keys.len());
         for key in keys {
-            lifted.push(SortKey { expr: self.lift(key.expr, &mut built)?, ..key });
+            lifted.push(SortKey { expr: self.lift_subqueries(key.expr, &mut built)?, ..key });
         }
         let mut slotted = Vec::with_capacity(lifted.len());
         for key in lifted {
-            slotted.push(SortKey { expr: self.slots(key.expr, &built.layout)?, ..key });
+            slotted.push(SortKey { expr: self.resolve_slots(key.expr, &built.layout)?, ..key });
         }
         if let Some(page) = page {
             (built, limit) = (self.cut_page(built, page, &mut slotted), None);
@@ -495,12 +509,12 @@ impl Planner {
 }
 
 /// An operator without rows, as a placeholder for one that was moved out.
-pub(super) fn nothing() -> Node {
+pub(super) fn placeholder_node() -> Node {
     Node { kind: NodeKind::Values { rows: Vec::new().into() }, types: Vec::new(), rows: 0.0 }
 }
 
 /// Whether a projection can be merged with the one below it without computing anything costly or volatile twice.
-fn may_merge(exprs: &[Expr], inner: &[Expr]) -> bool {
+fn can_merge_projections(exprs: &[Expr], inner: &[Expr]) -> bool {
     let mut uses = vec![0_usize; inner.len()];
     for expr in exprs {
         expr.walk(&mut |part| {
@@ -512,14 +526,13 @@ fn may_merge(exprs: &[Expr], inner: &[Expr]) -> bool {
         });
     }
     let is_free = |expr: &Expr| matches!(expr, Expr::Column { .. } | Expr::Literal { .. } | Expr::Parameter { .. });
-    inner
-        .iter()
-        .zip(uses)
-        .all(|(expr, uses)| is_free(expr) || (uses <= 1 && expr.has_at_most(MAX_MERGED) && !expr.is_volatile()))
+    inner.iter().zip(uses).all(|(expr, uses)| {
+        is_free(expr) || (uses <= 1 && expr.has_at_most_nodes(MAX_MERGED_EXPR_NODES) && !expr.is_volatile())
+    })
 }
 
 /// Replaces slots by the expressions of the projection below.
-pub(super) fn put_in(expr: &mut Expr, inner: &[Expr]) {
+pub(super) fn substitute_projection(expr: &mut Expr, inner: &[Expr]) {
     expr.transform(&mut |part| {
         let Expr::Column { slot, ty } = part else { return };
         let Some(found) = inner.get(*slot) else { return };
@@ -533,7 +546,7 @@ pub(super) fn put_in(expr: &mut Expr, inner: &[Expr]) {
     });
 }
 
-pub(super) fn leaf(kind: NodeKind, columns: &[Col], rows: f64) -> BuiltNode {
+pub(super) fn leaf_node(kind: NodeKind, columns: &[Col], rows: f64) -> BuiltNode {
     BuiltNode {
         node: Node { kind, types: columns.iter().map(|col| col.ty.clone()).collect(), rows },
         layout: columns.iter().map(|col| col.id).collect(),
@@ -542,6 +555,6 @@ pub(super) fn leaf(kind: NodeKind, columns: &[Col], rows: f64) -> BuiltNode {
 }
 
 /// One row without columns, for expressions that see none.
-pub(super) fn no_row() -> BuiltNode {
-    leaf(NodeKind::Values { rows: vec![Vec::new()].into() }, &[], 1.0)
+pub(super) fn single_empty_row() -> BuiltNode {
+    leaf_node(NodeKind::Values { rows: vec![Vec::new()].into() }, &[], 1.0)
 }

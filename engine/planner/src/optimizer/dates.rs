@@ -14,17 +14,19 @@ pub(super) fn compare_as_dates(condition: &mut Expr) -> bool {
     let mut found = false;
     condition.transform(&mut |part| {
         let Expr::Compare { op, left, right } = &*part else { return };
-        if let Some(rounded) = rounded(*op, left, right).or_else(|| rounded(op.flip(), right, left)) {
+        if let Some(rounded) =
+            compare_with_rounded_date(*op, left, right).or_else(|| compare_with_rounded_date(op.flip(), right, left))
+        {
             (*part, found) = (rounded, true);
         }
     });
     found
 }
 
-fn rounded(op: CompareOp, cast: &Expr, time: &Expr) -> Option<Expr> {
+fn compare_with_rounded_date(op: CompareOp, cast: &Expr, time: &Expr) -> Option<Expr> {
     let Expr::Cast { input: day, to: Type::Timestamp(_) | Type::Timestamptz(_), .. } = cast else { return None };
     let is_date = matches!(**day, Expr::Column { .. }) && *day.ty() == Type::Date;
-    if !is_date || !columns_of(time).is_empty() || !time.is_harmless() {
+    if !is_date || !columns_of(time).is_empty() || !time.is_safe_for_estimate() {
         return None;
     }
     let bound = |op| {

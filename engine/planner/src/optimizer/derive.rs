@@ -11,10 +11,10 @@ use crate::plan::analysis::safety::has_subquery;
 use crate::plan::{CompareOp, Expr};
 
 /// Alternatives with more terms are left alone: comparing the terms takes quadratic time.
-const MAX_TERMS: usize = 32;
+const MAX_TERMS_PER_ALTERNATIVE: usize = 32;
 
 /// The condition with those that follow from it, and whether any do.
-pub(super) fn with_derived(condition: Expr) -> (Expr, bool) {
+pub(super) fn add_derived_conditions(condition: Expr) -> (Expr, bool) {
     if !condition.any(&mut |part| matches!(part, Expr::Or(_))) {
         return (condition, false);
     }
@@ -22,7 +22,7 @@ pub(super) fn with_derived(condition: Expr) -> (Expr, bool) {
     for conjunct in conjuncts_of(condition) {
         match conjunct {
             Expr::Or(parts) if parts.iter().any(|part| matches!(part, Expr::And(_))) => {
-                let found = factored(parts);
+                let found = factor_common_terms(parts);
                 derived |= !matches!(found.as_slice(), [Expr::Or(_)]);
                 all.extend(found);
             }
@@ -33,16 +33,16 @@ pub(super) fn with_derived(condition: Expr) -> (Expr, bool) {
 }
 
 /// The terms that all alternatives have, the lists of values that they allow, and then the rest of them.
-fn factored(parts: Vec<Expr>) -> Vec<Expr> {
+fn factor_common_terms(parts: Vec<Expr>) -> Vec<Expr> {
     let mut alternatives: Vec<Vec<Expr>> = parts.into_iter().map(conjuncts_of).collect();
     let mut found = Vec::new();
-    if alternatives.iter().all(|terms| terms.len() <= MAX_TERMS) {
+    if alternatives.iter().all(|terms| terms.len() <= MAX_TERMS_PER_ALTERNATIVE) {
         let is_common = |term: &&Expr| {
             !term.is_volatile() && !has_subquery(term) && alternatives.iter().all(|it| it.contains(term))
         };
         found.extend(alternatives.first().into_iter().flatten().filter(is_common).cloned());
         alternatives.iter_mut().for_each(|terms| terms.retain(|term| !found.contains(term)));
-        found.extend(value_lists(&alternatives));
+        found.extend(derive_in_lists(&alternatives));
     }
     if alternatives.iter().all(|terms| !terms.is_empty()) {
         found.push(Expr::Or(alternatives.into_iter().map(Expr::and).collect()));
@@ -52,11 +52,15 @@ fn factored(parts: Vec<Expr>) -> Vec<Expr> {
 
 /// `column IN (...)` for the columns that each alternative sets equal to a constant. A scan reads all combinations of the
 /// lists, so they end where those would be too many.
-fn value_lists(alternatives: &[Vec<Expr>]) -> Vec<Expr> {
+fn derive_in_lists(alternatives: &[Vec<Expr>]) -> Vec<Expr> {
     let (mut lists, mut combinations) = (Vec::new(), 1_usize);
-    for (column, _) in alternatives.first().into_iter().flatten().filter_map(fixed) {
+    for (column, _) in alternatives.first().into_iter().flatten().filter_map(as_column_equals_constant) {
         let value_in = |terms: &Vec<Expr>| {
-            terms.iter().filter_map(fixed).find(|(other, _)| *other == column).map(|(_, value)| value.clone())
+            terms
+                .iter()
+                .filter_map(as_column_equals_constant)
+                .find(|(other, _)| *other == column)
+                .map(|(_, value)| value.clone())
         };
         let Some(mut list) = alternatives.iter().map(value_in).collect::<Option<Vec<Expr>>>() else { continue };
         list.dedup();
@@ -70,7 +74,7 @@ fn value_lists(alternatives: &[Vec<Expr>]) -> Vec<Expr> {
 }
 
 /// The two sides of `column = constant`.
-pub(super) fn fixed(term: &Expr) -> Option<(&Expr, &Expr)> {
+pub(super) fn as_column_equals_constant(term: &Expr) -> Option<(&Expr, &Expr)> {
     let Expr::Compare { op: CompareOp::Eq, left, right } = term else { return None };
     let is_column = |side: &Expr| match side {
         Expr::Cast { input, to, .. } => {

@@ -6,11 +6,11 @@
 
 use super::OptimizerOptions;
 use crate::catalog::{Index, Table, TableId};
-use crate::plan::choices::{PlanChoices, RuleSet, VaryingEstimate};
+use crate::plan::choices::{ParameterDependentEstimate, PlanChoices, RuleSet};
 use crate::plan::cost::{self, ScanCosts};
 use crate::plan::logical::{Col, ColId, columns_of, renumber};
 use crate::plan::{CompareOp, Expr};
-use crate::statistics::{ColumnStatistics, ColumnTest, ColumnTests, EstimateInputs, TableStatistics, constant};
+use crate::statistics::{ColumnStatistics, ColumnTest, ColumnTests, EstimateInputs, TableStatistics, known_value};
 use quorate_sort::IndirectSort;
 use quorate_types::{Category, Type, Value, row};
 use std::cell::{Cell, RefCell};
@@ -18,11 +18,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Rows of a table without statistics beside one that has them: a large one would have been analyzed, too.
-const FEW_ROWS: f64 = 1_000.0;
+const UNANALYZED_TABLE_ROWS: f64 = 1_000.0;
 /// Sample rows that must pass for their share to count by itself.
-const ENOUGH_HITS: usize = 5;
+const MIN_SAMPLE_MATCHES: usize = 5;
 /// Distinct values of an expression, unless its columns have fewer.
-const COMPUTED_VALUES: f64 = 200.0;
+const DEFAULT_EXPR_DISTINCT_VALUES: f64 = 200.0;
 
 /// A table as estimates see it.
 #[derive(Clone)]
@@ -32,21 +32,21 @@ pub(super) struct TableProfile {
 }
 
 impl TableProfile {
-    pub(super) fn prices(&self) -> ScanCosts {
-        self.statistics
-            .as_ref()
-            .map_or(ScanCosts::GUESSED, |statistics| ScanCosts::measured(statistics.rows, statistics.width))
+    pub(super) fn scan_costs(&self) -> ScanCosts {
+        self.statistics.as_ref().map_or(ScanCosts::WITHOUT_STATISTICS, |statistics| {
+            ScanCosts::from_statistics(statistics.rows, statistics.width)
+        })
     }
 
     /// The number of distinct values of the first `count` columns of an index.
-    pub(super) fn prefix_values(&self, index: &Index, count: usize) -> Option<f64> {
+    pub(super) fn distinct_prefix_values(&self, index: &Index, count: usize) -> Option<f64> {
         self.statistics.as_ref()?.prefixes.get(&index.id)?.get(count.checked_sub(1)?).copied()
     }
 }
 
 /// The table column that a column id stands for.
 #[derive(Clone)]
-struct Origin {
+struct ColumnOrigin {
     /// The rows of the table.
     rows: f64,
     distinct: f64,
@@ -65,8 +65,8 @@ pub(super) struct Estimator {
     /// The version of the source before the first table was asked for.
     version: u64,
     tables: RefCell<BTreeMap<TableId, (Arc<Table>, u64, TableProfile)>>,
-    origins: RefCell<BTreeMap<ColId, Origin>>,
-    varying: RefCell<Vec<VaryingEstimate>>,
+    origins: RefCell<BTreeMap<ColId, ColumnOrigin>>,
+    varying: RefCell<Vec<ParameterDependentEstimate>>,
     /// Whether anything other than a unique key is read.
     pub scans: Cell<bool>,
     /// Estimates decide between indexes, or about a join.
@@ -113,8 +113,8 @@ impl Estimator {
             };
             let rows = match &statistics {
                 Some(statistics) => (statistics.rows + known.growth).max(1.0),
-                None if self.is_informed => known.growth.max(FEW_ROWS),
-                None => cost::TABLE_ROWS,
+                None if self.is_informed => known.growth.max(UNANALYZED_TABLE_ROWS),
+                None => cost::DEFAULT_TABLE_ROWS,
             };
             (table.clone(), known.epoch, TableProfile { rows, statistics })
         });
@@ -127,11 +127,11 @@ impl Estimator {
         for (col, column) in columns.iter().zip(&table.columns) {
             let statistics = profile.statistics.as_ref().and_then(|it| it.columns.get(&column.id)).cloned();
             let distinct = match &statistics {
-                _ if table.unique_over(&[column.id]).is_some() => profile.rows,
+                _ if table.unique_index_over(&[column.id]).is_some() => profile.rows,
                 Some(statistics) => statistics.distinct,
-                None => profile.rows * cost::ONE_VALUE,
+                None => profile.rows * cost::DEFAULT_EQUALITY_SELECTIVITY,
             };
-            origins.insert(col.id, Origin { rows: profile.rows, distinct: distinct.max(1.0), statistics });
+            origins.insert(col.id, ColumnOrigin { rows: profile.rows, distinct: distinct.max(1.0), statistics });
         }
     }
 
@@ -143,8 +143,8 @@ impl Estimator {
     }
 
     /// Notes that a new column has another value in each of so many rows.
-    pub(super) fn note_key(&self, id: ColId, rows: f64) {
-        self.origins.borrow_mut().insert(id, Origin { rows, distinct: rows, statistics: None });
+    pub(super) fn note_unique_column(&self, id: ColId, rows: f64) {
+        self.origins.borrow_mut().insert(id, ColumnOrigin { rows, distinct: rows, statistics: None });
     }
 
     /// Whether some table of the statement has statistics, real or randomly drawn.
@@ -161,100 +161,104 @@ impl Estimator {
     pub(super) fn hide_values(&self, columns: &[ColId]) {
         let mut origins = self.origins.borrow_mut();
         for id in columns {
-            if let Some(Origin { statistics: Some(statistics), .. }) = origins.get_mut(id) {
+            if let Some(ColumnOrigin { statistics: Some(statistics), .. }) = origins.get_mut(id) {
                 *statistics = Arc::new(statistics.without_values());
             }
         }
     }
 
-    fn origin(&self, expr: &Expr) -> Option<Origin> {
+    fn origin(&self, expr: &Expr) -> Option<ColumnOrigin> {
         self.origins.borrow().get(&column_of(expr)?).cloned()
     }
 
     /// Whether the expression is a column of an analyzed table.
-    pub(super) fn is_measured(&self, expr: &Expr) -> bool {
+    pub(super) fn has_column_statistics(&self, expr: &Expr) -> bool {
         self.origin(expr).is_some_and(|origin| origin.statistics.is_some())
     }
 
     /// The number of distinct values of a column in its table.
-    pub(super) fn distinct(&self, expr: &Expr) -> Option<f64> {
+    pub(super) fn distinct_values(&self, expr: &Expr) -> Option<f64> {
         self.origin(expr).map(|origin| origin.distinct)
     }
 
     /// The share of a column's rows that are not NULL.
-    pub(super) fn present(&self, expr: &Expr) -> f64 {
+    pub(super) fn non_null_fraction(&self, expr: &Expr) -> f64 {
         1.0 - self.origin(expr).and_then(|origin| origin.statistics).map_or(0.0, |statistics| statistics.nulls)
     }
 
     /// The groups that `rows` rows make by these keys.
-    pub(super) fn groups<'e>(&self, keys: impl IntoIterator<Item = &'e Expr>, rows: f64) -> f64 {
+    pub(super) fn estimate_groups<'e>(&self, keys: impl IntoIterator<Item = &'e Expr>, rows: f64) -> f64 {
         let origins = self.origins.borrow();
         let values = |key: &Expr| match column_of(key).and_then(|id| origins.get(&id)) {
             Some(origin) => origin.distinct,
             None => {
-                let of = |id: &ColId| origins.get(id).map_or(COMPUTED_VALUES, |origin| origin.distinct);
-                columns_of(key).iter().map(of).product::<f64>().min(COMPUTED_VALUES)
+                let of = |id: &ColId| origins.get(id).map_or(DEFAULT_EXPR_DISTINCT_VALUES, |origin| origin.distinct);
+                columns_of(key).iter().map(of).product::<f64>().min(DEFAULT_EXPR_DISTINCT_VALUES)
             }
         };
         keys.into_iter().map(values).product::<f64>().min(rows).max(1.0)
     }
 
     /// The value of LIMIT or OFFSET, if it is known.
-    pub(super) fn count(&self, count: &Expr) -> Option<f64> {
+    pub(super) fn known_row_count(&self, count: &Expr) -> Option<f64> {
         if self.is_informed && !count.is_immutable() && ColumnTest::value(count).is_some() {
-            self.note_varying(VaryingEstimate::Count(count.clone()));
+            self.note_varying_estimate(ParameterDependentEstimate::Count(count.clone()));
         }
         let evaluator = self.knowledge.evaluator.as_deref().filter(|_| self.is_informed);
-        constant(count, evaluator)?.as_f64().map(|count| count.max(0.0))
+        known_value(count, evaluator)?.as_f64().map(|count| count.max(0.0))
     }
 
     /// The rows that a LIMIT asks for.
     pub(super) fn limit_rows(&self, limit: &Expr) -> f64 {
-        self.count(limit).map_or(cost::DEFAULT_LIMIT_ROWS, |rows| rows.max(1.0))
+        self.known_row_count(limit).map_or(cost::DEFAULT_LIMIT_ROWS, |rows| rows.max(1.0))
     }
 
-    fn note_varying(&self, new: VaryingEstimate) {
+    fn note_varying_estimate(&self, new: ParameterDependentEstimate) {
         let mut varying = self.varying.borrow_mut();
-        let is_known = |known: &VaryingEstimate| match (known, &new) {
-            (VaryingEstimate::Rows(known), VaryingEstimate::Rows(new)) => {
+        let is_known = |known: &ParameterDependentEstimate| match (known, &new) {
+            (ParameterDependentEstimate::Rows(known), ParameterDependentEstimate::Rows(new)) => {
                 Arc::ptr_eq(&known.column, &new.column) && known.tests == new.tests
             }
-            (VaryingEstimate::Count(known), VaryingEstimate::Count(new)) => known == new,
+            (ParameterDependentEstimate::Count(known), ParameterDependentEstimate::Count(new)) => known == new,
             _ => false,
         };
-        if varying.len() < PlanChoices::MOST_VARYING && !varying.iter().any(is_known) {
+        if varying.len() < PlanChoices::MAX_VARYING_ESTIMATES && !varying.iter().any(is_known) {
             varying.push(new);
         }
     }
 
     /// The share of rows with the columns `local` that satisfy all conjuncts. Other columns count as unknown values.
-    pub(super) fn share<'e>(&self, conjuncts: impl IntoIterator<Item = &'e Expr>, local: &BTreeSet<ColId>) -> f64 {
-        self.share_of(&conjuncts.into_iter().collect::<Vec<_>>(), local)
+    pub(super) fn selectivity<'e>(
+        &self,
+        conjuncts: impl IntoIterator<Item = &'e Expr>,
+        local: &BTreeSet<ColId>,
+    ) -> f64 {
+        self.conjuncts_selectivity(&conjuncts.into_iter().collect::<Vec<_>>(), local)
     }
 
-    fn share_of(&self, conjuncts: &[&Expr], local: &BTreeSet<ColId>) -> f64 {
+    fn conjuncts_selectivity(&self, conjuncts: &[&Expr], local: &BTreeSet<ColId>) -> f64 {
         let mut by_column: BTreeMap<ColId, ColumnTests> = BTreeMap::new();
         let mut share: f64 = 1.0;
         for conjunct in conjuncts {
-            match self.test(conjunct, local) {
+            match self.as_column_test(conjunct, local) {
                 Some((id, mut own)) => match by_column.get_mut(&id) {
                     Some(known) => known.tests.append(&mut own.tests),
                     None => drop(by_column.insert(id, own)),
                 },
-                None => share *= self.other_share(conjunct, local),
+                None => share *= self.fallback_selectivity(conjunct, local),
             }
         }
         for tests in by_column.into_values() {
-            share *= tests.share(self.knowledge.evaluator.as_deref());
-            if tests.varies() {
-                self.note_varying(VaryingEstimate::Rows(tests));
+            share *= tests.selectivity(self.knowledge.evaluator.as_deref());
+            if tests.varies_with_parameters() {
+                self.note_varying_estimate(ParameterDependentEstimate::Rows(tests));
             }
         }
         share
     }
 
     /// The condition as a test of a column that has statistics.
-    fn test(&self, conjunct: &Expr, local: &BTreeSet<ColId>) -> Option<(ColId, ColumnTests)> {
+    fn as_column_test(&self, conjunct: &Expr, local: &BTreeSet<ColId>) -> Option<(ColId, ColumnTests)> {
         let is_value = |expr: &Expr| columns_of(expr).is_disjoint(local);
         let compared = |op: CompareOp, value: &Expr| match op {
             CompareOp::Eq => Some(ColumnTest::one_of(std::slice::from_ref(value))),
@@ -284,16 +288,16 @@ impl Estimator {
     }
 
     /// The share of a condition that is no test of a column with statistics.
-    fn other_share(&self, conjunct: &Expr, local: &BTreeSet<ColId>) -> f64 {
-        let share = |part: &Expr| self.share_of(&[part], local);
+    fn fallback_selectivity(&self, conjunct: &Expr, local: &BTreeSet<ColId>) -> f64 {
+        let share = |part: &Expr| self.conjuncts_selectivity(&[part], local);
         let opposite = |part: &Expr| (1.0 - share(part)).max(0.001);
         match conjunct {
             Expr::Literal { value, .. } => f64::from(u8::from(value.is_true())),
-            Expr::And(parts) => self.share(parts, local),
-            _ if !self.has_statistics() => cost::share(conjunct),
+            Expr::And(parts) => self.selectivity(parts, local),
+            _ if !self.has_statistics() => cost::default_selectivity(conjunct),
             Expr::Or(parts) => 1.0 - parts.iter().map(|part| 1.0 - share(part)).product::<f64>(),
             Expr::Not(input) | Expr::IsTruth { input, value: Some(true), negated: true } => opposite(input),
-            Expr::IsNull { input, negated: true } => self.present(input),
+            Expr::IsNull { input, negated: true } => self.non_null_fraction(input),
             Expr::InList { input, list, negated: true } if list.len() <= 100 => {
                 opposite(&Expr::InList { input: input.clone(), list: list.clone(), negated: false })
             }
@@ -304,20 +308,22 @@ impl Estimator {
                     first.map_or(1.0, |(left, right)| share(&Expr::compare(*op, left.clone(), right.clone())))
                 }
                 (CompareOp::Ne, left, right) => opposite(&Expr::compare(CompareOp::Eq, left.clone(), right.clone())),
-                (CompareOp::Eq, left, right) => match (self.distinct(left), self.distinct(right)) {
+                (CompareOp::Eq, left, right) => match (self.distinct_values(left), self.distinct_values(right)) {
                     (Some(one), Some(other)) => 1.0 / one.max(other),
-                    _ => 1.0 / COMPUTED_VALUES,
+                    _ => 1.0 / DEFAULT_EXPR_DISTINCT_VALUES,
                 },
                 // A bound on an aggregate usually asks for the outliers.
-                (_, left, right) if self.origin(left).or(self.origin(right)).is_none() => cost::ONE_VALUE,
-                _ => cost::share(conjunct),
+                (_, left, right) if self.origin(left).or(self.origin(right)).is_none() => {
+                    cost::DEFAULT_EQUALITY_SELECTIVITY
+                }
+                _ => cost::default_selectivity(conjunct),
             },
-            other => cost::share(other),
+            other => cost::default_selectivity(other),
         }
     }
 
     /// The share of a table's rows that satisfy its conjuncts, by trying them on the sample; `None` if that adds nothing.
-    pub(super) fn sampled_share(&self, table: &Table, columns: &[Col], conjuncts: &[Expr]) -> Option<f64> {
+    pub(super) fn sampled_selectivity(&self, table: &Table, columns: &[Col], conjuncts: &[Expr]) -> Option<f64> {
         let statistics = self.tables.borrow().get(&table.id)?.2.statistics.clone()?;
         let local: BTreeSet<ColId> = columns.iter().map(|col| col.id).collect();
         let stored = |id: &ColId| {
@@ -325,11 +331,11 @@ impl Estimator {
             let is_sampled = statistics.columns.get(&column.id)?.is_sampled;
             is_sampled.then(|| (column.id.0, column.ty.clone()))
         };
-        let is_tried = |it: &&Expr| it.is_harmless() && columns_of(it).iter().all(|id| stored(id).is_some());
+        let is_tried = |it: &&Expr| it.is_safe_for_estimate() && columns_of(it).iter().all(|id| stored(id).is_some());
         let (tried, others): (Vec<&Expr>, Vec<&Expr>) = conjuncts.iter().partition(is_tried);
         let read: Vec<ColId> =
             tried.iter().flat_map(|it| columns_of(it)).collect::<BTreeSet<_>>().into_iter().collect();
-        let is_told = |it: &&Expr| !matches!(it, Expr::Like { .. }) && self.test(it, &local).is_some();
+        let is_told = |it: &&Expr| !matches!(it, Expr::Like { .. }) && self.as_column_test(it, &local).is_some();
         if statistics.sample.is_empty() || read.len() <= 1 && tried.iter().all(is_told) {
             return None;
         }
@@ -345,12 +351,12 @@ impl Estimator {
         renumber(&mut condition, &|id| read.binary_search(&id).unwrap_or_default());
         let hits = self.knowledge.evaluator.as_ref()?.count(&condition, &rows)?;
         let (seen, one) = (hits as f64 / rows.len() as f64, 1.0 / rows.len() as f64);
-        let share = match hits >= ENOUGH_HITS || rows.len() as f64 >= statistics.rows {
+        let share = match hits >= MIN_SAMPLE_MATCHES || rows.len() as f64 >= statistics.rows {
             true => seen.max(one),
             // Few hits only bound the share.
-            false => self.share_of(&tried, &local).clamp(seen / 3.0, 2.0 * seen + one),
+            false => self.conjuncts_selectivity(&tried, &local).clamp(seen / 3.0, 2.0 * seen + one),
         };
-        Some(share * self.share_of(&others, &local))
+        Some(share * self.conjuncts_selectivity(&others, &local))
     }
 }
 

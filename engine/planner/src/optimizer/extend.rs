@@ -1,7 +1,7 @@
 //! Computed columns and set-returning functions of the select list.
 
 use super::build::{BuiltNode, Planner, Requirements};
-use super::limit::first_rows;
+use super::limit::apply_early_limit;
 use crate::plan::analysis::safety::{has_effects, has_subquery};
 use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
@@ -22,21 +22,21 @@ impl Planner {
         let own: BTreeSet<ColId> = columns.iter().map(|(col, _)| col.id).collect();
         let (mut down, mut here) = (Vec::new(), Vec::new());
         for mut conjunct in conjuncts {
-            repeat_cheap(&mut conjunct, &columns);
+            inline_cheap_columns(&mut conjunct, &columns);
             if columns_of(&conjunct).is_disjoint(&own) { down.push(conjunct) } else { here.push(conjunct) }
         }
-        let used = Requirements::columns(want.columns.clone()).and_exprs(&here).columns;
+        let used = Requirements::columns(want.columns.clone()).with_columns_of(&here).columns;
         // A volatile expression runs even if its value is not read.
         let is_needed = |(col, expr): &(Col, Expr)| used.contains(&col.id) || has_effects(expr);
         let columns: Vec<(Col, Expr)> = columns.into_iter().filter(is_needed).collect();
         let mut below = Requirements {
             columns: used.iter().filter(|id| !own.contains(id)).copied().collect(),
-            order: want.order.iter().map(|(id, descending)| (renamed(*id, &columns), *descending)).collect(),
+            order: want.order.iter().map(|(id, descending)| (source_column(*id, &columns), *descending)).collect(),
             limit: want.limit.clone().filter(|_| here.is_empty()),
             expected: want.expected.filter(|_| here.is_empty() || self.nearest_sort(&want.order).is_some()),
             skipped: want.skipped,
         };
-        below = below.and_exprs(columns.iter().map(|(_, expr)| expr));
+        below = below.with_columns_of(columns.iter().map(|(_, expr)| expr));
         if below.order.iter().any(|(id, _)| own.contains(id)) {
             below.order.clear();
             (below.limit, below.expected) = (None, None);
@@ -48,16 +48,17 @@ impl Planner {
         // Further sort keys may choose any row at the distance of the last one, so a vector search must not be cut there.
         let has_ties = self.nearest_sort(&below.order).is_some_and(|sort| sort.has_ties());
         if !has_ties && columns.iter().any(|(_, expr)| expr.is_volatile() || has_subquery(expr)) {
-            built = first_rows(built, &below, self.rows_read(&below));
+            built = apply_early_limit(built, &below, self.expected_rows_read(&below));
         }
         // Rows in the order of a column are in the order of its copy.
         for key in &mut built.order {
-            key.0 = want.order.iter().map(|(id, _)| *id).find(|id| renamed(*id, &columns) == key.0).unwrap_or(key.0);
+            key.0 =
+                want.order.iter().map(|(id, _)| *id).find(|id| source_column(*id, &columns) == key.0).unwrap_or(key.0);
         }
         let mut computed = Vec::with_capacity(columns.len());
         for (col, expr) in columns {
             self.estimator.note_copy(col.id, &expr);
-            let lifted = self.lift(expr, &mut built)?;
+            let lifted = self.lift_subqueries(expr, &mut built)?;
             computed.push((col, lifted));
         }
         let mut exprs = Vec::new();
@@ -72,7 +73,7 @@ impl Planner {
             }
         }
         for (col, expr) in computed {
-            exprs.push(self.slots(expr, &built.layout)?);
+            exprs.push(self.resolve_slots(expr, &built.layout)?);
             types.push(col.ty);
             layout.push(col.id);
         }
@@ -92,36 +93,36 @@ impl Planner {
             .into_iter()
             .partition(|conjunct| columns_of(conjunct).is_disjoint(&own) && !conjunct.is_volatile());
         let below = Requirements::columns(want.columns.clone())
-            .and_exprs(&here)
-            .and_exprs(functions.iter().flat_map(|(_, _, args)| args));
+            .with_columns_of(&here)
+            .with_columns_of(functions.iter().flat_map(|(_, _, args)| args));
         let mut built = self.build(input, down, &below)?;
         let mut calls = Vec::with_capacity(functions.len());
         let mut added = Vec::with_capacity(functions.len());
         for (col, function, args) in functions {
             let mut lifted = Vec::with_capacity(args.len());
             for arg in args {
-                lifted.push(self.lift(arg, &mut built)?);
+                lifted.push(self.lift_subqueries(arg, &mut built)?);
             }
             calls.push((function, lifted));
             added.push(col);
         }
         let mut slotted = Vec::with_capacity(calls.len());
         for (function, args) in calls {
-            slotted.push((function, self.all_slots(args, &built.layout)?));
+            slotted.push((function, self.resolve_all_slots(args, &built.layout)?));
         }
         let mut types = built.node.types.clone();
         let mut layout = built.layout;
         types.extend(added.iter().map(|col| col.ty.clone()));
         layout.extend(added.iter().map(|col| col.id));
-        let rows = built.node.rows * cost::FUNCTION_ROWS;
+        let rows = built.node.rows * cost::DEFAULT_FUNCTION_ROWS;
         let kind = NodeKind::ProjectSet { input: Box::new(built.node), functions: slotted };
         self.filter(BuiltNode { node: Node { kind, types, rows }, layout, order: built.order }, here)
     }
 }
 
 /// The column that a computed column is a copy of; the column itself if it is none.
-fn renamed(id: ColId, columns: &[(Col, Expr)]) -> ColId {
-    meter::step(columns.len() / 16);
+fn source_column(id: ColId, columns: &[(Col, Expr)]) -> ColId {
+    meter::spend_or_unwind(columns.len() / 16);
     columns
         .iter()
         .find_map(|(col, expr)| match expr {
@@ -132,10 +133,10 @@ fn renamed(id: ColId, columns: &[(Col, Expr)]) -> ColId {
 }
 
 /// Puts the definitions of computed columns into a condition where that costs nothing.
-fn repeat_cheap(conjunct: &mut Expr, columns: &[(Col, Expr)]) {
+fn inline_cheap_columns(conjunct: &mut Expr, columns: &[(Col, Expr)]) {
     conjunct.transform(&mut |part| {
         let Expr::Column { slot, .. } = part else { return };
-        meter::step(columns.len() / 16);
+        meter::spend_or_unwind(columns.len() / 16);
         let definition = columns.iter().find(|(col, _)| col.id == *slot).map(|(_, expr)| expr);
         if let Some(definition @ (Expr::Column { .. } | Expr::Literal { .. } | Expr::Parameter { .. })) = definition {
             *part = definition.clone();

@@ -1,7 +1,7 @@
 //! Several MIN and MAX of one table become one aggregate each, if each can then read a single row of an index.
 
 use super::build::Planner;
-use super::derive::fixed;
+use super::derive::as_column_equals_constant;
 use super::rewrite::conjuncts_of;
 use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::OptimizerRule;
@@ -10,12 +10,12 @@ use crate::plan::{AggregateCall, AggregateFunction, Expr, JoinKind};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// More aggregates than this share one scan.
-const MAX_PROBES: usize = 8;
+const MAX_MIN_MAX_PROBES: usize = 8;
 
 impl Planner {
     /// The aggregates as a join of one row each; `None` if one of them would have to scan.
-    pub(super) fn extremes_apart(&mut self, input: &Rel, aggregates: &[(Col, AggregateCall)]) -> Option<Rel> {
-        if !self.allows(OptimizerRule::MinMax) || !(2..=MAX_PROBES).contains(&aggregates.len()) {
+    pub(super) fn split_min_max_aggregates(&mut self, input: &Rel, aggregates: &[(Col, AggregateCall)]) -> Option<Rel> {
+        if !self.allows(OptimizerRule::MinMax) || !(2..=MAX_MIN_MAX_PROBES).contains(&aggregates.len()) {
             return None;
         }
         let ordered = ordered_columns(input)?;
@@ -29,7 +29,8 @@ impl Planner {
             return None;
         }
         let alone = aggregates.iter().cloned().map(|(col, mut call)| {
-            let ids: BTreeMap<ColId, ColId> = input.made().into_iter().map(|id| (id, self.new_col())).collect();
+            let ids: BTreeMap<ColId, ColId> =
+                input.produced_columns().into_iter().map(|id| (id, self.new_col())).collect();
             let new = |id| ids.get(&id).copied().unwrap_or(id);
             let mut input = Box::new(input.clone());
             input.renumber(&new);
@@ -50,13 +51,13 @@ fn ordered_columns(input: &Rel) -> Option<BTreeSet<ColId>> {
         other => (other, Vec::new()),
     };
     let Rel::Table { table, columns, lock: None, .. } = rel else { return None };
-    let equal = conditions.iter().map(|condition| columns_of(fixed(condition)?.0).pop_first());
+    let equal = conditions.iter().map(|condition| columns_of(as_column_equals_constant(condition)?.0).pop_first());
     let equal: BTreeSet<ColId> = equal.collect::<Option<_>>()?;
     let next_key = table
         .all_indexes()
         .filter(|index| index.ready && index.key_version == 0 && index.predicate.is_none())
         .filter_map(|index| {
-            let id = |at: usize| Some(columns[table.place(index.columns.get(at)?.column)?].id);
+            let id = |at: usize| Some(columns[table.column_position(index.columns.get(at)?.column)?].id);
             (0..equal.len()).all(|at| id(at).is_some_and(|id| equal.contains(&id))).then(|| id(equal.len()))?
         });
     Some(next_key.collect())

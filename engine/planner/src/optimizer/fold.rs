@@ -12,14 +12,14 @@ use quorate_types::{Type, Value};
 
 /// Folds an expression whose parts are folded already.
 pub(super) fn fold(expr: &mut Expr) {
-    if let Some(folded) = folded(expr) {
+    if let Some(folded) = try_fold(expr) {
         *expr = folded;
     }
 }
 
 /// Folds a condition on rows: one that cannot be true is FALSE.
 pub(super) fn fold_condition(condition: &mut Expr) {
-    let never = |part: &Expr| matches!(truth(part), Some(None | Some(false)));
+    let never = |part: &Expr| matches!(literal_truth_value(part), Some(None | Some(false)));
     let is_false = match &*condition {
         Expr::And(parts) => parts.iter().any(never),
         other => never(other),
@@ -45,7 +45,7 @@ fn is_leaf(expr: &Expr) -> bool {
 }
 
 /// The truth value of a literal: `Some(None)` is NULL.
-fn truth(expr: &Expr) -> Option<Option<bool>> {
+fn literal_truth_value(expr: &Expr) -> Option<Option<bool>> {
     match expr {
         Expr::Literal { value: Value::Null, .. } => Some(None),
         Expr::Literal { value: Value::Bool(value), .. } => Some(Some(*value)),
@@ -53,7 +53,7 @@ fn truth(expr: &Expr) -> Option<Option<bool>> {
     }
 }
 
-fn folded(expr: &mut Expr) -> Option<Expr> {
+fn try_fold(expr: &mut Expr) -> Option<Expr> {
     let null = |ty: &Type| Some(Expr::null(ty.clone()));
     match expr {
         Expr::Compare { left, right, .. } if is_null(left) || is_null(right) => null(&Type::Bool),
@@ -67,10 +67,12 @@ fn folded(expr: &mut Expr) -> Option<Expr> {
             null(&Type::Bool)
         }
         Expr::InList { input, list, .. } if is_null(input) && !list.is_empty() => null(&Type::Bool),
-        Expr::Not(input) => truth(input)?.map_or_else(|| null(&Type::Bool), |value| Some(Expr::bool(!value))),
+        Expr::Not(input) => {
+            literal_truth_value(input)?.map_or_else(|| null(&Type::Bool), |value| Some(Expr::bool(!value)))
+        }
         Expr::IsNull { input, negated } if is_null(input) => Some(Expr::bool(!*negated)),
-        Expr::And(parts) => connected(parts, false),
-        Expr::Or(parts) => connected(parts, true),
+        Expr::And(parts) => fold_and_or(parts, false),
+        Expr::Or(parts) => fold_and_or(parts, true),
         // Constants are computed in any case, and may fail.
         Expr::Call { function, args, .. }
             if **function == syntax::NULLIF && (is_null(&args[1]) || is_null(&args[0]) && depends_on_row(&args[1])) =>
@@ -91,11 +93,11 @@ fn folded(expr: &mut Expr) -> Option<Expr> {
 }
 
 /// AND or OR, which `decides` settles and the opposite leaves as it is.
-fn connected(parts: &mut Vec<Expr>, decides: bool) -> Option<Expr> {
-    if parts.iter().any(|part| truth(part) == Some(Some(decides))) {
+fn fold_and_or(parts: &mut Vec<Expr>, decides: bool) -> Option<Expr> {
+    if parts.iter().any(|part| literal_truth_value(part) == Some(Some(decides))) {
         return Some(Expr::bool(decides));
     }
-    parts.retain(|part| truth(part) != Some(Some(!decides)));
+    parts.retain(|part| literal_truth_value(part) != Some(Some(!decides)));
     match parts.len() {
         0 => Some(Expr::bool(!decides)),
         1 => Some(parts.remove(0)),

@@ -4,7 +4,7 @@
 //!
 //! A limit without numbers is a fence: the rows below are made as if they were asked for alone.
 
-use super::build::{BuiltNode, Planner, Requirements, nothing};
+use super::build::{BuiltNode, Planner, Requirements, placeholder_node};
 use super::scan::access;
 use super::scan::nearest_page::LimitOffset;
 use crate::plan::choices::OptimizerRule;
@@ -15,7 +15,7 @@ use quorate_types::error::Result;
 use quorate_types::{Type, Value, row};
 
 /// A smaller OFFSET fetches the rows that it drops, and saves an operator.
-const LONG_OFFSET: f64 = 32.0;
+const MIN_LATE_FETCH_OFFSET: f64 = 32.0;
 
 impl Planner {
     pub(super) fn limit(
@@ -28,25 +28,30 @@ impl Planner {
         want: &Requirements,
     ) -> Result<BuiltNode> {
         let is_fence = limit.is_none() && offset.is_none();
-        let (limit, offset) = (self.lifted_without_columns(limit)?, self.lifted_without_columns(offset)?);
-        let (offset, limit) = (offset.map(|count| self.count_once(count)), limit.map(|count| self.count_once(count)));
+        let (limit, offset) = (self.lift_in_rowless_expr(limit)?, self.lift_in_rowless_expr(offset)?);
+        let (offset, limit) = (
+            offset.map(|count| self.hoist_count_to_init_plan(count)),
+            limit.map(|count| self.hoist_count_to_init_plan(count)),
+        );
         // The order of a vector index passes the fence of a policy: a distance has no effect, and cannot fail.
-        let is_nearest = is_fence && self.is_nearest_of(&want.order, |id| input.shows(id));
+        let is_nearest = is_fence && self.can_provide_nearest_order(&want.order, |id| input.has_visible_column(id));
         let most = match is_fence {
             true => want.limit.clone().filter(|_| conjuncts.is_empty() && (want.order.is_empty() || is_nearest)),
             // The number of rows that tie with the last one is not known in advance.
-            false => most(&limit, &offset).filter(|_| ties.is_empty()),
+            false => limit_plus_offset(&limit, &offset).filter(|_| ties.is_empty()),
         };
         // Which rows are the first is up to the input, whatever order is wanted of them above.
         let wanted = limit.as_ref().map(|limit| self.estimator.limit_rows(limit));
-        let dropped = offset.as_ref().map_or(0.0, |offset| self.estimator.count(offset).unwrap_or(LONG_OFFSET));
-        let fetches_late = dropped >= LONG_OFFSET && ties.is_empty() && self.allows(OptimizerRule::LateFetch);
+        let dropped = offset
+            .as_ref()
+            .map_or(0.0, |offset| self.estimator.known_row_count(offset).unwrap_or(MIN_LATE_FETCH_OFFSET));
+        let fetches_late = dropped >= MIN_LATE_FETCH_OFFSET && ties.is_empty() && self.allows(OptimizerRule::LateFetch);
         let (expected, skipped) = (wanted.map(|rows| rows + dropped), if fetches_late { dropped } else { 0.0 });
         let mut below = Requirements { limit: most, expected, skipped, ..Requirements::columns(want.columns.clone()) };
         if is_nearest {
             (below.order, below.expected) = (want.order.clone(), want.expected);
         }
-        let below = below.and_exprs(conjuncts.iter().chain(ties.iter().map(|key| &key.expr)));
+        let below = below.with_columns_of(conjuncts.iter().chain(ties.iter().map(|key| &key.expr)));
         let outer_page = std::mem::replace(&mut self.page, LimitOffset::of(&input, [&limit, &offset, &below.limit]));
         let built = self.build(input, Vec::new(), &below);
         let is_cut = std::mem::replace(&mut self.page, outer_page).is_some_and(|page| page.is_cut);
@@ -59,13 +64,13 @@ impl Planner {
             return self.filter(built, conjuncts);
         }
         let rows = wanted.map_or(built.node.rows, |wanted| wanted.min(built.node.rows));
-        if fetches_late && fetch_late(&mut built.node, &limit, &offset, rows).is_some() {
-            self.fire(OptimizerRule::LateFetch);
+        if fetches_late && push_limit_below_fetch(&mut built.node, &limit, &offset, rows).is_some() {
+            self.record_rule_fired(OptimizerRule::LateFetch);
             return self.filter(built, conjuncts);
         }
         let mut slotted = Vec::with_capacity(ties.len());
         for key in ties {
-            slotted.push(SortKey { expr: self.slots(key.expr, &built.layout)?, ..key });
+            slotted.push(SortKey { expr: self.resolve_slots(key.expr, &built.layout)?, ..key });
         }
         // A point read that is limited to one row or more needs no limit.
         if let NodeKind::Scan(scan) = &built.node.kind
@@ -83,20 +88,20 @@ impl Planner {
 
     /// A count that only the limit itself could compute becomes an init plan, so that scans and sorts below can use it too. In a
     /// subquery that runs for each row it stays.
-    fn count_once(&mut self, count: Expr) -> Expr {
+    fn hoist_count_to_init_plan(&mut self, count: Expr) -> Expr {
         if count.is_repeatable() || !self.outer.is_empty() {
             return count;
         }
-        self.init_value(count)
+        self.add_init_plan_value(count)
     }
 }
 
 /// Puts LIMIT and OFFSET between the index that `node` reads and the fetch of its rows, if only projections are in
 /// between.
-fn fetch_late(node: &mut Node, limit: &Option<Expr>, offset: &Option<Expr>, rows: f64) -> Option<()> {
+fn push_limit_below_fetch(node: &mut Node, limit: &Option<Expr>, offset: &Option<Expr>, rows: f64) -> Option<()> {
     let scan = match &mut node.kind {
         NodeKind::Project { input, exprs } if !exprs.iter().any(Expr::is_volatile) => {
-            fetch_late(input, limit, offset, rows)?;
+            push_limit_below_fetch(input, limit, offset, rows)?;
             node.rows = rows;
             return Some(());
         }
@@ -104,16 +109,16 @@ fn fetch_late(node: &mut Node, limit: &Option<Expr>, offset: &Option<Expr>, rows
         _ => return None,
     };
     let table = &scan.table;
-    let places = table.key_places(&table.primary);
+    let places = table.key_positions(&table.primary);
     let key_types: Vec<Type> = places.iter().map(|place| table.columns[*place].ty.clone()).collect();
     let index = table.index(scan.index).filter(|index| index.id != table.primary.id)?;
-    if !index.is_decodable() || !key_types.iter().all(row::is_exact_in_key) {
+    if !index.is_decodable() || !key_types.iter().all(row::round_trips_through_key) {
         return None;
     }
     let slots = |types: &[Type], first: usize| -> Vec<Expr> {
         types.iter().enumerate().map(|(at, ty)| Expr::column(first + at, ty.clone())).collect()
     };
-    let Node { types, rows: entries, .. } = std::mem::replace(node, nothing());
+    let Node { types, rows: entries, .. } = std::mem::replace(node, placeholder_node());
     let keys = NodeKind::Scan(Box::new(Scan { columns: places, fetch: false, ..scan.clone() }));
     let input = Box::new(Node { kind: keys, types: key_types.clone(), rows: entries });
     let kind = NodeKind::Limit { input, limit: limit.clone(), offset: offset.clone(), ties: Vec::new() };
@@ -135,8 +140,8 @@ fn fetch_late(node: &mut Node, limit: &Option<Expr>, offset: &Option<Expr>, rows
 }
 
 /// Cuts the rows to the wanted limit if they are already the first ones, so that later operators do no work for others.
-pub(super) fn first_rows(mut built: BuiltNode, want: &Requirements, rows: Option<f64>) -> BuiltNode {
-    let is_first = want.order.is_empty() || access::satisfied(&built.order, &want.order);
+pub(super) fn apply_early_limit(mut built: BuiltNode, want: &Requirements, rows: Option<f64>) -> BuiltNode {
+    let is_first = want.order.is_empty() || access::satisfies_order(&built.order, &want.order);
     let rows = rows.filter(|_| is_first).map_or(built.node.rows, |rows| rows.min(built.node.rows));
     let is_cut = matches!(&built.node.kind, NodeKind::Sort { limit: Some(_), .. } | NodeKind::Limit { .. })
         || matches!(&built.node.kind, NodeKind::Scan(scan) if scan.is_point);
@@ -151,7 +156,7 @@ pub(super) fn first_rows(mut built: BuiltNode, want: &Requirements, rows: Option
 }
 
 /// The rows that LIMIT and OFFSET together read at most.
-fn most(limit: &Option<Expr>, offset: &Option<Expr>) -> Option<Expr> {
+fn limit_plus_offset(limit: &Option<Expr>, offset: &Option<Expr>) -> Option<Expr> {
     let limit = limit.clone().filter(Expr::is_repeatable)?;
     let Some(offset) = offset.clone() else { return Some(limit) };
     let number = |number: i64| Expr::literal(Value::Int8(number), Type::Int8);

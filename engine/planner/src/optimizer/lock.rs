@@ -15,30 +15,30 @@ use crate::catalog::Table;
 use crate::plan::analysis::safety::has_subquery;
 use crate::plan::logical::{Col, ColId, Rel, collect_columns, columns_of, renumber};
 use crate::plan::partition::RouteStep;
-use crate::plan::{Expr, JoinKind, LockRows, LockSpec, MarkedLeaf, Node, NodeKind, RowMark, Scan};
+use crate::plan::{Expr, JoinKind, LockRows, LockSpec, Node, NodeKind, RowMark, RowMarkPartition, Scan};
 use quorate_base::LockWait;
 use quorate_types::error::{Error, Result};
 use quorate_types::meter;
-use quorate_types::stack::descend;
+use quorate_types::stack::recurse_metered;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// A table of FROM that has a lock.
-struct Marked {
+struct LockMarkedTable {
     table: Arc<Table>,
     columns: Vec<Col>,
     alias: String,
     lock: LockSpec,
 }
 
-impl Marked {
+impl LockMarkedTable {
     /// The ids of the columns of the table itself, or of one of its partitions.
     fn ids_of(&self, table: &Table) -> Vec<Option<ColId>> {
         if table.id == self.table.id {
             return self.columns.iter().map(|col| Some(col.id)).collect();
         }
-        meter::step(table.columns.len());
-        table.places_in(&self.table).into_iter().map(|place| Some(self.columns[place?].id)).collect()
+        meter::spend_or_unwind(table.columns.len());
+        table.column_positions_in(&self.table).into_iter().map(|place| Some(self.columns[place?].id)).collect()
     }
 }
 
@@ -57,16 +57,20 @@ impl Planner {
         }
         let skips = tables.iter().any(|marked| marked.lock.wait == LockWait::SkipLocked);
         let limit = want.limit.clone().filter(|_| !skips && !self.options.meets_own_writes);
-        let mut below =
-            Requirements { limit, expected: self.rows_read(want), skipped: 0.0, ..want.clone() }.and_exprs(&condition);
-        let mut carried = self.carried(&tables, (&input, &conjuncts), want);
+        let mut below = Requirements { limit, expected: self.expected_rows_read(want), skipped: 0.0, ..want.clone() }
+            .with_columns_of(&condition);
+        let mut carried = self.columns_needed_for_lock(&tables, (&input, &conjuncts), want);
         let is_lazy = self.options.is_cursor || skips && want.limit.is_none();
         let may_push = tables.len() == 1 && condition.is_none() && !self.options.is_cursor;
         // A scan that locks by itself need not decode the carried columns.
-        if may_push && !carried.is_subset(&below.columns) && is_plain(&input) && !conjuncts.iter().any(has_subquery) {
+        if may_push
+            && !carried.is_subset(&below.columns)
+            && is_single_table_read(&input)
+            && !conjuncts.iter().any(has_subquery)
+        {
             let (mut built, rules) =
-                self.on_trial(|planner| planner.build(input.clone(), conjuncts.clone(), &below))?;
-            if lock_in_scans(&mut built, want, is_lazy) {
+                self.plan_tentatively(|planner| planner.build(input.clone(), conjuncts.clone(), &below))?;
+            if push_locks_into_scans(&mut built, want, is_lazy) {
                 self.fired = self.fired.union(rules);
                 return Ok(built);
             }
@@ -74,7 +78,7 @@ impl Planner {
         let mut recheck = None;
         if is_lazy && condition.is_none() {
             let mut needed = want.columns.clone();
-            recheck = Some(self.recheck_of(&mut input, &mut conjuncts, &mut needed)?);
+            recheck = Some(self.collect_recheck_steps(&mut input, &mut conjuncts, &mut needed)?);
             let locked = tables.iter().flat_map(|marked| &marked.columns).map(|col| col.id);
             carried.extend(locked.filter(|id| needed.contains(id)));
             below.columns.extend(needed);
@@ -82,15 +86,15 @@ impl Planner {
         below.columns.extend(&carried);
         let is_ordered = matches!(input, Rel::Sort { .. });
         let mut built = self.build(input, conjuncts, &below)?;
-        if may_push && lock_in_scans(&mut built, want, is_lazy) {
+        if may_push && push_locks_into_scans(&mut built, want, is_lazy) {
             return Ok(built);
         }
         let locking = Arc::new(LockRows {
             marks: tables.iter().map(|marked| self.row_mark(marked, &carried, &built.layout)).collect::<Result<_>>()?,
-            condition: condition.map(|condition| self.slots(condition, &built.layout)).transpose()?,
+            condition: condition.map(|condition| self.resolve_slots(condition, &built.layout)).transpose()?,
             limit: want.limit.clone().filter(|_| has_order(&built, want)),
             is_ordered,
-            recheck: recheck.map(|steps| self.recheck(steps, &built.layout)).transpose()?,
+            recheck: recheck.map(|steps| self.build_recheck_plan(steps, &built.layout)).transpose()?,
         });
         let (types, rows) = (built.node.types.clone(), built.node.rows);
         built.node = Node { kind: NodeKind::LockRows { input: Box::new(built.node), locking }, types, rows };
@@ -98,12 +102,17 @@ impl Planner {
     }
 
     /// The columns that `LockRows` needs: those that find a stored row, and with SKIP LOCKED all that the query reads of it.
-    fn carried(&self, tables: &[Marked], (input, conjuncts): (&Rel, &[Expr]), want: &Requirements) -> BTreeSet<ColId> {
+    fn columns_needed_for_lock(
+        &self,
+        tables: &[LockMarkedTable],
+        (input, conjuncts): (&Rel, &[Expr]),
+        want: &Requirements,
+    ) -> BTreeSet<ColId> {
         let (mut carried, mut compared) = (BTreeSet::new(), Vec::new());
         for marked in tables {
             let mut open = vec![&marked.table];
             while let Some(table) = open.pop() {
-                let (ids, mut places) = (marked.ids_of(table), table.key_places(&table.primary));
+                let (ids, mut places) = (marked.ids_of(table), table.key_positions(&table.primary));
                 if let Some((split, partitions)) = self.splits.get(&table.id).map(|known| &**known) {
                     places.extend(split.keys.iter().flat_map(columns_of));
                     open.extend(partitions);
@@ -115,17 +124,18 @@ impl Planner {
             }
         }
         if !compared.is_empty() {
-            let mut read = Requirements::columns(want.columns.clone()).and_exprs(conjuncts).columns;
-            input.walk(&mut |rel| rel.own_exprs(&mut |expr| collect_columns(expr, &mut read)));
+            let mut read = Requirements::columns(want.columns.clone()).with_columns_of(conjuncts).columns;
+            input.walk(&mut |rel| rel.visit_own_exprs(&mut |expr| collect_columns(expr, &mut read)));
             carried.extend(compared.into_iter().filter(|id| read.contains(id)));
         }
         carried
     }
 
-    fn row_mark(&self, marked: &Marked, carried: &BTreeSet<ColId>, layout: &[ColId]) -> Result<RowMark> {
+    fn row_mark(&self, marked: &LockMarkedTable, carried: &BTreeSet<ColId>, layout: &[ColId]) -> Result<RowMark> {
         let slot_of = |id: ColId| carried.get(&id).and_then(|id| layout.iter().position(|known| known == id));
-        let key = marked.table.key_places(&marked.table.primary);
-        let witness = key.first().and_then(|place| slot_of(marked.columns[*place].id)).ok_or_else(no_key)?;
+        let key = marked.table.key_positions(&marked.table.primary);
+        let witness =
+            key.first().and_then(|place| slot_of(marked.columns[*place].id)).ok_or_else(missing_lock_key_error)?;
         let mut leaves = Vec::new();
         let route = self.route_of(&marked.table, marked, &slot_of, &mut leaves)?;
         Ok(RowMark { alias: marked.alias.clone(), lock: marked.lock, witness, route, leaves })
@@ -135,28 +145,30 @@ impl Planner {
     fn route_of(
         &self,
         table: &Arc<Table>,
-        marked: &Marked,
+        marked: &LockMarkedTable,
         slot_of: &dyn Fn(ColId) -> Option<usize>,
-        leaves: &mut Vec<MarkedLeaf>,
+        leaves: &mut Vec<RowMarkPartition>,
     ) -> Result<RouteStep> {
         let slots: Vec<Option<usize>> = marked.ids_of(table).into_iter().map(|id| slot_of(id?)).collect();
         if let Some((split, partitions)) = self.splits.get(&table.id).map(|known| &**known) {
             let mut split = split.clone();
             split.keys.iter_mut().for_each(|key| renumber(key, &|place| slots[place].unwrap_or(place)));
-            let routes = partitions.iter().map(|table| descend(|| self.route_of(table, marked, slot_of, leaves)));
+            let routes =
+                partitions.iter().map(|table| recurse_metered(|| self.route_of(table, marked, slot_of, leaves)));
             return Ok(RouteStep::Split(split, routes.collect::<Result<_>>()?));
         }
-        let key = table.key_places(&table.primary);
+        let key = table.key_positions(&table.primary);
         let others = (0..slots.len()).filter(|place| slots[*place].is_some() && !key.contains(place));
         let columns: Vec<usize> = key.iter().copied().chain(others).collect();
-        let slots = columns.iter().map(|place| slots[*place].ok_or_else(no_key)).collect::<Result<_>>()?;
-        meter::keep(size_of::<MarkedLeaf>() + 2 * size_of_val(columns.as_slice()));
-        leaves.push(MarkedLeaf { scan: read_by_key(table, columns, marked.lock), slots });
+        let slots =
+            columns.iter().map(|place| slots[*place].ok_or_else(missing_lock_key_error)).collect::<Result<_>>()?;
+        meter::count_bytes(size_of::<RowMarkPartition>() + 2 * size_of_val(columns.as_slice()));
+        leaves.push(RowMarkPartition { scan: read_by_key(table, columns, marked.lock), slots });
         Ok(RouteStep::Leaf(leaves.len() - 1))
     }
 }
 
-fn no_key() -> Error {
+fn missing_lock_key_error() -> Error {
     Error::internal("the key of a row to lock is not at hand")
 }
 
@@ -184,34 +196,39 @@ fn read_by_key(table: &Arc<Table>, columns: Vec<usize>, lock: LockSpec) -> Scan 
 }
 
 /// Collects the tables with a lock that no `Rel::Lock` in `rel` takes.
-fn marked_tables(rel: &Rel, found: &mut Vec<Marked>) {
+fn marked_tables(rel: &Rel, found: &mut Vec<LockMarkedTable>) {
     match rel {
         Rel::Table { table, columns, alias, lock: Some(lock), .. } => {
-            found.push(Marked { table: table.clone(), columns: columns.clone(), alias: alias.clone(), lock: *lock });
+            found.push(LockMarkedTable {
+                table: table.clone(),
+                columns: columns.clone(),
+                alias: alias.clone(),
+                lock: *lock,
+            });
         }
         Rel::Lock { .. } => {}
-        _ => rel.inputs(&mut |input| marked_tables(input, found)),
+        _ => rel.visit_inputs(&mut |input| marked_tables(input, found)),
     }
 }
 
 /// Whether a relation reads one table and makes no init plan, so that it can be planned twice.
-fn is_plain(rel: &Rel) -> bool {
+fn is_single_table_read(rel: &Rel) -> bool {
     let mut plain = matches!(rel, Rel::Table { .. } | Rel::Filter { .. } | Rel::Extend { .. } | Rel::Sort { .. });
-    rel.own_exprs(&mut |expr| plain = plain && !has_subquery(expr));
-    rel.inputs(&mut |input| plain = plain && is_plain(input));
+    rel.visit_own_exprs(&mut |expr| plain = plain && !has_subquery(expr));
+    rel.visit_inputs(&mut |input| plain = plain && is_single_table_read(input));
     plain
 }
 
 fn has_order(built: &BuiltNode, want: &Requirements) -> bool {
-    want.order.is_empty() || access::satisfied(&built.order, &want.order)
+    want.order.is_empty() || access::satisfies_order(&built.order, &want.order)
 }
 
 /// Leaves the locks to the scans, if those can lock exactly the wanted rows.
-fn lock_in_scans(built: &mut BuiltNode, want: &Requirements, is_lazy: bool) -> bool {
+fn push_locks_into_scans(built: &mut BuiltNode, want: &Requirements, is_lazy: bool) -> bool {
     let reads_all = want.limit.is_none() && want.expected.is_none() || !has_order(built, want);
     let limit = want.limit.as_ref().filter(|_| !reads_all);
     let mut scans = Vec::new();
-    if !passes_all(&mut built.node, reads_all, &mut scans) {
+    if !passes_all_scanned_rows(&mut built.node, reads_all, &mut scans) {
         return false;
     }
     let stops_in_time = reads_all && !is_lazy || matches!(&scans[..], [only] if only.is_point || limit.is_some());
@@ -228,7 +245,7 @@ fn lock_in_scans(built: &mut BuiltNode, want: &Requirements, is_lazy: bool) -> b
 
 /// Whether each row of the marked table's scans comes out of `node`. Unless there is only one row, they must keep their order,
 /// and come exactly once if the nodes above may stop early. Collects these scans.
-fn passes_all<'n>(node: &'n mut Node, reads_all: bool, scans: &mut Vec<&'n mut Scan>) -> bool {
+fn passes_all_scanned_rows<'n>(node: &'n mut Node, reads_all: bool, scans: &mut Vec<&'n mut Scan>) -> bool {
     let (mut open, mut needs_point) = (vec![node], false);
     while let Some(node) = open.pop() {
         needs_point |= !reads_all && matches!(node.kind, NodeKind::HashJoin { .. } | NodeKind::LookupJoin { .. });

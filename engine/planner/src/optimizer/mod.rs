@@ -20,7 +20,7 @@
 //! `cost::TABLE_ROWS` rows, of which each fixed key column leaves a tenth, so point access and long key prefixes win.
 //!
 //! Each step that is not needed for a correct answer is a [`OptimizerRule`]: it asks
-//! `Planner::allows`, and reports to `Planner::fire`. [`OptimizerOptions`] turn one or all of them off, which distinguishes a
+//! `Planner::allows`, and reports to `Planner::record_rule_fired`. [`OptimizerOptions`] turn one or all of them off, which distinguishes a
 //! wrong or slow plan from a wrong query.
 //!
 //! Invariant: a plan gives the same rows as the tree it came from; only the order of rows that is not asked for and
@@ -115,7 +115,7 @@ pub(crate) fn optimize(
             }
         });
     };
-    bound.queries(&mut add_tables);
+    bound.visit_queries(&mut add_tables);
     ctes.iter().for_each(add_tables);
     let writes = !matches!(bound, BoundPlan::Query(_) | BoundPlan::CopyTo(..) | BoundPlan::Ddl(..));
     // Even a stable routine may call one that writes.
@@ -129,8 +129,8 @@ pub(crate) fn optimize(
     planner.estimator = estimate::Estimator::new(knowledge.clone(), options, &tables);
     planner.indexes = scan::computed::ExpressionIndexes::new(indexes, values);
     planner.splits = splits;
-    planner.count_uses(&bound);
-    let body = planner.body(bound)?;
+    planner.count_cte_uses(&bound);
+    let body = planner.plan_body(bound)?;
     let wants_values = planner.indexes.wants_values;
     let allows_point = planner.allows(OptimizerRule::PointPlan);
     let choices = std::sync::Arc::new(std::mem::take(&mut planner.estimator).into_choices(planner.fired, allows_point));
@@ -152,7 +152,7 @@ pub(crate) fn optimize(
 }
 
 impl Planner {
-    fn body(&mut self, bound: BoundPlan) -> Result<PlanBody> {
+    fn plan_body(&mut self, bound: BoundPlan) -> Result<PlanBody> {
         Ok(match bound {
             BoundPlan::Query(query) => PlanBody::Query(self.plan(query)?),
             BoundPlan::Insert(mut insert, query) => {
@@ -163,20 +163,20 @@ impl Planner {
                     && let Some(query) = self.cte_queries[cte.0].take()
                 {
                     self.outer.push(outside);
-                    self.cte_nodes[cte.0] = Some(self.repeated_if(true, |planner| planner.plan(query))?);
+                    self.cte_nodes[cte.0] = Some(self.with_repeated_flag(true, |planner| planner.plan(query))?);
                     self.outer.pop();
                 }
                 self.plan_check_options(&mut insert.rules)?;
                 PlanBody::Insert(insert)
             }
             BoundPlan::Update(mut update, query) => {
-                update.passed = query.passed_columns(update.table.columns.len());
+                update.passed = query.pass_through_columns(update.table.columns.len());
                 update.source = self.plan(query)?;
                 self.plan_check_options(&mut update.rules)?;
                 PlanBody::Update(update)
             }
             BoundPlan::Delete(mut delete, query) => {
-                delete.passed = query.passed_columns(delete.table.columns.len());
+                delete.passed = query.pass_through_columns(delete.table.columns.len());
                 delete.source = self.plan(query)?;
                 PlanBody::Delete(delete)
             }
@@ -199,12 +199,12 @@ impl Planner {
                 PlanBody::CopyTo(Box::new(CopyTo { source: self.plan(query)?, names, format }))
             }
             BoundPlan::Merge(mut merge, query) => {
-                merge.passed = query.passed_columns(merge.table.columns.len());
+                merge.passed = query.pass_through_columns(merge.table.columns.len());
                 merge.source = self.plan(query)?;
                 self.plan_check_options(&mut merge.rules)?;
                 PlanBody::Merge(merge)
             }
-            BoundPlan::With(main, changes) => PlanBody::With(self.parts(*main, changes)?),
+            BoundPlan::With(main, changes) => PlanBody::With(self.plan_dml_parts(*main, changes)?),
             BoundPlan::Body(body) => body,
         })
     }
@@ -229,7 +229,7 @@ impl Planner {
     /// Plans a whole query, with exactly its result columns in order.
     fn plan(&mut self, query: Query) -> Result<Node> {
         let mut node = self.plan_check(query)?;
-        self.compute_once(&mut node);
+        self.hoist_constants(&mut node);
         Ok(node)
     }
 

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 impl Planner {
-    pub(super) fn parts(&mut self, main: BoundPlan, changes: Vec<(usize, BoundPlan)>) -> Result<Vec<DmlPart>> {
+    pub(super) fn plan_dml_parts(&mut self, main: BoundPlan, changes: Vec<(usize, BoundPlan)>) -> Result<Vec<DmlPart>> {
         self.options.meets_own_writes = true;
         changes.iter().for_each(|(index, _)| self.cte_queries[*index] = None);
         let (mut waiting, mut seen): (BTreeMap<usize, BoundPlan>, _) = (changes.into_iter().collect(), BTreeSet::new());
@@ -28,7 +28,7 @@ impl Planner {
             let plan = Plan {
                 wants_values: false,
                 choices: Arc::default(),
-                body: self.body(bound)?,
+                body: self.plan_body(bound)?,
                 init: Vec::new(),
                 ctes: Vec::new(),
                 columns: None,
@@ -52,26 +52,26 @@ impl Planner {
         seen: &mut BTreeSet<usize>,
     ) -> BTreeSet<usize> {
         let (mut read, mut named) = (BTreeSet::new(), Vec::new());
-        add_named_by(part, &mut named);
+        collect_plan_cte_refs(part, &mut named);
         while let Some(index) = named.pop() {
             if seen.insert(index) {
                 read.insert(index);
-                changes.get(&index).into_iter().for_each(|change| add_named_by(change, &mut named));
-                self.cte_queries[index].iter().for_each(|query| add_named(query, &mut named));
+                changes.get(&index).into_iter().for_each(|change| collect_plan_cte_refs(change, &mut named));
+                self.cte_queries[index].iter().for_each(|query| collect_query_cte_refs(query, &mut named));
             }
         }
         read
     }
 }
 
-fn add_named_by(part: &BoundPlan, named: &mut Vec<usize>) {
-    part.queries(&mut |query| add_named(query, named));
+fn collect_plan_cte_refs(part: &BoundPlan, named: &mut Vec<usize>) {
+    part.visit_queries(&mut |query| collect_query_cte_refs(query, named));
     if let BoundPlan::Insert(insert, _) = part {
         named.extend(insert.on_conflict.as_ref().and_then(|it| Some(it.update.as_ref()?.query.as_ref()?.0.0)));
     }
 }
 
-fn add_named(query: &Query, named: &mut Vec<usize>) {
+fn collect_query_cte_refs(query: &Query, named: &mut Vec<usize>) {
     query.rel.walk(&mut |rel| {
         if let Rel::Cte { index, .. } = rel {
             named.push(*index);

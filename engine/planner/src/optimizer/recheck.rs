@@ -26,10 +26,10 @@ pub(super) struct RecheckSteps {
     /// The columns of locked tables, and those that depend on them.
     mutable: BTreeSet<ColId>,
     /// In the order of evaluation.
-    steps: Vec<Step>,
+    steps: Vec<LogicalRecheckStep>,
 }
 
-struct Step {
+struct LogicalRecheckStep {
     /// The mutable columns that the value reads.
     reads: BTreeSet<ColId>,
     value: Expr,
@@ -42,19 +42,19 @@ impl RecheckSteps {
         let reads = &columns_of(value) & &self.mutable;
         let is_needed = !reads.is_empty();
         if is_needed {
-            self.steps.push(Step { reads, value: value.clone(), action });
+            self.steps.push(LogicalRecheckStep { reads, value: value.clone(), action });
         }
         is_needed
     }
 
-    fn compute(&mut self, col: &Col, value: &Expr) {
+    fn add_computed_column(&mut self, col: &Col, value: &Expr) {
         if self.add(value, RecheckAction::Compute(col.id)) {
             self.mutable.insert(col.id);
         }
     }
 
     /// Drops the steps that cannot change a `wanted` column or drop the row, and adds the columns that the others read.
-    fn keep_for(&mut self, wanted: &mut BTreeSet<ColId>) {
+    fn prune_for_columns(&mut self, wanted: &mut BTreeSet<ColId>) {
         self.steps.reverse();
         self.steps.retain(|step| {
             let is_needed = match &step.action {
@@ -74,7 +74,7 @@ impl RecheckSteps {
 impl Planner {
     /// The recheck of the rows of `input` that pass `conjuncts`. Adds the columns that it needs to `wanted`, and to `input` if that
     /// lacks them.
-    pub(super) fn recheck_of(
+    pub(super) fn collect_recheck_steps(
         &mut self,
         input: &mut Rel,
         conjuncts: &mut [Expr],
@@ -83,7 +83,7 @@ impl Planner {
         let mut steps = RecheckSteps::default();
         self.add_steps(&mut steps, input)?;
         conjuncts.iter_mut().try_for_each(|conjunct| self.add_tests(&mut steps, conjunct))?;
-        steps.keep_for(wanted);
+        steps.prune_for_columns(wanted);
         Ok(steps)
     }
 
@@ -101,10 +101,10 @@ impl Planner {
             }
             Rel::Extend { input, columns } => {
                 self.add_steps(steps, input)?;
-                columns.iter().for_each(|(col, value)| steps.compute(col, value));
+                columns.iter().for_each(|(col, value)| steps.add_computed_column(col, value));
             }
             Rel::Values { rows, columns } if rows.len() == 1 => {
-                columns.iter().zip(&rows[0]).for_each(|(col, value)| steps.compute(col, value));
+                columns.iter().zip(&rows[0]).for_each(|(col, value)| steps.add_computed_column(col, value));
             }
             Rel::Join { left, right, kind: kind @ (JoinKind::Semi | JoinKind::Anti), on, .. } => {
                 self.add_steps(steps, left)?;
@@ -114,7 +114,9 @@ impl Planner {
             }
             Rel::Join { left, right, kind, on, .. } => self.add_join(steps, (left, right), *kind, on)?,
             // A row keeps its place in the order.
-            Rel::Sort { input, .. } | Rel::Limit { input, .. } | Rel::ExtendSet { input, .. } if is_marked(input) => {
+            Rel::Sort { input, .. } | Rel::Limit { input, .. } | Rel::ExtendSet { input, .. }
+                if has_locked_table(input) =>
+            {
                 self.add_steps(steps, input)?;
             }
             _ => {}
@@ -129,13 +131,13 @@ impl Planner {
         kind: JoinKind,
         on: &mut Expr,
     ) -> Result<()> {
-        let keeps_right = kind == JoinKind::Right || kind == JoinKind::Full && is_marked(right);
+        let keeps_right = kind == JoinKind::Right || kind == JoinKind::Full && has_locked_table(right);
         let (kept, partner) = if keeps_right { (right, left) } else { (left, right) };
         self.add_steps(steps, kept)?;
         let first = steps.steps.len();
         self.add_steps(steps, partner)?;
         // Two locked rows of a full join would have to come out apart, so they stay together.
-        if kind == JoinKind::Full && is_marked(partner) {
+        if kind == JoinKind::Full && has_locked_table(partner) {
             return Ok(());
         }
         self.add_tests(steps, on)?;
@@ -154,8 +156,8 @@ impl Planner {
             let input = Box::new(std::mem::replace(partner, one_row()));
             *partner = Rel::Extend { input, columns: vec![(is_there.clone(), Expr::bool(true))] };
         }
-        let columns = partner.visible();
-        for Step { value, action, .. } in own {
+        let columns = partner.visible_columns();
+        for LogicalRecheckStep { value, action, .. } in own {
             match action {
                 RecheckAction::Test => *action = RecheckAction::Match(columns.iter().copied().collect()),
                 RecheckAction::Match(_) => {}
@@ -172,7 +174,7 @@ impl Planner {
     fn add_tests(&mut self, steps: &mut RecheckSteps, condition: &mut Expr) -> Result<()> {
         let mut conjuncts = conjuncts_of(condition.clone());
         if has_subquery(condition) && !columns_of(condition).is_disjoint(&steps.mutable) {
-            conjuncts = self.lift_constants(conjuncts)?;
+            conjuncts = self.lift_uncorrelated(conjuncts)?;
             *condition = Expr::and(conjuncts.clone());
         }
         for conjunct in &conjuncts {
@@ -182,16 +184,16 @@ impl Planner {
     }
 
     /// A recheck over the slots of a row.
-    pub(super) fn recheck(&mut self, steps: RecheckSteps, layout: &[ColId]) -> Result<RecheckPlan> {
+    pub(super) fn build_recheck_plan(&mut self, steps: RecheckSteps, layout: &[ColId]) -> Result<RecheckPlan> {
         let place = |id: ColId| layout.iter().position(|known| *known == id);
         let slot_of = |id: ColId| place(id).ok_or_else(|| Error::internal("a column of a recheck is not at hand"));
         let mut recheck = RecheckPlan::default();
-        for Step { reads, value, action } in steps.steps {
+        for LogicalRecheckStep { reads, value, action } in steps.steps {
             let value = if has_subquery(&value) {
-                recheck.subqueries.push(self.value_for_row(value, layout)?);
+                recheck.subqueries.push(self.plan_row_value(value, layout)?);
                 RecheckValue::Subquery(recheck.subqueries.len() - 1)
             } else {
-                RecheckValue::Expr(self.slots(value, layout)?)
+                RecheckValue::Expr(self.resolve_slots(value, layout)?)
             };
             let action = match action {
                 RecheckAction::Test => RecheckAction::Test,
@@ -208,22 +210,22 @@ impl Planner {
     }
 
     /// Plans an expression as a query of one value, which sees a row of this layout as its outer row.
-    fn value_for_row(&mut self, value: Expr, layout: &[ColId]) -> Result<Node> {
+    fn plan_row_value(&mut self, value: Expr, layout: &[ColId]) -> Result<Node> {
         let col = Col { id: self.new_col(), ty: value.ty().clone() };
         let rel = Rel::Extend { input: Box::new(one_row()), columns: vec![(col.clone(), value)] };
         self.outer.push(layout.to_vec());
-        let planned = self.on_trial(|planner| planner.query(Query { rel, columns: vec![col] }, None));
+        let planned = self.plan_tentatively(|planner| planner.query(Query { rel, columns: vec![col] }, None));
         self.outer.pop();
         Ok(planned?.0.node)
     }
 }
 
 /// Whether a relation has a table that the `LockRows` above it locks.
-fn is_marked(rel: &Rel) -> bool {
-    meter::step(1);
+fn has_locked_table(rel: &Rel) -> bool {
+    meter::spend_or_unwind(1);
     let mut found = matches!(rel, Rel::Table { lock: Some(_), .. });
     if !matches!(rel, Rel::Lock { .. }) {
-        rel.inputs(&mut |input| found = found || is_marked(input));
+        rel.visit_inputs(&mut |input| found = found || has_locked_table(input));
     }
     found
 }

@@ -8,7 +8,7 @@
 
 use super::build::Planner;
 use super::fold::{fold, fold_condition};
-use crate::plan::analysis::implication::keeps_values;
+use crate::plan::analysis::implication::cast_preserves_values;
 use crate::plan::analysis::safety::has_subquery;
 use crate::plan::bound::BoundPlan;
 use crate::plan::choices::OptimizerRule;
@@ -18,7 +18,7 @@ use quorate_types::Type;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Columns of a statement beyond which WITH queries are not copied: copies of copies grow exponentially.
-const MAX_COLUMNS: ColId = 100_000;
+const MAX_COLUMNS_FOR_CTE_COPY: ColId = 100_000;
 
 /// The parts of a conjunction.
 pub(super) fn conjuncts_of(predicate: Expr) -> Vec<Expr> {
@@ -31,92 +31,94 @@ pub(super) fn conjuncts_of(predicate: Expr) -> Vec<Expr> {
 
 impl Planner {
     pub(super) fn rewrite(&mut self, query: Query) -> Query {
-        Query { rel: self.rewritten(query.rel), columns: query.columns }
+        Query { rel: self.rewrite_rel(query.rel), columns: query.columns }
     }
 
     /// Counts how often each WITH query is named by the statement and by the other WITH queries.
-    pub(super) fn count_uses(&mut self, bound: &BoundPlan) {
+    pub(super) fn count_cte_uses(&mut self, bound: &BoundPlan) {
         let mut uses = vec![0; self.cte_queries.len()];
         if !uses.is_empty() {
-            bound.queries(&mut |query| count_ctes(&query.rel, &mut uses));
+            bound.visit_queries(&mut |query| count_ctes(&query.rel, &mut uses));
             self.cte_queries.iter().flatten().for_each(|query| count_ctes(&query.rel, &mut uses));
         }
         self.cte_uses = uses;
     }
 
-    fn rewritten(&mut self, rel: Rel) -> Rel {
-        self.room.descend(|| self.rewritten_top(rel))
+    fn rewrite_rel(&mut self, rel: Rel) -> Rel {
+        self.room.descend(|| self.rewrite_top_operator(rel))
     }
 
-    fn rewritten_top(&mut self, rel: Rel) -> Rel {
+    fn rewrite_top_operator(&mut self, rel: Rel) -> Rel {
         let rel = match rel {
-            Rel::Cte { index, name, columns, outer, shape: _ } => return self.inlined(index, name, columns, &outer),
+            Rel::Cte { index, name, columns, outer, shape: _ } => return self.inline_cte(index, name, columns, &outer),
             Rel::Filter { input, predicate } => {
-                let input = self.rewritten(*input);
-                let mut predicate = self.rewritten_expr(predicate);
+                let input = self.rewrite_rel(*input);
+                let mut predicate = self.rewrite_expr(predicate);
                 fold_condition(&mut predicate);
                 return match self.options.optimizer {
                     true => {
-                        let predicate = self.with_derived(predicate);
-                        self.semi_joins(input, predicate)
+                        let predicate = self.add_derived_conditions(predicate);
+                        self.convert_to_semi_joins(input, predicate)
                     }
                     false => Rel::Filter { input: Box::new(input), predicate },
                 };
             }
             other => other,
         };
-        self.rewritten_inputs(rel)
+        self.rewrite_inputs(rel)
     }
 
-    fn rewritten_inputs(&mut self, rel: Rel) -> Rel {
+    fn rewrite_inputs(&mut self, rel: Rel) -> Rel {
         let mut rel = rel;
         match &mut rel {
             Rel::Extend { input, columns } => {
-                self.replace(input);
-                columns.iter_mut().for_each(|(_, expr)| self.replace_expr(expr));
+                self.rewrite_rel_in_place(input);
+                columns.iter_mut().for_each(|(_, expr)| self.rewrite_expr_in_place(expr));
             }
             Rel::ExtendSet { input, functions } => {
-                self.replace(input);
-                functions.iter_mut().flat_map(|(_, _, args)| args).for_each(|arg| self.replace_expr(arg));
+                self.rewrite_rel_in_place(input);
+                functions.iter_mut().flat_map(|(_, _, args)| args).for_each(|arg| self.rewrite_expr_in_place(arg));
             }
             Rel::Limit { input, limit, offset, .. } => {
-                self.replace(input);
-                limit.iter_mut().chain(offset).for_each(|count| self.replace_expr(count));
+                self.rewrite_rel_in_place(input);
+                limit.iter_mut().chain(offset).for_each(|count| self.rewrite_expr_in_place(count));
             }
-            Rel::Distinct { input, .. } | Rel::Lock { input, .. } | Rel::Window { input, .. } => self.replace(input),
-            Rel::Function { args, .. } => args.iter_mut().for_each(|arg| self.replace_expr(arg)),
+            Rel::Distinct { input, .. } | Rel::Lock { input, .. } | Rel::Window { input, .. } => {
+                self.rewrite_rel_in_place(input)
+            }
+            Rel::Function { args, .. } => args.iter_mut().for_each(|arg| self.rewrite_expr_in_place(arg)),
             Rel::Sort { input, keys } => {
-                self.replace(input);
-                keys.iter_mut().for_each(|key| self.replace_expr(&mut key.expr));
+                self.rewrite_rel_in_place(input);
+                keys.iter_mut().for_each(|key| self.rewrite_expr_in_place(&mut key.expr));
             }
             Rel::Aggregate { input, groups, aggregates, .. } => {
-                self.replace(input);
-                groups.iter_mut().for_each(|(_, expr)| self.replace_expr(expr));
+                self.rewrite_rel_in_place(input);
+                groups.iter_mut().for_each(|(_, expr)| self.rewrite_expr_in_place(expr));
                 for (_, call) in aggregates {
-                    call.args.iter_mut().chain(&mut call.filter).for_each(|expr| self.replace_expr(expr));
+                    call.args.iter_mut().chain(&mut call.filter).for_each(|expr| self.rewrite_expr_in_place(expr));
                     let keys = call.order_by.iter_mut().filter(|key| has_subquery(&key.expr));
-                    keys.for_each(|key| self.replace_expr(&mut key.expr));
+                    keys.for_each(|key| self.rewrite_expr_in_place(&mut key.expr));
                 }
             }
             Rel::Join { left, right, on, lateral, .. } => {
-                self.replace(left);
-                self.repeated_if(*lateral, |planner| planner.replace(right));
-                self.replace_expr(on);
+                self.rewrite_rel_in_place(left);
+                self.with_repeated_flag(*lateral, |planner| planner.rewrite_rel_in_place(right));
+                self.rewrite_expr_in_place(on);
                 fold_condition(on);
-                *on = self.with_derived(std::mem::replace(on, Expr::bool(true)));
+                *on = self.add_derived_conditions(std::mem::replace(on, Expr::bool(true)));
             }
             Rel::SetOp { left, right, .. } => {
-                self.replace(&mut left.rel);
-                self.replace(&mut right.rel);
+                self.rewrite_rel_in_place(&mut left.rel);
+                self.rewrite_rel_in_place(&mut right.rel);
             }
             Rel::Recursive { start, step, .. } => {
-                self.replace(&mut start.rel);
-                self.repeated_if(true, |planner| planner.replace(&mut step.rel));
+                self.rewrite_rel_in_place(&mut start.rel);
+                self.with_repeated_flag(true, |planner| planner.rewrite_rel_in_place(&mut step.rel));
             }
             Rel::Values { rows, .. } => {
-                rows.iter_mut().flatten().for_each(|expr| self.replace_expr(expr));
+                rows.iter_mut().flatten().for_each(|expr| self.rewrite_expr_in_place(expr));
             }
-            Rel::ValueList { list, .. } => list.forms.iter_mut().for_each(|form| self.replace_expr(form)),
+            Rel::ValueList { list, .. } => list.forms.iter_mut().for_each(|form| self.rewrite_expr_in_place(form)),
             Rel::Filter { .. }
             | Rel::Table { .. }
             | Rel::Virtual { .. }
@@ -128,36 +130,38 @@ impl Planner {
     }
 
     /// The condition in the forms that indexes and joins can serve.
-    fn with_derived(&mut self, mut condition: Expr) -> Expr {
+    fn add_derived_conditions(&mut self, mut condition: Expr) -> Expr {
         if self.allows(OptimizerRule::DateBounds) && super::dates::compare_as_dates(&mut condition) {
-            self.fire(OptimizerRule::DateBounds);
+            self.record_rule_fired(OptimizerRule::DateBounds);
         }
-        self.compare_as_keys(&mut condition);
+        self.rewrite_ctid_comparisons(&mut condition);
         if !self.allows(OptimizerRule::CommonTerms) {
             return condition;
         }
-        let (condition, derived) = super::derive::with_derived(condition);
+        let (condition, derived) = super::derive::add_derived_conditions(condition);
         if derived {
-            self.fire(OptimizerRule::CommonTerms);
+            self.record_rule_fired(OptimizerRule::CommonTerms);
         }
         condition
     }
 
-    fn compare_as_keys(&mut self, condition: &mut Expr) -> bool {
-        let found = self.allows(OptimizerRule::TidKeys) && super::tids::compare_as_keys(condition);
+    fn rewrite_ctid_comparisons(&mut self, condition: &mut Expr) -> bool {
+        let found = self.allows(OptimizerRule::TidKeys) && super::tids::rewrite_ctid_conditions(condition);
         if found {
-            self.fire(OptimizerRule::TidKeys);
+            self.record_rule_fired(OptimizerRule::TidKeys);
         }
         found
     }
 
     /// Makes joins of the conditions that are EXISTS or IN.
-    fn semi_joins(&mut self, input: Rel, predicate: Expr) -> Rel {
+    fn convert_to_semi_joins(&mut self, input: Rel, predicate: Expr) -> Rel {
         let mut rel = input;
         let mut rest = Vec::new();
         for conjunct in conjuncts_of(predicate) {
             let (rule, joined) = match conjunct {
-                Expr::Subquery(subquery) if self.allows(OptimizerRule::NotIn) && is_plain_not_in(&subquery, &rel) => {
+                Expr::Subquery(subquery)
+                    if self.allows(OptimizerRule::NotIn) && is_null_free_not_in(&subquery, &rel) =>
+                {
                     (OptimizerRule::NotIn, as_anti_join(*subquery))
                 }
                 other if self.allows(OptimizerRule::SemiJoin) => (OptimizerRule::SemiJoin, as_semi_join(other)),
@@ -165,9 +169,9 @@ impl Planner {
             };
             match joined {
                 Ok((mut query, mut on, kind)) => {
-                    self.fire(rule);
-                    if self.compare_as_keys(&mut on) {
-                        query = super::tids::with_keys(query, &mut on, &mut || self.new_col());
+                    self.record_rule_fired(rule);
+                    if self.rewrite_ctid_comparisons(&mut on) {
+                        query = super::tids::add_ctid_key_columns(query, &mut on, &mut || self.new_col());
                     }
                     rel = Rel::Join { left: Box::new(rel), right: Box::new(query), kind, on, lateral: false };
                 }
@@ -181,7 +185,7 @@ impl Planner {
     }
 
     /// Rewrites a part of the query that, if `is_repeated`, runs for each row or round of the part around it.
-    pub(super) fn repeated_if<T>(&mut self, is_repeated: bool, rewrite: impl FnOnce(&mut Planner) -> T) -> T {
+    pub(super) fn with_repeated_flag<T>(&mut self, is_repeated: bool, rewrite: impl FnOnce(&mut Planner) -> T) -> T {
         let before = self.is_repeated;
         self.is_repeated |= is_repeated;
         let rewritten = rewrite(self);
@@ -189,36 +193,36 @@ impl Planner {
         rewritten
     }
 
-    fn replace(&mut self, rel: &mut Rel) {
-        let taken = std::mem::replace(rel, nothing());
-        *rel = self.rewritten(taken);
+    fn rewrite_rel_in_place(&mut self, rel: &mut Rel) {
+        let taken = std::mem::replace(rel, placeholder_rel());
+        *rel = self.rewrite_rel(taken);
     }
 
-    fn replace_expr(&mut self, expr: &mut Expr) {
+    fn rewrite_expr_in_place(&mut self, expr: &mut Expr) {
         expr.transform(&mut |part| {
             if let Expr::Subquery(subquery) = part {
-                let is_correlated = !self.cte_uses.is_empty() && !subquery.query.free().is_empty();
-                self.repeated_if(is_correlated, |planner| planner.replace(&mut subquery.query.rel));
+                let is_correlated = !self.cte_uses.is_empty() && !subquery.query.free_columns().is_empty();
+                self.with_repeated_flag(is_correlated, |planner| planner.rewrite_rel_in_place(&mut subquery.query.rel));
                 if let SubqueryKind::Quantified { left, .. } = &mut subquery.kind {
-                    left.iter_mut().for_each(|left| self.replace_expr(left));
+                    left.iter_mut().for_each(|left| self.rewrite_expr_in_place(left));
                 }
             }
             fold(part);
         });
     }
 
-    fn rewritten_expr(&mut self, mut expr: Expr) -> Expr {
-        self.replace_expr(&mut expr);
+    fn rewrite_expr(&mut self, mut expr: Expr) -> Expr {
+        self.rewrite_expr_in_place(&mut expr);
         expr
     }
 
     /// Inlines a WITH query that is used once.
-    fn inlined(&mut self, index: usize, name: String, columns: Vec<Col>, outer: &[(ColId, Col)]) -> Rel {
+    fn inline_cte(&mut self, index: usize, name: String, columns: Vec<Col>, outer: &[(ColId, Col)]) -> Rel {
         let ids: BTreeMap<ColId, ColId> =
             outer.iter().filter(|(id, col)| *id != col.id).map(|(id, col)| (*id, col.id)).collect();
         let once = self.cte_uses.get(index) == Some(&1);
         let may_move =
-            |query: &Option<Query>| self.options.optimizer && !(self.is_repeated && query.iter().any(runs_once));
+            |query: &Option<Query>| self.options.optimizer && !(self.is_repeated && query.iter().any(must_materialize));
         let taken = match self.cte_queries.get_mut(index) {
             Some(query) if once && (may_move(query) || is_correlated(query)) => query.take(),
             _ => None,
@@ -228,29 +232,29 @@ impl Planner {
             if self.cte_rewritten.insert(index)
                 && let Some(mut query) = self.cte_queries.get_mut(index).and_then(Option::take)
             {
-                query.rel = self.rewritten(query.rel);
+                query.rel = self.rewrite_rel(query.rel);
                 self.cte_queries[index] = Some(query);
             }
             return match self.correlated_copy(index, ids) {
-                Some(copy) => renamed(copy, columns),
+                Some(copy) => rename_output_columns(copy, columns),
                 None => Rel::Cte { index, name, columns, outer: Vec::new(), shape: None },
             };
         };
         if !ids.is_empty() {
             query.renumber(&|id| ids.get(&id).copied().unwrap_or(id));
         }
-        renamed(Query { rel: self.rewritten(query.rel), columns: query.columns }, columns)
+        rename_output_columns(Query { rel: self.rewrite_rel(query.rel), columns: query.columns }, columns)
     }
 
     /// A copy with new columns of a WITH query that reads rows outside: its rows cannot be kept for the whole statement.
     /// `ids` has the columns outside that the reference knows by other ids than the query.
     fn correlated_copy(&mut self, index: usize, mut ids: BTreeMap<ColId, ColId>) -> Option<Query> {
         let query = self.cte_queries.get(index).filter(|query| is_correlated(query))?.as_ref()?;
-        if query.rel.is_volatile() || self.next_col > MAX_COLUMNS {
+        if query.rel.is_volatile() || self.next_col > MAX_COLUMNS_FOR_CTE_COPY {
             return None;
         }
         let mut copy = query.clone();
-        let made = copy.rel.made_with_subqueries();
+        let made = copy.rel.produced_with_subqueries();
         ids.extend(made.into_iter().map(|id| (id, self.new_col())));
         copy.renumber(&|id| ids.get(&id).copied().unwrap_or(id));
         Some(copy)
@@ -258,23 +262,23 @@ impl Planner {
 }
 
 /// The rows of a query under the columns of a reference to it.
-fn renamed(query: Query, columns: Vec<Col>) -> Rel {
+fn rename_output_columns(query: Query, columns: Vec<Col>) -> Rel {
     let columns = columns.into_iter().zip(query.columns).map(|(col, from)| (col, from.expr())).collect();
     Rel::Extend { input: Box::new(query.rel), columns }
 }
 
 /// Whether a WITH query is MATERIALIZED, volatile, or locks rows.
-fn runs_once(query: &Query) -> bool {
+fn must_materialize(query: &Query) -> bool {
     let mut found = matches!(query.rel, Rel::Limit { limit: None, offset: None, .. });
     query.rel.walk(&mut |rel| found |= matches!(rel, Rel::Table { lock: Some(_), .. }));
     found
 }
 
 fn is_correlated(query: &Option<Query>) -> bool {
-    query.as_ref().is_some_and(|query| !query.free().is_empty())
+    query.as_ref().is_some_and(|query| !query.free_columns().is_empty())
 }
 
-fn nothing() -> Rel {
+fn placeholder_rel() -> Rel {
     Rel::Values { rows: Vec::new(), columns: Vec::new() }
 }
 
@@ -289,7 +293,7 @@ fn count_ctes(rel: &Rel, uses: &mut [usize]) {
 }
 
 /// Whether it is NOT IN over the rows of `input`, with no NULL on either side.
-fn is_plain_not_in(subquery: &Subquery, input: &Rel) -> bool {
+fn is_null_free_not_in(subquery: &Subquery, input: &Rel) -> bool {
     let SubqueryKind::Quantified { left, op: CompareOp::Ne, all: true } = &subquery.kind else { return false };
     let Query { rel, columns } = &subquery.query;
     left.iter().all(|value| is_never_null(value, input)) && columns.iter().all(|col| is_never_null(&col.expr(), rel))
@@ -299,7 +303,7 @@ fn is_plain_not_in(subquery: &Subquery, input: &Rel) -> bool {
 fn is_never_null(expr: &Expr, rel: &Rel) -> bool {
     let id = match expr {
         Expr::Column { slot, .. } if !matches!(expr.ty(), Type::Record | Type::Row(_)) => *slot,
-        Expr::Cast { input, to, .. } => return keeps_values(input.ty(), to) && is_never_null(input, rel),
+        Expr::Cast { input, to, .. } => return cast_preserves_values(input.ty(), to) && is_never_null(input, rel),
         _ => return false,
     };
     match rel {
@@ -330,7 +334,7 @@ fn as_anti_join(Subquery { kind, query, ty }: Subquery) -> Result<SemiJoin, Expr
     let left: &[Expr] = if let SubqueryKind::Quantified { left, .. } = &kind { left } else { &[] };
     let pairs = left.iter().zip(&query.columns);
     let equal = pairs.map(|(left, right)| Expr::compare(CompareOp::Eq, left.clone(), right.expr())).collect();
-    join_of(query, equal, JoinKind::Anti).map_err(|query| restore(kind, query, ty))
+    try_semi_join_parts(query, equal, JoinKind::Anti).map_err(|query| rebuild_subquery_expr(kind, query, ty))
 }
 
 type SemiJoin = (Rel, Expr, JoinKind);
@@ -339,7 +343,8 @@ fn as_semi_join(conjunct: Expr) -> Result<SemiJoin, Expr> {
     match conjunct {
         Expr::Subquery(subquery) => match *subquery {
             Subquery { kind: SubqueryKind::Exists, query, ty } => {
-                join_of(query, Vec::new(), JoinKind::Semi).map_err(|query| restore(SubqueryKind::Exists, query, ty))
+                try_semi_join_parts(query, Vec::new(), JoinKind::Semi)
+                    .map_err(|query| rebuild_subquery_expr(SubqueryKind::Exists, query, ty))
             }
             Subquery { kind: SubqueryKind::Quantified { left, op: CompareOp::Eq, all: false }, query, ty } => {
                 let equal = left
@@ -347,16 +352,18 @@ fn as_semi_join(conjunct: Expr) -> Result<SemiJoin, Expr> {
                     .zip(&query.columns)
                     .map(|(left, right)| Expr::compare(CompareOp::Eq, left.clone(), right.expr()))
                     .collect();
-                join_of(query, equal, JoinKind::Semi).map_err(|query| {
-                    restore(SubqueryKind::Quantified { left, op: CompareOp::Eq, all: false }, query, ty)
+                try_semi_join_parts(query, equal, JoinKind::Semi).map_err(|query| {
+                    rebuild_subquery_expr(SubqueryKind::Quantified { left, op: CompareOp::Eq, all: false }, query, ty)
                 })
             }
             other => Err(Expr::Subquery(Box::new(other))),
         },
         Expr::Not(inner) => match *inner {
             Expr::Subquery(subquery) => match *subquery {
-                Subquery { kind: SubqueryKind::Exists, query, ty } => join_of(query, Vec::new(), JoinKind::Anti)
-                    .map_err(|query| Expr::Not(Box::new(restore(SubqueryKind::Exists, query, ty)))),
+                Subquery { kind: SubqueryKind::Exists, query, ty } => {
+                    try_semi_join_parts(query, Vec::new(), JoinKind::Anti)
+                        .map_err(|query| Expr::Not(Box::new(rebuild_subquery_expr(SubqueryKind::Exists, query, ty))))
+                }
                 other => Err(Expr::Not(Box::new(Expr::Subquery(Box::new(other))))),
             },
             other => Err(Expr::Not(Box::new(other))),
@@ -365,25 +372,25 @@ fn as_semi_join(conjunct: Expr) -> Result<SemiJoin, Expr> {
     }
 }
 
-fn restore(kind: SubqueryKind, query: Query, ty: Type) -> Expr {
+fn rebuild_subquery_expr(kind: SubqueryKind, query: Query, ty: Type) -> Expr {
     Expr::Subquery(Box::new(Subquery { kind, query, ty }))
 }
 
 /// The right side and condition of a semi or anti join, if all references to the outside are in the top conditions.
-fn join_of(query: Query, mut on: Vec<Expr>, kind: JoinKind) -> Result<SemiJoin, Query> {
+fn try_semi_join_parts(query: Query, mut on: Vec<Expr>, kind: JoinKind) -> Result<SemiJoin, Query> {
     // A join would read all rows of an EXISTS that is the same for every outer row; the first decides it.
-    let is_correlated = !query.free().is_empty();
+    let is_correlated = !query.free_columns().is_empty();
     let has_effects = on.iter().any(Expr::has_effects) || is_correlated && query.rel.has_effects();
-    if on.is_empty() && !is_correlated || has_effects || !is_joinable(&query) || on.iter().any(has_subquery) {
+    if on.is_empty() && !is_correlated || has_effects || !can_become_join(&query) || on.iter().any(has_subquery) {
         return Err(query);
     }
-    let (rel, pulled) = pull_conditions(query.rel);
+    let (rel, pulled) = pull_correlated_conditions(query.rel);
     on.extend(pulled);
     Ok((rel, Expr::and(on), kind))
 }
 
-fn is_joinable(query: &Query) -> bool {
-    let free = query.free();
+fn can_become_join(query: &Query) -> bool {
+    let free = query.free_columns();
     let mut rel = &query.rel;
     // Computed columns and orders above the conditions are harmless; limits and groups are not.
     while let Rel::Extend { input, columns } = rel {
@@ -393,22 +400,22 @@ fn is_joinable(query: &Query) -> bool {
         rel = input;
     }
     let Rel::Filter { input, predicate } = rel else {
-        return free.is_empty() && !matches!(rel, Rel::Limit { .. }) || query.free().is_empty();
+        return free.is_empty() && !matches!(rel, Rel::Limit { .. }) || query.free_columns().is_empty();
     };
     if query.columns.iter().any(|col| free.contains(&col.id)) {
         return false;
     }
     let refers = |expr: &Expr| !columns_of(expr).is_disjoint(&free) && has_subquery(expr);
     let nested = conjuncts_of(predicate.clone()).iter().any(refers);
-    !nested && input.free().is_disjoint(&free)
+    !nested && input.free_columns().is_disjoint(&free)
 }
 
 /// Takes the conditions with references to the outside off the tree.
-fn pull_conditions(rel: Rel) -> (Rel, Vec<Expr>) {
-    let free = rel.free();
+fn pull_correlated_conditions(rel: Rel) -> (Rel, Vec<Expr>) {
+    let free = rel.free_columns();
     match rel {
         Rel::Extend { input, columns } => {
-            let (input, pulled) = pull_conditions(*input);
+            let (input, pulled) = pull_correlated_conditions(*input);
             (Rel::Extend { input: Box::new(input), columns }, pulled)
         }
         Rel::Filter { input, predicate } => {
@@ -427,27 +434,33 @@ fn pull_conditions(rel: Rel) -> (Rel, Vec<Expr>) {
 /// Whether a condition cannot be true when all columns of `columns` are NULL.
 pub(super) fn rejects_null(conjunct: &Expr, columns: &BTreeSet<ColId>) -> bool {
     match conjunct {
-        Expr::Compare { left, right, .. } => is_null_with(left, columns) || is_null_with(right, columns),
-        Expr::InList { input, .. } | Expr::Like { input, .. } | Expr::Regex { input, .. } => {
-            is_null_with(input, columns)
+        Expr::Compare { left, right, .. } => {
+            is_null_if_columns_null(left, columns) || is_null_if_columns_null(right, columns)
         }
-        Expr::IsNull { input, negated: true } => is_null_with(input, columns),
+        Expr::InList { input, .. } | Expr::Like { input, .. } | Expr::Regex { input, .. } => {
+            is_null_if_columns_null(input, columns)
+        }
+        Expr::IsNull { input, negated: true } => is_null_if_columns_null(input, columns),
         Expr::Column { slot, .. } => columns.contains(slot),
         // `NULL <> ALL ('{}')` is true.
-        Expr::Quantified { left, all: false, .. } => is_null_with(left, columns),
+        Expr::Quantified { left, all: false, .. } => is_null_if_columns_null(left, columns),
         _ => false,
     }
 }
 
 /// Whether an expression is NULL when these columns are.
-fn is_null_with(expr: &Expr, columns: &BTreeSet<ColId>) -> bool {
+fn is_null_if_columns_null(expr: &Expr, columns: &BTreeSet<ColId>) -> bool {
     match expr {
         Expr::Column { slot, .. } => columns.contains(slot),
-        Expr::Cast { input, .. } | Expr::Negate { input, .. } => is_null_with(input, columns),
+        Expr::Cast { input, .. } | Expr::Negate { input, .. } => is_null_if_columns_null(input, columns),
         // An array takes NULL as an element.
         Expr::Binary { op: Operator::ArrayCat | Operator::ArrayAppend | Operator::ArrayPrepend, .. } => false,
-        Expr::Binary { left, right, .. } => is_null_with(left, columns) || is_null_with(right, columns),
-        Expr::Call { function, args, .. } => function.is_strict() && args.iter().any(|arg| is_null_with(arg, columns)),
+        Expr::Binary { left, right, .. } => {
+            is_null_if_columns_null(left, columns) || is_null_if_columns_null(right, columns)
+        }
+        Expr::Call { function, args, .. } => {
+            function.is_strict() && args.iter().any(|arg| is_null_if_columns_null(arg, columns))
+        }
         _ => false,
     }
 }

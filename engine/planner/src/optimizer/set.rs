@@ -1,6 +1,6 @@
 //! DISTINCT and the set operations.
 
-use super::build::{BuiltNode, Planner, Requirements, leaf};
+use super::build::{BuiltNode, Planner, Requirements, leaf_node};
 use super::scan::access::ScanOrder;
 use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::OptimizerRule;
@@ -20,15 +20,16 @@ impl Planner {
     ) -> Result<BuiltNode> {
         let ids: BTreeSet<ColId> = columns.iter().map(|col| col.id).collect();
         let Some(on) = on else { return self.distinct_rows(input, columns, conjuncts) };
-        let expected = self.skipping(&input, &[], &on, 1.0).and_then(|skipping| skipping.expected);
-        let below =
-            Requirements::columns(want.columns.union(&ids).copied().collect()).and_exprs(&on).and_exprs(&conjuncts);
+        let expected = self.skip_scan_requirements(&input, &[], &on, 1.0).and_then(|skipping| skipping.expected);
+        let below = Requirements::columns(want.columns.union(&ids).copied().collect())
+            .with_columns_of(&on)
+            .with_columns_of(&conjuncts);
         let mut built = self.build(input, Vec::new(), &Requirements { expected, ..below })?;
         if expected.is_some() {
-            self.skip(&mut built, &on, None);
+            self.apply_skip_scan(&mut built, &on, None);
         }
-        let (types, rows) = (built.node.types.clone(), self.estimator.groups(&on, built.node.rows));
-        let on = self.all_slots(on, &built.layout)?;
+        let (types, rows) = (built.node.types.clone(), self.estimator.estimate_groups(&on, built.node.rows));
+        let on = self.resolve_all_slots(on, &built.layout)?;
         let kind = NodeKind::Distinct { input: Box::new(built.node), on: Some(on) };
         self.filter(BuiltNode { node: Node { kind, types, rows }, layout: built.layout, order: built.order }, conjuncts)
     }
@@ -40,14 +41,14 @@ impl Planner {
         let mut ids = BTreeSet::new();
         let unique: Vec<Col> = columns.into_iter().filter(|col| ids.insert(col.id)).collect();
         let keys: Vec<Expr> = unique.iter().map(Col::expr).collect();
-        let skipping = self.skipping(&input, &down, &keys, 1.0);
+        let skipping = self.skip_scan_requirements(&input, &down, &keys, 1.0);
         let skips = skipping.is_some();
         let mut built = self.build(input, down, &Requirements { columns: ids, ..skipping.unwrap_or_default() })?;
         if skips {
-            self.skip(&mut built, &keys, None);
+            self.apply_skip_scan(&mut built, &keys, None);
         }
         let built = self.project_to(built, &unique)?;
-        let (types, rows) = (built.node.types.clone(), self.estimator.groups(&keys, built.node.rows));
+        let (types, rows) = (built.node.types.clone(), self.estimator.estimate_groups(&keys, built.node.rows));
         let kind = NodeKind::Distinct { input: Box::new(built.node), on: None };
         self.filter(BuiltNode { node: Node { kind, types, rows }, layout: built.layout, order: ScanOrder::new() }, here)
     }
@@ -64,7 +65,7 @@ impl Planner {
         if down.is_empty() {
             return;
         }
-        self.fire(OptimizerRule::UnionPushdown);
+        self.record_rule_fired(OptimizerRule::UnionPushdown);
         for branch in branches {
             let mut predicate = Expr::and(down.clone());
             let own = |id| columns.iter().position(|col| col.id == id).map_or(id, |place| branch.columns[place].id);
@@ -97,9 +98,9 @@ impl Planner {
                     _ => inputs.push(side),
                 }
             }
-            return Ok(leaf(NodeKind::Append { inputs, selector: None }, &columns, rows));
+            return Ok(leaf_node(NodeKind::Append { inputs, selector: None }, &columns, rows));
         }
         let kind = NodeKind::SetOp { operation, all, left: Box::new(left), right: Box::new(right) };
-        Ok(leaf(kind, &columns, rows))
+        Ok(leaf_node(kind, &columns, rows))
     }
 }

@@ -55,7 +55,7 @@ pub struct BoundStatement {
 
 impl BoundPlan {
     /// Visits the queries of the statement, except its WITH queries.
-    pub fn queries(&self, visit: &mut dyn FnMut(&Query)) {
+    pub fn visit_queries(&self, visit: &mut dyn FnMut(&Query)) {
         match self {
             BoundPlan::Query(query)
             | BoundPlan::Insert(_, query)
@@ -66,8 +66,8 @@ impl BoundPlan {
             | BoundPlan::CopyFrom(_, query, ..)
             | BoundPlan::CopyTo(query, _) => visit(query),
             BoundPlan::With(main, changes) => {
-                main.queries(visit);
-                changes.iter().for_each(|(_, bound)| bound.queries(visit));
+                main.visit_queries(visit);
+                changes.iter().for_each(|(_, bound)| bound.visit_queries(visit));
             }
             BoundPlan::Ddl(_, None) | BoundPlan::Body(_) => {}
         }

@@ -7,7 +7,7 @@
 
 use super::Expr;
 use crate::catalog::Table;
-use crate::statistics::{ColumnTests, ConstantEvaluator, StatisticsSource, constant};
+use crate::statistics::{ColumnTests, ConstantEvaluator, StatisticsSource, known_value};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -117,7 +117,7 @@ impl RuleSet {
 
 /// An estimate that depends on parameters.
 #[derive(Clone, Debug)]
-pub(crate) enum VaryingEstimate {
+pub(crate) enum ParameterDependentEstimate {
     /// The rows that pass the tests of a column.
     Rows(ColumnTests),
     /// The value of LIMIT or OFFSET.
@@ -129,21 +129,21 @@ pub(crate) enum VaryingEstimate {
 pub struct PlanChoices {
     /// The rules that fired.
     pub rules: RuleSet,
-    /// Whether [`OptimizerRule::PointPlan`] is on. It applies to the finished plan: see [`Plan::point`](super::Plan::point).
+    /// Whether [`OptimizerRule::PointPlan`] is on. It applies to the finished plan: see [`Plan::as_point_plan`](super::Plan::as_point_plan).
     pub(crate) allows_point: bool,
     /// The tables whose statistics were asked for, with their epochs; none if only unique keys are read.
     pub tables: Vec<(Arc<Table>, u64)>,
     /// The version of the source at which these epochs were last seen.
     pub(crate) confirmed: AtomicU64,
-    pub(crate) varying: Vec<VaryingEstimate>,
+    pub(crate) varying: Vec<ParameterDependentEstimate>,
 }
 
 impl PlanChoices {
     /// Maximum estimates that a class distinguishes: four bits for each.
-    pub(crate) const MOST_VARYING: usize = 16;
+    pub(crate) const MAX_VARYING_ESTIMATES: usize = 16;
 
     /// Whether the statistics are still those that the plan was made with.
-    pub fn are_current(&self, source: &dyn StatisticsSource) -> bool {
+    pub fn has_current_statistics(&self, source: &dyn StatisticsSource) -> bool {
         if self.tables.is_empty() {
             return true;
         }
@@ -159,17 +159,17 @@ impl PlanChoices {
     }
 
     /// Whether other parameters could lead to another plan.
-    pub fn has_classes(&self) -> bool {
+    pub fn is_parameter_sensitive(&self) -> bool {
         !self.varying.is_empty()
     }
 
     /// The class of the parameters that the evaluator has.
-    pub fn class(&self, evaluator: &dyn ConstantEvaluator) -> u64 {
+    pub fn parameter_class(&self, evaluator: &dyn ConstantEvaluator) -> u64 {
         self.varying.iter().fold(0, |class, varying| {
             let rows = match varying {
-                VaryingEstimate::Rows(tests) => tests.rows * tests.share(Some(evaluator)),
-                VaryingEstimate::Count(count) => {
-                    constant(count, Some(evaluator)).and_then(|it| it.as_f64()).unwrap_or(f64::MAX)
+                ParameterDependentEstimate::Rows(tests) => tests.rows * tests.selectivity(Some(evaluator)),
+                ParameterDependentEstimate::Count(count) => {
+                    known_value(count, Some(evaluator)).and_then(|it| it.as_f64()).unwrap_or(f64::MAX)
                 }
             };
             (class << 4) | ((rows.max(1.0).log2() / 3.0) as u64).min(15)

@@ -8,7 +8,7 @@
 use super::function::{AggregateFunction, Function};
 use super::operator::{CompareOp, Operator};
 use crate::plan::logical::Subquery;
-use quorate_types::stack::descend;
+use quorate_types::stack::recurse_metered;
 use quorate_types::{CastKind, Type, Value};
 
 /// An expression over one row.
@@ -62,7 +62,7 @@ pub enum Expr {
     /// A value as one of a type that is or contains a domain, once it has satisfied the rules.
     Checked {
         input: Box<Expr>,
-        rules: std::sync::Arc<[super::ValueRule]>,
+        rules: std::sync::Arc<[super::DomainValueRule]>,
         ty: Type,
     },
     Not(Box<Expr>),
@@ -294,7 +294,7 @@ impl Expr {
     }
 
     /// Builds `body` over a value that it may read several times.
-    pub fn share<E>(value: Expr, body: impl FnOnce(&Expr) -> Result<Expr, E>) -> Result<Expr, E> {
+    pub fn with_shared_value<E>(value: Expr, body: impl FnOnce(&Expr) -> Result<Expr, E>) -> Result<Expr, E> {
         match value {
             // These are cheap to read again, and an index can serve a comparison with a column.
             Expr::Column { .. } | Expr::Outer { .. } | Expr::Literal { .. } | Expr::Parameter { .. } => body(&value),
@@ -387,7 +387,7 @@ impl Expr {
     }
 
     /// Whether it has at most so many nodes. Subqueries are not entered.
-    pub fn has_at_most(&self, mut nodes: usize) -> bool {
+    pub fn has_at_most_nodes(&self, mut nodes: usize) -> bool {
         !self.any(&mut |_| nodes.checked_sub(1).map(|rest| nodes = rest).is_none())
     }
 }
@@ -459,11 +459,11 @@ macro_rules! visit_children {
 impl Expr {
     /// Visits the direct parts.
     pub fn children(&self, visit: &mut dyn FnMut(&Expr)) {
-        descend(|| visit_children!(self, &mut *visit, iter));
+        recurse_metered(|| visit_children!(self, &mut *visit, iter));
     }
 
     /// The direct parts.
-    pub fn parts<'e>(&'e self) -> Vec<&'e Expr> {
+    pub fn child_exprs<'e>(&'e self) -> Vec<&'e Expr> {
         let mut parts = Vec::new();
         let visit: &mut dyn FnMut(&'e Expr) = &mut |part| parts.push(part);
         visit_children!(self, &mut *visit, iter);
@@ -472,6 +472,6 @@ impl Expr {
 
     /// Visits the direct parts for change.
     pub fn children_mut(&mut self, visit: &mut dyn FnMut(&mut Expr)) {
-        descend(|| visit_children!(self, &mut *visit, iter_mut));
+        recurse_metered(|| visit_children!(self, &mut *visit, iter_mut));
     }
 }

@@ -4,7 +4,7 @@
 //! made of: the gateway evaluates it. So `n % $1 > 2` is `Greater Remainder Column(0) Constant(0) Constant(1)`.
 //!
 //! The same code is the source of the executor's kernels, also at the gateway. Operations from [`FragmentOp::Call`] on, and some uses
-//! of earlier ones, require `Feature::ColumnScans`: only [`FragmentCompiler::extended`] makes them.
+//! of earlier ones, require `Feature::ColumnScans`: only [`FragmentCompiler::with_extended_ops`] makes them.
 //!
 //! Nodes of different releases exchange these types: variants are only appended, and their meaning never changes. A node
 //! declines what it cannot decode.
@@ -18,18 +18,18 @@ use quorate_types::{Type, is_binary_coercible};
 use std::sync::LazyLock;
 
 /// Operations of a fragment: bounds the work for one row.
-pub const MAX_OPS: usize = 512;
+pub const MAX_FRAGMENT_OPS: usize = 512;
 /// Depth of an expression: bounds the stack.
-pub const MAX_DEPTH: usize = 32;
+pub const MAX_EXPR_DEPTH: usize = 32;
 /// Longer `char(n)` take far more memory than their stored form, by which pieces are bounded.
-const MAX_PADDED: u32 = 1_024;
+const MAX_PADDED_CHAR_LENGTH: u32 = 1_024;
 
 /// Estimated rows from which a scan suits columns although its spans are bounded: more than the first page.
-const LONG_SCAN: f64 = 256.0;
+const MIN_COLUMNAR_SCAN_ROWS: f64 = 256.0;
 
 /// The functions of [`FragmentOp::Call`], each by one of its signatures; only appended. They are immutable, do not ask for the types of
 /// their arguments, and take time and memory in proportion to those, since a leaseholder can neither cancel nor charge them.
-const FUNCTIONS: [&str; 34] = [
+const PUSHDOWN_FUNCTIONS: [&str; 34] = [
     "lower(text)",
     "upper(text)",
     "length(text)",
@@ -68,13 +68,13 @@ const FUNCTIONS: [&str; 34] = [
 
 /// The function at this index of the list that nodes share.
 pub fn function_at(place: u16) -> Option<Function> {
-    static FOUND: LazyLock<[Option<Function>; FUNCTIONS.len()]> = LazyLock::new(|| {
-        FUNCTIONS.map(|text| {
+    static RESOLVED_FUNCTIONS: LazyLock<[Option<Function>; PUSHDOWN_FUNCTIONS.len()]> = LazyLock::new(|| {
+        PUSHDOWN_FUNCTIONS.map(|text| {
             let named = signatures(text.split('(').next()?)?;
             named.iter().find(|signature| signature.text.starts_with(text)).map(|signature| signature.function)
         })
     });
-    *FOUND.get(usize::from(place))?
+    *RESOLVED_FUNCTIONS.get(usize::from(place))?
 }
 
 /// A type by its OID and modifier.
@@ -138,7 +138,7 @@ pub enum FragmentOp {
 
 /// The state that is kept for the values of a group, besides their count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum FoldKind {
+pub enum PartialAggregateKind {
     Count,
     /// Their exact sum.
     Sum,
@@ -148,17 +148,17 @@ pub enum FoldKind {
     Max,
 }
 
-impl FoldKind {
+impl PartialAggregateKind {
     /// The fold that computes an aggregate, whatever its DISTINCT and ORDER BY.
-    pub fn of(call: &AggregateCall) -> Option<FoldKind> {
+    pub fn of(call: &AggregateCall) -> Option<PartialAggregateKind> {
         let is_exact = |arg: &Expr| arg.ty().is_integer() || matches!(arg.ty(), Type::Numeric(_));
         match call.function {
-            AggregateFunction::CountRows | AggregateFunction::Count => Some(FoldKind::Count),
+            AggregateFunction::CountRows | AggregateFunction::Count => Some(PartialAggregateKind::Count),
             AggregateFunction::Sum | AggregateFunction::Avg if call.args.first().is_some_and(is_exact) => {
-                Some(FoldKind::Sum)
+                Some(PartialAggregateKind::Sum)
             }
-            AggregateFunction::Min => Some(FoldKind::Min),
-            AggregateFunction::Max => Some(FoldKind::Max),
+            AggregateFunction::Min => Some(PartialAggregateKind::Min),
+            AggregateFunction::Max => Some(PartialAggregateKind::Max),
             _ => None,
         }
     }
@@ -166,9 +166,9 @@ impl FoldKind {
 
 /// An aggregate, over expressions of type `E`.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct PartialCall<E> {
+pub struct PartialAggregateCall<E> {
     /// The state that the aggregate keeps.
-    pub fold: FoldKind,
+    pub fold: PartialAggregateKind,
     /// `None` for `count(*)`.
     pub argument: Option<E>,
     pub filter: Option<E>,
@@ -176,36 +176,41 @@ pub struct PartialCall<E> {
 
 /// The work that leaseholders do on the rows of a scan.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Fragment {
+pub struct PushdownFragment {
     /// The condition that rows must satisfy.
     pub filter: Option<FragmentCode>,
     /// Group keys and aggregates; without, the rows themselves are returned.
-    pub grouping: Option<(Vec<FragmentCode>, Vec<PartialCall<FragmentCode>>)>,
+    pub grouping: Option<(Vec<FragmentCode>, Vec<PartialAggregateCall<FragmentCode>>)>,
 }
 
 /// Group keys and aggregates over the rows of a scan.
 pub type FragmentGrouping<'p> = (&'p [Expr], &'p [AggregateCall]);
 
-impl Fragment {
+impl PushdownFragment {
     /// The fragment for the filter of `scan` and all of `grouping`, with its constants; `None` if leaseholders cannot run it.
-    pub fn of<'p>(scan: &'p Scan, grouping: Option<FragmentGrouping<'p>>) -> Option<(Fragment, Vec<&'p Expr>)> {
-        Fragment::made_by(FragmentCompiler::default(), scan, grouping)
+    pub fn of<'p>(scan: &'p Scan, grouping: Option<FragmentGrouping<'p>>) -> Option<(PushdownFragment, Vec<&'p Expr>)> {
+        PushdownFragment::compile_with(FragmentCompiler::default(), scan, grouping)
     }
 
     /// The work that EXPLAIN shows at the leaseholders of a scan with so many estimated `rows`.
-    pub fn expected(scan: &Scan, grouping: Option<FragmentGrouping<'_>>, rows: f64) -> Option<Fragment> {
+    pub fn expected_for_explain(
+        scan: &Scan,
+        grouping: Option<FragmentGrouping<'_>>,
+        rows: f64,
+    ) -> Option<PushdownFragment> {
         let of = |grouping| {
-            let compiler = FragmentCompiler { is_extended: scan.suits_columns(rows), ..FragmentCompiler::default() };
-            Fragment::made_by(compiler, scan, grouping).map(|(fragment, _)| fragment)
+            let compiler =
+                FragmentCompiler { is_extended: scan.suits_columnar_read(rows), ..FragmentCompiler::default() };
+            PushdownFragment::compile_with(compiler, scan, grouping).map(|(fragment, _)| fragment)
         };
         of(grouping).or_else(|| of(None))
     }
 
-    fn made_by<'p>(
+    fn compile_with<'p>(
         mut compiler: FragmentCompiler<'p>,
         scan: &'p Scan,
         grouping: Option<FragmentGrouping<'p>>,
-    ) -> Option<(Fragment, Vec<&'p Expr>)> {
+    ) -> Option<(PushdownFragment, Vec<&'p Expr>)> {
         // UPDATE and DELETE lock the rows that pass the filter afterwards, wherever that ran.
         let is_primary = scan.index == scan.table.primary.id;
         let locks_later = scan.lock.is_none_or(|lock| !lock.must_hold && is_primary && grouping.is_none());
@@ -213,12 +218,12 @@ impl Fragment {
         if !scan.reads_spans_in_order() || !locks_later || !has_work {
             return None;
         }
-        let filter = compiler.optional(scan.filter.as_ref())?;
+        let filter = compiler.compile_optional(scan.filter.as_ref())?;
         let grouping = match grouping {
-            Some(grouping) => Some(compiler.grouping(grouping)?),
+            Some(grouping) => Some(compiler.compile_grouping(grouping)?),
             None => None,
         };
-        Some((Fragment { filter, grouping }, compiler.constants))
+        Some((PushdownFragment { filter, grouping }, compiler.constants))
     }
 }
 
@@ -238,9 +243,9 @@ impl Scan {
     }
 
     /// Whether a scan with so many estimated `rows` may be long, and can be read in columns.
-    pub fn suits_columns(&self, rows: f64) -> bool {
+    pub fn suits_columnar_read(&self, rows: f64) -> bool {
         let is_filtered_range = self.filter.is_some() && self.spans.iter().any(|span| span.equal.is_empty());
-        let may_be_long = rows >= LONG_SCAN || self.is_whole() || is_filtered_range;
+        let may_be_long = rows >= MIN_COLUMNAR_SCAN_ROWS || self.is_full_scan() || is_filtered_range;
         may_be_long && self.reads_spans_in_order() && self.lock.is_none() && self.limit.is_none()
     }
 }
@@ -253,11 +258,11 @@ pub fn type_code(ty: &Type) -> TypeCode {
 }
 
 /// Whether fragments compute with values of this type.
-pub fn is_simple(ty: &Type) -> bool {
+pub fn is_pushdown_type(ty: &Type) -> bool {
     match ty.stored() {
         Type::Bool | Type::Text | Type::Varchar(_) | Type::Bytea | Type::Uuid => true,
         Type::Date | Type::Time(_) | Type::Timestamp(_) | Type::Timestamptz(_) | Type::Interval(_) => true,
-        Type::Char(length) => length.is_none_or(|length| length <= MAX_PADDED),
+        Type::Char(length) => length.is_none_or(|length| length <= MAX_PADDED_CHAR_LENGTH),
         other => other.is_number(),
     }
 }
@@ -280,7 +285,7 @@ pub struct FragmentCompiler<'p> {
 
 impl<'p> FragmentCompiler<'p> {
     /// A compiler for all operations.
-    pub fn extended() -> FragmentCompiler<'p> {
+    pub fn with_extended_ops() -> FragmentCompiler<'p> {
         FragmentCompiler { is_extended: true, ..FragmentCompiler::default() }
     }
 
@@ -290,7 +295,7 @@ impl<'p> FragmentCompiler<'p> {
     }
 
     /// Runs `work`, which leaves nothing behind if it fails.
-    pub fn attempt<T>(&mut self, work: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
+    pub fn try_or_roll_back<T>(&mut self, work: impl FnOnce(&mut Self) -> Option<T>) -> Option<T> {
         let (ops, constants) = (self.ops, self.constants.len());
         let made = work(self);
         if made.is_none() {
@@ -302,41 +307,41 @@ impl<'p> FragmentCompiler<'p> {
     }
 
     /// The code of group keys and aggregates.
-    pub fn grouping(
+    pub fn compile_grouping(
         &mut self,
         (keys, calls): FragmentGrouping<'p>,
-    ) -> Option<(Vec<FragmentCode>, Vec<PartialCall<FragmentCode>>)> {
-        let keys = keys.iter().map(|key| self.code(key)).collect::<Option<_>>()?;
-        Some((keys, calls.iter().map(|call| self.call(call)).collect::<Option<_>>()?))
+    ) -> Option<(Vec<FragmentCode>, Vec<PartialAggregateCall<FragmentCode>>)> {
+        let keys = keys.iter().map(|key| self.compile_expr(key)).collect::<Option<_>>()?;
+        Some((keys, calls.iter().map(|call| self.compile_aggregate(call)).collect::<Option<_>>()?))
     }
 
-    fn call(&mut self, call: &'p AggregateCall) -> Option<PartialCall<FragmentCode>> {
-        let fold = FoldKind::of(call).filter(|_| !call.distinct && call.order_by.is_empty())?;
-        let argument = self.optional(call.args.first())?;
-        Some(PartialCall { fold, argument, filter: self.optional(call.filter.as_ref())? })
+    fn compile_aggregate(&mut self, call: &'p AggregateCall) -> Option<PartialAggregateCall<FragmentCode>> {
+        let fold = PartialAggregateKind::of(call).filter(|_| !call.distinct && call.order_by.is_empty())?;
+        let argument = self.compile_optional(call.args.first())?;
+        Some(PartialAggregateCall { fold, argument, filter: self.compile_optional(call.filter.as_ref())? })
     }
 
-    fn optional(&mut self, expr: Option<&'p Expr>) -> Option<Option<FragmentCode>> {
-        expr.map_or(Some(None), |expr| self.code(expr).map(Some))
+    fn compile_optional(&mut self, expr: Option<&'p Expr>) -> Option<Option<FragmentCode>> {
+        expr.map_or(Some(None), |expr| self.compile_expr(expr).map(Some))
     }
 
     /// `None` if the expression has a part without an operation, or is too large.
-    pub fn code(&mut self, expr: &'p Expr) -> Option<FragmentCode> {
-        self.attempt(|compiler| compiler.expr(expr, 0))?;
+    pub fn compile_expr(&mut self, expr: &'p Expr) -> Option<FragmentCode> {
+        self.try_or_roll_back(|compiler| compiler.emit_expr(expr, 0))?;
         Some(std::mem::take(&mut self.code))
     }
 
-    /// Like [`FragmentCompiler::code`], for an expression over the results of `projection`, whose code takes the place of each column.
-    pub fn code_through(&mut self, expr: &'p Expr, projection: &'p [Expr]) -> Option<FragmentCode> {
+    /// Like [`FragmentCompiler::compile_expr`], for an expression over the results of `projection`, whose code takes the place of each column.
+    pub fn compile_over_projection(&mut self, expr: &'p Expr, projection: &'p [Expr]) -> Option<FragmentCode> {
         let mut code = Vec::new();
-        for op in self.code(expr)? {
+        for op in self.compile_expr(expr)? {
             let FragmentOp::Column(slot) = op else {
                 code.push(op);
                 continue;
             };
             match projection.get(usize::from(slot))? {
-                Expr::Column { slot, .. } => code.push(FragmentOp::Column(narrow(*slot)?)),
-                computed => code.extend(self.code(computed)?),
+                Expr::Column { slot, .. } => code.push(FragmentOp::Column(to_u16(*slot)?)),
+                computed => code.extend(self.compile_expr(computed)?),
             }
         }
         Some(code)
@@ -344,19 +349,19 @@ impl<'p> FragmentCompiler<'p> {
 
     fn emit(&mut self, op: FragmentOp, operands: impl IntoIterator<Item = &'p Expr>, depth: usize) -> Option<()> {
         self.ops += 1;
-        if self.ops > MAX_OPS || depth > MAX_DEPTH {
+        if self.ops > MAX_FRAGMENT_OPS || depth > MAX_EXPR_DEPTH {
             return None;
         }
         self.code.push(op);
-        operands.into_iter().try_for_each(|operand| self.expr(operand, depth + 1))
+        operands.into_iter().try_for_each(|operand| self.emit_expr(operand, depth + 1))
     }
 
-    fn expr(&mut self, expr: &'p Expr, depth: usize) -> Option<()> {
-        if !is_simple(expr.ty()) {
+    fn emit_expr(&mut self, expr: &'p Expr, depth: usize) -> Option<()> {
+        if !is_pushdown_type(expr.ty()) {
             return None;
         }
         if is_constant(expr) {
-            return self.constant(expr, depth);
+            return self.emit_constant(expr, depth);
         }
         match expr {
             Expr::IsNull { negated: true, .. }
@@ -364,58 +369,58 @@ impl<'p> FragmentCompiler<'p> {
             | Expr::Like { negated: true, .. }
             | Expr::Compare { op: CompareOp::Ne | CompareOp::Le | CompareOp::Ge, .. } => {
                 self.emit(FragmentOp::Not, [], depth)?;
-                self.unnegated(expr, depth + 1)
+                self.emit_unnegated(expr, depth + 1)
             }
             Expr::Share { value, body } if self.shared.is_none() => {
                 self.shared = Some(value);
-                self.expr(body, depth)?;
+                self.emit_expr(body, depth)?;
                 self.shared.take().map(drop)
             }
-            Expr::Shared { .. } => self.expr(self.shared?, depth),
-            _ => self.unnegated(expr, depth),
+            Expr::Shared { .. } => self.emit_expr(self.shared?, depth),
+            _ => self.emit_unnegated(expr, depth),
         }
     }
 
-    fn constant(&mut self, expr: &'p Expr, depth: usize) -> Option<()> {
+    fn emit_constant(&mut self, expr: &'p Expr, depth: usize) -> Option<()> {
         self.constants.push(expr);
-        self.emit(FragmentOp::Constant(narrow(self.constants.len() - 1)?), [], depth)
+        self.emit(FragmentOp::Constant(to_u16(self.constants.len() - 1)?), [], depth)
     }
 
     /// An operator without its negation: `>=` is the negation of `<`.
-    fn unnegated(&mut self, expr: &'p Expr, depth: usize) -> Option<()> {
+    fn emit_unnegated(&mut self, expr: &'p Expr, depth: usize) -> Option<()> {
         match expr {
-            Expr::Column { slot, .. } => self.emit(FragmentOp::Column(narrow(*slot)?), [], depth),
+            Expr::Column { slot, .. } => self.emit(FragmentOp::Column(to_u16(*slot)?), [], depth),
             Expr::Not(input) => self.emit(FragmentOp::Not, [&**input], depth),
-            Expr::And(parts) => self.emit(FragmentOp::And(narrow(parts.len())?), parts, depth),
-            Expr::Or(parts) => self.emit(FragmentOp::Or(narrow(parts.len())?), parts, depth),
+            Expr::And(parts) => self.emit(FragmentOp::And(to_u16(parts.len())?), parts, depth),
+            Expr::Or(parts) => self.emit(FragmentOp::Or(to_u16(parts.len())?), parts, depth),
             Expr::IsNull { input, .. } => self.emit(FragmentOp::IsNull, [&**input], depth),
             Expr::Compare { op, left, right } => self.emit(comparison(*op), [&**left, right], depth),
             Expr::Binary { op, left, right, .. } if left.ty().is_number() && right.ty().is_number() => {
                 self.emit(arithmetic(*op)?, [&**left, right], depth)
             }
             Expr::Negate { input, .. } => self.emit(FragmentOp::Negate, [&**input], depth),
-            Expr::Cast { input, to, .. } if is_binary_coercible(input.ty(), to) => self.expr(input, depth),
+            Expr::Cast { input, to, .. } if is_binary_coercible(input.ty(), to) => self.emit_expr(input, depth),
             Expr::Cast { input, to, .. } if input.ty().is_number() && to.is_number() => {
                 self.emit(FragmentOp::Cast(type_code(input.ty()), type_code(to)), [&**input], depth)
             }
             Expr::InList { input, list, .. } => {
-                self.emit(FragmentOp::In(narrow(list.len())?), [&**input].into_iter().chain(list), depth)
+                self.emit(FragmentOp::In(to_u16(list.len())?), [&**input].into_iter().chain(list), depth)
             }
             Expr::Like { input, pattern, escape: None, case_insensitive, .. } if is_constant(pattern) => {
                 self.emit(FragmentOp::Like(*case_insensitive), [&**input, pattern], depth)
             }
             Expr::Case { branches, otherwise, .. } => {
                 let pairs = branches.iter().flat_map(|(condition, result)| [condition, result]);
-                self.emit(FragmentOp::Case(narrow(branches.len())?), pairs, depth)?;
+                self.emit(FragmentOp::Case(to_u16(branches.len())?), pairs, depth)?;
                 self.emit(FragmentOp::Coalesce(otherwise.is_some().into()), otherwise.as_deref(), depth + 1)
             }
-            Expr::Coalesce { args, .. } => self.emit(FragmentOp::Coalesce(narrow(args.len())?), args, depth),
-            _ if self.is_extended => self.extension(expr, depth),
+            Expr::Coalesce { args, .. } => self.emit(FragmentOp::Coalesce(to_u16(args.len())?), args, depth),
+            _ if self.is_extended => self.emit_extended_op(expr, depth),
             _ => None,
         }
     }
 
-    fn extension(&mut self, expr: &'p Expr, depth: usize) -> Option<()> {
+    fn emit_extended_op(&mut self, expr: &'p Expr, depth: usize) -> Option<()> {
         // The time zone does not matter to these.
         let is_local = |side: &Expr| {
             side.ty().is_number() || matches!(side.ty(), Type::Date | Type::Timestamp(_) | Type::Interval(_))
@@ -424,8 +429,8 @@ impl<'p> FragmentCompiler<'p> {
             Expr::Binary { op: Operator::JsonGetText, left, right, .. } => {
                 let Expr::Column { slot, ty: Type::Json | Type::Jsonb } = &**left else { return None };
                 self.emit(FragmentOp::JsonText, [], depth)?;
-                self.emit(FragmentOp::Column(narrow(*slot)?), [], depth + 1)?;
-                self.expr(right, depth + 1)
+                self.emit(FragmentOp::Column(to_u16(*slot)?), [], depth + 1)?;
+                self.emit_expr(right, depth + 1)
             }
             Expr::Binary { op, left, right, .. } if is_local(left) && is_local(right) => {
                 self.emit(arithmetic(*op)?, [&**left, right], depth)
@@ -437,14 +442,15 @@ impl<'p> FragmentCompiler<'p> {
                 _ => None,
             },
             Expr::Quantified { op: CompareOp::Eq, left, array, all: false } if is_constant(array) => {
-                array.ty().element().filter(|element| is_simple(element))?;
+                array.ty().element().filter(|element| is_pushdown_type(element))?;
                 self.emit(FragmentOp::InArray, [&**left], depth)?;
-                self.constant(array, depth + 1)
+                self.emit_constant(array, depth + 1)
             }
             Expr::Call { function, args, ty } => {
-                let place = (0..FUNCTIONS.len() as u16).find(|place| function_at(*place) == Some(*function))?;
+                let place =
+                    (0..PUSHDOWN_FUNCTIONS.len() as u16).find(|place| function_at(*place) == Some(*function))?;
                 self.emit(
-                    FragmentOp::Call { function: place, args: narrow(args.len())?, result: type_code(ty) },
+                    FragmentOp::Call { function: place, args: to_u16(args.len())?, result: type_code(ty) },
                     args,
                     depth,
                 )
@@ -454,7 +460,7 @@ impl<'p> FragmentCompiler<'p> {
     }
 }
 
-fn narrow(number: usize) -> Option<u16> {
+fn to_u16(number: usize) -> Option<u16> {
     u16::try_from(number).ok()
 }
 
@@ -484,7 +490,7 @@ mod tests {
 
     #[test]
     fn the_listed_functions_exist_and_are_immutable() {
-        for (place, text) in (0..).zip(FUNCTIONS) {
+        for (place, text) in (0..).zip(PUSHDOWN_FUNCTIONS) {
             assert_eq!(function_at(place).map(|function| function.volatility()), Some(Volatility::Immutable), "{text}");
         }
     }

@@ -7,7 +7,7 @@ pub use quorate_function::{Function, Volatility};
 
 /// How a text is matched against the patterns of an array.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub struct ArrayMatch {
+pub struct PatternArrayMatch {
     /// Regular expressions rather than patterns of LIKE.
     pub regex: bool,
     /// Ignoring the case.

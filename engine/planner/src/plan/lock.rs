@@ -93,12 +93,12 @@ pub struct RowMark {
     pub witness: usize,
     /// The way to the one of `leaves` that stores a row.
     pub route: RouteStep,
-    pub leaves: Vec<MarkedLeaf>,
+    pub leaves: Vec<RowMarkPartition>,
 }
 
 /// A table or partition that stores rows of a [`RowMark`].
 #[derive(Clone, Debug)]
-pub struct MarkedLeaf {
+pub struct RowMarkPartition {
     /// The locking read by primary key; it has no spans.
     pub scan: Scan,
     /// The slot of each column of `scan`. Those of the primary key come first.

@@ -12,7 +12,7 @@
 use crate::catalog::{Table, TableId, VirtualTable};
 use crate::plan::{AggregateCall, CompareOp, Expr, JoinKind, LockSpec, SetOperation, SortKey, TableFunction, Window};
 use quorate_types::Type;
-use quorate_types::stack::descend;
+use quorate_types::stack::recurse_metered;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -251,7 +251,7 @@ pub struct Subquery {
 
 impl Rel {
     /// Visits the expressions of this relation itself, not of its inputs.
-    pub fn own_exprs(&self, visit: &mut dyn FnMut(&Expr)) {
+    pub fn visit_own_exprs(&self, visit: &mut dyn FnMut(&Expr)) {
         match self {
             Rel::Table { .. } | Rel::Virtual { .. } | Rel::SetOp { .. } | Rel::Recursive { .. } => {}
             Rel::OuterValues { .. } => {}
@@ -285,8 +285,8 @@ impl Rel {
     }
 
     /// Visits the inputs.
-    pub fn inputs(&self, visit: &mut dyn FnMut(&Rel)) {
-        descend(|| match self {
+    pub fn visit_inputs(&self, visit: &mut dyn FnMut(&Rel)) {
+        recurse_metered(|| match self {
             Rel::Filter { input, .. }
             | Rel::Extend { input, .. }
             | Rel::ExtendSet { input, .. }
@@ -316,7 +316,7 @@ impl Rel {
     }
 
     /// Columns that this relation makes itself.
-    pub(super) fn own_columns(&self, visit: &mut dyn FnMut(&Col)) {
+    pub(super) fn visit_own_columns(&self, visit: &mut dyn FnMut(&Col)) {
         match self {
             Rel::Table { columns, .. }
             | Rel::Virtual { columns, .. }
@@ -373,8 +373,8 @@ impl Rel {
             }
             Rel::Filter { .. } | Rel::Join { .. } | Rel::Lock { .. } | Rel::Sort { .. } | Rel::Limit { .. } => {}
         }
-        let (inputs, exprs) = super::walk::parts_mut(self);
-        descend(|| inputs.into_iter().for_each(|input| input.renumber(new)));
+        let (inputs, exprs) = super::walk::inputs_and_exprs_mut(self);
+        recurse_metered(|| inputs.into_iter().for_each(|input| input.renumber(new)));
         exprs.into_iter().for_each(|expr| renumber(expr, new));
     }
 
@@ -402,22 +402,22 @@ impl Rel {
                 found |= matches!(&subquery.kind, SubqueryKind::Quantified { left, .. } if left.iter().any(test));
             });
         };
-        self.walk(&mut |rel| rel.own_exprs(&mut look));
+        self.walk(&mut |rel| rel.visit_own_exprs(&mut look));
         found
     }
 
     /// All columns made here or below.
-    pub fn made(&self) -> BTreeSet<ColId> {
+    pub fn produced_columns(&self) -> BTreeSet<ColId> {
         let mut made = BTreeSet::new();
-        self.collect_made(&mut made);
+        self.collect_produced(&mut made);
         made
     }
 
     /// All columns made here or below, and by the subqueries there.
-    pub fn made_with_subqueries(&self) -> BTreeSet<ColId> {
+    pub fn produced_with_subqueries(&self) -> BTreeSet<ColId> {
         let mut made = BTreeSet::new();
         self.walk(&mut |rel| {
-            rel.own_columns(&mut |col| {
+            rel.visit_own_columns(&mut |col| {
                 made.insert(col.id);
             });
         });
@@ -427,19 +427,19 @@ impl Rel {
     /// Visits this relation and all below it, those of subqueries too.
     pub fn walk(&self, visit: &mut dyn FnMut(&Rel)) {
         visit(self);
-        self.own_exprs(&mut |expr| subqueries_of(expr, &mut |subquery| subquery.query.rel.walk(visit)));
-        self.inputs(&mut |input| input.walk(visit));
+        self.visit_own_exprs(&mut |expr| subqueries_of(expr, &mut |subquery| subquery.query.rel.walk(visit)));
+        self.visit_inputs(&mut |input| input.walk(visit));
     }
 
-    fn collect_made(&self, made: &mut BTreeSet<ColId>) {
-        self.own_columns(&mut |col| {
+    fn collect_produced(&self, made: &mut BTreeSet<ColId>) {
+        self.visit_own_columns(&mut |col| {
             made.insert(col.id);
         });
-        self.inputs(&mut |input| input.collect_made(made));
+        self.visit_inputs(&mut |input| input.collect_produced(made));
     }
 
     /// Columns that rows of this relation hold.
-    pub fn visible(&self) -> BTreeSet<ColId> {
+    pub fn visible_columns(&self) -> BTreeSet<ColId> {
         let mut visible = Vec::new();
         self.any_visible(&mut |id| {
             visible.push(id);
@@ -449,41 +449,41 @@ impl Rel {
     }
 
     /// Whether rows of this relation hold a column. The newest are found first.
-    pub fn shows(&self, id: ColId) -> bool {
+    pub fn has_visible_column(&self, id: ColId) -> bool {
         self.any_visible(&mut |visible| visible == id)
     }
 
     fn any_visible(&self, test: &mut dyn FnMut(ColId) -> bool) -> bool {
         let mut found = false;
-        self.own_columns(&mut |col| found = found || test(col.id));
+        self.visit_own_columns(&mut |col| found = found || test(col.id));
         match self {
             _ if found => {}
             Rel::Aggregate { .. } | Rel::SetOp { .. } | Rel::Recursive { .. } => {}
             Rel::Distinct { columns, on: None, .. } => found = columns.iter().any(|col| test(col.id)),
             Rel::Join { left, right, kind, .. } => {
                 let shows_right = !matches!(kind, JoinKind::Semi | JoinKind::Anti);
-                found = descend(|| shows_right && right.any_visible(test) || left.any_visible(test));
+                found = recurse_metered(|| shows_right && right.any_visible(test) || left.any_visible(test));
             }
-            _ => self.inputs(&mut |input| found = input.any_visible(test)),
+            _ => self.visit_inputs(&mut |input| found = input.any_visible(test)),
         }
         found
     }
 
     /// Columns read here or below that are made elsewhere.
-    pub fn free(&self) -> BTreeSet<ColId> {
+    pub fn free_columns(&self) -> BTreeSet<ColId> {
         let mut used = BTreeSet::new();
         self.collect_used(&mut used);
-        let made = self.made();
+        let made = self.produced_columns();
         used.retain(|id| !made.contains(id));
         used
     }
 
     fn collect_used(&self, used: &mut BTreeSet<ColId>) {
-        self.own_exprs(&mut |expr| collect_columns(expr, used));
+        self.visit_own_exprs(&mut |expr| collect_columns(expr, used));
         if let Rel::SetOp { left, right, .. } | Rel::Recursive { start: left, step: right, .. } = self {
             used.extend(left.columns.iter().chain(&right.columns).map(|col| col.id));
         }
-        self.inputs(&mut |input| input.collect_used(used));
+        self.visit_inputs(&mut |input| input.collect_used(used));
     }
 }
 
@@ -495,17 +495,17 @@ impl Query {
     }
 
     /// The positions among the first `count` result columns that no expression reads, and no later result column repeats.
-    pub fn passed_columns(&self, count: usize) -> Vec<usize> {
+    pub fn pass_through_columns(&self, count: usize) -> Vec<usize> {
         let mut used = self.columns[count..].iter().map(|col| col.id).collect();
         self.rel.collect_used(&mut used);
         (0..count).filter(|place| !used.contains(&self.columns[*place].id)).collect()
     }
 
     /// Columns read in the query that are made outside of it.
-    pub fn free(&self) -> BTreeSet<ColId> {
+    pub fn free_columns(&self) -> BTreeSet<ColId> {
         let mut free = self.columns.iter().map(|col| col.id).collect();
         self.rel.collect_used(&mut free);
-        let made = self.rel.made();
+        let made = self.rel.produced_columns();
         free.retain(|id| !made.contains(id));
         free
     }
@@ -513,7 +513,7 @@ impl Query {
     /// The columns that the query's expressions read from outside, with their types.
     pub fn outer_columns(&self) -> Vec<Col> {
         let mut types = BTreeMap::new();
-        typed_columns(&self.rel, &self.rel.made(), &mut |id, ty| {
+        visit_free_columns(&self.rel, &self.rel.produced_columns(), &mut |id, ty| {
             types.entry(id).or_insert_with(|| ty.clone());
         });
         types.into_iter().map(|(id, ty)| Col { id, ty }).collect()
@@ -538,7 +538,7 @@ pub fn collect_columns(expr: &Expr, used: &mut BTreeSet<ColId>) {
             used.insert(*slot);
         }
         Expr::Subquery(subquery) => {
-            used.extend(subquery.query.free());
+            used.extend(subquery.query.free_columns());
             if let SubqueryKind::Quantified { left, .. } = &subquery.kind {
                 left.iter().for_each(|expr| collect_columns(expr, used));
             }
@@ -556,20 +556,20 @@ pub fn columns_of(expr: &Expr) -> BTreeSet<ColId> {
 
 /// Visits the columns that a subquery reads from outside, with their types.
 pub fn columns_of_subquery(subquery: &Subquery, visit: &mut dyn FnMut(ColId, &Type)) {
-    let made = subquery.query.rel.made();
-    typed_columns(&subquery.query.rel, &made, visit);
+    let made = subquery.query.rel.produced_columns();
+    visit_free_columns(&subquery.query.rel, &made, visit);
     if let SubqueryKind::Quantified { left, .. } = &subquery.kind {
         let nothing = BTreeSet::new();
-        left.iter().for_each(|expr| typed_columns_of(expr, &nothing, visit));
+        left.iter().for_each(|expr| visit_expr_free_columns(expr, &nothing, visit));
     }
 }
 
-fn typed_columns(rel: &Rel, made: &BTreeSet<ColId>, visit: &mut dyn FnMut(ColId, &Type)) {
-    rel.own_exprs(&mut |expr| typed_columns_of(expr, made, visit));
-    rel.inputs(&mut |input| typed_columns(input, made, visit));
+fn visit_free_columns(rel: &Rel, made: &BTreeSet<ColId>, visit: &mut dyn FnMut(ColId, &Type)) {
+    rel.visit_own_exprs(&mut |expr| visit_expr_free_columns(expr, made, visit));
+    rel.visit_inputs(&mut |input| visit_free_columns(input, made, visit));
 }
 
-fn typed_columns_of(expr: &Expr, made: &BTreeSet<ColId>, visit: &mut dyn FnMut(ColId, &Type)) {
+fn visit_expr_free_columns(expr: &Expr, made: &BTreeSet<ColId>, visit: &mut dyn FnMut(ColId, &Type)) {
     expr.walk(&mut |part| match part {
         Expr::Column { slot, ty } if !made.contains(slot) => visit(*slot, ty),
         Expr::Subquery(inner) => columns_of_subquery(inner, &mut |id, ty| {

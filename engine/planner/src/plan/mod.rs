@@ -54,17 +54,19 @@ pub mod window;
 
 pub use analysis::equality::is_identical;
 pub use changes::ddl::Ddl;
-pub use changes::dml::{Delete, DmlPart, Insert, Merge, MergeAction, OnConflict, OpenTarget, TableCheck, Update};
-pub use changes::domain::{DomainValidation, TypeChange, ValueRule};
+pub use changes::dml::{
+    Delete, DmlPart, Insert, Merge, MergeAction, OnConflict, ParameterizedConflictTarget, TableCheck, Update,
+};
+pub use changes::domain::{DomainValidation, DomainValueRule, TypeChange};
 pub use changes::routine::{AggregateTransition, BoundTrigger, RoutineCall, RoutineChange, TableTriggers};
 pub use changes::rules::{BoundIndex, ForeignKeyAction, ForeignKeyLink, WriteRules};
 pub use changes::value_list::{CellInput, ListCell, ValueList};
 pub use explain::actual;
 pub use expr::{AggregateCall, Expr, SortKey};
 pub use function::{
-    AggregateFunction, ArrayMatch, CatalogFn, Function, PrivilegeFn, SessionFn, TableFunction, Volatility,
+    AggregateFunction, CatalogFn, Function, PatternArrayMatch, PrivilegeFn, SessionFn, TableFunction, Volatility,
 };
-pub use lock::{LockRows, LockSpec, MarkedLeaf, RecheckAction, RecheckPlan, RecheckStep, RecheckValue, RowMark};
+pub use lock::{LockRows, LockSpec, RecheckAction, RecheckPlan, RecheckStep, RecheckValue, RowMark, RowMarkPartition};
 pub use narrow::PartitionPlans;
 pub use needs::{RequiredPrivilege, RequiredPrivileges};
 pub use node::{ApplyKind, CteId, IndexSpan, JoinKind, Node, NodeKind, Scan, SetOperation, SpanBound};
@@ -110,16 +112,16 @@ pub struct Plan {
 
 impl Plan {
     /// The statement's name for errors, if it changes rows or definitions.
-    pub fn writes(&self) -> Option<&'static str> {
+    pub fn write_command_name(&self) -> Option<&'static str> {
         match &self.body {
             PlanBody::Insert(_) => Some("INSERT"),
             PlanBody::Update(_) => Some("UPDATE"),
             PlanBody::Delete(_) => Some("DELETE"),
             PlanBody::Merge(_) => Some("MERGE"),
-            PlanBody::With(parts) => parts.iter().find_map(|part| part.plan.writes()),
+            PlanBody::With(parts) => parts.iter().find_map(|part| part.plan.write_command_name()),
             PlanBody::Ddl(_) => Some(self.tag),
             PlanBody::CopyFrom(_) => Some("COPY FROM"),
-            PlanBody::Explain { options, plan } if options.analyze => plan.writes(),
+            PlanBody::Explain { options, plan } if options.analyze => plan.write_command_name(),
             _ => None,
         }
     }
@@ -182,7 +184,7 @@ pub enum PlanBody {
         payload: String,
     },
     LockTables {
-        mode: crate::parser::TableLock,
+        mode: crate::parser::TableLockMode,
         /// The tables.
         tables: Vec<TableId>,
         /// Fail instead of waiting.

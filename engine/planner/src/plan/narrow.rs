@@ -14,7 +14,7 @@
 //!
 //! Invariant: a copy gives the same result as its plan, for the values that select it.
 
-use super::analysis::implication::{ConstantOrigin, comparable};
+use super::analysis::implication::{ConstantOrigin, normalize_value};
 use super::changes::rules::ViewCondition;
 use super::logical::collect_columns;
 use super::partition::{PartitionRouting, PartitionSelector, RouteStep};
@@ -28,12 +28,12 @@ use std::sync::{Arc, OnceLock};
 
 /// The copies of one plan, each in the form `T` in which it runs.
 pub struct PartitionPlans<T> {
-    outline: Outline,
+    outline: PartitionPlanTemplate,
     /// By the partition of the first key.
-    copies: Box<[OnceLock<Box<Narrowed<T>>>]>,
+    copies: Box<[OnceLock<Box<SpecializedPlan<T>>>]>,
 }
 
-struct Narrowed<T> {
+struct SpecializedPlan<T> {
     /// The partitions of the other keys. They are the same each time if the tables are partitioned alike.
     others: Vec<usize>,
     /// `None` if these partitions allow no copy.
@@ -41,14 +41,14 @@ struct Narrowed<T> {
 }
 
 /// A plan without its partitions.
-struct Outline {
+struct PartitionPlanTemplate {
     plan: Plan,
     /// One for each Append with a selector, in the order of [`walk`], and then that of the table that gets new rows.
-    keys: Vec<Key>,
+    keys: Vec<ParameterizedPartitionKey>,
 }
 
 /// A partition key that parameters and literals give.
-struct Key {
+struct ParameterizedPartitionKey {
     table: TableId,
     partitioning: Arc<Partitioning>,
     values: Vec<Expr>,
@@ -57,7 +57,7 @@ struct Key {
 impl<T> PartitionPlans<T> {
     /// `None` unless parameters decide about all partitions of the plan.
     pub fn of(plan: &Plan) -> Option<Box<PartitionPlans<T>>> {
-        let outline = Outline::of(plan)?;
+        let outline = PartitionPlanTemplate::of(plan)?;
         let copies = outline.keys[0].partitioning.partitions().iter().map(|_| OnceLock::new()).collect();
         Some(Box::new(PartitionPlans { outline, copies }))
     }
@@ -72,21 +72,22 @@ impl<T> PartitionPlans<T> {
         values: &[Value],
         compile: impl FnOnce(Plan) -> Result<T>,
     ) -> Result<Option<&T>> {
-        let Some((first, others)) = self.outline.places(values) else { return Ok(None) };
+        let Some((first, others)) = self.outline.partition_positions(values) else { return Ok(None) };
         let copy = match self.copies[first].get() {
             Some(known) => known,
             None => {
                 let places = [&[first], &others[..]].concat();
-                let plan = plan.room.provide(|| self.outline.fill(plan, catalog, &places)).map(compile).transpose()?;
-                self.copies[first].get_or_init(|| Box::new(Narrowed { others: others.clone(), plan }))
+                let plan =
+                    plan.room.provide(|| self.outline.instantiate(plan, catalog, &places)).map(compile).transpose()?;
+                self.copies[first].get_or_init(|| Box::new(SpecializedPlan { others: others.clone(), plan }))
             }
         };
         Ok(if copy.others == others { copy.plan.as_ref() } else { None })
     }
 }
 
-impl Outline {
-    fn of(plan: &Plan) -> Option<Outline> {
+impl PartitionPlanTemplate {
+    fn of(plan: &Plan) -> Option<PartitionPlanTemplate> {
         let (rules, set) = match &plan.body {
             PlanBody::Query(_) => (None, &[][..]),
             PlanBody::Insert(insert) => {
@@ -99,14 +100,18 @@ impl Outline {
         };
         let routing = rules.and_then(|rules| rules.routing.as_ref());
         let has_partitions = routing.is_some() || plan.needs.iter().any(RequiredPrivilege::is_partition);
-        if !has_partitions || plan.wants_values || rules.is_some_and(|rules| !keeps_partitions(rules, set)) {
+        if !has_partitions || plan.wants_values || rules.is_some_and(|rules| !keeps_rows_in_partition(rules, set)) {
             return None;
         }
         let mut keys = Vec::new();
         for node in walk(plan) {
             match &node.kind {
                 NodeKind::Append { selector: Some(selector), .. } => {
-                    keys.push(Key::of(selector.table, &selector.partitioning, selector.key.iter().cloned().map(Some))?);
+                    keys.push(ParameterizedPartitionKey::of(
+                        selector.table,
+                        &selector.partitioning,
+                        selector.key.iter().cloned().map(Some),
+                    )?);
                 }
                 NodeKind::Scan(scan) | NodeKind::LookupJoin { scan, .. } if scan.table.partition_of.is_some() => {
                     return None;
@@ -118,34 +123,34 @@ impl Outline {
             }
         }
         if let (PlanBody::Insert(insert), Some(RouteStep::Split(split, _))) = (&plan.body, routing.map(|it| &it.root)) {
-            let values = split.keys.iter().map(|key| in_all_rows(&insert.source, key));
-            keys.push(Key::of(split.table.id, &split.partitioning, values)?);
+            let values = split.keys.iter().map(|key| common_value_of_rows(&insert.source, key));
+            keys.push(ParameterizedPartitionKey::of(split.table.id, &split.partitioning, values)?);
         }
         if keys.is_empty() {
             return None;
         }
         let mut plan = plan.clone();
-        plan.needs.forget_partitions();
+        plan.needs.remove_partition_entries();
         walk_mut(&mut plan, &mut |node| {
             if let NodeKind::Append { inputs, selector: Some(_) } = &mut node.kind {
                 *inputs = Vec::new();
             }
             Some(())
         });
-        Some(Outline { plan, keys })
+        Some(PartitionPlanTemplate { plan, keys })
     }
 
     /// The partitions of the first key and of the others; `None` if one has none.
-    fn places(&self, values: &[Value]) -> Option<(usize, Vec<usize>)> {
+    fn partition_positions(&self, values: &[Value]) -> Option<(usize, Vec<usize>)> {
         let mut others = Vec::new();
         for key in &self.keys[1..] {
-            others.push(key.place(values)?);
+            others.push(key.partition_position(values)?);
         }
-        Some((self.keys[0].place(values)?, others))
+        Some((self.keys[0].partition_position(values)?, others))
     }
 
     /// The copy of `whole` for one partition of each key.
-    fn fill(&self, whole: &Plan, catalog: &CatalogView, places: &[usize]) -> Option<Plan> {
+    fn instantiate(&self, whole: &Plan, catalog: &CatalogView, places: &[usize]) -> Option<Plan> {
         // A key of a partition comes from a reference that may read all partitions of the tables above, whatever their own keys say.
         let is_keyed = |table: TableId| self.keys.iter().any(|key| key.table == table);
         for key in &self.keys {
@@ -160,8 +165,13 @@ impl Outline {
         });
         let mut chosen = Vec::new();
         for ((inputs, selector), place) in appends.zip(places) {
-            let input = input_of(inputs, selector, *place)?;
-            rely_on(&mut plan, catalog, selector.partitioning.partitions()[*place].table, locks_in_scan(input))?;
+            let input = partition_input(inputs, selector, *place)?;
+            add_partition_dependency(
+                &mut plan,
+                catalog,
+                selector.partitioning.partitions()[*place].table,
+                locks_in_scan(input),
+            )?;
             chosen.push(input);
         }
         // Marks and routes find their key by its table, so all keys of that table must agree. A reference without a key would show
@@ -174,7 +184,7 @@ impl Outline {
         walk_mut(&mut plan, &mut |node| {
             match &mut node.kind {
                 NodeKind::Append { selector: Some(_), .. } => *node = chosen.next()?.clone(),
-                NodeKind::LockRows { locking, .. } => *locking = Arc::new(narrow_marks(locking, &place_in)?),
+                NodeKind::LockRows { locking, .. } => *locking = Arc::new(narrow_row_marks(locking, &place_in)?),
                 _ => {}
             }
             Some(())
@@ -195,14 +205,19 @@ impl Outline {
     }
 }
 
-impl Key {
-    fn of(table: TableId, partitioning: &Arc<Partitioning>, values: impl Iterator<Item = Option<Expr>>) -> Option<Key> {
-        let values =
-            values.map(|value| as_given(comparable(&value?, ConstantOrigin::Given(&[])))).collect::<Option<_>>()?;
-        Some(Key { table, partitioning: partitioning.clone(), values })
+impl ParameterizedPartitionKey {
+    fn of(
+        table: TableId,
+        partitioning: &Arc<Partitioning>,
+        values: impl Iterator<Item = Option<Expr>>,
+    ) -> Option<ParameterizedPartitionKey> {
+        let values = values
+            .map(|value| as_routable_expr(normalize_value(&value?, ConstantOrigin::Given(&[]))))
+            .collect::<Option<_>>()?;
+        Some(ParameterizedPartitionKey { table, partitioning: partitioning.clone(), values })
     }
 
-    fn place(&self, parameters: &[Value]) -> Option<usize> {
+    fn partition_position(&self, parameters: &[Value]) -> Option<usize> {
         if let [only] = &self.values[..] {
             return self.partitioning.route(std::slice::from_ref(&*value_of(only, parameters)?));
         }
@@ -212,12 +227,12 @@ impl Key {
 }
 
 /// An expression in the form that [`value_of`] computes. Integers of all widths are routed alike.
-fn as_given(expr: Expr) -> Option<Expr> {
+fn as_routable_expr(expr: Expr) -> Option<Expr> {
     match expr {
         Expr::Parameter { .. } | Expr::Literal { .. } => Some(expr),
-        Expr::Cast { input, to, .. } if input.ty().is_integer() && to.is_integer() => as_given(*input),
+        Expr::Cast { input, to, .. } if input.ty().is_integer() && to.is_integer() => as_routable_expr(*input),
         Expr::Cast { input, to, kind } if input.ty().is_string() && to.is_string() => {
-            Some(Expr::Cast { input: Box::new(as_given(*input)?), to, kind })
+            Some(Expr::Cast { input: Box::new(as_routable_expr(*input)?), to, kind })
         }
         _ => None,
     }
@@ -235,17 +250,17 @@ fn value_of<'v>(expr: &'v Expr, parameters: &'v [Value]) -> Option<Cow<'v, Value
 }
 
 /// The value of an expression over the rows of VALUES, if it has the same text for all of them.
-fn in_all_rows(rows: &Node, expr: &Expr) -> Option<Expr> {
+fn common_value_of_rows(rows: &Node, expr: &Expr) -> Option<Expr> {
     match (expr, &rows.kind) {
-        (Expr::Column { slot, .. }, NodeKind::Project { input, exprs }) => in_all_rows(input, &exprs[*slot]),
+        (Expr::Column { slot, .. }, NodeKind::Project { input, exprs }) => common_value_of_rows(input, &exprs[*slot]),
         (Expr::Column { slot, .. }, NodeKind::Values { rows }) => rows
             .first()
             .map(|first| &first[*slot])
             .filter(|first| rows.iter().all(|row| row[*slot] == **first))
             .cloned(),
-        (Expr::Column { slot, ty }, NodeKind::ValueList(list)) => list.in_all_rows(*slot, ty),
+        (Expr::Column { slot, ty }, NodeKind::ValueList(list)) => list.common_column_expr(*slot, ty),
         (Expr::Cast { input, to, kind }, _) => {
-            Some(Expr::Cast { input: Box::new(in_all_rows(rows, input)?), to: to.clone(), kind: *kind })
+            Some(Expr::Cast { input: Box::new(common_value_of_rows(rows, input)?), to: to.clone(), kind: *kind })
         }
         (Expr::Parameter { .. } | Expr::Literal { .. }, _) => Some(expr.clone()),
         _ => None,
@@ -253,7 +268,7 @@ fn in_all_rows(rows: &Node, expr: &Expr) -> Option<Expr> {
 }
 
 /// Whether a change leaves each row in the partition of its key, and its checks read no tables.
-fn keeps_partitions(rules: &WriteRules, set: &[(usize, Expr)]) -> bool {
+fn keeps_rows_in_partition(rules: &WriteRules, set: &[(usize, Expr)]) -> bool {
     let options = rules.check_options.iter().map(|check| &check.condition);
     if !options
         .chain(rules.policies.iter().map(|check| &check.condition))
@@ -279,7 +294,7 @@ fn keeps_partitions(rules: &WriteRules, set: &[(usize, Expr)]) -> bool {
 }
 
 /// The input of an Append for a partition, without its gate.
-fn input_of<'n>(inputs: &'n [Node], selector: &PartitionSelector, place: usize) -> Option<&'n Node> {
+fn partition_input<'n>(inputs: &'n [Node], selector: &PartitionSelector, place: usize) -> Option<&'n Node> {
     let (at, has_gate) = selector.inputs[place]?;
     match &inputs[at].kind {
         NodeKind::Filter { input, .. } if has_gate => Some(input),
@@ -288,7 +303,7 @@ fn input_of<'n>(inputs: &'n [Node], selector: &PartitionSelector, place: usize) 
 }
 
 /// Makes a plan rely on a partition that it reads, and on the tables above and below it.
-fn rely_on(plan: &mut Plan, catalog: &CatalogView, partition: TableId, locks: bool) -> Option<()> {
+fn add_partition_dependency(plan: &mut Plan, catalog: &CatalogView, partition: TableId, locks: bool) -> Option<()> {
     let partition = catalog.table(partition)?;
     for table in catalog.ancestors(partition).chain(&catalog.partition_tree(partition)) {
         plan.needs.add(RequiredPrivilege::partition(table.id));
@@ -304,14 +319,14 @@ fn projected_scan(node: &Node) -> Option<Box<Scan>> {
     let NodeKind::Project { input, exprs } = &node.kind else { return None };
     let NodeKind::Scan(scan) = &input.kind else { return None };
     let slot = |expr: &Expr| if let Expr::Column { slot, .. } = expr { Some(*slot) } else { None };
-    scan.relaid(&exprs.iter().map(slot).collect::<Option<Vec<usize>>>()?)
+    scan.with_reordered_columns(&exprs.iter().map(slot).collect::<Option<Vec<usize>>>()?)
 }
 
 fn locks_in_scan(node: &Node) -> bool {
     matches!(&node.kind, NodeKind::Scan(scan) if scan.lock.is_some()) || node.inputs().into_iter().any(locks_in_scan)
 }
 
-fn narrow_marks(locking: &LockRows, place_in: &dyn Fn(TableId) -> Option<usize>) -> Option<LockRows> {
+fn narrow_row_marks(locking: &LockRows, place_in: &dyn Fn(TableId) -> Option<usize>) -> Option<LockRows> {
     let mark = |mark: &RowMark| {
         let (route, leaves) = narrow_route(&mark.route, &mark.leaves, place_in)?;
         Some(RowMark { alias: mark.alias.clone(), lock: mark.lock, witness: mark.witness, route, leaves })
@@ -340,14 +355,14 @@ fn narrow_route<L: Clone>(
     leaves: &[L],
     place_in: &dyn Fn(TableId) -> Option<usize>,
 ) -> Option<(RouteStep, Vec<L>)> {
-    fn copy<L: Clone>(route: &RouteStep, leaves: &[L], kept: &mut Vec<L>) -> RouteStep {
+    fn copy_route<L: Clone>(route: &RouteStep, leaves: &[L], kept: &mut Vec<L>) -> RouteStep {
         match route {
             RouteStep::Leaf(leaf) => {
                 kept.push(leaves[*leaf].clone());
                 RouteStep::Leaf(kept.len() - 1)
             }
             RouteStep::Split(split, ways) => {
-                RouteStep::Split(split.clone(), ways.iter().map(|way| copy(way, leaves, kept)).collect())
+                RouteStep::Split(split.clone(), ways.iter().map(|way| copy_route(way, leaves, kept)).collect())
             }
         }
     }
@@ -356,7 +371,7 @@ fn narrow_route<L: Clone>(
         RouteStep::Leaf(_) => route,
     };
     let mut kept = Vec::new();
-    Some((copy(rest, leaves, &mut kept), kept))
+    Some((copy_route(rest, leaves, &mut kept), kept))
 }
 
 macro_rules! roots {
@@ -373,7 +388,7 @@ macro_rules! roots {
     }};
 }
 
-fn is_selected(node: &Node) -> bool {
+fn has_partition_selector(node: &Node) -> bool {
     matches!(node.kind, NodeKind::Append { selector: Some(_), .. })
 }
 
@@ -381,7 +396,7 @@ fn is_selected(node: &Node) -> bool {
 fn walk(plan: &Plan) -> Vec<&Node> {
     let (mut open, mut all) = (roots!(plan), Vec::new());
     while let Some(node) = open.pop() {
-        if !is_selected(node) {
+        if !has_partition_selector(node) {
             open.extend(node.inputs());
         }
         all.push(node);
@@ -393,7 +408,7 @@ fn walk(plan: &Plan) -> Vec<&Node> {
 fn walk_mut(plan: &mut Plan, change: &mut dyn FnMut(&mut Node) -> Option<()>) -> Option<()> {
     let mut open = roots!(plan, mut);
     while let Some(node) = open.pop() {
-        let has_inputs = !is_selected(node);
+        let has_inputs = !has_partition_selector(node);
         change(node)?;
         if has_inputs {
             open.extend(node.inputs_mut());

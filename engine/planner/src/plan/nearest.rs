@@ -48,6 +48,6 @@ pub struct NearestSearch {
 
 /// How many times more cells a search opens than one for ten rows, if it must look at so many `rows` to find those that it
 /// wants. The exponent was measured on embeddings of text.
-pub fn breadth(rows: f64) -> f64 {
+pub fn search_breadth_factor(rows: f64) -> f64 {
     (rows / 10.0).max(1.0).powf(0.36)
 }

@@ -110,7 +110,7 @@ impl Clone for RequiredPrivileges {
 }
 
 /// The rights that there are on columns.
-const OF_COLUMNS: Rights = ObjectClass::Column.all();
+const COLUMN_RIGHTS: Rights = ObjectClass::Column.grant_all_rights();
 
 impl RequiredPrivileges {
     /// Adds a need, unless it is already listed.
@@ -133,12 +133,12 @@ impl RequiredPrivileges {
 
     /// Adds the needs of the query of a view. Those on rows are the owner's of `view`, if one is given. Functions run with the
     /// rights of the current role, and names were looked up when the view was made.
-    pub fn add_of_view(&mut self, inner: RequiredPrivileges, view: Option<TableId>) {
+    pub fn add_view_privileges(&mut self, inner: RequiredPrivileges, view: Option<TableId>) {
         for need in inner.list {
             match need {
                 RequiredPrivilege::Rows { .. } => self.add_in_view((view, need)),
                 RequiredPrivilege::Call { .. } => self.add(need),
-                _ if need.executed().is_some() => self.add(need),
+                _ if need.executed_function().is_some() => self.add(need),
                 _ => {}
             }
         }
@@ -146,78 +146,86 @@ impl RequiredPrivileges {
         let mut deeper = inner.in_views;
         deeper.retain(|need| !self.in_views.contains(need));
         self.in_views.append(&mut deeper);
-        inner.secured.into_iter().for_each(|secured| self.secure(secured));
+        inner.secured.into_iter().for_each(|secured| self.add_secured_table(secured));
     }
 
     /// Adds the needs of the body of a function that stands in place of its call. They stay apart from the statement's own on the
     /// same relations, as they are in a call.
-    pub fn add_of_body(&mut self, body: RequiredPrivileges) {
+    pub fn add_inlined_body_privileges(&mut self, body: RequiredPrivileges) {
         body.list.into_iter().for_each(|need| self.add(need));
         body.in_views.into_iter().for_each(|need| self.add_in_view(need));
-        body.secured.into_iter().for_each(|secured| self.secure(secured));
+        body.secured.into_iter().for_each(|secured| self.add_secured_table(secured));
     }
 
     /// Adds a right on a relation below a view, or on one of its columns.
-    pub fn rows_in_view(&mut self, view: Option<TableId>, relation: u32, rights: Rights, column: Option<ColumnId>) {
+    pub fn add_row_rights_in_view(
+        &mut self,
+        view: Option<TableId>,
+        relation: u32,
+        rights: Rights,
+        column: Option<ColumnId>,
+    ) {
         let columns = column.map(|column| (rights, column)).into_iter().collect();
         self.add_in_view((view, RequiredPrivilege::Rows { relation, rights, columns }));
     }
 
-    /// Adds the needs of a view that [`RequiredPrivileges::add_of_view`] has gathered; those on rows only if it is `read`.
+    /// Adds the needs of a view that [`RequiredPrivileges::add_view_privileges`] has gathered; those on rows only if it is `read`.
     pub fn add_all(&mut self, other: &RequiredPrivileges, read: bool) {
         other.list.iter().for_each(|need| self.add(need.clone()));
         other.in_views.iter().filter(|_| read).for_each(|need| self.add_in_view(need.clone()));
     }
 
     /// Removes the needs on rows and functions: the statement defines a query, and does not run it.
-    pub fn forget_rows(&mut self) {
-        self.list.retain(|need| !matches!(need, RequiredPrivilege::Rows { .. }) && need.executed().is_none());
+    pub fn remove_row_privileges(&mut self) {
+        self.list.retain(|need| !matches!(need, RequiredPrivilege::Rows { .. }) && need.executed_function().is_none());
         self.in_views.clear();
     }
 
     /// Removes the [partitions](RequiredPrivilege::partition).
-    pub(crate) fn forget_partitions(&mut self) {
+    pub(crate) fn remove_partition_entries(&mut self) {
         self.list.retain(|need| !need.is_partition());
         self.list.shrink_to_fit();
     }
 
     /// Removes the needs on the functions of expressions that the catalog keeps, and unless `keeps_own` on all others too.
-    pub fn forget_calls(&mut self, keeps_own: bool) {
-        self.list
-            .retain(|need| need.executed().is_none() || keeps_own && !matches!(need, RequiredPrivilege::StoredCall(_)));
+    pub fn remove_call_privileges(&mut self, keeps_own: bool) {
+        self.list.retain(|need| {
+            need.executed_function().is_none() || keeps_own && !matches!(need, RequiredPrivilege::StoredCall(_))
+        });
     }
 
     /// Lets the owner of a materialized view stand for the current role in its query.
-    pub fn give_to_owner(&mut self, view: TableId) {
+    pub fn transfer_to_view_owner(&mut self, view: TableId) {
         self.in_views.iter_mut().for_each(|(owner, _)| *owner = owner.or(Some(view)));
-        let calls = self.list.extract_if(.., |need| need.executed().is_some());
+        let calls = self.list.extract_if(.., |need| need.executed_function().is_some());
         self.in_views.extend(calls.map(|need| (Some(view), need)));
     }
 
     /// Each need with the view whose owner has it; `None` is the current role.
-    fn with_readers(&self) -> impl Iterator<Item = (Option<TableId>, &RequiredPrivilege)> {
+    fn iter_with_view(&self) -> impl Iterator<Item = (Option<TableId>, &RequiredPrivilege)> {
         self.list.iter().map(|need| (None, need)).chain(self.in_views.iter().map(|(view, need)| (*view, need)))
     }
 
     fn check_rights(&self, catalog: &CatalogView, actor: &ActingRole) -> Result<()> {
-        self.with_readers().try_for_each(|(view, need)| need.check_for(catalog, &reader(catalog, view, actor)))
+        self.iter_with_view()
+            .try_for_each(|(view, need)| need.check_for(catalog, &effective_role(catalog, view, actor)))
     }
 
     /// Adds rights on a relation whose rows are read or changed.
-    pub fn rows(&mut self, id: u32, wanted: Rights) {
+    pub fn add_row_rights(&mut self, id: u32, wanted: Rights) {
         let known = self.list.iter_mut().find_map(|need| match need {
             RequiredPrivilege::Rows { relation, rights, .. } if *relation == id => Some(rights),
             _ => None,
         });
         match known {
-            Some(rights) => *rights = rights.and(wanted),
+            Some(rights) => *rights = rights.union_with(wanted),
             None => self.list.push(RequiredPrivilege::Rows { relation: id, rights: wanted, columns: Vec::new() }),
         }
     }
 
     /// Adds a right on a column, and so on its relation.
-    pub fn column(&mut self, id: u32, right: Rights, column: ColumnId) {
-        self.rows(id, right);
+    pub fn add_column_right(&mut self, id: u32, right: Rights, column: ColumnId) {
+        self.add_row_rights(id, right);
         for need in &mut self.list {
             if let RequiredPrivilege::Rows { relation, columns, .. } = need
                 && *relation == id
@@ -233,7 +241,7 @@ impl RequiredPrivileges {
     /// # Errors
     /// 42501 as PostgreSQL words it.
     pub fn check(&self, view: &CatalogView, actor: &ActingRole) -> Result<()> {
-        self.check_secured(view, actor)?;
+        self.check_secured_tables(view, actor)?;
         let allowed = || self.allowed.lock().unwrap_or_else(PoisonError::into_inner);
         let asking = Some((actor.role, view.version()));
         if (actor.superuser || self.list.is_empty()) && self.in_views.is_empty() || *allowed() == asking {
@@ -270,15 +278,15 @@ impl RequiredPrivileges {
 /// Row security.
 impl RequiredPrivileges {
     /// Notes a table with row security.
-    pub fn secure(&mut self, secured: SecuredTable) {
+    pub fn add_secured_table(&mut self, secured: SecuredTable) {
         if !self.secured.contains(&secured) {
             self.secured.push(secured);
         }
     }
 
     /// Whether the plan has the policies that apply to this role. If not, the statement must be planned again for it.
-    pub fn suits(&self, view: &CatalogView, actor: &ActingRole) -> bool {
-        self.secured.iter().all(|secured| secured.suits(view, actor))
+    pub fn policies_match_role(&self, view: &CatalogView, actor: &ActingRole) -> bool {
+        self.secured.iter().all(|secured| secured.policies_match_role(view, actor))
     }
 
     /// For `row_security = off`.
@@ -286,7 +294,10 @@ impl RequiredPrivileges {
     /// # Errors
     /// 42501 if the plan applies policies.
     pub fn refuse_policies(&self, view: &CatalogView) -> Result<()> {
-        self.secured.iter().find(|secured| secured.policies.is_some()).map_or(Ok(()), |it| Err(it.refusal(view)))
+        self.secured
+            .iter()
+            .find(|secured| secured.policies.is_some())
+            .map_or(Ok(()), |it| Err(it.row_security_off_error(view)))
     }
 
     /// Whether the plan applies policies.
@@ -294,23 +305,23 @@ impl RequiredPrivileges {
         self.secured.iter().any(|secured| secured.policies.is_some())
     }
 
-    fn check_secured(&self, view: &CatalogView, actor: &ActingRole) -> Result<()> {
-        if self.suits(view, actor) {
+    fn check_secured_tables(&self, view: &CatalogView, actor: &ActingRole) -> Result<()> {
+        if self.policies_match_role(view, actor) {
             Ok(())
         } else {
-            denied("the statement was planned with the policies of another role")
+            fail_permission_denied("the statement was planned with the policies of another role")
         }
     }
 }
 
 /// The owner of a view, or else the current role.
-fn reader<'a>(catalog: &CatalogView, view: Option<TableId>, actor: &'a ActingRole) -> Cow<'a, ActingRole> {
+fn effective_role<'a>(catalog: &CatalogView, view: Option<TableId>, actor: &'a ActingRole) -> Cow<'a, ActingRole> {
     view.map_or(Cow::Borrowed(actor), |view| Cow::Owned(catalog.owner_of_relation(view)))
 }
 
 impl RequiredPrivilege {
     /// The function on which it asks for EXECUTE.
-    pub fn executed(&self) -> Option<u32> {
+    pub fn executed_function(&self) -> Option<u32> {
         match self {
             RequiredPrivilege::Object { class: ObjectClass::Function, id, .. } | RequiredPrivilege::StoredCall(id) => {
                 Some(*id)
@@ -335,12 +346,13 @@ impl RequiredPrivilege {
         match self {
             RequiredPrivilege::Rows { relation, rights, columns } => {
                 let missing = rights.without(actor.rights_on(view, class_of(view, *relation), *relation));
-                let allowed = missing.is_none() || may_by_column(view, actor, *relation, missing, columns);
-                if allowed { Ok(()) } else { denied_relation(view, *relation) }
+                let allowed =
+                    missing.is_none() || is_covered_by_column_rights(view, actor, *relation, missing, columns);
+                if allowed { Ok(()) } else { fail_relation_denied(view, *relation) }
             }
             RequiredPrivilege::Object { class, id, rights, any } => {
-                let has = actor.rights_on(view, *class, *id).common(*rights);
-                if has == *rights || *any && !has.is_none() { Ok(()) } else { denied_object(view, *class, *id) }
+                let has = actor.rights_on(view, *class, *id).intersect_with(*rights);
+                if has == *rights || *any && !has.is_none() { Ok(()) } else { fail_object_denied(view, *class, *id) }
             }
             RequiredPrivilege::Relation { id, or_of_schema } => {
                 let schema = view.relation(*id).map(|relation| relation.schema().0);
@@ -349,17 +361,17 @@ impl RequiredPrivilege {
                     return Ok(());
                 }
                 let (kind, name) = relation_name(view, *id);
-                denied(format!("must be owner of {kind} {name}"))
+                fail_permission_denied(format!("must be owner of {kind} {name}"))
             }
             RequiredPrivilege::Maintain(id) => {
                 let table = if let Some(Relation::Index(table, _)) = view.relation(*id) { table.id.0 } else { *id };
                 let ownership = RequiredPrivilege::Relation { id: *id, or_of_schema: false };
-                if actor.maintains(view, table) { Ok(()) } else { ownership.check(view, actor) }
+                if actor.can_maintain(view, table) { Ok(()) } else { ownership.check(view, actor) }
             }
             RequiredPrivilege::Column(table) if actor.owns(view, ObjectClass::Table, *table) => Ok(()),
             RequiredPrivilege::Column(table) => {
                 let name = object_name(view, ObjectClass::Table, *table);
-                denied(format!("must be owner of relation {name}"))
+                fail_permission_denied(format!("must be owner of relation {name}"))
             }
             RequiredPrivilege::DropType(id) => {
                 let known = view.descriptor(*id);
@@ -370,31 +382,31 @@ impl RequiredPrivilege {
                     .check(view, actor)
             }
             RequiredPrivilege::Owner(class, id) if actor.owns(view, *class, *id) => Ok(()),
-            RequiredPrivilege::Owner(class, id) => denied_owner(view, *class, *id),
+            RequiredPrivilege::Owner(class, id) => fail_must_be_owner(view, *class, *id),
             RequiredPrivilege::CreateDatabases(_)
                 if view.role(actor.role).is_some_and(|role| role.record.create_db) =>
             {
                 Ok(())
             }
-            RequiredPrivilege::StoredCall(id) => may_execute(view, actor, *id),
+            RequiredPrivilege::StoredCall(id) => check_execute_privilege(view, actor, *id),
             RequiredPrivilege::Call { .. } => Ok(()),
-            RequiredPrivilege::Member(role, _) if actor.holds(*role) => Ok(()),
+            RequiredPrivilege::Member(role, _) if actor.has_privileges_of(*role) => Ok(()),
             RequiredPrivilege::CreateDatabases(message)
             | RequiredPrivilege::Superuser(message)
-            | RequiredPrivilege::Member(_, message) => denied(*message),
+            | RequiredPrivilege::Member(_, message) => fail_permission_denied(*message),
             RequiredPrivilege::Comment(role) if view.role(*role).is_some_and(|role| role.superuser) => {
-                denied("must be superuser")
+                fail_permission_denied("must be superuser")
             }
             RequiredPrivilege::Comment(role)
                 if view.role(actor.role).is_some_and(|own| own.record.createrole_needs_admin())
                     && !view.is_admin(actor.role, *role, DatabaseId::default()) =>
             {
-                denied("must have admin option on the role")
+                fail_permission_denied("must have admin option on the role")
             }
             RequiredPrivilege::Comment(_) if view.role(actor.role).is_some_and(|role| role.record.create_role) => {
                 Ok(())
             }
-            RequiredPrivilege::Comment(_) => denied("must have CREATEROLE privilege"),
+            RequiredPrivilege::Comment(_) => fail_permission_denied("must have CREATEROLE privilege"),
         }
     }
 }
@@ -403,25 +415,25 @@ impl RequiredPrivilege {
 ///
 /// # Errors
 /// 42501 as PostgreSQL words it.
-pub fn may_execute(view: &CatalogView, actor: &ActingRole, function: u32) -> Result<()> {
+pub fn check_execute_privilege(view: &CatalogView, actor: &ActingRole, function: u32) -> Result<()> {
     if actor.rights_on(view, ObjectClass::Function, function).has(Rights::EXECUTE) {
         return Ok(());
     }
-    denied_object(view, ObjectClass::Function, function)
+    fail_object_denied(view, ObjectClass::Function, function)
 }
 
 /// Whether rights that a role lacks on a table are made up for by those on its columns.
-fn may_by_column(
+fn is_covered_by_column_rights(
     view: &CatalogView,
     actor: &ActingRole,
     relation: u32,
     missing: Rights,
     columns: &[(Rights, ColumnId)],
 ) -> bool {
-    if !OF_COLUMNS.has(missing) {
+    if !COLUMN_RIGHTS.has(missing) {
         return false;
     }
-    missing.each().all(|(right, _)| {
+    missing.iter_named().all(|(right, _)| {
         let mut named = columns.iter().filter(|(wanted, _)| *wanted == right).peekable();
         if named.peek().is_none() {
             return actor.rights_on_any_column(view, relation).has(right);
@@ -440,20 +452,20 @@ pub fn class_of(view: &CatalogView, relation: u32) -> ObjectClass {
 
 fn relation_name(view: &CatalogView, id: u32) -> (&'static str, String) {
     match view.relation(id) {
-        Some(Relation::Virtual(table)) => (kind_of_system(&table), table.name.to_owned()),
+        Some(Relation::Virtual(table)) => (system_relation_kind(&table), table.name.to_owned()),
         Some(relation) => (relation.kind(), relation.name().to_owned()),
         None => ("relation", id.to_string()),
     }
 }
 
-fn kind_of_system(table: &VirtualTable) -> &'static str {
+fn system_relation_kind(table: &VirtualTable) -> &'static str {
     if table.is_view { "view" } else { "table" }
 }
 
 /// An object's name, without its schema.
 pub fn object_name(view: &CatalogView, class: ObjectClass, id: u32) -> String {
     if let Some(descriptor) = view.descriptor(id).filter(|descriptor| descriptor.class() == Some(class)) {
-        return descriptor.name().shown().to_owned();
+        return descriptor.name().display_name().to_owned();
     }
     let found = match class {
         ObjectClass::Schema => view.schema_name(SchemaId(id)).map(str::to_owned),
@@ -464,44 +476,44 @@ pub fn object_name(view: &CatalogView, class: ObjectClass, id: u32) -> String {
     found.unwrap_or_else(|| id.to_string())
 }
 
-fn denied<T>(message: impl Into<Cow<'static, str>>) -> Result<T> {
+fn fail_permission_denied<T>(message: impl Into<Cow<'static, str>>) -> Result<T> {
     Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message))
 }
 
-fn denied_relation<T>(view: &CatalogView, id: u32) -> Result<T> {
+fn fail_relation_denied<T>(view: &CatalogView, id: u32) -> Result<T> {
     let (kind, name) = relation_name(view, id);
-    denied(format!("permission denied for {kind} {name}"))
+    fail_permission_denied(format!("permission denied for {kind} {name}"))
 }
 
 /// 42501 for an object that a role may not use as it wants to.
 ///
 /// # Errors
 /// Always.
-pub fn denied_object<T>(view: &CatalogView, class: ObjectClass, id: u32) -> Result<T> {
+pub fn fail_object_denied<T>(view: &CatalogView, class: ObjectClass, id: u32) -> Result<T> {
     if matches!(class, ObjectClass::Table | ObjectClass::Sequence) {
-        return denied_relation(view, id);
+        return fail_relation_denied(view, id);
     }
-    denied(format!("permission denied for {} {}", class.name(), object_name(view, class, id)))
+    fail_permission_denied(format!("permission denied for {} {}", class.name(), object_name(view, class, id)))
 }
 
 /// 42501 for an object that only its owner may change.
 ///
 /// # Errors
 /// Always.
-pub fn denied_owner<T>(view: &CatalogView, class: ObjectClass, id: u32) -> Result<T> {
-    denied(format!("must be owner of {} {}", class.name(), object_name(view, class, id)))
+pub fn fail_must_be_owner<T>(view: &CatalogView, class: ObjectClass, id: u32) -> Result<T> {
+    fail_permission_denied(format!("must be owner of {} {}", class.name(), object_name(view, class, id)))
 }
 
 /// 42501 unless the role is a member of another.
 ///
 /// # Errors
 /// 42501 as PostgreSQL words it.
-pub fn must_be_member(view: &CatalogView, actor: &ActingRole, role: RoleId, database: DatabaseId) -> Result<()> {
+pub fn check_role_membership(view: &CatalogView, actor: &ActingRole, role: RoleId, database: DatabaseId) -> Result<()> {
     if actor.superuser || view.is_member(actor.role, role, database) {
         return Ok(());
     }
     let name = view.role(role).map_or_else(|| role.to_string(), |role| role.name.clone());
-    denied(format!("must be member of role \"{name}\""))
+    fail_permission_denied(format!("must be member of role \"{name}\""))
 }
 
 #[cfg(test)]

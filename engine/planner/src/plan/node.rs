@@ -263,7 +263,7 @@ pub struct Memoize {
 
 impl Memoize {
     /// Outer rows that one pass serves at most.
-    pub const MOST_AHEAD: usize = 1 << 18;
+    pub const MAX_OUTER_ROWS_PER_PASS: usize = 1 << 18;
 }
 
 /// The value that `Apply` makes of the rows of a subquery.
@@ -346,7 +346,7 @@ pub struct Scan {
     /// The alias, for EXPLAIN.
     pub alias: Option<String>,
     /// Rows after the first of each group may be left out. The operators above do not rely on that.
-    pub skip: Option<SkipSpec>,
+    pub skip: Option<SkipScanSpec>,
     /// Only the rows that inverted indexes find are read, through the primary index.
     pub search: Option<super::search::IndexSearch>,
     /// The rows come from a vector index, roughly in the order of a distance.
@@ -359,7 +359,7 @@ pub struct Scan {
 
 /// The rows that a skip scan needs of each group.
 #[derive(Clone, Debug)]
-pub struct SkipSpec {
+pub struct SkipScanSpec {
     /// A group has the same values in so many first columns of the index.
     pub columns: usize,
     /// How many of its first rows count; a bigint.
@@ -373,7 +373,7 @@ impl Scan {
     }
 
     /// Whether it reads all of its index.
-    pub fn is_whole(&self) -> bool {
+    pub fn is_full_scan(&self) -> bool {
         let is_unbounded = |span: &IndexSpan| span.lower.value().or(span.upper.value()).is_none();
         self.search.is_none() && self.spans.iter().any(|span| span.equal.is_empty() && is_unbounded(span))
     }

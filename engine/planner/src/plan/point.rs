@@ -10,13 +10,13 @@
 //! [`OptimizerRule::PointPlan`](super::choices::OptimizerRule::PointPlan) is decided on the finished plan, so that it also holds for the copy of a
 //! plan for one partition (`narrow.rs`).
 
-use super::{Expr, ForeignKeyLink, Node, NodeKind, Plan, PlanBody, Scan, SessionFn, ValueRule, WriteRules};
+use super::{DomainValueRule, Expr, ForeignKeyLink, Node, NodeKind, Plan, PlanBody, Scan, SessionFn, WriteRules};
 use crate::catalog::Index;
-use quorate_function::Body;
-use quorate_function::hosted::HostedTag;
+use quorate_function::BuiltinBody;
+use quorate_function::hosted::ExecutorFnTag;
 
 /// The most operators above the scan or the values. The fused operator descends through them on the stack.
-const MAX_STEPS: usize = 3;
+const MAX_POINT_OPERATORS: usize = 3;
 
 /// The facts about a plan for one key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,43 +28,48 @@ pub struct PointPlan {
 
 impl Plan {
     /// `None` unless it is a plan for one key.
-    pub fn point(&self) -> Option<PointPlan> {
+    pub fn as_point_plan(&self) -> Option<PointPlan> {
         if !self.choices.allows_point || !self.init.is_empty() || !self.ctes.is_empty() || self.needs.has_policies() {
             return None;
         }
         let mut exprs = Vec::new();
         let (source, rules, returning) = match &self.body {
             PlanBody::Query(node) => {
-                self.reads_one_key(leaf(node, &mut exprs)?, &mut exprs)?;
-                return exprs.into_iter().all(|expr| calls_only(expr, is_repeatable)).then_some(REPEATABLE);
+                self.reads_one_key(source_node(node, &mut exprs)?, &mut exprs)?;
+                return exprs.into_iter().all(|expr| calls_only(expr, is_repeatable)).then_some(REPEATABLE_POINT_PLAN);
             }
             PlanBody::Insert(insert) if insert.on_conflict.is_none() => {
-                let NodeKind::Values { rows } = &leaf(&insert.source, &mut exprs)?.kind else { return None };
+                let NodeKind::Values { rows } = &source_node(&insert.source, &mut exprs)?.kind else { return None };
                 let [row] = rows.as_slice() else { return None };
                 exprs.extend(row);
                 (&insert.source, &insert.rules, &insert.returning)
             }
             PlanBody::Update(update) => {
-                let stored = update.rules.of_sole_store()?;
-                let key = stored.table.key_places(&stored.table.primary);
+                let stored = update.rules.single_storage_table_rules()?;
+                let key = stored.table.key_positions(&stored.table.primary);
                 if update.set.iter().chain(&stored.generated).any(|(place, _)| key.contains(place)) {
                     return None;
                 }
-                self.reads_one_key(leaf(&update.source, &mut exprs)?, &mut exprs)?;
+                self.reads_one_key(source_node(&update.source, &mut exprs)?, &mut exprs)?;
                 exprs.extend(update.set.iter().map(|(_, value)| value));
                 (&update.source, &update.rules, &update.returning)
             }
             PlanBody::Delete(delete) => {
-                self.reads_one_key(leaf(&delete.source, &mut exprs)?, &mut exprs)?;
+                self.reads_one_key(source_node(&delete.source, &mut exprs)?, &mut exprs)?;
                 (&delete.source, &delete.rules, &delete.returning)
             }
             _ => return None,
         };
-        let (stored, width) = (rules.of_sole_store()?, rules.table.columns.len());
+        let (stored, width) = (rules.single_storage_table_rules()?, rules.table.columns.len());
         let is_beyond_row = &mut |part: &Expr| matches!(part, Expr::Column { slot, .. } if *slot >= width);
         let has_extras = source.types.len() != width || returning.iter().flatten().any(|expr| expr.any(is_beyond_row));
         let needs_gate = rules.routing.is_none() && rules.table.partition_of.is_some();
-        if has_extras || needs_gate || acts_beside_row(rules) || acts_beside_row(stored) || !has_plain_keys(stored) {
+        if has_extras
+            || needs_gate
+            || has_write_side_effects(rules)
+            || has_write_side_effects(stored)
+            || !has_simple_key_checks(stored)
+        {
             return None;
         }
         exprs.extend(returning.iter().flatten());
@@ -73,11 +78,11 @@ impl Plan {
         exprs.extend(stored.indexes.iter().flat_map(|index| index.predicate.iter().chain(&index.keys)));
         let all_call_only = |test| exprs.iter().all(|expr| calls_only(expr, test));
         if all_call_only(is_repeatable) {
-            return Some(REPEATABLE);
+            return Some(REPEATABLE_POINT_PLAN);
         }
         // The writer evaluates checks again if it gives up.
         let has_repeatable_checks = stored.checks.iter().all(|check| calls_only(&check.condition, is_repeatable));
-        (has_repeatable_checks && all_call_only(is_repeatable_or_draws)).then_some(PointPlan { is_repeatable: false })
+        (has_repeatable_checks && all_call_only(is_repeatable_or_nextval)).then_some(PointPlan { is_repeatable: false })
     }
 
     /// `None` unless the node reads one key of a unique index. Adds its expressions to `exprs`.
@@ -94,11 +99,11 @@ impl Plan {
     }
 }
 
-const REPEATABLE: PointPlan = PointPlan { is_repeatable: true };
+const REPEATABLE_POINT_PLAN: PointPlan = PointPlan { is_repeatable: true };
 
 /// The node below the projections and limits of a tree, whose expressions are added to `exprs`.
-fn leaf<'p>(mut node: &'p Node, exprs: &mut Vec<&'p Expr>) -> Option<&'p Node> {
-    for _ in 0..=MAX_STEPS {
+fn source_node<'p>(mut node: &'p Node, exprs: &mut Vec<&'p Expr>) -> Option<&'p Node> {
+    for _ in 0..=MAX_POINT_OPERATORS {
         match &node.kind {
             NodeKind::Project { input, exprs: own } => {
                 exprs.extend(own);
@@ -115,14 +120,14 @@ fn leaf<'p>(mut node: &'p Node, exprs: &mut Vec<&'p Expr>) -> Option<&'p Node> {
 }
 
 /// Whether a write runs code, waits for a lock or leaves events, beside the checks of the row itself.
-fn acts_beside_row(rules: &WriteRules) -> bool {
+fn has_write_side_effects(rules: &WriteRules) -> bool {
     let has_conditions = !rules.policies.is_empty() || !rules.check_options.is_empty();
     let has_children = !rules.referenced_by.is_empty() || rules.locks_changed_keys;
     rules.table.view.is_some() || rules.triggers.is_some() || has_conditions || has_children
 }
 
 /// Whether each index has one entry for a row, and each unique or foreign key is checked at once by the read of one key.
-fn has_plain_keys(rules: &WriteRules) -> bool {
+fn has_simple_key_checks(rules: &WriteRules) -> bool {
     let is_plain =
         |index: &Index| index.method.is_ordered() && index.exclusion.is_empty() && !index.deferral.is_deferrable();
     let is_one_read = |link: &ForeignKeyLink| {
@@ -136,20 +141,20 @@ fn has_plain_keys(rules: &WriteRules) -> bool {
 fn calls_only(expr: &Expr, test: fn(SessionFn) -> bool) -> bool {
     !expr.any(&mut |part| match part {
         Expr::Call { function, .. } => match function.body() {
-            Body::Pure(_) => false,
-            Body::Hosted(HostedTag::Session(function)) => !test(function),
-            Body::Hosted(_) | Body::Series => true,
+            BuiltinBody::Pure(_) => false,
+            BuiltinBody::Hosted(ExecutorFnTag::Session(function)) => !test(function),
+            BuiltinBody::Hosted(_) | BuiltinBody::Series => true,
         },
         Expr::Checked { rules, .. } => !rules_call_only(rules, test),
         part => matches!(part, Expr::Routine { .. }),
     })
 }
 
-fn rules_call_only(rules: &[ValueRule], test: fn(SessionFn) -> bool) -> bool {
+fn rules_call_only(rules: &[DomainValueRule], test: fn(SessionFn) -> bool) -> bool {
     rules.iter().all(|rule| match rule {
-        ValueRule::NotNull(_) => true,
-        ValueRule::Check { condition, .. } => calls_only(condition, test),
-        ValueRule::Elements(rules) | ValueRule::Field(_, rules) => rules_call_only(rules, test),
+        DomainValueRule::NotNull(_) => true,
+        DomainValueRule::Check { condition, .. } => calls_only(condition, test),
+        DomainValueRule::Elements(rules) | DomainValueRule::Field(_, rules) => rules_call_only(rules, test),
     })
 }
 
@@ -161,6 +166,6 @@ fn is_repeatable(function: SessionFn) -> bool {
     is_time || is_random || matches!(function, F::CurrentUser | F::SessionUser | F::CurrentSetting)
 }
 
-fn is_repeatable_or_draws(function: SessionFn) -> bool {
+fn is_repeatable_or_nextval(function: SessionFn) -> bool {
     is_repeatable(function) || matches!(function, SessionFn::NextVal)
 }

@@ -6,7 +6,7 @@
 use super::explain::show::{ColumnNames, show};
 use super::{Expr, Scan};
 use crate::catalog::IndexId;
-use quorate_function::inverted::{IndexTest, TermClass};
+use quorate_function::inverted::{IndexPredicate, TermOpClass};
 
 /// A condition that all rows of a scan meet.
 #[derive(Clone, Debug)]
@@ -22,8 +22,8 @@ pub struct KeySearch {
     pub index: IndexId,
     /// The position of the key in the index.
     pub key: usize,
-    pub class: TermClass,
-    pub test: IndexTest,
+    pub class: TermOpClass,
+    pub test: IndexPredicate,
     /// Known before the scan starts.
     pub operands: Vec<Expr>,
     /// The values of the keys that name one group of the index, if only that is searched (`Index::grouping`).
@@ -59,40 +59,40 @@ impl IndexSearch {
     }
 
     /// The condition, for EXPLAIN.
-    pub(super) fn shown(&self, scan: &Scan, outer: &[ColumnNames]) -> String {
+    pub(super) fn explain_text(&self, scan: &Scan, outer: &[ColumnNames]) -> String {
         let (parts, word) = match self {
-            IndexSearch::Key(key) => return key.shown(scan, outer),
+            IndexSearch::Key(key) => return key.explain_text(scan, outer),
             IndexSearch::All(parts) => (parts, " AND "),
             IndexSearch::Any(parts) => (parts, " OR "),
         };
-        format!("({})", parts.iter().map(|part| part.shown(scan, outer)).collect::<Vec<_>>().join(word))
+        format!("({})", parts.iter().map(|part| part.explain_text(scan, outer)).collect::<Vec<_>>().join(word))
     }
 }
 
 impl KeySearch {
-    fn shown(&self, scan: &Scan, outer: &[ColumnNames]) -> String {
+    fn explain_text(&self, scan: &Scan, outer: &[ColumnNames]) -> String {
         let index = scan.table.index(self.index);
         let name = |at: usize| match index.and_then(|index| index.keys().nth(at)) {
-            Some((_, Some(expression))) => expression.sql.written(),
+            Some((_, Some(expression))) => expression.sql.original_text(),
             key => key.and_then(|(key, _)| scan.table.column(key.column)).map_or("?", |column| column.name.as_str()),
         };
         let text = |it: &Expr| show(it, &ColumnNames::default(), outer);
         let (symbol, shown) = match self.test {
-            IndexTest::Contains | IndexTest::Holds => ("@>", 1),
-            IndexTest::Before => ("&<", 1),
-            IndexTest::After => ("&>", 1),
-            IndexTest::ContainedBy => ("<@", 1),
-            IndexTest::Overlaps => ("&&", 1),
-            IndexTest::Equals if self.operands.len() > 1 => ("IN", usize::MAX),
-            IndexTest::Equals => ("=", 1),
-            IndexTest::AtLeast => (">=", 1),
-            IndexTest::AtMost => ("<=", 1),
-            IndexTest::HasAnyKey => ("?|", 1),
-            IndexTest::HasAllKeys => ("?&", 1),
-            IndexTest::Matches => ("@@", 1),
-            IndexTest::Like => ("~~", 1),
-            IndexTest::Regex | IndexTest::Fits => ("~", 1),
-            IndexTest::Similar => ("%", 1),
+            IndexPredicate::Contains | IndexPredicate::Holds => ("@>", 1),
+            IndexPredicate::Before => ("&<", 1),
+            IndexPredicate::After => ("&>", 1),
+            IndexPredicate::ContainedBy => ("<@", 1),
+            IndexPredicate::Overlaps => ("&&", 1),
+            IndexPredicate::Equals if self.operands.len() > 1 => ("IN", usize::MAX),
+            IndexPredicate::Equals => ("=", 1),
+            IndexPredicate::AtLeast => (">=", 1),
+            IndexPredicate::AtMost => ("<=", 1),
+            IndexPredicate::HasAnyKey => ("?|", 1),
+            IndexPredicate::HasAllKeys => ("?&", 1),
+            IndexPredicate::Matches => ("@@", 1),
+            IndexPredicate::Like => ("~~", 1),
+            IndexPredicate::Regex | IndexPredicate::Fits => ("~", 1),
+            IndexPredicate::Similar => ("%", 1),
         };
         let operands: Vec<String> = self.operands.iter().take(shown).map(text).collect();
         let own = format!("({} {symbol} {})", name(self.key), operands.join(", "));

@@ -47,7 +47,7 @@ pub struct SecuredTable {
 
 impl SecuredTable {
     /// Whether the same policies apply to the reader when `actor` runs the plan.
-    pub(super) fn suits(&self, catalog: &CatalogView, actor: &ActingRole) -> bool {
+    pub(super) fn policies_match_role(&self, catalog: &CatalogView, actor: &ActingRole) -> bool {
         let Some(table) = catalog.table(self.table) else { return false };
         let owner = self.reader.map(|view| catalog.owner_of_relation(view));
         match (catalog.policies_for(owner.as_ref().unwrap_or(actor), table), &self.policies) {
@@ -57,7 +57,7 @@ impl SecuredTable {
     }
 
     /// The error of a statement that policies affect while `row_security` is off.
-    pub(super) fn refusal(&self, catalog: &CatalogView) -> Error {
+    pub(super) fn row_security_off_error(&self, catalog: &CatalogView) -> Error {
         let name = catalog.table(self.table).map_or("", |table| &table.name);
         let message = format!("query would be affected by row-level security policy for table \"{name}\"");
         Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message)

@@ -1,7 +1,7 @@
 //! Walks over the operators of a plan and their expressions.
 
 use super::{Expr, Node, NodeKind, Plan, PlanBody, Scan, SpanBound};
-use crate::statistics::{ConstantEvaluator, constant};
+use crate::statistics::{ConstantEvaluator, known_value};
 use quorate_types::{Value, meter};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -37,12 +37,12 @@ macro_rules! inputs_of {
 impl Node {
     /// The operators right below it.
     pub fn inputs(&self) -> Vec<&Node> {
-        meter::step(1);
+        meter::spend_or_unwind(1);
         inputs_of!(&self.kind, iter)
     }
 
     pub fn inputs_mut(&mut self) -> Vec<&mut Node> {
-        meter::step(1);
+        meter::spend_or_unwind(1);
         inputs_of!(&mut self.kind, iter_mut, mut)
     }
 
@@ -69,7 +69,7 @@ impl Node {
         }
     }
 
-    fn put_values(&mut self, values: &[Value], evaluator: &dyn ConstantEvaluator) {
+    fn substitute_parameters(&mut self, values: &[Value], evaluator: &dyn ConstantEvaluator) {
         let put = |expr: &mut Expr| {
             expr.transform(&mut |part| {
                 if let Expr::Parameter { index, ty } = part
@@ -81,25 +81,25 @@ impl Node {
         };
         self.row_exprs_mut().into_iter().for_each(put);
         match &mut self.kind {
-            NodeKind::Scan(scan) | NodeKind::LookupJoin { scan, .. } => scan.start_exprs_mut().for_each(put),
+            NodeKind::Scan(scan) | NodeKind::LookupJoin { scan, .. } => scan.startup_exprs_mut().for_each(put),
             NodeKind::Values { rows } => std::sync::Arc::make_mut(rows).iter_mut().flatten().for_each(put),
             _ => {}
         }
         if let NodeKind::Scan(scan) = &mut self.kind {
             for count in scan.limit.iter_mut().chain(scan.skip.iter_mut().map(|skip| &mut skip.rows)) {
                 let is_known = !count.any(&mut |part| matches!(part, Expr::Parameter { .. }));
-                if let Some(value) = constant(count, Some(evaluator)).filter(|_| is_known) {
+                if let Some(value) = known_value(count, Some(evaluator)).filter(|_| is_known) {
                     *count = Expr::literal(value, count.ty().clone());
                 }
             }
         }
-        self.inputs_mut().into_iter().for_each(|input| input.put_values(values, evaluator));
+        self.inputs_mut().into_iter().for_each(|input| input.substitute_parameters(values, evaluator));
     }
 }
 
 impl Scan {
     /// The scan of these of its values, in this order, if none is wanted twice and its filter reads no other.
-    pub(crate) fn relaid(&self, slots: &[usize]) -> Option<Box<Scan>> {
+    pub(crate) fn with_reordered_columns(&self, slots: &[usize]) -> Option<Box<Scan>> {
         let is_lost = &mut |part: &Expr| matches!(part, Expr::Column { slot, .. } if !slots.contains(slot));
         let has_repeats = BTreeSet::from_iter(slots).len() < slots.len();
         if self.nearest.is_some() || has_repeats || self.filter.as_ref().is_some_and(|filter| filter.any(is_lost)) {
@@ -120,7 +120,7 @@ impl Scan {
     }
 
     /// The expressions that it computes before its first row.
-    fn start_exprs_mut(&mut self) -> impl Iterator<Item = &mut Expr> {
+    fn startup_exprs_mut(&mut self) -> impl Iterator<Item = &mut Expr> {
         let spans = self.spans.iter_mut().flat_map(|span| {
             let bounds = [&mut span.lower, &mut span.upper].into_iter().filter_map(|bound| match bound {
                 SpanBound::Unbounded => None,
@@ -140,17 +140,17 @@ impl Plan {
         self.room.provide(|| {
             let mut plan = self.clone();
             match &mut plan.body {
-                PlanBody::Query(node) => node.put_values(values, evaluator),
-                PlanBody::Insert(insert) => insert.source.put_values(values, evaluator),
-                PlanBody::Update(update) => update.source.put_values(values, evaluator),
-                PlanBody::Delete(delete) => delete.source.put_values(values, evaluator),
+                PlanBody::Query(node) => node.substitute_parameters(values, evaluator),
+                PlanBody::Insert(insert) => insert.source.substitute_parameters(values, evaluator),
+                PlanBody::Update(update) => update.source.substitute_parameters(values, evaluator),
+                PlanBody::Delete(delete) => delete.source.substitute_parameters(values, evaluator),
                 PlanBody::With(parts) => {
                     parts.iter_mut().for_each(|part| part.plan = Arc::new(part.plan.with_values(values, evaluator)));
                 }
                 _ => {}
             }
             let beside = plan.init.iter_mut().map(|init| &mut init.node).chain(&mut plan.ctes);
-            beside.for_each(|node| node.put_values(values, evaluator));
+            beside.for_each(|node| node.substitute_parameters(values, evaluator));
             plan
         })
     }

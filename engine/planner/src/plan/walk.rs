@@ -5,7 +5,7 @@ use super::bound::BoundPlan;
 use super::changes::rules::{ViewCondition, WriteRules};
 use super::logical::{Query, Rel, SubqueryKind};
 use quorate_types::error::Result;
-use quorate_types::stack::descend;
+use quorate_types::stack::recurse_metered;
 use std::sync::Arc;
 
 /// Visits the queries of a statement, those of its check options included, but not its WITH queries.
@@ -39,8 +39,8 @@ pub fn queries_mut(bound: &mut BoundPlan, visit: &mut dyn FnMut(&mut Query) -> R
 
 /// Visits a relation after all below it, those of its subqueries too. A replacement is not visited again.
 pub fn rels_mut(rel: &mut Rel, visit: &mut dyn FnMut(&mut Rel) -> Result<()>) -> Result<()> {
-    let (inputs, exprs) = parts_mut(rel);
-    descend(|| inputs.into_iter().try_for_each(|input| rels_mut(input, visit)))?;
+    let (inputs, exprs) = inputs_and_exprs_mut(rel);
+    recurse_metered(|| inputs.into_iter().try_for_each(|input| rels_mut(input, visit)))?;
     exprs.into_iter().try_for_each(|expr| subquery_rels_mut(expr, visit))?;
     visit(rel)
 }
@@ -61,7 +61,7 @@ pub fn subquery_rels_mut(expr: &mut Expr, visit: &mut dyn FnMut(&mut Rel) -> Res
 }
 
 /// The inputs of a relation, and its own expressions.
-pub(crate) fn parts_mut(rel: &mut Rel) -> (Vec<&mut Rel>, Vec<&mut Expr>) {
+pub(crate) fn inputs_and_exprs_mut(rel: &mut Rel) -> (Vec<&mut Rel>, Vec<&mut Expr>) {
     match rel {
         Rel::Table { .. } | Rel::Virtual { .. } | Rel::Cte { .. } | Rel::WorkTable { .. } | Rel::OuterValues { .. } => {
             (Vec::new(), Vec::new())

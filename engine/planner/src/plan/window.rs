@@ -43,7 +43,7 @@ pub enum WindowFunction {
 
 impl WindowFunction {
     /// The functions that exist only over windows, by name.
-    pub const NAMED: [(&str, WindowFunction); 11] = [
+    pub const FUNCTIONS_BY_NAME: [(&str, WindowFunction); 11] = [
         ("cume_dist", WindowFunction::CumeDist),
         ("dense_rank", WindowFunction::DenseRank),
         ("first_value", WindowFunction::FirstValue),
@@ -58,14 +58,14 @@ impl WindowFunction {
     ];
 
     pub fn named(name: &str) -> Option<WindowFunction> {
-        Self::NAMED.into_iter().find_map(|(known, function)| (known == name).then_some(function))
+        Self::FUNCTIONS_BY_NAME.into_iter().find_map(|(known, function)| (known == name).then_some(function))
     }
 
     /// The name in SQL.
     pub fn name(&self) -> &'static str {
         match self {
             WindowFunction::Aggregate(call) => call.function.name(),
-            _ => Self::NAMED
+            _ => Self::FUNCTIONS_BY_NAME
                 .into_iter()
                 .find_map(|(name, function)| (function == *self).then_some(name))
                 .unwrap_or_default(),

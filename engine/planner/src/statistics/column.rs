@@ -40,28 +40,32 @@ impl ColumnStatistics {
     }
 
     /// The share of rows whose value is neither NULL nor common.
-    fn rest(&self) -> f64 {
+    fn non_common_fraction(&self) -> f64 {
         (1.0 - self.nulls - self.common.iter().map(|(_, share)| share).sum::<f64>()).max(0.0)
     }
 
     /// The share of one value that is not common.
-    pub(super) fn rare(&self) -> f64 {
-        self.rest() / (self.distinct - self.common.len() as f64).max(1.0)
+    pub(super) fn non_common_value_selectivity(&self) -> f64 {
+        self.non_common_fraction() / (self.distinct - self.common.len() as f64).max(1.0)
     }
 
     /// The share of rows that equal a value, or an average one if it is unknown.
-    pub(super) fn equal(&self, value: Option<&Value>) -> f64 {
+    pub(super) fn equality_selectivity(&self, value: Option<&Value>) -> f64 {
         match value {
             None => (1.0 - self.nulls) / self.distinct.max(1.0),
             Some(Value::Null) => 0.0,
-            Some(value) => self.common.iter().find(|(known, _)| known == value).map_or(self.rare(), |found| found.1),
+            Some(value) => self
+                .common
+                .iter()
+                .find(|(known, _)| known == value)
+                .map_or(self.non_common_value_selectivity(), |found| found.1),
         }
     }
 
     /// Whether some values have many times the rows of others.
     pub(super) fn is_skewed(&self) -> bool {
         let (Some((_, most)), Some((_, least))) = (self.common.first(), self.common.last()) else { return false };
-        *most > 4.0 * if self.rest() > 1e-6 { self.rare() } else { *least }
+        *most > 4.0 * if self.non_common_fraction() > 1e-6 { self.non_common_value_selectivity() } else { *least }
     }
 
     pub(super) fn has_values(&self) -> bool {
@@ -71,27 +75,27 @@ impl ColumnStatistics {
     /// The share of rows below a value, or up to it. `None` is above all values.
     ///
     /// The newest keys are beyond the histogram, so it is assumed to continue with one more bucket like its last.
-    pub(super) fn below(&self, value: Option<&Value>, inclusive: bool) -> f64 {
+    pub(super) fn less_than_selectivity(&self, value: Option<&Value>, inclusive: bool) -> f64 {
         let is_below = |known: &Value| value.is_none_or(|value| if inclusive { known <= value } else { known < value });
         let common: f64 = self.common.iter().filter(|(known, _)| is_below(known)).map(|(_, share)| share).sum();
         let buckets = self.bounds.len().saturating_sub(1);
         let passed = match (self.bounds.partition_point(is_below), value) {
-            _ if buckets == 0 => return common + self.rest() * if value.is_some() { 0.5 } else { 1.0 },
+            _ if buckets == 0 => return common + self.non_common_fraction() * if value.is_some() { 0.5 } else { 1.0 },
             (0, _) => 0.0,
             (count, None) => count as f64,
             (count, Some(value)) => {
                 let low = (count - 1).min(buckets - 1);
-                let within = place(&self.bounds[low], &self.bounds[low + 1], value).unwrap_or(0.5);
+                let within = interpolate_position(&self.bounds[low], &self.bounds[low + 1], value).unwrap_or(0.5);
                 let first = (count - 1) as f64;
                 (low as f64 + within).clamp(first, first + 1.0)
             }
         };
-        common + self.rest() * passed / buckets as f64
+        common + self.non_common_fraction() * passed / buckets as f64
     }
 }
 
 /// The position of a value on a line where `low` is 0 and `high` is 1.
-fn place(low: &Value, high: &Value, value: &Value) -> Option<f64> {
+fn interpolate_position(low: &Value, high: &Value, value: &Value) -> Option<f64> {
     let [low, high, value] = match (low.as_str(), high.as_str(), value.as_str()) {
         (Some(low), Some(high), Some(value)) => {
             let shared = low.bytes().zip(high.bytes()).take_while(|(one, other)| one == other).count();
@@ -101,12 +105,12 @@ fn place(low: &Value, high: &Value, value: &Value) -> Option<f64> {
             };
             [low, high, value].map(digits)
         }
-        _ => [number(low)?, number(high)?, number(value)?],
+        _ => [value_as_f64(low)?, value_as_f64(high)?, value_as_f64(value)?],
     };
     Some((value - low) / (high - low)).filter(|place| place.is_finite())
 }
 
-fn number(value: &Value) -> Option<f64> {
+fn value_as_f64(value: &Value) -> Option<f64> {
     match value {
         Value::Date(days) => Some(f64::from(*days) * MICROS_PER_DAY),
         Value::Time(micros) | Value::Timestamp(micros) | Value::Timestamptz(micros) => Some(*micros as f64),
@@ -128,9 +132,9 @@ mod tests {
             ..ColumnStatistics::empty(Type::Int4)
         };
         let percent = |share: f64| (share * 1_000.0).round() / 10.0;
-        let below = |value, inclusive| percent(column.below(Some(&Value::Int8(value)), inclusive));
+        let below = |value, inclusive| percent(column.less_than_selectivity(Some(&Value::Int8(value)), inclusive));
         assert_eq!([below(-1, true), below(50, false), below(50, true), below(400, true)], [0.0, 5.0, 45.0, 80.0]);
         assert_eq!([below(450, true), below(9_000, true)], [85.0, 90.0]);
-        assert_eq!([50, 51].map(|value| percent(column.equal(Some(&Value::Int4(value))))), [40.0, 0.4]);
+        assert_eq!([50, 51].map(|value| percent(column.equality_selectivity(Some(&Value::Int4(value))))), [40.0, 0.4]);
     }
 }

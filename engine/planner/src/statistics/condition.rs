@@ -6,12 +6,12 @@ use quorate_types::Value;
 use std::sync::Arc;
 
 /// Values of a list that are looked up; the others are taken to be like them.
-const LOOKED_UP: usize = 16;
+const MAX_LIST_VALUES_ESTIMATED: usize = 16;
 /// Values of an array whose length is unknown.
-const ARRAY_VALUES: f64 = 10.0;
+const DEFAULT_ARRAY_LENGTH: f64 = 10.0;
 /// The share within one bound, and within two, whose values are unknown.
-const ONE_BOUND: f64 = 0.3;
-const TWO_BOUNDS: f64 = 0.01;
+const ONE_BOUND_SELECTIVITY: f64 = 0.3;
+const TWO_BOUNDS_SELECTIVITY: f64 = 0.01;
 /// The share that a pattern leaves of the rows with its prefix.
 const PATTERN_SELECTIVITY: f64 = 0.05;
 
@@ -43,66 +43,70 @@ impl ColumnTest {
     }
 
     pub(crate) fn one_of(values: &[Expr]) -> ColumnTest {
-        ColumnTest::Equal(values.iter().take(LOOKED_UP).map(ColumnTest::value).collect(), values.len())
+        ColumnTest::Equal(values.iter().take(MAX_LIST_VALUES_ESTIMATED).map(ColumnTest::value).collect(), values.len())
     }
 }
 
 impl ColumnTests {
     /// The share of rows that pass all tests; at least that of one row.
-    pub(crate) fn share(&self, evaluator: Option<&dyn ConstantEvaluator>) -> f64 {
+    pub(crate) fn selectivity(&self, evaluator: Option<&dyn ConstantEvaluator>) -> f64 {
         let column = &*self.column;
-        let value = |expr: &Option<Expr>| constant(expr.as_ref()?, evaluator);
+        let value = |expr: &Option<Expr>| known_value(expr.as_ref()?, evaluator);
         let mut share: f64 = 1.0;
         let (mut from, mut to, mut unknown) = (None::<f64>, None::<f64>, 0_usize);
         for test in &self.tests {
             match test {
                 ColumnTest::Equal(values, count) => {
-                    let sum: f64 = values.iter().map(|expr| column.equal(value(expr).as_ref())).sum();
+                    let sum: f64 = values.iter().map(|expr| column.equality_selectivity(value(expr).as_ref())).sum();
                     share *= (sum * *count as f64 / values.len().max(1) as f64).min(1.0);
                 }
-                ColumnTest::Any(array) => share *= self.any(value(array)).min(1.0),
+                ColumnTest::Any(array) => share *= self.any_array_selectivity(value(array)).min(1.0),
                 ColumnTest::Bound(op, bound) => match value(bound).filter(|_| column.has_values()) {
                     None => unknown += 1,
                     Some(bound) => {
-                        let below = column.below(Some(&bound), matches!(op, CompareOp::Le | CompareOp::Gt));
+                        let below =
+                            column.less_than_selectivity(Some(&bound), matches!(op, CompareOp::Le | CompareOp::Gt));
                         match op {
                             CompareOp::Lt | CompareOp::Le => to = Some(to.map_or(below, |to| to.min(below))),
                             _ => from = Some(from.map_or(below, |from| from.max(below))),
                         }
                     }
                 },
-                ColumnTest::Like(pattern) => share *= self.like(value(pattern)),
+                ColumnTest::Like(pattern) => share *= self.like_selectivity(value(pattern)),
                 ColumnTest::Null => share *= column.nulls,
             }
         }
         if from.or(to).is_some() {
-            let within = to.unwrap_or_else(|| column.below(None, true)) - from.unwrap_or(0.0);
-            share *= within.max(column.rare()).min(1.0 - column.nulls);
+            let within = to.unwrap_or_else(|| column.less_than_selectivity(None, true)) - from.unwrap_or(0.0);
+            share *= within.max(column.non_common_value_selectivity()).min(1.0 - column.nulls);
         }
-        share *= [1.0, ONE_BOUND, TWO_BOUNDS][unknown.min(2)];
+        share *= [1.0, ONE_BOUND_SELECTIVITY, TWO_BOUNDS_SELECTIVITY][unknown.min(2)];
         share.max(1.0 / self.rows.max(1.0))
     }
 
-    fn any(&self, array: Option<Value>) -> f64 {
-        let Some(Value::Array(array)) = array else { return ARRAY_VALUES * self.column.equal(None) };
-        let first = &array.values()[..array.values().len().min(LOOKED_UP)];
-        let sum: f64 = first.iter().map(|value| self.column.equal(Some(value))).sum();
+    fn any_array_selectivity(&self, array: Option<Value>) -> f64 {
+        let Some(Value::Array(array)) = array else {
+            return DEFAULT_ARRAY_LENGTH * self.column.equality_selectivity(None);
+        };
+        let first = &array.values()[..array.values().len().min(MAX_LIST_VALUES_ESTIMATED)];
+        let sum: f64 = first.iter().map(|value| self.column.equality_selectivity(Some(value))).sum();
         sum * array.values().len() as f64 / first.len().max(1) as f64
     }
 
-    fn like(&self, pattern: Option<Value>) -> f64 {
+    fn like_selectivity(&self, pattern: Option<Value>) -> f64 {
         let Some(pattern) = pattern.as_ref().and_then(Value::as_str) else { return PATTERN_SELECTIVITY };
         let (prefix, rest) = pattern.split_at(pattern.find(['%', '_', '\\']).unwrap_or(pattern.len()));
         if prefix.is_empty() || !self.column.has_values() {
             return PATTERN_SELECTIVITY;
         }
-        let below = |text: String| self.column.below(Some(&Value::text(text)), false);
-        let with_prefix = (below(format!("{prefix}{}", char::MAX)) - below(prefix.to_owned())).max(self.column.rare());
+        let below = |text: String| self.column.less_than_selectivity(Some(&Value::text(text)), false);
+        let with_prefix = (below(format!("{prefix}{}", char::MAX)) - below(prefix.to_owned()))
+            .max(self.column.non_common_value_selectivity());
         with_prefix * if rest.len() > 1 { PATTERN_SELECTIVITY.sqrt() } else { 1.0 }
     }
 
     /// Whether the share may differ much from one execution to the next.
-    pub(crate) fn varies(&self) -> bool {
+    pub(crate) fn varies_with_parameters(&self) -> bool {
         let varies = |value: &Option<Expr>| value.as_ref().is_some_and(|value| !value.is_immutable());
         self.tests.iter().any(|test| match test {
             ColumnTest::Equal(values, _) => self.column.is_skewed() && values.iter().any(varies),
@@ -114,7 +118,7 @@ impl ColumnTests {
 }
 
 /// The value of an expression that reads no row, if it is known before the execution.
-pub(crate) fn constant(expr: &Expr, evaluator: Option<&dyn ConstantEvaluator>) -> Option<Value> {
+pub(crate) fn known_value(expr: &Expr, evaluator: Option<&dyn ConstantEvaluator>) -> Option<Value> {
     match expr {
         Expr::Literal { value, .. } => Some(value.clone()),
         other if other.is_known_when_planned() => evaluator?.value(other),

@@ -12,7 +12,7 @@ mod column;
 mod condition;
 
 pub use column::ColumnStatistics;
-pub(crate) use condition::{ColumnTest, ColumnTests, constant};
+pub(crate) use condition::{ColumnTest, ColumnTests, known_value};
 
 use crate::catalog::{ColumnId, IndexId, Table};
 use crate::plan::Expr;

@@ -9,14 +9,14 @@
 //! itself. Every path to a point gives the same state, so a longer layer or a new base can be added beside the others
 //! at any time, and two writers of one cluster do not interfere.
 
-use super::archive::MANIFESTS;
+use super::archive::MANIFESTS_FOLDER;
 use super::seal::hex;
 use bincode::{Decode, Encode};
 use quorate_sort::IndirectSort;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// How long small layers stay after a longer one covers them, in microseconds: a restore may be reading them.
-const GRACE_MICROS: u64 = 3_600_000_000;
+const COVERED_LAYER_GRACE_MICROS: u64 = 3_600_000_000;
 
 /// The name of a manifest.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
@@ -41,7 +41,7 @@ impl ManifestName {
 
     pub fn path(&self, source: &str) -> String {
         let ManifestName { upto, after, time, bytes, mark, parent } = self;
-        format!("{source}/{MANIFESTS}/{upto:020}-{after}-{time}-{bytes}-{mark:x}-{parent:x}")
+        format!("{source}/{MANIFESTS_FOLDER}/{upto:020}-{after}-{time}-{bytes}-{mark:x}-{parent:x}")
     }
 
     pub fn parse(name: &str) -> Option<ManifestName> {
@@ -54,32 +54,32 @@ impl ManifestName {
 }
 
 /// The folder of the series that one cluster writes of itself, or of one database.
-pub(in crate::backup) fn source_name(writer: u64, database: Option<&(u32, String)>) -> String {
+pub(in crate::backup) fn series_folder_name(writer: u64, database: Option<&(u32, String)>) -> String {
     let Some((id, name)) = database else { return format!("{writer:016x}") };
-    format!("{writer:016x}.{id}.{}", escaped(name))
+    format!("{writer:016x}.{id}.{}", escape_name(name))
 }
 
-pub(in crate::backup) fn escaped(name: &str) -> String {
+pub(in crate::backup) fn escape_name(name: &str) -> String {
     let is_plain = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_';
     name.bytes().map(|it| if is_plain(it) { char::from(it).to_string() } else { format!("-{}", hex(&[it])) }).collect()
 }
 
 /// The cluster that writes a series; `None` if this is not the name of a series.
-pub(in crate::backup) fn writer_of(source: &str) -> Option<u64> {
+pub(in crate::backup) fn writer_cluster_of(source: &str) -> Option<u64> {
     u64::from_str_radix(source.split('.').next().filter(|digits| digits.len() == 16)?, 16).ok()
 }
 
 /// The bits of a cluster's name that its successors inherit: the clusters restored from its backups, or recovered from
 /// it.
-const FAMILY_BITS: u64 = 0xffff_ffff_0000_0000;
+const CLUSTER_LINEAGE_MASK: u64 = 0xffff_ffff_0000_0000;
 
 /// The name under which a successor of the cluster `writer` writes.
 pub(crate) fn successor_of(writer: u64, random: u64) -> u64 {
-    writer & FAMILY_BITS | random & !FAMILY_BITS
+    writer & CLUSTER_LINEAGE_MASK | random & !CLUSTER_LINEAGE_MASK
 }
 
-pub(in crate::backup) fn are_related(one: u64, other: u64) -> bool {
-    one & FAMILY_BITS == other & FAMILY_BITS
+pub(in crate::backup) fn have_same_lineage(one: u64, other: u64) -> bool {
+    one & CLUSTER_LINEAGE_MASK == other & CLUSTER_LINEAGE_MASK
 }
 
 /// The escaped name of the database of a series; `None` for a whole cluster.
@@ -89,7 +89,7 @@ pub(in crate::backup) fn database_of(source: &str) -> Option<&str> {
 
 /// A base and the layers that follow it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::backup) struct BackupRun {
+pub(in crate::backup) struct BaseWithLayers {
     pub base: ManifestName,
     pub last: ManifestName,
     pub layers: u64,
@@ -147,12 +147,12 @@ impl BackupChain {
     }
 
     /// The intervals that can be restored, the oldest first.
-    pub fn runs(&self) -> Vec<BackupRun> {
-        let (mut runs, mut places) = (Vec::<BackupRun>::new(), BTreeMap::new());
+    pub fn runs(&self) -> Vec<BaseWithLayers> {
+        let (mut runs, mut places) = (Vec::<BaseWithLayers>::new(), BTreeMap::new());
         for link in &self.links {
             if link.is_base() {
                 places.insert(*link, runs.len());
-                runs.push(BackupRun { base: *link, last: *link, layers: 0, bytes: link.bytes });
+                runs.push(BaseWithLayers { base: *link, last: *link, layers: 0, bytes: link.bytes });
             } else if let Some(place) = self.before(link).and_then(|before| places.get(&before).copied()) {
                 places.insert(*link, place);
                 let run = &mut runs[place];
@@ -171,7 +171,8 @@ impl BackupChain {
             if link.time >= since && (link.is_base() || link.after < covered_from) {
                 wanted.push(link);
             }
-            if !link.is_base() && self.is_complete(&link) && link.time.saturating_add(GRACE_MICROS) <= now {
+            if !link.is_base() && self.is_complete(&link) && link.time.saturating_add(COVERED_LAYER_GRACE_MICROS) <= now
+            {
                 covered_from = covered_from.min(link.after);
             }
         }
@@ -213,7 +214,7 @@ mod tests {
     fn expiry_keeps_the_window_and_the_newest_backup() {
         let chain = chain(&[(0, 10), (10, 14), (14, 19), (10, 19), (0, 19), (19, 23), (23, 30)]);
         assert_eq!(ends(chain.expired(30, 0)), []);
-        assert_eq!(ends(chain.expired(GRACE_MICROS + 19, 0)), [(10, 14), (14, 19)]);
+        assert_eq!(ends(chain.expired(COVERED_LAYER_GRACE_MICROS + 19, 0)), [(10, 14), (14, 19)]);
         assert_eq!(ends(chain.expired(30, 15)), [], "time 15 needs the old base");
         for since in [20, 1_000] {
             assert_eq!(ends(chain.expired(30, since)), [(0, 10), (10, 14), (10, 19), (14, 19)]);

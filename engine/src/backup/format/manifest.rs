@@ -1,21 +1,21 @@
 //! The contents of manifests and pieces, and the writer that cuts rows into pieces. `FORMAT.md` has the bytes.
 
-use super::archive::{Archive, PIECES, interrupted};
+use super::archive::{Archive, PIECES_FOLDER, interrupted_error};
 use super::chain::ManifestName;
 use super::seal::Checksum;
 use crate::error::Result;
 use bincode::{Decode, Encode};
 use bytes::{Buf, Bytes};
-use quorate_exec::IndexKey;
-use quorate_types::row::TableKey;
+use quorate_exec::StorageAndIndexId;
+use quorate_types::row::TableKeyPrefix;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use tokio_util::task::AbortOnDropHandle;
 
 /// The size before compression at which a piece is full.
-const PIECE_BYTES: usize = 8 << 20;
+const TARGET_PIECE_BYTES: usize = 8 << 20;
 /// Maximum number of pieces that are sealed and written while the next one is read.
-const IN_FLIGHT: usize = 3;
+const MAX_PIECES_IN_FLIGHT: usize = 3;
 /// Stored instead of a value's length, for a deletion.
 const TOMBSTONE_LENGTH: u32 = u32::MAX;
 
@@ -45,12 +45,12 @@ pub(in crate::backup) struct DataFile {
     pub checksum: Checksum,
     pub versions: u64,
     /// The primary indexes that it has versions of.
-    pub indexes: Vec<IndexKey>,
+    pub indexes: Vec<StorageAndIndexId>,
 }
 
 impl DataFile {
     pub fn path(&self, source: &str) -> String {
-        format!("{source}/{PIECES}/{}", self.name)
+        format!("{source}/{PIECES_FOLDER}/{}", self.name)
     }
 
     /// The `upto` and `after` of the manifest that a piece of this name belongs to, and the time at which that was begun.
@@ -61,7 +61,7 @@ impl DataFile {
 }
 
 /// The key, ID and value of each version in a piece; `None` if the bytes are malformed.
-pub(in crate::backup) fn versions(mut rest: Bytes) -> Option<Vec<(Bytes, u64, Option<Bytes>)>> {
+pub(in crate::backup) fn decode_versions(mut rest: Bytes) -> Option<Vec<(Bytes, u64, Option<Bytes>)>> {
     let mut versions = Vec::new();
     while !rest.is_empty() {
         let (id, key, value) = (rest.try_get_u64_le().ok()?, rest.try_get_u16_le().ok()?, rest.try_get_u32_le().ok()?);
@@ -79,7 +79,7 @@ pub(in crate::backup) struct PieceWriter {
     stem: String,
     buffer: Vec<u8>,
     versions: u64,
-    indexes: Vec<IndexKey>,
+    indexes: Vec<StorageAndIndexId>,
     writing: VecDeque<AbortOnDropHandle<Result<DataFile>>>,
     written: Vec<DataFile>,
     /// The paths of all pieces that were begun.
@@ -88,7 +88,7 @@ pub(in crate::backup) struct PieceWriter {
 
 impl PieceWriter {
     pub fn new(archive: &Arc<Archive>, source: &str, link: &ManifestName) -> PieceWriter {
-        let (now, attempt) = (archive.runtime.wall(), archive.runtime.random_u64() as u32);
+        let (now, attempt) = (archive.runtime.wall_clock_micros(), archive.runtime.random_u64() as u32);
         PieceWriter {
             archive: archive.clone(),
             source: source.to_owned(),
@@ -109,7 +109,7 @@ impl PieceWriter {
         self.buffer.extend_from_slice(key);
         self.buffer.extend_from_slice(value.unwrap_or_default());
         self.versions += 1;
-        let index = TableKey::parse(key).map(|(storage, index, _)| (storage, index));
+        let index = TableKeyPrefix::parse(key).map(|(storage, index, _)| (storage, index));
         if index != self.indexes.last().copied() {
             self.indexes.extend(index);
         }
@@ -117,9 +117,9 @@ impl PieceWriter {
 
     /// Begins to write the piece if it is full, and lets other tasks run.
     pub async fn make_room(&mut self) -> Result<()> {
-        if self.buffer.len() >= PIECE_BYTES {
+        if self.buffer.len() >= TARGET_PIECE_BYTES {
             self.begin_piece();
-            self.wait_for(IN_FLIGHT).await?;
+            self.wait_for_in_flight(MAX_PIECES_IN_FLIGHT).await?;
         }
         tokio::task::yield_now().await;
         Ok(())
@@ -141,11 +141,11 @@ impl PieceWriter {
         self.writing.push_back(AbortOnDropHandle::new(self.archive.runtime.spawn(write)));
     }
 
-    async fn wait_for(&mut self, most: usize) -> Result<()> {
+    async fn wait_for_in_flight(&mut self, most: usize) -> Result<()> {
         while self.writing.len() > most
             && let Some(write) = self.writing.pop_front()
         {
-            self.written.push(write.await.map_err(|_| interrupted())??);
+            self.written.push(write.await.map_err(|_| interrupted_error())??);
         }
         Ok(())
     }
@@ -155,14 +155,14 @@ impl PieceWriter {
         if self.versions > 0 {
             self.begin_piece();
         }
-        self.wait_for(0).await?;
+        self.wait_for_in_flight(0).await?;
         self.begun.clear();
         Ok(std::mem::take(&mut self.written))
     }
 
     /// Deletes the pieces after a failure, so that a full store gets its space back at once.
     pub async fn discard(&mut self) {
-        while self.wait_for(0).await.is_err() {}
+        while self.wait_for_in_flight(0).await.is_err() {}
         delete(self.archive.clone(), std::mem::take(&mut self.begun)).await;
     }
 }

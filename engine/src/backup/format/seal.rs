@@ -1,6 +1,6 @@
 //! The envelope of every manifest and piece: compressed, perhaps encrypted, and checksummed. `FORMAT.md` has the bytes.
 
-use crate::backup::store::objects::MAX_BYTES;
+use crate::backup::store::objects::MAX_OBJECT_BYTES;
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::digest::{SHA256, digest};
 use ring::{hkdf, hmac, pbkdf2};
@@ -8,12 +8,12 @@ use std::num::NonZeroU32;
 
 const MAGIC: &[u8; 4] = b"QBAK";
 /// The version of the backup format, which is also in the header of a store.
-pub(super) const VERSION: u8 = 1;
+pub(super) const FORMAT_VERSION: u8 = 1;
 /// Magic, version, whether it is encrypted, and the length of the object.
 const HEADER_BYTES: usize = 14;
-const SALT: usize = 32;
+const SALT_BYTES: usize = 32;
 /// The most bytes that lz4 can expand one byte to.
-const MAX_EXPANSION: usize = 255;
+const MAX_LZ4_EXPANSION_RATIO: usize = 255;
 
 pub(in crate::backup) type Checksum = [u8; 32];
 
@@ -29,12 +29,12 @@ impl MasterKey {
     }
 
     /// A check value that distinguishes a wrong key from a damaged object.
-    pub(super) fn witness(&self) -> String {
+    pub(super) fn key_check_value(&self) -> String {
         hex(hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &self.0), b"quorate backup key").as_ref())
     }
 
     /// Each salt is used once, so the nonce can be constant.
-    fn of_object(&self, salt: &[u8]) -> Option<(LessSafeKey, Nonce)> {
+    fn derive_object_key(&self, salt: &[u8]) -> Option<(LessSafeKey, Nonce)> {
         let extracted = hkdf::Salt::new(hkdf::HKDF_SHA256, salt).extract(&self.0);
         let key = UnboundKey::from(extracted.expand(&[b"quorate backup object"], &AES_256_GCM).ok()?);
         Some((LessSafeKey::new(key), Nonce::assume_unique_for_key([0; NONCE_LEN])))
@@ -48,16 +48,22 @@ pub(super) fn checksum(bytes: &[u8]) -> Checksum {
 }
 
 /// Builds the object with this name and content; `None` if it is too large.
-pub(in crate::backup) fn seal(name: &str, plain: &[u8], key: Option<&MasterKey>, salt: [u8; SALT]) -> Option<Vec<u8>> {
-    let mut payload = (plain.len() <= MAX_BYTES / 2).then(|| lz4_flex::block::compress_prepend_size(plain))?;
+pub(in crate::backup) fn seal(
+    name: &str,
+    plain: &[u8],
+    key: Option<&MasterKey>,
+    salt: [u8; SALT_BYTES],
+) -> Option<Vec<u8>> {
+    let mut payload = (plain.len() <= MAX_OBJECT_BYTES / 2).then(|| lz4_flex::block::compress_prepend_size(plain))?;
     if let Some(key) = key {
-        let (key, nonce) = key.of_object(&salt)?;
+        let (key, nonce) = key.derive_object_key(&salt)?;
         key.seal_in_place_append_tag(nonce, Aad::from(name), &mut payload).ok()?;
     }
     let salt = if key.is_some() { &salt[..] } else { &[] };
     let length = HEADER_BYTES + salt.len() + payload.len() + size_of::<Checksum>();
     let mut object = Vec::with_capacity(length);
-    for part in [&MAGIC[..], &[VERSION, u8::from(key.is_some())], &(length as u64).to_le_bytes(), salt, &payload] {
+    for part in [&MAGIC[..], &[FORMAT_VERSION, u8::from(key.is_some())], &(length as u64).to_le_bytes(), salt, &payload]
+    {
         object.extend_from_slice(part);
     }
     object.extend(checksum(&object));
@@ -79,7 +85,7 @@ pub(super) fn unseal(name: &str, object: &[u8], key: Option<&MasterKey>) -> Resu
     if checksum(body) != *sum {
         return Err("is damaged: its checksum does not match".to_owned());
     }
-    if head[4] != VERSION {
+    if head[4] != FORMAT_VERSION {
         return Err(format!("has format {}, which only a newer release reads", head[4]));
     }
     let payload = &body[HEADER_BYTES..];
@@ -92,8 +98,8 @@ pub(super) fn unseal(name: &str, object: &[u8], key: Option<&MasterKey>) -> Resu
 }
 
 fn decrypt(name: &str, payload: &[u8], key: &MasterKey) -> Option<Vec<u8>> {
-    let (salt, encrypted) = payload.split_at_checked(SALT)?;
-    let ((key, nonce), mut bytes) = (key.of_object(salt)?, encrypted.to_vec());
+    let (salt, encrypted) = payload.split_at_checked(SALT_BYTES)?;
+    let ((key, nonce), mut bytes) = (key.derive_object_key(salt)?, encrypted.to_vec());
     let length = key.open_in_place(nonce, Aad::from(name), &mut bytes).ok()?.len();
     bytes.truncate(length);
     Some(bytes)
@@ -102,7 +108,7 @@ fn decrypt(name: &str, payload: &[u8], key: &MasterKey) -> Option<Vec<u8>> {
 fn decompress(payload: &[u8]) -> Option<Vec<u8>> {
     let (length, block) = payload.split_first_chunk()?;
     let length = u32::from_le_bytes(*length) as usize;
-    let is_possible = length <= MAX_BYTES.min(block.len().saturating_mul(MAX_EXPANSION));
+    let is_possible = length <= MAX_OBJECT_BYTES.min(block.len().saturating_mul(MAX_LZ4_EXPANSION_RATIO));
     is_possible.then(|| lz4_flex::block::decompress(block, length).ok()).flatten()
 }
 
@@ -124,7 +130,7 @@ mod tests {
     fn every_cut_and_every_flipped_bit_is_refused() {
         let key = MasterKey([7; 32]);
         for key in [None, Some(&key)] {
-            let object = seal("a", b"some rows, some rows, some rows", key, [1; SALT]).unwrap();
+            let object = seal("a", b"some rows, some rows, some rows", key, [1; SALT_BYTES]).unwrap();
             assert_eq!(unseal("a", &object, key).unwrap(), b"some rows, some rows, some rows");
             for at in 0..object.len() {
                 assert!(unseal("a", &object[..at], key).unwrap_err().starts_with("is cut off"));
@@ -138,9 +144,9 @@ mod tests {
     #[test]
     fn an_encrypted_object_is_bound_to_its_name_and_key() {
         let (key, other) = (MasterKey([7; 32]), MasterKey([8; 32]));
-        let object = seal("a", b"secret", Some(&key), [1; SALT]).unwrap();
+        let object = seal("a", b"secret", Some(&key), [1; SALT_BYTES]).unwrap();
         assert!(!object.windows(6).any(|bytes| bytes == b"secret"));
         assert!(unseal("b", &object, Some(&key)).is_err() && unseal("a", &object, Some(&other)).is_err());
-        assert!(unseal("a", &seal("a", b"forged", None, [1; SALT]).unwrap(), Some(&key)).is_err());
+        assert!(unseal("a", &seal("a", b"forged", None, [1; SALT_BYTES]).unwrap(), Some(&key)).is_err());
     }
 }

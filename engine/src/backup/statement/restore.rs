@@ -12,8 +12,8 @@ use crate::error::{Error, Result, SqlState};
 use crate::job::OwnedJob;
 use crate::session::cancel::StopHandle;
 use crate::session::{Gateway, Notice, Session, StartupParams};
-use quorate_exec::backup::records::{NewestSeries, PointInTime, RestoreWork, StoredJob, StoredRecord};
-use quorate_exec::{CatalogRestore, retry};
+use quorate_exec::backup::records::{NewestBackupSeries, PointInTime, RestoreJobParams, StoredJob, StoredRecord};
+use quorate_exec::{CatalogRestore, run_txn_with_retries};
 use quorate_planner::parser::maintenance::RestoreSelection;
 use quorate_txn::history::holds;
 use quorate_txn::{Error as TxnError, RetryReason, TxnId};
@@ -21,7 +21,7 @@ use std::sync::Arc;
 
 /// Maximum attempts at the whole restore, and at publishing the rows that one attempt has loaded.
 const MAX_LOAD_ATTEMPTS: u32 = 3;
-const PUBLICATIONS: u32 = 20;
+const MAX_PUBLISH_ATTEMPTS: u32 = 20;
 
 /// The result of a restore.
 pub(super) struct RestoreResult {
@@ -30,7 +30,7 @@ pub(super) struct RestoreResult {
     pub tables: u64,
     pub rows: u64,
     settings: Vec<(String, String)>,
-    series: Option<NewestSeries>,
+    series: Option<NewestBackupSeries>,
 }
 
 #[crate::boxed]
@@ -38,7 +38,7 @@ pub(crate) async fn run(
     gateway: &Arc<Gateway>,
     job: &OwnedJob,
     stored: &StoredJob,
-    work: &RestoreWork,
+    work: &RestoreJobParams,
     stop: &mut StopHandle,
 ) -> Result<RestoreResult> {
     // This session has no client, so it takes no process id.
@@ -50,7 +50,7 @@ pub(crate) async fn run(
     let restored = loop {
         attempt += 1;
         let restored = session.restore_once(job, work, stop).await;
-        session.abandon().await;
+        session.roll_back_if_open().await;
         match restored {
             Err(error)
                 if error.is_retryable() && !error.is(SqlState::ADMIN_SHUTDOWN) && attempt < MAX_LOAD_ATTEMPTS => {}
@@ -67,23 +67,29 @@ impl Session {
     async fn restore_once(
         &mut self,
         job: &OwnedJob,
-        work: &RestoreWork,
+        work: &RestoreJobParams,
         stop: &mut StopHandle,
     ) -> Result<RestoreResult> {
-        let (restoration, restored) = stop.watch(job, self.load_restored(job, work)).await?;
-        for _ in 0..PUBLICATIONS {
-            self.begin_own(false).await?;
-            if !self.block.as_ref().and_then(|block| block.view.as_ref()).is_some_and(|it| restoration.holds_in(it)) {
+        let (restoration, restored) = stop.run_until_stopped(job, self.load_restored(job, work)).await?;
+        for _ in 0..MAX_PUBLISH_ATTEMPTS {
+            self.begin_internal_transaction(false).await?;
+            if !self
+                .block
+                .as_ref()
+                .and_then(|block| block.view.as_ref())
+                .is_some_and(|it| restoration.is_still_valid_in(it))
+            {
                 break;
             }
             // The commit runs outside of the watch: a cancel must not hide that it took place.
-            let published = match stop.watch(job, self.publish_restored(job, &restoration, &restored)).await {
+            let published = match stop.run_until_stopped(job, self.publish_restored(job, &restoration, &restored)).await
+            {
                 Ok(()) => self.commit_block().await,
                 Err(error) => Err(error),
             };
             match published {
                 Ok(()) => {
-                    restoration.notices.into_iter().for_each(|notice| job.tell(notice));
+                    restoration.notices.into_iter().for_each(|notice| job.push_notice(notice));
                     return Ok(restored);
                 }
                 Err(error) if error.is(SqlState::SERIALIZATION_FAILURE) || error.is(SqlState::DEADLOCK_DETECTED) => {}
@@ -94,13 +100,17 @@ impl Session {
     }
 
     #[crate::boxed]
-    async fn load_restored(&mut self, job: &OwnedJob, work: &RestoreWork) -> Result<(CatalogRestore, RestoreResult)> {
-        job.report(|heartbeat| heartbeat.rows_written = 0);
+    async fn load_restored(
+        &mut self,
+        job: &OwnedJob,
+        work: &RestoreJobParams,
+    ) -> Result<(CatalogRestore, RestoreResult)> {
+        job.update_progress(|heartbeat| heartbeat.rows_written = 0);
         let (gateway, database) = (self.gateway.clone(), self.database.clone());
         let ClusterState { id, time, newest_id, image, settings, series, mut rows } =
-            state(&gateway, job, work, &database).await?;
-        self.begin_own(true).await?;
-        let mut run = self.bare_run()?;
+            open_cluster_state(&gateway, job, work, &database).await?;
+        self.begin_internal_transaction(true).await?;
+        let mut run = self.empty_plan_run()?;
         let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
         let mut context = run.context(txn.ok_or_else(|| Error::internal("no transaction is open"))?, &gateway.client);
         let restoration =
@@ -121,41 +131,41 @@ impl Session {
         restoration: &CatalogRestore,
         restored: &RestoreResult,
     ) -> Result<()> {
-        self.changes_rights();
-        let mut run = self.bare_run()?;
+        self.note_rights_change();
+        let mut run = self.empty_plan_run()?;
         let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
         let txn = txn.ok_or_else(|| Error::internal("no transaction is open"))?;
-        job.tenure.fence(txn).await?;
-        if holds::get(txn, &job.tenure.hold()).await?.is_none_or(|hold| hold.lost) {
+        job.tenure.check_still_owned(txn).await?;
+        if holds::get(txn, &job.tenure.history_hold_name()).await?.is_none_or(|hold| hold.lost) {
             return Err(Error::new(SqlState::SNAPSHOT_TOO_OLD, "the restore took longer than its rows are kept")
                 .with_hint("Raise the cluster setting hold_limit, and see that the disks have room."));
         }
-        job.end_with(txn).await?;
+        job.finish_with_commit(txn).await?;
         if let Some(series) = &restored.series {
-            txn.put(NewestSeries::key(&series.suffix()), series.to_bytes());
+            txn.put(NewestBackupSeries::key(&series.suffix()), series.to_bytes());
         }
-        let mut change = restoration.publish(&mut run.context(txn, &self.gateway.client)).await?;
-        self.adopt(&mut change);
+        let mut change = restoration.write_descriptors(&mut run.context(txn, &self.gateway.client)).await?;
+        self.adopt_catalog_change(&mut change);
         Ok(())
     }
 }
 
 /// Takes the hold, and reads the catalog of the moment.
-async fn state<'a>(
+async fn open_cluster_state<'a>(
     gateway: &Gateway,
     job: &'a OwnedJob,
-    work: &'a RestoreWork,
+    work: &'a RestoreJobParams,
     database: &'a str,
 ) -> Result<ClusterState<'a>> {
     let (client, tenure) = (&gateway.client, job.tenure);
     let held = match (&work.store, work.as_of) {
-        (None, Some(moment)) => client.begin_as_of(read::id_of(client, moment).await?).await?.read_id(),
+        (None, Some(moment)) => client.begin_as_of(read::txn_id_at(client, moment).await?).await?.read_id(),
         _ => client.oracle().read_id().await?.read_id,
     };
-    retry(client, |txn| {
+    run_txn_with_retries(client, |txn| {
         Box::pin(async move {
-            tenure.fence(txn).await?;
-            Ok(holds::set(txn, &tenure.hold(), held).await?)
+            tenure.check_still_owned(txn).await?;
+            Ok(holds::set(txn, &tenure.history_hold_name(), held).await?)
         })
     })
     .await?;
@@ -179,7 +189,7 @@ async fn restore_settings(gateway: &Gateway, job: &OwnedJob, settings: &[(String
         let Some(own) = own.iter().find(|own| own.name == name && own.value != *value) else { continue };
         let is_open = own.value == own.default && name != "replication_factor";
         if !is_open || gateway.cluster.set_cluster_setting(name, value).await.is_err() {
-            job.tell(Notice::new(format!("cluster setting {name} stays {}; it was {value}", own.value)));
+            job.push_notice(Notice::new(format!("cluster setting {name} stays {}; it was {value}", own.value)));
         }
     }
 }

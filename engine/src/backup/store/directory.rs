@@ -1,6 +1,6 @@
 //! A store in a directory. An object is written under another name, synced and renamed, so a crash leaves it whole or absent.
 
-use super::objects::{HEADER, MAX_BYTES, ObjectBackend, StoreOperation};
+use super::objects::{HEADER_OBJECT_NAME, MAX_OBJECT_BYTES, ObjectBackend, StoreOperation};
 use async_trait::async_trait;
 use bytes::Bytes;
 use quorate_net::Runtime;
@@ -21,7 +21,7 @@ impl ObjectBackend for DirectoryStore {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, "the name leads out of the store"));
         }
         let (root, path, writer) = (self.root.clone(), self.root.join(name), self.runtime.random_u64());
-        let done = self.runtime.blocking(move || match verb {
+        let done = self.runtime.run_blocking(move || match verb {
             StoreOperation::Get => read(&path).map(Some),
             StoreOperation::Put => write(&root, &path, &data, writer).map(|()| None),
             StoreOperation::List => list(&path).map(Some),
@@ -36,7 +36,7 @@ impl ObjectBackend for DirectoryStore {
 }
 
 fn read(path: &Path) -> io::Result<Bytes> {
-    if fs::metadata(path)?.len() > MAX_BYTES as u64 {
+    if fs::metadata(path)?.len() > MAX_OBJECT_BYTES as u64 {
         return Err(io::ErrorKind::FileTooLarge.into());
     }
     fs::read(path).map(Bytes::from)
@@ -49,16 +49,19 @@ fn list(folder: &Path) -> io::Result<Bytes> {
 
 /// Writes an object. Any but the header requires the header to exist, or it could land under an unmounted mount point.
 fn write(root: &Path, path: &Path, data: &[u8], writer: u64) -> io::Result<()> {
-    let (folder, header) = (parent(path), root.join(HEADER));
+    let (folder, header) = (parent(path), root.join(HEADER_OBJECT_NAME));
     // While the header is open, its file system cannot be unmounted.
     let mounted = (path != header).then(|| File::open(&header)).transpose().map_err(|error| match error.kind() {
-        io::ErrorKind::NotFound => io::Error::other(format!("the store's file {HEADER} is missing; is it mounted?")),
+        io::ErrorKind::NotFound => {
+            io::Error::other(format!("the store's file {HEADER_OBJECT_NAME} is missing; is it mounted?"))
+        }
         _ => error,
     })?;
     create_folder(folder, mounted.as_ref().map(|_| root))?;
     let temporary = path.with_added_extension(format!("{writer:x}.new"));
     let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&temporary)?;
-    let written = file.write_all(data).and_then(|()| file.sync_all()).and_then(|()| publish(&temporary, path));
+    let written =
+        file.write_all(data).and_then(|()| file.sync_all()).and_then(|()| rename_into_place(&temporary, path));
     if let Some(error) = fs::remove_file(&temporary).err().filter(|error| error.kind() != io::ErrorKind::NotFound) {
         tracing::debug!(%error, "a part of an object is left in the backup store");
     }
@@ -67,8 +70,8 @@ fn write(root: &Path, path: &Path, data: &[u8], writer: u64) -> io::Result<()> {
 }
 
 /// Renames an object into place. The header is linked instead where possible, since a link never replaces a file.
-fn publish(temporary: &Path, path: &Path) -> io::Result<()> {
-    if path.ends_with(HEADER) && (fs::hard_link(temporary, path).is_ok() || path.exists()) {
+fn rename_into_place(temporary: &Path, path: &Path) -> io::Result<()> {
+    if path.ends_with(HEADER_OBJECT_NAME) && (fs::hard_link(temporary, path).is_ok() || path.exists()) {
         return Ok(());
     }
     fs::rename(temporary, path)
@@ -100,7 +103,7 @@ mod tests {
         let root = mount.path().join("a/store");
         let directory = DirectoryStore { root: root.clone(), runtime: Runtime::real() };
         let put = async |name| directory.call(StoreOperation::Put, name, Bytes::new()).await;
-        put(HEADER).await.unwrap();
+        put(HEADER_OBJECT_NAME).await.unwrap();
         put("source/manifests/1").await.unwrap();
 
         fs::remove_dir_all(&root).unwrap();

@@ -7,14 +7,14 @@
 //! The outcome is `found` with bytes in hexadecimal, `absent`, or `full` or `failed` with a message.
 
 use super::directory::DirectoryStore;
-use super::objects::{ObjectBackend, StoreOperation, invalid};
+use super::objects::{ObjectBackend, StoreOperation, invalid_store_error};
 use crate::backup::format::seal::{from_hex, hex};
 use crate::error::Result;
 use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use quorate_net::Runtime;
-use quorate_planner::catalog::stored::quoted;
+use quorate_planner::catalog::stored::quote_string_literal;
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::path::PathBuf;
@@ -27,23 +27,23 @@ const CLIENT_TIMEOUT: Duration = Duration::from_secs(120);
 /// How long BACKUP RELAY waits for a request before it returns no row.
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 
-type Reply = oneshot::Sender<io::Result<Option<Bytes>>>;
+type ReplySender = oneshot::Sender<io::Result<Option<Bytes>>>;
 
 /// The relays of a node by their tokens. The locks here are held for one look-up.
 #[derive(Default)]
-pub(crate) struct StoreRelays(Mutex<BTreeMap<String, Weak<Queue>>>);
+pub(crate) struct StoreRelays(Mutex<BTreeMap<String, Weak<RelayQueue>>>);
 
 #[derive(Default)]
-struct Queue {
-    waiting: Mutex<VecDeque<(StoreOperation, String, Bytes, Reply)>>,
+struct RelayQueue {
+    waiting: Mutex<VecDeque<(StoreOperation, String, Bytes, ReplySender)>>,
     arrived: Notify,
     /// The reply channel of the request that the client is working on.
-    taken: Mutex<Option<Reply>>,
+    taken: Mutex<Option<ReplySender>>,
 }
 
 /// The store's end of a relay.
 pub(in crate::backup) struct StoreRelay {
-    queue: Arc<Queue>,
+    queue: Arc<RelayQueue>,
     runtime: Runtime,
 }
 
@@ -66,7 +66,9 @@ impl StoreRelays {
         let StoreRelay { queue, .. } = self.open(token, runtime);
         if let Some((outcome, data)) = answer {
             let answer = match outcome.as_str() {
-                "found" => Ok(Some(from_hex(data).ok_or_else(|| invalid("the data are not hexadecimal"))?.into())),
+                "found" => {
+                    Ok(Some(from_hex(data).ok_or_else(|| invalid_store_error("the data are not hexadecimal"))?.into()))
+                }
                 "absent" => Ok(None),
                 "full" => Err(io::Error::new(io::ErrorKind::StorageFull, data.clone())),
                 _ => Err(io::Error::other(data.clone())),
@@ -80,7 +82,7 @@ impl StoreRelays {
         }
         let Some((verb, name, data, reply)) = queue.waiting.lock().pop_front() else { return Ok(None) };
         *queue.taken.lock() = Some(reply);
-        Ok(Some([verb.word().to_owned(), name, hex(&data)]))
+        Ok(Some([verb.operation_name().to_owned(), name, hex(&data)]))
     }
 }
 
@@ -127,7 +129,8 @@ impl RelayClient {
         let head = format!("BACKUP RELAY '{}'", self.token);
         let [Some(verb), Some(name), Some(data)] = request else { return head };
         let allowed = |known: &StoreOperation| {
-            known.word() == verb && (self.may_write || matches!(known, StoreOperation::Get | StoreOperation::List))
+            known.operation_name() == verb
+                && (self.may_write || matches!(known, StoreOperation::Get | StoreOperation::List))
         };
         let answer = match StoreOperation::ALL.into_iter().find(allowed).zip(from_hex(data)) {
             Some((verb, data)) => self.directory.call(verb, name, data.into()).await,
@@ -137,9 +140,9 @@ impl RelayClient {
             Ok(Some(data)) => format!("{head} found '{}'", hex(&data)),
             Ok(None) => format!("{head} absent ''"),
             Err(error) if error.kind() == io::ErrorKind::StorageFull => {
-                format!("{head} full {}", quoted(&error.to_string()))
+                format!("{head} full {}", quote_string_literal(&error.to_string()))
             }
-            Err(error) => format!("{head} failed {}", quoted(&error.to_string())),
+            Err(error) => format!("{head} failed {}", quote_string_literal(&error.to_string())),
         }
     }
 }

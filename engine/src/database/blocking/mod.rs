@@ -57,7 +57,7 @@ pub struct Rows<T = Row> {
 }
 
 impl Database {
-    pub(super) fn of(builder: Builder) -> Result<Database> {
+    pub(super) fn from_builder(builder: Builder) -> Result<Database> {
         let (driver, inner) = BlockingDriver::open(builder)?;
         Ok(Database { inner, driver: Arc::new(driver) })
     }
@@ -106,7 +106,7 @@ impl Database {
     pub fn transaction_with<T: Send>(&self, options: TxOptions, f: impl FnMut(&Transaction) -> Result<T>) -> Result<T> {
         let f = RefCell::new(f);
         let attempt = |tx: &crate::Transaction| {
-            let tx = Transaction { inner: tx.share(), driver: self.driver.clone() };
+            let tx = Transaction { inner: tx.second_handle(), driver: self.driver.clone() };
             std::future::ready(f.borrow_mut()(&tx))
         };
         self.driver.wait(self.inner.transaction_with(options, attempt))

@@ -4,7 +4,7 @@
 //!
 //! Invariant: the connection is busy from the statement to the end of the data, so a call that is dropped commits no part of them.
 
-use super::{ConnectionState, Discard};
+use super::{ConnectionState, DiscardingSink};
 use crate::database::call::ConnectionCall;
 use crate::error::{Error, ErrorKind, Result, SqlState};
 use crate::session::{CopyIn, ExecuteMode, Execution};
@@ -21,7 +21,7 @@ impl ConnectionCall {
         let mut inner = self.lock(sql).await?;
         let execution = inner.start_copy(sql, false).await?;
         let copied = self.connection.watch.run(Box::pin(inner.copy_in(execution, data)).as_mut()).await;
-        let copied = inner.settle(copied);
+        let copied = inner.finish_call(copied);
         drop(inner);
         self.end();
         copied
@@ -31,7 +31,7 @@ impl ConnectionCall {
         let mut inner = self.lock(sql).await?;
         let mut execution = self.connection.watch.run(pin!(inner.start_copy(sql, true))).await?;
         let copied = self.connection.watch.run(Box::pin(inner.copy_out(&mut execution, out)).as_mut()).await;
-        let copied = inner.settle(copied);
+        let copied = inner.finish_call(copied);
         let closed = inner.close(execution).await;
         drop(inner);
         self.end();
@@ -50,30 +50,30 @@ impl ConnectionState {
         let prepared = self.prepare(sql).await?;
         self.busy = true;
         let started = self.session.execute(&prepared, Vec::new(), ExecuteMode::Autocommit).await;
-        started.or_else(|error| self.settle(Err(error)))
+        started.or_else(|error| self.finish_call(Err(error)))
     }
 
     async fn copy_in(&mut self, mut execution: Execution, data: impl AsyncRead) -> Result<u64> {
         let mut copy = execution.take_copy_in().ok_or_else(|| Error::internal("COPY FROM asks for no data"))?;
-        if let Err(error) = self.feed(&mut copy, data).await {
+        if let Err(error) = self.feed_copy_data(&mut copy, data).await {
             self.session.copy_abort(copy).await;
             return Err(error);
         }
-        let mut sink = Discard::default();
+        let mut sink = DiscardingSink::default();
         self.session.copy_done(copy, &mut sink).boxed().await?;
         let rows = sink.tags.iter().map(|tag| tag.affected()).sum();
-        self.absorb(sink);
+        self.absorb_tags_and_notices(sink);
         Ok(rows)
     }
 
-    async fn feed(&mut self, copy: &mut CopyIn, data: impl AsyncRead) -> Result<()> {
+    async fn feed_copy_data(&mut self, copy: &mut CopyIn, data: impl AsyncRead) -> Result<()> {
         let (mut data, mut piece) = (pin!(data), vec![0; CHUNK_BYTES]);
         loop {
             match data.read(&mut piece).await {
                 Ok(0) => return Ok(()),
                 Ok(length) => self.session.copy_data(copy, &piece[..length]).boxed().await?,
                 Err(error) if error.kind() == std::io::ErrorKind::Interrupted => {}
-                Err(error) => return Err(cannot("read", error)),
+                Err(error) => return Err(copy_io_error("read", error)),
             }
         }
     }
@@ -81,13 +81,13 @@ impl ConnectionState {
     async fn copy_out(&mut self, execution: &mut Execution, out: impl AsyncWrite) -> Result<u64> {
         let mut out = pin!(out);
         while let Some(rows) = self.session.fetch_copy(execution).boxed().await? {
-            out.write_all(rows.bytes()).await.map_err(|error| cannot("write", error))?;
+            out.write_all(rows.bytes()).await.map_err(|error| copy_io_error("write", error))?;
         }
-        out.flush().await.map_err(|error| cannot("write", error))?;
+        out.flush().await.map_err(|error| copy_io_error("write", error))?;
         Ok(execution.tag().affected())
     }
 }
 
-fn cannot(verb: &str, error: std::io::Error) -> Error {
+fn copy_io_error(verb: &str, error: std::io::Error) -> Error {
     Error::of_kind(ErrorKind::Io, format!("cannot {verb} the data of the COPY: {error}")).with_source(error)
 }

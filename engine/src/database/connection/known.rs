@@ -14,7 +14,7 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 
 /// Maximum number of texts that a connection keeps prepared.
-const KEEP_STATEMENTS: NonZeroUsize = NonZeroUsize::MIN.saturating_add(255);
+const MAX_CACHED_STATEMENTS: NonZeroUsize = NonZeroUsize::MIN.saturating_add(255);
 /// Statements whose numbers differ by this share a slot.
 const CACHE_SLOTS: usize = 64;
 
@@ -28,10 +28,10 @@ pub(super) struct CachedStatement {
 }
 
 impl CachedStatement {
-    fn serves(&self, values: &[Value], session: &Session) -> bool {
+    fn is_reusable_for(&self, values: &[Value], session: &Session) -> bool {
         self.hints.iter().zip(values).all(|(hint, value)| value.is_null() || *hint == type_hint(value))
             && self.path == session.path
-            && session.is_current(&self.prepared)
+            && session.is_analysis_current(&self.prepared)
     }
 }
 
@@ -50,9 +50,9 @@ pub(super) struct StatementCache {
 impl Default for StatementCache {
     fn default() -> StatementCache {
         StatementCache {
-            by_text: LruCache::with_hasher(KEEP_STATEMENTS, RandomState::with_seeds(1, 2, 3, 4)),
+            by_text: LruCache::with_hasher(MAX_CACHED_STATEMENTS, RandomState::with_seeds(1, 2, 3, 4)),
             slots: [const { None }; CACHE_SLOTS],
-            numbered: LruCache::with_hasher(KEEP_STATEMENTS, RandomState::with_seeds(1, 2, 3, 4)),
+            numbered: LruCache::with_hasher(MAX_CACHED_STATEMENTS, RandomState::with_seeds(1, 2, 3, 4)),
         }
     }
 }
@@ -68,11 +68,11 @@ impl StatementCache {
         if let Some(statement) = source.statement
             && let Some((text, known)) = &self.slots[slot_of(statement)]
             && Arc::ptr_eq(text, &statement.sql)
-            && known.serves(values, session)
+            && known.is_reusable_for(values, session)
         {
             return Some(known.clone());
         }
-        let known = self.by_text.get(source.sql).filter(|known| known.serves(values, session))?;
+        let known = self.by_text.get(source.sql).filter(|known| known.is_reusable_for(values, session))?;
         if let Some(statement) = source.statement {
             self.slots[slot_of(statement)] = Some((statement.sql.clone(), known.clone()));
         }
@@ -84,7 +84,7 @@ impl StatementCache {
     }
 
     /// The text with numbers in place of its names.
-    pub(super) fn numbered(&mut self, sql: &str) -> Arc<NumberedSql> {
+    pub(super) fn numbered_sql(&mut self, sql: &str) -> Arc<NumberedSql> {
         self.numbered.get_or_insert_ref(sql, || Arc::new(NumberedSql::of(sql))).clone()
     }
 }

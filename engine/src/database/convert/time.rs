@@ -1,6 +1,6 @@
 //! Dates and times of the crate `time`.
 
-use super::{DAY, Value, from_unix, from_value, interval, into_value, length, to_unix};
+use super::{DAY, Value, from_unix, from_value, interval_from_nanos, interval_micros, into_value, to_unix};
 use crate::sql::types::datetime::EPOCH_JULIAN;
 use time::{Date, Duration, OffsetDateTime, PrimitiveDateTime, Time};
 
@@ -13,7 +13,7 @@ into_value! {
     Time => TIME, |time| Value::Time((time - Time::MIDNIGHT).whole_microseconds() as i64);
     PrimitiveDateTime => TIMESTAMP, |time| Value::Timestamp(from_unix(time.assume_utc().unix_timestamp_nanos()));
     OffsetDateTime => TIMESTAMPTZ, |time| Value::Timestamptz(from_unix(time.unix_timestamp_nanos()));
-    Duration => INTERVAL, |duration| interval(duration.whole_nanoseconds());
+    Duration => INTERVAL, |duration| interval_from_nanos(duration.whole_nanoseconds());
 }
 
 from_value! {
@@ -21,5 +21,5 @@ from_value! {
     Time: Value::Time(micros @ ..DAY) => Some(Time::MIDNIGHT + Duration::microseconds(micros));
     PrimitiveDateTime: Value::Timestamp(micros) => instant(micros).map(|utc| utc.date().with_time(utc.time()));
     OffsetDateTime: Value::Timestamptz(micros) => instant(micros);
-    Duration: Value::Interval(interval) => length(interval).map(Duration::microseconds);
+    Duration: Value::Interval(interval) => interval_micros(interval).map(Duration::microseconds);
 }

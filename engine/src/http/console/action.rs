@@ -4,42 +4,49 @@ use super::demo::{self, DemoAction};
 use super::parts::button;
 use super::query::PageBuilder;
 use super::{FormFields, PAGE_TIMEOUT, PageKind};
-use crate::http::listener::{HostNode, SiteState};
+use crate::http::listener::{HostNode, HttpListenerState};
 use crate::http::logins::ConsoleLogin;
 use crate::node::Node;
 use maud::Markup;
 
 /// The function that each action calls with its target.
-const FUNCTIONS: [(&str, &str); 3] =
+const ACTION_FUNCTIONS: [(&str, &str); 3] =
     [("cancel", "pg_cancel_backend"), ("terminate", "pg_terminate_backend"), ("drain", "quorate.drain_node")];
 
-fn statement(action: &str, target: i64) -> Option<String> {
-    FUNCTIONS.iter().find(|(name, _)| *name == action).map(|(_, function)| format!("SELECT {function}({target})"))
+fn action_sql(action: &str, target: i64) -> Option<String> {
+    ACTION_FUNCTIONS
+        .iter()
+        .find(|(name, _)| *name == action)
+        .map(|(_, function)| format!("SELECT {function}({target})"))
 }
 
 /// The button of an action.
-pub(super) fn offer(page: &PageBuilder<'_>, label: &str, action: &str, target: i64) -> Markup {
-    button(page.login, page.kind, label, (action, target), statement(action, target).as_deref())
+pub(super) fn action_button(page: &PageBuilder<'_>, label: &str, action: &str, target: i64) -> Markup {
+    button(page.login, page.kind, label, (action, target), action_sql(action, target).as_deref())
 }
 
 /// Carries out the action of a form, and returns a sentence on its outcome.
-pub(in crate::http) async fn act(site: &SiteState, login: &ConsoleLogin, form: &FormFields) -> Result<String, String> {
+pub(in crate::http) async fn run_action(
+    site: &HttpListenerState,
+    login: &ConsoleLogin,
+    form: &FormFields,
+) -> Result<String, String> {
     let (action, target) = (form.get("action"), form.get("target").parse().map_err(|_| "The target is no number.")?);
     if let (HostNode::Demo(demo), Some(action)) = (&site.host, DemoAction::named(action, target)) {
-        return if login.role == demo::OWNER {
+        return if login.role == demo::DEMO_CONTROLS_ROLE {
             demo.act(action).await
         } else {
             Err("Only root controls the demo.".into())
         };
     }
-    let statement = statement(action, target).ok_or("There is no such action.")?;
+    let statement = action_sql(action, target).ok_or("There is no such action.")?;
     let node = site.node().ok_or("No node runs.")?;
     let outcome = site.runtime.timeout(PAGE_TIMEOUT, run(&node, login, &statement)).await;
     let outcome = outcome.unwrap_or_else(|| Err("no answer in time".to_owned()));
     let result = outcome.as_ref().map_or_else(String::as_str, |()| "done");
     tracing::info!(role = login.role, statement, result, "console action");
     if outcome.is_ok() {
-        node.gateway().monitor.history.event("console", format!("{} ran {statement}", login.role));
+        node.gateway().monitor.history.record_event("console", format!("{} ran {statement}", login.role));
     }
     outcome.map(|()| format!("Done: {statement}")).map_err(|why| format!("{statement}: {why}"))
 }

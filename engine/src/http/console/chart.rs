@@ -7,9 +7,9 @@ use std::fmt::Write as _;
 pub const STYLE: &str = include_str!("console.css");
 
 /// The size of a chart's drawing, which is stretched to its card.
-const SIZE: (f64, f64) = (600.0, 120.0);
+const CHART_SIZE: (f64, f64) = (600.0, 120.0);
 /// The number of colours in the style sheet.
-const COLOURS: usize = 6;
+const COLOUR_COUNT: usize = 6;
 
 /// The unit of a number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ impl Unit {
     }
 
     /// A round number that is at least `value`.
-    fn ceiling(self, value: f64) -> f64 {
+    fn round_ceiling(self, value: f64) -> f64 {
         if self == Unit::Bytes {
             return value.max(1.0).log2().ceil().exp2();
         }
@@ -79,33 +79,34 @@ impl Line {
         self.values.iter().rev().find_map(|value| *value)
     }
 
-    fn highest(&self) -> f64 {
+    fn max_value(&self) -> f64 {
         self.values.iter().flatten().copied().fold(0.0, f64::max)
     }
 
     /// The paths of the line and of the area below it.
-    fn paths(&self, top: f64) -> (String, String) {
-        let step = SIZE.0 / self.values.len().saturating_sub(1).max(1) as f64;
+    fn svg_paths(&self, top: f64) -> (String, String) {
+        let step = CHART_SIZE.0 / self.values.len().saturating_sub(1).max(1) as f64;
         let points: Vec<_> = self.values.iter().enumerate().map(|(at, value)| (at as f64 * step, *value)).collect();
         let (mut line, mut area) = (String::new(), String::new());
         for run in points.split(|(_, value)| value.is_none()).filter(|run| !run.is_empty()) {
-            let point =
-                |(x, value): &(f64, Option<f64>)| format!("{x:.1},{:.1}", SIZE.1 * (1.0 - value.unwrap_or(0.0) / top));
+            let point = |(x, value): &(f64, Option<f64>)| {
+                format!("{x:.1},{:.1}", CHART_SIZE.1 * (1.0 - value.unwrap_or(0.0) / top))
+            };
             let through = run.iter().map(point).collect::<Vec<_>>().join(" ");
             // Writing to a string cannot fail.
             write!(line, "M{through}h0").unwrap_or_default();
-            write!(area, "M{:.1},{} {through}V{}Z", run[0].0, SIZE.1, SIZE.1).unwrap_or_default();
+            write!(area, "M{:.1},{} {through}V{}Z", run[0].0, CHART_SIZE.1, CHART_SIZE.1).unwrap_or_default();
         }
         (line, area)
     }
 }
 
-fn drawing(lines: &[Line], top: f64) -> Markup {
+fn render_svg(lines: &[Line], top: f64) -> Markup {
     html! {
-        svg viewBox=(format!("0 0 {} {}", SIZE.0, SIZE.1)) preserveAspectRatio="none" aria-hidden="true" {
+        svg viewBox=(format!("0 0 {} {}", CHART_SIZE.0, CHART_SIZE.1)) preserveAspectRatio="none" aria-hidden="true" {
             @for (at, line) in lines.iter().enumerate() {
-                @let (stroke, area) = line.paths(top);
-                g class={ "c" (at % COLOURS) } {
+                @let (stroke, area) = line.svg_paths(top);
+                g class={ "c" (at % COLOUR_COUNT) } {
                     @if lines.len() == 1 { path.area d=(area) {} }
                     path.line d=(stroke) {}
                 }
@@ -117,22 +118,22 @@ fn drawing(lines: &[Line], top: f64) -> Markup {
 /// A line without axes.
 #[must_use]
 pub fn spark(line: &Line) -> Markup {
-    html! { .spark { (drawing(std::slice::from_ref(line), line.highest().max(1e-9) * 1.1)) } }
+    html! { .spark { (render_svg(std::slice::from_ref(line), line.max_value().max(1e-9) * 1.1)) } }
 }
 
 /// Lines with axes and a legend. `ends` label the first and the last value.
 #[must_use]
 pub fn chart(lines: &[Line], unit: Unit, ends: [&str; 2]) -> Markup {
-    let top = unit.ceiling(lines.iter().map(Line::highest).fold(0.0, f64::max));
+    let top = unit.round_ceiling(lines.iter().map(Line::max_value).fold(0.0, f64::max));
     html! {
         .chart {
             .levels { span { (unit.show(top)) } span { (unit.show(top / 2.0)) } span { "0" } }
-            .plot { (drawing(lines, top)) }
+            .plot { (render_svg(lines, top)) }
             .ends { span { (ends[0]) } span { (ends[1]) } }
         }
         .legend {
             @for (at, line) in lines.iter().enumerate() {
-                span { i class={ "swatch c" (at % COLOURS) } {} (line.name) " " b { (line.last().map_or_else(|| "–".to_owned(), |last| unit.show(last))) } }
+                span { i class={ "swatch c" (at % COLOUR_COUNT) } {} (line.name) " " b { (line.last().map_or_else(|| "–".to_owned(), |last| unit.show(last))) } }
             }
         }
     }

@@ -2,40 +2,41 @@
 
 use super::PageKind;
 use super::chart::{Unit, grouped};
-use super::parts::{card, link, plain_card};
+use super::parts::{all_columns_card, card, link};
 use super::query::{ConsoleQuery, NamedRow, PageBuilder};
 use maud::{Markup, html};
 
-const RECENT: &str = "SELECT * FROM quorate.recent_commits ORDER BY commit_id DESC LIMIT 120";
-const ONE: &str = "SELECT * FROM quorate.recent_commits WHERE commit_id = $1::text::int8";
-const STEPS: &str = "SELECT * FROM quorate.commit_steps WHERE commit_id = $1::text::int8 ORDER BY at_ms";
-const PATHS: &str = "SELECT path, sum(transactions)::int8 AS transactions FROM quorate.commits GROUP BY path";
-const CHANGES: &str =
+const RECENT_COMMITS_SQL: &str = "SELECT * FROM quorate.recent_commits ORDER BY commit_id DESC LIMIT 120";
+const COMMIT_BY_ID_SQL: &str = "SELECT * FROM quorate.recent_commits WHERE commit_id = $1::text::int8";
+const COMMIT_STEPS_SQL: &str = "SELECT * FROM quorate.commit_steps WHERE commit_id = $1::text::int8 ORDER BY at_ms";
+const COMMIT_PATHS_SQL: &str =
+    "SELECT path, sum(transactions)::int8 AS transactions FROM quorate.commits GROUP BY path";
+const CHANGES_SQL: &str =
     "SELECT table_name, op, old, new FROM quorate.changes($1::text::int8 - 1, $1::text::int8) LIMIT 20";
-const IN_DOUBT: &str = "SELECT range_id, transaction, coordinator, state, key, silent, recovering, gid
+const IN_DOUBT_SQL: &str = "SELECT range_id, transaction, coordinator, state, key, silent, recovering, gid
 FROM quorate.in_doubt WHERE silent > interval '1 second' LIMIT 20";
 
 /// The paths in the order of their colours, each with its meaning.
-const COLOURS: [(&str, &str); 3] = [
+const COMMIT_PATH_LEGEND: [(&str, &str); 3] = [
     ("one range", "one Raft entry"),
     ("one round", "several ranges at once"),
     ("three-phase", "where a round will not do"),
 ];
 
 pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
-    let recent = page.query(RECENT, &[]).await;
-    let paths = page.query(PATHS, &[]).await;
+    let recent = page.query(RECENT_COMMITS_SQL, &[]).await;
+    let paths = page.query(COMMIT_PATHS_SQL, &[]).await;
     let asked = page.fields.get("id").parse::<i64>().ok();
     let newest = recent.rows().find(|row| row.int("ranges") > 1).or(recent.first());
     let id = asked.or(newest.map(|row| row.int("commit_id"))).unwrap_or(0).to_string();
-    let commit = page.query(ONE, &[&id]).await;
-    let steps = page.query(STEPS, &[&id]).await;
-    let changes = if asked.is_some() { Some(page.query(CHANGES, &[&id]).await) } else { None };
-    let in_doubt = page.query(IN_DOUBT, &[]).await;
+    let commit = page.query(COMMIT_BY_ID_SQL, &[&id]).await;
+    let steps = page.query(COMMIT_STEPS_SQL, &[&id]).await;
+    let changes = if asked.is_some() { Some(page.query(CHANGES_SQL, &[&id]).await) } else { None };
+    let in_doubt = page.query(IN_DOUBT_SQL, &[]).await;
     let count = |path: &str| paths.rows().find(|row| row.text("path") == path).map_or(0, |row| row.int("transactions"));
     let live = html! {
-        (bars(&recent, &id))
-        .legend { @for (at, (path, meaning)) in COLOURS.iter().enumerate() {
+        (duration_bars(&recent, &id))
+        .legend { @for (at, (path, meaning)) in COMMIT_PATH_LEGEND.iter().enumerate() {
             span title=(meaning) { i class={ "swatch c" (at) } {} (path) " " b { (grouped(count(path) as f64)) } }
         } }
     };
@@ -45,19 +46,19 @@ pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
             (card(&format!("Commit {id}"), &steps, "Its trace has made room for newer ones.", commit.first().map(|commit| timeline(commit, &steps)).unwrap_or_default()))
         }
         @if let Some(changes) = &changes {
-            (plain_card("Rows that it changed", changes, "It changed no row of this database that you may read."))
+            (all_columns_card("Rows that it changed", changes, "It changed no row of this database that you may read."))
             @if changes.first().is_some() { p.dim { "To take it back: " code { "UNDO TRANSACTION " (id) } } }
         }
-        (plain_card("In doubt", &in_doubt, "No commit is waiting for its outcome."))
+        (all_columns_card("In doubt", &in_doubt, "No commit is waiting for its outcome."))
     }
 }
 
 fn colour(commit: NamedRow<'_>) -> String {
-    format!("c{}", COLOURS.iter().position(|(path, _)| *path == commit.text("path")).unwrap_or(0))
+    format!("c{}", COMMIT_PATH_LEGEND.iter().position(|(path, _)| *path == commit.text("path")).unwrap_or(0))
 }
 
 /// One bar for each commit, as high as the square root of its duration, so that a slow one does not flatten the others.
-fn bars(recent: &ConsoleQuery, chosen: &str) -> Markup {
+fn duration_bars(recent: &ConsoleQuery, chosen: &str) -> Markup {
     let took = |row: NamedRow<'_>| row.number("duration_ms").unwrap_or(0.0);
     let longest = recent.rows().map(took).fold(1e-3, f64::max);
     html! {

@@ -9,7 +9,7 @@ use async_trait::async_trait;
 use maud::{Markup, html};
 
 /// The role that gets the buttons.
-pub(super) const OWNER: &str = "root";
+pub(super) const DEMO_CONTROLS_ROLE: &str = "root";
 
 /// A cluster in this process that the console may break.
 #[async_trait]

@@ -5,19 +5,19 @@
 //!   2  leader  leads r5 in term 7  ┴─►  node 2 took over 2 ranges
 //! ```
 
-use super::parts::{badge, lapse};
+use super::parts::{badge, format_age};
 use super::query::{ConsoleQuery, NamedRow, PageBuilder};
 use maud::{Markup, html};
 use std::collections::BTreeSet;
 
-pub(super) const EVENTS: &str =
+pub(super) const EVENTS_SQL: &str =
     "SELECT time, node_id, kind, message\nFROM quorate.events\nORDER BY time DESC LIMIT 1000";
-const LINES: usize = 8;
+const MAX_EVENT_LINES: usize = 8;
 /// Seconds within which a node's events of one kind make one line.
 const BURST_SECONDS: f64 = 10.0;
 /// The kinds of events whose message names a range as its second word, with the text before and after the number of
 /// ranges.
-const SUMMED: [(&str, &str, &str); 4] = [
+const SUMMARIZED_EVENT_KINDS: [(&str, &str, &str); 4] = [
     ("leader", "took over", ""),
     ("split", "split off", ""),
     ("merge", "merged", " away"),
@@ -33,22 +33,24 @@ pub(super) struct ConsoleEvent {
 }
 
 /// The newest event of a burst, and the ranges of all its events.
-struct Line {
+struct EventBurst {
     event: ConsoleEvent,
     ranges: BTreeSet<String>,
 }
 
-impl Line {
+impl EventBurst {
     fn text(&self) -> String {
         let ConsoleEvent { node, kind, message, .. } = &self.event;
-        let Some((_, verb, end)) = SUMMED.iter().find(|(summed, ..)| summed == kind) else { return message.clone() };
+        let Some((_, verb, end)) = SUMMARIZED_EVENT_KINDS.iter().find(|(summed, ..)| summed == kind) else {
+            return message.clone();
+        };
         let noun = if self.ranges.len() == 1 { "range" } else { "ranges" };
         format!("node {node} {verb} {} {noun}{end}", self.ranges.len())
     }
 }
 
-/// The rows of [`EVENTS`].
-pub(super) fn of_query(page: &PageBuilder<'_>, query: &ConsoleQuery) -> Vec<ConsoleEvent> {
+/// The rows of [`EVENTS_SQL`].
+pub(super) fn events_from_query(page: &PageBuilder<'_>, query: &ConsoleQuery) -> Vec<ConsoleEvent> {
     let event = |row: NamedRow<'_>| ConsoleEvent {
         age: page.age(row, "time").unwrap_or(0.0),
         node: row.int("node_id"),
@@ -63,10 +65,10 @@ pub(super) fn table(events: Vec<ConsoleEvent>) -> Markup {
     html! {
         .scroll { table {
             thead { tr { th { "When" } th { "Node" } th { "Kind" } th { "Event" } } }
-            tbody { @for line in lines(events) {
+            tbody { @for line in group_into_bursts(events) {
                 @let ranges = Vec::from_iter(line.ranges.iter().map(String::as_str)).join(", ");
                 tr {
-                    td.dim { (lapse(line.event.age)) " ago" }
+                    td.dim { (format_age(line.event.age)) " ago" }
                     td { (line.event.node) }
                     td { (badge("idle", &line.event.kind)) }
                     td.rest title=[(!ranges.is_empty()).then_some(&ranges)] { (line.text()) }
@@ -76,12 +78,12 @@ pub(super) fn table(events: Vec<ConsoleEvent>) -> Markup {
     }
 }
 
-fn lines(events: Vec<ConsoleEvent>) -> Vec<Line> {
-    let mut lines: Vec<Line> = Vec::new();
+fn group_into_bursts(events: Vec<ConsoleEvent>) -> Vec<EventBurst> {
+    let mut lines: Vec<EventBurst> = Vec::new();
     for event in events {
-        let is_summed = SUMMED.iter().any(|(kind, ..)| *kind == event.kind);
+        let is_summed = SUMMARIZED_EVENT_KINDS.iter().any(|(kind, ..)| *kind == event.kind);
         let range = event.message.split(' ').nth(1).filter(|_| is_summed).map(str::to_owned);
-        let burst = lines.iter().position(|Line { event: newest, .. }| {
+        let burst = lines.iter().position(|EventBurst { event: newest, .. }| {
             is_summed
                 && newest.node == event.node
                 && newest.kind == event.kind
@@ -89,7 +91,9 @@ fn lines(events: Vec<ConsoleEvent>) -> Vec<Line> {
         });
         match burst {
             Some(at) => lines[at].ranges.extend(range),
-            None if lines.len() < LINES => lines.push(Line { event, ranges: range.into_iter().collect() }),
+            None if lines.len() < MAX_EVENT_LINES => {
+                lines.push(EventBurst { event, ranges: range.into_iter().collect() })
+            }
             None => {}
         }
     }
@@ -124,6 +128,6 @@ mod tests {
             "node 2 took over 1 range",
             "node 2 split off 1 range",
         ];
-        assert_eq!(Vec::from_iter(lines(events.into()).iter().map(Line::text)), expected);
+        assert_eq!(Vec::from_iter(group_into_bursts(events.into()).iter().map(EventBurst::text)), expected);
     }
 }

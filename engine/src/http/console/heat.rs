@@ -2,27 +2,27 @@
 
 use super::PageKind;
 use super::chart::Unit;
-use super::parts::{card, lapse, link, tabs};
+use super::parts::{card, format_age, link, tabs};
 use super::query::{NamedRow, PageBuilder};
 use crate::sql::types::Value;
 use maud::{Markup, html};
 use quorate_sort::IndirectSort;
 use std::collections::BTreeMap;
 
-const HEAT: &str = "SELECT time, relid, table_name, start_key, reads, writes, start_bytes, end_bytes
+const HEAT_SQL: &str = "SELECT time, relid, table_name, start_key, reads, writes, start_bytes, end_bytes
 FROM quorate.heat
 WHERE time > now() - interval '15 minutes'";
 /// The number of tables drawn, the busiest first.
 const MAX_TABLES: usize = 12;
 /// The most columns and rows of a map.
-const MAP_SIZE: (usize, usize) = (60, 24);
+const MAX_HEAT_MAP_SIZE: (usize, usize) = (60, 24);
 /// Microseconds between two samples of a node.
 const SAMPLE_INTERVAL_MICROS: i64 = 5_000_000;
 /// The number of shades in the style sheet.
-const SHADES: f64 = 8.0;
+const SHADE_COUNT: f64 = 8.0;
 
 /// The requests for one table.
-struct Map {
+struct HeatMap {
     relid: String,
     name: String,
     total: f64,
@@ -36,27 +36,28 @@ struct Map {
 
 /// The division of time into columns.
 #[derive(Clone, Copy)]
-struct Columns {
+struct TimeColumns {
     now: i64,
     width: i64,
     count: usize,
 }
 
 pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
-    let heat = page.query(HEAT, &[]).await;
+    let heat = page.query(HEAT_SQL, &[]).await;
     let of = page.fields.get("of");
     let oldest = heat.rows().filter_map(|row| row.time("time")).min().unwrap_or(page.now);
-    let width = ((page.now - oldest) / MAP_SIZE.0 as i64 / SAMPLE_INTERVAL_MICROS + 1) * SAMPLE_INTERVAL_MICROS;
-    let columns = Columns {
+    let width =
+        ((page.now - oldest) / MAX_HEAT_MAP_SIZE.0 as i64 / SAMPLE_INTERVAL_MICROS + 1) * SAMPLE_INTERVAL_MICROS;
+    let columns = TimeColumns {
         now: page.now,
         width,
-        count: ((page.now - oldest) / width + 1).clamp(12, MAP_SIZE.0 as i64) as usize,
+        count: ((page.now - oldest) / width + 1).clamp(12, MAX_HEAT_MAP_SIZE.0 as i64) as usize,
     };
     let mut tables = BTreeMap::<i64, Vec<NamedRow<'_>>>::new();
     heat.rows()
-        .filter(|row| requests(*row, of) > 0.0)
+        .filter(|row| request_count(*row, of) > 0.0)
         .for_each(|row| tables.entry(row.int("relid")).or_default().push(row));
-    let mut maps: Vec<Map> = tables.values().map(|rows| Map::of(rows, of, columns)).collect();
+    let mut maps: Vec<HeatMap> = tables.values().map(|rows| HeatMap::of(rows, of, columns)).collect();
     maps.indirect_sort_by(|one, other| other.total.total_cmp(&one.total));
     let most = maps.iter().flat_map(|map| map.cells.values().copied()).fold(1.0, f64::max);
     let body = html! {
@@ -64,10 +65,10 @@ pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
         .heat {
             @for map in maps.iter().take(MAX_TABLES) { (map.draw(columns, most, if maps.len() <= 2 { 14 } else { 5 })) }
             span {}
-            .ends { span { (lapse((width * columns.count as i64) as f64 / 1e6)) " ago" } span { "now" } }
+            .ends { span { (format_age((width * columns.count as i64) as f64 / 1e6)) " ago" } span { "now" } }
         }
         .legend {
-            span { "few" @for shade in 1..=SHADES as usize { i class={ "swatch h" (shade) } {} } "many" }
+            span { "few" @for shade in 1..=SHADE_COUNT as usize { i class={ "swatch h" (shade) } {} } "many" }
             span { "A line is a hot row; a diagonal, an ascending key. Click a table for its statements." }
         }
     };
@@ -79,7 +80,7 @@ pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
     )
 }
 
-fn requests(bucket: NamedRow<'_>, of: &str) -> f64 {
+fn request_count(bucket: NamedRow<'_>, of: &str) -> f64 {
     match of {
         "reads" | "writes" => bucket.int(of) as f64,
         _ => (bucket.int("reads") + bucket.int("writes")) as f64,
@@ -90,18 +91,18 @@ fn bytes<'a>(bucket: NamedRow<'a>, column: &str) -> &'a [u8] {
     if let Value::Bytea(bytes) = bucket.value(column) { bytes } else { &[] }
 }
 
-impl Map {
+impl HeatMap {
     /// `buckets` are those of one table, and at least one.
-    fn of(buckets: &[NamedRow<'_>], of: &str, columns: Columns) -> Map {
+    fn of(buckets: &[NamedRow<'_>], of: &str, columns: TimeColumns) -> HeatMap {
         let firsts: BTreeMap<&[u8], NamedRow<'_>> =
             buckets.iter().map(|row| (bytes(*row, "start_bytes"), *row)).collect();
         let bands: Vec<(&[u8], NamedRow<'_>)> =
-            firsts.iter().step_by(firsts.len().div_ceil(MAP_SIZE.1)).map(|(key, row)| (*key, *row)).collect();
+            firsts.iter().step_by(firsts.len().div_ceil(MAX_HEAT_MAP_SIZE.1)).map(|(key, row)| (*key, *row)).collect();
         let band = |key: &[u8]| bands.partition_point(|(first, _)| *first <= key).saturating_sub(1);
         let (mut cells, mut singles, mut total) = (BTreeMap::new(), BTreeMap::<&[u8], f64>::new(), 0.0);
         for bucket in buckets {
             let (first, last, requests) =
-                (bytes(*bucket, "start_bytes"), bytes(*bucket, "end_bytes"), requests(*bucket, of));
+                (bytes(*bucket, "start_bytes"), bytes(*bucket, "end_bytes"), request_count(*bucket, of));
             let back = ((columns.now - bucket.time("time").unwrap_or(0)).max(0) / columns.width) as usize;
             let (rows, column) = (band(first)..=band(last), columns.count.saturating_sub(back + 1));
             let share = requests / rows.clone().count() as f64;
@@ -112,7 +113,7 @@ impl Map {
             }
         }
         let hottest = singles.into_iter().max_by(|one, other| one.1.total_cmp(&other.1));
-        Map {
+        HeatMap {
             relid: buckets[0].text("relid"),
             name: buckets[0].text("table_name"),
             total,
@@ -122,7 +123,7 @@ impl Map {
         }
     }
 
-    fn draw(&self, columns: Columns, most: f64, row_pixels: usize) -> Markup {
+    fn draw(&self, columns: TimeColumns, most: f64, row_pixels: usize) -> Markup {
         let statements = link(PageKind::Statements, &[("table", &self.relid), ("name", &self.name)]);
         let hot = self.hottest.as_ref().filter(|(_, requests)| *requests > self.total / 10.0 && *requests > 1_000.0);
         html! {
@@ -137,7 +138,7 @@ impl Map {
                         g {
                             title { "from " (key) }
                             @for ((_, column), requests) in self.cells.range((row, 0)..(row + 1, 0)) {
-                                rect class={ "h" (((requests / most).powf(0.75) * SHADES).ceil()) } x=(column) y=(row) width="1" height="1" {}
+                                rect class={ "h" (((requests / most).powf(0.75) * SHADE_COUNT).ceil()) } x=(column) y=(row) width="1" height="1" {}
                             }
                         }
                     }

@@ -1,13 +1,13 @@
 //! The pages that are lists as SQL gives them: jobs and settings.
 
-use super::parts::plain_card;
+use super::parts::all_columns_card;
 use super::query::PageBuilder;
 use maud::{Markup, html};
 
 /// The title of a list, its query, and the sentence for when it is empty.
-type List = (&'static str, &'static str, &'static str);
+type ListSpec = (&'static str, &'static str, &'static str);
 
-const JOBS: [List; 3] = [
+const JOB_LISTS: [ListSpec; 3] = [
     (
         "Running",
         "SELECT node_id, user_name, state, date_trunc('second', elapsed) AS elapsed, done, total, unit, statement\n\
@@ -23,7 +23,7 @@ const JOBS: [List; 3] = [
     ("Holds on history", "SELECT * FROM quorate.holds", "No backup and no cursor of a feed holds old versions back."),
 ];
 
-const SETTINGS: [List; 2] = [
+const SETTINGS_LISTS: [ListSpec; 2] = [
     ("Settings of the cluster", "SELECT * FROM quorate.cluster_settings", "This database is not a cluster."),
     (
         "Join tokens",
@@ -33,18 +33,18 @@ const SETTINGS: [List; 2] = [
 ];
 
 pub(super) async fn jobs(page: &mut PageBuilder<'_>) -> Markup {
-    lists(page, &JOBS).await
+    render_lists(page, &JOB_LISTS).await
 }
 
 pub(super) async fn settings(page: &mut PageBuilder<'_>) -> Markup {
-    let lists = lists(page, &SETTINGS).await;
+    let lists = render_lists(page, &SETTINGS_LISTS).await;
     html! { (lists) p.dim { "To change one: " code { "quorate cluster settings --set NAME=VALUE TARGET" } } }
 }
 
-async fn lists(page: &mut PageBuilder<'_>, lists: &[List]) -> Markup {
+async fn render_lists(page: &mut PageBuilder<'_>, lists: &[ListSpec]) -> Markup {
     let mut cards = Vec::new();
     for (title, sql, if_empty) in lists {
-        cards.push(plain_card(title, &page.query(sql, &[]).await, if_empty));
+        cards.push(all_columns_card(title, &page.query(sql, &[]).await, if_empty));
     }
     html! { @for card in cards { (card) } }
 }

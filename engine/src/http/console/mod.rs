@@ -30,11 +30,11 @@ mod ranges;
 mod sessions;
 mod statements;
 
-pub(super) use action::act;
+pub(super) use action::run_action;
 pub use demo::{Demo, DemoAction, DemoNode, DemoState, Workload};
 pub(super) use frame::login_page;
 
-use super::listener::{HostNode, SiteState};
+use super::listener::{HostNode, HttpListenerState};
 use super::logins::ConsoleLogin;
 use crate::error::{Error, SqlState};
 use crate::node::Node;
@@ -81,7 +81,7 @@ pub(super) const PAGES: [(PageKind, &str, &str); 11] = [
 ];
 
 impl PageKind {
-    pub(super) fn at(path: &str) -> Option<PageKind> {
+    pub(super) fn from_path(path: &str) -> Option<PageKind> {
         PAGES.iter().find(|page| page.1 == path).map(|page| page.0)
     }
 
@@ -136,11 +136,12 @@ pub(super) fn asset(path: &str) -> Option<(&'static str, &'static str)> {
 }
 
 /// A whole page.
-pub(super) async fn page(site: &SiteState, kind: PageKind, login: &ConsoleLogin, fields: FormFields) -> Markup {
+pub(super) async fn page(site: &HttpListenerState, kind: PageKind, login: &ConsoleLogin, fields: FormFields) -> Markup {
     let node = site.node();
     let controls = match &site.host {
         HostNode::Demo(demo)
-            if matches!(kind, PageKind::Overview | PageKind::Nodes | PageKind::Ranges) && login.role == demo::OWNER =>
+            if matches!(kind, PageKind::Overview | PageKind::Nodes | PageKind::Ranges)
+                && login.role == demo::DEMO_CONTROLS_ROLE =>
         {
             demo::controls(&demo.state(), login, kind)
         }
@@ -152,8 +153,8 @@ pub(super) async fn page(site: &SiteState, kind: PageKind, login: &ConsoleLogin,
     };
     let body = match body {
         Some(Ok(body)) => body,
-        Some(Err(error)) if !error.is(SqlState::RANGE_UNAVAILABLE) => parts::failure(&error),
-        _ => overview::without_quorum(node.as_ref(), login),
+        Some(Err(error)) if !error.is(SqlState::RANGE_UNAVAILABLE) => parts::error_markup(&error),
+        _ => overview::no_quorum_page(node.as_ref(), login),
     };
     // The buttons come first, so that no banner moves them from under the pointer.
     frame::frame(node.as_ref(), kind, login, &html! { (controls) (body) })

@@ -1,9 +1,9 @@
 //! The first page: whether all is well, the load, the ranges by node, and the last events.
 
 use super::chart::{Unit, spark};
-use super::events::{self, ConsoleEvent, EVENTS};
+use super::events::{self, ConsoleEvent, EVENTS_SQL};
 use super::metrics::{Aggregation, MetricSamples};
-use super::parts::{badge, card, lapse};
+use super::parts::{badge, card, format_age};
 use super::query::{ConsoleQuery, NamedRow, PageBuilder};
 use super::{nodes, ranges};
 use crate::http::logins::ConsoleLogin;
@@ -11,11 +11,12 @@ use crate::node::{Health, Node};
 use maud::{Markup, html};
 use quorate_planner::catalog::{ActingRole, DatabaseId};
 
-const FACTOR: &str = "SELECT value::int8 AS factor FROM quorate.cluster_settings WHERE name = 'replication_factor'";
-const BACKUP: &str = "SELECT max(restorable_time) AS newest FROM quorate.backups";
+const REPLICATION_FACTOR_SQL: &str =
+    "SELECT value::int8 AS factor FROM quorate.cluster_settings WHERE name = 'replication_factor'";
+const NEWEST_BACKUP_SQL: &str = "SELECT max(restorable_time) AS newest FROM quorate.backups";
 
 /// Title, column of `quorate.metrics`, unit, and how the nodes add up.
-const TILES: [(&str, &str, Unit, Aggregation); 4] = [
+const METRIC_TILES: [(&str, &str, Unit, Aggregation); 4] = [
     ("Statements a second", "statements", Unit::Count, Aggregation::Sum),
     ("Commits a second", "commits", Unit::Count, Aggregation::Sum),
     ("Latency, p99", "p99_ms", Unit::Milliseconds, Aggregation::Most),
@@ -23,35 +24,35 @@ const TILES: [(&str, &str, Unit, Aggregation); 4] = [
 ];
 
 pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
-    let nodes = page.query(nodes::NODES, &[]).await;
-    let ranges = page.query(ranges::PLACES, &[]).await;
-    let factor = page.query(FACTOR, &[]).await.first().map_or(3, |row| row.int("factor"));
+    let nodes = page.query(nodes::NODES_SQL, &[]).await;
+    let ranges = page.query(ranges::REPLICA_PLACEMENT_SQL, &[]).await;
+    let factor = page.query(REPLICATION_FACTOR_SQL, &[]).await.first().map_or(3, |row| row.int("factor"));
     let damaged = page.query(Health::DAMAGED, &[]).await;
-    let ailments = page.query(nodes::AILMENTS, &[]).await;
-    let backup = page.query(BACKUP, &[]).await;
+    let ailments = page.query(nodes::NODE_WARNINGS_SQL, &[]).await;
+    let backup = page.query(NEWEST_BACKUP_SQL, &[]).await;
     let samples = MetricSamples::read(page, 900).await;
-    let events = page.query(EVENTS, &[]).await;
+    let events = page.query(EVENTS_SQL, &[]).await;
     let backup = backup.first().map(|row| match page.age(row, "newest") {
-        Some(age) => format!(" The newest backup is {} old.", lapse(age)),
+        Some(age) => format!(" The newest backup is {} old.", format_age(age)),
         None => " There is no backup.".to_owned(),
     });
-    let (state, sentences) = verdict(&nodes, &ranges, &damaged, &ailments, factor);
+    let (state, sentences) = health_summary(&nodes, &ranges, &damaged, &ailments, factor);
     html! {
-        (hero(state, &(sentences + &backup.unwrap_or_default())))
+        (status_banner(state, &(sentences + &backup.unwrap_or_default())))
         @if samples.query.error().is_none() {
             .tiles {
-                @for (title, column, unit, combine) in TILES {
-                    @let line = samples.combined(column, combine);
+                @for (title, column, unit, combine) in METRIC_TILES {
+                    @let line = samples.cluster_line(column, combine);
                     .card.tile { h2 { (title) } b { (line.last().map_or_else(|| "–".to_owned(), |last| unit.show(last))) } (spark(&line)) }
                 }
             }
         }
         (card("Ranges by node", &ranges, "No range is known.", ranges::grid(&nodes, &ranges)))
-        (card("Events", &events, "Nothing has happened since the nodes started.", events::table(events::of_query(page, &events))))
+        (card("Events", &events, "Nothing has happened since the nodes started.", events::table(events::events_from_query(page, &events))))
     }
 }
 
-fn verdict(
+fn health_summary(
     nodes: &ConsoleQuery,
     ranges: &ConsoleQuery,
     damaged: &ConsoleQuery,
@@ -89,16 +90,16 @@ fn verdict(
 }
 
 /// The first sentence stands out.
-fn hero(state: &str, sentences: &str) -> Markup {
+fn status_banner(state: &str, sentences: &str) -> Markup {
     let (first, rest) = sentences.split_once(". ").unwrap_or((sentences, ""));
     html! { section #verdict class={ "hero " (state) } { i.pulse {} div { h2 { (first) } p { (rest) } } } }
 }
 
 /// The content of every page while no query can run: this node's local knowledge.
-pub(super) fn without_quorum(node: Option<&Node>, login: &ConsoleLogin) -> Markup {
-    let Some(node) = node else { return hero("bad", "Not available. No node runs.") };
+pub(super) fn no_quorum_page(node: Option<&Node>, login: &ConsoleLogin) -> Markup {
+    let Some(node) = node else { return status_banner("bad", "Not available. No node runs.") };
     let Some(outage) = node.outage() else {
-        return hero("warn", "No answer in time. The queries of this page took too long; it tries again.");
+        return status_banner("warn", "No answer in time. The queries of this page took too long; it tries again.");
     };
     let (all, up) = (outage.members.len(), outage.members.iter().filter(|(.., is_up)| *is_up).count());
     let sentences = format!(
@@ -108,7 +109,7 @@ pub(super) fn without_quorum(node: Option<&Node>, login: &ConsoleLogin) -> Marku
     let gateway = node.gateway();
     let may_see = gateway.catalog.latest().is_some_and(|view| {
         view.role_named(&login.role)
-            .is_some_and(|role| ActingRole::new(&view, DatabaseId::default(), role.id).sees_others())
+            .is_some_and(|role| ActingRole::new(&view, DatabaseId::default(), role.id).can_see_other_sessions())
     });
     let history = &gateway.monitor.history;
     let event = |past: quorate_exec::monitor::MonitorEvent| ConsoleEvent {
@@ -118,7 +119,7 @@ pub(super) fn without_quorum(node: Option<&Node>, login: &ConsoleLogin) -> Marku
         message: past.message,
     };
     html! {
-        (hero("bad", &sentences))
+        (status_banner("bad", &sentences))
         section.card {
             h2 { "Nodes" }
             .scroll { table {

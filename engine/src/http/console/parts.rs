@@ -14,7 +14,7 @@ pub(super) fn card(title: &str, query: &ConsoleQuery, if_empty: &str, body: Mark
             h2 { (title) }
             details.sql { summary { "SQL" } pre { (query.sql) } }
             @match query.error() {
-                Some(error) => (failure(error)),
+                Some(error) => (error_markup(error)),
                 None if query.first().is_none() => p.empty { (if_empty) },
                 None => (body),
             }
@@ -22,7 +22,7 @@ pub(super) fn card(title: &str, query: &ConsoleQuery, if_empty: &str, body: Mark
     }
 }
 
-pub(super) fn failure(error: &Error) -> Markup {
+pub(super) fn error_markup(error: &Error) -> Markup {
     html! {
         @if error.is(SqlState::INSUFFICIENT_PRIVILEGE) {
             p.empty.denied {
@@ -49,7 +49,7 @@ pub(super) fn table<'a>(
 }
 
 /// A card with all columns of a query as they are.
-pub(super) fn plain_card(title: &str, query: &ConsoleQuery, if_empty: &str) -> Markup {
+pub(super) fn all_columns_card(title: &str, query: &ConsoleQuery, if_empty: &str) -> Markup {
     let headings: Vec<String> = query.columns.iter().map(|column| column.name.replace('_', " ")).collect();
     let headings: Vec<&str> = headings.iter().map(String::as_str).collect();
     let cells =
@@ -58,17 +58,17 @@ pub(super) fn plain_card(title: &str, query: &ConsoleQuery, if_empty: &str) -> M
 }
 
 /// A cell with a number.
-pub(super) fn amount(value: Option<f64>, unit: Unit) -> Markup {
+pub(super) fn number_cell(value: Option<f64>, unit: Unit) -> Markup {
     html! { td.n.dim[value.is_none_or(|value| value == 0.0)] { (value.map_or_else(|| "–".to_owned(), |value| unit.show(value))) } }
 }
 
 /// A cell with the first key of a range. One that lies in no table comes as hexadecimal digits.
-pub(super) fn first_key(key: &str) -> Markup {
+pub(super) fn start_key_cell(key: &str) -> Markup {
     html! { td.wide { code.text { @if !key.starts_with('/') { "0x" } (key) } } }
 }
 
 /// An age in the largest unit that it has at least two of.
-pub(super) fn lapse(seconds: f64) -> String {
+pub(super) fn format_age(seconds: f64) -> String {
     let units = [(86_400.0, "days"), (3_600.0, "h"), (60.0, "min")];
     let (size, unit) = units.into_iter().find(|(size, _)| seconds >= 2.0 * size).unwrap_or((1.0, "s"));
     format!("{:.0} {unit}", seconds / size)

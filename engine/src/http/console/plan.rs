@@ -5,15 +5,15 @@ use super::query::PageBuilder;
 use maud::{Markup, html};
 use serde_json::Value as Json;
 
-const TEXT: &str = "SELECT query FROM pg_stat_statements WHERE queryid::text = $1";
+const QUERY_TEXT_SQL: &str = "SELECT query FROM pg_stat_statements WHERE queryid::text = $1";
 /// The keys of an operator that its heading shows.
-const HEADING: [&str; 8] =
+const HEADING_KEYS: [&str; 8] =
     ["Node Type", "Relation Name", "Index Name", "Startup Cost", "Total Cost", "Plan Rows", "Plan Width", "Plans"];
 
 pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
     let (mut sql, id) = (page.fields.get("sql").trim().to_owned(), page.fields.get("id").to_owned());
     if !id.is_empty() {
-        sql = page.query(TEXT, &[&id]).await.first().map(|row| row.text("query")).unwrap_or_default();
+        sql = page.query(QUERY_TEXT_SQL, &[&id]).await.first().map(|row| row.text("query")).unwrap_or_default();
     }
     let plan = if sql.is_empty() { None } else { Some(page.explain(&sql).await) };
     html! {
@@ -27,14 +27,14 @@ pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
             None => p.empty { "Write a statement, or click one on the page of statements." },
             Some(plan) => {
                 @let json = plan.first().and_then(|row| serde_json::from_str::<Json>(&row.text("QUERY PLAN")).ok()).unwrap_or_default();
-                (card("Plan", plan, "The statement has no plan.", tree(&json[0])))
+                (card("Plan", plan, "The statement has no plan.", render_plan_tree(&json[0])))
             }
         }
     }
 }
 
 /// Renders the tree. Row counts based on a guess are left out: a join of two tables of two rows would show billions.
-fn tree(explained: &Json) -> Markup {
+fn render_plan_tree(explained: &Json) -> Markup {
     let guessed = explained["No Statistics"].as_str();
     html! {
         @if let Some(tables) = guessed {
@@ -43,13 +43,14 @@ fn tree(explained: &Json) -> Markup {
                 "Tables of 500 rows or more are analyzed in the background."
             }
         }
-        .scroll { ul.tree { (operator(&explained["Plan"], guessed.is_none())) } }
+        .scroll { ul.tree { (render_operator(&explained["Plan"], guessed.is_none())) } }
     }
 }
 
 /// The parser of JSON has bounded the depth.
-fn operator(plan: &Json, shows_rows: bool) -> Markup {
-    let is_fact = |(name, value): &(&String, &Json)| !HEADING.contains(&name.as_str()) && **value != Json::Bool(false);
+fn render_operator(plan: &Json, shows_rows: bool) -> Markup {
+    let is_fact =
+        |(name, value): &(&String, &Json)| !HEADING_KEYS.contains(&name.as_str()) && **value != Json::Bool(false);
     html! {
         li {
             .operator {
@@ -61,7 +62,7 @@ fn operator(plan: &Json, shows_rows: bool) -> Markup {
                 }
                 dl { @for (name, value) in plan.as_object().into_iter().flatten().filter(is_fact) { dt { (name) } dd { code { (text(value)) } } } }
             }
-            @if let Some(inputs) = plan["Plans"].as_array() { ul { @for input in inputs { (operator(input, shows_rows)) } } }
+            @if let Some(inputs) = plan["Plans"].as_array() { ul { @for input in inputs { (render_operator(input, shows_rows)) } } }
         }
     }
 }

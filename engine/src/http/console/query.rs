@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The `application_name` of the console's sessions.
-const APPLICATION: &str = "quorate console";
+const APPLICATION_NAME: &str = "quorate console";
 
 /// A page under construction.
 pub(super) struct PageBuilder<'a> {
@@ -46,11 +46,11 @@ impl<'a> PageBuilder<'a> {
         fields: FormFields,
     ) -> Result<PageBuilder<'a>> {
         let database = Some(fields.get("db")).filter(|name| !name.is_empty()).unwrap_or(&login.database).to_owned();
-        let settings = [("application_name", APPLICATION), ("default_transaction_read_only", "on")];
+        let settings = [("application_name", APPLICATION_NAME), ("default_transaction_read_only", "on")];
         let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
         let params = StartupParams { user: login.role.clone(), database, settings, process_id: 0 };
         let mut session = Session::new(node.gateway(), params);
-        session.leave_uncounted();
+        session.exclude_from_statistics();
         session.start().await?;
         let now = node.gateway().monitor.history.now();
         let mut page = PageBuilder { login, kind, fields, now, session };

@@ -1,15 +1,15 @@
 //! The page of ranges, and the grid of ranges by node.
 
 use super::chart::{Unit, grouped};
-use super::parts::{amount, card, first_key, link, table, tabs};
+use super::parts::{card, link, number_cell, start_key_cell, table, tabs};
 use super::query::{ConsoleQuery, NamedRow, PageBuilder};
 use super::{PageKind, load, nodes};
 use maud::{Markup, html};
 use quorate_sort::IndirectSort;
 
-pub(super) const PLACES: &str =
+pub(super) const REPLICA_PLACEMENT_SQL: &str =
     "SELECT range_id, lease_holder, replicas, learners, copies, lagging FROM quorate.ranges";
-const RANGES: &str = "SELECT * FROM quorate.ranges";
+const RANGES_SQL: &str = "SELECT * FROM quorate.ranges";
 /// Columns of the grid; with more ranges, each stands for several.
 const GRID_COLUMNS: usize = 120;
 /// Rows of one page of the list.
@@ -17,7 +17,7 @@ const ROWS_PER_PAGE: usize = 50;
 
 /// A node's role in a range. A cell that stands for several ranges shows the greatest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Part {
+enum ReplicaRole {
     Absent,
     Learner,
     Voter,
@@ -26,17 +26,17 @@ enum Part {
 }
 
 /// A node's id, and whether it is live.
-type Member = (i64, bool);
+type NodeLiveness = (i64, bool);
 
-impl Part {
-    fn of(range: NamedRow<'_>, (node, is_live): Member) -> Part {
+impl ReplicaRole {
+    fn of(range: NamedRow<'_>, (node, is_live): NodeLiveness) -> ReplicaRole {
         let is_in = |column| range.ints(column).contains(&node);
         match (is_in("replicas"), is_in("learners") || is_in("copies")) {
-            (false, false) => Part::Absent,
-            _ if !is_live => Part::Down,
-            (true, _) if range.int("lease_holder") == node => Part::Leader,
-            (true, _) => Part::Voter,
-            (false, true) => Part::Learner,
+            (false, false) => ReplicaRole::Absent,
+            _ if !is_live => ReplicaRole::Down,
+            (true, _) if range.int("lease_holder") == node => ReplicaRole::Leader,
+            (true, _) => ReplicaRole::Voter,
+            (false, true) => ReplicaRole::Learner,
         }
     }
 
@@ -45,7 +45,7 @@ impl Part {
     }
 }
 
-fn members(nodes: &ConsoleQuery) -> Vec<Member> {
+fn node_liveness(nodes: &ConsoleQuery) -> Vec<NodeLiveness> {
     nodes.rows().map(|row| (row.int("node_id"), row.text("status") == "live")).collect()
 }
 
@@ -55,29 +55,30 @@ pub(super) fn grid(nodes: &ConsoleQuery, ranges: &ConsoleQuery) -> Markup {
     let together = ranges.len().div_ceil(GRID_COLUMNS).max(1);
     html! {
         .grid.dense[ranges.len() > 40] {
-            @for (member, row) in members(nodes).into_iter().zip(nodes.rows()) {
+            @for (member, row) in node_liveness(nodes).into_iter().zip(nodes.rows()) {
                 span { "node " (member.0) }
                 .cells { @for group in ranges.chunks(together) {
-                    @let part = group.iter().map(|range| Part::of(*range, member)).max().unwrap_or(Part::Absent);
+                    @let part = group.iter().map(|range| ReplicaRole::of(*range, member)).max().unwrap_or(ReplicaRole::Absent);
                     i class={ "cell " (part.name()) } title={ "r" (group[0].int("range_id")) ": " (part.name()) } {}
                 } }
                 span.dim { "leads " (grouped(row.int("leases") as f64)) }
             }
         }
         .legend {
-            @for part in [Part::Leader, Part::Voter, Part::Learner, Part::Down] { span { i class={ "cell " (part.name()) } {} (part.name()) } }
+            @for part in [ReplicaRole::Leader, ReplicaRole::Voter, ReplicaRole::Learner, ReplicaRole::Down] { span { i class={ "cell " (part.name()) } {} (part.name()) } }
             @if together > 1 { span { "each column stands for " (together) " ranges" } }
         }
     }
 }
 
 pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
-    let nodes = page.query(nodes::NODES, &[]).await;
-    let ranges = page.query(RANGES, &[]).await;
+    let nodes = page.query(nodes::NODES_SQL, &[]).await;
+    let ranges = page.query(RANGES_SQL, &[]).await;
     let hottest = load::hottest_ranges(page).await;
-    let (members, show) = (members(&nodes), page.fields.get("show"));
+    let (members, show) = (node_liveness(&nodes), page.fields.get("show"));
     let is_troubled = |range: &NamedRow<'_>| {
-        range.value("lease_holder").is_null() || members.iter().any(|member| Part::of(*range, *member) == Part::Down)
+        range.value("lease_holder").is_null()
+            || members.iter().any(|member| ReplicaRole::of(*range, *member) == ReplicaRole::Down)
     };
     let mut chosen: Vec<NamedRow<'_>> =
         ranges.rows().filter(|range| show != "troubled" || is_troubled(range)).collect();
@@ -89,10 +90,10 @@ pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
         let (start, tables) = (row.text("start_key"), row.text("table_name"));
         html! {
             td { b { "r" (row.text("range_id")) } }
-            td.wide { @if tables.is_empty() { span.dim { (purpose(row.int("range_id"), &start)) } } @else { span.text { (tables) } } }
-            (first_key(&start))
-            @for member in &members { @let part = Part::of(row, *member).name(); td { i class={ "cell " (part) } title=(part) {} } }
-            @if row.number("size_mb") == Some(0.0) { td.n.dim { "< 1 MiB" } } @else { (amount(row.number("size_mb").map(|mib| mib * 1_048_576.0), Unit::Bytes)) }
+            td.wide { @if tables.is_empty() { span.dim { (system_range_label(row.int("range_id"), &start)) } } @else { span.text { (tables) } } }
+            (start_key_cell(&start))
+            @for member in &members { @let part = ReplicaRole::of(row, *member).name(); td { i class={ "cell " (part) } title=(part) {} } }
+            @if row.number("size_mb") == Some(0.0) { td.n.dim { "< 1 MiB" } } @else { (number_cell(row.number("size_mb").map(|mib| mib * 1_048_576.0), Unit::Bytes)) }
         }
     };
     let names: Vec<String> = members.iter().map(|(id, _)| format!("n{id}")).collect();
@@ -118,7 +119,7 @@ pub(super) async fn page(page: &mut PageBuilder<'_>) -> Markup {
 }
 
 /// The contents of a range that holds no table.
-fn purpose(range: i64, start: &str) -> &'static str {
+fn system_range_label(range: i64, start: &str) -> &'static str {
     match range {
         1 => "directory of ranges",
         2 => "oracle of transaction IDs",

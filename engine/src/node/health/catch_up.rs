@@ -9,8 +9,8 @@
 use super::census::has_majority;
 use crate::error::Result;
 use crate::node::membership::records::NodeRecord;
-use crate::node::placement::{NodeState, voters_among};
-use crate::node::upkeep::rest;
+use crate::node::placement::{NodeState, voter_count_for};
+use crate::node::upkeep::release_node_and_sleep;
 use crate::node::{Node, NodeInner};
 use futures::future::join_all;
 use quorate_storage::{NodeId, RangeDescriptor, RangeId, ReplicaRole};
@@ -24,10 +24,10 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The reason why the node has not caught up, or `None` once it has. Empty until the first question.
 #[derive(Default)]
-pub(in crate::node) struct CatchUp(OnceLock<watch::Receiver<Option<String>>>);
+pub(in crate::node) struct CatchUpStatus(OnceLock<watch::Receiver<Option<String>>>);
 
 /// The facts by which one node's part in each range is judged.
-struct Share {
+struct CatchUpContext {
     node: NodeId,
     /// The ids under which this node was a member before it lost its directory.
     former: BTreeSet<NodeId>,
@@ -39,9 +39,9 @@ struct Share {
     current: BTreeSet<RangeId>,
 }
 
-impl Share {
+impl CatchUpContext {
     /// The way in which a range still waits for this node.
-    fn lack(&self, range: &RangeDescriptor) -> Option<&'static str> {
+    fn catch_up_blocker(&self, range: &RangeDescriptor) -> Option<&'static str> {
         let voters = range.replicas.iter().filter(|replica| replica.role != ReplicaRole::Learner);
         let voters: BTreeSet<NodeId> = voters.map(|voter| voter.node).collect();
         if !has_majority(range, &self.present) {
@@ -74,32 +74,33 @@ impl Node {
 
 async fn check_until_caught_up(node: Weak<NodeInner>, verdicts: watch::Sender<Option<String>>) {
     while let Some(inner) = node.upgrade() {
-        let verdict = inner.find_backlog().await;
+        let verdict = inner.find_catch_up_blocker().await;
         let verdict = verdict.unwrap_or_else(|_| Some("the replicas cannot be checked now".to_owned()));
         verdicts.send_replace(verdict);
         if verdicts.borrow().is_none() {
             return;
         }
-        rest(inner, POLL_INTERVAL).await;
+        release_node_and_sleep(inner, POLL_INTERVAL).await;
     }
 }
 
 impl NodeInner {
-    async fn find_backlog(&self) -> Result<Option<String>> {
+    async fn find_catch_up_blocker(&self) -> Result<Option<String>> {
         if self.running.transport.is_none() {
             return Ok(None);
         }
         if self.gate.forgotten.is_some() {
             return Ok(Some("the node has lost data, and rejoins its cluster".to_owned()));
         }
-        let admitted = self.read_roster().await?.admitted.into_iter().map(|(record, _)| record);
-        let census = self.census().await?;
-        let former = admitted.filter(|record| !census.answering.contains(&record.id) && self.has_place_of(record));
+        let admitted = self.refresh_membership().await?.admitted.into_iter().map(|(record, _)| record);
+        let census = self.take_range_census().await?;
+        let former =
+            admitted.filter(|record| !census.answering.contains(&record.id) && self.has_same_endpoint_as(record));
         let mut states = self.member_states();
         states.retain(|_, state| !matches!(state, NodeState::Dead | NodeState::Gone));
 
         let leaders: BTreeSet<NodeId> = census.ranges_on(self.id).filter_map(|range| range.leader).collect();
-        let answers = join_all(leaders.iter().map(|leader| self.lagging_of(*leader))).await;
+        let answers = join_all(leaders.iter().map(|leader| self.request_lagging_voters(*leader))).await;
         let mut current = BTreeSet::new();
         for (leader, lagging) in leaders.into_iter().zip(answers) {
             let Some(lagging) = lagging.map(BTreeSet::from_iter) else { continue };
@@ -107,14 +108,15 @@ impl NodeInner {
             current.extend(led.map(|range| range.descriptor.id).filter(|range| !lagging.contains(&(*range, self.id))));
         }
 
-        let share = Share {
+        let share = CatchUpContext {
             node: self.id,
             former: former.map(|record| record.id).collect(),
             present: states.into_keys().collect(),
-            voters: voters_among(census.answering.len().min(self.settings().replication_factor())),
+            voters: voter_count_for(census.answering.len().min(self.settings().replication_factor())),
             current,
         };
-        let mut lacks = census.ranges.iter().filter_map(|it| Some((it.descriptor.id, share.lack(&it.descriptor)?)));
+        let mut lacks =
+            census.ranges.iter().filter_map(|it| Some((it.descriptor.id, share.catch_up_blocker(&it.descriptor)?)));
         Ok(lacks.next().map(|(range, lack)| match lacks.count() {
             0 => format!("{range} {lack}"),
             more => format!("{range} {lack}; {more} more ranges wait for this node"),
@@ -122,7 +124,7 @@ impl NodeInner {
     }
 
     /// Whether a member was reached where this node is now: under its name, or at its address if it has no name.
-    fn has_place_of(&self, member: &NodeRecord) -> bool {
+    fn has_same_endpoint_as(&self, member: &NodeRecord) -> bool {
         match self.own_name.lock().as_deref() {
             Some(name) => member.name() == Some(name),
             None => member.node_addresses == self.advertised,

@@ -13,7 +13,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 /// Maximum number of ranges that an [`Outage`] names in its text.
-const NAMED_RANGES: usize = 8;
+const MAX_RANGES_IN_OUTAGE_TEXT: usize = 8;
 
 /// All ranges, and the nodes that answered just now.
 pub(in crate::node) struct RangeCensus {
@@ -37,7 +37,7 @@ impl RangeCensus {
 
     /// The keys of no known range. The directory learns of a split from the leader of the new range, so a range that
     /// has never had one is known only to its replicas.
-    pub(super) fn gaps(&self) -> Vec<Span> {
+    pub(super) fn uncovered_spans(&self) -> Vec<Span> {
         let (mut gaps, mut covered) = (Vec::new(), [DIRECTORY_PREFIX].as_slice());
         let end = Span::point(&[END_PREFIX]);
         for span in self.ranges.iter().map(|range| &range.descriptor.span).chain([&end]) {
@@ -50,7 +50,7 @@ impl RangeCensus {
     }
 
     /// A range that has no majority once `node` stops.
-    pub(in crate::node) fn needing(&self, node: NodeId) -> Option<RangeId> {
+    pub(in crate::node) fn range_losing_quorum_without(&self, node: NodeId) -> Option<RangeId> {
         let others = self.answering.difference(&self.draining).copied().filter(|other| *other != node).collect();
         self.ranges_on(node).find(|range| !has_majority(&range.descriptor, &others)).map(|range| range.descriptor.id)
     }
@@ -78,7 +78,8 @@ impl fmt::Display for Outage {
         let missing = self.members.iter().filter(|(.., connected)| !connected);
         let missing: Vec<String> = missing.map(|(id, address, _)| format!("node {id} at {address}")).collect();
         write!(f, "No answer from {}.", missing.join(", "))?;
-        let named: Vec<String> = self.unavailable.iter().take(NAMED_RANGES).map(|id| format!("r{id}")).collect();
+        let named: Vec<String> =
+            self.unavailable.iter().take(MAX_RANGES_IN_OUTAGE_TEXT).map(|id| format!("r{id}")).collect();
         match self.unavailable.len() - named.len() {
             _ if named.is_empty() => Ok(()),
             0 => write!(f, " Without a majority: {}.", named.join(", ")),
@@ -89,7 +90,7 @@ impl fmt::Display for Outage {
 
 impl NodeInner {
     pub(in crate::node) fn find_outage(&self) -> Option<Outage> {
-        let (connected, addresses) = (self.sound_nodes(), self.members.addresses());
+        let (connected, addresses) = (self.connected_intact_nodes(), self.members.addresses());
         if addresses.keys().all(|node| connected.contains(node)) {
             return None;
         }
@@ -113,11 +114,11 @@ impl NodeInner {
     }
 
     /// The descriptors in the directory, by key.
-    pub(in crate::node) async fn listed_ranges(&self) -> Result<Vec<RangeDescriptor>> {
+    pub(in crate::node) async fn directory_ranges(&self) -> Result<Vec<RangeDescriptor>> {
         let mut listed: Vec<RangeDescriptor> = Vec::new();
         loop {
             let from = listed.last().map(|last| last.span.end.clone()).unwrap_or_default();
-            match self.router.ask_directory(&DirectoryRequest::List(from)).await? {
+            match self.router.query_directory(&DirectoryRequest::List(from)).await? {
                 DirectoryReply::Found(found) if !found.is_empty() => listed.extend(found),
                 _ => return Ok(listed),
             }
@@ -125,11 +126,11 @@ impl NodeInner {
     }
 
     /// Asks the directory, this node's replicas and all leaders; of each range the newest descriptor counts.
-    pub(in crate::node) async fn census(&self) -> Result<RangeCensus> {
-        let listed = self.listed_ranges().await?.into_iter().map(|descriptor| (descriptor, None, None));
+    pub(in crate::node) async fn take_range_census(&self) -> Result<RangeCensus> {
+        let listed = self.directory_ranges().await?.into_iter().map(|descriptor| (descriptor, None, None));
         // Read first, so that none is newer than the report of its leader.
         let views = self.running.store.all_views();
-        let reports = self.reports().await;
+        let reports = self.collect_survey_reports().await;
         let answering: BTreeSet<NodeId> = reports.keys().copied().collect();
         let draining = reports.iter().filter(|(_, report)| report.draining).map(|(node, _)| *node).collect();
         // A follower also knows an elected leader that cannot commit an entry. Only one that serves reports the range.

@@ -11,7 +11,7 @@
 use super::census::has_majority;
 use crate::error::Result;
 use crate::node::NodeInner;
-use crate::node::dispatch::CHECKSUM;
+use crate::node::dispatch::MSG_REPLICA_CHECKSUM;
 use bincode::{Decode, Encode};
 use futures::future::join_all;
 use quorate_exec::cluster::{CheckFinding, CheckVerdict};
@@ -20,7 +20,7 @@ use quorate_storage::store::CapturedReplica;
 use quorate_storage::{
     Command, Feature, Keyspace, NodeId, ProposalOutcome, RangeDescriptor, RangeId, Role, Span, codec,
 };
-use quorate_txn::timing::UNSTABLE_FOR;
+use quorate_txn::timing::LEADER_UNSTABLE_PERIOD;
 use ring::digest::{Context, SHA256};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -30,12 +30,12 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time limit for reading a whole replica.
 const HASH_TIMEOUT: Duration = Duration::from_secs(600);
 /// A view that is not asked for is dropped after this time.
-const VIEW_TTL: Duration = Duration::from_secs(30);
+const CAPTURED_REPLICA_TTL: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// Maximum rounds for a range whose leader or members change meanwhile.
-const MAX_ROUNDS: usize = 3;
+const MAX_COMPARISON_ROUNDS: usize = 3;
 /// Number of ranges that are hashed at once. A small one spends its time waiting for the heartbeat that lets followers apply the entry.
-const AT_ONCE: usize = 4;
+const MAX_CONCURRENT_CHECKSUMS: usize = 4;
 
 /// Known since `Feature::Backups`.
 #[derive(Clone, Copy, Debug, Encode, Decode)]
@@ -51,14 +51,14 @@ pub(in crate::node) enum ChecksumRequest {
 pub(in crate::node) enum ChecksumReply {
     Done,
     NotNow,
-    Digest(Span, Sums),
+    Digest(Span, KeyspaceChecksums),
     Unreadable(String),
     /// With the index of the entry.
-    IndexedDigest(u64, Span, Sums),
+    IndexedDigest(u64, Span, KeyspaceChecksums),
 }
 
 /// For each keyspace the number of its pairs and their SHA-256.
-type Sums = Vec<(u64, Vec<u8>)>;
+type KeyspaceChecksums = Vec<(u64, Vec<u8>)>;
 
 impl NodeInner {
     pub(in crate::node) async fn serve_checksum(&self, request: ChecksumRequest) -> ChecksumReply {
@@ -68,7 +68,7 @@ impl NodeInner {
                 store.expect_checksum(token);
                 let (store, runtime) = (store.clone(), self.runtime.clone());
                 self.running.tasks.spawn(async move {
-                    runtime.sleep(VIEW_TTL).await;
+                    runtime.sleep(CAPTURED_REPLICA_TTL).await;
                     store.forget_checksum(token);
                 });
                 ChecksumReply::Done
@@ -87,7 +87,7 @@ impl NodeInner {
             ChecksumRequest::Digest(token) | ChecksumRequest::IndexedDigest(token) => {
                 let applied = async {
                     loop {
-                        match store.captured(token) {
+                        match store.take_captured_replica(token) {
                             Some(captured) => return captured,
                             None => self.runtime.sleep(POLL_INTERVAL).await,
                         }
@@ -97,7 +97,7 @@ impl NodeInner {
                     return ChecksumReply::NotNow;
                 };
                 let (index, span) = (captured.index, captured.span.clone());
-                match (self.runtime.blocking(move || sums(&captured)).await, request) {
+                match (self.runtime.run_blocking(move || compute_checksums(&captured)).await, request) {
                     (Some(Ok(sums)), ChecksumRequest::Digest(_)) => ChecksumReply::Digest(span, sums),
                     (Some(Ok(sums)), _) => ChecksumReply::IndexedDigest(index, span, sums),
                     (Some(Err(error)), _) => ChecksumReply::Unreadable(error.to_string()),
@@ -107,7 +107,7 @@ impl NodeInner {
         }
     }
 
-    async fn ask_replica(&self, node: NodeId, request: ChecksumRequest) -> ChecksumReply {
+    async fn call_replica(&self, node: NodeId, request: ChecksumRequest) -> ChecksumReply {
         if node == self.id {
             return self.serve_checksum(request).await;
         }
@@ -116,15 +116,19 @@ impl NodeInner {
         } else {
             CALL_TIMEOUT
         };
-        let answer = self.call(node, CHECKSUM, codec::encode(&request), deadline).await;
+        let answer = self.call(node, MSG_REPLICA_CHECKSUM, codec::encode(&request), deadline).await;
         answer.and_then(|answer| codec::decode(&answer).ok()).unwrap_or(ChecksumReply::NotNow)
     }
 
     /// The digests of those replicas that give one.
-    async fn digests(&self, range: &RangeDescriptor, answering: &BTreeSet<NodeId>) -> BTreeMap<NodeId, ChecksumReply> {
+    async fn collect_digests(
+        &self,
+        range: &RangeDescriptor,
+        answering: &BTreeSet<NodeId>,
+    ) -> BTreeMap<NodeId, ChecksumReply> {
         let token = self.runtime.random_u64();
         let nodes: Vec<NodeId> = range.replicas.iter().map(|it| it.node).filter(|it| answering.contains(it)).collect();
-        let ask_all = |request| join_all(Vec::from_iter(nodes.iter().map(|node| self.ask_replica(*node, request))));
+        let ask_all = |request| join_all(Vec::from_iter(nodes.iter().map(|node| self.call_replica(*node, request))));
         ask_all(ChecksumRequest::Expect(token)).await;
         if !ask_all(ChecksumRequest::Propose(range.id, token)).await.contains(&ChecksumReply::Done) {
             return BTreeMap::new();
@@ -133,17 +137,17 @@ impl NodeInner {
         let replies =
             ask_all(if is_indexed { ChecksumRequest::IndexedDigest(token) } else { ChecksumRequest::Digest(token) })
                 .await;
-        comparable(nodes.iter().copied().zip(replies).collect())
+        comparable_replies(nodes.iter().copied().zip(replies).collect())
     }
 
     /// Compares the replicas of the ranges that share a key with `span`.
     #[crate::boxed]
     pub(super) async fn compare_replicas(&self, span: &Span) -> Result<Vec<CheckFinding>> {
         if !self.running.store.version().has(Feature::Backups) {
-            let detail = format!("comparing replicas needs cluster version {}", Feature::Backups.since());
+            let detail = format!("comparing replicas needs cluster version {}", Feature::Backups.min_version());
             return Ok(vec![finding("ranges".to_owned(), CheckVerdict::NotChecked, detail)]);
         }
-        let (mut census, mut findings, mut from) = (self.census().await?, Vec::new(), span.start.clone());
+        let (mut census, mut findings, mut from) = (self.take_range_census().await?, Vec::new(), span.start.clone());
         let (mut ranges, mut replicas, mut round, mut judged) = (0, 0, 1, BTreeMap::new());
         let mut ahead: Vec<(RangeDescriptor, BTreeMap<NodeId, ChecksumReply>)> = Vec::new();
         while from < span.end {
@@ -157,14 +161,14 @@ impl NodeInner {
                 break;
             };
             let digests = if round > 1 {
-                self.digests(&range, &census.answering).await
+                self.collect_digests(&range, &census.answering).await
             } else if let Some(at) = ahead.iter().position(|(known, _)| *known == range) {
                 ahead.swap_remove(at).1
             } else {
                 let listed = census.ranges.iter().map(|listed| &listed.descriptor);
                 let later = listed.filter(|later| range.span.end <= later.span.start && later.span.start < span.end);
-                let hash = |later| self.digests(later, &census.answering);
-                let later = Vec::from_iter(later.take(AT_ONCE - 1));
+                let hash = |later| self.collect_digests(later, &census.answering);
+                let later = Vec::from_iter(later.take(MAX_CONCURRENT_CHECKSUMS - 1));
                 let hashing = join_all(Vec::from_iter(later.iter().copied().map(hash)));
                 let (digests, of_later) = futures::join!(hash(&range), hashing);
                 ahead = later.into_iter().cloned().zip(of_later).collect();
@@ -173,13 +177,13 @@ impl NodeInner {
             let expected = range.replicas.iter().filter(|it| census.answering.contains(&it.node)).count();
             let has_split =
                 digests.values().any(|it| matches!(it, ChecksumReply::Digest(span, _) if *span != range.span));
-            judge(&range, &digests, &mut judged);
-            if (digests.len() < expected || has_split) && round < MAX_ROUNDS {
+            record_replica_verdicts(&range, &digests, &mut judged);
+            if (digests.len() < expected || has_split) && round < MAX_COMPARISON_ROUNDS {
                 // No node has taken the proposal, though enough of them run to elect a leader.
                 if digests.is_empty() && has_majority(&range, &census.answering) {
-                    self.runtime.sleep(UNSTABLE_FOR).await;
+                    self.runtime.sleep(LEADER_UNSTABLE_PERIOD).await;
                 }
-                (census, round) = (self.census().await?, round + 1);
+                (census, round) = (self.take_range_census().await?, round + 1);
                 continue;
             }
             findings.extend(std::mem::take(&mut judged).into_values());
@@ -205,7 +209,7 @@ fn finding(object: String, verdict: CheckVerdict, detail: String) -> CheckFindin
     CheckFinding { object, subject: "replicas".to_owned(), verdict, detail }
 }
 
-fn sums(captured: &CapturedReplica) -> Result<Sums, quorate_storage::Error> {
+fn compute_checksums(captured: &CapturedReplica) -> Result<KeyspaceChecksums, quorate_storage::Error> {
     let of_keyspace = |keyspace| {
         let (mut count, mut hash) = (0, Context::new(&SHA256));
         captured.read(keyspace, &mut |key, value| {
@@ -217,11 +221,11 @@ fn sums(captured: &CapturedReplica) -> Result<Sums, quorate_storage::Error> {
         Ok((count, hash.finish().as_ref().to_vec()))
     };
     captured.check_large_values()?;
-    Keyspace::BY_KEY.into_iter().map(of_keyspace).collect()
+    Keyspace::RANGE_KEYED.into_iter().map(of_keyspace).collect()
 }
 
 /// The informative replies, without digests taken at another index than the majority's.
-fn comparable(replies: Vec<(NodeId, ChecksumReply)>) -> BTreeMap<NodeId, ChecksumReply> {
+fn comparable_replies(replies: Vec<(NodeId, ChecksumReply)>) -> BTreeMap<NodeId, ChecksumReply> {
     let index = |(_, reply): &(NodeId, ChecksumReply)| {
         if let ChecksumReply::IndexedDigest(at, ..) = reply { Some(*at) } else { None }
     };
@@ -239,7 +243,7 @@ fn comparable(replies: Vec<(NodeId, ChecksumReply)>) -> BTreeMap<NodeId, Checksu
 
 /// Names the replicas that are silent, unreadable, or differ from most others. Failures of earlier rounds stay in
 /// `judged` until a round finds a failure with all replicas answering.
-fn judge(
+fn record_replica_verdicts(
     range: &RangeDescriptor,
     digests: &BTreeMap<NodeId, ChecksumReply>,
     judged: &mut BTreeMap<NodeId, CheckFinding>,
@@ -249,8 +253,9 @@ fn judge(
         .filter_map(|(node, it)| if let ChecksumReply::Digest(_, sums) = it { Some((node, sums)) } else { None });
     let readable: Vec<_> = readable.collect();
     // The previous release has no keyspace of large values, and sends one sum less.
-    let shared =
-        |sums: &Sums| readable.iter().filter(|(_, other)| other.iter().zip(sums).all(|it| it.0 == it.1)).count();
+    let shared = |sums: &KeyspaceChecksums| {
+        readable.iter().filter(|(_, other)| other.iter().zip(sums).all(|it| it.0 == it.1)).count()
+    };
     let common = readable.iter().max_by_key(|(_, sums)| shared(sums));
     let of_replica = |node: NodeId| match digests.get(&node) {
         Some(ChecksumReply::Unreadable(error)) => {
@@ -259,7 +264,7 @@ fn judge(
         Some(ChecksumReply::Digest(_, own)) => {
             let (other, usual) = common?;
             let is_tie = shared(own) == shared(usual);
-            let mut pairs = Keyspace::BY_KEY.iter().zip(own.iter().zip(usual.iter()));
+            let mut pairs = Keyspace::RANGE_KEYED.iter().zip(own.iter().zip(usual.iter()));
             let (keyspace, (own, usual)) = pairs.find(|(_, (own, usual))| own != usual)?;
             let (keyspace, other) = (keyspace.name(), other.0);
             let counts = format!("{} keys there, {} on node {other}", own.0, usual.0);
@@ -295,7 +300,7 @@ mod tests {
         let mut judged = BTreeMap::new();
         for round in rounds {
             let replies = (1..).map(NodeId).zip(round.map(|answer| answer.map_or(ChecksumReply::NotNow, digest)));
-            judge(&range, &comparable(replies.collect()), &mut judged);
+            record_replica_verdicts(&range, &comparable_replies(replies.collect()), &mut judged);
         }
         judged.into_values().map(|finding| finding.detail).collect()
     }

@@ -10,8 +10,8 @@
 //! (`node/membership/rejoin.rs`).
 
 use crate::node::NodeInner;
-use crate::node::dispatch::DAMAGED;
-use crate::node::upkeep::rest;
+use crate::node::dispatch::MSG_DAMAGE_REPORT;
+use crate::node::upkeep::release_node_and_sleep;
 use futures::future::join_all;
 use parking_lot::Mutex;
 use quorate_exec::monitor::{MonitorReplies, MonitorRequest, ScrubStatus};
@@ -28,13 +28,13 @@ use tokio::sync::Notify;
 const SCRUB_INTERVAL: Duration = Duration::from_secs(7 * 86_400);
 /// How often a node checks whether a scrub is due. The first check comes after this time, so short-lived programs do
 /// none.
-const DUE_CHECK: Duration = Duration::from_secs(600);
+const SCRUB_DUE_CHECK_INTERVAL: Duration = Duration::from_secs(600);
 /// The pace of a scrub that was not requested.
-const BYTES_PER_SECOND: u64 = 8_000_000;
+const SCRUB_BYTES_PER_SECOND: u64 = 8_000_000;
 /// How often a node checks for new damage, and reports the damage that it has.
 const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// For how long after a report the planner asks all nodes.
-const HEARD_FOR: Duration = Duration::from_secs(5);
+const DAMAGE_REPORT_TTL: Duration = Duration::from_secs(5);
 
 /// The state of a node's scrub, and of its reports.
 #[derive(Default)]
@@ -53,27 +53,27 @@ pub(in crate::node) async fn scrub(node: Weak<NodeInner>) {
     while let Some(inner) = node.upgrade() {
         let (runtime, wake) = (inner.runtime.clone(), inner.scrubber.wake.clone());
         drop(inner);
-        runtime.timeout(DUE_CHECK, wake.notified()).await;
+        runtime.timeout(SCRUB_DUE_CHECK_INTERVAL, wake.notified()).await;
         let Some(inner) = node.upgrade() else { return };
         let progress = inner.engine.scrub_progress();
-        let age = Duration::from_micros(runtime.wall().abs_diff(progress.began));
+        let age = Duration::from_micros(runtime.wall_clock_micros().abs_diff(progress.began));
         if progress.left_bytes == 0 && age >= SCRUB_INTERVAL {
             inner.begin_scrub().await;
         }
         drop(inner);
         while let Some(inner) = node.upgrade() {
             let Some(pause) = inner.scrub_step().await else { break };
-            rest(inner, pause).await;
+            release_node_and_sleep(inner, pause).await;
         }
     }
 }
 
 /// Tells operators of damage when it is found and when it is gone, and other nodes as long as it lasts.
-pub(in crate::node) async fn report(node: Weak<NodeInner>) {
+pub(in crate::node) async fn run_damage_reporter(node: Weak<NodeInner>) {
     let mut known = BTreeSet::new();
     while let Some(inner) = node.upgrade() {
         let damage = inner.engine.damage();
-        inner.note_damage(&damage, &mut known);
+        inner.log_damage_events(&damage, &mut known);
         if let Some(table) = damage.iter().find(|table| table.keyspace == Keyspace::Local)
             && Box::pin(inner.is_dispensable()).await
         {
@@ -83,11 +83,11 @@ pub(in crate::node) async fn report(node: Weak<NodeInner>) {
         }
         let store = &inner.running.store;
         if !store.damaged_replicas().is_empty() && store.version().has(Feature::Repair) {
-            inner.hear_of_damage(inner.id);
+            inner.record_damage_report(inner.id);
             let others = inner.connected_nodes().into_iter().filter(|other| *other != inner.id);
-            join_all(others.map(|other| inner.call(other, DAMAGED, Vec::new(), REPORT_INTERVAL))).await;
+            join_all(others.map(|other| inner.call(other, MSG_DAMAGE_REPORT, Vec::new(), REPORT_INTERVAL))).await;
         }
-        rest(inner, REPORT_INTERVAL).await;
+        release_node_and_sleep(inner, REPORT_INTERVAL).await;
     }
 }
 
@@ -104,46 +104,49 @@ impl NodeInner {
     }
 
     async fn begin_scrub(&self) {
-        let (engine, now) = (self.engine.clone(), self.runtime.wall());
-        self.runtime.blocking(move || engine.begin_scrub(now)).await;
+        let (engine, now) = (self.engine.clone(), self.runtime.wall_clock_micros());
+        self.runtime.run_blocking(move || engine.begin_scrub(now)).await;
         if self.engine.scrub_progress().left_bytes > 0 {
-            self.monitor.history.event("scrub", "a scrub has begun".to_owned());
+            self.monitor.history.record_event("scrub", "a scrub has begun".to_owned());
         }
     }
 
     /// Runs one step. Returns the pause before the next, unless the scrub has ended or cannot continue now.
     async fn scrub_step(&self) -> Option<Duration> {
         let (engine, began) = (self.engine.clone(), self.runtime.now());
-        let stepped = self.runtime.blocking(move || engine.scrub()).await?;
+        let stepped = self.runtime.run_blocking(move || engine.scrub()).await?;
         let bytes = stepped.inspect_err(|error| tracing::warn!(%error, "the scrub cannot go on now")).ok()?;
         let progress = self.engine.scrub_progress();
         if progress.left_bytes > 0 {
             let is_requested = self.scrubber.is_requested.load(Ordering::Relaxed);
-            let paced = Duration::from_micros(bytes * 1_000_000 / BYTES_PER_SECOND);
+            let paced = Duration::from_micros(bytes * 1_000_000 / SCRUB_BYTES_PER_SECOND);
             // Even a requested scrub leaves the disk to others half of the time.
             return Some(if is_requested { self.runtime.now() - began } else { paced });
         }
         if self.scrubber.is_requested.swap(false, Ordering::Relaxed) || bytes > 0 {
             let (megabytes, damaged) = (progress.checked_bytes / 1_000_000, self.engine.damage().len());
             tracing::info!(megabytes, damaged, "the scrub has ended");
-            self.monitor.history.event("scrub", format!("the scrub has read {megabytes} MB; damaged files: {damaged}"));
+            self.monitor
+                .history
+                .record_event("scrub", format!("the scrub has read {megabytes} MB; damaged files: {damaged}"));
         }
         None
     }
 
     /// Adds an event for each damaged table that has appeared or disappeared since `known`.
-    fn note_damage(&self, damage: &[TableDamage], known: &mut BTreeSet<u64>) {
+    fn log_damage_events(&self, damage: &[TableDamage], known: &mut BTreeSet<u64>) {
         let history = &self.monitor.history;
         for table in damage.iter().filter(|table| !known.contains(&table.table)) {
             self.scrubber.found.fetch_add(1, Ordering::Relaxed);
             let views = self.running.store.all_views();
-            let replicas = views.iter().filter(|view| table.concerns(&view.descriptor.span)).count();
-            history.event("damage", format!("{} is damaged; replicas in it: {replicas}", file_name(table.table)));
+            let replicas = views.iter().filter(|view| table.overlaps_range(&view.descriptor.span)).count();
+            history
+                .record_event("damage", format!("{} is damaged; replicas in it: {replicas}", file_name(table.table)));
         }
         let now: BTreeSet<u64> = damage.iter().map(|table| table.table).collect();
         for file in known.difference(&now).map(|table| file_name(*table)) {
             tracing::info!(file, "a damaged table file is no longer in use");
-            history.event("damage", format!("the damaged {file} is no longer in use"));
+            history.record_event("damage", format!("the damaged {file} is no longer in use"));
         }
         *known = now;
     }
@@ -164,25 +167,29 @@ impl NodeInner {
         if self.running.transport.is_none() || !self.running.store.version().has(Feature::Repair) {
             return false;
         }
-        let MonitorReplies { answers, silent } = self.ask_all(&MonitorRequest::Scrubs).await;
+        let MonitorReplies { answers, silent } = self.query_all_nodes(&MonitorRequest::Scrubs).await;
         let is_sound = |answer: &[u8]| {
             codec::decode::<ScrubStatus>(answer)
                 .is_ok_and(|status| status.files.is_empty() && status.replicas.is_empty())
         };
         silent.is_empty()
             && answers.iter().all(|(node, answer)| *node == self.id.0 || is_sound(answer))
-            && self.census().await.is_ok_and(|census| census.needing(self.id).is_none())
-            && self.all_lagging(Vec::from_iter(self.connected_nodes())).await.iter().all(|(_, node)| *node == self.id)
+            && self.take_range_census().await.is_ok_and(|census| census.range_losing_quorum_without(self.id).is_none())
+            && self
+                .collect_lagging_voters(Vec::from_iter(self.connected_nodes()))
+                .await
+                .iter()
+                .all(|(_, node)| *node == self.id)
     }
 
-    pub(in crate::node) fn hear_of_damage(&self, node: NodeId) {
+    pub(in crate::node) fn record_damage_report(&self, node: NodeId) {
         self.scrubber.heard.lock().insert(node, self.runtime.now());
     }
 
     /// The nodes that have reported damaged replicas lately.
     pub(super) fn damaged_nodes(&self) -> BTreeSet<NodeId> {
         let (heard, now) = (self.scrubber.heard.lock(), self.runtime.now());
-        heard.iter().filter(|(_, at)| now - **at < HEARD_FOR).map(|(node, _)| *node).collect()
+        heard.iter().filter(|(_, at)| now - **at < DAMAGE_REPORT_TTL).map(|(node, _)| *node).collect()
     }
 
     /// The damaged replicas of the nodes that answer now; `None` if no node has reported any lately.
@@ -190,10 +197,11 @@ impl NodeInner {
         if self.damaged_nodes().is_empty() {
             return None;
         }
-        let answers = self.ask_all(&MonitorRequest::Scrubs).await.answers.into_iter().filter_map(|(node, answer)| {
-            let replicas = codec::decode::<ScrubStatus>(&answer).ok()?.replicas.into_iter();
-            Some((NodeId(node), replicas.map(|(range, replica)| (RangeId(range), ReplicaId(replica))).collect()))
-        });
+        let answers =
+            self.query_all_nodes(&MonitorRequest::Scrubs).await.answers.into_iter().filter_map(|(node, answer)| {
+                let replicas = codec::decode::<ScrubStatus>(&answer).ok()?.replicas.into_iter();
+                Some((NodeId(node), replicas.map(|(range, replica)| (RangeId(range), ReplicaId(replica))).collect()))
+            });
         Some(answers.collect())
     }
 }

@@ -13,7 +13,7 @@
 //!
 //! Invariant: a diagnosis only moves leaders and chooses routes; no result depends on it.
 
-use super::vitals::{HealthReport, LONG_PAUSE, SLOW_FSYNC, STALL_THRESHOLD};
+use super::vitals::{HealthReport, LONG_PAUSE_THRESHOLD, SLOW_FSYNC_THRESHOLD, STALL_THRESHOLD};
 use crate::node::placement::LeaderFitness;
 use quorate_net::runtime::Instant;
 use quorate_storage::NodeId;
@@ -26,13 +26,13 @@ const OUTLIER_FACTOR: u32 = 5;
 /// A store whose loop has stood for this long hangs.
 pub(super) const HANG_THRESHOLD: Duration = Duration::from_secs(5);
 /// Answers that are this late count even if their node runs well. Less may be the queue of a link that is in full use.
-pub(super) const VERY_LATE: Duration = Duration::from_millis(250);
+pub(super) const SEVERE_REPLY_DELAY: Duration = Duration::from_millis(250);
 /// How long a finding must last, and how long it must be gone.
 const DEBOUNCE_TIME: Duration = Duration::from_secs(3);
 /// The first probation, and how often it is doubled at most.
-const PROBATION: (Duration, u32) = (Duration::from_secs(30), 5);
+const PROBATION_BASE_AND_DOUBLINGS: (Duration, u32) = (Duration::from_secs(30), 5);
 /// The time after the end of a probation from which the next one is a first one again.
-const PROBATION_RESET: Duration = Duration::from_secs(600);
+const PROBATION_RESET_TIME: Duration = Duration::from_secs(600);
 
 pub(super) type HealthReports<'a> = BTreeMap<NodeId, &'a HealthReport>;
 
@@ -101,12 +101,12 @@ pub(in crate::node) struct Diagnosis {
 
 impl Diagnosis {
     /// The fitness of all nodes that are not fit.
-    pub(in crate::node) fn unfit(&self) -> BTreeMap<NodeId, LeaderFitness> {
+    pub(in crate::node) fn unfit_nodes(&self) -> BTreeMap<NodeId, LeaderFitness> {
         let recovering = self.recovering.iter().map(|node| (*node, LeaderFitness::Recovering));
         recovering.chain(self.ailing.iter().map(|(node, ailment)| (*node, ailment.fitness()))).collect()
     }
 
-    pub(in crate::node) fn sick(&self) -> BTreeSet<NodeId> {
+    pub(in crate::node) fn sick_nodes(&self) -> BTreeSet<NodeId> {
         self.ailing
             .iter()
             .filter(|(_, ailment)| ailment.fitness() == LeaderFitness::Sick)
@@ -122,12 +122,12 @@ impl Diagnosis {
 /// The findings of the past, which keep a diagnosis from changing with every report.
 #[derive(Debug, Default)]
 pub(super) struct DiagnosisHistory {
-    cases: BTreeMap<NodeId, Case>,
-    probations: BTreeMap<NodeId, Probation>,
+    cases: BTreeMap<NodeId, NodeProblemHistory>,
+    probations: BTreeMap<NodeId, NodeProbation>,
 }
 
 #[derive(Debug)]
-struct Case {
+struct NodeProblemHistory {
     /// The fitness that the last finding has led to, and since when none has been better.
     fitness: LeaderFitness,
     since: Instant,
@@ -138,7 +138,7 @@ struct Case {
 }
 
 #[derive(Debug)]
-struct Probation {
+struct NodeProbation {
     doublings: u32,
     end: Instant,
 }
@@ -146,13 +146,14 @@ struct Probation {
 impl DiagnosisHistory {
     pub(super) fn diagnose(&mut self, reports: &HealthReports<'_>, now: Instant) -> Diagnosis {
         let mut cuts = cut_links(reports);
-        let mut found: BTreeMap<NodeId, HealthProblem> = blamed(&cuts).map(|node| (node, HealthProblem::Cut)).collect();
-        let examination = Examination::of(reports);
-        found.extend(reports.iter().filter_map(|(node, own)| Some((*node, examination.ailment(*node, own)?))));
-        let lingers = |case: &Case| case.confirmed.is_some() && now < case.last_found + DEBOUNCE_TIME;
+        let mut found: BTreeMap<NodeId, HealthProblem> =
+            nodes_blamed_for_cuts(&cuts).map(|node| (node, HealthProblem::Cut)).collect();
+        let examination = HealthOutlierDetector::of(reports);
+        found.extend(reports.iter().filter_map(|(node, own)| Some((*node, examination.find_problem(*node, own)?))));
+        let lingers = |case: &NodeProblemHistory| case.confirmed.is_some() && now < case.last_found + DEBOUNCE_TIME;
         self.cases.retain(|node, case| found.contains_key(node) || lingers(case));
-        self.probations.retain(|_, probation| now < probation.end + PROBATION_RESET);
-        found.into_iter().for_each(|(node, ailment)| self.note(node, ailment, now));
+        self.probations.retain(|_, probation| now < probation.end + PROBATION_RESET_TIME);
+        found.into_iter().for_each(|(node, ailment)| self.record_problem(node, ailment, now));
         let confirmed = self.cases.iter().filter_map(|(node, case)| Some((*node, case.confirmed?)));
         let ailing: BTreeMap<NodeId, HealthProblem> = confirmed.collect();
         cuts.retain(|(one, other)| ailing.contains_key(one) || ailing.contains_key(other));
@@ -160,9 +161,9 @@ impl DiagnosisHistory {
         Diagnosis { recovering: on_probation.map(|(node, _)| *node).collect(), ailing, cuts }
     }
 
-    fn note(&mut self, node: NodeId, ailment: HealthProblem, now: Instant) {
+    fn record_problem(&mut self, node: NodeId, ailment: HealthProblem, now: Instant) {
         let fitness = ailment.fitness();
-        let case = self.cases.entry(node).or_insert(Case {
+        let case = self.cases.entry(node).or_insert(NodeProblemHistory {
             fitness,
             since: now,
             first_found: now,
@@ -180,8 +181,9 @@ impl DiagnosisHistory {
         }
         let is_new = case.confirmed.replace(ailment).is_none();
         let doublings = self.probations.get(&node).map_or(0, |former| former.doublings + u32::from(is_new));
-        let doublings = doublings.min(PROBATION.1);
-        self.probations.insert(node, Probation { doublings, end: now + PROBATION.0 * (1 << doublings) });
+        let doublings = doublings.min(PROBATION_BASE_AND_DOUBLINGS.1);
+        self.probations
+            .insert(node, NodeProbation { doublings, end: now + PROBATION_BASE_AND_DOUBLINGS.0 * (1 << doublings) });
     }
 }
 
@@ -191,7 +193,7 @@ fn cut_links(reports: &HealthReports<'_>) -> BTreeSet<(NodeId, NodeId)> {
     unanswered.filter(|(node, peer)| node < peer && is_mutual(*node, *peer)).collect()
 }
 
-fn blamed(cuts: &BTreeSet<(NodeId, NodeId)>) -> impl Iterator<Item = NodeId> {
+fn nodes_blamed_for_cuts(cuts: &BTreeSet<(NodeId, NodeId)>) -> impl Iterator<Item = NodeId> {
     let ends = || cuts.iter().flat_map(|(one, other)| [(*one, *other), (*other, *one)]);
     let mut counts = BTreeMap::<NodeId, usize>::new();
     ends().for_each(|(node, _)| *counts.entry(node).or_default() += 1);
@@ -199,42 +201,44 @@ fn blamed(cuts: &BTreeSet<(NodeId, NodeId)>) -> impl Iterator<Item = NodeId> {
 }
 
 /// Compares each node with the others.
-struct Examination<'a> {
+struct HealthOutlierDetector<'a> {
     reports: &'a HealthReports<'a>,
     /// The lateness that a majority of the other nodes find, for each node that some find late.
     lateness: BTreeMap<NodeId, Duration>,
 }
 
-impl<'a> Examination<'a> {
-    fn of(reports: &'a HealthReports<'a>) -> Examination<'a> {
+impl<'a> HealthOutlierDetector<'a> {
+    fn of(reports: &'a HealthReports<'a>) -> HealthOutlierDetector<'a> {
         let named: BTreeSet<NodeId> = reports.values().flat_map(|vitals| vitals.late.keys().copied()).collect();
         let by_majority = |node: NodeId| {
-            let found = sorted(reports, node, |_, vitals| Some(vitals.late.get(&node).copied().unwrap_or_default()));
+            let found = sorted_peer_measures(reports, node, |_, vitals| {
+                Some(vitals.late.get(&node).copied().unwrap_or_default())
+            });
             Some((node, *found.get(found.len().checked_sub(1)? / 2)?))
         };
-        Examination { reports, lateness: named.into_iter().filter_map(by_majority).collect() }
+        HealthOutlierDetector { reports, lateness: named.into_iter().filter_map(by_majority).collect() }
     }
 
-    fn ailment(&self, node: NodeId, own: &HealthReport) -> Option<HealthProblem> {
+    fn find_problem(&self, node: NodeId, own: &HealthReport) -> Option<HealthProblem> {
         let lateness = |node: NodeId| self.lateness.get(&node).copied().unwrap_or_default();
         let excess = |least: Duration, measure: &dyn Fn(NodeId, &HealthReport) -> Option<Duration>| {
             let value = measure(node, own).filter(|value| *value >= least)?;
-            let others = sorted(self.reports, node, measure);
+            let others = sorted_peer_measures(self.reports, node, measure);
             let usual = others.get(others.len() / 2)?;
             (value >= usual.saturating_mul(OUTLIER_FACTOR) || planted("sick-like-all")).then_some(value)
         };
         // The peers of a node that stops get no late answers, but none at all.
-        let is_noticed = |pause: &Duration| lateness(node) >= LONG_PAUSE || *pause >= STALL_THRESHOLD;
-        let paused = || excess(LONG_PAUSE, &|_, vitals| Some(vitals.pause)).filter(is_noticed);
+        let is_noticed = |pause: &Duration| lateness(node) >= LONG_PAUSE_THRESHOLD || *pause >= STALL_THRESHOLD;
+        let paused = || excess(LONG_PAUSE_THRESHOLD, &|_, vitals| Some(vitals.pause)).filter(is_noticed);
         (excess(HANG_THRESHOLD, &|_, vitals| Some(vitals.hang)).map(HealthProblem::Hung))
             .or_else(|| paused().map(HealthProblem::Paused))
-            .or_else(|| excess(SLOW_FSYNC, &|_, vitals| vitals.fsync).map(HealthProblem::SlowDisk))
-            .or_else(|| excess(VERY_LATE, &|node, _| Some(lateness(node))).map(HealthProblem::Late))
+            .or_else(|| excess(SLOW_FSYNC_THRESHOLD, &|_, vitals| vitals.fsync).map(HealthProblem::SlowDisk))
+            .or_else(|| excess(SEVERE_REPLY_DELAY, &|node, _| Some(lateness(node))).map(HealthProblem::Late))
     }
 }
 
 /// The measures of all nodes but one, in ascending order.
-fn sorted(
+fn sorted_peer_measures(
     reports: &HealthReports<'_>,
     but: NodeId,
     measure: impl Fn(NodeId, &HealthReport) -> Option<Duration>,
@@ -282,7 +286,7 @@ mod tests {
     #[test]
     fn a_node_that_is_as_slow_as_most_is_not_sick() {
         only_a_minority_is_sick();
-        quorate_storage::mutation::assert_noticed("sick-like-all", only_a_minority_is_sick);
+        quorate_storage::mutation::assert_bug_detected("sick-like-all", only_a_minority_is_sick);
     }
 
     #[test]
@@ -356,7 +360,7 @@ mod tests {
                 history.diagnose(&reports(&sick), now);
             }
             let mut is_fit =
-                |seconds| history.diagnose(&reports(&well(3)), now + ms(1000 * seconds)).unfit().is_empty();
+                |seconds| history.diagnose(&reports(&well(3)), now + ms(1000 * seconds)).unfit_nodes().is_empty();
             assert_eq!((1..1000).find(|seconds| is_fit(*seconds)), Some(expected));
             now += ms(1000 * expected);
         }

@@ -2,7 +2,7 @@
 
 use super::census::KnownRange;
 use crate::error::{Error, Result, SqlState};
-use crate::node::dispatch::{CANCEL, DRAIN};
+use crate::node::dispatch::{MSG_CANCEL_STATEMENT, MSG_DRAIN};
 use crate::node::membership::records::{MemberLifecycle, NodeRecord};
 use crate::node::membership::{self, hold, version};
 use crate::node::placement::NodeState;
@@ -11,8 +11,8 @@ use crate::node::start::storage::storage_error;
 use crate::node::{NodeInner, isolation, passwords, settings};
 use crate::session::{ClusterInfo, NodeStatus, RangeStatus, gives_out};
 use async_trait::async_trait;
-use quorate_exec::catalog::detached::{PreparedTransaction, detached_span, prepared};
-use quorate_exec::cluster::{ClusterWarning, SettingStatus, SplitRequest, TrustPolicy, no_authority};
+use quorate_exec::catalog::detached::{PreparedTransaction, detached_span, prepared_transactions};
+use quorate_exec::cluster::{ClusterWarning, SettingStatus, SplitRequest, TrustPolicy, not_cluster_node_error};
 use quorate_exec::monitor::{Monitor, MonitorReplies, MonitorRequest};
 use quorate_net::identity::ServerCertificate;
 use quorate_sort::IndirectSort;
@@ -20,20 +20,20 @@ use quorate_sort::IndirectSort;
 use quorate_storage::keys::MAX_KEY_BYTES;
 use quorate_storage::{Feature, NodeId, RangeId, ReplicaRole, Span, codec};
 use quorate_txn::api::Reply;
-use quorate_txn::inspect::Inspection;
+use quorate_txn::inspect::NodeTxnReport;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// How long a node may take to acknowledge a request to cancel or to drain.
-const PASSING_ON: Duration = Duration::from_secs(2);
+const FORWARDED_REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long a node that removes itself waits for its clients; less than the grace that the asking session gets.
-const LEAVE_TIMEOUT: Duration = Duration::from_secs(8);
+const SELF_REMOVAL_DRAIN_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// How often and at what interval the census is repeated while it lacks a range; together longer than an election.
-const GAP_RETRIES: usize = 20;
-const GAP_PAUSE: Duration = Duration::from_millis(200);
+const MAX_CENSUS_RETRIES: usize = 20;
+const CENSUS_RETRY_PAUSE: Duration = Duration::from_millis(200);
 
 #[async_trait]
 impl ClusterInfo for NodeInner {
@@ -58,26 +58,26 @@ impl ClusterInfo for NodeInner {
     }
 
     async fn nodes(&self) -> Result<Vec<NodeStatus>> {
-        let mut records: Vec<_> = membership::members(self.read_roster().await?.admitted).collect();
+        let mut records: Vec<_> = membership::members(self.refresh_membership().await?.admitted).collect();
         if records.is_empty() {
             // A lone node without a network has no record.
             records.push(NodeRecord { id: self.id, node_addresses: Vec::new(), sql_address: None, joined_at: 0 });
         }
         let mut releases = self.membership.releases().await?;
-        releases.insert(self.id, version::release(self.running.store.version()));
-        let census = self.census().await?;
+        releases.insert(self.id, version::own_release_record(self.running.store.version()));
+        let census = self.take_range_census().await?;
         let states = self.member_states();
         Ok(records
             .into_iter()
             .map(|record| {
-                let release = releases.remove(&record.id).unwrap_or_else(version::unannounced);
+                let release = releases.remove(&record.id).unwrap_or_else(version::unannounced_release_record);
                 NodeStatus {
                     id: record.id.0,
                     address: Vec::from_iter(record.socket_addresses().iter().map(ToString::to_string)).join(","),
                     sql_address: record.sql_address,
                     live: census.answering.contains(&record.id),
                     standing: match states.get(&record.id) {
-                        _ if self.gate.has_forgotten(record.id) => "forgotten",
+                        _ if self.gate.has_reported_data_loss(record.id) => "forgotten",
                         _ if record.id == self.id && self.gate.forgotten.is_some() => "forgotten",
                         Some(NodeState::Dead) => "dead",
                         Some(NodeState::Leaving) => "leaving",
@@ -96,18 +96,18 @@ impl ClusterInfo for NodeInner {
     }
 
     async fn ranges(&self, span: &Span) -> Result<Vec<RangeStatus>> {
-        let mut census = self.census().await?;
-        for _ in 0..GAP_RETRIES {
-            if !census.gaps().iter().any(|gap| gap.overlaps(span)) {
+        let mut census = self.take_range_census().await?;
+        for _ in 0..MAX_CENSUS_RETRIES {
+            if !census.uncovered_spans().iter().any(|gap| gap.overlaps(span)) {
                 break;
             }
-            self.runtime.sleep(GAP_PAUSE).await;
-            census = self.census().await?;
+            self.runtime.sleep(CENSUS_RETRY_PAUSE).await;
+            census = self.take_range_census().await?;
         }
         let unknown =
             |span| RangeStatus { id: 0, span, leaseholder: None, voters: vec![], learners: vec![], bytes: None };
-        let mut ranges = Vec::from_iter(census.gaps().into_iter().map(unknown));
-        ranges.extend(census.ranges.into_iter().map(status));
+        let mut ranges = Vec::from_iter(census.uncovered_spans().into_iter().map(unknown));
+        ranges.extend(census.ranges.into_iter().map(range_status));
         ranges.retain(|range| range.span.overlaps(span));
         ranges.indirect_sort_by(|a, b| a.span.cmp(&b.span));
         Ok(ranges)
@@ -115,9 +115,9 @@ impl ClusterInfo for NodeInner {
 
     async fn lagging_voters(&self, ranges: &[RangeStatus]) -> Vec<(u64, u64)> {
         let leaders: BTreeSet<NodeId> = ranges.iter().filter_map(|range| range.leaseholder).map(NodeId).collect();
-        let mut lagging = BTreeSet::from_iter(self.all_lagging(Vec::from_iter(leaders)).await);
+        let mut lagging = BTreeSet::from_iter(self.collect_lagging_voters(Vec::from_iter(leaders)).await);
         // A damaged voter may be unable to lead, or to bring a healthy one up to date.
-        let connected = self.sound_nodes();
+        let connected = self.connected_intact_nodes();
         let mut in_need =
             BTreeSet::from_iter(ranges.iter().filter(|it| it.leaseholder.is_none()).map(|it| RangeId(it.id)));
         in_need.extend(lagging.iter().filter(|(_, node)| connected.contains(node)).map(|(range, _)| *range));
@@ -133,8 +133,10 @@ impl ClusterInfo for NodeInner {
         if ranges.iter().all(|range| range.learners.is_empty()) {
             return Vec::new();
         }
-        let answers =
-            futures::future::join_all(self.sound_nodes().into_iter().map(|node| self.copies_of_planner(node))).await;
+        let answers = futures::future::join_all(
+            self.connected_intact_nodes().into_iter().map(|node| self.request_copy_learners(node)),
+        )
+        .await;
         answers.into_iter().flatten().flatten().map(|(range, node)| (range.0, node.0)).collect()
     }
 
@@ -145,12 +147,12 @@ impl ClusterInfo for NodeInner {
     async fn set_boundary(&self, boundary: SplitRequest) -> Result<()> {
         match boundary {
             SplitRequest::Pin(key) => self.split(key, self.running.store.version().has(Feature::Merges)).await,
-            SplitRequest::Unpin(span) => self.unpin(span).await,
+            SplitRequest::Unpin(span) => self.unpin_boundaries(span).await,
         }
     }
 
     async fn create_join_token(&self) -> Result<String> {
-        let token = self.membership.create_token(self.announced()).await?;
+        let token = self.membership.create_token(self.announced_addresses()).await?;
         Ok(token.to_string())
     }
 
@@ -160,10 +162,10 @@ impl ClusterInfo for NodeInner {
     }
 
     async fn prepared(&self) -> Result<Vec<PreparedTransaction>> {
-        prepared(&self.running.client.all_detached(&detached_span()).await?)
+        prepared_transactions(&self.running.client.all_detached(&detached_span()).await?)
     }
 
-    async fn inspect(&self) -> Result<Vec<(u64, Inspection)>> {
+    async fn inspect(&self) -> Result<Vec<(u64, NodeTxnReport)>> {
         let shown = self.running.client.inspect().await;
         Ok(shown.into_iter().map(|(node, shown)| (node.0, shown)).collect())
     }
@@ -173,13 +175,19 @@ impl ClusterInfo for NodeInner {
     }
 
     async fn ask(&self, question: &MonitorRequest) -> MonitorReplies {
-        self.ask_all(question).await
+        self.query_all_nodes(question).await
     }
 
     async fn cancel(&self, process_id: i32, secret: i32) {
         let Some(transport) = &self.running.transport else { return };
         for (peer, _) in transport.reachable().into_iter().filter(|(peer, _)| gives_out(peer.0, process_id)) {
-            self.call(NodeId(peer.0), CANCEL, codec::encode(&(process_id, secret)), PASSING_ON).await;
+            self.call(
+                NodeId(peer.0),
+                MSG_CANCEL_STATEMENT,
+                codec::encode(&(process_id, secret)),
+                FORWARDED_REQUEST_TIMEOUT,
+            )
+            .await;
         }
     }
 
@@ -188,12 +196,12 @@ impl ClusterInfo for NodeInner {
     }
 
     async fn authority(&self) -> Result<String> {
-        let cluster = self.membership.cluster().await?;
-        cluster.map(|cluster| cluster.ca_certificate_pem).ok_or_else(no_authority)
+        let cluster = self.membership.cluster_record().await?;
+        cluster.map(|cluster| cluster.ca_certificate_pem).ok_or_else(not_cluster_node_error)
     }
 
     async fn server_certificate(&self, names: &[String]) -> Result<ServerCertificate> {
-        self.membership.certify(self.id, names).await
+        self.membership.issue_server_certificate(self.id, names).await
     }
 
     async fn requires_password(&self) -> Result<bool> {
@@ -201,11 +209,11 @@ impl ClusterInfo for NodeInner {
     }
 
     async fn default_isolation(&self) -> Result<Option<&'static str>> {
-        self.level_of_sessions().await
+        self.isolation_for_new_sessions().await
     }
 
     fn note_listener(&self, trust: TrustPolicy) {
-        self.note_own_listener(trust);
+        self.record_listener_trust(trust);
     }
 
     async fn warnings(&self) -> Result<Vec<ClusterWarning>> {
@@ -218,39 +226,41 @@ impl ClusterInfo for NodeInner {
 
     async fn decommission(&self, node: u64, leaves: bool) -> Result<()> {
         let standing = if leaves { MemberLifecycle::Leaves } else { MemberLifecycle::Stays };
-        self.read_roster().await?;
+        self.refresh_membership().await?;
         let dead = self
             .member_states()
             .into_iter()
             .filter(|(_, state)| *state == NodeState::Dead)
             .map(|(node, _)| node)
             .collect();
-        self.membership.set_standing(NodeId(node), standing, &dead, self.settings().replication_factor()).await?;
+        self.membership
+            .set_member_lifecycle(NodeId(node), standing, &dead, self.settings().replication_factor())
+            .await?;
         self.monitor
             .history
-            .event("node", format!("node {node} {}", if leaves { "is decommissioned" } else { "stays" }));
+            .record_event("node", format!("node {node} {}", if leaves { "is decommissioned" } else { "stays" }));
         Ok(())
     }
 
     async fn drain(&self, node: u64) -> Result<()> {
-        self.needs(Feature::Planner, "draining a node")?;
-        let (id, census) = (NodeId(node), self.census().await?);
+        self.require_feature(Feature::Planner, "draining a node")?;
+        let (id, census) = (NodeId(node), self.take_range_census().await?);
         if !census.answering.contains(&id) {
             let message = format!("node {node} is down, or no member");
             return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
                 .with_hint("SHOW NODES lists the members."));
         }
-        if let Some(range) = census.needing(id) {
+        if let Some(range) = census.range_losing_quorum_without(id) {
             let message = format!("node {node} cannot be drained: {range} has no majority without it");
             return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
                 .with_hint("Start the nodes that are down, or let more join. SIGTERM stops it regardless."));
         }
-        self.monitor.history.event("node", format!("node {node} is asked to drain"));
+        self.monitor.history.record_event("node", format!("node {node} is asked to drain"));
         if id == self.id {
             self.draining.cancel();
             return Ok(());
         }
-        let answer = self.call(id, DRAIN, Vec::new(), PASSING_ON).await;
+        let answer = self.call(id, MSG_DRAIN, Vec::new(), FORWARDED_REQUEST_TIMEOUT).await;
         answer.filter(|answer| !answer.is_empty()).map(drop).ok_or_else(|| {
             let message = format!("node {node} did not answer the request to drain");
             Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
@@ -259,38 +269,38 @@ impl ClusterInfo for NodeInner {
     }
 
     async fn cluster_settings(&self) -> Result<Vec<SettingStatus>> {
-        self.read_roster().await?;
+        self.refresh_membership().await?;
         let password = self.password_status().await?;
         Ok(self
             .settings()
-            .shown()
+            .setting_statuses()
             .into_iter()
-            .chain(self.later_settings())
-            .chain([self.level_status(), self.preference_status(), password])
+            .chain(self.extra_setting_statuses())
+            .chain([self.isolation_setting_status(), self.preferred_locality_status(), password])
             .collect())
     }
 
     async fn set_cluster_setting(&self, name: &str, text: &str) -> Result<()> {
-        if name == hold::SETTING {
-            return self.finalize(text).await;
+        if name == hold::VERSION_SETTING_NAME {
+            return self.finalize_cluster_version(text).await;
         }
-        if name == preference::NAME {
-            return self.set_preference(text).await;
+        if name == preference::SETTING_NAME {
+            return self.set_preferred_locality(text).await;
         }
         let value = match name {
-            passwords::NAME => passwords::parse(text)?,
-            isolation::NAME => isolation::parse(text)?,
+            passwords::SETTING_NAME => passwords::parse(text)?,
+            isolation::SETTING_NAME => isolation::parse(text)?,
             _ => settings::parse(name, text)?,
         };
         let is_alone = self.running.transport.is_none();
         if !is_alone {
-            self.needs(Feature::Planner, "changing a cluster setting")?;
+            self.require_feature(Feature::Planner, "changing a cluster setting")?;
         }
-        if name == isolation::NAME && !is_alone {
-            self.needs(Feature::DefaultIsolation, name)?;
+        if name == isolation::SETTING_NAME && !is_alone {
+            self.require_feature(Feature::DefaultIsolation, name)?;
         }
-        if name == passwords::NAME && value.is_some() {
-            self.may_require_passwords().await?;
+        if name == passwords::SETTING_NAME && value.is_some() {
+            self.check_can_require_passwords().await?;
         }
         let change = |mut values: settings::ClusterSettingValues| {
             values.remove(name);
@@ -299,12 +309,12 @@ impl ClusterInfo for NodeInner {
         };
         let stored = self.membership.change_settings(change).await?;
         self.adopt_settings(&stored);
-        self.adopt_level(&stored);
+        self.adopt_default_isolation(&stored);
         // A node with a network keeps its copy up to date by itself.
         if let Some(place) = self.running.place.lock().as_ref().filter(|_| is_alone) {
             place.set_settings(&change(place.settings()?))?;
         }
-        self.monitor.history.event("setting", format!("{name} is set to {text}"));
+        self.monitor.history.record_event("setting", format!("{name} is set to {text}"));
         Ok(())
     }
 
@@ -318,14 +328,14 @@ impl ClusterInfo for NodeInner {
 
     async fn remove_node(&self, node: u64) -> Result<()> {
         let refused = |state, message: String| Error::new(state, message);
-        let (node, census) = (NodeId(node), self.census().await?);
+        let (node, census) = (NodeId(node), self.take_range_census().await?);
         let count = census.ranges_on(node).count();
         if census.answering.contains(&node) && count > 0 {
             let message = format!("node {} runs, and has {count} replicas", node.0);
             let hint = format!("Let it leave first: quorate cluster decommission {} --wait.", node.0);
             return Err(refused(SqlState::OBJECT_IN_USE, message).with_hint(hint));
         }
-        if let Some(range) = census.needing(node) {
+        if let Some(range) = census.range_losing_quorum_without(node) {
             let message = format!("node {} cannot be removed: {range} has no majority without it", node.0);
             return Err(refused(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
                 .with_hint("Start it, or the other nodes that are down."));
@@ -334,7 +344,12 @@ impl ClusterInfo for NodeInner {
             self.end_other_transactions().await;
         }
         self.membership
-            .set_standing(node, MemberLifecycle::Removed, &BTreeSet::new(), self.settings().replication_factor())
+            .set_member_lifecycle(
+                node,
+                MemberLifecycle::Removed,
+                &BTreeSet::new(),
+                self.settings().replication_factor(),
+            )
             .await
     }
 
@@ -350,7 +365,7 @@ impl ClusterInfo for NodeInner {
     }
 }
 
-fn status(KnownRange { descriptor: range, leader, bytes }: KnownRange) -> RangeStatus {
+fn range_status(KnownRange { descriptor: range, leader, bytes }: KnownRange) -> RangeStatus {
     let with = |learner: bool| {
         let mut nodes: Vec<u64> = range
             .replicas
@@ -388,7 +403,7 @@ impl NodeInner {
         match reply {
             Reply::Ok if !is_new => Ok(()),
             Reply::Ok => {
-                self.monitor.history.event("split", format!("split {right} off {}", route.descriptor.id));
+                self.monitor.history.record_event("split", format!("split {right} off {}", route.descriptor.id));
                 Ok(())
             }
             Reply::LockNotAvailable { .. } => Err(Error::new(
@@ -409,21 +424,21 @@ impl NodeInner {
         self.draining.cancel();
         let ended = async {
             while self.running.client.open_transactions() > 1 {
-                self.runtime.sleep(LEAVE_TIMEOUT / 100).await;
+                self.runtime.sleep(SELF_REMOVAL_DRAIN_TIMEOUT / 100).await;
             }
         };
-        self.runtime.timeout(LEAVE_TIMEOUT, ended).await;
+        self.runtime.timeout(SELF_REMOVAL_DRAIN_TIMEOUT, ended).await;
     }
 
     /// Refuses an operation that nodes of older releases would ignore.
-    pub(in crate::node) fn needs(&self, feature: Feature, what: &str) -> Result<()> {
+    pub(in crate::node) fn require_feature(&self, feature: Feature, what: &str) -> Result<()> {
         if self.running.transport.is_none() {
-            return Err(no_authority());
+            return Err(not_cluster_node_error());
         }
         if self.running.store.version().has(feature) {
             return Ok(());
         }
-        let message = format!("{what} needs cluster version {}", feature.since());
+        let message = format!("{what} needs cluster version {}", feature.min_version());
         Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
     }
 }

@@ -11,35 +11,35 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// Kind of a call that asks a node for the lagging voters of the ranges that it leads. Known since `Feature::LogPositions`.
-pub(in crate::node) const LAGGING: u16 = 0x0109;
+pub(in crate::node) const MSG_LAGGING_VOTERS: u16 = 0x0109;
 
 /// The pauses between a leader's checks; a voter has their sum to catch up.
-const LOOKS_MS: [u64; 7] = [5, 15, 30, 50, 100, 300, 500];
+const LAG_CHECK_PAUSES_MS: [u64; 7] = [5, 15, 30, 50, 100, 300, 500];
 /// How long a node may take to answer.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl NodeInner {
     /// The lagging voters of the ranges of those `leaders` that answer. In a cluster with older releases only this node does.
-    pub(super) async fn all_lagging(&self, leaders: Vec<NodeId>) -> Vec<(RangeId, NodeId)> {
-        let answers = join_all(leaders.into_iter().map(|leader| self.lagging_of(leader))).await;
+    pub(super) async fn collect_lagging_voters(&self, leaders: Vec<NodeId>) -> Vec<(RangeId, NodeId)> {
+        let answers = join_all(leaders.into_iter().map(|leader| self.request_lagging_voters(leader))).await;
         answers.into_iter().flatten().flatten().collect()
     }
 
     /// The lagging voters of the ranges that one node leads, if it answers.
-    pub(super) async fn lagging_of(&self, leader: NodeId) -> Option<Vec<(RangeId, NodeId)>> {
+    pub(super) async fn request_lagging_voters(&self, leader: NodeId) -> Option<Vec<(RangeId, NodeId)>> {
         if leader == self.id {
-            return self.runtime.timeout(REQUEST_TIMEOUT, self.lagging()).await;
+            return self.runtime.timeout(REQUEST_TIMEOUT, self.local_lagging_voters()).await;
         }
         self.running.store.version().has(Feature::LogPositions).then_some(())?;
-        codec::decode(&self.call(leader, LAGGING, Vec::new(), REQUEST_TIMEOUT).await?).ok()
+        codec::decode(&self.call(leader, MSG_LAGGING_VOTERS, Vec::new(), REQUEST_TIMEOUT).await?).ok()
     }
 
     /// The lagging voters of the ranges that this node leads.
-    pub(in crate::node) async fn lagging(&self) -> Vec<(RangeId, NodeId)> {
-        let (store, connected) = (&self.running.store, self.sound_nodes());
+    pub(in crate::node) async fn local_lagging_voters(&self) -> Vec<(RangeId, NodeId)> {
+        let (store, connected) = (&self.running.store, self.connected_intact_nodes());
         let goal = |lag: LaggingVoter| ((lag.range, lag.node), lag.committed);
         let mut goals: BTreeMap<_, _> = store.lagging_voters().await.into_iter().map(goal).collect();
-        for pause in LOOKS_MS {
+        for pause in LAG_CHECK_PAUSES_MS {
             if !goals.keys().any(|(_, node)| connected.contains(node)) {
                 break;
             }

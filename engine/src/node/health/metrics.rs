@@ -5,7 +5,7 @@
 
 use super::census::has_majority;
 use super::diagnosis::HealthProblem;
-use crate::node::placement::voters_among;
+use crate::node::placement::voter_count_for;
 use crate::node::start::machine::{self, Process};
 use crate::node::{Node, NodeInner};
 use prometheus_client::collector::Collector;
@@ -66,22 +66,23 @@ pub(super) struct MetricReadings {
 }
 
 impl NodeInner {
-    async fn stored(&self) -> StoredMetrics {
-        if let Some(Ok(stored)) = self.runtime.timeout(CATALOG_TIMEOUT, self.read_stored()).await {
+    async fn stored_metrics(&self) -> StoredMetrics {
+        if let Some(Ok(stored)) = self.runtime.timeout(CATALOG_TIMEOUT, self.read_stored_metrics()).await {
             *self.stored.lock() = stored;
         }
         self.stored.lock().clone()
     }
 
-    async fn read_stored(&self) -> crate::Result<StoredMetrics> {
+    async fn read_stored_metrics(&self) -> crate::Result<StoredMetrics> {
         let (client, mut stored) = (&self.running.client, StoredMetrics::default());
-        for backup in records::newest(client).await? {
+        for backup in records::newest_backups(client).await? {
             let time = stored.backups.entry(backup.store).or_default();
             *time = backup.time.max(*time);
         }
-        let mut txn = records::reading(client).await?;
+        let mut txn = records::begin_read_only(client).await?;
         let mut all = holds::list(&mut txn).await?;
-        stored.subscriptions = subscription::SubscriptionStatus::all(&mut txn, self.runtime.wall()).await?;
+        stored.subscriptions =
+            subscription::SubscriptionStatus::read_all(&mut txn, self.runtime.wall_clock_micros()).await?;
         txn.rollback().await;
         stored.lost_holds = all.iter().filter(|hold| hold.lost).count();
         all.indirect_sort_by_key(|hold| hold.id);
@@ -95,9 +96,9 @@ impl NodeInner {
         Ok(stored)
     }
 
-    pub(super) async fn readings(&self) -> MetricReadings {
+    pub(super) async fn metric_readings(&self) -> MetricReadings {
         let store = &self.running.store;
-        let lags = self.runtime.timeout(STORE_TIMEOUT, store.lags()).await.unwrap_or_default();
+        let lags = self.runtime.timeout(STORE_TIMEOUT, store.replication_lags()).await.unwrap_or_default();
         let (connected, views) = (self.connected_nodes(), store.all_views());
         let round_trip = |node: NodeId| {
             let transport = self.running.transport.as_ref().filter(|_| connected.contains(&node))?;
@@ -105,7 +106,7 @@ impl NodeInner {
         };
         let peers: BTreeMap<_, _> =
             self.members.addresses().into_keys().map(|node| (node.0, round_trip(node))).collect();
-        let wanted = voters_among(self.settings().replication_factor().min(peers.len() + 1));
+        let wanted = voter_count_for(self.settings().replication_factor().min(peers.len() + 1));
         let led = || views.iter().filter(|view| view.role == Role::Leader);
         let is_short = |view: &&quorate_storage::store::ReplicaView| {
             let voters = view.descriptor.replicas.iter().filter(|replica| replica.role != ReplicaRole::Learner);
@@ -122,17 +123,19 @@ impl NodeInner {
             counts,
             sessions,
             commits,
-            syncs: store.syncs(),
+            syncs: store.sync_latencies(),
             peers,
             lags,
             replicas: views.len(),
             leaders: led().count(),
-            asleep: views.len().saturating_sub(store.awake().into_iter().filter_map(|range| store.view(range)).count()),
+            asleep: views
+                .len()
+                .saturating_sub(store.awake_ranges().into_iter().filter_map(|range| store.view(range)).count()),
             unavailable: views.iter().filter(|view| !has_majority(&view.descriptor, &connected)).count(),
             under_replicated: led().filter(is_short).count(),
             elections: self.monitor.elections.load(Ordering::Relaxed),
             store_bytes: self.engine.size(),
-            space: self.space(),
+            space: self.disk_space(),
             process: machine::Process::current(),
         }
     }
@@ -184,11 +187,11 @@ impl MetricReadings {
 /// ```
 #[derive(Clone, Debug, Default)]
 pub struct Metrics {
-    families: Vec<Family>,
+    families: Vec<MetricFamily>,
 }
 
 #[derive(Clone, Debug)]
-struct Family {
+struct MetricFamily {
     /// The name, without the `_total` of a counter.
     name: &'static str,
     help: &'static str,
@@ -196,11 +199,11 @@ struct Family {
     /// The name of its one label, if it has one.
     label: Option<&'static str>,
     /// The readings, by the value of that label.
-    series: Vec<(String, Reading)>,
+    series: Vec<(String, MetricValue)>,
 }
 
 #[derive(Clone, Debug)]
-enum Reading {
+enum MetricValue {
     Number(f64),
     Durations(Box<Histogram>),
 }
@@ -210,52 +213,62 @@ impl Metrics {
     #[must_use]
     pub fn get(&self, name: &str) -> Option<f64> {
         let family = self.families.iter().find(|family| family.name == name.trim_end_matches("_total"))?;
-        let value = |(_, reading): &(String, Reading)| match reading {
-            Reading::Number(number) => *number,
-            Reading::Durations(durations) => durations.count() as f64,
+        let value = |(_, reading): &(String, MetricValue)| match reading {
+            MetricValue::Number(number) => *number,
+            MetricValue::Durations(durations) => durations.count() as f64,
         };
         family.series.iter().map(value).reduce(|sum, value| sum + value)
     }
 
-    fn one(&mut self, kind: MetricType, name: &'static str, help: &'static str, value: impl Into<Option<f64>>) {
-        let series = value.into().map(|value| (String::new(), Reading::Number(value))).into_iter().collect();
-        self.families.push(Family { name, help, kind, label: None, series });
+    fn add_scalar(&mut self, kind: MetricType, name: &'static str, help: &'static str, value: impl Into<Option<f64>>) {
+        let series = value.into().map(|value| (String::new(), MetricValue::Number(value))).into_iter().collect();
+        self.families.push(MetricFamily { name, help, kind, label: None, series });
     }
 
-    fn by(
+    fn add_labelled(
         &mut self,
         kind: MetricType,
         [name, label]: [&'static str; 2],
         help: &'static str,
         values: Vec<(String, f64)>,
     ) {
-        let series = values.into_iter().map(|(label, value)| (label, Reading::Number(value))).collect();
-        self.families.push(Family { name, help, kind, label: Some(label), series });
+        let series = values.into_iter().map(|(label, value)| (label, MetricValue::Number(value))).collect();
+        self.families.push(MetricFamily { name, help, kind, label: Some(label), series });
     }
 
-    fn durations(&mut self, name: &'static str, help: &'static str, durations: &Histogram) {
-        let series = vec![(String::new(), Reading::Durations(Box::new(durations.clone())))];
-        self.families.push(Family { name, help, kind: MetricType::Histogram, label: None, series });
+    fn add_duration_histogram(&mut self, name: &'static str, help: &'static str, durations: &Histogram) {
+        let series = vec![(String::new(), MetricValue::Durations(Box::new(durations.clone())))];
+        self.families.push(MetricFamily { name, help, kind: MetricType::Histogram, label: None, series });
     }
 
     fn add_sql(&mut self, MetricReadings { counts, sessions, commits, .. }: &MetricReadings) {
         use MetricType::{Counter, Gauge};
         let word = |name: &str| name.replace(['(', ')'], "").replace([' ', '-'], "_");
-        self.durations(
+        self.add_duration_histogram(
             "quorate_sql_statement_duration_seconds",
             "Statements of this node's sessions.",
             &counts.statements,
         );
-        self.one(Counter, "quorate_sql_errors", "Statements that failed while they ran.", counts.errors as f64);
+        self.add_scalar(Counter, "quorate_sql_errors", "Statements that failed while they ran.", counts.errors as f64);
         let sessions = sessions.iter().map(|(state, count)| (word(state.name()), *count as f64)).collect();
-        self.by(Gauge, ["quorate_sessions", "state"], "Sessions of this node.", sessions);
+        self.add_labelled(Gauge, ["quorate_sessions", "state"], "Sessions of this node.", sessions);
         let commits = commits.iter().map(|(path, count)| (word(path), *count as f64)).collect();
-        self.by(Counter, ["quorate_txn_commits", "path"], "Commits of this node's sessions.", commits);
+        self.add_labelled(Counter, ["quorate_txn_commits", "path"], "Commits of this node's sessions.", commits);
         let retries =
             vec![("server".to_owned(), counts.retries as f64), ("client".to_owned(), counts.conflicts as f64)];
-        self.by(Counter, ["quorate_txn_retries", "by"], "Conflicts, by who had to run the work again.", retries);
-        self.one(Counter, "quorate_txn_ambiguous_commits", "Commits that ended with 40003.", counts.ambiguous as f64);
-        self.one(
+        self.add_labelled(
+            Counter,
+            ["quorate_txn_retries", "by"],
+            "Conflicts, by who had to run the work again.",
+            retries,
+        );
+        self.add_scalar(
+            Counter,
+            "quorate_txn_ambiguous_commits",
+            "Commits that ended with 40003.",
+            counts.ambiguous as f64,
+        );
+        self.add_scalar(
             Counter,
             "quorate_txn_lock_wait_seconds",
             "Time spent in requests for locks.",
@@ -273,15 +286,15 @@ impl Metrics {
             ("underreplicated", now.under_replicated),
         ];
         let ranges = ranges.map(|(state, count)| (state.to_owned(), count as f64)).into();
-        self.by(Gauge, ["quorate_ranges", "state"], "Replicas of this node.", ranges);
-        self.one(
+        self.add_labelled(Gauge, ["quorate_ranges", "state"], "Replicas of this node.", ranges);
+        self.add_scalar(
             Counter,
             "quorate_raft_leader_changes",
             "Leaderships that this node has gained.",
             now.elections as f64,
         );
         let lags = now.lags.iter().map(|(node, entries)| (node.0.to_string(), *entries as f64)).collect();
-        self.by(
+        self.add_labelled(
             Gauge,
             ["quorate_replica_lag_entries", "peer"],
             "Raft entries of this node's ranges that a peer lacks.",
@@ -289,20 +302,25 @@ impl Metrics {
         );
         let connected =
             now.peers.iter().map(|(node, trip)| (node.to_string(), f64::from(u8::from(trip.is_some())))).collect();
-        self.by(Gauge, ["quorate_net_connected", "peer"], "Whether this node reaches another member.", connected);
+        self.add_labelled(
+            Gauge,
+            ["quorate_net_connected", "peer"],
+            "Whether this node reaches another member.",
+            connected,
+        );
         let trips =
             now.peers.iter().filter_map(|(node, trip)| Some((node.to_string(), (*trip)?.as_secs_f64()))).collect();
-        self.by(Gauge, ["quorate_net_rtt_seconds", "peer"], "Round trip to another member.", trips);
+        self.add_labelled(Gauge, ["quorate_net_rtt_seconds", "peer"], "Round trip to another member.", trips);
     }
 
     fn add_admission(&mut self, admission: &AdmissionControl) {
         use MetricType::{Counter, Gauge};
         let (queue, AdmissionTotals { delayed, refused, waited }) =
             (admission.delayed_sessions().len(), admission.totals());
-        self.one(Gauge, "quorate_admission_queue", "New transactions that wait for admission.", queue as f64);
-        self.one(Counter, "quorate_admission_delays", "Transactions that had to wait for it.", delayed as f64);
-        self.one(Counter, "quorate_admission_wait_seconds", "Time spent in those waits.", waited.as_secs_f64());
-        self.one(Counter, "quorate_admission_refusals", "Waits that ended with 53000.", refused as f64);
+        self.add_scalar(Gauge, "quorate_admission_queue", "New transactions that wait for admission.", queue as f64);
+        self.add_scalar(Counter, "quorate_admission_delays", "Transactions that had to wait for it.", delayed as f64);
+        self.add_scalar(Counter, "quorate_admission_wait_seconds", "Time spent in those waits.", waited.as_secs_f64());
+        self.add_scalar(Counter, "quorate_admission_refusals", "Waits that ended with 53000.", refused as f64);
     }
 
     fn add_health(&mut self, inner: &NodeInner) {
@@ -313,39 +331,103 @@ impl Metrics {
             meant.map(|(node, _)| (node.0.to_string(), 1.0)).collect()
         };
         let slow = nodes(|ailment| matches!(ailment, HealthProblem::Paused(_) | HealthProblem::Late(_)));
-        self.by(Gauge, ["quorate_health_slow_node", "node"], "Nodes that answer much later than the others.", slow);
+        self.add_labelled(
+            Gauge,
+            ["quorate_health_slow_node", "node"],
+            "Nodes that answer much later than the others.",
+            slow,
+        );
         let disks = nodes(|ailment| matches!(ailment, HealthProblem::SlowDisk(_) | HealthProblem::Hung(_)));
-        self.by(Gauge, ["quorate_health_slow_disk", "node"], "Nodes whose disk is much slower, or hangs.", disks);
+        self.add_labelled(
+            Gauge,
+            ["quorate_health_slow_disk", "node"],
+            "Nodes whose disk is much slower, or hangs.",
+            disks,
+        );
         let links = diagnosis.cuts.iter().map(|(one, other)| (format!("{}-{}", one.0, other.0), 1.0)).collect();
-        self.by(Gauge, ["quorate_health_cut_link", "link"], "Links between two running nodes that are cut.", links);
+        self.add_labelled(
+            Gauge,
+            ["quorate_health_cut_link", "link"],
+            "Links between two running nodes that are cut.",
+            links,
+        );
     }
 
-    fn add_work(&mut self, inner: &NodeInner) {
+    fn add_work_counters(&mut self, inner: &NodeInner) {
         use MetricType::Counter;
-        let work = inner.work();
+        let work = inner.work_counters();
         let both =
             |[sent, received]: [u64; 2]| vec![("sent".into(), sent as f64), ("received".into(), received as f64)];
-        self.one(Counter, "quorate_range_requests", "Requests evaluated as a leader.", work.range_requests as f64);
+        self.add_scalar(
+            Counter,
+            "quorate_range_requests",
+            "Requests evaluated as a leader.",
+            work.range_requests as f64,
+        );
         let (remote, written) = (work.remote_requests as f64, work.written_ranges as f64);
-        self.one(Counter, "quorate_range_remote_requests", "Requests that came from other nodes.", remote);
-        self.one(Counter, "quorate_txn_written_ranges", "Ranges that this node's commits have written.", written);
-        self.one(Counter, "quorate_oracle_requests", "Requests answered as the oracle.", work.oracle_requests as f64);
-        self.one(Counter, "quorate_raft_entries", "Entries appended to the Raft log.", work.raft_entries as f64);
-        self.by(Counter, ["quorate_net_calls", "direction"], "Calls between nodes.", both(work.calls));
-        self.by(Counter, ["quorate_net_messages", "direction"], "One-way messages of Raft.", both(work.messages));
-        self.by(Counter, ["quorate_net_datagrams", "direction"], "UDP datagrams.", both(work.datagrams));
-        self.by(Counter, ["quorate_pool_cpu_seconds", "pool"], "CPU time by pool of threads.", inner.pool_seconds());
+        self.add_scalar(Counter, "quorate_range_remote_requests", "Requests that came from other nodes.", remote);
+        self.add_scalar(
+            Counter,
+            "quorate_txn_written_ranges",
+            "Ranges that this node's commits have written.",
+            written,
+        );
+        self.add_scalar(
+            Counter,
+            "quorate_oracle_requests",
+            "Requests answered as the oracle.",
+            work.oracle_requests as f64,
+        );
+        self.add_scalar(Counter, "quorate_raft_entries", "Entries appended to the Raft log.", work.raft_entries as f64);
+        self.add_labelled(Counter, ["quorate_net_calls", "direction"], "Calls between nodes.", both(work.calls));
+        self.add_labelled(
+            Counter,
+            ["quorate_net_messages", "direction"],
+            "One-way messages of Raft.",
+            both(work.messages),
+        );
+        self.add_labelled(Counter, ["quorate_net_datagrams", "direction"], "UDP datagrams.", both(work.datagrams));
+        self.add_labelled(
+            Counter,
+            ["quorate_pool_cpu_seconds", "pool"],
+            "CPU time by pool of threads.",
+            inner.cpu_seconds_by_pool(),
+        );
         let long = inner.runtime.long_work_time().as_secs_f64();
-        self.one(Counter, "quorate_long_work_seconds", "Time of long statements and jobs on their own threads.", long);
+        self.add_scalar(
+            Counter,
+            "quorate_long_work_seconds",
+            "Time of long statements and jobs on their own threads.",
+            long,
+        );
     }
 
-    fn add_stored(&mut self, StoredMetrics { backups, holds, lost_holds, subscriptions }: StoredMetrics, now: u64) {
+    fn add_stored_metrics(
+        &mut self,
+        StoredMetrics { backups, holds, lost_holds, subscriptions }: StoredMetrics,
+        now: u64,
+    ) {
         use MetricType::Gauge;
         let times = backups.into_iter().map(|(store, time)| (store, time as f64 / 1e6)).collect();
-        self.by(Gauge, ["quorate_backup_restorable_timestamp_seconds", "store"], "The newest state in a store.", times);
+        self.add_labelled(
+            Gauge,
+            ["quorate_backup_restorable_timestamp_seconds", "store"],
+            "The newest state in a store.",
+            times,
+        );
         let ages = holds.into_iter().map(|(kind, time)| (kind, now.saturating_sub(time) as f64 / 1e6)).collect();
-        self.by(Gauge, ["quorate_hold_oldest_age_seconds", "kind"], "Age of the oldest state that is held.", ages);
-        self.one(Gauge, "quorate_holds_lost", "Backups, slots and cursors whose history is gone.", lost_holds as f64);
+        self.add_labelled(
+            Gauge,
+            ["quorate_hold_oldest_age_seconds", "kind"],
+            "Age of the oldest state that is held.",
+            ages,
+        );
+        self.add_scalar(
+            Gauge,
+            "quorate_holds_lost",
+            "Backups, slots and cursors whose history is gone.",
+            lost_holds as f64,
+        );
         // Subscriptions of one name in several databases share a series, which shows the worst of them.
         let worst = |value: &dyn Fn(&subscription::SubscriptionStatus) -> Option<f64>| {
             let mut series = BTreeMap::<String, f64>::new();
@@ -358,14 +440,14 @@ impl Metrics {
             series.into_iter().collect()
         };
         let failing = worst(&|status| Some(f64::from(u8::from(status.alert(now).is_some()))));
-        self.by(
+        self.add_labelled(
             Gauge,
             ["quorate_subscription_failing", "subscription"],
             "Whether a subscription needs a repair.",
             failing,
         );
         let lags = worst(&|status| Some(status.activity.as_ref()?.lag? as f64 / 1e6));
-        self.by(
+        self.add_labelled(
             Gauge,
             ["quorate_subscription_lag_seconds", "subscription"],
             "Age of the oldest commit that waits.",
@@ -377,34 +459,49 @@ impl Metrics {
         use MetricType::Gauge;
         let parts = inner.memory_parts();
         let used = parts.iter().map(|part| (part.name.clone(), part.bytes as f64)).collect();
-        self.by(Gauge, ["quorate_memory_bytes", "part"], "Where the memory of the process is.", used);
+        self.add_labelled(Gauge, ["quorate_memory_bytes", "part"], "Where the memory of the process is.", used);
         let shares = parts.into_iter().filter_map(|part| Some((part.name, part.share? as f64))).collect();
-        self.by(Gauge, ["quorate_memory_share_bytes", "part"], "The limits of those parts.", shares);
-        self.one(Gauge, "quorate_memory_budget_bytes", "The memory that the node may use.", inner.budget.total as f64);
+        self.add_labelled(Gauge, ["quorate_memory_share_bytes", "part"], "The limits of those parts.", shares);
+        self.add_scalar(
+            Gauge,
+            "quorate_memory_budget_bytes",
+            "The memory that the node may use.",
+            inner.budget.total as f64,
+        );
     }
 
     fn add_damage(&mut self, inner: &NodeInner) {
         use MetricType::{Counter, Gauge};
         let (status, found) = (inner.scrub_status(), inner.scrubber.found.load(Ordering::Relaxed));
-        self.one(Gauge, "quorate_store_damaged_files", "Damaged table files in use.", status.files.len() as f64);
-        self.one(Counter, "quorate_store_damage_found", "Table files that were found damaged.", found as f64);
+        self.add_scalar(Gauge, "quorate_store_damaged_files", "Damaged table files in use.", status.files.len() as f64);
+        self.add_scalar(Counter, "quorate_store_damage_found", "Table files that were found damaged.", found as f64);
         let began = status.began.map(|began| began as f64 / 1e6);
-        self.one(Gauge, "quorate_scrub_start_timestamp_seconds", "When the newest scrub began.", began);
+        self.add_scalar(Gauge, "quorate_scrub_start_timestamp_seconds", "When the newest scrub began.", began);
     }
 
     fn add_machine(&mut self, MetricReadings { syncs, store_bytes, space, process, .. }: &MetricReadings) {
         use MetricType::{Counter, Gauge};
-        self.durations("quorate_store_fsync_duration_seconds", "Synced appends to the Raft log.", syncs);
-        self.one(
+        self.add_duration_histogram("quorate_store_fsync_duration_seconds", "Synced appends to the Raft log.", syncs);
+        self.add_scalar(
             Gauge,
             "quorate_store_used_bytes",
             "State of all replicas, without the Raft log.",
             *store_bytes as f64,
         );
-        self.one(Gauge, "quorate_store_capacity_bytes", "Size of the file system.", space.map(|it| it.capacity as f64));
-        self.one(Gauge, "quorate_store_available_bytes", "Free space in it.", space.map(|it| it.available as f64));
-        self.one(Counter, "process_cpu_seconds", "CPU time of the process.", process.map(|it| it.cpu_seconds));
-        self.one(
+        self.add_scalar(
+            Gauge,
+            "quorate_store_capacity_bytes",
+            "Size of the file system.",
+            space.map(|it| it.capacity as f64),
+        );
+        self.add_scalar(
+            Gauge,
+            "quorate_store_available_bytes",
+            "Free space in it.",
+            space.map(|it| it.available as f64),
+        );
+        self.add_scalar(Counter, "process_cpu_seconds", "CPU time of the process.", process.map(|it| it.cpu_seconds));
+        self.add_scalar(
             Gauge,
             "process_resident_memory_bytes",
             "Its resident memory.",
@@ -419,14 +516,14 @@ impl Node {
     pub async fn metrics(&self) -> Metrics {
         use MetricType::Gauge;
         let (inner, mut all) = (&self.inner, Metrics::default());
-        let readings = inner.readings().await;
+        let readings = inner.metric_readings().await;
         let version = vec![(env!("CARGO_PKG_VERSION").to_owned(), 1.0)];
-        all.by(Gauge, ["quorate_build_info", "version"], "The release of this node.", version);
-        all.one(Gauge, "quorate_node_id", "The id of this node.", inner.id.0 as f64);
+        all.add_labelled(Gauge, ["quorate_build_info", "version"], "The release of this node.", version);
+        all.add_scalar(Gauge, "quorate_node_id", "The id of this node.", inner.id.0 as f64);
         all.add_sql(&readings);
         let in_doubt = inner.running.participants.inspect().in_doubt;
         let in_doubt = in_doubt.iter().filter(|txn| txn.silence > STORE_TIMEOUT).count();
-        all.one(
+        all.add_scalar(
             Gauge,
             "quorate_txn_in_doubt",
             "Parts of commits that are undecided and silent for a second.",
@@ -435,11 +532,11 @@ impl Node {
         all.add_admission(inner.running.client.admission());
         all.add_ranges(&readings);
         all.add_health(inner);
-        all.add_work(inner);
+        all.add_work_counters(inner);
         all.add_machine(&readings);
         all.add_memory(inner);
         all.add_damage(inner);
-        all.one(
+        all.add_scalar(
             Gauge,
             "quorate_spill_bytes",
             "Rows of statements that lie on disk.",
@@ -448,22 +545,28 @@ impl Node {
         let place = inner.running.place.lock().clone();
         let expiry =
             place.and_then(|place| place.identity().ok().flatten()).map(|identity| identity.not_after() as f64 / 1e6);
-        all.one(Gauge, "quorate_certificate_expiry_timestamp_seconds", "When this node's certificate ends.", expiry);
-        all.add_stored(inner.stored().await, inner.runtime.wall());
+        all.add_scalar(
+            Gauge,
+            "quorate_certificate_expiry_timestamp_seconds",
+            "When this node's certificate ends.",
+            expiry,
+        );
+        all.add_stored_metrics(inner.stored_metrics().await, inner.runtime.wall_clock_micros());
         all
     }
 }
 
-impl Reading {
+impl MetricValue {
     fn encode(&self, kind: MetricType, encoder: &mut MetricEncoder<'_>) -> fmt::Result {
         match (self, kind) {
-            (Reading::Number(number), MetricType::Counter) => {
+            (MetricValue::Number(number), MetricType::Counter) => {
                 encoder.encode_counter::<NoLabelSet, _, f64>(number, None)
             }
-            (Reading::Number(number), _) => encoder.encode_gauge(number),
-            (Reading::Durations(all), _) => {
+            (MetricValue::Number(number), _) => encoder.encode_gauge(number),
+            (MetricValue::Durations(all), _) => {
                 let bound = |bound: Option<Duration>| bound.map_or(f64::INFINITY, |bound| bound.as_secs_f64());
-                let buckets: Vec<(f64, u64)> = all.octaves().map(|(end, count)| (bound(end), count)).collect();
+                let buckets: Vec<(f64, u64)> =
+                    all.power_of_two_buckets().map(|(end, count)| (bound(end), count)).collect();
                 encoder.encode_histogram::<NoLabelSet>(all.sum().as_secs_f64(), all.count(), &buckets, None)
             }
         }
@@ -472,11 +575,11 @@ impl Reading {
 
 /// Keeps the library's trait out of the public API.
 #[derive(Debug)]
-struct Families(Vec<Family>);
+struct MetricFamilies(Vec<MetricFamily>);
 
-impl Collector for Families {
+impl Collector for MetricFamilies {
     fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        for Family { name, help, kind, label, series } in &self.0 {
+        for MetricFamily { name, help, kind, label, series } in &self.0 {
             let mut family = encoder.encode_descriptor(name, help, None, *kind)?;
             for (value, reading) in series {
                 match label {
@@ -492,7 +595,7 @@ impl Collector for Families {
 impl fmt::Display for Metrics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut registry = Registry::default();
-        registry.register_collector(Box::new(Families(self.families.clone())));
+        registry.register_collector(Box::new(MetricFamilies(self.families.clone())));
         text::encode(f, &registry)
     }
 }

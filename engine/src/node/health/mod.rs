@@ -35,7 +35,7 @@ mod vitals;
 pub(super) mod warnings;
 pub(super) mod work;
 
-use super::placement::voters_among;
+use super::placement::voter_count_for;
 
 /// The voters of a range, by node id.
 #[derive(Debug)]
@@ -85,7 +85,7 @@ impl Health {
     /// Sums up the nodes, each with its id and whether it is live, and the voters of each range.
     pub fn of(nodes: &[(u64, bool)], ranges: impl Iterator<Item = Voters>, factor: usize) -> Health {
         let down: Vec<u64> = nodes.iter().filter(|(_, is_live)| !is_live).map(|(id, _)| *id).collect();
-        let (live, voters) = (nodes.len() - down.len(), voters_among(nodes.len().min(factor)));
+        let (live, voters) = (nodes.len() - down.len(), voter_count_for(nodes.len().min(factor)));
         let mut health = Health { nodes: nodes.len(), live, down, voters, tolerated: voters / 2, ..Health::default() };
         for Voters { all: voters, lagging, has_leader } in ranges {
             let live = || voters.iter().filter(|voter| nodes.contains(&(**voter, true)));

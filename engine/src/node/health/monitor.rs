@@ -2,8 +2,8 @@
 
 use super::metrics::MetricReadings;
 use crate::node::NodeInner;
-use crate::node::dispatch::MONITOR;
-use crate::node::upkeep::rest;
+use crate::node::dispatch::MSG_MONITOR_REQUEST;
+use crate::node::upkeep::release_node_and_sleep;
 use futures::future::join_all;
 use quorate_exec::monitor::{MonitorReplies, MonitorRequest};
 use quorate_planner::catalog::TableId;
@@ -18,21 +18,21 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 /// The time between two samples.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
 /// A span with fewer bytes is read, since the engine's samples are too coarse for it.
-const READ_WHOLE: u64 = 1 << 20;
+const EXACT_SIZE_THRESHOLD_BYTES: u64 = 1 << 20;
 
 /// Samples until the node ends.
-pub(in crate::node) async fn sample(node: Weak<NodeInner>) {
+pub(in crate::node) async fn run_metrics_sampler(node: Weak<NodeInner>) {
     let (mut before, mut connected) = (None::<MetricReadings>, BTreeSet::new());
     while let Some(inner) = node.upgrade() {
-        rest(inner, SAMPLE_INTERVAL).await;
+        release_node_and_sleep(inner, SAMPLE_INTERVAL).await;
         let Some(inner) = node.upgrade() else { return };
-        let (history, readings) = (&inner.monitor.history, inner.readings().await);
-        history.add_heat(inner.running.participants.take_heat());
+        let (history, readings) = (&inner.monitor.history, inner.metric_readings().await);
+        history.add_heat(inner.running.participants.take_access_sample());
         if let Some(before) = &before {
             history.add_sample(readings.sample(before, history.now()));
         }
         before = Some(readings);
-        inner.note_connections(&mut connected);
+        inner.log_connection_events(&mut connected);
         if let Some(gateway) = inner.gateway.get().and_then(Weak::upgrade)
             && let Some(view) = gateway.catalog.latest()
         {
@@ -43,7 +43,7 @@ pub(in crate::node) async fn sample(node: Weak<NodeInner>) {
 }
 
 impl NodeInner {
-    pub(super) async fn ask_all(&self, question: &MonitorRequest) -> MonitorReplies {
+    pub(super) async fn query_all_nodes(&self, question: &MonitorRequest) -> MonitorReplies {
         let (connected, payload) = (self.connected_nodes(), codec::encode(question));
         let feature = match question {
             MonitorRequest::Memory => Feature::MemoryUse,
@@ -60,8 +60,10 @@ impl NodeInner {
             let (can_ask, payload) = (is_understood && connected.contains(node), payload.clone());
             async move {
                 match *node {
-                    own if own == self.id => self.answer(question).await,
-                    other if can_ask => self.call(other, MONITOR, payload, ANSWER_TIMEOUT).await.map(Vec::from),
+                    own if own == self.id => self.serve_monitor_request(question).await,
+                    other if can_ask => {
+                        self.call(other, MSG_MONITOR_REQUEST, payload, ANSWER_TIMEOUT).await.map(Vec::from)
+                    }
                     _ => None,
                 }
             }
@@ -77,27 +79,27 @@ impl NodeInner {
     }
 
     /// The encoded answer of this node.
-    pub(in crate::node) async fn answer(&self, question: &MonitorRequest) -> Option<Vec<u8>> {
+    pub(in crate::node) async fn serve_monitor_request(&self, question: &MonitorRequest) -> Option<Vec<u8>> {
         let spans = match question {
             MonitorRequest::Size(spans) => spans,
             MonitorRequest::Scrubs => return Some(codec::encode(&self.scrub_status())),
             MonitorRequest::Memory => return Some(codec::encode(&self.memory_parts())),
-            MonitorRequest::Work => return Some(codec::encode(&self.work())),
+            MonitorRequest::Work => return Some(codec::encode(&self.work_counters())),
             MonitorRequest::BeginScrub => {
                 self.request_scrub().await;
                 return Some(codec::encode(&true));
             }
-            _ => return self.monitor.answer(question, &self.running.client),
+            _ => return self.monitor.handle_request(question, &self.running.client),
         };
-        let mut led: Vec<Span> = self.led_views().iter().map(|view| view.descriptor.span.clone()).collect();
+        let mut led: Vec<Span> = self.led_replica_views().iter().map(|view| view.descriptor.span.clone()).collect();
         led.indirect_sort();
         let parts = spans.iter().flat_map(|span| {
             let first = led.partition_point(|range| range.end <= span.start);
             led[first..].iter().map_while(move |range| range.intersect(span))
         });
         let (parts, engine): (Vec<Span>, _) = (parts.collect(), self.engine.clone());
-        let measure = move || parts.iter().map(|span| bytes_of(engine.as_ref(), span)).sum::<Result<u64, Error>>();
-        match self.runtime.blocking(measure).await? {
+        let measure = move || parts.iter().map(|span| span_bytes(engine.as_ref(), span)).sum::<Result<u64, Error>>();
+        match self.runtime.run_blocking(measure).await? {
             Ok(bytes) => return Some(codec::encode(&bytes)),
             // The engine has recorded the damage.
             Err(Error::DamagedTable(_)) => {}
@@ -107,25 +109,25 @@ impl NodeInner {
     }
 
     /// Adds an event for each node that has connected or disconnected since `before`.
-    fn note_connections(&self, before: &mut BTreeSet<NodeId>) {
+    fn log_connection_events(&self, before: &mut BTreeSet<NodeId>) {
         let now = self.connected_nodes();
         for node in now.symmetric_difference(before).filter(|node| **node != self.id) {
             let state = if now.contains(node) { "is connected" } else { "does not answer" };
-            self.monitor.history.event("node", format!("node {} {state}", node.0));
+            self.monitor.history.record_event("node", format!("node {} {state}", node.0));
         }
         *before = now;
     }
 }
 
 /// The bytes of the keys and values of a span, old versions included, before compression.
-fn bytes_of(engine: &dyn Engine, span: &Span) -> Result<u64, Error> {
+fn span_bytes(engine: &dyn Engine, span: &Span) -> Result<u64, Error> {
     let mut all = 0;
-    for keyspace in Keyspace::OF_ROWS {
+    for keyspace in Keyspace::ROW_KEYSPACES {
         let (span, mut read) = (span.in_keyspace(keyspace), 0);
         for pair in engine.scan(keyspace, &span) {
             let (key, value) = pair?;
             read += (key.len() + value.len()) as u64;
-            if read > READ_WHOLE {
+            if read > EXACT_SIZE_THRESHOLD_BYTES {
                 read = read.max(engine.sample(keyspace, &span)?.iter().map(|sample| sample.bytes).sum());
                 break;
             }

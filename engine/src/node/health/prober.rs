@@ -11,7 +11,7 @@
 //! for the ranges that it believes it leads, and keep the locks of sessions that cannot end.
 
 use super::diagnosis::{Diagnosis, DiagnosisHistory, HealthReports};
-use super::vitals::{HealthReport, LONG_PAUSE, ProcessPauses, SampleWindow};
+use super::vitals::{HealthReport, LONG_PAUSE_THRESHOLD, ProcessPauses, SampleWindow};
 use bytes::Bytes;
 use futures::future::{Either, pending, select};
 use futures::stream::{FuturesUnordered, StreamExt};
@@ -27,22 +27,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Kind of a call with the caller's [`HealthReport`]; answered by those of the receiver. Known since `Feature::Health`.
-pub(in crate::node) const PROBE: u16 = 0x010e;
+pub(in crate::node) const MSG_HEALTH_PROBE: u16 = 0x010e;
 
 /// The pause between two rounds, in milliseconds.
-const PAUSE_MS: std::ops::Range<u64> = 250..750;
+const PROBE_ROUND_PAUSE_MS: std::ops::Range<u64> = 250..750;
 /// The stream of random numbers that the pauses come from.
 const PAUSE_RANDOM_STREAM: u64 = 0x0070_726f_6265;
 /// A round probes at least the first number of peers, and each peer has its turn within the second number of rounds.
-const PROBE_SCHEDULE: (usize, usize) = (2, 8);
+const MIN_PEERS_AND_CYCLE_ROUNDS: (usize, usize) = (2, 8);
 /// How long the direct link may take, beyond two round trips, before a detour is tried, and again before it is taken.
-const DIRECT_TIMEOUT: Duration = Duration::from_millis(400);
+const DIRECT_PROBE_TIMEOUT: Duration = Duration::from_millis(400);
 /// A probe without an answer after this time has failed.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long the report of a peer counts once it has stopped answering: a sick one may answer rarely.
 const REPORT_TTL: Duration = Duration::from_secs(5);
 /// The direct probes that must succeed for each failed one before a detour ends, and their greatest number.
-const SUCCESSES_PER_FAILURE: (u32, u32) = (2, 10);
+const SUCCESSES_TO_END_DETOUR: (u32, u32) = (2, 10);
 
 /// A node's watch over itself and its peers.
 pub(in crate::node) struct HealthProber {
@@ -51,11 +51,11 @@ pub(in crate::node) struct HealthProber {
     relay: Arc<RelayTransport>,
     store: StoreHandle,
     /// Held for one round or one answer; only the relay's and the store's own locks are taken inside.
-    state: Mutex<State>,
+    state: Mutex<ProberState>,
 }
 
 #[derive(Default)]
-struct State {
+struct ProberState {
     own: HealthReport,
     /// Whether a peer has probed this node. One that joins may need a detour to learn the cluster's version.
     was_probed: bool,
@@ -63,7 +63,7 @@ struct State {
     fsyncs: SampleWindow,
     /// The store's fsyncs as of the last round.
     synced: Histogram,
-    links: BTreeMap<NodeId, Link>,
+    links: BTreeMap<NodeId, PeerLinkHealth>,
     /// The place among the links at which the next round's turns begin.
     turn: usize,
     history: DiagnosisHistory,
@@ -72,7 +72,7 @@ struct State {
 
 /// This node's knowledge of one peer.
 #[derive(Default)]
-struct Link {
+struct PeerLinkHealth {
     /// The peer's newest report, and when it came.
     report: Option<(HealthReport, Instant)>,
     lateness: SampleWindow,
@@ -87,7 +87,7 @@ struct Link {
 }
 
 /// How a probe was answered.
-enum Answer {
+enum ProbeOutcome {
     /// Over the direct link, after this time.
     Direct(HealthReport, Duration),
     /// Only through this third node.
@@ -95,29 +95,29 @@ enum Answer {
     None,
 }
 
-impl Link {
+impl PeerLinkHealth {
     fn report(&self, now: Instant) -> Option<&HealthReport> {
         let (vitals, heard) = self.report.as_ref()?;
         (!self.is_silent || now < *heard + REPORT_TTL).then_some(vitals)
     }
 
     /// Notes the end of a probe. `distance` is the shortest round trip to the peer.
-    fn note(&mut self, answer: Answer, distance: Duration, now: Instant) {
+    fn record_probe(&mut self, answer: ProbeOutcome, distance: Duration, now: Instant) {
         self.is_probing = false;
-        self.is_silent = !matches!(answer, Answer::Direct(..));
+        self.is_silent = !matches!(answer, ProbeOutcome::Direct(..));
         match answer {
-            Answer::Direct(vitals, took) => {
+            ProbeOutcome::Direct(vitals, took) => {
                 self.report = Some((vitals, now));
                 self.lateness.add(now, took.saturating_sub(distance));
                 self.debt = self.debt.saturating_sub(1);
                 self.detour.take_if(|_| self.debt == 0);
             }
-            Answer::Relayed(vitals, third) => {
+            ProbeOutcome::Relayed(vitals, third) => {
                 self.report = Some((vitals, now));
-                self.debt = (self.debt + SUCCESSES_PER_FAILURE.0).min(SUCCESSES_PER_FAILURE.1);
+                self.debt = (self.debt + SUCCESSES_TO_END_DETOUR.0).min(SUCCESSES_TO_END_DETOUR.1);
                 self.detour = Some(third);
             }
-            Answer::None => {
+            ProbeOutcome::None => {
                 self.failures += 1;
                 self.detour = None;
             }
@@ -125,7 +125,7 @@ impl Link {
     }
 }
 
-impl State {
+impl ProberState {
     fn reports(&self, own: NodeId, now: Instant) -> HealthReports<'_> {
         reports(&self.links, (own, &self.own), now)
     }
@@ -137,13 +137,14 @@ impl State {
     }
 
     /// The peers to probe in this round.
-    fn due(&mut self, own: NodeId, now: Instant) -> Vec<NodeId> {
+    fn peers_due_for_probe(&mut self, own: NodeId, now: Instant) -> Vec<NodeId> {
         let reports = self.reports(own, now);
         let has_symptoms = reports.values().any(|vitals| vitals.has_symptoms());
         let named = reports.values().flat_map(|vitals| vitals.silent.iter().chain(vitals.late.keys()));
         let named: BTreeSet<NodeId> = named.copied().collect();
         let count = self.links.len();
-        let (first, turns) = (self.turn, count.div_ceil(PROBE_SCHEDULE.1).max(PROBE_SCHEDULE.0));
+        let (first, turns) =
+            (self.turn, count.div_ceil(MIN_PEERS_AND_CYCLE_ROUNDS.1).max(MIN_PEERS_AND_CYCLE_ROUNDS.0));
         self.turn = (first + turns).checked_rem(count).unwrap_or(0);
         let mut due = Vec::new();
         for (place, (peer, link)) in self.links.iter_mut().enumerate().filter(|(_, (_, link))| !link.is_probing) {
@@ -155,7 +156,11 @@ impl State {
     }
 }
 
-fn reports<'a>(links: &'a BTreeMap<NodeId, Link>, own: (NodeId, &'a HealthReport), now: Instant) -> HealthReports<'a> {
+fn reports<'a>(
+    links: &'a BTreeMap<NodeId, PeerLinkHealth>,
+    own: (NodeId, &'a HealthReport),
+    now: Instant,
+) -> HealthReports<'a> {
     links.iter().filter_map(|(peer, link)| Some((*peer, link.report(now)?))).chain([own]).collect()
 }
 
@@ -174,14 +179,14 @@ impl HealthProber {
     }
 
     /// The nodes that have found `node` sick, this one included.
-    pub(in crate::node) fn accusers(&self, node: NodeId) -> BTreeSet<NodeId> {
+    pub(in crate::node) fn nodes_reporting_sick(&self, node: NodeId) -> BTreeSet<NodeId> {
         let state = self.state.lock();
         let reports = state.reports(self.node, self.runtime.now());
         reports.into_iter().filter(|(_, vitals)| vitals.accused.contains(&node)).map(|(accuser, _)| accuser).collect()
     }
 
     /// Answers a probe.
-    pub(in crate::node) fn answer(&self, from: NodeId, payload: &[u8]) -> Bytes {
+    pub(in crate::node) fn answer_probe(&self, from: NodeId, payload: &[u8]) -> Bytes {
         let mut state = self.state.lock();
         state.was_probed = true;
         if let (Some(link), Ok(vitals)) = (state.links.get_mut(&from), codec::decode(payload)) {
@@ -194,7 +199,7 @@ impl HealthProber {
     pub(in crate::node) async fn run(self: Arc<HealthProber>) {
         let (mut rng, mut probes) = (self.runtime.rng(PAUSE_RANDOM_STREAM), FuturesUnordered::new());
         loop {
-            let pause = Duration::from_millis(rng.random_range(PAUSE_MS));
+            let pause = Duration::from_millis(rng.random_range(PROBE_ROUND_PAUSE_MS));
             let due = self.runtime.now() + pause;
             let probing = async {
                 while probes.next().await.is_some() {}
@@ -202,30 +207,30 @@ impl HealthProber {
             };
             self.runtime.timeout(pause, probing).await;
             if self.store.version().has(Feature::Health) || self.state.lock().was_probed {
-                probes.extend(self.round(due).into_iter().map(|peer| self.probe(peer)));
+                probes.extend(self.begin_probe_round(due).into_iter().map(|peer| self.probe(peer)));
             }
         }
     }
 
     /// Takes this node's samples, renews the diagnosis, and returns the peers to probe.
-    fn round(&self, due: Instant) -> Vec<NodeId> {
+    fn begin_probe_round(&self, due: Instant) -> Vec<NodeId> {
         let (now, known) = (self.runtime.now(), self.relay.direct().reachable());
         let state = &mut *self.state.lock();
         let mut former = std::mem::take(&mut state.links);
         let link = |(PeerId(id), _)| (NodeId(id), former.remove(&NodeId(id)).unwrap_or_default());
         state.links = known.into_iter().map(link).collect();
-        self.measure(state, now.saturating_duration_since(due), now);
+        self.refresh_own_report(state, now.saturating_duration_since(due), now);
         state.diagnosis = Arc::new(state.history.diagnose(&reports(&state.links, (self.node, &state.own), now), now));
-        state.own.accused = state.diagnosis.sick();
+        state.own.accused = state.diagnosis.sick_nodes();
         self.set_routes(state, now);
-        state.due(self.node, now)
+        state.peers_due_for_probe(self.node, now)
     }
 
     /// Renews this node's own report in a round that has begun late by `pause`.
-    fn measure(&self, state: &mut State, pause: Duration, now: Instant) {
+    fn refresh_own_report(&self, state: &mut ProberState, pause: Duration, now: Instant) {
         state.pauses.add(now, pause);
         // The store has stood still with the whole process, which is not the fault of its disk.
-        let (synced, hang) = (self.store.syncs(), self.store.check_hang(now.into_std()).saturating_sub(pause));
+        let (synced, hang) = (self.store.sync_latencies(), self.store.check_hang(now.into_std()).saturating_sub(pause));
         let lately = synced.since(&std::mem::replace(&mut state.synced, synced.clone()));
         let mean = u32::try_from(lately.count()).ok().and_then(|count| lately.sum().checked_div(count));
         if let Some(mean) = mean {
@@ -237,13 +242,13 @@ impl HealthProber {
             fsync: state.fsyncs.value(now),
             hang,
             silent: state.links.iter().filter(|(_, link)| link.is_silent).map(|(peer, _)| *peer).collect(),
-            late: late.filter(|(_, lateness)| *lateness >= LONG_PAUSE).collect(),
+            late: late.filter(|(_, lateness)| *lateness >= LONG_PAUSE_THRESHOLD).collect(),
             accused: BTreeSet::new(),
         };
     }
 
-    fn set_routes(&self, state: &State, now: Instant) {
-        let route = |(peer, link): (&NodeId, &Link)| {
+    fn set_routes(&self, state: &ProberState, now: Instant) {
+        let route = |(peer, link): (&NodeId, &PeerLinkHealth)| {
             let is_closed = state.diagnosis.is_hung(*peer) || state.diagnosis.is_hung(self.node);
             let route = match link.detour.filter(|third| state.can_relay(*third, *peer, now)) {
                 _ if is_closed && !planted("hung-node-reached") => PeerRoute::Closed,
@@ -256,29 +261,29 @@ impl HealthProber {
     }
 
     async fn probe(&self, peer: NodeId) {
-        let answer = self.ask(peer).await;
+        let answer = self.send_probe(peer).await;
         let distance = self.relay.direct().shortest_round_trip(PeerId(peer.0));
         let (now, state) = (self.runtime.now(), &mut *self.state.lock());
         let Some(link) = state.links.get_mut(&peer) else { return };
         let before = (link.detour, link.is_silent);
-        link.note(answer, distance.unwrap_or(Duration::MAX), now);
+        link.record_probe(answer, distance.unwrap_or(Duration::MAX), now);
         if before != (link.detour, link.is_silent) {
             self.set_routes(state, now);
         }
     }
 
-    async fn ask(&self, peer: NodeId) -> Answer {
+    async fn send_probe(&self, peer: NodeId) -> ProbeOutcome {
         let (to, began, transport) = (PeerId(peer.0), self.runtime.now(), self.relay.direct());
-        let message = Message { kind: PROBE, payload: codec::encode(&self.state.lock().own).into() };
-        let timeout = DIRECT_TIMEOUT + 2 * transport.round_trip(to).unwrap_or_default();
+        let message = Message { kind: MSG_HEALTH_PROBE, payload: codec::encode(&self.state.lock().own).into() };
+        let timeout = DIRECT_PROBE_TIMEOUT + 2 * transport.round_trip(to).unwrap_or_default();
         let mut direct = pin!(async {
             let vitals = codec::decode(&transport.call(to, message.clone(), PROBE_TIMEOUT).await.ok()?).ok()?;
-            Some(Answer::Direct(vitals, self.runtime.now() - began))
+            Some(ProbeOutcome::Direct(vitals, self.runtime.now() - began))
         });
         let relayed = async {
-            let third = self.third_node(peer)?;
+            let third = self.choose_relay_node(peer)?;
             let answer = self.relay.call_via(PeerId(third.0), to, message.clone(), PROBE_TIMEOUT).await.ok()?;
-            Some(Answer::Relayed(codec::decode(&answer).ok()?, third))
+            Some(ProbeOutcome::Relayed(codec::decode(&answer).ok()?, third))
         };
         let answer = match self.runtime.timeout(timeout, &mut direct).await {
             Some(Some(answer)) => Some(answer),
@@ -290,11 +295,11 @@ impl HealthProber {
                 Either::Right((relayed, direct)) => self.runtime.timeout(timeout, direct).await.flatten().or(relayed),
             },
         };
-        answer.unwrap_or(Answer::None)
+        answer.unwrap_or(ProbeOutcome::None)
     }
 
     /// The node through which to try a peer: the present one, or else the best. After a failure, others get their turn.
-    fn third_node(&self, peer: NodeId) -> Option<NodeId> {
+    fn choose_relay_node(&self, peer: NodeId) -> Option<NodeId> {
         let (state, now) = (self.state.lock(), self.runtime.now());
         let (link, sick) = (state.links.get(&peer)?, &state.own.accused);
         let mut thirds = Vec::from_iter(state.links.keys().copied().filter(|it| state.can_relay(*it, peer, now)));

@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 /// From this length on, a pause of the process or a late answer may be a symptom.
-pub(super) const LONG_PAUSE: Duration = Duration::from_millis(20);
+pub(super) const LONG_PAUSE_THRESHOLD: Duration = Duration::from_millis(20);
 /// From this length on, an fsync may be a symptom.
-pub(super) const SLOW_FSYNC: Duration = Duration::from_millis(100);
+pub(super) const SLOW_FSYNC_THRESHOLD: Duration = Duration::from_millis(100);
 
 /// From this length on, two pauses are a symptom. Each takes so long that a window would never have more of them.
 pub(super) const STALL_THRESHOLD: Duration = Duration::from_secs(1);
@@ -17,7 +17,7 @@ pub(super) const STALL_THRESHOLD: Duration = Duration::from_secs(1);
 /// A window keeps this many samples.
 const WINDOW_SAMPLES: usize = 8;
 /// This many samples of a window must reach a value for it to count, so that a single stall is no sickness.
-const MIN_REPEATS: usize = 3;
+const MIN_CONFIRMING_SAMPLES: usize = 3;
 /// A sample counts for this long. An idle disk gives no newer ones.
 const SAMPLE_TTL: Duration = Duration::from_secs(15);
 /// The time within which a second stop counts, and for which it then does.
@@ -43,7 +43,7 @@ pub(super) struct HealthReport {
 impl HealthReport {
     /// Whether the node may be sick, if its peers are better off.
     pub(super) fn has_symptoms(&self) -> bool {
-        self.pause >= LONG_PAUSE || self.fsync.unwrap_or_default().max(self.hang) >= SLOW_FSYNC
+        self.pause >= LONG_PAUSE_THRESHOLD || self.fsync.unwrap_or_default().max(self.hang) >= SLOW_FSYNC_THRESHOLD
     }
 }
 
@@ -59,13 +59,13 @@ impl SampleWindow {
         self.0.push_back((now, sample));
     }
 
-    /// The greatest value that [`MIN_REPEATS`] samples reach, one of them in the newer half of the window.
+    /// The greatest value that [`MIN_CONFIRMING_SAMPLES`] samples reach, one of them in the newer half of the window.
     pub(super) fn value(&self, now: Instant) -> Option<Duration> {
         let recent = self.0.iter().rev().take_while(|(taken, _)| now < *taken + SAMPLE_TTL);
         let mut samples: Vec<Duration> = recent.map(|(_, sample)| *sample).collect();
         let lately = samples.iter().take(WINDOW_SAMPLES / 2).max().copied();
         samples.sort_unstable();
-        samples.iter().rev().nth(MIN_REPEATS - 1).copied().min(lately)
+        samples.iter().rev().nth(MIN_CONFIRMING_SAMPLES - 1).copied().min(lately)
     }
 }
 

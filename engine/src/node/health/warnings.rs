@@ -2,9 +2,9 @@
 
 use crate::error::Result;
 use crate::node::NodeInner;
-use crate::node::membership::records::FormerAuthority;
-use crate::node::upkeep::space::FreeSpace;
-use quorate_exec::backup::records::reading;
+use crate::node::membership::records::FormerCaCertificate;
+use crate::node::upkeep::space::FreeSpaceLevel;
+use quorate_exec::backup::records::begin_read_only;
 use quorate_exec::cluster::ClusterWarning;
 use quorate_exec::subscription::SubscriptionStatus;
 use quorate_net::runtime::Instant;
@@ -14,22 +14,22 @@ use std::time::Duration;
 
 const DAY_US: u64 = 86_400_000_000;
 /// How long before the former `ca.crt` expires the warning begins.
-const NOTICE_US: u64 = 365 * DAY_US;
+const WARN_BEFORE_EXPIRY_US: u64 = 365 * DAY_US;
 /// How long the warning stays after that expiry, to explain why clients fail.
-const AFTERMATH_US: u64 = 90 * DAY_US;
+const WARN_AFTER_EXPIRY_US: u64 = 90 * DAY_US;
 /// Members dial an absent one about once a second, so after this silence they have stopped.
-const DIALS_END: Duration = Duration::from_secs(10);
+const FOREIGN_DIAL_TTL: Duration = Duration::from_secs(10);
 
 /// The last dial by a node of another cluster.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::node) struct ForeignDial {
+pub(in crate::node) struct ForeignClusterDial {
     pub(in crate::node) from: SocketAddr,
     pub(in crate::node) at: Instant,
 }
 
-impl ForeignDial {
-    pub(in crate::node) fn still_dials(&self, now: Instant) -> bool {
-        now.saturating_duration_since(self.at) < DIALS_END
+impl ForeignClusterDial {
+    pub(in crate::node) fn is_recent(&self, now: Instant) -> bool {
+        now.saturating_duration_since(self.at) < FOREIGN_DIAL_TTL
     }
 
     pub(in crate::node) fn message(&self) -> String {
@@ -42,11 +42,11 @@ impl ForeignDial {
 }
 
 /// The warning for clients that still have the authority's certificate from before its renewal.
-fn of_former_authority(former: FormerAuthority, wall: u64) -> Option<String> {
+fn former_authority_warning(former: FormerCaCertificate, wall: u64) -> Option<String> {
     // A cluster that was off for long renews only after the expiry.
-    let until = former.not_after.max(former.replaced_at).saturating_add(AFTERMATH_US);
+    let until = former.not_after.max(former.replaced_at).saturating_add(WARN_AFTER_EXPIRY_US);
     let when = match former.not_after.checked_sub(wall) {
-        Some(left) if left <= NOTICE_US => format!("ends in {} days", left / DAY_US),
+        Some(left) if left <= WARN_BEFORE_EXPIRY_US => format!("ends in {} days", left / DAY_US),
         None if wall < until => "has ended".to_owned(),
         _ => return None,
     };
@@ -58,29 +58,32 @@ fn of_former_authority(former: FormerAuthority, wall: u64) -> Option<String> {
 
 impl NodeInner {
     pub(super) async fn find_warnings(&self) -> Result<Vec<ClusterWarning>> {
-        let mut warnings = self.warnings_of_health();
-        warnings.extend(self.warnings_of_holds().await?);
-        warnings.extend(self.warnings_of_subscriptions().await?);
-        warnings.extend(self.warning_of_held_upgrade().await?);
+        let mut warnings = self.health_warnings();
+        warnings.extend(self.gc_hold_warnings().await?);
+        warnings.extend(self.subscription_warnings().await?);
+        warnings.extend(self.held_upgrade_warning().await?);
         if self.running.transport.is_none() {
             return Ok(warnings);
         }
-        let stranger = self.stranger.borrow().filter(|last| last.still_dials(self.runtime.now()));
+        let stranger = self.stranger.borrow().filter(|last| last.is_recent(self.runtime.now()));
         let former = self.membership.former_authority().await?;
         let all = [
             ("other_cluster", stranger.map(|last| last.message())),
             ("passwords", self.password_warning().await?),
-            ("certificate", former.and_then(|former| of_former_authority(former, self.runtime.wall()))),
+            (
+                "certificate",
+                former.and_then(|former| former_authority_warning(former, self.runtime.wall_clock_micros())),
+            ),
         ];
         warnings.extend(all.into_iter().filter_map(|(kind, message)| Some(ClusterWarning { kind, message: message? })));
         Ok(warnings)
     }
 
-    async fn warnings_of_subscriptions(&self) -> Result<Vec<ClusterWarning>> {
-        let now = self.runtime.wall();
-        let all = SubscriptionStatus::all(&mut reading(&self.running.client).await?, now).await?;
+    async fn subscription_warnings(&self) -> Result<Vec<ClusterWarning>> {
+        let now = self.runtime.wall_clock_micros();
+        let all = SubscriptionStatus::read_all(&mut begin_read_only(&self.running.client).await?, now).await?;
         let warning = |status: &SubscriptionStatus| {
-            let (name, error) = (&status.subscription.name, status.alert(now)?.headline());
+            let (name, error) = (&status.subscription.name, status.alert(now)?.redacted_summary());
             let state = if status.subscription.job.is_some() { "keeps failing" } else { "has stopped" };
             let message = format!(
                 "subscription \"{name}\" {state}, and its slot fills the disk of the source: {error}. See quorate.subscriptions"
@@ -90,15 +93,19 @@ impl NodeInner {
         Ok(all.iter().filter_map(warning).collect())
     }
 
-    async fn warnings_of_holds(&self) -> Result<Vec<ClusterWarning>> {
+    async fn gc_hold_warnings(&self) -> Result<Vec<ClusterWarning>> {
         let (client, mut warnings) = (&self.running.client, Vec::new());
-        for hold in holds::list(&mut reading(client).await?).await?.iter().filter(|hold| hold.lost) {
+        for hold in holds::list(&mut begin_read_only(client).await?).await?.iter().filter(|hold| hold.lost) {
             let Some((kind @ ("cursor" | "slot"), name)) = hold.name.split_once(':') else { continue };
             let message =
                 format!("{kind} \"{name}\" has lost its history; drop it, and let its reader copy the tables again");
             warnings.push(ClusterWarning { kind: "cursor", message });
         }
-        let binding = if self.room() == FreeSpace::Enough { Vec::new() } else { client.binding_holds().await? };
+        let binding = if self.free_space_level() == FreeSpaceLevel::Enough {
+            Vec::new()
+        } else {
+            client.limiting_holds().await?
+        };
         warnings.extend(binding.iter().map(|hold| {
             let (node, holder) = (self.id.0, hold.name.replacen(':', " ", 1));
             let message = format!(
@@ -118,8 +125,8 @@ mod tests {
     #[test]
     fn the_former_authority_is_warned_of_around_its_end() {
         let told = |replaced: u64, day: u64| {
-            let former = FormerAuthority { not_after: 3_650 * DAY_US, replaced_at: replaced * DAY_US };
-            let text = of_former_authority(former, day * DAY_US).unwrap_or_default();
+            let former = FormerCaCertificate { not_after: 3_650 * DAY_US, replaced_at: replaced * DAY_US };
+            let text = former_authority_warning(former, day * DAY_US).unwrap_or_default();
             text.split_once("former one ").and_then(|(_, rest)| Some(rest.split_once('.')?.0.to_owned()))
         };
         assert_eq!(told(1_825, 3_284), None);

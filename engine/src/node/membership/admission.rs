@@ -6,10 +6,10 @@ use super::records::{self, TokenRecord};
 use super::{MAX_ATTEMPTS, Membership, authority, enrol, identity_error, read, scan, version};
 use crate::error::{Error, Result};
 use async_trait::async_trait;
-use quorate_exec::cluster::no_authority;
+use quorate_exec::cluster::not_cluster_node_error;
 use quorate_net::identity::ClusterId;
 use quorate_net::join::{JoinHandler, JoinReply, JoinRequest};
-use quorate_net::secret::SecretAcceptor;
+use quorate_net::secret::SharedSecretAcceptor;
 use quorate_net::token::{JoinToken, secret_hash};
 use quorate_storage::NodeId;
 use quorate_txn::TxnOptions;
@@ -31,13 +31,13 @@ pub struct TokenStatus {
 impl Membership {
     /// Makes a token with which one node can join through `addresses`.
     pub(crate) async fn create_token(&self, addresses: Vec<String>) -> Result<JoinToken> {
-        let cluster = self.cluster().await?.ok_or_else(no_authority)?;
+        let cluster = self.cluster_record().await?.ok_or_else(not_cluster_node_error)?;
         let authority = authority(&cluster)?;
-        let pin = authority.pin().map_err(identity_error)?;
+        let pin = authority.public_key_pin().map_err(identity_error)?;
         let token = JoinToken::draw(addresses, pin, &self.runtime);
         let record = TokenRecord {
             secret_hash: token.secret_hash(),
-            expires_at: self.runtime.wall() + TOKEN_TTL_MICROS,
+            expires_at: self.runtime.wall_clock_micros() + TOKEN_TTL_MICROS,
             used_by: None,
             revoked: false,
         };
@@ -50,7 +50,7 @@ impl Membership {
 
     /// All tokens ever made, by id.
     pub(crate) async fn tokens(&self) -> Result<Vec<TokenStatus>> {
-        let now = self.runtime.wall();
+        let now = self.runtime.wall_clock_micros();
         transaction!(self, |txn| {
             let rows = scan(txn, records::tokens_span()).await?;
             let prefix = records::token_key(&[]).len();
@@ -80,7 +80,7 @@ impl Membership {
     /// Uses up the token and gives the joiner its node id, or says why not. `known` is the newest version that its
     /// release knows.
     async fn admit(&self, request: &JoinRequest, known: u16) -> Result<std::result::Result<NodeId, String>> {
-        let now = self.runtime.wall();
+        let now = self.runtime.wall_clock_micros();
         transaction!(self, |txn| {
             let key = records::token_key(&request.token_id);
             let Some(mut token) = read::<TokenRecord>(txn, &key, "token").await? else {
@@ -94,8 +94,9 @@ impl Membership {
             if state != "valid" {
                 return Ok(Err(format!("this token is {state}")));
             }
-            let agreed = read(txn, &records::version_key(), "version").await?.unwrap_or(version::FIRST);
-            if known.max(version::FIRST.required) < agreed.required {
+            let agreed =
+                read(txn, &records::version_key(), "version").await?.unwrap_or(version::INITIAL_VERSION_RECORD);
+            if known.max(version::INITIAL_VERSION_RECORD.required) < agreed.required {
                 let required = agreed.required;
                 return Ok(Err(format!(
                     "the cluster has come to version {required}, which the release of this node does not know; start it \
@@ -112,13 +113,13 @@ impl Membership {
         })
     }
 
-    async fn welcome(&self, request: &JoinRequest, known: u16) -> std::result::Result<JoinReply, String> {
+    async fn handle_join_request(&self, request: &JoinRequest, known: u16) -> std::result::Result<JoinReply, String> {
         let node = self.admit(request, known).await.map_err(|error| error.message().to_owned())??;
         let text = |error: Error| error.message().to_owned();
-        let cluster = self.cluster().await.map_err(text)?.ok_or("this cluster has no authority")?;
+        let cluster = self.cluster_record().await.map_err(text)?.ok_or("this cluster has no authority")?;
         let certificate_pem = authority(&cluster)
             .map_err(text)?
-            .sign(&request.csr_der, node.0, self.runtime.wall())
+            .sign(&request.csr_der, node.0, self.runtime.wall_clock_micros())
             .map_err(|error| error.to_string())?;
         let nodes = self.nodes().await.map_err(text)?;
         Ok(JoinReply {
@@ -139,7 +140,7 @@ impl Membership {
 #[async_trait]
 impl JoinHandler for Membership {
     async fn on_join(&self, request: JoinRequest, known: u16) -> std::result::Result<JoinReply, String> {
-        let reply = self.welcome(&request, known).await;
+        let reply = self.handle_join_request(&request, known).await;
         match &reply {
             Ok(reply) => tracing::info!(node = reply.node, "admitted a node"),
             Err(reason) => tracing::warn!(%reason, "refused a node that wants to join"),
@@ -151,7 +152,7 @@ impl JoinHandler for Membership {
         self.client.version().required()
     }
 
-    fn reception(&self) -> Option<&SecretAcceptor> {
+    fn reception(&self) -> Option<&SharedSecretAcceptor> {
         self.reception.get()
     }
 }

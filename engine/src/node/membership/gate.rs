@@ -26,57 +26,62 @@ use parking_lot::Mutex;
 use quorate_net::{Message, PeerId, RelayTransport, Transport};
 use quorate_storage::mutation::planted;
 use quorate_storage::store::messages::envelope::{self, PositionExchange};
-use quorate_storage::store::{BootHistory, LogPosition, LogPositions, PositionCheck, RaftMessage, StoreEvent, Urgency};
+use quorate_storage::store::{
+    BootHistory, LogPosition, LogPositions, PositionCheck, RaftMessage, SendPriority, StoreEvent,
+};
 use quorate_storage::{ClusterVersion, Error, Feature, NodeId, StoreHandle, codec};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// Kind of a one-way message with a [`PositionExchange`] and Raft messages. Known since `Feature::LogPositions`.
-pub(super) const MARKED_RAFT: u16 = 0x0107;
-/// Like [`MARKED_RAFT`], at the highest and at the lowest priority. Known since `Feature::Priorities`.
-pub(in crate::node) const CONTROL_RAFT: u16 = 0x0109;
-pub(in crate::node) const BULK_RAFT: u16 = 0x010a;
+pub(super) const MSG_RAFT_WITH_POSITIONS: u16 = 0x0107;
+/// Like [`MSG_RAFT_WITH_POSITIONS`], at the highest and at the lowest priority. Known since `Feature::Priorities`.
+pub(in crate::node) const MSG_RAFT_HIGH_PRIORITY: u16 = 0x0109;
+pub(in crate::node) const MSG_RAFT_LOW_PRIORITY: u16 = 0x010a;
 /// Kind of a call with a [`PositionExchange`]; answered by a [`PositionCheck`] and a greeting. Known since `Feature::LogPositions`.
-pub(in crate::node) const GREET: u16 = 0x0108;
+pub(in crate::node) const MSG_POSITION_GREETING: u16 = 0x0108;
 
 /// How long a node that starts waits for members that do not answer.
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(3);
 /// How often connected nodes greet each other, and how long an answer may take.
-const GREETING_TIMES: Duration = Duration::from_secs(1);
+const GREETING_INTERVAL_AND_TIMEOUT: Duration = Duration::from_secs(1);
 /// The least time between two greetings of one node.
 const MIN_GREETING_INTERVAL: Duration = Duration::from_millis(20);
 /// The time within which a connected peer greets and is answered: one greeting of its may have to time out, then the next
 /// becomes due, and then that one travels.
-const GREETING_WINDOW: Duration = GREETING_TIMES.saturating_mul(3);
+const GREETING_WINDOW: Duration = GREETING_INTERVAL_AND_TIMEOUT.saturating_mul(3);
 
 /// The envelope of these messages for a node.
-pub(in crate::node) fn envelope(
+pub(in crate::node) fn encode_raft_envelope(
     to: NodeId,
-    urgency: Urgency,
+    urgency: SendPriority,
     messages: &[RaftMessage],
     positions: &LogPositions,
     version: &ClusterVersion,
 ) -> Message {
-    let greeting = PositionExchange::to(to, positions);
-    if greeting.is_understood(version) {
+    let greeting = PositionExchange::for_node(to, positions);
+    if greeting.is_supported_by_receiver(version) {
         let kind = match urgency {
-            Urgency::Control => CONTROL_RAFT,
-            Urgency::Ordinary => MARKED_RAFT,
-            Urgency::Bulk => BULK_RAFT,
+            SendPriority::Control => MSG_RAFT_HIGH_PRIORITY,
+            SendPriority::Ordinary => MSG_RAFT_WITH_POSITIONS,
+            SendPriority::Bulk => MSG_RAFT_LOW_PRIORITY,
         };
-        Message { kind, payload: envelope::encode_marked(greeting, messages).into() }
+        Message { kind, payload: envelope::encode_with_positions(greeting, messages).into() }
     } else {
-        Message { kind: RAFT, payload: envelope::encode_unmarked(messages).into() }
+        Message { kind: RAFT, payload: envelope::encode_without_positions(messages).into() }
     }
 }
 
 fn open(envelope: &Message) -> Option<Result<(PositionExchange, Vec<RaftMessage>), Error>> {
     match envelope.kind {
-        MARKED_RAFT | CONTROL_RAFT | BULK_RAFT => Some(envelope::decode_marked(&envelope.payload)),
-        RAFT => {
-            Some(envelope::decode_unmarked(&envelope.payload).map(|messages| (PositionExchange::default(), messages)))
+        MSG_RAFT_WITH_POSITIONS | MSG_RAFT_HIGH_PRIORITY | MSG_RAFT_LOW_PRIORITY => {
+            Some(envelope::decode_with_positions(&envelope.payload))
         }
+        RAFT => Some(
+            envelope::decode_without_positions(&envelope.payload)
+                .map(|messages| (PositionExchange::default(), messages)),
+        ),
         _ => None,
     }
 }
@@ -103,11 +108,11 @@ pub(in crate::node) struct RaftTrafficGate {
     /// Set if this node is only a gateway.
     pub(in crate::node) forgotten: Option<DataLoss>,
     /// Held for moments only.
-    peers: Mutex<Peers>,
+    peers: Mutex<PeerGateStates>,
 }
 
 #[derive(Default)]
-struct Peers {
+struct PeerGateStates {
     /// The members whose answers the store is held for.
     awaited: BTreeSet<NodeId>,
     /// The nodes with a greeting in flight.
@@ -127,13 +132,13 @@ impl RaftTrafficGate {
     ) -> Arc<RaftTrafficGate> {
         let waits = forgotten.is_none() && store.version().has(Feature::LogPositions) && !planted("vote-before-mark");
         let awaited: BTreeSet<NodeId> = members.filter(|_| waits).collect();
-        store.positions().hold(!awaited.is_empty());
+        store.positions().set_raft_suspended(!awaited.is_empty());
         Arc::new(RaftTrafficGate {
             store,
             transport,
             tasks,
             forgotten,
-            peers: Mutex::new(Peers { awaited, ..Peers::default() }),
+            peers: Mutex::new(PeerGateStates { awaited, ..PeerGateStates::default() }),
         })
     }
 
@@ -141,28 +146,28 @@ impl RaftTrafficGate {
     pub(in crate::node) async fn run(self: Arc<RaftTrafficGate>) {
         let runtime = self.tasks.runtime();
         let until = runtime.now() + STARTUP_TIMEOUT;
-        while self.store.positions().is_held() && runtime.now() < until {
+        while self.store.positions().is_raft_suspended() && runtime.now() < until {
             let awaited = self.peers.lock().awaited.clone();
             awaited.into_iter().for_each(|node| self.greet(node));
             runtime.sleep(MIN_GREETING_INTERVAL / 4).await;
         }
-        self.release();
+        self.release_store_hold();
         loop {
             let connected = self.transport.reachable().into_iter().filter(|(_, is_connected)| *is_connected);
             connected.for_each(|(peer, _)| self.greet(NodeId(peer.0)));
-            runtime.sleep(GREETING_TIMES).await;
+            runtime.sleep(GREETING_INTERVAL_AND_TIMEOUT).await;
         }
     }
 
     /// Keeps a node that has diverged from ending before an old copy has greeted it: only the answer tells the copy what it is.
-    pub(in crate::node) async fn linger(&self) {
+    pub(in crate::node) async fn wait_for_peer_greetings(&self) {
         if matches!(self.store.failure(), Some(Error::Diverged(_))) {
             self.tasks.runtime().sleep(GREETING_WINDOW).await;
         }
     }
 
     /// Whether a node has said that it has forgotten.
-    pub(in crate::node) fn has_forgotten(&self, node: NodeId) -> bool {
+    pub(in crate::node) fn has_reported_data_loss(&self, node: NodeId) -> bool {
         self.peers.lock().forgetful.contains(&node)
     }
 
@@ -172,7 +177,7 @@ impl RaftTrafficGate {
             None => tracing::warn!(%from, kind = envelope.kind, "dropped a message of an unknown kind"),
             Some(Err(error)) => tracing::warn!(%from, %error, "dropped a Raft envelope that cannot be read"),
             Some(Ok((greeting, messages))) => {
-                let passes = self.admits(from, greeting) && !self.store.positions().is_held();
+                let passes = self.should_admit_traffic(from, greeting) && !self.store.positions().is_raft_suspended();
                 if passes && !self.store.try_send(StoreEvent::Messages { from, messages }) {
                     tracing::trace!(%from, "dropped a Raft envelope: the store is behind");
                 }
@@ -181,18 +186,18 @@ impl RaftTrafficGate {
     }
 
     /// Answers a greeting; `None` if it cannot be read, or until this boot is durable.
-    pub(in crate::node) fn answer(self: &Arc<RaftTrafficGate>, from: NodeId, payload: &[u8]) -> Option<Bytes> {
+    pub(in crate::node) fn answer_greeting(self: &Arc<RaftTrafficGate>, from: NodeId, payload: &[u8]) -> Option<Bytes> {
         let theirs: PositionExchange = codec::decode(payload).ok()?;
-        let ours = PositionExchange::to(from, self.store.positions());
+        let ours = PositionExchange::for_node(from, self.store.positions());
         if ours.own.is_none() && self.forgotten.is_none() {
             return None;
         }
-        self.admits(from, theirs);
-        Some(codec::encode(&(self.find(theirs), ours)).into())
+        self.should_admit_traffic(from, theirs);
+        Some(codec::encode(&(self.check_own_position(theirs), ours)).into())
     }
 
     /// Looks for the position that a peer remembers of this node.
-    fn find(&self, theirs: PositionExchange) -> PositionCheck {
+    fn check_own_position(&self, theirs: PositionExchange) -> PositionCheck {
         match (theirs.yours, &self.forgotten) {
             (None, _) => PositionCheck::Found,
             (Some(position), Some(forgotten)) => forgotten.history.find(position),
@@ -202,42 +207,51 @@ impl RaftTrafficGate {
 
     /// Whether both logs are known to hold everything up to the log positions that they have sent. A sender of another boot is
     /// greeted first; if this log lacks something, the store stops.
-    fn admits(self: &Arc<RaftTrafficGate>, from: NodeId, theirs: PositionExchange) -> bool {
+    fn should_admit_traffic(self: &Arc<RaftTrafficGate>, from: NodeId, theirs: PositionExchange) -> bool {
         let positions = self.store.positions();
         if self.forgotten.is_some() {
             return false;
         }
-        if !theirs.own.map_or_else(|| positions.of(from).is_none(), |position| positions.hear(from, position)) {
+        if !theirs
+            .own
+            .map_or_else(|| positions.of(from).is_none(), |position| positions.record_position(from, position))
+        {
             self.greet(from);
             return false;
         }
-        let is_whole = self.find(theirs) == PositionCheck::Found;
+        let is_whole = self.check_own_position(theirs) == PositionCheck::Found;
         if !is_whole {
-            self.stop(found_by(from));
+            self.stop(stale_directory_error(from));
         }
         is_whole
     }
 
     fn greet(self: &Arc<RaftTrafficGate>, node: NodeId) {
-        let greeting = PositionExchange::to(node, self.store.positions());
-        if !greeting.is_understood(self.store.version()) || !self.peers.lock().greeted.insert(node) {
+        let greeting = PositionExchange::for_node(node, self.store.positions());
+        if !greeting.is_supported_by_receiver(self.store.version()) || !self.peers.lock().greeted.insert(node) {
             return;
         }
         let gate = self.clone();
         self.tasks.spawn(async move {
-            let message = Message { kind: GREET, payload: codec::encode(&greeting).into() };
-            let answer = gate.transport.call(PeerId(node.0), message, GREETING_TIMES).await.ok();
+            let message = Message { kind: MSG_POSITION_GREETING, payload: codec::encode(&greeting).into() };
+            let answer = gate.transport.call(PeerId(node.0), message, GREETING_INTERVAL_AND_TIMEOUT).await.ok();
             if let Some((finding, theirs)) = answer.and_then(|answer| codec::decode(&answer).ok()) {
-                gate.on_answer(node, greeting.yours, finding, theirs);
+                gate.on_greeting_reply(node, greeting.yours, finding, theirs);
             }
             gate.tasks.runtime().sleep(MIN_GREETING_INTERVAL).await;
             gate.peers.lock().greeted.remove(&node);
         });
     }
 
-    fn on_answer(&self, node: NodeId, asked: Option<LogPosition>, finding: PositionCheck, theirs: PositionExchange) {
-        match (finding, self.find(theirs) == PositionCheck::Found) {
-            (PositionCheck::Found, false) => return self.stop(found_by(node)),
+    fn on_greeting_reply(
+        &self,
+        node: NodeId,
+        asked: Option<LogPosition>,
+        finding: PositionCheck,
+        theirs: PositionExchange,
+    ) {
+        match (finding, self.check_own_position(theirs) == PositionCheck::Found) {
+            (PositionCheck::Found, false) => return self.stop(stale_directory_error(node)),
             (PositionCheck::MissingAndVoted, true) if !planted("witness-overwritten") => {
                 let reason = format!("node {} was put back to an earlier state, and has voted since", node.0);
                 return self.stop(Error::Diverged(reason));
@@ -247,19 +261,19 @@ impl RaftTrafficGate {
         let sound = theirs.own.filter(|_| finding == PositionCheck::Found);
         let mut peers = self.peers.lock();
         if let Some(position) = sound {
-            self.store.positions().follow(node, asked, position);
+            self.store.positions().record_new_boot(node, asked, position);
             peers.forgetful.remove(&node);
         } else if peers.forgetful.insert(node) {
             tracing::warn!(node = node.0, "a node has lost data that it had acknowledged, and does not vote any more");
         }
         if peers.awaited.remove(&node) && peers.awaited.is_empty() {
             drop(peers);
-            self.release();
+            self.release_store_hold();
         }
     }
 
-    fn release(&self) {
-        self.store.positions().hold(false);
+    fn release_store_hold(&self) {
+        self.store.positions().set_raft_suspended(false);
         self.store.try_send(StoreEvent::Applied);
     }
 
@@ -270,6 +284,6 @@ impl RaftTrafficGate {
     }
 }
 
-fn found_by(node: NodeId) -> Error {
+fn stale_directory_error(node: NodeId) -> Error {
     Error::Forgotten(format!("node {} has seen a later state of its directory", node.0))
 }

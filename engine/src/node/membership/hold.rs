@@ -15,14 +15,14 @@
 //! Invariant: once a member has announced a hold, only finalizing or that member's removal lets the version rise.
 
 use super::records::{self, VersionRecord};
-use super::{MAX_ATTEMPTS, Membership, members, read, roster, version};
+use super::{MAX_ATTEMPTS, Membership, members, read, read_membership, version};
 use crate::error::{Error, Result, SqlState};
 use crate::node::NodeInner;
-use crate::node::dispatch::KNOWN_VERSION;
+use crate::node::dispatch::MSG_MAX_KNOWN_VERSION;
 use futures::future::join_all;
 use quorate_exec::cluster::ClusterWarning;
 use quorate_storage::mutation::planted;
-use quorate_storage::version::OLDEST;
+use quorate_storage::version::OLDEST_VERSION;
 use quorate_storage::{NodeId, codec};
 use quorate_txn::TxnOptions;
 use quorate_txn::timing::UNAVAILABLE_AFTER;
@@ -30,9 +30,9 @@ use std::time::Duration;
 
 /// The name under which `quorate.set_cluster_setting` finalizes. A function of its own could be stored in a view during the
 /// hold, and the previous release would lack it.
-pub(in crate::node) const SETTING: &str = "cluster_version";
+pub(in crate::node) const VERSION_SETTING_NAME: &str = "cluster_version";
 /// The end of the release's name in the row of a holder. The row's encoding is fixed, and older releases show the name too.
-pub(super) const HELD: &str = " (held)";
+pub(super) const HELD_RELEASE_SUFFIX: &str = " (held)";
 /// How long a member may take to name its version.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 /// How often the finalizing node checks whether the version is reached.
@@ -43,22 +43,22 @@ impl NodeInner {
     ///
     /// # Errors
     /// 22023 unless `value` is `newest`; 55000 if a member is down or runs an older release.
-    pub(in crate::node) async fn finalize(&self, value: &str) -> Result<()> {
+    pub(in crate::node) async fn finalize_cluster_version(&self, value: &str) -> Result<()> {
         if !value.eq_ignore_ascii_case("newest") {
-            let message = format!("{SETTING} can only be set to \"newest\", which finalizes an upgrade");
+            let message = format!("{VERSION_SETTING_NAME} can only be set to \"newest\", which finalizes an upgrade");
             return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
         }
         let version = self.running.store.version();
         let asked: Vec<NodeId> = self.membership.nodes().await?.into_iter().map(|node| node.id).collect();
         let asking: Vec<_> = asked.iter().map(|node| self.version_known_to(*node)).collect();
         let known = join_all(asking).await;
-        let newest = known.iter().flatten().copied().fold(version.known(), u16::max);
+        let newest = known.iter().flatten().copied().fold(version.newest_supported(), u16::max);
         if version.reached() >= newest {
             return Ok(());
         }
-        check_ready(&asked, &known, newest)?;
-        self.membership.require(newest, &asked).await?;
-        self.monitor.history.event("setting", format!("the upgrade to cluster version {newest} is finalized"));
+        check_nodes_know_version(&asked, &known, newest)?;
+        self.membership.require_cluster_version(newest, &asked).await?;
+        self.monitor.history.record_event("setting", format!("the upgrade to cluster version {newest} is finalized"));
         let reached = async {
             while version.reached() < newest {
                 self.runtime.sleep(POLL_INTERVAL).await;
@@ -74,26 +74,26 @@ impl NodeInner {
     /// The newest version that the process of a member knows; `None` if it does not answer.
     async fn version_known_to(&self, node: NodeId) -> Option<u16> {
         if node == self.id {
-            return Some(self.running.store.version().known());
+            return Some(self.running.store.version().newest_supported());
         }
         if planted("finalized-by-stale-row") {
             let row = self.membership.releases().await.ok()?.remove(&node)?;
             return Some(row.known);
         }
-        let answer = self.call(node, KNOWN_VERSION, Vec::new(), REQUEST_TIMEOUT).await?;
-        Some(codec::decode::<u16>(&answer).unwrap_or(OLDEST))
+        let answer = self.call(node, MSG_MAX_KNOWN_VERSION, Vec::new(), REQUEST_TIMEOUT).await?;
+        Some(codec::decode::<u16>(&answer).unwrap_or(OLDEST_VERSION))
     }
 
     /// The row of `quorate.warnings` that names the holders, if there are any.
-    pub(in crate::node) async fn warning_of_held_upgrade(&self) -> Result<Option<ClusterWarning>> {
+    pub(in crate::node) async fn held_upgrade_warning(&self) -> Result<Option<ClusterWarning>> {
         let version = self.running.store.version();
-        if version.required() >= version.known() {
+        if version.required() >= version.newest_supported() {
             return Ok(None);
         }
         let (nodes, mut releases) = (self.membership.nodes().await?, self.membership.releases().await?);
         releases.retain(|id, _| nodes.iter().any(|node| node.id == *id));
-        releases.insert(self.id, version::release(version));
-        releases.retain(|_, row| row.release.ends_with(HELD));
+        releases.insert(self.id, version::own_release_record(version));
+        releases.retain(|_, row| row.release.ends_with(HELD_RELEASE_SUFFIX));
         let holders: Vec<String> = releases.keys().map(|id| format!("node {}", id.0)).collect();
         let message = format!(
             "the upgrade is held at cluster version {} by {}, and can be taken back. To make it final: quorate cluster \
@@ -107,13 +107,16 @@ impl NodeInner {
 
 impl Membership {
     /// Makes the cluster require a version that the nodes in `asked` know, unless it has another member by now.
-    async fn require(&self, required: u16, asked: &[NodeId]) -> Result<()> {
+    async fn require_cluster_version(&self, required: u16, asked: &[NodeId]) -> Result<()> {
         transaction!(self, |txn| {
-            let admitted = roster(txn).await?.admitted;
+            let admitted = read_membership(txn).await?.admitted;
             if let Some(joined) = members(admitted).find(|node| !asked.contains(&node.id)) {
-                return Err(refusal(&format!("node {} has just joined", joined.id.0)).with_hint("Try again."));
+                return Err(
+                    finalize_refused_error(&format!("node {} has just joined", joined.id.0)).with_hint("Try again.")
+                );
             }
-            let before = read(txn, &records::version_key(), "version").await?.unwrap_or(version::FIRST);
+            let before =
+                read(txn, &records::version_key(), "version").await?.unwrap_or(version::INITIAL_VERSION_RECORD);
             if before.required < required {
                 txn.put(records::version_key(), records::encode(&VersionRecord { required, ..before }));
             }
@@ -123,7 +126,7 @@ impl Membership {
 }
 
 /// Fails unless each of the nodes has answered that it knows `newest`.
-fn check_ready(nodes: &[NodeId], known: &[Option<u16>], newest: u16) -> Result<()> {
+fn check_nodes_know_version(nodes: &[NodeId], known: &[Option<u16>], newest: u16) -> Result<()> {
     let reasons = nodes.iter().zip(known).filter_map(|(node, known)| match known {
         None => Some(format!("node {} does not answer", node.0)),
         Some(known) => (*known < newest).then(|| format!("node {} runs an older release", node.0)),
@@ -132,10 +135,10 @@ fn check_ready(nodes: &[NodeId], known: &[Option<u16>], newest: u16) -> Result<(
     if reasons.is_empty() {
         return Ok(());
     }
-    Err(refusal(&reasons.join(", "))
+    Err(finalize_refused_error(&reasons.join(", "))
         .with_hint("Start every node with the new release. For one that is lost, see quorate cluster remove."))
 }
 
-fn refusal(reason: &str) -> Error {
+fn finalize_refused_error(reason: &str) -> Error {
     Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, format!("the upgrade cannot be finalized: {reason}"))
 }

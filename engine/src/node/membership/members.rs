@@ -20,14 +20,14 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 /// A node's knowledge of the members. The lock is held for one call.
-pub(crate) struct MemberCache(Mutex<State>);
+pub(crate) struct MemberCache(Mutex<MemberCacheState>);
 
 #[derive(Default)]
-struct State {
+struct MemberCacheState {
     /// The standing of each node, including removed ones.
     standings: BTreeMap<NodeId, MemberLifecycle>,
     localities: BTreeMap<NodeId, Locality>,
-    /// See [`MemberCache::preferred`].
+    /// See [`MemberCache::preferred_locality`].
     preferred: Locality,
     /// Where the other members are dialled; known before the catalog can be read.
     addresses: BTreeMap<NodeId, Vec<SocketAddr>>,
@@ -41,16 +41,20 @@ struct State {
 
 impl Default for MemberCache {
     fn default() -> MemberCache {
-        MemberCache(Mutex::new(State {
+        MemberCache(Mutex::new(MemberCacheState {
             dead_after: ClusterSettings::default().dead_node_timeout(),
-            ..State::default()
+            ..MemberCacheState::default()
         }))
     }
 }
 
 impl MemberCache {
     /// Stores the standings and localities that were read from the catalog.
-    pub(crate) fn learn(&self, standings: BTreeMap<NodeId, MemberLifecycle>, localities: BTreeMap<NodeId, Locality>) {
+    pub(crate) fn update_members(
+        &self,
+        standings: BTreeMap<NodeId, MemberLifecycle>,
+        localities: BTreeMap<NodeId, Locality>,
+    ) {
         let mut state = self.0.lock();
         (state.standings, state.localities) = (standings, localities);
     }
@@ -60,11 +64,11 @@ impl MemberCache {
     }
 
     /// The locality in which leaders belong; the default one includes every node.
-    pub(crate) fn preferred(&self) -> Locality {
+    pub(crate) fn preferred_locality(&self) -> Locality {
         self.0.lock().preferred.clone()
     }
 
-    pub(crate) fn prefer(&self, locality: Locality) {
+    pub(crate) fn set_preferred_locality(&self, locality: Locality) {
         self.0.lock().preferred = locality;
     }
 
@@ -90,19 +94,19 @@ impl MemberCache {
         state.names = names;
     }
 
-    pub(crate) fn found_at(&self, node: NodeId, addresses: Vec<SocketAddr>) {
+    pub(crate) fn set_resolved_addresses(&self, node: NodeId, addresses: Vec<SocketAddr>) {
         self.0.lock().found.insert(node, addresses);
     }
 
     /// The addresses at which to dial a member: those of its name, then the known ones.
-    pub(crate) fn places(&self, node: NodeId) -> Option<Vec<SocketAddr>> {
+    pub(crate) fn dial_addresses(&self, node: NodeId) -> Option<Vec<SocketAddr>> {
         let state = self.0.lock();
         let found = state.found.get(&node).map_or(&[][..], Vec::as_slice);
         Some(found.iter().chain(state.addresses.get(&node)?.iter().filter(|it| !found.contains(it))).copied().collect())
     }
 
     /// Sets after how long a silent node counts as dead.
-    pub(crate) fn replace_after(&self, silence: Duration) {
+    pub(crate) fn set_dead_node_timeout(&self, silence: Duration) {
         self.0.lock().dead_after = silence;
     }
 
@@ -112,8 +116,12 @@ impl MemberCache {
     }
 
     /// Notes which nodes are `connected` at this moment, and returns the states of all.
-    pub(crate) fn observe(&self, connected: &BTreeSet<NodeId>, now: Instant) -> BTreeMap<NodeId, NodeState> {
-        let State { standings, heard, dead_after, .. } = &mut *self.0.lock();
+    pub(crate) fn observe_connections(
+        &self,
+        connected: &BTreeSet<NodeId>,
+        now: Instant,
+    ) -> BTreeMap<NodeId, NodeState> {
+        let MemberCacheState { standings, heard, dead_after, .. } = &mut *self.0.lock();
         heard.extend(connected.iter().map(|node| (*node, now)));
         let state = |(node, standing): (&NodeId, &MemberLifecycle)| {
             let silence = now.saturating_duration_since(*heard.entry(*node).or_insert(now));
@@ -137,7 +145,7 @@ mod tests {
     #[test]
     fn a_node_is_dead_after_its_silence_and_not_before() {
         let (members, node, began) = (MemberCache::default(), NodeId(4), Instant::now());
-        members.replace_after(Duration::from_secs(10));
+        members.set_dead_node_timeout(Duration::from_secs(10));
         for (seconds, standing, is_connected, state) in [
             (0, MemberLifecycle::Stays, false, NodeState::Suspect),
             (9, MemberLifecycle::Stays, true, NodeState::Live),
@@ -147,10 +155,10 @@ mod tests {
             (21, MemberLifecycle::Leaves, true, NodeState::Leaving),
             (99, MemberLifecycle::Removed, false, NodeState::Gone),
         ] {
-            members.learn([(node, standing)].into(), BTreeMap::new());
+            members.update_members([(node, standing)].into(), BTreeMap::new());
             let connected = is_connected.then_some(node).into_iter().collect();
             assert_eq!(
-                members.observe(&connected, began + Duration::from_secs(seconds))[&node],
+                members.observe_connections(&connected, began + Duration::from_secs(seconds))[&node],
                 state,
                 "at {seconds} s"
             );

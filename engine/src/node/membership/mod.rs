@@ -30,17 +30,17 @@ pub(super) mod recover;
 pub(super) mod rejoin;
 pub(super) mod version;
 
-use super::placement::{Locality, voters_among};
+use super::placement::{Locality, voter_count_for};
 use super::settings::ClusterSettingValues;
 use crate::error::{Error, Result, SqlState};
 use bytes::Bytes;
-use quorate_exec::cluster::no_authority;
+use quorate_exec::cluster::not_cluster_node_error;
 use quorate_net::identity::{ClusterAuthority, ClusterId, Identity, NodeKey, ServerCertificate};
 use quorate_net::runtime::Runtime;
-use quorate_net::secret::SecretAcceptor;
+use quorate_net::secret::SharedSecretAcceptor;
 use quorate_storage::NodeId;
 use quorate_txn::{Client, Scan, Transaction, TxnOptions};
-use records::{ClusterRecord, FormerAuthority, MemberLifecycle, NodeRecord, ReleaseRecord, VersionRecord};
+use records::{ClusterRecord, FormerCaCertificate, MemberLifecycle, NodeRecord, ReleaseRecord, VersionRecord};
 use rejoin::PemCertificate;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, OnceLock};
@@ -87,12 +87,12 @@ pub(crate) struct Membership {
     client: Client,
     runtime: Runtime,
     /// Set at the end of a start with a shared secret.
-    reception: Arc<OnceLock<SecretAcceptor>>,
+    reception: Arc<OnceLock<SharedSecretAcceptor>>,
 }
 
 /// The members and settings, which every node reads periodically.
 #[derive(Default)]
-pub(crate) struct Roster {
+pub(crate) struct MembershipSnapshot {
     /// All nodes that were ever admitted, by id, with their standing.
     pub(crate) admitted: Vec<(NodeRecord, MemberLifecycle)>,
     pub(crate) localities: BTreeMap<NodeId, Locality>,
@@ -107,14 +107,14 @@ impl Membership {
 
     /// Writes the first rows of a new cluster: its authority and its version, if nodes have to show certificates, and its
     /// first node.
-    pub(crate) async fn found(&self, cluster: Option<&ClusterRecord>, first: &NodeRecord) -> Result<()> {
+    pub(crate) async fn found_cluster(&self, cluster: Option<&ClusterRecord>, first: &NodeRecord) -> Result<()> {
         let version = self.client.version();
         let agreed = VersionRecord { required: version.required(), reached: version.reached() };
         transaction!(self, |txn| {
             if let Some(cluster) = cluster {
                 txn.put(records::cluster_key(), records::encode(cluster));
                 txn.put(records::version_key(), records::encode(&agreed));
-                txn.put(records::release_key(first.id), records::encode(&version::release(version)));
+                txn.put(records::release_key(first.id), records::encode(&version::own_release_record(version)));
             }
             txn.put(records::node_key(first.id), records::encode(first));
             let next = NodeId(first.id.0 + 1);
@@ -126,7 +126,7 @@ impl Membership {
     }
 
     /// The cluster's own row, once it has one.
-    pub(crate) async fn cluster(&self) -> Result<Option<ClusterRecord>> {
+    pub(crate) async fn cluster_record(&self) -> Result<Option<ClusterRecord>> {
         transaction!(self, |txn| { read(txn, &records::cluster_key(), "cluster").await })
     }
 
@@ -146,9 +146,9 @@ impl Membership {
     }
 
     /// A certificate for clients that know `node` by these names.
-    pub(crate) async fn certify(&self, node: NodeId, names: &[String]) -> Result<ServerCertificate> {
-        let cluster = self.cluster().await?.ok_or_else(no_authority)?;
-        let made = authority(&cluster)?.issue_server(node.0, names, self.runtime.wall());
+    pub(crate) async fn issue_server_certificate(&self, node: NodeId, names: &[String]) -> Result<ServerCertificate> {
+        let cluster = self.cluster_record().await?.ok_or_else(not_cluster_node_error)?;
+        let made = authority(&cluster)?.issue_server(node.0, names, self.runtime.wall_clock_micros());
         made.map_err(|error| Error::new(SqlState::CONFIG_FILE_ERROR, error.to_string()))
     }
 
@@ -160,37 +160,38 @@ impl Membership {
                 return Ok(None);
             };
             let present = authority(&cluster)?;
-            let Some(renewed) = present.renewed(wall).map_err(identity_error)? else {
+            let Some(renewed) = present.renew_if_due(wall).map_err(identity_error)? else {
                 return Ok(Some((present, None)));
             };
             let record = ClusterRecord { ca_certificate_pem: renewed.certificate_pem().to_owned(), ..cluster };
             txn.put(records::cluster_key(), records::encode(&record));
-            let former = FormerAuthority { not_after: present.not_after().map_err(identity_error)?, replaced_at: wall };
+            let former =
+                FormerCaCertificate { not_after: present.not_after().map_err(identity_error)?, replaced_at: wall };
             txn.put(records::former_authority_key(), records::encode(&former));
             Ok(Some((renewed, Some(former.not_after))))
         })
     }
 
-    pub(crate) async fn former_authority(&self) -> Result<Option<FormerAuthority>> {
+    pub(crate) async fn former_authority(&self) -> Result<Option<FormerCaCertificate>> {
         transaction!(self, |txn| { read(txn, &records::former_authority_key(), "former authority").await })
     }
 
     /// Writes the trust of the node in `own`, and returns the trust of each node's listeners with the settings of the
     /// same moment.
-    pub(crate) async fn trust_of_listeners(
+    pub(crate) async fn exchange_listener_trust(
         &self,
         own: Option<(NodeId, u8)>,
     ) -> Result<(BTreeMap<NodeId, u8>, ClusterSettingValues)> {
         transaction!(self, |txn| {
             let mut nodes = BTreeMap::new();
-            for (key, row) in scan(txn, records::trust_span()).await? {
+            for (key, row) in scan(txn, records::listener_trust_span()).await? {
                 let trust: u8 = records::decode(&row, "listener")?;
-                nodes.extend(records::node_of(&key).map(|node| (node, trust)));
+                nodes.extend(records::node_id_from_key(&key).map(|node| (node, trust)));
             }
             if let Some((node, trust)) = own
                 && nodes.insert(node, trust) != Some(trust)
             {
-                txn.put(records::trust_key(node), records::encode(&trust));
+                txn.put(records::listener_trust_key(node), records::encode(&trust));
             }
             Ok((nodes, settings(txn).await?))
         })
@@ -200,8 +201,8 @@ impl Membership {
         transaction!(self, |txn| { settings(txn).await })
     }
 
-    pub(crate) async fn roster(&self) -> Result<Roster> {
-        transaction!(self, |txn| { roster(txn).await })
+    pub(crate) async fn read_membership(&self) -> Result<MembershipSnapshot> {
+        transaction!(self, |txn| { read_membership(txn).await })
     }
 
     /// Replaces the settings by what `change` makes of them, and returns that.
@@ -220,7 +221,7 @@ impl Membership {
     }
 
     /// Sets the preferred locality of leaders; the default one removes it.
-    pub(crate) async fn prefer(&self, locality: &Locality) -> Result<()> {
+    pub(crate) async fn set_preferred_locality(&self, locality: &Locality) -> Result<()> {
         transaction!(self, |txn| {
             let value = (*locality != Locality::default()).then(|| records::encode(locality));
             txn.write(&records::preferred_locality_key(), value.as_deref());
@@ -229,12 +230,12 @@ impl Membership {
     }
 
     /// After a recovery: removes all members but `node`, and all tokens, whose use may have been lost.
-    pub(crate) async fn keep_only(&self, node: NodeId, next: NodeId) -> Result<()> {
+    pub(crate) async fn remove_other_members(&self, node: NodeId, next: NodeId) -> Result<()> {
         transaction!(self, |txn| {
-            for (record, _) in roster(txn).await?.admitted {
-                txn.put(records::standing_key(record.id), records::encode(&MemberLifecycle::Removed));
+            for (record, _) in read_membership(txn).await?.admitted {
+                txn.put(records::lifecycle_key(record.id), records::encode(&MemberLifecycle::Removed));
             }
-            txn.delete(records::standing_key(node));
+            txn.delete(records::lifecycle_key(node));
             for (key, _) in scan(txn, records::tokens_span()).await? {
                 txn.delete(key.to_vec());
             }
@@ -245,14 +246,14 @@ impl Membership {
 
     /// All member nodes, by id.
     pub(crate) async fn nodes(&self) -> Result<Vec<NodeRecord>> {
-        Ok(members(self.roster().await?.admitted).collect())
+        Ok(members(self.read_membership().await?.admitted).collect())
     }
 
     /// Sets the standing of a member, given the nodes that are `dead`.
     ///
     /// # Errors
     /// There is no such member, or too few would stay.
-    pub(crate) async fn set_standing(
+    pub(crate) async fn set_member_lifecycle(
         &self,
         node: NodeId,
         standing: MemberLifecycle,
@@ -260,10 +261,10 @@ impl Membership {
         factor: usize,
     ) -> Result<()> {
         transaction!(self, |txn| {
-            may_stand(&roster(txn).await?.admitted, node, standing, dead, factor)?;
+            check_lifecycle_change(&read_membership(txn).await?.admitted, node, standing, dead, factor)?;
             match standing {
-                MemberLifecycle::Stays => txn.delete(records::standing_key(node)),
-                _ => txn.put(records::standing_key(node), records::encode(&standing)),
+                MemberLifecycle::Stays => txn.delete(records::lifecycle_key(node)),
+                _ => txn.put(records::lifecycle_key(node), records::encode(&standing)),
             }
             Ok(())
         })
@@ -271,20 +272,23 @@ impl Membership {
 
     /// Records the version that the release of `node` knows, and returns the version that the cluster then agrees on;
     /// see [`version`]. Without members the node agrees with itself.
-    pub(crate) async fn agree(&self, node: NodeId, own: &ReleaseRecord) -> Result<VersionRecord> {
+    pub(crate) async fn negotiate_cluster_version(&self, node: NodeId, own: &ReleaseRecord) -> Result<VersionRecord> {
         transaction!(self, |txn| {
-            let nodes = roster(txn).await?.admitted;
+            let nodes = read_membership(txn).await?.admitted;
             if nodes.is_empty() {
-                let finalized = read(txn, &records::version_key(), "version").await?.unwrap_or(version::FIRST);
+                let finalized =
+                    read(txn, &records::version_key(), "version").await?.unwrap_or(version::INITIAL_VERSION_RECORD);
                 return Ok(VersionRecord { required: own.known.max(finalized.required), reached: own.noted });
             }
             let mut told = releases(txn).await?;
             if told.insert(node, own.clone()).as_ref() != Some(own) {
                 txn.put(records::release_key(node), records::encode(own));
             }
-            let members = members(nodes).map(|node| told.remove(&node.id).unwrap_or_else(version::unannounced));
+            let members =
+                members(nodes).map(|node| told.remove(&node.id).unwrap_or_else(version::unannounced_release_record));
             let members: Vec<_> = members.collect();
-            let before = read(txn, &records::version_key(), "version").await?.unwrap_or(version::FIRST);
+            let before =
+                read(txn, &records::version_key(), "version").await?.unwrap_or(version::INITIAL_VERSION_RECORD);
             let agreed = version::next(before, &members);
             if agreed != before {
                 txn.put(records::version_key(), records::encode(&agreed));
@@ -299,7 +303,7 @@ impl Membership {
     }
 
     /// Writes where this node is now reached.
-    pub(crate) async fn announce(
+    pub(crate) async fn publish_node_addresses(
         &self,
         node: NodeId,
         addresses: &[String],
@@ -326,26 +330,26 @@ impl Membership {
     }
 
     /// Enrols the successor of a member, once for each ticket. It gets a certificate if the cluster has an authority.
-    pub(super) async fn succeed(
+    pub(super) async fn enrol_member_successor(
         &self,
         node: NodeId,
         ticket: u64,
         addresses: &[String],
     ) -> Result<(NodeId, Option<PemCertificate>)> {
-        let (now, key) = (self.runtime.wall(), records::successor_key(node, ticket));
+        let (now, key) = (self.runtime.wall_clock_micros(), records::successor_key(node, ticket));
         let successor: Result<NodeId> = transaction!(self, |txn| {
             if let Some(successor) = read(txn, &key, "successor").await? {
                 return Ok(successor);
             }
-            let successor = enrol(txn, addresses.to_vec(), now).await?.ok_or_else(no_authority)?;
-            if read(txn, &records::standing_key(node), "standing").await? == Some(MemberLifecycle::Leaves) {
-                txn.put(records::standing_key(successor), records::encode(&MemberLifecycle::Leaves));
+            let successor = enrol(txn, addresses.to_vec(), now).await?.ok_or_else(not_cluster_node_error)?;
+            if read(txn, &records::lifecycle_key(node), "standing").await? == Some(MemberLifecycle::Leaves) {
+                txn.put(records::lifecycle_key(successor), records::encode(&MemberLifecycle::Leaves));
             }
             txn.put(key.clone(), records::encode(&successor));
             Ok(successor)
         });
         let successor = successor?;
-        let Some(cluster) = self.cluster().await? else { return Ok((successor, None)) };
+        let Some(cluster) = self.cluster_record().await? else { return Ok((successor, None)) };
         let (signer, key) = (authority(&cluster)?, NodeKey::generate().map_err(identity_error)?);
         let node = key.csr_der().and_then(|request| signer.sign(&request, successor.0, now)).map_err(identity_error)?;
         Ok((successor, Some(PemCertificate { node, key: key.pem(), authority: cluster.ca_certificate_pem })))
@@ -353,7 +357,7 @@ impl Membership {
 
     /// Adds a member without a certificate; the caller vouches for it.
     pub(crate) async fn enrol(&self) -> Result<NodeId> {
-        let now = self.runtime.wall();
+        let now = self.runtime.wall_clock_micros();
         transaction!(self, |txn| {
             let missing =
                 || Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "this database is not a cluster node");
@@ -365,8 +369,8 @@ impl Membership {
 /// A new authority, as the row that keeps it, and the first node's identity.
 pub(crate) fn new_cluster(node: NodeId, runtime: &Runtime) -> Result<(ClusterRecord, Identity)> {
     let id: [u8; 16] = runtime.random_bytes();
-    let authority = ClusterAuthority::create(ClusterId(id), runtime.wall()).map_err(identity_error)?;
-    let identity = authority.issue(node.0, runtime.wall()).map_err(identity_error)?;
+    let authority = ClusterAuthority::create(ClusterId(id), runtime.wall_clock_micros()).map_err(identity_error)?;
+    let identity = authority.issue(node.0, runtime.wall_clock_micros()).map_err(identity_error)?;
     let record = ClusterRecord {
         cluster: id,
         name: cluster_name(runtime.random_u64()),
@@ -377,9 +381,9 @@ pub(crate) fn new_cluster(node: NodeId, runtime: &Runtime) -> Result<(ClusterRec
 }
 
 fn cluster_name(draw: u64) -> String {
-    const COLOURS: [&str; 8] = ["amber", "azure", "coral", "green", "ivory", "olive", "ruby", "silver"];
-    const ANIMALS: [&str; 8] = ["badger", "crane", "falcon", "fox", "heron", "lynx", "otter", "wren"];
-    format!("{}-{}", COLOURS[(draw % 8) as usize], ANIMALS[(draw / 8 % 8) as usize])
+    const CLUSTER_NAME_COLOURS: [&str; 8] = ["amber", "azure", "coral", "green", "ivory", "olive", "ruby", "silver"];
+    const CLUSTER_NAME_ANIMALS: [&str; 8] = ["badger", "crane", "falcon", "fox", "heron", "lynx", "otter", "wren"];
+    format!("{}-{}", CLUSTER_NAME_COLOURS[(draw % 8) as usize], CLUSTER_NAME_ANIMALS[(draw / 8 % 8) as usize])
 }
 
 fn authority(cluster: &ClusterRecord) -> Result<ClusterAuthority> {
@@ -413,13 +417,13 @@ async fn settings(txn: &mut Transaction) -> Result<ClusterSettingValues> {
     Ok(read(txn, &records::settings_key(), "settings").await?.unwrap_or_default())
 }
 
-async fn roster(txn: &mut Transaction) -> Result<Roster> {
-    let (mut standings, mut roster) = (BTreeMap::new(), Roster::default());
+async fn read_membership(txn: &mut Transaction) -> Result<MembershipSnapshot> {
+    let (mut standings, mut roster) = (BTreeMap::new(), MembershipSnapshot::default());
     for (key, row) in scan(txn, records::members_span()).await? {
-        match records::node_of(&key) {
+        match records::node_id_from_key(&key) {
             None if key == records::preferred_locality_key() => roster.preferred = records::decode(&row, "locality")?,
             None => roster.settings = records::decode(&row, "settings")?,
-            Some(node) if key == records::standing_key(node) => {
+            Some(node) if key == records::lifecycle_key(node) => {
                 standings.insert(node, records::decode(&row, "standing")?);
             }
             Some(node) if key == records::locality_key(node) => {
@@ -439,7 +443,7 @@ pub(super) fn members(admitted: Vec<(NodeRecord, MemberLifecycle)>) -> impl Iter
 }
 
 /// Refuses a standing that a node cannot have.
-fn may_stand(
+fn check_lifecycle_change(
     admitted: &[(NodeRecord, MemberLifecycle)],
     node: NodeId,
     standing: MemberLifecycle,
@@ -453,7 +457,7 @@ fn may_stand(
     let stays = |id: NodeId, standing| id != node && standing == MemberLifecycle::Stays && !dead.contains(&id);
     let staying = admitted.iter().filter(|(record, standing)| stays(record.id, *standing)).count();
     let members = admitted.iter().filter(|(_, standing)| *standing != MemberLifecycle::Removed).count();
-    let voters = voters_among(factor.min(members));
+    let voters = voter_count_for(factor.min(members));
     if standing == MemberLifecycle::Leaves && staying < voters {
         let message = format!("node {} cannot leave: its replicas would have no place", node.0);
         return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
@@ -465,8 +469,8 @@ fn may_stand(
 
 async fn releases(txn: &mut Transaction) -> Result<BTreeMap<NodeId, ReleaseRecord>> {
     let mut releases = BTreeMap::new();
-    for (key, row) in scan(txn, records::releases_span()).await? {
-        let Some(id) = records::node_of(&key) else { continue };
+    for (key, row) in scan(txn, records::release_records_span()).await? {
+        let Some(id) = records::node_id_from_key(&key) else { continue };
         releases.insert(id, records::decode(&row, "release")?);
     }
     Ok(releases)

@@ -26,9 +26,9 @@ use quorate_storage::{NodeId, Span, keys::CATALOG_PREFIX};
 use std::net::SocketAddr;
 
 /// Second byte of these rows, above everything that SQL descriptors use.
-const CLUSTER_SPACE: u8 = 0xf0;
+const CLUSTER_RECORD_PREFIX: u8 = 0xf0;
 /// Bound on one record's encoding.
-const MAX_RECORD: usize = 64 << 10;
+const MAX_RECORD_BYTES: usize = 64 << 10;
 
 /// The cluster's identity and authority, known to every member.
 #[derive(Clone, Encode, Decode)]
@@ -41,7 +41,7 @@ pub(crate) struct ClusterRecord {
 
 /// The authority's certificate before its last renewal, which clients may still have. Unix times, microseconds.
 #[derive(Clone, Copy, Debug, Encode, Decode)]
-pub(crate) struct FormerAuthority {
+pub(crate) struct FormerCaCertificate {
     pub(crate) not_after: u64,
     pub(crate) replaced_at: u64,
 }
@@ -85,7 +85,7 @@ pub(crate) struct ReleaseRecord {
     pub(crate) known: u16,
     /// The version that its directory requires of a release that opens it.
     pub(crate) noted: u16,
-    /// The release's display name, which ends with [`super::hold::HELD`] during a hold.
+    /// The release's display name, which ends with [`super::hold::HELD_RELEASE_SUFFIX`] during a hold.
     pub(crate) release: String,
 }
 
@@ -100,75 +100,75 @@ pub(crate) struct TokenRecord {
 }
 
 pub(crate) fn cluster_key() -> Vec<u8> {
-    vec![CATALOG_PREFIX, CLUSTER_SPACE, b'c']
+    vec![CATALOG_PREFIX, CLUSTER_RECORD_PREFIX, b'c']
 }
 
 pub(crate) fn former_authority_key() -> Vec<u8> {
-    vec![CATALOG_PREFIX, CLUSTER_SPACE, b'a']
+    vec![CATALOG_PREFIX, CLUSTER_RECORD_PREFIX, b'a']
 }
 
 pub(crate) fn next_node_key() -> Vec<u8> {
-    vec![CATALOG_PREFIX, CLUSTER_SPACE, b'i']
+    vec![CATALOG_PREFIX, CLUSTER_RECORD_PREFIX, b'i']
 }
 
 pub(crate) fn node_key(node: NodeId) -> Vec<u8> {
-    let mut key = vec![CATALOG_PREFIX, CLUSTER_SPACE, b'n'];
+    let mut key = vec![CATALOG_PREFIX, CLUSTER_RECORD_PREFIX, b'n'];
     key.extend_from_slice(&node.0.to_be_bytes());
     key
 }
 
-pub(crate) fn standing_key(node: NodeId) -> Vec<u8> {
-    let mut key = vec![CATALOG_PREFIX, CLUSTER_SPACE, b'm'];
+pub(crate) fn lifecycle_key(node: NodeId) -> Vec<u8> {
+    let mut key = vec![CATALOG_PREFIX, CLUSTER_RECORD_PREFIX, b'm'];
     key.extend_from_slice(&node.0.to_be_bytes());
     key
 }
 
 pub(crate) fn preferred_locality_key() -> Vec<u8> {
-    vec![CATALOG_PREFIX, CLUSTER_SPACE, b'l']
+    vec![CATALOG_PREFIX, CLUSTER_RECORD_PREFIX, b'l']
 }
 
 pub(crate) fn settings_key() -> Vec<u8> {
-    vec![CATALOG_PREFIX, CLUSTER_SPACE, b'o']
+    vec![CATALOG_PREFIX, CLUSTER_RECORD_PREFIX, b'o']
 }
 
 pub(crate) fn locality_key(node: NodeId) -> Vec<u8> {
-    [[CATALOG_PREFIX, CLUSTER_SPACE, b'p'].as_slice(), &node.0.to_be_bytes()].concat()
+    [[CATALOG_PREFIX, CLUSTER_RECORD_PREFIX, b'p'].as_slice(), &node.0.to_be_bytes()].concat()
 }
 
 /// The node whose id a key ends with.
-pub(crate) fn node_of(key: &[u8]) -> Option<NodeId> {
+pub(crate) fn node_id_from_key(key: &[u8]) -> Option<NodeId> {
     key.last_chunk().map(|id| NodeId(u64::from_be_bytes(*id)))
 }
 
 /// The preferred locality, standings, nodes, settings and localities, in this order.
 pub(crate) fn members_span() -> Span {
-    Span::new(preferred_locality_key(), [CATALOG_PREFIX, CLUSTER_SPACE, b'p' + 1])
+    Span::new(preferred_locality_key(), [CATALOG_PREFIX, CLUSTER_RECORD_PREFIX, b'p' + 1])
 }
 
 pub(crate) fn version_key() -> Vec<u8> {
-    vec![CATALOG_PREFIX, CLUSTER_SPACE, b'v']
+    vec![CATALOG_PREFIX, CLUSTER_RECORD_PREFIX, b'v']
 }
 
 pub(crate) fn release_key(node: NodeId) -> Vec<u8> {
-    let mut key = vec![CATALOG_PREFIX, CLUSTER_SPACE, b'r'];
+    let mut key = vec![CATALOG_PREFIX, CLUSTER_RECORD_PREFIX, b'r'];
     key.extend_from_slice(&node.0.to_be_bytes());
     key
 }
 
-pub(crate) fn releases_span() -> Span {
-    Span::prefix(&[CATALOG_PREFIX, CLUSTER_SPACE, b'r'])
+pub(crate) fn release_records_span() -> Span {
+    Span::prefix(&[CATALOG_PREFIX, CLUSTER_RECORD_PREFIX, b'r'])
 }
 
-pub(crate) fn trust_key(node: NodeId) -> Vec<u8> {
-    [[CATALOG_PREFIX, CLUSTER_SPACE, b'q'].as_slice(), &node.0.to_be_bytes()].concat()
+pub(crate) fn listener_trust_key(node: NodeId) -> Vec<u8> {
+    [[CATALOG_PREFIX, CLUSTER_RECORD_PREFIX, b'q'].as_slice(), &node.0.to_be_bytes()].concat()
 }
 
-pub(crate) fn trust_span() -> Span {
-    Span::prefix(&[CATALOG_PREFIX, CLUSTER_SPACE, b'q'])
+pub(crate) fn listener_trust_span() -> Span {
+    Span::prefix(&[CATALOG_PREFIX, CLUSTER_RECORD_PREFIX, b'q'])
 }
 
 pub(crate) fn successor_key(node: NodeId, ticket: u64) -> Vec<u8> {
-    [[CATALOG_PREFIX, CLUSTER_SPACE, b'u'].as_slice(), &node.0.to_be_bytes(), &ticket.to_be_bytes()].concat()
+    [[CATALOG_PREFIX, CLUSTER_RECORD_PREFIX, b'u'].as_slice(), &node.0.to_be_bytes(), &ticket.to_be_bytes()].concat()
 }
 
 /// A candidate succeeds no node, and no node has the id 0.
@@ -177,17 +177,17 @@ pub(crate) fn candidate_key(ticket: u64) -> Vec<u8> {
 }
 
 pub(crate) fn secret_key() -> Vec<u8> {
-    vec![CATALOG_PREFIX, CLUSTER_SPACE, b's']
+    vec![CATALOG_PREFIX, CLUSTER_RECORD_PREFIX, b's']
 }
 
 pub(crate) fn token_key(id: &[u8]) -> Vec<u8> {
-    let mut key = vec![CATALOG_PREFIX, CLUSTER_SPACE, b't'];
+    let mut key = vec![CATALOG_PREFIX, CLUSTER_RECORD_PREFIX, b't'];
     key.extend_from_slice(id);
     key
 }
 
 pub(crate) fn tokens_span() -> Span {
-    Span::prefix(&[CATALOG_PREFIX, CLUSTER_SPACE, b't'])
+    Span::prefix(&[CATALOG_PREFIX, CLUSTER_RECORD_PREFIX, b't'])
 }
 
 /// Encodes a record of this module.
@@ -197,7 +197,7 @@ pub(crate) fn encode<T: Encode>(record: &T) -> Vec<u8> {
 
 /// Decodes a record of this module; damage is an internal error, never a panic.
 pub(crate) fn decode<T: Decode<()>>(bytes: &[u8], what: &str) -> Result<T> {
-    codec::decode(bytes, MAX_RECORD)
+    codec::decode(bytes, MAX_RECORD_BYTES)
         .map_err(|error| Error::new(SqlState::DATA_CORRUPTED, format!("{what} record cannot be read: {error}")))
 }
 

@@ -19,34 +19,36 @@ use crate::error::{Error, Result, SqlState};
 use crate::node::MemoryBudget;
 use crate::node::health::census::has_majority;
 use crate::node::options::{NodeOptions, Storage};
-use crate::node::start::storage::{self, ClusterFacts, NodeHome, OpenPurpose, OpenedStorage, storage_error};
+use crate::node::start::storage::{
+    self, CachedClusterInfo, NodeMetadataStore, OpenPurpose, OpenedStorage, storage_error,
+};
 use crate::node::start::{self, NodeParts};
-use crate::subscription::stop_after_loss;
+use crate::subscription::stop_all_after_data_loss;
 use bincode::{Decode, Encode};
-use quorate_exec::backup::records::{self, NewestSeries, StoredRecord};
+use quorate_exec::backup::records::{self, NewestBackupSeries, StoredRecord};
 use quorate_exec::catalog::store::allocate_ids;
 use quorate_exec::cluster::key_text;
-use quorate_exec::retry;
+use quorate_exec::run_txn_with_retries;
 use quorate_net::runtime::Runtime;
 use quorate_storage::keys::{CATALOG_PREFIX, DIRECTORY_PREFIX, END_PREFIX, ORACLE_PREFIX, USER_PREFIX};
 use quorate_storage::range::{local, merge};
-use quorate_storage::store::salvage::{self, SalvagedPiece, SurvivingStore};
-use quorate_storage::version::NEWEST;
+use quorate_storage::store::salvage::{self, SalvagedSpan, SurvivingStore};
+use quorate_storage::version::NEWEST_VERSION;
 use quorate_storage::{Keyspace, NodeId, RangeId, Span};
 use quorate_txn::Transaction;
 use quorate_txn::history::holds;
 use quorate_txn::oracle::OracleService;
-use quorate_txn::participant::{ATTEMPT_FLOOR, FLOOR, HISTORY_FLOOR};
+use quorate_txn::participant::{ATTEMPT_FLOOR_SUFFIX, COMMIT_FLOOR_SUFFIX, HISTORY_FLOOR_SUFFIX};
 use quorate_txn::router::DirectoryService;
 use std::collections::BTreeSet;
 use std::path::Path;
 
 /// How far node ids, range ids and generations jump.
-const ID_GAP: u64 = 1_000_000;
+const RECOVERY_ID_JUMP: u64 = 1_000_000;
 /// How far the ids of tables and other objects jump.
-const OID_GAP: u32 = 1_000_000;
+const RECOVERY_OID_JUMP: u32 = 1_000_000;
 /// How far the oracle jumps.
-const ORACLE_GAP: u64 = 1 << 40;
+const RECOVERY_ORACLE_JUMP: u64 = 1 << 40;
 
 /// A directory's record of recoveries.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -57,8 +59,8 @@ pub(in crate::node) struct RecoveryEpoch {
 }
 
 impl RecoveryEpoch {
-    pub(in crate::node) fn of(place: &NodeHome, node: NodeId) -> Result<RecoveryEpoch> {
-        Ok(place.epoch()?.unwrap_or(RecoveryEpoch { number: node.0 / ID_GAP, is_usable: true }))
+    pub(in crate::node) fn of(place: &NodeMetadataStore, node: NodeId) -> Result<RecoveryEpoch> {
+        Ok(place.epoch()?.unwrap_or(RecoveryEpoch { number: node.0 / RECOVERY_ID_JUMP, is_usable: true }))
     }
 
     /// Refuses a directory from which no node may start.
@@ -94,7 +96,7 @@ pub struct RecoveryPlan {
 pub struct Recovery {
     /// The first becomes the cluster.
     survivors: Vec<SurvivingStore>,
-    places: Vec<NodeHome>,
+    places: Vec<NodeMetadataStore>,
     plan: RecoveryPlan,
     runtime: Runtime,
 }
@@ -127,17 +129,17 @@ impl Recovery {
                 return Err(Error::new(SqlState::CONFIG_FILE_ERROR, message));
             }
             let is_sound =
-                place.rejoin()?.stage == RejoinStage::Sound && !survivor.is_damaged().map_err(storage_error)?;
+                place.rejoin_record()?.stage == RejoinStage::Sound && !survivor.is_damaged().map_err(storage_error)?;
             sound.extend(is_sound.then_some(survivor.node));
             survivors.push(survivor);
             places.push(place);
         }
-        let removed = places[0].cluster()?.members.iter().map(|(node, _)| *node).collect();
+        let removed = places[0].cluster_info()?.members.iter().map(|(node, _)| *node).collect();
         let plan = RecoveryPlan {
             node: survivors[0].node.0,
             epoch: clusters[0].1 + 1,
             removed,
-            ..assess(&survivors, &sound)?
+            ..plan_recovery(&survivors, &sound)?
         };
         Ok(Recovery { survivors, places, plan, runtime })
     }
@@ -158,24 +160,24 @@ impl Recovery {
         places
             .iter()
             .try_for_each(|place| place.set_epoch(RecoveryEpoch { number: plan.epoch - 1, is_usable: false }))?;
-        let rebuilt = runtime.blocking(move || rebuild(&survivors).map(|()| survivors.swap_remove(0))).await;
+        let rebuilt = runtime.run_blocking(move || rebuild(&survivors).map(|()| survivors.swap_remove(0))).await;
         let SurvivingStore { node: id, engine, log } =
             rebuilt.ok_or_else(|| Error::internal("the recovery panicked"))?.map_err(storage_error)?;
         let place = places.swap_remove(0);
-        place.set_cluster(&ClusterFacts { members: Vec::new(), ..place.cluster()? })?;
-        place.set_rejoin(&RejoinRecord::default())?;
+        place.set_cluster_info(&CachedClusterInfo { members: Vec::new(), ..place.cluster_info()? })?;
+        place.set_rejoin_record(&RejoinRecord::default())?;
         let node = start::build(NodeParts::new(OpenedStorage::new(engine, log, place), id, runtime), None).await?;
-        node.inner.membership.keep_only(id, NodeId(plan.epoch * ID_GAP + 1)).await?;
+        node.inner.membership.remove_other_members(id, NodeId(plan.epoch * RECOVERY_ID_JUMP + 1)).await?;
         let (client, random) = (&node.inner.running.client, node.inner.runtime.random_u64());
-        retry(client, |txn| Box::pin(begin_series(txn, random))).await?;
+        run_txn_with_retries(client, |txn| Box::pin(begin_backup_series(txn, random))).await?;
         if !plan.doubtful.is_empty() || !plan.lost.is_empty() {
             // Readers of the feed may have seen commits that the cluster has lost, and no later change would undo
             // these.
-            retry(client, |txn| Box::pin(async { Ok(holds::give_up_all(txn).await?) })).await?;
-            let now = node.inner.runtime.wall();
-            retry(client, |txn| Box::pin(stop_after_loss(txn, now))).await?;
+            run_txn_with_retries(client, |txn| Box::pin(async { Ok(holds::mark_all_lost(txn).await?) })).await?;
+            let now = node.inner.runtime.wall_clock_micros();
+            run_txn_with_retries(client, |txn| Box::pin(stop_all_after_data_loss(txn, now))).await?;
             // An older catalog would give a new table the id, and so the rows, of one that it does not know.
-            allocate_ids(client, OID_GAP).await?;
+            allocate_ids(client, RECOVERY_OID_JUMP).await?;
         }
         let epoch = RecoveryEpoch { number: plan.epoch, is_usable: true };
         node.inner.running.place.lock().as_ref().map_or(Ok(()), |place| place.set_epoch(epoch))?;
@@ -184,11 +186,16 @@ impl Recovery {
 }
 
 /// Makes the next backup into each store a full one in a new series: the old one may have commits that the cluster has lost.
-async fn begin_series(txn: &mut Transaction, random: u64) -> Result<()> {
-    for series in records::all::<NewestSeries>(txn).await? {
-        let next =
-            NewestSeries { writer: successor_of(series.writer, random), id: 0, time: 0, marks: Vec::new(), ..series };
-        txn.put(NewestSeries::key(&next.suffix()), next.to_bytes());
+async fn begin_backup_series(txn: &mut Transaction, random: u64) -> Result<()> {
+    for series in records::read_all_records::<NewestBackupSeries>(txn).await? {
+        let next = NewestBackupSeries {
+            writer: successor_of(series.writer, random),
+            id: 0,
+            time: 0,
+            marks: Vec::new(),
+            ..series
+        };
+        txn.put(NewestBackupSeries::key(&next.suffix()), next.to_bytes());
     }
     Ok(())
 }
@@ -200,40 +207,40 @@ fn name_of(storage: &Storage) -> String {
     }
 }
 
-async fn open_survivor(storage: Storage, runtime: &Runtime) -> Result<(SurvivingStore, NodeHome)> {
+async fn open_survivor(storage: Storage, runtime: &Runtime) -> Result<(SurvivingStore, NodeMetadataStore)> {
     let name = name_of(&storage);
     let no_node = || Error::new(SqlState::CONFIG_FILE_ERROR, format!("{name} is not the directory of a node"));
     if matches!(&storage, Storage::Directory(path) if !path.join(storage::NODE_FILE).is_file()) {
         return Err(no_node());
     }
-    let budget = MemoryBudget::of_options(&NodeOptions::memory());
-    let opened = storage::open(storage, OpenPurpose::Recovery, NEWEST, budget, runtime);
+    let budget = MemoryBudget::from_options(&NodeOptions::memory());
+    let opened = storage::open(storage, OpenPurpose::Recovery, NEWEST_VERSION, budget, runtime);
     let OpenedStorage { engine, log, kept, place, .. } = opened.await?;
     if let Some(kept) = kept {
-        kept.forget();
+        kept.discard_copies();
     }
     let survivor = SurvivingStore { node: place.node()?.ok_or_else(no_node)?, engine, log };
-    let now = runtime.wall();
+    let now = runtime.wall_clock_micros();
     // Otherwise the plan would use the members and ranges as of the engine's last flush, and choose blocks that cannot
     // be read.
     let prepare = move || survivor.apply_committed().and_then(|()| survivor.scrub(now)).map(|()| survivor);
-    let replayed = runtime.blocking(prepare).await;
+    let replayed = runtime.run_blocking(prepare).await;
     Ok((replayed.ok_or_else(|| Error::internal("replaying the log panicked"))?.map_err(storage_error)?, place))
 }
 
 /// The pieces of the keyspace. The system's ranges are pieces of their own even where no replica survives.
-fn pieces(survivors: &[SurvivingStore]) -> Result<Vec<SalvagedPiece>, quorate_storage::Error> {
-    salvage::pieces(
+fn salvage_keyspace_pieces(survivors: &[SurvivingStore]) -> Result<Vec<SalvagedSpan>, quorate_storage::Error> {
+    salvage::assign_spans(
         survivors,
         &[&[DIRECTORY_PREFIX], &[ORACLE_PREFIX], &[CATALOG_PREFIX], &[USER_PREFIX], &[END_PREFIX]],
     )
 }
 
 /// Only `sound` nodes count for a majority: the others may lack what they have acknowledged, or be unable to read it.
-fn assess(survivors: &[SurvivingStore], sound: &BTreeSet<NodeId>) -> Result<RecoveryPlan> {
+fn plan_recovery(survivors: &[SurvivingStore], sound: &BTreeSet<NodeId>) -> Result<RecoveryPlan> {
     let shown = |key: &[u8]| key_text(&Default::default(), key);
     let mut plan = RecoveryPlan::default();
-    for SalvagedPiece { span, source, patches } in pieces(survivors).map_err(storage_error)? {
+    for SalvagedSpan { span, source, patches } in salvage_keyspace_pieces(survivors).map_err(storage_error)? {
         let unreadable = patches.iter().flatten().filter(|patch| patch.source.is_none());
         plan.lost.extend(unreadable.map(|patch| (shown(&patch.span.start), shown(&patch.span.end))));
         match source {
@@ -260,14 +267,14 @@ fn assess(survivors: &[SurvivingStore], sound: &BTreeSet<NodeId>) -> Result<Reco
 /// Makes the first survivor the only replica of everything.
 fn rebuild(survivors: &[SurvivingStore]) -> Result<(), quorate_storage::Error> {
     survivors.iter().try_for_each(SurvivingStore::apply_whole_log)?;
-    survivors[0].note_harm()?;
-    let (target, pieces) = (&survivors[0], pieces(survivors)?);
+    survivors[0].record_damage()?;
+    let (target, pieces) = (&survivors[0], salvage_keyspace_pieces(survivors)?);
     let known = || pieces.iter().filter_map(|piece| piece.source.as_ref()).map(|(_, range)| range);
-    let generation = known().map(|range| range.generation).max().unwrap_or(0) + ID_GAP;
-    let mut last_id = known().map(|range| range.id.0).max().unwrap_or(0) + ID_GAP;
-    let first_ranges = start::first_ranges(target.node);
+    let generation = known().map(|range| range.generation).max().unwrap_or(0) + RECOVERY_ID_JUMP;
+    let mut last_id = known().map(|range| range.id.0).max().unwrap_or(0) + RECOVERY_ID_JUMP;
+    let first_ranges = start::initial_ranges(target.node);
     let (mut ranges, mut ops, mut without_history, mut seen) = (Vec::new(), Vec::new(), Vec::new(), 0);
-    for piece @ SalvagedPiece { span, source, patches } in &pieces {
+    for piece @ SalvagedSpan { span, source, patches } in &pieces {
         // A range id stays with the range's first key.
         let mut former = source.iter().map(|(_, range)| range).chain(&first_ranges);
         let id = former.find(|range| range.span.start == span.start).map_or_else(
@@ -277,24 +284,24 @@ fn rebuild(survivors: &[SurvivingStore]) -> Result<(), quorate_storage::Error> {
             },
             |range| range.id,
         );
-        ranges.push(start::lone_range(id, span.clone(), generation, target.node));
+        ranges.push(start::single_replica_range(id, span.clone(), generation, target.node));
         target.take(piece, survivors)?;
         without_history.extend(patches.as_ref().map(|_| id));
         let Some((at, range)) = source else { continue };
         let floors = local::floors(|span| survivors[*at].engine.scan(Keyspace::Local, span), range.id)?;
         // A sealed range serves again.
         for (suffix, value) in floors.into_iter().filter(|(suffix, _)| !merge::is_merge_floor(suffix)) {
-            if [FLOOR, HISTORY_FLOOR, ATTEMPT_FLOOR].contains(&suffix.as_slice()) {
+            if [COMMIT_FLOOR_SUFFIX, HISTORY_FLOOR_SUFFIX, ATTEMPT_FLOOR_SUFFIX].contains(&suffix.as_slice()) {
                 seen = value.first_chunk().map_or(0, |id| u64::from_be_bytes(*id)).max(seen);
             }
             ops.push(local::put_floor(id, &suffix, value));
         }
     }
     // Above all old IDs, and below all new ones.
-    let floor = (seen + ORACLE_GAP / 2).to_be_bytes();
-    ops.extend(without_history.into_iter().map(|range| local::put_floor(range, HISTORY_FLOOR, floor.to_vec())));
-    target.take(&SalvagedPiece { span: Span::prefix(&[DIRECTORY_PREFIX]), source: None, patches: None }, survivors)?;
-    ops.extend(DirectoryService::rebuild(&ranges, RangeId(last_id)));
-    ops.extend(OracleService::skip_ahead(target.engine.as_ref(), seen, ORACLE_GAP)?);
+    let floor = (seen + RECOVERY_ORACLE_JUMP / 2).to_be_bytes();
+    ops.extend(without_history.into_iter().map(|range| local::put_floor(range, HISTORY_FLOOR_SUFFIX, floor.to_vec())));
+    target.take(&SalvagedSpan { span: Span::prefix(&[DIRECTORY_PREFIX]), source: None, patches: None }, survivors)?;
+    ops.extend(DirectoryService::rebuild_ops(&ranges, RangeId(last_id)));
+    ops.extend(OracleService::recovery_skip_ops(target.engine.as_ref(), seen, RECOVERY_ORACLE_JUMP)?);
     target.restart_with(&ranges, ops)
 }

@@ -27,16 +27,17 @@ use crate::node::NodeInner;
 use bincode::{Decode, Encode};
 use quorate_storage::ClusterVersion;
 use quorate_storage::mutation::planted;
-use quorate_storage::version::OLDEST;
+use quorate_storage::version::OLDEST_VERSION;
 use std::sync::Weak;
 use std::time::Duration;
 
 /// The version of a cluster that has no row for it.
-pub(super) const FIRST: VersionRecord = VersionRecord { required: OLDEST, reached: OLDEST };
+pub(super) const INITIAL_VERSION_RECORD: VersionRecord =
+    VersionRecord { required: OLDEST_VERSION, reached: OLDEST_VERSION };
 /// How often a node checks whether the others are ready.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The name shown for releases that do not announce themselves.
-const UNANNOUNCED: &str = "0.1.0";
+const UNANNOUNCED_RELEASE_NAME: &str = "0.1.0";
 
 /// A directory's record of the cluster's version. Its encoding must never change: every later release reads it.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -51,18 +52,22 @@ pub(in crate::node) struct StoredVersion {
 
 impl StoredVersion {
     /// The record of a directory that has none: it is new, or was used by a release without versions.
-    pub(in crate::node) fn nothing() -> StoredVersion {
-        StoredVersion { required: OLDEST, reached: OLDEST, release: UNANNOUNCED.to_owned() }
+    pub(in crate::node) fn unversioned() -> StoredVersion {
+        StoredVersion {
+            required: OLDEST_VERSION,
+            reached: OLDEST_VERSION,
+            release: UNANNOUNCED_RELEASE_NAME.to_owned(),
+        }
     }
 
     /// The record of the first node of a cluster, founded by a release that knows `known`.
-    pub(in crate::node) fn founded(known: u16) -> StoredVersion {
+    pub(in crate::node) fn for_founder(known: u16) -> StoredVersion {
         StoredVersion { required: known, reached: known, release: this_release() }
     }
 
     /// The record of a node that has joined a cluster which requires this version.
-    pub(in crate::node) fn joined(required: u16) -> StoredVersion {
-        StoredVersion { required: required.max(OLDEST), ..StoredVersion::nothing() }
+    pub(in crate::node) fn for_joiner(required: u16) -> StoredVersion {
+        StoredVersion { required: required.max(OLDEST_VERSION), ..StoredVersion::unversioned() }
     }
 
     /// The version with which the node starts.
@@ -76,21 +81,23 @@ fn this_release() -> String {
 }
 
 /// The release record that this node announces.
-pub(in crate::node) fn release(version: &ClusterVersion) -> ReleaseRecord {
+pub(in crate::node) fn own_release_record(version: &ClusterVersion) -> ReleaseRecord {
     match version.held_at().filter(|_| !planted("hold-not-announced")) {
-        Some(held) => ReleaseRecord { known: held, noted: held, release: this_release() + super::hold::HELD },
-        None => ReleaseRecord { known: version.known(), noted: version.required(), release: this_release() },
+        Some(held) => {
+            ReleaseRecord { known: held, noted: held, release: this_release() + super::hold::HELD_RELEASE_SUFFIX }
+        }
+        None => ReleaseRecord { known: version.newest_supported(), noted: version.required(), release: this_release() },
     }
 }
 
 /// The release record assumed for a member that has announced nothing.
-pub(in crate::node) fn unannounced() -> ReleaseRecord {
-    ReleaseRecord { known: OLDEST, noted: OLDEST, release: UNANNOUNCED.to_owned() }
+pub(in crate::node) fn unannounced_release_record() -> ReleaseRecord {
+    ReleaseRecord { known: OLDEST_VERSION, noted: OLDEST_VERSION, release: UNANNOUNCED_RELEASE_NAME.to_owned() }
 }
 
 /// The next step, if all members are ready for it.
 pub(in crate::node) fn next(agreed: VersionRecord, members: &[ReleaseRecord]) -> VersionRecord {
-    let least = |of: fn(&ReleaseRecord) -> u16| members.iter().map(of).min().unwrap_or(OLDEST);
+    let least = |of: fn(&ReleaseRecord) -> u16| members.iter().map(of).min().unwrap_or(OLDEST_VERSION);
     let (known, noted) = (least(|member| member.known), least(|member| member.noted));
     if known > agreed.required {
         return VersionRecord { required: known, ..agreed };
@@ -99,9 +106,9 @@ pub(in crate::node) fn next(agreed: VersionRecord, members: &[ReleaseRecord]) ->
 }
 
 /// Announces this node's release, and takes part until the cluster has reached the version that it knows.
-pub(in crate::node) async fn rise(node: Weak<NodeInner>) {
+pub(in crate::node) async fn run_version_upgrade(node: Weak<NodeInner>) {
     while let Some(inner) = node.upgrade() {
-        let pause = match inner.look_at_version().await {
+        let pause = match inner.poll_cluster_version().await {
             Ok(UpgradeStep::Done) => return,
             Ok(UpgradeStep::Noted) => Duration::ZERO,
             Ok(UpgradeStep::Waits) => POLL_INTERVAL,
@@ -138,13 +145,13 @@ impl NodeInner {
         self.runtime.timeout(quorate_txn::timing::UNAVAILABLE_AFTER, learned).await;
     }
 
-    pub(in crate::node) async fn look_at_version(&self) -> Result<UpgradeStep> {
+    pub(in crate::node) async fn poll_cluster_version(&self) -> Result<UpgradeStep> {
         let version = self.running.store.version();
-        let own = release(version);
-        let VersionRecord { required, reached } = self.membership.agree(self.id, &own).await?;
-        if required > version.known() {
+        let own = own_release_record(version);
+        let VersionRecord { required, reached } = self.membership.negotiate_cluster_version(self.id, &own).await?;
+        if required > version.newest_supported() {
             // An older release has come back before the directory could refuse it. Nothing that it cannot decode exists yet.
-            let outdated = quorate_storage::Error::Outdated { found: required, known: version.known() };
+            let outdated = quorate_storage::Error::Outdated { found: required, known: version.newest_supported() };
             tracing::error!(error = %outdated, "this node is too old for its cluster");
             self.running.store.fail(outdated);
             return Ok(UpgradeStep::Done);
@@ -152,14 +159,14 @@ impl NodeInner {
         // A directory never goes back, not even where the row is missing, as in a simulated cluster.
         let (required, reached) = (required.max(version.required()), reached.max(version.reached()));
         let (before, noted) = (version.reached(), StoredVersion { required, reached, release: own.release });
-        self.running.place.lock().as_deref().map_or(Ok(()), |place| place.set_noted(&noted))?;
-        version.learn(required, reached);
+        self.running.place.lock().as_deref().map_or(Ok(()), |place| place.set_stored_version(&noted))?;
+        version.update_versions(required, reached);
         if reached > before {
             tracing::info!(version = reached, "the cluster has reached a new version");
         }
         Ok(match () {
             () if own.noted < required => UpgradeStep::Noted,
-            () if reached == version.known() => UpgradeStep::Done,
+            () if reached == version.newest_supported() => UpgradeStep::Done,
             () => UpgradeStep::Waits,
         })
     }
@@ -170,7 +177,9 @@ mod tests {
     use super::*;
 
     fn members(all: &[(u16, u16)]) -> Vec<ReleaseRecord> {
-        all.iter().map(|(known, noted)| ReleaseRecord { known: *known, noted: *noted, ..unannounced() }).collect()
+        all.iter()
+            .map(|(known, noted)| ReleaseRecord { known: *known, noted: *noted, ..unannounced_release_record() })
+            .collect()
     }
 
     #[test]

@@ -11,10 +11,10 @@
 //! Invariant: no move here raises the overlap of failure domains. It brings a range to its home, or else keeps it there and lowers
 //! the sum of the squared loads. The balance of bytes ranks below these, and leaves warm ranges alone. So moves end.
 
-use super::heat::LastLoad;
+use super::heat::RangeHeat;
 use super::space::BytesByNode;
 use super::strain::LoadDeviations;
-use super::survey::{ClusterSurvey, LedRange, LoadMove, VoterSwap};
+use super::survey::{ClusterSurvey, LoadMove, ReportedRange, VoterSwap};
 use super::traffic::LoadReports;
 use quorate_net::runtime::Instant;
 use quorate_sort::IndirectSort;
@@ -23,39 +23,39 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Loads are balanced once the warm ranges together have this many times the rate of one.
-const MIN_LOAD_FACTOR: u64 = 5;
+const MIN_BALANCED_WARM_RATE_FACTOR: u64 = 5;
 /// The fractions (1/n) of the level and of the moved cost by which a move must lower the greater of two loads, since rates vary.
-const GAIN_MARGIN: (u64, u64) = (16, 3);
+const MIN_MOVE_GAIN_DIVISORS: (u64, u64) = (16, 3);
 /// The fraction (1/n) of the level from which on a heavy node's range is divided, and that once none of its ranges can move.
-const SPLIT_FRACTION: (u64, u64) = (2, 8);
+const SPLIT_THRESHOLD_DIVISORS: (u64, u64) = (2, 8);
 /// A range is divided into pieces of this fraction (1/n) of the level, and into so many at most.
-const PIECE_FRACTION: (u64, u64) = (6, 32);
+const PIECE_DIVISOR_AND_MAX_PIECES: (u64, u64) = (6, 32);
 
 /// Gives new goals to free items, once in each window. Returns the ranges to divide, each with its number of pieces.
-pub(super) fn choose(
+pub(super) fn choose_moves_and_splits(
     survey: &ClusterSurvey,
     reports: &LoadReports,
     items: &mut [LoadedRange],
     strains: &mut LoadDeviations,
     now: Instant,
 ) -> BTreeMap<RangeId, u32> {
-    let mut scales = Scales::new(survey, reports, items);
+    let mut scales = ProjectedNodeLoads::new(survey, reports, items);
     for item in items.iter_mut().filter(|item| item.may_go_home) {
-        if let Some(goal) = item.heat.current_home(now).and_then(|home| scales.homeward(item, home)) {
-            scales.adopt(item, goal);
-            item.purpose = MovePurpose::Home;
+        if let Some(goal) = item.heat.current_home_node(now).and_then(|home| scales.move_to_home_node(item, home)) {
+            scales.adopt_move(item, goal);
+            item.purpose = MoveReason::Home;
         }
     }
-    let rate: u64 = items.iter().filter(|item| item.heat.is_warm()).map(|item| item.heat.load.rate()).sum();
-    if rate < MIN_LOAD_FACTOR * survey.warm {
+    let rate: u64 = items.iter().filter(|item| item.heat.is_warm()).map(|item| item.heat.load.request_rate()).sum();
+    if rate < MIN_BALANCED_WARM_RATE_FACTOR * survey.warm {
         *strains = LoadDeviations::default();
         return BTreeMap::new();
     }
-    strains.add_window(&scales.loads, scales.find_level(items), now);
+    strains.add_window(&scales.loads, scales.compute_even_load_level(items), now);
     let count_free = |items: &[LoadedRange]| items.iter().filter(|item| item.is_free).count();
-    let (free, divisions) = (count_free(items), scales.even_out(items, strains));
+    let (free, divisions) = (count_free(items), scales.rebalance_heavy_nodes(items, strains));
     // A move home upsets the balance too. Without a pass, a small excess would cause moves only minutes later.
-    if count_free(items) < free || items.iter().any(|item| item.purpose == MovePurpose::Home) {
+    if count_free(items) < free || items.iter().any(|item| item.purpose == MoveReason::Home) {
         strains.note_move(now);
     }
     divisions
@@ -63,18 +63,18 @@ pub(super) fn choose(
 
 /// The reason for a move. Each has its own wait, so that moves for balance do not keep a range from its caller.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum MovePurpose {
+pub(super) enum MoveReason {
     Home,
     Balance,
 }
 
 /// A range that is used.
 pub(super) struct LoadedRange<'a> {
-    pub(super) range: &'a LedRange,
-    pub(super) heat: &'a LastLoad,
+    pub(super) range: &'a ReportedRange,
+    pub(super) heat: &'a RangeHeat,
     pub(super) goal: LoadMove,
     /// The purpose of a goal that it is given in this round.
-    pub(super) purpose: MovePurpose,
+    pub(super) purpose: MoveReason,
     /// Whether it may be moved or divided for balance in this round.
     pub(super) is_free: bool,
     pub(super) may_go_home: bool,
@@ -82,13 +82,13 @@ pub(super) struct LoadedRange<'a> {
 
 impl LoadedRange<'_> {
     /// The cost of its leader, and that of a follower.
-    fn costs(&self) -> (u64, u64) {
+    fn leader_and_follower_costs(&self) -> (u64, u64) {
         (self.heat.cost.leader as u64, self.heat.cost.follower as u64)
     }
 
     /// The cost of each voter once `goal` is reached.
-    fn shares(&self, goal: LoadMove) -> Vec<(NodeId, u64)> {
-        let (mut voters, costs) = (self.range.voters(), self.costs());
+    fn voter_costs_after(&self, goal: LoadMove) -> Vec<(NodeId, u64)> {
+        let (mut voters, costs) = (self.range.voters(), self.leader_and_follower_costs());
         if let Some(VoterSwap { from, to }) = goal.swap {
             voters.retain(|node| ![from, to].contains(node));
             voters.push(to);
@@ -98,13 +98,13 @@ impl LoadedRange<'_> {
     }
 
     /// Whether the balance of load may take the range's cost off this node.
-    fn can_leave(&self, node: NodeId) -> bool {
-        self.heat.is_warm() && self.heat.home() != Some(node)
+    fn can_move_off(&self, node: NodeId) -> bool {
+        self.heat.is_warm() && self.heat.home_node() != Some(node)
     }
 }
 
 /// The loads of the nodes, once the goals chosen so far are reached.
-struct Scales<'a> {
+struct ProjectedNodeLoads<'a> {
     survey: &'a ClusterSurvey,
     loads: BTreeMap<NodeId, u64>,
     /// The nodes that may take load, lightest first.
@@ -112,8 +112,8 @@ struct Scales<'a> {
     space: BytesByNode,
 }
 
-impl<'a> Scales<'a> {
-    fn new(survey: &'a ClusterSurvey, reports: &LoadReports, items: &[LoadedRange]) -> Scales<'a> {
+impl<'a> ProjectedNodeLoads<'a> {
+    fn new(survey: &'a ClusterSurvey, reports: &LoadReports, items: &[LoadedRange]) -> ProjectedNodeLoads<'a> {
         let mut loads: BTreeMap<NodeId, u64> = survey.nodes.keys().map(|node| (*node, 0)).collect();
         let mut space = BytesByNode::of(survey);
         for item in items {
@@ -121,11 +121,12 @@ impl<'a> Scales<'a> {
                 space.add(swap.to, item.range.bytes);
             }
             let sent = item.heat.cost.gateways.iter().map(|(node, cost)| (*node, *cost as u64));
-            sent.chain(item.shares(item.goal)).for_each(|(node, cost)| *loads.entry(node).or_default() += cost);
+            sent.chain(item.voter_costs_after(item.goal))
+                .for_each(|(node, cost)| *loads.entry(node).or_default() += cost);
         }
-        let is_open = |node: NodeId| survey.is_fit(node) && reports.has_room(node);
+        let is_open = |node: NodeId| survey.is_fit(node) && reports.has_cpu_headroom(node);
         let open = loads.iter().filter(|(node, _)| is_open(**node)).map(|(node, load)| (*load, *node)).collect();
-        Scales { survey, loads, open, space }
+        ProjectedNodeLoads { survey, loads, open, space }
     }
 
     fn load(&self, node: NodeId) -> u64 {
@@ -133,19 +134,19 @@ impl<'a> Scales<'a> {
     }
 
     /// The loads of the nodes that a new goal concerns, once it is reached.
-    fn after(&self, item: &LoadedRange, goal: LoadMove) -> BTreeMap<NodeId, u64> {
+    fn loads_after_move(&self, item: &LoadedRange, goal: LoadMove) -> BTreeMap<NodeId, u64> {
         let mut after = BTreeMap::new();
-        for (node, cost) in item.shares(item.goal) {
+        for (node, cost) in item.voter_costs_after(item.goal) {
             *after.entry(node).or_insert_with(|| self.load(node)) -= cost;
         }
-        for (node, cost) in item.shares(goal) {
+        for (node, cost) in item.voter_costs_after(goal) {
             *after.entry(node).or_insert_with(|| self.load(node)) += cost;
         }
         after
     }
 
-    fn adopt(&mut self, item: &mut LoadedRange, goal: LoadMove) {
-        for (node, load) in self.after(item, goal) {
+    fn adopt_move(&mut self, item: &mut LoadedRange, goal: LoadMove) {
+        for (node, load) in self.loads_after_move(item, goal) {
             if self.open.remove(&(self.load(node), node)) {
                 self.open.insert((load, node));
             }
@@ -167,26 +168,27 @@ impl<'a> Scales<'a> {
     }
 
     /// Whether a node may lead instead of the range's leader, without regard to load. A distant one is left to `nearness.rs`.
-    fn may_lead(&self, range: &LedRange, node: NodeId) -> bool {
+    fn may_lead(&self, range: &ReportedRange, node: NodeId) -> bool {
         self.is_as_preferred(node, range.leader)
             && self.is_near(node, range.leader)
             && !self.survey.is_damaged(range, node)
     }
 
-    fn may_swap(&self, range: &LedRange, VoterSwap { from, to }: VoterSwap) -> bool {
-        let (survey, mut others) = (self.survey, self.survey.sound_voters(range));
-        let is_settled = others.len() == range.descriptor.replicas.len() && others.len() == survey.copies();
+    fn may_swap(&self, range: &ReportedRange, VoterSwap { from, to }: VoterSwap) -> bool {
+        let (survey, mut others) = (self.survey, self.survey.healthy_voters(range));
+        let is_settled =
+            others.len() == range.descriptor.replicas.len() && others.len() == survey.target_replica_count();
         others.retain(|voter| *voter != from);
         is_settled
             && range.descriptor.replica_on(to).is_none()
             && !survey.stalled.contains(&(range.id(), to))
-            && self.space.fits(to, range.bytes)
+            && self.space.has_capacity_for(to, range.bytes)
             && self.is_as_preferred(to, from)
-            && survey.overlap(to, &others) <= survey.overlap(from, &others)
+            && survey.locality_overlap_cost(to, &others) <= survey.locality_overlap_cost(from, &others)
     }
 
     /// The goal that brings a range to its home.
-    fn homeward(&self, item: &LoadedRange, home: NodeId) -> Option<LoadMove> {
+    fn move_to_home_node(&self, item: &LoadedRange, home: NodeId) -> Option<LoadMove> {
         let (range, voters) = (item.range, item.range.voters());
         if home == range.leader || !self.survey.is_fit(home) || !self.is_as_preferred(home, range.leader) {
             return None;
@@ -204,10 +206,10 @@ impl<'a> Scales<'a> {
     }
 
     /// The even level. A node whose own sessions, home ranges or oracle put it above that is left out, with their cost.
-    fn find_level(&self, items: &[LoadedRange]) -> u64 {
+    fn compute_even_load_level(&self, items: &[LoadedRange]) -> u64 {
         let mut fixed = self.loads.clone();
         for item in items {
-            let movable = item.shares(item.goal).into_iter().filter(|(node, _)| item.can_leave(*node));
+            let movable = item.voter_costs_after(item.goal).into_iter().filter(|(node, _)| item.can_move_off(*node));
             movable.for_each(|(node, cost)| *fixed.entry(node).or_default() -= cost);
         }
         fixed.retain(|node, _| self.survey.is_fit(*node));
@@ -222,11 +224,11 @@ impl<'a> Scales<'a> {
     }
 
     /// Gives goals to the ranges of the nodes above the level. Returns the ranges to divide.
-    fn even_out(&mut self, items: &mut [LoadedRange], strains: &LoadDeviations) -> BTreeMap<RangeId, u32> {
+    fn rebalance_heavy_nodes(&mut self, items: &mut [LoadedRange], strains: &LoadDeviations) -> BTreeMap<RangeId, u32> {
         let mut held: BTreeMap<NodeId, Vec<(Reverse<u64>, usize)>> = BTreeMap::new();
         for (at, item) in items.iter().enumerate() {
-            let shares = item.shares(item.goal).into_iter();
-            for (node, cost) in shares.filter(|(node, cost)| *cost > 0 && item.can_leave(*node)) {
+            let shares = item.voter_costs_after(item.goal).into_iter();
+            for (node, cost) in shares.filter(|(node, cost)| *cost > 0 && item.can_move_off(*node)) {
                 held.entry(node).or_default().push((Reverse(cost), at));
             }
         }
@@ -236,23 +238,24 @@ impl<'a> Scales<'a> {
             shares.indirect_sort();
             let places = Vec::from_iter(shares.into_iter().map(|(_, at)| at));
             // A range that no node could carry is divided first, so that it need not be measured again after a move.
-            divisions.extend(self.divide(node, items, &places, strains.level(), strains));
+            divisions.extend(self.choose_range_to_split(node, items, &places, strains.even_load_level(), strains));
             for at in &places {
-                if let Some(goal) = self.relief(&items[*at], node, strains) {
-                    self.adopt(&mut items[*at], goal);
+                if let Some(goal) = self.best_move_off_node(&items[*at], node, strains) {
+                    self.adopt_move(&mut items[*at], goal);
                 }
             }
             // A range that has to wait may yet make the difference.
             let has_left = |item: &LoadedRange| item.goal.leader.unwrap_or(item.range.leader) != node;
             let is_stuck = places.iter().all(|at| items[*at].is_free || has_left(&items[*at]));
-            let least = strains.level() / if is_stuck { SPLIT_FRACTION.1 } else { SPLIT_FRACTION.0 };
-            divisions.extend(self.divide(node, items, &places, least, strains));
+            let least = strains.even_load_level()
+                / if is_stuck { SPLIT_THRESHOLD_DIVISORS.1 } else { SPLIT_THRESHOLD_DIVISORS.0 };
+            divisions.extend(self.choose_range_to_split(node, items, &places, least, strains));
         }
         divisions
     }
 
     /// Chooses the first of the items at `places` that costs `node` more than `least`, and that it could shed in pieces.
-    fn divide(
+    fn choose_range_to_split(
         &self,
         node: NodeId,
         items: &mut [LoadedRange],
@@ -260,40 +263,46 @@ impl<'a> Scales<'a> {
         least: u64,
         strains: &LoadDeviations,
     ) -> Option<(RangeId, u32)> {
-        if !strains.is_heavy(node, self.load(node)) {
+        if !strains.is_overloaded(node, self.load(node)) {
             return None;
         }
-        let mut large = places.iter().filter(|at| items[**at].range.leader == node && items[**at].costs().0 > least);
-        let (at, pieces) = large.find_map(|at| Some((*at, self.pieces(&items[*at], strains.level())?)))?;
+        let mut large = places
+            .iter()
+            .filter(|at| items[**at].range.leader == node && items[**at].leader_and_follower_costs().0 > least);
+        let (at, pieces) =
+            large.find_map(|at| Some((*at, self.split_piece_count(&items[*at], strains.even_load_level())?)))?;
         items[at].is_free = false;
         Some((items[at].range.id(), pieces))
     }
 
     /// The number of pieces into which a range can be divided, if a node below the level could lead some.
-    fn pieces(&self, item: &LoadedRange, level: u64) -> Option<u32> {
+    fn split_piece_count(&self, item: &LoadedRange, level: u64) -> Option<u32> {
         let (range, load) = (item.range, &item.heat.load);
-        let stays_whole = item.heat.home().is_some() || self.survey.copied.contains(&range.id());
+        let stays_whole = item.heat.home_node().is_some() || self.survey.copied.contains(&range.id());
         let is_divisible = item.is_free && load.is_divisible == Some(true) && !stays_whole;
         let may_vote = |node| range.descriptor.replica_on(node).is_none_or(|it| it.role != ReplicaRole::Learner);
         let mut lighter = self.open.iter().take_while(|(load, _)| *load < level);
         if !is_divisible || !lighter.any(|(_, node)| may_vote(*node) && self.may_lead(range, *node)) {
             return None;
         }
-        let pieces = (item.costs().0 * PIECE_FRACTION.0).div_ceil(level.max(1)).clamp(2, PIECE_FRACTION.1);
-        Some(pieces.min(load.rate() / self.survey.warm) as u32).filter(|pieces| *pieces > 1)
+        let pieces = (item.leader_and_follower_costs().0 * PIECE_DIVISOR_AND_MAX_PIECES.0)
+            .div_ceil(level.max(1))
+            .clamp(2, PIECE_DIVISOR_AND_MAX_PIECES.1);
+        Some(pieces.min(load.request_rate() / self.survey.warm) as u32).filter(|pieces| *pieces > 1)
     }
 
     /// The best move that takes a range's cost, or some of it, off `node`.
-    fn relief(&self, item: &LoadedRange, node: NodeId, strains: &LoadDeviations) -> Option<LoadMove> {
-        let (range, load, level) = (item.range, self.load(node), strains.level());
+    fn best_move_off_node(&self, item: &LoadedRange, node: NodeId, strains: &LoadDeviations) -> Option<LoadMove> {
+        let (range, load, level) = (item.range, self.load(node), strains.even_load_level());
         if !item.is_free || load <= level {
             return None;
         }
-        let (is_heavy, leads) = (strains.is_heavy(node, load), node == range.leader);
-        let bound = if is_heavy { load } else { level - level / GAIN_MARGIN.0 };
+        let (is_heavy, leads) = (strains.is_overloaded(node, load), node == range.leader);
+        let bound = if is_heavy { load } else { level - level / MIN_MOVE_GAIN_DIVISORS.0 };
         let takers = || {
             let lighter = self.open.iter().take_while(move |(load, _)| *load < bound);
-            let takers = lighter.filter(move |(load, to)| is_heavy || strains.is_light(*to, *load)).map(|(_, to)| *to);
+            let takers =
+                lighter.filter(move |(load, to)| is_heavy || strains.is_underloaded(*to, *load)).map(|(_, to)| *to);
             takers.filter(move |to| !leads || self.may_lead(range, *to))
         };
         takers().next()?;
@@ -301,7 +310,7 @@ impl<'a> Scales<'a> {
         let transfer =
             takers().find(|to| leads && voters.contains(to)).map(|to| LoadMove { swap: None, leader: Some(to) });
         // The node that a copied range left would only need a copy again.
-        let may_give = |from: NodeId| item.can_leave(from) && !self.survey.copied.contains(&range.id());
+        let may_give = |from: NodeId| item.can_move_off(from) && !self.survey.copied.contains(&range.id());
         let givers = voters.iter().copied().filter(|from| (leads || *from == node) && may_give(*from));
         let swaps = givers.filter_map(|from| {
             let to =
@@ -310,20 +319,20 @@ impl<'a> Scales<'a> {
         });
         // A transfer copies nothing, so it counts double. Among equal swaps, that of a follower needs one transfer less.
         let rank = |goal: LoadMove| {
-            let gain = self.gain(item, goal, node, level)? * if goal.swap.is_none() { 2 } else { 1 };
+            let gain = self.balance_gain(item, goal, node, level)? * if goal.swap.is_none() { 2 } else { 1 };
             Some(((gain, goal.swap.is_none_or(|swap| swap.from != range.leader)), goal))
         };
         swaps.chain(transfer).filter_map(rank).max_by_key(|(rank, _)| *rank).map(|(_, goal)| goal)
     }
 
     /// By how much a goal lowers the sum of the squared loads; `None` unless the nodes that gain stay clearly below `source`.
-    fn gain(&self, item: &LoadedRange, goal: LoadMove, source: NodeId, level: u64) -> Option<u128> {
-        let after = self.after(item, goal);
+    fn balance_gain(&self, item: &LoadedRange, goal: LoadMove, source: NodeId, level: u64) -> Option<u128> {
+        let after = self.loads_after_move(item, goal);
         let peak = after.iter().filter(|(node, load)| **load > self.load(**node)).map(|(_, load)| *load).max()?;
         let before: u128 = after.keys().map(|node| u128::from(self.load(*node)).pow(2)).sum();
         let gain = before.checked_sub(after.values().map(|load| u128::from(*load).pow(2)).sum())?;
         let moved = self.load(source).saturating_sub(*after.get(&source)?);
-        let margin = (level / GAIN_MARGIN.0).max(moved / GAIN_MARGIN.1);
+        let margin = (level / MIN_MOVE_GAIN_DIVISORS.0).max(moved / MIN_MOVE_GAIN_DIVISORS.1);
         (gain > 0 && peak + margin <= self.load(source)).then_some(gain)
     }
 }

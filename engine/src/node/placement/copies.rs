@@ -8,9 +8,9 @@
 //! A descriptor does not say why it has a learner. The planner knows those that it has added, and judges the others by the load: those
 //! of an earlier planner, and those that a split has passed on. It takes the copies out of its survey, so repair and balance never see them.
 //!
-//! Invariant: a node has at most [`PER_NODE`] copies that this planner has added.
+//! Invariant: a node has at most [`MAX_COPIES_AND_BYTES_PER_NODE`] copies that this planner has added.
 
-use super::survey::{ClusterSurvey, LeaderFitness, LedRange, NodeState, PlacementOrder};
+use super::survey::{ClusterSurvey, LeaderFitness, NodeState, PlacementOrder, ReportedRange};
 use super::traffic::{LoadReports, RangeLoad};
 use super::waits::MoveBackoff;
 use quorate_net::runtime::Instant;
@@ -21,24 +21,24 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// The bytes of the largest range that gets copies.
-pub(super) const MAX_COPIED_BYTES: u64 = 64 << 20;
+pub(super) const MAX_COPIED_RANGE_BYTES: u64 = 64 << 20;
 /// The bytes above which a range loses them.
-const DROP_COPY_BYTES: u64 = MAX_COPIED_BYTES / 2 * 3;
+const DROP_COPY_THRESHOLD_BYTES: u64 = MAX_COPIED_RANGE_BYTES / 2 * 3;
 /// The most copies on one node, and the most bytes of them.
-const PER_NODE: (usize, u64) = (16, 256 << 20);
+const MAX_COPIES_AND_BYTES_PER_NODE: (usize, u64) = (16, 256 << 20);
 /// The most entries per minute with which a range gets copies, and with which it keeps them.
 const MAX_ENTRIES_PER_MINUTE: (u32, u32) = (60, 180);
 /// The fewest requests for each entry with which a range gets copies.
-const READS_PER_ENTRY: u64 = 100;
+const MIN_READS_PER_LOG_ENTRY: u64 = 100;
 /// How long a copy outlasts the last sign of its use. Its node reports reads in batches, so any request counts.
-const UNUSED_TTL: Duration = Duration::from_secs(20);
+const UNUSED_COPY_TTL: Duration = Duration::from_secs(20);
 /// The wait before a copy is made again, before it is doubled.
 const INITIAL_BACKOFF: Duration = Duration::from_secs(5);
 
-type Learner = (RangeId, NodeId);
+type LearnerKey = (RangeId, NodeId);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum State {
+enum LearnerState {
     /// Not in the descriptor yet.
     Wanted,
     /// Not added by this planner, and not judged yet.
@@ -50,131 +50,157 @@ enum State {
 
 /// The planner's memory of the purposes of learners.
 #[derive(Debug, Default)]
-pub(super) struct LearnerPurposes {
-    states: BTreeMap<Learner, State>,
+pub(super) struct LearnerTracker {
+    states: BTreeMap<LearnerKey, LearnerState>,
     /// The learners that are to become voters.
-    moves: BTreeSet<Learner>,
-    dropped: MoveBackoff<Learner>,
+    moves: BTreeSet<LearnerKey>,
+    dropped: MoveBackoff<LearnerKey>,
 }
 
-impl LearnerPurposes {
-    fn of(&self, range: RangeId) -> Vec<(NodeId, State)> {
+impl LearnerTracker {
+    fn learners_of(&self, range: RangeId) -> Vec<(NodeId, LearnerState)> {
         let states = self.states.range((range, NodeId(0))..=(range, NodeId(u64::MAX)));
         states.map(|((_, node), state)| (*node, *state)).collect()
     }
 
     /// The learners that are known to be copies.
-    pub(super) fn known(&self) -> Vec<Learner> {
-        let known = self.states.iter().filter(|(_, state)| matches!(state, State::Kept(_) | State::Going));
+    pub(super) fn known_copies(&self) -> Vec<LearnerKey> {
+        let known =
+            self.states.iter().filter(|(_, state)| matches!(state, LearnerState::Kept(_) | LearnerState::Going));
         known.map(|(learner, _)| *learner).collect()
     }
 
     /// Gives each learner of the survey its purpose, and forgets those that are gone.
-    pub(super) fn sort_out(&mut self, survey: &ClusterSurvey, now: Instant) {
+    pub(super) fn classify_learners(&mut self, survey: &ClusterSurvey, now: Instant) {
         let mut learners = BTreeSet::new();
         for range in &survey.ranges {
             for node in range.nodes_with(ReplicaRole::Learner) {
                 learners.insert((range.id(), node));
-                self.recognize(survey, range, node, now);
+                self.classify_learner(survey, range, node, now);
             }
         }
         // A range that is between two leaders is missing from the survey.
-        let (seen, is_complete) = (BTreeSet::from_iter(survey.ranges.iter().map(LedRange::id)), survey.is_complete());
+        let (seen, is_complete) =
+            (BTreeSet::from_iter(survey.ranges.iter().map(ReportedRange::id)), survey.is_complete());
         let is_unseen = |range: &RangeId| !is_complete && !seen.contains(range);
         self.moves.retain(|learner| learners.contains(learner) || is_unseen(&learner.0));
-        self.states
-            .retain(|learner, state| learners.contains(learner) || is_unseen(&learner.0) || *state == State::Wanted);
+        self.states.retain(|learner, state| {
+            learners.contains(learner) || is_unseen(&learner.0) || *state == LearnerState::Wanted
+        });
     }
 
-    fn recognize(&mut self, survey: &ClusterSurvey, range: &LedRange, node: NodeId, now: Instant) {
+    fn classify_learner(&mut self, survey: &ClusterSurvey, range: &ReportedRange, node: NodeId, now: Instant) {
         let learner = (range.id(), node);
-        let is_spare = range.voters().into_iter().filter(|it| survey.state(*it).stays()).count() >= survey.copies();
-        let may_be_copy =
-            survey.allows_copies && is_spare && range.id() >= FIRST_USER_RANGE && range.bytes <= DROP_COPY_BYTES;
+        let is_spare = range.voters().into_iter().filter(|it| survey.state(*it).keeps_replicas()).count()
+            >= survey.target_replica_count();
+        let may_be_copy = survey.allows_copies
+            && is_spare
+            && range.id() >= FIRST_USER_RANGE
+            && range.bytes <= DROP_COPY_THRESHOLD_BYTES;
         let state = match self.states.get(&learner) {
             None if self.moves.contains(&learner) || !may_be_copy || planted("copies-taken-for-moves") => {
                 self.moves.insert(learner);
                 return;
             }
-            _ if !survey.state(node).stays() || survey.is_damaged(range, node) => State::Going,
-            None => State::Presumed,
-            Some(State::Wanted) => State::Kept(now),
+            _ if !survey.state(node).keeps_replicas() || survey.is_damaged(range, node) => LearnerState::Going,
+            None => LearnerState::Presumed,
+            Some(LearnerState::Wanted) => LearnerState::Kept(now),
             Some(state) => *state,
         };
         self.states.insert(learner, state);
     }
 
     /// Decides by the load which copies stay, and which are wanted.
-    pub(super) fn judge(&mut self, survey: &ClusterSurvey, reports: &LoadReports, now: Instant) {
-        self.states.retain(|_, state| *state != State::Wanted);
-        self.dropped.forgive(now);
+    pub(super) fn review_copies(&mut self, survey: &ClusterSurvey, reports: &LoadReports, now: Instant) {
+        self.states.retain(|_, state| *state != LearnerState::Wanted);
+        self.dropped.expire_old_moves(now);
         let mut held: BTreeMap<NodeId, (usize, u64)> = BTreeMap::new();
         for range in &survey.ranges {
-            for (node, state) in self.of(range.id()) {
+            for (node, state) in self.learners_of(range.id()) {
                 let (count, bytes) = held.entry(node).or_default();
                 (*count, *bytes) = (*count + 1, *bytes + range.bytes);
-                if let Some(load) = reports.of(range) {
-                    self.judge_copy(range, load, (node, state), now);
+                if let Some(load) = reports.range_load(range) {
+                    self.review_copy(range, load, (node, state), now);
                 }
             }
         }
         for range in survey.ranges.iter().filter(|range| survey.allows_copies && range.id() >= FIRST_USER_RANGE) {
-            for node in reports.of(range).map(|load| self.readers(survey, range, load, now)).unwrap_or_default() {
+            for node in reports
+                .range_load(range)
+                .map(|load| self.nodes_needing_copy(survey, range, load, now))
+                .unwrap_or_default()
+            {
                 let (count, bytes) = held.entry(node).or_default();
-                if *count < PER_NODE.0 && *bytes + range.bytes <= PER_NODE.1 {
+                if *count < MAX_COPIES_AND_BYTES_PER_NODE.0 && *bytes + range.bytes <= MAX_COPIES_AND_BYTES_PER_NODE.1 {
                     (*count, *bytes) = (*count + 1, *bytes + range.bytes);
-                    self.states.insert((range.id(), node), State::Wanted);
+                    self.states.insert((range.id(), node), LearnerState::Wanted);
                 }
             }
         }
     }
 
-    fn judge_copy(&mut self, range: &LedRange, load: &RangeLoad, (node, state): (NodeId, State), now: Instant) {
+    fn review_copy(
+        &mut self,
+        range: &ReportedRange,
+        load: &RangeLoad,
+        (node, state): (NodeId, LearnerState),
+        now: Instant,
+    ) {
         let learner = (range.id(), node);
-        let (is_worthwhile, is_used) =
-            (range.bytes <= DROP_COPY_BYTES && load.entries <= MAX_ENTRIES_PER_MINUTE.1, load.rate_of(node) > 0);
+        let (is_worthwhile, is_used) = (
+            range.bytes <= DROP_COPY_THRESHOLD_BYTES && load.entries <= MAX_ENTRIES_PER_MINUTE.1,
+            load.request_rate_from(node) > 0,
+        );
         match state {
-            State::Presumed | State::Kept(_) if is_worthwhile && is_used => {
-                self.states.insert(learner, State::Kept(now));
+            LearnerState::Presumed | LearnerState::Kept(_) if is_worthwhile && is_used => {
+                self.states.insert(learner, LearnerState::Kept(now));
             }
-            State::Presumed => self.release(learner),
-            State::Kept(used) if !is_worthwhile || now >= used + UNUSED_TTL => {
-                self.states.insert(learner, State::Going);
+            LearnerState::Presumed => self.reassign_to_move(learner),
+            LearnerState::Kept(used) if !is_worthwhile || now >= used + UNUSED_COPY_TTL => {
+                self.states.insert(learner, LearnerState::Going);
                 self.dropped.note_move(learner, now);
             }
-            State::Wanted | State::Kept(_) | State::Going => {}
+            LearnerState::Wanted | LearnerState::Kept(_) | LearnerState::Going => {}
         }
     }
 
     /// The nodes that should be given a copy.
-    fn readers(&self, survey: &ClusterSurvey, range: &LedRange, load: &RangeLoad, now: Instant) -> Vec<NodeId> {
-        let is_hardly_written =
-            load.entries <= MAX_ENTRIES_PER_MINUTE.0 && u64::from(load.entries) * READS_PER_ENTRY <= load.rate();
-        if !is_hardly_written || !load.is_steady || load.callers.len() < 2 || range.bytes > MAX_COPIED_BYTES {
+    fn nodes_needing_copy(
+        &self,
+        survey: &ClusterSurvey,
+        range: &ReportedRange,
+        load: &RangeLoad,
+        now: Instant,
+    ) -> Vec<NodeId> {
+        let is_hardly_written = load.entries <= MAX_ENTRIES_PER_MINUTE.0
+            && u64::from(load.entries) * MIN_READS_PER_LOG_ENTRY <= load.request_rate();
+        if !is_hardly_written || !load.is_steady || load.callers.len() < 2 || range.bytes > MAX_COPIED_RANGE_BYTES {
             return Vec::new();
         }
         // A load that cuts can share out needs no copies. The sample of a range that has some shows little of its load.
-        if load.is_divisible != Some(false) && !self.of(range.id()).iter().any(|(_, it)| matches!(it, State::Kept(_))) {
+        if load.is_divisible != Some(false)
+            && !self.learners_of(range.id()).iter().any(|(_, it)| matches!(it, LearnerState::Kept(_)))
+        {
             return Vec::new();
         }
         let needs_copy = |node: &NodeId| {
             let is_sound = survey.state(*node) == NodeState::Live && survey.fitness(*node) < LeaderFitness::Sick;
             is_sound
                 && range.descriptor.replica_on(*node).is_none()
-                && self.dropped.is_over(&(range.id(), *node), INITIAL_BACKOFF, now)
+                && self.dropped.has_elapsed(&(range.id(), *node), INITIAL_BACKOFF, now)
         };
         let much = load.callers.iter().filter(|(_, rate)| u64::from(*rate) >= survey.warm);
         much.map(|(node, _)| *node).filter(needs_copy).collect()
     }
 
     /// Makes a learner that of a move.
-    fn release(&mut self, learner: Learner) {
+    fn reassign_to_move(&mut self, learner: LearnerKey) {
         self.states.remove(&learner);
         self.moves.insert(learner);
     }
 
     /// Takes the copies out of the descriptors.
-    pub(super) fn hide(&self, survey: &mut ClusterSurvey) {
+    pub(super) fn hide_copies_from_survey(&self, survey: &mut ClusterSurvey) {
         for range in &mut survey.ranges {
             let id = range.id();
             let is_copy = |node| self.states.contains_key(&(id, node));
@@ -184,24 +210,25 @@ impl LearnerPurposes {
     }
 
     /// Adds the steps of copies to those of repair and balance, and notes the learners that those add.
-    pub(super) fn plan(&mut self, survey: &ClusterSurvey, steps: &mut [Option<PlacementOrder>]) {
+    pub(super) fn plan_copy_orders(&mut self, survey: &ClusterSurvey, steps: &mut [Option<PlacementOrder>]) {
         for (range, step) in survey.ranges.iter().zip(steps).filter(|(range, _)| !range.descriptor.is_joint()) {
             if let Some(PlacementOrder::Change(_, change)) = step
                 && let [AddLearner(node)] = change.changes[..]
             {
-                let is_there = self.states.get(&(range.id(), node)).is_some_and(|state| *state != State::Wanted);
-                self.release((range.id(), node));
+                let is_there = self.states.get(&(range.id(), node)).is_some_and(|state| *state != LearnerState::Wanted);
+                self.reassign_to_move((range.id(), node));
                 step.take_if(|_| is_there);
                 continue;
             }
-            let copies = self.of(range.id());
-            let mut wanted =
-                copies.iter().filter(|(node, it)| *it == State::Wanted && range.descriptor.replica_on(*node).is_none());
-            match (&step, copies.iter().find(|(_, state)| *state == State::Going), wanted.next()) {
+            let copies = self.learners_of(range.id());
+            let mut wanted = copies
+                .iter()
+                .filter(|(node, it)| *it == LearnerState::Wanted && range.descriptor.replica_on(*node).is_none());
+            match (&step, copies.iter().find(|(_, state)| *state == LearnerState::Going), wanted.next()) {
                 (None | Some(PlacementOrder::Change(..) | PlacementOrder::Halve(..)), Some((node, _)), _) => {
-                    *step = Some(range.change([Remove(*node)]));
+                    *step = Some(range.change_replicas_order([Remove(*node)]));
                 }
-                (None, None, Some((node, _))) => *step = Some(range.change([AddLearner(*node)])),
+                (None, None, Some((node, _))) => *step = Some(range.change_replicas_order([AddLearner(*node)])),
                 _ => {}
             }
         }

@@ -12,16 +12,16 @@ const REQUEST_COST: f64 = 4.0;
 /// The cost of a request at its gateway, with its share of the statement.
 const GATEWAY_COST: f64 = 8.0;
 /// The cost of an entry at the leader, and at a follower. So a follower pays half of what the leader pays for an update by key.
-const ENTRY_COST: (f64, f64) = (22.0, 14.0);
+const ENTRY_COST_LEADER_FOLLOWER: (f64, f64) = (22.0, 14.0);
 /// The cost of a written key at each replica.
-const KEY_COST: f64 = 2.0;
+const WRITTEN_KEY_COST: f64 = 2.0;
 /// The cost of a request to the oracle at its leader, and at each voter, which confirms some of them.
-const ORACLE_COST: (f64, f64) = (6.0, 1.0);
+const ORACLE_COST_LEADER_VOTER: (f64, f64) = (6.0, 1.0);
 
 /// The mean is over all windows since it began, until they are so many. From then on, older ones fade.
-const MAX_WINDOWS: u32 = 20;
+const MAX_AVERAGED_WINDOWS: u32 = 20;
 /// Two costs differ clearly if their difference exceeds this share of their sum, as with 3 and 5.
-const SIGNIFICANT_DIFFERENCE: f64 = 0.25;
+const SIGNIFICANT_COST_DIFF_FRACTION: f64 = 0.25;
 
 /// The cost of one range in each minute.
 #[derive(Clone, Debug, Default)]
@@ -40,22 +40,22 @@ impl RangeCost {
             [load.requests.saturating_sub(load.copy_reads), load.entries, load.keys].map(f64::from);
         if range == ORACLE_RANGE {
             return RangeCost {
-                leader: ORACLE_COST.0 * requests,
-                follower: ORACLE_COST.1 * requests,
+                leader: ORACLE_COST_LEADER_VOTER.0 * requests,
+                follower: ORACLE_COST_LEADER_VOTER.1 * requests,
                 windows: 1,
                 ..RangeCost::default()
             };
         }
         RangeCost {
-            leader: REQUEST_COST * requests + ENTRY_COST.0 * entries + KEY_COST * keys,
-            follower: ENTRY_COST.1 * entries + KEY_COST * keys,
+            leader: REQUEST_COST * requests + ENTRY_COST_LEADER_FOLLOWER.0 * entries + WRITTEN_KEY_COST * keys,
+            follower: ENTRY_COST_LEADER_FOLLOWER.1 * entries + WRITTEN_KEY_COST * keys,
             gateways: load.callers.iter().map(|(node, rate)| (*node, GATEWAY_COST * f64::from(*rate))).collect(),
             windows: 1,
         }
     }
 
     /// The cost of one of so many equal pieces. It is a guess, which the first measurement replaces.
-    pub(super) fn part(&self, pieces: u32) -> RangeCost {
+    pub(super) fn per_piece(&self, pieces: u32) -> RangeCost {
         let mut part = RangeCost { windows: 0, ..self.clone() };
         part.scale(f64::from(pieces).recip());
         part
@@ -69,29 +69,29 @@ impl RangeCost {
 
     /// The cost of the leader and of all gateways.
     pub(super) fn total(&self) -> f64 {
-        self.leader + self.at_gateways()
+        self.leader + self.gateway_cost()
     }
 
-    fn at_gateways(&self) -> f64 {
+    fn gateway_cost(&self) -> f64 {
         self.gateways.values().sum()
     }
 
     /// Whether a new measurement may differ from this mean by chance alone.
-    pub(super) fn is_like(&self, new: &RangeCost) -> bool {
-        let is_near = |common: f64, sum: f64| sum - 2.0 * common <= SIGNIFICANT_DIFFERENCE * sum;
+    pub(super) fn is_within_noise_of(&self, new: &RangeCost) -> bool {
+        let is_near = |common: f64, sum: f64| sum - 2.0 * common <= SIGNIFICANT_COST_DIFF_FRACTION * sum;
         let common = self.gateways.iter().filter_map(|(node, cost)| Some(cost.min(*new.gateways.get(node)?))).sum();
         self.windows > 0
             && is_near(self.leader.min(new.leader), self.leader + new.leader)
-            && is_near(common, self.at_gateways() + new.at_gateways())
+            && is_near(common, self.gateway_cost() + new.gateway_cost())
     }
 
     /// Takes a new measurement into the mean.
     pub(super) fn add(&mut self, mut new: RangeCost) {
-        if !self.is_like(&new) {
+        if !self.is_within_noise_of(&new) {
             *self = new;
             return;
         }
-        self.windows = MAX_WINDOWS.min(self.windows + 1);
+        self.windows = MAX_AVERAGED_WINDOWS.min(self.windows + 1);
         let weight = f64::from(self.windows).recip();
         self.scale(1.0 - weight);
         new.scale(weight);

@@ -1,9 +1,9 @@
 //! Keeps the moves for load that are under way, and makes a range wait after each (pure). `balance.rs` chooses them.
 
-use super::balance::{LoadedRange, MovePurpose, choose};
-use super::heat::{LastLoad, LastLoads};
+use super::balance::{LoadedRange, MoveReason, choose_moves_and_splits};
+use super::heat::{RangeHeat, RangeHeatMap};
 use super::strain::LoadDeviations;
-use super::survey::{ClusterSurvey, LedRange, LoadMove, voters_among};
+use super::survey::{ClusterSurvey, LoadMove, ReportedRange, voter_count_for};
 use super::traffic::LoadReports;
 use super::waits::MoveBackoff;
 use quorate_net::runtime::Instant;
@@ -21,21 +21,21 @@ const MOVE_TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) struct LoadMoves {
     /// Each with its deadline.
     pending: BTreeMap<RangeId, (LoadMove, Instant)>,
-    made: MoveBackoff<(RangeId, MovePurpose)>,
+    made: MoveBackoff<(RangeId, MoveReason)>,
     strains: LoadDeviations,
 }
 
 impl LoadMoves {
-    pub(super) fn of(&self, range: RangeId) -> LoadMove {
+    pub(super) fn move_for(&self, range: RangeId) -> LoadMove {
         self.pending.get(&range).map(|(goal, _)| *goal).unwrap_or_default()
     }
 
     /// Drops the goals that are reached, and those that cannot be.
-    pub(super) fn review(&mut self, survey: &ClusterSurvey, now: Instant) {
+    pub(super) fn drop_finished_moves(&mut self, survey: &ClusterSurvey, now: Instant) {
         for range in &survey.ranges {
             let Some((goal, deadline)) = self.pending.get_mut(&range.descriptor.id) else { continue };
             let (voters, is_joint) = (range.nodes_with(ReplicaRole::Voter), range.descriptor.is_joint());
-            let is_whole = !is_joint && voters.len() <= voters_among(survey.copies());
+            let is_whole = !is_joint && voters.len() <= voter_count_for(survey.target_replica_count());
             goal.swap.take_if(|swap| is_whole && voters.contains(&swap.to));
             let to = goal.swap.map(|swap| swap.to).or(goal.leader.filter(|leader| *leader != range.leader));
             match to.filter(|to| survey.is_fit(*to) && !survey.stalled.contains(&(range.descriptor.id, *to))) {
@@ -45,27 +45,34 @@ impl LoadMoves {
             }
         }
         self.pending.retain(|_, (_, deadline)| now < *deadline);
-        self.made.forgive(now);
+        self.made.expire_old_moves(now);
     }
 
     /// Sets new goals. Returns the ranges to divide, each with its number of pieces. The survey must be complete.
-    pub(super) fn choose<'a>(
+    pub(super) fn choose_moves_and_splits<'a>(
         &mut self,
         survey: &'a ClusterSurvey,
-        heats: &'a LastLoads,
+        heats: &'a RangeHeatMap,
         reports: &LoadReports,
         now: Instant,
     ) -> BTreeMap<RangeId, u32> {
-        let item = |(range, heat): (&'a LedRange, &'a LastLoad)| {
+        let item = |(range, heat): (&'a ReportedRange, &'a RangeHeat)| {
             let is_ready =
                 !self.pending.contains_key(&range.id()) && heat.is_current(now) && !range.descriptor.is_joint();
-            let may_move = |purpose| is_ready && self.made.is_over(&(range.id(), purpose), INITIAL_BACKOFF, now);
-            let (is_free, may_go_home) = (may_move(MovePurpose::Balance), may_move(MovePurpose::Home));
-            LoadedRange { range, heat, goal: self.of(range.id()), purpose: MovePurpose::Balance, is_free, may_go_home }
+            let may_move = |purpose| is_ready && self.made.has_elapsed(&(range.id(), purpose), INITIAL_BACKOFF, now);
+            let (is_free, may_go_home) = (may_move(MoveReason::Balance), may_move(MoveReason::Home));
+            LoadedRange {
+                range,
+                heat,
+                goal: self.move_for(range.id()),
+                purpose: MoveReason::Balance,
+                is_free,
+                may_go_home,
+            }
         };
         let used = survey.ranges.iter().filter_map(|range| Some((range, heats.0.get(&range.id())?)));
         let mut items = Vec::from_iter(used.map(item));
-        let divisions = choose(survey, reports, &mut items, &mut self.strains, now);
+        let divisions = choose_moves_and_splits(survey, reports, &mut items, &mut self.strains, now);
         for item in items.iter().filter(|item| item.goal != LoadMove::default()) {
             self.pending.entry(item.range.id()).or_insert_with(|| {
                 self.made.note_move((item.range.id(), item.purpose), now);

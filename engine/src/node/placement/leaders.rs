@@ -14,35 +14,35 @@
 //! used, so that leaders do not move back and forth. The leaders of the catalog and the directory move only for
 //! distance, since few requests need them.
 
-use super::nearness::is_about;
-use super::survey::{ClusterSurvey, LeaderFitness, LedRange, NodeState, PlacementOrder, PlacementRequirements};
+use super::nearness::is_at_most_within_noise;
+use super::survey::{ClusterSurvey, LeaderFitness, NodeState, PlacementOrder, PlacementRequirements, ReportedRange};
 use quorate_sort::IndirectSort;
 use quorate_storage::{FIRST_USER_RANGE, NodeId, ORACLE_RANGE};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// With this many votes a caller attracts the leader.
-pub(super) const VOTES_TO_ATTRACT: u32 = 1000;
+pub(super) const CALLER_VOTES_TO_ATTRACT_LEADER: u32 = 1000;
 /// With this many votes a caller keeps the leader.
-pub(super) const VOTES_TO_KEEP: u32 = 50;
+pub(super) const CALLER_VOTES_TO_KEEP_LEADER: u32 = 50;
 /// A caller that leads in nine of ten used ranges, and in at least this many, needs no votes in each of them.
-const MANY_RANGES: usize = 16;
+const MIN_RANGES_FOR_MAIN_CALLER: usize = 16;
 /// How long a leader stays before it is balanced by count.
-const SETTLE_TIME: Duration = Duration::from_secs(5);
+const MIN_LEADER_TENURE: Duration = Duration::from_secs(5);
 
 /// Maximum leaders that go to the preferred locality in one round.
-const MAX_RETURNS_PER_ROUND: usize = 64;
+const MAX_LOCALITY_MOVES_PER_ROUND: usize = 64;
 
 /// The number of user ranges that each node leads, once the transfers planned so far are done.
 #[derive(Default)]
-struct Counts(BTreeMap<NodeId, u64>);
+struct LeaderCounts(BTreeMap<NodeId, u64>);
 
-impl Counts {
-    fn of(&self, node: NodeId) -> u64 {
+impl LeaderCounts {
+    fn leaders_on(&self, node: NodeId) -> u64 {
         self.0.get(&node).copied().unwrap_or_default()
     }
 
-    fn shift(&mut self, range: &LedRange, from: Option<NodeId>, to: NodeId) {
+    fn record_transfer(&mut self, range: &ReportedRange, from: Option<NodeId>, to: NodeId) {
         if range.descriptor.id < FIRST_USER_RANGE {
             return;
         }
@@ -54,34 +54,41 @@ impl Counts {
 }
 
 /// Adds transfers for ranges that have no step yet, and sorts the choices of all transfers, best first.
-pub(super) fn plan(survey: &ClusterSurvey, steps: &mut [Option<PlacementOrder>]) {
+pub(super) fn plan_leader_transfers(survey: &ClusterSurvey, steps: &mut [Option<PlacementOrder>]) {
     // While replicas move, the voters to choose from are not the final ones.
     let balances = survey.is_complete() && steps.iter().flatten().all(|step| matches!(step, PlacementOrder::Halve(..)));
     let main_caller = main_caller(survey);
-    let mut counts = Counts::default();
-    survey.ranges.iter().for_each(|range| counts.shift(range, None, range.leader));
-    let (is_spread, mut returns) = (survey.geography.is_spread(), 0..MAX_RETURNS_PER_ROUND);
+    let mut counts = LeaderCounts::default();
+    survey.ranges.iter().for_each(|range| counts.record_transfer(range, None, range.leader));
+    let (is_spread, mut returns) = (survey.geography.is_geo_distributed(), 0..MAX_LOCALITY_MOVES_PER_ROUND);
     for (range, step) in survey.ranges.iter().zip(steps) {
-        let costs = if is_spread { survey.costs(range) } else { BTreeMap::new() };
+        let costs = if is_spread { survey.leader_latency_costs(range) } else { BTreeMap::new() };
         let cost = |node: NodeId| costs.get(&node).copied().unwrap_or_default();
         if step.is_none() && !range.descriptor.is_joint() {
-            let mut voters = survey.eligible(range);
+            let mut voters = survey.eligible_leaders(range);
             let is_astray = !survey.is_preferred(range.leader) && voters.iter().any(|node| survey.is_preferred(*node));
             let fitness = survey.fitness(range.leader);
             let is_unfit =
                 fitness > LeaderFitness::Recovering && voters.iter().any(|node| survey.fitness(*node) < fitness);
             let choices = match survey.due.get(&range.descriptor.id) {
-                _ if survey.state(range.leader) != NodeState::Live => Some(survey.sound_voters(range)),
+                _ if survey.state(range.leader) != NodeState::Live => Some(survey.healthy_voters(range)),
                 _ if is_unfit => Some(voters),
                 _ if is_astray => returns.next().map(|_| voters),
                 Some(nearer) => Some(vec![*nearer]),
                 None => {
                     let to_oracle = |node| survey.geography.distance_to_oracle(node);
                     voters.retain(|node| {
-                        is_about(cost(*node), cost(range.leader)) && is_about(to_oracle(*node), to_oracle(range.leader))
+                        is_at_most_within_noise(cost(*node), cost(range.leader))
+                            && is_at_most_within_noise(to_oracle(*node), to_oracle(range.leader))
                     });
-                    successor(range, survey.wish(range), voters, main_caller, balances.then_some(&counts))
-                        .map(|to| vec![to])
+                    choose_new_leader(
+                        range,
+                        survey.requirements_for(range),
+                        voters,
+                        main_caller,
+                        balances.then_some(&counts),
+                    )
+                    .map(|to| vec![to])
                 }
             };
             *step = choices.map(|to| PlacementOrder::Transfer(range.descriptor.id, to));
@@ -93,13 +100,13 @@ pub(super) fn plan(survey: &ClusterSurvey, steps: &mut [Option<PlacementOrder>])
                 (
                     survey.fitness(*node),
                     !survey.is_preferred(*node),
-                    !is_about(cost(*node), least),
-                    survey.wish(range).home != Some(*node),
-                    counts.of(*node),
+                    !is_at_most_within_noise(cost(*node), least),
+                    survey.requirements_for(range).home != Some(*node),
+                    counts.leaders_on(*node),
                 )
             });
             match choices.first() {
-                Some(to) => counts.shift(range, Some(range.leader), *to),
+                Some(to) => counts.record_transfer(range, Some(range.leader), *to),
                 None => *step = None,
             }
         }
@@ -114,16 +121,19 @@ fn main_caller(survey: &ClusterSurvey) -> Option<NodeId> {
         *counts.entry(range.caller.0).or_default() += 1;
     }
     let used: usize = counts.values().sum();
-    counts.into_iter().find(|(_, count)| *count >= MANY_RANGES && *count * 10 >= used * 9).map(|(node, _)| node)
+    counts
+        .into_iter()
+        .find(|(_, count)| *count >= MIN_RANGES_FOR_MAIN_CALLER && *count * 10 >= used * 9)
+        .map(|(node, _)| node)
 }
 
 /// The one of `voters` that should lead instead, for the sake of its callers or of balance.
-fn successor(
-    range: &LedRange,
+fn choose_new_leader(
+    range: &ReportedRange,
     wish: PlacementRequirements,
     voters: Vec<NodeId>,
     main_caller: Option<NodeId>,
-    counts: Option<&Counts>,
+    counts: Option<&LeaderCounts>,
 ) -> Option<NodeId> {
     if let Some(to) = wish.goal.leader {
         return (to != range.leader && voters.contains(&to)).then_some(to);
@@ -131,17 +141,21 @@ fn successor(
     let (caller, votes) = range.caller;
     let is_user = range.descriptor.id >= FIRST_USER_RANGE;
     let is_main = main_caller == Some(caller) && !wish.is_warm;
-    if caller == range.leader && (votes >= VOTES_TO_KEEP || is_main) {
+    if caller == range.leader && (votes >= CALLER_VOTES_TO_KEEP_LEADER || is_main) {
         return None;
     }
-    let attracts = votes >= VOTES_TO_ATTRACT || (is_main && range.led_for >= SETTLE_TIME);
+    let attracts = votes >= CALLER_VOTES_TO_ATTRACT_LEADER || (is_main && range.led_for >= MIN_LEADER_TENURE);
     if attracts && voters.contains(&caller) && (is_user || range.descriptor.id == ORACLE_RANGE) {
         return Some(caller);
     }
-    balance(range, voters, counts.filter(|_| is_user && !wish.is_warm && wish.home != Some(range.leader))?)
+    leader_for_count_balance(
+        range,
+        voters,
+        counts.filter(|_| is_user && !wish.is_warm && wish.home != Some(range.leader))?,
+    )
 }
 
-fn balance(range: &LedRange, voters: Vec<NodeId>, counts: &Counts) -> Option<NodeId> {
-    let (own, to) = (counts.of(range.leader), voters.into_iter().min_by_key(|node| counts.of(*node))?);
-    (range.led_for >= SETTLE_TIME && counts.of(to) + 1 + own / 20 < own).then_some(to)
+fn leader_for_count_balance(range: &ReportedRange, voters: Vec<NodeId>, counts: &LeaderCounts) -> Option<NodeId> {
+    let (own, to) = (counts.leaders_on(range.leader), voters.into_iter().min_by_key(|node| counts.leaders_on(*node))?);
+    (range.led_for >= MIN_LEADER_TENURE && counts.leaders_on(to) + 1 + own / 20 < own).then_some(to)
 }

@@ -1,11 +1,11 @@
 //! One round of the planner, from a survey to orders, and all that it remembers between rounds (pure).
 
-use super::copies::LearnerPurposes;
+use super::copies::LearnerTracker;
 use super::goals::LoadMoves;
-use super::heat::LastLoads;
+use super::heat::RangeHeatMap;
 use super::nearness::LeaderMoves;
 use super::space::BytesByNode;
-use super::survey::{ClusterSurvey, LedRange, PlacementOrder, PlacementRequirements};
+use super::survey::{ClusterSurvey, PlacementOrder, PlacementRequirements, ReportedRange};
 use super::traffic::LoadReports;
 use quorate_net::runtime::Instant;
 use quorate_storage::{NodeId, RangeId, ReplicaRole};
@@ -17,19 +17,19 @@ const LEARNER_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Nothing in here is needed for safety, or to finish a change of members.
 #[derive(Default)]
-pub(super) struct PlacementMemory {
-    learners: Learners,
+pub(super) struct PlacementPlannerState {
+    learners: LearnerStartTimes,
     moves: LeaderMoves,
-    heats: LastLoads,
+    heats: RangeHeatMap,
     goals: LoadMoves,
-    pub(super) copies: LearnerPurposes,
+    pub(super) copies: LearnerTracker,
 }
 
-impl PlacementMemory {
+impl PlacementPlannerState {
     /// Forgets what only a planner at work can know.
-    pub(super) fn pause(&mut self) {
-        self.moves.pause();
-        *self = PlacementMemory { moves: std::mem::take(&mut self.moves), ..PlacementMemory::default() };
+    pub(super) fn reset_transient_state(&mut self) {
+        self.moves.reset_transient_state();
+        *self = PlacementPlannerState { moves: std::mem::take(&mut self.moves), ..PlacementPlannerState::default() };
     }
 
     /// The orders of this round, by the node that carries them out. Only some rounds have new `reports` of load.
@@ -41,23 +41,23 @@ impl PlacementMemory {
     ) -> BTreeMap<NodeId, Vec<PlacementOrder>> {
         let is_complete = survey.is_complete();
         if is_complete {
-            self.heats.follow_splits(&survey);
+            self.heats.inherit_across_splits(&survey);
         }
-        self.copies.sort_out(&survey, now);
+        self.copies.classify_learners(&survey, now);
         if let Some(reports) = reports {
-            self.heats.learn(&survey, reports, now);
-            self.copies.judge(&survey, reports, now);
+            self.heats.update_from_reports(&survey, reports, now);
+            self.copies.review_copies(&survey, reports, now);
         }
-        self.copies.hide(&mut survey);
-        survey.stalled = self.learners.stalled(&survey, now);
-        survey.due = self.moves.due(&mut survey, now);
-        self.goals.review(&survey, now);
+        self.copies.hide_copies_from_survey(&mut survey);
+        survey.stalled = self.learners.stalled_learners(&survey, now);
+        survey.due = self.moves.due_moves(&mut survey, now);
+        self.goals.drop_finished_moves(&survey, now);
         if let Some(reports) = reports.filter(|_| is_complete) {
-            survey.divisions = self.goals.choose(&survey, &self.heats, reports, now);
+            survey.divisions = self.goals.choose_moves_and_splits(&survey, &self.heats, reports, now);
         }
-        survey.wishes = self.wishes(&survey);
-        let mut steps = survey.steps();
-        self.copies.plan(&survey, &mut steps);
+        survey.wishes = self.placement_requirements(&survey);
+        let mut steps = survey.plan_orders();
+        self.copies.plan_copy_orders(&survey, &mut steps);
         let mut orders: BTreeMap<NodeId, Vec<PlacementOrder>> = BTreeMap::new();
         for (range, step) in survey.ranges.iter().zip(steps).filter_map(|(range, step)| Some((range, step?))) {
             orders.entry(range.leader).or_default().push(step);
@@ -65,15 +65,20 @@ impl PlacementMemory {
         orders
     }
 
-    fn wishes(&self, survey: &ClusterSurvey) -> BTreeMap<RangeId, PlacementRequirements> {
+    fn placement_requirements(&self, survey: &ClusterSurvey) -> BTreeMap<RangeId, PlacementRequirements> {
         let space = BytesByNode::of(survey);
-        let wish = |range: &LedRange| {
+        let wish = |range: &ReportedRange| {
             let heat = self.heats.0.get(&range.id())?;
             let is_cramped = range.descriptor.replicas.iter().any(|replica| space.is_full(replica.node));
-            let home = heat.home().filter(|home| !space.is_full(*home));
+            let home = heat.home_node().filter(|home| !space.is_full(*home));
             Some((
                 range.id(),
-                PlacementRequirements { is_warm: heat.is_warm(), is_cramped, home, goal: self.goals.of(range.id()) },
+                PlacementRequirements {
+                    is_warm: heat.is_warm(),
+                    is_cramped,
+                    home,
+                    goal: self.goals.move_for(range.id()),
+                },
             ))
         };
         survey.ranges.iter().filter_map(wish).collect()
@@ -82,13 +87,14 @@ impl PlacementMemory {
 
 /// Since when this planner has seen each learner that is to become a voter.
 #[derive(Default)]
-struct Learners(BTreeMap<(RangeId, NodeId), Instant>);
+struct LearnerStartTimes(BTreeMap<(RangeId, NodeId), Instant>);
 
-impl Learners {
-    fn stalled(&mut self, survey: &ClusterSurvey, now: Instant) -> BTreeSet<(RangeId, NodeId)> {
-        let of = |range: &LedRange| std::iter::repeat(range.descriptor.id).zip(range.nodes_with(ReplicaRole::Learner));
+impl LearnerStartTimes {
+    fn stalled_learners(&mut self, survey: &ClusterSurvey, now: Instant) -> BTreeSet<(RangeId, NodeId)> {
+        let of =
+            |range: &ReportedRange| std::iter::repeat(range.descriptor.id).zip(range.nodes_with(ReplicaRole::Learner));
         // With an even number of copies, one of them stays a learner permanently.
-        let awaited = survey.copies() % 2 == 1;
+        let awaited = survey.target_replica_count() % 2 == 1;
         let current: BTreeSet<_> = survey.ranges.iter().filter(|_| awaited).flat_map(of).collect();
         self.0.retain(|learner, since| {
             now < *since + 2 * LEARNER_TIMEOUT && (current.contains(learner) || now >= *since + LEARNER_TIMEOUT)

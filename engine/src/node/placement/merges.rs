@@ -10,13 +10,13 @@
 use super::NodeState;
 use crate::error::{Error, Result, SqlState};
 use crate::node::NodeInner;
-use crate::node::upkeep::rest;
+use crate::node::upkeep::release_node_and_sleep;
 use quorate_net::runtime::Instant;
 use quorate_sort::IndirectSort;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{Feature, RangeId, Role, Span};
 use quorate_txn::api::{Reply, Request};
-use quorate_txn::participant::{MergeOutcome, MergeRule};
+use quorate_txn::participant::{MergeConditions, MergeOutcome};
 use quorate_txn::router::SendOutcome;
 use std::collections::BTreeMap;
 use std::sync::Weak;
@@ -26,20 +26,20 @@ use std::time::Duration;
 const ROUND_PAUSES: (Duration, Duration, Duration) =
     (Duration::from_millis(100), Duration::from_secs(1), Duration::from_secs(5));
 /// How long a new leader watches for requests. It does not wait for all of `merge_after`, since merges make leaders move.
-const OBSERVATION_TIME: Duration = Duration::from_secs(5);
+const NEW_LEADER_OBSERVATION_TIME: Duration = Duration::from_secs(5);
 /// How long a round waits for one merge, which goes on by itself afterwards.
 const MERGE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Memory of the node's budget for each merge that runs at once, since a range may have grown since it was measured.
-const MERGE_BYTES: u64 = 32 << 20;
+const MEMORY_BYTES_PER_MERGE: u64 = 32 << 20;
 /// Ranges that are merged together had at most the budget divided by this when they were last measured, since a merge copies
 /// its range several times. A larger range is merged alone, and one that was never measured counts as empty.
-const MERGED_SHARE: u64 = 128;
+const MERGE_BATCH_BUDGET_DIVISOR: u64 = 128;
 /// The most merges that run at once. They share their fsyncs and flushes.
-const MAX_TOGETHER: u64 = 16;
+const MAX_CONCURRENT_MERGES: u64 = 16;
 
 /// The activity that this node has seen in one of its replicas.
-struct Watched {
+struct ReplicaActivity {
     idle_since: Instant,
     /// The leadership's count of requests at the last round.
     requests: u64,
@@ -49,41 +49,42 @@ struct Watched {
 }
 
 #[derive(Default)]
-struct Watch(BTreeMap<RangeId, Watched>);
+struct ReplicaActivityTracker(BTreeMap<RangeId, ReplicaActivity>);
 
 /// Merges until the node ends.
 pub(crate) async fn run(node: Weak<NodeInner>) {
-    let mut watch = Watch::default();
+    let mut watch = ReplicaActivityTracker::default();
     while let Some(inner) = node.upgrade() {
         let pause = inner.merge_round(&mut watch).await;
-        rest(inner, pause).await;
+        release_node_and_sleep(inner, pause).await;
     }
 }
 
 impl NodeInner {
     /// Runs one round, and returns the pause before the next.
-    async fn merge_round(&self, watch: &mut Watch) -> Duration {
+    async fn merge_round(&self, watch: &mut ReplicaActivityTracker) -> Duration {
         let Some(after) = self.sizes.merge_after().filter(|_| self.running.store.version().has(Feature::Merges)) else {
             watch.0.clear();
             return ROUND_PAUSES.2;
         };
-        let (mut pause, due) = ((after / 4).clamp(ROUND_PAUSES.0, ROUND_PAUSES.2), self.due_ranges(watch, after));
+        let (mut pause, due) =
+            ((after / 4).clamp(ROUND_PAUSES.0, ROUND_PAUSES.2), self.idle_merge_candidates(watch, after));
         let is_there = |state: &NodeState| matches!(state, NodeState::Live | NodeState::Gone);
         if due.is_empty() || self.draining.is_cancelled() || !self.member_states().values().all(is_there) {
             return pause;
         }
-        let range_size = self.range_size(self.led_views().len());
-        let tried = self.merge_all(due, MergeRule { range_size, overrides_pin: false }).await;
+        let range_size = self.range_size_limit(self.led_replica_views().len());
+        let tried = self.merge_all(due, MergeConditions { range_size, overrides_pin: false }).await;
         let (pinned, mut results): (Vec<_>, Vec<_>) =
             tried.into_iter().partition(|(_, it)| *it == MergeOutcome::Pinned);
         // A pin ends when its index is dropped.
         let keys: Vec<&[u8]> = pinned.iter().map(|(view, _)| view.descriptor.span.start.as_slice()).collect();
-        let dropped = quorate_exec::space::are_of_dropped_indexes(&self.running.client, &keys).await;
+        let dropped = quorate_exec::space::belong_to_dropped_indexes(&self.running.client, &keys).await;
         let mut freed = Vec::new();
         for ((view, merged), is_dropped) in pinned.into_iter().zip(dropped.unwrap_or_default()) {
             if is_dropped { freed.push(view) } else { results.push((view, merged)) }
         }
-        results.extend(self.merge_all(freed, MergeRule { range_size, overrides_pin: true }).await);
+        results.extend(self.merge_all(freed, MergeConditions { range_size, overrides_pin: true }).await);
         let again = self.runtime.now() + after.max(ROUND_PAUSES.2);
         for (view, merged) in results {
             match (merged, watch.0.get_mut(&view.descriptor.id)) {
@@ -98,18 +99,19 @@ impl NodeInner {
     }
 
     /// Notes the use of all replicas. Returns those that this node leads and that have been idle for `after`.
-    fn due_ranges(&self, watch: &mut Watch, after: Duration) -> Vec<ReplicaView> {
-        let (now, usage) = (self.runtime.now(), self.running.participants.usage());
+    fn idle_merge_candidates(&self, watch: &mut ReplicaActivityTracker, after: Duration) -> Vec<ReplicaView> {
+        let (now, usage) = (self.runtime.now(), self.running.participants.leadership_usage());
         let (mut before, mut due) = (std::mem::take(&mut watch.0), Vec::new());
         for view in self.running.store.all_views() {
             let range = view.descriptor.id;
-            let mut watched = before.remove(&range).unwrap_or(Watched { idle_since: now, requests: 0, refused: None });
+            let mut watched =
+                before.remove(&range).unwrap_or(ReplicaActivity { idle_since: now, requests: 0, refused: None });
             let (led_for, requests) =
                 usage.get(&range).map_or((Duration::ZERO, 0), |(led, used)| (*led, used.requests));
             if std::mem::replace(&mut watched.requests, requests) != requests && requests > 0 {
                 watched.idle_since = now;
             }
-            let is_idle = now - watched.idle_since >= after && led_for >= after.min(OBSERVATION_TIME);
+            let is_idle = now - watched.idle_since >= after && led_for >= after.min(NEW_LEADER_OBSERVATION_TIME);
             let is_refused = watched.refused.is_some_and(|(applied, until)| applied == view.applied && now < until);
             watch.0.insert(range, watched);
             if view.role == Role::Leader && is_idle && !is_refused {
@@ -120,7 +122,7 @@ impl NodeInner {
     }
 
     /// Tries to merge these ranges: every second one, then the others. Neighbours would refuse each other.
-    async fn merge_all(&self, mut views: Vec<ReplicaView>, rule: MergeRule) -> Vec<(ReplicaView, MergeOutcome)> {
+    async fn merge_all(&self, mut views: Vec<ReplicaView>, rule: MergeConditions) -> Vec<(ReplicaView, MergeOutcome)> {
         views.indirect_sort_by(|one, other| other.descriptor.span.cmp(&one.descriptor.span));
         let mut results = Vec::with_capacity(views.len());
         for first in 0..2 {
@@ -129,7 +131,7 @@ impl NodeInner {
             while !rest.is_empty() {
                 let sizes = rest.iter().map(|view| self.sizes.bytes(view.descriptor.id));
                 let together;
-                (together, rest) = rest.split_at(merged_at_once(sizes, self.budget.total));
+                (together, rest) = rest.split_at(merge_batch_size(sizes, self.budget.total));
                 let merged = futures::future::join_all(together.iter().map(|view| self.merge(view, rule))).await;
                 results.extend(together.iter().copied().cloned().zip(merged));
             }
@@ -137,21 +139,21 @@ impl NodeInner {
         results
     }
 
-    async fn merge(&self, view: &ReplicaView, rule: MergeRule) -> MergeOutcome {
+    async fn merge(&self, view: &ReplicaView, rule: MergeConditions) -> MergeOutcome {
         let range = view.descriptor.id;
         let Some(leader) = self.running.participants.get(range) else { return MergeOutcome::Later };
         let merged = self.runtime.timeout(MERGE_TIMEOUT, leader.merge(rule)).await.unwrap_or(MergeOutcome::Later);
         if merged == MergeOutcome::Yes {
             tracing::info!(%range, "merged a small range into its left neighbour");
-            self.monitor.history.event("merge", format!("merged {range} into its left neighbour"));
+            self.monitor.history.record_event("merge", format!("merged {range} into its left neighbour"));
         }
         merged
     }
 
     /// Lets merges remove the boundaries in `span`.
-    pub(in crate::node) async fn unpin(&self, span: Span) -> Result<()> {
+    pub(in crate::node) async fn unpin_boundaries(&self, span: Span) -> Result<()> {
         if !self.running.store.version().has(Feature::Merges) {
-            let message = format!("UNSPLIT needs cluster version {}", Feature::Merges.since());
+            let message = format!("UNSPLIT needs cluster version {}", Feature::Merges.min_version());
             let error = Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message);
             return Err(error.with_hint("Upgrade all nodes first."));
         }
@@ -169,12 +171,13 @@ impl NodeInner {
 }
 
 /// How many of the first ranges with these sizes are merged at once: at least one.
-fn merged_at_once(sizes: impl Iterator<Item = u64>, budget: u64) -> usize {
+fn merge_batch_size(sizes: impl Iterator<Item = u64>, budget: u64) -> usize {
     let mut bytes = 0u64;
-    let fitting = sizes.take((budget / MERGE_BYTES).min(MAX_TOGETHER) as usize).take_while(|size| {
-        bytes = bytes.saturating_add(*size);
-        bytes <= budget / MERGED_SHARE
-    });
+    let fitting =
+        sizes.take((budget / MEMORY_BYTES_PER_MERGE).min(MAX_CONCURRENT_MERGES) as usize).take_while(|size| {
+            bytes = bytes.saturating_add(*size);
+            bytes <= budget / MERGE_BATCH_BUDGET_DIVISOR
+        });
     fitting.count().max(1)
 }
 
@@ -184,7 +187,7 @@ mod tests {
 
     #[test]
     fn empty_ranges_are_merged_together_and_large_ones_alone() {
-        let at_once = |kib: u64, mib: u64| merged_at_once(std::iter::repeat(kib << 10), mib << 20);
+        let at_once = |kib: u64, mib: u64| merge_batch_size(std::iter::repeat(kib << 10), mib << 20);
         assert_eq!([0, 500, 4_000, 70_000].map(|kib| at_once(kib, 256)), [8, 4, 1, 1]);
         assert_eq!([0, 4_000].map(|kib| at_once(kib, 16_384)), [16, 16]);
     }

@@ -73,6 +73,6 @@ pub(super) use load::{LoadBalancer, run as measure_load};
 pub use locality::Locality;
 pub(super) use merges::run as merge_idle;
 pub(super) use planner::run as plan;
-pub(super) use sizes::{MERGE_AFTER, RangeSizes, run as split_by_size};
-pub(super) use survey::{LeaderFitness, NodeState, PlacementOrder, voters_among};
+pub(super) use sizes::{DEFAULT_MERGE_AFTER, RangeSizes, run as split_by_size};
+pub(super) use survey::{LeaderFitness, NodeState, PlacementOrder, voter_count_for};
 pub(super) use takeover::run as take_over;

@@ -7,23 +7,24 @@ use quorate_exec::cluster::SettingStatus;
 use quorate_storage::Feature;
 use std::collections::BTreeSet;
 
-pub(crate) const NAME: &str = "preferred_locality";
-const DESCRIPTION: &str = "Where ranges are led while a voter is there, such as region=eu; auto follows the clients.";
+pub(crate) const SETTING_NAME: &str = "preferred_locality";
+const SETTING_DESCRIPTION: &str =
+    "Where ranges are led while a voter is there, such as region=eu; auto follows the clients.";
 const AUTO: &str = "auto";
 
 impl NodeInner {
-    pub(crate) fn preference_status(&self) -> SettingStatus {
-        let value = Some(self.members.preferred().to_string()).filter(|text| !text.is_empty());
+    pub(crate) fn preferred_locality_status(&self) -> SettingStatus {
+        let value = Some(self.members.preferred_locality().to_string()).filter(|text| !text.is_empty());
         let value = value.unwrap_or_else(|| AUTO.to_owned());
-        SettingStatus { name: NAME, value, default: AUTO.to_owned(), description: DESCRIPTION }
+        SettingStatus { name: SETTING_NAME, value, default: AUTO.to_owned(), description: SETTING_DESCRIPTION }
     }
 
     /// Sets the preference. One that no member matches is refused: it is more likely a typing error than a plan.
-    pub(crate) async fn set_preference(&self, text: &str) -> Result<()> {
-        self.needs(Feature::Demand, NAME)?;
+    pub(crate) async fn set_preferred_locality(&self, text: &str) -> Result<()> {
+        self.require_feature(Feature::Demand, SETTING_NAME)?;
         let is_reset = [AUTO, "default"].iter().any(|word| text.eq_ignore_ascii_case(word));
         let preferred = if is_reset { Locality::default() } else { text.parse()? };
-        let mut localities = self.read_roster().await?.localities;
+        let mut localities = self.refresh_membership().await?.localities;
         localities.retain(|node, _| !self.members.has_removed(*node));
         if !is_reset && !localities.values().any(|locality| locality.is_within(&preferred)) {
             let known =
@@ -35,9 +36,9 @@ impl NodeInner {
             let message = format!("no node is in the locality \"{preferred}\"");
             return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message).with_hint(hint));
         }
-        self.membership.prefer(&preferred).await?;
-        self.members.prefer(preferred);
-        self.monitor.history.event("setting", format!("{NAME} is set to {text}"));
+        self.membership.set_preferred_locality(&preferred).await?;
+        self.members.set_preferred_locality(preferred);
+        self.monitor.history.record_event("setting", format!("{SETTING_NAME} is set to {text}"));
         Ok(())
     }
 }

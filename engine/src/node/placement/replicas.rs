@@ -21,7 +21,9 @@
 //! Invariant: a move lowers the overlap of domains, or keeps it and lowers the sum of the squared loads. So moves end.
 
 use super::Locality;
-use super::survey::{ClusterSurvey, LeaderFitness, LedRange, NodeState, PlacementOrder, VoterSwap, voters_among};
+use super::survey::{
+    ClusterSurvey, LeaderFitness, NodeState, PlacementOrder, ReportedRange, VoterSwap, voter_count_for,
+};
 use quorate_sort::IndirectSort;
 use quorate_storage::range::ReplicaChange::{AddLearner, Promote, Remove};
 use quorate_storage::{FIRST_USER_RANGE, NodeId, ReplicaRole};
@@ -33,21 +35,21 @@ const LARGE_RANGE_BYTES: u64 = 1 << 20;
 const MAX_INCOMING_BYTES: u64 = 64 << 20;
 /// The bytes of ranges that may lack a voter before no more damaged voters are removed, and the bytes that a small
 /// range counts as. A damaged replica still votes, so it is better than none.
-const MAX_REPAIRING_BYTES: (u64, u64) = (256 << 20, 2 << 20);
+const REPAIR_BYTES_LIMITS: (u64, u64) = (256 << 20, 2 << 20);
 /// A move must gain this fraction (1/n) of the fuller node's load, since sizes are estimates and change all the time.
-const HYSTERESIS: u64 = 20;
+const MIN_GAIN_DIVISOR: u64 = 20;
 /// It must also gain this fraction (1/n) of that node's warm ranges. They grow, split and move by themselves, and the few other ranges
 /// would chase every change.
-const WARM_HYSTERESIS: u64 = 4;
+const MIN_WARM_GAIN_DIVISOR: u64 = 4;
 /// A range is split for balance only if two nodes differ by more than this fraction (1/n) of the fuller one, and these bytes.
-const MIN_IMBALANCE: (u64, u64) = (6, 8 << 20);
+const SPLIT_IMBALANCE_THRESHOLDS: (u64, u64) = (6, 8 << 20);
 
 /// One step or none for each range of the survey.
-pub(super) fn plan(survey: &ClusterSurvey) -> Vec<Option<PlacementOrder>> {
-    let mut planner = Planner::new(survey);
+pub(super) fn plan_replica_changes(survey: &ClusterSurvey) -> Vec<Option<PlacementOrder>> {
+    let mut planner = ReplicaPlanner::new(survey);
     let mut steps: Vec<_> = survey.ranges.iter().map(|range| planner.repair(range)).collect();
     for (range, step) in survey.ranges.iter().zip(&mut steps).filter(|(_, step)| step.is_none()) {
-        *step = planner.pursue_goal(range);
+        *step = planner.advance_load_move(range);
     }
     let is_calm = survey.nodes.values().all(|(state, _)| !matches!(state, NodeState::Suspect | NodeState::Draining));
     if planner.is_complete && is_calm {
@@ -62,7 +64,7 @@ pub(super) fn plan(survey: &ClusterSurvey) -> Vec<Option<PlacementOrder>> {
             }
         }
         if steps.iter().all(Option::is_none)
-            && let Some((at, range)) = planner.too_coarse()
+            && let Some((at, range)) = planner.range_to_split_for_balance()
         {
             steps[at] = Some(PlacementOrder::Halve(range.descriptor.id, range.descriptor.generation));
         }
@@ -72,137 +74,138 @@ pub(super) fn plan(survey: &ClusterSurvey) -> Vec<Option<PlacementOrder>> {
 
 /// A node's load once the steps planned so far are done.
 #[derive(Clone, Copy, Default)]
-struct Load {
+struct NodeReplicaLoad {
     small_ranges: u64,
     large_bytes: u64,
     /// Bytes of its learners.
     incoming: u64,
 }
 
-impl Load {
+impl NodeReplicaLoad {
     /// The measure by which `range` is balanced.
-    fn like(&self, range: &LedRange) -> u64 {
+    fn metric_for(&self, range: &ReportedRange) -> u64 {
         if range.bytes < LARGE_RANGE_BYTES { self.small_ranges } else { self.large_bytes }
     }
 
-    fn like_mut(&mut self, range: &LedRange) -> &mut u64 {
+    fn metric_for_mut(&mut self, range: &ReportedRange) -> &mut u64 {
         if range.bytes < LARGE_RANGE_BYTES { &mut self.small_ranges } else { &mut self.large_bytes }
     }
 }
 
-/// The amount that a replica adds to [`Load::like`].
-fn weight(range: &LedRange) -> u64 {
+/// The amount that a replica adds to [`NodeReplicaLoad::metric_for`].
+fn replica_weight(range: &ReportedRange) -> u64 {
     if range.bytes < LARGE_RANGE_BYTES { 1 } else { range.bytes }
 }
 
 /// Whether moving a replica between nodes with these loads brings them clearly closer.
-fn evens_out(range: &LedRange, from: u64, to: u64) -> bool {
-    from.saturating_sub(to) > weight(range) + from / HYSTERESIS
+fn improves_balance(range: &ReportedRange, from: u64, to: u64) -> bool {
+    from.saturating_sub(to) > replica_weight(range) + from / MIN_GAIN_DIVISOR
 }
 
-struct Planner<'a> {
+struct ReplicaPlanner<'a> {
     survey: &'a ClusterSurvey,
     copies: usize,
     is_complete: bool,
-    /// See [`MAX_REPAIRING_BYTES`].
+    /// See [`REPAIR_BYTES_LIMITS`].
     repairing: u64,
-    loads: BTreeMap<NodeId, Load>,
+    loads: BTreeMap<NodeId, NodeReplicaLoad>,
     /// The part of each node's load that the balance of load holds there.
-    held: BTreeMap<NodeId, Load>,
+    held: BTreeMap<NodeId, NodeReplicaLoad>,
     /// The live nodes, by locality.
     domains: BTreeMap<&'a Locality, Vec<NodeId>>,
 }
 
-impl<'a> Planner<'a> {
-    fn new(survey: &'a ClusterSurvey) -> Planner<'a> {
+impl<'a> ReplicaPlanner<'a> {
+    fn new(survey: &'a ClusterSurvey) -> ReplicaPlanner<'a> {
         let mut domains: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for (node, (_, locality)) in survey.nodes.iter().filter(|(_, (state, _))| *state == NodeState::Live) {
             domains.entry(locality).or_default().push(*node);
         }
-        let (copies, is_complete) = (survey.copies(), survey.is_complete());
+        let (copies, is_complete) = (survey.target_replica_count(), survey.is_complete());
         let (loads, held) = Default::default();
-        let mut planner = Planner { survey, copies, is_complete, repairing: 0, loads, held, domains };
+        let mut planner = ReplicaPlanner { survey, copies, is_complete, repairing: 0, loads, held, domains };
         for range in &survey.ranges {
             let voters = range.descriptor.replicas.iter().filter(|replica| replica.role == ReplicaRole::Voter);
-            if voters.count() < voters_among(copies) {
-                planner.repairing += range.bytes.max(MAX_REPAIRING_BYTES.1);
+            if voters.count() < voter_count_for(copies) {
+                planner.repairing += range.bytes.max(REPAIR_BYTES_LIMITS.1);
             }
             for replica in range.descriptor.replicas.iter().filter(|replica| replica.role != ReplicaRole::Outgoing) {
-                planner.count(range, replica.node, replica.role);
-                if planner.is_held(range, replica.node) {
-                    *planner.held.entry(replica.node).or_default().like_mut(range) += weight(range);
+                planner.add_replica_load(range, replica.node, replica.role);
+                if planner.is_pinned_to_node(range, replica.node) {
+                    *planner.held.entry(replica.node).or_default().metric_for_mut(range) += replica_weight(range);
                 }
             }
         }
         planner
     }
 
-    fn count(&mut self, range: &LedRange, node: NodeId, role: ReplicaRole) {
+    fn add_replica_load(&mut self, range: &ReportedRange, node: NodeId, role: ReplicaRole) {
         let load = self.loads.entry(node).or_default();
-        *load.like_mut(range) += weight(range);
+        *load.metric_for_mut(range) += replica_weight(range);
         if role == ReplicaRole::Learner {
             load.incoming += range.bytes.max(LARGE_RANGE_BYTES);
         }
     }
 
-    fn discount(&mut self, range: &LedRange, node: NodeId) {
-        *self.loads.entry(node).or_default().like_mut(range) -= weight(range);
+    fn remove_replica_load(&mut self, range: &ReportedRange, node: NodeId) {
+        *self.loads.entry(node).or_default().metric_for_mut(range) -= replica_weight(range);
     }
 
-    fn load(&self, node: NodeId) -> Load {
+    fn load(&self, node: NodeId) -> NodeReplicaLoad {
         self.loads.get(&node).copied().unwrap_or_default()
     }
 
-    fn held(&self, node: NodeId) -> Load {
+    fn node_load(&self, node: NodeId) -> NodeReplicaLoad {
         self.held.get(&node).copied().unwrap_or_default()
     }
 
     /// Whether the range is between two changes, and all its nodes are known here.
-    fn may_change(&self, range: &LedRange) -> bool {
+    fn may_change(&self, range: &ReportedRange) -> bool {
         let known = range.descriptor.replicas.iter().all(|replica| self.survey.nodes.contains_key(&replica.node));
         known && !range.descriptor.is_joint()
     }
 
-    fn repair(&mut self, range: &LedRange) -> Option<PlacementOrder> {
+    fn repair(&mut self, range: &ReportedRange) -> Option<PlacementOrder> {
         if !self.may_change(range) {
             return None;
         }
         let survey = self.survey;
         let (voters, learners) = (range.nodes_with(ReplicaRole::Voter), range.nodes_with(ReplicaRole::Learner));
-        let (kept, lost): (Vec<NodeId>, Vec<NodeId>) = voters.iter().partition(|node| survey.state(**node).stays());
+        let (kept, lost): (Vec<NodeId>, Vec<NodeId>) =
+            voters.iter().partition(|node| survey.state(**node).keeps_replicas());
         let staying = [kept.as_slice(), &learners].concat();
         let has_surplus = staying.len() > self.copies;
-        if let Some(useless) = learners.iter().find(|learner| self.is_useless(range, **learner, has_surplus)) {
-            return Some(range.change([Remove(*useless)]));
+        if let Some(useless) = learners.iter().find(|learner| self.is_useless_learner(range, **learner, has_surplus)) {
+            return Some(range.change_replicas_order([Remove(*useless)]));
         }
-        let (mut ready, sound) = (survey.live(learners), survey.sound_voters(range));
+        let (mut ready, sound) = (survey.live_nodes_among(learners), survey.healthy_voters(range));
         // Former copies lie wherever their readers are, and the first learner is the one to be promoted.
-        ready.indirect_sort_by_key(|learner| (survey.overlap(*learner, &sound), *learner));
+        ready.indirect_sort_by_key(|learner| (survey.locality_overlap_cost(*learner, &sound), *learner));
         if let Some(order) = self.repair_damage(range, &voters, ready.first().copied()) {
             return Some(order);
         }
-        if let (Some(learner), Some(going)) = (ready.first(), self.worst(range, &lost)) {
-            return Some(self.replace(range, going, *learner));
+        if let (Some(learner), Some(going)) = (ready.first(), self.worst_replica(range, &lost)) {
+            return Some(self.replace_voter(range, going, *learner));
         }
         if staying.len() < self.copies
             && let Some(node) = self.best_node(range, &staying)
         {
-            self.count(range, node, ReplicaRole::Learner);
-            return Some(range.change([AddLearner(node)]));
+            self.add_replica_load(range, node, ReplicaRole::Learner);
+            return Some(range.change_replicas_order([AddLearner(node)]));
         }
-        let reachable = voters_among(self.copies.min(voters.len() + ready.len()));
+        let reachable = voter_count_for(self.copies.min(voters.len() + ready.len()));
         if reachable > voters.len() {
-            return Some(range.change(ready.into_iter().take(reachable - voters.len()).map(Promote)));
+            return Some(range.change_replicas_order(ready.into_iter().take(reachable - voters.len()).map(Promote)));
         }
         let wanted = self.voters_to_keep(kept.len(), lost.len());
         if voters.len() > wanted {
-            return self.shrink(range, voters, wanted);
+            return self.remove_surplus_voter(range, voters, wanted);
         }
         // With several learners too many, the worst placed voter may lie in another domain than the learner that would replace it.
         if staying.len() > self.copies + 1 && ready.len() > 1 {
-            let going = self.worst_of(range, &ready, &staying)?;
-            self.discount(range, going);
-            return Some(range.change([Remove(going)]));
+            let going = self.worst_replica_among(range, &ready, &staying)?;
+            self.remove_replica_load(range, going);
+            return Some(range.change_replicas_order([Remove(going)]));
         }
         self.finish_move(range, &staying, *ready.first().filter(|_| has_surplus)?)
     }
@@ -212,52 +215,52 @@ impl<'a> Planner<'a> {
     /// would not survive the loss of a disk.
     fn repair_damage(
         &mut self,
-        range: &LedRange,
+        range: &ReportedRange,
         voters: &[NodeId],
         learner: Option<NodeId>,
     ) -> Option<PlacementOrder> {
         let survey = self.survey;
         let nodes = range.descriptor.replicas.iter().map(|replica| replica.node);
         let damaged = nodes.filter(|node| survey.is_damaged(range, *node)).min_by_key(|node| voters.contains(node))?;
-        let (sound, votes) = (survey.sound_voters(range), voters.contains(&damaged));
+        let (sound, votes) = (survey.healthy_voters(range), voters.contains(&damaged));
         if survey.is_damaged(range, range.leader) {
             return (!sound.is_empty()).then_some(PlacementOrder::Transfer(range.descriptor.id, sound));
         }
         if sound.len() * 2 <= voters.len() {
-            let all_answer = survey.live(voters.iter().copied()).len() == voters.len();
-            let is_one_short = (sound.len() + 1) * 2 > voters.len() && voters.len() >= voters_among(self.copies);
+            let all_answer = survey.live_nodes_among(voters.iter().copied()).len() == voters.len();
+            let is_one_short = (sound.len() + 1) * 2 > voters.len() && voters.len() >= voter_count_for(self.copies);
             if !(votes && all_answer && is_one_short) {
                 return None;
             }
-        } else if !votes || !self.has_spare(range) {
-            if self.repairing >= MAX_REPAIRING_BYTES.0 && votes {
+        } else if !votes || !self.has_spare_node(range) {
+            if self.repairing >= REPAIR_BYTES_LIMITS.0 && votes {
                 return None;
             }
-            self.repairing += range.bytes.max(MAX_REPAIRING_BYTES.1);
-            self.discount(range, damaged);
-            return Some(range.change([Remove(damaged)]));
+            self.repairing += range.bytes.max(REPAIR_BYTES_LIMITS.1);
+            self.remove_replica_load(range, damaged);
+            return Some(range.change_replicas_order([Remove(damaged)]));
         }
         if let Some(learner) = learner {
-            return Some(self.replace(range, damaged, learner));
+            return Some(self.replace_voter(range, damaged, learner));
         }
         let node = self.best_node(range, &sound)?;
-        self.count(range, node, ReplicaRole::Learner);
-        Some(range.change([AddLearner(node)]))
+        self.add_replica_load(range, node, ReplicaRole::Learner);
+        Some(range.change_replicas_order([AddLearner(node)]))
     }
 
     /// Whether a node could become a further voter, now or when it answers again.
-    fn has_spare(&self, range: &LedRange) -> bool {
+    fn has_spare_node(&self, range: &ReportedRange) -> bool {
         let is_free = |node: &NodeId| {
             range.descriptor.replica_on(*node).is_none_or(|replica| replica.role == ReplicaRole::Learner)
                 && !self.survey.stalled.contains(&(range.descriptor.id, *node))
         };
-        self.survey.nodes.iter().any(|(node, (state, _))| state.stays() && is_free(node))
+        self.survey.nodes.iter().any(|(node, (state, _))| state.keeps_replicas() && is_free(node))
     }
 
-    fn is_useless(&self, range: &LedRange, learner: NodeId, has_surplus: bool) -> bool {
+    fn is_useless_learner(&self, range: &ReportedRange, learner: NodeId, has_surplus: bool) -> bool {
         let state = self.survey.state(learner);
         let is_stuck = state != NodeState::Live || self.survey.stalled.contains(&(range.descriptor.id, learner));
-        !state.stays() || (is_stuck && (has_surplus || self.best_node(range, &[]).is_some()))
+        !state.keeps_replicas() || (is_stuck && (has_surplus || self.best_node(range, &[]).is_some()))
     }
 
     /// A lost voter without a replacement stays, since it may come back, unless the others are a sound group by themselves.
@@ -266,16 +269,21 @@ impl<'a> Planner<'a> {
         if is_sound { kept } else { self.survey.replication_factor }
     }
 
-    fn shrink(&mut self, range: &LedRange, mut voters: Vec<NodeId>, wanted: usize) -> Option<PlacementOrder> {
+    fn remove_surplus_voter(
+        &mut self,
+        range: &ReportedRange,
+        mut voters: Vec<NodeId>,
+        wanted: usize,
+    ) -> Option<PlacementOrder> {
         let mut going = Vec::new();
         while voters.len() > wanted {
-            let worst = self.worst(range, &voters)?;
-            self.discount(range, worst);
+            let worst = self.worst_replica(range, &voters)?;
+            self.remove_replica_load(range, worst);
             voters.retain(|voter| *voter != worst);
             going.push(Remove(worst));
         }
         Some(if voters.contains(&range.leader) {
-            range.change(going)
+            range.change_replicas_order(going)
         } else {
             PlacementOrder::Transfer(range.descriptor.id, voters)
         })
@@ -283,53 +291,53 @@ impl<'a> Planner<'a> {
 
     /// The next step of replacing a voter by a learner. A leader cannot be removed: it hands over first, and for that a
     /// lone voter needs a second one for a moment.
-    fn replace(&mut self, range: &LedRange, going: NodeId, learner: NodeId) -> PlacementOrder {
-        self.discount(range, going);
+    fn replace_voter(&mut self, range: &ReportedRange, going: NodeId, learner: NodeId) -> PlacementOrder {
+        self.remove_replica_load(range, going);
         if going != range.leader {
-            return range.change([Promote(learner), Remove(going)]);
+            return range.change_replicas_order([Promote(learner), Remove(going)]);
         }
         let mut others = range.nodes_with(ReplicaRole::Voter);
         others.retain(|voter| *voter != going);
         if others.is_empty() {
-            return range.change([Promote(learner)]);
+            return range.change_replicas_order([Promote(learner)]);
         }
-        PlacementOrder::Transfer(range.descriptor.id, self.survey.live(others))
+        PlacementOrder::Transfer(range.descriptor.id, self.survey.live_nodes_among(others))
     }
 
-    fn finish_move(&mut self, range: &LedRange, replicas: &[NodeId], learner: NodeId) -> Option<PlacementOrder> {
+    fn finish_move(&mut self, range: &ReportedRange, replicas: &[NodeId], learner: NodeId) -> Option<PlacementOrder> {
         let going = match (self.survey.is_central, self.is_complete) {
             (false, _) => learner,
             (true, false) => return None,
-            (true, true) => self.worst(range, replicas)?,
+            (true, true) => self.worst_replica(range, replicas)?,
         };
         if range.nodes_with(ReplicaRole::Voter).contains(&going) {
-            return Some(self.replace(range, going, learner));
+            return Some(self.replace_voter(range, going, learner));
         }
-        self.discount(range, going);
-        Some(range.change([Remove(going)]))
+        self.remove_replica_load(range, going);
+        Some(range.change_replicas_order([Remove(going)]))
     }
 
-    fn pursue_goal(&mut self, range: &LedRange) -> Option<PlacementOrder> {
-        let VoterSwap { from, to } = self.survey.wish(range).goal.swap?;
-        let voters = self.survey.sound_voters(range);
+    fn advance_load_move(&mut self, range: &ReportedRange) -> Option<PlacementOrder> {
+        let VoterSwap { from, to } = self.survey.requirements_for(range).goal.swap?;
+        let voters = self.survey.healthy_voters(range);
         let is_possible =
             voters.len() == range.descriptor.replicas.len() && voters.contains(&from) && !voters.contains(&to);
         if !is_possible || self.load(to).incoming >= MAX_INCOMING_BYTES {
             return None;
         }
-        self.count(range, to, ReplicaRole::Learner);
-        self.discount(range, from);
-        Some(range.change([AddLearner(to)]))
+        self.add_replica_load(range, to, ReplicaRole::Learner);
+        self.remove_replica_load(range, from);
+        Some(range.change_replicas_order([AddLearner(to)]))
     }
 
     /// Whether the balance of bytes must leave the range's replica on `node` alone.
-    fn is_held(&self, range: &LedRange, node: NodeId) -> bool {
-        let wish = self.survey.wish(range);
+    fn is_pinned_to_node(&self, range: &ReportedRange, node: NodeId) -> bool {
+        let wish = self.survey.requirements_for(range);
         (wish.is_warm && !wish.is_cramped) || wish.home == Some(node)
     }
 
     /// The smallest loads among the nodes that may be given a move.
-    fn least_load(&self) -> Load {
+    fn least_load(&self) -> NodeReplicaLoad {
         let open = || {
             self.domains
                 .values()
@@ -337,93 +345,104 @@ impl<'a> Planner<'a> {
                 .map(|node| self.load(*node))
                 .filter(|load| load.incoming < MAX_INCOMING_BYTES)
         };
-        let least = |of: fn(Load) -> u64| open().map(of).min().unwrap_or(u64::MAX);
-        Load { small_ranges: least(|load| load.small_ranges), large_bytes: least(|load| load.large_bytes), incoming: 0 }
+        let least = |of: fn(NodeReplicaLoad) -> u64| open().map(of).min().unwrap_or(u64::MAX);
+        NodeReplicaLoad {
+            small_ranges: least(|load| load.small_ranges),
+            large_bytes: least(|load| load.large_bytes),
+            incoming: 0,
+        }
     }
 
-    fn begin_move(&mut self, range: &LedRange, least: Load) -> Option<PlacementOrder> {
+    fn begin_move(&mut self, range: &ReportedRange, least: NodeReplicaLoad) -> Option<PlacementOrder> {
         // Spares most ranges the search through all nodes.
-        let mut loads = range.descriptor.replicas.iter().map(|replica| self.load(replica.node).like(range));
-        if self.domains.len() == 1 && !loads.any(|load| evens_out(range, load, least.like(range))) {
+        let mut loads = range.descriptor.replicas.iter().map(|replica| self.load(replica.node).metric_for(range));
+        if self.domains.len() == 1 && !loads.any(|load| improves_balance(range, load, least.metric_for(range))) {
             return None;
         }
-        let voters = self.survey.live(range.nodes_with(ReplicaRole::Voter));
+        let voters = self.survey.live_nodes_among(range.nodes_with(ReplicaRole::Voter));
         if voters.len() != range.descriptor.replicas.len() {
             return None;
         }
         let has_room = |node: &NodeId| {
             self.load(*node).incoming < MAX_INCOMING_BYTES && self.survey.fitness(*node) < LeaderFitness::Sick
         };
-        let moves = self.candidates(range).filter(has_room).filter_map(|to| {
-            let from = self.worst_of(range, &voters, &[voters.as_slice(), &[to]].concat())?;
-            Some((self.gain(range, &voters, from, to)?, from, to))
+        let moves = self.candidate_nodes(range).filter(has_room).filter_map(|to| {
+            let from = self.worst_replica_among(range, &voters, &[voters.as_slice(), &[to]].concat())?;
+            Some((self.move_gain(range, &voters, from, to)?, from, to))
         });
         let (_, from, to) = moves.max()?;
-        self.count(range, to, ReplicaRole::Learner);
-        self.discount(range, from);
-        Some(range.change([AddLearner(to)]))
+        self.add_replica_load(range, to, ReplicaRole::Learner);
+        self.remove_replica_load(range, from);
+        Some(range.change_replicas_order([AddLearner(to)]))
     }
 
     /// The least used of the ranges that could go from the fullest node to the emptiest, if all are too large for that.
-    fn too_coarse(&self) -> Option<(usize, &'a LedRange)> {
+    fn range_to_split_for_balance(&self) -> Option<(usize, &'a ReportedRange)> {
         let nodes = || self.domains.values().flatten().map(|node| (self.load(*node).large_bytes, *node));
         let ((most, from), (least, to)) = (nodes().max()?, nodes().min()?);
-        let least = most.min(least + self.held(from).large_bytes / WARM_HYSTERESIS);
-        if most - least <= (most / MIN_IMBALANCE.0).max(MIN_IMBALANCE.1) {
+        let least = most.min(least + self.node_load(from).large_bytes / MIN_WARM_GAIN_DIVISOR);
+        if most - least <= (most / SPLIT_IMBALANCE_THRESHOLDS.0).max(SPLIT_IMBALANCE_THRESHOLDS.1) {
             return None;
         }
-        let could_go = |range: &LedRange| {
+        let could_go = |range: &ReportedRange| {
             let (own, others): (Vec<_>, Vec<_>) =
                 range.descriptor.replicas.iter().map(|replica| replica.node).partition(|node| *node == from);
             !own.is_empty()
                 && !others.contains(&to)
-                && self.survey.overlap(to, &others) <= self.survey.overlap(from, &others)
+                && self.survey.locality_overlap_cost(to, &others) <= self.survey.locality_overlap_cost(from, &others)
         };
-        let is_large = |range: &LedRange| range.descriptor.id >= FIRST_USER_RANGE && range.bytes >= LARGE_RANGE_BYTES;
-        let is_free = |range: &LedRange| is_large(range) && !self.is_held(range, from) && could_go(range);
+        let is_large =
+            |range: &ReportedRange| range.descriptor.id >= FIRST_USER_RANGE && range.bytes >= LARGE_RANGE_BYTES;
+        let is_free =
+            |range: &ReportedRange| is_large(range) && !self.is_pinned_to_node(range, from) && could_go(range);
         let ranges = || self.survey.ranges.iter().enumerate().filter(|(_, range)| is_free(range));
-        if ranges().any(|(_, range)| evens_out(range, most, least)) {
+        if ranges().any(|(_, range)| improves_balance(range, most, least)) {
             return None;
         }
-        let may_cut = |range: &LedRange| !range.is_indivisible && self.survey.wish(range).home.is_none();
+        let may_cut =
+            |range: &ReportedRange| !range.is_indivisible && self.survey.requirements_for(range).home.is_none();
         ranges().filter(|(_, range)| may_cut(range)).min_by_key(|(_, range)| range.rate)
     }
 
     /// How much a move lowers the overlap and the difference of the two loads; `None` if it is not worth making.
-    fn gain(&self, range: &LedRange, voters: &[NodeId], from: NodeId, to: NodeId) -> Option<(u64, u64)> {
+    fn move_gain(&self, range: &ReportedRange, voters: &[NodeId], from: NodeId, to: NodeId) -> Option<(u64, u64)> {
         let others: Vec<NodeId> = voters.iter().copied().filter(|voter| *voter != from).collect();
-        let spread = self.survey.overlap(from, &others).checked_sub(self.survey.overlap(to, &others))?;
-        let [fuller, emptier] = [from, to].map(|node| self.load(node).like(range));
+        let spread = self
+            .survey
+            .locality_overlap_cost(from, &others)
+            .checked_sub(self.survey.locality_overlap_cost(to, &others))?;
+        let [fuller, emptier] = [from, to].map(|node| self.load(node).metric_for(range));
         // Every transaction needs the system's ranges, so they do not move for load.
         let will_split = range.bytes > self.survey.range_size && !range.is_indivisible;
-        let is_movable = range.descriptor.id >= FIRST_USER_RANGE && !will_split && !self.is_held(range, from);
-        let unsteady = self.held(from).like(range) / WARM_HYSTERESIS;
-        (spread > 0 || (is_movable && evens_out(range, fuller, emptier + unsteady)))
+        let is_movable = range.descriptor.id >= FIRST_USER_RANGE && !will_split && !self.is_pinned_to_node(range, from);
+        let unsteady = self.node_load(from).metric_for(range) / MIN_WARM_GAIN_DIVISOR;
+        (spread > 0 || (is_movable && improves_balance(range, fuller, emptier + unsteady)))
             .then_some((spread, fuller.saturating_sub(emptier)))
     }
 
     /// For each locality, the emptiest live node that could take a replica.
-    fn candidates(&self, range: &LedRange) -> impl Iterator<Item = NodeId> {
+    fn candidate_nodes(&self, range: &ReportedRange) -> impl Iterator<Item = NodeId> {
         let is_free = |node: &NodeId| {
             range.descriptor.replica_on(*node).is_none() && !self.survey.stalled.contains(&(range.descriptor.id, *node))
         };
         let domains = self.domains.values();
         domains.filter_map(move |nodes| {
-            nodes.iter().copied().filter(is_free).min_by_key(|node| self.load(*node).like(range))
+            nodes.iter().copied().filter(is_free).min_by_key(|node| self.load(*node).metric_for(range))
         })
     }
 
-    fn best_node(&self, range: &LedRange, beside: &[NodeId]) -> Option<NodeId> {
-        self.candidates(range).min_by_key(|node| (self.survey.overlap(*node, beside), self.load(*node).like(range)))
+    fn best_node(&self, range: &ReportedRange, beside: &[NodeId]) -> Option<NodeId> {
+        self.candidate_nodes(range)
+            .min_by_key(|node| (self.survey.locality_overlap_cost(*node, beside), self.load(*node).metric_for(range)))
     }
 
-    fn worst(&self, range: &LedRange, replicas: &[NodeId]) -> Option<NodeId> {
-        self.worst_of(range, replicas, replicas)
+    fn worst_replica(&self, range: &ReportedRange, replicas: &[NodeId]) -> Option<NodeId> {
+        self.worst_replica_among(range, replicas, replicas)
     }
 
     /// The one of `choice` that `all` replicas can best do without. Among equals, a voter that does not lead.
-    fn worst_of(&self, range: &LedRange, choice: &[NodeId], all: &[NodeId]) -> Option<NodeId> {
-        let wish = self.survey.wish(range);
+    fn worst_replica_among(&self, range: &ReportedRange, choice: &[NodeId], all: &[NodeId]) -> Option<NodeId> {
+        let wish = self.survey.requirements_for(range);
         choice.iter().copied().max_by_key(|node| {
             let absence = match self.survey.state(*node) {
                 NodeState::Live => 0,
@@ -431,8 +450,8 @@ impl<'a> Planner<'a> {
                 NodeState::Leaving => 2,
                 NodeState::Dead | NodeState::Gone => 3,
             };
-            let load = if absence == 0 { self.load(*node).like(range) } else { 0 };
-            let overlap = if absence == 0 { self.survey.overlap(*node, all) } else { 0 };
+            let load = if absence == 0 { self.load(*node).metric_for(range) } else { 0 };
+            let overlap = if absence == 0 { self.survey.locality_overlap_cost(*node, all) } else { 0 };
             let votes = range.descriptor.replica_on(*node).is_some_and(|replica| replica.role == ReplicaRole::Voter);
             let is_given_up = wish.goal.swap.is_some_and(|swap| swap.from == *node);
             let is_spare = wish.home != Some(*node) && wish.goal.swap.is_none_or(|swap| swap.to != *node);

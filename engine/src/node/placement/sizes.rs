@@ -4,7 +4,7 @@
 //! pieces of about half the limit. It is left alone while a large transaction has rows in it, and where no key divides it,
 //! as with one row that has a long history. A group is one key for this, until it exceeds the greatest automatic limit or a set one.
 
-use super::cuts::divides;
+use super::cuts::splits_span;
 use crate::node::NodeInner;
 use parking_lot::Mutex;
 use quorate_storage::keys::unescape_terminated;
@@ -19,26 +19,26 @@ use std::time::Duration;
 /// The shortest pause between two rounds.
 const MIN_ROUND_PAUSE: Duration = Duration::from_secs(2);
 /// The pause is at least this many times as long as measuring took, within [`MAX_PAUSE`].
-const IDLE_FACTOR: u32 = 200;
+const PAUSE_TO_WORK_RATIO: u32 = 200;
 const MAX_PAUSE: Duration = Duration::from_secs(30);
 /// The bounds of the automatic limit.
-const AUTOMATIC_LIMIT_BOUNDS: (u64, u64) = (64 << 20, 512 << 20);
+const AUTO_RANGE_SIZE_BOUNDS: (u64, u64) = (64 << 20, 512 << 20);
 /// Between the bounds, the limit is this much for each range that a node leads.
-const GROWTH_PER_RANGE: u64 = 1 << 20;
+const SIZE_LIMIT_BYTES_PER_LED_RANGE: u64 = 1 << 20;
 /// The default of the setting `merge_after`.
-pub(crate) const MERGE_AFTER: Duration = Duration::from_mins(10);
+pub(crate) const DEFAULT_MERGE_AFTER: Duration = Duration::from_mins(10);
 
 /// The last measurements.
 pub(crate) struct RangeSizes {
     engine: Arc<dyn Engine>,
     /// Never held while the engine is read.
-    ranges: Mutex<BTreeMap<RangeId, Measured>>,
+    ranges: Mutex<BTreeMap<RangeId, RangeSizeMeasurement>>,
     /// The setting; `None` is off. Held for a copy.
     merge_after: Mutex<Option<Duration>>,
 }
 
 #[derive(Default)]
-struct Measured {
+struct RangeSizeMeasurement {
     generation: u64,
     applied: u64,
     bytes: u64,
@@ -47,7 +47,7 @@ struct Measured {
 
 impl RangeSizes {
     pub(crate) fn new(engine: Arc<dyn Engine>) -> RangeSizes {
-        RangeSizes { engine, ranges: Mutex::default(), merge_after: Mutex::new(Some(MERGE_AFTER)) }
+        RangeSizes { engine, ranges: Mutex::default(), merge_after: Mutex::new(Some(DEFAULT_MERGE_AFTER)) }
     }
 
     /// How long a small range must be idle before it is merged; `None` if merging is off.
@@ -60,7 +60,7 @@ impl RangeSizes {
     }
 
     /// Whether the range was measured since its last split.
-    pub(super) fn knows(&self, view: &ReplicaView) -> bool {
+    pub(super) fn is_measured(&self, view: &ReplicaView) -> bool {
         self.ranges.lock().get(&view.descriptor.id).is_some_and(|known| known.generation == view.descriptor.generation)
     }
 
@@ -72,17 +72,17 @@ impl RangeSizes {
         self.ranges.lock().get(&range).map_or(0, |known| known.bytes)
     }
 
-    pub(super) fn is_indivisible(&self, range: RangeId) -> bool {
+    pub(super) fn is_unsplittable(&self, range: RangeId) -> bool {
         self.ranges.lock().get(&range).is_some_and(|known| known.is_indivisible)
     }
 
-    fn set_indivisible(&self, range: RangeId, is_indivisible: bool) {
+    fn set_unsplittable(&self, range: RangeId, is_indivisible: bool) {
         self.ranges.lock().entry(range).and_modify(|known| known.is_indivisible = is_indivisible);
     }
 
     pub(super) fn bytes_in(&self, span: &Span) -> Result<u64, Error> {
         let mut bytes = 0;
-        for keyspace in Keyspace::OF_ROWS {
+        for keyspace in Keyspace::ROW_KEYSPACES {
             let samples = self.engine.sample(keyspace, &span.in_keyspace(keyspace))?;
             bytes += samples.iter().map(|sample| sample.bytes).sum::<u64>();
         }
@@ -102,21 +102,21 @@ impl RangeSizes {
     fn split_keys(&self, span: &Span, limit: u64, group_limit: u64) -> Result<Vec<Vec<u8>>, Error> {
         let mut weights: BTreeMap<Vec<u8>, u64> = BTreeMap::new();
         for sample in self.engine.sample(Keyspace::Data, span)? {
-            *weights.entry(piece::neighbour(&sample.key).to_vec()).or_default() += sample.bytes;
+            *weights.entry(piece::base_key(&sample.key).to_vec()).or_default() += sample.bytes;
         }
         for keyspace in [Keyspace::History, Keyspace::Values] {
             for sample in self.engine.sample(keyspace, &span.in_keyspace(keyspace))? {
                 if let Some((key, _)) = unescape_terminated(&sample.key) {
-                    *weights.entry(piece::neighbour(&key).to_vec()).or_default() += sample.bytes;
+                    *weights.entry(piece::base_key(&key).to_vec()).or_default() += sample.bytes;
                 }
             }
         }
-        Ok(cuts(gather_groups(weights, group_limit), limit))
+        Ok(even_split_keys(coalesce_group_weights(weights, group_limit), limit))
     }
 }
 
 /// Moves the weight of each group to its start. That of a group above the limit goes to the starts of its pieces.
-fn gather_groups(mut weights: BTreeMap<Vec<u8>, u64>, limit: u64) -> BTreeMap<Vec<u8>, u64> {
+fn coalesce_group_weights(mut weights: BTreeMap<Vec<u8>, u64>, limit: u64) -> BTreeMap<Vec<u8>, u64> {
     let mut gathered = BTreeMap::new();
     while let Some((key, bytes)) = weights.pop_first() {
         let Some((mut start, end)) = group_span(&key) else {
@@ -126,7 +126,8 @@ fn gather_groups(mut weights: BTreeMap<Vec<u8>, u64>, limit: u64) -> BTreeMap<Ve
         let behind = weights.split_off(&end);
         let mut group = std::mem::replace(&mut weights, behind);
         group.insert(key, bytes);
-        let inner = if group.values().sum::<u64>() > limit { cuts(group.clone(), limit) } else { Vec::new() };
+        let inner =
+            if group.values().sum::<u64>() > limit { even_split_keys(group.clone(), limit) } else { Vec::new() };
         for (key, bytes) in group {
             if inner.binary_search(&key).is_ok() {
                 start = key;
@@ -138,7 +139,7 @@ fn gather_groups(mut weights: BTreeMap<Vec<u8>, u64>, limit: u64) -> BTreeMap<Ve
 }
 
 /// Keys that divide weighted keys into equal pieces of at least half the limit. No cut leaves a sliver.
-fn cuts(weights: BTreeMap<Vec<u8>, u64>, limit: u64) -> Vec<Vec<u8>> {
+fn even_split_keys(weights: BTreeMap<Vec<u8>, u64>, limit: u64) -> Vec<Vec<u8>> {
     let mut rest: u64 = weights.values().sum();
     let piece = rest / (2 * rest / limit).max(1);
     let (mut keys, mut gathered) = (Vec::new(), 0);
@@ -157,12 +158,12 @@ fn cuts(weights: BTreeMap<Vec<u8>, u64>, limit: u64) -> Vec<Vec<u8>> {
 pub(crate) async fn run(node: Weak<NodeInner>) {
     let mut limits = None;
     while let Some(inner) = node.upgrade() {
-        let (runtime, began, led) = (inner.runtime.clone(), inner.runtime.now(), inner.led_views());
+        let (runtime, began, led) = (inner.runtime.clone(), inner.runtime.now(), inner.led_replica_views());
         let kept = BTreeSet::from_iter(led.iter().map(|view| view.descriptor.id));
         inner.sizes.ranges.lock().retain(|range, _| kept.contains(range));
         inner.measure(led.iter().filter(|view| !inner.sizes.is_current(view)).cloned().collect()).await;
-        let pause = ((runtime.now() - began) * IDLE_FACTOR).clamp(MIN_ROUND_PAUSE, MAX_PAUSE);
-        inner.split_large(led, &mut limits).await;
+        let pause = ((runtime.now() - began) * PAUSE_TO_WORK_RATIO).clamp(MIN_ROUND_PAUSE, MAX_PAUSE);
+        inner.split_oversized_ranges(led, &mut limits).await;
         drop(inner);
         runtime.sleep(pause).await;
     }
@@ -173,14 +174,14 @@ impl NodeInner {
     ///
     /// A commit over several ranges costs more than one in a single range, and while every node holds every range, small
     /// ranges balance nothing. So the automatic limit drops only when there are nodes to move ranges to.
-    pub(super) fn range_size(&self, led: usize) -> u64 {
+    pub(super) fn range_size_limit(&self, led: usize) -> u64 {
         let settings = self.settings();
-        let staying = self.member_states().values().filter(|state| state.stays()).count();
+        let staying = self.member_states().values().filter(|state| state.keeps_replicas()).count();
         let has_room = staying > settings.replication_factor();
         let automatic = if has_room {
-            (led as u64 * GROWTH_PER_RANGE).clamp(AUTOMATIC_LIMIT_BOUNDS.0, AUTOMATIC_LIMIT_BOUNDS.1)
+            (led as u64 * SIZE_LIMIT_BYTES_PER_LED_RANGE).clamp(AUTO_RANGE_SIZE_BOUNDS.0, AUTO_RANGE_SIZE_BOUNDS.1)
         } else {
-            AUTOMATIC_LIMIT_BOUNDS.1
+            AUTO_RANGE_SIZE_BOUNDS.1
         };
         settings.range_size.unwrap_or(automatic)
     }
@@ -191,7 +192,7 @@ impl NodeInner {
         read: impl FnOnce(&RangeSizes) -> Result<T, Error> + Send + 'static,
     ) -> Option<T> {
         let sizes = self.sizes.clone();
-        self.runtime.blocking(move || read(&sizes)).await?.map_err(|error| self.running.store.fail(error)).ok()
+        self.runtime.run_blocking(move || read(&sizes)).await?.map_err(|error| self.running.store.fail(error)).ok()
     }
 
     pub(super) async fn measure(&self, views: Vec<ReplicaView>) -> Option<()> {
@@ -202,46 +203,46 @@ impl NodeInner {
     }
 
     /// The size above which a group is cut.
-    fn group_size(&self) -> u64 {
-        self.settings().range_size.unwrap_or(AUTOMATIC_LIMIT_BOUNDS.1)
+    fn group_size_limit(&self) -> u64 {
+        self.settings().range_size.unwrap_or(AUTO_RANGE_SIZE_BOUNDS.1)
     }
 
     /// `limits` are those of the last round, for ranges and for groups.
-    async fn split_large(&self, led: Vec<ReplicaView>, limits: &mut Option<(u64, u64)>) {
-        let (limit, group_limit) = (self.range_size(led.len()), self.group_size());
+    async fn split_oversized_ranges(&self, led: Vec<ReplicaView>, limits: &mut Option<(u64, u64)>) {
+        let (limit, group_limit) = (self.range_size_limit(led.len()), self.group_size_limit());
         let are_new = limits.replace((limit, group_limit)) != Some((limit, group_limit));
-        self.running.client.split_above(limit);
-        self.running.client.keep_groups(group_span, group_limit);
+        self.running.client.set_range_size(limit);
+        self.running.client.set_unsplit_groups(group_span, group_limit);
         for view in led {
             let range = view.descriptor.id;
             if range >= FIRST_USER_RANGE
                 && self.sizes.bytes(range) > limit
-                && (are_new || !self.sizes.is_indivisible(range))
+                && (are_new || !self.sizes.is_unsplittable(range))
             {
-                let keys = self.keys_below(&view, limit).await;
+                let keys = self.split_keys_for_limit(&view, limit).await;
                 self.split_at(&view, keys, "large").await;
             }
         }
     }
 
     /// Splits a range in the middle, unless that divides the writes of its transactions.
-    pub(super) async fn halve(&self, range: RangeId, generation: u64) {
+    pub(super) async fn split_in_half(&self, range: RangeId, generation: u64) {
         let view = self.running.store.view(range).filter(|view| view.descriptor.generation == generation);
         // Use a limit somewhat below the range's estimated size, so that it yields two pieces.
         let limit = self.sizes.bytes(range) / 5 * 4;
         let Some(view) = view.filter(|_| limit > 0) else { return };
-        let keys = self.keys_below(&view, limit).await;
-        let is_written = self.loads.of(range).entries > 0;
+        let keys = self.split_keys_for_limit(&view, limit).await;
+        let is_written = self.loads.range_load(range).entries > 0;
         if keys.first().is_some_and(|key| self.loads.findings.lock().may_halve(range, generation, key, is_written)) {
             self.split_at(&view, keys, "large").await;
         }
     }
 
     /// The keys that cut a range into pieces below `limit`.
-    async fn keys_below(&self, view: &ReplicaView, limit: u64) -> Vec<Vec<u8>> {
-        let (span, group_limit) = (view.descriptor.span.clone(), self.group_size());
+    async fn split_keys_for_limit(&self, view: &ReplicaView, limit: u64) -> Vec<Vec<u8>> {
+        let (span, group_limit) = (view.descriptor.span.clone(), self.group_size_limit());
         let keys = self.read_sizes(move |sizes| sizes.split_keys(&span, limit, group_limit)).await;
-        self.sizes.set_indivisible(view.descriptor.id, keys.as_ref().is_some_and(Vec::is_empty));
+        self.sizes.set_unsplittable(view.descriptor.id, keys.as_ref().is_some_and(Vec::is_empty));
         keys.unwrap_or_default()
     }
 
@@ -249,7 +250,7 @@ impl NodeInner {
     pub(super) async fn split_at(&self, view: &ReplicaView, keys: Vec<Vec<u8>>, why: &str) {
         let range = view.descriptor.id;
         // From the right, so that every cut is made by this leader.
-        for key in keys.into_iter().rev().filter(|key| divides(key, &view.descriptor.span)) {
+        for key in keys.into_iter().rev().filter(|key| splits_span(key, &view.descriptor.span)) {
             if self.running.participants.get(range).is_none_or(|leader| leader.has_large_transaction()) {
                 return;
             }
@@ -267,8 +268,9 @@ mod tests {
 
     #[test]
     fn pieces_are_even_and_a_heavy_key_sheds_no_slivers() {
-        let cut =
-            |weights: &[u64]| cuts((0..).map(|key| vec![key]).zip(weights.iter().copied()).collect(), 100).concat();
+        let cut = |weights: &[u64]| {
+            even_split_keys((0..).map(|key| vec![key]).zip(weights.iter().copied()).collect(), 100).concat()
+        };
         assert_eq!(cut(&[10; 12]), [6]);
         assert_eq!(cut(&[10; 20]), [5, 10, 15]);
         assert_eq!(cut(&[1, 500, 1]), [0_u8; 0]);
@@ -277,12 +279,12 @@ mod tests {
 
     #[test]
     fn a_group_is_cut_only_above_its_own_limit() {
-        use quorate_types::row::TableKey;
-        let start = |group: u64| TableKey::table_span(TableKey::group_id(group)).start;
+        use quorate_types::row::TableKeyPrefix;
+        let start = |group: u64| TableKeyPrefix::table_span(TableKeyPrefix::group_id(group)).start;
         let key = |group: u64, row: u8| [start(group), vec![row]].concat();
         let cut = |groups: &[u8]| {
             let rows = (0..).zip(groups).flat_map(|(group, rows)| (0..*rows).map(move |row| (key(group, row), 10)));
-            cuts(gather_groups(rows.collect(), 400), 100)
+            even_split_keys(coalesce_group_weights(rows.collect(), 400), 100)
         };
         assert_eq!(cut(&[30]), [[0_u8; 0]; 0]);
         assert_eq!(cut(&[30, 4, 8]), [start(1), start(2)]);

@@ -11,11 +11,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The fraction (1/n) of the level by which a node may differ from it, and that during a pass.
-const TOLERANCE: (u64, u64) = (6, 16);
+const LOAD_TOLERANCE_DIVISORS: (u64, u64) = (6, 16);
 /// The sum at which a node is strained, in levels times seconds. Half a level too much takes 9 s, and a quarter 36 s.
-const STRAIN_THRESHOLD: f64 = 3.0;
+const ACCUMULATED_DEVIATION_LIMIT: f64 = 3.0;
 /// A pass ends after this time without a move, which is enough to measure the pieces of a divided range, and after this time in all.
-const PASS_QUIET_TIME: (Duration, Duration) = (Duration::from_secs(25), Duration::from_secs(80));
+const REBALANCE_PASS_TIMEOUTS: (Duration, Duration) = (Duration::from_secs(25), Duration::from_secs(80));
 
 /// The deviations of the nodes from the level.
 #[derive(Debug, Default)]
@@ -29,7 +29,7 @@ pub(super) struct LoadDeviations {
 
 impl LoadDeviations {
     /// The load of each node if the loads were even.
-    pub(super) fn level(&self) -> u64 {
+    pub(super) fn even_load_level(&self) -> u64 {
         self.level
     }
 
@@ -37,7 +37,9 @@ impl LoadDeviations {
         self.level = level;
         if self
             .pass
-            .take_if(|(first, last)| now >= *last + PASS_QUIET_TIME.0 || now >= *first + PASS_QUIET_TIME.1)
+            .take_if(|(first, last)| {
+                now >= *last + REBALANCE_PASS_TIMEOUTS.0 || now >= *first + REBALANCE_PASS_TIMEOUTS.1
+            })
             .is_some()
         {
             self.sums.clear();
@@ -45,8 +47,8 @@ impl LoadDeviations {
         for (node, load) in loads {
             let deviation = *load as f64 / level.max(1) as f64 - 1.0;
             for (sum, excess) in self.sums.entry(*node).or_default().iter_mut().zip([deviation, -deviation]) {
-                *sum = (*sum + (excess - 1.0 / TOLERANCE.0 as f64) * WINDOW_LENGTH.as_secs_f64())
-                    .clamp(0.0, STRAIN_THRESHOLD);
+                *sum = (*sum + (excess - 1.0 / LOAD_TOLERANCE_DIVISORS.0 as f64) * WINDOW_LENGTH.as_secs_f64())
+                    .clamp(0.0, ACCUMULATED_DEVIATION_LIMIT);
             }
         }
     }
@@ -56,22 +58,24 @@ impl LoadDeviations {
     }
 
     /// Whether a node should shed load.
-    pub(super) fn is_heavy(&self, node: NodeId, load: u64) -> bool {
+    pub(super) fn is_overloaded(&self, node: NodeId, load: u64) -> bool {
         self.tolerance(node, 0).is_some_and(|tolerance| load > self.level + tolerance)
     }
 
     /// Whether a node should take load from any that is above the level.
-    pub(super) fn is_light(&self, node: NodeId, load: u64) -> bool {
+    pub(super) fn is_underloaded(&self, node: NodeId, load: u64) -> bool {
         self.tolerance(node, 1).is_some_and(|tolerance| load + tolerance < self.level)
     }
 
     /// The deviation that is tolerated on one side of the level; `None` if any is.
     fn tolerance(&self, node: NodeId, side: usize) -> Option<u64> {
         match self.pass {
-            Some(_) => Some(self.level / TOLERANCE.1),
-            None => {
-                self.sums.get(&node).filter(|sums| sums[side] >= STRAIN_THRESHOLD).map(|_| self.level / TOLERANCE.0)
-            }
+            Some(_) => Some(self.level / LOAD_TOLERANCE_DIVISORS.1),
+            None => self
+                .sums
+                .get(&node)
+                .filter(|sums| sums[side] >= ACCUMULATED_DEVIATION_LIMIT)
+                .map(|_| self.level / LOAD_TOLERANCE_DIVISORS.0),
         }
     }
 }

@@ -28,7 +28,7 @@ pub(crate) enum NodeState {
 
 impl NodeState {
     /// Whether the node keeps its replicas.
-    pub(crate) fn stays(self) -> bool {
+    pub(crate) fn keeps_replicas(self) -> bool {
         matches!(self, NodeState::Live | NodeState::Draining | NodeState::Suspect)
     }
 }
@@ -48,7 +48,7 @@ pub(crate) enum LeaderFitness {
 
 /// The number of voters among this many replicas. It is odd: an even number tolerates no more failures, and has one more
 /// node that can fail.
-pub(crate) fn voters_among(replicas: usize) -> usize {
+pub(crate) fn voter_count_for(replicas: usize) -> usize {
     replicas.saturating_sub(1) | 1
 }
 
@@ -56,12 +56,12 @@ pub(crate) fn voters_among(replicas: usize) -> usize {
 #[derive(Clone, Debug, Default, Encode, Decode)]
 pub(crate) struct SurveyReport {
     pub(crate) draining: bool,
-    pub(crate) ranges: Vec<LedRange>,
+    pub(crate) ranges: Vec<ReportedRange>,
 }
 
 /// A range as its leader reports it.
 #[derive(Clone, Debug, Encode, Decode)]
-pub(crate) struct LedRange {
+pub(crate) struct ReportedRange {
     pub(crate) descriptor: RangeDescriptor,
     pub(crate) leader: NodeId,
     pub(crate) led_for: Duration,
@@ -70,17 +70,17 @@ pub(crate) struct LedRange {
     pub(crate) is_indivisible: bool,
     /// Requests per second.
     pub(crate) rate: u64,
-    /// The node that most requests come from, and its votes: see [`quorate_txn::MainUser`].
+    /// The node that most requests come from, and its votes: see [`quorate_txn::DominantRequester`].
     pub(crate) caller: (NodeId, u32),
 }
 
-impl LedRange {
+impl ReportedRange {
     pub(super) fn id(&self) -> RangeId {
         self.descriptor.id
     }
 
     /// The order that changes the present members.
-    pub(super) fn change(&self, changes: impl IntoIterator<Item = ReplicaChange>) -> PlacementOrder {
+    pub(super) fn change_replicas_order(&self, changes: impl IntoIterator<Item = ReplicaChange>) -> PlacementOrder {
         let change = MemberChange { conf_ver: self.descriptor.conf_ver, changes: changes.into_iter().collect() };
         PlacementOrder::Change(self.id(), change)
     }
@@ -145,7 +145,7 @@ pub(super) struct ClusterSurvey {
     /// The nodes that are not fit.
     pub(super) unfit: BTreeMap<NodeId, LeaderFitness>,
     /// In key order.
-    pub(super) ranges: Vec<LedRange>,
+    pub(super) ranges: Vec<ReportedRange>,
     pub(super) replication_factor: usize,
     /// A larger range is about to be split.
     pub(super) range_size: u64,
@@ -173,9 +173,9 @@ pub(super) struct ClusterSurvey {
 
 impl ClusterSurvey {
     /// One step or none for each range.
-    pub(super) fn steps(&self) -> Vec<Option<PlacementOrder>> {
-        let mut steps = replicas::plan(self);
-        leaders::plan(self, &mut steps);
+    pub(super) fn plan_orders(&self) -> Vec<Option<PlacementOrder>> {
+        let mut steps = replicas::plan_replica_changes(self);
+        leaders::plan_leader_transfers(self, &mut steps);
         for (range, step) in self.ranges.iter().zip(&mut steps).filter(|(_, step)| step.is_none()) {
             let pieces = self.divisions.get(&range.id());
             *step = pieces.map(|pieces| PlacementOrder::Divide(range.id(), range.descriptor.generation, *pieces));
@@ -183,15 +183,15 @@ impl ClusterSurvey {
         steps
     }
 
-    pub(super) fn wish(&self, range: &LedRange) -> PlacementRequirements {
+    pub(super) fn requirements_for(&self, range: &ReportedRange) -> PlacementRequirements {
         self.wishes.get(&range.id()).copied().unwrap_or_default()
     }
 
     /// The cost of the failure domains that `node` shares with the `others`.
-    pub(super) fn overlap(&self, node: NodeId, others: &[NodeId]) -> u64 {
+    pub(super) fn locality_overlap_cost(&self, node: NodeId, others: &[NodeId]) -> u64 {
         let locality = |node: &NodeId| self.nodes.get(node).map(|(_, locality)| locality);
         let Some(own) = locality(&node) else { return 0 };
-        others.iter().filter(|other| **other != node).filter_map(locality).map(|other| own.overlap(other)).sum()
+        others.iter().filter(|other| **other != node).filter_map(locality).map(|other| own.overlap_cost(other)).sum()
     }
 
     pub(super) fn state(&self, node: NodeId) -> NodeState {
@@ -208,18 +208,20 @@ impl ClusterSurvey {
     }
 
     /// Those of `nodes` that are live.
-    pub(super) fn live(&self, nodes: impl IntoIterator<Item = NodeId>) -> Vec<NodeId> {
+    pub(super) fn live_nodes_among(&self, nodes: impl IntoIterator<Item = NodeId>) -> Vec<NodeId> {
         nodes.into_iter().filter(|node| self.state(*node) == NodeState::Live).collect()
     }
 
-    pub(super) fn is_damaged(&self, range: &LedRange, node: NodeId) -> bool {
+    pub(super) fn is_damaged(&self, range: &ReportedRange, node: NodeId) -> bool {
         let (damaged, replica) = (self.damaged.get(&node), range.descriptor.replica_on(node));
         damaged.zip(replica).is_some_and(|(damaged, it)| damaged.contains(&(range.descriptor.id, it.replica)))
     }
 
     /// The nodes of the live voters that are not damaged.
-    pub(super) fn sound_voters(&self, range: &LedRange) -> Vec<NodeId> {
-        self.live(range.nodes_with(ReplicaRole::Voter).into_iter().filter(|node| !self.is_damaged(range, *node)))
+    pub(super) fn healthy_voters(&self, range: &ReportedRange) -> Vec<NodeId> {
+        self.live_nodes_among(
+            range.nodes_with(ReplicaRole::Voter).into_iter().filter(|node| !self.is_damaged(range, *node)),
+        )
     }
 
     pub(super) fn is_preferred(&self, node: NodeId) -> bool {
@@ -227,8 +229,8 @@ impl ClusterSurvey {
     }
 
     /// The sound voters that may lead: the fittest, and among them those in the preferred locality, if there are any.
-    pub(super) fn eligible(&self, range: &LedRange) -> Vec<NodeId> {
-        let mut voters = self.sound_voters(range);
+    pub(super) fn eligible_leaders(&self, range: &ReportedRange) -> Vec<NodeId> {
+        let mut voters = self.healthy_voters(range);
         let best = voters.iter().map(|node| self.fitness(*node)).min();
         voters.retain(|node| Some(self.fitness(*node)) == best);
         if voters.iter().any(|node| self.is_preferred(*node)) {
@@ -238,8 +240,8 @@ impl ClusterSurvey {
     }
 
     /// The number of replicas of a range when no change is in progress.
-    pub(super) fn copies(&self) -> usize {
-        self.nodes.values().filter(|(state, _)| state.stays()).count().clamp(1, self.replication_factor)
+    pub(super) fn target_replica_count(&self) -> usize {
+        self.nodes.values().filter(|(state, _)| state.keeps_replicas()).count().clamp(1, self.replication_factor)
     }
 
     /// Whether every range was reported. If not, the loads of nodes are unknown, and nothing is balanced.

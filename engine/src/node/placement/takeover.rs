@@ -9,7 +9,7 @@
 use super::LeaderFitness;
 use crate::node::NodeInner;
 use crate::node::health::census::has_majority;
-use crate::node::upkeep::rest;
+use crate::node::upkeep::release_node_and_sleep;
 use quorate_net::runtime::Instant;
 use quorate_sort::IndirectSort;
 use quorate_storage::mutation::planted;
@@ -23,36 +23,36 @@ const ROUND_INTERVAL: Duration = Duration::from_millis(500);
 /// How long the planner has for an orderly hand-over.
 const GRACE_PERIOD: Duration = Duration::from_secs(4);
 /// How long each heir leaves to the one before it, so that they do not split the vote.
-const HEAD_START: Duration = Duration::from_secs(2);
+const ELECTION_STAGGER_DELAY: Duration = Duration::from_secs(2);
 /// Maximum elections that a node forces in one round. The directory and the oracle come first.
 const MAX_FORCED_ELECTIONS: usize = 250;
 
 /// For each leadership of a sick node, by range and term: since when this node has known of it.
-type Waits = BTreeMap<(RangeId, u64), Instant>;
+type SickLeadershipTimes = BTreeMap<(RangeId, u64), Instant>;
 
 /// Watches for sick leaders until the node ends.
 pub(crate) async fn run(node: Weak<NodeInner>) {
-    let mut waits = Waits::new();
+    let mut waits = SickLeadershipTimes::new();
     while let Some(inner) = node.upgrade() {
         let before = std::mem::take(&mut waits);
-        for leader in inner.prober.diagnosis().sick().into_iter().filter(|_| !planted("sick-leader-kept")) {
-            waits.extend(inner.take_over(leader, &before));
+        for leader in inner.prober.diagnosis().sick_nodes().into_iter().filter(|_| !planted("sick-leader-kept")) {
+            waits.extend(inner.force_due_elections(leader, &before));
         }
-        rest(inner, ROUND_INTERVAL).await;
+        release_node_and_sleep(inner, ROUND_INTERVAL).await;
     }
 }
 
 impl NodeInner {
     /// Forces the elections against `leader` that are due, and returns all its leaderships.
-    fn take_over(&self, leader: NodeId, before: &Waits) -> Waits {
+    fn force_due_elections(&self, leader: NodeId, before: &SickLeadershipTimes) -> SickLeadershipTimes {
         let (store, now) = (&self.running.store, self.runtime.now());
-        let (accusers, heirs) = (self.prober.accusers(leader), self.heirs());
-        let (mut waits, mut forced) = (Waits::new(), 0);
+        let (accusers, heirs) = (self.prober.nodes_reporting_sick(leader), self.successor_candidates());
+        let (mut waits, mut forced) = (SickLeadershipTimes::new(), 0);
         for view in store.all_views().into_iter().filter(|view| view.role == Role::Follower(Some(leader))) {
             let (range, term) = (view.descriptor.id, view.term);
             let since = *waits.entry((range, term)).or_insert(before.get(&(range, term)).copied().unwrap_or(now));
-            let place = place_among_heirs(self.id, &view.descriptor, &heirs);
-            let is_due = place.is_some_and(|place| now >= since + GRACE_PERIOD + HEAD_START * place);
+            let place = successor_rank(self.id, &view.descriptor, &heirs);
+            let is_due = place.is_some_and(|place| now >= since + GRACE_PERIOD + ELECTION_STAGGER_DELAY * place);
             if is_due && forced < MAX_FORCED_ELECTIONS && has_majority(&view.descriptor, &accusers) {
                 forced += usize::from(store.try_send(StoreEvent::Depose { range, term }));
             }
@@ -60,28 +60,28 @@ impl NodeInner {
         if forced > 0 {
             let event = format!("forces elections against node {}, which is sick: {forced}", leader.0);
             tracing::info!("{event}");
-            self.monitor.history.event("health", event);
+            self.monitor.history.record_event("health", event);
         }
         waits
     }
 
-    fn heirs(&self) -> Heirs {
-        let (unfit, preferred) = (self.prober.diagnosis().unfit(), self.members.preferred());
+    fn successor_candidates(&self) -> SuccessorCandidates {
+        let (unfit, preferred) = (self.prober.diagnosis().unfit_nodes(), self.members.preferred_locality());
         let is_willing = |node: &NodeId| *node != self.id || !self.draining.is_cancelled();
         let rank = |node: NodeId| {
             let fitness = unfit.get(&node).copied().unwrap_or_default();
             (fitness < LeaderFitness::Sick)
                 .then(|| (node, (fitness, !self.members.locality(node).is_within(&preferred))))
         };
-        self.sound_nodes().into_iter().filter(is_willing).filter_map(rank).collect()
+        self.connected_intact_nodes().into_iter().filter(is_willing).filter_map(rank).collect()
     }
 }
 
 /// The nodes that could lead instead, each with its rank: its fitness, and whether it lies outside of the preferred locality.
-type Heirs = BTreeMap<NodeId, (LeaderFitness, bool)>;
+type SuccessorCandidates = BTreeMap<NodeId, (LeaderFitness, bool)>;
 
 /// The number of a range's voters whose turn comes before that of `node`.
-fn place_among_heirs(node: NodeId, range: &RangeDescriptor, heirs: &Heirs) -> Option<u32> {
+fn successor_rank(node: NodeId, range: &RangeDescriptor, heirs: &SuccessorCandidates) -> Option<u32> {
     let voters = range.replicas.iter().filter(|replica| replica.role == ReplicaRole::Voter);
     let mut order = Vec::from_iter(voters.map(|voter| voter.node).filter(|voter| heirs.contains_key(voter)));
     // Each range has another first heir, so that the leaderships spread.

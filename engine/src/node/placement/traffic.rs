@@ -1,9 +1,9 @@
 //! The reports of load that nodes send to the planner, as plain data. Known since `Feature::LoadReports`.
 //!
-//! All rates are counts per minute, averaged over the last [`KEPT_WINDOWS`] windows.
+//! All rates are counts per minute, averaged over the last [`MAX_RETAINED_WINDOWS`] windows.
 
-use super::leaders::VOTES_TO_ATTRACT;
-use super::survey::LedRange;
+use super::leaders::CALLER_VOTES_TO_ATTRACT_LEADER;
+use super::survey::ReportedRange;
 use bincode::{Decode, Encode};
 use quorate_storage::{NodeId, RangeId};
 use std::collections::BTreeMap;
@@ -12,13 +12,13 @@ use std::time::Duration;
 /// The length of a window.
 pub(super) const WINDOW_LENGTH: Duration = Duration::from_secs(2);
 /// How many windows a leader keeps.
-pub(super) const KEPT_WINDOWS: usize = 6;
+pub(super) const MAX_RETAINED_WINDOWS: usize = 6;
 /// A range is measured once its leader has seen this many windows of it.
-pub(super) const MIN_WINDOWS: usize = 3;
+pub(super) const MIN_MEASURED_WINDOWS: usize = 3;
 /// From this many requests per minute on, a range is warm: it is placed for its load, and no cut leaves a piece with fewer.
 pub(super) const WARM_REQUESTS_PER_MINUTE: u64 = 20 * 60;
 /// The percentage of its processors from which on a node takes no further load.
-const SATURATED: u8 = 85;
+const SATURATED_CPU_PERCENT: u8 = 85;
 
 /// A node's answer to the planner's call for its load.
 #[derive(Clone, Debug, Default, Encode, Decode)]
@@ -43,13 +43,13 @@ pub(super) struct RangeLoad {
     pub(super) entries: u32,
     /// The keys that those have written.
     pub(super) keys: u32,
-    /// Each of the last [`MIN_WINDOWS`] windows has had a third of the mean at least. A burst is not steady, nor a load that has ended.
+    /// Each of the last [`MIN_MEASURED_WINDOWS`] windows has had a third of the mean at least. A burst is not steady, nor a load that has ended.
     pub(super) is_steady: bool,
     /// Whether a cut could share the load out, if the leader has sampled it.
     pub(super) is_divisible: Option<bool>,
 }
 
-static IDLE: RangeLoad = RangeLoad {
+static IDLE_RANGE_LOAD: RangeLoad = RangeLoad {
     generation: 0,
     requests: 0,
     callers: Vec::new(),
@@ -62,17 +62,24 @@ static IDLE: RangeLoad = RangeLoad {
 
 impl RangeLoad {
     /// The load as far as the report of an older release shows it.
-    pub(super) fn estimate(range: &LedRange) -> RangeLoad {
+    pub(super) fn estimate(range: &ReportedRange) -> RangeLoad {
         let requests = u32::try_from(range.rate.saturating_mul(60)).unwrap_or(u32::MAX);
-        let callers = Vec::from_iter((range.caller.1 >= VOTES_TO_ATTRACT).then_some((range.caller.0, requests)));
-        RangeLoad { generation: range.descriptor.generation, requests, callers, is_steady: true, ..IDLE.clone() }
+        let callers =
+            Vec::from_iter((range.caller.1 >= CALLER_VOTES_TO_ATTRACT_LEADER).then_some((range.caller.0, requests)));
+        RangeLoad {
+            generation: range.descriptor.generation,
+            requests,
+            callers,
+            is_steady: true,
+            ..IDLE_RANGE_LOAD.clone()
+        }
     }
 
-    pub(super) fn rate(&self) -> u64 {
+    pub(super) fn request_rate(&self) -> u64 {
         self.requests.into()
     }
 
-    pub(super) fn rate_of(&self, node: NodeId) -> u64 {
+    pub(super) fn request_rate_from(&self, node: NodeId) -> u64 {
         self.callers.iter().find(|(caller, _)| *caller == node).map_or(0, |(_, rate)| (*rate).into())
     }
 
@@ -82,14 +89,14 @@ impl RangeLoad {
     }
 
     /// The load of one of so many equal pieces, until it is measured.
-    pub(super) fn part(&self, pieces: u32) -> RangeLoad {
+    pub(super) fn per_piece(&self, pieces: u32) -> RangeLoad {
         RangeLoad {
             requests: self.requests / pieces,
             callers: self.callers.iter().map(|(node, rate)| (*node, rate / pieces)).collect(),
             copy_reads: self.copy_reads / pieces,
             entries: self.entries / pieces,
             keys: self.keys / pieces,
-            ..IDLE.clone()
+            ..IDLE_RANGE_LOAD.clone()
         }
     }
 }
@@ -100,14 +107,14 @@ pub(super) struct LoadReports(pub(super) BTreeMap<NodeId, LoadReport>);
 
 impl LoadReports {
     /// The load of a range, if its leader has measured it in its present shape.
-    pub(super) fn of(&self, range: &LedRange) -> Option<&RangeLoad> {
+    pub(super) fn range_load(&self, range: &ReportedRange) -> Option<&RangeLoad> {
         match self.0.get(&range.leader)?.ranges.get(&range.descriptor.id) {
             Some(load) => load.as_ref().filter(|load| load.generation == range.descriptor.generation),
-            None => (range.led_for >= WINDOW_LENGTH * MIN_WINDOWS as u32).then_some(&IDLE),
+            None => (range.led_for >= WINDOW_LENGTH * MIN_MEASURED_WINDOWS as u32).then_some(&IDLE_RANGE_LOAD),
         }
     }
 
-    pub(super) fn has_room(&self, node: NodeId) -> bool {
-        self.0.get(&node).is_some_and(|report| report.busy < SATURATED)
+    pub(super) fn has_cpu_headroom(&self, node: NodeId) -> bool {
+        self.0.get(&node).is_some_and(|report| report.busy < SATURATED_CPU_PERCENT)
     }
 }

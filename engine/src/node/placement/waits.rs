@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// How often a wait is doubled at most.
-const MAX_DOUBLINGS: u32 = 6;
+const MAX_BACKOFF_DOUBLINGS: u32 = 6;
 /// The quiet after which earlier moves are forgiven.
-const BACKOFF_RESET: Duration = Duration::from_secs(600);
+const BACKOFF_RESET_TIME: Duration = Duration::from_secs(600);
 
 /// How often each thing has moved, and when last.
 #[derive(Debug)]
@@ -26,17 +26,17 @@ impl<K: Ord> MoveBackoff<K> {
         *made = (made.0 + 1, now);
     }
 
-    pub(super) fn forgive(&mut self, now: Instant) {
-        self.0.retain(|_, (_, last)| now < *last + BACKOFF_RESET);
+    pub(super) fn expire_old_moves(&mut self, now: Instant) {
+        self.0.retain(|_, (_, last)| now < *last + BACKOFF_RESET_TIME);
     }
 
     /// `wait`, doubled for each recent move; `None` without any.
-    pub(super) fn doubled(&self, key: &K, wait: Duration) -> Option<Duration> {
-        self.0.get(key).map(|(moves, _)| wait * (1 << MAX_DOUBLINGS.min(*moves)))
+    pub(super) fn current_backoff(&self, key: &K, wait: Duration) -> Option<Duration> {
+        self.0.get(key).map(|(moves, _)| wait * (1 << MAX_BACKOFF_DOUBLINGS.min(*moves)))
     }
 
     /// Whether the doubled `wait` has passed since the last move.
-    pub(super) fn is_over(&self, key: &K, wait: Duration, now: Instant) -> bool {
-        self.0.get(key).zip(self.doubled(key, wait)).is_none_or(|((_, last), wait)| now >= *last + wait)
+    pub(super) fn has_elapsed(&self, key: &K, wait: Duration, now: Instant) -> bool {
+        self.0.get(key).zip(self.current_backoff(key, wait)).is_none_or(|((_, last), wait)| now >= *last + wait)
     }
 }

@@ -1,6 +1,6 @@
 //! Gets a node its certificate: from its own new cluster, or by joining one.
 
-use super::storage::{ClusterFacts, NodeHome};
+use super::storage::{CachedClusterInfo, NodeMetadataStore};
 use crate::error::{Error, Result, SqlState};
 use crate::node::membership::records::NodeRecord;
 use crate::node::membership::version::StoredVersion;
@@ -18,23 +18,23 @@ use std::net::SocketAddr;
 pub(in crate::node) async fn join(
     token: &JoinToken,
     network: &Network,
-    place: &NodeHome,
+    place: &NodeMetadataStore,
     known: u16,
     runtime: &Runtime,
-) -> Result<(NodeId, ClusterFacts)> {
+) -> Result<(NodeId, CachedClusterInfo)> {
     let advertise = addresses_to_join(network, &token.addresses)?;
     let key = NodeKey::generate().map_err(membership::identity_error)?;
     let csr = key.csr_der().map_err(membership::identity_error)?;
-    let (reply, required) = join::request(token, csr, advertise, known, runtime).await.map_err(join_error)?;
+    let (reply, required) = join::request_join(token, csr, advertise, known, runtime).await.map_err(join_error)?;
     let identity = Identity::from_pem(&reply.certificate_pem, &key.pem(), &reply.ca_pem);
     let identity = identity.map_err(membership::identity_error)?;
     tracing::info!(node = reply.node, cluster = reply.cluster_name, "joined the cluster");
     let cluster =
-        ClusterFacts { name: Some(reply.cluster_name), listened: Some(network.listen), members: reply.members };
+        CachedClusterInfo { name: Some(reply.cluster_name), listened: Some(network.listen), members: reply.members };
     // Record the version first: from now on the others send data that only releases with this version understand.
-    place.set_noted(&StoredVersion::joined(required))?;
+    place.set_stored_version(&StoredVersion::for_joiner(required))?;
     // Record the members before the identity: once that is stored the node has joined, and must find the others.
-    place.set_cluster(&cluster)?;
+    place.set_cluster_info(&cluster)?;
     place.set_identity(&identity)?;
     place.set_node(NodeId(reply.node))?;
     Ok((NodeId(reply.node), cluster))
@@ -42,7 +42,7 @@ pub(in crate::node) async fn join(
 
 /// The addresses that a joining node announces, if the `members` can reach it there.
 pub(in crate::node) fn addresses_to_join(network: &Network, members: &[String]) -> Result<Vec<SocketAddr>> {
-    let advertise = addresses(network, network.listen);
+    let advertise = announced_addresses(network, network.listen);
     if advertise.iter().any(|address| address.port() == 0) {
         return Err(Error::new(SqlState::CONFIG_FILE_ERROR, "a joining node needs a fixed node address"));
     }
@@ -58,28 +58,30 @@ pub(in crate::node) fn addresses_to_join(network: &Network, members: &[String]) 
 
 /// Creates the identity of a cluster's only node, and the authority if there is none yet. Stores the cluster's name in
 /// `known`.
-pub(in crate::node) async fn found(
+pub(in crate::node) async fn create_founder_identity(
     node: NodeId,
     network: &Network,
-    place: &NodeHome,
+    place: &NodeMetadataStore,
     members: &Membership,
     runtime: &Runtime,
-    known: &mut ClusterFacts,
+    known: &mut CachedClusterInfo,
 ) -> Result<Identity> {
-    let (identity, name) = match members.cluster().await? {
+    let (identity, name) = match members.cluster_record().await? {
         Some(cluster) => {
             let id = ClusterId(cluster.cluster);
             let authority = ClusterAuthority::from_pem(id, &cluster.ca_certificate_pem, &cluster.ca_key_pem);
-            let issued = authority.and_then(|authority| authority.issue(node.0, runtime.wall()));
+            let issued = authority.and_then(|authority| authority.issue(node.0, runtime.wall_clock_micros()));
             (issued.map_err(membership::identity_error)?, cluster.name)
         }
         None => {
             let (cluster, identity) = membership::new_cluster(node, runtime)?;
             // A joining node learns this address, and must find it again even if both nodes stop soon.
-            let node_addresses = addresses(network, network.listen).into_iter().map(|address| address.to_string());
-            let node_addresses = node_addresses.chain(place.names()?.remove(&node.0)).collect();
-            let first = NodeRecord { id: node, node_addresses, sql_address: None, joined_at: runtime.wall() };
-            members.found(Some(&cluster), &first).await?;
+            let node_addresses =
+                announced_addresses(network, network.listen).into_iter().map(|address| address.to_string());
+            let node_addresses = node_addresses.chain(place.member_names()?.remove(&node.0)).collect();
+            let first =
+                NodeRecord { id: node, node_addresses, sql_address: None, joined_at: runtime.wall_clock_micros() };
+            members.found_cluster(Some(&cluster), &first).await?;
             (identity, cluster.name)
         }
     };
@@ -123,7 +125,7 @@ pub(super) fn hold_name(_: &Identity) -> Result<Option<Box<dyn Send>>> {
 }
 
 /// The addresses announced to other nodes: the advertised ones, or the one bound.
-pub(in crate::node) fn addresses(network: &Network, bound: SocketAddr) -> Vec<SocketAddr> {
+pub(in crate::node) fn announced_addresses(network: &Network, bound: SocketAddr) -> Vec<SocketAddr> {
     if network.advertise.is_empty() {
         return vec![bound];
     }

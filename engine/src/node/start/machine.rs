@@ -5,15 +5,15 @@ use std::path::Path;
 use std::sync::OnceLock;
 
 /// Assumed where the system does not say.
-const UNKNOWN_MEMORY: u64 = 8 << 30;
+const FALLBACK_MEMORY_BYTES: u64 = 8 << 30;
 
 /// Bytes of the machine's memory, or the lowest limit of the control groups around this process, as first found.
-pub(in crate::node) fn memory() -> u64 {
-    static MEMORY: OnceLock<u64> = OnceLock::new();
-    *MEMORY.get_or_init(|| memory_in(|path| read_to_string(path).ok()))
+pub(in crate::node) fn memory_limit_bytes() -> u64 {
+    static MEMORY_LIMIT_BYTES: OnceLock<u64> = OnceLock::new();
+    *MEMORY_LIMIT_BYTES.get_or_init(|| read_memory_limit(|path| read_to_string(path).ok()))
 }
 
-static HEAP_BYTES: OnceLock<fn() -> u64> = OnceLock::new();
+static HEAP_BYTES_READER: OnceLock<fn() -> u64> = OnceLock::new();
 
 /// The resources that this process has used.
 #[derive(Clone, Copy, Debug)]
@@ -33,14 +33,14 @@ impl Process {
     /// Names the function that counts the bytes of the program's allocator. Nodes can then tell its free memory from
     /// their own. Only the first call has an effect.
     pub fn count_heap_with(bytes: fn() -> u64) {
-        HEAP_BYTES.get_or_init(|| bytes);
+        HEAP_BYTES_READER.get_or_init(|| bytes);
     }
 
     /// The CPU time of another process; `None` on systems without `/proc`.
     #[doc(hidden)]
     #[must_use]
     pub fn cpu_seconds_of(process: u32) -> Option<f64> {
-        Some(name_and_seconds(&read_to_string(format!("/proc/{process}/stat")).ok()?)?.1)
+        Some(parse_name_and_cpu_seconds(&read_to_string(format!("/proc/{process}/stat")).ok()?)?.1)
     }
 
     /// The figures of this moment; `None` on systems without `/proc`.
@@ -52,23 +52,25 @@ impl Process {
             Some(kib.parse::<u64>().ok()? << 10)
         };
         Some(Process {
-            cpu_seconds: name_and_seconds(&stat)?.1,
+            cpu_seconds: parse_name_and_cpu_seconds(&stat)?.1,
             resident_bytes: bytes("VmRSS:")?,
             file_bytes: bytes("RssFile:").unwrap_or(0),
-            heap_bytes: HEAP_BYTES.get().map(|bytes| bytes()),
+            heap_bytes: HEAP_BYTES_READER.get().map(|bytes| bytes()),
         })
     }
 }
 
 /// The name and the CPU time of each thread of this process; empty on systems without `/proc`.
-pub(in crate::node) fn thread_seconds() -> Vec<(String, f64)> {
+pub(in crate::node) fn thread_cpu_seconds() -> Vec<(String, f64)> {
     let threads = std::fs::read_dir("/proc/self/task").into_iter().flatten().flatten();
     let stats = threads.filter_map(|thread| read_to_string(thread.path().join("stat")).ok());
-    stats.filter_map(|stat| name_and_seconds(&stat).map(|(name, seconds)| (name.to_owned(), seconds))).collect()
+    stats
+        .filter_map(|stat| parse_name_and_cpu_seconds(&stat).map(|(name, seconds)| (name.to_owned(), seconds)))
+        .collect()
 }
 
 /// The name and the CPU time in the file `stat` of a process or thread.
-fn name_and_seconds(stat: &str) -> Option<(&str, f64)> {
+fn parse_name_and_cpu_seconds(stat: &str) -> Option<(&str, f64)> {
     /// The unit of times in `/proc`, on all architectures that Quorate runs on.
     const TICKS_PER_SECOND: f64 = 100.0;
     // The name, in parentheses, may hold spaces.
@@ -78,7 +80,7 @@ fn name_and_seconds(stat: &str) -> Option<(&str, f64)> {
     Some((name, ticks / TICKS_PER_SECOND))
 }
 
-fn memory_in(read: impl Fn(&Path) -> Option<String>) -> u64 {
+fn read_memory_limit(read: impl Fn(&Path) -> Option<String>) -> u64 {
     let field = |file: &str, name: &str| {
         read(Path::new(file))?.lines().find_map(|line| Some(line.strip_prefix(name)?.trim().to_owned()))
     };
@@ -88,7 +90,7 @@ fn memory_in(read: impl Fn(&Path) -> Option<String>) -> u64 {
     let version_2 = Path::new(&group).ancestors().map(|group| root.join(group).join("memory.max"));
     let files = version_2.chain([root.join("memory/memory.limit_in_bytes")]);
     let limits = files.filter_map(|file| read(&file)?.trim().parse().ok());
-    limits.fold(kib.map_or(UNKNOWN_MEMORY, |kib| kib << 10), u64::min)
+    limits.fold(kib.map_or(FALLBACK_MEMORY_BYTES, |kib| kib << 10), u64::min)
 }
 
 #[cfg(test)]
@@ -104,8 +106,10 @@ mod tests {
             ("/sys/fs/cgroup/services/memory.max", "1000\n"),
         ];
         let with = |count: usize| {
-            memory_in(|path| files[..count].iter().find(|file| Path::new(file.0) == path).map(|file| file.1.to_owned()))
+            read_memory_limit(|path| {
+                files[..count].iter().find(|file| Path::new(file.0) == path).map(|file| file.1.to_owned())
+            })
         };
-        assert_eq!([0, 3, 4].map(with), [UNKNOWN_MEMORY, 4096, 1000]);
+        assert_eq!([0, 3, 4].map(with), [FALLBACK_MEMORY_BYTES, 4096, 1000]);
     }
 }

@@ -38,7 +38,7 @@ use super::upkeep::{self, aging};
 use super::{ClusterSettings, Locality, Node, NodeInner, snapshots};
 use crate::error::{Error, Result, SqlState};
 use crate::session::Gateway;
-use deferred_transport::LateTransport;
+use deferred_transport::DeferredTransport;
 use parking_lot::Mutex;
 use quorate_exec::catalog::detached::detached_span;
 use quorate_exec::monitor::Monitor;
@@ -58,7 +58,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use storage::{ClusterFacts, NodeHome, OpenPurpose, storage_error};
+use storage::{CachedClusterInfo, NodeMetadataStore, OpenPurpose, storage_error};
 use store_loops::{run_tasks, run_threads};
 use tokio_util::sync::CancellationToken;
 
@@ -66,10 +66,10 @@ use tokio_util::sync::CancellationToken;
 pub(super) const FIRST_NODE: NodeId = NodeId(1);
 
 /// Bytes of log between two checkpoints of a node in memory, where a checkpoint costs nothing.
-const LOG_IN_MEMORY: u64 = 2 << 20;
+const IN_MEMORY_CHECKPOINT_LOG_BYTES: u64 = 2 << 20;
 
 /// The length of the store's queue on a node in memory that has no peers. Its slots are prepared at each start.
-const QUEUE_ALONE: usize = 1024;
+const STANDALONE_QUEUE_CAPACITY: usize = 1024;
 
 /// The parts that a node is built from, once its id is known.
 pub(super) struct NodeParts {
@@ -80,13 +80,13 @@ pub(super) struct NodeParts {
     /// The newest cluster version that its release knows.
     pub(super) known: u16,
     /// The node's stored knowledge of the cluster.
-    pub(super) cluster: ClusterFacts,
+    pub(super) cluster: CachedClusterInfo,
     pub(super) settings: StoreSettings,
     pub(super) runtime: Runtime,
     pub(super) observer: Option<Arc<dyn TransactionObserver>>,
-    /// See [`Client::retain`].
+    /// See [`Client::set_retention`].
     pub(super) retention: Option<Duration>,
-    pub(super) runs: StoreRuns,
+    pub(super) runs: StoreLoopMode,
     pub(super) profile: NodeProfile,
 }
 
@@ -97,13 +97,13 @@ impl NodeParts {
             opened,
             id,
             founds: false,
-            known: quorate_storage::version::NEWEST,
-            cluster: ClusterFacts::default(),
+            known: quorate_storage::version::NEWEST_VERSION,
+            cluster: CachedClusterInfo::default(),
             settings: StoreSettings::default(),
             runtime,
             observer: None,
             retention: None,
-            runs: StoreRuns::Threads,
+            runs: StoreLoopMode::Threads,
             profile: NodeProfile::default(),
         }
     }
@@ -126,7 +126,7 @@ impl Default for NodeProfile {
 }
 
 /// The way in which the loops of the store are run.
-pub(super) enum StoreRuns {
+pub(super) enum StoreLoopMode {
     Threads,
     /// Tasks, on a disk that takes this time for the log, for entries and for background jobs.
     Tasks([Box<dyn DiskDelays>; 3]),
@@ -135,15 +135,15 @@ pub(super) enum StoreRuns {
 /// How a node reaches others.
 pub(super) enum NetworkSetup {
     Quic(Network),
-    Given(Attach),
+    Given(TransportFactory),
 }
 
-type Attach = Box<dyn FnOnce(Arc<dyn Handler>) -> Arc<dyn Transport> + Send>;
+type TransportFactory = Box<dyn FnOnce(Arc<dyn Handler>) -> Arc<dyn Transport> + Send>;
 
 /// Starts a real node as a release that knows cluster versions up to `release`; see the steps in [`super`]. With
 /// `holds`, the cluster comes to that version only when the upgrade is finalized.
 #[crate::boxed]
-pub(super) async fn start_release(
+pub(super) async fn start_as_release(
     mut options: NodeOptions,
     budget: MemoryBudget,
     release: u16,
@@ -162,14 +162,14 @@ pub(super) async fn start_release(
     let profile = NodeProfile { settings, locality: options.locality, peers: options.peers, budget };
     let opened = storage::open(options.storage.clone(), OpenPurpose::Node, release, budget, &runtime).await?;
     if holds {
-        opened.place.withhold(release)?;
+        opened.place.withhold_version(release)?;
     }
-    let listened = opened.place.cluster()?.listened;
-    options.network = options.network.map(|network| network.settled(listened));
+    let listened = opened.place.cluster_info()?.listened;
+    options.network = options.network.map(|network| network.with_fixed_port(listened));
     if options.join.is_none() {
-        forming::prepare(list, options.network.as_ref(), &opened.place, release, &runtime).await?;
+        forming::prepare_formation(list, options.network.as_ref(), &opened.place, release, &runtime).await?;
     }
-    let (mut known, cluster) = (opened.place.node()?, opened.place.cluster()?);
+    let (mut known, cluster) = (opened.place.node()?, opened.place.cluster_info()?);
     if known.is_none() {
         // An interrupted join may have left an identity. So may the first node, but that one starts over.
         known = opened.place.identity()?.map(|identity| NodeId(identity.node())).filter(|id| *id != FIRST_NODE);
@@ -187,32 +187,35 @@ pub(super) async fn start_release(
     let (id, cluster) = match (&options.join, known) {
         (_, Some(id)) => (id, cluster),
         // Any members noted here belong to a cluster that the node failed to join.
-        (None, None) => (FIRST_NODE, ClusterFacts { members: Vec::new(), ..cluster }),
+        (None, None) => (FIRST_NODE, CachedClusterInfo { members: Vec::new(), ..cluster }),
         (Some(token), None) => {
-            let network = options.network.as_ref().ok_or_else(no_network)?;
+            let network = options.network.as_ref().ok_or_else(no_network_error)?;
             identity::join(token, network, &opened.place, release, &runtime).await?
         }
     };
     RecoveryEpoch::of(&opened.place, id)?.check()?;
     let (seed, leases) = (runtime.random_u64(), options.leases);
-    let is_in_memory = matches!(opened.place, NodeHome::Memory(_));
-    let checkpoint_bytes = if is_in_memory { LOG_IN_MEMORY } else { budget.flush_bytes() };
+    let is_in_memory = matches!(opened.place, NodeMetadataStore::Memory(_));
+    let checkpoint_bytes = if is_in_memory { IN_MEMORY_CHECKPOINT_LOG_BYTES } else { budget.flush_bytes() };
     let mut settings = StoreSettings { seed, leases, checkpoint_bytes, ..StoreSettings::default() };
     if is_in_memory && options.network.is_none() {
-        settings.queue = QUEUE_ALONE;
+        settings.queue = STANDALONE_QUEUE_CAPACITY;
     }
     let founds = known.is_none() && options.join.is_none();
     let ground = NodeParts::new(opened, id, runtime);
     let ground =
         NodeParts { founds, known: release, cluster, settings, retention: Some(DEFAULT_RETENTION), profile, ..ground };
     let node = build(ground, options.network.map(NetworkSetup::Quic)).await?;
-    node.inner.running.tasks.spawn(aging::collect_earlier(Arc::downgrade(&node.inner)));
-    node.inner.running.tasks.spawn(super::health::monitor::sample(Arc::downgrade(&node.inner)));
+    node.inner.running.tasks.spawn(aging::run_startup_gc(Arc::downgrade(&node.inner)));
+    node.inner.running.tasks.spawn(super::health::monitor::run_metrics_sampler(Arc::downgrade(&node.inner)));
     if node.inner.running.transport.is_some() {
-        node.inner.loads.watch_process();
-        node.inner.running.tasks.spawn(upkeep::names::resolve(Arc::downgrade(&node.inner)));
+        node.inner.loads.use_process_cpu_time();
+        node.inner.running.tasks.spawn(upkeep::names::run_name_resolver(Arc::downgrade(&node.inner)));
     }
-    node.inner.monitor.history.event("node", format!("node {} started, release {}", id.0, env!("CARGO_PKG_VERSION")));
+    node.inner
+        .monitor
+        .history
+        .record_event("node", format!("node {} started, release {}", id.0, env!("CARGO_PKG_VERSION")));
     if known.is_none() && !founds {
         node.inner.learn_version().await;
     }
@@ -221,15 +224,15 @@ pub(super) async fn start_release(
     }
     let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     node.limit_running(processors * quorate_txn::admission::SLOTS_PER_PROCESSOR);
-    node.gateway.client.limit_writes(budget.transactions);
-    node.gateway.memory.limit(budget.queries);
-    node.gateway.plans.limit(budget.plans());
-    node.gateway.statistics.limit_samples(budget.sample());
-    node.gateway.vectors.limit(budget.sample());
+    node.gateway.client.set_write_memory_limit(budget.transactions);
+    node.gateway.memory.set_limit(budget.queries);
+    node.gateway.plans.set_byte_limit(budget.plan_cache_bytes());
+    node.gateway.statistics.limit_samples(budget.table_sample_bytes());
+    node.gateway.vectors.set_memory_limit(budget.table_sample_bytes());
     let scratch = node.gateway.client.scratch().cloned();
-    let quota = if scratch.is_some() { super::options::QUERY_DISK } else { budget.queries };
-    node.gateway.memory.spill_to(quorate_storage::spill::SpillArea::new(scratch, quota));
-    forming::complete(list, &node).await?;
+    let quota = if scratch.is_some() { super::options::DEFAULT_SPILL_LIMIT_BYTES } else { budget.queries };
+    node.gateway.memory.set_spill_area(quorate_storage::spill::SpillArea::new(scratch, quota));
+    forming::complete_formation(list, &node).await?;
     Ok(node)
 }
 
@@ -238,30 +241,30 @@ pub(super) async fn start_release(
 pub(super) async fn build(ground: NodeParts, net: Option<NetworkSetup>) -> Result<Node> {
     let NodeParts { mut opened, id, founds, known, cluster, mut settings, runtime, observer, retention, runs, profile } =
         ground;
-    let forgotten = rejoin::examine(&mut opened, founds, net.is_some())?;
-    let noted = match opened.place.noted()? {
+    let forgotten = rejoin::detect_data_loss(&mut opened, founds, net.is_some())?;
+    let noted = match opened.place.stored_version()? {
         None if founds => {
-            let noted = StoredVersion::founded(known);
-            opened.place.set_noted(&noted)?;
+            let noted = StoredVersion::for_founder(known);
+            opened.place.set_stored_version(&noted)?;
             noted
         }
-        noted => noted.unwrap_or_else(StoredVersion::nothing),
+        noted => noted.unwrap_or_else(StoredVersion::unversioned),
     };
     settings.version = noted.version(known);
-    settings.version.withhold(opened.place.withheld()?);
+    settings.version.hold_back_upgrade(opened.place.withheld_version()?);
     let identity = opened.place.identity()?;
     let name = match (&identity, &net) {
         (Some(identity), Some(NetworkSetup::Quic(_))) => identity::hold_name(identity)?,
         _ => None,
     };
-    let scratch = opened.place.scratch()?;
+    let scratch = opened.place.scratch_directory()?;
     let (engine, log, boot) = (opened.engine, Arc::downgrade(&opened.log), settings.seed);
     let mut store = Store::open(id, engine.clone(), opened.log, settings).map_err(storage_error)?;
     if let Some(kept) = opened.kept {
-        kept.forget();
+        kept.discard_copies();
     }
     if founds && store.handle.all_views().is_empty() {
-        store.store.bootstrap(&first_ranges(id)).map_err(storage_error)?;
+        store.store.bootstrap(&initial_ranges(id)).map_err(storage_error)?;
     }
     match &forgotten {
         Some(lost) => {
@@ -273,19 +276,19 @@ pub(super) async fn build(ground: NodeParts, net: Option<NetworkSetup>) -> Resul
 
     let handle = store.handle.clone();
     let faults = Arc::new(NodeFaults::default());
-    let late = Arc::new(LateTransport::new(faults.clone()));
+    let late = Arc::new(DeferredTransport::new(faults.clone()));
     let relay = RelayTransport::new(late.clone());
     let participants = Arc::new(Participants::new(id, engine.clone(), handle.clone(), runtime.clone()));
-    participants.compare_with(Arc::new(quorate_exec::catalog::ValueCompare));
-    participants.limit_memory(profile.budget.ranges());
-    participants.reduce_with(Arc::new(quorate_exec::RowReduce));
+    participants.set_comparator(Arc::new(quorate_exec::catalog::StoredValueComparator));
+    participants.limit_memory(profile.budget.range_memory_bytes());
+    participants.set_reducer(Arc::new(quorate_exec::SqlPushdownEvaluator));
     let (sink, notices) = NodeEffectSink::new(relay.clone(), &handle, faults.clone());
     let tasks = NodeTasks::new(runtime.clone(), handle.clone());
     let awaited = cluster.members.iter().map(|(node, _)| NodeId(*node)).filter(|node| *node != id && net.is_some());
     let gate = RaftTrafficGate::new(handle.clone(), relay.clone(), tasks.clone(), forgotten, awaited);
     let threads = match runs {
-        StoreRuns::Threads => run_threads(id, store, engine.clone(), sink, runtime.clone(), net.is_none())?,
-        StoreRuns::Tasks(pace) => run_tasks(id, store, sink, pace, &tasks),
+        StoreLoopMode::Threads => run_threads(id, store, engine.clone(), sink, runtime.clone(), net.is_none())?,
+        StoreLoopMode::Tasks(pace) => run_tasks(id, store, sink, pace, &tasks),
     };
     let transport = net.is_some().then(|| relay.clone() as Arc<dyn Transport>);
     let client = Client::new(ClientSetup {
@@ -299,14 +302,14 @@ pub(super) async fn build(ground: NodeParts, net: Option<NetworkSetup>) -> Resul
         observer,
     });
     client.connect_participants();
-    client.retain(retention);
+    client.set_retention(retention);
     // Until the holds are read, no time is forgotten.
     client.oracle().service().keep_times_from(Some(quorate_txn::TxnId(0)));
 
-    tasks.spawn(upkeep::ticks(handle.clone(), runtime.clone()));
+    tasks.spawn(upkeep::run_store_ticker(handle.clone(), runtime.clone()));
     let sizes = Arc::new(RangeSizes::new(engine.clone()));
     let monitor = Arc::new(Monitor::new(runtime.clone()));
-    let leases = leases::NoticeHandler {
+    let leases = leases::StoreNoticeHandler {
         engine: engine.clone(),
         monitor: monitor.clone(),
         store: handle.clone(),
@@ -318,7 +321,7 @@ pub(super) async fn build(ground: NodeParts, net: Option<NetworkSetup>) -> Resul
     tasks.spawn(run_participants(participants.clone()));
     tasks.spawn(run_client(client.clone()));
     tasks.spawn(watch_locks(client.clone()));
-    tasks.spawn(look_after_detached(client.clone()));
+    tasks.spawn(maintain_detached_txns(client.clone()));
 
     let (network_guard, threads) = (Mutex::default(), Mutex::new(threads));
     let place = Arc::new(opened.place);
@@ -337,8 +340,21 @@ pub(super) async fn build(ground: NodeParts, net: Option<NetworkSetup>) -> Resul
         place: kept,
     };
     let running = Arc::new(running);
-    let known =
-        Known { id, founds, cluster, identity, name, place, profile, sizes, engine, monitor, gate, relay, faults };
+    let known = InitialNodeState {
+        id,
+        founds,
+        cluster,
+        identity,
+        name,
+        place,
+        profile,
+        sizes,
+        engine,
+        monitor,
+        gate,
+        relay,
+        faults,
+    };
     let node = connect(known, net, &late, NodeGuard(running.clone())).await;
     if node.is_err() {
         running.stop().await;
@@ -347,14 +363,14 @@ pub(super) async fn build(ground: NodeParts, net: Option<NetworkSetup>) -> Resul
 }
 
 /// A running node's own state, before it is connected to others.
-struct Known {
+struct InitialNodeState {
     id: NodeId,
     founds: bool,
-    cluster: ClusterFacts,
+    cluster: CachedClusterInfo,
     identity: Option<Identity>,
     /// See [`identity::hold_name`].
     name: Option<Box<dyn Send>>,
-    place: Arc<NodeHome>,
+    place: Arc<NodeMetadataStore>,
     profile: NodeProfile,
     sizes: Arc<RangeSizes>,
     engine: Arc<dyn Engine>,
@@ -365,8 +381,13 @@ struct Known {
 }
 
 /// Connects a running node to the others, and to its sessions.
-async fn connect(known: Known, net: Option<NetworkSetup>, late: &LateTransport, running: NodeGuard) -> Result<Node> {
-    let Known {
+async fn connect(
+    known: InitialNodeState,
+    net: Option<NetworkSetup>,
+    late: &DeferredTransport,
+    running: NodeGuard,
+) -> Result<Node> {
+    let InitialNodeState {
         id,
         founds,
         mut cluster,
@@ -383,10 +404,10 @@ async fn connect(known: Known, net: Option<NetworkSetup>, late: &LateTransport, 
     } = known;
     let RunningNode { tasks, store, client, .. } = &*running.0.clone();
     let runtime = tasks.runtime();
-    let is_announced = place.noted()? == Some(StoredVersion::founded(store.version().known()));
+    let is_announced = place.stored_version()? == Some(StoredVersion::for_founder(store.version().newest_supported()));
     let membership = Membership::new(client.clone(), runtime.clone());
     let members = Arc::new(MemberCache::default());
-    let mut names = place.names()?;
+    let mut names = place.member_names()?;
     let own_name = names.remove(&id.0);
     members.set_names(names);
     let prober = HealthProber::new(id, runtime.clone(), relay.clone(), store.clone());
@@ -409,18 +430,20 @@ async fn connect(known: Known, net: Option<NetworkSetup>, late: &LateTransport, 
         None => {}
         Some(NetworkSetup::Given(attach)) => {
             if founds {
-                let joined_at = runtime.wall();
+                let joined_at = runtime.wall_clock_micros();
                 let first = NodeRecord { id, node_addresses: Vec::new(), sql_address: None, joined_at };
-                membership.found(None, &first).await?;
+                membership.found_cluster(None, &first).await?;
             }
-            late.bind(attach(relay.receiver(dispatch.clone())));
+            late.bind(attach(relay.wrap_handler(dispatch.clone())));
             tasks.spawn(prober.clone().run());
         }
         Some(NetworkSetup::Quic(network)) => {
             let identity = match identity {
                 Some(identity) => identity,
                 None => {
-                    let new = identity::found(id, &network, &place, &membership, runtime, &mut cluster).await?;
+                    let new =
+                        identity::create_founder_identity(id, &network, &place, &membership, runtime, &mut cluster)
+                            .await?;
                     name = identity::hold_name(&new)?;
                     new
                 }
@@ -428,24 +451,26 @@ async fn connect(known: Known, net: Option<NetworkSetup>, late: &LateTransport, 
             let join = Arc::new(membership.clone());
             let end = CancellationToken::new();
             *running.network_guard.lock() = Some(end.clone().drop_guard());
-            let (home, thread) = threads::prober(id.0, end.clone().cancelled_owned()).map_err(thread_error)?;
+            let (home, thread) =
+                threads::spawn_prober_runtime(id.0, end.clone().cancelled_owned()).map_err(thread_error)?;
             running.threads.lock().push(thread);
-            tasks.on(home).spawn(prober.clone().run());
+            tasks.with_tokio_handle(home).spawn(prober.clone().run());
             let ended = async move {
                 end.cancelled().await;
                 drop(name);
             };
-            let (home, thread) = threads::network(id.0, ended).map_err(thread_error)?;
+            let (home, thread) = threads::spawn_network_runtime(id.0, ended).map_err(thread_error)?;
             running.threads.lock().push(thread);
-            let handler = relay.receiver(dispatch.clone());
-            let transport = QuicTransport::bind(network.listen, identity, handler, Some(join), runtime.on(home));
+            let handler = relay.wrap_handler(dispatch.clone());
+            let transport =
+                QuicTransport::bind(network.listen, identity, handler, Some(join), runtime.with_tokio_handle(home));
             let transport = transport.map_err(|error| network_error(network.listen, &error))?;
             late.counters.datagrams.get_or_init(|| transport.datagrams());
             late.bind(transport);
             let bound = late.local_addr();
-            advertised = identity::addresses(&network, bound).iter().map(SocketAddr::to_string).collect();
+            advertised = identity::announced_addresses(&network, bound).iter().map(SocketAddr::to_string).collect();
             cluster.listened = Some(bound);
-            place.set_cluster(&cluster)?;
+            place.set_cluster_info(&cluster)?;
         }
     }
     let inner = Arc::new(NodeInner {
@@ -503,24 +528,24 @@ async fn connect(known: Known, net: Option<NetworkSetup>, late: &LateTransport, 
         place.set_node(id)?;
     }
     if !is_announced {
-        tasks.spawn(version::rise(Arc::downgrade(&inner)));
+        tasks.spawn(version::run_version_upgrade(Arc::downgrade(&inner)));
     }
-    start_upkeep(&inner, cluster);
+    start_maintenance_tasks(&inner, cluster);
     let gateway = Arc::new(Gateway::new(client.clone(), runtime.clone(), inner.clone()));
     inner.gateway.get_or_init(|| Arc::downgrade(&gateway));
-    tasks.spawn_long(super::upkeep::statistics::refresh(Arc::downgrade(&gateway)));
+    tasks.spawn_long_running(super::upkeep::statistics::refresh(Arc::downgrade(&gateway)));
     tasks.spawn(super::upkeep::temporary::drop_abandoned(Arc::downgrade(&inner), Arc::downgrade(&gateway)));
-    tasks.spawn_long(crate::job::run_jobs(Arc::downgrade(&gateway)));
-    dispatch.complete(Arc::downgrade(&inner), gateway.backends.clone());
+    tasks.spawn_long_running(crate::job::run_jobs(Arc::downgrade(&gateway)));
+    dispatch.attach_node(Arc::downgrade(&inner), gateway.backends.clone());
     Ok(Node { inner, gateway })
 }
 
-fn start_upkeep(inner: &Arc<NodeInner>, cluster: ClusterFacts) {
+fn start_maintenance_tasks(inner: &Arc<NodeInner>, cluster: CachedClusterInfo) {
     let (tasks, node) = (&inner.running.tasks, || Arc::downgrade(inner));
-    tasks.spawn(upkeep::directory(node()));
+    tasks.spawn(upkeep::run_directory_updates(node()));
     tasks.spawn(super::health::damage::scrub(node()));
-    tasks.spawn(super::health::damage::report(node()));
-    tasks.spawn_long(super::upkeep::space::free_space(node()));
+    tasks.spawn(super::health::damage::run_damage_reporter(node()));
+    tasks.spawn_long_running(super::upkeep::space::run_space_reclamation(node()));
     tasks.spawn(placement::merge_idle(node()));
     let Some(transport) = inner.running.transport.clone() else { return };
     for unknown in
@@ -528,14 +553,14 @@ fn start_upkeep(inner: &Arc<NodeInner>, cluster: ClusterFacts) {
     {
         tracing::warn!(node = unknown, "an address was given for a node that is not known as a member");
     }
-    tasks.spawn(upkeep::address_book(node(), transport, cluster));
-    tasks.spawn(upkeep::orphans(node()));
+    tasks.spawn(upkeep::run_address_book_refresh(node(), transport, cluster));
+    tasks.spawn(upkeep::run_orphan_replica_checks(node()));
     tasks.spawn(inner.gate.clone().run());
-    tasks.spawn(rejoin::watch(node()));
+    tasks.spawn(rejoin::watch_store_failure(node()));
     tasks.spawn(rejoin::run(node()));
     tasks.spawn(placement::plan(node()));
     tasks.spawn(placement::take_over(node()));
-    tasks.spawn(super::health::ailments::announce(node()));
+    tasks.spawn(super::health::ailments::log_diagnosis_changes(node()));
     tasks.spawn(placement::split_by_size(node()));
     tasks.spawn(placement::measure_load(node()));
     tasks.spawn(placement::split_by_load(node()));
@@ -550,16 +575,16 @@ async fn run_client(client: Client) {
 }
 
 async fn watch_locks(client: Client) {
-    client.watch_locks().await;
+    client.run_deadlock_reporting().await;
 }
 
-async fn look_after_detached(client: Client) {
-    client.look_after_detached(detached_span()).await;
+async fn maintain_detached_txns(client: Client) {
+    client.sweep_abandoned_detached(detached_span()).await;
 }
 
 /// The ranges of a new cluster, all on its first node.
-pub(super) fn first_ranges(node: NodeId) -> Vec<RangeDescriptor> {
-    let range = |id: RangeId, start: u8, end: u8| lone_range(id, Span::new([start], [end]), 1, node);
+pub(super) fn initial_ranges(node: NodeId) -> Vec<RangeDescriptor> {
+    let range = |id: RangeId, start: u8, end: u8| single_replica_range(id, Span::new([start], [end]), 1, node);
     vec![
         range(DIRECTORY_RANGE, DIRECTORY_PREFIX, ORACLE_PREFIX),
         range(ORACLE_RANGE, ORACLE_PREFIX, CATALOG_PREFIX),
@@ -569,12 +594,12 @@ pub(super) fn first_ranges(node: NodeId) -> Vec<RangeDescriptor> {
 }
 
 /// A range whose only replica is on `node`.
-pub(super) fn lone_range(id: RangeId, span: Span, generation: u64, node: NodeId) -> RangeDescriptor {
+pub(super) fn single_replica_range(id: RangeId, span: Span, generation: u64, node: NodeId) -> RangeDescriptor {
     let replicas = vec![ReplicaDescriptor { node, replica: ReplicaId(1), role: ReplicaRole::Voter }];
     RangeDescriptor { id, span, generation, conf_ver: 1, replicas, next_replica: ReplicaId(2) }
 }
 
-pub(super) fn no_network() -> Error {
+pub(super) fn no_network_error() -> Error {
     Error::new(SqlState::CONFIG_FILE_ERROR, "a node that joins a cluster needs a network")
 }
 
@@ -589,7 +614,7 @@ pub(super) fn network_error(address: SocketAddr, error: &NetError) -> Error {
 }
 
 /// Sends the store an event, ignoring that it may have stopped.
-pub(super) fn tell(store: &StoreHandle, event: quorate_storage::store::StoreEvent) {
+pub(super) fn notify_store(store: &StoreHandle, event: quorate_storage::store::StoreEvent) {
     if !store.send(event) {
         tracing::debug!("the store has stopped");
     }

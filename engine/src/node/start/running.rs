@@ -6,7 +6,7 @@
 //! Invariant: when [`RunningNode::stop`] returns, no task and no thread of the node is left, and then its directory is unlocked.
 //! It can be opened again once the handles in here are dropped too. Only its last memtable is freed later.
 
-use super::storage::NodeHome;
+use super::storage::NodeMetadataStore;
 use crate::node::health::work::WorkCounters;
 use parking_lot::Mutex;
 use quorate_net::Transport;
@@ -32,9 +32,9 @@ pub(in crate::node) struct NodeTasks {
 }
 
 /// Stops the store when it is dropped by a panic.
-struct Vital(StoreHandle);
+struct StopStoreOnPanic(StoreHandle);
 
-impl Drop for Vital {
+impl Drop for StopStoreOnPanic {
     fn drop(&mut self) {
         if std::thread::panicking() {
             self.0.fail(Error::Poisoned("a task of the node panicked".into()));
@@ -52,12 +52,12 @@ impl NodeTasks {
     }
 
     /// The same set of tasks, whose new members run in another tokio runtime.
-    pub(super) fn on(&self, home: tokio::runtime::Handle) -> NodeTasks {
-        NodeTasks { runtime: self.runtime.on(home), ..self.clone() }
+    pub(super) fn with_tokio_handle(&self, home: tokio::runtime::Handle) -> NodeTasks {
+        NodeTasks { runtime: self.runtime.with_tokio_handle(home), ..self.clone() }
     }
 
     pub(in crate::node) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
-        let (stop, vital) = (self.stop.clone(), Vital(self.store.clone()));
+        let (stop, vital) = (self.stop.clone(), StopStoreOnPanic(self.store.clone()));
         let tracked = self.tracker.track_future(async move {
             let _vital = vital;
             stop.run_until_cancelled(task).await;
@@ -66,8 +66,8 @@ impl NodeTasks {
     }
 
     /// Spawns a task that computes at times, and then gives way to short statements.
-    pub(in crate::node) fn spawn_long(&self, task: impl Future<Output = ()> + Send + 'static) {
-        self.spawn(self.runtime.demote(task));
+    pub(in crate::node) fn spawn_long_running(&self, task: impl Future<Output = ()> + Send + 'static) {
+        self.spawn(self.runtime.offload(task));
     }
 }
 
@@ -88,7 +88,7 @@ pub(crate) struct RunningNode {
     /// Taken by the first stop; held for moments only.
     pub(in crate::node) threads: Mutex<Vec<JoinHandle<()>>>,
     /// The node's small files; `None` once the node has ended. Locked while one is written.
-    pub(in crate::node) place: Mutex<Option<Arc<NodeHome>>>,
+    pub(in crate::node) place: Mutex<Option<Arc<NodeMetadataStore>>>,
 }
 
 impl RunningNode {
@@ -106,13 +106,13 @@ impl RunningNode {
         let memory = self.engine.keep_memory();
         self.store.send(StoreEvent::Shutdown);
         let threads = std::mem::take(&mut *self.threads.lock());
-        let joined = runtime.blocking(move || threads.into_iter().all(|thread| thread.join().is_ok()));
+        let joined = runtime.run_blocking(move || threads.into_iter().all(|thread| thread.join().is_ok()));
         if joined.await != Some(true) {
             tracing::error!("a storage thread panicked");
         }
         if let Some(memory) = memory {
             let later = runtime.clone();
-            runtime.try_spawn(async move { later.blocking(move || drop(memory)).await.unwrap_or_default() });
+            runtime.try_spawn(async move { later.run_blocking(move || drop(memory)).await.unwrap_or_default() });
         }
         tracker.close();
         tracker.wait().await;

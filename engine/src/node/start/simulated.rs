@@ -6,8 +6,8 @@
 //! ```
 //! Everything above these seams is the code that ships.
 
-use super::storage::{NodeHome, OpenedStorage};
-use super::{NetworkSetup, NodeParts, NodeProfile, StoreRuns};
+use super::storage::{NodeMetadataStore, OpenedStorage};
+use super::{NetworkSetup, NodeParts, NodeProfile, StoreLoopMode};
 use crate::error::Result;
 use crate::node::Locality;
 use crate::node::membership::version::StoredVersion;
@@ -26,9 +26,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The stream of random numbers that seeds the faults of spilling.
-const SPILL_FAULTS: u64 = 0x0073_7069_6c6c;
+const SPILL_FAULT_RANDOM_STREAM: u64 = 0x0073_7069_6c6c;
 /// Bytes that the statements of a simulated node may spill.
-const SPILL_QUOTA: u64 = 64 << 20;
+const SPILL_QUOTA_BYTES: u64 = 64 << 20;
 
 /// The environment of a simulated node.
 pub struct Simulated {
@@ -59,10 +59,10 @@ pub struct Simulated {
 }
 
 /// Keeps a simulated node off the real network.
-struct Nowhere;
+struct UnreachableDialer;
 
 #[async_trait::async_trait]
-impl SocketDialer for Nowhere {
+impl SocketDialer for UnreachableDialer {
     async fn dial(&self, _host: &str, _port: u16) -> std::io::Result<Box<dyn ByteStream>> {
         Err(std::io::ErrorKind::NetworkUnreachable.into())
     }
@@ -86,10 +86,10 @@ impl Node {
     pub async fn start_simulated_in(simulated: Simulated, locality: Locality) -> Result<Node> {
         let Simulated { node, founds, release, files, runtime, engine, log, pace, attach, settings, cluster, observer } =
             simulated;
-        files.facts.lock().noted.get_or_insert_with(|| StoredVersion::founded(release));
-        let place = NodeHome::Memory(files);
-        crate::node::membership::rejoin::resume(&place)?;
-        let known = place.cluster()?;
+        files.facts.lock().noted.get_or_insert_with(|| StoredVersion::for_founder(release));
+        let place = NodeMetadataStore::Memory(files);
+        crate::node::membership::rejoin::switch_to_successor_id(&place)?;
+        let known = place.cluster_info()?;
         let ground = NodeParts {
             opened: OpenedStorage::new(engine, log, place),
             id: NodeId(node),
@@ -100,24 +100,24 @@ impl Node {
             runtime,
             observer,
             retention: None,
-            runs: StoreRuns::Tasks(pace),
+            runs: StoreLoopMode::Tasks(pace),
             profile: NodeProfile { settings: cluster, locality, ..NodeProfile::default() },
         };
-        let faults = ground.runtime.rng(SPILL_FAULTS).next_u64();
+        let faults = ground.runtime.rng(SPILL_FAULT_RANDOM_STREAM).next_u64();
         let node = start::build(ground, Some(NetworkSetup::Given(attach))).await?;
-        node.gateway().memory.spill_to(SpillArea::new(None, SPILL_QUOTA).with_faults(faults));
+        node.gateway().memory.set_spill_area(SpillArea::new(None, SPILL_QUOTA_BYTES).with_faults(faults));
         // Simulated transactions have few keys, so half of the nodes reserve spans for any number.
         if faults.is_multiple_of(2) {
-            node.gateway.client.limit_exact_keys(0);
+            node.gateway.client.set_exact_key_limit(0);
         }
-        node.dial_through(Arc::new(Nowhere));
+        node.dial_through(Arc::new(UnreachableDialer));
         Ok(node)
     }
 
     /// Sets the way by which subscriptions reach their sources. A simulated node reaches none until this is called.
     #[doc(hidden)]
     pub fn dial_through(&self, dial: Arc<dyn SocketDialer>) {
-        self.gateway.jobs.dial_through(dial);
+        self.gateway.jobs.set_dialer(dial);
     }
 
     /// Makes the node look for durable jobs that need an owner, as one with a data directory does when it starts.
@@ -129,13 +129,13 @@ impl Node {
     /// Tells the node for how long its processor has worked. Without this, it always has room for more load.
     #[doc(hidden)]
     pub fn watch_load(&self, busy_time: impl Fn() -> Option<Duration> + Send + 'static) {
-        self.inner.loads.watch(busy_time);
+        self.inner.loads.set_cpu_time_source(busy_time);
     }
 
     /// Sets the requests per second from which on ranges are placed, cut and copied for their load, so that a small workload does it.
     #[doc(hidden)]
     pub fn place_by_load_from(&self, rate: u64) {
-        self.inner.loads.set_warm(rate);
+        self.inner.loads.set_warm_rate_threshold(rate);
     }
 
     /// The number of requests that the node has evaluated as a leader.

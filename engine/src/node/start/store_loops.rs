@@ -13,9 +13,9 @@ use std::sync::{Arc, mpsc};
 use std::thread::JoinHandle;
 
 /// Ends the engine's threads when the last thread that writes it ends, or was never started.
-struct Served(Arc<dyn Engine>);
+struct EngineThreadsGuard(Arc<dyn Engine>);
 
-impl Drop for Served {
+impl Drop for EngineThreadsGuard {
     fn drop(&mut self) {
         self.0.end_service();
     }
@@ -32,10 +32,10 @@ pub(super) fn run_threads(
     is_alone: bool,
 ) -> Result<Vec<JoinHandle<()>>> {
     let OpenedStore { store, applier, inbox, handle } = opened;
-    let served = Served(engine.clone());
+    let served = EngineThreadsGuard(engine.clone());
     let serve = |role, duty| {
         let engine = engine.clone();
-        threads::spawn_long(id.0, role, move || engine.serve(duty)).map_err(thread_error)
+        threads::spawn_preemptible(id.0, role, move || engine.serve(duty)).map_err(thread_error)
     };
     let mut threads = Vec::new();
     if engine.has_duties() {

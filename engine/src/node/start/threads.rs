@@ -4,7 +4,7 @@
 //! All threads but the engine's do short work that others wait for: a vote, an fsync, an answer. A commit wakes about nine of them,
 //! so they ask for short slices, and those of the engine for long ones ([`quorate_net::scheduler`]).
 
-use quorate_net::scheduler::{ask_for_short_slices, be_nicer, with_long_slices};
+use quorate_net::scheduler::{increase_niceness, request_short_time_slices, with_long_slices};
 use std::io;
 use std::num::NonZero;
 use std::thread::JoinHandle;
@@ -16,7 +16,7 @@ const BACKGROUND_NICENESS: i32 = 8;
 /// Starts a named thread of node `node` that others wait for.
 pub(crate) fn spawn(node: u64, role: &str, run: impl FnOnce() + Send + 'static) -> io::Result<JoinHandle<()>> {
     spawn_named(node, role, || {
-        ask_for_short_slices();
+        request_short_time_slices();
         run();
     })
 }
@@ -29,14 +29,18 @@ pub(crate) fn spawn_background(
     run: impl FnOnce() + Send + 'static,
 ) -> io::Result<JoinHandle<()>> {
     spawn_named(node, role, || {
-        be_nicer(BACKGROUND_NICENESS);
+        increase_niceness(BACKGROUND_NICENESS);
         run();
     })
 }
 
 /// Starts a named thread of node `node` for flushes or compactions. Statements preempt it, but it keeps its full share of the CPUs:
 /// writers wait for it, and a smaller share would go to other programs.
-pub(crate) fn spawn_long(node: u64, role: &str, run: impl FnOnce() + Send + 'static) -> io::Result<JoinHandle<()>> {
+pub(crate) fn spawn_preemptible(
+    node: u64,
+    role: &str,
+    run: impl FnOnce() + Send + 'static,
+) -> io::Result<JoinHandle<()>> {
     spawn_named(node, role, || with_long_slices(run))
 }
 
@@ -48,7 +52,7 @@ fn spawn_named(node: u64, role: &str, run: impl FnOnce() + Send + 'static) -> io
 /// Starts the network threads of node `node`, which run until `end`. With them, other nodes do not wait behind this
 /// node's statements or the host program's other work. There are three per four CPUs, since they evaluate the requests of other nodes,
 /// which is up to that share of a node's work. Two CPUs get one: threads wake each other to look for work, which would cost more than it gains.
-pub(crate) fn network(
+pub(crate) fn spawn_network_runtime(
     node: u64,
     end: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<(Handle, JoinHandle<()>)> {
@@ -56,7 +60,7 @@ pub(crate) fn network(
     let workers = Builder::new_multi_thread()
         .worker_threads((3 * processors / 4).max(1))
         .thread_name(format!("n{node}-net"))
-        .on_thread_start(ask_for_short_slices)
+        .on_thread_start(request_short_time_slices)
         .enable_all()
         .build()?;
     let handle = workers.handle().clone();
@@ -64,7 +68,7 @@ pub(crate) fn network(
 }
 
 /// Starts the thread on which node `node` probes its peers, until `end`. It does nothing else, so it is late only if the process is.
-pub(crate) fn prober(
+pub(crate) fn spawn_prober_runtime(
     node: u64,
     end: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<(Handle, JoinHandle<()>)> {
@@ -74,7 +78,7 @@ pub(crate) fn prober(
 }
 
 /// The node and the role of a thread with this name, if it was started here.
-pub(crate) fn node_and_role(name: &str) -> Option<(u64, &str)> {
+pub(crate) fn parse_thread_name(name: &str) -> Option<(u64, &str)> {
     let (node, role) = name.strip_prefix('n')?.split_once('-')?;
     Some((node.parse().ok()?, role))
 }

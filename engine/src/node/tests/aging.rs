@@ -72,7 +72,7 @@ async fn renewed_certificates_serve_restarts_and_earlier_tokens() {
     let identity = |name: &str| Identity::load(&root.path().join(name).join("identity")).unwrap();
     let first = builder("first").start().await.unwrap();
     let token = first.create_join_token().await.unwrap();
-    let (before, later) = (identity("first"), Runtime::real().wall() + 30 * YEAR_US);
+    let (before, later) = (identity("first"), Runtime::real().wall_clock_micros() + 30 * YEAR_US);
     first.inner.renew_certificates(later).await.unwrap();
     let after = identity("first");
     assert!(after.not_after() > later && after.ca_pem() != before.ca_pem());

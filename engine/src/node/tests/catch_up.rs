@@ -25,7 +25,7 @@ async fn waits_because(node: &Node, reason: &str) {
 async fn a_node_catches_up_once_and_whatever_the_others_do() {
     let [first, second, third] = three_nodes().await;
     assert_eq!(second.backlog(LONG).await, None);
-    let census = first.inner.census().await.unwrap();
+    let census = first.inner.take_range_census().await.unwrap();
     assert_eq!(census.ranges_on(second.inner.id).count(), census.ranges.len());
     first.wait_for_replicas(3).await.unwrap();
 
@@ -53,7 +53,7 @@ async fn a_node_whose_replicas_lag_has_not_caught_up() {
     first.wait_for_replicas(3).await.unwrap();
     first.db().execute("CREATE TABLE t (n int)", ()).await.unwrap();
     // The node hands over its leaderships, and then acknowledges each entry later than a leader waits for it.
-    third.inner.hand_over().await;
+    third.inner.transfer_all_leaderships().await;
     third.delay_fsyncs(Duration::from_millis(2_500));
     let db = first.db();
     db.execute("INSERT INTO t VALUES (0)", ()).await.unwrap();
@@ -88,7 +88,7 @@ async fn a_node_that_lost_its_directory_has_caught_up_when_it_has_replaced_itsel
     waits_because(&new, "the replica that this node has lost").await;
     first.db().execute(&format!("SELECT quorate.remove_node({})", lost.id()), ()).await.unwrap();
     assert_eq!(new.backlog(LONG).await, None);
-    assert_eq!(first.inner.census().await.unwrap().ranges_on(lost.inner.id).count(), 0);
+    assert_eq!(first.inner.take_range_census().await.unwrap().ranges_on(lost.inner.id).count(), 0);
     for node in [first, second, new] {
         node.kill().await;
     }

@@ -276,7 +276,7 @@ async fn members_that_have_all_moved_find_each_other_by_name() {
     for (node, socket) in nodes.iter().zip(&sockets) {
         node.known_as(Some(format!("localhost:{}", socket.local_addr().unwrap().port())));
     }
-    while nodes.iter().any(|node| node.inner.running.place.lock().as_ref().unwrap().names().unwrap().len() < 3) {
+    while nodes.iter().any(|node| node.inner.running.place.lock().as_ref().unwrap().member_names().unwrap().len() < 3) {
         tokio::time::sleep(std::time::Duration::from_millis(100)).await;
     }
     kill_all(nodes).await;
@@ -352,7 +352,7 @@ async fn a_retention_of_the_first_start_becomes_that_of_the_cluster() {
     for hours in [2, 3] {
         let node =
             Node::builder(directory.path()).retention(std::time::Duration::from_hours(hours)).start().await.unwrap();
-        node.inner.offer_settings().await.unwrap();
+        node.inner.propose_settings().await.unwrap();
         let sql = "SELECT value FROM quorate.cluster_settings WHERE name = 'retention'";
         assert_eq!(node.db().query_one::<String>(sql, ()).await.unwrap(), "2h");
         node.shutdown().await.unwrap();

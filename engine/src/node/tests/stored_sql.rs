@@ -1,16 +1,16 @@
 //! Stored SQL and keys of earlier cluster versions, after the cluster has come to the newest.
 
 use crate::error::SqlState;
-use crate::node::start::start_release;
+use crate::node::start::start_as_release;
 use crate::node::{Node, NodeOptions};
 use quorate_net::runtime::Runtime;
-use quorate_storage::version::NEWEST;
+use quorate_storage::version::NEWEST_VERSION;
 use std::path::Path;
 use std::time::Duration;
 
 /// A node of the newest version on a directory that ran `script` under an earlier one.
 async fn upgraded(directory: &Path, version: u16, script: &str) -> Node {
-    let old = start_release(
+    let old = start_as_release(
         NodeOptions::directory(directory),
         crate::node::MemoryBudget::of_machine(),
         version,
@@ -24,7 +24,7 @@ async fn upgraded(directory: &Path, version: u16, script: &str) -> Node {
     old.shutdown().await.unwrap();
     drop(old);
     let node = Node::start(NodeOptions::directory(directory)).await.unwrap();
-    while node.cluster_version() < NEWEST {
+    while node.cluster_version() < NEWEST_VERSION {
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
     node
@@ -76,7 +76,7 @@ async fn texts_of_version_4_keep_the_names_that_built_ins_take() {
 async fn version_4_stores_no_text_that_its_nodes_cannot_bind() {
     let directory = tempfile::tempdir().unwrap();
     let (options, memory) = (NodeOptions::directory(directory.path()), crate::node::MemoryBudget::of_machine());
-    let node = start_release(options, memory, 4, false, None, Runtime::real()).await.unwrap();
+    let node = start_as_release(options, memory, 4, false, None, Runtime::real()).await.unwrap();
     let db = node.db();
     db.batch("CREATE EXTENSION pgcrypto; CREATE TABLE t (n int, money text CHECK (lower(money) <> ''))").await.unwrap();
     for sql in [

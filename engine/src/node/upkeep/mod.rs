@@ -16,11 +16,11 @@ pub(super) mod statistics;
 pub(super) mod temporary;
 
 use super::NodeInner;
-use super::membership::Roster;
+use super::membership::MembershipSnapshot;
 use super::membership::records::{MemberLifecycle, NodeRecord};
 use super::placement::NodeState;
-use super::start::storage::{ClusterFacts, MemberAddresses};
-use super::start::tell;
+use super::start::notify_store;
+use super::start::storage::{CachedClusterInfo, MemberAddresses};
 use crate::error::Result;
 use quorate_net::runtime::Runtime;
 use quorate_net::{PeerId, Transport};
@@ -34,16 +34,16 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 /// How often a node reads the members and the settings.
-const ROSTER_INTERVAL: Duration = Duration::from_secs(2);
+const MEMBERSHIP_REFRESH_INTERVAL: Duration = Duration::from_secs(2);
 /// How often a node looks for changed descriptors.
-const DESCRIPTOR_INTERVAL: Duration = Duration::from_millis(250);
+const DESCRIPTOR_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// Descriptors in one entry of the directory: they fit even with the longest keys.
 const DESCRIPTORS_PER_ENTRY: usize = 32;
 /// How often a node looks for replicas that were removed without learning of it.
-const ORPHAN_INTERVAL: Duration = Duration::from_secs(10);
+const ORPHAN_CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Sends the store its ticks.
-pub(super) async fn ticks(store: StoreHandle, runtime: Runtime) {
+pub(super) async fn run_store_ticker(store: StoreHandle, runtime: Runtime) {
     loop {
         runtime.sleep(RAFT_TICK).await;
         // A store that hangs must not block the thread that runs this.
@@ -52,7 +52,7 @@ pub(super) async fn ticks(store: StoreHandle, runtime: Runtime) {
 }
 
 /// Sleeps without keeping the node alive.
-pub(super) async fn rest(inner: Arc<NodeInner>, pause: Duration) {
+pub(super) async fn release_node_and_sleep(inner: Arc<NodeInner>, pause: Duration) {
     let runtime = inner.runtime.clone();
     drop(inner);
     runtime.sleep(pause).await;
@@ -60,42 +60,46 @@ pub(super) async fn rest(inner: Arc<NodeInner>, pause: Duration) {
 
 /// Periodically reads the members' addresses, gives them to the transport, and stores them for the next start, when the
 /// members must find each other before any of them can read.
-pub(super) async fn address_book(node: Weak<NodeInner>, transport: Arc<dyn Transport>, mut cluster: ClusterFacts) {
+pub(super) async fn run_address_book_refresh(
+    node: Weak<NodeInner>,
+    transport: Arc<dyn Transport>,
+    mut cluster: CachedClusterInfo,
+) {
     let mut has_offered = false;
     while let Some(inner) = node.upgrade() {
-        has_offered = has_offered || inner.offer_settings().await.is_ok();
-        if let Err(error) = inner.offer_level().await {
+        has_offered = has_offered || inner.propose_settings().await.is_ok();
+        if let Err(error) = inner.propose_default_isolation().await {
             tracing::debug!(%error, "the default isolation level cannot be offered now");
         }
         if let Err(error) = inner.look_up_members(transport.as_ref(), &mut cluster).await {
             tracing::debug!(%error, "the member nodes cannot be looked up now");
         }
-        if let Err(error) = inner.compare_listeners().await {
+        if let Err(error) = inner.log_password_warning_change().await {
             tracing::debug!(%error, "the listeners of the nodes cannot be compared now");
         }
-        rest(inner, ROSTER_INTERVAL).await;
+        release_node_and_sleep(inner, MEMBERSHIP_REFRESH_INTERVAL).await;
     }
 }
 
 /// Writes the descriptors of led ranges into the directory when they change.
-pub(super) async fn directory(node: Weak<NodeInner>) {
+pub(super) async fn run_directory_updates(node: Weak<NodeInner>) {
     let (mut noted, mut seen) = (BTreeMap::new(), None);
     while let Some(inner) = node.upgrade() {
         let revision = Some(inner.running.store.revision());
         if seen != revision {
-            match inner.note_descriptors(&mut noted).await {
+            match inner.publish_changed_descriptors(&mut noted).await {
                 Ok(()) => seen = revision,
                 Err(error) => tracing::debug!(%error, "the directory cannot be written now"),
             }
         }
-        rest(inner, DESCRIPTOR_INTERVAL).await;
+        release_node_and_sleep(inner, DESCRIPTOR_CHECK_INTERVAL).await;
     }
 }
 
 /// Sends the current membership to replicas that stay without a leader or a vote, since all members that they knew may
 /// be gone. Replicas of absorbed ranges are destroyed. A range that lost its leader before the directory heard of it is
 /// recorded there; otherwise nodes without a replica would not know that it exists and has stopped.
-pub(super) async fn orphans(node: Weak<NodeInner>) {
+pub(super) async fn run_orphan_replica_checks(node: Weak<NodeInner>) {
     let mut before = BTreeSet::new();
     while let Some(inner) = node.upgrade() {
         let views = inner.running.store.all_views().into_iter();
@@ -105,27 +109,27 @@ pub(super) async fn orphans(node: Weak<NodeInner>) {
         let suspects: Vec<ReplicaView> = views.filter(is_suspect).collect();
         let now: BTreeSet<RangeId> = suspects.iter().map(|view| view.descriptor.id).collect();
         if !now.is_disjoint(&before)
-            && let Ok(listed) = inner.listed_ranges().await
+            && let Ok(listed) = inner.directory_ranges().await
         {
             let mut unlisted = Vec::new();
             for held in suspects.iter().map(|view| &view.descriptor) {
                 let holder = listed.get(listed.partition_point(|range| range.span.end <= held.span.start));
                 if holder.is_some_and(|holder| holder.supersedes(held)) {
-                    tell(&inner.running.store, StoreEvent::Absorbed { range: held.id });
+                    notify_store(&inner.running.store, StoreEvent::Absorbed { range: held.id });
                 } else if holder.is_none_or(|it| !it.span.contains(&held.span.start) || held.is_newer_than(it)) {
                     unlisted.push(held.as_ref().clone());
                 }
             }
             for descriptor in listed.into_iter().filter(|range| now.contains(&range.id)) {
-                tell(&inner.running.store, StoreEvent::Removed { descriptor });
+                notify_store(&inner.running.store, StoreEvent::Removed { descriptor });
             }
             for ranges in unlisted.chunks(DESCRIPTORS_PER_ENTRY) {
                 // A failed update is retried in the next round.
-                drop(inner.router.ask_directory(&DirectoryRequest::Update(ranges.to_vec())).await);
+                drop(inner.router.query_directory(&DirectoryRequest::Update(ranges.to_vec())).await);
             }
         }
         before = now;
-        rest(inner, ORPHAN_INTERVAL).await;
+        release_node_and_sleep(inner, ORPHAN_CHECK_INTERVAL).await;
     }
 }
 
@@ -137,29 +141,29 @@ impl NodeInner {
     }
 
     /// The connected nodes without the peers that have forgotten: their replicas are as good as down.
-    pub(super) fn sound_nodes(&self) -> BTreeSet<NodeId> {
-        self.connected_nodes().into_iter().filter(|node| !self.gate.has_forgotten(*node)).collect()
+    pub(super) fn connected_intact_nodes(&self) -> BTreeSet<NodeId> {
+        self.connected_nodes().into_iter().filter(|node| !self.gate.has_reported_data_loss(*node)).collect()
     }
 
     pub(super) fn member_states(&self) -> BTreeMap<NodeId, NodeState> {
-        self.members.observe(&self.sound_nodes(), self.runtime.now())
+        self.members.observe_connections(&self.connected_intact_nodes(), self.runtime.now())
     }
 
     /// Reads members and settings, and puts them into effect.
-    pub(super) async fn read_roster(&self) -> Result<Roster> {
-        let roster = self.membership.roster().await?;
+    pub(super) async fn refresh_membership(&self) -> Result<MembershipSnapshot> {
+        let roster = self.membership.read_membership().await?;
         self.adopt_settings(&roster.settings);
-        self.adopt_level(&roster.settings);
+        self.adopt_default_isolation(&roster.settings);
         let standings = roster.admitted.iter().map(|(record, standing)| (record.id, *standing));
-        self.members.learn(standings.collect(), roster.localities.clone());
-        self.members.prefer(roster.preferred.clone());
+        self.members.update_members(standings.collect(), roster.localities.clone());
+        self.members.set_preferred_locality(roster.preferred.clone());
         let regions = roster.localities.iter().filter_map(|(node, it)| Some((*node, it.region()?.to_owned())));
         self.router.set_regions(regions.collect());
         Ok(roster)
     }
 
     /// Tells the transport where the members are. Addresses that the node was started with are tried first.
-    pub(super) fn dial_members(&self, cluster: &ClusterFacts) {
+    pub(super) fn dial_members(&self, cluster: &CachedClusterInfo) {
         let addresses = |(node, noted): &(u64, Vec<SocketAddr>)| {
             let given = self.peers.get(node);
             (
@@ -172,7 +176,8 @@ impl NodeInner {
     }
 
     fn dial(&self, node: NodeId) {
-        let (Some(transport), Some(mut addresses)) = (&self.running.transport, self.members.places(node)) else {
+        let (Some(transport), Some(mut addresses)) = (&self.running.transport, self.members.dial_addresses(node))
+        else {
             return;
         };
         // A node that rejoins shares its address with its other id for a moment. A member with another name is dialled
@@ -184,12 +189,12 @@ impl NodeInner {
     }
 
     /// This node's addresses, and then its name.
-    pub(super) fn announced(&self) -> Vec<String> {
+    pub(super) fn announced_addresses(&self) -> Vec<String> {
         self.advertised.iter().cloned().chain(self.own_name.lock().clone()).collect()
     }
 
-    async fn look_up_members(&self, transport: &dyn Transport, cluster: &mut ClusterFacts) -> Result<()> {
-        let Roster { admitted, settings, .. } = self.read_roster().await?;
+    async fn look_up_members(&self, transport: &dyn Transport, cluster: &mut CachedClusterInfo) -> Result<()> {
+        let MembershipSnapshot { admitted, settings, .. } = self.refresh_membership().await?;
         let (nodes, removed): (Vec<_>, Vec<_>) =
             admitted.into_iter().partition(|(_, standing)| *standing != MemberLifecycle::Removed);
         for (record, _) in removed {
@@ -199,7 +204,7 @@ impl NodeInner {
         let nodes = nodes.into_iter().map(|(record, _)| record);
         let (own, others): (Vec<_>, Vec<_>) = nodes.partition(|record| record.id == self.id);
         let members = others.iter().map(|record| (record.id.0, record.socket_addresses())).collect();
-        let current = ClusterFacts { members, ..cluster.clone() };
+        let current = CachedClusterInfo { members, ..cluster.clone() };
         self.dial_members(&current);
         let mut names = MemberAddresses::from_iter(
             others.iter().filter_map(|record| Some((record.id.0, record.name()?.to_owned()))),
@@ -208,34 +213,35 @@ impl NodeInner {
         names.extend(self.own_name.lock().clone().map(|name| (self.id.0, name)));
         if let Some(place) = self.running.place.lock().as_ref() {
             place.set_settings(&settings)?;
-            place.set_names(&names)?;
+            place.set_member_names(&names)?;
             if *cluster != current {
-                place.set_cluster(&current)?;
+                place.set_cluster_info(&current)?;
                 *cluster = current;
             }
         }
-        let told =
-            |own: &NodeRecord| own.node_addresses == self.announced() && own.sql_address == *self.sql_address.lock();
+        let told = |own: &NodeRecord| {
+            own.node_addresses == self.announced_addresses() && own.sql_address == *self.sql_address.lock()
+        };
         if own.iter().all(told) && self.members.locality(self.id) == self.locality {
             Ok(())
         } else {
-            self.announce().await
+            self.publish_own_addresses().await
         }
     }
 
     /// Writes this node's addresses and locality.
-    pub(super) async fn announce(&self) -> Result<()> {
+    pub(super) async fn publish_own_addresses(&self) -> Result<()> {
         let sql_address = self.sql_address.lock().clone();
-        self.membership.announce(self.id, &self.announced(), sql_address, &self.locality).await
+        self.membership.publish_node_addresses(self.id, &self.announced_addresses(), sql_address, &self.locality).await
     }
 
-    async fn note_descriptors(&self, noted: &mut BTreeMap<RangeId, (u64, u64)>) -> Result<()> {
+    async fn publish_changed_descriptors(&self, noted: &mut BTreeMap<RangeId, (u64, u64)>) -> Result<()> {
         noted.retain(|range, _| self.running.store.view(*range).is_some());
-        let led = self.led_views().into_iter().map(|view| view.descriptor);
+        let led = self.led_replica_views().into_iter().map(|view| view.descriptor);
         let changed = led.filter(|range| noted.get(&range.id) != Some(&(range.generation, range.conf_ver)));
         let changed: Vec<_> = changed.map(Arc::unwrap_or_clone).collect();
         for ranges in changed.chunks(DESCRIPTORS_PER_ENTRY) {
-            self.router.ask_directory(&DirectoryRequest::Update(ranges.to_vec())).await?;
+            self.router.query_directory(&DirectoryRequest::Update(ranges.to_vec())).await?;
             noted.extend(ranges.iter().map(|range| (range.id, (range.generation, range.conf_ver))));
         }
         Ok(())

@@ -1,6 +1,6 @@
 //! Finds members by their names. In containers all addresses may change at once, and no node can then read the new ones.
 
-use super::rest;
+use super::release_node_and_sleep;
 use crate::node::NodeInner;
 use futures::future::join_all;
 use quorate_storage::NodeId;
@@ -14,7 +14,7 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_ADDRESSES: usize = 4;
 
 /// Looks up the names of the members that are not connected, until the node ends.
-pub(in crate::node) async fn resolve(node: Weak<NodeInner>) {
+pub(in crate::node) async fn run_name_resolver(node: Weak<NodeInner>) {
     while let Some(inner) = node.upgrade() {
         let (mut names, runtime) = (inner.members.names(), inner.runtime.clone());
         if !names.is_empty() {
@@ -28,11 +28,13 @@ pub(in crate::node) async fn resolve(node: Weak<NodeInner>) {
         let Some(inner) = node.upgrade() else { return };
         for ((member, name), found) in names.iter().zip(found) {
             match found {
-                Some(Ok(addresses)) => inner.members.found_at(NodeId(*member), addresses.take(MAX_ADDRESSES).collect()),
+                Some(Ok(addresses)) => {
+                    inner.members.set_resolved_addresses(NodeId(*member), addresses.take(MAX_ADDRESSES).collect())
+                }
                 _ => tracing::debug!(member, name, "the name of a member cannot be looked up now"),
             }
             inner.dial(NodeId(*member));
         }
-        rest(inner, ROUND_PAUSE).await;
+        release_node_and_sleep(inner, ROUND_PAUSE).await;
     }
 }

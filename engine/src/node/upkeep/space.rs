@@ -1,13 +1,13 @@
 //! Frees the space of dropped tables and indexes, four times per retention, and that of held history before the disk is
 //! full.
 
-use super::rest;
+use super::release_node_and_sleep;
 use crate::node::NodeInner;
-use crate::node::start::storage::NodeHome;
+use crate::node::start::storage::NodeMetadataStore;
 use quorate_net::runtime::Instant;
 use quorate_storage::DiskSpace;
 use quorate_txn::Client;
-use quorate_txn::timing::{GATEWAY_SILENCE, HOUSEKEEPING_TICK};
+use quorate_txn::timing::{GATEWAY_LIVENESS_TIMEOUT, HOUSEKEEPING_TICK};
 use std::sync::Weak;
 use std::time::Duration;
 
@@ -18,15 +18,15 @@ const RETRY_PAUSE: Duration = Duration::from_secs(5);
 /// Pause between two rounds while the disk is almost full.
 const FULL_DISK_PAUSE: Duration = Duration::from_secs(30);
 /// A round that waits for a prepared transaction is given up after this time.
-const MAX_TIME: Duration = Duration::from_secs(300);
+const ROUND_TIMEOUT: Duration = Duration::from_secs(300);
 /// Holds are overridden when less than this fraction (1/n) of the disk is free, and less than this many bytes.
-const RESERVE_FRACTION: (u64, u64) = (10, 10 << 30);
+const LOW_DISK_DIVISOR_AND_BYTES: (u64, u64) = (10, 10 << 30);
 /// A small store on a disk that others have filled needs no more room than its own size, or than this.
-const MIN_NEED: u64 = 256 << 20;
+const MIN_REQUIRED_FREE_BYTES: u64 = 256 << 20;
 
 /// The free space on a node's disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::node) enum FreeSpace {
+pub(in crate::node) enum FreeSpaceLevel {
     Enough,
     /// Less than twice the reserve: the operator is warned of holds.
     Low,
@@ -34,40 +34,44 @@ pub(in crate::node) enum FreeSpace {
     Short,
 }
 
-impl FreeSpace {
-    fn of(DiskSpace { capacity, available }: DiskSpace, stored: u64) -> FreeSpace {
-        match available.checked_div((capacity / RESERVE_FRACTION.0).min(RESERVE_FRACTION.1).min(stored.max(MIN_NEED))) {
-            Some(0) => FreeSpace::Short,
-            Some(1) => FreeSpace::Low,
-            _ => FreeSpace::Enough,
+impl FreeSpaceLevel {
+    fn of(DiskSpace { capacity, available }: DiskSpace, stored: u64) -> FreeSpaceLevel {
+        match available.checked_div(
+            (capacity / LOW_DISK_DIVISOR_AND_BYTES.0)
+                .min(LOW_DISK_DIVISOR_AND_BYTES.1)
+                .min(stored.max(MIN_REQUIRED_FREE_BYTES)),
+        ) {
+            Some(0) => FreeSpaceLevel::Short,
+            Some(1) => FreeSpaceLevel::Low,
+            _ => FreeSpaceLevel::Enough,
         }
     }
 }
 
 impl NodeInner {
     /// The file system of the data directory.
-    pub(in crate::node) fn space(&self) -> Option<DiskSpace> {
+    pub(in crate::node) fn disk_space(&self) -> Option<DiskSpace> {
         let place = self.running.place.lock().clone();
-        let Some(NodeHome::Directory(directory)) = place.as_deref() else { return None };
+        let Some(NodeMetadataStore::Directory(directory)) = place.as_deref() else { return None };
         DiskSpace::of(directory.path()).ok()
     }
 
-    pub(in crate::node) fn room(&self) -> FreeSpace {
-        self.space().map_or(FreeSpace::Enough, |space| FreeSpace::of(space, self.engine.size()))
+    pub(in crate::node) fn free_space_level(&self) -> FreeSpaceLevel {
+        self.disk_space().map_or(FreeSpaceLevel::Enough, |space| FreeSpaceLevel::of(space, self.engine.size()))
     }
 }
 
 /// Runs as long as the node.
-pub(in crate::node) async fn free_space(node: Weak<NodeInner>) {
+pub(in crate::node) async fn run_space_reclamation(node: Weak<NodeInner>) {
     let Some(inner) = node.upgrade() else { return };
     // Wait until other gateways have reported their old transactions.
-    let first = if inner.running.transport.is_some() { GATEWAY_SILENCE } else { HOUSEKEEPING_TICK };
-    rest(inner, first).await;
+    let first = if inner.running.transport.is_some() { GATEWAY_LIVENESS_TIMEOUT } else { HOUSEKEEPING_TICK };
+    release_node_and_sleep(inner, first).await;
     let mut last: Option<(Instant, bool)> = None;
     while let Some(inner) = node.upgrade() {
         let (client, runtime) = (inner.running.client.clone(), inner.runtime.clone());
-        let room = inner.room();
-        let pause = |retention: Duration, failed: bool| match (failed, room != FreeSpace::Enough) {
+        let room = inner.free_space_level();
+        let pause = |retention: Duration, failed: bool| match (failed, room != FreeSpaceLevel::Enough) {
             (true, _) => RETRY_PAUSE.min(retention / 4),
             (false, true) => FULL_DISK_PAUSE.min(retention / 4),
             (false, false) => retention / 4,
@@ -76,39 +80,39 @@ pub(in crate::node) async fn free_space(node: Weak<NodeInner>) {
             last.is_none_or(|(at, failed)| runtime.now().saturating_duration_since(at) >= pause(retention, failed))
         });
         // The retention may have been raised while this node was down.
-        let is_due = is_due && (inner.running.transport.is_none() || inner.read_roster().await.is_ok());
+        let is_due = is_due && (inner.running.transport.is_none() || inner.refresh_membership().await.is_ok());
         // A long round must not keep a node alive whose handles are gone.
         drop(inner);
         if is_due {
-            if let Err(error) = make_room(&client, room).await {
+            if let Err(error) = override_holds_if_disk_low(&client, room).await {
                 tracing::debug!(%error, "the holds cannot give way now");
             }
-            let done = runtime.timeout(MAX_TIME, round(&client)).await;
+            let done = runtime.timeout(ROUND_TIMEOUT, run_reclamation_round(&client)).await;
             last = Some((runtime.now(), done != Some(true)));
         }
         runtime.sleep(POLL_INTERVAL).await;
     }
 }
 
-async fn make_room(client: &Client, room: FreeSpace) -> Result<(), quorate_txn::Error> {
+async fn override_holds_if_disk_low(client: &Client, room: FreeSpaceLevel) -> Result<(), quorate_txn::Error> {
     match room {
-        FreeSpace::Enough => {}
-        FreeSpace::Low => {
-            for hold in client.binding_holds().await? {
+        FreeSpaceLevel::Enough => {}
+        FreeSpaceLevel::Low => {
+            for hold in client.limiting_holds().await? {
                 tracing::warn!(
                     name = hold.name,
                     "the disk is filling up, and a hold will lose its history before it is full"
                 );
             }
         }
-        FreeSpace::Short => client.pass_holds().await?,
+        FreeSpaceLevel::Short => client.advance_horizon_past_holds().await?,
     }
     Ok(())
 }
 
 /// Runs one round. Returns whether it finished.
-pub(in crate::node) async fn round(client: &Client) -> bool {
-    let freed = match client.keep_held_times().await {
+pub(in crate::node) async fn run_reclamation_round(client: &Client) -> bool {
+    let freed = match client.retain_times_for_holds().await {
         Ok(held) => {
             if let Err(error) = quorate_exec::history::slots::drop_orphans(client, &held).await {
                 tracing::debug!(%error, "temporary slots without a session cannot be dropped now");
@@ -126,13 +130,13 @@ mod tests {
     use crate::node::{Node, NodeOptions};
     use crate::{Database, SqlState};
     use quorate_planner::catalog::{SchemaId, Table, TableGroup};
-    use quorate_types::row::TableKey;
+    use quorate_types::row::TableKeyPrefix;
 
     /// The number of indexes of a table of which the engine holds keys.
     fn stored(client: &Client, table: u32) -> usize {
-        let (mut rest, mut count) = (TableKey::table_span(table), 0);
+        let (mut rest, mut count) = (TableKeyPrefix::table_span(table), 0);
         while let Some(key) = client.participants().first_key(&rest).unwrap() {
-            rest.start = TableKey::span(table, TableKey::parse(&key).unwrap().1).end;
+            rest.start = TableKeyPrefix::span(table, TableKeyPrefix::parse(&key).unwrap().1).end;
             count += 1;
         }
         count
@@ -147,7 +151,7 @@ mod tests {
     /// Runs rounds until the tables have so many indexes.
     async fn until(client: &Client, tables: [u32; 3], indexes: [usize; 3]) {
         for _ in 0..600 {
-            round(client).await;
+            run_reclamation_round(client).await;
             if tables.map(|table| stored(client, table)) == indexes {
                 return;
             }
@@ -159,14 +163,20 @@ mod tests {
     #[test]
     fn the_reserve_is_a_tenth_of_a_small_disk() {
         let room = |capacity: u64, available: u64| {
-            FreeSpace::of(DiskSpace { capacity: capacity << 30, available: available << 30 }, 1 << 40)
+            FreeSpaceLevel::of(DiskSpace { capacity: capacity << 30, available: available << 30 }, 1 << 40)
         };
-        assert_eq!([4, 5, 10].map(|free| room(50, free)), [FreeSpace::Short, FreeSpace::Low, FreeSpace::Enough]);
-        assert_eq!([9, 19, 20].map(|free| room(4_000, free)), [FreeSpace::Short, FreeSpace::Low, FreeSpace::Enough]);
-        assert_eq!(room(0, 0), FreeSpace::Enough, "a file system that tells no size");
         assert_eq!(
-            FreeSpace::of(DiskSpace { capacity: 500 << 30, available: 1 << 30 }, 1 << 20),
-            FreeSpace::Enough,
+            [4, 5, 10].map(|free| room(50, free)),
+            [FreeSpaceLevel::Short, FreeSpaceLevel::Low, FreeSpaceLevel::Enough]
+        );
+        assert_eq!(
+            [9, 19, 20].map(|free| room(4_000, free)),
+            [FreeSpaceLevel::Short, FreeSpaceLevel::Low, FreeSpaceLevel::Enough]
+        );
+        assert_eq!(room(0, 0), FreeSpaceLevel::Enough, "a file system that tells no size");
+        assert_eq!(
+            FreeSpaceLevel::of(DiskSpace { capacity: 500 << 30, available: 1 << 30 }, 1 << 20),
+            FreeSpaceLevel::Enough,
             "a small store"
         );
     }
@@ -178,11 +188,11 @@ mod tests {
         db.create_cursor("slow").await.unwrap();
         make(&db, "t").await;
         node.retain(Some(Duration::from_secs(1)));
-        while client.binding_holds().await.unwrap().is_empty() {
+        while client.limiting_holds().await.unwrap().is_empty() {
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
         db.create_cursor("quick").await.unwrap();
-        client.pass_holds().await.unwrap();
+        client.advance_horizon_past_holds().await.unwrap();
         let warned: String =
             db.query_one("SELECT message FROM quorate.warnings WHERE kind = 'cursor'", ()).await.unwrap();
         assert!(warned.starts_with("cursor \"slow\" has lost its history"), "{warned}");

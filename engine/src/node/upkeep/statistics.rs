@@ -12,9 +12,9 @@ pub(in crate::node) async fn refresh(gateway: Weak<Gateway>) {
         return;
     };
     loop {
-        refresher.wait().await;
+        refresher.wait_for_work().await;
         let Some(gateway) = gateway.upgrade() else { return };
-        if let Err(error) = refresher.round(&gateway.client, &gateway.catalog, gateway.cluster.as_ref()).await {
+        if let Err(error) = refresher.run_round(&gateway.client, &gateway.catalog, gateway.cluster.as_ref()).await {
             tracing::debug!(%error, "statistics cannot be refreshed now");
         }
     }

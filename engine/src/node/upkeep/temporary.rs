@@ -15,7 +15,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// Runs as long as the node. It looks at the catalog that sessions have read, so an idle node sends nothing.
 pub(in crate::node) async fn drop_abandoned(node: Weak<NodeInner>, gateway: Weak<Gateway>) {
     while let (Some(inner), Some(gateway)) = (node.upgrade(), gateway.upgrade()) {
-        if let Err(error) = look(&inner, &gateway).await {
+        if let Err(error) = drop_abandoned_once(&inner, &gateway).await {
             tracing::debug!(%error, "temporary tables cannot be dropped now");
         }
         let (runtime, temporaries) = (inner.runtime.clone(), gateway.temporaries.clone());
@@ -24,12 +24,12 @@ pub(in crate::node) async fn drop_abandoned(node: Weak<NodeInner>, gateway: Weak
     }
 }
 
-async fn look(inner: &NodeInner, gateway: &Arc<Gateway>) -> Result<()> {
+async fn drop_abandoned_once(inner: &NodeInner, gateway: &Arc<Gateway>) -> Result<()> {
     let Some(catalog) = gateway.catalog.latest() else { return Ok(()) };
     let schemas: Vec<Arc<Schema>> = catalog.all::<Schema>().filter(|schema| schema.node.is_some()).cloned().collect();
     let mut gone = vec![inner.id.0];
     if schemas.iter().any(|schema| schema.node != Some(inner.id.0)) {
-        let members = inner.membership.roster().await?.admitted.into_iter();
+        let members = inner.membership.read_membership().await?.admitted.into_iter();
         gone.extend(
             members.filter(|(_, standing)| *standing == MemberLifecycle::Removed).map(|(member, _)| member.id.0),
         );

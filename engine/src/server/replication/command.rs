@@ -9,13 +9,13 @@
 //! As in PostgreSQL, keywords are written in capitals. SHOW is SQL here.
 
 use crate::error::{Error, Result, SqlState};
-use crate::session::{NewSlot, SnapshotUse};
-use quorate_exec::history::slots::no_two_phase;
+use crate::session::{CreateSlotRequest, SlotSnapshotAction};
+use quorate_exec::history::slots::two_phase_unsupported_error;
 use quorate_exec::publish::StreamOptions;
-use quorate_exec::settings::boolean;
+use quorate_exec::settings::parse_boolean;
 use quorate_pgclient::replication::Lsn;
 
-const VERBS: [&str; 7] = [
+const COMMAND_KEYWORDS: [&str; 7] = [
     "IDENTIFY_SYSTEM",
     "CREATE_REPLICATION_SLOT",
     "DROP_REPLICATION_SLOT",
@@ -25,65 +25,67 @@ const VERBS: [&str; 7] = [
     "BASE_BACKUP",
 ];
 /// Bytes of a command.
-const MAX_BYTES: usize = 128 << 10;
+const MAX_COMMAND_BYTES: usize = 128 << 10;
 
 /// A command of replication.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum ReplicationCommand {
     IdentifySystem,
-    CreateSlot(NewSlot),
+    CreateSlot(CreateSlotRequest),
     DropSlot { name: String, waits: bool },
     Start { slot: String, start: Lsn, options: StreamOptions },
 }
 
 /// Whether a text is a command of replication, rather than SQL.
 pub(in crate::server) fn is_command(text: &str) -> bool {
-    VERBS.contains(&Words(text).word())
+    COMMAND_KEYWORDS.contains(&CommandLexer(text).take_word())
 }
 
 /// The refusal of all that belongs to physical replication.
-pub(in crate::server) fn no_physical() -> Error {
+pub(in crate::server) fn physical_replication_error() -> Error {
     let hint = "Nodes replicate by themselves. For logical replication, connect with replication=database.";
     Error::unsupported("physical replication is not supported", hint)
 }
 
 pub(super) fn parse(text: &str) -> Result<ReplicationCommand> {
-    if text.len() > MAX_BYTES {
-        let message = format!("a replication command can have at most {MAX_BYTES} bytes");
+    if text.len() > MAX_COMMAND_BYTES {
+        let message = format!("a replication command can have at most {MAX_COMMAND_BYTES} bytes");
         return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
     }
-    let mut words = Words(text);
-    let command = match words.word() {
+    let mut words = CommandLexer(text);
+    let command = match words.take_word() {
         "IDENTIFY_SYSTEM" => ReplicationCommand::IdentifySystem,
-        "CREATE_REPLICATION_SLOT" => ReplicationCommand::CreateSlot(new_slot(&mut words)?),
-        "DROP_REPLICATION_SLOT" => ReplicationCommand::DropSlot { name: words.name()?, waits: words.keyword("WAIT") },
-        "START_REPLICATION" => {
-            let slot = words.keyword("SLOT").then(|| words.name()).transpose()?;
-            let slot = slot.filter(|_| words.keyword("LOGICAL")).ok_or_else(no_physical)?;
-            let start = words.word().parse().map_err(|_| syntax())?;
-            ReplicationCommand::Start { slot, start, options: StreamOptions::parse(&words.options()?)? }
+        "CREATE_REPLICATION_SLOT" => ReplicationCommand::CreateSlot(parse_create_slot(&mut words)?),
+        "DROP_REPLICATION_SLOT" => {
+            ReplicationCommand::DropSlot { name: words.name()?, waits: words.take_keyword("WAIT") }
         }
-        _ => return Err(no_physical()),
+        "START_REPLICATION" => {
+            let slot = words.take_keyword("SLOT").then(|| words.name()).transpose()?;
+            let slot = slot.filter(|_| words.take_keyword("LOGICAL")).ok_or_else(physical_replication_error)?;
+            let start = words.take_word().parse().map_err(|_| syntax_error())?;
+            ReplicationCommand::Start { slot, start, options: StreamOptions::parse(&words.take_options()?)? }
+        }
+        _ => return Err(physical_replication_error()),
     };
-    words.sign(';');
-    if words.0.trim().is_empty() { Ok(command) } else { Err(syntax()) }
+    words.take_symbol(';');
+    if words.0.trim().is_empty() { Ok(command) } else { Err(syntax_error()) }
 }
 
-fn new_slot(words: &mut Words<'_>) -> Result<NewSlot> {
-    let (name, is_temporary) = (words.name()?, words.keyword("TEMPORARY"));
-    let plugin = match words.word() {
+fn parse_create_slot(words: &mut CommandLexer<'_>) -> Result<CreateSlotRequest> {
+    let (name, is_temporary) = (words.name()?, words.take_keyword("TEMPORARY"));
+    let plugin = match words.take_word() {
         "LOGICAL" => words.name()?,
-        "PHYSICAL" => return Err(no_physical()),
-        _ => return Err(syntax()),
+        "PHYSICAL" => return Err(physical_replication_error()),
+        _ => return Err(syntax_error()),
     };
-    let mut options = words.options()?;
+    let mut options = words.take_options()?;
     let older = [
         ("EXPORT_SNAPSHOT", "snapshot", "export"),
         ("NOEXPORT_SNAPSHOT", "snapshot", "nothing"),
         ("USE_SNAPSHOT", "snapshot", "use"),
         ("TWO_PHASE", "two_phase", "true"),
     ];
-    while let Some((_, option, value)) = older.into_iter().find(|(keyword, ..)| words.keyword(keyword)) {
+    while let Some((_, option, value)) = older.into_iter().find(|(keyword, ..)| words.take_keyword(keyword)) {
         options.push((option.to_owned(), Some(value.to_owned())));
     }
     let mut snapshot = None;
@@ -93,33 +95,33 @@ fn new_slot(words: &mut Words<'_>) -> Result<NewSlot> {
             ("snapshot", _) if snapshot.is_some() => {
                 return Err(Error::new(SqlState::SYNTAX_ERROR, "conflicting or redundant options"));
             }
-            ("snapshot", "export") => snapshot = Some(SnapshotUse::Export),
-            ("snapshot", "use") => snapshot = Some(SnapshotUse::Use),
-            ("snapshot", "nothing") => snapshot = Some(SnapshotUse::Nothing),
-            ("two_phase", _) if boolean(value) == Some(true) => return Err(no_two_phase()),
-            ("two_phase", _) if boolean(value) == Some(false) => {}
+            ("snapshot", "export") => snapshot = Some(SlotSnapshotAction::Export),
+            ("snapshot", "use") => snapshot = Some(SlotSnapshotAction::Use),
+            ("snapshot", "nothing") => snapshot = Some(SlotSnapshotAction::Nothing),
+            ("two_phase", _) if parse_boolean(value) == Some(true) => return Err(two_phase_unsupported_error()),
+            ("two_phase", _) if parse_boolean(value) == Some(false) => {}
             // Every slot is known to all nodes.
-            ("failover", _) if boolean(value).is_some() => {}
+            ("failover", _) if parse_boolean(value).is_some() => {}
             _ => {
                 let message = format!("unrecognized option or value for CREATE_REPLICATION_SLOT: {option} '{value}'");
                 return Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message));
             }
         }
     }
-    Ok(NewSlot { name, plugin, is_temporary, snapshot: snapshot.unwrap_or(SnapshotUse::Export) })
+    Ok(CreateSlotRequest { name, plugin, is_temporary, snapshot: snapshot.unwrap_or(SlotSnapshotAction::Export) })
 }
 
-fn syntax() -> Error {
+fn syntax_error() -> Error {
     Error::new(SqlState::SYNTAX_ERROR, "syntax error")
 }
 
 /// The unread rest of a command.
 #[derive(Clone, Copy)]
-struct Words<'a>(&'a str);
+struct CommandLexer<'a>(&'a str);
 
-impl<'a> Words<'a> {
+impl<'a> CommandLexer<'a> {
     /// Takes a keyword, a plain name, a number or a position; empty if none follows.
-    fn word(&mut self) -> &'a str {
+    fn take_word(&mut self) -> &'a str {
         let text = self.0.trim_start();
         let is_part = |it: char| it.is_ascii_alphanumeric() || matches!(it, '_' | '$' | '/') || !it.is_ascii();
         let (word, rest) = text.split_at(text.find(|it| !is_part(it)).unwrap_or(text.len()));
@@ -127,27 +129,27 @@ impl<'a> Words<'a> {
         word
     }
 
-    fn keyword(&mut self, keyword: &str) -> bool {
+    fn take_keyword(&mut self, keyword: &str) -> bool {
         let mut ahead = *self;
-        let is_next = ahead.word() == keyword;
+        let is_next = ahead.take_word() == keyword;
         if is_next {
             *self = ahead;
         }
         is_next
     }
 
-    fn sign(&mut self, sign: char) -> bool {
+    fn take_symbol(&mut self, sign: char) -> bool {
         self.0.trim_start().strip_prefix(sign).map(|rest| self.0 = rest).is_some()
     }
 
     /// Takes a text in these quotes, if one follows. Inside, a quote is doubled.
-    fn quoted(&mut self, quote: char) -> Result<Option<String>> {
-        if !self.sign(quote) {
+    fn take_quoted(&mut self, quote: char) -> Result<Option<String>> {
+        if !self.take_symbol(quote) {
             return Ok(None);
         }
         let mut text = String::new();
         loop {
-            let (part, rest) = self.0.split_once(quote).ok_or_else(syntax)?;
+            let (part, rest) = self.0.split_once(quote).ok_or_else(syntax_error)?;
             text.push_str(part);
             self.0 = rest.strip_prefix(quote).unwrap_or(rest);
             if !rest.starts_with(quote) {
@@ -158,22 +160,25 @@ impl<'a> Words<'a> {
     }
 
     fn name(&mut self) -> Result<String> {
-        match self.quoted('"')? {
+        match self.take_quoted('"')? {
             Some(name) => Ok(name),
-            None => Some(self.word().to_ascii_lowercase()).filter(|name| !name.is_empty()).ok_or_else(syntax),
+            None => {
+                Some(self.take_word().to_ascii_lowercase()).filter(|name| !name.is_empty()).ok_or_else(syntax_error)
+            }
         }
     }
 
     /// Takes a list of names with optional values, if one follows.
-    fn options(&mut self) -> Result<Vec<(String, Option<String>)>> {
-        let (mut options, mut has_more) = (Vec::new(), self.sign('('));
+    fn take_options(&mut self) -> Result<Vec<(String, Option<String>)>> {
+        let (mut options, mut has_more) = (Vec::new(), self.take_symbol('('));
         while has_more {
             let name = self.name()?;
-            let value = self.quoted('\'')?.or_else(|| Some(self.word().to_owned()).filter(|word| !word.is_empty()));
+            let value =
+                self.take_quoted('\'')?.or_else(|| Some(self.take_word().to_owned()).filter(|word| !word.is_empty()));
             options.push((name, value));
-            has_more = self.sign(',');
-            if !has_more && !self.sign(')') {
-                return Err(syntax());
+            has_more = self.take_symbol(',');
+            if !has_more && !self.take_symbol(')') {
+                return Err(syntax_error());
             }
         }
         Ok(options)
@@ -187,7 +192,7 @@ mod tests {
     #[test]
     fn both_spellings_of_a_new_slot_are_read() {
         let slot = |is_temporary, snapshot| {
-            ReplicationCommand::CreateSlot(NewSlot {
+            ReplicationCommand::CreateSlot(CreateSlotRequest {
                 name: "s".into(),
                 plugin: "pgoutput".into(),
                 is_temporary,
@@ -195,11 +200,11 @@ mod tests {
             })
         };
         let read = |rest: &str| parse(&format!("CREATE_REPLICATION_SLOT {rest}")).unwrap();
-        assert_eq!(read("S LOGICAL pgoutput;"), slot(false, SnapshotUse::Export));
-        assert_eq!(read("s TEMPORARY LOGICAL pgoutput USE_SNAPSHOT"), slot(true, SnapshotUse::Use));
+        assert_eq!(read("S LOGICAL pgoutput;"), slot(false, SlotSnapshotAction::Export));
+        assert_eq!(read("s TEMPORARY LOGICAL pgoutput USE_SNAPSHOT"), slot(true, SlotSnapshotAction::Use));
         assert_eq!(
             read("\"s\" LOGICAL \"pgoutput\" ( SNAPSHOT 'nothing', FAILOVER)"),
-            slot(false, SnapshotUse::Nothing)
+            slot(false, SlotSnapshotAction::Nothing)
         );
     }
 

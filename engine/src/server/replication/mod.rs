@@ -14,30 +14,30 @@ use crate::sql::types::Type as ColumnType;
 use command::ReplicationCommand;
 use quorate_types::Value;
 
-pub(super) use command::{is_command, no_physical};
+pub(super) use command::{is_command, physical_replication_error};
 
 /// One row, with the name of each value.
-type Answer = Vec<(&'static str, Value)>;
+type CommandResultRow = Vec<(&'static str, Value)>;
 
 impl ClientConnection {
     /// Runs a text for which [`is_command`] holds. Returns whether it succeeded.
     pub(super) async fn run_command(&mut self, text: &str) -> ConnectionResult<bool> {
         let outcome = match self.session.begin_command(text).and_then(|()| command::parse(text)) {
-            Ok(command) => self.carry_out(text, command).await?,
+            Ok(command) => self.execute_replication_command(text, command).await?,
             Err(error) => Err(error),
         };
         self.session.end_command();
         match outcome {
             Ok(verb) => {
-                self.output.complete(&CommandTag::new(verb));
+                self.output.command_complete(&CommandTag::new(verb));
                 Ok(true)
             }
-            Err(error) => self.fail_text(&error, None),
+            Err(error) => self.fail_simple_query(&error, None),
         }
     }
 
     /// Sends the result of a command, and returns its tag.
-    async fn carry_out(
+    async fn execute_replication_command(
         &mut self,
         text: &str,
         command: ReplicationCommand,
@@ -46,8 +46,8 @@ impl ClientConnection {
         Ok(match command {
             ReplicationCommand::IdentifySystem => {
                 let database = Value::text(&*session.database);
-                input.attended(seat, session.identify_system()).await.map(|(system, position)| {
-                    self.answer(vec![
+                input.run_cancelling_on_disconnect(seat, session.identify_system()).await.map(|(system, position)| {
+                    self.send_result_row(vec![
                         ("systemid", Value::text(system.to_string())),
                         ("timeline", Value::Int4(1)),
                         ("xlogpos", Value::text(position.to_string())),
@@ -57,8 +57,8 @@ impl ClientConnection {
                 })
             }
             ReplicationCommand::CreateSlot(slot) => {
-                input.attended(seat, session.create_slot(&slot)).await.map(|(start, snapshot)| {
-                    self.answer(vec![
+                input.run_cancelling_on_disconnect(seat, session.create_slot(&slot)).await.map(|(start, snapshot)| {
+                    self.send_result_row(vec![
                         ("slot_name", Value::text(slot.name.as_str())),
                         ("consistent_point", Value::text(start.to_string())),
                         ("snapshot_name", snapshot.into()),
@@ -67,19 +67,22 @@ impl ClientConnection {
                     "CREATE_REPLICATION_SLOT"
                 })
             }
-            ReplicationCommand::DropSlot { name, waits } => {
-                input.attended(seat, session.drop_slot(&name, waits)).await.map(|()| "DROP_REPLICATION_SLOT")
-            }
+            ReplicationCommand::DropSlot { name, waits } => input
+                .run_cancelling_on_disconnect(seat, session.drop_slot(&name, waits))
+                .await
+                .map(|()| "DROP_REPLICATION_SLOT"),
             ReplicationCommand::Start { slot, start, options } => {
-                match input.attended(seat, session.open_stream(text, &slot, start, options)).await {
-                    Ok((stream, progress)) => self.stream(stream, progress).await?.map(|()| "START_REPLICATION"),
+                match input.run_cancelling_on_disconnect(seat, session.open_stream(text, &slot, start, options)).await {
+                    Ok((stream, progress)) => {
+                        self.serve_replication_stream(stream, progress).await?.map(|()| "START_REPLICATION")
+                    }
                     Err(error) => Err(error),
                 }
             }
         })
     }
 
-    fn answer(&mut self, answer: Answer) {
+    fn send_result_row(&mut self, answer: CommandResultRow) {
         let describe = |(name, value): &(&str, Value)| {
             let ty = if matches!(value, Value::Int4(_)) { ColumnType::Int4 } else { ColumnType::Text };
             ColumnDesc { name: (*name).into(), ty, origin: (0, 0) }

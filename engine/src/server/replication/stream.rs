@@ -12,38 +12,38 @@ use crate::error::{Error, SqlState};
 use crate::server::backend::EmptyMessage;
 use crate::server::connection::ClientConnection;
 use crate::server::ending::{ConnectionResult, Disconnect};
-use crate::server::frontend::violation;
+use crate::server::frontend::protocol_violation_error;
 use crate::server::input::MessageReader;
 use crate::server::output::MessageWriter;
 use crate::server::registry::RegistryEntry;
-use crate::session::{CommandTag, terminated};
+use crate::session::{CommandTag, session_terminated_error};
 use pgwire::messages::{copy, terminate};
 use quorate_exec::publish::{MessagePage, PublicationStream, SlotProgress};
 use quorate_exec::settings::milliseconds;
 use quorate_exec::wall_to_pg;
 use quorate_net::Runtime;
-use quorate_pgclient::replication::{FromSender, StandbyStatus};
+use quorate_pgclient::replication::{StandbyStatus, WalSenderMessage};
 use std::pin::pin;
 use std::time::Duration;
 use tokio::sync::mpsc;
 
 /// The time that a consumer has to read the pages that were under way when its stream ended.
-const LAST_PAGES: Duration = Duration::from_secs(10);
+const STREAM_DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl ClientConnection {
     /// Serves a stream until either side ends it.
-    pub(super) async fn stream(
+    pub(super) async fn serve_replication_stream(
         &mut self,
         stream: PublicationStream,
         progress: SlotProgress,
     ) -> ConnectionResult<Result<(), Error>> {
-        let ended = self.exchange(stream, &progress).await;
+        let ended = self.run_copy_both(stream, &progress).await;
         progress.finish().await;
         match ended? {
             Ok(()) => {
-                self.output.bare(EmptyMessage::CopyDone);
+                self.output.empty_message(EmptyMessage::CopyDone);
                 // libpq expects this tag before that of the command.
-                self.output.complete(&CommandTag::counted("COPY", 0));
+                self.output.command_complete(&CommandTag::counted("COPY", 0));
                 Ok(Ok(()))
             }
             Err(error) if error.is(SqlState::ADMIN_SHUTDOWN) => Err(Disconnect::Fatal(error)),
@@ -51,7 +51,7 @@ impl ClientConnection {
         }
     }
 
-    async fn exchange(
+    async fn run_copy_both(
         &mut self,
         stream: PublicationStream,
         progress: &SlotProgress,
@@ -63,9 +63,9 @@ impl ClientConnection {
         let mut writing = pin!(write(output, pages, requests, progress, &runtime));
         let ended = tokio::select! {
             biased;
-            () = seat.clone().until(RegistryEntry::is_draining) => Ok(Err(terminated())),
-            () = session.must_end() => Ok(Err(session.end_reason().unwrap_or_else(terminated))),
-            heard = listen(input, keepalives, progress, &runtime, Duration::from_millis(timeout)) => match heard {
+            () = seat.clone().wait_until(RegistryEntry::is_draining) => Ok(Err(session_terminated_error())),
+            () = session.wait_for_end_reason() => Ok(Err(session.end_reason().unwrap_or_else(session_terminated_error))),
+            heard = read_consumer_feedback(input, keepalives, progress, &runtime, Duration::from_millis(timeout)) => match heard {
                 Err(Disconnect::Gone) => return Err(Disconnect::Gone),
                 heard => heard.map(Ok),
             },
@@ -73,7 +73,7 @@ impl ClientConnection {
             error = session.send_changes(stream, progress, to_writer) => Ok(Err(error)),
         };
         // A write must not be given up halfway if another message follows it.
-        runtime.timeout(LAST_PAGES, writing).await.unwrap_or(Err(Disconnect::Gone))?;
+        runtime.timeout(STREAM_DRAIN_TIMEOUT, writing).await.unwrap_or(Err(Disconnect::Gone))?;
         ended
     }
 }
@@ -86,15 +86,15 @@ async fn write(
     progress: &SlotProgress,
     runtime: &Runtime,
 ) -> ConnectionResult<()> {
-    let begun = output.begin(copy::MESSAGE_TYPE_BYTE_COPY_BOTH_RESPONSE);
+    let begun = output.begin_message(copy::MESSAGE_TYPE_BYTE_COPY_BOTH_RESPONSE);
     output.buffer.extend_from_slice(&[0; 3]);
     output.finish(begun);
     let mut keepalive = Some(false);
     loop {
         if let Some(wants_reply) = keepalive {
-            let begun = output.begin(copy::MESSAGE_TYPE_BYTE_COPY_DATA);
-            let (sent, time) = (progress.sent(), wall_to_pg(runtime.wall()));
-            FromSender::Keepalive { sent, time, wants_reply }.encode(&mut output.buffer);
+            let begun = output.begin_message(copy::MESSAGE_TYPE_BYTE_COPY_DATA);
+            let (sent, time) = (progress.sent_lsn(), wall_to_pg(runtime.wall_clock_micros()));
+            WalSenderMessage::Keepalive { sent, time, wants_reply }.encode(&mut output.buffer);
             output.finish(begun);
         }
         output.flush().await?;
@@ -104,11 +104,11 @@ async fn write(
             page = pages.recv() => {
                 let Some(page) = page else { return Ok(()) };
                 for message in page.messages() {
-                    let begun = output.begin(copy::MESSAGE_TYPE_BYTE_COPY_DATA);
+                    let begun = output.begin_message(copy::MESSAGE_TYPE_BYTE_COPY_DATA);
                     output.buffer.extend_from_slice(message);
                     output.finish(begun);
                 }
-                progress.sends(&page).then_some(false)
+                progress.record_page_sent(&page).then_some(false)
             }
         };
     }
@@ -116,7 +116,7 @@ async fn write(
 
 /// Takes the consumer's reports until it sends CopyDone. A silent one is asked for a report after half of `timeout`, and given
 /// up after all of it, unless that is zero.
-async fn listen(
+async fn read_consumer_feedback(
     input: &mut MessageReader,
     keepalives: mpsc::Sender<bool>,
     progress: &SlotProgress,
@@ -126,19 +126,23 @@ async fn listen(
     // A keepalive that still waits for its turn serves this request too.
     let request = |wants_reply| keepalives.try_send(wants_reply).unwrap_or_default();
     loop {
-        while let Some(frame) = input.frame()? {
+        while let Some(frame) = input.take_frame()? {
             match frame.kind {
                 copy::MESSAGE_TYPE_BYTE_COPY_DATA => {
-                    let status =
-                        StandbyStatus::decode(frame.body).map_err(|it| Disconnect::Fatal(violation(it.to_string())))?;
-                    status.iter().for_each(|status| progress.hears(status));
+                    let status = StandbyStatus::decode(frame.body)
+                        .map_err(|it| Disconnect::Fatal(protocol_violation_error(it.to_string())))?;
+                    status.iter().for_each(|status| progress.on_standby_status(status));
                     if status.is_some_and(|status| status.wants_reply) {
                         request(false);
                     }
                 }
                 copy::MESSAGE_TYPE_BYTE_COPY_DONE => return Ok(()),
                 terminate::MESSAGE_TYPE_BYTE_TERMINATE => return Err(Disconnect::Gone),
-                other => return Err(Disconnect::Fatal(violation(format!("invalid standby message type {other}")))),
+                other => {
+                    return Err(Disconnect::Fatal(protocol_violation_error(format!(
+                        "invalid standby message type {other}"
+                    ))));
+                }
             }
         }
         if timeout.is_zero() {

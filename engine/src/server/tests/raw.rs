@@ -253,7 +253,7 @@ async fn the_token_of_a_commit_comes_before_it_is_carried_out() {
             assert_eq!(raw.until(b'n').await, "1 2 n");
         }
         let token = token(&mut raw).await;
-        assert!(pause.paused().await.is_some(), "the commit is not over");
+        assert!(pause.wait_until_paused().await.is_some(), "the commit is not over");
         let client = server.connect().await;
         let status = client.query_one("SELECT quorate.txn_status($1)", &[&token]).await.unwrap();
         pause.release();
@@ -302,7 +302,7 @@ async fn who_loses_the_connection_in_a_commit_learns_from_the_token_how_it_ended
         raw.send(query("COMMIT")).await;
         let token = token(&mut raw).await;
         if held {
-            assert!(pause.paused().await.is_some());
+            assert!(pause.wait_until_paused().await.is_some());
         }
         drop(raw);
         let status = client.query_one("SELECT quorate.txn_status($1)", &[&token]).await.unwrap();

@@ -3,7 +3,7 @@
 
 use super::*;
 use quorate_net::Runtime;
-use quorate_pgclient::replication::{Change, Datum, FromSender, Lsn, Message, StandbyStatus, Tuple};
+use quorate_pgclient::replication::{Change, Datum, Lsn, Message, StandbyStatus, Tuple, WalSenderMessage};
 use quorate_pgclient::{Config, ConnectionDefaults, TcpDialer};
 
 /// A replication connection.
@@ -32,10 +32,10 @@ impl Consumer {
         let (mut changes, mut positions) = (Vec::new(), Vec::new());
         loop {
             let data = self.0.receive().await.map_err(|error| error.sqlstate)?.unwrap();
-            let (start, body) = match FromSender::decode(data).unwrap() {
-                FromSender::Data { start, body, .. } => (start, body),
-                FromSender::Keepalive { sent, .. } if sent >= end => return Ok(None),
-                FromSender::Keepalive { .. } => continue,
+            let (start, body) = match WalSenderMessage::decode(data).unwrap() {
+                WalSenderMessage::Data { start, body, .. } => (start, body),
+                WalSenderMessage::Keepalive { sent, .. } if sent >= end => return Ok(None),
+                WalSenderMessage::Keepalive { .. } => continue,
             };
             positions.extend((start != Lsn(0)).then_some(start));
             match Message::decode(body).unwrap() {

@@ -100,11 +100,11 @@ async fn the_files_of_the_operator_are_read_again() {
     let [certificate, key] = ["tls.crt", "tls.key"].map(|name| directory.path().join(name));
     let write = |authority: &ClusterAuthority| {
         let names = ["db.example.com".to_owned()];
-        let made = authority.issue_server(1, &names, server.node.gateway().runtime.wall()).unwrap();
+        let made = authority.issue_server(1, &names, server.node.gateway().runtime.wall_clock_micros()).unwrap();
         std::fs::write(&certificate, made.certificate_pem).unwrap();
         std::fs::write(&key, made.key_pem).unwrap();
     };
-    let wall = server.node.gateway().runtime.wall();
+    let wall = server.node.gateway().runtime.wall_clock_micros();
     let [old, new] = [1, 2].map(|id| ClusterAuthority::create(ClusterId([id; 16]), wall).unwrap());
     write(&old);
     let options = ServerOptions::default().with_certificate(&certificate, &key);

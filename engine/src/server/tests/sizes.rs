@@ -21,7 +21,7 @@ async fn futures_of_the_hot_path_are_small() {
     let mut execution = session.execute(&prepared, Vec::new(), ExecuteMode::Autocommit).await.unwrap();
     let fetch = size_of_val(&session.fetch(&mut execution, 0));
 
-    let place = server.listener.place(&session);
+    let place = server.listener.register_session(&session);
     let (read, write) = split(Either::Left(TcpStream::connect(server.listener.local_addr()).await.unwrap()));
     let mut connection = ClientConnection::new(
         MessageReader::new(read, 1),
@@ -31,7 +31,7 @@ async fn futures_of_the_hot_path_are_small() {
         false,
     );
     let frame = Frame { kind: b'E', body: bytes::Bytes::new() };
-    let extended = size_of_val(&connection.extended(&frame));
+    let extended = size_of_val(&connection.handle_extended_message(&frame));
     let sizes = [("execute", execute), ("fetch", fetch), ("extended", extended)];
     assert!(sizes.iter().all(|(_, size)| *size <= 2560), "{sizes:?}");
 }

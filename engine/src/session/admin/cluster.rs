@@ -2,7 +2,7 @@
 
 use crate::error::Error;
 use crate::session::{Row, Session};
-use quorate_exec::cluster::{self, KeyViewer};
+use quorate_exec::cluster::{self, KeyRedactor};
 use quorate_planner::catalog::Table;
 
 impl Session {
@@ -10,7 +10,7 @@ impl Session {
     pub(in crate::session) async fn show_ranges(&self, table: Option<&Table>) -> Result<Vec<Row>, Error> {
         let view = self.block.as_ref().and_then(|block| block.view.clone()).unwrap_or_default();
         let viewer =
-            KeyViewer { actor: &self.identity.actor, catalog: &view, rights: self.rights_view().unwrap_or(&view) };
+            KeyRedactor { actor: &self.identity.actor, catalog: &view, rights: self.rights_view().unwrap_or(&view) };
         cluster::range_rows(self.gateway.cluster.as_ref(), viewer, table).await
     }
 

@@ -20,11 +20,11 @@ use quorate_exec::{PlanRun, Program, RunOutcome};
 use quorate_planner::catalog::quote_ident;
 use quorate_planner::parser::ExplainOptions;
 use quorate_planner::plan::actual::{self, OperatorActuals, PlanActuals};
-use quorate_planner::plan::explain::{Explanation, SETTINGS};
+use quorate_planner::plan::explain::{Explanation, SETTINGS_LABEL};
 use quorate_planner::plan::{Expr, Plan, PlanBody};
 use quorate_planner::statistics::{ConstantEvaluator, StatisticsSource};
 use quorate_txn::trace::oracle_requests;
-use quorate_txn::{CommitPath, Committed};
+use quorate_txn::{CommitInfo, CommitPath};
 use std::sync::Arc;
 
 /// An EXPLAIN whose rows are not written yet.
@@ -37,7 +37,7 @@ pub(in crate::session) struct PendingExplain {
 
 impl Session {
     /// The tables whose size the plan has guessed, if there are any. The guess is large on purpose, so that indexes are used.
-    fn without_statistics(&self, plan: &Plan) -> Option<String> {
+    fn tables_without_statistics(&self, plan: &Plan) -> Option<String> {
         let tables = plan.choices.tables.iter().map(|(table, _)| table);
         let guessed = tables.filter(|table| self.gateway.statistics.known(table).statistics.is_none());
         let names: Vec<String> = guessed.map(|table| quote_ident(&table.name)).collect();
@@ -60,13 +60,13 @@ impl Session {
         options: ExplainOptions,
         params: &[Value],
     ) -> Result<AttemptResult, Error> {
-        let guessed = self.without_statistics(plan).filter(|_| !options.no_costs);
+        let guessed = self.tables_without_statistics(plan).filter(|_| !options.no_costs);
         let mut remarks = Vec::from_iter(guessed.map(|tables| ("No Statistics", tables)));
         if options.settings {
-            remarks.extend(self.planner_settings().map(|setting| (SETTINGS, setting)));
+            remarks.extend(self.planner_settings().map(|setting| (SETTINGS_LABEL, setting)));
         }
         let actuals = if options.analyze { Some(self.profile(plan, params).await?) } else { None };
-        let evaluator = self.evaluator(params)?;
+        let evaluator = self.estimate_evaluator(params)?;
         let is_false = |gate: &Expr| ConstantEvaluator::value(&evaluator, gate).is_some_and(|value| !value.is_true());
         let mut explanation =
             quorate_types::meter::run(|| Ok(Explanation::new(plan, options, actuals.as_ref(), &is_false)))?;
@@ -74,7 +74,7 @@ impl Session {
         Ok(AttemptResult::Explained(Box::new(PendingExplain {
             explanation,
             options,
-            whole: actuals.as_ref().map(whole),
+            whole: actuals.as_ref().map(total_actuals),
         })))
     }
 
@@ -87,12 +87,12 @@ impl Session {
         let begin = self.gateway.runtime.now();
         let program = Arc::new(Program::new(plan.clone())?);
         if self.is_read_only() {
-            program.refuse_writes()?;
+            program.check_allowed_read_only()?;
         }
         let mut run = PlanRun::new(program, self.env(params.to_vec())?);
         run.env_mut().begin_profile();
         let mut returned = 0;
-        while let RunOutcome::Rows(rows) = self.pull(&mut run).await? {
+        while let RunOutcome::Rows(rows) = self.pull_rows(&mut run).await? {
             returned += rows.len() as u64;
             if !matches!(plan.body, PlanBody::Query(_)) {
                 break;
@@ -100,8 +100,8 @@ impl Session {
         }
         let time = self.gateway.runtime.now().saturating_duration_since(begin);
         let mut actuals = run.env_mut().end_profile();
-        let statement = actuals.entry(actual::STATEMENT_KEY).or_default();
-        (statement.rows, statement.times) = (run.count().max(returned), Some((time, time)));
+        let statement = actuals.entry(actual::STATEMENT_ACTUALS_ID).or_default();
+        (statement.rows, statement.times) = (run.row_count().max(returned), Some((time, time)));
         Ok(actuals)
     }
 
@@ -124,22 +124,22 @@ impl Session {
     }
 }
 
-fn whole(actuals: &PlanActuals) -> OperatorActuals {
+fn total_actuals(actuals: &PlanActuals) -> OperatorActuals {
     OperatorActuals {
         requests: actuals.values().map(|actual| actual.requests).sum(),
         remote_requests: actuals.values().map(|actual| actual.remote_requests).sum(),
-        ..actuals.get(&actual::STATEMENT_KEY).cloned().unwrap_or_default()
+        ..actuals.get(&actual::STATEMENT_ACTUALS_ID).cloned().unwrap_or_default()
     }
 }
 
-fn summary(whole: &OperatorActuals, wrote: Option<&Committed>) -> Vec<(&'static str, String)> {
+fn summary(whole: &OperatorActuals, wrote: Option<&CommitInfo>) -> Vec<(&'static str, String)> {
     let mut totals = vec![
         ("Rows", whole.rows.to_string()),
         ("Requests to Ranges", whole.requests.to_string()),
         ("Requests to Other Nodes", whole.remote_requests.to_string()),
         ("Requests to the Oracle", oracle_requests().to_string()),
     ];
-    if let Some(Committed { path, trace, .. }) = wrote {
+    if let Some(CommitInfo { path, trace, .. }) = wrote {
         totals.extend([
             ("Commit Path", path.name().to_owned()),
             ("Ranges Written", path.ranges().to_string()),

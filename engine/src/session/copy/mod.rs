@@ -4,7 +4,7 @@
 pub(super) mod apply;
 pub(super) mod out;
 
-use super::cancel::unless_stopped;
+use super::cancel::run_with_cancel_and_timeout;
 use super::statement::execution::ExecuteMode;
 use super::transaction::block::TransactionBlock;
 use super::{CommandTag, CopyFormat, ResultSink, Session};
@@ -20,7 +20,7 @@ use quorate_planner::parser::Script;
 use quorate_planner::plan::{CopyFrom, PlanBody};
 use quorate_txn::{Transaction, WriteMark};
 use quorate_types::Encoding;
-use quorate_types::interrupt::canceled;
+use quorate_types::interrupt::query_canceled_error;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,7 +30,7 @@ const BATCH_ROWS: usize = 1_000;
 const BATCH_BYTES: usize = 2 << 20;
 
 /// One row of the data.
-enum Input {
+enum CopyInputRow {
     Line(CopyLine),
     /// A row in binary format, with its number.
     Row(u64, Vec<Value>),
@@ -43,7 +43,7 @@ pub struct CopyIn {
     inserter: Inserter,
     tracker: ProgressTracker,
     binary: Option<RowDecoder>,
-    pending: Vec<Input>,
+    pending: Vec<CopyInputRow>,
     /// The bytes of data since rows were last written.
     received: usize,
     mode: ExecuteMode,
@@ -68,7 +68,7 @@ impl std::fmt::Debug for CopyIn {
     }
 }
 
-fn plan(run: &PlanRun) -> Option<&CopyFrom> {
+fn copy_from_plan(run: &PlanRun) -> Option<&CopyFrom> {
     match &run.program().plan.body {
         PlanBody::CopyFrom(copy) => Some(copy),
         _ => None,
@@ -77,7 +77,7 @@ fn plan(run: &PlanRun) -> Option<&CopyFrom> {
 
 impl CopyIn {
     /// The mark before its first write, if its transaction is the open one.
-    fn mark(&self, serial: u64) -> Option<WriteMark> {
+    fn initial_write_mark(&self, serial: u64) -> Option<WriteMark> {
         self.mark.filter(|_| self.serial == serial)
     }
 
@@ -89,7 +89,7 @@ impl CopyIn {
 
     /// The format of the expected data.
     pub fn format(&self) -> CopyFormat {
-        match plan(&self.run) {
+        match copy_from_plan(&self.run) {
             Some(copy) if copy.format.csv => CopyFormat::Csv,
             _ => CopyFormat::Text,
         }
@@ -97,7 +97,7 @@ impl CopyIn {
 
     /// The number of columns in each line.
     pub fn columns(&self) -> usize {
-        plan(&self.run).map_or(0, |copy| copy.fields.len())
+        copy_from_plan(&self.run).map_or(0, |copy| copy.fields.len())
     }
 
     /// Whether the data are in binary format, which [`CopyFormat`] cannot express.
@@ -110,24 +110,24 @@ impl CopyIn {
         let mut lines = Vec::new();
         match (&mut self.binary, data) {
             (Some(binary), Some(data)) => {
-                binary.feed(data, |number, row| self.pending.push(Input::Row(number, row)))?
+                binary.feed(data, |number, row| self.pending.push(CopyInputRow::Row(number, row)))?
             }
             (Some(binary), None) => binary.finish()?,
             (None, Some(data)) => self.decoder.feed(data, &mut lines)?,
             (None, None) => self.decoder.finish(&mut lines)?,
         }
-        self.pending.extend(lines.into_iter().map(Input::Line));
+        self.pending.extend(lines.into_iter().map(CopyInputRow::Line));
         Ok(())
     }
 
     /// The values of a line.
-    fn values(&self, copy: &CopyFrom, line: &CopyLine) -> Result<Vec<Value>, Error> {
+    fn parse_line_values(&self, copy: &CopyFrom, line: &CopyLine) -> Result<Vec<Value>, Error> {
         let types = &self.run.env().types;
         let mut values = Vec::with_capacity(line.fields.len());
         for (at, (field, ty)) in line.fields.iter().zip(&copy.fields).enumerate() {
             values.push(match field {
                 Some(text) => Value::parse(text, ty, types)
-                    .map_err(|error| self.decoder.at_field(error, line.number, at, Some(text)))?,
+                    .map_err(|error| self.decoder.add_field_context(error, line.number, at, Some(text)))?,
                 None => Value::Null,
             });
         }
@@ -137,13 +137,13 @@ impl CopyIn {
 
 impl Session {
     pub(super) fn begin_copy(&self, run: Box<PlanRun>, mode: ExecuteMode, left: Option<Duration>) -> Option<CopyIn> {
-        let copy = plan(&run)?;
+        let copy = copy_from_plan(&run)?;
         let (layout, table) = (self.copy_layout(&copy.format), &copy.insert.table.name);
         Some(CopyIn {
             binary: layout.binary.then(|| RowDecoder::new(table, &copy.names, &copy.fields, layout.encoding)),
             decoder: CopyDecoder::new(layout, table, &copy.names),
             inserter: Inserter::new(run.program().target.clone()?),
-            tracker: self.state.activity.track(ProgressCommand::CopyFrom, copy.insert.table.id.0),
+            tracker: self.state.activity.track_progress(ProgressCommand::CopyFrom, copy.insert.table.id.0),
             run,
             pending: Vec::new(),
             received: 0,
@@ -151,7 +151,7 @@ impl Session {
             serial: self.serial,
             left,
             deadline: left.map(|left| self.gateway.runtime.now() + left),
-            mark: self.mark(),
+            mark: self.write_mark(),
             rest: None,
         })
     }
@@ -167,14 +167,14 @@ impl Session {
     }
 
     /// Waits until a COPY is cancelled or has taken too long, for a caller that waits for its data meanwhile.
-    pub(crate) fn copy_stopped(&self, copy: &CopyIn) -> impl Future<Output = Error> + use<> {
+    pub(crate) fn wait_for_copy_stop(&self, copy: &CopyIn) -> impl Future<Output = Error> + use<> {
         let (cancel, runtime, deadline) = (self.cancel.clone(), self.gateway.runtime.clone(), copy.deadline);
         async move {
             let left = deadline.map(|deadline| deadline.saturating_duration_since(runtime.now()));
             tokio::select! {
                 biased;
-                why = cancel.requested() => why,
-                () = runtime.sleep(left.unwrap_or_default()), if left.is_some() => canceled("statement timeout"),
+                why = cancel.wait_for_cancel() => why,
+                () = runtime.sleep(left.unwrap_or_default()), if left.is_some() => query_canceled_error("statement timeout"),
             }
         }
     }
@@ -194,7 +194,7 @@ impl Session {
         let (cancel, runtime, mut left) = (self.cancel.clone(), self.gateway.runtime.clone(), copy.left);
         let inserted = {
             let inserting = std::pin::pin!(self.copy_batches(copy, end));
-            unless_stopped(&cancel, &runtime, &mut left, inserting).await
+            run_with_cancel_and_timeout(&cancel, &runtime, &mut left, inserting).await
         };
         copy.left = left;
         if end || inserted.is_err() {
@@ -225,14 +225,14 @@ impl Session {
         let txn = copy.txn(&mut self.block, self.serial)?;
         let source = program.source.clone().ok_or_else(|| Error::internal("COPY without a source"))?;
         quorate_exec::begin_copy(&mut copy.run.context(txn, &self.gateway.client)).await?;
-        let count = copy.pending.len().min(if Inserter::takes_single_rows(&program) { 1 } else { BATCH_ROWS });
-        let mut inputs: Vec<Input> = copy.pending.drain(..count).collect();
+        let count = copy.pending.len().min(if Inserter::needs_row_by_row(&program) { 1 } else { BATCH_ROWS });
+        let mut inputs: Vec<CopyInputRow> = copy.pending.drain(..count).collect();
         // The line of each row: WHERE may leave some out.
         let (mut rows, mut origins) = (Vec::with_capacity(count), Vec::with_capacity(count));
         for input in &mut inputs {
             let (values, origin) = match input {
-                Input::Line(line) => (copy.values(plan, line)?, (line.number, Some(&line.fields))),
-                Input::Row(number, row) => (std::mem::take(row), (*number, None)),
+                CopyInputRow::Line(line) => (copy.parse_line_values(plan, line)?, (line.number, Some(&line.fields))),
+                CopyInputRow::Row(number, row) => (std::mem::take(row), (*number, None)),
             };
             copy.run.set_params(values);
             let mut context = copy.run.context(txn, &self.gateway.client);
@@ -252,8 +252,12 @@ impl Session {
         inserted.map_err(|error| {
             let Some(&(number, fields)) = origins.get(copy.inserter.place) else { return error };
             match error.sqlstate().unwrap_or(SqlState::INTERNAL_ERROR) {
-                SqlState::NOT_NULL_VIOLATION | SqlState::CHECK_VIOLATION => copy.decoder.at_line(error, number, fields),
-                SqlState::UNIQUE_VIOLATION | SqlState::EXCLUSION_VIOLATION => copy.decoder.at_line(error, number, None),
+                SqlState::NOT_NULL_VIOLATION | SqlState::CHECK_VIOLATION => {
+                    copy.decoder.add_line_context(error, number, fields)
+                }
+                SqlState::UNIQUE_VIOLATION | SqlState::EXCLUSION_VIOLATION => {
+                    copy.decoder.add_line_context(error, number, None)
+                }
                 _ => error,
             }
         })
@@ -267,13 +271,13 @@ impl Session {
         let tag = match self.copy_finish(&mut copy).await {
             Ok(tag) => tag,
             Err(error) => {
-                self.statement_failed(copy.mark(self.serial), &error).await;
+                self.handle_statement_failure(copy.initial_write_mark(self.serial), &error).await;
                 return Err(error);
             }
         };
-        self.end_open(Ok(copy.inserter.count));
+        self.end_open_measurement(Ok(copy.inserter.count));
         let result = self.after_copy(&tag, rest, sink).await;
-        self.leave_text(result).await
+        self.end_query_string(result).await
     }
 
     async fn after_copy(
@@ -307,17 +311,17 @@ impl Session {
     #[crate::boxed]
     pub async fn copy_fail(&mut self, copy: CopyIn, reason: &str) -> Error {
         let error = Error::new(SqlState::QUERY_CANCELED, format!("COPY from stdin failed: {reason}"));
-        let error = copy.decoder.at_next_line(error);
-        self.statement_failed(copy.mark(self.serial), &error).await;
+        let error = copy.decoder.add_next_line_context(error);
+        self.handle_statement_failure(copy.initial_write_mark(self.serial), &error).await;
         error
     }
 
     /// A COPY whose data failed (an error of [`Session::copy_data`], a broken protocol) ends without effect.
     pub fn copy_abort(&mut self, copy: CopyIn) -> BoxFuture<'_, ()> {
-        let mark = copy.mark(self.serial);
+        let mark = copy.initial_write_mark(self.serial);
         Box::pin(async move {
             let error = Error::new(SqlState::QUERY_CANCELED, "COPY from stdin failed");
-            self.statement_failed(mark, &error).await;
+            self.handle_statement_failure(mark, &error).await;
         })
     }
 }

@@ -86,7 +86,7 @@ impl CopyOut {
     }
 
     /// Counts the rows of a fetch as sent. Returns their lines, or `None` at the end.
-    fn sent(&mut self, fetch: &Fetch, out: CopyRows) -> Option<CopyRows> {
+    fn record_sent_rows(&mut self, fetch: &Fetch, out: CopyRows) -> Option<CopyRows> {
         if let Some(tracker) = &self.tracker {
             tracker.update(|progress| {
                 progress.rows += fetch.rows.len() as u64;
@@ -111,7 +111,11 @@ impl Session {
             _ => None,
         });
         let relation = read.next().filter(|_| read.next().is_none()).unwrap_or(0);
-        CopyOut::new(copy, self.copy_layout(&copy.format), self.state.activity.track(ProgressCommand::CopyTo, relation))
+        CopyOut::new(
+            copy,
+            self.copy_layout(&copy.format),
+            self.state.activity.track_progress(ProgressCommand::CopyTo, relation),
+        )
     }
 
     /// The next rows of COPY TO STDOUT; `None` at the end, when [`Execution::tag`] is final.
@@ -124,7 +128,7 @@ impl Session {
         let Some(copy) = execution.copy_out.as_mut() else { return Ok(None) };
         let mut out = CopyRows::default();
         if copy.is_binary() {
-            return copy.binary_rows(&fetch).map(|out| copy.sent(&fetch, out));
+            return copy.binary_rows(&fetch).map(|out| copy.record_sent_rows(&fetch, out));
         }
         if let Some(names) = copy.header.take() {
             let fields: Vec<Option<String>> = names.into_iter().map(Some).collect();
@@ -140,6 +144,6 @@ impl Session {
             let fields: Vec<Option<String>> = row.iter().zip(&copy.types).map(shown).collect();
             out.push(&copy.layout, &fields, &copy.quoted)?;
         }
-        Ok(copy.sent(&fetch, out))
+        Ok(copy.record_sent_rows(&fetch, out))
     }
 }

@@ -10,10 +10,10 @@
 
 mod scroll;
 
-use super::cancel::unless_stopped;
-use super::statement::declared::{DeclaredTypes, declared};
+use super::cancel::run_with_cancel_and_timeout;
+use super::statement::declared::{DeclaredTypes, declared_types_of};
 use super::statement::execution::{ExecuteMode, Execution};
-use super::statement::prepared::describe;
+use super::statement::prepared::describe_columns;
 use super::{ColumnDesc, CommandTag, Prepared, Row, Session};
 use crate::error::{Error, SqlState};
 use parking_lot::Mutex;
@@ -22,7 +22,7 @@ use quorate_planner::catalog::TableId;
 use quorate_planner::parser::FetchDirection;
 use quorate_planner::plan::DeclaredCursor;
 use quorate_types::Value;
-use scroll::{PassedRows, ScrollBuffer};
+use scroll::{ScrollBuffer, TraversedRows};
 use std::sync::Arc;
 
 /// The progress of a portal's or cursor's statement.
@@ -39,14 +39,14 @@ pub(crate) enum CursorProgress {
 }
 
 /// The bytes charged for a cursor with its run.
-const CURSOR_BYTES: usize = 4 << 10;
+const CURSOR_OVERHEAD_BYTES: usize = 4 << 10;
 
 /// A statement whose rows are fetched by name.
 pub(super) struct SqlCursor {
     /// Fetching has exclusive access and takes no lock. The mutex makes the session `Sync`, which expressions are not.
     progress: Mutex<CursorProgress>,
     scroll: ScrollBuffer,
-    origin: Origin,
+    origin: CursorOrigin,
     columns: Option<Arc<[ColumnDesc]>>,
     declared: DeclaredTypes,
     /// The tables whose keys follow the columns in each row, with the width of each key.
@@ -59,7 +59,7 @@ pub(super) struct SqlCursor {
     memory: quorate_exec::MemoryCharge,
 }
 
-enum Origin {
+enum CursorOrigin {
     /// Bind; `None` for a text without a statement.
     Portal(Option<Arc<Prepared>>),
     Declared,
@@ -69,18 +69,18 @@ enum Origin {
 }
 
 impl SqlCursor {
-    fn width(&self) -> usize {
+    fn column_count(&self) -> usize {
         self.columns.as_ref().map_or(0, |columns| columns.len())
     }
 
     /// The cursor as `pg_cursors` and WHERE CURRENT OF see it.
-    pub(super) fn listed(&self, name: &str) -> ListedCursor {
-        let mut rest = self.scroll.current().and_then(|row| row.get(self.width()..));
+    pub(super) fn to_listed_cursor(&self, name: &str) -> ListedCursor {
+        let mut rest = self.scroll.current().and_then(|row| row.get(self.column_count()..));
         let mut key = |width: usize| Some(rest.as_mut()?.split_off(..width)?.to_vec());
         ListedCursor {
             name: name.to_owned(),
             statement: self.statement.clone(),
-            is_holdable: matches!(self.origin, Origin::ToHold | Origin::Held),
+            is_holdable: matches!(self.origin, CursorOrigin::ToHold | CursorOrigin::Held),
             is_scrollable: self.scroll.can_go_back(),
             created: self.created,
             keys: self.keys.iter().map(|(table, width)| (*table, key(*width))).collect(),
@@ -90,12 +90,12 @@ impl SqlCursor {
 
 impl Session {
     /// Creates a forward-only cursor without columns, if the name is free.
-    fn new_cursor(&mut self, name: &str, origin: Origin, statement: Arc<str>) -> Result<SqlCursor, Error> {
+    fn new_cursor(&mut self, name: &str, origin: CursorOrigin, statement: Arc<str>) -> Result<SqlCursor, Error> {
         if self.cursors.contains_key(name) {
             return Err(Error::new(SqlState::DUPLICATE_CURSOR, format!("cursor \"{name}\" already exists")));
         }
         let mut memory = self.memory.reserve("cursors");
-        memory.grow(CURSOR_BYTES + name.len())?;
+        memory.grow(CURSOR_OVERHEAD_BYTES + name.len())?;
         self.streams += 1;
         Ok(SqlCursor {
             memory,
@@ -107,7 +107,7 @@ impl Session {
             keys: Vec::new(),
             number: self.streams,
             statement,
-            created: wall_to_pg(self.gateway.runtime.wall()),
+            created: wall_to_pg(self.gateway.runtime.wall_clock_micros()),
         })
     }
 
@@ -123,18 +123,19 @@ impl Session {
             let text = "DECLARE CURSOR can only be used in transaction blocks";
             return Err(Error::new(SqlState::NO_ACTIVE_SQL_TRANSACTION, text));
         }
-        let mut cursor = self.new_cursor(name, if *hold { Origin::ToHold } else { Origin::Declared }, sql)?;
+        let mut cursor =
+            self.new_cursor(name, if *hold { CursorOrigin::ToHold } else { CursorOrigin::Declared }, sql)?;
         let program = Arc::new(Program::new(plan.clone())?);
         cursor.memory.charge(params, if program.footprint.is_charged() { 0 } else { program.footprint.bytes() })?;
         let mut run = PlanRun::new(program, self.env_with_snapshot(params.to_vec())?);
         run.env_mut().row_by_row = true;
         let locked = if *locks { LockedRows::of(keys, &run) } else { None };
-        let stream = self.keep_cursor(Box::new(run)).await?;
+        let stream = self.register_cursor_stream(Box::new(run)).await?;
         let cursor = SqlCursor {
-            progress: Mutex::new(CursorProgress::Running(Box::new(Execution::of_stream(None, stream)))),
+            progress: Mutex::new(CursorProgress::Running(Box::new(Execution::from_stream(None, stream)))),
             scroll: ScrollBuffer::new(self, *scroll, locked),
-            columns: plan.columns.as_deref().map(describe),
-            declared: declared(plan.columns.as_deref()),
+            columns: plan.columns.as_deref().map(describe_columns),
+            declared: declared_types_of(plan.columns.as_deref()),
             keys: keys.clone(),
             ..cursor
         };
@@ -150,7 +151,7 @@ impl Session {
         params: Vec<Value>,
     ) -> Result<(), Error> {
         let sql = prepared.as_ref().map(|prepared| prepared.sql.clone()).unwrap_or_default();
-        let mut portal = self.new_cursor(name, Origin::Portal(prepared.clone()), sql)?;
+        let mut portal = self.new_cursor(name, CursorOrigin::Portal(prepared.clone()), sql)?;
         portal.memory.charge(&params, 0)?;
         portal.progress = Mutex::new(CursorProgress::Bound(params));
         if let Some(prepared) = prepared {
@@ -162,7 +163,7 @@ impl Session {
 
     /// The progress of a named portal, for the listener to run it.
     pub(crate) fn portal_progress(&mut self, name: &str) -> Option<&mut CursorProgress> {
-        let portal = self.cursors.get_mut(name).filter(|cursor| matches!(cursor.origin, Origin::Portal(_)))?;
+        let portal = self.cursors.get_mut(name).filter(|cursor| matches!(cursor.origin, CursorOrigin::Portal(_)))?;
         Some(portal.progress.get_mut())
     }
 
@@ -175,15 +176,15 @@ impl Session {
         skip: bool,
     ) -> Result<Execution, Error> {
         if !self.cursors.contains_key(name) {
-            return self.fetch_of_routine(name, direction, skip).await;
+            return self.fetch_routine_cursor(name, direction, skip).await;
         }
-        let mut cursor = self.cursors.remove(name).ok_or_else(|| no_cursor(name))?;
+        let mut cursor = self.cursors.remove(name).ok_or_else(|| unknown_cursor_error(name))?;
         let rows = (!skip).then(|| (Vec::new(), self.memory.reserve("the rows of a FETCH")));
-        let mut passed = PassedRows { count: 0, rows };
-        let mut source = self.source_of(name, &mut cursor).await?;
+        let mut passed = TraversedRows { count: 0, rows };
+        let mut source = self.take_cursor_execution(name, &mut cursor).await?;
         let went = cursor.scroll.go((self, &mut source), direction, &mut passed).await;
         *cursor.progress.get_mut() = CursorProgress::Running(source);
-        let (width, columns, declared) = (cursor.width(), cursor.columns.clone(), cursor.declared.clone());
+        let (width, columns, declared) = (cursor.column_count(), cursor.columns.clone(), cursor.declared.clone());
         if went.as_ref().err().is_none_or(|error| error.is(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE)) {
             self.cursors.insert(name.to_owned(), cursor);
         }
@@ -194,30 +195,30 @@ impl Session {
         rows.iter_mut().for_each(|row: &mut Row| row.truncate(width));
         let mut fetched = Execution::with_rows(CommandTag::counted("FETCH", passed.count), columns, rows);
         fetched.declared = declared;
-        Ok(fetched.charged_to(memory))
+        Ok(fetched.with_memory_charge(memory))
     }
 
     /// Runs FETCH or MOVE on a cursor that a routine has opened.
-    async fn fetch_of_routine(
+    async fn fetch_routine_cursor(
         &mut self,
         name: &str,
         direction: FetchDirection,
         skip: bool,
     ) -> Result<Execution, Error> {
-        self.state.cursor_columns(name).ok_or_else(|| no_cursor(name))?;
-        self.follow_lock_timeout();
+        self.state.cursor_columns(name).ok_or_else(|| unknown_cursor_error(name))?;
+        self.sync_lock_timeout();
         let (mut env, mut left) = (self.env(Vec::new())?, self.time_left());
-        let txn = self.block.as_mut().and_then(|block| block.txn.as_mut()).ok_or_else(|| no_cursor(name))?;
+        let txn = self.block.as_mut().and_then(|block| block.txn.as_mut()).ok_or_else(|| unknown_cursor_error(name))?;
         let fetched = {
             let fetching = std::pin::pin!(self.state.fetch(name, direction, txn, &mut env));
-            unless_stopped(&self.cancel, &self.gateway.runtime, &mut left, fetching).await
+            run_with_cancel_and_timeout(&self.cancel, &self.gateway.runtime, &mut left, fetching).await
         };
-        self.take_effects_of(&mut env);
+        self.take_env_effects(&mut env);
         let rows = match fetched {
             Ok(rows) => rows,
             Err(error) => {
-                let error = self.as_told(error).await;
-                self.statement_failed(self.mark(), &error).await;
+                let error = self.client_facing_error(error).await;
+                self.handle_statement_failure(self.write_mark(), &error).await;
                 return Err(error);
             }
         };
@@ -226,17 +227,17 @@ impl Session {
         }
         let mut fetched =
             Execution::with_rows(CommandTag::counted("FETCH", rows.len() as u64), self.cursor_columns(name), rows);
-        fetched.declared = self.cursor_declared(name);
+        fetched.declared = self.cursor_declared_types(name);
         Ok(fetched)
     }
 
     /// Takes the statement out of a cursor, and gives it the running statement's remaining time. A portal's may have to
     /// be started first.
-    async fn source_of(&mut self, name: &str, cursor: &mut SqlCursor) -> Result<Box<Execution>, Error> {
+    async fn take_cursor_execution(&mut self, name: &str, cursor: &mut SqlCursor) -> Result<Box<Execution>, Error> {
         let source = match (std::mem::replace(cursor.progress.get_mut(), CursorProgress::Taken), &cursor.origin) {
             (CursorProgress::Running(execution), _) => execution,
             (CursorProgress::Done(tag), _) if cursor.columns.is_some() => Box::new(Execution::done(tag)),
-            (CursorProgress::Bound(params), Origin::Portal(Some(prepared))) if cursor.columns.is_some() => {
+            (CursorProgress::Bound(params), CursorOrigin::Portal(Some(prepared))) if cursor.columns.is_some() => {
                 Box::new(self.execute(prepared, params, ExecuteMode::Pipelined).await?)
             }
             _ => {
@@ -244,17 +245,17 @@ impl Session {
                 return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
             }
         };
-        self.follow_deadline(&source);
+        self.sync_stream_deadline(&source);
         Ok(source)
     }
 
     /// Before a commit: reads the rest of the cursors WITH HOLD.
     pub(super) async fn hold_cursors(&mut self) -> Result<(), Error> {
         let waiting =
-            |(name, cursor): (&String, &SqlCursor)| matches!(cursor.origin, Origin::ToHold).then(|| name.clone());
+            |(name, cursor): (&String, &SqlCursor)| matches!(cursor.origin, CursorOrigin::ToHold).then(|| name.clone());
         for name in self.cursors.iter().filter_map(waiting).collect::<Vec<_>>() {
             if let Err(error) = self.hold_cursor(name).await {
-                self.abandon().await;
+                self.roll_back_if_open().await;
                 return Err(error);
             }
         }
@@ -265,7 +266,7 @@ impl Session {
     async fn hold_cursor(&mut self, name: String) -> Result<(), Error> {
         let Some(mut cursor) = self.cursors.remove(&name) else { return Ok(()) };
         self.renew_deadline();
-        let mut source = self.source_of(&name, &mut cursor).await?;
+        let mut source = self.take_cursor_execution(&name, &mut cursor).await?;
         cursor.scroll.read_all(self, &mut source).await.map_err(|error| match error.is(SqlState::OUT_OF_MEMORY) {
             true => error.with_hint("Declare it WITHOUT HOLD, in a transaction."),
             false => error,
@@ -282,7 +283,7 @@ impl Session {
         let of_routine = self.state.close_cursor(name);
         let (closed, tag) = match name {
             Some(name) if of_routine && !self.cursors.contains_key(name) => (Vec::new(), "CLOSE CURSOR"),
-            Some(name) => (vec![self.cursors.remove(name).ok_or_else(|| no_cursor(name))?], "CLOSE CURSOR"),
+            Some(name) => (vec![self.cursors.remove(name).ok_or_else(|| unknown_cursor_error(name))?], "CLOSE CURSOR"),
             None => (std::mem::take(&mut self.cursors).into_values().collect(), "CLOSE CURSOR ALL"),
         };
         for cursor in closed {
@@ -297,15 +298,15 @@ impl Session {
     pub fn cursor_columns(&self, name: &str) -> Option<Arc<[ColumnDesc]>> {
         match self.cursors.get(name) {
             Some(cursor) => cursor.columns.clone(),
-            None => self.state.cursor_columns(name).as_deref().map(describe),
+            None => self.state.cursor_columns(name).as_deref().map(describe_columns),
         }
     }
 
     /// The declared types of a cursor's columns.
-    pub(crate) fn cursor_declared(&self, name: &str) -> DeclaredTypes {
+    pub(crate) fn cursor_declared_types(&self, name: &str) -> DeclaredTypes {
         match self.cursors.get(name) {
             Some(cursor) => cursor.declared.clone(),
-            None => declared(self.state.cursor_columns(name).as_deref()),
+            None => declared_types_of(self.state.cursor_columns(name).as_deref()),
         }
     }
 
@@ -313,13 +314,13 @@ impl Session {
     /// closes the portals of an implicit transaction, since Parse and Bind run transactions of their own in between.
     pub(super) fn end_cursors(&mut self, committed: bool, was_block: bool) {
         self.cursors.retain(|_, cursor| match cursor.origin {
-            Origin::ToHold if committed => {
-                cursor.origin = Origin::Held;
+            CursorOrigin::ToHold if committed => {
+                cursor.origin = CursorOrigin::Held;
                 true
             }
-            Origin::Held => true,
-            Origin::Portal(_) => !was_block,
-            Origin::ToHold | Origin::Declared => false,
+            CursorOrigin::Held => true,
+            CursorOrigin::Portal(_) => !was_block,
+            CursorOrigin::ToHold | CursorOrigin::Declared => false,
         });
     }
 
@@ -329,6 +330,6 @@ impl Session {
     }
 }
 
-fn no_cursor(name: &str) -> Error {
+fn unknown_cursor_error(name: &str) -> Error {
     Error::new(SqlState::INVALID_CURSOR_NAME, format!("cursor \"{name}\" does not exist"))
 }

@@ -18,7 +18,7 @@ use quorate_planner::parser::FetchDirection;
 const BATCH_ROWS: usize = 1024;
 /// The number of rows that a cursor keeps without being declared SCROLL.
 const MAX_ROWS_WITHOUT_SCROLL: usize = 1_000;
-const PURPOSE: &str = "the rows of a cursor";
+const MEMORY_CHARGE_LABEL: &str = "the rows of a cursor";
 
 /// The rows that a cursor has read.
 #[derive(Debug)]
@@ -35,15 +35,15 @@ pub(super) struct ScrollBuffer {
 }
 
 /// The rows that one FETCH or MOVE has passed.
-pub(in crate::session) struct PassedRows {
+pub(in crate::session) struct TraversedRows {
     pub count: u64,
     /// `None` for MOVE.
     pub rows: Option<(Vec<Row>, MemoryCharge)>,
 }
 
-impl PassedRows {
-    fn counted() -> PassedRows {
-        PassedRows { count: 0, rows: None }
+impl TraversedRows {
+    fn count_only() -> TraversedRows {
+        TraversedRows { count: 0, rows: None }
     }
 
     fn add(&mut self, row: Option<&Row>) -> Result<(), Error> {
@@ -63,7 +63,7 @@ impl ScrollBuffer {
         let keeps = scroll.map_or(MAX_ROWS_WITHOUT_SCROLL, |scroll| if scroll { usize::MAX } else { 0 });
         ScrollBuffer {
             kept: Vec::new(),
-            memory: session.memory.reserve(PURPOSE),
+            memory: session.memory.reserve(MEMORY_CHARGE_LABEL),
             dropped: 0,
             keeps,
             position: 0,
@@ -94,7 +94,7 @@ impl ScrollBuffer {
         Ok(())
     }
 
-    fn backward(&mut self, count: usize, passed: &mut PassedRows) -> Result<(), Error> {
+    fn backward(&mut self, count: usize, passed: &mut TraversedRows) -> Result<(), Error> {
         for _ in 0..count.min(self.position) {
             self.rewind(self.position - 1)?;
             passed.add(self.current())?;
@@ -103,8 +103,13 @@ impl ScrollBuffer {
     }
 
     /// Reads up to `count` more rows.
-    async fn read_on(&mut self, session: &mut Session, source: &mut Execution, count: usize) -> Result<(), Error> {
-        session.ask_for(source, count.min(BATCH_ROWS));
+    async fn read_more_rows(
+        &mut self,
+        session: &mut Session,
+        source: &mut Execution,
+        count: usize,
+    ) -> Result<(), Error> {
+        session.hint_fetch_count(source, count.min(BATCH_ROWS));
         let fetch = session.fetch(source, count.min(BATCH_ROWS)).await?;
         self.memory.charge_rows(&fetch.rows)?;
         let txn = session.block.as_ref().and_then(|block| block.txn.as_ref());
@@ -121,7 +126,7 @@ impl ScrollBuffer {
     /// Reads all rows that are left, so that the cursor can outlive its transaction.
     pub async fn read_all(&mut self, session: &mut Session, source: &mut Execution) -> Result<(), Error> {
         while !self.is_exhausted {
-            self.read_on(session, source, BATCH_ROWS).await?;
+            self.read_more_rows(session, source, BATCH_ROWS).await?;
         }
         Ok(())
     }
@@ -130,7 +135,7 @@ impl ScrollBuffer {
         &mut self,
         (session, source): (&mut Session, &mut Execution),
         mut count: usize,
-        passed: &mut PassedRows,
+        passed: &mut TraversedRows,
     ) -> Result<(), Error> {
         while count > 0 {
             if self.position < self.read() {
@@ -141,9 +146,10 @@ impl ScrollBuffer {
                 break;
             } else {
                 if self.read() > self.keeps || self.keeps == 0 {
-                    (self.dropped, self.kept, self.memory) = (self.read(), Vec::new(), session.memory.reserve(PURPOSE));
+                    (self.dropped, self.kept, self.memory) =
+                        (self.read(), Vec::new(), session.memory.reserve(MEMORY_CHARGE_LABEL));
                 }
-                self.read_on(session, source, count).await?;
+                self.read_more_rows(session, source, count).await?;
             }
         }
         Ok(())
@@ -154,10 +160,10 @@ impl ScrollBuffer {
         &mut self,
         (session, source): (&mut Session, &mut Execution),
         direction: FetchDirection,
-        passed: &mut PassedRows,
+        passed: &mut TraversedRows,
     ) -> Result<(), Error> {
         let size = |count: i64| usize::try_from(count.unsigned_abs()).unwrap_or(usize::MAX);
-        let skipped = &mut PassedRows::counted();
+        let skipped = &mut TraversedRows::count_only();
         match direction {
             FetchDirection::Rows(0) | FetchDirection::Relative(0) => {}
             FetchDirection::Rows(count @ 1..) => return self.forward((session, source), size(count), passed).await,

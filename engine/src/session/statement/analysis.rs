@@ -5,11 +5,11 @@ use super::prepared::Prepared;
 use crate::error::{Error, SqlState};
 use crate::session::Session;
 use crate::session::transaction::begin::{BeginPurpose, StartMode};
-use crate::session::transaction::newer_catalog::{NewerCatalog, is_unknown_name};
+use crate::session::transaction::newer_catalog::{CatalogAdvanceOutcome, is_unknown_name};
 use crate::session::transaction::retry_hint::with_retry_hint;
 use quorate_exec::catalog::store;
 use quorate_planner::binder::{BindContext, changes_default_template};
-use quorate_planner::catalog::{CatalogBasis, CatalogView, DEFAULT_TEMPLATE};
+use quorate_planner::catalog::{CatalogReadSet, CatalogView, DEFAULT_TEMPLATE};
 use quorate_planner::parser::Statement;
 use quorate_planner::plan::Plan;
 use quorate_txn::{Error as TxnError, FirstOperation, RetryReason};
@@ -28,7 +28,7 @@ pub(super) struct ParsedStatement {
 }
 
 /// A first plan, and its look-ups in the catalog.
-pub(super) type StatementAnalysis = (Plan, Arc<CatalogBasis>);
+pub(super) type StatementAnalysis = (Plan, Arc<CatalogReadSet>);
 
 impl Session {
     /// Plans a statement in a transaction, which is not kept if none was open.
@@ -45,7 +45,7 @@ impl Session {
         let was_open = self.block.is_some();
         self.read_as_of(statement.as_of)?;
         let mut result = None;
-        if !was_open && self.gateway.client.is_spread() && statement.as_of.is_none() {
+        if !was_open && self.gateway.client.is_geo_distributed() && statement.as_of.is_none() {
             result = self.analyse_deferred(&sql, &statement, &given, literals).await;
         }
         let result = match result {
@@ -53,12 +53,12 @@ impl Session {
             None => self.analyse_in_transaction(ParsedStatement { sql, statement, given, literals }).await,
         };
         if !was_open {
-            self.abandon().await;
+            self.roll_back_if_open().await;
         }
-        if result.is_ok() && self.gateway.statistics.lacks_stored() {
+        if result.is_ok() && self.gateway.statistics.has_unloaded_statistics() {
             self.load_statistics().await;
         }
-        result.map_err(|error| with_retry_hint(error, self.has_read_committed()))
+        result.map_err(|error| with_retry_hint(error, self.is_already_read_committed()))
     }
 
     /// Stores `template1` in a transaction of its own; an open one finds it like any database that is newer than its snapshot.
@@ -67,7 +67,7 @@ impl Session {
     async fn store_default_template(&mut self) -> Result<(), Error> {
         let has_it = |view: &CatalogView| view.database_named(DEFAULT_TEMPLATE).is_some();
         // The open transaction may have created a database of that name.
-        let is_own = self.has_overlay() && self.view().is_ok_and(has_it);
+        let is_own = self.has_catalog_overlay() && self.catalog_view().is_ok_and(has_it);
         if !is_own && !has_it(&*self.current_catalog().await?) {
             store::create_default_template(&self.gateway.client).await?;
         }
@@ -77,11 +77,11 @@ impl Session {
     async fn analyse_in_transaction(&mut self, text: ParsedStatement) -> Result<Arc<Prepared>, Error> {
         let had_snapshot = self.block.as_ref().is_some_and(|block| block.txn.is_some());
         self.ensure_transaction_for_statement().await?;
-        let error = match self.bind(&text, self.view()?) {
-            Err(error) if had_snapshot && may_be_outdated(&error) => error,
+        let error = match self.bind(&text, self.catalog_view()?) {
+            Err(error) if had_snapshot && may_stem_from_stale_catalog(&error) => error,
             bound => return self.new_prepared(text, bound?),
         };
-        let analysis = self.analyse_with_newest(&text, error).await?;
+        let analysis = self.analyse_with_newest_catalog(&text, error).await?;
         self.new_prepared(text, analysis)
     }
 
@@ -96,7 +96,7 @@ impl Session {
         literals: bool,
     ) -> Option<Result<Arc<Prepared>, Error>> {
         if let Err(error) = self
-            .ensure_transaction_of(
+            .ensure_transaction_with(
                 FirstOperation::Read,
                 StartMode::Defer,
                 BeginPurpose::Statement,
@@ -107,14 +107,15 @@ impl Session {
             return Some(Err(error));
         }
         let text = ParsedStatement { sql: sql.clone(), statement: statement.clone(), given: given.to_vec(), literals };
-        let result = self.view().and_then(|view| self.bind(&text, view)).and_then(|it| self.new_prepared(text, it));
+        let result =
+            self.catalog_view().and_then(|view| self.bind(&text, view)).and_then(|it| self.new_prepared(text, it));
         if result.as_ref().is_ok_and(|prepared| prepared.columns.is_none() && prepared.parameters.is_empty()) {
             return Some(result);
         }
         match self.confirm().await {
             Ok(()) => Some(result),
             Err(error) if wants_restart(&error) => {
-                self.abandon().await;
+                self.roll_back_if_open().await;
                 None
             }
             Err(error) => Some(Err(error)),
@@ -123,18 +124,24 @@ impl Session {
 
     /// Plans a statement with the newest catalog, after the transaction's own has given `error`.
     #[crate::boxed]
-    async fn analyse_with_newest(&mut self, text: &ParsedStatement, error: Error) -> Result<StatementAnalysis, Error> {
-        match self.seek_newer_catalog().await? {
-            NewerCatalog::Absent => Err(error),
-            NewerCatalog::Taken => {
+    async fn analyse_with_newest_catalog(
+        &mut self,
+        text: &ParsedStatement,
+        error: Error,
+    ) -> Result<StatementAnalysis, Error> {
+        match self.advance_to_newest_catalog().await? {
+            CatalogAdvanceOutcome::Absent => Err(error),
+            CatalogAdvanceOutcome::Taken => {
                 self.ensure_transaction_for_statement().await?;
-                self.bind(text, self.view()?)
+                self.bind(text, self.catalog_view()?)
             }
             // Only a statement that a new transaction could run is worth a retry.
-            NewerCatalog::Refused(newest) if self.bind(text, &newest).is_err() => Err(error),
-            NewerCatalog::Refused(_) => Err(Error::from(TxnError::Retry(RetryReason::CatalogChanged)).with_detail(
-                format!("The snapshot is older than a definition that the statement needs: {}.", error.message()),
-            )),
+            CatalogAdvanceOutcome::Refused(newest) if self.bind(text, &newest).is_err() => Err(error),
+            CatalogAdvanceOutcome::Refused(_) => Err(Error::from(TxnError::Retry(RetryReason::CatalogChanged))
+                .with_detail(format!(
+                    "The snapshot is older than a definition that the statement needs: {}.",
+                    error.message()
+                ))),
         }
     }
 
@@ -142,14 +149,14 @@ impl Session {
         let (ParsedStatement { sql, statement, given, literals }, actor) = (text, &*self.identity.actor);
         let context =
             BindContext { catalog, path: &self.path, sql, parameters: given, literals: *literals, actor: Some(actor) };
-        let (plan, basis) = self.plan(statement, context, ParameterValues::Unknown)?;
+        let (plan, basis) = self.plan_statement(statement, context, ParameterValues::Unknown)?;
         plan.needs.check_schemas(catalog, actor)?;
         Ok((plan, basis))
     }
 }
 
 /// Whether other definitions may cure an error of the binder. Too many values for a table are a syntax error, for example.
-fn may_be_outdated(error: &Error) -> bool {
+fn may_stem_from_stale_catalog(error: &Error) -> bool {
     let is_about_definitions = |state: SqlState| {
         state.as_str().starts_with("42")
             && !matches!(state, SqlState::INSUFFICIENT_PRIVILEGE | SqlState::INDETERMINATE_DATATYPE)

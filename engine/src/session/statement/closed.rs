@@ -6,16 +6,16 @@
 use crate::error::{Error, SqlState};
 use crate::session::Session;
 use quorate_exec::catalog::store::descriptor_key;
-use quorate_exec::open_abandoned;
+use quorate_exec::reopen_abandoned_table;
 use quorate_net::Backoff;
 use quorate_planner::catalog::TableId;
-use quorate_txn::admission::{WaitReason, waiting};
+use quorate_txn::admission::{WaitReason, with_wait_reason};
 use quorate_txn::{Error as TxnError, Isolation, LockMode, LockWait};
 use std::pin::pin;
 use std::time::Duration;
 
 /// The pauses between two polls of the table.
-const PAUSES: Backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(50));
+const TABLE_POLL_BACKOFF: Backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(50));
 /// How long a statement waits for a closed table before it checks whether the change was abandoned.
 const CLOSED_TABLE_TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -23,37 +23,37 @@ impl Session {
     /// Waits until the table is open. Returns the error that restarts the statement, or the reason why it cannot
     /// restart.
     pub(super) async fn wait_for_table(&mut self, table: TableId) -> Error {
-        match self.until_open(table).await {
+        match self.poll_until_table_open(table).await {
             Ok(()) => TxnError::RestartStatement.into(),
             Err(error) => error,
         }
     }
 
-    async fn until_open(&mut self, table: TableId) -> Result<(), Error> {
+    async fn poll_until_table_open(&mut self, table: TableId) -> Result<(), Error> {
         // A transaction that has written to it before can never commit, and has no reason to wait.
-        self.advance().await?;
+        self.advance_read_id().await?;
         let runtime = self.gateway.runtime.clone();
         let limit = Duration::from_millis(self.settings.derived().lock_timeout);
         let began = runtime.now();
-        let (mut pause, mut look) = (PAUSES, CLOSED_TABLE_TIMEOUT);
+        let (mut pause, mut look) = (TABLE_POLL_BACKOFF, CLOSED_TABLE_TIMEOUT);
         while self.current_catalog().await?.table(table).is_some_and(|table| table.closed) {
             let waited = runtime.now() - began;
             if !limit.is_zero() && waited >= limit {
                 return Err(Error::new(SqlState::LOCK_NOT_AVAILABLE, "canceling statement due to lock timeout"));
             }
             if waited >= look {
-                open_abandoned(&self.gateway.client, table).await?;
-                self.await_descriptor(table).await?;
+                reopen_abandoned_table(&self.gateway.client, table).await?;
+                self.wait_for_descriptor_lock(table).await?;
                 look = waited + CLOSED_TABLE_TIMEOUT;
             }
-            waiting(pin!(runtime.sleep(pause.step())), || WaitReason::Idle).await;
-            pause = pause.after(1);
+            with_wait_reason(pin!(runtime.sleep(pause.current_step())), || WaitReason::Idle).await;
+            pause = pause.after_failures(1);
         }
-        self.advance().await
+        self.advance_read_id().await
     }
 
     /// The change may be waiting for this transaction at another table. A wait for its lock shows that to the deadlock detector.
-    async fn await_descriptor(&mut self, table: TableId) -> Result<(), Error> {
+    async fn wait_for_descriptor_lock(&mut self, table: TableId) -> Result<(), Error> {
         let txn = self.block.as_mut().and_then(|block| block.txn.as_mut());
         let Some(txn) = txn.filter(|txn| txn.isolation() == Isolation::ReadCommitted) else { return Ok(()) };
         let mark = txn.mark();
@@ -62,9 +62,9 @@ impl Session {
         Ok(granted.map(drop)?)
     }
 
-    async fn advance(&mut self) -> Result<(), Error> {
+    async fn advance_read_id(&mut self) -> Result<(), Error> {
         match self.block.as_mut().and_then(|block| block.txn.as_mut()) {
-            Some(txn) => Ok(txn.advance().await?),
+            Some(txn) => Ok(txn.advance_read_id().await?),
             None => Ok(()),
         }
     }

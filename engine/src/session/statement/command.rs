@@ -1,7 +1,7 @@
 //! Dispatches the statements that the session runs itself, without a plan, including PREPARE and EXECUTE.
 
 use super::execution::{ExecuteMode, Execution};
-use super::prepared::describe;
+use super::prepared::describe_columns;
 use crate::error::{Error, SqlState};
 use crate::session::settings::show_columns;
 use crate::session::transaction::commit_trace;
@@ -27,7 +27,7 @@ struct ExecuteCall<'a> {
 
 impl Session {
     /// Runs a statement that has no plan.
-    pub(in crate::session) async fn command(
+    pub(in crate::session) async fn run_session_command(
         &mut self,
         statement: &Statement,
         sql: &Arc<str>,
@@ -36,7 +36,7 @@ impl Session {
         use StatementKind as K;
         let tag = match &statement.kind {
             K::Begin { modes, tag } => {
-                self.end_left_statement().await?;
+                self.commit_abandoned_statement().await?;
                 self.begin(*modes)?;
                 CommandTag::new(*tag)
             }
@@ -55,9 +55,11 @@ impl Session {
             K::Reset(name) => self.reset(name.as_deref(), mode)?,
             K::Show(name) => return self.show(name.as_deref()),
             K::Maintenance(what) => {
-                return self.maintain(what, sql.get(statement.start..statement.end).unwrap_or_default()).await;
+                return self
+                    .run_maintenance_statement(what, sql.get(statement.start..statement.end).unwrap_or_default())
+                    .await;
             }
-            K::Subscription(statement) => self.subscribe(statement, mode).await?,
+            K::Subscription(statement) => self.run_subscription_statement(statement, mode).await?,
             K::ShowCommitTrace => {
                 let rows = self.show_commit_trace();
                 return Ok(Execution::with_rows(CommandTag::new("SHOW"), Some(commit_trace::columns()), rows));
@@ -92,13 +94,13 @@ impl Session {
     }
 
     /// The columns that a statement without a plan returns.
-    pub(super) fn session_columns(&self, kind: &StatementKind) -> Option<Arc<[ColumnDesc]>> {
+    pub(super) fn session_command_columns(&self, kind: &StatementKind) -> Option<Arc<[ColumnDesc]>> {
         match kind {
             StatementKind::Show(name) => Some(show_columns(name.as_deref())),
-            StatementKind::Maintenance(what) => crate::backup::statement::columns(what),
+            StatementKind::Maintenance(what) => crate::backup::statement::result_columns(what),
             StatementKind::ShowCommitTrace => Some(commit_trace::columns()),
             StatementKind::Fetch { name, skip: false, .. } => self.cursor_columns(name),
-            StatementKind::ExplainExecute { options, .. } => Some(plan_columns(*options)),
+            StatementKind::ExplainExecute { options, .. } => Some(explain_columns(*options)),
             StatementKind::Execute { name, into: None, .. } => {
                 self.kept_statement(name).and_then(|it| it.columns.clone())
             }
@@ -106,10 +108,10 @@ impl Session {
         }
     }
 
-    /// The declared types of [`Session::session_columns`].
-    pub(super) fn session_declared(&self, kind: &StatementKind) -> crate::session::DeclaredTypes {
+    /// The declared types of [`Session::session_command_columns`].
+    pub(super) fn session_command_types(&self, kind: &StatementKind) -> crate::session::DeclaredTypes {
         match kind {
-            StatementKind::Fetch { name, skip: false, .. } => self.cursor_declared(name),
+            StatementKind::Fetch { name, skip: false, .. } => self.cursor_declared_types(name),
             StatementKind::Execute { name, into: None, .. } => self.kept_statement(name)?.declared.clone(),
             _ => None,
         }
@@ -122,13 +124,13 @@ impl Session {
         statement: &Statement,
         sql: &Arc<str>,
     ) -> Result<CommandTag, Error> {
-        self.refuse_taken_name(name)?;
+        self.refuse_duplicate_name(name)?;
         let mut declared = Vec::with_capacity(types.len());
         for ty in types {
             declared.push(Some(self.parameter_type(&ty.to_string()).await?));
         }
         let prepared = self.analyse(sql.clone(), statement.clone(), declared, false).await?;
-        self.name_statement(name, prepared, true)?;
+        self.add_named_statement(name, prepared, true)?;
         Ok(CommandTag::new("PREPARE"))
     }
 
@@ -138,20 +140,20 @@ impl Session {
         if let Some(ty) = Type::by_spelling(written).filter(|ty| !ty.has_named()) {
             return Ok(ty);
         }
-        self.read_catalog().await?;
+        self.refresh_catalog().await?;
         let oid = Value::parse(written, &Type::Regtype, &self.type_context())?.as_i64();
         self.declared_type(oid.and_then(|oid| u32::try_from(oid).ok()).unwrap_or_default()).await
     }
 
-    fn named(&self, name: &str) -> Result<Arc<Prepared>, Error> {
+    fn find_named_statement(&self, name: &str) -> Result<Arc<Prepared>, Error> {
         self.kept_statement(name).cloned().ok_or_else(|| {
             Error::new(SqlState::INVALID_SQL_STATEMENT_NAME, format!("prepared statement \"{name}\" does not exist"))
         })
     }
 
     async fn execute_named(&mut self, call: ExecuteCall<'_>, mode: ExecuteMode) -> Result<Execution, Error> {
-        let prepared = self.named(call.name)?;
-        let params = self.arguments_of(&prepared, call).await?;
+        let prepared = self.find_named_statement(call.name)?;
+        let params = self.checked_execute_arguments(&prepared, call).await?;
         self.execute_planned(&prepared, &params, mode).await
     }
 
@@ -162,14 +164,14 @@ impl Session {
         call: ExecuteCall<'_>,
         mode: ExecuteMode,
     ) -> Result<Execution, Error> {
-        let prepared = self.named(call.name)?;
+        let prepared = self.find_named_statement(call.name)?;
         let Statement { kind, start, end, .. } = &prepared.statement;
         if !matches!(kind, StatementKind::Sql(tree) if matches!(**tree, sqlparser::ast::Statement::Query(_))) {
             return Err(Error::new(SqlState::WRONG_OBJECT_TYPE, "prepared statement is not a SELECT"));
         }
-        let params = self.arguments_of(&prepared, call).await?;
+        let params = self.checked_execute_arguments(&prepared, call).await?;
         let sql = format!("{head} {} {tail}", prepared.sql.get(*start..*end).unwrap_or_default());
-        let statement = self.parse(&sql).map_err(Error::without_span)?.pop().unwrap_or_else(Statement::nothing);
+        let statement = self.parse(&sql).map_err(Error::without_span)?.pop().unwrap_or_else(Statement::empty);
         let given = self.parameter_types(&prepared).iter().cloned().map(Some).collect();
         let create = self.analyse(sql.into(), statement, given, false).await.map_err(Error::without_span)?;
         self.execute_planned(&create, &params, mode).await
@@ -182,8 +184,8 @@ impl Session {
         call: ExecuteCall<'_>,
         mode: ExecuteMode,
     ) -> Result<Execution, Error> {
-        let prepared = self.named(call.name)?;
-        let params = self.arguments_of(&prepared, call).await?;
+        let prepared = self.find_named_statement(call.name)?;
+        let params = self.checked_execute_arguments(&prepared, call).await?;
         let (start, end) = (prepared.statement.start, prepared.statement.end);
         let kind = StatementKind::Explain { options, statement: Box::new(prepared.statement.clone()) };
         let room = prepared.statement.room;
@@ -199,7 +201,7 @@ impl Session {
             footprint: Default::default(),
         };
         if matches!(prepared.statement.kind, StatementKind::Sql(_)) && prepared.statement.as_of.is_none() {
-            let explained = Arc::new(Prepared::explaining(prepared.clone(), prepared.sql.clone(), statement));
+            let explained = Arc::new(Prepared::for_explain(prepared.clone(), prepared.sql.clone(), statement));
             return self.execute_planned(&explained, &params, mode).await;
         }
         let given = self.parameter_types(&prepared).iter().cloned().map(Some).collect();
@@ -208,7 +210,11 @@ impl Session {
     }
 
     /// Evaluates the arguments of a prepared statement, and checks their number.
-    async fn arguments_of(&mut self, prepared: &Prepared, call: ExecuteCall<'_>) -> Result<Vec<Value>, Error> {
+    async fn checked_execute_arguments(
+        &mut self,
+        prepared: &Prepared,
+        call: ExecuteCall<'_>,
+    ) -> Result<Vec<Value>, Error> {
         let ExecuteCall { name, args, statement: execute, sql } = call;
         if args != prepared.param_types.len() {
             return Err(Error::new(
@@ -218,14 +224,15 @@ impl Session {
             .with_detail(format!("Expected {} parameters but got {args}.", prepared.param_types.len())));
         }
         let was_open = self.block.is_some();
-        let params = if args == 0 { Ok(Vec::new()) } else { self.arguments(prepared, execute, sql).await };
+        let params =
+            if args == 0 { Ok(Vec::new()) } else { self.evaluate_execute_arguments(prepared, execute, sql).await };
         if !was_open {
-            self.abandon().await;
+            self.roll_back_if_open().await;
         }
         params
     }
 
-    async fn arguments(
+    async fn evaluate_execute_arguments(
         &mut self,
         prepared: &Prepared,
         execute: &Statement,
@@ -236,12 +243,18 @@ impl Session {
         let actor = &self.identity.actor;
         let context =
             BindContext { catalog: &view, path: &self.path, sql, parameters: &[], literals: false, actor: Some(actor) };
-        let plan = self.watched(|| compile::plan_arguments(execute, &self.parameter_types(prepared), context))?;
-        self.permit_needs(&plan.needs)?;
+        let plan =
+            self.run_interruptible(|| compile::plan_arguments(execute, &self.parameter_types(prepared), context))?;
+        self.check_required_privileges(&plan.needs)?;
         let mut run = PlanRun::new(Arc::new(Program::new(Arc::new(plan))?), self.env(Vec::new())?);
         let (cancel, runtime, mut left) = (self.cancel.clone(), self.gateway.runtime.clone(), self.time_left());
-        match crate::session::cancel::unless_stopped(&cancel, &runtime, &mut left, std::pin::pin!(self.pull(&mut run)))
-            .await?
+        match crate::session::cancel::run_with_cancel_and_timeout(
+            &cancel,
+            &runtime,
+            &mut left,
+            std::pin::pin!(self.pull_rows(&mut run)),
+        )
+        .await?
         {
             RunOutcome::Rows(mut rows) => Ok(rows.pop().unwrap_or_default()),
             RunOutcome::Done => Ok(Vec::new()),
@@ -251,7 +264,7 @@ impl Session {
     fn deallocate(&mut self, name: Option<&str>) -> Result<CommandTag, Error> {
         match name {
             Some(name) => {
-                self.named(name)?;
+                self.find_named_statement(name)?;
                 self.prepared.remove(name);
                 Ok(CommandTag::new("DEALLOCATE"))
             }
@@ -269,10 +282,10 @@ impl Session {
         let tag = match what {
             DiscardTarget::All => {
                 self.prepared.clear();
-                self.state.channels.leave_all();
+                self.state.channels.unlisten_all();
                 self.cursors.clear();
-                self.state.keeper.give_up_all();
-                self.state.keeper.settle().await;
+                self.state.keeper.release_session_claims();
+                self.state.keeper.release_unneeded_locks().await;
                 let settings = Arc::make_mut(&mut self.settings);
                 settings.reset("session_authorization", false)?;
                 settings.reset("role", false)?;
@@ -296,7 +309,7 @@ impl Session {
 }
 
 /// The column of EXPLAIN.
-fn plan_columns(options: ExplainOptions) -> Arc<[ColumnDesc]> {
+fn explain_columns(options: ExplainOptions) -> Arc<[ColumnDesc]> {
     let ty = if options.is_json() { Type::Json } else { Type::Text };
-    describe(&[OutputColumn { name: "QUERY PLAN".into(), ty, origin: None }])
+    describe_columns(&[OutputColumn { name: "QUERY PLAN".into(), ty, origin: None }])
 }

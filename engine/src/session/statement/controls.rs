@@ -5,8 +5,8 @@ use super::prepared::Prepared;
 use quorate_planner::parser::{Statement, StatementKind};
 use std::sync::Arc;
 
-const MAX_TEXTS: usize = 8;
-const MAX_TEXT: usize = 128;
+const MAX_CACHED_STATEMENTS: usize = 8;
+const MAX_CACHED_TEXT_BYTES: usize = 128;
 
 /// Parsed texts of a single BEGIN, COMMIT or ROLLBACK, the newest last.
 #[derive(Default)]
@@ -18,15 +18,15 @@ impl ControlStatementCache {
     }
 
     /// Keeps a text with these statements, if it is of that kind.
-    pub(super) fn offer(&mut self, sql: &str, statements: &[Statement]) {
+    pub(super) fn insert_if_control_statement(&mut self, sql: &str, statements: &[Statement]) {
         use StatementKind::{Begin, Commit, Rollback};
         if let [statement @ Statement { kind: Begin { .. } | Commit { .. } | Rollback { .. }, .. }] = statements
-            && sql.len() <= MAX_TEXT
+            && sql.len() <= MAX_CACHED_TEXT_BYTES
         {
-            if self.0.len() == MAX_TEXTS {
+            if self.0.len() == MAX_CACHED_STATEMENTS {
                 self.0.remove(0);
             }
-            self.0.push(Arc::new(Prepared::of_session(sql.into(), statement.clone(), None)));
+            self.0.push(Arc::new(Prepared::for_session_command(sql.into(), statement.clone(), None)));
         }
     }
 }

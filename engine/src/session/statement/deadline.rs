@@ -10,7 +10,7 @@
 //! Invariant: a statement whose changes are committed is not stopped while its rows are sent.
 
 use crate::error::{Error, SqlState};
-use crate::session::cancel::{CancelHandle, told_why, unless_stopped};
+use crate::session::cancel::{CancelHandle, run_with_cancel_and_timeout, with_cancel_reason};
 use crate::session::{Gateway, Session};
 use quorate_net::runtime::{Instant, Runtime};
 use quorate_planner::catalog::CatalogView;
@@ -27,7 +27,7 @@ pub(in crate::session) struct Deadline {
 }
 
 impl Deadline {
-    fn left(&self, runtime: &Runtime) -> Option<Duration> {
+    fn remaining_time(&self, runtime: &Runtime) -> Option<Duration> {
         Some(self.at?.saturating_duration_since(runtime.now()))
     }
 
@@ -39,9 +39,10 @@ impl Deadline {
         read: impl Future<Output = Result<Arc<CatalogView>, Error>>,
     ) -> Result<Arc<CatalogView>, Error> {
         let runtime = &gateway.runtime;
-        let view = unless_stopped(cancel, runtime, &mut self.left(runtime), std::pin::pin!(read)).await;
+        let view =
+            run_with_cancel_and_timeout(cancel, runtime, &mut self.remaining_time(runtime), std::pin::pin!(read)).await;
         if view.as_ref().is_err_and(|error| error.is(SqlState::QUERY_CANCELED)) {
-            gateway.read_catalog_later();
+            gateway.read_catalog_in_background();
         }
         view
     }
@@ -63,13 +64,13 @@ impl Session {
     }
 
     /// Begins a statement that several messages share, unless one has begun.
-    pub(crate) fn hold_statement(&mut self) {
+    pub(crate) fn begin_shared_statement(&mut self) {
         self.begin_statement();
         self.deadline.is_held = true;
     }
 
     /// Ends the shared statement, so that the next message begins another.
-    pub(crate) fn release_statement(&mut self) {
+    pub(crate) fn end_shared_statement(&mut self) {
         self.deadline.is_held = false;
     }
 
@@ -77,17 +78,17 @@ impl Session {
         let timeout = self.settings.derived().statement_timeout;
         if timeout > 0 || self.deadline.at.is_some() {
             self.deadline.at = (timeout > 0).then(|| self.gateway.runtime.now() + Duration::from_millis(timeout));
-            self.cancel.stop_sending_at(self.deadline.at.map(|at| (self.gateway.runtime.clone(), at)));
+            self.cancel.set_send_deadline(self.deadline.at.map(|at| (self.gateway.runtime.clone(), at)));
         }
     }
 
     pub(crate) fn time_left(&self) -> Option<Duration> {
-        self.deadline.left(&self.gateway.runtime)
+        self.deadline.remaining_time(&self.gateway.runtime)
     }
 
     /// Runs work of the statement that does not wait, unless it is cancelled or takes too long.
-    pub(super) fn watched<T>(&self, work: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
-        self.interrupt().watch_sync(work).map_err(|error| told_why(error, &self.cancel))
+    pub(super) fn run_interruptible<T>(&self, work: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+        self.interrupt().watch_sync(work).map_err(|error| with_cancel_reason(error, &self.cancel))
     }
 
     pub(super) fn interrupt(&self) -> Interrupt {
@@ -95,6 +96,6 @@ impl Session {
     }
 
     pub(in crate::session) fn parse(&self, sql: &str) -> Result<Vec<Statement>, Error> {
-        self.watched(|| parser::parse(sql))
+        self.run_interruptible(|| parser::parse(sql))
     }
 }

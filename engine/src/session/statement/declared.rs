@@ -17,7 +17,7 @@ use std::sync::Arc;
 pub(crate) type DeclaredTypes = Option<Arc<[Type]>>;
 
 /// The declared types of a result. As in PostgreSQL, clients see a domain as its base type.
-pub(in crate::session) fn declared(columns: Option<&[OutputColumn]>) -> DeclaredTypes {
+pub(in crate::session) fn declared_types_of(columns: Option<&[OutputColumn]>) -> DeclaredTypes {
     let columns = columns.filter(|columns| columns.iter().any(|column| column.ty.has_named()))?;
     Some(columns.iter().map(|column| column.ty.base().clone()).collect())
 }
@@ -28,12 +28,12 @@ pub(crate) fn column_type<'a>(column: &'a ColumnDesc, declared: &'a DeclaredType
 }
 
 /// Whether the values of two types are written alike.
-fn have_one_form(left: &Type, right: &Type) -> bool {
+fn have_same_wire_form(left: &Type, right: &Type) -> bool {
     match (left.base(), right.base()) {
-        (Type::Array(left), Type::Array(right)) => have_one_form(left, right),
+        (Type::Array(left), Type::Array(right)) => have_same_wire_form(left, right),
         (Type::Row(left), Type::Row(right)) => {
             let mut pairs = left.fields.iter().zip(&right.fields);
-            left.fields.len() == right.fields.len() && pairs.all(|(left, right)| have_one_form(&left.1, &right.1))
+            left.fields.len() == right.fields.len() && pairs.all(|(left, right)| have_same_wire_form(&left.1, &right.1))
         }
         (left, right) => left.oid() == right.oid() || left.labels().is_some() && right.labels().is_some(),
     }
@@ -41,12 +41,12 @@ fn have_one_form(left: &Type, right: &Type) -> bool {
 
 impl Session {
     /// From now on, parameters and rows hold values of named types as they are stored.
-    pub(crate) fn exchange_stored_values(&mut self) {
+    pub(crate) fn enable_stored_value_exchange(&mut self) {
         self.stored_values = true;
     }
 
     /// Turns the stored values of named types into those that the caller expects.
-    pub(super) fn export(&self, declared: &DeclaredTypes, rows: &mut [Row]) -> Result<(), Error> {
+    pub(super) fn export_named_type_values(&self, declared: &DeclaredTypes, rows: &mut [Row]) -> Result<(), Error> {
         let Some(types) = declared.as_ref().filter(|_| !self.stored_values) else { return Ok(()) };
         let context = self.type_context();
         for (value, ty) in rows.iter_mut().flat_map(|row| row.iter_mut().zip(types.iter())) {
@@ -56,40 +56,40 @@ impl Session {
     }
 
     /// Whether the caller, who knows the columns of `prepared`, would misread the stored values that come from `planned`.
-    pub(super) fn would_misread(&self, prepared: &Prepared, planned: &CachedPlan) -> bool {
+    pub(super) fn would_misread_stored_values(&self, prepared: &Prepared, planned: &CachedPlan) -> bool {
         let has_named = prepared.declared.is_some() || planned.declared.is_some();
         let differs = |(at, column)| {
             let (known, now) =
                 (column_type(column, &prepared.declared, at), column_type(column, &planned.declared, at));
             // A type may have been dropped and made again.
-            known.oid() != now.oid() && !(known.sql_name() == now.sql_name() && have_one_form(&known, &now))
+            known.oid() != now.oid() && !(known.sql_name() == now.sql_name() && have_same_wire_form(&known, &now))
         };
         let mut columns = prepared.columns.as_deref().unwrap_or_default().iter().enumerate();
         has_named && self.stored_values && !prepared.literals && columns.any(differs)
     }
 
     /// Whether the caller gives parameters of named types as text.
-    pub(super) fn imports(&self, prepared: &Prepared) -> bool {
+    pub(super) fn needs_param_import(&self, prepared: &Prepared) -> bool {
         !self.stored_values && prepared.parameters.iter().any(Type::has_named)
     }
 
     /// Runs a statement whose parameters of named types are given as text.
-    pub(super) async fn execute_imported(
+    pub(super) async fn execute_with_imported_params(
         &mut self,
         prepared: &Arc<Prepared>,
         params: &[Value],
         mode: ExecuteMode,
     ) -> Result<Execution, Error> {
-        self.refuse_in_failed(&prepared.statement.kind)?;
-        let mut imported = self.import(prepared, params);
+        self.refuse_in_failed_transaction(&prepared.statement.kind)?;
+        let mut imported = self.import_named_type_params(prepared, params);
         if imported.is_err() {
-            imported = self.read_catalog().await.and_then(|()| self.import(prepared, params));
+            imported = self.refresh_catalog().await.and_then(|()| self.import_named_type_params(prepared, params));
         }
         let params = imported.inspect_err(|_| self.fail())?;
         self.execute_planned(prepared, &params, mode).await
     }
 
-    fn import(&self, prepared: &Prepared, params: &[Value]) -> Result<Vec<Value>, Error> {
+    fn import_named_type_params(&self, prepared: &Prepared, params: &[Value]) -> Result<Vec<Value>, Error> {
         let (context, types) = (self.type_context(), self.parameter_types(prepared));
         let import = |(at, value): (usize, &Value)| types.get(at).unwrap_or(&Type::Unknown).import(value, &context);
         params.iter().enumerate().map(import).collect()
@@ -110,18 +110,18 @@ impl Session {
         if let Some(known) = find(self) {
             return Ok(known);
         }
-        self.read_catalog().await?;
+        self.refresh_catalog().await?;
         find(self).ok_or_else(|| Error::new(SqlState::UNDEFINED_OBJECT, format!("type with OID {oid} does not exist")))
     }
 
     /// Learns of the types and labels that were made since this node last read the catalog.
     #[crate::boxed]
-    pub(crate) async fn read_catalog(&mut self) -> Result<(), Error> {
+    pub(crate) async fn refresh_catalog(&mut self) -> Result<(), Error> {
         let was_open = self.block.is_some();
-        self.seek_newer_catalog().await?;
+        self.advance_to_newest_catalog().await?;
         let result = self.ensure_transaction_for_statement().await;
         if !was_open {
-            self.abandon().await;
+            self.roll_back_if_open().await;
         }
         result
     }

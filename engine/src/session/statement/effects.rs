@@ -7,23 +7,23 @@ use std::sync::Arc;
 impl Session {
     /// Notices and settings that evaluation left behind.
     pub(in crate::session) fn take_effects(&mut self, run: &mut PlanRun) {
-        self.take_effects_of(run.env_mut());
+        self.take_env_effects(run.env_mut());
     }
 
-    pub(in crate::session) fn take_effects_of(&mut self, env: &mut quorate_exec::Env) {
+    pub(in crate::session) fn take_env_effects(&mut self, env: &mut quorate_exec::Env) {
         let effects = env.effects.get_mut();
         if effects.nested.catalog.is_some() {
             let (view, temporary) = (effects.nested.catalog.take(), effects.nested.temporary.take());
-            self.adopt(&mut quorate_exec::CatalogChange { view, temporary, ..Default::default() });
+            self.adopt_catalog_change(&mut quorate_exec::CatalogChange { view, temporary, ..Default::default() });
             if std::mem::take(&mut effects.nested.changes_rights) {
-                self.changes_rights();
+                self.note_rights_change();
             }
         }
         if !effects.notices.is_empty() {
             self.notices.append(&mut effects.notices);
         }
         if let (true, Some(block)) = (std::mem::take(&mut effects.has_locked), &mut self.block) {
-            block.note_grant();
+            block.note_lock_granted();
         }
         if let Some(settings) = effects.settings.take().map(Arc::new).or(effects.nested.settings.take())
             && !env.is_restricted()

@@ -12,7 +12,7 @@ use crate::session::Session;
 use crate::session::transaction::block::TransactionBlock;
 use crate::sql::types::{TypeContext, Value};
 use parking_lot::Mutex;
-use quorate_exec::{Env, Executor, SessionFacts, wall_to_pg};
+use quorate_exec::{Env, Executor, SessionInfo, wall_to_pg};
 use quorate_planner::catalog::names::CatalogNames;
 use quorate_planner::catalog::{ActingRole, CatalogView, RoleId, SearchPath};
 use std::sync::Arc;
@@ -22,7 +22,7 @@ use std::sync::Arc;
 pub(in crate::session) struct EnvCache {
     /// The cleared environment of the last statement. It has facts of its own.
     spare: Mutex<Option<Box<Env>>>,
-    facts: Mutex<Option<Arc<SessionFacts>>>,
+    facts: Mutex<Option<Arc<SessionInfo>>>,
     /// Names for `regclass` with the path that they were made for: of expressions, and of values from the client.
     names: [Mutex<Option<(Arc<CatalogNames>, Arc<SearchPath>)>>; 2],
     /// The role as which the starting statement runs all code, if it is a subscription's.
@@ -31,7 +31,7 @@ pub(in crate::session) struct EnvCache {
 
 impl EnvCache {
     /// Takes back a cleared environment.
-    pub(super) fn keep(&mut self, env: Box<Env>) {
+    pub(super) fn recycle(&mut self, env: Box<Env>) {
         *self.spare.get_mut() = Some(env);
     }
 
@@ -43,7 +43,7 @@ impl EnvCache {
 }
 
 /// Makes `kept` point to `current`.
-fn follow<T: ?Sized>(kept: &mut Arc<T>, current: &Arc<T>) {
+fn repoint_arc<T: ?Sized>(kept: &mut Arc<T>, current: &Arc<T>) {
     if !Arc::ptr_eq(kept, current) {
         *kept = Arc::clone(current);
     }
@@ -53,10 +53,13 @@ impl Session {
     /// The current settings for writing values as text and parsing them.
     pub fn type_context(&self) -> TypeContext {
         let derived = self.settings.derived();
-        let names = |view: &Arc<CatalogView>| self.names(view, Some(&self.identity.actor)) as _;
+        let names = |view: &Arc<CatalogView>| self.catalog_names(view, Some(&self.identity.actor)) as _;
         TypeContext {
             zone: derived.zone.clone(),
-            now: self.block.as_ref().map_or_else(|| wall_to_pg(self.gateway.runtime.wall()), |block| block.now),
+            now: self
+                .block
+                .as_ref()
+                .map_or_else(|| wall_to_pg(self.gateway.runtime.wall_clock_micros()), |block| block.now),
             style: derived.style,
             names: match self.block.as_ref().and_then(|block| block.view.as_ref()) {
                 Some(view) => Some(names(view)),
@@ -65,7 +68,7 @@ impl Session {
         }
     }
 
-    fn names(&self, view: &Arc<CatalogView>, actor: Option<&Arc<ActingRole>>) -> Arc<CatalogNames> {
+    fn catalog_names(&self, view: &Arc<CatalogView>, actor: Option<&Arc<ActingRole>>) -> Arc<CatalogNames> {
         let escapes_bytea = self.settings.derived().escapes_bytea;
         let mut kept = self.environment.names[usize::from(actor.is_some())].lock();
         if let Some((names, path)) = &*kept
@@ -90,27 +93,28 @@ impl Session {
         Ok(env)
     }
 
-    /// Like [`Session::env`], in the place of the last statement's. The caller [gives it back](EnvCache::keep).
+    /// Like [`Session::env`], in the place of the last statement's. The caller [gives it back](EnvCache::recycle).
     pub(super) fn reused_env(&mut self, params: &[Value]) -> Result<Box<Env>, Error> {
-        let Some(mut env) = self.environment.spare.get_mut().take() else { return self.first_env(params) };
+        let Some(mut env) = self.environment.spare.get_mut().take() else { return self.new_boxed_env(params) };
         let (block, view) = self.block_with_view()?;
-        self.update_facts(&mut env.facts, block, view);
-        follow(&mut env.settings, &self.settings);
-        (env.types, env.statement_time, env.is_alone) = (self.types_in(block), self.statement_time(block), block.alone);
+        self.update_session_facts(&mut env.facts, block, view);
+        repoint_arc(&mut env.settings, &self.settings);
+        (env.types, env.statement_time, env.is_alone) =
+            (self.type_context_for(block), self.statement_time(block), block.alone);
         env.restart(params);
         self.add_names_and_role(&mut env)?;
         Ok(env)
     }
 
     #[cold]
-    fn first_env(&self, params: &[Value]) -> Result<Box<Env>, Error> {
+    fn new_boxed_env(&self, params: &[Value]) -> Result<Box<Env>, Error> {
         self.env(params.to_vec()).map(Box::new)
     }
 
     /// Adds the names of the catalog's objects, and the role of a subscription.
     fn add_names_and_role(&self, env: &mut Env) -> Result<(), Error> {
-        env.types.names = Some(self.names(&env.facts.catalog, None));
-        self.environment.restricted_to.map_or(Ok(()), |owner| env.restrict_to(owner))
+        env.types.names = Some(self.catalog_names(&env.facts.catalog, None));
+        self.environment.restricted_to.map_or(Ok(()), |owner| env.run_restricted_as(owner))
     }
 
     /// Like [`Session::env`], for a statement that reads its first row later but must see the current state.
@@ -124,9 +128,9 @@ impl Session {
     pub(super) fn env_without_names(&self, params: Vec<Value>) -> Result<Env, Error> {
         let (block, view) = self.block_with_view()?;
         let mut kept = self.environment.facts.lock();
-        let facts = kept.get_or_insert_with(|| Arc::new(self.first_facts(view)));
-        self.update_facts(facts, block, view);
-        let (types, began) = (self.types_in(block), self.statement_time(block));
+        let facts = kept.get_or_insert_with(|| Arc::new(self.initial_session_facts(view)));
+        self.update_session_facts(facts, block, view);
+        let (types, began) = (self.type_context_for(block), self.statement_time(block));
         let mut env = Env::new(params, types, began, facts.clone(), self.settings.clone());
         env.is_alone = block.alone;
         Ok(env)
@@ -137,19 +141,23 @@ impl Session {
         Ok((block, block.view.as_ref().ok_or_else(|| Error::internal("the transaction has no catalog"))?))
     }
 
-    fn types_in(&self, block: &TransactionBlock) -> TypeContext {
+    fn type_context_for(&self, block: &TransactionBlock) -> TypeContext {
         let derived = self.settings.derived();
         TypeContext { zone: derived.zone.clone(), now: block.now, style: derived.style, names: None }
     }
 
     fn statement_time(&self, block: &TransactionBlock) -> i64 {
-        if block.alone && block.statements == 0 { block.now } else { wall_to_pg(self.gateway.runtime.wall()) }
+        if block.alone && block.statements == 0 {
+            block.now
+        } else {
+            wall_to_pg(self.gateway.runtime.wall_clock_micros())
+        }
     }
 
     /// Brings the facts of an earlier statement up to date. They are copied if a portal or a cursor still has them.
-    fn update_facts(&self, shared: &mut Arc<SessionFacts>, block: &TransactionBlock, view: &Arc<CatalogView>) {
+    fn update_session_facts(&self, shared: &mut Arc<SessionInfo>, block: &TransactionBlock, view: &Arc<CatalogView>) {
         // Every field is named, so that a new one has to say whether it changes.
-        let SessionFacts {
+        let SessionInfo {
             actor,
             login,
             session,
@@ -176,23 +184,23 @@ impl Session {
             started: _,
             upcalls: _,
         } = Arc::make_mut(shared);
-        follow(actor, &self.identity.actor);
-        follow(session_user, &self.identity.session_user);
-        follow(database, &self.database);
-        follow(search_path, &self.path);
-        follow(catalog, view);
-        follow(rights, self.rights_view().unwrap_or(view));
-        follow(job, &self.job);
-        follow(session_sequences, &self.sequences);
-        follow(deferred, &self.deferred);
+        repoint_arc(actor, &self.identity.actor);
+        repoint_arc(session_user, &self.identity.session_user);
+        repoint_arc(database, &self.database);
+        repoint_arc(search_path, &self.path);
+        repoint_arc(catalog, view);
+        repoint_arc(rights, self.rights_view().unwrap_or(view));
+        repoint_arc(job, &self.job);
+        repoint_arc(session_sequences, &self.sequences);
+        repoint_arc(deferred, &self.deferred);
         lists.clone_from(&self.lists);
         (*login, *session, *database_id) = (self.identity.login, self.identity.session_role(), self.database_id);
         *deferrable = block.deferrable;
         (*read_only, *isolation, *is_as_of) = (block.read_only, block.level().name(), block.as_of.is_some());
     }
 
-    fn first_facts(&self, view: &Arc<CatalogView>) -> SessionFacts {
-        SessionFacts {
+    fn initial_session_facts(&self, view: &Arc<CatalogView>) -> SessionInfo {
+        SessionInfo {
             actor: self.identity.actor.clone(),
             login: self.identity.login,
             session: self.identity.session_role(),

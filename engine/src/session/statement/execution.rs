@@ -10,23 +10,23 @@
 use super::prepared::{CachedPlan, Prepared};
 use crate::error::{Error, SqlState};
 use crate::session::admin::explain::PendingExplain;
-use crate::session::cancel::unless_stopped;
+use crate::session::cancel::run_with_cancel_and_timeout;
 use crate::session::copy::out::CopyOut;
 use crate::session::transaction::retry_hint::with_retry_hint;
 use crate::session::{ColumnDesc, CommandTag, CopyFormat, CopyIn, DeclaredTypes, Fetch, Row, Session};
 use crate::sql::types::Value;
 use futures::future::{BoxFuture, Either, Ready, ready};
 use quorate_exec::{MemoryCharge, PlanRun, RunOutcome, UndecodedRows};
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_planner::parser::StatementKind;
 use quorate_planner::plan::{Plan, PlanBody};
-use quorate_txn::transaction::PART_BYTES;
+use quorate_txn::transaction::MAX_READ_BATCH_BYTES;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// Rows that are pulled before the first is shown, so that small results end (and commit) at once. Wide rows end
-/// earlier, at [`PART_BYTES`] beyond the first batch.
-const FIRST_ROWS: usize = 256;
+/// earlier, at [`MAX_READ_BATCH_BYTES`] beyond the first batch.
+const INITIAL_PREFETCH_ROWS: usize = 256;
 
 /// A statement that has run as far as it can without waiting: its result, or the future of the rest.
 pub(crate) type StartedStatement<'s> = Either<Ready<Result<Execution, Error>>, BoxFuture<'s, Result<Execution, Error>>>;
@@ -83,18 +83,18 @@ impl Execution {
     }
 
     /// Attaches the charge for the memory that its rows take.
-    pub(in crate::session) fn charged_to(self, memory: MemoryCharge) -> Execution {
+    pub(in crate::session) fn with_memory_charge(self, memory: MemoryCharge) -> Execution {
         Execution { memory: Some(Box::new(memory)), ..self }
     }
 
     /// A query that is still running in the open transaction.
-    pub(in crate::session) fn of_stream(columns: Option<Arc<[ColumnDesc]>>, stream: u64) -> Execution {
+    pub(in crate::session) fn from_stream(columns: Option<Arc<[ColumnDesc]>>, stream: u64) -> Execution {
         let execution = Execution::with_rows(CommandTag::counted("SELECT", 0), columns, Vec::new());
         Execution { stream: Some(stream), mode: ExecuteMode::Pipelined, ..execution }
     }
 
     /// The number of rows that are computed and not fetched.
-    pub(super) fn ready_rows(&self) -> usize {
+    pub(super) fn ready_row_count(&self) -> usize {
         self.ready.len()
     }
 
@@ -165,7 +165,7 @@ impl Session {
         Box::pin(async move {
             // A loop of statements that never wait must let the runtime's other tasks run.
             tokio::task::coop::consume_budget().await;
-            self.execute_begun(prepared, &params, mode).await
+            self.execute_within_deadline(prepared, &params, mode).await
         })
     }
 
@@ -178,11 +178,11 @@ impl Session {
         mode: ExecuteMode,
     ) -> StartedStatement<'s> {
         self.begin_statement();
-        self.execute_begun(prepared, params, mode)
+        self.execute_within_deadline(prepared, params, mode)
     }
 
     /// Like `start_statement`, for a statement whose deadline is already running.
-    pub(super) fn execute_begun<'s>(
+    pub(super) fn execute_within_deadline<'s>(
         &'s mut self,
         prepared: &'s Arc<Prepared>,
         params: &'s [Value],
@@ -195,43 +195,47 @@ impl Session {
                 return Either::Left(ready(Err(error)));
             }
         };
-        if self.imports(prepared) {
-            Either::Right(boxed(move || self.execute_imported(prepared, params, mode)))
-        } else if prepared.is_planned() {
+        if self.needs_param_import(prepared) {
+            Either::Right(box_in_place(move || self.execute_with_imported_params(prepared, params, mode)))
+        } else if prepared.needs_plan() {
             self.execute_planned(prepared, params, mode)
         } else {
-            Either::Right(boxed(move || self.execute_session(prepared, mode)))
+            Either::Right(box_in_place(move || self.execute_session_command(prepared, mode)))
         }
     }
 
-    async fn execute_session(&mut self, prepared: &Arc<Prepared>, mode: ExecuteMode) -> Result<Execution, Error> {
-        self.begin_measure(prepared);
-        let has_read_committed = self.has_read_committed();
-        let result = match self.refuse_in_failed(&prepared.statement.kind) {
-            Ok(()) => self.command(&prepared.statement, &prepared.sql, mode).await,
+    async fn execute_session_command(
+        &mut self,
+        prepared: &Arc<Prepared>,
+        mode: ExecuteMode,
+    ) -> Result<Execution, Error> {
+        self.begin_measurement(prepared);
+        let has_read_committed = self.is_already_read_committed();
+        let result = match self.refuse_in_failed_transaction(&prepared.statement.kind) {
+            Ok(()) => self.run_session_command(&prepared.statement, &prepared.sql, mode).await,
             Err(error) => Err(error),
         };
         if result.is_err() {
             self.fail();
         }
-        self.measured(&result);
+        self.record_statement_result(&result);
         result.map_err(|error| with_retry_hint(error, has_read_committed))
     }
 
     /// In the Failed state only the end of the block is accepted.
-    pub(super) fn refuse_in_failed(&self, kind: &StatementKind) -> Result<(), Error> {
+    pub(super) fn refuse_in_failed_transaction(&self, kind: &StatementKind) -> Result<(), Error> {
         use StatementKind as K;
         let failed = self.block.as_ref().is_some_and(|block| block.failed);
         let ends = matches!(kind, K::Commit { .. } | K::Rollback { .. } | K::RollbackTo(_) | K::PrepareTransaction(_));
         if !failed || ends {
             return Ok(());
         }
-        Err(failed_transaction())
+        Err(failed_transaction_error())
     }
 
     /// Runs a statement until it is over or has first rows, unless it is cancelled or takes too long. `has_declined` says that the plan
     /// has passed its gates, and has been tried as a plain call.
-    pub(super) async fn guarded(
+    pub(super) async fn run_rows_interruptibly(
         &mut self,
         planned: &CachedPlan,
         params: &[Value],
@@ -239,7 +243,7 @@ impl Session {
     ) -> Result<AttemptResult, Error> {
         let (cancel, runtime, mut left) = (self.cancel.clone(), self.gateway.runtime.clone(), self.time_left());
         let work = std::pin::pin!(self.run(planned, params, has_declined));
-        unless_stopped(&cancel, &runtime, &mut left, work).await
+        run_with_cancel_and_timeout(&cancel, &runtime, &mut left, work).await
     }
 
     async fn run(
@@ -249,7 +253,7 @@ impl Session {
         has_declined: bool,
     ) -> Result<AttemptResult, Error> {
         if !has_declined {
-            self.enter_plan(planned).await?;
+            self.wait_until_plan_may_run(planned).await?;
         }
         match &planned.program.plan.body {
             PlanBody::Ddl(_)
@@ -257,7 +261,7 @@ impl Session {
             | PlanBody::ShowRanges { .. }
             | PlanBody::ShowNodes
             | PlanBody::LockTables { .. }
-            | PlanBody::Declare(_) => Box::pin(self.run_special(planned, params)).await,
+            | PlanBody::Declare(_) => Box::pin(self.run_utility_plan(planned, params)).await,
             PlanBody::CopyFrom(_) => {
                 let env = self.env_with_snapshot(params.to_vec())?;
                 Ok(AttemptResult::CopyIn(Box::new(PlanRun::new(planned.program.clone(), env))))
@@ -274,15 +278,15 @@ impl Session {
     ) -> Result<AttemptResult, Error> {
         let mut run = PlanRun::new(planned.program.clone(), self.reused_env(params)?);
         if has_declined {
-            run.skip_point();
+            run.skip_point_query_path();
         }
         if planned.declared.is_none() {
-            run.spare_decoding();
+            run.allow_undecoded_result();
         }
         let mut rows = Vec::new();
         let mut bytes = 0;
-        while rows.len() < FIRST_ROWS && bytes < PART_BYTES {
-            match self.pull(&mut run).await? {
+        while rows.len() < INITIAL_PREFETCH_ROWS && bytes < MAX_READ_BATCH_BYTES {
+            match self.pull_rows(&mut run).await? {
                 RunOutcome::Rows(more) if rows.is_empty() => rows = more,
                 RunOutcome::Rows(more) => {
                     bytes += more.iter().flatten().map(Value::heap_size).sum::<usize>();
@@ -294,18 +298,18 @@ impl Session {
                 return Ok(self.end_run(run, rows));
             }
         }
-        if self.lock_ahead(&mut run, &mut rows).await? {
+        if self.prefetch_locked_rows(&mut run, &mut rows).await? {
             return Ok(self.end_run(run, rows));
         }
         if let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut()) {
-            txn.before_streaming().await?;
+            txn.prepare_for_streaming().await?;
         }
         Ok(AttemptResult::Streaming(Box::new(run), rows))
     }
 
     fn end_run(&mut self, mut run: PlanRun, rows: Vec<Row>) -> AttemptResult {
         let (undecoded, tag) = (run.take_undecoded(), tag_of(&run));
-        self.environment.keep(run.into_env());
+        self.environment.recycle(run.into_env());
         match undecoded {
             Some(rows) => AttemptResult::Undecoded(tag, rows),
             None => AttemptResult::Finished(tag, rows),
@@ -313,7 +317,7 @@ impl Session {
     }
 
     /// Pulls the next rows of a run in the open transaction, and applies the side effects of evaluation.
-    pub(in crate::session) async fn pull(&mut self, run: &mut PlanRun) -> Result<RunOutcome, Error> {
+    pub(in crate::session) async fn pull_rows(&mut self, run: &mut PlanRun) -> Result<RunOutcome, Error> {
         let block = self.block.as_mut().ok_or_else(|| Error::internal("no transaction is open"))?;
         let txn = block.txn.as_mut().ok_or_else(|| Error::internal("no transaction is open"))?;
         let outcome = run.next(txn, &self.gateway.client).await;
@@ -324,7 +328,12 @@ impl Session {
         outcome
     }
 
-    pub(super) fn execution(&mut self, planned: &CachedPlan, attempted: AttemptResult, mode: ExecuteMode) -> Execution {
+    pub(super) fn make_execution(
+        &mut self,
+        planned: &CachedPlan,
+        attempted: AttemptResult,
+        mode: ExecuteMode,
+    ) -> Execution {
         let columns = planned.columns.clone();
         let mut execution = match attempted {
             AttemptResult::Finished(tag, rows) => Execution::with_rows(tag, columns, rows),
@@ -335,7 +344,7 @@ impl Session {
             }
             AttemptResult::Streaming(run, rows) => {
                 let tag = tag_of(&run);
-                let stream = Some(self.keep_stream(run, self.time_left()));
+                let stream = Some(self.register_stream(run, self.time_left()));
                 Execution { stream, mode, ..Execution::with_rows(tag, columns, rows) }
             }
             AttemptResult::CopyIn(run) => {
@@ -359,10 +368,12 @@ impl Session {
         if let Some(stream) = execution.stream {
             execution.memory = None;
             while execution.ready.len() < wanted && execution.stream.is_some() {
-                self.fetch_more(execution).await.inspect_err(|error| self.end_stream(stream, Err(error)))?;
+                self.fetch_more(execution)
+                    .await
+                    .inspect_err(|error| self.end_stream_measurement(stream, Err(error)))?;
             }
             if execution.stream.is_none() || max_rows > 0 {
-                self.end_stream(stream, Ok(execution.tag.rows.unwrap_or(0)));
+                self.end_stream_measurement(stream, Ok(execution.tag.rows.unwrap_or(0)));
             }
         }
         self.fetch_ready(execution, max_rows)
@@ -378,13 +389,13 @@ impl Session {
         } else {
             execution.ready.drain(..max_rows).collect()
         };
-        self.export(&execution.declared, &mut rows)?;
+        self.export_named_type_values(&execution.declared, &mut rows)?;
         Ok(Fetch { rows, done: execution.ready.is_empty() && execution.stream.is_none() })
     }
 
     /// Takes back fetched rows, so that the next result of one row allocates nothing.
     pub(crate) fn recycle_rows(&mut self, mut rows: Vec<Row>) {
-        if (1..=FIRST_ROWS).contains(&rows.capacity()) {
+        if (1..=INITIAL_PREFETCH_ROWS).contains(&rows.capacity()) {
             rows.truncate(1);
             rows.iter_mut().for_each(Vec::clear);
             self.spare_rows = rows;
@@ -420,13 +431,13 @@ impl Session {
                 if execution.mode == ExecuteMode::Autocommit {
                     return self.commit_block().await;
                 }
-                self.state.keeper.settle().await;
+                self.state.keeper.release_unneeded_locks().await;
                 Ok(())
             }
             Err(error) => {
                 execution.stream = None;
-                let error = self.as_told(error).await;
-                self.statement_failed(self.mark(), &error).await;
+                let error = self.client_facing_error(error).await;
+                self.handle_statement_failure(self.write_mark(), &error).await;
                 Err(error)
             }
         }
@@ -436,7 +447,7 @@ impl Session {
     pub async fn close(&mut self, execution: Execution) -> Result<(), Error> {
         match execution.stream {
             Some(number) => {
-                self.end_stream(number, Ok(execution.tag.rows.unwrap_or(0)));
+                self.end_stream_measurement(number, Ok(execution.tag.rows.unwrap_or(0)));
                 self.close_stream(number, execution.mode).await
             }
             None => Ok(()),
@@ -451,18 +462,18 @@ impl Session {
 }
 
 /// The error for every statement in a failed block, except its end.
-pub(crate) fn failed_transaction() -> Error {
+pub(crate) fn failed_transaction_error() -> Error {
     let text = "current transaction is aborted, commands ignored until end of transaction block";
     Error::new(SqlState::IN_FAILED_SQL_TRANSACTION, text)
 }
 
 /// The tag of a run, counting its rows so far.
 fn tag_of(run: &PlanRun) -> CommandTag {
-    counted_tag(&run.program().plan, run.count())
+    tag_with_row_count(&run.program().plan, run.row_count())
 }
 
 /// The tag of a plan that has returned or changed `count` rows.
-pub(super) fn counted_tag(plan: &Plan, count: u64) -> CommandTag {
+pub(super) fn tag_with_row_count(plan: &Plan, count: u64) -> CommandTag {
     match &plan.body {
         PlanBody::Query(_) if matches!(plan.tag, "CALL" | "DO") => CommandTag::new(plan.tag),
         PlanBody::Query(_) => CommandTag::counted("SELECT", count),

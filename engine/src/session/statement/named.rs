@@ -3,12 +3,12 @@
 use super::prepared::CachedPlan;
 use crate::error::{Error, SqlState};
 use crate::session::{Prepared, Session};
-use quorate_exec::{ListedStatement, SessionLists, wall_to_pg};
+use quorate_exec::{CursorAndStatementLists, ListedStatement, wall_to_pg};
 use quorate_types::budget::CHARGE_UNIT_BYTES;
 use std::sync::Arc;
 
 /// The number of small statements per session whose memory is not charged.
-const FREE_STATEMENTS: usize = 1_000;
+const MAX_UNCHARGED_STATEMENTS: usize = 1_000;
 
 /// A statement that has a name.
 pub(in crate::session) struct NamedStatement {
@@ -24,15 +24,21 @@ impl Session {
     /// # Errors
     /// 42P05 if the name is taken.
     pub fn keep_statement(&mut self, name: &str, prepared: Arc<Prepared>) -> Result<(), Error> {
-        self.name_statement(name, prepared, false)
+        self.add_named_statement(name, prepared, false)
     }
 
-    pub(super) fn name_statement(&mut self, name: &str, prepared: Arc<Prepared>, from_sql: bool) -> Result<(), Error> {
-        self.refuse_taken_name(name)?;
-        let created = wall_to_pg(self.gateway.runtime.wall());
+    pub(super) fn add_named_statement(
+        &mut self,
+        name: &str,
+        prepared: Arc<Prepared>,
+        from_sql: bool,
+    ) -> Result<(), Error> {
+        self.refuse_duplicate_name(name)?;
+        let created = wall_to_pg(self.gateway.runtime.wall_clock_micros());
         // Drivers keep some hundred small statements, which sessions share.
-        let is_counted = |bytes: &usize| *bytes >= CHARGE_UNIT_BYTES || self.prepared.len() >= FREE_STATEMENTS;
-        let uncharged = prepared.footprints().into_iter().filter(|part| !part.is_charged()).map(|part| part.bytes());
+        let is_counted = |bytes: &usize| *bytes >= CHARGE_UNIT_BYTES || self.prepared.len() >= MAX_UNCHARGED_STATEMENTS;
+        let uncharged =
+            prepared.memory_footprints().into_iter().filter(|part| !part.is_charged()).map(|part| part.bytes());
         let bytes = Some(uncharged.sum::<usize>() + size_of::<Prepared>()).filter(is_counted);
         let mut memory = self.memory.reserve("prepared statements");
         memory.grow(name.len() + bytes.unwrap_or(0))?;
@@ -40,7 +46,7 @@ impl Session {
         Ok(())
     }
 
-    pub(super) fn refuse_taken_name(&self, name: &str) -> Result<(), Error> {
+    pub(super) fn refuse_duplicate_name(&self, name: &str) -> Result<(), Error> {
         if self.prepared.contains_key(name) {
             let message = format!("prepared statement \"{name}\" already exists");
             return Err(Error::new(SqlState::DUPLICATE_PREPARED_STATEMENT, message));
@@ -59,8 +65,8 @@ impl Session {
     }
 
     /// The cursors and statements that a plan may look at: in their views, or by WHERE CURRENT OF.
-    pub(super) fn lists_for(&self, planned: &CachedPlan) -> Option<Arc<SessionLists>> {
-        if !planned.reads_lists && (self.cursors.is_empty() || planned.program.plan.writes().is_none()) {
+    pub(super) fn session_lists_for(&self, planned: &CachedPlan) -> Option<Arc<CursorAndStatementLists>> {
+        if !planned.reads_lists && (self.cursors.is_empty() || planned.program.plan.write_command_name().is_none()) {
             return None;
         }
         let listed = |(name, named): (&String, &NamedStatement)| ListedStatement {
@@ -71,7 +77,7 @@ impl Session {
             from_sql: named.from_sql,
         };
         let statements = if planned.reads_lists { self.prepared.iter().map(listed).collect() } else { Vec::new() };
-        let cursors = self.cursors.iter().map(|(name, cursor)| cursor.listed(name)).collect();
-        Some(Arc::new(SessionLists { cursors, statements }))
+        let cursors = self.cursors.iter().map(|(name, cursor)| cursor.to_listed_cursor(name)).collect();
+        Some(Arc::new(CursorAndStatementLists { cursors, statements }))
     }
 }

@@ -11,14 +11,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-const MAX_STATEMENTS: usize = 1_024;
+const MAX_CACHED_STATEMENTS: usize = 1_024;
 /// The default limit of bytes, and the greatest.
-const MAX_BYTES: usize = 64 << 20;
-const MAX_STATEMENT_BYTES: usize = MAX_BYTES / 2;
+const MAX_CACHE_BYTES: usize = 64 << 20;
+const MAX_STATEMENT_BYTES: usize = MAX_CACHE_BYTES / 2;
 
 /// Notes that a statement gets one more plan. If it is cached, its first plans stand in for this one in the count of
 /// bytes.
-pub(super) fn note_plan(prepared: &Prepared, plan: &MemoryFootprint) {
+pub(super) fn account_for_new_plan(prepared: &Prepared, plan: &MemoryFootprint) {
     if prepared.is_shared.load(Ordering::Relaxed) && plan.bytes() <= MAX_STATEMENT_BYTES {
         plan.release();
     }
@@ -26,11 +26,11 @@ pub(super) fn note_plan(prepared: &Prepared, plan: &MemoryFootprint) {
 
 /// Prepared statements by key. The lock is held for one look-up, inside no other.
 pub(crate) struct PlanCache {
-    entries: Mutex<Entries>,
+    entries: Mutex<PlanCacheEntries>,
     analysed: AtomicUsize,
 }
 
-struct Entries {
+struct PlanCacheEntries {
     /// The statements by key, each with its bytes.
     by_key: LruCache<String, (Arc<Prepared>, usize), ahash::RandomState>,
     bytes: usize,
@@ -40,13 +40,16 @@ struct Entries {
 impl Default for PlanCache {
     fn default() -> PlanCache {
         let by_key = LruCache::unbounded_with_hasher(ahash::RandomState::with_seeds(1, 2, 3, 4));
-        PlanCache { entries: Mutex::new(Entries { by_key, bytes: 0, limit: MAX_BYTES }), analysed: AtomicUsize::new(0) }
+        PlanCache {
+            entries: Mutex::new(PlanCacheEntries { by_key, bytes: 0, limit: MAX_CACHE_BYTES }),
+            analysed: AtomicUsize::new(0),
+        }
     }
 }
 
 impl PlanCache {
     /// The [number](Prepared::number) of a new statement.
-    pub(super) fn next_number(&self) -> usize {
+    pub(super) fn next_statement_number(&self) -> usize {
         self.analysed.fetch_add(1, Ordering::Relaxed)
     }
 
@@ -55,7 +58,7 @@ impl PlanCache {
     }
 
     pub(in crate::session) fn put(&self, key: String, prepared: Arc<Prepared>) {
-        let parts = prepared.footprints();
+        let parts = prepared.memory_footprints();
         let bytes: usize = parts.iter().map(MemoryFootprint::bytes).sum();
         if bytes > self.entries.lock().limit / 2 {
             return;
@@ -65,7 +68,7 @@ impl PlanCache {
         let mut entries = self.entries.lock();
         let replaced = entries.by_key.put(key, (prepared, bytes));
         entries.bytes = entries.bytes + bytes - replaced.map_or(0, |(_, bytes)| bytes);
-        while (entries.by_key.len() > MAX_STATEMENTS || entries.bytes > entries.limit)
+        while (entries.by_key.len() > MAX_CACHED_STATEMENTS || entries.bytes > entries.limit)
             && let Some((_, (_, bytes))) = entries.by_key.pop_lru()
         {
             entries.bytes -= bytes;
@@ -73,8 +76,8 @@ impl PlanCache {
     }
 
     /// Sets the limit of bytes for later statements.
-    pub(crate) fn limit(&self, bytes: u64) {
-        self.entries.lock().limit = usize::try_from(bytes).unwrap_or(MAX_BYTES).min(MAX_BYTES);
+    pub(crate) fn set_byte_limit(&self, bytes: u64) {
+        self.entries.lock().limit = usize::try_from(bytes).unwrap_or(MAX_CACHE_BYTES).min(MAX_CACHE_BYTES);
     }
 
     pub(crate) fn bytes(&self) -> u64 {
@@ -84,7 +87,7 @@ impl PlanCache {
     /// Forgets the statements that no longer fit the catalog. Each keeps the version that it was analysed with alive.
     pub(crate) fn drop_outdated(&self, newest: &CatalogView) {
         let all = Vec::from_iter(self.entries.lock().by_key.iter().map(|(_, (prepared, _))| prepared.clone()));
-        let outdated = all.iter().filter(|prepared| !prepared.is_analysed_as_in(newest));
+        let outdated = all.iter().filter(|prepared| !prepared.has_same_analysis_in(newest));
         let outdated = BTreeSet::from_iter(outdated.map(Arc::as_ptr));
         if outdated.is_empty() {
             return;

@@ -8,32 +8,32 @@
 //! The cache belongs to the node: a plan holds no values, and what it depends on besides the catalog (database, search
 //! path, types of parameters) is part of its key.
 //!
-//! Invariant: a plan runs only with a catalog in which its [`CatalogBasis`] holds; after uncommitted DDL, statements are
+//! Invariant: a plan runs only with a catalog in which its [`CatalogReadSet`] holds; after uncommitted DDL, statements are
 //! planned afresh.
 
 use super::analysis::{ParsedStatement, StatementAnalysis};
-use super::declared::{DeclaredTypes, declared};
+use super::declared::{DeclaredTypes, declared_types_of};
 use super::plans::ParameterValues;
 use crate::error::{Error, SqlState};
 use crate::session::{ColumnDesc, Session, TransactionStatus};
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
-use quorate_exec::catalog::{closed_table, gates, relied_spans};
-use quorate_exec::{Program, SessionLists};
+use quorate_exec::catalog::{catalog_dependencies, closed_table, table_gates_of_plan};
+use quorate_exec::{CursorAndStatementLists, Program};
 use quorate_planner::binder::BindContext;
-use quorate_planner::catalog::{CatalogBasis, CatalogView, SearchPath, TableId};
+use quorate_planner::catalog::{CatalogReadSet, CatalogView, SearchPath, TableId};
 use quorate_planner::parser::{Fingerprint, Statement, StatementKind};
 use quorate_planner::plan::{OutputColumn, PartitionPlans, Plan};
 use quorate_planner::{compile, optimizer};
-use quorate_txn::{Gate, Isolation};
+use quorate_txn::{Isolation, ObjectLockGate};
 use quorate_types::{Type, Value, stable};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 
 /// Longer texts are planned again each time.
-const MAX_KEY: usize = 16 << 10;
-const NO_VERSION: u64 = u64::MAX;
+const MAX_CACHE_KEY_BYTES: usize = 16 << 10;
+const NO_CATALOG_VERSION: u64 = u64::MAX;
 
 /// A parsed and analysed statement.
 #[derive(quorate_derive::SendSync)]
@@ -63,7 +63,7 @@ pub struct Prepared {
     /// The parameters stand for literals of a text.
     pub(in crate::session) literals: bool,
     /// The catalog that types and columns come from, and their basis in it if it was committed.
-    analysed: (Weak<CatalogView>, Option<Arc<CatalogBasis>>),
+    analysed: (Weak<CatalogView>, Option<Arc<CatalogReadSet>>),
     /// The statement's plans, the newest last.
     pub(in crate::session) plans: Mutex<Vec<Arc<CachedPlan>>>,
     /// For an EXPLAIN: the statement whose plans it shows.
@@ -72,7 +72,7 @@ pub struct Prepared {
 
 /// A plan with the conditions that it was made for.
 pub(in crate::session) struct CachedPlan {
-    pub basis: Arc<CatalogBasis>,
+    pub basis: Arc<CatalogReadSet>,
     pub path: Arc<SearchPath>,
     pub options: optimizer::OptimizerOptions,
     /// The class of the parameters that it was made for; `None` if it was made without them.
@@ -85,7 +85,7 @@ pub(in crate::session) struct CachedPlan {
     /// The parts of the catalog that the plan depends on.
     pub relied: Arc<[quorate_txn::CatalogDependency]>,
     /// The gates of its tables, which LOCK TABLE may close.
-    pub gates: Arc<[Gate]>,
+    pub gates: Arc<[ObjectLockGate]>,
     /// Whether it reads `pg_cursors` or `pg_prepared_statements`.
     pub reads_lists: bool,
     /// A closed table that the plan writes to.
@@ -106,7 +106,11 @@ impl std::fmt::Debug for Prepared {
 
 impl Prepared {
     /// A statement of the session itself, which has no plan.
-    pub(super) fn of_session(sql: Arc<str>, statement: Statement, columns: Option<Arc<[ColumnDesc]>>) -> Prepared {
+    pub(super) fn for_session_command(
+        sql: Arc<str>,
+        statement: Statement,
+        columns: Option<Arc<[ColumnDesc]>>,
+    ) -> Prepared {
         Prepared {
             sql,
             param_types: Vec::new(),
@@ -117,7 +121,7 @@ impl Prepared {
             shape: Default::default(),
             is_shared: Default::default(),
             confirmed: Default::default(),
-            analysed_in: AtomicU64::new(NO_VERSION),
+            analysed_in: AtomicU64::new(NO_CATALOG_VERSION),
             number: 0,
             given: Vec::new(),
             literals: false,
@@ -128,30 +132,35 @@ impl Prepared {
     }
 
     /// The EXPLAIN `statement` of the text `sql`, which shows the plans of `subject` and takes its parameters.
-    pub(super) fn explaining(subject: Arc<Prepared>, sql: Arc<str>, statement: Statement) -> Prepared {
+    pub(super) fn for_explain(subject: Arc<Prepared>, sql: Arc<str>, statement: Statement) -> Prepared {
         let (param_types, parameters) = (subject.param_types.clone(), subject.parameters.clone());
-        Prepared { param_types, parameters, explains: Some(subject), ..Prepared::of_session(sql, statement, None) }
+        Prepared {
+            param_types,
+            parameters,
+            explains: Some(subject),
+            ..Prepared::for_session_command(sql, statement, None)
+        }
     }
 
     /// The memory of its syntax tree and of its plans so far.
-    pub(super) fn footprints(&self) -> Vec<quorate_types::meter::MemoryFootprint> {
+    pub(super) fn memory_footprints(&self) -> Vec<quorate_types::meter::MemoryFootprint> {
         let plans = self.plans.lock();
         plans.iter().map(|planned| &planned.program.footprint).chain([&self.statement.footprint]).cloned().collect()
     }
 
     /// Whether it would get the same types and columns in this committed version of the catalog.
-    pub(super) fn is_analysed_as_in(&self, view: &CatalogView) -> bool {
-        self.analysed.1.as_ref().is_some_and(|basis| basis.holds_in(view))
+    pub(super) fn has_same_analysis_in(&self, view: &CatalogView) -> bool {
+        self.analysed.1.as_ref().is_some_and(|basis| basis.is_valid_in(view))
     }
 
     /// Whether a plan is made for it.
-    pub(super) fn is_planned(&self) -> bool {
-        is_planned(&self.statement.kind)
+    pub(super) fn needs_plan(&self) -> bool {
+        needs_plan(&self.statement.kind)
     }
 }
 
 /// Whether the binder knows the statement; all others are the session's.
-pub(super) fn is_planned(kind: &StatementKind) -> bool {
+pub(super) fn needs_plan(kind: &StatementKind) -> bool {
     matches!(
         kind,
         StatementKind::Sql(_)
@@ -169,7 +178,7 @@ pub(super) fn is_planned(kind: &StatementKind) -> bool {
 }
 
 /// Columns of a result as clients see them.
-pub(crate) fn describe(columns: &[OutputColumn]) -> Arc<[ColumnDesc]> {
+pub(crate) fn describe_columns(columns: &[OutputColumn]) -> Arc<[ColumnDesc]> {
     let describe = |column: &OutputColumn| ColumnDesc {
         name: column.name.as_str().into(),
         ty: column.ty.outward(),
@@ -185,11 +194,11 @@ impl Session {
         sql: &'s str,
         param_types: &'s [Option<stable::Type>],
     ) -> BoxFuture<'s, Result<Arc<Prepared>, Error>> {
-        self.prepare_declared(sql, param_types.iter().map(|ty| ty.as_ref().map(Type::from)).collect())
+        self.prepare_with_declared_types(sql, param_types.iter().map(|ty| ty.as_ref().map(Type::from)).collect())
     }
 
     /// As [`Session::prepare`], with types as the engine knows them.
-    pub(crate) fn prepare_declared<'s>(
+    pub(crate) fn prepare_with_declared_types<'s>(
         &'s mut self,
         sql: &'s str,
         param_types: Vec<Option<Type>>,
@@ -221,38 +230,38 @@ impl Session {
     ) -> Result<Arc<Prepared>, Error> {
         let key = self.cache_key('p', sql, param_types);
         if let Some(key) = &key
-            && !self.has_overlay()
+            && !self.has_catalog_overlay()
             && let Some(known) = self.gateway.plans.get(key)
-            && self.is_fresh(&known)
-            && !self.awaits_catalog()
+            && self.result_types_match_catalog(&known)
+            && !self.has_unread_catalog_change()
         {
-            self.refuse_in_failed(&known.statement.kind)?;
+            self.refuse_in_failed_transaction(&known.statement.kind)?;
             return Ok(known);
         }
-        let text = self.cut_names_aloud(sql);
+        let text = self.truncate_names_with_notices(sql);
         // Each preparation of a text with long names has its notices.
         let key = key.filter(|_| matches!(text, std::borrow::Cow::Borrowed(_)));
-        let result = self.prepare_anew(&text, param_types).await;
+        let result = self.prepare_uncached(&text, param_types).await;
         if let Err(error) = &result
             && !(self.block.as_ref().is_some_and(|block| block.explicit) && is_harmless(error))
         {
-            self.statement_failed(self.mark(), error).await;
+            self.handle_statement_failure(self.write_mark(), error).await;
         }
         let prepared = result?;
         if let Some(key) = key
-            && prepared.is_planned()
+            && prepared.needs_plan()
             && prepared.statement.as_of.is_none()
         {
-            self.share(key, &prepared);
+            self.share_in_plan_cache(key, &prepared);
         }
         Ok(prepared)
     }
 
-    async fn prepare_anew(&mut self, sql: &str, param_types: &[Option<Type>]) -> Result<Arc<Prepared>, Error> {
+    async fn prepare_uncached(&mut self, sql: &str, param_types: &[Option<Type>]) -> Result<Arc<Prepared>, Error> {
         let mut statements = self.parse(sql)?;
         let statement = match (statements.pop(), statements.is_empty()) {
             (Some(statement), true) => statement,
-            (None, _) => Statement::nothing(),
+            (None, _) => Statement::empty(),
             (Some(_), false) => {
                 return Err(Error::new(
                     SqlState::SYNTAX_ERROR,
@@ -260,23 +269,24 @@ impl Session {
                 ));
             }
         };
-        self.refuse_in_failed(&statement.kind)?;
-        if !is_planned(&statement.kind) {
-            return Ok(self.described(sql.into(), statement));
+        self.refuse_in_failed_transaction(&statement.kind)?;
+        if !needs_plan(&statement.kind) {
+            return Ok(self.describe_session_command(sql.into(), statement));
         }
         self.analyse(sql.into(), statement, param_types.to_vec(), false).await
     }
 
     /// A statement of the session with the columns that it would return now.
-    fn described(&self, sql: Arc<str>, statement: Statement) -> Arc<Prepared> {
-        let (columns, declared) = (self.session_columns(&statement.kind), self.session_declared(&statement.kind));
-        Arc::new(Prepared { declared, ..Prepared::of_session(sql, statement, columns) })
+    fn describe_session_command(&self, sql: Arc<str>, statement: Statement) -> Arc<Prepared> {
+        let (columns, declared) =
+            (self.session_command_columns(&statement.kind), self.session_command_types(&statement.kind));
+        Arc::new(Prepared { declared, ..Prepared::for_session_command(sql, statement, columns) })
     }
 
     /// Describes an EXECUTE or FETCH again, since its name may refer to another statement or cursor by now.
-    pub(crate) fn described_again(&self, prepared: &Prepared) -> Option<Arc<Prepared>> {
+    pub(crate) fn redescribe_session_command(&self, prepared: &Prepared) -> Option<Arc<Prepared>> {
         matches!(prepared.statement.kind, StatementKind::Execute { .. } | StatementKind::Fetch { .. })
-            .then(|| self.described(prepared.sql.clone(), prepared.statement.clone()))
+            .then(|| self.describe_session_command(prepared.sql.clone(), prepared.statement.clone()))
     }
 
     pub(super) fn new_prepared(
@@ -286,57 +296,68 @@ impl Session {
     ) -> Result<Arc<Prepared>, Error> {
         let ParsedStatement { sql, statement, given, literals } = text;
         let parameters = plan.parameters.clone();
-        let planned = self.planned(plan, basis)?;
+        let planned = self.make_cached_plan(plan, basis)?;
         Ok(Arc::new(Prepared {
             param_types: parameters.iter().map(Type::outward).collect(),
             parameters,
             declared: planned.declared.clone(),
             columns: planned.columns.clone(),
-            analysed: (self.view_seen(), (!self.has_overlay()).then(|| planned.basis.clone())),
-            plans: Mutex::new((!self.has_overlay()).then(|| Arc::new(planned)).into_iter().collect()),
+            analysed: (self.weak_transaction_catalog(), (!self.has_catalog_overlay()).then(|| planned.basis.clone())),
+            plans: Mutex::new((!self.has_catalog_overlay()).then(|| Arc::new(planned)).into_iter().collect()),
             explains: None,
             sql,
             statement,
             shape: Default::default(),
             is_shared: Default::default(),
             confirmed: Default::default(),
-            analysed_in: AtomicU64::new(NO_VERSION),
-            number: self.gateway.plans.next_number(),
+            analysed_in: AtomicU64::new(NO_CATALOG_VERSION),
+            number: self.gateway.plans.next_statement_number(),
             given,
             literals,
         }))
     }
 
     /// Plans a statement, unless that is cancelled or takes too long.
-    pub(super) fn plan(
+    pub(super) fn plan_statement(
         &self,
         statement: &Statement,
         context: BindContext<'_>,
         values: ParameterValues<'_>,
-    ) -> Result<(Plan, Arc<CatalogBasis>), Error> {
-        let knowledge = self.evaluator(values.typical())?.into_knowledge();
-        let (plan, basis) = CatalogBasis::of(context.catalog, |catalog| {
-            self.watched(|| {
+    ) -> Result<(Plan, Arc<CatalogReadSet>), Error> {
+        let knowledge = self.estimate_evaluator(values.typical_values())?.into_estimate_inputs();
+        let (plan, basis) = CatalogReadSet::of(context.catalog, |catalog| {
+            self.run_interruptible(|| {
                 let context = BindContext { catalog, ..context };
-                compile::plan_with(statement, context, self.planning(), values.exact(), &knowledge)
+                compile::plan_with_statistics(
+                    statement,
+                    context,
+                    self.optimizer_options(),
+                    values.exact_values(),
+                    &knowledge,
+                )
             })
         });
         let plan = plan?;
-        self.gateway.statistics.note_plan(&plan.choices, self.settings.derived().refreshes_statistics);
+        self.gateway.statistics.record_planned_tables(&plan.choices, self.settings.derived().refreshes_statistics);
         Ok((plan, basis))
     }
 
-    pub(in crate::session) fn planned(&self, plan: Plan, basis: Arc<CatalogBasis>) -> Result<CachedPlan, Error> {
-        self.watched(|| plan.room.provide(|| self.compiled(plan, basis)))
+    pub(in crate::session) fn make_cached_plan(
+        &self,
+        plan: Plan,
+        basis: Arc<CatalogReadSet>,
+    ) -> Result<CachedPlan, Error> {
+        self.run_interruptible(|| plan.room.provide(|| self.compile_cached_plan(plan, basis)))
     }
 
-    fn compiled(&self, plan: Plan, basis: Arc<CatalogBasis>) -> Result<CachedPlan, Error> {
+    fn compile_cached_plan(&self, plan: Plan, basis: Arc<CatalogReadSet>) -> Result<CachedPlan, Error> {
         let (columns, relied, closed) =
-            (plan.columns.as_deref().map(describe), relied_spans(&plan), closed_table(&plan.body));
-        let declared = declared(plan.columns.as_deref());
+            (plan.columns.as_deref().map(describe_columns), catalog_dependencies(&plan), closed_table(&plan.body));
+        let declared = declared_types_of(plan.columns.as_deref());
         let program = Arc::new(Program::new(Arc::new(plan))?);
-        let (path, options) = (self.path.clone(), self.planning());
-        let (gates, reads_lists) = (gates(&program.plan), SessionLists::are_read_by(&program.plan));
+        let (path, options) = (self.path.clone(), self.optimizer_options());
+        let (gates, reads_lists) =
+            (table_gates_of_plan(&program.plan), CursorAndStatementLists::are_read_by(&program.plan));
         Ok(CachedPlan {
             class: None,
             narrowing: PartitionPlans::of(&program.plan),
@@ -353,8 +374,8 @@ impl Session {
         })
     }
 
-    pub(super) fn plan_again(&self, prepared: &Prepared, values: ParameterValues<'_>) -> Result<CachedPlan, Error> {
-        let view = self.view()?;
+    pub(super) fn replan(&self, prepared: &Prepared, values: ParameterValues<'_>) -> Result<CachedPlan, Error> {
+        let view = self.catalog_view()?;
         let given: Vec<Option<Type>> = if prepared.literals {
             prepared.given.clone()
         } else {
@@ -368,13 +389,13 @@ impl Session {
             literals: prepared.literals,
             actor: Some(&self.identity.actor),
         };
-        let (plan, basis) = self.plan(&prepared.statement, context, values)?;
+        let (plan, basis) = self.plan_statement(&prepared.statement, context, values)?;
         if plan.parameters != *self.parameter_types(prepared) {
-            return Err(replanned());
+            return Err(result_type_changed_error());
         }
-        let planned = self.planned(plan, basis)?;
+        let planned = self.make_cached_plan(plan, basis)?;
         if !prepared.literals && !same_columns(planned.columns.as_deref(), prepared.columns.as_deref()) {
-            return Err(replanned());
+            return Err(result_type_changed_error());
         }
         Ok(planned)
     }
@@ -383,28 +404,28 @@ impl Session {
     /// described.
     #[crate::boxed]
     pub async fn revalidate(&mut self, prepared: &Prepared) -> Result<(), Error> {
-        if !self.is_outdated(prepared) {
+        if !self.needs_revalidation(prepared) {
             return Ok(());
         }
         self.begin_statement();
         let was_open = self.block.is_some();
         let result = match Box::pin(self.ensure_transaction_for_statement()).await {
-            Ok(()) => self.plan_of(prepared).map(drop),
+            Ok(()) => self.generic_plan(prepared).map(drop),
             Err(error) => Err(error),
         };
         if !was_open {
-            Box::pin(self.abandon()).await;
+            Box::pin(self.roll_back_if_open()).await;
         }
         result
     }
 
     /// Whether [`Session::revalidate`] has anything to do.
-    pub(crate) fn is_outdated(&self, prepared: &Prepared) -> bool {
+    pub(crate) fn needs_revalidation(&self, prepared: &Prepared) -> bool {
         if prepared.confirmed.load(Ordering::Relaxed) == self.gateway.catalog.latest_version() {
             return false;
         }
         let Some(planned) = prepared.plans.lock().last().cloned() else { return false };
-        match self.gateway.catalog.latest().filter(|view| planned.basis.holds_in(view)) {
+        match self.gateway.catalog.latest().filter(|view| planned.basis.is_valid_in(view)) {
             Some(view) => {
                 prepared.confirmed.store(view.version(), Ordering::Relaxed);
                 false
@@ -417,37 +438,37 @@ impl Session {
     /// this transaction are seen later.
     fn may_replan(&self, prepared: &Prepared) -> bool {
         let failed = self.transaction_status() == TransactionStatus::Failed;
-        !failed && !self.has_overlay() && prepared.statement.as_of.is_none()
+        !failed && !self.has_catalog_overlay() && prepared.statement.as_of.is_none()
     }
 
-    pub(in crate::session) fn view(&self) -> Result<&CatalogView, Error> {
+    pub(in crate::session) fn catalog_view(&self) -> Result<&CatalogView, Error> {
         let view = self.block.as_ref().and_then(|block| block.view.as_deref());
         view.ok_or_else(|| Error::internal("no transaction is open"))
     }
 
-    pub(super) fn has_overlay(&self) -> bool {
+    pub(super) fn has_catalog_overlay(&self) -> bool {
         self.block.as_ref().is_some_and(|block| block.overlay)
     }
 
     /// Whether types and columns match the catalog that the open transaction is bound to, or else the newest one known
     /// here. The transaction checks again later.
-    fn is_fresh(&self, prepared: &Prepared) -> bool {
+    fn result_types_match_catalog(&self, prepared: &Prepared) -> bool {
         let is_past = self.block.as_ref().is_some_and(|block| block.as_of.is_some());
         let keeping = self.block.as_ref().filter(|block| is_past || block.isolation != Isolation::ReadCommitted);
         match keeping.and_then(|block| block.view.as_ref()) {
-            Some(view) => prepared.is_analysed_as_in(view),
+            Some(view) => prepared.has_same_analysis_in(view),
             None => !is_past && self.fits_newest_catalog(prepared),
         }
     }
 
     /// Whether the next statement will run with a catalog that another node has announced, and that this one has not read yet.
-    fn awaits_catalog(&self) -> bool {
-        self.gateway.client.posted_catalog().0 > self.gateway.catalog.latest_version()
-            && self.block.as_ref().is_none_or(|block| block.view.is_none() || block.follows_catalog())
+    fn has_unread_catalog_change(&self) -> bool {
+        self.gateway.client.last_broadcast_catalog_id().0 > self.gateway.catalog.latest_version()
+            && self.block.as_ref().is_none_or(|block| block.view.is_none() || block.always_sees_newest_catalog())
     }
 
     /// Shares a statement with other sessions, if it fits the newest catalog.
-    fn share(&self, key: String, prepared: &Arc<Prepared>) {
+    fn share_in_plan_cache(&self, key: String, prepared: &Arc<Prepared>) {
         if self.fits_newest_catalog(prepared) {
             self.gateway.plans.put(key, prepared.clone());
         }
@@ -458,27 +479,31 @@ impl Session {
         if prepared.analysed_in.load(Ordering::Relaxed) == self.gateway.catalog.latest_version() {
             return true;
         }
-        let Some(view) = self.gateway.catalog.latest().filter(|view| prepared.is_analysed_as_in(view)) else {
+        let Some(view) = self.gateway.catalog.latest().filter(|view| prepared.has_same_analysis_in(view)) else {
             return false;
         };
         prepared.analysed_in.store(view.version(), Ordering::Relaxed);
         true
     }
 
-    fn view_seen(&self) -> Weak<CatalogView> {
+    fn weak_transaction_catalog(&self) -> Weak<CatalogView> {
         let view = self.block.as_ref().and_then(|block| block.view.as_ref());
         view.map(Arc::downgrade).unwrap_or_default()
     }
 
     /// Whether a statement would be analysed in the same way again, as far as is known here.
-    pub(crate) fn is_current(&self, prepared: &Prepared) -> bool {
-        let same = self.has_overlay() && prepared.analysed.0.ptr_eq(&self.view_seen());
-        !prepared.is_planned() || same || !self.has_overlay() && self.is_fresh(prepared) && !self.awaits_catalog()
+    pub(crate) fn is_analysis_current(&self, prepared: &Prepared) -> bool {
+        let same = self.has_catalog_overlay() && prepared.analysed.0.ptr_eq(&self.weak_transaction_catalog());
+        !prepared.needs_plan()
+            || same
+            || !self.has_catalog_overlay()
+                && self.result_types_match_catalog(prepared)
+                && !self.has_unread_catalog_change()
     }
 
     fn cache_key(&self, kind: char, text: &str, types: &[Option<Type>]) -> Option<String> {
         use std::fmt::Write;
-        if text.len() > MAX_KEY {
+        if text.len() > MAX_CACHE_KEY_BYTES {
             return None;
         }
         let mut key = String::with_capacity(text.len() + 40);
@@ -495,22 +520,26 @@ impl Session {
     }
 
     /// The prepared form of a text, with the values of its literals, if it has a fingerprint.
-    pub(super) async fn by_fingerprint(
+    pub(super) async fn prepare_by_fingerprint(
         &mut self,
         sql: &str,
         fingerprint: &Fingerprint,
     ) -> Option<(Arc<Prepared>, Vec<Value>)> {
         let key = self.cache_key('t', &fingerprint.key, &[])?;
-        let known = self.gateway.plans.get(&key).filter(|known| !self.has_overlay() && self.is_fresh(known));
+        let known = self
+            .gateway
+            .plans
+            .get(&key)
+            .filter(|known| !self.has_catalog_overlay() && self.result_types_match_catalog(known));
         let prepared = match known {
             Some(known) => known,
             None => {
-                let text = Some(fingerprint.sql()).filter(|text| self.cut_names(text).1.is_empty())?;
+                let text = Some(fingerprint.sql()).filter(|text| self.truncate_long_names(text).1.is_empty())?;
                 let statement = self.parse(text).ok()?.pop()?;
                 let given = fingerprint.literals.iter().map(|literal| literal.kind.ty()).collect();
                 // A text that fails is planned again as it was written, which gives errors their positions.
                 let prepared = self.analyse(text.into(), statement, given, true).await.ok()?;
-                self.share(key, &prepared);
+                self.share_in_plan_cache(key, &prepared);
                 prepared
             }
         };
@@ -523,17 +552,18 @@ impl Session {
 }
 
 /// The error for a changed result type. Drivers recognize it by its routine, and prepare the statement again.
-pub(super) fn replanned() -> Error {
-    Error::new(SqlState::FEATURE_NOT_SUPPORTED, "cached plan must not change result type").with_routine(REVALIDATION)
+pub(super) fn result_type_changed_error() -> Error {
+    Error::new(SqlState::FEATURE_NOT_SUPPORTED, "cached plan must not change result type")
+        .with_routine(REVALIDATION_ERROR_ROUTINE)
 }
 
-const REVALIDATION: &str = "RevalidateCachedQuery";
+const REVALIDATION_ERROR_ROUTINE: &str = "RevalidateCachedQuery";
 
 impl Prepared {
     /// Whether an error says that the literals of a text have other types by now. Its client has prepared nothing, so the text is
     /// planned again as it was written.
     pub(super) fn has_outdated_literals(&self, error: &Error) -> bool {
-        self.explains.as_deref().unwrap_or(self).literals && error.routine() == Some(REVALIDATION)
+        self.explains.as_deref().unwrap_or(self).literals && error.routine() == Some(REVALIDATION_ERROR_ROUTINE)
     }
 }
 

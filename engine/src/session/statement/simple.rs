@@ -1,7 +1,7 @@
 //! The simple protocol: a text of statements, one after the other.
 
 use super::execution::{ExecuteMode, Execution};
-use super::prepared::is_planned;
+use super::prepared::needs_plan;
 use crate::error::{Error, SqlState};
 use crate::session::{CopyIn, Prepared, ResultSink, Session};
 use futures::future::BoxFuture;
@@ -19,33 +19,33 @@ impl Session {
         Box::pin(async move {
             // A loop of texts that never wait must let the runtime's other tasks run.
             tokio::task::coop::consume_budget().await;
-            let result = self.run_text(sql, sink).await;
-            self.leave_text(result).await
+            let result = self.run_query_string(sql, sink).await;
+            self.end_query_string(result).await
         })
     }
 
     /// Any error, including one of the result sink, must end the implicit transaction here: no later step does.
-    pub(in crate::session) async fn leave_text<T>(&mut self, result: Result<T, Error>) -> Result<T, Error> {
+    pub(in crate::session) async fn end_query_string<T>(&mut self, result: Result<T, Error>) -> Result<T, Error> {
         if result.is_err() {
             self.fail();
             self.sync().await?;
         }
-        if self.shows_text() {
-            self.show_state();
+        if self.has_unexecuted_query_text() {
+            self.publish_transaction_state();
         }
         result
     }
 
-    async fn run_text(&mut self, sql: &str, sink: &mut dyn ResultSink) -> Result<Option<CopyIn>, Error> {
+    async fn run_query_string(&mut self, sql: &str, sink: &mut dyn ResultSink) -> Result<Option<CopyIn>, Error> {
         self.begin_statement();
-        self.show_text(sql);
+        self.publish_query_text(sql);
         if let Some(known) = self.controls.get(sql) {
             let (sql, statements) = (known.sql.clone(), vec![known.statement.clone()]);
             return self.run_statements(sql, statements.into(), sink).await;
         }
         if let Some(fingerprint) = parser::fingerprint(sql)
             && self.block.as_ref().is_none_or(|block| !block.failed)
-            && let Some((prepared, values)) = self.by_fingerprint(sql, &fingerprint).await
+            && let Some((prepared, values)) = self.prepare_by_fingerprint(sql, &fingerprint).await
         {
             if let Some(token) = self.token_before(&prepared) {
                 sink.token(&token).await?;
@@ -55,16 +55,16 @@ impl Session {
             match started {
                 Ok(execution) => return self.send(execution, sink).await,
                 Err(error) if prepared.has_outdated_literals(&error) => {
-                    self.end_left_statement().await?;
+                    self.commit_abandoned_statement().await?;
                 }
                 Err(error) => return Err(error),
             }
         }
-        let sql = &*self.cut_names_aloud(sql);
-        let statements = match self.watched(|| Script::new(sql)) {
+        let sql = &*self.truncate_names_with_notices(sql);
+        let statements = match self.run_interruptible(|| Script::new(sql)) {
             Ok(statements) => statements,
             Err(error) => {
-                self.statement_failed(self.mark(), &error).await;
+                self.handle_statement_failure(self.write_mark(), &error).await;
                 return Err(error);
             }
         };
@@ -72,18 +72,18 @@ impl Session {
             sink.empty().await?;
             return Ok(None);
         }
-        if let [statement] = statements.parsed()
+        if let [statement] = statements.parsed_statements()
             && matches!(statement.kind, parser::StatementKind::Explain { .. })
             && let Some((prepared, values)) = Box::pin(self.explain_by_fingerprint(sql, statement)).await
         {
             let started = self.execute_planned(&prepared, &values, ExecuteMode::Autocommit).await;
             match started {
                 Ok(execution) => return self.send(execution, sink).await,
-                Err(error) if prepared.has_outdated_literals(&error) => self.end_left_statement().await?,
+                Err(error) if prepared.has_outdated_literals(&error) => self.commit_abandoned_statement().await?,
                 Err(error) => return Err(error),
             }
         }
-        self.controls.offer(sql, statements.parsed());
+        self.controls.insert_if_control_statement(sql, statements.parsed_statements());
         self.run_statements(sql.into(), statements, sink).await
     }
 
@@ -97,7 +97,7 @@ impl Session {
         let in_pipeline = self.block.as_ref().is_some_and(|block| !block.explicit);
         let mode = if statements.remaining() > 1 || in_pipeline { ExecuteMode::Text } else { ExecuteMode::Autocommit };
         while let Some(statement) = self.take_statement(&sql, &mut statements)? {
-            if let Some(token) = self.token_before_kind(&statement.kind) {
+            if let Some(token) = self.commit_token_before_kind(&statement.kind) {
                 sink.token(&token).await?;
             }
             let result = self.run_statement(&sql, statement, mode).await;
@@ -115,7 +115,7 @@ impl Session {
                 return Ok(Some(copy));
             }
             if statements.remaining() > 0 {
-                self.next_statement().await?;
+                self.between_statements().await?;
             }
         }
         self.sync().await?;
@@ -123,14 +123,14 @@ impl Session {
     }
 
     fn take_statement(&self, sql: &str, script: &mut Script) -> Result<Option<Statement>, Error> {
-        if script.remaining() > 0 && script.parsed().is_empty() {
-            self.watched(|| script.parse_more(sql))?;
+        if script.remaining() > 0 && script.parsed_statements().is_empty() {
+            self.run_interruptible(|| script.parse_more(sql))?;
         }
         Ok(script.pop_parsed())
     }
 
     /// Runs between two statements of a text, of which many may follow that never wait.
-    async fn next_statement(&mut self) -> Result<(), Error> {
+    async fn between_statements(&mut self) -> Result<(), Error> {
         tokio::task::coop::consume_budget().await;
         if self.cancel.is_requested() {
             return Err(self.cancel.reason());
@@ -146,20 +146,21 @@ impl Session {
         statement: Statement,
         mode: ExecuteMode,
     ) -> Result<Execution, Error> {
-        if !is_planned(&statement.kind) {
+        if !needs_plan(&statement.kind) {
             let known = self.controls.get(sql).cloned();
-            let prepared = known.unwrap_or_else(|| Arc::new(Prepared::of_session(sql.clone(), statement, None)));
-            return self.execute_begun(&prepared, &[], mode).await;
+            let prepared =
+                known.unwrap_or_else(|| Arc::new(Prepared::for_session_command(sql.clone(), statement, None)));
+            return self.execute_within_deadline(&prepared, &[], mode).await;
         }
-        self.refuse_in_failed(&statement.kind)?;
+        self.refuse_in_failed_transaction(&statement.kind)?;
         let mode = self.standalone_mode(&statement.kind, mode)?;
         let place = (statement.start, statement.end);
         let prepared = match self.analyse(sql.clone(), statement, Vec::new(), false).await {
             Ok(prepared) if prepared.param_types.is_empty() => prepared,
             refused => {
                 let other = refused.err().filter(|error| !error.is(SqlState::INDETERMINATE_DATATYPE));
-                let error = other.unwrap_or_else(|| parser::no_parameter(sql, place));
-                self.statement_failed(self.mark(), &error).await;
+                let error = other.unwrap_or_else(|| parser::unbound_parameter_error(sql, place));
+                self.handle_statement_failure(self.write_mark(), &error).await;
                 return Err(error);
             }
         };
@@ -178,7 +179,7 @@ impl Session {
             sink.copy_out(format, columns).await?;
             while let Some(data) = self.fetch_copy(&mut execution).await? {
                 sink.copy_data(data).await?;
-                self.follow_deadline(&execution);
+                self.sync_stream_deadline(&execution);
             }
         } else if let Some(columns) = execution.columns().cloned() {
             let context = self.type_context();
@@ -195,7 +196,7 @@ impl Session {
                 if fetch.done {
                     break;
                 }
-                self.follow_deadline(&execution);
+                self.sync_stream_deadline(&execution);
             }
         }
         self.send_notices(sink).await?;

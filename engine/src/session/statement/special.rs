@@ -9,12 +9,16 @@ use quorate_planner::plan::{Ddl, PlanBody};
 use quorate_types::Value;
 
 impl Session {
-    pub(super) async fn run_special(&mut self, planned: &CachedPlan, params: &[Value]) -> Result<AttemptResult, Error> {
+    pub(super) async fn run_utility_plan(
+        &mut self,
+        planned: &CachedPlan,
+        params: &[Value],
+    ) -> Result<AttemptResult, Error> {
         let plan = planned.program.plan.clone();
         match &plan.body {
             PlanBody::Ddl(ddl) => {
                 if matches!(**ddl, Ddl::Access(_) | Ddl::SetOwner { .. }) {
-                    self.changes_rights();
+                    self.note_rights_change();
                 }
                 let mut run = PlanRun::new(planned.program.clone(), self.env(params.to_vec())?);
                 let block = self.block.as_mut().ok_or_else(|| Error::internal("no transaction is open"))?;
@@ -31,7 +35,7 @@ impl Session {
                 // The notices before an error often explain it.
                 self.notices.append(&mut run.env_mut().effects.get_mut().notices);
                 let mut changed = changed?;
-                self.adopt(&mut changed);
+                self.adopt_catalog_change(&mut changed);
                 self.take_effects(&mut run);
                 for boundary in changed.splits {
                     self.gateway.cluster.set_boundary(boundary).await?;

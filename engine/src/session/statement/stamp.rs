@@ -22,7 +22,7 @@ const CACHE_SLOTS: usize = 64;
 /// All that decides which kept plan a statement runs, and whether it may, apart from statistics and values.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct PlanCacheKey {
-    /// The number of the session's [`Conditions`].
+    /// The number of the session's [`PlanValidityConditions`].
     generation: u64,
     /// These two alternate between transactions, and matter to their own statements only.
     may_write: bool,
@@ -30,7 +30,7 @@ pub(super) struct PlanCacheKey {
 }
 
 #[derive(Default)]
-struct Conditions {
+struct PlanValidityConditions {
     catalog: Weak<CatalogView>,
     rights: Weak<CatalogView>,
     settings: Weak<Settings>,
@@ -39,48 +39,48 @@ struct Conditions {
 }
 
 /// The references are weak, so that a statement's memory is freed when its client drops it.
-struct Entry {
+struct StampedPlanEntry {
     statement: Weak<Prepared>,
     plan: Weak<CachedPlan>,
     stamp: PlanCacheKey,
 }
 
 /// The plans, made without values, that the session's recent statements have run.
-pub(in crate::session) struct StampedPlans {
-    conditions: Conditions,
+pub(in crate::session) struct ValidatedPlanCache {
+    conditions: PlanValidityConditions,
     generation: u64,
-    slots: Box<[Option<Entry>; CACHE_SLOTS]>,
+    slots: Box<[Option<StampedPlanEntry>; CACHE_SLOTS]>,
 }
 
-impl Default for StampedPlans {
-    fn default() -> StampedPlans {
-        StampedPlans {
-            conditions: Conditions::default(),
+impl Default for ValidatedPlanCache {
+    fn default() -> ValidatedPlanCache {
+        ValidatedPlanCache {
+            conditions: PlanValidityConditions::default(),
             generation: 0,
             slots: Box::new([const { None }; CACHE_SLOTS]),
         }
     }
 }
 
-impl StampedPlans {
+impl ValidatedPlanCache {
     pub(super) fn get(&self, prepared: &Arc<Prepared>, stamp: PlanCacheKey) -> Option<Arc<CachedPlan>> {
         let entry = self.slots[prepared.number % CACHE_SLOTS].as_ref()?;
-        if entry.stamp == stamp && is_same(&entry.statement, prepared) { entry.plan.upgrade() } else { None }
+        if entry.stamp == stamp && points_to_same(&entry.statement, prepared) { entry.plan.upgrade() } else { None }
     }
 
     pub(super) fn put(&mut self, prepared: &Arc<Prepared>, plan: &Arc<CachedPlan>, stamp: PlanCacheKey) {
-        let entry = Entry { statement: Arc::downgrade(prepared), plan: Arc::downgrade(plan), stamp };
+        let entry = StampedPlanEntry { statement: Arc::downgrade(prepared), plan: Arc::downgrade(plan), stamp };
         self.slots[prepared.number % CACHE_SLOTS] = Some(entry);
     }
 }
 
-fn is_same<T>(known: &Weak<T>, current: &Arc<T>) -> bool {
+fn points_to_same<T>(known: &Weak<T>, current: &Arc<T>) -> bool {
     std::ptr::eq(known.as_ptr(), Arc::as_ptr(current))
 }
 
 /// Makes `known` point to `current`. Returns whether it had to change.
-fn moves<T>(known: &mut Weak<T>, current: &Arc<T>) -> bool {
-    let has_changed = !is_same(known, current);
+fn repoint_if_changed<T>(known: &mut Weak<T>, current: &Arc<T>) -> bool {
+    let has_changed = !points_to_same(known, current);
     if has_changed {
         *known = Arc::downgrade(current);
     }
@@ -89,16 +89,16 @@ fn moves<T>(known: &mut Weak<T>, current: &Arc<T>) -> bool {
 
 impl Session {
     /// The stamp of the statement that is about to run.
-    pub(super) fn stamp(&mut self) -> Result<PlanCacheKey, Error> {
+    pub(super) fn current_plan_cache_key(&mut self) -> Result<PlanCacheKey, Error> {
         let may_write = self.may_write_serializably();
         let open = self.block.as_ref().and_then(|block| Some((block, block.view.as_ref()?)));
         let (block, view) = open.ok_or_else(|| Error::internal("no transaction is open"))?;
-        let Conditions { catalog, rights, settings, actor, path } = &mut self.stamped.conditions;
-        let has_changed = moves(catalog, view)
-            | moves(rights, block.rights_view().unwrap_or(view))
-            | moves(settings, &self.settings)
-            | moves(actor, &self.identity.actor)
-            | moves(path, &self.path);
+        let PlanValidityConditions { catalog, rights, settings, actor, path } = &mut self.stamped.conditions;
+        let has_changed = repoint_if_changed(catalog, view)
+            | repoint_if_changed(rights, block.rights_view().unwrap_or(view))
+            | repoint_if_changed(settings, &self.settings)
+            | repoint_if_changed(actor, &self.identity.actor)
+            | repoint_if_changed(path, &self.path);
         self.stamped.generation += u64::from(has_changed);
         Ok(PlanCacheKey { generation: self.stamped.generation, may_write, is_as_of: block.as_of.is_some() })
     }

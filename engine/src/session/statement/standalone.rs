@@ -15,7 +15,7 @@ use sqlparser::ast::Statement as Tree;
 impl Session {
     /// The mode in which a statement runs: one that must stand alone commits by itself.
     pub(super) fn standalone_mode(&self, kind: &StatementKind, mode: ExecuteMode) -> Result<ExecuteMode, Error> {
-        let Some(name) = standalone(kind) else { return Ok(mode) };
+        let Some(name) = standalone_statement_name(kind) else { return Ok(mode) };
         let place = match &self.block {
             Some(block) if block.failed => return Ok(mode),
             Some(block) if block.alone => return Ok(ExecuteMode::Autocommit),
@@ -28,7 +28,7 @@ impl Session {
 }
 
 /// The name of a statement that must stand alone; `None` for others.
-fn standalone(kind: &StatementKind) -> Option<&'static str> {
+fn standalone_statement_name(kind: &StatementKind) -> Option<&'static str> {
     match kind {
         StatementKind::Vacuum { analyze: false, .. } => Some("VACUUM"),
         StatementKind::Maintenance(what) => Some(what.tag()),
@@ -39,7 +39,7 @@ fn standalone(kind: &StatementKind) -> Option<&'static str> {
         StatementKind::Definition(it) if matches!(**it, DdlStatement::Reindex { concurrently: true, .. }) => {
             Some("REINDEX CONCURRENTLY")
         }
-        StatementKind::Definition(it) if let DdlStatement::ReindexAll(scope) = &**it => Some(scope.statement()),
+        StatementKind::Definition(it) if let DdlStatement::ReindexAll(scope) = &**it => Some(scope.leading_keywords()),
         StatementKind::Definition(it) if matches!(**it, DdlStatement::Cluster { table: None, .. }) => Some("CLUSTER"),
         StatementKind::Sql(tree) => match &**tree {
             Tree::CreateIndex(index) if index.concurrently => Some("CREATE INDEX CONCURRENTLY"),

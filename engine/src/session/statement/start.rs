@@ -8,7 +8,7 @@ use quorate_planner::plan::PlanBody;
 
 impl Prepared {
     /// The statement that an EXPLAIN ANALYZE runs.
-    pub(super) fn analyzed(&self) -> Option<&StatementKind> {
+    pub(super) fn explain_analyze_target(&self) -> Option<&StatementKind> {
         match &self.statement.kind {
             StatementKind::Explain { options, statement } if options.analyze => Some(&statement.kind),
             _ => None,
@@ -16,8 +16,8 @@ impl Prepared {
     }
 
     /// The kind that decides how it begins. EXPLAIN ANALYZE begins as its statement would, or it would count other requests.
-    pub(super) fn kind_to_run(&self) -> &StatementKind {
-        self.analyzed().unwrap_or(&self.statement.kind)
+    pub(super) fn effective_kind(&self) -> &StatementKind {
+        self.explain_analyze_target().unwrap_or(&self.statement.kind)
     }
 }
 
@@ -36,16 +36,17 @@ impl CachedPlan {
 
 impl Session {
     /// How the first attempt at a statement gets its S.
-    pub(super) fn first_start(&self, prepared: &Prepared, alone: bool) -> StartMode {
+    pub(super) fn first_attempt_start_mode(&self, prepared: &Prepared, alone: bool) -> StartMode {
         let start =
-            if matches!(prepared.kind_to_run(), StatementKind::Sql(_)) { StartMode::Defer } else { StartMode::Ask };
-        let (may_be_stale, is_spread) = (self.settings.derived().max_staleness > 0, self.gateway.client.is_spread());
+            if matches!(prepared.effective_kind(), StatementKind::Sql(_)) { StartMode::Defer } else { StartMode::Ask };
+        let (may_be_stale, is_spread) =
+            (self.settings.derived().max_staleness > 0, self.gateway.client.is_geo_distributed());
         if !alone || !(may_be_stale || is_spread) {
             return start;
         }
         match prepared.plans.lock().last() {
-            Some(planned) if may_be_stale && planned.program.only_reads() => StartMode::Stale,
-            Some(planned) if planned.program.calls_writer() && planned.gates.is_empty() => StartMode::Call,
+            Some(planned) if may_be_stale && planned.program.is_read_only() => StartMode::Stale,
+            Some(planned) if planned.program.calls_writing_routine() && planned.gates.is_empty() => StartMode::Call,
             Some(planned) if matches!(planned.program.plan.body, PlanBody::Ddl(_)) => StartMode::Define,
             _ => start,
         }

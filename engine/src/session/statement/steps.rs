@@ -18,9 +18,9 @@ use crate::session::Session;
 use crate::session::transaction::begin::StartMode;
 use crate::sql::types::Value;
 use futures::future::{Either, ready};
-use quorate_net::runtime::{Instant, boxed};
+use quorate_net::runtime::{Instant, box_in_place};
 use quorate_planner::plan::PlanBody;
-use quorate_txn::jobs::JobListing;
+use quorate_txn::jobs::JobListingGuard;
 use quorate_txn::{FirstOperation, WriteMark};
 use std::sync::Arc;
 
@@ -35,12 +35,12 @@ pub(in crate::session) struct StatementAttempt {
     pub(super) is_retry: bool,
     /// The number of notices that precede the statement.
     pub(super) notices: usize,
-    /// See [`Session::has_read_committed`].
+    /// See [`Session::is_already_read_committed`].
     pub(super) has_read_committed: bool,
     /// The position of the transaction before the statement, once that has its S.
     pub(super) mark: Option<WriteMark>,
     /// Keeps the statement in SHOW JOBS.
-    pub(super) running: Option<JobListing>,
+    pub(super) running: Option<JobListingGuard>,
 }
 
 /// The next step of an attempt.
@@ -62,7 +62,7 @@ pub(in crate::session) enum AttemptStep {
 impl Prepared {
     /// The first operation of a transaction that begins with it.
     pub(super) fn first_operation(&self, alone: bool) -> FirstOperation {
-        match (self.kind_to_run().is_dml(), alone) {
+        match (self.effective_kind().is_dml(), alone) {
             (false, _) => FirstOperation::Read,
             (true, false) => FirstOperation::Write,
             (true, true) => FirstOperation::OnlyWrite,
@@ -78,35 +78,35 @@ impl Session {
         params: &'s [Value],
         mode: ExecuteMode,
     ) -> StartedStatement<'s> {
-        self.begin_measure(prepared);
-        let pass = self.take_pass();
+        self.begin_measurement(prepared);
+        let pass = self.take_admission_pass();
         let mut begun = None;
-        if pass.is_admitted && self.is_ordinary(prepared, params) {
+        if pass.is_admitted && self.needs_no_setup(prepared, params) {
             let mut attempt = self.first_attempt(prepared, mode);
             match self.begin_attempt(prepared, params, &mut attempt) {
-                AttemptStep::Over(execution) if self.state.keeper.is_settled() => {
+                AttemptStep::Over(execution) if self.state.keeper.has_no_unneeded_locks() => {
                     drop(attempt);
-                    self.return_pass(pass);
+                    self.return_admission_pass(pass);
                     let result = Ok(execution);
-                    self.measured(&result);
+                    self.record_statement_result(&result);
                     return Either::Left(ready(result));
                 }
                 step => begun = Some((attempt, step)),
             }
         }
-        Either::Right(boxed(move || async move {
+        Either::Right(box_in_place(move || async move {
             let result = self.run_admitted(prepared, params, mode, pass, begun).await;
-            self.measured(&result);
+            self.record_statement_result(&result);
             result
         }))
     }
 
     /// Whether nothing has to be refused, ended or set up before the first attempt.
-    fn is_ordinary(&self, prepared: &Prepared, params: &[Value]) -> bool {
+    fn needs_no_setup(&self, prepared: &Prepared, params: &[Value]) -> bool {
         self.block.as_ref().is_none_or(|block| !block.failed && !block.alone)
             && params.len() == prepared.param_types.len()
             && prepared.statement.as_of.is_none()
-            && prepared.analyzed().is_none()
+            && prepared.explain_analyze_target().is_none()
             && !prepared.statement.kind.is_call()
     }
 
@@ -114,12 +114,12 @@ impl Session {
         let alone = mode == ExecuteMode::Autocommit && self.block.is_none();
         StatementAttempt {
             alone,
-            start: self.first_start(prepared, alone),
-            now: self.began().unwrap_or_else(|| self.gateway.runtime.now()),
+            start: self.first_attempt_start_mode(prepared, alone),
+            now: self.statement_start_time().unwrap_or_else(|| self.gateway.runtime.now()),
             is_first: self.is_before_first_statement(),
             is_retry: false,
             notices: self.notices.len(),
-            has_read_committed: self.has_read_committed(),
+            has_read_committed: self.is_already_read_committed(),
             mark: None,
             running: None,
         }
@@ -153,8 +153,8 @@ impl Session {
             block.found = None;
         }
         self.begin_job(Arc::clone(&prepared.sql), attempt.now);
-        (attempt.running, attempt.mark) = (Some(self.job.run()), self.mark());
-        let planned = match self.permitted_plan(prepared, params) {
+        (attempt.running, attempt.mark) = (Some(self.job.run()), self.write_mark());
+        let planned = match self.authorized_plan_for(prepared, params) {
             Ok(planned) => planned,
             Err(error) if prepared.has_outdated_literals(&error) => return AttemptStep::Refuse(error),
             Err(error) => return AttemptStep::Fail(error),
@@ -162,26 +162,31 @@ impl Session {
         if planned.closed.is_none()
             && let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut())
         {
-            txn.uses(&planned.relied);
+            txn.add_catalog_dependencies(&planned.relied);
         }
         // A retry must tell its history which tables it has used.
         if attempt.is_retry || !self.may_run_now(&planned) {
             return AttemptStep::Enter(planned);
         }
-        match self.enter_plan_now(&planned) {
+        match self.check_plan_may_run_now(&planned) {
             Ok(true) => {}
             Ok(false) => return AttemptStep::Enter(planned),
             Err(error) => return AttemptStep::Fail(error),
         }
         match self.run_now(&planned, params) {
-            Ok(Some(attempted)) => self.conclude(planned, attempted, attempt.alone),
+            Ok(Some(attempted)) => self.finish_attempt(planned, attempted, attempt.alone),
             Ok(None) => AttemptStep::Run(planned),
             Err(error) => AttemptStep::Fail(error),
         }
     }
 
     /// Goes on once the plan has run, to its end or to its first rows.
-    pub(super) fn conclude(&mut self, planned: Arc<CachedPlan>, attempted: AttemptResult, alone: bool) -> AttemptStep {
+    pub(super) fn finish_attempt(
+        &mut self,
+        planned: Arc<CachedPlan>,
+        attempted: AttemptResult,
+        alone: bool,
+    ) -> AttemptStep {
         if let Some(block) = &mut self.block {
             block.statements += 1;
             block.has_queried |= !matches!(planned.program.plan.body, PlanBody::LockTables { .. });
@@ -191,6 +196,6 @@ impl Session {
             return AttemptStep::Commit(planned, attempted);
         }
         let mode = if alone { ExecuteMode::Autocommit } else { ExecuteMode::Pipelined };
-        AttemptStep::Over(self.execution(&planned, attempted, mode))
+        AttemptStep::Over(self.make_execution(&planned, attempted, mode))
     }
 }

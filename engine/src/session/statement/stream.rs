@@ -12,7 +12,7 @@
 //! Invariant: a stream reads nothing that a later statement has written.
 
 use crate::error::{Error, SqlState};
-use crate::session::cancel::unless_stopped;
+use crate::session::cancel::run_with_cancel_and_timeout;
 use crate::session::{Execution, Row, Session};
 use parking_lot::Mutex;
 use quorate_exec::{PlanRun, RunOutcome};
@@ -33,16 +33,16 @@ pub(in crate::session) struct RowStream {
 
 impl Session {
     /// Keeps a run to be continued later, and returns its number.
-    pub(super) fn keep_stream(&mut self, run: Box<PlanRun>, left: Option<Duration>) -> u64 {
+    pub(super) fn register_stream(&mut self, run: Box<PlanRun>, left: Option<Duration>) -> u64 {
         self.streams += 1;
         self.put_stream(self.streams, RowStream { run, left, ahead: Vec::new(), end: None });
         self.streams
     }
 
-    /// As [`Session::keep_stream`], for a cursor that has not begun.
-    pub(in crate::session) async fn keep_cursor(&mut self, mut run: Box<PlanRun>) -> Result<u64, Error> {
+    /// As [`Session::register_stream`], for a cursor that has not begun.
+    pub(in crate::session) async fn register_cursor_stream(&mut self, mut run: Box<PlanRun>) -> Result<u64, Error> {
         let mut ahead = Vec::new();
-        let end = self.lock_ahead(&mut run, &mut ahead).await?.then_some(Ok(()));
+        let end = self.prefetch_locked_rows(&mut run, &mut ahead).await?.then_some(Ok(()));
         self.streams += 1;
         self.put_stream(self.streams, RowStream { run, left: None, ahead, end });
         Ok(self.streams)
@@ -52,18 +52,18 @@ impl Session {
     /// its client has seen rows. So unless it can go on past such a row, it takes its locks first, as far as the rows fit
     /// in memory. Returns whether it reached its end. From here on, the statements of its routines restart alone.
     #[crate::boxed]
-    pub(super) async fn lock_ahead(&mut self, run: &mut PlanRun, rows: &mut Vec<Row>) -> Result<bool, Error> {
+    pub(super) async fn prefetch_locked_rows(&mut self, run: &mut PlanRun, rows: &mut Vec<Row>) -> Result<bool, Error> {
         let begins_anew = self.block.as_ref().is_some_and(|block| block.isolation == Isolation::ReadCommitted);
         if begins_anew {
-            run.retry_steps();
+            run.enable_step_retries();
         }
         if !begins_anew || run.program().lock().is_none() || self.locks_lazily(run) {
             return Ok(false);
         }
-        while let RunOutcome::Rows(more) = self.pull(run).await? {
+        while let RunOutcome::Rows(more) = self.pull_rows(run).await? {
             // An idle cursor must leave memory for the statements of others.
             let memory = &mut run.env_mut().memory;
-            let fits = memory.charge_rows(&more).is_ok() && !memory.fills_cache();
+            let fits = memory.charge_rows(&more).is_ok() && !memory.is_cache_budget_full();
             rows.extend(more);
             if !fits {
                 return Ok(false);
@@ -77,10 +77,10 @@ impl Session {
     }
 
     /// Tells the query of a cursor that `count` more rows are about to be fetched.
-    pub(in crate::session) fn ask_for(&mut self, execution: &Execution, count: usize) {
+    pub(in crate::session) fn hint_fetch_count(&mut self, execution: &Execution, count: usize) {
         let stream = execution.stream.and_then(|number| self.block.as_mut()?.streams.get_mut(&number));
         if let Some(stream) = stream {
-            stream.get_mut().run.ask_for(count.saturating_sub(execution.ready_rows()));
+            stream.get_mut().run.set_cursor_fetch_count(count.saturating_sub(execution.ready_row_count()));
         }
     }
 
@@ -96,7 +96,7 @@ impl Session {
     }
 
     /// Gives the stream of an execution the running statement's remaining time, however long its rows took to send.
-    pub(crate) fn follow_deadline(&mut self, execution: &Execution) {
+    pub(crate) fn sync_stream_deadline(&mut self, execution: &Execution) {
         let Some(number) = execution.stream else { return };
         let left = self.time_left();
         if let Some(stream) = self.block.as_mut().and_then(|block| block.streams.get_mut(&number)) {
@@ -116,7 +116,7 @@ impl Session {
     }
 
     /// Gives the open transaction the present `lock_timeout`, for a fetch, which begins no statement there.
-    pub(in crate::session) fn follow_lock_timeout(&mut self) {
+    pub(in crate::session) fn sync_lock_timeout(&mut self) {
         let limit = self.lock_timeout();
         if let Some(txn) = self.block.as_mut().and_then(|block| block.txn.as_mut()) {
             txn.set_lock_timeout(limit);
@@ -127,14 +127,14 @@ impl Session {
         if let Some(view) = self.block.as_ref().and_then(|block| block.view.as_ref()) {
             stream.run.resume(&self.settings, view);
         }
-        self.follow_lock_timeout();
+        self.sync_lock_timeout();
         let (cancel, runtime) = (self.cancel.clone(), self.gateway.runtime.clone());
-        let pulling = std::pin::pin!(self.pull(&mut stream.run));
-        unless_stopped(&cancel, &runtime, &mut stream.left, pulling).await
+        let pulling = std::pin::pin!(self.pull_rows(&mut stream.run));
+        run_with_cancel_and_timeout(&cancel, &runtime, &mut stream.left, pulling).await
     }
 
     /// Reads the streams to their ends: what they read is about to change. A stream's error is returned by its next fetch.
-    pub(in crate::session) async fn read_ahead(&mut self) {
+    pub(in crate::session) async fn materialize_streams(&mut self) {
         if self.block.as_ref().is_some_and(|block| !block.streams.is_empty()) {
             self.read_streams().await;
         }
@@ -152,7 +152,7 @@ impl Session {
                 match self.pull_stream(stream).await {
                     Ok(RunOutcome::Rows(rows)) => match stream.run.env_mut().memory.charge_rows(&rows) {
                         Ok(()) => stream.ahead.extend(rows),
-                        Err(_) => stream.end = Some(Err(too_much_ahead())),
+                        Err(_) => stream.end = Some(Err(read_ahead_limit_error())),
                     },
                     Ok(RunOutcome::Done) => stream.end = Some(Ok(())),
                     Err(error) => stream.end = Some(Err(error)),
@@ -165,7 +165,7 @@ impl Session {
     }
 }
 
-fn too_much_ahead() -> Error {
+fn read_ahead_limit_error() -> Error {
     Error::new(SqlState::OUT_OF_MEMORY, "the rest of the rows does not fit in memory")
         .with_detail(
             "Another statement of the transaction ran while they were being fetched, so they had to be read first.",

@@ -16,7 +16,7 @@ async fn applier(session: &mut Session, key: usize) -> ChangeApplier {
     let identity = if key == 3 { ReplicaIdentity::Full } else { ReplicaIdentity::Default };
     let relation = Relation { id: 1, schema: "s".into(), name: "t".into(), identity, columns };
     let mut applier = ChangeApplier::default();
-    applier.describe(relation, Vec::new(), TableId(id));
+    applier.register_relation(relation, Vec::new(), TableId(id));
     applier
 }
 

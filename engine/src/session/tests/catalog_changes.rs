@@ -5,7 +5,7 @@ use crate::session::Gateway;
 use quorate_exec::catalog::CatalogCache;
 use quorate_planner::catalog::CatalogView;
 use quorate_txn::{Scan, TxnOptions};
-use quorate_types::row::TableKey;
+use quorate_types::row::TableKeyPrefix;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -42,8 +42,8 @@ async fn a_catalog_that_is_updated_in_either_direction_equals_one_that_is_read_w
     for from in &readers {
         for to in &readers {
             let (updated, whole) = (CatalogCache::new(), CatalogCache::new());
-            updated.at(from).await.unwrap();
-            assert_eq!(listed(&updated.at(to).await.unwrap()), listed(&whole.at(to).await.unwrap()));
+            updated.catalog_for(from).await.unwrap();
+            assert_eq!(listed(&updated.catalog_for(to).await.unwrap()), listed(&whole.catalog_for(to).await.unwrap()));
         }
     }
     drop(readers);
@@ -99,7 +99,7 @@ async fn a_text_is_explained_by_a_gateway_that_has_not_heard_of_its_new_types() 
 
 async fn keys_of(gateway: &Gateway, table: u32) -> usize {
     let mut txn = gateway.client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await.unwrap();
-    let keys = txn.scan(Scan::all(TableKey::table_span(table))).await.unwrap().pairs.len();
+    let keys = txn.scan(Scan::all(TableKeyPrefix::table_span(table))).await.unwrap().pairs.len();
     txn.rollback().await;
     keys
 }

@@ -5,7 +5,7 @@ use crate::error::SqlState;
 use crate::node::{Node, NodeOptions};
 use crate::session::ExecuteMode;
 use quorate_function::aggregate::AggregateFunction;
-use quorate_function::{Builtin, FAMILIES, Param, Signature, Volatility};
+use quorate_function::{Builtin, FUNCTION_FAMILIES, Param, Signature, Volatility};
 use quorate_net::Runtime;
 use quorate_types::Type;
 use std::time::Duration;
@@ -91,7 +91,7 @@ impl Draw {
     fn statements(&self) -> Vec<String> {
         // Volatile functions sleep, or change the session and the cluster.
         let functions =
-            FAMILIES.iter().flat_map(|(_, table)| *table).filter(|it| it.volatility() != Volatility::Volatile);
+            FUNCTION_FAMILIES.iter().flat_map(|(_, table)| *table).filter(|it| it.volatility() != Volatility::Volatile);
         let mut all: Vec<String> = functions.flat_map(Builtin::signatures).map(|it| self.call(&it)).collect();
         for name in AggregateFunction::ALL.iter().map(|function| function.name()) {
             let lists =

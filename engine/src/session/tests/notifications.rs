@@ -10,7 +10,7 @@ async fn heard(session: &mut Session) -> Vec<String> {
         match session.notification().unwrap() {
             Some(notification) if &*notification.payload == "end" => return payloads,
             Some(notification) => payloads.push(notification.payload.to_string()),
-            None => session.notified().await,
+            None => session.wait_for_notification().await,
         }
     }
 }

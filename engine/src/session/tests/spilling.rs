@@ -89,7 +89,7 @@ async fn a_spill_that_is_cut_short_leaves_no_file() {
     ends_with("set temp_file_limit = '2MB'", "ERROR 53400: temporary file size exceeds temp_file_limit (2048kB)").await;
     node.limit_query_disk(2 << 20);
     ends_with("reset all", "ERROR 53400: out of disk").await;
-    gateway.memory.spill_to(SpillArea::new(gateway.client.scratch().cloned(), u64::MAX).with_faults(1));
+    gateway.memory.set_spill_area(SpillArea::new(gateway.client.scratch().cloned(), u64::MAX).with_faults(1));
     ends_with("set operator_memory = '1kB'", "ERROR 53100").await;
     run_all(&mut session, &["create table t as select 1"]).await;
     node.shutdown().await.unwrap();

@@ -10,7 +10,7 @@
 //! Invariant: a session that waits for admission holds no lock.
 
 use crate::error::{Error, SqlState};
-use crate::session::cancel::unless_stopped;
+use crate::session::cancel::run_with_cancel_and_timeout;
 use crate::session::statement::steps::{AttemptStep, StatementAttempt};
 use crate::session::{ExecuteMode, Execution, Prepared, Session};
 use crate::sql::types::Value;
@@ -31,17 +31,17 @@ pub(in crate::session) struct AdmissionPass {
 
 impl Session {
     /// Takes the ticket of the open transaction, or a new one.
-    pub(in crate::session) fn take_pass(&mut self) -> AdmissionPass {
+    pub(in crate::session) fn take_admission_pass(&mut self) -> AdmissionPass {
         if let Some(ticket) = self.block.as_mut().and_then(|block| block.ticket.take()) {
             return AdmissionPass { ticket, is_admitted: true };
         }
         let admission = self.gateway.client.admission();
         let ticket = AdmissionTicket::new(admission);
-        AdmissionPass { ticket, is_admitted: !admission.is_crowded() }
+        AdmissionPass { ticket, is_admitted: !admission.may_be_saturated() }
     }
 
     /// Leaves the ticket to the next statement, if the transaction is admitted and still open.
-    pub(in crate::session) fn return_pass(&mut self, pass: AdmissionPass) {
+    pub(in crate::session) fn return_admission_pass(&mut self, pass: AdmissionPass) {
         if let Some(block) = self.block.as_mut().filter(|_| pass.is_admitted) {
             block.ticket = Some(pass.ticket);
         }
@@ -61,7 +61,7 @@ impl Session {
             let attempts = pin!(self.run_attempts(prepared, params, mode, begun));
             pass.ticket.run(attempts).await
         };
-        self.return_pass(pass);
+        self.return_admission_pass(pass);
         result
     }
 
@@ -74,17 +74,17 @@ impl Session {
             return Ok(false);
         }
         let txn = self.block.as_ref().and_then(|block| block.txn.as_ref());
-        if self.state.keeper.names() > 0 || txn.is_some_and(Transaction::has_writes) {
+        if self.state.keeper.locked_name_count() > 0 || txn.is_some_and(Transaction::has_writes) {
             ticket.exempt();
             return Ok(true);
         }
         if let Err(error) = self.wait_for_slot(ticket).await {
-            self.statement_failed(self.mark(), &error).await;
+            self.handle_statement_failure(self.write_mark(), &error).await;
             return Err(error);
         }
         // The analysis of the statement may have chosen an S, which has aged in the queue and would cause needless conflicts.
         if self.block.as_ref().is_some_and(|block| block.txn.is_some() && block.can_import_snapshot()) {
-            self.drop_attempt().await;
+            self.abort_attempt().await;
         }
         Ok(true)
     }
@@ -92,8 +92,8 @@ impl Session {
     async fn wait_for_slot(&self, ticket: &mut AdmissionTicket) -> Result<(), Error> {
         let limit = Some(self.settings.derived().admission_timeout).filter(|limit| *limit > 0);
         let slot = ticket.wait_for_slot(self.process_id, limit.map(Duration::from_millis));
-        let admitted = pin!(async { if slot.await { Ok(()) } else { Err(overloaded()) } });
-        unless_stopped(&self.cancel, &self.gateway.runtime, &mut self.time_left(), admitted).await
+        let admitted = pin!(async { if slot.await { Ok(()) } else { Err(overloaded_error()) } });
+        run_with_cancel_and_timeout(&self.cancel, &self.gateway.runtime, &mut self.time_left(), admitted).await
     }
 }
 
@@ -108,7 +108,7 @@ fn uses_no_data(prepared: &Prepared) -> bool {
     })
 }
 
-fn overloaded() -> Error {
+fn overloaded_error() -> Error {
     Error::new(SqlState::INSUFFICIENT_RESOURCES, "the node is overloaded")
         .with_detail(
             "The transaction has waited for admission longer than admission_timeout. The statement has not run.",

@@ -9,7 +9,7 @@ use quorate_txn::{Client, TxnId};
 
 /// The need of other nodes to hear of a change.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Urgency {
+enum AnnouncementUrgency {
     /// No statement of theirs gets other types.
     Never,
     /// A new object matters only if it hides another, which is not worth a round trip for each.
@@ -20,37 +20,37 @@ enum Urgency {
 impl TransactionBlock {
     /// Posts the commit that has made `view`.
     #[crate::boxed]
-    pub(super) async fn announce(&self, client: &Client, view: &CatalogView, changed_at: TxnId) {
+    pub(super) async fn announce_catalog_change(&self, client: &Client, view: &CatalogView, changed_at: TxnId) {
         let urgency = match self.base.as_ref().filter(|_| self.overlay && client.is_networked()) {
-            _ if self.changes_rights => Urgency::BeforeAnswer,
-            Some(base) => urgency(base, view),
-            None => Urgency::Never,
+            _ if self.changes_rights => AnnouncementUrgency::BeforeAnswer,
+            Some(base) => announcement_urgency(base, view),
+            None => AnnouncementUrgency::Never,
         };
         match urgency {
-            Urgency::Never => {}
-            Urgency::Soon => {
+            AnnouncementUrgency::Never => {}
+            AnnouncementUrgency::Soon => {
                 let poster = client.clone();
-                client.spawn(async move { poster.post_catalog(changed_at).await });
+                client.spawn(async move { poster.broadcast_catalog_change(changed_at).await });
             }
-            Urgency::BeforeAnswer => client.post_catalog(changed_at).await,
+            AnnouncementUrgency::BeforeAnswer => client.broadcast_catalog_change(changed_at).await,
         }
     }
 }
 
-fn urgency(before: &CatalogView, after: &CatalogView) -> Urgency {
+fn announcement_urgency(before: &CatalogView, after: &CatalogView) -> AnnouncementUrgency {
     let each = before.differences(after).into_iter().map(|difference| match difference {
-        (Some(old), _) if is_temporary(before, old) => Urgency::Never,
-        (None, Some(new)) if is_temporary(after, new) => Urgency::Never,
-        (None, _) => Urgency::Soon,
-        (Some(SharedDescriptor::Sequence(_)), _) => Urgency::Never,
+        (Some(old), _) if is_temporary(before, old) => AnnouncementUrgency::Never,
+        (None, Some(new)) if is_temporary(after, new) => AnnouncementUrgency::Never,
+        (None, _) => AnnouncementUrgency::Soon,
+        (Some(SharedDescriptor::Sequence(_)), _) => AnnouncementUrgency::Never,
         (Some(SharedDescriptor::Table(old)), Some(SharedDescriptor::Table(new)))
             if (old.schema, &old.name, &old.columns) == (new.schema, &new.name, &new.columns) =>
         {
-            Urgency::Never
+            AnnouncementUrgency::Never
         }
-        _ => Urgency::BeforeAnswer,
+        _ => AnnouncementUrgency::BeforeAnswer,
     });
-    each.max().unwrap_or(Urgency::Never)
+    each.max().unwrap_or(AnnouncementUrgency::Never)
 }
 
 fn is_temporary(view: &CatalogView, object: &SharedDescriptor) -> bool {

@@ -54,7 +54,7 @@ impl TransactionBlock {
 }
 
 impl Session {
-    /// [`Session::ensure_transaction_of`] as a plain call, for the first attempt at a statement; `false` if it may have to wait.
+    /// [`Session::ensure_transaction_with`] as a plain call, for the first attempt at a statement; `false` if it may have to wait.
     pub(in crate::session) fn ensure_transaction_now(
         &mut self,
         first: FirstOperation,
@@ -65,7 +65,7 @@ impl Session {
             return false;
         }
         match &self.block {
-            Some(block) if block.txn.is_some() => return self.continue_now(now),
+            Some(block) if block.txn.is_some() => return self.continue_transaction_now(now),
             Some(_) => {}
             None => self.open_block(false, TransactionModes::default()),
         }
@@ -73,7 +73,7 @@ impl Session {
     }
 
     /// Gives the transaction that has begun its S for the next statement.
-    fn continue_now(&mut self, now: Instant) -> bool {
+    fn continue_transaction_now(&mut self, now: Instant) -> bool {
         let (lock_timeout, postpones_locks) = (self.lock_timeout(), self.settings.derived().postpones_locks);
         let Some(block) = &mut self.block else { return false };
         let Some(txn) = &mut block.txn else { return false };
@@ -85,7 +85,7 @@ impl Session {
         if block.isolation == Isolation::ReadCommitted && !(block.streams.is_empty() && txn.restart_statement_now()) {
             return false;
         }
-        block.view.as_ref().is_some_and(|view| view.version() == txn.catalog_id().0) && self.follow_rights_now(now)
+        block.view.as_ref().is_some_and(|view| view.version() == txn.catalog_id().0) && self.refresh_rights_now(now)
     }
 
     /// Begins the block's transaction, if this node has the oracle and the catalog.
@@ -108,7 +108,7 @@ impl Session {
     fn set_up_transaction(&mut self) {
         let lock_timeout = self.lock_timeout();
         let Some(TransactionBlock { txn: Some(txn), explicit, isolation, .. }) = &mut self.block else { return };
-        txn.belongs_to(&self.state.keeper);
+        txn.attach_session(&self.state.keeper);
         txn.set_lock_timeout(lock_timeout);
         if *explicit && *isolation != Isolation::ReadCommitted {
             txn.expect_many_reads();
@@ -116,7 +116,7 @@ impl Session {
                 txn.postpone_locks(&self.state.keeper);
             }
         }
-        self.know_rights();
+        self.refresh_privileges();
     }
 
     pub(in crate::session) fn lock_timeout(&self) -> Option<Duration> {
@@ -126,13 +126,18 @@ impl Session {
 
     /// Begins the transaction of the explicit or implicit block, unless it has begun.
     pub(in crate::session) async fn ensure_transaction(&mut self) -> Result<(), Error> {
-        self.ensure_transaction_of(FirstOperation::Read, StartMode::Ask, BeginPurpose::Own, self.gateway.runtime.now())
-            .await
+        self.ensure_transaction_with(
+            FirstOperation::Read,
+            StartMode::Ask,
+            BeginPurpose::Own,
+            self.gateway.runtime.now(),
+        )
+        .await
     }
 
     /// Like `ensure_transaction`, at the start of a client's statement.
     pub(in crate::session) async fn ensure_transaction_for_statement(&mut self) -> Result<(), Error> {
-        self.ensure_transaction_of(
+        self.ensure_transaction_with(
             FirstOperation::Read,
             StartMode::Ask,
             BeginPurpose::Statement,
@@ -142,7 +147,7 @@ impl Session {
     }
 
     /// Like `ensure_transaction`; `first` is the new transaction's first operation. The caller has just read the clock.
-    pub(in crate::session) async fn ensure_transaction_of(
+    pub(in crate::session) async fn ensure_transaction_with(
         &mut self,
         first: FirstOperation,
         start: StartMode,
@@ -156,14 +161,14 @@ impl Session {
             self.open_block(false, TransactionModes::default());
         }
         if self.block.as_ref().is_some_and(|block| block.isolation == Isolation::ReadCommitted || block.is_behind) {
-            self.read_ahead().await;
+            self.materialize_streams().await;
         }
         let lock_timeout = self.lock_timeout();
         let Some(block) = &mut self.block else { return Ok(()) };
         if let Some(txn) = &mut block.txn {
             txn.set_lock_timeout(lock_timeout);
             if block.explicit && !self.settings.derived().postpones_locks {
-                txn.take_postponed().await?;
+                txn.acquire_postponed_locks().await?;
             }
             if txn.isolation() == Isolation::ReadCommitted || txn.is_deferred() {
                 match start {
@@ -173,25 +178,25 @@ impl Session {
                 }
             }
             if std::mem::take(&mut block.is_behind) {
-                txn.catch_up().await?;
+                txn.advance_past_lock_holder().await?;
             }
-            block.unguarded.drain(..).for_each(|rows| txn.must_stay_valid(rows, &None));
+            block.unguarded.drain(..).for_each(|rows| txn.require_valid_at_commit(rows, &None));
             // S may have moved over a change of the catalog.
             if block.view.as_ref().is_none_or(|view| view.version() != txn.catalog_id().0) {
                 let newer = read_catalog(&self.gateway, txn, purpose, &self.deadline, &self.cancel).await?;
-                block.follow_catalog(newer);
+                block.rebase_on_newer_catalog(newer);
             }
-            return self.follow_rights(purpose, now).await;
+            return self.refresh_rights(purpose, now).await;
         }
         if let Some(as_of) = block.as_of {
             let read_id = as_of_id(&self.gateway, as_of).await?;
             let mut txn = self.gateway.client.begin_as_of(read_id).await?;
             txn.set_lock_timeout(lock_timeout);
-            txn.belongs_to(&self.state.keeper);
+            txn.attach_session(&self.state.keeper);
             let view = read_catalog(&self.gateway, &txn, purpose, &self.deadline, &self.cancel).await?;
             let Some(block) = &mut self.block else { return Ok(()) };
             (block.view, block.rights_read, block.txn) = (Some(view), None, Some(txn));
-            return self.follow_rights(purpose, now).await;
+            return self.refresh_rights(purpose, now).await;
         }
         let options = block.options(first);
         (block.rights, block.rights_read) = (None, Some(now));
@@ -200,7 +205,9 @@ impl Session {
         let start = if may_be_stale { StartMode::Stale } else { start };
         let txn = match start {
             StartMode::Defer if let Some(txn) = self.begin_deferred(options) => txn,
-            StartMode::Stale | StartMode::Call | StartMode::Define => self.begin_nearby(options, start).await?,
+            StartMode::Stale | StartMode::Call | StartMode::Define => {
+                self.begin_with_local_reads(options, start).await?
+            }
             StartMode::Ask | StartMode::Defer | StartMode::Keep => self.gateway.client.begin(options).await?,
         };
         let view = match self.gateway.catalog.cached(&txn) {
@@ -223,24 +230,24 @@ impl Session {
 
     /// Begins a transaction that reads from this node's replicas.
     #[crate::boxed]
-    async fn begin_nearby(&self, options: TxnOptions, start: StartMode) -> Result<Transaction, Error> {
+    async fn begin_with_local_reads(&self, options: TxnOptions, start: StartMode) -> Result<Transaction, Error> {
         let (client, keeper) = (&self.gateway.client, &self.state.keeper);
         Ok(match start {
             StartMode::Stale => {
-                keeper.saw(self.inbox().newest());
+                keeper.record_seen_id(self.inbox().last_notified_commit());
                 let staleness = Duration::from_millis(self.settings.derived().max_staleness);
                 client.begin_stale(keeper, options, staleness).await?
             }
-            StartMode::Call => client.begin_call(keeper, options).await?,
-            _ => client.begin_near(options, Some(&[CATALOG_PREFIX])).await?,
+            StartMode::Call => client.begin_routine_call(keeper, options).await?,
+            _ => client.begin_for_follower_reads(options, Some(&[CATALOG_PREFIX])).await?,
         })
     }
 
     /// Reads the catalog after a change of this session, so that its prepared statements are checked against that.
     pub(super) async fn reread_catalog(&self) -> Result<(), Error> {
         let options = TxnOptions { read_only: true, ..TxnOptions::default() };
-        let mut txn = self.begin_nearby(options, StartMode::Define).await?;
-        let read = self.gateway.catalog.at(&txn).await;
+        let mut txn = self.begin_with_local_reads(options, StartMode::Define).await?;
+        let read = self.gateway.catalog.catalog_for(&txn).await;
         txn.rollback().await;
         read.map(drop)
     }
@@ -277,14 +284,14 @@ async fn read_catalog(
     cancel: &CancelHandle,
 ) -> Result<Arc<CatalogView>, Error> {
     match purpose {
-        BeginPurpose::Statement => deadline.await_catalog(cancel, gateway, gateway.catalog.at(txn)).await,
-        BeginPurpose::Own => gateway.catalog.at(txn).await,
+        BeginPurpose::Statement => deadline.await_catalog(cancel, gateway, gateway.catalog.catalog_for(txn)).await,
+        BeginPurpose::Own => gateway.catalog.catalog_for(txn).await,
     }
 }
 
 /// The ID of the state that AS OF SYSTEM TIME names.
 async fn as_of_id(gateway: &Gateway, as_of: AsOf) -> Result<TxnId, Error> {
-    let now = wall_to_pg(gateway.runtime.wall());
+    let now = wall_to_pg(gateway.runtime.wall_clock_micros());
     let time = match as_of {
         AsOf::Id(id) => return Ok(TxnId(id)),
         AsOf::Ago(age) => now.saturating_sub(age),

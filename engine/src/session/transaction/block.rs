@@ -12,19 +12,19 @@ use super::commit_trace::LastCommit;
 use super::retry_hint::with_retry_hint;
 use super::savepoint::Savepoint;
 use crate::error::{Error, SqlState};
-use crate::session::statement::execution::failed_transaction;
+use crate::session::statement::execution::failed_transaction_error;
 use crate::session::statement::stream::RowStream;
 use crate::session::{CommandTag, Notice, Session};
 use parking_lot::Mutex;
-use quorate_exec::catalog::{await_turn_to_stamp, may_skip_turn};
+use quorate_exec::catalog::{acquire_stamp_lock, may_skip_stamp_lock};
 use quorate_exec::settings::Settings;
 use quorate_exec::wall_to_pg;
 use quorate_net::runtime::Instant;
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::parser::{AsOf, IsolationLevel, TransactionModes};
 use quorate_storage::Span;
-use quorate_txn::admission::{AdmissionTicket, WaitReason, waiting};
-use quorate_txn::{Isolation, StartId, Transaction, WriteMark};
+use quorate_txn::admission::{AdmissionTicket, WaitReason, with_wait_reason};
+use quorate_txn::{Isolation, Transaction, TxnAge, WriteMark};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -57,7 +57,7 @@ pub struct TransactionBlock {
     /// The catalog that it sees.
     pub view: Option<Arc<CatalogView>>,
     /// The newest catalog, whose rights count, if the transaction sees an older one.
-    pub rights: Option<super::rights::NewerRights>,
+    pub rights: Option<super::rights::NewerPrivilegeCatalog>,
     /// When the newest catalog was last read.
     pub(super) rights_read: Option<Instant>,
     /// It changes roles or rights.
@@ -79,7 +79,7 @@ pub struct TransactionBlock {
     /// Statements that have run.
     pub statements: u64,
     /// The age kept from an aborted attempt.
-    pub start: Option<StartId>,
+    pub start: Option<TxnAge>,
     /// Statements whose rows are not all fetched, by number. The mutex is never locked; it makes the session `Sync`,
     /// which expressions are not.
     pub(in crate::session) streams: BTreeMap<u64, Mutex<RowStream>>,
@@ -111,14 +111,14 @@ impl TransactionBlock {
 
 impl Session {
     /// Replaces the open transaction by a new one: a serializable one, or a read-only snapshot.
-    pub(crate) async fn begin_own(&mut self, read_only: bool) -> Result<(), Error> {
-        self.abandon().await;
+    pub(crate) async fn begin_internal_transaction(&mut self, read_only: bool) -> Result<(), Error> {
+        self.roll_back_if_open().await;
         let isolation = Some(if read_only { IsolationLevel::RepeatableRead } else { IsolationLevel::Serializable });
         self.open_block(false, TransactionModes { isolation, read_only: Some(read_only), ..Default::default() });
         self.ensure_transaction().await
     }
 
-    pub(in crate::session) fn in_block(&self, what: &str) -> Result<(), Error> {
+    pub(in crate::session) fn require_transaction_block(&self, what: &str) -> Result<(), Error> {
         match &self.block {
             Some(block) if block.explicit => Ok(()),
             _ => Err(Error::new(
@@ -142,7 +142,7 @@ impl Session {
             read_only: modes.read_only.unwrap_or(self.settings.derived().read_only) || modes.as_of.is_some(),
             deferrable: modes.deferrable,
             as_of: modes.as_of,
-            now: wall_to_pg(self.gateway.runtime.wall()),
+            now: wall_to_pg(self.gateway.runtime.wall_clock_micros()),
             txn: None,
             ticket: None,
             view: None,
@@ -165,7 +165,7 @@ impl Session {
     }
 
     /// Aborts the attempt but keeps its age, so that the next one starts over.
-    pub(in crate::session) async fn drop_attempt(&mut self) {
+    pub(in crate::session) async fn abort_attempt(&mut self) {
         let Some(block) = &mut self.block else { return };
         // Borrowed, since a move out of the option would make the future hold the transaction twice.
         if let Some(txn) = &mut block.txn.take() {
@@ -176,7 +176,7 @@ impl Session {
         (block.overlay, block.has_queried, block.is_behind) = (false, false, false);
         block.unguarded.clear();
         block.streams.clear();
-        self.deferred.forget_checks();
+        self.deferred.discard_checks();
         self.state.statistics.end_transaction(false);
         self.state.notes.end_transaction(false);
         self.state.end_transaction();
@@ -194,42 +194,42 @@ impl Session {
     #[crate::boxed]
     pub async fn confirm(&mut self) -> Result<(), Error> {
         match self.block.as_mut().and_then(|block| block.txn.as_mut()) {
-            Some(txn) => Ok(txn.confirm().await?),
+            Some(txn) => Ok(txn.confirm_speculation().await?),
             None => Ok(()),
         }
     }
 
     /// The mark to roll back to after an error that precedes any write.
-    pub(in crate::session) fn mark(&self) -> Option<WriteMark> {
+    pub(in crate::session) fn write_mark(&self) -> Option<WriteMark> {
         self.block.as_ref().and_then(|block| block.txn.as_ref()).map(Transaction::mark)
     }
 
     /// Handles the failure of a statement that began at `mark`. Without a mark the whole transaction is given up.
-    pub(in crate::session) async fn statement_failed(&mut self, mark: Option<WriteMark>, error: &Error) {
+    pub(in crate::session) async fn handle_statement_failure(&mut self, mark: Option<WriteMark>, error: &Error) {
         self.fail();
-        self.end_open(Err(error));
+        self.end_open_measurement(Err(error));
         let Some(block) = &mut self.block else { return };
         block.owes_unlock = false;
         if block.explicit
             && mark.is_some()
             && let (Some(txn), Some(savepoint)) = (&mut block.txn, block.savepoints.last())
-            && savepoint.survives(error)
+            && savepoint.is_usable_after(error)
         {
             // All since the last savepoint will be undone, so its locks go now. That ends a deadlock.
             let mark = savepoint.mark;
-            self.state.keeper.give_up_since(savepoint.claims);
+            self.state.keeper.release_claims_since(savepoint.claims);
             txn.rollback_to(mark);
             txn.cancel_deferral();
             txn.unlock_since(mark).await;
             // The client learns something about the reads, so the transaction can no longer be restarted silently.
             block.statements += 1;
-            return self.state.keeper.settle().await;
+            return self.state.keeper.release_unneeded_locks().await;
         }
-        self.drop_attempt().await;
+        self.abort_attempt().await;
         if self.block.as_ref().is_some_and(|block| !block.explicit) {
             self.end_block(false);
         }
-        self.state.keeper.settle().await;
+        self.state.keeper.release_unneeded_locks().await;
     }
 
     pub(super) fn end_block(&mut self, committed: bool) {
@@ -238,10 +238,10 @@ impl Session {
         self.state.channels.end_transaction(committed);
         self.state.end_transaction();
         for id in self.sequences.dropped.lock().drain(..).filter(|_| committed) {
-            self.gateway.sequences.forget(id);
+            self.gateway.sequences.invalidate(id);
         }
         if self.block.as_ref().is_some_and(|block| block.statements > 0 || block.failed) {
-            self.state.activity.transaction_ended(committed);
+            self.state.activity.count_transaction_end(committed);
         }
         let was_block = self.block.as_ref().is_some_and(|block| block.explicit);
         self.block = None;
@@ -258,13 +258,13 @@ impl Session {
 
     /// Commits the open transaction, explicit or implicit.
     pub(crate) async fn commit_block(&mut self) -> Result<(), Error> {
-        let has_read_committed = self.has_read_committed();
-        let committed = self.commit_unsettled().await;
-        self.state.keeper.settle().await;
+        let has_read_committed = self.is_already_read_committed();
+        let committed = self.commit_keeping_session_locks().await;
+        self.state.keeper.release_unneeded_locks().await;
         committed.map_err(|error| with_retry_hint(error, has_read_committed))
     }
 
-    /// [`Session::commit_unsettled`] as a plain call, for a transaction that has only read; `false` if there is more to do.
+    /// [`Session::commit_keeping_session_locks`] as a plain call, for a transaction that has only read; `false` if there is more to do.
     pub(in crate::session) fn commit_now(&mut self) -> bool {
         let Some(block) = &mut self.block else { return false };
         let Some(txn) = block.txn.as_mut().filter(|txn| !txn.has_writes()) else { return false };
@@ -272,7 +272,7 @@ impl Session {
             || block.changes_subscriptions
             || !self.cursors.is_empty()
             || self.deferred.has_checks()
-            || self.state.channels.is_involved()
+            || self.state.channels.is_used_in_txn()
         {
             return false;
         }
@@ -285,7 +285,7 @@ impl Session {
     }
 
     /// Like `commit_block`, for a statement that may be run again: the session's locks are left as they are.
-    pub(in crate::session) async fn commit_unsettled(&mut self) -> Result<(), Error> {
+    pub(in crate::session) async fn commit_keeping_session_locks(&mut self) -> Result<(), Error> {
         if !self.cursors.is_empty() {
             Box::pin(self.hold_cursors()).await?;
         }
@@ -295,47 +295,48 @@ impl Session {
         if self.deferred.has_checks()
             && let Err(error) = self.check_deferred(None).await
         {
-            self.abandon().await;
+            self.roll_back_if_open().await;
             return Err(error);
         }
         if let Some(schema) = self.path.temporary {
-            self.end_temporary_tables(schema).await?;
+            self.run_on_commit_actions(schema).await?;
         }
         if let Some(TransactionBlock { txn: Some(txn), alone, .. }) = &mut self.block
             && txn.is_changing_catalog()
             && txn.has_writes()
-            && !(*alone && may_skip_turn(&self.gateway.client, txn))
-            && let Err(error) = Box::pin(await_turn_to_stamp(txn)).await
+            && !(*alone && may_skip_stamp_lock(&self.gateway.client, txn))
+            && let Err(error) = Box::pin(acquire_stamp_lock(txn)).await
         {
-            self.abandon().await;
+            self.roll_back_if_open().await;
             return Err(error);
         }
-        let is_involved = self.state.channels.is_involved();
+        let is_involved = self.state.channels.is_used_in_txn();
         let read_id = self.block.as_ref().and_then(|block| block.txn.as_ref()).map(Transaction::read_id);
         if is_involved && let Err(error) = Box::pin(self.state.channels.before_commit(read_id)).await {
-            self.abandon().await;
+            self.roll_back_if_open().await;
             return Err(error);
         }
         let protocol = self.settings.derived().commit_protocol;
         let Some(block) = &mut self.block else { return Ok(()) };
         let has_writes = block.txn.as_ref().is_some_and(Transaction::has_writes);
-        // Borrowed as in `drop_attempt`: this future is part of every statement's.
+        // Borrowed as in `abort_attempt`: this future is part of every statement's.
         let result = match &mut block.txn.take() {
             Some(txn) => {
                 block.start = Some(txn.start_id());
                 txn.set_commit_protocol(protocol);
                 let (read_id, view) = (txn.read_id(), block.view.take().unwrap_or_default());
                 let _committing = txn.has_writes().then(|| self.job.commit(txn.progress()));
-                let committed = waiting(txn.commit(), || WaitReason::Idle).await;
+                let committed = with_wait_reason(txn.commit(), || WaitReason::Idle).await;
                 match committed {
                     Ok(committed) => {
                         if let Some(changed_at) = committed.commit_id.filter(|_| txn.is_changing_catalog()) {
-                            block.announce(&self.gateway.client, &view, changed_at).await;
+                            block.announce_catalog_change(&self.gateway.client, &view, changed_at).await;
                         }
                         if block.changes_subscriptions {
-                            Box::pin(quorate_exec::Broadcast::Subscriptions.tell(&self.gateway.client)).await;
+                            Box::pin(quorate_exec::Broadcast::Subscriptions.send_to_all_nodes(&self.gateway.client))
+                                .await;
                         }
-                        committed.commit_id.into_iter().for_each(|id| self.state.committed(id));
+                        committed.commit_id.into_iter().for_each(|id| self.state.record_commit(id));
                         if let Some(id) = committed.commit_id.filter(|_| is_involved) {
                             Box::pin(self.state.channels.after_commit(id)).await;
                         }
@@ -343,9 +344,9 @@ impl Session {
                         Ok(())
                     }
                     Err(error) => {
-                        let error = self.gateway.told(error.into());
+                        let error = self.gateway.client_facing_error(error.into());
                         if error.is_ambiguous() {
-                            self.state.keeper.needs_fresh_read();
+                            self.state.keeper.require_fresh_read();
                         }
                         Err(match error.is_ambiguous().then(|| txn.token()).flatten() {
                             Some(token) => error.with_txn_token(token.to_string()),
@@ -369,12 +370,12 @@ impl Session {
     }
 
     /// Rolls back the open transaction, if any.
-    pub(crate) async fn abandon(&mut self) {
-        self.drop_attempt().await;
+    pub(crate) async fn roll_back_if_open(&mut self) {
+        self.abort_attempt().await;
         if self.block.is_some() {
             self.end_block(false);
         }
-        self.state.keeper.settle().await;
+        self.state.keeper.release_unneeded_locks().await;
     }
 
     /// Counts the caller's own error (an unreadable parameter, an unknown portal) as that of a statement: an open block
@@ -384,13 +385,13 @@ impl Session {
             block.owes_unlock |= !block.failed;
             block.failed = true;
         }
-        self.show_state();
+        self.publish_transaction_state();
     }
 
     /// Releases the locks of a block after [`Session::fail`], as any other error does.
-    async fn unlock_failed(&mut self) {
+    async fn release_failed_block_locks(&mut self) {
         if self.block.as_ref().is_some_and(|block| block.explicit && block.failed && block.owes_unlock) {
-            Box::pin(self.statement_failed(self.mark(), &failed_transaction())).await;
+            Box::pin(self.handle_statement_failure(self.write_mark(), &failed_transaction_error())).await;
         }
     }
 
@@ -399,11 +400,11 @@ impl Session {
     pub async fn sync(&mut self) -> Result<(), Error> {
         match &self.block {
             Some(block) if block.explicit => {
-                self.unlock_failed().await;
+                self.release_failed_block_locks().await;
                 Ok(())
             }
             Some(block) if block.failed => {
-                self.abandon().await;
+                self.roll_back_if_open().await;
                 Ok(())
             }
             Some(_) => self.commit_block().await,
@@ -429,7 +430,7 @@ impl Session {
         Ok(())
     }
 
-    pub(super) fn no_transaction(&mut self) {
+    pub(super) fn warn_no_transaction(&mut self) {
         let text = "there is no transaction in progress";
         self.notices.push(Notice::warning(SqlState::NO_ACTIVE_SQL_TRANSACTION, text));
     }
@@ -437,18 +438,18 @@ impl Session {
     /// Runs COMMIT, which rolls a failed transaction back.
     pub(in crate::session) async fn commit(&mut self, chain: bool) -> Result<CommandTag, Error> {
         if chain {
-            self.in_block("COMMIT AND CHAIN")?;
+            self.require_transaction_block("COMMIT AND CHAIN")?;
         }
         let Some(block) = &self.block else {
-            self.no_transaction();
+            self.warn_no_transaction();
             return Ok(CommandTag::new("COMMIT"));
         };
         let (failed, modes) = (block.failed, chained_modes(block));
         if !block.explicit {
-            self.no_transaction();
+            self.warn_no_transaction();
         }
         let tag = if failed {
-            self.abandon().await;
+            self.roll_back_if_open().await;
             "ROLLBACK"
         } else {
             self.commit_block().await?;
@@ -463,19 +464,19 @@ impl Session {
     /// Runs ROLLBACK.
     pub(in crate::session) async fn rollback(&mut self, chain: bool) -> Result<CommandTag, Error> {
         if chain {
-            self.in_block("ROLLBACK AND CHAIN")?;
+            self.require_transaction_block("ROLLBACK AND CHAIN")?;
         }
         match &self.block {
             Some(block) if block.explicit => {
                 let modes = chained_modes(block);
-                self.abandon().await;
+                self.roll_back_if_open().await;
                 if chain {
                     self.open_block(true, modes);
                 }
             }
             _ => {
-                self.no_transaction();
-                self.abandon().await;
+                self.warn_no_transaction();
+                self.roll_back_if_open().await;
             }
         }
         Ok(CommandTag::new("ROLLBACK"))

@@ -10,24 +10,24 @@
 //! ```
 
 use crate::session::{ColumnDesc, Row, Session};
-use quorate_exec::cluster::{KeyViewer, recorded_key_text};
+use quorate_exec::cluster::{KeyRedactor, recorded_key_text};
 use quorate_exec::monitor::{CommitSample, CommitStep};
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::plan::OutputColumn;
 use quorate_txn::api::RegisterState;
 use quorate_txn::trace::{ParticipantAnswer, RequestPhase, TraceEvent, TraceStep};
-use quorate_txn::{CommitPath, Committed, TxnId};
+use quorate_txn::{CommitInfo, CommitPath, TxnId};
 use quorate_types::{Type, Value};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// Writes a key for the reader of a trace.
-type KeyText<'a> = &'a dyn Fn(&[u8]) -> String;
+type KeyFormatter<'a> = &'a dyn Fn(&[u8]) -> String;
 
 /// The last transaction of a session that committed.
 #[derive(Clone, Debug)]
 pub(in crate::session) struct LastCommit {
-    pub committed: Committed,
+    pub committed: CommitInfo,
     pub read_id: TxnId,
     /// The catalog that names the tables that it wrote.
     pub view: Arc<CatalogView>,
@@ -35,14 +35,14 @@ pub(in crate::session) struct LastCommit {
 
 impl LastCommit {
     /// The commit as `quorate.recent_commits` and `quorate.commit_steps` show it; only the first steps of a large one.
-    pub(in crate::session) fn sample(&self, time: i64, pid: i32) -> CommitSample {
-        const STEPS: usize = 48;
-        let Committed { commit_id, path, trace } = &self.committed;
+    pub(in crate::session) fn to_commit_sample(&self, time: i64, pid: i32) -> CommitSample {
+        const MAX_SAMPLED_STEPS: usize = 48;
+        let CommitInfo { commit_id, path, trace } = &self.committed;
         let step = |step: &TraceStep| CommitStep {
             at: step.at,
             took: step.took,
-            event: event(step),
-            place: place(step, &|key| recorded_key_text(&self.view, key))
+            event: step_event_text(step),
+            place: step_location(step, &|key| recorded_key_text(&self.view, key))
                 .map(|(range, key, _)| (range, key.chars().take(200).collect())),
         };
         CommitSample {
@@ -54,19 +54,19 @@ impl LastCommit {
             rounds: trace.rounds.into(),
             took: trace.took,
             pid,
-            steps: trace.steps.iter().take(STEPS).map(step).collect(),
+            steps: trace.steps.iter().take(MAX_SAMPLED_STEPS).map(step).collect(),
         }
     }
 
     /// The trace as `quorate.slow_statements` shows it; of a large commit, its beginning.
     pub(in crate::session) fn recorded_trace(&self) -> String {
-        const LINES: usize = 24;
-        let mut lines = self.lines(&|key| recorded_key_text(&self.view, key));
-        lines.truncate(LINES);
+        const MAX_TRACE_LINES: usize = 24;
+        let mut lines = self.trace_lines(&|key| recorded_key_text(&self.view, key));
+        lines.truncate(MAX_TRACE_LINES);
         lines.join("\n")
     }
 
-    fn lines(&self, key_text: KeyText<'_>) -> Vec<String> {
+    fn trace_lines(&self, key_text: KeyFormatter<'_>) -> Vec<String> {
         let mut lines = vec![format!("Commit: {}", self.committed.path)];
         for step in &self.committed.trace.steps {
             if let TraceEvent::Attempt { path, .. } = step.event
@@ -75,8 +75,9 @@ impl LastCommit {
                 continue;
             }
             let (at, took) = (milliseconds(step.at), milliseconds(step.took));
-            let place = place(step, key_text).map(|(range, key, _)| format!(" r{range} {key}")).unwrap_or_default();
-            lines.push(format!("  +{at} {}{place} ({took})", event(step)));
+            let place =
+                step_location(step, key_text).map(|(range, key, _)| format!(" r{range} {key}")).unwrap_or_default();
+            lines.push(format!("  +{at} {}{place} ({took})", step_event_text(step)));
         }
         lines.push(format!("  +{} {}", milliseconds(self.committed.trace.took), summary(self)));
         lines
@@ -94,15 +95,15 @@ pub(in crate::session) fn columns() -> Arc<[ColumnDesc]> {
         ("key", Type::Text),
         ("raft_index", Type::Int8),
     ];
-    crate::session::statement::prepared::describe(&columns.map(column))
+    crate::session::statement::prepared::describe_columns(&columns.map(column))
 }
 
 impl Session {
     /// Rows of SHOW COMMIT TRACE; none before anything was committed.
     pub(in crate::session) fn show_commit_trace(&self) -> Vec<Row> {
         let Some(last) = &self.last_commit else { return Vec::new() };
-        let key_text = |key: &[u8]| self.viewer(last).key_text(key);
-        let mut rows: Vec<Row> = last.committed.trace.steps.iter().map(|step| row(step, &key_text)).collect();
+        let key_text = |key: &[u8]| self.key_viewer(last).key_text(key);
+        let mut rows: Vec<Row> = last.committed.trace.steps.iter().map(|step| trace_row(step, &key_text)).collect();
         let took = text(milliseconds(last.committed.trace.took));
         rows.push(vec![took, Value::Null, text(summary(last)), Value::Null, Value::Null, Value::Null]);
         rows
@@ -110,38 +111,44 @@ impl Session {
 
     /// The trace of the last commit as lines for EXPLAIN.
     pub(in crate::session) fn explain_commit(&self) -> Vec<String> {
-        self.last_commit.as_ref().map_or_else(Vec::new, |last| last.lines(&|key| self.viewer(last).key_text(key)))
+        self.last_commit
+            .as_ref()
+            .map_or_else(Vec::new, |last| last.trace_lines(&|key| self.key_viewer(last).key_text(key)))
     }
 
     /// Shows keys by the rights of the session's role: triggers and definers write keys that it may not read.
-    fn viewer<'a>(&'a self, last: &'a LastCommit) -> KeyViewer<'a> {
-        KeyViewer { actor: &self.identity.actor, catalog: &last.view, rights: &last.view }
+    fn key_viewer<'a>(&'a self, last: &'a LastCommit) -> KeyRedactor<'a> {
+        KeyRedactor { actor: &self.identity.actor, catalog: &last.view, rights: &last.view }
     }
 }
 
-fn row(step: &TraceStep, key_text: KeyText<'_>) -> Row {
-    let (range, key, index) = match place(step, key_text) {
-        Some((range, key, index)) => (number(range), text(key), if index > 0 { number(index) } else { Value::Null }),
+fn trace_row(step: &TraceStep, key_text: KeyFormatter<'_>) -> Row {
+    let (range, key, index) = match step_location(step, key_text) {
+        Some((range, key, index)) => {
+            (integer_value(range), text(key), if index > 0 { integer_value(index) } else { Value::Null })
+        }
         None => (Value::Null, Value::Null, Value::Null),
     };
-    vec![text(milliseconds(step.at)), text(milliseconds(step.took)), text(event(step)), range, key, index]
+    vec![text(milliseconds(step.at)), text(milliseconds(step.took)), text(step_event_text(step)), range, key, index]
 }
 
 /// Range, key and Raft index of a participant's answer.
-fn place(step: &TraceStep, key_text: KeyText<'_>) -> Option<(u64, String, u64)> {
+fn step_location(step: &TraceStep, key_text: KeyFormatter<'_>) -> Option<(u64, String, u64)> {
     match &step.event {
         TraceEvent::Answered { range, part_key, index, .. } => Some((range.0, key_text(part_key), *index)),
         _ => None,
     }
 }
 
-fn event(step: &TraceStep) -> String {
+fn step_event_text(step: &TraceStep) -> String {
     match &step.event {
         TraceEvent::Attempt { attempt, path } => format!("attempt {attempt}, {path}"),
         TraceEvent::CommitId(id) => format!("commit ID {id}"),
         TraceEvent::Refreshed { spans, valid: true } => format!("{spans} reads hold at it"),
         TraceEvent::Refreshed { spans, valid: false } => format!("of {spans} reads one does not hold at it"),
-        TraceEvent::Answered { phase, said, .. } => format!("{}: {}", phase_name(*phase), said_text(*said)),
+        TraceEvent::Answered { phase, said, .. } => {
+            format!("{}: {}", phase_name(*phase), participant_answer_text(*said))
+        }
         TraceEvent::Terminated { commit_id: Some(id) } => format!("asked every register: committed at {id}"),
         TraceEvent::Terminated { commit_id: None } => "asked every register: aborted".to_owned(),
     }
@@ -160,7 +167,7 @@ fn phase_name(phase: RequestPhase) -> &'static str {
     }
 }
 
-fn said_text(said: ParticipantAnswer) -> &'static str {
+fn participant_answer_text(said: ParticipantAnswer) -> &'static str {
     match said {
         ParticipantAnswer::Register(state) => state_name(state),
         ParticipantAnswer::Refused(why) => why,
@@ -181,7 +188,7 @@ pub(super) fn state_name(state: RegisterState) -> &'static str {
 }
 
 fn summary(last: &LastCommit) -> String {
-    let Committed { commit_id, path, trace } = &last.committed;
+    let CommitInfo { commit_id, path, trace } = &last.committed;
     let read = last.read_id;
     match (path, commit_id) {
         (CommitPath::ReadOnly, _) | (_, None) => format!("read-only at {read}; 0 Raft rounds"),
@@ -200,6 +207,6 @@ fn text(text: impl Into<crate::sql::types::Text>) -> Value {
     Value::Text(text.into())
 }
 
-fn number(number: u64) -> Value {
+fn integer_value(number: u64) -> Value {
     Value::Int8(i64::try_from(number).unwrap_or(i64::MAX))
 }

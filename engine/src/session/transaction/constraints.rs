@@ -1,7 +1,7 @@
 //! SET CONSTRAINTS, and the checks of deferred constraints before a commit.
 
 use crate::error::Error;
-use crate::session::cancel::unless_stopped;
+use crate::session::cancel::run_with_cancel_and_timeout;
 use crate::session::{CommandTag, ExecuteMode, Session};
 use quorate_exec::DeferredWork;
 
@@ -19,17 +19,17 @@ impl Session {
         deferred: bool,
         mode: ExecuteMode,
     ) -> Result<CommandTag, Error> {
-        self.end_left_statement().await?;
+        self.commit_abandoned_statement().await?;
         self.warn_outside_of_blocks("SET CONSTRAINTS", mode);
-        let shared = self.shares_transaction(mode);
+        let shared = self.transaction_outlives_statement(mode);
         let unbegun = self.block.as_ref().filter(|block| block.txn.is_none()).map(|block| block.start);
-        let result = self.switch_constraints(names, deferred).await;
+        let result = self.set_constraints_deferred(names, deferred).await;
         match &result {
-            Err(error) => self.statement_failed(self.mark(), error).await,
-            Ok(()) if !shared => self.abandon().await,
+            Err(error) => self.handle_statement_failure(self.write_mark(), error).await,
+            Ok(()) if !shared => self.roll_back_if_open().await,
             // The transaction was needed for the catalog only: SET TRANSACTION may still follow.
             Ok(()) if unbegun.is_some() => {
-                self.drop_attempt().await;
+                self.abort_attempt().await;
                 self.block.iter_mut().for_each(|block| block.start = unbegun.flatten());
             }
             Ok(()) => {}
@@ -37,16 +37,16 @@ impl Session {
         result.map(|()| CommandTag::new("SET CONSTRAINTS"))
     }
 
-    async fn switch_constraints(&mut self, names: &[ConstraintName], deferred: bool) -> Result<(), Error> {
+    async fn set_constraints_deferred(&mut self, names: &[ConstraintName], deferred: bool) -> Result<(), Error> {
         self.ensure_transaction().await?;
         let env = self.env(Vec::new())?;
-        let constraints = DeferredWork::named(&env, names, deferred)?;
+        let constraints = DeferredWork::resolve_constraint_names(&env, names, deferred)?;
         DeferredWork::set(&env, constraints.as_deref(), deferred)?;
         if deferred || !self.deferred.has_checks() {
             return Ok(());
         }
         self.check_deferred(constraints.as_deref()).await?;
-        DeferredWork::settle(&env, constraints)
+        DeferredWork::mark_checks_passed(&env, constraints)
     }
 
     /// Runs the deferred checks of some constraints or of all. At READ COMMITTED they see what is committed by now.
@@ -61,17 +61,17 @@ impl Session {
             let (mark, mut no_limit) = (txn.mark(), None);
             let result = {
                 let work = std::pin::pin!(DeferredWork::verify(txn, &mut env, constraints));
-                unless_stopped(&cancel, &runtime, &mut no_limit, work).await
+                run_with_cancel_and_timeout(&cancel, &runtime, &mut no_limit, work).await
             };
             match result {
                 Ok(()) => {
-                    self.take_effects_of(&mut env);
+                    self.take_env_effects(&mut env);
                     return Ok(());
                 }
                 Err(error) if wants_restart(&error) => txn.rollback_to(mark),
                 Err(error) => {
-                    self.take_effects_of(&mut env);
-                    return Err(self.as_told(error).await);
+                    self.take_env_effects(&mut env);
+                    return Err(self.client_facing_error(error).await);
                 }
             }
         }

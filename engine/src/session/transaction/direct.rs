@@ -15,7 +15,7 @@ impl Session {
 
     /// Replaces the open transaction by a serializable block.
     pub(crate) async fn begin_serializable(&mut self) -> Result<(), Error> {
-        self.abandon().await;
+        self.roll_back_if_open().await;
         let (isolation, read_only) = (Some(IsolationLevel::Serializable), Some(false));
         self.open_block(true, TransactionModes { isolation, read_only, ..Default::default() });
         self.join_transaction().await
@@ -42,20 +42,20 @@ impl Session {
         if let Some(block) = &mut self.block {
             block.changes_subscriptions = true;
         }
-        Broadcast::Subscriptions.tell(&self.gateway.client).await;
+        Broadcast::Subscriptions.send_to_all_nodes(&self.gateway.client).await;
     }
 
     /// Finishes a COPY in a block, and returns the number of its rows.
-    pub(crate) async fn copy_end(&mut self, mut copy: CopyIn) -> Result<u64, Error> {
+    pub(crate) async fn finish_copy_in_block(&mut self, mut copy: CopyIn) -> Result<u64, Error> {
         let rows = self.copy_finish(&mut copy).await.map(|tag| tag.affected());
-        self.end_open(rows.as_ref().copied());
+        self.end_open_measurement(rows.as_ref().copied());
         rows
     }
 
     /// Commits a block of [`Session::begin_serializable`].
     pub(crate) async fn commit_serializable(&mut self) -> Result<(), Error> {
         let committed = self.commit_block().await;
-        self.show_state();
+        self.publish_transaction_state();
         committed
     }
 }

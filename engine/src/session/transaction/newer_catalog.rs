@@ -11,15 +11,15 @@
 
 use super::block::TransactionBlock;
 use crate::error::{Error, SqlState};
-use crate::session::cancel::unless_stopped;
+use crate::session::cancel::run_with_cancel_and_timeout;
 use crate::session::{Gateway, Session};
 use quorate_planner::catalog::{CatalogView, Column, SharedDescriptor, Table};
 use quorate_txn::{Isolation, Scan, Transaction, TxnOptions};
-use quorate_types::row::TableKey;
+use quorate_types::row::TableKeyPrefix;
 use std::sync::Arc;
 
 /// The outcome of a look for a newer catalog.
-pub(in crate::session) enum NewerCatalog {
+pub(in crate::session) enum CatalogAdvanceOutcome {
     /// There is none, or the transaction reads the past.
     Absent,
     /// The transaction goes on with it.
@@ -41,51 +41,55 @@ pub(in crate::session) fn is_unknown_name(error: &Error) -> bool {
 impl Session {
     /// Moves the open transaction to the newest catalog, if it can. No statement may be running.
     #[crate::boxed]
-    pub(in crate::session) async fn seek_newer_catalog(&mut self) -> Result<NewerCatalog, Error> {
+    pub(in crate::session) async fn advance_to_newest_catalog(&mut self) -> Result<CatalogAdvanceOutcome, Error> {
         let keeps = |block: &&TransactionBlock| block.isolation != Isolation::ReadCommitted && block.as_of.is_none();
         let txn = self.block.as_ref().filter(keeps).and_then(|block| block.txn.as_ref());
         let Some(known) = txn.filter(|txn| !txn.is_deferred()).map(Transaction::catalog_id) else {
-            return Ok(NewerCatalog::Absent);
+            return Ok(CatalogAdvanceOutcome::Absent);
         };
         let now = self.gateway.client.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
         if now.catalog_id() <= known {
-            return Ok(NewerCatalog::Absent);
+            return Ok(CatalogAdvanceOutcome::Absent);
         }
-        self.read_ahead().await;
+        self.materialize_streams().await;
         let mut left = self.time_left();
-        let Some(block) = &mut self.block else { return Ok(NewerCatalog::Absent) };
-        let moving = std::pin::pin!(block.move_to(&self.gateway, &now));
-        unless_stopped(&self.cancel, &self.gateway.runtime, &mut left, moving).await
+        let Some(block) = &mut self.block else { return Ok(CatalogAdvanceOutcome::Absent) };
+        let moving = std::pin::pin!(block.advance_catalog(&self.gateway, &now));
+        run_with_cancel_and_timeout(&self.cancel, &self.gateway.runtime, &mut left, moving).await
     }
 }
 
 impl TransactionBlock {
-    async fn move_to(&mut self, gateway: &Gateway, now: &Transaction) -> Result<NewerCatalog, Error> {
-        let newest = gateway.catalog.at(now).await?;
+    async fn advance_catalog(&mut self, gateway: &Gateway, now: &Transaction) -> Result<CatalogAdvanceOutcome, Error> {
+        let newest = gateway.catalog.catalog_for(now).await?;
         let committed = if self.overlay { &self.base } else { &self.view };
-        let (Some(txn), Some(known)) = (&mut self.txn, committed) else { return Ok(NewerCatalog::Absent) };
+        let (Some(txn), Some(known)) = (&mut self.txn, committed) else { return Ok(CatalogAdvanceOutcome::Absent) };
         let has_moved = if self.isolation == Isolation::Snapshot && self.statements > 0 {
-            txn.keep_snapshot();
-            rows_fit(txn, known, &newest).await? && txn.take_catalog_of(now).await?
+            txn.pin_snapshot();
+            snapshot_fits_new_catalog(txn, known, &newest).await? && txn.try_adopt_catalog_of(now).await?
         } else {
-            txn.move_to(now).await?
+            txn.try_adopt_snapshot_of(now).await?
         };
         Ok(match &self.view {
-            _ if has_moved => NewerCatalog::Taken,
-            Some(view) if self.overlay => NewerCatalog::Refused(Arc::new(newest.with_changes(known, view))),
-            _ => NewerCatalog::Refused(newest),
+            _ if has_moved => CatalogAdvanceOutcome::Taken,
+            Some(view) if self.overlay => CatalogAdvanceOutcome::Refused(Arc::new(newest.with_changes(known, view))),
+            _ => CatalogAdvanceOutcome::Refused(newest),
         })
     }
 }
 
 /// Whether plans that are made with `newest` read the rows at the transaction's S correctly.
-async fn rows_fit(txn: &mut Transaction, known: &CatalogView, newest: &CatalogView) -> Result<bool, Error> {
+async fn snapshot_fits_new_catalog(
+    txn: &mut Transaction,
+    known: &CatalogView,
+    newest: &CatalogView,
+) -> Result<bool, Error> {
     for difference in known.differences(newest) {
         let fits = match difference {
-            (Some(SharedDescriptor::Table(old)), Some(SharedDescriptor::Table(new))) => keeps_rows(old, new),
+            (Some(SharedDescriptor::Table(old)), Some(SharedDescriptor::Table(new))) => old_rows_stay_valid(old, new),
             // A large table is filled before it is committed, so S may show a part of it.
             (None, Some(SharedDescriptor::Table(new))) => {
-                let rows = TableKey::span(new.storage_id(), new.primary.id.0);
+                let rows = TableKeyPrefix::span(new.storage_id(), new.primary.id.0);
                 txn.scan(Scan { limit: Some(1), looks_only: true, ..Scan::all(rows) }).await?.pairs.is_empty()
             }
             _ => true,
@@ -98,7 +102,7 @@ async fn rows_fit(txn: &mut Transaction, known: &CatalogView, newest: &CatalogVi
 }
 
 /// Whether older rows have all index entries of `new`, and satisfy the constraints that plans trust.
-fn keeps_rows(old: &Table, new: &Table) -> bool {
+fn old_rows_stay_valid(old: &Table, new: &Table) -> bool {
     let fits = |column: &Column| match old.column(column.id) {
         Some(before) => column.nullable || !before.nullable,
         // A value that was written into each row is newer than S.

@@ -5,24 +5,24 @@ use crate::session::Session;
 use crate::session::transaction::block::isolation_of;
 use quorate_txn::Isolation;
 
-const RETRY: &str = "The transaction might succeed if retried.";
-const SWITCH: &str = "Applications that cannot retry may wait for locks instead: \
+const RETRY_HINT: &str = "The transaction might succeed if retried.";
+const READ_COMMITTED_HINT: &str = "Applications that cannot retry may wait for locks instead: \
                       SELECT quorate.set_cluster_setting('default_transaction_isolation', 'read committed').";
 
 impl Session {
     /// Whether a default of READ COMMITTED would change nothing for the open transaction, or the next.
-    pub(in crate::session) fn has_read_committed(&self) -> bool {
+    pub(in crate::session) fn is_already_read_committed(&self) -> bool {
         isolation_of(self.settings.derived().isolation) == Isolation::ReadCommitted
             || self.block.as_ref().is_some_and(|block| block.isolation == Isolation::ReadCommitted)
     }
 }
 
-/// Replaces the general hint of a conflict. [`Session::has_read_committed`] must be asked before the transaction ends.
+/// Replaces the general hint of a conflict. [`Session::is_already_read_committed`] must be asked before the transaction ends.
 pub(in crate::session) fn with_retry_hint(error: Error, has_read_committed: bool) -> Error {
-    let is_general = error.hint().is_some_and(|hint| hint.starts_with(RETRY) && hint != RETRY);
+    let is_general = error.hint().is_some_and(|hint| hint.starts_with(RETRY_HINT) && hint != RETRY_HINT);
     match error.is(SqlState::SERIALIZATION_FAILURE) && is_general {
-        true if has_read_committed => error.with_hint(RETRY),
-        true => error.with_hint(format!("{RETRY} {SWITCH}")),
+        true if has_read_committed => error.with_hint(RETRY_HINT),
+        true => error.with_hint(format!("{RETRY_HINT} {READ_COMMITTED_HINT}")),
         false => error,
     }
 }

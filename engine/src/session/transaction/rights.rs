@@ -15,17 +15,17 @@ use crate::error::Error;
 use crate::session::Session;
 use crate::session::statement::prepared::CachedPlan;
 use quorate_exec::catalog::store::{descriptor_key, record_key};
-use quorate_exec::history::with_dropped;
+use quorate_exec::history::catalog_with_dropped_objects;
 use quorate_net::runtime::Instant;
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::plan::RequiredPrivileges;
 use quorate_storage::Span;
 use quorate_txn::Isolation;
-use quorate_txn::transaction::CATALOG_TRUSTED;
+use quorate_txn::transaction::MAX_CATALOG_STALENESS;
 use std::sync::Arc;
 
 /// The catalog whose rights count for a transaction that sees an older one.
-pub struct NewerRights {
+pub struct NewerPrivilegeCatalog {
     /// The newest catalog, with the last state of the objects that were dropped since, and with the transaction's own changes.
     catalog: Arc<CatalogView>,
     /// The transaction's catalog when its changes were last taken over.
@@ -39,12 +39,12 @@ impl TransactionBlock {
             && !Arc::ptr_eq(&rights.merged, view)
         {
             let catalog = Arc::new(rights.catalog.with_changes(&rights.merged, view));
-            *rights = NewerRights { catalog, merged: view.clone() };
+            *rights = NewerPrivilegeCatalog { catalog, merged: view.clone() };
         }
     }
 
     /// Switches to the catalog that the transaction's DDL has made.
-    pub(in crate::session) fn change_view(&mut self, view: Arc<CatalogView>) {
+    pub(in crate::session) fn switch_to_ddl_catalog(&mut self, view: Arc<CatalogView>) {
         self.changes_rights |= self.view.as_ref().is_some_and(|before| before.access_differs_in(&view));
         let before = self.view.replace(view);
         if !std::mem::replace(&mut self.overlay, true) {
@@ -54,7 +54,7 @@ impl TransactionBlock {
     }
 
     /// Switches to a newer catalog, and reapplies the transaction's own changes to it.
-    pub(super) fn follow_catalog(&mut self, newer: Arc<CatalogView>) {
+    pub(super) fn rebase_on_newer_catalog(&mut self, newer: Arc<CatalogView>) {
         self.view = Some(match (self.base.as_mut().filter(|_| self.overlay), &self.view) {
             (Some(base), Some(view)) => {
                 let merged = newer.with_changes(base, view);
@@ -71,24 +71,28 @@ impl TransactionBlock {
     }
 
     /// Whether each statement sees the newest catalog anyway.
-    pub(in crate::session) fn follows_catalog(&self) -> bool {
+    pub(in crate::session) fn always_sees_newest_catalog(&self) -> bool {
         self.isolation == Isolation::ReadCommitted && self.as_of.is_none()
     }
 }
 
 impl Session {
     /// Brings the rights of an open transaction up to date for its next statement.
-    pub(in crate::session) async fn follow_rights(&mut self, purpose: BeginPurpose, now: Instant) -> Result<(), Error> {
-        if let Some(known) = self.outdated_rights(now) {
+    pub(in crate::session) async fn refresh_rights(
+        &mut self,
+        purpose: BeginPurpose,
+        now: Instant,
+    ) -> Result<(), Error> {
+        if let Some(known) = self.stale_rights_version(now) {
             self.read_rights(known, purpose, now).await?;
         }
         self.apply_rights();
         Ok(())
     }
 
-    /// Like `follow_rights`; `false` if the catalog must be read.
-    pub(super) fn follow_rights_now(&mut self, now: Instant) -> bool {
-        let are_current = self.outdated_rights(now).is_none();
+    /// Like `refresh_rights`; `false` if the catalog must be read.
+    pub(super) fn refresh_rights_now(&mut self, now: Instant) -> bool {
+        let are_current = self.stale_rights_version(now).is_none();
         if are_current {
             self.apply_rights();
         }
@@ -96,8 +100,8 @@ impl Session {
     }
 
     /// The version of the transaction's rights, if there may be newer ones.
-    fn outdated_rights(&mut self, now: Instant) -> Option<u64> {
-        let posted = self.gateway.client.posted_catalog().0;
+    fn stale_rights_version(&mut self, now: Instant) -> Option<u64> {
+        let posted = self.gateway.client.last_broadcast_catalog_id().0;
         let block = self.block.as_mut()?;
         let view = block.view.as_ref()?;
         // The rights were gathered for one version of the catalog, and the transaction may have moved to another.
@@ -105,9 +109,14 @@ impl Session {
             block.rights_read = None;
         }
         let known = block.rights.as_ref().map_or(view.version(), |rights| rights.catalog.version());
-        let is_due = block.rights_read.is_none_or(|read| now.saturating_duration_since(read) >= CATALOG_TRUSTED);
-        if (is_due || posted > known) && !block.follows_catalog() {
-            match self.gateway.client.recent(CATALOG_TRUSTED).filter(|latest| latest.reading.catalog_id.0 <= known) {
+        let is_due = block.rights_read.is_none_or(|read| now.saturating_duration_since(read) >= MAX_CATALOG_STALENESS);
+        if (is_due || posted > known) && !block.always_sees_newest_catalog() {
+            match self
+                .gateway
+                .client
+                .recent_read_id(MAX_CATALOG_STALENESS)
+                .filter(|latest| latest.reading.catalog_id.0 <= known)
+            {
                 Some(latest) => block.rights_read = Some(latest.asked),
                 None => return Some(known),
             }
@@ -119,7 +128,7 @@ impl Session {
         if let Some(block) = self.block.as_mut().filter(|block| block.rights.is_some()) {
             block.merge_rights();
         }
-        self.know_rights();
+        self.refresh_privileges();
     }
 
     /// Takes the rights of the newest catalog, if that is newer than the version `known`.
@@ -132,8 +141,8 @@ impl Session {
         let Some(block) = &mut self.block else { return Ok(()) };
         let base = if block.overlay { &block.base } else { &block.view };
         if let Some(base) = base.clone().filter(|_| newest.version() > known) {
-            let catalog = with_dropped(&self.gateway.client, newest, &base).await?;
-            block.rights = Some(NewerRights { catalog, merged: base });
+            let catalog = catalog_with_dropped_objects(&self.gateway.client, newest, &base).await?;
+            block.rights = Some(NewerPrivilegeCatalog { catalog, merged: base });
         }
         block.rights_read = Some(now);
         Ok(())
@@ -145,12 +154,12 @@ impl Session {
     }
 
     /// Fails if the session may not run a plan.
-    pub(in crate::session) fn permit(&self, planned: &CachedPlan) -> Result<(), Error> {
-        self.permit_needs(&planned.program.plan.needs)
+    pub(in crate::session) fn check_plan_privileges(&self, planned: &CachedPlan) -> Result<(), Error> {
+        self.check_required_privileges(&planned.program.plan.needs)
     }
 
-    /// As [`Session::permit`], for a plan that is not kept.
-    pub(in crate::session) fn permit_needs(&self, needs: &RequiredPrivileges) -> Result<(), Error> {
+    /// As [`Session::check_plan_privileges`], for a plan that is not kept.
+    pub(in crate::session) fn check_required_privileges(&self, needs: &RequiredPrivileges) -> Result<(), Error> {
         let block = self.block.as_ref().ok_or_else(|| Error::internal("no transaction is open"))?;
         let view = block.view.as_deref().ok_or_else(|| Error::internal("the transaction has no catalog"))?;
         let actor = &self.identity.actor;
@@ -159,17 +168,17 @@ impl Session {
         }
         match &block.rights {
             None => needs.check(view, actor),
-            Some(now) => needs.check_past(&now.catalog, view, actor, block.as_of.is_some()),
+            Some(now) => needs.check_for_older_catalog(&now.catalog, view, actor, block.as_of.is_some()),
         }
     }
 
     /// Notes that the open transaction changes roles or rights.
-    pub(crate) fn changes_rights(&mut self) {
+    pub(crate) fn note_rights_change(&mut self) {
         let role = self.identity.actor.role.0;
         let Some(block) = &mut self.block else { return };
         block.changes_rights = true;
         if let Some(txn) = &mut block.txn {
-            txn.rely_on(&[descriptor_key(role), record_key(role)].map(|key| Span::point(&key)));
+            txn.depend_on_catalog_spans(&[descriptor_key(role), record_key(role)].map(|key| Span::point(&key)));
         }
     }
 }

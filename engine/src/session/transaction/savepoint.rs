@@ -34,7 +34,7 @@ pub(in crate::session) struct Savepoint {
 impl Savepoint {
     /// Whether the attempt can go on from here after an error. The victim of a deadlock has only been refused a lock; it starts a new
     /// attempt only if that loses nothing.
-    pub(super) fn survives(&self, error: &Error) -> bool {
+    pub(super) fn is_usable_after(&self, error: &Error) -> bool {
         !error.is_retryable() || error.is(SqlState::DEADLOCK_DETECTED) && !self.first
     }
 }
@@ -42,7 +42,7 @@ impl Savepoint {
 impl Session {
     /// Sets a savepoint.
     pub(in crate::session) async fn savepoint(&mut self, name: &str) -> Result<CommandTag, Error> {
-        self.in_block("SAVEPOINT")?;
+        self.require_transaction_block("SAVEPOINT")?;
         self.ensure_transaction().await?;
         let (settings, mut memory) = (self.settings.clone(), self.memory.reserve("savepoints"));
         memory.grow(2 * size_of::<Savepoint>() + name.len())?;
@@ -53,8 +53,8 @@ impl Session {
                 name: name.to_owned(),
                 streams: self.streams,
                 mark: txn.mark(),
-                deferred: self.deferred.mark(),
-                listens: self.state.channels.mark(),
+                deferred: self.deferred.savepoint_mark(),
+                listens: self.state.channels.savepoint_mark(),
                 cursors: self.state.cursor_mark(),
                 claims: self.state.keeper.mark(),
                 first: block.statements == 0,
@@ -78,7 +78,7 @@ impl Session {
     /// Runs RELEASE SAVEPOINT. Releasing a restart savepoint commits, so that a restart can still answer the commit's
     /// errors.
     pub(in crate::session) async fn release(&mut self, name: &str) -> Result<CommandTag, Error> {
-        self.in_block("RELEASE SAVEPOINT")?;
+        self.require_transaction_block("RELEASE SAVEPOINT")?;
         let place = self.find_savepoint(name)?;
         if let Some(block) = &mut self.block {
             block.read_only = block.savepoints[place].read_only;
@@ -89,7 +89,7 @@ impl Session {
 
     /// Runs ROLLBACK TO SAVEPOINT.
     pub(in crate::session) async fn rollback_to(&mut self, name: &str) -> Result<CommandTag, Error> {
-        self.in_block("ROLLBACK TO SAVEPOINT")?;
+        self.require_transaction_block("ROLLBACK TO SAVEPOINT")?;
         let place = self.find_savepoint(name)?;
         let Some(block) = &mut self.block else { return Ok(CommandTag::new("ROLLBACK")) };
         let savepoint = &block.savepoints[place];
@@ -103,9 +103,9 @@ impl Session {
         // Streams opened since the savepoint may have read writes that are now undone.
         let begun = savepoint.streams;
         block.streams.retain(|number, _| *number <= begun);
-        self.state.keeper.give_up_since(savepoint.claims);
+        self.state.keeper.release_claims_since(savepoint.claims);
         block.savepoints.truncate(place + 1);
-        self.state.keeper.settle().await;
+        self.state.keeper.release_unneeded_locks().await;
         self.end_cursors_since(begun);
         let Some(block) = &mut self.block else { return Ok(CommandTag::new("ROLLBACK")) };
         match &mut block.txn {
@@ -115,7 +115,7 @@ impl Session {
                 if block.overlay {
                     let (view, overlay) = match changed {
                         Some(view) => (view, true),
-                        None => (self.gateway.catalog.at(txn).await?, false),
+                        None => (self.gateway.catalog.catalog_for(txn).await?, false),
                     };
                     block.view = Some(view);
                     block.overlay = overlay;

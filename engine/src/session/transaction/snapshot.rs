@@ -15,7 +15,7 @@ impl TransactionBlock {
 
     /// Notes that a lock has been granted, so that the next statement sees what its former holder has committed.
     /// REPEATABLE READ keeps the state of its first query.
-    pub(in crate::session) fn note_grant(&mut self) {
+    pub(in crate::session) fn note_lock_granted(&mut self) {
         self.is_behind |= self.as_of.is_none() && (self.isolation != Isolation::Snapshot || !self.has_queried);
     }
 }
@@ -23,7 +23,7 @@ impl TransactionBlock {
 impl Session {
     /// Runs SET TRANSACTION SNAPSHOT.
     pub(in crate::session) async fn import_snapshot(&mut self, identifier: &str) -> Result<CommandTag, Error> {
-        self.in_block("SET TRANSACTION SNAPSHOT")?;
+        self.require_transaction_block("SET TRANSACTION SNAPSHOT")?;
         let Some(block) = &self.block else { return Ok(CommandTag::new("SET")) };
         if !block.can_import_snapshot() {
             let message = "SET TRANSACTION SNAPSHOT must be called before any query";
@@ -38,10 +38,10 @@ impl Session {
         })?;
         let options = TxnOptions { isolation: block.isolation, read_only: block.read_only, ..TxnOptions::default() };
         // Preparing a statement may already have begun a transaction.
-        self.drop_attempt().await;
+        self.abort_attempt().await;
         let mut txn = self.gateway.client.begin_at(read_id, options).await?;
-        txn.belongs_to(&self.state.keeper);
-        let view = self.gateway.catalog.at(&txn).await?;
+        txn.attach_session(&self.state.keeper);
+        let view = self.gateway.catalog.catalog_for(&txn).await?;
         if let Some(block) = &mut self.block {
             (block.txn, block.view, block.rights_read) = (Some(txn), Some(view), None);
             // Rule out a retry, which would begin at another state.

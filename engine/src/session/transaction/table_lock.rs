@@ -5,14 +5,14 @@ use crate::error::{Error, SqlState};
 use crate::session::Session;
 use quorate_exec::catalog::lock_tables;
 use quorate_planner::catalog::TableId;
-use quorate_planner::parser::TableLock;
-use quorate_txn::{Error as TxnError, Gate, LockWait};
+use quorate_planner::parser::TableLockMode;
+use quorate_txn::{Error as TxnError, LockWait, ObjectLockGate};
 
 impl Session {
     pub(in crate::session) async fn lock_tables(
         &mut self,
         tables: &[TableId],
-        mode: TableLock,
+        mode: TableLockMode,
         no_wait: bool,
     ) -> Result<(), Error> {
         let Some(block) = self.block.as_mut().filter(|block| !block.alone) else {
@@ -27,7 +27,7 @@ impl Session {
         let mut locked = lock_tables((txn, &self.gateway.client), &view, tables, mode, no_wait).await?;
         block.unguarded.append(&mut locked.unguarded);
         if locked.may_have_waited {
-            block.note_grant();
+            block.note_lock_granted();
         }
         Ok(())
     }
@@ -35,16 +35,16 @@ impl Session {
 
 impl TransactionBlock {
     /// Whether a statement passes the gates of its tables without a request.
-    pub(in crate::session) fn passes_at_once(&self, gates: &[Gate]) -> bool {
-        gates.is_empty() || self.as_of.is_some() || self.txn.as_ref().is_none_or(|txn| txn.passes_at_once(gates))
+    pub(in crate::session) fn can_pass_gates_locally(&self, gates: &[ObjectLockGate]) -> bool {
+        gates.is_empty() || self.as_of.is_some() || self.txn.as_ref().is_none_or(|txn| txn.try_pass_gates(gates))
     }
 
     /// Waits at the gates of a statement's tables. After a wait the statement restarts, to see the changes made
     /// meanwhile.
-    pub(in crate::session) async fn pass(&mut self, gates: &[Gate]) -> Result<(), Error> {
+    pub(in crate::session) async fn wait_at_table_gates(&mut self, gates: &[ObjectLockGate]) -> Result<(), Error> {
         let txn = self.txn.as_ref().ok_or(TxnError::Finished)?;
-        if txn.pass(gates, LockWait::Wait).await? {
-            self.note_grant();
+        if txn.pass_gates(gates, LockWait::Wait).await? {
+            self.note_lock_granted();
             return Err(TxnError::RestartStatement.into());
         }
         Ok(txn.check_names().await?)

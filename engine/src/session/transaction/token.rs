@@ -15,12 +15,12 @@ impl Session {
     /// it a client that loses this node can ask another for the outcome (`quorate.txn_status`). Empty to clear the
     /// token of an earlier COMMIT, which the client could mistake for that of the next.
     pub fn token_before(&mut self, prepared: &Prepared) -> Option<String> {
-        self.token_before_kind(&prepared.statement.kind)
+        self.commit_token_before_kind(&prepared.statement.kind)
     }
 
     /// [`Session::token_before`] of a statement that needs no preparing.
-    pub(in crate::session) fn token_before_kind(&mut self, statement: &StatementKind) -> Option<String> {
-        let of_block = self.block_token();
+    pub(in crate::session) fn commit_token_before_kind(&mut self, statement: &StatementKind) -> Option<String> {
+        let of_block = self.block_commit_token();
         if !matches!(statement, StatementKind::Commit { .. }) && of_block.is_some() && of_block == self.told_token {
             return None;
         }
@@ -31,12 +31,12 @@ impl Session {
 
     /// The token of the open block's writes so far, unless the client has it.
     pub fn token_of_writes(&mut self) -> Option<String> {
-        let token = self.block_token().filter(|token| self.told_token.as_ref() != Some(token))?;
+        let token = self.block_commit_token().filter(|token| self.told_token.as_ref() != Some(token))?;
         self.told_token = Some(token.clone());
         Some(token)
     }
 
-    fn block_token(&self) -> Option<String> {
+    fn block_commit_token(&self) -> Option<String> {
         let block = self.block.as_ref().filter(|block| block.explicit && !block.failed)?;
         block.txn.as_ref().filter(|_| self.settings.derived().txn_token)?.token().map(|token| token.to_string())
     }

@@ -24,30 +24,30 @@ impl Session {
         let failed = match &self.block {
             Some(block) if block.explicit => block.failed,
             _ => {
-                self.no_transaction();
+                self.warn_no_transaction();
                 return Ok(CommandTag::new("ROLLBACK"));
             }
         };
         if failed {
-            self.abandon().await;
+            self.roll_back_if_open().await;
             return Ok(CommandTag::new("ROLLBACK"));
         }
-        match self.hold_block(gid).await {
+        match self.detach_block(gid).await {
             Ok(()) => {
                 self.end_block(true);
                 Ok(CommandTag::new("PREPARE TRANSACTION"))
             }
             Err(error) => {
-                self.abandon().await;
-                Err(self.gateway.told(error))
+                self.roll_back_if_open().await;
+                Err(self.gateway.client_facing_error(error))
             }
         }
     }
 
-    async fn hold_block(&mut self, gid: &str) -> Result<(), Error> {
+    async fn detach_block(&mut self, gid: &str) -> Result<(), Error> {
         check_gid(gid)?;
-        self.refuse_temporary()?;
-        if self.state.channels.is_involved() {
+        self.refuse_prepare_after_temp_use()?;
+        if self.state.channels.is_used_in_txn() {
             let message = "cannot PREPARE a transaction that has executed LISTEN, UNLISTEN, or NOTIFY";
             return Err(Error::unsupported(message, "Notify after COMMIT PREPARED."));
         }
@@ -78,7 +78,7 @@ impl Session {
             ));
         }
         let about = PreparedAttributes {
-            prepared: wall_to_pg(self.gateway.runtime.wall()),
+            prepared: wall_to_pg(self.gateway.runtime.wall_clock_micros()),
             owner: self.identity.actor.name.to_string(),
             database: self.database.to_string(),
         };
@@ -88,7 +88,7 @@ impl Session {
                 let message = format!("transaction identifier \"{gid}\" is already in use");
                 Err(Error::new(SqlState::DUPLICATE_OBJECT, message))
             }
-            Err(error @ TxnError::Ambiguous) => Err(doubt(
+            Err(error @ TxnError::Ambiguous) => Err(in_doubt_error(
                 error,
                 "whether the transaction is prepared is unknown",
                 "Look for it in pg_prepared_xacts before you run it again.",
@@ -100,10 +100,10 @@ impl Session {
     /// COMMIT PREPARED, ROLLBACK PREPARED.
     pub(in crate::session) async fn finish_prepared(&mut self, gid: &str, commit: bool) -> Result<CommandTag, Error> {
         let verb = if commit { "COMMIT PREPARED" } else { "ROLLBACK PREPARED" };
-        self.state.keeper.needs_fresh_read();
+        self.state.keeper.require_fresh_read();
         match self.finish_detached(gid, commit).await {
             Ok(()) => Ok(CommandTag::new(verb)),
-            Err(error) => Err(self.gateway.told(error)),
+            Err(error) => Err(self.gateway.client_facing_error(error)),
         }
     }
 
@@ -114,7 +114,7 @@ impl Session {
         };
         let (client, key) = (&self.gateway.client, detached_key(gid));
         let detached = client
-            .detached(&key)
+            .get_detached_record(&key)
             .await?
             .filter(|detached| detached.stage != DetachedStage::Preparing)
             .ok_or_else(unknown)?;
@@ -140,7 +140,7 @@ impl Session {
                 Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message)
                     .with_detail("It is being committed."))
             }
-            Err(error @ TxnError::Ambiguous) => Err(doubt(
+            Err(error @ TxnError::Ambiguous) => Err(in_doubt_error(
                 error,
                 "whether the prepared transaction is finished is unknown",
                 "Run the statement again; if the transaction does not exist any more, it is finished.",
@@ -150,6 +150,6 @@ impl Session {
     }
 }
 
-fn doubt(error: TxnError, message: &'static str, hint: &'static str) -> Error {
+fn in_doubt_error(error: TxnError, message: &'static str, hint: &'static str) -> Error {
     Error::new(SqlState::STATEMENT_COMPLETION_UNKNOWN, message).with_hint(hint).with_source(error)
 }

@@ -1,10 +1,10 @@
 //! Expressions in the target of ON CONFLICT.
 //!
 //! sqlparser's tree holds only names there, and its dialects have no hook for it. So any other key is passed as one name,
-//! in quotes that no text can contain, and [`conflict_key`] parses it for the binder.
+//! in quotes that no text can contain, and [`unpack_conflict_key`] parses it for the binder.
 
 use crate::error::is_significant;
-use crate::lex::place::{SourceText, bytes_of};
+use crate::lex::place::{SourceText, byte_range_of};
 use crate::lex::token_cursor::is_word;
 use quorate_types::error::Result;
 use sqlparser::ast;
@@ -12,26 +12,26 @@ use sqlparser::tokenizer::{Span, Token, TokenWithSpan};
 use std::ops::Range;
 
 /// The quote character of a name that carries the text of a key.
-const KEY: char = '[';
+const CONFLICT_KEY_QUOTE: char = '[';
 
 /// Replaces each key of ON CONFLICT that is more than a name by one name that carries its text. `None` if there is no
 /// such key.
 pub(super) fn pack_conflict_keys(places: SourceText<'_>, tokens: &[TokenWithSpan]) -> Option<Vec<TokenWithSpan>> {
     let starts = (0..tokens.len()).filter(|at| is_word(&tokens[*at].token, "conflict"));
-    let keys: Vec<Range<usize>> = starts.filter_map(|at| target_keys(tokens, at)).flatten().collect();
+    let keys: Vec<Range<usize>> = starts.filter_map(|at| conflict_target_key_ranges(tokens, at)).flatten().collect();
     let (mut packed, mut copied) = (Vec::new(), 0);
     for key in keys.into_iter().filter(|key| key.len() > 1) {
         let span = Span::new(tokens[key.start].span.start, tokens[key.end - 1].span.end);
         let (start, end) = places.span(span)?;
         packed.extend_from_slice(tokens.get(copied..key.start)?);
-        packed.push(TokenWithSpan { token: Token::make_word(places.text(start, end), Some(KEY)), span });
+        packed.push(TokenWithSpan { token: Token::make_word(places.text(start, end), Some(CONFLICT_KEY_QUOTE)), span });
         copied = key.end;
     }
     (copied > 0).then(|| [&packed, &tokens[copied..]].concat())
 }
 
 /// The tokens of each key in `ON CONFLICT (...) [WHERE ...] DO`, whose second word is at `conflict`.
-fn target_keys(tokens: &[TokenWithSpan], conflict: usize) -> Option<Vec<Range<usize>>> {
+fn conflict_target_key_ranges(tokens: &[TokenWithSpan], conflict: usize) -> Option<Vec<Range<usize>>> {
     let before = tokens[..conflict].iter().rfind(|token| is_significant(token))?;
     let mut rest = tokens.iter().enumerate().skip(conflict + 1).filter(|(_, token)| is_significant(token));
     if !is_word(&before.token, "on") || rest.next()?.1.token != Token::LParen {
@@ -56,8 +56,8 @@ fn target_keys(tokens: &[TokenWithSpan], conflict: usize) -> Option<Vec<Range<us
 }
 
 /// Parses the key that a name in the target of ON CONFLICT carries; `None` for a plain name.
-pub fn conflict_key(places: SourceText<'_>, name: &ast::Ident) -> Result<Option<ast::IndexColumn>> {
-    let part = (name.value.as_str(), bytes_of(name.span).map_or(0, |bytes| bytes.start));
-    let parse = || crate::front::parse_part(places, part, |parser| parser.parse_create_index_expr());
-    (name.quote_style == Some(KEY)).then(parse).transpose()
+pub fn unpack_conflict_key(places: SourceText<'_>, name: &ast::Ident) -> Result<Option<ast::IndexColumn>> {
+    let part = (name.value.as_str(), byte_range_of(name.span).map_or(0, |bytes| bytes.start));
+    let parse = || crate::front::parse_with_sqlparser_rule(places, part, |parser| parser.parse_create_index_expr());
+    (name.quote_style == Some(CONFLICT_KEY_QUOTE)).then(parse).transpose()
 }

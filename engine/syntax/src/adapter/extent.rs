@@ -2,8 +2,8 @@
 //! and its `Display` loses quotes, so the statement is parsed again by a dialect that notes where each expression ends.
 
 use crate::front::{parse_expr, parse_tokens};
-use crate::lex::outline::Outline;
-use crate::lex::place::{ExprExtents, SourceText, bytes_of};
+use crate::lex::outline::TokenOutline;
+use crate::lex::place::{ExprExtents, SourceText, byte_range_of};
 use crate::lex::tokens::tokenize_at;
 use quorate_types::error::{Error, Result};
 use sqlparser::ast::{Expr, Spanned};
@@ -24,11 +24,11 @@ impl<'a> ExpressionTexts<'a> {
     /// Reads the statement at `bytes` of a text.
     pub fn of(sql: &'a str, bytes: Range<usize>) -> Result<ExpressionTexts<'a>> {
         let (extents, text) = (RefCell::<ExprExtents>::default(), sql.get(bytes.clone()).unwrap_or_default());
-        parse_tokens(SourceText::recording(sql, &extents), &|| tokenize_at(text, bytes.start))?;
+        parse_tokens(SourceText::with_extent_recorder(sql, &extents), &|| tokenize_at(text, bytes.start))?;
         let mut texts = ExpressionTexts { placed: BTreeMap::new(), others: Vec::new() };
         for (span, bytes) in extents.take() {
             let text = sql.get(bytes).unwrap_or_default();
-            match bytes_of(span) {
+            match byte_range_of(span) {
                 Some(known) => drop(texts.placed.insert(known.start, text)),
                 None => texts.others.push(text),
             }
@@ -39,11 +39,12 @@ impl<'a> ExpressionTexts<'a> {
     /// The source text of one of the statement's expressions. The caller may have stripped parentheses and COLLATE from
     /// `tree`.
     pub fn text(&self, tree: &Expr) -> Result<&'a str> {
-        let found = match bytes_of(tree.span()) {
-            Some(known) => self.placed.get(&known.start).and_then(|text| peeled(text, tree)),
+        let found = match byte_range_of(tree.span()) {
+            Some(known) => self.placed.get(&known.start).and_then(|text| strip_parens_and_collations(text, tree)),
             None => {
                 let all = self.others.iter().chain(self.placed.values());
-                all.filter_map(|text| peeled(text, tree)).find(|text| parse_expr(text).is_ok_and(|it| it == *tree))
+                all.filter_map(|text| strip_parens_and_collations(text, tree))
+                    .find(|text| parse_expr(text).is_ok_and(|it| it == *tree))
             }
         };
         found.ok_or_else(|| Error::internal("an expression is not found in its statement"))
@@ -51,11 +52,11 @@ impl<'a> ExpressionTexts<'a> {
 }
 
 /// The text without the parentheses and collations that `tree` lacks.
-fn peeled<'t>(text: &'t str, tree: &Expr) -> Option<&'t str> {
+fn strip_parens_and_collations<'t>(text: &'t str, tree: &Expr) -> Option<&'t str> {
     if matches!(tree, Expr::Nested(_) | Expr::Collate { .. }) {
         return Some(text);
     }
-    let (outline, parsed) = (Outline::of(text), parse_expr(text).ok()?);
+    let (outline, parsed) = (TokenOutline::of(text), parse_expr(text).ok()?);
     let (mut pieces, mut rest) = (0..outline.pieces.len(), &parsed);
     loop {
         (pieces, rest) = match rest {
@@ -77,6 +78,9 @@ mod tests {
         let texts = ExpressionTexts::of(sql, sql.find("CREATE").unwrap()..sql.len()).unwrap();
         assert_eq!(Vec::from_iter(texts.placed.into_values()), ["cast('x''''y' AS text)", "NOT (a) /* c */ IS NULL"]);
         assert_eq!(texts.others, ["ARRAY[]::int[]"]);
-        assert_eq!(peeled("((a || (b)) COLLATE \"C\")", &parse_expr("a || b").unwrap()), Some("a || (b)"));
+        assert_eq!(
+            strip_parens_and_collations("((a || (b)) COLLATE \"C\")", &parse_expr("a || b").unwrap()),
+            Some("a || (b)")
+        );
     }
 }

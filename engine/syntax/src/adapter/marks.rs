@@ -17,7 +17,7 @@ use sqlparser::tokenizer::Token;
 
 /// A clause that is passed as a name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ClauseMark {
+pub enum ClausePlaceholder {
     Ties,
     Next,
     Distinct,
@@ -31,30 +31,30 @@ pub enum ClauseMark {
     NotNull,
 }
 
-impl ClauseMark {
-    const NAMED: [(ClauseMark, &str); 10] = [
-        (ClauseMark::Ties, "TIES"),
-        (ClauseMark::Next, "NEXT"),
-        (ClauseMark::Distinct, "DISTINCT"),
-        (ClauseMark::ExcludeRow, "EXCLUDE_ROW"),
-        (ClauseMark::ExcludeGroup, "EXCLUDE_GROUP"),
-        (ClauseMark::ExcludeTies, "EXCLUDE_TIES"),
-        (ClauseMark::Sample, "SAMPLE"),
-        (ClauseMark::Source, "SOURCE"),
-        (ClauseMark::Virtual, "VIRTUAL"),
-        (ClauseMark::NotNull, "NOT_NULL"),
+impl ClausePlaceholder {
+    const PLACEHOLDER_NAMES: [(ClausePlaceholder, &str); 10] = [
+        (ClausePlaceholder::Ties, "TIES"),
+        (ClausePlaceholder::Next, "NEXT"),
+        (ClausePlaceholder::Distinct, "DISTINCT"),
+        (ClausePlaceholder::ExcludeRow, "EXCLUDE_ROW"),
+        (ClausePlaceholder::ExcludeGroup, "EXCLUDE_GROUP"),
+        (ClausePlaceholder::ExcludeTies, "EXCLUDE_TIES"),
+        (ClausePlaceholder::Sample, "SAMPLE"),
+        (ClausePlaceholder::Source, "SOURCE"),
+        (ClausePlaceholder::Virtual, "VIRTUAL"),
+        (ClausePlaceholder::NotNull, "NOT_NULL"),
     ];
 
     /// The mark that an expression is.
-    pub fn of(expr: &Expr) -> Option<ClauseMark> {
+    pub fn from_expr(expr: &Expr) -> Option<ClausePlaceholder> {
         let Expr::Identifier(name) = expr else { return None };
-        ClauseMark::of_name(&name.value)
+        ClausePlaceholder::from_name(&name.value)
     }
 
     /// The mark that a name, or a part of one, is.
-    pub fn of_name(name: &str) -> Option<ClauseMark> {
+    pub fn from_name(name: &str) -> Option<ClausePlaceholder> {
         let name = name.strip_prefix('\0')?;
-        ClauseMark::NAMED.into_iter().find_map(|(mark, known)| (known == name).then_some(mark))
+        ClausePlaceholder::PLACEHOLDER_NAMES.into_iter().find_map(|(mark, known)| (known == name).then_some(mark))
     }
 }
 
@@ -75,7 +75,8 @@ impl SampledTable<'_> {
     pub fn of(factor: &TableFactor) -> Option<SampledTable<'_>> {
         let TableFactor::Table { name, args: None, with_hints, .. } = factor else { return None };
         let [mark, Expr::Function(method), seed @ ..] = with_hints.as_slice() else { return None };
-        let mut plain = (ClauseMark::of(mark) == Some(ClauseMark::Sample)).then(|| factor.clone())?;
+        let mut plain =
+            (ClausePlaceholder::from_expr(mark) == Some(ClausePlaceholder::Sample)).then(|| factor.clone())?;
         if let TableFactor::Table { with_hints, .. } = &mut plain {
             with_hints.clear();
         }
@@ -84,6 +85,6 @@ impl SampledTable<'_> {
 }
 
 /// The token of the mark `$name`.
-pub(crate) fn token(name: &str) -> Token {
+pub(crate) fn placeholder_token(name: &str) -> Token {
     Token::make_word(&format!("\0{name}"), Some('"'))
 }

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | a hook of the dialect builds the tree | `dialect` |
 //! | the grammar drops and adds tokens for a second attempt, which costs more, and takes no very long text | `grammar/postgres.ebnf`, `marks` |
-//! | [`respell`] replaces tokens by a form that sqlparser knows, in any text | `spellings`, `targets` |
+//! | [`rewrite_unsupported_forms`] replaces tokens by a form that sqlparser knows, in any text | `spellings`, `targets` |
 //! | [`rewrite`] takes a clause out of one statement, and the binder gets it beside the tree | `table`, `conflict` |
 //! | the elements of a list are parsed one by one | `elements` |
 //!
@@ -22,23 +22,23 @@ pub(crate) mod spellings;
 pub(crate) mod table;
 pub(crate) mod targets;
 
-pub(crate) use spellings::respell;
+pub(crate) use spellings::rewrite_unsupported_forms;
 
 use crate::lex::depth::NestingDepth;
 use crate::lex::place::SourceText;
 use quorate_types::error::Result;
 use sqlparser::tokenizer::TokenWithSpan;
 use std::borrow::Cow;
-use table::{DeleteSets, KeyOptions};
+use table::{KeyStorageOptions, OnDeleteSetColumns};
 
-type Rewritten<'t> = (Cow<'t, [TokenWithSpan]>, Vec<DeleteSets>, Vec<KeyOptions>);
+type RewrittenTokens<'t> = (Cow<'t, [TokenWithSpan]>, Vec<OnDeleteSetColumns>, Vec<KeyStorageOptions>);
 
 /// Returns the tokens of one statement as sqlparser can parse them, and the clauses that were taken out of its keys.
 pub(crate) fn rewrite<'t>(
     places: SourceText<'_>,
     tokens: &'t [TokenWithSpan],
     depth: NestingDepth,
-) -> Result<Rewritten<'t>> {
+) -> Result<RewrittenTokens<'t>> {
     let (delete_sets, mut tokens) = match table::take(places, tokens, depth)? {
         Some((sets, rest)) => (sets, Cow::Owned(rest)),
         None => (Vec::new(), Cow::Borrowed(tokens)),

@@ -9,9 +9,9 @@
 //! with a cast, or else DEFAULT, the current time, or a call without arguments. Each distinct cast or call is parsed once. If any
 //! value is of another kind, sqlparser parses the whole statement.
 //!
-//! Invariant: [`BulkRows::trees`] gives the rows that sqlparser would have built, spans included.
+//! Invariant: [`BulkRows::to_ast_rows`] gives the rows that sqlparser would have built, spans included.
 
-use crate::front::{parse_part, parse_tokens};
+use crate::front::{parse_tokens, parse_with_sqlparser_rule};
 use crate::lex::lexer::{Lexeme, Lexer, RareToken, Token};
 use crate::lex::place::{SourceText, span_of};
 use crate::lex::tokens::tokenize_at;
@@ -29,13 +29,13 @@ use std::ops::Range;
 use std::sync::Arc;
 
 /// Shorter texts go straight to sqlparser: the fast path would save nothing.
-const MIN_BYTES: usize = 1 << 10;
+const MIN_BULK_INSERT_BYTES: usize = 1 << 10;
 /// Maximum number of distinct casts, and of distinct calls.
-const MAX_DISTINCT: usize = 64;
+const MAX_DISTINCT_CASTS_OR_CALLS: usize = 64;
 /// Maximum number of tokens in the type of a cast.
 const MAX_TYPE_TOKENS: usize = 16;
 /// The keywords that are values, besides the literals.
-const VALUE_WORDS: [&str; 4] = ["default", "current_timestamp", "current_date", "localtimestamp"];
+const VALUE_KEYWORDS: [&str; 4] = ["default", "current_timestamp", "current_date", "localtimestamp"];
 
 /// The rows of a bulk INSERT. There are at least two, and all have the same width.
 #[derive(Debug, Default)]
@@ -45,7 +45,7 @@ pub struct BulkRows {
     /// The position of that text in the request.
     base: usize,
     width: usize,
-    cells: Vec<Cell>,
+    cells: Vec<BulkCell>,
     /// The positions of the two parentheses of each row.
     parentheses: Vec<[u32; 2]>,
     casts: Vec<DataType>,
@@ -67,8 +67,8 @@ pub enum RowConstant<'a> {
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Cell {
-    kind: Kind,
+struct BulkCell {
+    kind: BulkCellKind,
     cast: Option<u8>,
     start: u32,
     /// The end of the value without its cast.
@@ -77,7 +77,7 @@ struct Cell {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Kind {
+enum BulkCellKind {
     Null,
     Bool(bool),
     Number,
@@ -89,7 +89,7 @@ enum Kind {
 
 impl BulkRows {
     /// The number of rows.
-    pub fn count(&self) -> usize {
+    pub fn row_count(&self) -> usize {
         self.parentheses.len()
     }
 
@@ -98,24 +98,24 @@ impl BulkRows {
         self.width
     }
 
-    /// The value at a position of a row, and the number of its cast for [`BulkRows::cast`].
+    /// The value at a position of a row, and the number of its cast for [`BulkRows::cast_type`].
     pub fn get(&self, row: usize, at: usize) -> Result<(RowConstant<'_>, Option<usize>)> {
         let cell = self.cells[row * self.width + at];
         let text = &self.text[cell.start as usize..cell.value_end as usize];
         let constant = match cell.kind {
-            Kind::Null => RowConstant::Null,
-            Kind::Bool(value) => RowConstant::Bool(value),
-            Kind::Number => RowConstant::Number(text),
-            Kind::String => RowConstant::String(unquoted(text)),
-            Kind::EscapedString => RowConstant::String(strings::escaped(text)?.into()),
-            Kind::Parameter => RowConstant::Parameter(text),
-            Kind::Expression(number) => RowConstant::Expression(number.into()),
+            BulkCellKind::Null => RowConstant::Null,
+            BulkCellKind::Bool(value) => RowConstant::Bool(value),
+            BulkCellKind::Number => RowConstant::Number(text),
+            BulkCellKind::String => RowConstant::String(unquoted(text)),
+            BulkCellKind::EscapedString => RowConstant::String(strings::decode_escape_string(text)?.into()),
+            BulkCellKind::Parameter => RowConstant::Parameter(text),
+            BulkCellKind::Expression(number) => RowConstant::Expression(number.into()),
         };
         Ok((constant, cell.cast.map(usize::from)))
     }
 
     /// The type of a cast, with the spans of its first occurrence.
-    pub fn cast(&self, number: usize) -> &DataType {
+    pub fn cast_type(&self, number: usize) -> &DataType {
         &self.casts[number]
     }
 
@@ -127,44 +127,44 @@ impl BulkRows {
     /// The keywords and calls of all rows, each with its position in the row.
     pub fn expressions(&self) -> impl Iterator<Item = (usize, &Expr)> {
         self.cells.iter().enumerate().filter_map(|(at, cell)| match cell.kind {
-            Kind::Expression(number) => Some((at % self.width, self.expression(number.into()))),
+            BulkCellKind::Expression(number) => Some((at % self.width, self.expression(number.into()))),
             _ => None,
         })
     }
 
     /// The rows as sqlparser's trees.
-    pub fn trees(&self) -> Result<Vec<Parens<Vec<Expr>>>> {
-        weight::charge(&self.text);
+    pub fn to_ast_rows(&self) -> Result<Vec<Parens<Vec<Expr>>>> {
+        weight::charge_parse_memory(&self.text);
         let mark = |token, at: u32| {
             let start = self.base + at as usize;
             AttachedToken(TokenWithSpan { token, span: span_of(start, start + 1) })
         };
-        let mut rows = Vec::with_capacity(self.count());
+        let mut rows = Vec::with_capacity(self.row_count());
         for (cells, &[opening, closing]) in self.cells.chunks(self.width).zip(&self.parentheses) {
             let (opening_token, closing_token) = (mark(SqlToken::LParen, opening), mark(SqlToken::RParen, closing));
-            let content = cells.iter().map(|cell| self.tree(*cell)).collect::<Result<_>>()?;
+            let content = cells.iter().map(|cell| self.cell_to_expr(*cell)).collect::<Result<_>>()?;
             rows.push(Parens { opening_token, content, closing_token });
         }
         Ok(rows)
     }
 
     /// The tree of one value. The usual ones are built here, since starting a parser costs many times as much.
-    fn tree(&self, cell: Cell) -> Result<Expr> {
+    fn cell_to_expr(&self, cell: BulkCell) -> Result<Expr> {
         let bytes = cell.start as usize..cell.end as usize;
         let (text, start, end) = (&self.text[bytes.clone()], self.base + bytes.start, self.base + bytes.end);
         let literal = |value: Value, start| Expr::Value(value.with_span(span_of(start, end)));
         let number = |digits: &str, start| literal(Value::Number(digits.to_owned(), false), start);
         Ok(match (cell.kind, cell.cast) {
-            (Kind::Null, None) => literal(Value::Null, start),
-            (Kind::Bool(value), None) => literal(Value::Boolean(value), start),
-            (Kind::Number, None) => match text.strip_prefix('-') {
+            (BulkCellKind::Null, None) => literal(Value::Null, start),
+            (BulkCellKind::Bool(value), None) => literal(Value::Boolean(value), start),
+            (BulkCellKind::Number, None) => match text.strip_prefix('-') {
                 Some(digits) => Expr::UnaryOp { op: UnaryOperator::Minus, expr: Box::new(number(digits, start + 1)) },
                 None => number(text, start),
             },
-            (Kind::String, None) => literal(Value::SingleQuotedString(unquoted(text).into_owned()), start),
-            (Kind::Parameter, None) => literal(Value::Placeholder(text.to_owned()), start),
+            (BulkCellKind::String, None) => literal(Value::SingleQuotedString(unquoted(text).into_owned()), start),
+            (BulkCellKind::Parameter, None) => literal(Value::Placeholder(text.to_owned()), start),
             _ if text.eq_ignore_ascii_case("default") => Expr::Identifier(Ident::with_span(span_of(start, end), text)),
-            _ => tree_of(&self.text, self.base, bytes)?,
+            _ => parse_value_expr(&self.text, self.base, bytes)?,
         })
     }
 }
@@ -175,33 +175,34 @@ fn unquoted(string: &str) -> Cow<'_, str> {
 }
 
 /// Parses one value of a text that begins at `base`.
-fn tree_of(text: &str, base: usize, bytes: Range<usize>) -> Result<Expr> {
+fn parse_value_expr(text: &str, base: usize, bytes: Range<usize>) -> Result<Expr> {
     let start = base + bytes.start;
-    parse_part(SourceText::new(text), (&text[bytes], start), |parser| parser.parse_expr())
+    parse_with_sqlparser_rule(SourceText::new(text), (&text[bytes], start), |parser| parser.parse_expr())
 }
 
 /// Parses `text`, the part of a request from the byte `base` on, if it is one long INSERT with rows of constants. The tree of the
 /// statement has only the first of them.
 pub(crate) fn parse_bulk(places: SourceText<'_>, text: &str, base: usize) -> Option<Statement> {
-    if text.len() < MIN_BYTES {
+    if text.len() < MIN_BULK_INSERT_BYTES {
         return None;
     }
     let rows = BulkRows { base, ..BulkRows::default() };
-    let mut reader = Reader { text, lexer: Lexer::new(text), rows, casts: Vec::new(), expressions: Vec::new() };
-    reader.head()?;
-    reader.all_rows()?;
+    let mut reader =
+        BulkInsertReader { text, lexer: Lexer::new(text), rows, casts: Vec::new(), expressions: Vec::new() };
+    reader.read_insert_header()?;
+    reader.read_all_rows()?;
     let rows = reader.rows;
     let [[opening, first_closing], .., [_, last_closing]] = rows.parentheses[..] else { return None };
     let end = last_closing as usize + 1;
     let (head, tail) = (&text[..=first_closing as usize], &text[end..]);
-    weight::charge(head);
-    weight::charge(tail);
+    weight::charge_parse_memory(head);
+    weight::charge_parse_memory(tail);
     let tokens = || Ok([tokenize_at(head, base)?, tokenize_at(tail, base + end)?].concat());
     let [mut statement] = <[Statement; 1]>::try_from(parse_tokens(places, &tokens).ok()?).ok()?;
     if !inserts_row_at(&statement, base + opening as usize) {
         return None;
     }
-    meter::keep(text.len());
+    meter::count_bytes(text.len());
     statement.end = statement.end.max(base + end);
     statement.rows = Some(Arc::new(BulkRows { text: text.into(), ..rows }));
     Some(statement)
@@ -216,7 +217,7 @@ fn inserts_row_at(statement: &Statement, start: usize) -> bool {
 }
 
 /// Each method returns `None` if the text is not of the expected form.
-struct Reader<'a> {
+struct BulkInsertReader<'a> {
     text: &'a str,
     lexer: Lexer<'a>,
     rows: BulkRows,
@@ -225,7 +226,7 @@ struct Reader<'a> {
     expressions: Vec<&'a str>,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> BulkInsertReader<'a> {
     fn text_of(&self, lexeme: Lexeme) -> &'a str {
         &self.text[lexeme.start..lexeme.end]
     }
@@ -239,7 +240,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads from INSERT to VALUES.
-    fn head(&mut self) -> Option<()> {
+    fn read_insert_header(&mut self) -> Option<()> {
         let first = self.lexer.next()?;
         if !self.is_word(first, "insert") {
             return None;
@@ -258,9 +259,9 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads rows up to the end of the statement, or to a clause that does not concern them.
-    fn all_rows(&mut self) -> Option<()> {
+    fn read_all_rows(&mut self) -> Option<()> {
         loop {
-            self.row()?;
+            self.read_row()?;
             let Some(next) = self.lexer.next() else { return Some(()) };
             match self.first_byte(next) {
                 b',' => {}
@@ -270,14 +271,14 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn row(&mut self) -> Option<()> {
+    fn read_row(&mut self) -> Option<()> {
         let (opening, before) = (self.lexer.next()?, self.rows.cells.len());
         if self.first_byte(opening) != b'(' {
             return None;
         }
         let closing = loop {
             let next = self.value()?;
-            meter::keep(size_of::<Cell>());
+            meter::count_bytes(size_of::<BulkCell>());
             match self.first_byte(next) {
                 b',' => {}
                 b')' => break next,
@@ -285,7 +286,7 @@ impl<'a> Reader<'a> {
             }
         };
         let width = self.rows.cells.len() - before;
-        meter::keep(size_of::<[u32; 2]>());
+        meter::count_bytes(size_of::<[u32; 2]>());
         self.rows.parentheses.push([opening.start as u32, closing.start as u32]);
         let earlier = std::mem::replace(&mut self.rows.width, width);
         (before == 0 || earlier == width).then_some(())
@@ -296,11 +297,11 @@ impl<'a> Reader<'a> {
         let (first, mut next) = (self.lexer.next()?, self.lexer.next()?);
         let (start, mut value_end, mut may_be_cast) = (first.start, first.end, true);
         let kind = match first.token {
-            Token::Integer | Token::Decimal => Kind::Number,
-            Token::Text => Kind::String,
-            Token::Placeholder => Kind::Parameter,
+            Token::Integer | Token::Decimal => BulkCellKind::Number,
+            Token::Text => BulkCellKind::String,
+            Token::Placeholder => BulkCellKind::Parameter,
             Token::Other(RareToken::String) if self.first_byte(first).eq_ignore_ascii_case(&b'e') => {
-                strings::escaped(self.text_of(first)).ok().map(|_| Kind::EscapedString)?
+                strings::decode_escape_string(self.text_of(first)).ok().map(|_| BulkCellKind::EscapedString)?
             }
             Token::Symbol if self.text_of(first) == "-" && next.start == first.end => {
                 if !matches!(next.token, Token::Integer | Token::Decimal) {
@@ -308,35 +309,41 @@ impl<'a> Reader<'a> {
                 }
                 // A cast would bind tighter than the sign.
                 (value_end, may_be_cast, next) = (next.end, false, self.lexer.next()?);
-                Kind::Number
+                BulkCellKind::Number
             }
-            Token::Word if self.is_word(first, "null") => Kind::Null,
-            Token::Word if self.is_word(first, "true") => Kind::Bool(true),
-            Token::Word if self.is_word(first, "false") => Kind::Bool(false),
+            Token::Word if self.is_word(first, "null") => BulkCellKind::Null,
+            Token::Word if self.is_word(first, "true") => BulkCellKind::Bool(true),
+            Token::Word if self.is_word(first, "false") => BulkCellKind::Bool(false),
             Token::Word => {
                 if self.first_byte(next) == b'(' {
                     let closing = self.lexer.next().filter(|it| self.first_byte(*it) == b')')?;
                     (value_end, next) = (closing.end, self.lexer.next()?);
-                } else if !VALUE_WORDS.iter().any(|word| self.is_word(first, word)) {
+                } else if !VALUE_KEYWORDS.iter().any(|word| self.is_word(first, word)) {
                     return None;
                 }
                 may_be_cast = false;
-                Kind::Expression(self.expression(start..value_end)?)
+                BulkCellKind::Expression(self.intern_expression(start..value_end)?)
             }
             _ => return None,
         };
         let (mut cast, mut end) = (None, value_end);
         if may_be_cast && self.first_byte(next) == b':' {
             let colons = next.start;
-            (end, next) = self.end_of_type()?;
-            cast = Some(self.cast(start, colons..end)?);
+            (end, next) = self.skip_cast_type()?;
+            cast = Some(self.intern_cast(start, colons..end)?);
         }
-        self.rows.cells.push(Cell { kind, cast, start: start as u32, value_end: value_end as u32, end: end as u32 });
+        self.rows.cells.push(BulkCell {
+            kind,
+            cast,
+            start: start as u32,
+            value_end: value_end as u32,
+            end: end as u32,
+        });
         Some(next)
     }
 
     /// Passes over the type of a cast. Returns its end, and the token after it.
-    fn end_of_type(&mut self) -> Option<(usize, Lexeme)> {
+    fn skip_cast_type(&mut self) -> Option<(usize, Lexeme)> {
         let (mut end, mut depth) = (None, 0usize);
         for _ in 0..=MAX_TYPE_TOKENS {
             let lexeme = self.lexer.next()?;
@@ -352,10 +359,10 @@ impl<'a> Reader<'a> {
     }
 
     /// The number of the cast at these bytes, whose value begins at `start`.
-    fn cast(&mut self, start: usize, bytes: Range<usize>) -> Option<u8> {
-        let number = number_of(&mut self.casts, &self.text[bytes.clone()])?;
+    fn intern_cast(&mut self, start: usize, bytes: Range<usize>) -> Option<u8> {
+        let number = intern_text(&mut self.casts, &self.text[bytes.clone()])?;
         if usize::from(number) == self.rows.casts.len() {
-            let tree = tree_of(self.text, self.rows.base, start..bytes.end).ok()?;
+            let tree = parse_value_expr(self.text, self.rows.base, start..bytes.end).ok()?;
             let Expr::Cast { kind: CastKind::DoubleColon, expr, data_type, format: None } = &tree else { return None };
             self.rows.casts.push(matches!(**expr, Expr::Value(_)).then(|| data_type.clone())?);
         }
@@ -363,33 +370,33 @@ impl<'a> Reader<'a> {
     }
 
     /// The number of the keyword or call at these bytes.
-    fn expression(&mut self, bytes: Range<usize>) -> Option<u8> {
-        let number = number_of(&mut self.expressions, &self.text[bytes.clone()])?;
+    fn intern_expression(&mut self, bytes: Range<usize>) -> Option<u8> {
+        let number = intern_text(&mut self.expressions, &self.text[bytes.clone()])?;
         if usize::from(number) == self.rows.expressions.len() {
-            self.rows.expressions.push(tree_of(self.text, self.rows.base, bytes).ok()?);
+            self.rows.expressions.push(parse_value_expr(self.text, self.rows.base, bytes).ok()?);
         }
         Some(number)
     }
 }
 
 /// The position of `text` among the distinct texts, to which it is added if it is new.
-fn number_of<'a>(distinct: &mut Vec<&'a str>, text: &'a str) -> Option<u8> {
+fn intern_text<'a>(distinct: &mut Vec<&'a str>, text: &'a str) -> Option<u8> {
     let number = distinct.iter().take_while(|known| **known != text).count();
     if number == distinct.len() {
         distinct.push(text);
     }
-    u8::try_from(number).ok().filter(|_| number < MAX_DISTINCT)
+    u8::try_from(number).ok().filter(|_| number < MAX_DISTINCT_CASTS_OR_CALLS)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::front::script::Script;
-    use crate::front::{parse, parse_all};
+    use crate::front::{parse, parse_without_bulk_path};
 
     /// The statement, long enough to be read in bulk.
     fn padded(sql: &str) -> String {
-        format!("{sql}{}", " ".repeat(MIN_BYTES))
+        format!("{sql}{}", " ".repeat(MIN_BULK_INSERT_BYTES))
     }
 
     /// The statement with all its rows in its tree.
@@ -398,7 +405,7 @@ mod tests {
         let StatementKind::Sql(tree) = &mut statement.kind else { panic!("no SQL") };
         let Tree::Insert(Insert { source: Some(source), .. }) = &mut **tree else { panic!("no INSERT") };
         let SetExpr::Values(values) = &mut *source.body else { panic!("no VALUES") };
-        values.rows = rows.trees().unwrap();
+        values.rows = rows.to_ast_rows().unwrap();
         format!("{statement:?}")
     }
 
@@ -413,7 +420,10 @@ mod tests {
             "INSERT INTO t VALUES (1), (NULL::timestamp with time zone) ON CONFLICT (a) DO UPDATE SET b = 1;",
         ] {
             let sql = padded(sql);
-            assert_eq!(completed(parse(&sql).unwrap().remove(0)), format!("{:?}", parse_all(&sql).unwrap()[0]));
+            assert_eq!(
+                completed(parse(&sql).unwrap().remove(0)),
+                format!("{:?}", parse_without_bulk_path(&sql).unwrap()[0])
+            );
         }
     }
 
@@ -438,7 +448,7 @@ mod tests {
         let mut script = Script::new(&sql).unwrap();
         let mut next = || script.parse_more(&sql).map(|()| script.pop_parsed().unwrap()).unwrap();
         assert!(next().rows.is_none());
-        assert_eq!(completed(next()), format!("{:?}", parse_all(&sql).unwrap()[1]));
+        assert_eq!(completed(next()), format!("{:?}", parse_without_bulk_path(&sql).unwrap()[1]));
     }
 
     #[test]
@@ -467,7 +477,7 @@ mod tests {
             "INSERT INTO t SELECT 1 IN (VALUES (1), (2)",
         ] {
             let sql = padded(sql);
-            assert_eq!(format!("{:?}", parse(&sql)), format!("{:?}", parse_all(&sql)));
+            assert_eq!(format!("{:?}", parse(&sql)), format!("{:?}", parse_without_bulk_path(&sql)));
         }
     }
 }

@@ -8,13 +8,13 @@
 //!   a int AUTOINCREMENT               a syntax error: sqlparser reads the word, and drops it
 //! ```
 
-use super::elements::with_depths;
-use super::spellings::{at_end_of, insert_all};
+use super::elements::token_indexes_with_depth;
+use super::spellings::{insert_tokens, token_positioned_after};
 use crate::error;
 use crate::lex::depth::NestingDepth;
 use crate::lex::place::SourceText;
 use crate::lex::token_cursor::{TokenCursor, is_word};
-use crate::statement::ddl::view::{ViewOptions, options};
+use crate::statement::ddl::view::{ViewOptions, parse_options};
 use quorate_types::error::{Error, Result};
 use sqlparser::ast;
 use sqlparser::tokenizer::{Location, Token, TokenWithSpan, Whitespace};
@@ -23,7 +23,7 @@ use std::ops::Range;
 
 /// The columns that ON DELETE SET NULL or SET DEFAULT changes.
 #[derive(Clone, Debug)]
-pub struct DeleteSets {
+pub struct OnDeleteSetColumns {
     /// The start of the referenced table's name, which identifies the foreign key.
     pub parent: Location,
     /// The columns to set.
@@ -32,7 +32,7 @@ pub struct DeleteSets {
 
 /// The storage options of a PRIMARY KEY, UNIQUE or EXCLUDE.
 #[derive(Clone, Debug)]
-pub struct KeyOptions {
+pub struct KeyStorageOptions {
     /// The extent of the column or constraint, up to the options.
     pub place: Range<Location>,
     /// A column may have both a PRIMARY KEY and a UNIQUE.
@@ -45,7 +45,7 @@ pub(super) fn take_key_options(
     places: SourceText<'_>,
     tokens: &mut Cow<'_, [TokenWithSpan]>,
     depth: NestingDepth,
-) -> Result<Vec<KeyOptions>> {
+) -> Result<Vec<KeyStorageOptions>> {
     let head = TokenCursor::new(places, tokens, depth);
     let level = match (1..4).any(|at| head.is_word(at, "table")) {
         true if head.is_word(0, "create") => 1,
@@ -53,7 +53,7 @@ pub(super) fn take_key_options(
         _ => return Ok(Vec::new()),
     };
     let (mut found, mut taken, mut start, mut is_primary) = (Vec::new(), Vec::new(), Location::empty(), None);
-    for (at, own) in with_depths(tokens).filter(|(_, own)| *own <= level) {
+    for (at, own) in token_indexes_with_depth(tokens).filter(|(_, own)| *own <= level) {
         let TokenWithSpan { token, span } = &tokens[at];
         let mut cursor = TokenCursor::new(places, &tokens[at + 1..], depth);
         match (token, is_primary) {
@@ -65,8 +65,12 @@ pub(super) fn take_key_options(
             (_, Some(is_primary))
                 if is_word(token, "with") && cursor.peek().is_some_and(|it| it.token == Token::LParen) =>
             {
-                found.push(KeyOptions { place: start..span.start, is_primary, options: options(&mut cursor)? });
-                taken.push(at..tokens.len() - cursor.left());
+                found.push(KeyStorageOptions {
+                    place: start..span.start,
+                    is_primary,
+                    options: parse_options(&mut cursor)?,
+                });
+                taken.push(at..tokens.len() - cursor.remaining_token_count());
             }
             _ => {}
         }
@@ -82,19 +86,21 @@ pub(super) fn take(
     places: SourceText<'_>,
     tokens: &[TokenWithSpan],
     depth: NestingDepth,
-) -> Result<Option<(Vec<DeleteSets>, Vec<TokenWithSpan>)>> {
+) -> Result<Option<(Vec<OnDeleteSetColumns>, Vec<TokenWithSpan>)>> {
     let words: Vec<usize> = (0..tokens.len()).filter(|at| error::is_significant(&tokens[*at])).collect();
     let is = |at: usize, word: &str| words.get(at).is_some_and(|token| is_word(&tokens[*token].token, word));
     if is(0, "explain") {
         let verbs = ["create", "select", "values", "with", "table", "insert", "update", "delete", "merge", "execute"];
         let first = (1..words.len()).find(|at| verbs.iter().any(|verb| is(*at, verb)));
-        return Ok(first.and_then(|first| with_types(tokens, &words[first..])).map(|typed| (Vec::new(), typed)));
+        return Ok(first
+            .and_then(|first| add_placeholder_column_types(tokens, &words[first..]))
+            .map(|typed| (Vec::new(), typed)));
     }
     if !(is(0, "create") || is(0, "alter")) {
         return Ok(None);
     }
-    refuse_swallowed(&places, tokens, &words)?;
-    if let Some(typed) = with_types(tokens, &words) {
+    refuse_foreign_column_options(&places, tokens, &words)?;
+    if let Some(typed) = add_placeholder_column_types(tokens, &words) {
         return Ok(Some((Vec::new(), typed)));
     }
     let (mut lists, mut rest, mut parent) = (Vec::new(), None, None);
@@ -116,21 +122,21 @@ pub(super) fn take(
             return Err(Error::unsupported(message, hint));
         }
         let mut cursor = TokenCursor::new(places, &tokens[words[at + 4]..], depth);
-        let before = cursor.left();
-        let columns = cursor.idents()?;
-        let taken = words[at + 4]..words[at + 4] + (before - cursor.left());
+        let before = cursor.remaining_token_count();
+        let columns = cursor.parse_ident_list()?;
+        let taken = words[at + 4]..words[at + 4] + (before - cursor.remaining_token_count());
         for token in &mut rest.get_or_insert_with(|| tokens.to_vec())[taken] {
             token.token = Token::Whitespace(Whitespace::Space);
         }
-        lists.push(DeleteSets { parent, columns });
+        lists.push(OnDeleteSetColumns { parent, columns });
     }
     Ok(rest.map(|rest| (lists, rest)))
 }
 
 /// Column options of other dialects, which sqlparser consumes and then drops without an error.
-const SWALLOWED: [&str; 7] = ["autoincrement", "auto_increment", "asc", "desc", "as", "srid", "identity"];
+const FOREIGN_COLUMN_OPTIONS: [&str; 7] = ["autoincrement", "auto_increment", "asc", "desc", "as", "srid", "identity"];
 
-fn refuse_swallowed(places: &SourceText<'_>, tokens: &[TokenWithSpan], words: &[usize]) -> Result<()> {
+fn refuse_foreign_column_options(places: &SourceText<'_>, tokens: &[TokenWithSpan], words: &[usize]) -> Result<()> {
     let token = |at: usize| words.get(at).map(|place| &tokens[*place].token);
     let is = |at: usize, word: &str| token(at).is_some_and(|token| is_word(token, word));
     let is_create = is(0, "create") && (1..4).any(|at| is(at, "table"));
@@ -149,21 +155,21 @@ fn refuse_swallowed(places: &SourceText<'_>, tokens: &[TokenWithSpan], words: &[
             _ => {}
         }
         let ends = matches!(token(at + 1), None | Some(Token::Comma | Token::RParen));
-        if depth != level || !ends || !SWALLOWED.iter().any(|word| is(at, word)) {
+        if depth != level || !ends || !FOREIGN_COLUMN_OPTIONS.iter().any(|word| is(at, word)) {
             continue;
         }
         let names =
             ["as", "drop", "column", "rename", "to", "exists", "alter", "add", "constraint", "including", "excluding"];
         let is_name = !matches!(token(at - 1), Some(Token::Word(_))) || names.iter().any(|word| is(at - 1, word));
         if !is_name {
-            return Err(error::at_token(places, &tokens[words[at]], false));
+            return Err(error::syntax_error_at_token(places, &tokens[words[at]], false));
         }
     }
     Ok(())
 }
 
 /// `CREATE TABLE t (a, b) AS ...` with a type behind each name.
-fn with_types(tokens: &[TokenWithSpan], words: &[usize]) -> Option<Vec<TokenWithSpan>> {
+fn add_placeholder_column_types(tokens: &[TokenWithSpan], words: &[usize]) -> Option<Vec<TokenWithSpan>> {
     let token = |at: usize| words.get(at).map(|place| &tokens[*place].token);
     if !(1..4).any(|at| token(at).is_some_and(|token| is_word(token, "table"))) {
         return None;
@@ -181,8 +187,8 @@ fn with_types(tokens: &[TokenWithSpan], words: &[usize]) -> Option<Vec<TokenWith
         return None;
     }
     let (mut typed, text) = (tokens.to_vec(), Token::make_keyword("TEXT"));
-    let behind = |at: usize| (words[at] + 1, at_end_of(&tokens[words[at]], text.clone()));
-    insert_all(&mut typed, (open + 1..close).step_by(2).map(behind).collect());
+    let behind = |at: usize| (words[at] + 1, token_positioned_after(&tokens[words[at]], text.clone()));
+    insert_tokens(&mut typed, (open + 1..close).step_by(2).map(behind).collect());
     Some(typed)
 }
 

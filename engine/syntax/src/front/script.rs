@@ -3,7 +3,7 @@
 //! The text is cut into pieces of whole statements. Each is parsed and dropped before the first statement is returned, so that a
 //! syntax error anywhere runs nothing, and parsed again in its turn.
 
-use super::{MAX_BYTES, parse, parse_piece};
+use super::{MAX_QUERY_TEXT_BYTES, parse, parse_chunk};
 use crate::lex::lexer::Lexer;
 use crate::statement::Statement;
 use crate::statement::ddl::routine::StatementSplitter;
@@ -12,7 +12,7 @@ use quorate_types::interrupt;
 use std::ops::Range;
 
 /// Bytes of text after which a piece ends with its statement.
-const PIECE_BYTES: usize = 4 << 10;
+const PARSE_CHUNK_BYTES: usize = 4 << 10;
 
 /// The statements of a text that have yet to run.
 #[derive(Debug)]
@@ -31,13 +31,13 @@ impl From<Vec<Statement>> for Script {
 impl Script {
     /// Checks the syntax of a whole text, and fails as [`parse`] does.
     pub fn new(sql: &str) -> Result<Script> {
-        let may_be_cut =
-            (PIECE_BYTES..=MAX_BYTES).contains(&sql.len()) && sql.trim_end().trim_end_matches(';').contains(';');
-        let pieces = if may_be_cut { pieces_of(sql)? } else { Vec::new() };
+        let may_be_cut = (PARSE_CHUNK_BYTES..=MAX_QUERY_TEXT_BYTES).contains(&sql.len())
+            && sql.trim_end().trim_end_matches(';').contains(';');
+        let pieces = if may_be_cut { split_into_chunks(sql)? } else { Vec::new() };
         if pieces.len() < 2 {
             return parse(sql).map(Script::from);
         }
-        let remaining = pieces.iter().map(|piece| Ok(parse_piece(sql, piece.clone())?.len())).sum::<Result<usize>>()?;
+        let remaining = pieces.iter().map(|piece| Ok(parse_chunk(sql, piece.clone())?.len())).sum::<Result<usize>>()?;
         Ok(Script { parsed: Default::default(), pieces: pieces.into_iter(), remaining })
     }
 
@@ -47,7 +47,7 @@ impl Script {
     }
 
     /// The next statements, as far as they are parsed: all of a short text.
-    pub fn parsed(&self) -> &[Statement] {
+    pub fn parsed_statements(&self) -> &[Statement] {
         self.parsed.as_slice()
     }
 
@@ -61,13 +61,13 @@ impl Script {
         while self.parsed.len() == 0
             && let Some(piece) = self.pieces.next()
         {
-            self.parsed = parse_piece(sql, piece)?.into_iter();
+            self.parsed = parse_chunk(sql, piece)?.into_iter();
         }
         Ok(())
     }
 }
 
-fn pieces_of(sql: &str) -> Result<Vec<Range<usize>>> {
+fn split_into_chunks(sql: &str) -> Result<Vec<Range<usize>>> {
     let (mut pieces, mut start, mut splitter, mut has_ended) = (Vec::new(), 0, StatementSplitter::default(), false);
     // The first byte of the current statement, if it is an INSERT that follows others of its piece.
     let mut insert = None;
@@ -75,18 +75,18 @@ fn pieces_of(sql: &str) -> Result<Vec<Range<usize>>> {
         interrupt::spend(1)?;
         let text = &sql.as_bytes()[lexeme.start..lexeme.end];
         if has_ended {
-            if lexeme.start - start >= PIECE_BYTES {
+            if lexeme.start - start >= PARSE_CHUNK_BYTES {
                 pieces.push(start..lexeme.start);
                 start = lexeme.start;
             }
             insert = (start < lexeme.start && text.eq_ignore_ascii_case(b"insert")).then_some(lexeme.start);
         }
         // The rows of a long INSERT are read in bulk only if it is a piece of its own.
-        if let Some(first) = insert.take_if(|first| lexeme.end - *first >= PIECE_BYTES) {
+        if let Some(first) = insert.take_if(|first| lexeme.end - *first >= PARSE_CHUNK_BYTES) {
             pieces.push(start..first);
             start = first;
         }
-        has_ended = splitter.ends(text == b";", |word| text.eq_ignore_ascii_case(word.as_bytes()));
+        has_ended = splitter.is_statement_end(text == b";", |word| text.eq_ignore_ascii_case(word.as_bytes()));
     }
     pieces.push(start..sql.len());
     Ok(pieces)
@@ -100,11 +100,12 @@ mod tests {
     fn pieces_have_the_statements_and_errors_of_the_whole_text() {
         let routine =
             "CREATE FUNCTION f() RETURNS int BEGIN ATOMIC SELECT 'é;'; SELECT CASE WHEN true THEN 1 END; END;";
-        let sql = format!("{routine} /* ; */ ; SELECT $$;$$;").repeat(99) + &";".repeat(3 * PIECE_BYTES) + "COMMIT";
+        let sql =
+            format!("{routine} /* ; */ ; SELECT $$;$$;").repeat(99) + &";".repeat(3 * PARSE_CHUNK_BYTES) + "COMMIT";
         let mut script = Script::new(&sql).unwrap();
         for expected in parse(&sql).unwrap() {
             script.parse_more(&sql).unwrap();
-            assert!(script.parsed().len() < 99);
+            assert!(script.parsed_statements().len() < 99);
             let statement = script.pop_parsed().unwrap();
             assert_eq!((statement.start, statement.end), (expected.start, expected.end));
         }

@@ -6,14 +6,14 @@
 use super::rules::{RULES, RuleNode};
 use std::collections::{BTreeMap, BTreeSet};
 
-type Rules = BTreeMap<&'static str, RuleNode>;
+type GrammarRules = BTreeMap<&'static str, RuleNode>;
 
 /// The number of words after which a statement takes only the shortest ways.
 const LONG_STATEMENT_WORDS: usize = 40;
 
 /// One statement for each node of the grammar. `names` are the words that stand for `<name>`.
-pub(super) fn statements(seed: u64, names: &[&str]) -> Vec<String> {
-    let rules = claimed();
+pub(super) fn generate_statements(seed: u64, names: &[&str]) -> Vec<String> {
+    let rules = supported_grammar();
     let (mut depths, mut places) = (BTreeMap::from([("statement", 0)]), Vec::new());
     let mut uses: BTreeMap<&str, Vec<(&str, &RuleNode)>> = BTreeMap::new();
     let mut open = std::collections::VecDeque::from(["statement"]);
@@ -29,9 +29,10 @@ pub(super) fn statements(seed: u64, names: &[&str]) -> Vec<String> {
             }
         });
     }
-    let mut generator = Generator { rules: &rules, lengths: BTreeMap::new(), names, state: seed, words: Vec::new() };
+    let mut generator =
+        StatementGenerator { rules: &rules, lengths: BTreeMap::new(), names, state: seed, words: Vec::new() };
     loop {
-        let lengths = rules.iter().map(|(name, node)| (*name, generator.length(node))).collect();
+        let lengths = rules.iter().map(|(name, node)| (*name, generator.shortest_length(node))).collect();
         if std::mem::replace(&mut generator.lengths, lengths) == generator.lengths {
             break;
         }
@@ -39,10 +40,10 @@ pub(super) fn statements(seed: u64, names: &[&str]) -> Vec<String> {
     let derive = |(mut rule, node)| {
         let mut chain = vec![node];
         while rule != "statement" {
-            let may_stray = chain.len() < 12 && generator.below(2) == 0;
+            let may_stray = chain.len() < 12 && generator.random_below(2) == 0;
             let users: Vec<_> =
                 uses[rule].iter().filter(|(user, _)| may_stray || depths[user] < depths[rule]).collect();
-            let (user, node) = *users[generator.below(users.len())];
+            let (user, node) = *users[generator.random_below(users.len())];
             rule = user;
             chain.push(node);
         }
@@ -53,7 +54,7 @@ pub(super) fn statements(seed: u64, names: &[&str]) -> Vec<String> {
 }
 
 /// The grammar without the forms that are left out.
-fn claimed() -> Rules {
+fn supported_grammar() -> GrammarRules {
     let lines = include_str!("left_out.txt").lines().filter(|line| !line.starts_with('#'));
     let lines = lines.filter_map(|line| line.split_once(':'));
     let left_out: BTreeSet<_> =
@@ -64,7 +65,7 @@ fn claimed() -> Rules {
             unused.remove(&(*rule, word));
             left_out.contains(&(*rule, word))
         };
-        Some((*rule, without(node, &mut is_left_out)?))
+        Some((*rule, prune_alternatives(node, &mut is_left_out)?))
     };
     let rules = RULES.iter().filter_map(&mut pruned).collect();
     assert!(unused.is_empty(), "the grammar does not have {unused:?}");
@@ -72,8 +73,9 @@ fn claimed() -> Rules {
 }
 
 /// A node without the ways that lead through some words; `None` if it has no other.
-fn without(node: &RuleNode, is_left_out: &mut dyn FnMut(&'static str) -> bool) -> Option<RuleNode> {
-    let mut each = |nodes: &[RuleNode]| nodes.iter().map(|node| without(node, is_left_out)).collect::<Vec<_>>();
+fn prune_alternatives(node: &RuleNode, is_left_out: &mut dyn FnMut(&'static str) -> bool) -> Option<RuleNode> {
+    let mut each =
+        |nodes: &[RuleNode]| nodes.iter().map(|node| prune_alternatives(node, is_left_out)).collect::<Vec<_>>();
     match node {
         RuleNode::Keyword(word) | RuleNode::Symbol(word) | RuleNode::Class(word) | RuleNode::Rule(word) => {
             (!is_left_out(word)).then(|| node.clone())
@@ -83,15 +85,16 @@ fn without(node: &RuleNode, is_left_out: &mut dyn FnMut(&'static str) -> bool) -
             .filter(|it| !it.is_empty())
             .map(RuleNode::Choice),
         RuleNode::Repeated(item) => Some(
-            without(item, is_left_out).map_or(RuleNode::Sequence(Vec::new()), |it| RuleNode::Repeated(Box::new(it))),
+            prune_alternatives(item, is_left_out)
+                .map_or(RuleNode::Sequence(Vec::new()), |it| RuleNode::Repeated(Box::new(it))),
         ),
-        RuleNode::Noise(item) => without(item, is_left_out),
+        RuleNode::Noise(item) => prune_alternatives(item, is_left_out),
         RuleNode::Added(_) => Some(RuleNode::Sequence(Vec::new())),
         RuleNode::Newer(_) => None,
     }
 }
 
-fn parts(node: &RuleNode) -> &[RuleNode] {
+fn child_nodes(node: &RuleNode) -> &[RuleNode] {
     match node {
         RuleNode::Sequence(nodes) | RuleNode::Choice(nodes) => nodes,
         RuleNode::Repeated(item) => std::slice::from_ref(item),
@@ -101,15 +104,15 @@ fn parts(node: &RuleNode) -> &[RuleNode] {
 
 fn walk<'n>(node: &'n RuleNode, visit: &mut dyn FnMut(&'n RuleNode)) {
     visit(node);
-    parts(node).iter().for_each(|part| walk(part, visit));
+    child_nodes(node).iter().for_each(|part| walk(part, visit));
 }
 
-fn holds(node: &RuleNode, wanted: &RuleNode) -> bool {
-    std::ptr::eq(node, wanted) || parts(node).iter().any(|part| holds(part, wanted))
+fn contains_node(node: &RuleNode, wanted: &RuleNode) -> bool {
+    std::ptr::eq(node, wanted) || child_nodes(node).iter().any(|part| contains_node(part, wanted))
 }
 
-struct Generator<'g> {
-    rules: &'g Rules,
+struct StatementGenerator<'g> {
+    rules: &'g GrammarRules,
     /// The fewest words of each rule.
     lengths: BTreeMap<&'static str, usize>,
     names: &'g [&'g str],
@@ -117,54 +120,54 @@ struct Generator<'g> {
     words: Vec<&'g str>,
 }
 
-impl<'g> Generator<'g> {
+impl<'g> StatementGenerator<'g> {
     /// A random number, by Knuth's linear congruence.
-    fn below(&mut self, bound: usize) -> usize {
+    fn random_below(&mut self, bound: usize) -> usize {
         self.state = self.state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.state >> 33) as usize % bound
     }
 
-    fn length(&self, node: &RuleNode) -> usize {
+    fn shortest_length(&self, node: &RuleNode) -> usize {
         match node {
             RuleNode::Rule(name) => self.lengths.get(name).copied().unwrap_or(LONG_STATEMENT_WORDS),
-            RuleNode::Sequence(nodes) => nodes.iter().map(|node| self.length(node)).sum(),
-            RuleNode::Choice(nodes) => nodes.iter().map(|node| self.length(node)).min().unwrap_or_default(),
+            RuleNode::Sequence(nodes) => nodes.iter().map(|node| self.shortest_length(node)).sum(),
+            RuleNode::Choice(nodes) => nodes.iter().map(|node| self.shortest_length(node)).min().unwrap_or_default(),
             RuleNode::Repeated(_) => 0,
             _ => 1,
         }
     }
 
-    fn strays(&mut self) -> bool {
-        self.words.len() < LONG_STATEMENT_WORDS && self.below(8) == 0
+    fn should_take_random_branch(&mut self) -> bool {
+        self.words.len() < LONG_STATEMENT_WORDS && self.random_below(8) == 0
     }
 
     /// Appends the words of a node, passing through those of `chain`, the last one first.
     fn derive(&mut self, node: &'g RuleNode, chain: &[&RuleNode]) {
         let chain = match chain {
             [rest @ .., next] if std::ptr::eq(*next, node) => rest,
-            [.., next] if holds(node, next) => chain,
+            [.., next] if contains_node(node, next) => chain,
             _ => &[],
         };
-        let leads_on = |part: &&RuleNode| chain.last().is_some_and(|next| holds(part, next));
+        let leads_on = |part: &&RuleNode| chain.last().is_some_and(|next| contains_node(part, next));
         match node {
             RuleNode::Keyword(word) | RuleNode::Symbol(word) => self.words.push(word),
             RuleNode::Class(class) => {
-                let word = self.word(class);
+                let word = self.pick_word(class);
                 self.words.push(word);
             }
             RuleNode::Rule(name) => self.derive(&self.rules[name], chain),
             RuleNode::Sequence(nodes) => nodes.iter().for_each(|node| self.derive(node, chain)),
             RuleNode::Choice(nodes) => {
-                let least = if self.strays() { usize::MAX } else { self.length(node) };
-                let short: Vec<&RuleNode> = nodes.iter().filter(|node| self.length(node) <= least).collect();
-                let other = short[self.below(short.len())];
+                let least = if self.should_take_random_branch() { usize::MAX } else { self.shortest_length(node) };
+                let short: Vec<&RuleNode> = nodes.iter().filter(|node| self.shortest_length(node) <= least).collect();
+                let other = short[self.random_below(short.len())];
                 self.derive(nodes.iter().find(leads_on).unwrap_or(other), chain);
             }
             RuleNode::Repeated(item) => {
                 if leads_on(&&**item) {
                     self.derive(item, chain);
                 }
-                while self.strays() {
+                while self.should_take_random_branch() {
                     self.derive(item, &[]);
                 }
             }
@@ -172,7 +175,7 @@ impl<'g> Generator<'g> {
         }
     }
 
-    fn word(&mut self, class: &str) -> &'g str {
+    fn pick_word(&mut self, class: &str) -> &'g str {
         let words: &[&str] = match class {
             "name" | "label" => self.names,
             "string" => &["'s'", "E's'", "$$s$$"],
@@ -183,6 +186,6 @@ impl<'g> Generator<'g> {
             "default_space" => &["pg_default"],
             _ => &["w"],
         };
-        words[self.below(words.len())]
+        words[self.random_below(words.len())]
     }
 }

@@ -27,16 +27,16 @@ pub(super) enum RuleNode {
 /// All rules by name.
 pub(super) static RULES: LazyLock<BTreeMap<&'static str, RuleNode>> = LazyLock::new(|| {
     let lines = include_str!("postgres.ebnf").lines().filter(|line| !line.starts_with('#'));
-    let mut words = lines.flat_map(words).peekable();
+    let mut words = lines.flat_map(split_rule_words).peekable();
     let mut rules = BTreeMap::new();
     while let (Some(name), Some("=")) = (words.next(), words.next()) {
-        rules.insert(name, choice(&mut words));
+        rules.insert(name, parse_alternatives(&mut words));
         words.next();
     }
     rules
 });
 
-fn words(mut line: &'static str) -> impl Iterator<Item = &'static str> {
+fn split_rule_words(mut line: &'static str) -> impl Iterator<Item = &'static str> {
     std::iter::from_fn(move || {
         line = line.trim_start();
         let length = match line.chars().next()? {
@@ -51,12 +51,12 @@ fn words(mut line: &'static str) -> impl Iterator<Item = &'static str> {
     })
 }
 
-fn choice(words: &mut Peekable<impl Iterator<Item = &'static str>>) -> RuleNode {
+fn parse_alternatives(words: &mut Peekable<impl Iterator<Item = &'static str>>) -> RuleNode {
     let mut alternatives = Vec::new();
     loop {
         let mut items = Vec::new();
         while let Some(word) = words.next_if(|word| !["|", ")", ";"].contains(word)) {
-            items.push(item(word, words));
+            items.push(parse_rule_item(word, words));
         }
         alternatives.push(if items.len() == 1 { items.remove(0) } else { RuleNode::Sequence(items) });
         if words.next_if_eq(&"|").is_none() {
@@ -65,13 +65,13 @@ fn choice(words: &mut Peekable<impl Iterator<Item = &'static str>>) -> RuleNode 
     }
 }
 
-fn item(word: &'static str, words: &mut Peekable<impl Iterator<Item = &'static str>>) -> RuleNode {
+fn parse_rule_item(word: &'static str, words: &mut Peekable<impl Iterator<Item = &'static str>>) -> RuleNode {
     let mut node = match word.as_bytes()[0] {
-        b'~' => return RuleNode::Noise(Box::new(item(words.next().unwrap_or(word), words))),
+        b'~' => return RuleNode::Noise(Box::new(parse_rule_item(words.next().unwrap_or(word), words))),
         b'!' => return RuleNode::Newer(words.next().unwrap_or(word)),
         b'{' => RuleNode::Added(words.by_ref().take_while(|word| *word != "}").collect()),
         b'(' => {
-            let inner = choice(words);
+            let inner = parse_alternatives(words);
             words.next();
             inner
         }
@@ -105,7 +105,7 @@ mod tests {
             RuleNode::Sequence(nodes) | RuleNode::Choice(nodes) => nodes.iter().for_each(|node| add_named(node, named)),
             RuleNode::Repeated(node) | RuleNode::Noise(node) => add_named(node, named),
             RuleNode::Keyword(_) | RuleNode::Symbol(_) | RuleNode::Class(_) | RuleNode::Added(_) => {}
-            RuleNode::Newer(key) => assert!(super::super::newer_form(key).is_some(), "{key}"),
+            RuleNode::Newer(key) => assert!(super::super::newer_pg_syntax_info(key).is_some(), "{key}"),
         }
     }
 

@@ -9,25 +9,25 @@
 //! the recursion of sqlparser.
 
 use super::token_cursor::is_word;
-use crate::adapter::spellings::{MAX_ROWS_FROM, ROWS_FROM};
-use crate::error::too_deep;
+use crate::adapter::spellings::{MAX_ROWS_FROM_FUNCTIONS, ROWS_FROM_MARKER};
+use crate::error::nesting_limit_error;
 use quorate_types::error::Result;
 use quorate_types::stack::StackAllowance;
 use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
 /// Limit on the nesting of parentheses, brackets and CASE.
-pub(crate) const MAX_NESTED: usize = 1_000;
+pub(crate) const MAX_NESTING_DEPTH: usize = 1_000;
 /// Limit on the operators, joins and queries on a path from the root to a leaf.
-const MAX_LINKED: usize = 10_000;
+const MAX_CHAIN_DEPTH: usize = 10_000;
 /// A statement inside another counts as this many links, for the stack that it needs.
-const STATEMENT_LINKS: usize = 8;
+const SUBSTATEMENT_CHAIN_DEPTH: usize = 8;
 /// Calls that sqlparser counts for one level: a query, an item of FROM, an expression and its operand, and one to spare.
-const CALLS_PER_LEVEL: usize = 5;
+const PARSER_CALLS_PER_LEVEL: usize = 5;
 
 /// The stack of the deepest statement that is allowed.
-pub fn max_room() -> StackAllowance {
-    StackAllowance::new(MAX_NESTED, MAX_LINKED)
+pub fn max_stack_allowance() -> StackAllowance {
+    StackAllowance::new(MAX_NESTING_DEPTH, MAX_CHAIN_DEPTH)
 }
 
 /// The depth of a statement, or of a part of one.
@@ -40,19 +40,19 @@ pub(crate) struct NestingDepth {
 impl NestingDepth {
     /// Measures a statement; one that is too deep is refused.
     pub(crate) fn of(tokens: &[TokenWithSpan]) -> Result<NestingDepth> {
-        let mut levels = vec![Level::default()];
+        let mut levels = vec![NestingLevelCounts::default()];
         let mut relations = 0;
         for token in tokens {
             match &token.token {
-                Token::LParen => levels.push(Level::default()),
+                Token::LParen => levels.push(NestingLevelCounts::default()),
                 Token::LBracket => {
                     // Each pair of `int[][]` is a level of the type.
                     levels.last_mut().into_iter().for_each(|level| level.links += 1);
-                    levels.push(Level::default());
+                    levels.push(NestingLevelCounts::default());
                 }
                 Token::RParen | Token::RBracket => while close(&mut levels) == Some(true) {},
                 Token::Word(word) if word.keyword == Keyword::CASE => {
-                    levels.push(Level { is_case: true, ..Level::default() });
+                    levels.push(NestingLevelCounts { is_case: true, ..NestingLevelCounts::default() });
                 }
                 Token::Word(word) if word.keyword == Keyword::END && levels.last().is_some_and(|it| it.is_case) => {
                     close(&mut levels);
@@ -64,19 +64,19 @@ impl NestingDepth {
                 }
             }
             let linked = levels.last().map_or(0, |level| level.links.max(level.conditions));
-            if levels.len() > MAX_NESTED {
-                return Err(too_deep("nesting", MAX_NESTED));
+            if levels.len() > MAX_NESTING_DEPTH {
+                return Err(nesting_limit_error("nesting", MAX_NESTING_DEPTH));
             }
-            if linked > MAX_LINKED {
-                return Err(too_deep("operators in a row", MAX_LINKED));
+            if linked > MAX_CHAIN_DEPTH {
+                return Err(nesting_limit_error("operators in a row", MAX_CHAIN_DEPTH));
             }
         }
         while close(&mut levels).is_some() {}
         let mut depth = levels.pop().unwrap_or_default().depth();
         // Joins and WITH queries may end up nested in any order, so all of them count.
         depth.linked += relations;
-        if depth.linked > MAX_LINKED {
-            return Err(too_deep("operators, joins and queries", MAX_LINKED));
+        if depth.linked > MAX_CHAIN_DEPTH {
+            return Err(nesting_limit_error("operators, joins and queries", MAX_CHAIN_DEPTH));
         }
         Ok(depth)
     }
@@ -87,19 +87,19 @@ impl NestingDepth {
     }
 
     /// The stack for the statement's trees.
-    pub(crate) fn room(self) -> StackAllowance {
+    pub(crate) fn stack_allowance(self) -> StackAllowance {
         StackAllowance::new(self.nested, self.linked)
     }
 
     /// The recursion limit for sqlparser.
-    pub(super) fn calls(self) -> usize {
-        CALLS_PER_LEVEL * (self.nested + 1) + self.linked
+    pub(super) fn recursion_limit(self) -> usize {
+        PARSER_CALLS_PER_LEVEL * (self.nested + 1) + self.linked
     }
 }
 
 /// The counts within one pair of parentheses, or from CASE to END.
 #[derive(Clone, Copy, Default)]
-struct Level {
+struct NestingLevelCounts {
     is_case: bool,
     /// Operators since the last AND, OR, comma or clause.
     links: usize,
@@ -115,7 +115,7 @@ struct Level {
     is_distinct: bool,
 }
 
-impl Level {
+impl NestingLevelCounts {
     /// Counts a token that opens and closes nothing. Returns the number of relations that it adds.
     fn take(&mut self, token: &Token) -> usize {
         match token {
@@ -123,10 +123,10 @@ impl Level {
                 self.end_part();
                 usize::from(self.in_from)
             }
-            Token::Word(_) if is_word(token, "isnull") => self.word(Keyword::IS),
+            Token::Word(_) if is_word(token, "isnull") => self.count_keyword(Keyword::IS),
             // A join and a projection for each function.
-            Token::Word(word) if word.value == ROWS_FROM => 2 * MAX_ROWS_FROM,
-            Token::Word(word) => self.word(word.keyword),
+            Token::Word(word) if word.value == ROWS_FROM_MARKER => 2 * MAX_ROWS_FROM_FUNCTIONS,
+            Token::Word(word) => self.count_keyword(word.keyword),
             token => {
                 self.links += usize::from(is_operator(token));
                 0
@@ -134,7 +134,7 @@ impl Level {
         }
     }
 
-    fn word(&mut self, word: Keyword) -> usize {
+    fn count_keyword(&mut self, word: Keyword) -> usize {
         use Keyword as K;
         let was_distinct = std::mem::replace(&mut self.is_distinct, word == K::DISTINCT);
         match word {
@@ -146,7 +146,7 @@ impl Level {
             }
             K::NOT | K::IS | K::IN | K::LIKE | K::ILIKE | K::SIMILAR | K::BETWEEN | K::OVERLAPS => self.links += 1,
             K::AT | K::COLLATE | K::INTERVAL | K::NOTNULL | K::OPERATOR => self.links += 1,
-            K::EXPLAIN | K::PREPARE => self.links += STATEMENT_LINKS,
+            K::EXPLAIN | K::PREPARE => self.links += SUBSTATEMENT_CHAIN_DEPTH,
             K::SELECT | K::FROM | K::WHERE | K::GROUP | K::HAVING | K::ORDER | K::LIMIT => {
                 self.end_part();
                 self.in_from = word == K::FROM;
@@ -174,7 +174,7 @@ impl Level {
 
 /// Merges the innermost level into the enclosing one. Returns whether it was a CASE, or `None` if it is the outermost
 /// level.
-fn close(levels: &mut Vec<Level>) -> Option<bool> {
+fn close(levels: &mut Vec<NestingLevelCounts>) -> Option<bool> {
     let ended = if levels.len() > 1 { levels.pop()? } else { return None };
     let (depth, around) = (ended.depth(), levels.last_mut()?);
     around.inner.nested = around.inner.nested.max(depth.nested + 1);

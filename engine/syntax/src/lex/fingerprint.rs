@@ -19,7 +19,7 @@ use std::borrow::Cow;
 /// More literals than this are not worth a parameter each (bulk INSERT).
 const MAX_LITERALS: usize = 100;
 /// Longer texts are not fingerprinted.
-const MAX_BYTES: usize = 16 << 10;
+const MAX_FINGERPRINTED_BYTES: usize = 16 << 10;
 
 /// The form of a DML statement and its literals.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -76,7 +76,7 @@ impl LiteralKind {
         }
     }
 
-    fn letter(self) -> char {
+    fn key_letter(self) -> char {
         match self {
             LiteralKind::Int4 => 'i',
             LiteralKind::Int8 => 'l',
@@ -101,7 +101,7 @@ impl Fingerprint {
 /// The fingerprint of a single SELECT, INSERT, UPDATE or DELETE without parameters of its own; `None` for any other
 /// text, and for what this lexer does not understand.
 pub fn fingerprint(sql: &str) -> Option<Fingerprint> {
-    if sql.len() > MAX_BYTES {
+    if sql.len() > MAX_FINGERPRINTED_BYTES {
         return None;
     }
     let mut lexer = Lexer::new(sql);
@@ -110,7 +110,7 @@ pub fn fingerprint(sql: &str) -> Option<Fingerprint> {
     if !["select", "insert", "update", "delete"].iter().any(|dml| word.eq_ignore_ascii_case(dml)) {
         return None;
     }
-    let mut writer = Writer::new(sql);
+    let mut writer = FingerprintWriter::new(sql);
     writer.push(first)?;
     let is_select = word.eq_ignore_ascii_case("select");
     while let Some(lexeme) = lexer.next() {
@@ -127,7 +127,7 @@ pub fn fingerprint(sql: &str) -> Option<Fingerprint> {
 }
 
 /// Writes the fingerprint, and keeps the context that decides whether the next literal becomes a parameter.
-struct Writer<'a> {
+struct FingerprintWriter<'a> {
     sql: &'a str,
     key: String,
     literals: Vec<Literal>,
@@ -139,9 +139,9 @@ struct Writer<'a> {
     last: Option<Lexeme>,
 }
 
-impl<'a> Writer<'a> {
-    fn new(sql: &'a str) -> Writer<'a> {
-        Writer {
+impl<'a> FingerprintWriter<'a> {
+    fn new(sql: &'a str) -> FingerprintWriter<'a> {
+        FingerprintWriter {
             sql,
             key: String::with_capacity(sql.len() + 24),
             literals: Vec::new(),
@@ -155,36 +155,36 @@ impl<'a> Writer<'a> {
     fn push(&mut self, lexeme: Lexeme) -> Option<()> {
         match lexeme.token {
             Token::Other(_) | Token::Placeholder => return None,
-            Token::Word => self.word(lexeme),
-            Token::Quoted => self.copy(lexeme),
-            Token::Symbol => self.symbol(lexeme),
-            Token::Integer | Token::Decimal | Token::Text => self.literal(lexeme)?,
+            Token::Word => self.write_word(lexeme),
+            Token::Quoted => self.copy_lexeme(lexeme),
+            Token::Symbol => self.write_symbol(lexeme),
+            Token::Integer | Token::Decimal | Token::Text => self.write_literal(lexeme)?,
         }
         self.last = Some(lexeme);
         Some(())
     }
 
     /// Writes a space where the text had one, or where two words would run together.
-    fn space(&mut self, lexeme: Lexeme) {
+    fn write_space(&mut self, lexeme: Lexeme) {
         if self.last.is_some_and(|last| last.end < lexeme.start || ![last.token, lexeme.token].contains(&Token::Symbol))
         {
             self.key.push(' ');
         }
     }
 
-    fn copy(&mut self, lexeme: Lexeme) {
-        self.space(lexeme);
+    fn copy_lexeme(&mut self, lexeme: Lexeme) {
+        self.write_space(lexeme);
         self.key.push_str(&self.sql[lexeme.start..lexeme.end]);
     }
 
-    fn word(&mut self, lexeme: Lexeme) {
-        self.space(lexeme);
+    fn write_word(&mut self, lexeme: Lexeme) {
+        self.write_space(lexeme);
         let start = self.key.len();
         self.key.push_str(&self.sql[lexeme.start..lexeme.end]);
         self.key[start..].make_ascii_lowercase();
         match &self.key[start..] {
             "as" => self.in_type = true,
-            "order" | "group" | "limit" | "fetch" => self.keep(),
+            "order" | "group" | "limit" | "fetch" => self.keep_literals_inline(),
             "having" | "offset" | "for" | "union" | "except" | "intersect" | "returning" | "where"
                 if self.kept_from == Some(self.depth) =>
             {
@@ -194,17 +194,17 @@ impl<'a> Writer<'a> {
         }
     }
 
-    fn keep(&mut self) {
+    fn keep_literals_inline(&mut self) {
         self.kept_from = Some(self.kept_from.unwrap_or(self.depth));
     }
 
-    fn symbol(&mut self, lexeme: Lexeme) {
-        self.copy(lexeme);
+    fn write_symbol(&mut self, lexeme: Lexeme) {
+        self.copy_lexeme(lexeme);
         match self.sql.as_bytes()[lexeme.start] {
             b'(' => {
                 self.depth += 1;
                 if self.in_type {
-                    self.keep();
+                    self.keep_literals_inline();
                 }
                 self.in_type = false;
             }
@@ -220,7 +220,7 @@ impl<'a> Writer<'a> {
         }
     }
 
-    fn literal(&mut self, lexeme: Lexeme) -> Option<()> {
+    fn write_literal(&mut self, lexeme: Lexeme) -> Option<()> {
         let is_text = lexeme.token == Token::Text;
         if is_text && self.last.is_some_and(|last| last.token == Token::Text) {
             return None;
@@ -229,7 +229,7 @@ impl<'a> Writer<'a> {
         // The type of these digits depends on the minuses before them.
         let may_be_smallest = &self.sql[lexeme.start..lexeme.end] == "2147483648";
         if self.kept_from.is_some() || may_be_smallest || (is_text && self.follows_type()) {
-            self.copy(lexeme);
+            self.copy_lexeme(lexeme);
             return Some(());
         }
         if self.literals.len() == MAX_LITERALS {
@@ -242,7 +242,7 @@ impl<'a> Writer<'a> {
             Token::Integer => integer_kind(&self.sql[start..end]),
             _ => LiteralKind::Numeric,
         };
-        self.space(lexeme);
+        self.write_space(lexeme);
         self.literals.push(Literal { kind, start, end });
         self.key.push('$');
         push_number(&mut self.key, self.literals.len());
@@ -251,7 +251,7 @@ impl<'a> Writer<'a> {
 
     /// `DATE '...'`, `INTERVAL '...'`: the word before a string is a type unless it is a keyword before expressions.
     fn follows_type(&self) -> bool {
-        const BEFORE_EXPRESSIONS: &[&str] = &[
+        const KEYWORDS_BEFORE_EXPRESSIONS: &[&str] = &[
             "all",
             "and",
             "any",
@@ -285,12 +285,12 @@ impl<'a> Writer<'a> {
         ];
         let Some(last) = self.last.filter(|last| last.token == Token::Word) else { return false };
         let word = &self.sql[last.start..last.end];
-        !BEFORE_EXPRESSIONS.iter().any(|keyword| word.eq_ignore_ascii_case(keyword))
+        !KEYWORDS_BEFORE_EXPRESSIONS.iter().any(|keyword| word.eq_ignore_ascii_case(keyword))
     }
 
     fn finish(mut self) -> Fingerprint {
         self.key.push('\0');
-        self.key.extend(self.literals.iter().map(|literal| literal.kind.letter()));
+        self.key.extend(self.literals.iter().map(|literal| literal.kind.key_letter()));
         Fingerprint { key: self.key, literals: self.literals }
     }
 }

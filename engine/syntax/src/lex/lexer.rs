@@ -46,11 +46,11 @@ pub enum RareToken {
     Unterminated(&'static str),
 }
 
-/// An operator made only of these characters cannot end in `+` or `-`; one of `RARE_IN_OPERATORS` lifts that rule.
-const COMMON_IN_OPERATORS: &[u8] = b"+-*/<>=";
-const RARE_IN_OPERATORS: &[u8] = b"~!@#%^&|`?";
+/// An operator made only of these characters cannot end in `+` or `-`; one of `NONSTANDARD_OPERATOR_CHARS` lifts that rule.
+const STANDARD_OPERATOR_CHARS: &[u8] = b"+-*/<>=";
+const NONSTANDARD_OPERATOR_CHARS: &[u8] = b"~!@#%^&|`?";
 /// The longest operator, as in PostgreSQL.
-const MAX_OPERATOR: usize = 63;
+const MAX_OPERATOR_BYTES: usize = 63;
 
 /// An iterator over the tokens of a text, without white space and comments. It never fails: a string, name or comment
 /// that does not end is the token [`RareToken::Unterminated`].
@@ -66,9 +66,9 @@ impl Iterator for Lexer<'_> {
         loop {
             self.skip_space();
             let start = self.at;
-            let token = match (self.bytes.get(start)?, self.byte(1)) {
+            let token = match (self.bytes.get(start)?, self.peek_byte(1)) {
                 (b'/', b'*') if self.skip_block_comment() => continue,
-                (b'/', b'*') => self.unterminated("/* comment"),
+                (b'/', b'*') => self.unterminated_token("/* comment"),
                 _ => self.scan(),
             };
             return Some(Lexeme { token, start, end: self.at });
@@ -81,7 +81,7 @@ impl<'a> Lexer<'a> {
         Lexer { bytes: sql.as_bytes(), at: 0 }
     }
 
-    fn byte(&self, ahead: usize) -> u8 {
+    fn peek_byte(&self, ahead: usize) -> u8 {
         self.bytes.get(self.at + ahead).copied().unwrap_or(0)
     }
 
@@ -92,9 +92,9 @@ impl<'a> Lexer<'a> {
     /// Passes over space and `--` comments.
     fn skip_space(&mut self) {
         loop {
-            match self.byte(0) {
+            match self.peek_byte(0) {
                 b' ' | b'\t'..=b'\r' => self.at += 1,
-                b'-' if self.byte(1) == b'-' => self.skip_while(|byte| !is_newline(byte)),
+                b'-' if self.peek_byte(1) == b'-' => self.skip_while(|byte| !is_newline(byte)),
                 _ => return,
             }
         }
@@ -104,7 +104,7 @@ impl<'a> Lexer<'a> {
     fn skip_block_comment(&mut self) -> bool {
         let mut depth = 0usize;
         while self.at < self.bytes.len() {
-            match (self.byte(0), self.byte(1)) {
+            match (self.peek_byte(0), self.peek_byte(1)) {
                 (b'/', b'*') => (depth, self.at) = (depth + 1, self.at + 2),
                 (b'*', b'/') => (depth, self.at) = (depth - 1, self.at + 2),
                 _ => self.at += 1,
@@ -116,14 +116,14 @@ impl<'a> Lexer<'a> {
         false
     }
 
-    fn unterminated(&mut self, what: &'static str) -> Token {
+    fn unterminated_token(&mut self, what: &'static str) -> Token {
         self.at = self.bytes.len();
         Token::Other(RareToken::Unterminated(what))
     }
 
     fn scan(&mut self) -> Token {
-        match (self.byte(0).to_ascii_lowercase(), self.byte(1), self.byte(2)) {
-            (b'\'', ..) | (b'e' | b'b' | b'x' | b'n', b'\'', _) | (b'u', b'&', b'\'') => self.string(|_| ()),
+        match (self.peek_byte(0).to_ascii_lowercase(), self.peek_byte(1), self.peek_byte(2)) {
+            (b'\'', ..) | (b'e' | b'b' | b'x' | b'n', b'\'', _) | (b'u', b'&', b'\'') => self.scan_string(|_| ()),
             (b'"', ..) => self.name(Token::Quoted),
             (b',' | b'(' | b')', ..) => {
                 self.at += 1;
@@ -133,13 +133,13 @@ impl<'a> Lexer<'a> {
                 self.at += 2;
                 self.name(Token::Other(RareToken::UnicodeName))
             }
-            (b'0'..=b'9', ..) | (b'.', b'0'..=b'9', _) => self.number(),
+            (b'0'..=b'9', ..) | (b'.', b'0'..=b'9', _) => self.scan_number(),
             (b'$', b'0'..=b'9', _) => {
                 self.at += 1;
-                self.digits();
-                self.unless_glued(Token::Placeholder)
+                self.skip_digits();
+                self.check_trailing_junk(Token::Placeholder)
             }
-            (b'$', ..) => self.dollars(),
+            (b'$', ..) => self.scan_dollar_token(),
             (b':', b':' | b'=', _) => {
                 self.at += 2;
                 Token::Symbol
@@ -156,11 +156,11 @@ impl<'a> Lexer<'a> {
     }
 
     /// Skips one quoted run. Returns whether the closing quote was found.
-    fn quotes(&mut self, quote: u8, has_escapes: bool) -> bool {
+    fn skip_quoted(&mut self, quote: u8, has_escapes: bool) -> bool {
         self.at += 1;
         loop {
             self.skip_while(|byte| byte != quote && !(has_escapes && byte == b'\\'));
-            if self.byte(0) == quote && self.byte(1) != quote {
+            if self.peek_byte(0) == quote && self.peek_byte(1) != quote {
                 self.at += 1;
                 return true;
             }
@@ -172,24 +172,24 @@ impl<'a> Lexer<'a> {
     }
 
     fn name(&mut self, token: Token) -> Token {
-        if self.quotes(b'"', false) { token } else { self.unterminated("quoted identifier") }
+        if self.skip_quoted(b'"', false) { token } else { self.unterminated_token("quoted identifier") }
     }
 
     /// Scans a string with any prefix, and calls `piece` with the inside of each pair of quotes. Two quoted runs form
     /// one string if a line break separates them.
-    pub(crate) fn string(&mut self, mut piece: impl FnMut(&'a [u8])) -> Token {
-        let has_escapes = self.byte(0).eq_ignore_ascii_case(&b'e');
-        let mut token = if self.byte(0) == b'\'' { Token::Text } else { Token::Other(RareToken::String) };
+    pub(crate) fn scan_string(&mut self, mut piece: impl FnMut(&'a [u8])) -> Token {
+        let has_escapes = self.peek_byte(0).eq_ignore_ascii_case(&b'e');
+        let mut token = if self.peek_byte(0) == b'\'' { Token::Text } else { Token::Other(RareToken::String) };
         self.skip_while(|byte| byte != b'\'');
         loop {
             let start = self.at;
-            if !self.quotes(b'\'', has_escapes) {
-                return self.unterminated("quoted string");
+            if !self.skip_quoted(b'\'', has_escapes) {
+                return self.unterminated_token("quoted string");
             }
             let end = self.at;
             piece(&self.bytes[start + 1..end - 1]);
             self.skip_space();
-            if self.byte(0) != b'\'' || !self.bytes[end..self.at].iter().copied().any(is_newline) {
+            if self.peek_byte(0) != b'\'' || !self.bytes[end..self.at].iter().copied().any(is_newline) {
                 self.at = end;
                 return token;
             }
@@ -197,47 +197,47 @@ impl<'a> Lexer<'a> {
         }
     }
 
-    fn dollars(&mut self) -> Token {
+    fn scan_dollar_token(&mut self) -> Token {
         let start = self.at;
         self.at += 1;
         self.skip_while(|byte| begins_word(byte) || byte.is_ascii_digit());
-        if self.byte(0) != b'$' {
+        if self.peek_byte(0) != b'$' {
             return Token::Other(RareToken::NamedPlaceholder);
         }
         self.at += 1;
         let tag = &self.bytes[start..self.at];
         match self.bytes[self.at..].windows(tag.len()).position(|window| window[0] == b'$' && window == tag) {
             Some(length) => self.at += length + tag.len(),
-            None => return self.unterminated("dollar-quoted string"),
+            None => return self.unterminated_token("dollar-quoted string"),
         }
         Token::Other(RareToken::Dollars)
     }
 
-    fn digits(&mut self) {
+    fn skip_digits(&mut self) {
         self.skip_while(|byte| byte.is_ascii_digit());
     }
 
-    fn number(&mut self) -> Token {
+    fn scan_number(&mut self) -> Token {
         let mut token = Token::Integer;
-        self.digits();
-        if self.byte(0) == b'.' && self.byte(1) != b'.' {
+        self.skip_digits();
+        if self.peek_byte(0) == b'.' && self.peek_byte(1) != b'.' {
             token = Token::Decimal;
             self.at += 1;
-            self.digits();
+            self.skip_digits();
         }
-        if matches!(self.byte(0), b'e' | b'E') {
-            let sign = usize::from(matches!(self.byte(1), b'+' | b'-'));
-            if self.byte(1 + sign).is_ascii_digit() {
+        if matches!(self.peek_byte(0), b'e' | b'E') {
+            let sign = usize::from(matches!(self.peek_byte(1), b'+' | b'-'));
+            if self.peek_byte(1 + sign).is_ascii_digit() {
                 token = Token::Decimal;
                 self.at += 1 + sign;
-                self.digits();
+                self.skip_digits();
             }
         }
-        self.unless_glued(token)
+        self.check_trailing_junk(token)
     }
 
-    fn unless_glued(&self, token: Token) -> Token {
-        if begins_word(self.byte(0)) { Token::Other(RareToken::Glued) } else { token }
+    fn check_trailing_junk(&self, token: Token) -> Token {
+        if begins_word(self.peek_byte(0)) { Token::Other(RareToken::Glued) } else { token }
     }
 }
 
@@ -258,14 +258,14 @@ pub(crate) fn is_operator(symbol: &str) -> bool {
 fn operator_length(bytes: &[u8]) -> usize {
     let goes_on = |at: &usize| {
         let (byte, rest) = (&bytes[*at], &bytes[*at..]);
-        let is_part = COMMON_IN_OPERATORS.contains(byte) || RARE_IN_OPERATORS.contains(byte);
+        let is_part = STANDARD_OPERATOR_CHARS.contains(byte) || NONSTANDARD_OPERATOR_CHARS.contains(byte);
         is_part && !rest.starts_with(b"--") && !rest.starts_with(b"/*")
     };
-    let mut run = &bytes[..(0..bytes.len().min(MAX_OPERATOR)).take_while(goes_on).count()];
+    let mut run = &bytes[..(0..bytes.len().min(MAX_OPERATOR_BYTES)).take_while(goes_on).count()];
     if run.len() <= 1 {
         return run.len();
     }
-    if !run.iter().any(|byte| RARE_IN_OPERATORS.contains(byte)) {
+    if !run.iter().any(|byte| NONSTANDARD_OPERATOR_CHARS.contains(byte)) {
         while let [_, .., b'+' | b'-'] = run {
             run = &run[..run.len() - 1];
         }

@@ -11,7 +11,7 @@ pub(crate) fn span_of(start: usize, end: usize) -> Span {
 }
 
 /// The byte range of a span; `None` for a node without a position.
-pub fn bytes_of(span: Span) -> Option<Range<usize>> {
+pub fn byte_range_of(span: Span) -> Option<Range<usize>> {
     let offset = |location: Location| location.column.saturating_sub(1) as usize;
     (span != Span::empty()).then(|| offset(span.start)..offset(span.end))
 }
@@ -32,18 +32,19 @@ impl<'a> SourceText<'a> {
         SourceText { sql, extents: None }
     }
 
-    pub(crate) fn recording(sql: &'a str, extents: &'a RefCell<ExprExtents>) -> SourceText<'a> {
+    pub(crate) fn with_extent_recorder(sql: &'a str, extents: &'a RefCell<ExprExtents>) -> SourceText<'a> {
         SourceText { sql, extents: Some(extents) }
     }
 
     /// The length of the text.
-    pub(crate) fn end(&self) -> usize {
+    pub(crate) fn end_offset(&self) -> usize {
         self.sql.len()
     }
 
     /// Byte offsets `[start, end)` of a span, clamped to the text; `None` for a node without a position.
     pub fn span(&self, span: Span) -> Option<(usize, usize)> {
-        bytes_of(span).map(|bytes| (self.sql.floor_char_boundary(bytes.start), self.sql.floor_char_boundary(bytes.end)))
+        byte_range_of(span)
+            .map(|bytes| (self.sql.floor_char_boundary(bytes.start), self.sql.floor_char_boundary(bytes.end)))
     }
 
     /// The text at `[start, end)`.

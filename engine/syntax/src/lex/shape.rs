@@ -11,11 +11,11 @@ use super::lexer::{Lexer, RareToken, Token};
 use std::fmt::Write as _;
 
 /// Only this many bytes of a text count for its shape, so that a bulk INSERT stays cheap.
-const MAX_BYTES: usize = 16 << 10;
+const MAX_SHAPE_INPUT_BYTES: usize = 16 << 10;
 
 /// The shape of one statement.
-pub fn shape(sql: &str) -> String {
-    let sql = &sql[..sql.floor_char_boundary(MAX_BYTES)];
+pub fn statement_shape(sql: &str) -> String {
+    let sql = &sql[..sql.floor_char_boundary(MAX_SHAPE_INPUT_BYTES)];
     let lexemes = || {
         let mut lexer = Lexer::new(sql);
         std::iter::from_fn(move || lexer.next())
@@ -52,7 +52,7 @@ pub fn shape(sql: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::shape;
+    use super::statement_shape;
 
     #[test]
     fn values_become_parameters() {
@@ -65,7 +65,7 @@ mod tests {
             ("DO $$ secret $$", "do $1"),
             ("SELECT 'cut off", "select $1"),
         ] {
-            assert_eq!(shape(sql), expected);
+            assert_eq!(statement_shape(sql), expected);
         }
     }
 }

@@ -11,7 +11,7 @@ use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::{Token, TokenWithSpan};
 
 /// The number of tokens that are copied without looking for the end of an item.
-const SHORT_TOKEN_COUNT: usize = 256;
+const MAX_TOKENS_COPIED_WHOLE: usize = 256;
 
 /// A position in the tokens of a statement. White space and comments are skipped.
 pub(crate) struct TokenCursor<'a> {
@@ -25,11 +25,11 @@ impl<'a> TokenCursor<'a> {
     /// A cursor at the first token. `depth` is that of the whole statement.
     pub(crate) fn new(places: SourceText<'a>, tokens: &'a [TokenWithSpan], depth: NestingDepth) -> TokenCursor<'a> {
         let mut cursor = TokenCursor { places, tokens, next: 0, depth };
-        cursor.skip();
+        cursor.skip_whitespace();
         cursor
     }
 
-    fn skip(&mut self) {
+    fn skip_whitespace(&mut self) {
         while self.tokens.get(self.next).is_some_and(|token| !error::is_significant(token)) {
             self.next += 1;
         }
@@ -47,12 +47,12 @@ impl<'a> TokenCursor<'a> {
     pub(crate) fn take(&mut self) -> Option<&'a TokenWithSpan> {
         let token = self.tokens.get(self.next)?;
         self.next += 1;
-        self.skip();
+        self.skip_whitespace();
         Some(token)
     }
 
     /// Tokens that are left, white space included.
-    pub(crate) fn left(&self) -> usize {
+    pub(crate) fn remaining_token_count(&self) -> usize {
         self.tokens.len() - self.next
     }
 
@@ -86,39 +86,41 @@ impl<'a> TokenCursor<'a> {
     }
 
     pub(crate) fn expect(&mut self, words: &str) -> Result<()> {
-        if self.eat(words) { Ok(()) } else { Err(self.unexpected()) }
+        if self.eat(words) { Ok(()) } else { Err(self.unexpected_token_error()) }
     }
 
     pub(crate) fn expect_token(&mut self, token: &Token) -> Result<()> {
-        if self.eat_token(token) { Ok(()) } else { Err(self.unexpected()) }
+        if self.eat_token(token) { Ok(()) } else { Err(self.unexpected_token_error()) }
     }
 
     pub(crate) fn expect_end(&self) -> Result<()> {
-        if self.at_end() { Ok(()) } else { Err(self.unexpected()) }
+        if self.at_end() { Ok(()) } else { Err(self.unexpected_token_error()) }
     }
 
     /// The syntax error at the next token.
-    pub(crate) fn unexpected(&self) -> quorate_types::error::Error {
+    pub(crate) fn unexpected_token_error(&self) -> quorate_types::error::Error {
         match self.peek() {
-            Some(token) => error::at_token(&self.places, token, false),
-            None => error::at_end(&self.places),
+            Some(token) => error::syntax_error_at_token(&self.places, token, false),
+            None => error::syntax_error_at_end(&self.places),
         }
     }
 
     /// A name: quoted as it is, otherwise in lower case.
     pub(crate) fn name(&mut self) -> Result<String> {
-        let Some(Token::Word(word)) = self.peek().map(|token| &token.token) else { return Err(self.unexpected()) };
+        let Some(Token::Word(word)) = self.peek().map(|token| &token.token) else {
+            return Err(self.unexpected_token_error());
+        };
         let name = if word.quote_style.is_some() { word.value.clone() } else { word.value.to_lowercase() };
         self.take();
         Ok(name)
     }
 
     /// A string literal.
-    pub(crate) fn string(&mut self) -> Result<String> {
+    pub(crate) fn parse_string_literal(&mut self) -> Result<String> {
         let text = match self.peek().map(|token| &token.token) {
             Some(Token::SingleQuotedString(text) | Token::EscapedStringLiteral(text)) => text.clone(),
             Some(Token::DollarQuotedString(text)) => text.value.clone(),
-            _ => return Err(self.unexpected()),
+            _ => return Err(self.unexpected_token_error()),
         };
         self.take();
         Ok(text)
@@ -128,10 +130,10 @@ impl<'a> TokenCursor<'a> {
     /// first tried on the tokens of the next item alone.
     pub(crate) fn parse<T>(&mut self, rule: impl Fn(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<T> {
         let rest = self.rest();
-        if rest.len() > SHORT_TOKEN_COUNT
+        if rest.len() > MAX_TOKENS_COPIED_WHOLE
             && let Some(end) = end_of_item(rest)
         {
-            let mut item = self.over(&rest[..=end]);
+            let mut item = self.subcursor(&rest[..=end]);
             if let Ok(value) = item.parse_rest(&rule)
                 && !item.at_end()
             {
@@ -144,19 +146,19 @@ impl<'a> TokenCursor<'a> {
 
     /// As [`TokenCursor::parse`], for a rule that may well take all tokens.
     pub(crate) fn parse_rest<T>(&mut self, rule: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<T> {
-        self.parse_above(0, rule)
+        self.parse_above_precedence(0, rule)
     }
 
     /// Like [`TokenCursor::parse_rest`], but an outermost expression ends before any operator of this precedence or a lower
     /// one.
-    pub(crate) fn parse_above<T>(
+    pub(crate) fn parse_above_precedence<T>(
         &mut self,
         precedence: u8,
         rule: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>,
     ) -> Result<T> {
         let (rest, dialect) = (self.rest(), QuorateDialect::new(self.places.extents.map(|_| precedence)));
         quorate_types::meter::spend(rest.len())?;
-        let parser = Parser::new(&dialect).with_recursion_limit(self.depth.calls());
+        let parser = Parser::new(&dialect).with_recursion_limit(self.depth.recursion_limit());
         let mut parser = parser.with_tokens_with_locations(rest.to_vec());
         let parsed = rule(&mut parser);
         if let Some(extents) = self.places.extents {
@@ -167,10 +169,10 @@ impl<'a> TokenCursor<'a> {
         match parsed {
             Ok(value) => {
                 self.next += read;
-                self.skip();
+                self.skip_whitespace();
                 Ok(value)
             }
-            Err(error) => Err(error::of_parser(&self.places, error, rest, read)),
+            Err(error) => Err(error::from_parser_error(&self.places, error, rest, read)),
         }
     }
 
@@ -180,7 +182,7 @@ impl<'a> TokenCursor<'a> {
     }
 
     /// A cursor over some tokens of the same statement.
-    pub(crate) fn over<'b>(&self, tokens: &'b [TokenWithSpan]) -> TokenCursor<'b>
+    pub(crate) fn subcursor<'b>(&self, tokens: &'b [TokenWithSpan]) -> TokenCursor<'b>
     where
         'a: 'b,
     {
@@ -188,7 +190,10 @@ impl<'a> TokenCursor<'a> {
     }
 
     /// Runs `read`, and also returns the source text that it consumed.
-    pub(crate) fn with_text<T>(&mut self, read: impl FnOnce(&mut Self) -> Result<T>) -> Result<(T, &'a str)> {
+    pub(crate) fn parse_with_source_text<T>(
+        &mut self,
+        read: impl FnOnce(&mut Self) -> Result<T>,
+    ) -> Result<(T, &'a str)> {
         let first = self.next;
         let value = read(self)?;
         let spans =
@@ -198,8 +203,8 @@ impl<'a> TokenCursor<'a> {
     }
 
     /// The stack for trees of these tokens.
-    pub(crate) fn room(&self) -> StackAllowance {
-        self.depth.room()
+    pub(crate) fn stack_allowance(&self) -> StackAllowance {
+        self.depth.stack_allowance()
     }
 
     pub(crate) fn object_name(&mut self) -> Result<ast::ObjectName> {
@@ -207,16 +212,19 @@ impl<'a> TokenCursor<'a> {
     }
 
     /// `( name, ... )`.
-    pub(crate) fn idents(&mut self) -> Result<Vec<ast::Ident>> {
-        self.list(|parser| parser.parse_identifier())
+    pub(crate) fn parse_ident_list(&mut self) -> Result<Vec<ast::Ident>> {
+        self.parse_parenthesized_list(|parser| parser.parse_identifier())
     }
 
     /// `( expression, ... )`.
-    pub(crate) fn exprs(&mut self) -> Result<Vec<ast::Expr>> {
-        self.list(|parser| parser.parse_expr())
+    pub(crate) fn parse_expr_list(&mut self) -> Result<Vec<ast::Expr>> {
+        self.parse_parenthesized_list(|parser| parser.parse_expr())
     }
 
-    fn list<T>(&mut self, item: impl Fn(&mut Parser<'_>) -> Result<T, ParserError>) -> Result<Vec<T>> {
+    fn parse_parenthesized_list<T>(
+        &mut self,
+        item: impl Fn(&mut Parser<'_>) -> Result<T, ParserError>,
+    ) -> Result<Vec<T>> {
         self.expect_token(&Token::LParen)?;
         let mut items = vec![self.parse(&item)?];
         while self.eat_token(&Token::Comma) {

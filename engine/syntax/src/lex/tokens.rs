@@ -21,18 +21,19 @@ pub(crate) fn tokenize_at(sql: &str, base: usize) -> Result<Vec<TokenWithSpan>> 
     let (mut lexer, mut tokens, mut done) = (Lexer::new(sql), Vec::new(), 0);
     while let Some(mut lexeme) = lexer.next() {
         let start = base + lexeme.start;
-        quorate_types::meter::step(4);
+        quorate_types::meter::spend_or_unwind(4);
         if done < lexeme.start {
             tokens.push(TokenWithSpan::new(Token::Whitespace(Whitespace::Space), span_of(base + done, start)));
         }
-        let token = token(sql, &mut lexeme, &mut lexer).map_err(|error| error.or_span(start, base + lexeme.end))?;
+        let token =
+            lexeme_to_token(sql, &mut lexeme, &mut lexer).map_err(|error| error.or_span(start, base + lexeme.end))?;
         tokens.push(TokenWithSpan::new(token, span_of(start, base + lexeme.end)));
         done = lexeme.end;
     }
     Ok(tokens)
 }
 
-fn token(sql: &str, lexeme: &mut Lexeme, lexer: &mut Lexer<'_>) -> Result<Token> {
+fn lexeme_to_token(sql: &str, lexeme: &mut Lexeme, lexer: &mut Lexer<'_>) -> Result<Token> {
     let text = &sql[lexeme.start..lexeme.end];
     Ok(match lexeme.token {
         lexer::Token::Word => Token::make_word(text, None),
@@ -42,36 +43,40 @@ fn token(sql: &str, lexeme: &mut Lexeme, lexer: &mut Lexer<'_>) -> Result<Token>
         lexer::Token::Placeholder | lexer::Token::Other(RareToken::NamedPlaceholder) => {
             Token::Placeholder(text.to_owned())
         }
-        lexer::Token::Symbol => symbol(text),
+        lexer::Token::Symbol => symbol_token(text),
         lexer::Token::Other(RareToken::String) => match text.as_bytes()[0].to_ascii_lowercase() {
-            b'e' => Token::EscapedStringLiteral(strings::escaped(text)?),
-            b'b' => Token::SingleQuotedByteStringLiteral(strings::plain(text)),
-            b'x' => Token::HexStringLiteral(strings::plain(text)),
-            b'n' => Token::NationalStringLiteral(strings::plain(text)),
-            b'u' => Token::SingleQuotedString(strings::unicode(&strings::plain(text), uescape(sql, lexeme, lexer)?)?),
-            _ => Token::SingleQuotedString(strings::plain(text)),
+            b'e' => Token::EscapedStringLiteral(strings::decode_escape_string(text)?),
+            b'b' => Token::SingleQuotedByteStringLiteral(strings::decode_standard_string(text)),
+            b'x' => Token::HexStringLiteral(strings::decode_standard_string(text)),
+            b'n' => Token::NationalStringLiteral(strings::decode_standard_string(text)),
+            b'u' => Token::SingleQuotedString(strings::decode_unicode_string(
+                &strings::decode_standard_string(text),
+                parse_uescape(sql, lexeme, lexer)?,
+            )?),
+            _ => Token::SingleQuotedString(strings::decode_standard_string(text)),
         },
-        lexer::Token::Other(RareToken::UnicodeName) => {
-            Token::make_word(&strings::unicode(&unquoted_name(&text[2..]), uescape(sql, lexeme, lexer)?)?, Some('"'))
-        }
+        lexer::Token::Other(RareToken::UnicodeName) => Token::make_word(
+            &strings::decode_unicode_string(&unquoted_name(&text[2..]), parse_uescape(sql, lexeme, lexer)?)?,
+            Some('"'),
+        ),
         lexer::Token::Other(RareToken::Dollars) => {
             let tag = text[1..].split('$').next().unwrap_or_default();
             let value = text[tag.len() + 2..text.len() - tag.len() - 2].to_owned();
             Token::DollarQuotedString(DollarQuotedString { value, tag: (!tag.is_empty()).then(|| tag.to_owned()) })
         }
-        lexer::Token::Other(RareToken::Glued) => glued(text, &sql[lexeme.end..])?,
+        lexer::Token::Other(RareToken::Glued) => number_with_trailing_junk(text, &sql[lexeme.end..])?,
         lexer::Token::Other(RareToken::Unterminated(what)) => {
             let mut near: String = text.chars().take(64).collect();
             // The text may be a connection string, whose password follows one of these.
             let secrets =
                 ["password", "://"].map(|sign| near.to_ascii_lowercase().find(sign).map(|at| at + sign.len()));
             near.truncate(secrets.into_iter().flatten().min().unwrap_or(near.len()));
-            return Err(syntax(format!("unterminated {what} at or near \"{near}\"")));
+            return Err(syntax_error(format!("unterminated {what} at or near \"{near}\"")));
         }
     })
 }
 
-fn syntax(message: String) -> Error {
+fn syntax_error(message: String) -> Error {
     Error::new(SqlState::SYNTAX_ERROR, message)
 }
 
@@ -80,7 +85,7 @@ fn unquoted_name(text: &str) -> String {
 }
 
 /// `3days` is an error and no number with an alias. `a=1and b=2` has only one meaning, and earlier releases ran it.
-fn glued(text: &str, rest: &str) -> Result<Token> {
+fn number_with_trailing_junk(text: &str, rest: &str) -> Result<Token> {
     let word = Lexer::new(rest).next().map_or("", |next| &rest[..next.end]);
     let is_parameter = text.starts_with('$');
     if !is_parameter {
@@ -88,31 +93,31 @@ fn glued(text: &str, rest: &str) -> Result<Token> {
     }
     if !is_reserved_word(&word.to_ascii_lowercase()) {
         let what = if is_parameter { "parameter" } else { "numeric literal" };
-        return Err(syntax(format!("trailing junk after {what} at or near \"{text}{word}\"")));
+        return Err(syntax_error(format!("trailing junk after {what} at or near \"{text}{word}\"")));
     }
     Ok(if is_parameter { Token::Placeholder(text.to_owned()) } else { Token::Number(text.to_owned(), false) })
 }
 
 /// The escape character of a `U&` token: a backslash, or that of a following `UESCAPE 'c'`, which becomes part of the token.
-fn uescape(sql: &str, lexeme: &mut Lexeme, lexer: &mut Lexer<'_>) -> Result<char> {
+fn parse_uescape(sql: &str, lexeme: &mut Lexeme, lexer: &mut Lexer<'_>) -> Result<char> {
     let rest = &sql[lexeme.end..];
     if !Lexer::new(rest).next().is_some_and(|next| rest[next.start..next.end].eq_ignore_ascii_case("uescape")) {
         return Ok('\\');
     }
     lexer.next();
     let Some(given) = lexer.next().filter(|next| next.token == lexer::Token::Text) else {
-        return Err(syntax("UESCAPE must be followed by a simple string literal".to_owned()));
+        return Err(syntax_error("UESCAPE must be followed by a simple string literal".to_owned()));
     };
     lexeme.end = given.end;
     match sql.as_bytes()[given.start + 1..given.end - 1] {
         [escape] if escape.is_ascii_graphic() && !escape.is_ascii_hexdigit() && !b"+\"".contains(&escape) => {
             Ok(char::from(escape))
         }
-        _ => Err(syntax("invalid Unicode escape character".to_owned())),
+        _ => Err(syntax_error("invalid Unicode escape character".to_owned())),
     }
 }
 
-fn symbol(text: &str) -> Token {
+fn symbol_token(text: &str) -> Token {
     match text {
         "(" => Token::LParen,
         ")" => Token::RParen,

@@ -5,7 +5,7 @@ use quorate_types::Type;
 use quorate_types::error::SqlState;
 
 /// An index into [`RoutineCode::sql`].
-pub type SqlId = usize;
+pub type EmbeddedSqlId = usize;
 
 /// The names that are visible at one point of a body, as the index of the newest of them in `RoutineCode::names`.
 pub type VariableScope = Option<usize>;
@@ -54,7 +54,7 @@ pub struct RoutineCode {
     pub found: Option<usize>,
     /// The number of FOR and FOREACH loops.
     pub loops: usize,
-    names: Vec<Name>,
+    names: Vec<ScopeEntry>,
 }
 
 /// The meaning of a name that is both a variable and a column.
@@ -68,7 +68,7 @@ pub enum VariableConflict {
 
 /// A variable or alias; without a slot, the label that begins a block.
 #[derive(Debug)]
-struct Name {
+struct ScopeEntry {
     text: String,
     slot: Option<usize>,
     before: VariableScope,
@@ -106,11 +106,11 @@ pub struct EmbeddedSql {
     /// A whole statement; an expression has SELECT before it.
     pub text: String,
     pub scope: VariableScope,
-    pub purpose: SqlPurpose,
+    pub purpose: EmbeddedSqlKind,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SqlPurpose {
+pub enum EmbeddedSqlKind {
     Statement,
     /// The query of a cursor or of a FOR loop.
     Cursor,
@@ -138,9 +138,9 @@ pub struct AssignmentTarget {
 /// A statement whose rows are wanted.
 #[derive(Clone, Debug)]
 pub enum RowSource {
-    Static(SqlId),
+    Static(EmbeddedSqlId),
     /// EXECUTE: the expressions of the text and of its parameters.
-    Dynamic(SqlId, Vec<SqlId>),
+    Dynamic(EmbeddedSqlId, Vec<EmbeddedSqlId>),
 }
 
 /// The use that is made of a statement's rows.
@@ -163,31 +163,31 @@ pub enum RowUsage {
 }
 
 #[derive(Debug)]
-pub enum Iteration {
+pub enum LoopIteration {
     Range {
-        from: SqlId,
-        to: SqlId,
-        by: Option<SqlId>,
+        from: EmbeddedSqlId,
+        to: EmbeddedSqlId,
+        by: Option<EmbeddedSqlId>,
         reverse: bool,
     },
     Rows(RowSource),
     /// The query of a bound cursor.
     Cursor(RowSource),
     /// FOREACH, with the dimensions of each slice.
-    Elements(SqlId, usize),
+    Elements(EmbeddedSqlId, usize),
 }
 
 #[derive(Debug)]
 pub enum Op {
     Nothing,
     /// Gives a variable its first value, or NULL.
-    Declare(usize, Option<SqlId>),
-    Assign(AssignmentTarget, SqlId),
+    Declare(usize, Option<EmbeddedSqlId>),
+    Assign(AssignmentTarget, EmbeddedSqlId),
     Jump(usize),
-    JumpUnless(SqlId, usize),
+    JumpUnless(EmbeddedSqlId, usize),
     Run(RowSource, RowUsage),
     /// Starts the loop of this number.
-    BeginLoop(usize, Iteration),
+    BeginLoop(usize, LoopIteration),
     /// Assigns the next item of a loop, or jumps.
     Next {
         number: usize,
@@ -201,21 +201,21 @@ pub enum Op {
         variables: usize,
         end: usize,
     },
-    Return(Option<SqlId>),
-    ReturnNext(Option<SqlId>),
+    Return(Option<EmbeddedSqlId>),
+    ReturnNext(Option<EmbeddedSqlId>),
     Raise(Box<Raise>),
     /// RAISE without anything, in a handler.
     RaiseAgain,
-    Assert(SqlId, Option<SqlId>),
+    Assert(EmbeddedSqlId, Option<EmbeddedSqlId>),
     CaseNotFound,
-    Diagnostics(Vec<(AssignmentTarget, Diagnostic)>),
+    Diagnostics(Vec<(AssignmentTarget, DiagnosticItem)>),
     /// Opens the cursor whose name is in a slot.
     Open(usize, RowSource),
     /// FETCH; MOVE if there are no targets. A count replaces the number in the direction, and takes its sign.
     Fetch {
         cursor: usize,
         direction: FetchDirection,
-        count: Option<SqlId>,
+        count: Option<EmbeddedSqlId>,
         targets: Vec<AssignmentTarget>,
     },
     Close(usize),
@@ -238,8 +238,8 @@ pub struct Raise {
     /// A condition as it was written, and its code.
     pub condition: Option<(String, SqlState)>,
     pub format: Option<String>,
-    pub arguments: Vec<SqlId>,
-    pub options: Vec<(Diagnostic, SqlId)>,
+    pub arguments: Vec<EmbeddedSqlId>,
+    pub options: Vec<(DiagnosticItem, EmbeddedSqlId)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -254,7 +254,7 @@ pub enum RaiseLevel {
 
 /// An item of GET DIAGNOSTICS, or an option of RAISE.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Diagnostic {
+pub enum DiagnosticItem {
     RowCount,
     Context,
     State,
@@ -271,7 +271,7 @@ pub enum Diagnostic {
 
 impl RoutineCode {
     /// Returns empty code, and the scope of the variables that the call fills.
-    pub(super) fn begin(heading: &RoutineSignature<'_>) -> (RoutineCode, VariableScope) {
+    pub(super) fn for_signature(heading: &RoutineSignature<'_>) -> (RoutineCode, VariableScope) {
         let mut code = RoutineCode { positional: heading.positional, ..RoutineCode::default() };
         let mut scope = None;
         code.add_name(&mut scope, heading.name, None);
@@ -285,12 +285,12 @@ impl RoutineCode {
     }
 
     /// Code for a statement that EXECUTE runs: it sees `positional` parameters, and no names.
-    pub fn of_parameters(positional: usize) -> RoutineCode {
+    pub fn with_positional_parameters(positional: usize) -> RoutineCode {
         RoutineCode { positional, ..RoutineCode::default() }
     }
 
     pub(super) fn add_name(&mut self, scope: &mut VariableScope, text: &str, slot: Option<usize>) {
-        self.names.push(Name { text: text.to_owned(), slot, before: *scope });
+        self.names.push(ScopeEntry { text: text.to_owned(), slot, before: *scope });
         *scope = Some(self.names.len() - 1);
     }
 
@@ -306,20 +306,21 @@ impl RoutineCode {
         self.variables.len() - 1
     }
 
-    fn in_sight(&self, scope: VariableScope) -> impl Iterator<Item = &Name> {
+    fn visible_names(&self, scope: VariableScope) -> impl Iterator<Item = &ScopeEntry> {
         let name = |scope: VariableScope| scope.map(|at| &self.names[at]);
-        std::iter::successors(name(scope), move |last| name(last.before)).inspect(|_| quorate_types::meter::step(1))
+        std::iter::successors(name(scope), move |last| name(last.before))
+            .inspect(|_| quorate_types::meter::spend_or_unwind(1))
     }
 
     /// Whether the innermost block has a variable of this name.
-    pub(super) fn is_in_block(&self, scope: VariableScope, text: &str) -> bool {
-        self.in_sight(scope).take_while(|name| name.slot.is_some()).any(|name| name.text == text)
+    pub(super) fn is_declared_in_block(&self, scope: VariableScope, text: &str) -> bool {
+        self.visible_names(scope).take_while(|name| name.slot.is_some()).any(|name| name.text == text)
     }
 
     /// The slot of the variable that a dotted name begins with, and how many of its parts that takes: two with a label.
-    pub fn find(&self, scope: VariableScope, parts: &[String]) -> Option<(usize, usize)> {
+    pub fn resolve_variable(&self, scope: VariableScope, parts: &[String]) -> Option<(usize, usize)> {
         let (first, mut in_block) = (parts.first()?, None);
-        for name in self.in_sight(scope).filter(|_| parts.len() > 1) {
+        for name in self.visible_names(scope).filter(|_| parts.len() > 1) {
             match (name.slot, in_block) {
                 (Some(slot), None) if name.text == parts[1] => in_block = Some(slot),
                 (None, Some(slot)) if name.text == *first => return Some((slot, 2)),
@@ -327,6 +328,6 @@ impl RoutineCode {
                 _ => {}
             }
         }
-        self.in_sight(scope).filter(|name| name.text == *first).find_map(|name| Some((name.slot?, 1)))
+        self.visible_names(scope).filter(|name| name.text == *first).find_map(|name| Some((name.slot?, 1)))
     }
 }

@@ -20,9 +20,9 @@ mod sql_body;
 
 pub use block::parse;
 pub use code::{
-    AssignmentTarget, Diagnostic, EmbeddedSql, ExceptionHandler, Instruction, Iteration, Op, Raise, RaiseLevel,
-    RoutineCode, RoutineSignature, RowSource, RowUsage, SqlId, SqlPurpose, TRIGGER_VARIABLES, Variable,
-    VariableConflict, VariableScope, VariableType,
+    AssignmentTarget, DiagnosticItem, EmbeddedSql, EmbeddedSqlId, EmbeddedSqlKind, ExceptionHandler, Instruction,
+    LoopIteration, Op, Raise, RaiseLevel, RoutineCode, RoutineSignature, RowSource, RowUsage, TRIGGER_VARIABLES,
+    Variable, VariableConflict, VariableScope, VariableType,
 };
-pub use report::condition_named;
+pub use report::sqlstate_of_condition;
 pub use sql_body::parse_sql;

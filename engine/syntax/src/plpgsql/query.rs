@@ -1,12 +1,12 @@
 //! The statements that run SQL: embedded ones with their INTO, PERFORM, EXECUTE, CALL, and those of cursors.
 
-use super::code::{AssignmentTarget, Op, RowSource, RowUsage, SqlId, SqlPurpose};
-use super::reader::{BodyReader, syntax};
+use super::code::{AssignmentTarget, EmbeddedSqlId, EmbeddedSqlKind, Op, RowSource, RowUsage};
+use super::reader::{BodyParser, syntax_error};
 use crate::FetchDirection;
 use quorate_types::error::{Error, Result};
 
-impl BodyReader<'_> {
-    pub(super) fn query_statement(&mut self) -> Result<()> {
+impl BodyParser<'_> {
+    pub(super) fn parse_query_statement(&mut self) -> Result<()> {
         let word = self.text(0).to_ascii_lowercase();
         self.place.1 = match word.as_str() {
             "perform" => "at PERFORM",
@@ -23,17 +23,17 @@ impl BodyReader<'_> {
         };
         let op = match word.as_str() {
             "perform" => {
-                let text = &self.until(&[";"])?[word.len()..];
+                let text = &self.take_text_until(&[";"])?[word.len()..];
                 Op::Run(
-                    RowSource::Static(self.add_sql(format!("SELECT{text}"), SqlPurpose::Statement)),
+                    RowSource::Static(self.add_sql(format!("SELECT{text}"), EmbeddedSqlKind::Statement)),
                     RowUsage::Discard,
                 )
             }
             "execute" => self.execute()?,
-            "call" => self.call()?,
-            "open" => self.open_cursor()?,
-            "fetch" | "move" => self.fetch()?,
-            "close" => self.expect("close").and_then(|()| self.cursor()).map(Op::Close)?,
+            "call" => self.parse_call()?,
+            "open" => self.parse_open_cursor()?,
+            "fetch" | "move" => self.parse_fetch()?,
+            "close" => self.expect("close").and_then(|()| self.parse_cursor_variable()).map(Op::Close)?,
             "commit" | "rollback" => {
                 self.at += 1;
                 if self.eat("and chain") {
@@ -42,55 +42,55 @@ impl BodyReader<'_> {
                 self.eat("and no chain");
                 Op::EndTransaction(word == "commit")
             }
-            _ => self.embedded()?,
+            _ => self.parse_embedded_sql()?,
         };
         self.emit(op);
         Ok(())
     }
 
     /// A statement of SQL. Its INTO may stand anywhere outside of parentheses, but for that of INSERT and MERGE.
-    fn embedded(&mut self) -> Result<Op> {
+    fn parse_embedded_sql(&mut self) -> Result<Op> {
         let (mut text, mut usage) = (String::new(), RowUsage::Nothing);
         loop {
             let first = self.at;
-            self.until(&[";", "into"])?;
-            while self.is(0, "into")
+            self.take_text_until(&[";", "into"])?;
+            while self.is_word_at(0, "into")
                 && ["insert", "merge"]
                     .iter()
-                    .any(|verb| self.since(self.at.saturating_sub(1)).eq_ignore_ascii_case(verb))
+                    .any(|verb| self.text_since(self.at.saturating_sub(1)).eq_ignore_ascii_case(verb))
             {
                 self.at += 1;
-                self.until(&[";", "into"])?;
+                self.take_text_until(&[";", "into"])?;
             }
-            text = format!("{text} {}", self.since(first));
-            if !self.is(0, "into") {
+            text = format!("{text} {}", self.text_since(first));
+            if !self.is_word_at(0, "into") {
                 return Ok(Op::Run(
-                    RowSource::Static(self.add_sql(text.trim().to_owned(), SqlPurpose::Statement)),
+                    RowSource::Static(self.add_sql(text.trim().to_owned(), EmbeddedSqlKind::Statement)),
                     usage,
                 ));
             }
             if matches!(usage, RowUsage::Into { .. }) {
-                return Err(self.complaint("INTO specified more than once"));
+                return Err(self.error_at_next_token("INTO specified more than once"));
             }
-            usage = self.destination()?;
+            usage = self.parse_into_clause()?;
         }
     }
 
     /// `INTO [STRICT] target, ...`
-    fn destination(&mut self) -> Result<RowUsage> {
+    fn parse_into_clause(&mut self) -> Result<RowUsage> {
         self.expect("into")?;
-        Ok(RowUsage::Into { strict: self.eat("strict"), targets: self.targets()? })
+        Ok(RowUsage::Into { strict: self.eat("strict"), targets: self.parse_assignment_targets()? })
     }
 
     fn execute(&mut self) -> Result<Op> {
         const ENDS: [&str; 3] = [";", "into", "using"];
         self.expect("execute")?;
-        let (text, mut usage, mut parameters) = (self.expression(&ENDS)?, RowUsage::Discard, Vec::new());
+        let (text, mut usage, mut parameters) = (self.parse_expression(&ENDS)?, RowUsage::Discard, Vec::new());
         loop {
-            if self.is(0, "into") && matches!(usage, RowUsage::Discard) {
-                usage = self.destination()?;
+            if self.is_word_at(0, "into") && matches!(usage, RowUsage::Discard) {
+                usage = self.parse_into_clause()?;
             } else if parameters.is_empty() && self.eat("using") {
-                parameters = self.expressions(&ENDS)?;
+                parameters = self.parse_expression_list(&ENDS)?;
             } else {
                 return Ok(Op::Run(RowSource::Dynamic(text, parameters), usage));
             }
@@ -98,108 +98,112 @@ impl BodyReader<'_> {
     }
 
     /// A query or an EXECUTE, before one of `ends`.
-    pub(super) fn source(&mut self, ends: &[&str]) -> Result<RowSource> {
+    pub(super) fn parse_row_source(&mut self, ends: &[&str]) -> Result<RowSource> {
         if !self.eat("execute") {
-            return self.statement_until(ends).map(RowSource::Static);
+            return self.parse_sql_until(ends).map(RowSource::Static);
         }
-        let text = self.expression(&[ends, &["using"]].concat())?;
-        Ok(RowSource::Dynamic(text, if self.eat("using") { self.expressions(ends)? } else { Vec::new() }))
+        let text = self.parse_expression(&[ends, &["using"]].concat())?;
+        Ok(RowSource::Dynamic(text, if self.eat("using") { self.parse_expression_list(ends)? } else { Vec::new() }))
     }
 
-    /// Like [`BodyReader::source`], for rows that are fetched later.
-    pub(super) fn cursor_source(&mut self, ends: &[&str]) -> Result<RowSource> {
-        let source = self.source(ends)?;
+    /// Like [`BodyParser::parse_row_source`], for rows that are fetched later.
+    pub(super) fn parse_cursor_source(&mut self, ends: &[&str]) -> Result<RowSource> {
+        let source = self.parse_row_source(ends)?;
         if let RowSource::Static(query) = source {
-            self.code.sql[query].purpose = SqlPurpose::Cursor;
+            self.code.sql[query].purpose = EmbeddedSqlKind::Cursor;
         }
         Ok(source)
     }
 
-    fn call(&mut self) -> Result<Op> {
+    fn parse_call(&mut self) -> Result<Op> {
         let (first, mut arguments) = (self.at, Vec::new());
-        self.until(&["("])?;
+        self.take_text_until(&["("])?;
         self.expect("(")?;
         while !self.eat(")") {
-            self.at += if self.is(1, "=>") || self.is(1, ":=") { 2 } else { 0 };
-            let target = self.variable().filter(|it| self.is_any(&[",", ")"]) && self.assignable(it.slot).is_ok());
+            self.at += if self.is_word_at(1, "=>") || self.is_word_at(1, ":=") { 2 } else { 0 };
+            let target = self
+                .take_variable()
+                .filter(|it| self.next_is_any_of(&[",", ")"]) && self.check_assignable(it.slot).is_ok());
             arguments.push(target);
-            self.until(&[")", ","])?;
+            self.take_text_until(&[")", ","])?;
             self.eat(",");
         }
-        let statement = self.add_sql(self.since(first).to_owned(), SqlPurpose::Statement);
+        let statement = self.add_sql(self.text_since(first).to_owned(), EmbeddedSqlKind::Statement);
         Ok(Op::Run(RowSource::Static(statement), RowUsage::Outputs(arguments)))
     }
 
     /// The slot of a cursor variable.
-    fn cursor(&mut self) -> Result<usize> {
-        match self.variable() {
+    fn parse_cursor_variable(&mut self) -> Result<usize> {
+        match self.take_variable() {
             Some(AssignmentTarget { slot, field: None }) => Ok(slot),
-            Some(_) => Err(syntax("cursor variable must be a simple variable")),
-            None => Err(self.unknown_variable()),
+            Some(_) => Err(syntax_error("cursor variable must be a simple variable")),
+            None => Err(self.unknown_variable_error()),
         }
     }
 
-    fn open_cursor(&mut self) -> Result<Op> {
+    fn parse_open_cursor(&mut self) -> Result<Op> {
         self.expect("open")?;
-        let slot = self.cursor()?;
+        let slot = self.parse_cursor_variable()?;
         if self.cursors.contains_key(&slot) {
-            return Ok(Op::Open(slot, RowSource::Static(self.bound_query(slot)?)));
+            return Ok(Op::Open(slot, RowSource::Static(self.parse_bound_cursor_query(slot)?)));
         }
         // Every cursor can go backward.
         if !self.eat("scroll") {
             self.eat("no scroll");
         }
         self.expect("for")?;
-        Ok(Op::Open(slot, self.cursor_source(&[";"])?))
+        Ok(Op::Open(slot, self.parse_cursor_source(&[";"])?))
     }
 
     /// The query that a cursor was declared with, after the steps that assign its arguments.
-    pub(super) fn bound_query(&mut self, cursor: usize) -> Result<SqlId> {
+    pub(super) fn parse_bound_cursor_query(&mut self, cursor: usize) -> Result<EmbeddedSqlId> {
         let (query, slots) = self.cursors.get(&cursor).cloned().unwrap_or_default();
-        self.code.sql[query].purpose = SqlPurpose::Cursor;
+        self.code.sql[query].purpose = EmbeddedSqlKind::Cursor;
         let name = self.code.variables[cursor].name.clone();
         match (slots.is_empty(), self.eat("(")) {
             (true, false) => return Ok(query),
-            (true, true) => return Err(syntax(format!("cursor \"{name}\" has no arguments"))),
-            (false, false) => return Err(syntax(format!("cursor \"{name}\" has arguments"))),
+            (true, true) => return Err(syntax_error(format!("cursor \"{name}\" has no arguments"))),
+            (false, false) => return Err(syntax_error(format!("cursor \"{name}\" has arguments"))),
             (false, true) => {}
         }
         let mut given = Vec::new();
         while given.is_empty() || self.eat(",") {
-            let slot = match self.name_at(0).filter(|_| self.is(1, ":=") || self.is(1, "=>")) {
+            let slot = match self.name_at(0).filter(|_| self.is_word_at(1, ":=") || self.is_word_at(1, "=>")) {
                 Some(argument) => {
                     self.at += 2;
                     let found = slots.iter().find(|slot| self.code.variables[**slot].name == argument);
-                    *found.ok_or_else(|| syntax(format!("cursor \"{name}\" has no argument named \"{argument}\"")))?
+                    *found.ok_or_else(|| {
+                        syntax_error(format!("cursor \"{name}\" has no argument named \"{argument}\""))
+                    })?
                 }
                 None => *slots
                     .get(given.len())
-                    .ok_or_else(|| syntax(format!("too many arguments for cursor \"{name}\"")))?,
+                    .ok_or_else(|| syntax_error(format!("too many arguments for cursor \"{name}\"")))?,
             };
             if given.contains(&slot) {
                 let argument = &self.code.variables[slot].name;
-                return Err(syntax(format!(
+                return Err(syntax_error(format!(
                     "value for parameter \"{argument}\" of cursor \"{name}\" specified more than once"
                 )));
             }
             given.push(slot);
-            let value = self.expression(&[")", ","])?;
+            let value = self.parse_expression(&[")", ","])?;
             self.emit(Op::Assign(AssignmentTarget { slot, field: None }, value));
         }
         if given.len() < slots.len() {
-            return Err(syntax(format!("not enough arguments for cursor \"{name}\"")));
+            return Err(syntax_error(format!("not enough arguments for cursor \"{name}\"")));
         }
         self.expect(")").map(|()| query)
     }
 
     /// FETCH and MOVE.
-    fn fetch(&mut self) -> Result<Op> {
+    fn parse_fetch(&mut self) -> Result<Op> {
         let moves = self.name()? == "move";
-        let (direction, count) = self.direction()?;
+        let (direction, count) = self.parse_fetch_direction()?;
         if !self.eat("from") {
             self.eat("in");
         }
-        let cursor = self.cursor()?;
+        let cursor = self.parse_cursor_variable()?;
         if moves {
             return Ok(Op::Fetch { cursor, direction, count, targets: Vec::new() });
         }
@@ -207,10 +211,10 @@ impl BodyReader<'_> {
             return Err(Error::unsupported("FETCH statement cannot return multiple rows", "Use a FOR loop."));
         }
         self.expect("into")?;
-        Ok(Op::Fetch { cursor, direction, count, targets: self.targets()? })
+        Ok(Op::Fetch { cursor, direction, count, targets: self.parse_assignment_targets()? })
     }
 
-    fn direction(&mut self) -> Result<(FetchDirection, Option<SqlId>)> {
+    fn parse_fetch_direction(&mut self) -> Result<(FetchDirection, Option<EmbeddedSqlId>)> {
         use FetchDirection::{Absolute, Relative, Rows};
         const ENDS: [&str; 2] = ["from", "in"];
         let plain = [
@@ -222,7 +226,9 @@ impl BodyReader<'_> {
             ("forward all", Rows(i64::MAX)),
             ("backward all", Rows(-i64::MAX)),
         ];
-        let is_cursor = |reader: &BodyReader<'_>| reader.is(1, "into") || reader.is(1, ";") || reader.is(1, ".");
+        let is_cursor = |reader: &BodyParser<'_>| {
+            reader.is_word_at(1, "into") || reader.is_word_at(1, ";") || reader.is_word_at(1, ".")
+        };
         if !is_cursor(self)
             && let Some((_, direction)) = plain.into_iter().find(|(words, _)| self.eat(words))
         {
@@ -232,7 +238,7 @@ impl BodyReader<'_> {
             [("absolute", Absolute(1)), ("relative", Relative(1)), ("forward", Rows(1)), ("backward", Rows(-1))];
         let direction =
             counted.into_iter().find(|(word, _)| self.eat(word)).map_or(Rows(1), |(_, direction)| direction);
-        let has_count = !self.is_any(&ENDS) && !is_cursor(self);
-        Ok((direction, has_count.then(|| self.expression(&ENDS)).transpose()?))
+        let has_count = !self.next_is_any_of(&ENDS) && !is_cursor(self);
+        Ok((direction, has_count.then(|| self.parse_expression(&ENDS)).transpose()?))
     }
 }

@@ -1,10 +1,10 @@
 //! RAISE, ASSERT and GET DIAGNOSTICS, and the names of conditions.
 
-use super::code::{Diagnostic as D, Op, Raise, RaiseLevel, SqlId};
-use super::reader::{BodyReader, syntax};
+use super::code::{DiagnosticItem as D, EmbeddedSqlId, Op, Raise, RaiseLevel};
+use super::reader::{BodyParser, syntax_error};
 use quorate_types::error::{Error, Result, SqlState};
 
-const LEVELS: [(&str, RaiseLevel); 6] = [
+const RAISE_LEVELS: [(&str, RaiseLevel); 6] = [
     ("debug", RaiseLevel::Log),
     ("log", RaiseLevel::Log),
     ("info", RaiseLevel::Info),
@@ -14,7 +14,7 @@ const LEVELS: [(&str, RaiseLevel); 6] = [
 ];
 
 /// The fields of an error: the option of RAISE, and the item of GET STACKED DIAGNOSTICS.
-const FIELDS: [(&str, &str, D); 9] = [
+const ERROR_FIELDS: [(&str, &str, D); 9] = [
     ("errcode", "returned_sqlstate", D::State),
     ("message", "message_text", D::Message),
     ("detail", "pg_exception_detail", D::Detail),
@@ -27,7 +27,7 @@ const FIELDS: [(&str, &str, D); 9] = [
 ];
 
 /// Conditions of PostgreSQL's that Quorate never raises itself.
-const OTHER_CONDITIONS: &str = "03000 sql_statement_not_yet_complete 09000 triggered_action_exception 0F000 locator_exception \
+const UNRAISED_PG_CONDITIONS: &str = "03000 sql_statement_not_yet_complete 09000 triggered_action_exception 0F000 locator_exception \
     0Z000 diagnostics_exception 22002 null_value_no_indicator_parameter 2200B escape_character_conflict \
     2200C invalid_use_of_escape_character 2200F zero_length_character_string 2200G most_specific_type_mismatch \
     2200L not_an_xml_document 2200M invalid_xml_document 2200N invalid_xml_content 22018 invalid_character_value_for_cast \
@@ -41,83 +41,85 @@ const OTHER_CONDITIONS: &str = "03000 sql_statement_not_yet_complete 09000 trigg
     58P02 duplicate_file F0001 lock_file_exists HV000 fdw_error P0000 plpgsql_error";
 
 /// The code of a condition, by its name or by the code itself.
-pub fn condition_named(name: &str) -> Result<SqlState> {
-    let others: Vec<&str> = OTHER_CONDITIONS.split_whitespace().collect();
-    let other = || others.chunks(2).find(|pair| pair.get(1) == Some(&name)).and_then(|pair| code(pair[0]));
+pub fn sqlstate_of_condition(name: &str) -> Result<SqlState> {
+    let others: Vec<&str> = UNRAISED_PG_CONDITIONS.split_whitespace().collect();
+    let other = || others.chunks(2).find(|pair| pair.get(1) == Some(&name)).and_then(|pair| parse_sqlstate(pair[0]));
     let own = SqlState::all().iter().find(|(_, known)| *known == name).map(|(state, _)| *state);
     own.or_else(other)
-        .or_else(|| code(name))
+        .or_else(|| parse_sqlstate(name))
         .ok_or_else(|| Error::new(SqlState::UNDEFINED_OBJECT, format!("unrecognized exception condition \"{name}\"")))
 }
 
-fn code(text: &str) -> Option<SqlState> {
+fn parse_sqlstate(text: &str) -> Option<SqlState> {
     SqlState::from_code(text).filter(|_| !text.contains(|letter: char| letter.is_ascii_lowercase()))
 }
 
-impl BodyReader<'_> {
+impl BodyParser<'_> {
     /// The name of a condition or `SQLSTATE 'code'`: as written, and its code.
-    pub(super) fn condition(&mut self) -> Result<(String, SqlState)> {
+    pub(super) fn parse_error_condition(&mut self) -> Result<(String, SqlState)> {
         if !self.eat("sqlstate") {
             let name = self.name()?;
-            return condition_named(&name).map(|state| (name, state));
+            return sqlstate_of_condition(&name).map(|state| (name, state));
         }
-        let invalid = self.complaint("invalid SQLSTATE code");
-        let text = self.string()?.ok_or_else(|| self.unexpected())?;
-        code(&text).map(|state| (text, state)).ok_or(invalid)
+        let invalid = self.error_at_next_token("invalid SQLSTATE code");
+        let text = self.take_string_literal()?.ok_or_else(|| self.unexpected_token_error())?;
+        parse_sqlstate(&text).map(|state| (text, state)).ok_or(invalid)
     }
 
-    pub(super) fn raise(&mut self) -> Result<()> {
+    pub(super) fn parse_raise(&mut self) -> Result<()> {
         self.place.1 = "at RAISE";
         self.expect("raise")?;
-        if self.is(0, ";") {
+        if self.is_word_at(0, ";") {
             self.emit(Op::RaiseAgain);
             return Ok(());
         }
         let level =
-            LEVELS.into_iter().find(|(word, _)| self.eat(word)).map_or(RaiseLevel::Exception, |(_, level)| level);
-        let format = self.string()?;
-        let condition = (format.is_none() && !self.is(0, "using")).then(|| self.condition()).transpose()?;
-        let arguments = if format.is_some() && self.eat(",") { self.expressions(&[";", "using"])? } else { Vec::new() };
+            RAISE_LEVELS.into_iter().find(|(word, _)| self.eat(word)).map_or(RaiseLevel::Exception, |(_, level)| level);
+        let format = self.take_string_literal()?;
+        let condition =
+            (format.is_none() && !self.is_word_at(0, "using")).then(|| self.parse_error_condition()).transpose()?;
+        let arguments =
+            if format.is_some() && self.eat(",") { self.parse_expression_list(&[";", "using"])? } else { Vec::new() };
         let wanted = format.as_ref().map_or(0, |format| format.replace("%%", "").matches('%').count());
         if wanted != arguments.len() {
             let how = if wanted > arguments.len() { "few" } else { "many" };
-            return Err(syntax(format!("too {how} parameters specified for RAISE")));
+            return Err(syntax_error(format!("too {how} parameters specified for RAISE")));
         }
-        let options = if self.eat("using") { self.raise_options()? } else { Vec::new() };
+        let options = if self.eat("using") { self.parse_raise_options()? } else { Vec::new() };
         self.emit(Op::Raise(Box::new(Raise { level, condition, format, arguments, options })));
         Ok(())
     }
 
-    fn raise_options(&mut self) -> Result<Vec<(D, SqlId)>> {
+    fn parse_raise_options(&mut self) -> Result<Vec<(D, EmbeddedSqlId)>> {
         let mut options = Vec::new();
         while options.is_empty() || self.eat(",") {
-            let found = FIELDS.into_iter().find(|(word, ..)| self.eat(word));
-            let (.., option) = found.ok_or_else(|| self.complaint("unrecognized RAISE statement option"))?;
+            let found = ERROR_FIELDS.into_iter().find(|(word, ..)| self.eat(word));
+            let (.., option) = found.ok_or_else(|| self.error_at_next_token("unrecognized RAISE statement option"))?;
             if !self.eat(":=") {
                 self.expect("=")?;
             }
-            options.push((option, self.expression(&[";", ","])?));
+            options.push((option, self.parse_expression(&[";", ","])?));
         }
         Ok(options)
     }
 
-    pub(super) fn assertion(&mut self) -> Result<()> {
+    pub(super) fn parse_assert(&mut self) -> Result<()> {
         self.place.1 = "at ASSERT";
         self.expect("assert")?;
-        let condition = self.expression(&[";", ","])?;
-        let message = self.eat(",").then(|| self.expression(&[";"])).transpose()?;
+        let condition = self.parse_expression(&[";", ","])?;
+        let message = self.eat(",").then(|| self.parse_expression(&[";"])).transpose()?;
         self.emit(Op::Assert(condition, message));
         Ok(())
     }
 
-    pub(super) fn diagnostics(&mut self) -> Result<()> {
+    pub(super) fn parse_get_diagnostics(&mut self) -> Result<()> {
         self.expect("get")?;
         let is_stacked = !self.eat("current") && self.eat("stacked");
         self.place.1 = if is_stacked { "at GET STACKED DIAGNOSTICS" } else { "at GET DIAGNOSTICS" };
         self.expect("diagnostics")?;
         let mut items = Vec::new();
         while items.is_empty() || self.eat(",") {
-            let target = self.target()?;
+            let target = self.parse_assignment_target()?;
             if !self.eat(":=") {
                 self.expect("=")?;
             }
@@ -127,12 +129,15 @@ impl BodyReader<'_> {
             }
             let own =
                 [("row_count", D::RowCount), ("pg_context", D::Context), ("pg_exception_context", D::ErrorContext)];
-            let found =
-                FIELDS.map(|(_, word, item)| (word, item)).into_iter().chain(own).find(|(word, _)| self.eat(word));
-            let (word, item) = found.ok_or_else(|| self.complaint("unrecognized GET DIAGNOSTICS item"))?;
+            let found = ERROR_FIELDS
+                .map(|(_, word, item)| (word, item))
+                .into_iter()
+                .chain(own)
+                .find(|(word, _)| self.eat(word));
+            let (word, item) = found.ok_or_else(|| self.error_at_next_token("unrecognized GET DIAGNOSTICS item"))?;
             if item != D::Context && is_stacked == (item == D::RowCount) {
                 let (word, area) = (word.to_uppercase(), if is_stacked { "STACKED" } else { "CURRENT" });
-                return Err(syntax(format!("diagnostics item {word} is not allowed in GET {area} DIAGNOSTICS")));
+                return Err(syntax_error(format!("diagnostics item {word} is not allowed in GET {area} DIAGNOSTICS")));
             }
             items.push((target, item));
         }

@@ -1,20 +1,20 @@
 //! A body in SQL: statements, of which the last gives the result.
 
 use super::code::{
-    EmbeddedSql, Instruction, Op, RoutineCode, RoutineSignature, RowSource, RowUsage, SqlPurpose, VariableConflict,
+    EmbeddedSql, EmbeddedSqlKind, Instruction, Op, RoutineCode, RoutineSignature, RowSource, RowUsage, VariableConflict,
 };
-use super::reader::{BodyPiece, pieces, syntax};
+use super::reader::{BodyToken, syntax_error, tokenize_body};
 use quorate_types::error::Result;
 
 /// Reads statements with semicolons between them, `BEGIN ATOMIC` before and `END` behind them if `is_standard`.
 pub fn parse_sql(body: &str, is_standard: bool, heading: &RoutineSignature<'_>) -> Result<RoutineCode> {
-    let (mut code, scope) = RoutineCode::begin(heading);
+    let (mut code, scope) = RoutineCode::for_signature(heading);
     code.conflict = VariableConflict::UseColumn;
-    let is = |piece: &BodyPiece, word: &str| body[piece.start..piece.end].eq_ignore_ascii_case(word);
-    let all = pieces(body)?;
+    let is = |piece: &BodyToken, word: &str| body[piece.start..piece.end].eq_ignore_ascii_case(word);
+    let all = tokenize_body(body)?;
     let inner = match all.as_slice() {
         [begin, _, inner @ .., end] if is_standard && is(begin, "begin") && is(end, "end") => inner,
-        [begin, ..] if is_standard && is(begin, "begin") => return Err(syntax("syntax error at end of input")),
+        [begin, ..] if is_standard && is(begin, "begin") => return Err(syntax_error("syntax error at end of input")),
         all => all,
     };
     for statement in inner.split(|piece| is(piece, ";")) {
@@ -24,7 +24,7 @@ pub fn parse_sql(body: &str, is_standard: bool, heading: &RoutineSignature<'_>) 
             false => body[first.start..last.end].to_owned(),
         };
         let op = Op::Run(RowSource::Static(code.sql.len()), RowUsage::Discard);
-        code.sql.push(EmbeddedSql { text, scope, purpose: SqlPurpose::Statement });
+        code.sql.push(EmbeddedSql { text, scope, purpose: EmbeddedSqlKind::Statement });
         code.steps.push(Instruction { op, line: code.sql.len() as u32, place: "" });
     }
     match code.steps.last_mut() {

@@ -93,7 +93,7 @@ pub struct GrantClauses {
 
 /// The objects after ON.
 #[derive(Clone, Debug)]
-pub enum GrantedOn {
+pub enum GrantTarget {
     /// ON TABLE, or without a word.
     Tables(Vec<ObjectName>),
     /// ON SEQUENCE.
@@ -175,17 +175,17 @@ pub enum AccessStatement {
     },
 }
 
-fn access(access: AccessStatement) -> Result<StatementKind> {
+fn wrap_access_statement(access: AccessStatement) -> Result<StatementKind> {
     Ok(StatementKind::Definition(Box::new(DdlStatement::Access(access))))
 }
 
 /// Whether the second word is ROLE, USER or GROUP. USER MAPPING does not count.
-pub(crate) fn is_about_roles(cursor: &TokenCursor<'_>) -> bool {
+pub(crate) fn is_role_statement(cursor: &TokenCursor<'_>) -> bool {
     let is_role = ["role", "user", "group"].iter().any(|word| cursor.is_word(1, word));
     is_role && !cursor.is_word(2, "mapping")
 }
 
-fn reserved(name: &str) -> Error {
+fn reserved_role_name_error(name: &str) -> Error {
     Error::new(SqlState::RESERVED_NAME, format!("role name \"{name}\" is reserved"))
 }
 
@@ -198,7 +198,7 @@ pub(super) fn role_spec(cursor: &mut TokenCursor<'_>) -> Result<RoleSpec> {
     }
     match cursor.name()?.as_str() {
         "public" => Ok(RoleSpec::Public),
-        "none" => Err(reserved("none")),
+        "none" => Err(reserved_role_name_error("none")),
         name => Ok(RoleSpec::Named(name.to_owned())),
     }
 }
@@ -207,7 +207,7 @@ pub(super) fn role_spec(cursor: &mut TokenCursor<'_>) -> Result<RoleSpec> {
 fn role_name(cursor: &mut TokenCursor<'_>) -> Result<String> {
     match role_spec(cursor)? {
         RoleSpec::Named(name) => Ok(name),
-        RoleSpec::Public => Err(reserved("public")),
+        RoleSpec::Public => Err(reserved_role_name_error("public")),
         other => {
             let word = if other == RoleSpec::CurrentUser { "CURRENT_USER" } else { "SESSION_USER" };
             let message = format!("{word} cannot be used as a role name here");
@@ -217,7 +217,10 @@ fn role_name(cursor: &mut TokenCursor<'_>) -> Result<String> {
 }
 
 /// Parses a comma-separated list.
-fn list<T>(cursor: &mut TokenCursor<'_>, mut item: impl FnMut(&mut TokenCursor<'_>) -> Result<T>) -> Result<Vec<T>> {
+fn parse_comma_list<T>(
+    cursor: &mut TokenCursor<'_>,
+    mut item: impl FnMut(&mut TokenCursor<'_>) -> Result<T>,
+) -> Result<Vec<T>> {
     let mut items = vec![item(cursor)?];
     while cursor.eat_token(&Token::Comma) {
         items.push(item(cursor)?);
@@ -226,11 +229,11 @@ fn list<T>(cursor: &mut TokenCursor<'_>, mut item: impl FnMut(&mut TokenCursor<'
 }
 
 pub(super) fn role_specs(cursor: &mut TokenCursor<'_>) -> Result<Vec<RoleSpec>> {
-    list(cursor, role_spec)
+    parse_comma_list(cursor, role_spec)
 }
 
-fn names(cursor: &mut TokenCursor<'_>) -> Result<Vec<String>> {
-    list(cursor, |cursor| cursor.name())
+fn parse_names(cursor: &mut TokenCursor<'_>) -> Result<Vec<String>> {
+    parse_comma_list(cursor, |cursor| cursor.name())
 }
 
 /// The options of CREATE or ALTER ROLE, up to the end.
@@ -251,10 +254,10 @@ fn role_options(cursor: &mut TokenCursor<'_>) -> Result<Vec<RoleOption>> {
 fn role_option(cursor: &mut TokenCursor<'_>) -> Result<RoleOption> {
     use RoleOption as O;
     if cursor.eat("connection limit") {
-        return integer(cursor).map(O::ConnectionLimit);
+        return parse_integer(cursor).map(O::ConnectionLimit);
     }
     if cursor.eat("valid until") {
-        return cursor.string().map(O::ValidUntil);
+        return cursor.parse_string_literal().map(O::ValidUntil);
     }
     if cursor.eat("in role") || cursor.eat("in group") {
         return role_specs(cursor).map(O::InRoles);
@@ -270,9 +273,9 @@ fn role_option(cursor: &mut TokenCursor<'_>) -> Result<RoleOption> {
         return Err(Error::unsupported("UNENCRYPTED PASSWORD is no longer supported", hint));
     }
     if cursor.eat("encrypted password") || cursor.eat("password") {
-        return Ok(O::Password(if cursor.eat("null") { None } else { Some(cursor.string()?) }));
+        return Ok(O::Password(if cursor.eat("null") { None } else { Some(cursor.parse_string_literal()?) }));
     }
-    let unexpected = cursor.unexpected();
+    let unexpected = cursor.unexpected_token_error();
     let Ok(word) = cursor.name() else { return Err(unexpected) };
     let (name, on) = match word.strip_prefix("no") {
         Some(name) => (name, false),
@@ -290,13 +293,13 @@ fn role_option(cursor: &mut TokenCursor<'_>) -> Result<RoleOption> {
     })
 }
 
-fn integer(cursor: &mut TokenCursor<'_>) -> Result<i64> {
+fn parse_integer(cursor: &mut TokenCursor<'_>) -> Result<i64> {
     let sign = if cursor.eat_token(&Token::Minus) { -1 } else { 1 };
     let digits = match cursor.peek().map(|token| &token.token) {
         Some(Token::Number(digits, _)) => digits.parse::<i64>().ok(),
         _ => None,
     };
-    let Some(number) = digits else { return Err(cursor.unexpected()) };
+    let Some(number) = digits else { return Err(cursor.unexpected_token_error()) };
     cursor.take();
     Ok(sign * number)
 }
@@ -312,7 +315,7 @@ pub(crate) fn create_role(cursor: &mut TokenCursor<'_>) -> Result<StatementKind>
     if can_log_in && !options.iter().any(|option| matches!(option, RoleOption::Login(_))) {
         options.push(RoleOption::Login(true));
     }
-    access(AccessStatement::CreateRole { name, if_not_exists, options })
+    wrap_access_statement(AccessStatement::CreateRole { name, if_not_exists, options })
 }
 
 /// ALTER ROLE, USER or GROUP.
@@ -325,7 +328,7 @@ pub(crate) fn alter_role(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> 
     let all = cursor.eat("all");
     let role = if all { RoleSpec::Public } else { role_spec(cursor)? };
     if !all && cursor.eat("rename to") {
-        return access(AccessStatement::RenameRole { role, name: role_name(cursor)? });
+        return wrap_access_statement(AccessStatement::RenameRole { role, name: role_name(cursor)? });
     }
     if is_group {
         let is_added = cursor.eat("add user");
@@ -333,9 +336,9 @@ pub(crate) fn alter_role(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> 
             cursor.expect("drop user")?;
         }
         let grantees = role_specs(cursor)?;
-        let RoleSpec::Named(name) = role else { return Err(cursor.unexpected()) };
+        let RoleSpec::Named(name) = role else { return Err(cursor.unexpected_token_error()) };
         let granted = vec![GrantedItems { name, columns: Vec::new() }];
-        return access(AccessStatement::Membership(GrantClauses {
+        return wrap_access_statement(AccessStatement::Membership(GrantClauses {
             grant: is_added,
             granted,
             grantees,
@@ -349,10 +352,10 @@ pub(crate) fn alter_role(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> 
     match setting_change(cursor)? {
         Some(change) => {
             let role = Some(role).filter(|_| !all);
-            access(AccessStatement::Settings { role, database, change })
+            wrap_access_statement(AccessStatement::Settings { role, database, change })
         }
-        None if all || database.is_some() => Err(cursor.unexpected()),
-        None => access(AccessStatement::AlterRole { role, options: role_options(cursor)? }),
+        None if all || database.is_some() => Err(cursor.unexpected_token_error()),
+        None => wrap_access_statement(AccessStatement::AlterRole { role, options: role_options(cursor)? }),
     }
 }
 
@@ -361,7 +364,7 @@ pub(super) fn database_setting(cursor: &mut TokenCursor<'_>, database: &ast::Ide
     let Some(change) = setting_change(cursor)? else { return Ok(None) };
     let quoted = database.quote_style.is_some();
     let database = Some(if quoted { database.value.clone() } else { database.value.to_lowercase() });
-    access(AccessStatement::Settings { role: None, database, change }).map(Some)
+    wrap_access_statement(AccessStatement::Settings { role: None, database, change }).map(Some)
 }
 
 /// Parses the SET or RESET clause of ALTER ROLE and ALTER DATABASE, if one comes next.
@@ -369,7 +372,7 @@ fn setting_change(cursor: &mut TokenCursor<'_>) -> Result<Option<SettingChange>>
     if cursor.eat("reset") {
         return match settings::reset(cursor)? {
             StatementKind::Reset(name) => Ok(Some(SettingChange::Reset(name))),
-            _ => Err(cursor.unexpected()),
+            _ => Err(cursor.unexpected_token_error()),
         };
     }
     if !cursor.eat("set") {
@@ -382,7 +385,7 @@ fn setting_change(cursor: &mut TokenCursor<'_>) -> Result<Option<SettingChange>>
     }
     match settings::set(cursor)? {
         StatementKind::Set { name, value, local: false } => Ok(Some(SettingChange::Set(name, value))),
-        _ => Err(cursor.unexpected()),
+        _ => Err(cursor.unexpected_token_error()),
     }
 }
 
@@ -391,25 +394,25 @@ pub(crate) fn drop_roles(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> 
     cursor.take();
     cursor.take();
     let if_exists = cursor.eat("if exists");
-    access(AccessStatement::DropRoles { roles: role_specs(cursor)?, if_exists })
+    wrap_access_statement(AccessStatement::DropRoles { roles: role_specs(cursor)?, if_exists })
 }
 
 /// Parses what follows DROP OWNED.
 pub(crate) fn drop_owned(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.expect("drop owned by")?;
     let roles = role_specs(cursor)?;
-    access(AccessStatement::DropOwned { roles, cascade: cascade(cursor) })
+    wrap_access_statement(AccessStatement::DropOwned { roles, cascade: parse_cascade(cursor) })
 }
 
 /// REASSIGN OWNED.
-pub(crate) fn reassign(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
+pub(crate) fn parse_reassign_owned(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.expect("reassign owned by")?;
     let from = role_specs(cursor)?;
     cursor.expect("to")?;
-    access(AccessStatement::ReassignOwned { from, to: role_spec(cursor)? })
+    wrap_access_statement(AccessStatement::ReassignOwned { from, to: role_spec(cursor)? })
 }
 
-fn cascade(cursor: &mut TokenCursor<'_>) -> bool {
+fn parse_cascade(cursor: &mut TokenCursor<'_>) -> bool {
     cursor.eat("cascade") || {
         cursor.eat("restrict");
         false
@@ -417,9 +420,9 @@ fn cascade(cursor: &mut TokenCursor<'_>) -> bool {
 }
 
 /// GRANT and REVOKE.
-pub(crate) fn grant(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
-    let (mut grant, mut of_role) = begin(cursor)?;
-    let on = if cursor.eat("on") { Some(granted_on(cursor)?) } else { None };
+pub(crate) fn parse_grant(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
+    let (mut grant, mut of_role) = parse_grant_header(cursor)?;
+    let on = if cursor.eat("on") { Some(parse_grant_target(cursor)?) } else { None };
     of_role |= on.is_none();
     if of_role && on.is_some() {
         return Err(Error::new(SqlState::SYNTAX_ERROR, "only memberships have the options ADMIN, INHERIT and SET"));
@@ -427,12 +430,12 @@ pub(crate) fn grant(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     finish(cursor, &mut grant, of_role)?;
     match on {
         Some(on) => Ok(StatementKind::Definition(Box::new(DdlStatement::Rights(grant, on)))),
-        None => access(AccessStatement::Membership(grant)),
+        None => wrap_access_statement(AccessStatement::Membership(grant)),
     }
 }
 
 /// Parses the verb and the privileges or roles. Also returns whether a revoked option shows that they are roles.
-fn begin(cursor: &mut TokenCursor<'_>) -> Result<(GrantClauses, bool)> {
+fn parse_grant_header(cursor: &mut TokenCursor<'_>) -> Result<(GrantClauses, bool)> {
     let is_grant = cursor.eat("grant");
     let mut option = false;
     let mut of_role = false;
@@ -445,7 +448,7 @@ fn begin(cursor: &mut TokenCursor<'_>) -> Result<(GrantClauses, bool)> {
         membership.set = (!option && cursor.eat("set option for")).then_some(false);
         of_role |= membership != MembershipOptions::default();
     }
-    let granted = list(cursor, |cursor| {
+    let granted = parse_comma_list(cursor, |cursor| {
         let name = if cursor.eat("all") {
             cursor.eat("privileges");
             "all".to_owned()
@@ -456,7 +459,7 @@ fn begin(cursor: &mut TokenCursor<'_>) -> Result<(GrantClauses, bool)> {
         };
         let mut columns = Vec::new();
         if cursor.eat_token(&Token::LParen) {
-            columns = names(cursor)?;
+            columns = parse_names(cursor)?;
             cursor.expect_token(&Token::RParen)?;
         }
         Ok(GrantedItems { name, columns })
@@ -469,20 +472,20 @@ fn begin(cursor: &mut TokenCursor<'_>) -> Result<(GrantClauses, bool)> {
 /// Parses the grantees and the options after them.
 fn finish(cursor: &mut TokenCursor<'_>, grant: &mut GrantClauses, of_role: bool) -> Result<()> {
     cursor.expect(if grant.grant { "to" } else { "from" })?;
-    grant.grantees = list(cursor, |cursor| {
+    grant.grantees = parse_comma_list(cursor, |cursor| {
         cursor.eat("group");
         role_spec(cursor)
     })?;
     if grant.grant && !of_role {
         grant.option = cursor.eat("with grant option");
     } else if grant.grant && cursor.eat("with") {
-        list(cursor, |cursor| membership_option(cursor, grant))?;
+        parse_comma_list(cursor, |cursor| membership_option(cursor, grant))?;
     }
     if cursor.eat("granted by") {
         grant.by = Some(role_spec(cursor)?);
     }
     if !grant.grant {
-        grant.cascade = cascade(cursor);
+        grant.cascade = parse_cascade(cursor);
     }
     Ok(())
 }
@@ -490,7 +493,7 @@ fn finish(cursor: &mut TokenCursor<'_>, grant: &mut GrantClauses, of_role: bool)
 /// Parses `ADMIN OPTION`, `INHERIT FALSE` or their like.
 fn membership_option(cursor: &mut TokenCursor<'_>, grant: &mut GrantClauses) -> Result<()> {
     let name = ["admin", "inherit", "set"].into_iter().find(|name| cursor.eat(name));
-    let name = name.ok_or_else(|| cursor.unexpected())?;
+    let name = name.ok_or_else(|| cursor.unexpected_token_error())?;
     let is_on = cursor.eat("option") || cursor.eat("true");
     if !is_on {
         cursor.expect("false")?;
@@ -503,26 +506,27 @@ fn membership_option(cursor: &mut TokenCursor<'_>, grant: &mut GrantClauses) -> 
     Ok(())
 }
 
-fn granted_on(cursor: &mut TokenCursor<'_>) -> Result<GrantedOn> {
+fn parse_grant_target(cursor: &mut TokenCursor<'_>) -> Result<GrantTarget> {
     for kind in ["tables", "sequences", "functions", "procedures", "routines"] {
         if cursor.eat(&format!("all {kind} in schema")) {
-            return Ok(GrantedOn::AllIn(kind, names(cursor)?));
+            return Ok(GrantTarget::AllIn(kind, parse_names(cursor)?));
         }
     }
     if cursor.eat("sequence") {
-        return list(cursor, |cursor| cursor.object_name()).map(GrantedOn::Sequences);
+        return parse_comma_list(cursor, |cursor| cursor.object_name()).map(GrantTarget::Sequences);
     }
     if cursor.eat("database") {
-        return names(cursor).map(GrantedOn::Databases);
+        return parse_names(cursor).map(GrantTarget::Databases);
     }
     if cursor.eat("schema") {
-        return names(cursor).map(GrantedOn::Schemas);
+        return parse_names(cursor).map(GrantTarget::Schemas);
     }
     if let Some(kind) = super::ddl::routine::kind(cursor) {
-        return list(cursor, |cursor| super::ddl::routine::name(cursor, kind)).map(GrantedOn::Functions);
+        return parse_comma_list(cursor, |cursor| super::ddl::routine::name(cursor, kind)).map(GrantTarget::Functions);
     }
     if cursor.eat("type") || cursor.eat("domain") {
-        return list(cursor, |cursor| cursor.parse(|parser| parser.parse_data_type())).map(GrantedOn::Types);
+        return parse_comma_list(cursor, |cursor| cursor.parse(|parser| parser.parse_data_type()))
+            .map(GrantTarget::Types);
     }
     for word in ["language", "tablespace", "parameter", "large object", "foreign data wrapper", "foreign server"] {
         // A table may be named like the first word of these clauses.
@@ -536,25 +540,25 @@ fn granted_on(cursor: &mut TokenCursor<'_>) -> Result<GrantedOn> {
         }
     }
     cursor.eat("table");
-    list(cursor, |cursor| cursor.object_name()).map(GrantedOn::Tables)
+    parse_comma_list(cursor, |cursor| cursor.object_name()).map(GrantTarget::Tables)
 }
 
 /// ALTER DEFAULT PRIVILEGES.
-pub(crate) fn defaults(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
+pub(crate) fn parse_alter_default_privileges(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.expect("alter default privileges")?;
     let (mut roles, mut schemas) = (Vec::new(), Vec::new());
     loop {
         if cursor.eat("for role") || cursor.eat("for user") {
             roles = role_specs(cursor)?;
         } else if cursor.eat("in schema") {
-            schemas = names(cursor)?;
+            schemas = parse_names(cursor)?;
         } else {
             break;
         }
     }
-    let (mut grant, of_role) = begin(cursor)?;
+    let (mut grant, of_role) = parse_grant_header(cursor)?;
     if of_role {
-        return Err(cursor.unexpected());
+        return Err(cursor.unexpected_token_error());
     }
     cursor.expect("on")?;
     let kinds = ["tables", "sequences", "functions", "types", "schemas"];
@@ -566,5 +570,5 @@ pub(crate) fn defaults(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
         }
     };
     finish(cursor, &mut grant, false)?;
-    access(AccessStatement::Defaults { roles, schemas, grant, kind })
+    wrap_access_statement(AccessStatement::Defaults { roles, schemas, grant, kind })
 }

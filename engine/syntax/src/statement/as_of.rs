@@ -15,10 +15,10 @@ use quorate_types::datetime::{Interval, parse_timestamptz};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::tokenizer::{Token, TokenWithSpan, Whitespace};
 
-const WORDS: [&str; 4] = ["as", "of", "system", "time"];
+const AS_OF_KEYWORDS: [&str; 4] = ["as", "of", "system", "time"];
 /// The microseconds of a day; a month of an interval counts as 30 days.
-const DAY: i64 = 86_400_000_000;
-const MONTH: i64 = 30 * DAY;
+const MICROS_PER_DAY: i64 = 86_400_000_000;
+const MICROS_PER_MONTH: i64 = 30 * MICROS_PER_DAY;
 
 /// Takes the clause out of the tokens of a query: the clause, and the tokens without it.
 pub(crate) fn take(
@@ -31,7 +31,7 @@ pub(crate) fn take(
         return Ok(None);
     }
     let is_clause = |at: &usize| {
-        WORDS
+        AS_OF_KEYWORDS
             .iter()
             .enumerate()
             .all(|(ahead, word)| words.get(at + ahead).is_some_and(|token| is_word(&tokens[*token].token, word)))
@@ -49,10 +49,10 @@ pub(crate) fn take(
             "Put it at the end of the outermost FROM: the whole statement reads the same state.",
         ));
     }
-    let before = cursor.left();
+    let before = cursor.remaining_token_count();
     cursor.expect("as of system time")?;
     let as_of = value(&mut cursor)?;
-    let taken = words[at]..words[at] + (before - cursor.left());
+    let taken = words[at]..words[at] + (before - cursor.remaining_token_count());
     let mut rest = tokens.to_vec();
     for token in &mut rest[taken] {
         token.token = Token::Whitespace(Whitespace::Space);
@@ -62,7 +62,7 @@ pub(crate) fn take(
 
 /// Parses the value after AS OF SYSTEM TIME.
 pub(crate) fn value(cursor: &mut TokenCursor<'_>) -> Result<AsOf> {
-    let Some(token) = cursor.peek() else { return Err(cursor.unexpected()) };
+    let Some(token) = cursor.peek() else { return Err(cursor.unexpected_token_error()) };
     let span = cursor.places.span(token.span);
     let text = match &token.token {
         Token::Number(digits, _) => {
@@ -70,7 +70,7 @@ pub(crate) fn value(cursor: &mut TokenCursor<'_>) -> Result<AsOf> {
             cursor.take();
             digits
         }
-        _ => cursor.string().map_err(|error| {
+        _ => cursor.parse_string_literal().map_err(|error| {
             error.with_hint("AS OF SYSTEM TIME takes an interval ('-10s'), a time, or a transaction ID.")
         })?,
     };
@@ -83,22 +83,22 @@ pub(crate) fn value(cursor: &mut TokenCursor<'_>) -> Result<AsOf> {
 fn read(text: &str) -> Result<AsOf> {
     if !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit()) {
         let id = text.parse().ok().filter(|id| *id > 0);
-        return id.map(AsOf::Id).ok_or_else(|| invalid(text));
+        return id.map(AsOf::Id).ok_or_else(|| invalid_as_of_error(text));
     }
     if text.starts_with('-') {
         let Interval { months, days, micros } = Interval::parse(text)?;
         let age = i64::from(months)
-            .checked_mul(MONTH)
-            .and_then(|months| months.checked_add(i64::from(days).checked_mul(DAY)?))
+            .checked_mul(MICROS_PER_MONTH)
+            .and_then(|months| months.checked_add(i64::from(days).checked_mul(MICROS_PER_DAY)?))
             .and_then(|days| days.checked_add(micros))
             .and_then(i64::checked_neg)
             .filter(|age| *age > 0);
-        return age.map(AsOf::Ago).ok_or_else(|| invalid(text));
+        return age.map(AsOf::Ago).ok_or_else(|| invalid_as_of_error(text));
     }
     Ok(AsOf::Time(parse_timestamptz(text, &TypeContext::default())?))
 }
 
-fn invalid(text: &str) -> Error {
+fn invalid_as_of_error(text: &str) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("invalid value for AS OF SYSTEM TIME: \"{text}\""))
         .with_hint("Give a negative interval ('-10s'), a time, or a transaction ID.")
 }

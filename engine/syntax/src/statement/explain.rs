@@ -1,13 +1,13 @@
 //! EXPLAIN and its options.
 
 use super::{ExplainFormat, ExplainOptions, StatementKind};
-use crate::front::inner;
+use crate::front::parse_inner_statement;
 use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::tokenizer::Token;
 
 /// Parses the rest of an EXPLAIN.
-pub(crate) fn explain(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
+pub(crate) fn parse_explain(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let (mut options, mut wal) = (ExplainOptions::default(), false);
     // A parenthesis begins options, unless it begins a query.
     let has_options = cursor.peek().is_some_and(|token| token.token == Token::LParen)
@@ -16,7 +16,7 @@ pub(crate) fn explain(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     if has_options {
         cursor.take();
         loop {
-            option(cursor, &mut options, &mut wal)?;
+            parse_option(cursor, &mut options, &mut wal)?;
             if !cursor.eat_token(&Token::Comma) {
                 break;
             }
@@ -35,7 +35,7 @@ pub(crate) fn explain(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
             "Leave one of them out.",
         ));
     }
-    let statement = inner(cursor)?;
+    let statement = parse_inner_statement(cursor)?;
     match &statement.kind {
         StatementKind::Sql(_) => Ok(StatementKind::Explain { options, statement }),
         StatementKind::Execute { name, args, into: None } => {
@@ -57,7 +57,7 @@ pub(super) fn utility_option(cursor: &mut TokenCursor<'_>) -> Result<(String, St
     }
 }
 
-pub(super) fn boolean(name: &str, value: &str) -> Result<bool> {
+pub(super) fn parse_boolean_option(name: &str, value: &str) -> Result<bool> {
     match value {
         "true" | "on" | "1" | "t" | "yes" => Ok(true),
         "false" | "off" | "0" => Ok(false),
@@ -65,11 +65,11 @@ pub(super) fn boolean(name: &str, value: &str) -> Result<bool> {
     }
 }
 
-fn option(cursor: &mut TokenCursor<'_>, options: &mut ExplainOptions, wal: &mut bool) -> Result<()> {
+fn parse_option(cursor: &mut TokenCursor<'_>, options: &mut ExplainOptions, wal: &mut bool) -> Result<()> {
     let (name, value) = utility_option(cursor)?;
-    let on = || boolean(&name, &value);
+    let on = || parse_boolean_option(&name, &value);
     match name.as_str() {
-        "format" => options.format = format(&value)?,
+        "format" => options.format = parse_explain_format(&value)?,
         "analyze" | "analyse" => options.analyze = on()?,
         "verbose" => options.verbose = on()?,
         "costs" => options.no_costs = !on()?,
@@ -80,13 +80,13 @@ fn option(cursor: &mut TokenCursor<'_>, options: &mut ExplainOptions, wal: &mut 
         // There are no pages to count, and nothing is logged before the commit. ANALYZE always shows the reads of each operator.
         "buffers" => on().map(|_| ())?,
         "wal" => *wal = on()?,
-        "generic_plan" | "memory" | "serialize" => return Err(crate::error::newer_option("EXPLAIN", &name)),
+        "generic_plan" | "memory" | "serialize" => return Err(crate::error::newer_pg_option_error("EXPLAIN", &name)),
         _ => return Err(Error::new(SqlState::SYNTAX_ERROR, format!("unrecognized EXPLAIN option \"{name}\""))),
     }
     Ok(())
 }
 
-fn format(name: &str) -> Result<ExplainFormat> {
+fn parse_explain_format(name: &str) -> Result<ExplainFormat> {
     Ok(match name {
         "text" => ExplainFormat::Text,
         "json" => ExplainFormat::Json,

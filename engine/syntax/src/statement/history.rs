@@ -6,7 +6,7 @@ use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::Result;
 
 /// `UNDO { TRANSACTION id | LAST TRANSACTION } [SKIP CHANGED]`, behind its first word.
-pub(crate) fn undo(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
+pub(crate) fn parse_undo(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let id = if cursor.eat("last transaction") {
         None
     } else {
@@ -18,7 +18,7 @@ pub(crate) fn undo(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
 }
 
 /// `UNDROP TABLE name [AS name]`, behind its first word.
-pub(crate) fn undrop(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
+pub(crate) fn parse_undrop(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.expect("table")?;
     let name = cursor.object_name()?;
     let new_name = cursor.eat("as").then(|| cursor.parse(|parser| parser.parse_identifier())).transpose()?;

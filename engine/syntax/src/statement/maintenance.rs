@@ -16,7 +16,7 @@
 //! The types that derive `Encode` are stored in the rows of stores and jobs: variants are appended, and fields never change.
 
 use super::{AsOf, StatementKind, as_of};
-use crate::front::parse_all;
+use crate::front::parse_without_bulk_path;
 use crate::lex::token_cursor::TokenCursor;
 use bincode::{Decode, Encode};
 use quorate_types::datetime::Interval;
@@ -25,7 +25,7 @@ use sqlparser::tokenizer::Token;
 use std::time::Duration;
 
 /// The shortest pause of a continuous backup.
-const MIN_EVERY: Duration = Duration::from_millis(100);
+const MIN_BACKUP_INTERVAL: Duration = Duration::from_millis(100);
 
 /// A text that is never shown.
 #[derive(Clone, PartialEq, Eq, Encode, Decode)]
@@ -51,7 +51,7 @@ pub enum S3Credentials {
 
 /// The location of a backup store, and the credentials to open it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct StoreSpec {
+pub struct BackupStoreSpec {
     /// A directory, or `s3://bucket/prefix`.
     pub url: String,
     pub endpoint: Option<String>,
@@ -67,10 +67,10 @@ pub struct StoreSpec {
 
 /// The store that a statement names.
 #[derive(Clone, Debug)]
-pub enum StoreName {
+pub enum BackupStoreRef {
     /// Made by CREATE BACKUP STORE.
     Named(String),
-    Inline(StoreSpec),
+    Inline(BackupStoreSpec),
 }
 
 /// The objects that RESTORE brings back.
@@ -92,7 +92,7 @@ pub struct TableName {
 /// The clauses of BACKUP.
 #[derive(Clone, Debug)]
 pub struct BackupStatement {
-    pub store: StoreName,
+    pub store: BackupStoreRef,
     /// `None` for the whole cluster.
     pub database: Option<String>,
     pub full: bool,
@@ -106,7 +106,7 @@ pub struct BackupStatement {
 pub struct RestoreStatement {
     pub selection: RestoreSelection,
     /// `None` reads the history of this cluster.
-    pub store: Option<StoreName>,
+    pub store: Option<BackupStoreRef>,
     /// One of the series of backups in the store.
     pub source: Option<String>,
     pub as_of: Option<AsOf>,
@@ -117,7 +117,7 @@ pub struct RestoreStatement {
 pub enum MaintenanceStatement {
     CreateStore {
         name: String,
-        spec: StoreSpec,
+        spec: BackupStoreSpec,
         if_not_exists: bool,
     },
     DropStore {
@@ -126,13 +126,13 @@ pub enum MaintenanceStatement {
     },
     Backup(BackupStatement),
     StopBackup {
-        store: StoreName,
+        store: BackupStoreRef,
         database: Option<String>,
     },
     Restore(RestoreStatement),
-    ShowBackups(StoreName),
-    Verify(StoreName),
-    Expire(StoreName, Duration),
+    ShowBackups(BackupStoreRef),
+    Verify(BackupStoreRef),
+    Expire(BackupStoreRef, Duration),
     /// CHECK TABLE of these tables; CHECK CLUSTER if the list is empty.
     Check(Vec<TableName>),
     CancelJob(u64),
@@ -163,8 +163,8 @@ impl MaintenanceStatement {
 }
 
 /// Whether one of these statements begins at the cursor.
-pub(crate) fn begins(cursor: &TokenCursor<'_>) -> bool {
-    const PAIRS: [[&str; 2]; 8] = [
+pub(crate) fn is_maintenance_statement(cursor: &TokenCursor<'_>) -> bool {
+    const LEADING_KEYWORD_PAIRS: [[&str; 2]; 8] = [
         ["create", "backup"],
         ["drop", "backup"],
         ["show", "backups"],
@@ -178,45 +178,46 @@ pub(crate) fn begins(cursor: &TokenCursor<'_>) -> bool {
     let is_dotted = || cursor.peek_nth(2).is_some_and(|token| token.token == Token::Period);
     cursor.is_word(0, "backup")
         || cursor.is_word(0, "restore")
-        || PAIRS.iter().any(|[first, second]| cursor.is_word(0, first) && cursor.is_word(1, second)) && !is_dotted()
+        || LEADING_KEYWORD_PAIRS.iter().any(|[first, second]| cursor.is_word(0, first) && cursor.is_word(1, second))
+            && !is_dotted()
 }
 
-pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
+pub(crate) fn parse_maintenance_statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     if cursor.is_word(0, "show") && cursor.peek_nth(2).is_none() {
         cursor.expect("show backups")?;
-        let query = parse_all("SELECT * FROM quorate.backups")?.pop();
-        return query.map(|query| query.kind.clone()).ok_or_else(|| cursor.unexpected());
+        let query = parse_without_bulk_path("SELECT * FROM quorate.backups")?.pop();
+        return query.map(|query| query.kind.clone()).ok_or_else(|| cursor.unexpected_token_error());
     }
-    Ok(StatementKind::Maintenance(Box::new(maintenance(cursor)?)))
+    Ok(StatementKind::Maintenance(Box::new(parse_maintenance_kind(cursor)?)))
 }
 
-fn maintenance(cursor: &mut TokenCursor<'_>) -> Result<MaintenanceStatement> {
+fn parse_maintenance_kind(cursor: &mut TokenCursor<'_>) -> Result<MaintenanceStatement> {
     Ok(if cursor.eat("create backup") {
         cursor.expect("store")?;
         let if_not_exists = cursor.eat("if not exists");
         let name = cursor.name()?;
         cursor.expect("url")?;
-        MaintenanceStatement::CreateStore { name, spec: spec(cursor)?, if_not_exists }
+        MaintenanceStatement::CreateStore { name, spec: parse_store_spec(cursor)?, if_not_exists }
     } else if cursor.eat("drop backup") {
         cursor.expect("store")?;
         let if_exists = cursor.eat("if exists");
         MaintenanceStatement::DropStore { name: cursor.name()?, if_exists }
     } else if cursor.eat("backup relay") {
-        let token = cursor.string()?;
-        let answer = if cursor.at_end() { None } else { Some((cursor.name()?, cursor.string()?)) };
+        let token = cursor.parse_string_literal()?;
+        let answer = if cursor.at_end() { None } else { Some((cursor.name()?, cursor.parse_string_literal()?)) };
         MaintenanceStatement::Relay { token, answer }
     } else if cursor.eat("backup") {
-        backup(cursor)?
+        parse_backup(cursor)?
     } else if cursor.eat("restore") {
-        MaintenanceStatement::Restore(restore(cursor)?)
+        MaintenanceStatement::Restore(parse_restore(cursor)?)
     } else if cursor.eat("show backups") {
-        MaintenanceStatement::ShowBackups(store_after(cursor, "in")?)
+        MaintenanceStatement::ShowBackups(parse_store_after_keyword(cursor, "in")?)
     } else if cursor.eat("verify backups") {
-        MaintenanceStatement::Verify(store_after(cursor, "in")?)
+        MaintenanceStatement::Verify(parse_store_after_keyword(cursor, "in")?)
     } else if cursor.eat("expire backups") {
-        let store = store_after(cursor, "in")?;
+        let store = parse_store_after_keyword(cursor, "in")?;
         cursor.expect("keep")?;
-        MaintenanceStatement::Expire(store, duration(cursor, "KEEP", Duration::ZERO)?)
+        MaintenanceStatement::Expire(store, parse_duration(cursor, "KEEP", Duration::ZERO)?)
     } else if cursor.eat("check cluster") {
         MaintenanceStatement::Check(Vec::new())
     } else if cursor.eat("check table") {
@@ -228,34 +229,34 @@ fn maintenance(cursor: &mut TokenCursor<'_>) -> Result<MaintenanceStatement> {
     } else {
         cursor.expect("cancel job")?;
         let Some(Token::Number(digits, _)) = cursor.peek().map(|token| &token.token) else {
-            return Err(cursor.unexpected());
+            return Err(cursor.unexpected_token_error());
         };
-        let id = digits.parse().map_err(|_| cursor.unexpected())?;
+        let id = digits.parse().map_err(|_| cursor.unexpected_token_error())?;
         cursor.take();
         MaintenanceStatement::CancelJob(id)
     })
 }
 
-fn backup(cursor: &mut TokenCursor<'_>) -> Result<MaintenanceStatement> {
+fn parse_backup(cursor: &mut TokenCursor<'_>) -> Result<MaintenanceStatement> {
     let database = if !cursor.eat("cluster") && cursor.eat("database") { Some(cursor.name()?) } else { None };
     if cursor.is_word(0, "table") {
         let hint = "Back up its database; RESTORE TABLE takes one table out of that.";
         return Err(Error::unsupported("BACKUP TABLE is not supported", hint));
     }
-    let store = store_after(cursor, "into")?;
+    let store = parse_store_after_keyword(cursor, "into")?;
     if cursor.eat("stop") {
         return Ok(MaintenanceStatement::StopBackup { store, database });
     }
-    let (full, as_of) = (cursor.eat("full"), moment(cursor)?);
+    let (full, as_of) = (cursor.eat("full"), parse_as_of(cursor)?);
     let (mut every, mut keep) = (None, None);
     if as_of.is_none() && cursor.eat("every") {
-        every = Some(duration(cursor, "EVERY", MIN_EVERY)?);
-        keep = cursor.eat("keep").then(|| duration(cursor, "KEEP", Duration::from_secs(1))).transpose()?;
+        every = Some(parse_duration(cursor, "EVERY", MIN_BACKUP_INTERVAL)?);
+        keep = cursor.eat("keep").then(|| parse_duration(cursor, "KEEP", Duration::from_secs(1))).transpose()?;
     }
     Ok(MaintenanceStatement::Backup(BackupStatement { store, database, full, as_of, every, keep }))
 }
 
-fn restore(cursor: &mut TokenCursor<'_>) -> Result<RestoreStatement> {
+fn parse_restore(cursor: &mut TokenCursor<'_>) -> Result<RestoreStatement> {
     let mut selection = if cursor.eat("cluster") {
         RestoreSelection::Cluster
     } else if cursor.eat("database") {
@@ -265,9 +266,9 @@ fn restore(cursor: &mut TokenCursor<'_>) -> Result<RestoreStatement> {
         RestoreSelection::Table { table: table_name(cursor)?, rename: None }
     };
     let has_store = selection == RestoreSelection::Cluster || cursor.is_word(0, "from");
-    let store = has_store.then(|| store_after(cursor, "from")).transpose()?;
-    let source = (has_store && cursor.eat("source")).then(|| cursor.string()).transpose()?;
-    let as_of = moment(cursor)?;
+    let store = has_store.then(|| parse_store_after_keyword(cursor, "from")).transpose()?;
+    let source = (has_store && cursor.eat("source")).then(|| cursor.parse_string_literal()).transpose()?;
+    let as_of = parse_as_of(cursor)?;
     if let RestoreSelection::Database { rename, .. } | RestoreSelection::Table { rename, .. } = &mut selection
         && cursor.eat("as")
     {
@@ -281,7 +282,7 @@ fn restore(cursor: &mut TokenCursor<'_>) -> Result<RestoreStatement> {
     Ok(RestoreStatement { selection, store, source, as_of })
 }
 
-fn moment(cursor: &mut TokenCursor<'_>) -> Result<Option<AsOf>> {
+fn parse_as_of(cursor: &mut TokenCursor<'_>) -> Result<Option<AsOf>> {
     cursor.eat("as of system time").then(|| as_of::value(cursor)).transpose()
 }
 
@@ -293,32 +294,33 @@ fn table_name(cursor: &mut TokenCursor<'_>) -> Result<TableName> {
     Ok(table)
 }
 
-fn store_after(cursor: &mut TokenCursor<'_>, word: &str) -> Result<StoreName> {
+fn parse_store_after_keyword(cursor: &mut TokenCursor<'_>, word: &str) -> Result<BackupStoreRef> {
     cursor.expect(word)?;
     match cursor.peek().map(|token| &token.token) {
-        Some(Token::Word(_)) => cursor.name().map(StoreName::Named),
-        _ => spec(cursor).map(StoreName::Inline),
+        Some(Token::Word(_)) => cursor.name().map(BackupStoreRef::Named),
+        _ => parse_store_spec(cursor).map(BackupStoreRef::Inline),
     }
 }
 
-fn spec(cursor: &mut TokenCursor<'_>) -> Result<StoreSpec> {
-    let mut spec = StoreSpec { url: cursor.string()?, ..StoreSpec::default() };
+fn parse_store_spec(cursor: &mut TokenCursor<'_>) -> Result<BackupStoreSpec> {
+    let mut spec = BackupStoreSpec { url: cursor.parse_string_literal()?, ..BackupStoreSpec::default() };
     loop {
         if spec.endpoint.is_none() && cursor.eat("endpoint") {
-            spec.endpoint = Some(cursor.string()?);
+            spec.endpoint = Some(cursor.parse_string_literal()?);
         } else if spec.region.is_none() && cursor.eat("region") {
-            spec.region = Some(cursor.string()?);
+            spec.region = Some(cursor.parse_string_literal()?);
         } else if spec.certificate.is_none() && cursor.eat("certificate") {
-            spec.certificate = Some(cursor.string()?);
+            spec.certificate = Some(cursor.parse_string_literal()?);
         } else if spec.key.is_none() && cursor.eat("key") {
-            spec.key = Some(secret(cursor)?);
+            spec.key = Some(parse_secret(cursor)?);
         } else if spec.credentials.is_none() && cursor.eat("user") {
-            let (user, password) = (cursor.string()?, secret(cursor)?);
-            let token = cursor.eat("token").then(|| secret(cursor)).transpose()?;
+            let (user, password) = (cursor.parse_string_literal()?, parse_secret(cursor)?);
+            let token = cursor.eat("token").then(|| parse_secret(cursor)).transpose()?;
             spec.credentials = Some(S3Credentials::Keys { user, password, token });
         } else if spec.credentials.is_none() && cursor.eat("instance credentials") {
             let has_address = cursor.peek().is_some_and(|token| !matches!(token.token, Token::Word(_)));
-            spec.credentials = Some(S3Credentials::Instance(has_address.then(|| cursor.string()).transpose()?));
+            spec.credentials =
+                Some(S3Credentials::Instance(has_address.then(|| cursor.parse_string_literal()).transpose()?));
         } else if cursor.eat("shared") {
             spec.shared = true;
         } else {
@@ -327,13 +329,13 @@ fn spec(cursor: &mut TokenCursor<'_>) -> Result<StoreSpec> {
     }
 }
 
-fn secret(cursor: &mut TokenCursor<'_>) -> Result<Secret> {
+fn parse_secret(cursor: &mut TokenCursor<'_>) -> Result<Secret> {
     cursor.expect("password")?;
-    cursor.string().map(Secret)
+    cursor.parse_string_literal().map(Secret)
 }
 
-fn duration(cursor: &mut TokenCursor<'_>, clause: &str, least: Duration) -> Result<Duration> {
-    let text = cursor.string()?;
+fn parse_duration(cursor: &mut TokenCursor<'_>, clause: &str, least: Duration) -> Result<Duration> {
+    let text = cursor.parse_string_literal()?;
     let Interval { months, days, micros } = Interval::parse(&text)?;
     let micros = (i128::from(months) * 30 + i128::from(days)) * 86_400_000_000 + i128::from(micros);
     u64::try_from(micros).ok().map(Duration::from_micros).filter(|time| *time >= least).ok_or_else(|| {

@@ -6,7 +6,7 @@
 //!  INSERT OVERRIDING SYSTEM VALUE     the predicate of the INSERT is the identifier SYSTEM, or USER
 //! ```
 
-use crate::adapter::dialect::keyword;
+use crate::adapter::dialect::keyword_of;
 use crate::error::is_significant;
 use sqlparser::ast::helpers::attached_token::AttachedToken;
 use sqlparser::ast::{self, MergeAction, MergeClauseKind};
@@ -14,9 +14,9 @@ use sqlparser::keywords::Keyword as K;
 use sqlparser::parser::{IsOptional, Parser, ParserError};
 use sqlparser::tokenizer::Token;
 
-type Parsed<T> = Result<T, ParserError>;
+type ParseResult<T> = Result<T, ParserError>;
 
-pub(crate) fn merge(parser: &mut Parser<'_>) -> Parsed<ast::Statement> {
+pub(crate) fn parse_merge(parser: &mut Parser<'_>) -> ParseResult<ast::Statement> {
     let merge_token = AttachedToken(parser.expect_keyword(K::MERGE)?);
     parser.expect_keyword(K::INTO)?;
     let table = parser.parse_table_factor()?;
@@ -27,9 +27,9 @@ pub(crate) fn merge(parser: &mut Parser<'_>) -> Parsed<ast::Statement> {
     };
     parser.expect_keyword(K::ON)?;
     let on = Box::new(parser.parse_expr()?);
-    let mut clauses = vec![clause(parser)?];
+    let mut clauses = vec![parse_merge_clause(parser)?];
     while parser.peek_keyword(K::WHEN) {
-        clauses.push(clause(parser)?);
+        clauses.push(parse_merge_clause(parser)?);
     }
     let optimizer_hints = Vec::new();
     Ok(ast::Statement::Merge(ast::Merge {
@@ -45,25 +45,25 @@ pub(crate) fn merge(parser: &mut Parser<'_>) -> Parsed<ast::Statement> {
 }
 
 /// Whether the WITH that comes next belongs to a MERGE.
-pub(crate) fn follows_with(parser: &Parser<'_>) -> bool {
+pub(crate) fn is_with_merge(parser: &Parser<'_>) -> bool {
     let tokens = (parser.index()..).map(|at| parser.token_at(at)).take_while(|found| found.token != Token::EOF);
     let (mut depth, mut last) = (0, &Token::EOF);
     tokens.filter(|found| is_significant(found)).any(|found| {
         depth += i32::from(found.token == Token::LParen) - i32::from(found.token == Token::RParen);
-        keyword(std::mem::replace(&mut last, &found.token)) == K::MERGE
-            && keyword(&found.token) == K::INTO
+        keyword_of(std::mem::replace(&mut last, &found.token)) == K::MERGE
+            && keyword_of(&found.token) == K::INTO
             && depth == 0
     })
 }
 
 /// `WITH ... MERGE`, for which sqlparser would not ask the dialect.
-pub(crate) fn with_merge(parser: &mut Parser<'_>) -> Parsed<ast::Statement> {
+pub(crate) fn parse_with_merge(parser: &mut Parser<'_>) -> ParseResult<ast::Statement> {
     let with_token = AttachedToken(parser.expect_keyword(K::WITH)?);
     let recursive = parser.parse_keyword(K::RECURSIVE);
     let with = Some(ast::With { with_token, recursive, cte_tables: parser.parse_comma_separated(Parser::parse_cte)? });
     Ok(ast::Statement::Query(Box::new(ast::Query {
         with,
-        body: Box::new(ast::SetExpr::Merge(merge(parser)?)),
+        body: Box::new(ast::SetExpr::Merge(parse_merge(parser)?)),
         order_by: None,
         limit_clause: None,
         fetch: None,
@@ -75,7 +75,7 @@ pub(crate) fn with_merge(parser: &mut Parser<'_>) -> Parsed<ast::Statement> {
     })))
 }
 
-fn clause(parser: &mut Parser<'_>) -> Parsed<ast::MergeClause> {
+fn parse_merge_clause(parser: &mut Parser<'_>) -> ParseResult<ast::MergeClause> {
     let when_token = AttachedToken(parser.expect_keyword(K::WHEN)?);
     let is_matched = !parser.parse_keyword(K::NOT);
     parser.expect_keyword(K::MATCHED)?;
@@ -102,7 +102,7 @@ fn clause(parser: &mut Parser<'_>) -> Parsed<ast::MergeClause> {
     Ok(ast::MergeClause { when_token, clause_kind, predicate, action })
 }
 
-fn insert(parser: &mut Parser<'_>) -> Parsed<MergeAction> {
+fn insert(parser: &mut Parser<'_>) -> ParseResult<MergeAction> {
     let insert_token = AttachedToken(parser.expect_keyword(K::INSERT)?);
     let is_default = parser.parse_keyword(K::DEFAULT);
     let (mut columns, mut insert_predicate) = (Vec::new(), None);

@@ -22,7 +22,7 @@ pub(crate) mod transaction;
 pub(crate) mod vacuum;
 
 use crate::adapter::rows::BulkRows;
-use crate::adapter::table::{DeleteSets, KeyOptions};
+use crate::adapter::table::{KeyStorageOptions, OnDeleteSetColumns};
 use ddl::definition::DdlStatement;
 use quorate_types::Encoding;
 use quorate_types::stack::StackAllowance;
@@ -41,9 +41,9 @@ pub struct Statement {
     /// AS OF SYSTEM TIME, if it is a query that has it.
     pub as_of: Option<AsOf>,
     /// Columns of ON DELETE SET NULL and SET DEFAULT, of foreign keys that have such a list.
-    pub delete_sets: Vec<DeleteSets>,
+    pub delete_sets: Vec<OnDeleteSetColumns>,
     /// Storage options, of the keys that have some.
-    pub key_options: Vec<KeyOptions>,
+    pub key_options: Vec<KeyStorageOptions>,
     /// All rows of a bulk INSERT, whose tree has only the first.
     pub rows: Option<Arc<BulkRows>>,
     /// The stack that walks of its trees may need.
@@ -54,7 +54,7 @@ pub struct Statement {
 
 impl Statement {
     /// The statement of an empty text.
-    pub fn nothing() -> Statement {
+    pub fn empty() -> Statement {
         let kind = StatementKind::Nothing("");
         Statement {
             kind,
@@ -136,7 +136,7 @@ pub enum StatementKind {
         args: Vec<ast::Expr>,
     },
     LockTables {
-        mode: TableLock,
+        mode: TableLockMode,
         /// The tables.
         tables: Vec<ast::ObjectName>,
         /// Fail instead of waiting.
@@ -311,7 +311,7 @@ pub enum FetchDirection {
 
 /// The modes of LOCK TABLE, in PostgreSQL's order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum TableLock {
+pub enum TableLockMode {
     AccessShare,
     RowShare,
     RowExclusive,

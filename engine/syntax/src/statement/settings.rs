@@ -1,7 +1,7 @@
 //! SET, RESET and SHOW: names and values of settings, and the spellings that the standard gives some of them.
 
 use super::StatementKind;
-use super::listings::listing;
+use super::listings::parse_show_listing;
 use super::transaction::transaction_modes;
 use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::Result;
@@ -13,7 +13,7 @@ pub(crate) fn set(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
         return Ok(StatementKind::SetTransaction { modes: transaction_modes(cursor)?, session: true });
     }
     if cursor.eat("transaction snapshot") {
-        return Ok(StatementKind::SetSnapshot(cursor.string()?));
+        return Ok(StatementKind::SetSnapshot(cursor.parse_string_literal()?));
     }
     if cursor.eat("transaction") {
         return Ok(StatementKind::SetTransaction { modes: transaction_modes(cursor)?, session: false });
@@ -32,25 +32,29 @@ pub(crate) fn set(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
         return Ok(StatementKind::Set { name: "timezone".into(), value: time_zone(cursor)?, local });
     }
     if cursor.eat("names") {
-        let value = if cursor.at_end() { None } else { values(cursor)? };
+        let value = if cursor.at_end() { None } else { parse_setting_values(cursor)? };
         return Ok(StatementKind::Set { name: "client_encoding".into(), value, local });
     }
     if cursor.eat("schema") {
-        return Ok(StatementKind::Set { name: "search_path".into(), value: values(cursor)?, local });
+        return Ok(StatementKind::Set { name: "search_path".into(), value: parse_setting_values(cursor)?, local });
     }
     // `SET role = name` is a setting like any.
     let is_plain = cursor.is_word(1, "to") || cursor.peek_nth(1).is_some_and(|token| token.token == Token::Eq);
     if cursor.eat("session authorization") {
-        return Ok(StatementKind::Set { name: "session_authorization".into(), value: values(cursor)?, local });
+        return Ok(StatementKind::Set {
+            name: "session_authorization".into(),
+            value: parse_setting_values(cursor)?,
+            local,
+        });
     }
     if !is_plain && cursor.eat("role") {
-        return Ok(StatementKind::Set { name: "role".into(), value: values(cursor)?, local });
+        return Ok(StatementKind::Set { name: "role".into(), value: parse_setting_values(cursor)?, local });
     }
     let name = setting_name(cursor)?;
     if !cursor.eat("to") {
         cursor.expect_token(&Token::Eq)?;
     }
-    Ok(StatementKind::Set { name, value: values(cursor)?, local })
+    Ok(StatementKind::Set { name, value: parse_setting_values(cursor)?, local })
 }
 
 /// `name`, `name.name`; lower case.
@@ -64,7 +68,7 @@ pub(super) fn setting_name(cursor: &mut TokenCursor<'_>) -> Result<String> {
 }
 
 /// `DEFAULT` or values with commas between them.
-fn values(cursor: &mut TokenCursor<'_>) -> Result<Option<Vec<String>>> {
+fn parse_setting_values(cursor: &mut TokenCursor<'_>) -> Result<Option<Vec<String>>> {
     if cursor.eat("default") {
         return Ok(None);
     }
@@ -85,8 +89,8 @@ fn value(cursor: &mut TokenCursor<'_>) -> Result<String> {
             Ok(value)
         }
         Some(Token::Word(_)) if sign.is_empty() => cursor.name(),
-        _ if sign.is_empty() => cursor.string(),
-        _ => Err(cursor.unexpected()),
+        _ if sign.is_empty() => cursor.parse_string_literal(),
+        _ => Err(cursor.unexpected_token_error()),
     }
 }
 
@@ -96,20 +100,20 @@ fn time_zone(cursor: &mut TokenCursor<'_>) -> Result<Option<Vec<String>>> {
         return Ok(None);
     }
     if cursor.eat("interval") {
-        let offset = cursor.string()?;
+        let offset = cursor.parse_string_literal()?;
         cursor.eat("hour to minute");
         return Ok(Some(vec![format!("INTERVAL '{offset}'")]));
     }
-    values(cursor)
+    parse_setting_values(cursor)
 }
 
 /// Parses what follows RESET.
 pub(crate) fn reset(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
-    Ok(StatementKind::Reset(named(cursor)?))
+    Ok(StatementKind::Reset(parse_setting_name_or_all(cursor)?))
 }
 
 /// Parses what follows SHOW.
-pub(crate) fn show(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
+pub(crate) fn parse_show(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     if cursor.eat("ranges") {
         let table = if cursor.eat("from") {
             cursor.eat("table");
@@ -123,18 +127,18 @@ pub(crate) fn show(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
         cursor.take();
         return Ok(StatementKind::ShowNodes);
     }
-    if let Some(query) = listing(cursor)? {
+    if let Some(query) = parse_show_listing(cursor)? {
         return Ok(query);
     }
     if cursor.eat("commit trace") {
         cursor.eat("for last transaction");
         return Ok(StatementKind::ShowCommitTrace);
     }
-    Ok(StatementKind::Show(named(cursor)?))
+    Ok(StatementKind::Show(parse_setting_name_or_all(cursor)?))
 }
 
 /// ALL, a setting, or one of the names of several words.
-fn named(cursor: &mut TokenCursor<'_>) -> Result<Option<String>> {
+fn parse_setting_name_or_all(cursor: &mut TokenCursor<'_>) -> Result<Option<String>> {
     if cursor.eat("all") {
         return Ok(None);
     }

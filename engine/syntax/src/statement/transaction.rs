@@ -6,7 +6,7 @@ use quorate_types::error::Result;
 use sqlparser::tokenizer::Token;
 
 /// After the first `word` of the statement.
-pub(crate) fn transaction(cursor: &mut TokenCursor<'_>, word: &str) -> Result<StatementKind> {
+pub(crate) fn parse_transaction_control(cursor: &mut TokenCursor<'_>, word: &str) -> Result<StatementKind> {
     match word {
         "start" => {
             cursor.expect("transaction")?;
@@ -20,8 +20,10 @@ pub(crate) fn transaction(cursor: &mut TokenCursor<'_>, word: &str) -> Result<St
         _ => {}
     }
     match word {
-        "commit" if cursor.eat("prepared") => return Ok(StatementKind::CommitPrepared(cursor.string()?)),
-        "rollback" if cursor.eat("prepared") => return Ok(StatementKind::RollbackPrepared(cursor.string()?)),
+        "commit" if cursor.eat("prepared") => return Ok(StatementKind::CommitPrepared(cursor.parse_string_literal()?)),
+        "rollback" if cursor.eat("prepared") => {
+            return Ok(StatementKind::RollbackPrepared(cursor.parse_string_literal()?));
+        }
         _ => {}
     }
     if !cursor.eat("transaction") {
@@ -29,16 +31,16 @@ pub(crate) fn transaction(cursor: &mut TokenCursor<'_>, word: &str) -> Result<St
     }
     match word {
         "begin" => Ok(StatementKind::Begin { modes: transaction_modes(cursor)?, tag: "BEGIN" }),
-        "commit" | "end" => Ok(StatementKind::Commit { chain: chain(cursor)? }),
+        "commit" | "end" => Ok(StatementKind::Commit { chain: parse_and_chain(cursor)? }),
         _ if cursor.eat("to") => {
             cursor.eat("savepoint");
             Ok(StatementKind::RollbackTo(cursor.name()?))
         }
-        _ => Ok(StatementKind::Rollback { chain: chain(cursor)? }),
+        _ => Ok(StatementKind::Rollback { chain: parse_and_chain(cursor)? }),
     }
 }
 
-fn chain(cursor: &mut TokenCursor<'_>) -> Result<bool> {
+fn parse_and_chain(cursor: &mut TokenCursor<'_>) -> Result<bool> {
     if !cursor.eat("and") {
         return Ok(false);
     }
@@ -65,7 +67,7 @@ pub(super) fn transaction_modes(cursor: &mut TokenCursor<'_>) -> Result<Transact
         } else if cursor.eat("as of system time") {
             modes.as_of = Some(as_of::value(cursor)?);
         } else {
-            return Err(cursor.unexpected());
+            return Err(cursor.unexpected_token_error());
         }
     }
     Ok(modes)
@@ -78,5 +80,5 @@ fn isolation_level(cursor: &mut TokenCursor<'_>) -> Result<IsolationLevel> {
         IsolationLevel::ReadCommitted,
         IsolationLevel::ReadUncommitted,
     ];
-    levels.into_iter().find(|level| cursor.eat(level.name())).ok_or_else(|| cursor.unexpected())
+    levels.into_iter().find(|level| cursor.eat(level.name())).ok_or_else(|| cursor.unexpected_token_error())
 }

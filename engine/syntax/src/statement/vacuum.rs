@@ -6,7 +6,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::tokenizer::Token;
 
 /// After VACUUM or ANALYZE: options, then tables with column lists.
-pub(crate) fn vacuum(cursor: &mut TokenCursor<'_>, analyze: bool) -> Result<StatementKind> {
+pub(crate) fn parse_vacuum(cursor: &mut TokenCursor<'_>, analyze: bool) -> Result<StatementKind> {
     let mut collects = analyze;
     if cursor.eat_token(&Token::LParen) {
         loop {
@@ -27,7 +27,7 @@ pub(crate) fn vacuum(cursor: &mut TokenCursor<'_>, analyze: bool) -> Result<Stat
     while !cursor.at_end() {
         tables.push(cursor.object_name()?);
         if cursor.peek().is_some_and(|token| token.token == Token::LParen) {
-            cursor.idents()?;
+            cursor.parse_ident_list()?;
         }
         if !cursor.eat_token(&Token::Comma) {
             break;
@@ -38,8 +38,8 @@ pub(crate) fn vacuum(cursor: &mut TokenCursor<'_>, analyze: bool) -> Result<Stat
 
 /// Parses one option, and returns whether it asks for statistics. The others are validated and have no effect.
 fn vacuum_option(cursor: &mut TokenCursor<'_>, analyze: bool) -> Result<bool> {
-    const OF_BOTH: [&str; 2] = ["verbose", "skip_locked"];
-    const OF_VACUUM: [&str; 8] = [
+    const VACUUM_AND_ANALYZE_OPTIONS: [&str; 2] = ["verbose", "skip_locked"];
+    const VACUUM_ONLY_OPTIONS: [&str; 8] = [
         "full",
         "freeze",
         "analyze",
@@ -49,12 +49,15 @@ fn vacuum_option(cursor: &mut TokenCursor<'_>, analyze: bool) -> Result<bool> {
         "truncate",
         "parallel",
     ];
-    const NEWER: [&str; 4] = ["buffer_usage_limit", "process_main", "skip_database_stats", "only_database_stats"];
+    const NEWER_PG_OPTIONS: [&str; 4] =
+        ["buffer_usage_limit", "process_main", "skip_database_stats", "only_database_stats"];
     let (name, statement) = (cursor.name()?, if analyze { "ANALYZE" } else { "VACUUM" });
-    if NEWER.contains(&name.as_str()) {
-        return Err(crate::error::newer_option(statement, &name));
+    if NEWER_PG_OPTIONS.contains(&name.as_str()) {
+        return Err(crate::error::newer_pg_option_error(statement, &name));
     }
-    if !OF_BOTH.contains(&name.as_str()) && (analyze || !OF_VACUUM.contains(&name.as_str())) {
+    if !VACUUM_AND_ANALYZE_OPTIONS.contains(&name.as_str())
+        && (analyze || !VACUUM_ONLY_OPTIONS.contains(&name.as_str()))
+    {
         return Err(Error::new(SqlState::SYNTAX_ERROR, format!("unrecognized {statement} option \"{name}\"")));
     }
     let is_off = cursor.is_word(0, "false") || cursor.is_word(0, "off");

@@ -6,17 +6,17 @@ use crate::error::{Error, Result};
 
 /// `a & b`
 pub fn bit_and(a: &Value, b: &Value) -> Result<Value> {
-    combine("&", a, b, |a, b| a & b)
+    apply_bitwise_op("&", a, b, |a, b| a & b)
 }
 
 /// `a | b`
 pub fn bit_or(a: &Value, b: &Value) -> Result<Value> {
-    combine("|", a, b, |a, b| a | b)
+    apply_bitwise_op("|", a, b, |a, b| a | b)
 }
 
 /// `a # b`
 pub fn bit_xor(a: &Value, b: &Value) -> Result<Value> {
-    combine("#", a, b, |a, b| a ^ b)
+    apply_bitwise_op("#", a, b, |a, b| a ^ b)
 }
 
 /// `~a`
@@ -41,13 +41,13 @@ pub fn shift_right(a: &Value, b: &Value) -> Result<Value> {
 }
 
 /// Both operands sign-extended to 64 bits, the result cut back to the wider type: exact for bitwise operators.
-fn combine(symbol: &str, a: &Value, b: &Value, op: impl Fn(i64, i64) -> i64) -> Result<Value> {
+fn apply_bitwise_op(symbol: &str, a: &Value, b: &Value, op: impl Fn(i64, i64) -> i64) -> Result<Value> {
     if a.is_null() || b.is_null() {
         return Ok(Value::Null);
     }
-    let result = match (integer(a), integer(b)) {
+    let result = match (as_i64(a), as_i64(b)) {
         (Some(a), Some(b)) => op(a, b),
-        _ => return Err(undefined_pair(symbol, a, b)),
+        _ => return Err(undefined_operator_error(symbol, a, b)),
     };
     Ok(match (a, b) {
         (Value::Int8(_), _) | (_, Value::Int8(_)) => Value::Int8(result),
@@ -67,22 +67,22 @@ fn shift(
     if a.is_null() || b.is_null() {
         return Ok(Value::Null);
     }
-    let distance = integer(b).ok_or_else(|| undefined_pair(symbol, a, b))? as u32;
+    let distance = as_i64(b).ok_or_else(|| undefined_operator_error(symbol, a, b))? as u32;
     match a {
         Value::Int2(value) => Ok(Value::Int2(narrow(*value, distance))),
         Value::Int4(value) => Ok(Value::Int4(middle(*value, distance))),
         Value::Int8(value) => Ok(Value::Int8(wide(*value, distance))),
-        _ => Err(undefined_pair(symbol, a, b)),
+        _ => Err(undefined_operator_error(symbol, a, b)),
     }
 }
 
-fn integer(value: &Value) -> Option<i64> {
+fn as_i64(value: &Value) -> Option<i64> {
     match value {
         Value::Oid(_) => None,
         other => other.as_i64(),
     }
 }
 
-fn undefined_pair(symbol: &str, a: &Value, b: &Value) -> Error {
+fn undefined_operator_error(symbol: &str, a: &Value, b: &Value) -> Error {
     undefined_operator(symbol, Some(&a.natural_type().into()), &b.natural_type().into())
 }

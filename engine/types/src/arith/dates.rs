@@ -14,16 +14,16 @@ pub(super) fn eval(op: ArithOp, a: &Value, b: &Value, ctx: &TypeContext) -> Resu
         ArithOp::Sub => sub(a, b, ctx),
         ArithOp::Mul => match (a, b) {
             (Value::Interval(interval), factor) | (factor, Value::Interval(interval)) => {
-                let factor = factor.as_f64().ok_or_else(|| undefined(op, a, b))?;
+                let factor = factor.as_f64().ok_or_else(|| undefined_operator_error(op, a, b))?;
                 Ok(Value::Interval(interval.checked_mul(factor)?))
             }
-            _ => Err(undefined(op, a, b)),
+            _ => Err(undefined_operator_error(op, a, b)),
         },
         ArithOp::Div => match (a, b.as_f64()) {
             (Value::Interval(interval), Some(divisor)) => Ok(Value::Interval(interval.checked_div(divisor)?)),
-            _ => Err(undefined(op, a, b)),
+            _ => Err(undefined_operator_error(op, a, b)),
         },
-        ArithOp::Rem => Err(undefined(op, a, b)),
+        ArithOp::Rem => Err(undefined_operator_error(op, a, b)),
     }
 }
 
@@ -31,7 +31,8 @@ fn add(a: &Value, b: &Value, ctx: &TypeContext) -> Result<Value> {
     match (a, b) {
         (Value::Interval(a), Value::Interval(b)) => Ok(Value::Interval(a.checked_add(*b)?)),
         (Value::Interval(interval), moment) | (moment, Value::Interval(interval)) => {
-            moved(moment, *interval, ctx).unwrap_or_else(|| Err(undefined(ArithOp::Add, a, b)))
+            shift_by_interval(moment, *interval, ctx)
+                .unwrap_or_else(|| Err(undefined_operator_error(ArithOp::Add, a, b)))
         }
         (Value::Date(days), Value::Time(time)) | (Value::Time(time), Value::Date(days)) => {
             let midnight = date_to_timestamp(*days)?;
@@ -39,19 +40,18 @@ fn add(a: &Value, b: &Value, ctx: &TypeContext) -> Result<Value> {
             Ok(Value::Timestamp(sum))
         }
         (Value::Date(days), other) | (other, Value::Date(days)) => match other.as_i64() {
-            Some(count) => shifted(*days, count),
-            None => Err(undefined(ArithOp::Add, a, b)),
+            Some(count) => add_days_to_date(*days, count),
+            None => Err(undefined_operator_error(ArithOp::Add, a, b)),
         },
-        _ => Err(undefined(ArithOp::Add, a, b)),
+        _ => Err(undefined_operator_error(ArithOp::Add, a, b)),
     }
 }
 
 fn sub(a: &Value, b: &Value, ctx: &TypeContext) -> Result<Value> {
     match (a, b) {
         (Value::Interval(a), Value::Interval(b)) => Ok(Value::Interval(a.checked_add(b.checked_neg()?)?)),
-        (moment, Value::Interval(interval)) => {
-            moved(moment, interval.checked_neg()?, ctx).unwrap_or_else(|| Err(undefined(ArithOp::Sub, a, b)))
-        }
+        (moment, Value::Interval(interval)) => shift_by_interval(moment, interval.checked_neg()?, ctx)
+            .unwrap_or_else(|| Err(undefined_operator_error(ArithOp::Sub, a, b))),
         (Value::Date(a), Value::Date(b)) => {
             if is_infinite_date(*a) || is_infinite_date(*b) {
                 let message = "cannot subtract infinite dates";
@@ -64,15 +64,15 @@ fn sub(a: &Value, b: &Value, ctx: &TypeContext) -> Result<Value> {
             Ok(Value::Interval(interval_from_difference(*a, *b)?))
         }
         (Value::Date(days), other) => match other.as_i64().and_then(i64::checked_neg) {
-            Some(count) => shifted(*days, count),
-            None => Err(undefined(ArithOp::Sub, a, b)),
+            Some(count) => add_days_to_date(*days, count),
+            None => Err(undefined_operator_error(ArithOp::Sub, a, b)),
         },
-        _ => Err(undefined(ArithOp::Sub, a, b)),
+        _ => Err(undefined_operator_error(ArithOp::Sub, a, b)),
     }
 }
 
 /// A moment plus an interval; `None` if the value is no moment.
-fn moved(moment: &Value, interval: Interval, ctx: &TypeContext) -> Option<Result<Value>> {
+fn shift_by_interval(moment: &Value, interval: Interval, ctx: &TypeContext) -> Option<Result<Value>> {
     Some(match moment {
         Value::Date(days) => {
             date_to_timestamp(*days).and_then(|start| add_interval(start, interval)).map(Value::Timestamp)
@@ -85,7 +85,7 @@ fn moved(moment: &Value, interval: Interval, ctx: &TypeContext) -> Option<Result
     })
 }
 
-fn shifted(days: i32, count: i64) -> Result<Value> {
+fn add_days_to_date(days: i32, count: i64) -> Result<Value> {
     if is_infinite_date(days) {
         return Ok(Value::Date(days));
     }
@@ -93,6 +93,6 @@ fn shifted(days: i32, count: i64) -> Result<Value> {
     moved.map(Value::Date).ok_or_else(date_out_of_range)
 }
 
-fn undefined(op: ArithOp, a: &Value, b: &Value) -> Error {
+fn undefined_operator_error(op: ArithOp, a: &Value, b: &Value) -> Error {
     undefined_operator(op.symbol(), Some(&a.natural_type().into()), &b.natural_type().into())
 }

@@ -51,9 +51,13 @@ fn resolve_known(op: ArithOp, left: Type, right: Type) -> Option<OperatorSignatu
             return Some(OperatorSignature { left: Type::Int4, right, result: Type::Date });
         }
         (ArithOp::Add, Type::Date, Type::Time(_)) | (ArithOp::Add, Type::Time(_), Type::Date) => Type::TIMESTAMP,
-        (ArithOp::Add | ArithOp::Sub, moment, Type::Interval(_)) if is_moment(moment) => after_interval(moment),
-        (ArithOp::Add, Type::Interval(_), moment) if is_moment(moment) => after_interval(moment),
-        (ArithOp::Sub, a, b) if is_moment(a) && is_moment(b) => return subtract_moments(a, b),
+        (ArithOp::Add | ArithOp::Sub, moment, Type::Interval(_)) if is_datetime_type(moment) => {
+            type_after_adding_interval(moment)
+        }
+        (ArithOp::Add, Type::Interval(_), moment) if is_datetime_type(moment) => type_after_adding_interval(moment),
+        (ArithOp::Sub, a, b) if is_datetime_type(a) && is_datetime_type(b) => {
+            return resolve_datetime_subtraction(a, b);
+        }
         (ArithOp::Mul | ArithOp::Div, Type::Interval(_), number) if number.is_number() => {
             return Some(OperatorSignature { left, right: Type::Float8, result: Type::INTERVAL });
         }
@@ -65,16 +69,16 @@ fn resolve_known(op: ArithOp, left: Type, right: Type) -> Option<OperatorSignatu
     Some(OperatorSignature { left, right, result })
 }
 
-fn is_moment(ty: &Type) -> bool {
+fn is_datetime_type(ty: &Type) -> bool {
     ty.category() == Category::DateTime
 }
 
-fn after_interval(moment: &Type) -> Type {
+fn type_after_adding_interval(moment: &Type) -> Type {
     if *moment == Type::Date { Type::TIMESTAMP } else { moment.clone() }
 }
 
 /// Dates and timestamps meet at the richer of the two.
-fn subtract_moments(a: &Type, b: &Type) -> Option<OperatorSignature> {
+fn resolve_datetime_subtraction(a: &Type, b: &Type) -> Option<OperatorSignature> {
     let meet = match (a, b) {
         (Type::Time(_), _) | (_, Type::Time(_)) => return None,
         (Type::Timestamptz(_), _) | (_, Type::Timestamptz(_)) => Type::TIMESTAMPTZ,

@@ -1,11 +1,11 @@
 //! Casts to text, varchar, char(n), name and "char".
 
-use super::no_cast;
+use super::cannot_cast_error;
 use crate::error::{Error, Result, SqlState};
 use crate::{Text, Type, TypeContext, Value};
 
 /// Maximum bytes of a name.
-const NAME_BYTES: usize = 63;
+const MAX_NAME_BYTES: usize = 63;
 
 /// The text of a value, then the modifiers of `to`.
 pub(super) fn to_string_type(
@@ -34,7 +34,7 @@ pub(super) fn to_string_type(
         }
         Value::Int4(code) if *to == Type::InternalChar => return char_from_code(*code),
         other => {
-            rendered = crate::budget::text_of(other, from, ctx)?;
+            rendered = crate::budget::to_text_within_budget(other, from, ctx)?;
             &rendered
         }
     };
@@ -44,7 +44,7 @@ pub(super) fn to_string_type(
         Type::Char(length) => Value::Bpchar(to_bpchar(text, *length, explicit)?),
         Type::Name => Value::Text(to_name(text)),
         Type::InternalChar => Value::Text(to_internal_char(text)),
-        other => return Err(no_cast(from, other)),
+        other => return Err(cannot_cast_error(from, other)),
     })
 }
 
@@ -57,10 +57,10 @@ fn char_from_code(code: i32) -> Result<Value> {
 
 /// Fits a text into varchar(length): blanks beyond it are cut, other characters only if `explicit`.
 pub(crate) fn to_varchar(text: &str, length: Option<u32>, explicit: bool) -> Result<Text> {
-    match beyond(text, length) {
+    match excess_chars_offset(text, length) {
         None => Ok(Text::new(text)),
         Some(end) if explicit || text[end..].bytes().all(|byte| byte == b' ') => Ok(Text::new(&text[..end])),
-        Some(_) => Err(too_long("character varying", length)),
+        Some(_) => Err(value_too_long_error("character varying", length)),
     }
 }
 
@@ -69,7 +69,7 @@ pub(crate) fn to_bpchar(text: &str, length: Option<u32>, explicit: bool) -> Resu
     let Some(wanted) = length else {
         return Ok(Text::new(text));
     };
-    match beyond(text, length) {
+    match excess_chars_offset(text, length) {
         None => {
             let missing = wanted as usize - text.chars().count();
             if missing == 0 {
@@ -81,12 +81,12 @@ pub(crate) fn to_bpchar(text: &str, length: Option<u32>, explicit: bool) -> Resu
             Ok(padded.into())
         }
         Some(end) if explicit || text[end..].bytes().all(|byte| byte == b' ') => Ok(Text::new(&text[..end])),
-        Some(_) => Err(too_long("character", length)),
+        Some(_) => Err(value_too_long_error("character", length)),
     }
 }
 
 /// The byte at which the characters beyond `length` begin, if there are any.
-fn beyond(text: &str, length: Option<u32>) -> Option<usize> {
+fn excess_chars_offset(text: &str, length: Option<u32>) -> Option<usize> {
     let length = length? as usize;
     if text.len() <= length {
         return None;
@@ -94,7 +94,7 @@ fn beyond(text: &str, length: Option<u32>) -> Option<usize> {
     text.char_indices().nth(length).map(|(at, _)| at)
 }
 
-fn too_long(type_name: &str, length: Option<u32>) -> Error {
+fn value_too_long_error(type_name: &str, length: Option<u32>) -> Error {
     let length = length.unwrap_or(0);
     let message = format!("value too long for type {type_name}({length})");
     Error::new(SqlState::STRING_DATA_RIGHT_TRUNCATION, message)
@@ -102,10 +102,10 @@ fn too_long(type_name: &str, length: Option<u32>) -> Error {
 
 /// Cuts a text to the 63 bytes of a name, between characters.
 pub(crate) fn to_name(text: &str) -> Text {
-    if text.len() <= NAME_BYTES {
+    if text.len() <= MAX_NAME_BYTES {
         return Text::new(text);
     }
-    let end = (0..=NAME_BYTES).rev().find(|at| text.is_char_boundary(*at)).unwrap_or(0);
+    let end = (0..=MAX_NAME_BYTES).rev().find(|at| text.is_char_boundary(*at)).unwrap_or(0);
     Text::new(&text[..end])
 }
 

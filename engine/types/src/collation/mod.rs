@@ -19,22 +19,22 @@ mod rules;
 pub use rules::CollationRules;
 
 use crate::Value;
-use crate::compare::significant;
+use crate::compare::significant_text;
 use crate::oid::Oid;
 use std::sync::LazyLock;
 
 /// The version of the sort keys that this build makes. It must be raised with the version of `icu_collator` or of its data.
-pub const KEY_VERSION: u32 = 1;
+pub const SORT_KEY_VERSION: u32 = 1;
 
 /// Whether this build can order by languages.
 pub const HAS_LOCALES: bool = cfg!(feature = "icu");
 
-const FIRST_LOCALE: Oid = 14_001;
+const FIRST_LOCALE_OID: Oid = 14_001;
 
-const BYTEWISE: [(Oid, &str); 6] =
+const BYTEWISE_COLLATIONS: [(Oid, &str); 6] =
     [(100, "default"), (811, "pg_c_utf8"), (950, "C"), (951, "POSIX"), (12_340, "ucs_basic"), (14_000, "C.utf8")];
 
-struct Entry {
+struct LocaleCollation {
     name: String,
     tag: &'static str,
     #[cfg(feature = "icu")]
@@ -42,14 +42,14 @@ struct Entry {
 }
 
 /// The collations of languages, in the order of their OIDs.
-static LOCALES: LazyLock<Vec<Entry>> = LazyLock::new(|| {
+static LOCALES: LazyLock<Vec<LocaleCollation>> = LazyLock::new(|| {
     let mut entries = Vec::new();
     for tag in include_str!("locales.txt").split_ascii_whitespace() {
         let mut names = vec![format!("{tag}-x-icu")];
         if let Some((language, region)) = tag.split_once('-').filter(|(_, region)| region.len() == 2) {
             names.extend([format!("{language}_{region}"), format!("{language}_{region}.utf8")]);
         }
-        entries.extend(names.into_iter().map(|name| Entry {
+        entries.extend(names.into_iter().map(|name| LocaleCollation {
             name,
             tag,
             #[cfg(feature = "icu")]
@@ -82,7 +82,11 @@ impl Collation {
 
     /// The way in which it compares strings.
     pub fn rules(self) -> CollationRules {
-        if self.entry().is_some() { CollationRules::of_language((self.0 - FIRST_LOCALE) as usize) } else { self.1 }
+        if self.locale_entry().is_some() {
+            CollationRules::for_language_index((self.0 - FIRST_LOCALE_OID) as usize)
+        } else {
+            self.1
+        }
     }
 
     /// Whether it is no user's, so that its OID is enough to find it.
@@ -95,7 +99,7 @@ impl Collation {
         self.1.is_deterministic()
     }
 
-    /// The same order, with the bytes as the last criterion, so that [`text_of_key`] reads its keys.
+    /// The same order, with the bytes as the last criterion, so that [`text_from_sort_key`] reads its keys.
     pub fn deterministic(self) -> Collation {
         Collation(self.0, self.1.with_determinism(true))
     }
@@ -115,12 +119,17 @@ impl Collation {
 
     /// All built-in collations.
     pub fn all() -> impl Iterator<Item = Collation> {
-        BYTEWISE.into_iter().map(|(oid, _)| oid).chain((FIRST_LOCALE..).take(LOCALES.len())).map(Collation::built_in)
+        BYTEWISE_COLLATIONS
+            .into_iter()
+            .map(|(oid, _)| oid)
+            .chain((FIRST_LOCALE_OID..).take(LOCALES.len()))
+            .map(Collation::built_in)
     }
 
     /// The built-in collation with this OID.
     pub fn from_oid(oid: Oid) -> Option<Collation> {
-        let is_known = BYTEWISE.iter().any(|(known, _)| *known == oid) || Collation::built_in(oid).entry().is_some();
+        let is_known = BYTEWISE_COLLATIONS.iter().any(|(known, _)| *known == oid)
+            || Collation::built_in(oid).locale_entry().is_some();
         is_known.then_some(Collation::built_in(oid))
     }
 
@@ -134,7 +143,8 @@ impl Collation {
             _ if name == "unicode" => "und-x-icu".to_owned(),
             _ => name.to_owned(),
         };
-        let bytewise = BYTEWISE.iter().find(|(_, known)| *known == name).map(|(oid, _)| Collation::built_in(*oid));
+        let bytewise =
+            BYTEWISE_COLLATIONS.iter().find(|(_, known)| *known == name).map(|(oid, _)| Collation::built_in(*oid));
         bytewise.or_else(|| Collation::all().find(|collation| collation.name() == name))
     }
 
@@ -144,15 +154,15 @@ impl Collation {
 
     /// The name in `pg_collation`, if it is built in.
     pub fn name(self) -> &'static str {
-        match BYTEWISE.iter().find(|(oid, _)| *oid == self.0) {
+        match BYTEWISE_COLLATIONS.iter().find(|(oid, _)| *oid == self.0) {
             Some((_, name)) => name,
-            None => self.entry().map_or("", |entry| entry.name.as_str()),
+            None => self.locale_entry().map_or("", |entry| entry.name.as_str()),
         }
     }
 
     /// The tag of its language, such as `de-AT`.
     pub fn locale(self) -> Option<&'static str> {
-        self.entry().map(|entry| entry.tag)
+        self.locale_entry().map(|entry| entry.tag)
     }
 
     /// Whether it orders strings otherwise than by their bytes.
@@ -160,17 +170,17 @@ impl Collation {
         self.rules() != CollationRules::default()
     }
 
-    fn entry(self) -> Option<&'static Entry> {
-        LOCALES.get(self.0.checked_sub(FIRST_LOCALE)? as usize)
+    fn locale_entry(self) -> Option<&'static LocaleCollation> {
+        LOCALES.get(self.0.checked_sub(FIRST_LOCALE_OID)? as usize)
     }
 
     /// The sort key of a string, or those of the strings of an array. Any other value, a sort key too, stays as it is.
     pub fn key(self, value: &Value) -> Value {
         let text = match value {
             Value::Text(text) => text.as_str(),
-            Value::Bpchar(text) => significant(text),
+            Value::Bpchar(text) => significant_text(text),
             Value::Array(array) => {
-                return Value::Array(array.with_values(crate::Type::Bytea, |it| self.key(it)).into());
+                return Value::Array(array.map_uncharged(crate::Type::Bytea, |it| self.key(it)).into());
             }
             other => return other.clone(),
         };
@@ -185,7 +195,7 @@ impl Collation {
 
     #[cfg(feature = "icu")]
     fn append_weights(self, text: &str, key: &mut Vec<u8>) {
-        let Some(entry) = self.entry() else { return self.1.append_weights(text, key) };
+        let Some(entry) = self.locale_entry() else { return self.1.append_sort_weights(text, key) };
         let collator = entry.collator.get_or_init(|| {
             let locale = icu_locale_core::Locale::try_from_str(entry.tag).ok()?;
             let options = icu_collator::options::CollatorOptions::default();
@@ -209,7 +219,7 @@ impl crate::Type {
 }
 
 /// The string of a sort key.
-pub fn text_of_key(key: &[u8]) -> &str {
+pub fn text_from_sort_key(key: &[u8]) -> &str {
     let text = key.rsplit(|byte| *byte == 0).next().unwrap_or_default();
     std::str::from_utf8(text).unwrap_or_default()
 }
@@ -220,12 +230,12 @@ mod tests {
 
     #[test]
     fn oids_are_stable_and_below_those_of_users() {
-        assert_eq!(Collation::named("af-NA-x-icu").map(Collation::oid), Some(FIRST_LOCALE));
+        assert_eq!(Collation::named("af-NA-x-icu").map(Collation::oid), Some(FIRST_LOCALE_OID));
         assert_eq!(Collation::named("en_US.UTF-8"), Collation::named("en_US.utf8"));
         assert!(Collation::all().all(|collation| collation.oid() < 16_384));
     }
 
-    /// Fails when an update of ICU4X changes the keys: raise `KEY_VERSION` then.
+    /// Fails when an update of ICU4X changes the keys: raise `SORT_KEY_VERSION` then.
     #[cfg(feature = "icu")]
     #[test]
     fn every_locale_has_keys_and_they_are_those_of_the_version() {
@@ -233,9 +243,9 @@ mod tests {
         for collation in Collation::all().filter(|collation| collation.name().ends_with("-x-icu")) {
             let Value::Bytea(key) = collation.key(&"Åchß ñЖ字".into()) else { panic!() };
             assert!(key[0] != 0, "{}", collation.name());
-            assert_eq!(text_of_key(&key), "Åchß ñЖ字");
+            assert_eq!(text_from_sort_key(&key), "Åchß ñЖ字");
             sum = key.iter().fold(sum, |sum, byte| sum.wrapping_mul(31).wrapping_add(u64::from(*byte)));
         }
-        assert_eq!((KEY_VERSION, sum), (1, 6_092_496_386_891_115_958));
+        assert_eq!((SORT_KEY_VERSION, sum), (1, 6_092_496_386_891_115_958));
     }
 }

@@ -11,11 +11,11 @@ use super::LOCALES;
 use crate::error::{Error, Result, SqlState};
 
 #[cfg(feature = "icu")]
-const LANGUAGE: u64 = (1 << 12) - 1;
-const NONDETERMINISTIC: u64 = 1 << 12;
+const LANGUAGE_MASK: u64 = (1 << 12) - 1;
+const NONDETERMINISTIC_BIT: u64 = 1 << 12;
 
 /// The keywords of a locale, each with its values. After a slash stands the spelling that follows `@`.
-const KEYWORDS: [(&str, &str); 8] = [
+const LOCALE_KEYWORDS: [(&str, &str); 8] = [
     ("ks/colstrength", "level1/primary level2/secondary level3/tertiary level4/quaternary identic/identical"),
     ("kn/colnumeric", "true/yes false/no"),
     ("kf/colcasefirst", "upper lower false/no"),
@@ -44,7 +44,7 @@ impl CollationRules {
         let name = name.split("-x-").next().unwrap_or_default();
         let (language, extension) = name.split_once("-u-").unwrap_or((name, ""));
         if locale.len() > 255 || !language.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-') {
-            return Err(invalid(locale));
+            return Err(invalid_locale_error(locale));
         }
         let mut settings: Vec<_> =
             listed.split_terminator(';').map(|it| it.split_once('=').unwrap_or((it, ""))).collect();
@@ -55,47 +55,48 @@ impl CollationRules {
         let position = |spellings: &mut dyn Iterator<Item = &str>, word: &str| {
             spellings.map(|it| it.split('/').any(|known| known == word.trim())).position(|fits| fits)
         };
-        let mut bits = nearest_language(language) as u64 + 1;
+        let mut bits = nearest_language_index(language) as u64 + 1;
         // Of a keyword that is given twice, the first value counts.
         for (key, value) in settings.into_iter().rev() {
-            let Some(at) =
-                position(&mut KEYWORDS.iter().map(|(key, _)| *key), key).filter(|_| !value.starts_with("search"))
+            let Some(at) = position(&mut LOCALE_KEYWORDS.iter().map(|(key, _)| *key), key)
+                .filter(|_| !value.starts_with("search"))
             else {
                 let hint = "A locale may have the keywords co, ka, kc, kf, kk, kn, ks and kv.";
                 return Err(Error::unsupported(format!("{key}={value} in a locale is not supported"), hint));
             };
-            let chosen = position(&mut KEYWORDS[at].1.split(' '), value).ok_or_else(|| invalid(locale))?;
-            bits = bits & !(15 << shift(at)) | (chosen as u64 + 1) << shift(at);
+            let chosen =
+                position(&mut LOCALE_KEYWORDS[at].1.split(' '), value).ok_or_else(|| invalid_locale_error(locale))?;
+            bits = bits & !(15 << keyword_bit_offset(at)) | (chosen as u64 + 1) << keyword_bit_offset(at);
         }
         Ok(CollationRules(bits))
     }
 
     /// The rules of the built-in collation at this position.
-    pub(super) fn of_language(at: usize) -> CollationRules {
+    pub(super) fn for_language_index(at: usize) -> CollationRules {
         CollationRules(at as u64 + 1)
     }
 
     /// Whether strings are equal only if their bytes are.
     pub fn is_deterministic(self) -> bool {
-        self.0 & NONDETERMINISTIC == 0
+        self.0 & NONDETERMINISTIC_BIT == 0
     }
 
     /// The same order, with or without the bytes as the last criterion.
     pub fn with_determinism(self, is_deterministic: bool) -> CollationRules {
-        CollationRules(if is_deterministic { self.0 & !NONDETERMINISTIC } else { self.0 | NONDETERMINISTIC })
+        CollationRules(if is_deterministic { self.0 & !NONDETERMINISTIC_BIT } else { self.0 | NONDETERMINISTIC_BIT })
     }
 
     #[cfg(feature = "icu")]
     fn value(self, key: &str) -> Option<&'static str> {
-        let at = KEYWORDS.iter().position(|(known, _)| known.starts_with(key))?;
-        let chosen = (self.0 >> shift(at) & 15).checked_sub(1)?;
-        KEYWORDS[at].1.split(' ').nth(chosen as usize)?.split('/').next()
+        let at = LOCALE_KEYWORDS.iter().position(|(known, _)| known.starts_with(key))?;
+        let chosen = (self.0 >> keyword_bit_offset(at) & 15).checked_sub(1)?;
+        LOCALE_KEYWORDS[at].1.split(' ').nth(chosen as usize)?.split('/').next()
     }
 
     #[cfg(feature = "icu")]
     fn collator(self) -> Option<icu_collator::CollatorBorrowed<'static>> {
         use icu_collator::options::{AlternateHandling, CaseLevel, CollatorOptions, MaxVariable, Strength};
-        let tag = LOCALES.get(((self.0 & LANGUAGE) as usize).checked_sub(1)?)?.tag;
+        let tag = LOCALES.get(((self.0 & LANGUAGE_MASK) as usize).checked_sub(1)?)?.tag;
         let preferred = ["co", "kf", "kn"].into_iter().filter_map(|key| Some(format!("-{key}-{}", self.value(key)?)));
         let preferred: String = preferred.collect();
         let tag = if preferred.is_empty() { tag.to_owned() } else { format!("{tag}-u{preferred}") };
@@ -123,15 +124,15 @@ impl CollationRules {
 
     /// Appends the key that ICU4X makes. Users can make any number of rules, so each thread keeps only a few collators.
     #[cfg(feature = "icu")]
-    pub(super) fn append_weights(self, text: &str, key: &mut Vec<u8>) {
-        const KEPT: usize = 8;
+    pub(super) fn append_sort_weights(self, text: &str, key: &mut Vec<u8>) {
+        const MAX_CACHED_COLLATORS: usize = 8;
         thread_local! {
-            static RECENT: std::cell::RefCell<Vec<(CollationRules, Option<icu_collator::CollatorBorrowed<'static>>)>> =
+            static COLLATOR_CACHE: std::cell::RefCell<Vec<(CollationRules, Option<icu_collator::CollatorBorrowed<'static>>)>> =
                 const { std::cell::RefCell::new(Vec::new()) };
         }
-        RECENT.with_borrow_mut(|recent| {
+        COLLATOR_CACHE.with_borrow_mut(|recent| {
             let at = recent.iter().position(|(rules, _)| *rules == self).unwrap_or_else(|| {
-                recent.truncate(KEPT - 1);
+                recent.truncate(MAX_CACHED_COLLATORS - 1);
                 recent.insert(0, (self, self.collator()));
                 0
             });
@@ -146,16 +147,16 @@ impl CollationRules {
     }
 }
 
-fn shift(keyword: usize) -> usize {
+fn keyword_bit_offset(keyword: usize) -> usize {
     16 + 4 * keyword
 }
 
-fn invalid(locale: &str) -> Error {
+fn invalid_locale_error(locale: &str) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("invalid ICU locale \"{locale}\""))
 }
 
 /// The position of the built-in collation whose tag is closest: `zh-tw` finds `zh-Hant-TW`, and `de-us` finds `de`.
-fn nearest_language(tag: &str) -> usize {
+fn nearest_language_index(tag: &str) -> usize {
     let find = |fits: &dyn Fn(&str) -> bool| LOCALES.iter().position(|entry| fits(&entry.tag.to_ascii_lowercase()));
     let mut shorter = std::iter::successors(Some(tag), |tag| Some(tag.rsplit_once('-')?.0)).chain(["und"]);
     let with_script = |tag: &str| {
@@ -179,7 +180,7 @@ mod tests {
 
     #[test]
     fn every_value_of_every_keyword_has_a_collator() {
-        for (key, values) in KEYWORDS {
+        for (key, values) in LOCALE_KEYWORDS {
             for value in values.split(' ').flat_map(|spellings| spellings.split('/').take(1)) {
                 let rules = CollationRules::of_locale(&format!("zh-u-{}-{value}", &key[..2])).unwrap();
                 assert_eq!((rules.value(&key[..2]), rules.collator().is_some()), (Some(value), true));

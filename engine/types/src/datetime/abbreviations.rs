@@ -1,7 +1,7 @@
 //! Abbreviations of time zones in PostgreSQL's default list.
 
 /// Abbreviations and quarters of an hour east of UTC, in alphabetical order.
-const QUARTERS: &str = "\
+const OFFSETS_IN_QUARTER_HOURS: &str = "\
 ACDT:42 ACSST:42 ACST:38 ACT:-20 ACWST:35 ADT:-12 AEDT:44 AESST:44 AEST:40 AFT:18 AKDT:-32 AKST:-36 ALMST:28 ALMT:24 \
 AMST:16 AMT:-16 ANAST:48 ANAT:48 ARST:-12 ART:-12 AST:-16 AWSST:36 AWST:32 AZOST:0 AZOT:-4 AZST:16 AZT:16 BDST:8 \
 BDT:24 BNT:32 BORT:32 BOT:-16 BRA:-12 BRST:-8 BRT:-12 BST:4 BTT:24 CADT:42 CAST:38 CCT:32 CDT:-20 CEST:8 CET:4 \
@@ -17,29 +17,31 @@ ULAST:36 ULAT:32 UT:0 UTC:0 UYST:-8 UYT:-12 UZST:24 UZT:20 VET:-16 VLAST:40 VLAT
 WAST:28 WAT:4 WDT:36 WET:0 WETDST:4 WFT:48 WGST:-8 WGT:-12 XJT:24 YAKST:36 YAKT:36 YAPT:40 YEKST:24 YEKT:20 Z:0 ZULU:0";
 
 /// The abbreviations that mean daylight saving time.
-const DAYLIGHT: &str = "\
+const DST_ABBREVIATIONS: &str = "\
 ACDT ACSST ADT AEDT AESST AKDT ALMST AWSST AZOST BDST BRST BST CADT CDT CEST CETDST CHADT CLST CLT EASST EAST \
 EDT EEST EETDST EGST FJST FNST IDT KDT KGST LHDT MDT MEST MESZ METDST MSD MUST NDT NZDT PDT PKST PMDT PYST SADT \
 ULAST UYST UZST WADT WDT WETDST WGST YEKST";
 
 /// Each abbreviation, its seconds east of UTC, and whether it is daylight saving time.
-pub fn all() -> impl Iterator<Item = (&'static str, i32, bool)> {
-    let known = QUARTERS.split(' ').filter_map(|entry| entry.split_once(':'));
-    known.filter_map(|(name, _)| Some((name, abbreviation(name)?, DAYLIGHT.split(' ').any(|other| other == name))))
+pub fn all_abbreviations() -> impl Iterator<Item = (&'static str, i32, bool)> {
+    let known = OFFSETS_IN_QUARTER_HOURS.split(' ').filter_map(|entry| entry.split_once(':'));
+    known.filter_map(|(name, _)| {
+        Some((name, abbreviation_offset(name)?, DST_ABBREVIATIONS.split(' ').any(|other| other == name)))
+    })
 }
 
 /// Seconds east of UTC of an abbreviation, in any case.
-pub fn abbreviation(word: &str) -> Option<i32> {
+pub fn abbreviation_offset(word: &str) -> Option<i32> {
     if word.eq_ignore_ascii_case("z") {
         return Some(0);
     }
-    let known = QUARTERS.split(' ').filter_map(|entry| entry.split_once(':'));
+    let known = OFFSETS_IN_QUARTER_HOURS.split(' ').filter_map(|entry| entry.split_once(':'));
     let (_, quarters) = known.into_iter().find(|(name, _)| name.eq_ignore_ascii_case(word))?;
     Some(quarters.parse::<i32>().ok()? * 900)
 }
 
 /// Abbreviations whose offset has changed, with the zones that give the offset at each time.
-const CHANGED: &str = "\
+const DYNAMIC_ABBREVIATIONS: &str = "\
 AMST:Asia/Yerevan ANAST:Asia/Anadyr ANAT:Asia/Anadyr ARST:America/Argentina/Buenos_Aires \
 ART:America/Argentina/Buenos_Aires AZST:Asia/Baku AZT:Asia/Baku CKT:Pacific/Rarotonga CLT:America/Santiago \
 DAVT:Antarctica/Davis EASST:Pacific/Easter EAST:Pacific/Easter FKST:Atlantic/Stanley FKT:Atlantic/Stanley \
@@ -52,7 +54,7 @@ TMT:Asia/Ashgabat ULAT:Asia/Ulaanbaatar VET:America/Caracas VLAST:Asia/Vladivost
 VOLT:Europe/Volgograd YAKST:Asia/Yakutsk YAKT:Asia/Yakutsk YEKT:Asia/Yekaterinburg";
 
 /// The zone that gives the offset of an abbreviation, if that has changed.
-pub(super) fn zone_of(word: &str) -> Option<&'static str> {
-    let mut known = CHANGED.split(' ').filter_map(|entry| entry.split_once(':'));
+pub(super) fn dynamic_abbreviation_zone(word: &str) -> Option<&'static str> {
+    let mut known = DYNAMIC_ABBREVIATIONS.split(' ').filter_map(|entry| entry.split_once(':'));
     known.find(|(name, _)| name.eq_ignore_ascii_case(word)).map(|(_, zone)| zone)
 }

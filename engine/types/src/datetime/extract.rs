@@ -40,16 +40,16 @@ impl Moment<'_> {
 /// The field called `field`; `None` is NULL (a field of an infinity that has no value).
 pub fn extract(field: &str, from: Moment<'_>) -> Result<Option<Numeric>> {
     let lower = field.to_ascii_lowercase();
-    let name = canonical(&lower);
+    let name = canonical_field_name(&lower);
     let found = match from {
         Moment::Date(days) if is_infinite_date(days) => {
-            return infinite(&lower, name, from, days > 0);
+            return extract_from_infinity(&lower, name, from, days > 0);
         }
         Moment::Timestamp(micros) | Moment::Timestamptz(micros, _) if is_infinite(micros) => {
-            return infinite(&lower, name, from, micros > 0);
+            return extract_from_infinity(&lower, name, from, micros > 0);
         }
         Moment::Interval(interval) if interval.is_infinite() && interval_field(name, interval).is_some() => {
-            return infinite(&lower, name, from, interval.months > 0);
+            return extract_from_infinity(&lower, name, from, interval.months > 0);
         }
         Moment::Date(days) => date_field(name, days),
         Moment::Time(micros) => time_field(name, micros),
@@ -59,7 +59,7 @@ pub fn extract(field: &str, from: Moment<'_>) -> Result<Option<Numeric>> {
     };
     match found {
         Some(number) => Ok(Some(number)),
-        None => Err(refused(&lower, name, from)),
+        None => Err(unsupported_field_error(&lower, name, from)),
     }
 }
 
@@ -73,7 +73,7 @@ pub fn extract_f64(field: &str, from: Moment<'_>) -> Result<Option<f64>> {
 }
 
 /// The singular name of a field; `""` if there is none of that name.
-pub(super) fn canonical(field: &str) -> &'static str {
+pub(super) fn canonical_field_name(field: &str) -> &'static str {
     match field {
         "microsecond" | "microseconds" | "us" | "usec" | "usecs" => "microseconds",
         "millisecond" | "milliseconds" | "ms" | "msec" | "msecs" => "milliseconds",
@@ -101,7 +101,7 @@ pub(super) fn canonical(field: &str) -> &'static str {
     }
 }
 
-fn refused(field: &str, name: &str, from: Moment<'_>) -> Error {
+fn unsupported_field_error(field: &str, name: &str, from: Moment<'_>) -> Error {
     let ty = from.sql_type().sql_name();
     if name.is_empty() {
         let message = format!("unit \"{field}\" not recognized for type {ty}");
@@ -111,18 +111,20 @@ fn refused(field: &str, name: &str, from: Moment<'_>) -> Error {
 }
 
 /// Fields that grow without bound are infinite, others NULL.
-fn infinite(field: &str, name: &str, from: Moment<'_>, positive: bool) -> Result<Option<Numeric>> {
+fn extract_from_infinity(field: &str, name: &str, from: Moment<'_>, positive: bool) -> Result<Option<Numeric>> {
     let endless = Some(if positive { Numeric::INFINITY } else { Numeric::NEG_INFINITY });
     match name {
         "year" | "decade" | "century" | "millennium" | "julian" | "isoyear" | "epoch" => Ok(endless),
         "day" | "hour" if matches!(from, Moment::Interval(_)) => Ok(endless),
-        "" => Err(refused(field, name, from)),
-        _ if matches!(from, Moment::Date(_)) && date_field(name, 0).is_none() => Err(refused(field, name, from)),
+        "" => Err(unsupported_field_error(field, name, from)),
+        _ if matches!(from, Moment::Date(_)) && date_field(name, 0).is_none() => {
+            Err(unsupported_field_error(field, name, from))
+        }
         _ => Ok(None),
     }
 }
 
-fn whole(number: impl Into<i64>) -> Option<Numeric> {
+fn integer_result(number: impl Into<i64>) -> Option<Numeric> {
     Some(Numeric::from(number.into()))
 }
 
@@ -130,29 +132,29 @@ fn date_field(name: &str, days: i32) -> Option<Numeric> {
     let date = civil_from_days(days);
     let first = |year: i32| days_from_civil(Civil { year, month: 1, day: 1 });
     match name {
-        "day" => whole(date.day),
-        "month" => whole(date.month),
-        "quarter" => whole((date.month - 1) / 3 + 1),
-        "year" => whole(if date.year > 0 { date.year } else { date.year - 1 }),
-        "decade" => whole(date.year.div_euclid(10)),
-        "century" => whole(ordinal(date.year, 100)),
-        "millennium" => whole(ordinal(date.year, 1000)),
-        "dow" => whole((days + 6).rem_euclid(7)),
-        "isodow" => whole((days + 5).rem_euclid(7) + 1),
-        "doy" => whole(i64::from(days) - first(date.year) + 1),
-        "week" => whole(iso_week(days).1),
+        "day" => integer_result(date.day),
+        "month" => integer_result(date.month),
+        "quarter" => integer_result((date.month - 1) / 3 + 1),
+        "year" => integer_result(if date.year > 0 { date.year } else { date.year - 1 }),
+        "decade" => integer_result(date.year.div_euclid(10)),
+        "century" => integer_result(century_or_millennium(date.year, 100)),
+        "millennium" => integer_result(century_or_millennium(date.year, 1000)),
+        "dow" => integer_result((days + 6).rem_euclid(7)),
+        "isodow" => integer_result((days + 5).rem_euclid(7) + 1),
+        "doy" => integer_result(i64::from(days) - first(date.year) + 1),
+        "week" => integer_result(iso_week(days).1),
         "isoyear" => {
             let year = iso_week(days).0;
-            whole(if year > 0 { year } else { year - 1 })
+            integer_result(if year > 0 { year } else { year - 1 })
         }
-        "julian" => whole(i64::from(days) + i64::from(super::EPOCH_JULIAN)),
-        "epoch" => whole((i64::from(days) + i64::from(super::UNIX_EPOCH_DAYS)) * 86_400),
+        "julian" => integer_result(i64::from(days) + i64::from(super::EPOCH_JULIAN)),
+        "epoch" => integer_result((i64::from(days) + i64::from(super::UNIX_EPOCH_DAYS)) * 86_400),
         _ => None,
     }
 }
 
 /// The first century begins with the year 1, the one before with 1 BC backwards; there is no century 0.
-pub(super) fn ordinal(year: i32, length: i32) -> i32 {
+pub(super) fn century_or_millennium(year: i32, length: i32) -> i32 {
     if year > 0 { (year + length - 1) / length } else { -((length - 1 - (year - 1)) / length) }
 }
 
@@ -168,7 +170,7 @@ pub fn iso_week(days: i32) -> (i32, i32) {
 fn time_field(name: &str, micros: i64) -> Option<Numeric> {
     match name {
         "epoch" => Some(Numeric::new(i128::from(micros), 6)),
-        "hour" => whole(micros / HOUR),
+        "hour" => integer_result(micros / HOUR),
         other => clock_field(other, micros % HOUR),
     }
 }
@@ -176,10 +178,10 @@ fn time_field(name: &str, micros: i64) -> Option<Numeric> {
 /// The fields below the hour; `micros` may be negative.
 fn clock_field(name: &str, micros: i64) -> Option<Numeric> {
     match name {
-        "microseconds" => whole(micros % MINUTE),
+        "microseconds" => integer_result(micros % MINUTE),
         "milliseconds" => Some(Numeric::new(i128::from(micros % MINUTE), 3)),
         "second" => Some(Numeric::new(i128::from(micros % MINUTE), 6)),
-        "minute" => whole(micros / MINUTE % 60),
+        "minute" => integer_result(micros / MINUTE % 60),
         _ => None,
     }
 }
@@ -205,9 +207,9 @@ fn timestamp_field(name: &str, micros: i64, offset: i64) -> Option<Numeric> {
 fn zoned_field(name: &str, micros: i64, zone: &Zone) -> Option<Numeric> {
     let offset = zone.offset_at(micros);
     match name {
-        "timezone" => whole(offset),
-        "timezone_hour" => whole(offset / 3600),
-        "timezone_minute" => whole(offset / 60 % 60),
+        "timezone" => integer_result(offset),
+        "timezone_hour" => integer_result(offset / 3600),
+        "timezone_minute" => integer_result(offset / 60 % 60),
         other => {
             let shift = i64::from(offset) * SECOND;
             timestamp_field(other, micros + shift, shift)
@@ -218,14 +220,14 @@ fn zoned_field(name: &str, micros: i64, zone: &Zone) -> Option<Numeric> {
 fn interval_field(name: &str, interval: Interval) -> Option<Numeric> {
     let (years, months) = (interval.months / 12, interval.months % 12);
     match name {
-        "day" => whole(interval.days),
-        "month" => whole(months),
-        "quarter" => whole(months / 3 + 1),
-        "year" => whole(years),
-        "decade" => whole(years / 10),
-        "century" => whole(years / 100),
-        "millennium" => whole(years / 1000),
-        "hour" => whole(interval.micros / HOUR),
+        "day" => integer_result(interval.days),
+        "month" => integer_result(months),
+        "quarter" => integer_result(months / 3 + 1),
+        "year" => integer_result(years),
+        "decade" => integer_result(years / 10),
+        "century" => integer_result(years / 100),
+        "millennium" => integer_result(years / 1000),
+        "hour" => integer_result(interval.micros / HOUR),
         "epoch" => {
             // A year counts 365.25 days here, a month 30.
             let days = i128::from(years) * 1461 * 6 + (i128::from(months) * 30 + i128::from(interval.days)) * 24;

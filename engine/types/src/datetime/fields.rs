@@ -4,7 +4,7 @@ use super::format::MONTHS;
 use super::parse::DateError;
 use super::{DAY, HOUR, MINUTE, SECOND};
 
-pub(super) fn small(digits: &str) -> Result<i32, DateError> {
+pub(super) fn parse_i32_field(digits: &str) -> Result<i32, DateError> {
     if digits.is_empty() || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
         return Err(DateError::Format);
     }
@@ -12,7 +12,7 @@ pub(super) fn small(digits: &str) -> Result<i32, DateError> {
 }
 
 /// The number of a month's name or its first three letters, in any case.
-pub(super) fn month_of(word: &str) -> Option<i32> {
+pub(super) fn parse_month_name(word: &str) -> Option<i32> {
     if word.eq_ignore_ascii_case("sept") {
         return Some(9);
     }
@@ -21,7 +21,7 @@ pub(super) fn month_of(word: &str) -> Option<i32> {
 }
 
 pub(super) fn is_weekday(word: &str) -> bool {
-    const DAYS: [&str; 18] = [
+    const WEEKDAY_NAMES: [&str; 18] = [
         "sunday",
         "monday",
         "tuesday",
@@ -41,14 +41,14 @@ pub(super) fn is_weekday(word: &str) -> bool {
         "fri",
         "sat",
     ];
-    DAYS.contains(&word)
+    WEEKDAY_NAMES.contains(&word)
 }
 
 /// `hh:mm[:ss[.ffffff]]`, 24:00:00 included; `mm:ss.f` is minutes and seconds.
-pub(super) fn clock(text: &str) -> Result<i64, DateError> {
+pub(super) fn parse_time_of_day(text: &str) -> Result<i64, DateError> {
     let (digits, fraction) = text.split_once('.').unwrap_or((text, ""));
     // Only the hour must be there: `10:` and `10::5` are times.
-    let number = |(at, part): (usize, &str)| if at > 0 && part.is_empty() { Ok(0) } else { small(part) };
+    let number = |(at, part): (usize, &str)| if at > 0 && part.is_empty() { Ok(0) } else { parse_i32_field(part) };
     let mut parts = digits.split(':').enumerate().map(number);
     let (first, second) =
         (parts.next().unwrap_or(Err(DateError::Format))?, parts.next().unwrap_or(Err(DateError::Format))?);
@@ -58,13 +58,13 @@ pub(super) fn clock(text: &str) -> Result<i64, DateError> {
     }
     let micros = micros_of_fraction(fraction).ok_or(DateError::Format)?;
     match third {
-        Some(third) => of_clock(first, second, third, micros),
-        None if text.contains('.') => of_clock(0, first, second, micros),
-        None => of_clock(first, second, 0, 0),
+        Some(third) => time_of_day_micros(first, second, third, micros),
+        None if text.contains('.') => time_of_day_micros(0, first, second, micros),
+        None => time_of_day_micros(first, second, 0, 0),
     }
 }
 
-pub(super) fn of_clock(hour: i32, minute: i32, second: i32, micros: i64) -> Result<i64, DateError> {
+pub(super) fn time_of_day_micros(hour: i32, minute: i32, second: i32, micros: i64) -> Result<i64, DateError> {
     let in_range = (0..=24).contains(&hour) && (0..60).contains(&minute) && (0..=60).contains(&second);
     let time = i64::from(hour) * HOUR + i64::from(minute) * MINUTE + i64::from(second) * SECOND + micros;
     if in_range && time <= DAY { Ok(time) } else { Err(DateError::FieldOverflow) }
@@ -86,7 +86,7 @@ pub(super) fn micros_of_fraction(fraction: &str) -> Option<i64> {
 /// `hh`, `hhmm`, `hh:mm` or `hh:mm:ss` as seconds east.
 pub(super) fn offset_seconds(negative: bool, text: &str) -> Result<i32, DateError> {
     let number = |digits: &str| {
-        let parsed = small(digits);
+        let parsed = parse_i32_field(digits);
         parsed.map_err(|fault| if fault == DateError::FieldOverflow { DateError::ZoneOverflow } else { fault })
     };
     let mut parts = text.splitn(3, ':');

@@ -32,7 +32,7 @@ pub const DAYS: [&str; 7] = ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursd
 /// Appends a date.
 pub fn write_date(days: i32, style: TextStyle, out: &mut String) {
     if is_infinite_date(days) {
-        return out.push_str(infinity(days > 0));
+        return out.push_str(infinity_text(days > 0));
     }
     if write_day(days, style, '-', out) {
         out.push_str(" BC");
@@ -41,9 +41,9 @@ pub fn write_date(days: i32, style: TextStyle, out: &mut String) {
 
 /// Appends a time of day.
 pub fn write_time(micros: i64, out: &mut String) {
-    two(out, micros / HOUR);
+    write_two_digits(out, micros / HOUR);
     out.push(':');
-    two(out, micros / MINUTE % 60);
+    write_two_digits(out, micros / MINUTE % 60);
     out.push(':');
     write_seconds(micros % MINUTE, out);
 }
@@ -51,9 +51,9 @@ pub fn write_time(micros: i64, out: &mut String) {
 /// Appends a timestamp without time zone.
 pub fn write_timestamp(micros: i64, style: TextStyle, out: &mut String) {
     if is_infinite(micros) {
-        return out.push_str(infinity(micros > 0));
+        return out.push_str(infinity_text(micros > 0));
     }
-    if write_moment(micros, style, out) {
+    if write_date_and_time(micros, style, out) {
         out.push_str(" BC");
     }
 }
@@ -61,10 +61,10 @@ pub fn write_timestamp(micros: i64, style: TextStyle, out: &mut String) {
 /// Appends an instant as it reads in `zone`, with the offset or the zone's abbreviation.
 pub fn write_timestamptz(micros: i64, zone: &Zone, style: TextStyle, out: &mut String) {
     if is_infinite(micros) {
-        return out.push_str(infinity(micros > 0));
+        return out.push_str(infinity_text(micros > 0));
     }
     let offset = zone.offset_at(micros);
-    let before_christ = write_moment(micros.saturating_add(i64::from(offset) * SECOND), style, out);
+    let before_christ = write_date_and_time(micros.saturating_add(i64::from(offset) * SECOND), style, out);
     if style.dates == DateStyle::Iso {
         write_offset(offset, out);
     } else {
@@ -77,7 +77,7 @@ pub fn write_timestamptz(micros: i64, zone: &Zone, style: TextStyle, out: &mut S
 }
 
 /// Day and time; returns whether the year is before Christ.
-fn write_moment(micros: i64, style: TextStyle, out: &mut String) -> bool {
+fn write_date_and_time(micros: i64, style: TextStyle, out: &mut String) -> bool {
     let (days, time) = split_timestamp(micros);
     if style.dates != DateStyle::Postgres {
         let before_christ = write_day(days, style, '/', out);
@@ -92,7 +92,7 @@ fn write_moment(micros: i64, style: TextStyle, out: &mut String) -> bool {
         _ => append(out, format_args!("{} {} {:02} ", &weekday[..3], &month[..3], date.day)),
     }
     write_time(time, out);
-    let (year, before_christ) = era(date.year);
+    let (year, before_christ) = year_and_era(date.year);
     append(out, format_args!(" {year:04}"));
     before_christ
 }
@@ -100,10 +100,10 @@ fn write_moment(micros: i64, style: TextStyle, out: &mut String) -> bool {
 /// The day alone; returns whether the year is before Christ.
 fn write_day(days: i32, style: TextStyle, mark: char, out: &mut String) -> bool {
     if style.dates == DateStyle::Iso {
-        return write_civil(days, out);
+        return write_iso_date(days, out);
     }
     let date = civil_from_days(days);
-    let (year, before_christ) = era(date.year);
+    let (year, before_christ) = year_and_era(date.year);
     let (first, second) = match style.date_order {
         DateOrder::Dmy => (date.day, date.month),
         _ if style.dates == DateStyle::German => (date.day, date.month),
@@ -119,34 +119,34 @@ fn write_day(days: i32, style: TextStyle, mark: char, out: &mut String) -> bool 
 }
 
 /// The calendar year, and whether it is before Christ.
-fn era(year: i32) -> (i32, bool) {
+fn year_and_era(year: i32) -> (i32, bool) {
     if year <= 0 { (1 - year, true) } else { (year, false) }
 }
 
-fn infinity(positive: bool) -> &'static str {
+fn infinity_text(positive: bool) -> &'static str {
     if positive { "infinity" } else { "-infinity" }
 }
 
 /// Returns whether the year is before Christ.
-fn write_civil(days: i32, out: &mut String) -> bool {
+fn write_iso_date(days: i32, out: &mut String) -> bool {
     let date = civil_from_days(days);
-    let (year, before_christ) = era(date.year);
+    let (year, before_christ) = year_and_era(date.year);
     if (1000..10_000).contains(&year) {
-        two(out, i64::from(year / 100));
-        two(out, i64::from(year % 100));
+        write_two_digits(out, i64::from(year / 100));
+        write_two_digits(out, i64::from(year % 100));
     } else {
         append(out, format_args!("{year:04}"));
     }
     out.push('-');
-    two(out, i64::from(date.month));
+    write_two_digits(out, i64::from(date.month));
     out.push('-');
-    two(out, i64::from(date.day));
+    write_two_digits(out, i64::from(date.day));
     before_christ
 }
 
 /// Appends `ss[.ffffff]` without trailing zeros.
 pub(super) fn write_seconds(micros: i64, out: &mut String) {
-    two(out, micros / SECOND);
+    write_two_digits(out, micros / SECOND);
     let fraction = micros % SECOND;
     if fraction != 0 {
         append(out, format_args!(".{fraction:06}"));
@@ -159,18 +159,18 @@ pub(super) fn write_seconds(micros: i64, out: &mut String) {
 pub(super) fn write_offset(seconds: i32, out: &mut String) {
     out.push(if seconds < 0 { '-' } else { '+' });
     let seconds = i64::from(seconds.unsigned_abs());
-    two(out, seconds / 3600);
+    write_two_digits(out, seconds / 3600);
     if seconds % 3600 != 0 {
         out.push(':');
-        two(out, seconds / 60 % 60);
+        write_two_digits(out, seconds / 60 % 60);
     }
     if seconds % 60 != 0 {
         out.push(':');
-        two(out, seconds % 60);
+        write_two_digits(out, seconds % 60);
     }
 }
 
-fn two(out: &mut String, number: i64) {
+fn write_two_digits(out: &mut String, number: i64) {
     if number < 100 {
         out.push(char::from(b'0' + (number / 10) as u8));
         out.push(char::from(b'0' + (number % 10) as u8));

@@ -26,7 +26,7 @@ impl Interval {
     pub const NEG_INFINITY: Interval = Interval::new(i32::MIN, i32::MIN, -Interval::INFINITY.micros);
 
     /// Each infinity, and the fields that stand for it in PostgreSQL's binary form.
-    const ON_WIRE: [(Interval, Interval); 2] = [
+    const INFINITY_WIRE_FORMS: [(Interval, Interval); 2] = [
         (Interval::INFINITY, Interval::new(i32::MAX, i32::MAX, i64::MAX)),
         (Interval::NEG_INFINITY, Interval::new(i32::MIN, i32::MIN, i64::MIN)),
     ];
@@ -43,21 +43,27 @@ impl Interval {
 
     /// Whether it is one of the two infinities, whose fields have no meaning.
     pub fn is_infinite(self) -> bool {
-        self.has_fields_of(Interval::INFINITY) || self.has_fields_of(Interval::NEG_INFINITY)
+        self.has_same_fields(Interval::INFINITY) || self.has_same_fields(Interval::NEG_INFINITY)
     }
 
-    fn has_fields_of(self, other: Interval) -> bool {
+    fn has_same_fields(self, other: Interval) -> bool {
         (self.months, self.days, self.micros) == (other.months, other.days, other.micros)
     }
 
     /// The fields of its binary form.
     pub(crate) fn to_wire(self) -> Interval {
-        Interval::ON_WIRE.into_iter().find(|(own, _)| self.has_fields_of(*own)).map_or(self, |(_, sent)| sent)
+        Interval::INFINITY_WIRE_FORMS
+            .into_iter()
+            .find(|(own, _)| self.has_same_fields(*own))
+            .map_or(self, |(_, sent)| sent)
     }
 
     /// The interval that the fields of a binary form mean.
     pub(crate) fn from_wire(fields: Interval) -> Interval {
-        Interval::ON_WIRE.into_iter().find(|(_, sent)| fields.has_fields_of(*sent)).map_or(fields, |(own, _)| own)
+        Interval::INFINITY_WIRE_FORMS
+            .into_iter()
+            .find(|(_, sent)| fields.has_same_fields(*sent))
+            .map_or(fields, |(own, _)| own)
     }
 
     /// The microseconds by which it moves a time of day, from 0 to less than a day.
@@ -166,8 +172,9 @@ impl Interval {
         let (whole_months, whole_days) = (whole(months)?, whole(days)?);
         // As PostgreSQL does: carry the fraction of a month down to days and of a day down to seconds, rounded to
         // microseconds so that a fraction of almost a whole day becomes one.
-        let month_days = round_micro((months - f64::from(whole_months)) * 30.0);
-        let mut seconds = round_micro((days - f64::from(whole_days) + month_days - month_days.trunc()) * 86_400.0);
+        let month_days = round_to_microseconds((months - f64::from(whole_months)) * 30.0);
+        let mut seconds =
+            round_to_microseconds((days - f64::from(whole_days) + month_days - month_days.trunc()) * 86_400.0);
         let mut carried = 0;
         if seconds.abs() >= 86_400.0 {
             carried = (seconds / 86_400.0) as i32;
@@ -253,7 +260,7 @@ impl Interval {
     }
 }
 
-fn round_micro(seconds: f64) -> f64 {
+fn round_to_microseconds(seconds: f64) -> f64 {
     (seconds * 1e6).round_ties_even() / 1e6
 }
 

@@ -7,8 +7,8 @@ use std::fmt;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct IntervalFields(i32);
 
-const ALL: i32 = 0x7fff;
-const NO_DIGITS: i32 = 0xffff;
+const FULL_RANGE_MASK: i32 = 0x7fff;
+const UNSPECIFIED_PRECISION: i32 = 0xffff;
 const MONTH_BIT: i32 = 1 << 1;
 const YEAR_BIT: i32 = 1 << 2;
 const DAY_BIT: i32 = 1 << 3;
@@ -17,7 +17,7 @@ const MINUTE_BIT: i32 = 1 << 11;
 const SECOND_BIT: i32 = 1 << 12;
 
 /// The fields from the largest, with their bits.
-const FIELDS: [(&str, i32); 6] = [
+const FIELD_BITS: [(&str, i32); 6] = [
     ("year", YEAR_BIT),
     ("month", MONTH_BIT),
     ("day", DAY_BIT),
@@ -29,12 +29,12 @@ const FIELDS: [(&str, i32); 6] = [
 impl IntervalFields {
     /// All fields, with this many digits after the second.
     pub const fn digits_only(digits: u8) -> IntervalFields {
-        IntervalFields((ALL << 16) | digits as i32)
+        IntervalFields((FULL_RANGE_MASK << 16) | digits as i32)
     }
 
     /// `first [TO last]` with digits after the second; `None` if SQL has no such type.
     pub fn between(first: &str, last: Option<&str>, digits: Option<u8>) -> Option<IntervalFields> {
-        let place = |name: &str| FIELDS.iter().position(|(field, _)| *field == name);
+        let place = |name: &str| FIELD_BITS.iter().position(|(field, _)| *field == name);
         let from = place(first)?;
         let to = last.map_or(Some(from), place)?;
         // Months and days do not mix: their lengths have no fixed relation.
@@ -42,8 +42,8 @@ impl IntervalFields {
         if to < from || mixes || (last.is_some() && to == from) || (digits.is_some() && to != 5) {
             return None;
         }
-        let bits = FIELDS[from..=to].iter().fold(0, |bits, (_, bit)| bits | bit);
-        Some(IntervalFields((bits << 16) | digits.map_or(NO_DIGITS, i32::from)))
+        let bits = FIELD_BITS[from..=to].iter().fold(0, |bits, (_, bit)| bits | bit);
+        Some(IntervalFields((bits << 16) | digits.map_or(UNSPECIFIED_PRECISION, i32::from)))
     }
 
     /// The number that the catalog and the wire have.
@@ -53,7 +53,7 @@ impl IntervalFields {
 
     /// The modifier of a number of the catalog; `None` if it restricts nothing.
     pub fn from_typmod(typmod: i32) -> Option<IntervalFields> {
-        (typmod >= 0 && typmod != (ALL << 16) | NO_DIGITS).then_some(IntervalFields(typmod))
+        (typmod >= 0 && typmod != (FULL_RANGE_MASK << 16) | UNSPECIFIED_PRECISION).then_some(IntervalFields(typmod))
     }
 
     /// Digits after the second; 6 unless restricted.
@@ -66,8 +66,8 @@ impl IntervalFields {
     }
 
     /// The smallest field, which is the unit of a number that has none.
-    pub(super) fn smallest(self) -> &'static str {
-        FIELDS.iter().rev().find(|(_, bit)| self.bits() & bit != 0).map_or("second", |(name, _)| name)
+    pub(super) fn smallest_field(self) -> &'static str {
+        FIELD_BITS.iter().rev().find(|(_, bit)| self.bits() & bit != 0).map_or("second", |(name, _)| name)
     }
 
     /// Whether only minutes and seconds are kept, so that `1:02` is one minute.
@@ -78,8 +78,8 @@ impl IntervalFields {
     /// Truncates the fields below the smallest one. Larger fields stay, whichever the type names.
     pub fn restrict(self, interval: Interval) -> Interval {
         let Interval { months, days, micros } = interval;
-        let cut = match self.smallest() {
-            _ if self.bits() == ALL || interval.is_infinite() => interval,
+        let cut = match self.smallest_field() {
+            _ if self.bits() == FULL_RANGE_MASK || interval.is_infinite() => interval,
             "year" => Interval { months: months / 12 * 12, days: 0, micros: 0 },
             "month" => Interval { months, days: 0, micros: 0 },
             "day" => Interval { months, days, micros: 0 },
@@ -95,7 +95,8 @@ impl IntervalFields {
 impl fmt::Display for IntervalFields {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let bits = self.bits();
-        let mut named = FIELDS.iter().filter(|(_, bit)| bits != ALL && bits & bit != 0).map(|(name, _)| name);
+        let mut named =
+            FIELD_BITS.iter().filter(|(_, bit)| bits != FULL_RANGE_MASK && bits & bit != 0).map(|(name, _)| name);
         if let Some(first) = named.next() {
             write!(f, " {first}")?;
             if let Some(last) = named.next_back() {
@@ -103,7 +104,7 @@ impl fmt::Display for IntervalFields {
             }
         }
         match self.0 & 0xffff {
-            NO_DIGITS => Ok(()),
+            UNSPECIFIED_PRECISION => Ok(()),
             digits => write!(f, "({digits})"),
         }
     }

@@ -16,7 +16,7 @@ use crate::error::{Error, Result, SqlState};
 use std::fmt::Write;
 
 /// The parts of an interval that are written, each with its sign.
-struct Parts {
+struct IntervalParts {
     years: i32,
     months: i32,
     days: i32,
@@ -32,7 +32,7 @@ impl Interval {
         if self.is_infinite() {
             return out.push_str(if self.months > 0 { "infinity" } else { "-infinity" });
         }
-        let parts = Parts {
+        let parts = IntervalParts {
             years: self.months / 12,
             months: self.months % 12,
             days: self.days,
@@ -80,7 +80,7 @@ impl Interval {
     }
 
     /// `1-2` or `3 4:05:06`; with both kinds of fields or both signs, every part has its sign.
-    fn write_standard(self, parts: &Parts, out: &mut String) {
+    fn write_standard(self, parts: &IntervalParts, out: &mut String) {
         let signs = [i64::from(self.months), i64::from(self.days), self.micros];
         let (negative, positive) = (signs.iter().any(|part| *part < 0), signs.iter().any(|part| *part > 0));
         let (has_months, has_days) = (self.months != 0, self.days != 0 || self.micros != 0);
@@ -118,16 +118,16 @@ impl Interval {
             return Ok(Interval::infinite(!word.starts_with('-')));
         }
         let parsed = match parse_fields(text, fields, style) {
-            Err(Fault::Format) if text.trim_start().starts_with('P') => parse_iso(text.trim()),
+            Err(IntervalParseError::Format) if text.trim_start().starts_with('P') => parse_iso(text.trim()),
             other => other,
         };
         let interval = parsed.map_err(|fault| match fault {
-            Fault::Format => Error::new(
+            IntervalParseError::Format => Error::new(
                 SqlState::INVALID_DATETIME_FORMAT,
                 format!("invalid input syntax for type interval: \"{text}\""),
             ),
-            Fault::OutOfRange => interval_out_of_range(),
-            Fault::Overflow => {
+            IntervalParseError::OutOfRange => interval_out_of_range(),
+            IntervalParseError::Overflow => {
                 Error::new(SqlState::INTERVAL_FIELD_OVERFLOW, format!("interval field value out of range: \"{text}\""))
             }
         })?;
@@ -135,7 +135,7 @@ impl Interval {
     }
 }
 
-impl Parts {
+impl IntervalParts {
     /// `4:05:06.7` without sign.
     fn write_clock(&self, out: &mut String) {
         append(out, format_args!("{}:{:02}:", self.hours.unsigned_abs(), self.minutes.unsigned_abs()));
@@ -160,7 +160,7 @@ impl Parts {
         if self.micros != 0 {
             let is_ago = *ago.get_or_insert(self.micros < 0);
             out.push_str(if is_ago == (self.micros < 0) { " " } else { " -" });
-            write_plain_seconds(self.micros, out);
+            write_unpadded_seconds(self.micros, out);
             out.push_str(if self.micros.abs() == SECOND { " sec" } else { " secs" });
         }
         match ago {
@@ -190,7 +190,7 @@ impl Parts {
             }
             if self.micros != 0 {
                 out.push_str(if self.micros < 0 { "-" } else { "" });
-                write_plain_seconds(self.micros, out);
+                write_unpadded_seconds(self.micros, out);
                 out.push('S');
             }
         }
@@ -201,7 +201,7 @@ impl Parts {
 }
 
 /// Seconds without sign and without a leading zero.
-fn write_plain_seconds(micros: i64, out: &mut String) {
+fn write_unpadded_seconds(micros: i64, out: &mut String) {
     let start = out.len();
     write_seconds(micros.abs(), out);
     if out[start..].starts_with('0') {
@@ -215,7 +215,7 @@ fn append(out: &mut String, text: std::fmt::Arguments<'_>) {
 }
 
 #[derive(Debug)]
-enum Fault {
+enum IntervalParseError {
     Format,
     /// A single field overflows.
     Overflow,
@@ -225,7 +225,7 @@ enum Fault {
 
 /// A sum that notes overflow at the end, in parts wide enough for any text.
 #[derive(Default)]
-struct Sum {
+struct IntervalAccumulator {
     months: i128,
     days: i128,
     micros: i128,
@@ -235,110 +235,110 @@ struct Sum {
 
 /// A decimal number of a text: sign, integer part and fraction.
 #[derive(Clone, Copy)]
-struct Amount {
+struct DecimalAmount {
     negative: bool,
     whole: i64,
     fraction: f64,
 }
 
-impl Amount {
+impl DecimalAmount {
     /// `digits [. digits]`
-    fn parse(negative: bool, digits: &str) -> Result<Amount, Fault> {
+    fn parse(negative: bool, digits: &str) -> Result<DecimalAmount, IntervalParseError> {
         let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));
         let numeric = |part: &str| part.bytes().all(|byte| byte.is_ascii_digit());
         if !numeric(whole) || !numeric(fraction) || whole.len() + fraction.len() == 0 {
-            return Err(Fault::Format);
+            return Err(IntervalParseError::Format);
         }
-        let whole = if whole.is_empty() { 0 } else { whole.parse().map_err(|_| Fault::Overflow)? };
-        let fraction = format!("0.{fraction}0").parse().map_err(|_| Fault::Format)?;
-        Ok(Amount { negative, whole, fraction })
+        let whole = if whole.is_empty() { 0 } else { whole.parse().map_err(|_| IntervalParseError::Overflow)? };
+        let fraction = format!("0.{fraction}0").parse().map_err(|_| IntervalParseError::Format)?;
+        Ok(DecimalAmount { negative, whole, fraction })
     }
 
-    fn signed(self, value: i128) -> i128 {
+    fn apply_sign(self, value: i128) -> i128 {
         if self.negative { -value } else { value }
     }
 }
 
 /// Units in microseconds, days or months.
 #[derive(Clone, Copy)]
-enum Unit {
+enum IntervalUnit {
     Micros(i64),
     Days(i64),
     Months(i64),
 }
 
-fn unit_of(word: &str) -> Option<Unit> {
+fn unit_of(word: &str) -> Option<IntervalUnit> {
     Some(match word {
-        "microsecond" | "microseconds" | "us" | "usec" | "usecs" | "usecond" | "useconds" => Unit::Micros(1),
-        "millisecond" | "milliseconds" | "ms" | "msec" | "msecs" | "msecond" | "mseconds" => Unit::Micros(1000),
-        "s" | "sec" | "secs" | "second" | "seconds" => Unit::Micros(SECOND),
-        "m" | "min" | "mins" | "minute" | "minutes" => Unit::Micros(MINUTE),
-        "h" | "hr" | "hrs" | "hour" | "hours" => Unit::Micros(HOUR),
-        "d" | "day" | "days" => Unit::Days(1),
-        "w" | "week" | "weeks" => Unit::Days(7),
-        "mon" | "mons" | "month" | "months" => Unit::Months(1),
-        "y" | "yr" | "yrs" | "year" | "years" => Unit::Months(12),
-        "dec" | "decs" | "decade" | "decades" => Unit::Months(120),
-        "c" | "cent" | "century" | "centuries" => Unit::Months(1200),
-        "mil" | "mils" | "millennia" | "millennium" => Unit::Months(12_000),
+        "microsecond" | "microseconds" | "us" | "usec" | "usecs" | "usecond" | "useconds" => IntervalUnit::Micros(1),
+        "millisecond" | "milliseconds" | "ms" | "msec" | "msecs" | "msecond" | "mseconds" => IntervalUnit::Micros(1000),
+        "s" | "sec" | "secs" | "second" | "seconds" => IntervalUnit::Micros(SECOND),
+        "m" | "min" | "mins" | "minute" | "minutes" => IntervalUnit::Micros(MINUTE),
+        "h" | "hr" | "hrs" | "hour" | "hours" => IntervalUnit::Micros(HOUR),
+        "d" | "day" | "days" => IntervalUnit::Days(1),
+        "w" | "week" | "weeks" => IntervalUnit::Days(7),
+        "mon" | "mons" | "month" | "months" => IntervalUnit::Months(1),
+        "y" | "yr" | "yrs" | "year" | "years" => IntervalUnit::Months(12),
+        "dec" | "decs" | "decade" | "decades" => IntervalUnit::Months(120),
+        "c" | "cent" | "century" | "centuries" => IntervalUnit::Months(1200),
+        "mil" | "mils" | "millennia" | "millennium" => IntervalUnit::Months(12_000),
         _ => return None,
     })
 }
 
-/// The bits of [`Sum::seen`] that hours, minutes and seconds take.
-const CLOCK_FIELDS: u16 = 0b1_1111;
+/// The bits of [`IntervalAccumulator::seen`] that hours, minutes and seconds take.
+const TIME_FIELDS_MASK: u16 = 0b1_1111;
 /// The bits of years and months.
-const YEAR_MONTH_FIELDS: u16 = 0b1_1000_0000;
+const YEAR_MONTH_FIELDS_MASK: u16 = 0b1_1000_0000;
 
 /// The bit of a unit.
-fn field_bit(unit: &Unit) -> u16 {
+fn field_bit(unit: &IntervalUnit) -> u16 {
     let position = match unit {
-        Unit::Micros(1) => 0,
-        Unit::Micros(1000) => 1,
-        Unit::Micros(SECOND) => 2,
-        Unit::Micros(MINUTE) => 3,
-        Unit::Micros(_) => 4,
-        Unit::Days(1) => 5,
-        Unit::Days(_) => 6,
-        Unit::Months(1) => 7,
-        Unit::Months(12) => 8,
-        Unit::Months(120) => 9,
-        Unit::Months(1200) => 10,
-        Unit::Months(_) => 11,
+        IntervalUnit::Micros(1) => 0,
+        IntervalUnit::Micros(1000) => 1,
+        IntervalUnit::Micros(SECOND) => 2,
+        IntervalUnit::Micros(MINUTE) => 3,
+        IntervalUnit::Micros(_) => 4,
+        IntervalUnit::Days(1) => 5,
+        IntervalUnit::Days(_) => 6,
+        IntervalUnit::Months(1) => 7,
+        IntervalUnit::Months(12) => 8,
+        IntervalUnit::Months(120) => 9,
+        IntervalUnit::Months(1200) => 10,
+        IntervalUnit::Months(_) => 11,
     };
     1 << position
 }
 
-impl Sum {
-    fn mark(&mut self, fields: u16) -> Result<(), Fault> {
+impl IntervalAccumulator {
+    fn mark_fields_seen(&mut self, fields: u16) -> Result<(), IntervalParseError> {
         if self.seen & fields != 0 {
-            return Err(Fault::Format);
+            return Err(IntervalParseError::Format);
         }
         self.seen |= fields;
         Ok(())
     }
 
-    fn add(&mut self, amount: Amount, unit: Unit) -> Result<(), Fault> {
-        self.mark(field_bit(&unit))?;
-        if !matches!(unit, Unit::Micros(_)) && amount.whole > i64::from(i32::MAX) + i64::from(amount.negative) {
-            return Err(Fault::Overflow);
+    fn add(&mut self, amount: DecimalAmount, unit: IntervalUnit) -> Result<(), IntervalParseError> {
+        self.mark_fields_seen(field_bit(&unit))?;
+        if !matches!(unit, IntervalUnit::Micros(_)) && amount.whole > i64::from(i32::MAX) + i64::from(amount.negative) {
+            return Err(IntervalParseError::Overflow);
         }
         match unit {
-            Unit::Micros(micros) => {
+            IntervalUnit::Micros(micros) => {
                 let fraction = (amount.fraction * micros as f64).round_ties_even() as i128;
-                self.micros += amount.signed(i128::from(amount.whole) * i128::from(micros) + fraction);
+                self.micros += amount.apply_sign(i128::from(amount.whole) * i128::from(micros) + fraction);
             }
-            Unit::Days(days) => {
-                self.days += amount.signed(i128::from(amount.whole) * i128::from(days));
+            IntervalUnit::Days(days) => {
+                self.days += amount.apply_sign(i128::from(amount.whole) * i128::from(days));
                 self.add_days(amount, amount.fraction * days as f64);
             }
-            Unit::Months(months) => {
-                self.months += amount.signed(i128::from(amount.whole) * i128::from(months));
+            IntervalUnit::Months(months) => {
+                self.months += amount.apply_sign(i128::from(amount.whole) * i128::from(months));
                 let fraction = amount.fraction * months as f64;
                 if months == 1 {
                     self.add_days(amount, (fraction.fract() * 30.0 * 1e9).round() / 1e9);
                 } else {
-                    self.months += amount.signed(fraction.round_ties_even() as i128);
+                    self.months += amount.apply_sign(fraction.round_ties_even() as i128);
                 }
             }
         }
@@ -346,28 +346,33 @@ impl Sum {
     }
 
     /// Adds a fraction of days, its own fraction as time.
-    fn add_days(&mut self, amount: Amount, days: f64) {
-        self.days += amount.signed(days.trunc() as i128);
-        self.micros += amount.signed((days.fract() * DAY as f64).round_ties_even() as i128);
+    fn add_days(&mut self, amount: DecimalAmount, days: f64) {
+        self.days += amount.apply_sign(days.trunc() as i128);
+        self.micros += amount.apply_sign((days.fract() * DAY as f64).round_ties_even() as i128);
     }
 
-    fn interval(self, ago: bool) -> Result<Interval, Fault> {
+    fn into_interval(self, ago: bool) -> Result<Interval, IntervalParseError> {
         let sign = if ago { -1 } else { 1 };
         Ok(Interval {
-            months: i32::try_from(sign * self.months).map_err(|_| Fault::OutOfRange)?,
-            days: i32::try_from(sign * self.days).map_err(|_| Fault::Overflow)?,
-            micros: i64::try_from(sign * self.micros).map_err(|_| Fault::OutOfRange)?,
+            months: i32::try_from(sign * self.months).map_err(|_| IntervalParseError::OutOfRange)?,
+            days: i32::try_from(sign * self.days).map_err(|_| IntervalParseError::Overflow)?,
+            micros: i64::try_from(sign * self.micros).map_err(|_| IntervalParseError::OutOfRange)?,
         })
     }
 }
 
 /// `[@] {amount unit | y-m | [d] h:m[:s]} [ago]`
-fn parse_fields(text: &str, fields: Option<IntervalFields>, style: IntervalStyle) -> Result<Interval, Fault> {
-    let pieces = scan(text).ok_or(Fault::Format)?;
-    let mut sum = Sum::default();
+fn parse_fields(
+    text: &str,
+    fields: Option<IntervalFields>,
+    style: IntervalStyle,
+) -> Result<Interval, IntervalParseError> {
+    let pieces = scan(text).ok_or(IntervalParseError::Format)?;
+    let mut sum = IntervalAccumulator::default();
     let mut ago = false;
     // The unit of a number that has none of its own.
-    let mut unit = unit_of(fields.map_or("second", IntervalFields::smallest)).ok_or(Fault::Format)?;
+    let mut unit =
+        unit_of(fields.map_or("second", IntervalFields::smallest_field)).ok_or(IntervalParseError::Format)?;
     // In the standard, the sign in front is that of the whole, unless others have signs of their own.
     let signed = |piece: &DateField<'_>| matches!(piece.kind, FieldKind::Signed | FieldKind::SignedWord);
     let leads = pieces.first().is_some_and(|first| signed(first) && first.negative);
@@ -376,63 +381,71 @@ fn parse_fields(text: &str, fields: Option<IntervalFields>, style: IntervalStyle
         let piece = &DateField { negative: piece.negative || all_negative, ..*piece };
         match piece.kind {
             FieldKind::Word if piece.text.eq_ignore_ascii_case("ago") => ago = true,
-            FieldKind::Word => unit = unit_of(&piece.text.to_ascii_lowercase()).ok_or(Fault::Format)?,
-            FieldKind::SignedWord => return Err(Fault::Format),
+            FieldKind::Word => unit = unit_of(&piece.text.to_ascii_lowercase()).ok_or(IntervalParseError::Format)?,
+            FieldKind::SignedWord => return Err(IntervalParseError::Format),
             FieldKind::Time | FieldKind::Signed if piece.text.contains(':') => {
-                sum.mark(CLOCK_FIELDS)?;
-                let micros = clock(piece.text, fields.is_some_and(IntervalFields::is_minute_to_second))?;
+                sum.mark_fields_seen(TIME_FIELDS_MASK)?;
+                let micros = parse_time_field(piece.text, fields.is_some_and(IntervalFields::is_minute_to_second))?;
                 sum.micros += if piece.negative { -micros } else { micros };
-                unit = Unit::Days(1);
+                unit = IntervalUnit::Days(1);
             }
-            _ => unit = number(&mut sum, piece, unit)?,
+            _ => unit = add_number_field(&mut sum, piece, unit)?,
         }
     }
     if sum.seen == 0 {
-        return Err(Fault::Format);
+        return Err(IntervalParseError::Format);
     }
-    sum.interval(ago)
+    sum.into_interval(ago)
 }
 
 /// A number, or `years-months`; returns the unit of a number before it that has none.
-fn number(sum: &mut Sum, piece: &DateField<'_>, unit: Unit) -> Result<Unit, Fault> {
+fn add_number_field(
+    sum: &mut IntervalAccumulator,
+    piece: &DateField<'_>,
+    unit: IntervalUnit,
+) -> Result<IntervalUnit, IntervalParseError> {
     if let Some((years, months)) = piece.text.split_once('-') {
         let number = |part: &str| match part.bytes().all(|byte| byte.is_ascii_digit()) && !part.is_empty() {
-            true => part.parse::<i32>().map_err(|_| Fault::Overflow),
-            false => Err(Fault::Format),
+            true => part.parse::<i32>().map_err(|_| IntervalParseError::Overflow),
+            false => Err(IntervalParseError::Format),
         };
         let (years, months) = (number(years)?, number(months)?);
         if months > 11 {
-            return Err(Fault::Overflow);
+            return Err(IntervalParseError::Overflow);
         }
-        sum.mark(YEAR_MONTH_FIELDS)?;
+        sum.mark_fields_seen(YEAR_MONTH_FIELDS_MASK)?;
         let total = i128::from(years) * 12 + i128::from(months);
         sum.months += if piece.negative { -total } else { total };
-        return Ok(Unit::Months(1));
+        return Ok(IntervalUnit::Months(1));
     }
-    sum.add(Amount::parse(piece.negative, piece.text)?, unit)?;
-    Ok(if matches!(unit, Unit::Micros(HOUR)) { Unit::Days(1) } else { unit })
+    sum.add(DecimalAmount::parse(piece.negative, piece.text)?, unit)?;
+    Ok(if matches!(unit, IntervalUnit::Micros(HOUR)) { IntervalUnit::Days(1) } else { unit })
 }
 
 /// `hh:mm[:ss[.ffffff]]`; hours may exceed 24. `mm:ss.f` with a fraction is minutes and seconds.
-fn clock(text: &str, minute_first: bool) -> Result<i128, Fault> {
+fn parse_time_field(text: &str, minute_first: bool) -> Result<i128, IntervalParseError> {
     let (digits, fraction) = text.split_once('.').unwrap_or((text, ""));
     let parts: Vec<i64> = digits
         .split(':')
         .map(|part| {
             let numeric = !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
-            if numeric { part.parse().map_err(|_| Fault::Overflow) } else { Err(Fault::Format) }
+            if numeric {
+                part.parse().map_err(|_| IntervalParseError::Overflow)
+            } else {
+                Err(IntervalParseError::Format)
+            }
         })
         .collect::<Result<_, _>>()?;
     let (hour, minute, second) = match (parts.as_slice(), text.contains('.') || minute_first) {
         ([hour, minute], false) => (*hour, *minute, 0),
         ([minute, second], true) => (0, *minute, *second),
         ([hour, minute, second], _) => (*hour, *minute, *second),
-        _ => return Err(Fault::Format),
+        _ => return Err(IntervalParseError::Format),
     };
     if minute > 59 || second > 59 {
-        return Err(Fault::Overflow);
+        return Err(IntervalParseError::Overflow);
     }
-    let micros = i128::from(micros_of_fraction(fraction).ok_or(Fault::Format)?);
+    let micros = i128::from(micros_of_fraction(fraction).ok_or(IntervalParseError::Format)?);
     Ok(i128::from(hour) * i128::from(HOUR)
         + i128::from(minute) * i128::from(MINUTE)
         + i128::from(second) * i128::from(SECOND)
@@ -440,12 +453,12 @@ fn clock(text: &str, minute_first: bool) -> Result<i128, Fault> {
 }
 
 /// ISO 8601: `P[nY][nM][nW][nD][T[nH][nM][nS]]`, or `P0001-02-03T04:05:06`.
-fn parse_iso(text: &str) -> Result<Interval, Fault> {
-    let mut sum = Sum::default();
+fn parse_iso(text: &str) -> Result<Interval, IntervalParseError> {
+    let mut sum = IntervalAccumulator::default();
     let mut rest = &text[1..];
     let mut in_time = false;
     if rest.is_empty() {
-        return Err(Fault::Format);
+        return Err(IntervalParseError::Format);
     }
     if !rest.bytes().any(|byte| matches!(byte, b'Y' | b'M' | b'W' | b'D' | b'H' | b'S')) {
         return parse_iso_alternative(rest);
@@ -453,7 +466,7 @@ fn parse_iso(text: &str) -> Result<Interval, Fault> {
     while !rest.is_empty() {
         if let Some(after) = rest.strip_prefix('T') {
             if in_time {
-                return Err(Fault::Format);
+                return Err(IntervalParseError::Format);
             }
             in_time = true;
             rest = after;
@@ -464,29 +477,29 @@ fn parse_iso(text: &str) -> Result<Interval, Fault> {
             Some(number) => (number, true),
             None => (rest[..length].strip_prefix('+').unwrap_or(&rest[..length]), false),
         };
-        let amount = Amount::parse(negative, number)?;
+        let amount = DecimalAmount::parse(negative, number)?;
         let unit = match (rest.as_bytes().get(length), in_time) {
-            (Some(b'Y'), false) => Unit::Months(12),
-            (Some(b'M'), false) => Unit::Months(1),
-            (Some(b'W'), false) => Unit::Days(7),
-            (Some(b'D'), false) => Unit::Days(1),
-            (Some(b'H'), true) => Unit::Micros(HOUR),
-            (Some(b'M'), true) => Unit::Micros(MINUTE),
-            (Some(b'S'), true) => Unit::Micros(SECOND),
-            _ => return Err(Fault::Format),
+            (Some(b'Y'), false) => IntervalUnit::Months(12),
+            (Some(b'M'), false) => IntervalUnit::Months(1),
+            (Some(b'W'), false) => IntervalUnit::Days(7),
+            (Some(b'D'), false) => IntervalUnit::Days(1),
+            (Some(b'H'), true) => IntervalUnit::Micros(HOUR),
+            (Some(b'M'), true) => IntervalUnit::Micros(MINUTE),
+            (Some(b'S'), true) => IntervalUnit::Micros(SECOND),
+            _ => return Err(IntervalParseError::Format),
         };
         sum.add(amount, unit)?;
         rest = &rest[length + 1..];
     }
-    sum.interval(false)
+    sum.into_interval(false)
 }
 
 /// `yyyy-mm-dd` or `yyyymmdd`, `T`, `hh:mm:ss` or `hhmmss`
-fn parse_iso_alternative(text: &str) -> Result<Interval, Fault> {
+fn parse_iso_alternative(text: &str) -> Result<Interval, IntervalParseError> {
     let (date, time) = text.split_once('T').unwrap_or((text, ""));
-    let mut sum = Sum::default();
-    let date_units = [Unit::Months(12), Unit::Months(1), Unit::Days(1)];
-    let time_units = [Unit::Micros(HOUR), Unit::Micros(MINUTE), Unit::Micros(SECOND)];
+    let mut sum = IntervalAccumulator::default();
+    let date_units = [IntervalUnit::Months(12), IntervalUnit::Months(1), IntervalUnit::Days(1)];
+    let time_units = [IntervalUnit::Micros(HOUR), IntervalUnit::Micros(MINUTE), IntervalUnit::Micros(SECOND)];
     for (text, mark, digits, units) in [(date, '-', 8, date_units), (time, ':', 6, time_units)] {
         let is_basic = text.bytes().take_while(u8::is_ascii_digit).count() == digits && !text.contains(mark);
         let parts = match is_basic {
@@ -494,8 +507,8 @@ fn parse_iso_alternative(text: &str) -> Result<Interval, Fault> {
             false => text.splitn(3, mark).collect(),
         };
         for (part, unit) in parts.into_iter().filter(|part| !part.is_empty()).zip(units) {
-            sum.add(Amount::parse(false, part)?, unit)?;
+            sum.add(DecimalAmount::parse(false, part)?, unit)?;
         }
     }
-    sum.interval(false)
+    sum.into_interval(false)
 }

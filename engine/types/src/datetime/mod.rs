@@ -54,9 +54,9 @@ pub const EPOCH_JULIAN: i32 = 2_451_545;
 pub const UNIX_EPOCH_DAYS: i32 = 10_957;
 
 const MIN_DATE: i32 = -EPOCH_JULIAN;
-const END_DATE: i32 = 2_147_483_494 - EPOCH_JULIAN;
+const END_DATE_EXCLUSIVE: i32 = 2_147_483_494 - EPOCH_JULIAN;
 const MIN_TIMESTAMP: i64 = -211_813_488_000_000_000;
-const END_TIMESTAMP: i64 = 9_223_371_331_200_000_000;
+const END_TIMESTAMP_EXCLUSIVE: i64 = 9_223_371_331_200_000_000;
 
 /// A day of the calendar; year 0 is 1 BC.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -127,12 +127,12 @@ pub fn is_infinite(micros: i64) -> bool {
 
 /// A finite date, if it lies in range.
 pub fn check_date(days: i64) -> Option<i32> {
-    (i64::from(MIN_DATE)..i64::from(END_DATE)).contains(&days).then_some(days as i32)
+    (i64::from(MIN_DATE)..i64::from(END_DATE_EXCLUSIVE)).contains(&days).then_some(days as i32)
 }
 
 /// A finite timestamp, if it lies in range.
 pub fn check_timestamp(micros: i64) -> Option<i64> {
-    (MIN_TIMESTAMP..END_TIMESTAMP).contains(&micros).then_some(micros)
+    (MIN_TIMESTAMP..END_TIMESTAMP_EXCLUSIVE).contains(&micros).then_some(micros)
 }
 
 /// `timestamp out of range`

@@ -37,7 +37,7 @@ pub(super) struct DateField<'a> {
 const MAX_FIELDS: usize = 25;
 
 /// Words that are no zone when a digit or a plus follows at once.
-const KEYWORDS: [&str; 60] = [
+const NON_ZONE_KEYWORDS: [&str; 60] = [
     "ad",
     "allballs",
     "am",
@@ -124,14 +124,14 @@ pub(super) fn scan(text: &str) -> Option<Vec<DateField<'_>>> {
         }
         let mut negative = false;
         let (kind, length) = match first {
-            b'0'..=b'9' => number(&bytes[at..]),
+            b'0'..=b'9' => scan_number(&bytes[at..]),
             b'.' => (FieldKind::Number, 1 + run(&bytes[at + 1..], |byte| byte.is_ascii_digit())),
-            _ if first.is_ascii_alphabetic() => word(&text[at..]),
+            _ if first.is_ascii_alphabetic() => scan_word(&text[at..]),
             b'+' | b'-' => {
                 negative = first == b'-';
                 at += 1;
                 at += run(&bytes[at..], is_blank);
-                signed(&bytes[at..])?
+                scan_signed_field(&bytes[at..])?
             }
             // Other marks only separate.
             _ if first.is_ascii_punctuation() => {
@@ -146,7 +146,7 @@ pub(super) fn scan(text: &str) -> Option<Vec<DateField<'_>>> {
     Some(fields)
 }
 
-fn number(bytes: &[u8]) -> (FieldKind, usize) {
+fn scan_number(bytes: &[u8]) -> (FieldKind, usize) {
     let digit = |byte: u8| byte.is_ascii_digit();
     let digits = run(bytes, digit);
     match bytes.get(digits) {
@@ -171,13 +171,13 @@ fn number(bytes: &[u8]) -> (FieldKind, usize) {
 }
 
 /// A word, or the name of a zone with marks and digits in it.
-fn word(text: &str) -> (FieldKind, usize) {
+fn scan_word(text: &str) -> (FieldKind, usize) {
     let bytes = text.as_bytes();
     let letters = run(bytes, |byte| byte.is_ascii_alphabetic());
     let goes_on = match bytes.get(letters) {
         Some(b'-' | b'/' | b'.') => true,
         Some(byte) if *byte == b'+' || byte.is_ascii_digit() => {
-            !KEYWORDS.iter().any(|keyword| keyword.eq_ignore_ascii_case(&text[..letters]))
+            !NON_ZONE_KEYWORDS.iter().any(|keyword| keyword.eq_ignore_ascii_case(&text[..letters]))
         }
         _ => false,
     };
@@ -188,7 +188,7 @@ fn word(text: &str) -> (FieldKind, usize) {
     (FieldKind::Date, run(bytes, inside))
 }
 
-fn signed(bytes: &[u8]) -> Option<(FieldKind, usize)> {
+fn scan_signed_field(bytes: &[u8]) -> Option<(FieldKind, usize)> {
     match bytes.first()? {
         first if first.is_ascii_digit() => {
             let inside = |byte: u8| byte.is_ascii_digit() || matches!(byte, b':' | b'.' | b'-');

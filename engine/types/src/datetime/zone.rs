@@ -8,7 +8,7 @@
 //!  4, -3.5, INTERVAL '04:30'        hours count EAST   POSIX, as above
 //! ```
 
-use super::abbreviations::{abbreviation, zone_of};
+use super::abbreviations::{abbreviation_offset, dynamic_abbreviation_zone};
 use super::{DAY, Interval, SECOND, UNIX_EPOCH_DAYS};
 use crate::Text;
 use crate::error::{Error, Result, SqlState};
@@ -16,10 +16,10 @@ use jiff::tz::{AmbiguousOffset, Offset, TimeZone, TimeZoneDatabase};
 use std::fmt;
 
 /// When clocks change in a POSIX rule that does not say so.
-const DEFAULT_RULE: &str = ",M3.2.0,M11.1.0";
+const DEFAULT_POSIX_DST_RULE: &str = ",M3.2.0,M11.1.0";
 
 /// Changes of a zone that are searched for an abbreviation, in each direction.
-const SEARCHED_TRANSITIONS: usize = 256;
+const MAX_SEARCHED_TRANSITIONS: usize = 256;
 
 /// A time zone, as set for a session or written in a timestamp.
 #[derive(Clone)]
@@ -39,7 +39,7 @@ impl Zone {
 
     /// A fixed offset in seconds east of UTC, within a day.
     pub fn fixed(seconds_east: i32) -> Result<Zone> {
-        let offset = Offset::from_seconds(seconds_east).map_err(|_| displacement())?;
+        let offset = Offset::from_seconds(seconds_east).map_err(|_| offset_out_of_range_error())?;
         let mut name = String::new();
         super::format::write_offset(seconds_east, &mut name);
         // PostgreSQL shows a fixed offset in POSIX form, where the number counts west.
@@ -51,13 +51,13 @@ impl Zone {
 
     /// The zone of `AT TIME ZONE`: an abbreviation, an IANA name, or a POSIX rule; SQLSTATE 22023 otherwise.
     pub fn by_name(name: &str) -> Result<Zone> {
-        if let Some(zone) = Zone::of_changed_abbreviation(name) {
+        if let Some(zone) = Zone::from_dynamic_abbreviation(name) {
             return Ok(zone);
         }
-        if let Some(seconds) = abbreviation(name) {
+        if let Some(seconds) = abbreviation_offset(name) {
             return Zone::fixed(seconds);
         }
-        Zone::named(name).ok_or_else(|| unknown(name))
+        Zone::from_zone_name(name).ok_or_else(|| unknown_zone_error(name))
     }
 
     /// The zone of `make_timestamptz`: as [`Zone::by_name`], but a signed number counts east, as it does in a timestamp.
@@ -67,13 +67,16 @@ impl Zone {
         match offset {
             Some(Ok(seconds)) => Zone::fixed(seconds),
             None if !name.starts_with(|c: char| c.is_ascii_digit()) => Zone::by_name(name),
-            _ => Err(unknown(name)),
+            _ => Err(unknown_zone_error(name)),
         }
     }
 
     /// An abbreviation such as MSK, which has stood for several offsets.
-    pub(super) fn of_changed_abbreviation(word: &str) -> Option<Zone> {
-        Some(Zone { short: Some(word.to_ascii_uppercase().into()), ..Zone::named(zone_of(word)?)? })
+    pub(super) fn from_dynamic_abbreviation(word: &str) -> Option<Zone> {
+        Some(Zone {
+            short: Some(word.to_ascii_uppercase().into()),
+            ..Zone::from_zone_name(dynamic_abbreviation_zone(word)?)?
+        })
     }
 
     /// The offset that the zone's abbreviation had last before an instant, or first after it. `usual` is the zone's own offset then.
@@ -87,8 +90,8 @@ impl Zone {
         let mut changes = self
             .zone
             .preceding(at)
-            .take(SEARCHED_TRANSITIONS)
-            .chain(self.zone.following(at).take(SEARCHED_TRANSITIONS));
+            .take(MAX_SEARCHED_TRANSITIONS)
+            .chain(self.zone.following(at).take(MAX_SEARCHED_TRANSITIONS));
         changes.find(|change| change.abbreviation() == short).map_or(usual, |change| change.offset().seconds())
     }
 
@@ -104,22 +107,22 @@ impl Zone {
         let is_number = value.bytes().all(|byte| byte.is_ascii_digit() || matches!(byte, b'+' | b'-' | b'.'));
         match value.parse::<f64>() {
             Ok(hours) if is_number => Zone::fixed((hours * 3600.0) as i32).ok(),
-            _ => Zone::named(value),
+            _ => Zone::from_zone_name(value),
         }
     }
 
     /// An IANA name or a POSIX rule.
-    pub(super) fn named(name: &str) -> Option<Zone> {
+    pub(super) fn from_zone_name(name: &str) -> Option<Zone> {
         // The machine may have no time zone database, or one without the older names.
         if let Ok(zone) = TimeZone::get(name).or_else(|_| TimeZoneDatabase::bundled().get(name)) {
             let shown = Text::new(zone.iana_name().unwrap_or(name));
             return Some(Zone { zone, name: shown, short: None });
         }
-        Zone::posix(&name.to_ascii_uppercase())
+        Zone::from_posix_rule(&name.to_ascii_uppercase())
     }
 
     /// `STD offset [DST [offset] [, rule]]`; the name may be missing.
-    fn posix(rule: &str) -> Option<Zone> {
+    fn from_posix_rule(rule: &str) -> Option<Zone> {
         let is_name = |c: char| c.is_ascii_alphabetic();
         let (short, rest) = match rule.strip_prefix('<').and_then(|rest| rest.split_once('>')) {
             Some((short, rest)) => (short, rest),
@@ -132,7 +135,7 @@ impl Zone {
         }
         let (offset, daylight) = digits.split_at(length);
         if !daylight.is_empty() {
-            let changes = if daylight.contains(',') { "" } else { DEFAULT_RULE };
+            let changes = if daylight.contains(',') { "" } else { DEFAULT_POSIX_DST_RULE };
             let zone = TimeZone::posix(&format!("{rule}{changes}")).ok()?;
             return Some(Zone { zone, name: rule.into(), short: None });
         }
@@ -149,12 +152,12 @@ impl Zone {
 
     /// The zones of the IANA database.
     pub fn all() -> impl Iterator<Item = Zone> {
-        jiff::tz::db().available().filter_map(|name| Zone::named(name.as_str()))
+        jiff::tz::db().available().filter_map(|name| Zone::from_zone_name(name.as_str()))
     }
 
     /// Each abbreviation that is understood, its seconds east of UTC, and whether it is daylight saving time.
     pub fn abbreviations() -> impl Iterator<Item = (&'static str, i32, bool)> {
-        super::abbreviations::all()
+        super::abbreviations::all_abbreviations()
     }
 
     /// Whether daylight saving time is in effect at an instant.
@@ -219,11 +222,11 @@ fn clamped_timestamp(unix_seconds: i64) -> jiff::Timestamp {
     jiff::Timestamp::from_second(known.max(low)).unwrap_or(jiff::Timestamp::UNIX_EPOCH)
 }
 
-fn unknown(name: &str) -> Error {
+fn unknown_zone_error(name: &str) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("time zone \"{name}\" not recognized"))
 }
 
-fn displacement() -> Error {
+fn offset_out_of_range_error() -> Error {
     Error::new(SqlState::INVALID_TIME_ZONE_DISPLACEMENT_VALUE, "time zone displacement out of range")
 }
 

@@ -65,14 +65,14 @@ macro_rules! codes {
         impl SqlState {
             $(
                 #[doc = concat!("`", $code, "` ", $name)]
-                pub const $constant: SqlState = SqlState(code($code));
+                pub const $constant: SqlState = SqlState(sqlstate_bytes($code));
             )*
         }
         const NAMES: &[(SqlState, &str)] = &[$((SqlState::$constant, $name)),*];
     };
 }
 
-const fn code(text: &str) -> [u8; 5] {
+const fn sqlstate_bytes(text: &str) -> [u8; 5] {
     let bytes = text.as_bytes();
     assert!(bytes.len() == 5, "a SQLSTATE has five characters");
     [bytes[0], bytes[1], bytes[2], bytes[3], bytes[4]]

@@ -9,7 +9,7 @@ const RETRY_HINT: &str = "The transaction might succeed if retried. An applicati
 impl From<TxnError> for Error {
     fn from(error: TxnError) -> Error {
         let told = match &error {
-            TxnError::Retry(reason) => retry(reason),
+            TxnError::Retry(reason) => retry_error(reason),
             TxnError::RestartStatement => {
                 Error::new(SqlState::SERIALIZATION_FAILURE, "could not serialize access due to concurrent update")
                     .with_hint(RETRY_HINT)
@@ -55,9 +55,9 @@ impl From<TxnError> for Error {
     }
 }
 
-fn retry(reason: &RetryReason) -> Error {
+fn retry_error(reason: &RetryReason) -> Error {
     if let RetryReason::Deadlock { circle } = reason {
-        return deadlock(circle);
+        return deadlock_error(circle);
     }
     let message = match reason {
         RetryReason::WriteConflict { .. } => "could not serialize access due to concurrent update",
@@ -74,7 +74,7 @@ fn retry(reason: &RetryReason) -> Error {
 }
 
 /// Attempts are named as `quorate.locks` names them.
-fn deadlock(circle: &[Attempt]) -> Error {
+fn deadlock_error(circle: &[Attempt]) -> Error {
     let next = circle.iter().cycle().skip(1);
     let waits: Vec<String> =
         circle.iter().zip(next).map(|(waiter, holder)| format!("Transaction {waiter} waited for {holder}.")).collect();

@@ -68,7 +68,7 @@ fn encode_array(array: &Array, ty: &Type, out: &mut Vec<u8>) {
         out.extend_from_slice(&dimension.lower.to_be_bytes());
     }
     for value in array.values() {
-        encode_sized(value, element, out);
+        encode_length_prefixed(value, element, out);
     }
 }
 
@@ -77,12 +77,12 @@ fn encode_record(values: &[Value], row: &Type, out: &mut Vec<u8>) {
     for (at, value) in values.iter().enumerate() {
         let ty = record::field_type(row, at, value);
         out.extend_from_slice(&ty.oid().to_be_bytes());
-        encode_sized(value, &ty, out);
+        encode_length_prefixed(value, &ty, out);
     }
 }
 
 /// Appends an i32 length (-1 for NULL) and the binary form.
-pub fn encode_sized(value: &Value, ty: &Type, out: &mut Vec<u8>) {
+pub fn encode_length_prefixed(value: &Value, ty: &Type, out: &mut Vec<u8>) {
     if value.is_null() {
         return out.extend_from_slice(&(-1i32).to_be_bytes());
     }
@@ -96,13 +96,13 @@ pub fn encode_sized(value: &Value, ty: &Type, out: &mut Vec<u8>) {
 /// Reads a value of type `ty`; SQLSTATE 22P03 (or the type's own errors) for invalid bytes.
 pub fn decode(bytes: &[u8], ty: &Type) -> Result<Value> {
     Ok(match ty {
-        Type::Bool => Value::Bool(u8::from_be_bytes(fixed(bytes)?) != 0),
-        Type::Int2 => Value::Int2(i16::from_be_bytes(fixed(bytes)?)),
-        Type::Int4 => Value::Int4(i32::from_be_bytes(fixed(bytes)?)),
-        Type::Int8 => Value::Int8(i64::from_be_bytes(fixed(bytes)?)),
-        Type::Float4 => Value::Float4(f32::from_be_bytes(fixed(bytes)?)),
-        Type::Float8 => Value::Float8(f64::from_be_bytes(fixed(bytes)?)),
-        Type::Numeric(typmod) => Value::Numeric(parse::fit(Numeric::decode_wire(bytes)?, *typmod)?),
+        Type::Bool => Value::Bool(u8::from_be_bytes(exact_bytes(bytes)?) != 0),
+        Type::Int2 => Value::Int2(i16::from_be_bytes(exact_bytes(bytes)?)),
+        Type::Int4 => Value::Int4(i32::from_be_bytes(exact_bytes(bytes)?)),
+        Type::Int8 => Value::Int8(i64::from_be_bytes(exact_bytes(bytes)?)),
+        Type::Float4 => Value::Float4(f32::from_be_bytes(exact_bytes(bytes)?)),
+        Type::Float8 => Value::Float8(f64::from_be_bytes(exact_bytes(bytes)?)),
+        Type::Numeric(typmod) => Value::Numeric(parse::apply_numeric_typmod(Numeric::decode_wire(bytes)?, *typmod)?),
         Type::Text | Type::Unknown => Value::Text(Text::new(utf8(bytes)?)),
         Type::Varchar(length) => Value::Text(cast::to_varchar(utf8(bytes)?, *length, false)?),
         Type::Char(length) => Value::Bpchar(cast::to_bpchar(utf8(bytes)?, *length, false)?),
@@ -118,7 +118,7 @@ pub fn decode(bytes: &[u8], ty: &Type) -> Result<Value> {
             let interval = decode_interval(bytes)?;
             Value::Interval(digits.map_or(interval, |kept| kept.restrict(interval)))
         }
-        Type::Uuid => Value::Uuid(fixed(bytes)?),
+        Type::Uuid => Value::Uuid(exact_bytes(bytes)?),
         Type::Json => {
             let text = utf8(bytes)?;
             Json::check(text)?;
@@ -129,7 +129,7 @@ pub fn decode(bytes: &[u8], ty: &Type) -> Result<Value> {
             Value::text(jsonpath::parse_whole(utf8(bytes.strip_prefix(&[1]).unwrap_or(bytes))?)?.to_string())
         }
         Type::Oid | Type::Xid | Type::Regclass | Type::Regtype | Type::Regproc | Type::Regnamespace | Type::Regrole => {
-            Value::Oid(u32::from_be_bytes(fixed(bytes)?))
+            Value::Oid(u32::from_be_bytes(exact_bytes(bytes)?))
         }
         Type::Array(_) | Type::Int2vector | Type::Oidvector => Value::Array(Arc::new(decode_array(bytes, ty)?)),
         Type::Void => Value::Null,
@@ -142,11 +142,11 @@ pub fn decode(bytes: &[u8], ty: &Type) -> Result<Value> {
     })
 }
 
-fn fixed<const N: usize>(bytes: &[u8]) -> Result<[u8; N]> {
-    bytes.try_into().map_err(|_| malformed())
+fn exact_bytes<const N: usize>(bytes: &[u8]) -> Result<[u8; N]> {
+    bytes.try_into().map_err(|_| malformed_binary_error())
 }
 
-pub(crate) fn malformed() -> Error {
+pub(crate) fn malformed_binary_error() -> Error {
     Error::new(SqlState::INVALID_BINARY_REPRESENTATION, "incorrect binary data format")
 }
 
@@ -157,17 +157,17 @@ pub fn utf8(bytes: &[u8]) -> Result<&str> {
         let message = format!("invalid byte sequence for encoding \"UTF8\": 0x{bad:02x}");
         Error::new(SqlState::CHARACTER_NOT_IN_REPERTOIRE, message)
     })?;
-    parse::checked(text)
+    parse::reject_nul_chars(text)
 }
 
 fn decode_date(bytes: &[u8]) -> Result<i32> {
-    let days = i32::from_be_bytes(fixed(bytes)?);
+    let days = i32::from_be_bytes(exact_bytes(bytes)?);
     let known = datetime::is_infinite_date(days).then_some(days).or_else(|| datetime::check_date(i64::from(days)));
     known.ok_or_else(datetime::date_out_of_range)
 }
 
 fn decode_time(bytes: &[u8], digits: Option<u8>) -> Result<i64> {
-    let micros = i64::from_be_bytes(fixed(bytes)?);
+    let micros = i64::from_be_bytes(exact_bytes(bytes)?);
     if !(0..=datetime::DAY).contains(&micros) {
         return Err(Error::new(SqlState::DATETIME_FIELD_OVERFLOW, "time out of range"));
     }
@@ -175,7 +175,7 @@ fn decode_time(bytes: &[u8], digits: Option<u8>) -> Result<i64> {
 }
 
 fn decode_timestamp(bytes: &[u8], digits: Option<u8>) -> Result<i64> {
-    let micros = i64::from_be_bytes(fixed(bytes)?);
+    let micros = i64::from_be_bytes(exact_bytes(bytes)?);
     if datetime::is_infinite(micros) {
         return Ok(micros);
     }
@@ -184,8 +184,8 @@ fn decode_timestamp(bytes: &[u8], digits: Option<u8>) -> Result<i64> {
 }
 
 fn decode_interval(bytes: &[u8]) -> Result<Interval> {
-    let bytes: [u8; 16] = fixed(bytes)?;
-    let mut reader = Reader(&bytes);
+    let bytes: [u8; 16] = exact_bytes(bytes)?;
+    let mut reader = BinaryValueReader(&bytes);
     let micros = i64::from_be_bytes(reader.take()?);
     let days = i32::from_be_bytes(reader.take()?);
     Ok(Interval::from_wire(Interval::new(i32::from_be_bytes(reader.take()?), days, micros)))
@@ -195,15 +195,15 @@ fn decode_jsonb(bytes: &[u8]) -> Result<Json> {
     match bytes.split_first() {
         Some((1, text)) => Json::parse(utf8(text)?),
         Some((version, _)) => Err(Error::internal(format!("unsupported jsonb version number {version}"))),
-        None => Err(malformed()),
+        None => Err(malformed_binary_error()),
     }
 }
 
-struct Reader<'a>(&'a [u8]);
+struct BinaryValueReader<'a>(&'a [u8]);
 
-impl<'a> Reader<'a> {
+impl<'a> BinaryValueReader<'a> {
     fn take<const N: usize>(&mut self) -> Result<[u8; N]> {
-        let (head, rest) = self.0.split_first_chunk::<N>().ok_or_else(short)?;
+        let (head, rest) = self.0.split_first_chunk::<N>().ok_or_else(insufficient_data_error)?;
         self.0 = rest;
         Ok(*head)
     }
@@ -213,21 +213,21 @@ impl<'a> Reader<'a> {
     }
 
     fn bytes(&mut self, length: usize) -> Result<&'a [u8]> {
-        let (head, rest) = self.0.split_at_checked(length).ok_or_else(short)?;
+        let (head, rest) = self.0.split_at_checked(length).ok_or_else(insufficient_data_error)?;
         self.0 = rest;
         Ok(head)
     }
 }
 
-pub(crate) fn short() -> Error {
+pub(crate) fn insufficient_data_error() -> Error {
     Error::new(SqlState::PROTOCOL_VIOLATION, "insufficient data left in message")
 }
 
 fn decode_array(bytes: &[u8], ty: &Type) -> Result<Array> {
     let Some(element) = ty.element() else {
-        return Err(malformed());
+        return Err(malformed_binary_error());
     };
-    let mut reader = Reader(bytes);
+    let mut reader = BinaryValueReader(bytes);
     let dimensions = reader.int()?;
     if !(0..=MAX_DIMENSIONS as i32).contains(&dimensions) {
         return Err(Error::new(
@@ -239,7 +239,7 @@ fn decode_array(bytes: &[u8], ty: &Type) -> Result<Array> {
         return Err(Error::new(SqlState::INVALID_BINARY_REPRESENTATION, "invalid array flags"));
     }
     let found = u32::from_be_bytes(reader.take()?);
-    if is_other_type(found, element) {
+    if is_builtin_oid_mismatch(found, element) {
         let message = format!("binary data has array element type {found} instead of expected {}", element.oid());
         return Err(Error::new(SqlState::DATATYPE_MISMATCH, message));
     }
@@ -248,20 +248,20 @@ fn decode_array(bytes: &[u8], ty: &Type) -> Result<Array> {
     let count = if dimensions.is_empty() { 0 } else { size };
     // Every element takes four bytes at least, so the message bounds what is allocated.
     if count > MAX_ELEMENTS || count.saturating_mul(4) > reader.0.len() {
-        return Err(short());
+        return Err(insufficient_data_error());
     }
     let mut values = Vec::with_capacity(count);
     for _ in 0..count {
-        values.push(decode_sized(&mut reader, element)?);
+        values.push(decode_length_prefixed(&mut reader, element)?);
     }
     if !reader.0.is_empty() {
-        return Err(malformed());
+        return Err(malformed_binary_error());
     }
     Array::with_dimensions(element.clone(), dimensions, values)
 }
 
 fn decode_record(bytes: &[u8], fields: &[(String, Type)]) -> Result<Value> {
-    let mut reader = Reader(bytes);
+    let mut reader = BinaryValueReader(bytes);
     let count = reader.int()?;
     if usize::try_from(count) != Ok(fields.len()) {
         let message = format!("wrong number of columns: {count}, expected {}", fields.len());
@@ -270,35 +270,35 @@ fn decode_record(bytes: &[u8], fields: &[(String, Type)]) -> Result<Value> {
     let mut values = Vec::with_capacity(fields.len());
     for (_, ty) in fields {
         let found = u32::from_be_bytes(reader.take()?);
-        if is_other_type(found, ty) {
+        if is_builtin_oid_mismatch(found, ty) {
             let message = format!("binary data has type {found} instead of expected {}", ty.oid());
             return Err(Error::new(SqlState::DATATYPE_MISMATCH, message));
         }
-        values.push(decode_sized(&mut reader, ty)?);
+        values.push(decode_length_prefixed(&mut reader, ty)?);
     }
-    if reader.0.is_empty() { Ok(Value::Record(values.into())) } else { Err(malformed()) }
+    if reader.0.is_empty() { Ok(Value::Record(values.into())) } else { Err(malformed_binary_error()) }
 }
 
 /// Only the OIDs of built-in types are the same in every database, so others say nothing about the bytes.
-fn is_other_type(found: u32, expected: &Type) -> bool {
-    const FIRST_ASSIGNED: u32 = 10_000;
-    found != expected.oid() && found.max(expected.oid()) < FIRST_ASSIGNED
+fn is_builtin_oid_mismatch(found: u32, expected: &Type) -> bool {
+    const FIRST_NON_BUILTIN_OID: u32 = 10_000;
+    found != expected.oid() && found.max(expected.oid()) < FIRST_NON_BUILTIN_OID
 }
 
-fn decode_dimensions(reader: &mut Reader<'_>, count: usize) -> Result<Vec<Dimension>> {
+fn decode_dimensions(reader: &mut BinaryValueReader<'_>, count: usize) -> Result<Vec<Dimension>> {
     let mut dimensions = Vec::with_capacity(count);
     for _ in 0..count {
-        let length = u32::try_from(reader.int()?).map_err(|_| malformed())?;
+        let length = u32::try_from(reader.int()?).map_err(|_| malformed_binary_error())?;
         dimensions.push(Dimension { length, lower: reader.int()? });
     }
     Ok(dimensions)
 }
 
-fn decode_sized(reader: &mut Reader<'_>, element: &Type) -> Result<Value> {
+fn decode_length_prefixed(reader: &mut BinaryValueReader<'_>, element: &Type) -> Result<Value> {
     match reader.int()? {
         -1 => Ok(Value::Null),
         length => {
-            let length = usize::try_from(length).map_err(|_| short())?;
+            let length = usize::try_from(length).map_err(|_| insufficient_data_error())?;
             decode(reader.bytes(length)?, element)
         }
     }

@@ -5,18 +5,23 @@ use crate::io::binary;
 use crate::{Encoding, Type, Value, stack};
 
 /// Appends a text converted to the other encoding.
-type Convert<'a> = &'a dyn Fn(&[u8], &mut Vec<u8>) -> Result<()>;
+type TextTranscoder<'a> = &'a dyn Fn(&[u8], &mut Vec<u8>) -> Result<()>;
 
 impl Encoding {
-    /// Like [`binary::encode_sized`], with texts in this encoding.
+    /// Like [`binary::encode_length_prefixed`], with texts in this encoding.
     pub fn encode_binary(self, value: &Value, ty: &Type, out: &mut Vec<u8>) -> Result<()> {
         if self == Encoding::Utf8 {
-            binary::encode_sized(value, ty, out);
+            binary::encode_length_prefixed(value, ty, out);
             return Ok(());
         }
         let mut plain = Vec::new();
-        binary::encode_sized(value, ty, &mut plain);
-        sized(&mut plain.as_slice(), ty, &|text, out| self.encode(&String::from_utf8_lossy(text), out), out)
+        binary::encode_length_prefixed(value, ty, &mut plain);
+        convert_length_prefixed(
+            &mut plain.as_slice(),
+            ty,
+            &|text, out| self.encode(&String::from_utf8_lossy(text), out),
+            out,
+        )
     }
 
     /// Like [`binary::decode`], of bytes whose texts are in this encoding.
@@ -34,7 +39,7 @@ impl Encoding {
     }
 }
 
-fn convert_value(mut bytes: &[u8], ty: &Type, convert: Convert<'_>, out: &mut Vec<u8>) -> Result<()> {
+fn convert_value(mut bytes: &[u8], ty: &Type, convert: TextTranscoder<'_>, out: &mut Vec<u8>) -> Result<()> {
     let bytes = &mut bytes;
     match ty.base() {
         // The version byte before the text of the last two types is the same in every encoding.
@@ -50,19 +55,19 @@ fn convert_value(mut bytes: &[u8], ty: &Type, convert: Convert<'_>, out: &mut Ve
         }
         ty if ty.labels().is_some() => return convert(bytes, out),
         Type::Array(element) => {
-            let dimensions = word(bytes, out)?;
+            let dimensions = copy_u32(bytes, out)?;
             for _ in 0..2 + 2 * u64::from(dimensions) {
-                word(bytes, out)?;
+                copy_u32(bytes, out)?;
             }
             while !bytes.is_empty() {
-                sized(bytes, element, convert, out)?;
+                convert_length_prefixed(bytes, element, convert, out)?;
             }
         }
         ty @ (Type::Record | Type::Row(_)) => {
-            for at in 0..word(bytes, out)? as usize {
-                let given = Type::from_oid(word(bytes, out)?, -1);
+            for at in 0..copy_u32(bytes, out)? as usize {
+                let given = Type::from_oid(copy_u32(bytes, out)?, -1);
                 let declared = if let Type::Row(row) = ty { row.fields.get(at).map(|(_, ty)| ty) } else { None };
-                sized(bytes, declared.or(given.as_ref()).unwrap_or(&Type::Bytea), convert, out)?;
+                convert_length_prefixed(bytes, declared.or(given.as_ref()).unwrap_or(&Type::Bytea), convert, out)?;
             }
         }
         _ => {}
@@ -72,27 +77,27 @@ fn convert_value(mut bytes: &[u8], ty: &Type, convert: Convert<'_>, out: &mut Ve
 }
 
 /// Converts a length-prefixed value, and updates its length.
-fn sized(bytes: &mut &[u8], ty: &Type, convert: Convert<'_>, out: &mut Vec<u8>) -> Result<()> {
-    let length = word(bytes, out)?;
+fn convert_length_prefixed(bytes: &mut &[u8], ty: &Type, convert: TextTranscoder<'_>, out: &mut Vec<u8>) -> Result<()> {
+    let length = copy_u32(bytes, out)?;
     if length == u32::MAX {
         return Ok(());
     }
-    let (value, start) = (bytes.split_off(..length as usize).ok_or_else(short)?, out.len());
-    stack::deeper(|| convert_value(value, ty, convert, out))?;
-    let length = u32::try_from(out.len() - start).map_err(|_| short())?;
+    let (value, start) = (bytes.split_off(..length as usize).ok_or_else(insufficient_data_error)?, out.len());
+    stack::with_enough_stack(|| convert_value(value, ty, convert, out))?;
+    let length = u32::try_from(out.len() - start).map_err(|_| insufficient_data_error())?;
     out[start - 4..start].copy_from_slice(&length.to_be_bytes());
     Ok(())
 }
 
 /// Copies four bytes, and returns their number.
-fn word(bytes: &mut &[u8], out: &mut Vec<u8>) -> Result<u32> {
-    let (word, rest) = bytes.split_first_chunk().ok_or_else(short)?;
+fn copy_u32(bytes: &mut &[u8], out: &mut Vec<u8>) -> Result<u32> {
+    let (word, rest) = bytes.split_first_chunk().ok_or_else(insufficient_data_error)?;
     *bytes = rest;
     out.extend_from_slice(word);
     Ok(u32::from_be_bytes(*word))
 }
 
-fn short() -> Error {
+fn insufficient_data_error() -> Error {
     Error::new(SqlState::INVALID_BINARY_REPRESENTATION, "incorrect binary data format")
 }
 

@@ -67,18 +67,18 @@ pub fn parse_escapes(text: &str) -> Result<Vec<u8>> {
 pub(crate) fn write(bytes: &[u8], ctx: &crate::TypeContext, out: &mut String) {
     let escapes = ctx.names.as_ref().is_some_and(|session| session.escapes_bytea());
     out.push_str(if escapes { "" } else { "\\x" });
-    for piece in bytes.chunks(1024).take_while(|piece| !interrupt::stopped(piece.len())) {
-        if escapes { write_escaped(piece, |byte| (b' '..=b'~').contains(&byte), out) } else { write_digits(piece, out) }
+    for piece in bytes.chunks(1024).take_while(|piece| !interrupt::should_stop(piece.len())) {
+        if escapes { write_escaped(piece, |byte| (b' '..=b'~').contains(&byte), out) } else { write_hex(piece, out) }
     }
 }
 
 /// Appends two hexadecimal digits for each byte.
-pub fn write_digits(bytes: &[u8], out: &mut String) {
-    const DIGITS: &[u8; 16] = b"0123456789abcdef";
+pub fn write_hex(bytes: &[u8], out: &mut String) {
+    const HEX_DIGITS: &[u8; 16] = b"0123456789abcdef";
     out.reserve(2 * bytes.len());
     for byte in bytes {
-        out.push(char::from(DIGITS[usize::from(byte >> 4)]));
-        out.push(char::from(DIGITS[usize::from(byte & 15)]));
+        out.push(char::from(HEX_DIGITS[usize::from(byte >> 4)]));
+        out.push(char::from(HEX_DIGITS[usize::from(byte & 15)]));
     }
 }
 

@@ -15,7 +15,7 @@ pub enum Encoding {
 }
 
 /// The characters that WIN1252 has at 0x80 to 0x9f; the five bytes without one stand for themselves.
-const WINDOWS: [char; 32] = [
+const WIN1252_HIGH_CHARS: [char; 32] = [
     '€', '\u{81}', '‚', 'ƒ', '„', '…', '†', '‡', 'ˆ', '‰', 'Š', '‹', 'Œ', '\u{8d}', 'Ž', '\u{8f}', '\u{90}', '‘', '’',
     '“', '”', '•', '–', '—', '˜', '™', 'š', '›', 'œ', '\u{9d}', 'ž', 'Ÿ',
 ];
@@ -47,14 +47,14 @@ impl Encoding {
 
     fn char_of(self, byte: u8) -> char {
         match byte {
-            0x80..=0x9f if self == Encoding::Win1252 => WINDOWS[usize::from(byte - 0x80)],
+            0x80..=0x9f if self == Encoding::Win1252 => WIN1252_HIGH_CHARS[usize::from(byte - 0x80)],
             byte => char::from(byte),
         }
     }
 
     fn byte_of(self, character: char) -> Option<u8> {
         if self == Encoding::Win1252
-            && let Some(place) = WINDOWS.iter().position(|known| *known == character)
+            && let Some(place) = WIN1252_HIGH_CHARS.iter().position(|known| *known == character)
         {
             return Some(0x80 + place as u8);
         }
@@ -87,7 +87,7 @@ impl Encoding {
     /// Appends a text as the client reads it; 22P05 if it has a character that the client's encoding lacks.
     pub fn encode(self, text: &str, out: &mut Vec<u8>) -> Result<(), Error> {
         for character in text.chars() {
-            out.push(self.byte_of(character).ok_or_else(|| self.untranslatable(character))?);
+            out.push(self.byte_of(character).ok_or_else(|| self.untranslatable_char_error(character))?);
         }
         Ok(())
     }
@@ -97,7 +97,7 @@ impl Encoding {
         out.extend(text.chars().map(|character| self.byte_of(character).unwrap_or(b'?')));
     }
 
-    fn untranslatable(self, character: char) -> Error {
+    fn untranslatable_char_error(self, character: char) -> Error {
         let bytes = character.to_string().bytes().map(|byte| format!("0x{byte:02x}")).collect::<Vec<_>>().join(" ");
         let name = self.name();
         let message = format!(

@@ -56,7 +56,7 @@ pub(crate) fn write_shortest<F: Float>(value: F, out: &mut String) {
     }
     let mut decimal = Decimal::of(text);
     let mut places = decimal.digits.ilog10() as usize;
-    while decimal.is_halfway(F::MANTISSA_BITS) {
+    while decimal.is_halfway_between_floats(F::MANTISSA_BITS) {
         places += 1;
         let longer = format!("{value:.places$e}");
         if read(&longer) == Some(value) {
@@ -90,7 +90,7 @@ impl Decimal {
     }
 
     /// Whether the number is whole and needs exactly one bit more than a mantissa has. No shortest form with a fraction is halfway.
-    fn is_halfway(&self, mantissa_bits: u32) -> bool {
+    fn is_halfway_between_floats(&self, mantissa_bits: u32) -> bool {
         let fives = u32::try_from(self.power).ok().and_then(|power| 5u64.checked_pow(power));
         let odd = fives.and_then(|fives| fives.checked_mul(self.digits >> self.digits.trailing_zeros()));
         odd.is_some_and(|odd| odd >> mantissa_bits == 1)
@@ -118,9 +118,9 @@ impl Decimal {
 /// Reads a double; SQLSTATE 22P02 or 22003.
 pub(super) fn parse_f64(text: &str) -> Result<f64> {
     let trimmed = text.trim();
-    let value: f64 = read(trimmed).ok_or_else(|| syntax(text, "double precision"))?;
-    if lost(trimmed, value.is_infinite(), value == 0.0) {
-        return Err(out_of_range(trimmed, "double precision"));
+    let value: f64 = read(trimmed).ok_or_else(|| invalid_input_error(text, "double precision"))?;
+    if overflowed_or_underflowed(trimmed, value.is_infinite(), value == 0.0) {
+        return Err(out_of_range_error(trimmed, "double precision"));
     }
     Ok(value)
 }
@@ -128,9 +128,9 @@ pub(super) fn parse_f64(text: &str) -> Result<f64> {
 /// Reads a single; SQLSTATE 22P02 or 22003.
 pub(super) fn parse_f32(text: &str) -> Result<f32> {
     let trimmed = text.trim();
-    let value: f32 = read(trimmed).ok_or_else(|| syntax(text, "real"))?;
-    if lost(trimmed, value.is_infinite(), value == 0.0) {
-        return Err(out_of_range(trimmed, "real"));
+    let value: f32 = read(trimmed).ok_or_else(|| invalid_input_error(text, "real"))?;
+    if overflowed_or_underflowed(trimmed, value.is_infinite(), value == 0.0) {
+        return Err(out_of_range_error(trimmed, "real"));
     }
     Ok(value)
 }
@@ -140,17 +140,17 @@ fn read<T: FromStr>(text: &str) -> Option<T> {
 }
 
 /// Whether digits were given but an infinity or zero came out of them.
-fn lost(text: &str, infinite: bool, zero: bool) -> bool {
+fn overflowed_or_underflowed(text: &str, infinite: bool, zero: bool) -> bool {
     let mantissa = text.split(['e', 'E']).next().unwrap_or("");
     (infinite && text.bytes().any(|byte| byte.is_ascii_digit()))
         || (zero && mantissa.bytes().any(|byte| matches!(byte, b'1'..=b'9')))
 }
 
-fn syntax(text: &str, type_name: &str) -> Error {
+fn invalid_input_error(text: &str, type_name: &str) -> Error {
     Error::new(SqlState::INVALID_TEXT_REPRESENTATION, format!("invalid input syntax for type {type_name}: \"{text}\""))
 }
 
-fn out_of_range(text: &str, type_name: &str) -> Error {
+fn out_of_range_error(text: &str, type_name: &str) -> Error {
     Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, format!("\"{text}\" is out of range for type {type_name}"))
 }
 

@@ -15,27 +15,29 @@ impl Value {
         match (self, ty) {
             (Value::Null, _) => {}
             (_, Type::Named(named)) => named.write_text(self, ctx, out),
-            (Value::Array(array), Type::Array(element)) if element.has_named() => array.write_as(element, ctx, out),
-            (Value::Oid(oid), ty) if ty.is_oid() => write_object(*oid, ty, ctx, out),
+            (Value::Array(array), Type::Array(element)) if element.has_named() => {
+                array.write_text_as(element, ctx, out)
+            }
+            (Value::Oid(oid), ty) if ty.is_oid() => write_object_name(*oid, ty, ctx, out),
             (Value::Array(array), Type::Int2vector | Type::Oidvector) => {
                 for (at, value) in array.values().iter().enumerate() {
                     out.push_str(if at > 0 { " " } else { "" });
-                    value.write_plain(ctx, out);
+                    value.write_untyped(ctx, out);
                 }
             }
             (Value::Record(values), Type::Row(row)) => write_record(values, &row.fields, ctx, out),
-            _ => self.write_plain(ctx, out),
+            _ => self.write_untyped(ctx, out),
         }
     }
 
     /// The text by the value's own type. Use [`Value::write_text`] where the column's type is known: `regclass` differs.
     pub fn to_text(&self, ctx: &TypeContext) -> String {
         let mut out = String::new();
-        self.write_plain(ctx, &mut out);
+        self.write_untyped(ctx, &mut out);
         out
     }
 
-    fn write_plain(&self, ctx: &TypeContext, out: &mut String) {
+    fn write_untyped(&self, ctx: &TypeContext, out: &mut String) {
         match self {
             Value::Null => {}
             Value::Bool(value) => out.push(if *value { 't' } else { 'f' }),
@@ -84,7 +86,7 @@ fn write_integer(value: i64, out: &mut String) {
     out.push_str(std::str::from_utf8(&buffer[at..]).unwrap_or(""));
 }
 
-fn write_object(oid: u32, ty: &Type, ctx: &TypeContext, out: &mut String) {
+fn write_object_name(oid: u32, ty: &Type, ctx: &TypeContext, out: &mut String) {
     let kind = match ty {
         Type::Oid | Type::Xid => return write_integer(i64::from(oid), out),
         _ if oid == 0 => return out.push('-'),
@@ -114,7 +116,7 @@ fn write_record(values: &[Value], fields: &[(String, Type)], ctx: &TypeContext, 
         let mut text = String::new();
         match fields.get(at) {
             Some((_, ty)) => value.write_text(ty, ctx, &mut text),
-            None => value.write_plain(ctx, &mut text),
+            None => value.write_untyped(ctx, &mut text),
         }
         let special = |byte: u8| matches!(byte, b'"' | b'\\' | b'(' | b')' | b',') || byte.is_ascii_whitespace();
         if !text.is_empty() && !text.bytes().any(special) {
@@ -122,7 +124,7 @@ fn write_record(values: &[Value], fields: &[(String, Type)], ctx: &TypeContext, 
             continue;
         }
         out.push('"');
-        for character in text.chars().take_while(|_| !crate::interrupt::stopped(1)) {
+        for character in text.chars().take_while(|_| !crate::interrupt::should_stop(1)) {
             if matches!(character, '"' | '\\') {
                 out.push(character);
             }

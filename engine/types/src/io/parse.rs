@@ -23,17 +23,21 @@ impl Value {
             Type::Int8 => Value::Int8(parse_integer(text, "bigint")?),
             Type::Float4 => Value::Float4(float::parse_f32(text)?),
             Type::Float8 => Value::Float8(float::parse_f64(text)?),
-            Type::Numeric(typmod) => Value::Numeric(fit(text.parse()?, *typmod)?),
-            Type::Text | Type::Unknown => Value::Text(Text::new(checked(text)?)),
-            Type::Varchar(length) => Value::Text(cast::to_varchar(checked(text)?, *length, false)?),
-            Type::Char(length) => Value::Bpchar(cast::to_bpchar(checked(text)?, *length, false)?),
-            Type::Name => Value::Text(cast::to_name(checked(text)?)),
+            Type::Numeric(typmod) => Value::Numeric(apply_numeric_typmod(text.parse()?, *typmod)?),
+            Type::Text | Type::Unknown => Value::Text(Text::new(reject_nul_chars(text)?)),
+            Type::Varchar(length) => Value::Text(cast::to_varchar(reject_nul_chars(text)?, *length, false)?),
+            Type::Char(length) => Value::Bpchar(cast::to_bpchar(reject_nul_chars(text)?, *length, false)?),
+            Type::Name => Value::Text(cast::to_name(reject_nul_chars(text)?)),
             Type::InternalChar => Value::Text(cast::to_internal_char(text)),
             Type::Bytea => Value::bytea(&bytea::parse(text)?),
             Type::Date => Value::Date(datetime::parse_date(text, ctx)?),
-            Type::Time(digits) => Value::Time(round(datetime::parse_time(text, ctx)?, *digits)),
-            Type::Timestamp(digits) => Value::Timestamp(round(datetime::parse_timestamp(text, ctx)?, *digits)),
-            Type::Timestamptz(digits) => Value::Timestamptz(round(datetime::parse_timestamptz(text, ctx)?, *digits)),
+            Type::Time(digits) => Value::Time(round_to_precision(datetime::parse_time(text, ctx)?, *digits)),
+            Type::Timestamp(digits) => {
+                Value::Timestamp(round_to_precision(datetime::parse_timestamp(text, ctx)?, *digits))
+            }
+            Type::Timestamptz(digits) => {
+                Value::Timestamptz(round_to_precision(datetime::parse_timestamptz(text, ctx)?, *digits))
+            }
             Type::Interval(digits) => Value::Interval(Interval::parse_as(text, *digits, ctx.style.intervals)?),
             Type::Uuid => Value::Uuid(uuid::parse(text)?),
             Type::Json => {
@@ -44,10 +48,10 @@ impl Value {
             Type::Jsonpath => Value::text(jsonpath::parse_whole(text)?.to_string()),
             Type::Oid | Type::Xid => Value::Oid(parse_oid(text, ty)?),
             Type::Regclass | Type::Regtype | Type::Regproc | Type::Regnamespace | Type::Regrole => {
-                Value::Oid(parse_object(text, ty, ctx)?)
+                Value::Oid(parse_object_reference(text, ty, ctx)?)
             }
-            Type::Int2vector => Value::Array(Arc::new(parse_vector(text, &Type::Int2, ctx)?)),
-            Type::Oidvector => Value::Array(Arc::new(parse_vector(text, &Type::Oid, ctx)?)),
+            Type::Int2vector => Value::Array(Arc::new(parse_space_separated_array(text, &Type::Int2, ctx)?)),
+            Type::Oidvector => Value::Array(Arc::new(parse_space_separated_array(text, &Type::Oid, ctx)?)),
             Type::Array(element) => Value::Array(Arc::new(Array::parse(text, element, ctx)?)),
             Type::Named(named) => named.parse(text, ctx)?,
             Type::Row(row) if row.table.is_some() => record::parse(text, row, ctx)?,
@@ -60,12 +64,12 @@ impl Value {
     }
 }
 
-fn round(micros: i64, digits: Option<u8>) -> i64 {
+fn round_to_precision(micros: i64, digits: Option<u8>) -> i64 {
     datetime::round_micros(micros, digits.unwrap_or(6))
 }
 
 /// Fits a number into `numeric(p,s)`.
-pub(crate) fn fit(number: Numeric, typmod: Option<(u16, i16)>) -> Result<Numeric> {
+pub(crate) fn apply_numeric_typmod(number: Numeric, typmod: Option<(u16, i16)>) -> Result<Numeric> {
     match typmod {
         Some((precision, scale)) => number.fit(precision, scale),
         None => Ok(number),
@@ -73,12 +77,12 @@ pub(crate) fn fit(number: Numeric, typmod: Option<(u16, i16)>) -> Result<Numeric
 }
 
 /// `invalid input syntax for type ...`
-pub(crate) fn syntax(type_name: &str, text: &str) -> Error {
+pub(crate) fn invalid_input_error(type_name: &str, text: &str) -> Error {
     Error::new(SqlState::INVALID_TEXT_REPRESENTATION, format!("invalid input syntax for type {type_name}: \"{text}\""))
 }
 
 /// Text cannot hold the character 0.
-pub(crate) fn checked(text: &str) -> Result<&str> {
+pub(crate) fn reject_nul_chars(text: &str) -> Result<&str> {
     if text.as_bytes().contains(&0) {
         let message = "invalid byte sequence for encoding \"UTF8\": 0x00";
         return Err(Error::new(SqlState::CHARACTER_NOT_IN_REPERTOIRE, message));
@@ -96,7 +100,7 @@ fn parse_bool(text: &str) -> Result<bool> {
     if begins("false", 1) || begins("no", 1) || begins("off", 2) || lower == "0" {
         return Ok(false);
     }
-    Err(syntax("boolean", text))
+    Err(invalid_input_error("boolean", text))
 }
 
 fn parse_integer<T: std::str::FromStr>(text: &str, type_name: &str) -> Result<T> {
@@ -106,7 +110,7 @@ fn parse_integer<T: std::str::FromStr>(text: &str, type_name: &str) -> Result<T>
     }
     let digits = trimmed.strip_prefix(['-', '+']).unwrap_or(trimmed);
     if digits.is_empty() || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
-        return Err(syntax(type_name, text));
+        return Err(invalid_input_error(type_name, text));
     }
     let message = format!("value \"{text}\" is out of range for type {type_name}");
     Err(Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, message))
@@ -130,7 +134,7 @@ fn oid_out_of_range(text: &str, name: &str) -> Error {
     Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, message)
 }
 
-fn parse_object(text: &str, ty: &Type, ctx: &TypeContext) -> Result<u32> {
+fn parse_object_reference(text: &str, ty: &Type, ctx: &TypeContext) -> Result<u32> {
     if text == "-" {
         return Ok(0);
     }
@@ -155,7 +159,7 @@ fn parse_object(text: &str, ty: &Type, ctx: &TypeContext) -> Result<u32> {
 }
 
 /// Numbers between blanks; subscripts from 0.
-fn parse_vector(text: &str, element: &Type, ctx: &TypeContext) -> Result<Array> {
+fn parse_space_separated_array(text: &str, element: &Type, ctx: &TypeContext) -> Result<Array> {
     let values = text.split_ascii_whitespace().map(|word| Value::parse(word, element, ctx)).collect::<Result<_>>()?;
     Ok(Array::with_lower(element.clone(), values, 0))
 }

@@ -13,20 +13,20 @@ pub(super) enum Token {
     Number(String),
 }
 
-const MARKS: [&str; 29] = [
+const SYMBOLS: [&str; 29] = [
     "**", "&&", "||", "==", "!=", "<>", "<=", ">=", "$", "@", "?", ".", "*", "[", "]", "(", ")", "{", "}", ",", "+",
     "-", "/", "%", "<", ">", "!", "=", "&",
 ];
 
 /// The tokens with the text of each, for messages.
-pub(super) fn tokens(text: &str) -> Result<Vec<(Token, String)>> {
+pub(super) fn tokenize(text: &str) -> Result<Vec<(Token, String)>> {
     let mut tokens = Vec::new();
     let (mut rest, mut budget) = (text, crate::budget::ValueBudget::default());
     loop {
         budget.grow(2 * size_of::<(Token, String)>())?;
         rest = rest.trim_start_matches(|c: char| c.is_ascii_whitespace());
         if let Some(comment) = rest.strip_prefix("/*") {
-            let missing = || syntax("unexpected end of comment of jsonpath input");
+            let missing = || syntax_error("unexpected end of comment of jsonpath input");
             rest = comment.split_once("*/").ok_or_else(missing)?.1;
             continue;
         }
@@ -34,14 +34,14 @@ pub(super) fn tokens(text: &str) -> Result<Vec<(Token, String)>> {
         let before = rest;
         let after_dollar = rest.strip_prefix('$').unwrap_or("");
         let token = if let Some(inside) = rest.strip_prefix('"') {
-            let (text, after) = quoted(inside)?;
+            let (text, after) = read_quoted(inside)?;
             rest = after;
             Token::String(text)
         } else if let Some(inside) = after_dollar.strip_prefix('"') {
-            let (name, after) = quoted(inside)?;
+            let (name, after) = read_quoted(inside)?;
             rest = after;
             Token::Variable(name)
-        } else if after_dollar.starts_with(is_name) {
+        } else if after_dollar.starts_with(is_name_char) {
             let (name, after) = name(after_dollar)?;
             rest = after;
             Token::Variable(name)
@@ -50,20 +50,20 @@ pub(super) fn tokens(text: &str) -> Result<Vec<(Token, String)>> {
             let digits = &rest[..length];
             rest = &rest[length..];
             crate::numeric::refuse_newer_literal(digits, rest)?;
-            if rest.starts_with(is_name) {
-                return Err(syntax(format!(
+            if rest.starts_with(is_name_char) {
+                return Err(syntax_error(format!(
                     "trailing junk after numeric literal at or near \"{digits}{}\" of jsonpath input",
                     &rest[..rest.chars().next().map_or(0, char::len_utf8)]
                 )));
             }
             Token::Number(digits.to_string())
-        } else if let Some(mark) = MARKS.iter().find(|mark| rest.starts_with(**mark)) {
+        } else if let Some(mark) = SYMBOLS.iter().find(|mark| rest.starts_with(**mark)) {
             rest = &rest[mark.len()..];
             Token::Mark(mark)
         } else {
             let (name, after) = name(rest)?;
             if after.len() == rest.len() {
-                return Err(syntax(format!("syntax error at or near \"{first}\" of jsonpath input")));
+                return Err(syntax_error(format!("syntax error at or near \"{first}\" of jsonpath input")));
             }
             rest = after;
             Token::Word(name)
@@ -72,11 +72,11 @@ pub(super) fn tokens(text: &str) -> Result<Vec<(Token, String)>> {
     }
 }
 
-pub(super) fn syntax(message: impl Into<std::borrow::Cow<'static, str>>) -> Error {
+pub(super) fn syntax_error(message: impl Into<std::borrow::Cow<'static, str>>) -> Error {
     Error::new(SqlState::SYNTAX_ERROR, message)
 }
 
-fn is_name(c: char) -> bool {
+fn is_name_char(c: char) -> bool {
     !c.is_ascii_whitespace() && !"?%$.[]{}()|&!=<>@#,*:-+/\"".contains(c)
 }
 
@@ -103,10 +103,10 @@ fn exponent_length(text: &str) -> usize {
 fn name(text: &str) -> Result<(String, &str)> {
     let mut out = String::new();
     let mut rest = text;
-    while let Some(c) = rest.chars().next().filter(|c| is_name(*c)) {
+    while let Some(c) = rest.chars().next().filter(|c| is_name_char(*c)) {
         rest = &rest[c.len_utf8()..];
         if c == '\\' {
-            rest = escape(rest, &mut out)?;
+            rest = read_escape(rest, &mut out)?;
         } else {
             out.push(c);
         }
@@ -115,23 +115,24 @@ fn name(text: &str) -> Result<(String, &str)> {
 }
 
 /// Text up to the closing quote, and what follows.
-fn quoted(text: &str) -> Result<(String, &str)> {
+fn read_quoted(text: &str) -> Result<(String, &str)> {
     let mut out = String::new();
     let mut rest = text;
     loop {
-        let c = rest.chars().next().ok_or_else(|| syntax("unterminated quoted string at end of jsonpath input"))?;
+        let c =
+            rest.chars().next().ok_or_else(|| syntax_error("unterminated quoted string at end of jsonpath input"))?;
         rest = &rest[c.len_utf8()..];
         match c {
             '"' => return Ok((out, rest)),
-            '\\' => rest = escape(rest, &mut out)?,
+            '\\' => rest = read_escape(rest, &mut out)?,
             c => out.push(c),
         }
     }
 }
 
 /// Reads the escape after a backslash: JSON's escapes, `\xHH`, `\u{...}`, `\v`, or the character itself.
-fn escape<'a>(text: &'a str, out: &mut String) -> Result<&'a str> {
-    let first = text.chars().next().ok_or_else(|| syntax("unexpected end after backslash of jsonpath input"))?;
+fn read_escape<'a>(text: &'a str, out: &mut String) -> Result<&'a str> {
+    let first = text.chars().next().ok_or_else(|| syntax_error("unexpected end after backslash of jsonpath input"))?;
     let rest = &text[first.len_utf8()..];
     let plain = match first {
         'b' => '\u{8}',
@@ -150,7 +151,7 @@ fn escape<'a>(text: &'a str, out: &mut String) -> Result<&'a str> {
             };
             let code = u32::from_str_radix(digits, 16).ok().filter(|_| !digits.starts_with('+'));
             let c = code.and_then(char::from_u32).filter(|c| *c != '\0');
-            out.push(c.ok_or_else(|| syntax("invalid Unicode escape sequence of jsonpath input"))?);
+            out.push(c.ok_or_else(|| syntax_error("invalid Unicode escape sequence of jsonpath input"))?);
             return Ok(rest);
         }
         other => other,

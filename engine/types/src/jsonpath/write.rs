@@ -16,7 +16,7 @@ impl<M: Clone + Into<Invocation>> fmt::Display for JsonPath<M> {
 }
 
 /// How strongly an expression binds.
-fn strength<M>(expr: &Expr<M>) -> u8 {
+fn precedence<M>(expr: &Expr<M>) -> u8 {
     use super::Arithmetic::{Add, Sub};
     match expr {
         Expr::Or(..) => 0,
@@ -31,12 +31,12 @@ fn strength<M>(expr: &Expr<M>) -> u8 {
 
 /// `bare`: brackets around an operation are left out.
 fn write<M: Clone + Into<Invocation>>(expr: &Expr<M>, bare: bool, out: &mut String) {
-    crate::stack::deeper(|| write_level(expr, bare, out));
+    crate::stack::with_enough_stack(|| write_expr(expr, bare, out));
 }
 
-fn write_level<M: Clone + Into<Invocation>>(expr: &Expr<M>, bare: bool, out: &mut String) {
-    let within = |inner: &Expr<M>, out: &mut String| write(inner, strength(inner) > strength(expr), out);
-    let open = !bare && strength(expr) < 6;
+fn write_expr<M: Clone + Into<Invocation>>(expr: &Expr<M>, bare: bool, out: &mut String) {
+    let within = |inner: &Expr<M>, out: &mut String| write(inner, precedence(inner) > precedence(expr), out);
+    let open = !bare && precedence(expr) < 6;
     if open {
         out.push('(');
     }
@@ -57,7 +57,7 @@ fn write_level<M: Clone + Into<Invocation>>(expr: &Expr<M>, bare: bool, out: &mu
         Expr::Path(base, accessors) => {
             match &**base {
                 // The point of an accessor would be read as a part of the number.
-                Expr::Literal(Json::Number(_)) => wrapped("(", base, ")", out),
+                Expr::Literal(Json::Number(_)) => write_enclosed("(", base, ")", out),
                 _ => write(base, false, out),
             }
             accessors.iter().for_each(|accessor| write_accessor(accessor, out));
@@ -71,9 +71,9 @@ fn write_level<M: Clone + Into<Invocation>>(expr: &Expr<M>, bare: bool, out: &mu
         Expr::And(left, right) => infix(left, "&&", right, out),
         Expr::Or(left, right) => infix(left, "||", right, out),
         Expr::StartsWith(left, right) => infix(left, "starts with", right, out),
-        Expr::Not(input) => wrapped("!(", input, ")", out),
-        Expr::IsUnknown(input) => wrapped("(", input, ") is unknown", out),
-        Expr::Exists(input) => wrapped("exists (", input, ")", out),
+        Expr::Not(input) => write_enclosed("!(", input, ")", out),
+        Expr::IsUnknown(input) => write_enclosed("(", input, ") is unknown", out),
+        Expr::Exists(input) => write_enclosed("exists (", input, ")", out),
         Expr::LikeRegex(input, pattern, flags) => {
             within(input, out);
             out.push_str(" like_regex ");
@@ -89,7 +89,7 @@ fn write_level<M: Clone + Into<Invocation>>(expr: &Expr<M>, bare: bool, out: &mu
     }
 }
 
-fn wrapped<M: Clone + Into<Invocation>>(before: &str, input: &Expr<M>, after: &str, out: &mut String) {
+fn write_enclosed<M: Clone + Into<Invocation>>(before: &str, input: &Expr<M>, after: &str, out: &mut String) {
     out.push_str(before);
     write(input, true, out);
     out.push_str(after);

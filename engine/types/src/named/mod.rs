@@ -84,7 +84,7 @@ impl NamedType {
 
     pub(crate) fn sql_name(&self) -> String {
         match &self.form {
-            NamedKind::Base(base, _) => base.spelled(-1),
+            NamedKind::Base(base, _) => base.sql_name_with_typmod(-1),
             NamedKind::Collated(base, _) => base.sql_name(),
             NamedKind::Enum(_) | NamedKind::Domain(_) => crate::identifier::quote_ident(&self.name),
         }
@@ -92,7 +92,7 @@ impl NamedType {
 
     pub(crate) fn parse(&self, text: &str, ctx: &TypeContext) -> Result<Value> {
         match &self.form {
-            NamedKind::Enum(labels) => self.label(labels, text),
+            NamedKind::Enum(labels) => self.parse_enum_label(labels, text),
             NamedKind::Domain(base) | NamedKind::Collated(base, _) => Value::parse(text, base, ctx),
             NamedKind::Base(base, typmod) => base.parse(text, *typmod, ctx),
         }
@@ -116,13 +116,13 @@ impl NamedType {
 
     pub(crate) fn decode(&self, bytes: &[u8]) -> Result<Value> {
         match &self.form {
-            NamedKind::Enum(labels) => self.label(labels, binary::utf8(bytes)?),
+            NamedKind::Enum(labels) => self.parse_enum_label(labels, binary::utf8(bytes)?),
             NamedKind::Domain(base) | NamedKind::Collated(base, _) => binary::decode(bytes, base),
             NamedKind::Base(base, typmod) => base.decode(bytes, *typmod),
         }
     }
 
-    fn label(&self, labels: &EnumLabels, text: &str) -> Result<Value> {
+    fn parse_enum_label(&self, labels: &EnumLabels, text: &str) -> Result<Value> {
         labels.find(text).map(EnumLabel::value).ok_or_else(|| {
             let message = format!("invalid input value for enum {}: \"{text}\"", self.sql_name());
             Error::new(SqlState::INVALID_TEXT_REPRESENTATION, message)

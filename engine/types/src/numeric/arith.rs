@@ -8,7 +8,7 @@
 //! ```
 
 use super::round::{div_round, div_round_small};
-use super::{MAX_RESULT_SCALE, MAX_SCALE, MIN_SIGNIFICANT, Numeric, POW10, View, digits_of, pow10};
+use super::{MAX_RESULT_SCALE, MAX_SCALE, MIN_SIGNIFICANT_DIGITS, Numeric, POW10, View, digit_count, pow10};
 use crate::error::{Error, Result, SqlState};
 use num_bigint::BigInt;
 use num_traits::{Signed, ToPrimitive, Zero};
@@ -18,7 +18,7 @@ impl Numeric {
     pub fn add(&self, other: &Numeric) -> Result<Numeric> {
         match (self.view(), other.view()) {
             (View::Small(a, a_scale), View::Small(b, b_scale)) => {
-                if let Some((a, b, scale)) = align(a, a_scale, b, b_scale)
+                if let Some((a, b, scale)) = align_scales(a, a_scale, b, b_scale)
                     && let Some(sum) = a.checked_add(b)
                 {
                     return Ok(Numeric::new(sum, scale));
@@ -34,17 +34,17 @@ impl Numeric {
     }
 
     fn add_big(&self, other: &Numeric) -> Result<Numeric> {
-        let (Some((a, a_scale)), Some((b, b_scale))) = (self.finite(), other.finite()) else {
+        let (Some((a, a_scale)), Some((b, b_scale))) = (self.finite_parts(), other.finite_parts()) else {
             return Ok(Numeric::NAN);
         };
-        let (a, b, scale) = align_big(a, a_scale, b, b_scale);
+        let (a, b, scale) = align_scales_big(a, a_scale, b, b_scale);
         Numeric::from_big(a + b, scale)
     }
 
     /// `self - other`.
     pub fn sub(&self, other: &Numeric) -> Result<Numeric> {
         if let (View::Small(a, a_scale), View::Small(b, b_scale)) = (self.view(), other.view())
-            && let Some((a, b, scale)) = align(a, a_scale, b, b_scale)
+            && let Some((a, b, scale)) = align_scales(a, a_scale, b, b_scale)
             && let Some(difference) = a.checked_sub(b)
         {
             return Ok(Numeric::new(difference, scale));
@@ -60,8 +60,8 @@ impl Numeric {
         {
             return Ok(Numeric::new(product, a_scale + b_scale));
         }
-        let (Some((a, a_scale)), Some((b, b_scale))) = (self.finite(), other.finite()) else {
-            return Ok(mul_special(self, other));
+        let (Some((a, a_scale)), Some((b, b_scale))) = (self.finite_parts(), other.finite_parts()) else {
+            return Ok(mul_non_finite(self, other));
         };
         let scale = u32::from(a_scale) + u32::from(b_scale);
         let product = a * b;
@@ -80,7 +80,7 @@ impl Numeric {
             return Err(division_by_zero());
         }
         match (self.is_finite(), other.is_finite()) {
-            (true, true) => self.div_to(other, div_scale(self, other)),
+            (true, true) => self.div_to_scale(other, div_scale(self, other)),
             (true, false) => Ok(Numeric::ZERO),
             (false, false) => Ok(Numeric::NAN),
             (false, true) => Ok(infinity(self.signum() * other.signum())),
@@ -88,7 +88,7 @@ impl Numeric {
     }
 
     /// `self / other` with `scale` digits after the point; both finite, `other` not zero.
-    pub(super) fn div_to(&self, other: &Numeric, scale: u32) -> Result<Numeric> {
+    pub(super) fn div_to_scale(&self, other: &Numeric, scale: u32) -> Result<Numeric> {
         if let (View::Small(a, a_scale), View::Small(b, b_scale)) = (self.view(), other.view()) {
             let shift = i64::from(scale) + i64::from(b_scale) - i64::from(a_scale);
             if let Some(power) = usize::try_from(shift).ok().and_then(|shift| POW10.get(shift))
@@ -97,7 +97,7 @@ impl Numeric {
                 return Ok(Numeric::new(div_round_small(a, b), scale as u16));
             }
         }
-        let (Some((a, a_scale)), Some((b, b_scale))) = (self.finite(), other.finite()) else {
+        let (Some((a, a_scale)), Some((b, b_scale))) = (self.finite_parts(), other.finite_parts()) else {
             return Ok(Numeric::NAN);
         };
         let shift = i64::from(scale) + i64::from(b_scale) - i64::from(a_scale);
@@ -117,9 +117,9 @@ impl Numeric {
         if other.is_zero() {
             return Err(division_by_zero());
         }
-        match (self.finite(), other.finite()) {
+        match (self.finite_parts(), other.finite_parts()) {
             (Some((a, a_scale)), Some((b, b_scale))) => {
-                let (a, b, _) = align_big(a, a_scale, b, b_scale);
+                let (a, b, _) = align_scales_big(a, a_scale, b, b_scale);
                 Numeric::from_big(a / b, 0)
             }
             (Some(_), None) => Ok(Numeric::ZERO),
@@ -137,13 +137,13 @@ impl Numeric {
             return Err(division_by_zero());
         }
         if let (View::Small(a, a_scale), View::Small(b, b_scale)) = (self.view(), other.view())
-            && let Some((a, b, scale)) = align(a, a_scale, b, b_scale)
+            && let Some((a, b, scale)) = align_scales(a, a_scale, b, b_scale)
         {
             return Ok(Numeric::new(a.wrapping_rem(b), scale));
         }
-        match (self.finite(), other.finite()) {
+        match (self.finite_parts(), other.finite_parts()) {
             (Some((a, a_scale)), Some((b, b_scale))) => {
-                let (a, b, scale) = align_big(a, a_scale, b, b_scale);
+                let (a, b, scale) = align_scales_big(a, a_scale, b, b_scale);
                 Numeric::from_big(a % b, scale)
             }
             (Some(_), None) => Ok(self.clone()),
@@ -175,14 +175,14 @@ impl Numeric {
         let (digits, scale) = match self.view() {
             View::Small(0, _) => return None,
             View::Small(coefficient, scale) => (u64::from(coefficient.unsigned_abs().ilog10()) + 1, scale),
-            View::Big(coefficient, scale) => (digits_of(coefficient), scale),
+            View::Big(coefficient, scale) => (digit_count(coefficient), scale),
             _ => return None,
         };
         Some(digits as i64 - 1 - i64::from(scale))
     }
 
     /// Weight and first digit in base 10000, as PostgreSQL stores numbers; (0, 0) for zero.
-    pub(super) fn base_10000_head(&self) -> (i64, u32) {
+    pub(super) fn base_10000_weight_and_digit(&self) -> (i64, u32) {
         let Some(weight) = self.decimal_weight() else {
             return (0, 0);
         };
@@ -199,7 +199,7 @@ impl Numeric {
                 }
             }
             View::Big(coefficient, _) => {
-                let digits = digits_of(coefficient) as u32;
+                let digits = digit_count(coefficient) as u32;
                 (coefficient.abs() / pow10(digits.saturating_sub(wanted))).to_u32().unwrap_or(0)
             }
             _ => 0,
@@ -210,13 +210,13 @@ impl Numeric {
 
 /// PostgreSQL's `select_div_scale`.
 fn div_scale(a: &Numeric, b: &Numeric) -> u32 {
-    let (a_weight, a_first) = a.base_10000_head();
-    let (b_weight, b_first) = b.base_10000_head();
+    let (a_weight, a_first) = a.base_10000_weight_and_digit();
+    let (b_weight, b_first) = b.base_10000_weight_and_digit();
     let mut weight = a_weight - b_weight;
     if a_first <= b_first {
         weight -= 1;
     }
-    clamp_scale(MIN_SIGNIFICANT - weight * 4, &[a.scale(), b.scale()])
+    clamp_scale(MIN_SIGNIFICANT_DIGITS - weight * 4, &[a.scale(), b.scale()])
 }
 
 /// At least each of `scales`, at least 0, at most 1000.
@@ -227,7 +227,7 @@ pub(super) fn clamp_scale(wanted: i64, scales: &[u16]) -> u32 {
 
 /// Both coefficients at the greater scale; `None` if that exceeds 128 bits.
 #[inline]
-fn align(a: i128, a_scale: u16, b: i128, b_scale: u16) -> Option<(i128, i128, u16)> {
+fn align_scales(a: i128, a_scale: u16, b: i128, b_scale: u16) -> Option<(i128, i128, u16)> {
     if a_scale == b_scale {
         return Some((a, b, a_scale));
     }
@@ -239,7 +239,7 @@ fn align(a: i128, a_scale: u16, b: i128, b_scale: u16) -> Option<(i128, i128, u1
     }
 }
 
-fn align_big(a: BigInt, a_scale: u16, b: BigInt, b_scale: u16) -> (BigInt, BigInt, u32) {
+fn align_scales_big(a: BigInt, a_scale: u16, b: BigInt, b_scale: u16) -> (BigInt, BigInt, u32) {
     if a_scale < b_scale {
         (a * pow10(u32::from(b_scale - a_scale)), b, u32::from(b_scale))
     } else {
@@ -249,7 +249,7 @@ fn align_big(a: BigInt, a_scale: u16, b: BigInt, b_scale: u16) -> (BigInt, BigIn
 }
 
 /// A product of which at least one factor is not finite.
-fn mul_special(a: &Numeric, b: &Numeric) -> Numeric {
+fn mul_non_finite(a: &Numeric, b: &Numeric) -> Numeric {
     if a.is_nan() || b.is_nan() || a.is_zero() || b.is_zero() {
         return Numeric::NAN;
     }

@@ -37,7 +37,7 @@ pub(crate) const MAX_INTEGER_DIGITS: u64 = 131_072;
 /// Maximum digits after the point for a scale that is computed rather than given.
 const MAX_RESULT_SCALE: i64 = 1_000;
 /// Significant digits that inexact operations give at least.
-const MIN_SIGNIFICANT: i64 = 16;
+const MIN_SIGNIFICANT_DIGITS: i64 = 16;
 
 /// A decimal number. See the head of this file.
 #[derive(Clone)]
@@ -46,13 +46,13 @@ pub struct Numeric(Repr);
 #[derive(Clone)]
 enum Repr {
     Small { scale: u16, high: i64, low: u64 },
-    Big(Arc<Big>),
+    Big(Arc<BigNumeric>),
     NaN,
     Infinity,
     NegInfinity,
 }
 
-struct Big {
+struct BigNumeric {
     coefficient: BigInt,
     scale: u16,
 }
@@ -89,18 +89,18 @@ impl Numeric {
     /// From a big coefficient; an error if the number has too many digits.
     pub(crate) fn from_big(coefficient: BigInt, scale: u32) -> Result<Numeric, Error> {
         if scale > MAX_SCALE {
-            return Err(overflow());
+            return Err(overflow_error());
         }
         if let Some(small) = coefficient.to_i128() {
             return Ok(Numeric::new(small, scale as u16));
         }
         // A digit takes 3.3219.. bits: a cheap upper bound first, the exact count near the limit only.
         if coefficient.bits() * 31 / 100 > MAX_INTEGER_DIGITS + u64::from(scale)
-            && digits_of(&coefficient) > MAX_INTEGER_DIGITS + u64::from(scale)
+            && digit_count(&coefficient) > MAX_INTEGER_DIGITS + u64::from(scale)
         {
-            return Err(overflow());
+            return Err(overflow_error());
         }
-        Ok(Numeric(Repr::Big(Arc::new(Big { coefficient, scale: scale as u16 }))))
+        Ok(Numeric(Repr::Big(Arc::new(BigNumeric { coefficient, scale: scale as u16 }))))
     }
 
     #[inline]
@@ -116,7 +116,7 @@ impl Numeric {
     }
 
     /// Coefficient and scale of a finite number.
-    pub(crate) fn finite(&self) -> Option<(BigInt, u16)> {
+    pub(crate) fn finite_parts(&self) -> Option<(BigInt, u16)> {
         match self.view() {
             View::Small(coefficient, scale) => Some((BigInt::from(coefficient), scale)),
             View::Big(coefficient, scale) => Some((coefficient.clone(), scale)),
@@ -172,10 +172,10 @@ impl Numeric {
     }
 
     /// The number without trailing zeros after the point: its canonical form. NaN and infinities as they are.
-    pub(crate) fn stripped(&self) -> Numeric {
+    pub(crate) fn without_trailing_zeros(&self) -> Numeric {
         match self.view() {
             View::Small(coefficient, scale) if scale > 0 => {
-                let (coefficient, scale) = strip_small(coefficient, scale);
+                let (coefficient, scale) = strip_trailing_zeros_i128(coefficient, scale);
                 Numeric::new(coefficient, scale)
             }
             View::Big(coefficient, scale) if scale > 0 => {
@@ -189,7 +189,7 @@ impl Numeric {
                 }
                 match coefficient.to_i128() {
                     Some(small) => Numeric::new(small, scale),
-                    None => Numeric(Repr::Big(Arc::new(Big { coefficient, scale }))),
+                    None => Numeric(Repr::Big(Arc::new(BigNumeric { coefficient, scale }))),
                 }
             }
             _ => self.clone(),
@@ -197,7 +197,7 @@ impl Numeric {
     }
 }
 
-fn strip_small(mut coefficient: i128, mut scale: u16) -> (i128, u16) {
+fn strip_trailing_zeros_i128(mut coefficient: i128, mut scale: u16) -> (i128, u16) {
     if coefficient == 0 {
         return (0, 0);
     }
@@ -235,7 +235,7 @@ fn pow10(exponent: u32) -> BigInt {
 }
 
 /// Decimal digits of a coefficient; 0 has none.
-fn digits_of(coefficient: &BigInt) -> u64 {
+fn digit_count(coefficient: &BigInt) -> u64 {
     match coefficient.to_i128() {
         Some(0) => 0,
         Some(small) => u64::from(small.unsigned_abs().ilog10()) + 1,
@@ -247,11 +247,11 @@ fn digits_of(coefficient: &BigInt) -> u64 {
     }
 }
 
-fn overflow() -> Error {
+fn overflow_error() -> Error {
     Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, "value overflows numeric format")
 }
 
-fn rank(view: &View<'_>) -> i8 {
+fn special_value_rank(view: &View<'_>) -> i8 {
     match view {
         View::NegInfinity => -1,
         View::Small(..) | View::Big(..) => 0,
@@ -297,7 +297,7 @@ impl Ord for Numeric {
             (View::Big(a, a_scale), View::Big(b, b_scale)) => compare_big(a, a_scale, b, b_scale),
             (View::Big(a, a_scale), View::Small(b, b_scale)) => compare_big(a, a_scale, &BigInt::from(b), b_scale),
             (View::Small(a, a_scale), View::Big(b, b_scale)) => compare_big(&BigInt::from(a), a_scale, b, b_scale),
-            (a, b) => rank(&a).cmp(&rank(&b)),
+            (a, b) => special_value_rank(&a).cmp(&special_value_rank(&b)),
         }
     }
 }
@@ -319,12 +319,12 @@ impl Eq for Numeric {}
 impl Hash for Numeric {
     /// An integer that fits `i64` hashes as that `i64`, so that it meets equal integers in a hash join.
     fn hash<H: Hasher>(&self, state: &mut H) {
-        let stripped = self.stripped();
+        let stripped = self.without_trailing_zeros();
         match stripped.view() {
             View::Small(coefficient, 0) if i64::try_from(coefficient).is_ok() => (coefficient as i64).hash(state),
             View::Small(coefficient, scale) => (coefficient, scale).hash(state),
             View::Big(coefficient, scale) => (coefficient, scale).hash(state),
-            other => rank(&other).hash(state),
+            other => special_value_rank(&other).hash(state),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Text of numbers: `numeric_in` and `numeric_out`.
 
 use super::round::check_scale;
-use super::{MAX_INTEGER_DIGITS, Numeric, View, overflow, pow10};
+use super::{MAX_INTEGER_DIGITS, Numeric, View, overflow_error, pow10};
 use crate::error::{Error, Result, SqlState};
 use num_bigint::BigInt;
 use num_traits::Signed;
@@ -65,7 +65,7 @@ fn parse_finite(text: &[u8]) -> Option<Result<Numeric>> {
         _ => return None,
     };
     let digits = start[..integer].iter().chain(start[integer..].iter().skip(1).take(fraction));
-    Some(assemble(negative, digits.copied(), integer + fraction, fraction as i64 - exponent))
+    Some(from_digits_and_scale(negative, digits.copied(), integer + fraction, fraction as i64 - exponent))
 }
 
 fn leading_digits(text: &[u8]) -> usize {
@@ -87,14 +87,19 @@ fn parse_exponent(text: &[u8]) -> Option<i64> {
 }
 
 /// The number `digits * 10^-scale`, where `scale` may be negative.
-fn assemble(negative: bool, digits: impl Iterator<Item = u8>, count: usize, scale: i64) -> Result<Numeric> {
+fn from_digits_and_scale(
+    negative: bool,
+    digits: impl Iterator<Item = u8>,
+    count: usize,
+    scale: i64,
+) -> Result<Numeric> {
     let result_scale = check_scale(scale.max(0))?;
     let digits: Vec<u8> = digits.skip_while(|digit| *digit == b'0').collect();
     if digits.is_empty() {
         return Ok(Numeric::new(0, result_scale as u16));
     }
     if digits.len() as i64 - scale > MAX_INTEGER_DIGITS as i64 || count as u64 > 2 * MAX_INTEGER_DIGITS {
-        return Err(overflow());
+        return Err(overflow_error());
     }
     let zeros = (-scale).max(0) as u32;
     if digits.len() + zeros as usize <= 38 {
@@ -103,7 +108,7 @@ fn assemble(negative: bool, digits: impl Iterator<Item = u8>, count: usize, scal
         return Ok(Numeric::new(if negative { -coefficient } else { coefficient }, result_scale as u16));
     }
     let Some(magnitude) = BigInt::parse_bytes(&digits, 10) else {
-        return Err(overflow());
+        return Err(overflow_error());
     };
     let coefficient = magnitude * pow10(zeros);
     Numeric::from_big(if negative { -coefficient } else { coefficient }, result_scale)
@@ -114,7 +119,7 @@ impl fmt::Display for Numeric {
         match self.view() {
             View::Small(coefficient, scale) => {
                 let mut buffer = [0u8; 40];
-                write_decimal(f, coefficient < 0, small_digits(coefficient.unsigned_abs(), &mut buffer), scale)
+                write_decimal(f, coefficient < 0, format_u128_digits(coefficient.unsigned_abs(), &mut buffer), scale)
             }
             View::Big(coefficient, scale) => {
                 write_decimal(f, coefficient.is_negative(), &coefficient.magnitude().to_string(), scale)
@@ -133,7 +138,7 @@ impl fmt::Debug for Numeric {
 }
 
 /// The decimal digits of `value`, at the end of `buffer`.
-fn small_digits(value: u128, buffer: &mut [u8; 40]) -> &str {
+fn format_u128_digits(value: u128, buffer: &mut [u8; 40]) -> &str {
     let mut at = buffer.len();
     let mut wide = value;
     while wide > u128::from(u64::MAX) {

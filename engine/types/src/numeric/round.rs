@@ -1,13 +1,13 @@
 //! Rounding: to a scale, to a type's precision, up, down and towards zero.
 
-use super::{Numeric, POW10, View, overflow, pow10};
+use super::{Numeric, POW10, View, overflow_error, pow10};
 use crate::error::{Error, Result, SqlState};
 use num_bigint::BigInt;
 use num_traits::{Signed, Zero};
 
 /// How digits are cut off.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Mode {
+enum RoundingMode {
     /// Half away from zero.
     Round,
     /// Towards zero.
@@ -40,33 +40,33 @@ pub(super) fn div_round(a: &BigInt, b: &BigInt) -> BigInt {
 impl Numeric {
     /// Rounds half away from zero to `scale` digits after the point; a negative scale rounds to tens, hundreds, ...
     pub fn round(&self, scale: i32) -> Result<Numeric> {
-        self.cut(scale, Mode::Round)
+        self.round_with_mode(scale, RoundingMode::Round)
     }
 
     /// Cuts digits off towards zero.
     pub fn trunc(&self, scale: i32) -> Result<Numeric> {
-        self.cut(scale, Mode::Trunc)
+        self.round_with_mode(scale, RoundingMode::Trunc)
     }
 
     /// The greatest integer not above the number.
     pub fn floor(&self) -> Result<Numeric> {
-        self.cut(0, Mode::Floor)
+        self.round_with_mode(0, RoundingMode::Floor)
     }
 
     /// The least integer not below the number.
     pub fn ceil(&self) -> Result<Numeric> {
-        self.cut(0, Mode::Ceil)
+        self.round_with_mode(0, RoundingMode::Ceil)
     }
 
     /// The result has `max(scale, 0)` digits after the point, filled up with zeros.
-    fn cut(&self, scale: i32, mode: Mode) -> Result<Numeric> {
+    fn round_with_mode(&self, scale: i32, mode: RoundingMode) -> Result<Numeric> {
         let scale = scale.clamp(-200_000, super::MAX_SCALE as i32);
         let (coefficient, old) = match self.view() {
             View::Small(coefficient, old) => {
                 if i32::from(old) == scale {
                     return Ok(self.clone());
                 }
-                if let Some(cut) = cut_small(coefficient, i32::from(old) - scale, scale, mode) {
+                if let Some(cut) = round_i128(coefficient, i32::from(old) - scale, scale, mode) {
                     return Ok(cut);
                 }
                 (BigInt::from(coefficient), old)
@@ -80,11 +80,11 @@ impl Numeric {
         }
         let unit = pow10(drop as u32);
         let kept = match mode {
-            Mode::Round => div_round(&coefficient, &unit),
-            Mode::Trunc => &coefficient / &unit,
-            Mode::Floor | Mode::Ceil => {
+            RoundingMode::Round => div_round(&coefficient, &unit),
+            RoundingMode::Trunc => &coefficient / &unit,
+            RoundingMode::Floor | RoundingMode::Ceil => {
                 let (quotient, remainder) = (&coefficient / &unit, &coefficient % &unit);
-                quotient + step(mode, remainder.is_zero(), coefficient.is_negative())
+                quotient + rounding_increment(mode, remainder.is_zero(), coefficient.is_negative())
             }
         };
         let kept = if scale < 0 { kept * pow10(scale.unsigned_abs()) } else { kept };
@@ -99,60 +99,62 @@ impl Numeric {
                 return Ok(self.clone());
             }
             let detail = format!("A field with precision {precision}, scale {scale} cannot hold an infinite value.");
-            return Err(field_overflow(detail));
+            return Err(field_overflow_error(detail));
         }
         let rounded = self.round(i32::from(scale))?;
         let fits = match rounded.view() {
             View::Small(coefficient, found) => {
                 let limit = usize::try_from(room + i64::from(found)).ok().and_then(|digits| POW10.get(digits));
-                limit.map_or(rounded.has_room(room), |limit| coefficient.unsigned_abs() < limit.unsigned_abs())
+                limit.map_or(rounded.fits_integer_digits(room), |limit| {
+                    coefficient.unsigned_abs() < limit.unsigned_abs()
+                })
             }
-            _ => rounded.has_room(room),
+            _ => rounded.fits_integer_digits(room),
         };
         if fits {
             return Ok(rounded);
         }
         let limit = if room == 0 { "1".to_string() } else { format!("10^{room}") };
-        Err(field_overflow(format!(
+        Err(field_overflow_error(format!(
             "A field with precision {precision}, scale {scale} must round to an absolute value less than {limit}."
         )))
     }
 
     /// Whether at most `room` digits stand before the point (negative: that many zeros follow the point).
-    fn has_room(&self, room: i64) -> bool {
+    fn fits_integer_digits(&self, room: i64) -> bool {
         self.decimal_weight().is_none_or(|weight| weight < room)
     }
 
     /// The fewest digits after the point that keep the value.
     pub fn min_scale(&self) -> u16 {
-        self.stripped().scale()
+        self.without_trailing_zeros().scale()
     }
 }
 
-fn field_overflow(detail: String) -> Error {
+fn field_overflow_error(detail: String) -> Error {
     Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, "numeric field overflow").with_detail(detail)
 }
 
-fn step(mode: Mode, exact: bool, negative: bool) -> i8 {
+fn rounding_increment(mode: RoundingMode, exact: bool, negative: bool) -> i8 {
     match mode {
-        Mode::Floor if negative && !exact => -1,
-        Mode::Ceil if !negative && !exact => 1,
+        RoundingMode::Floor if negative && !exact => -1,
+        RoundingMode::Ceil if !negative && !exact => 1,
         _ => 0,
     }
 }
 
 /// `None` if the result does not fit 128 bits.
-fn cut_small(coefficient: i128, drop: i32, scale: i32, mode: Mode) -> Option<Numeric> {
+fn round_i128(coefficient: i128, drop: i32, scale: i32, mode: RoundingMode) -> Option<Numeric> {
     let power = *POW10.get(drop.unsigned_abs() as usize)?;
     let result_scale = scale.max(0) as u16;
     if drop <= 0 {
         return Some(Numeric::new(coefficient.checked_mul(power)?, result_scale));
     }
     let kept = match mode {
-        Mode::Round => div_round_small(coefficient, power),
-        Mode::Trunc => coefficient / power,
-        Mode::Floor | Mode::Ceil => {
-            coefficient / power + i128::from(step(mode, coefficient % power == 0, coefficient < 0))
+        RoundingMode::Round => div_round_small(coefficient, power),
+        RoundingMode::Trunc => coefficient / power,
+        RoundingMode::Floor | RoundingMode::Ceil => {
+            coefficient / power + i128::from(rounding_increment(mode, coefficient % power == 0, coefficient < 0))
         }
     };
     let kept = if scale < 0 { kept.checked_mul(*POW10.get(scale.unsigned_abs() as usize)?)? } else { kept };
@@ -161,5 +163,5 @@ fn cut_small(coefficient: i128, drop: i32, scale: i32, mode: Mode) -> Option<Num
 
 /// A result scale beyond the format.
 pub(super) fn check_scale(scale: i64) -> Result<u32> {
-    u32::try_from(scale).ok().filter(|scale| *scale <= super::MAX_SCALE).ok_or_else(overflow)
+    u32::try_from(scale).ok().filter(|scale| *scale <= super::MAX_SCALE).ok_or_else(overflow_error)
 }

@@ -18,7 +18,7 @@ fn number() -> impl Strategy<Value = Numeric> {
 
 /// The value times 10^60, which is an integer.
 fn scaled(number: &Numeric) -> BigInt {
-    let (coefficient, scale) = number.finite().unwrap();
+    let (coefficient, scale) = number.finite_parts().unwrap();
     coefficient * pow10(60 - u32::from(scale))
 }
 
@@ -36,7 +36,7 @@ proptest! {
     fn quotients_are_within_half_a_unit(a in number(), b in number()) {
         prop_assume!(!b.is_zero());
         let quotient = a.div(&b).unwrap();
-        let (coefficient, scale) = quotient.finite().unwrap();
+        let (coefficient, scale) = quotient.finite_parts().unwrap();
         // |a * 10^scale - quotient * b| <= |b| / 2
         let error = scaled(&a) * pow10(u32::from(scale)) - coefficient * scaled(&b);
         prop_assert!(error.abs() * 2 <= scaled(&b).abs());

@@ -10,21 +10,21 @@ use crate::error::{Error, Result, SqlState};
 use num_bigint::BigInt;
 use num_traits::Signed;
 
-const MINUS: u16 = 0x4000;
-const NAN: u16 = 0xc000;
-const INFINITY: u16 = 0xd000;
-const NEG_INFINITY: u16 = 0xf000;
+const SIGN_NEGATIVE: u16 = 0x4000;
+const SIGN_NAN: u16 = 0xc000;
+const SIGN_INFINITY: u16 = 0xd000;
+const SIGN_NEG_INFINITY: u16 = 0xf000;
 
 impl Numeric {
     /// Appends the wire format.
     pub fn encode_wire(&self, out: &mut Vec<u8>) {
         let special = match self.view() {
             View::Small(..) | View::Big(..) => return self.encode_finite(out),
-            View::NaN => NAN,
-            View::Infinity => INFINITY,
-            View::NegInfinity => NEG_INFINITY,
+            View::NaN => SIGN_NAN,
+            View::Infinity => SIGN_INFINITY,
+            View::NegInfinity => SIGN_NEG_INFINITY,
         };
-        let scale: u16 = if special == NAN { 0 } else { 0x20 };
+        let scale: u16 = if special == SIGN_NAN { 0 } else { 0x20 };
         for word in [0, 0, special, scale] {
             out.extend_from_slice(&word.to_be_bytes());
         }
@@ -36,10 +36,10 @@ impl Numeric {
             View::Big(coefficient, scale) => (coefficient.is_negative(), coefficient.magnitude().to_string(), scale),
             _ => return,
         };
-        let (weight, digits) = base_10000(text.as_bytes(), usize::from(scale));
+        let (weight, digits) = to_base_10000(text.as_bytes(), usize::from(scale));
         out.extend_from_slice(&(digits.len() as u16).to_be_bytes());
         out.extend_from_slice(&weight.to_be_bytes());
-        out.extend_from_slice(&(if negative { MINUS } else { 0 }).to_be_bytes());
+        out.extend_from_slice(&(if negative { SIGN_NEGATIVE } else { 0 }).to_be_bytes());
         out.extend_from_slice(&scale.to_be_bytes());
         for digit in digits {
             out.extend_from_slice(&digit.to_be_bytes());
@@ -53,33 +53,33 @@ impl Numeric {
             Some(u16::from_be_bytes([pair[0], pair[1]]))
         };
         let (Some(count), Some(weight), Some(sign), Some(scale)) = (word(0), word(1), word(2), word(3)) else {
-            return Err(invalid("insufficient data left in message"));
+            return Err(invalid_binary_error("insufficient data left in message"));
         };
         match sign {
-            0 | MINUS => {}
-            NAN => return Ok(Numeric::NAN),
-            INFINITY => return Ok(Numeric::INFINITY),
-            NEG_INFINITY => return Ok(Numeric::NEG_INFINITY),
-            _ => return Err(invalid("invalid sign in external \"numeric\" value")),
+            0 | SIGN_NEGATIVE => {}
+            SIGN_NAN => return Ok(Numeric::NAN),
+            SIGN_INFINITY => return Ok(Numeric::INFINITY),
+            SIGN_NEG_INFINITY => return Ok(Numeric::NEG_INFINITY),
+            _ => return Err(invalid_binary_error("invalid sign in external \"numeric\" value")),
         }
         if u32::from(scale) > MAX_SCALE {
-            return Err(invalid("invalid scale in external \"numeric\" value"));
+            return Err(invalid_binary_error("invalid scale in external \"numeric\" value"));
         }
         if bytes.len() != 8 + 2 * usize::from(count) {
-            return Err(invalid("incorrect binary data format"));
+            return Err(invalid_binary_error("incorrect binary data format"));
         }
         let digits = (0..usize::from(count)).map(|at| word(4 + at).unwrap_or(u16::MAX));
         let shift = 4 * (i32::from(weight as i16) - i32::from(count) + 1) + i32::from(scale);
-        if let Some(magnitude) = small_magnitude(digits.clone(), shift) {
+        if let Some(magnitude) = magnitude_as_u64(digits.clone(), shift) {
             let magnitude = i128::from(magnitude);
-            return Ok(Numeric::new(if sign == MINUS { -magnitude } else { magnitude }, scale));
+            return Ok(Numeric::new(if sign == SIGN_NEGATIVE { -magnitude } else { magnitude }, scale));
         }
-        decode_digits(digits, count, weight as i16, sign == MINUS, scale)
+        decode_digits(digits, count, weight as i16, sign == SIGN_NEGATIVE, scale)
     }
 }
 
 /// Valid digits in base 10000, times 10 to the `shift`, if that fits 64 bits.
-fn small_magnitude(mut digits: impl Iterator<Item = u16>, shift: i32) -> Option<u64> {
+fn magnitude_as_u64(mut digits: impl Iterator<Item = u16>, shift: i32) -> Option<u64> {
     let append = |sum: u64, digit: u16| sum.checked_mul(10_000)?.checked_add(digit.into()).filter(|_| digit <= 9999);
     let (magnitude, factor) = (digits.try_fold(0, append)?, 10u64.checked_pow(shift.unsigned_abs())?);
     if shift >= 0 { magnitude.checked_mul(factor) } else { Some(magnitude / factor) }
@@ -96,19 +96,19 @@ fn decode_digits(
     text.push(b'0');
     for digit in digits {
         if digit > 9999 {
-            return Err(invalid("invalid digit in external \"numeric\" value"));
+            return Err(invalid_binary_error("invalid digit in external \"numeric\" value"));
         }
         for unit in [1000, 100, 10, 1] {
             text.push(b'0' + (digit / unit % 10) as u8);
         }
     }
     let Some(magnitude) = BigInt::parse_bytes(&text, 10) else {
-        return Err(invalid("invalid digit in external \"numeric\" value"));
+        return Err(invalid_binary_error("invalid digit in external \"numeric\" value"));
     };
     // The digits as an integer stand for magnitude * 10000^(weight - count + 1).
     let exponent = 4 * (i64::from(weight) - i64::from(count) + 1);
     if 4 * (i64::from(weight) + 1) > MAX_INTEGER_DIGITS as i64 {
-        return Err(super::overflow());
+        return Err(super::overflow_error());
     }
     let shift = exponent + i64::from(scale);
     // PostgreSQL cuts digits beyond the display scale off.
@@ -118,7 +118,7 @@ fn decode_digits(
 }
 
 /// Digits in base 10000 without leading and trailing zeros, and the weight of the first.
-fn base_10000(decimal: &[u8], scale: usize) -> (i16, Vec<u16>) {
+fn to_base_10000(decimal: &[u8], scale: usize) -> (i16, Vec<u16>) {
     let integer = decimal.len().saturating_sub(scale);
     let fraction_zeros = scale.saturating_sub(decimal.len());
     let head = (4 - integer % 4) % 4;
@@ -155,6 +155,6 @@ fn base_10000(decimal: &[u8], scale: usize) -> (i16, Vec<u16>) {
     (weight, groups)
 }
 
-fn invalid(message: &'static str) -> Error {
+fn invalid_binary_error(message: &'static str) -> Error {
     Error::new(SqlState::INVALID_BINARY_REPRESENTATION, message)
 }

@@ -22,22 +22,24 @@
 //! A class says how long its payload is, so columns that are not wanted are skipped without knowing their types, and an
 //! integer column that was widened reads old rows unchanged.
 
-use super::cursor::{ByteCursor, damaged, put_varint, put_varint128, unzigzag, unzigzag128, zigzag, zigzag128};
+use super::cursor::{
+    ByteCursor, corrupt_data_error, put_varint, put_varint128, unzigzag, unzigzag128, zigzag, zigzag128,
+};
 use crate::error::Result;
 use crate::numeric::{View, magnitude_bytes};
 use crate::{Array, Interval, Json, Numeric, Text, Type, Value};
 use num_bigint::{BigInt, Sign};
 use std::sync::Arc;
 
-pub(super) const VERSION: u8 = 1;
+pub(super) const ROW_FORMAT_VERSION: u8 = 1;
 
-pub(super) const NULL: u8 = 0;
-pub(super) const INT: u8 = 1;
-pub(super) const FOUR: u8 = 2;
-pub(super) const EIGHT: u8 = 3;
-pub(super) const SIXTEEN: u8 = 4;
-pub(super) const BYTES: u8 = 5;
-pub(super) const NUMBER: u8 = 6;
+pub(super) const CLASS_NULL: u8 = 0;
+pub(super) const CLASS_VARINT: u8 = 1;
+pub(super) const CLASS_FIXED_4: u8 = 2;
+pub(super) const CLASS_FIXED_8: u8 = 3;
+pub(super) const CLASS_FIXED_16: u8 = 4;
+pub(super) const CLASS_BYTES: u8 = 5;
+pub(super) const CLASS_NUMERIC: u8 = 6;
 
 /// Deepest nesting of rows in arrays in rows.
 const MAX_DEPTH: u8 = 8;
@@ -51,7 +53,7 @@ pub struct RowWriter<'a> {
 impl<'a> RowWriter<'a> {
     /// Begins a row at the end of `out`.
     pub fn new(out: &'a mut Vec<u8>) -> RowWriter<'a> {
-        out.push(VERSION);
+        out.push(ROW_FORMAT_VERSION);
         RowWriter { out, next: 0 }
     }
 
@@ -59,14 +61,14 @@ impl<'a> RowWriter<'a> {
     #[inline]
     pub fn push(&mut self, id: u32, value: &Value) {
         if !value.is_null() {
-            self.head(id, class_of(value));
+            self.write_field_header(id, encoding_class_of(value));
             write_payload(value, self.out);
         }
     }
 
     /// Adds an explicit NULL, for a column whose absence would mean its default.
     pub fn push_null(&mut self, id: u32) {
-        self.head(id, NULL);
+        self.write_field_header(id, CLASS_NULL);
     }
 
     /// Adds a column as `from` has it, if it does. Ids must ascend.
@@ -76,14 +78,14 @@ impl<'a> RowWriter<'a> {
     #[inline]
     pub fn copy(&mut self, id: u32, from: &mut EncodedRow<'_>) -> Result<()> {
         if let Some((class, payload)) = from.column(id)? {
-            self.head(id, class);
+            self.write_field_header(id, class);
             self.out.extend_from_slice(payload);
         }
         Ok(())
     }
 
     #[inline]
-    pub(super) fn head(&mut self, id: u32, class: u8) {
+    pub(super) fn write_field_header(&mut self, id: u32, class: u8) {
         assert!(id >= self.next, "the columns of a row are written in ascending order of their ids");
         put_varint(u64::from(id - self.next) << 3 | u64::from(class), self.out);
         self.next = id + 1;
@@ -92,8 +94,8 @@ impl<'a> RowWriter<'a> {
 
 /// Whether a stored row holds all its values itself, rather than references to large ones.
 #[inline]
-pub fn is_plain(row: &[u8]) -> bool {
-    matches!(row, [VERSION, ..])
+pub fn is_fully_inline(row: &[u8]) -> bool {
+    matches!(row, [ROW_FORMAT_VERSION, ..])
 }
 
 /// Appends a row of columns, given in ascending order of their ids.
@@ -106,9 +108,9 @@ pub fn encode_row<'a>(columns: impl IntoIterator<Item = (u32, &'a Value)>, out: 
 
 /// Whether a value, once it is written to a column of this type, is read again as the same.
 #[inline]
-pub fn is_readable_as(value: &Value, ty: &Type) -> bool {
+pub fn round_trips_as(value: &Value, ty: &Type) -> bool {
     if let Type::Named(_) = ty {
-        return is_readable_as(value, ty.stored());
+        return round_trips_as(value, ty.stored());
     }
     match value {
         Value::Null => true,
@@ -135,22 +137,22 @@ pub fn is_readable_as(value: &Value, ty: &Type) -> bool {
         Value::Jsonb(_) => matches!(ty, Type::Jsonb),
         Value::Record(_) => matches!(ty, Type::Record | Type::Row(_)),
         Value::Array(array) => match ty {
-            Type::Array(element) => array.values().iter().all(|value| is_readable_as(value, element)),
+            Type::Array(element) => array.values().iter().all(|value| round_trips_as(value, element)),
             other => matches!(other, Type::Int2vector | Type::Oidvector),
         },
     }
 }
 
-fn class_of(value: &Value) -> u8 {
+fn encoding_class_of(value: &Value) -> u8 {
     match value {
-        Value::Null => NULL,
-        Value::Bool(_) | Value::Int2(_) | Value::Int4(_) | Value::Int8(_) => INT,
-        Value::Oid(_) | Value::Date(_) | Value::Time(_) => INT,
-        Value::Float4(_) => FOUR,
-        Value::Float8(_) | Value::Timestamp(_) | Value::Timestamptz(_) => EIGHT,
-        Value::Uuid(_) | Value::Interval(_) => SIXTEEN,
-        Value::Numeric(number) if matches!(number.view(), View::Small(..)) => NUMBER,
-        _ => BYTES,
+        Value::Null => CLASS_NULL,
+        Value::Bool(_) | Value::Int2(_) | Value::Int4(_) | Value::Int8(_) => CLASS_VARINT,
+        Value::Oid(_) | Value::Date(_) | Value::Time(_) => CLASS_VARINT,
+        Value::Float4(_) => CLASS_FIXED_4,
+        Value::Float8(_) | Value::Timestamp(_) | Value::Timestamptz(_) => CLASS_FIXED_8,
+        Value::Uuid(_) | Value::Interval(_) => CLASS_FIXED_16,
+        Value::Numeric(number) if matches!(number.view(), View::Small(..)) => CLASS_NUMERIC,
+        _ => CLASS_BYTES,
     }
 }
 
@@ -176,14 +178,14 @@ fn write_payload(value: &Value, out: &mut Vec<u8>) {
         Value::Text(text) | Value::Json(text) => put_bytes(text.as_bytes(), out),
         Value::Bytea(bytes) => put_bytes(bytes, out),
         Value::Jsonb(json) => put_bytes(json.to_text().as_bytes(), out),
-        Value::Bpchar(text) => put_sized(out, |out| {
+        Value::Bpchar(text) => put_length_prefixed(out, |out| {
             let kept = text.trim_end_matches(' ');
             put_varint((text.len() - kept.len()) as u64, out);
             out.extend_from_slice(kept.as_bytes());
         }),
-        Value::Numeric(number) => write_number(number, out),
-        Value::Array(array) => put_sized(out, |out| write_array(array, out)),
-        Value::Record(values) => put_sized(out, |out| {
+        Value::Numeric(number) => write_numeric(number, out),
+        Value::Array(array) => put_length_prefixed(out, |out| write_array(array, out)),
+        Value::Record(values) => put_length_prefixed(out, |out| {
             for value in values.iter() {
                 put_varint(u64::from(value.natural_type().oid()), out);
                 write_element(value, out);
@@ -197,7 +199,7 @@ pub(super) fn put_bytes(bytes: &[u8], out: &mut Vec<u8>) {
     out.extend_from_slice(bytes);
 }
 
-fn put_sized(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
+fn put_length_prefixed(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
     // Most lengths take one byte.
     out.push(0);
     let start = out.len();
@@ -211,7 +213,7 @@ fn put_sized(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
     }
 }
 
-fn write_number(number: &Numeric, out: &mut Vec<u8>) {
+fn write_numeric(number: &Numeric, out: &mut Vec<u8>) {
     match number.view() {
         View::Small(coefficient, scale) => {
             put_varint(u64::from(scale), out);
@@ -220,7 +222,7 @@ fn write_number(number: &Numeric, out: &mut Vec<u8>) {
                 _ => put_varint128(zigzag128(coefficient), out),
             }
         }
-        View::Big(coefficient, scale) => put_sized(out, |out| {
+        View::Big(coefficient, scale) => put_length_prefixed(out, |out| {
             let (negative, magnitude) = magnitude_bytes(coefficient);
             out.push(3);
             put_varint(u64::from(scale), out);
@@ -246,7 +248,7 @@ fn write_array(array: &Array, out: &mut Vec<u8>) {
 }
 
 fn write_element(value: &Value, out: &mut Vec<u8>) {
-    out.push(class_of(value));
+    out.push(encoding_class_of(value));
     write_payload(value, out);
 }
 
@@ -257,7 +259,7 @@ fn write_element(value: &Value, out: &mut Vec<u8>) {
 /// SQLSTATE XX001 if the bytes are not a row of these types.
 pub fn decode_row(bytes: &[u8], wanted: &[(u32, usize, Type)], out: &mut [Value]) -> Result<()> {
     let mut cursor = ByteCursor(bytes);
-    if cursor.byte()? != VERSION {
+    if cursor.byte()? != ROW_FORMAT_VERSION {
         return super::wide::decode_envelope(bytes, wanted, &|_| true, out);
     }
     let mut wanted = wanted.iter();
@@ -280,7 +282,7 @@ pub fn decode_row(bytes: &[u8], wanted: &[(u32, usize, Type)], out: &mut [Value]
             continue;
         }
         let value = read_payload(class, &want.2, &mut cursor, 0)?;
-        *out.get_mut(want.1).ok_or_else(damaged)? = value;
+        *out.get_mut(want.1).ok_or_else(corrupt_data_error)? = value;
         match wanted.next() {
             Some(following) => want = following,
             None => return Ok(()),
@@ -294,12 +296,12 @@ pub fn decode_row(bytes: &[u8], wanted: &[(u32, usize, Type)], out: &mut [Value]
 ///
 /// # Errors
 /// XX001 if either is no row.
-pub fn same_columns(one: &[u8], other: &[u8], ids: &[u32]) -> Result<bool> {
+pub fn have_equal_columns(one: &[u8], other: &[u8], ids: &[u32]) -> Result<bool> {
     if ids.is_empty() {
         return Ok(true);
     }
-    if !matches!((one, other), ([VERSION, ..], [VERSION, ..])) {
-        return super::wide::same_in_envelopes(one, other, ids);
+    if !matches!((one, other), ([ROW_FORMAT_VERSION, ..], [ROW_FORMAT_VERSION, ..])) {
+        return super::wide::have_equal_wide_columns(one, other, ids);
     }
     let (mut one, mut other) = (EncodedRow::new(one)?, EncodedRow::new(other)?);
     for id in ids {
@@ -320,13 +322,13 @@ pub struct EncodedRow<'a> {
 }
 
 impl<'a> EncodedRow<'a> {
-    /// XX001 if the bytes are no [plain](is_plain) row.
+    /// XX001 if the bytes are no [plain](is_fully_inline) row.
     pub fn new(bytes: &'a [u8]) -> Result<EncodedRow<'a>> {
         let mut cursor = ByteCursor(bytes);
-        if cursor.byte()? != VERSION {
-            return Err(damaged());
+        if cursor.byte()? != ROW_FORMAT_VERSION {
+            return Err(corrupt_data_error());
         }
-        Ok(EncodedRow { cursor, next: 0, last: None, class: NULL })
+        Ok(EncodedRow { cursor, next: 0, last: None, class: CLASS_NULL })
     }
 
     /// Class and payload of a column; ids must ascend from call to call.
@@ -349,24 +351,24 @@ impl<'a> EncodedRow<'a> {
 #[inline]
 pub(super) fn skip_payload(class: u8, cursor: &mut ByteCursor<'_>) -> Result<()> {
     match class {
-        NULL => {}
-        INT => skip_varint(cursor)?,
-        FOUR => drop_bytes(cursor, 4)?,
-        EIGHT => drop_bytes(cursor, 8)?,
-        SIXTEEN => drop_bytes(cursor, 16)?,
-        BYTES => {
+        CLASS_NULL => {}
+        CLASS_VARINT => skip_varint(cursor)?,
+        CLASS_FIXED_4 => skip_exact_bytes(cursor, 4)?,
+        CLASS_FIXED_8 => skip_exact_bytes(cursor, 8)?,
+        CLASS_FIXED_16 => skip_exact_bytes(cursor, 16)?,
+        CLASS_BYTES => {
             cursor.sized()?;
         }
-        NUMBER => {
+        CLASS_NUMERIC => {
             skip_varint(cursor)?;
             skip_varint(cursor)?;
         }
-        _ => return Err(damaged()),
+        _ => return Err(corrupt_data_error()),
     }
     Ok(())
 }
 
-fn drop_bytes(cursor: &mut ByteCursor<'_>, length: usize) -> Result<()> {
+fn skip_exact_bytes(cursor: &mut ByteCursor<'_>, length: usize) -> Result<()> {
     cursor.take(length).map(|_| ())
 }
 
@@ -380,47 +382,47 @@ fn skip_varint(cursor: &mut ByteCursor<'_>) -> Result<()> {
 pub(super) fn read_payload(class: u8, ty: &Type, cursor: &mut ByteCursor<'_>, depth: u8) -> Result<Value> {
     let ty = ty.stored();
     match class {
-        INT => read_int(unzigzag(cursor.varint()?), ty),
-        BYTES => read_bytes(cursor.sized()?, ty, depth),
-        NUMBER => read_number(cursor, ty),
-        EIGHT => {
+        CLASS_VARINT => read_int(unzigzag(cursor.varint()?), ty),
+        CLASS_BYTES => read_bytes(cursor.sized()?, ty, depth),
+        CLASS_NUMERIC => read_numeric(cursor, ty),
+        CLASS_FIXED_8 => {
             let bytes = cursor.array::<8>()?;
             match ty {
                 Type::Timestamp(_) => Ok(Value::Timestamp(i64::from_le_bytes(bytes))),
                 Type::Timestamptz(_) => Ok(Value::Timestamptz(i64::from_le_bytes(bytes))),
                 Type::Float8 => Ok(Value::Float8(f64::from_le_bytes(bytes))),
-                _ => Err(damaged()),
+                _ => Err(corrupt_data_error()),
             }
         }
-        FOUR => {
+        CLASS_FIXED_4 => {
             let value = f32::from_le_bytes(cursor.array()?);
             match ty {
                 Type::Float4 => Ok(Value::Float4(value)),
                 Type::Float8 => Ok(Value::Float8(f64::from(value))),
-                _ => Err(damaged()),
+                _ => Err(corrupt_data_error()),
             }
         }
-        SIXTEEN => read_sixteen(cursor, ty),
-        NULL => Ok(Value::Null),
-        _ => Err(damaged()),
+        CLASS_FIXED_16 => read_fixed_16(cursor, ty),
+        CLASS_NULL => Ok(Value::Null),
+        _ => Err(corrupt_data_error()),
     }
 }
 
 #[inline]
 fn read_int(number: i64, ty: &Type) -> Result<Value> {
     Ok(match ty {
-        Type::Int4 => Value::Int4(i32::try_from(number).map_err(|_| damaged())?),
+        Type::Int4 => Value::Int4(i32::try_from(number).map_err(|_| corrupt_data_error())?),
         Type::Int8 => Value::Int8(number),
-        Type::Int2 => Value::Int2(i16::try_from(number).map_err(|_| damaged())?),
+        Type::Int2 => Value::Int2(i16::try_from(number).map_err(|_| corrupt_data_error())?),
         Type::Bool => Value::Bool(number != 0),
-        Type::Date => Value::Date(i32::try_from(number).map_err(|_| damaged())?),
+        Type::Date => Value::Date(i32::try_from(number).map_err(|_| corrupt_data_error())?),
         Type::Time(_) => Value::Time(number),
-        ty if ty.is_oid() => Value::Oid(u32::try_from(number).map_err(|_| damaged())?),
-        _ => return Err(damaged()),
+        ty if ty.is_oid() => Value::Oid(u32::try_from(number).map_err(|_| corrupt_data_error())?),
+        _ => return Err(corrupt_data_error()),
     })
 }
 
-fn read_sixteen(cursor: &mut ByteCursor<'_>, ty: &Type) -> Result<Value> {
+fn read_fixed_16(cursor: &mut ByteCursor<'_>, ty: &Type) -> Result<Value> {
     match ty {
         Type::Uuid => Ok(Value::Uuid(cursor.array()?)),
         Type::Interval(_) => {
@@ -428,12 +430,12 @@ fn read_sixteen(cursor: &mut ByteCursor<'_>, ty: &Type) -> Result<Value> {
             let days = i32::from_le_bytes(cursor.array()?);
             Ok(Value::Interval(Interval::new(i32::from_le_bytes(cursor.array()?), days, micros)))
         }
-        _ => Err(damaged()),
+        _ => Err(corrupt_data_error()),
     }
 }
 
-fn read_number(cursor: &mut ByteCursor<'_>, ty: &Type) -> Result<Value> {
-    let scale = u16::try_from(cursor.varint()?).map_err(|_| damaged())?;
+fn read_numeric(cursor: &mut ByteCursor<'_>, ty: &Type) -> Result<Value> {
+    let scale = u16::try_from(cursor.varint()?).map_err(|_| corrupt_data_error())?;
     let mut short = *cursor;
     let coefficient = match short.varint() {
         Ok(value) => {
@@ -443,14 +445,14 @@ fn read_number(cursor: &mut ByteCursor<'_>, ty: &Type) -> Result<Value> {
         Err(_) => unzigzag128(cursor.varint128()?),
     };
     if !matches!(ty, Type::Numeric(_)) {
-        return Err(damaged());
+        return Err(corrupt_data_error());
     }
     Ok(Value::Numeric(Numeric::new(coefficient, scale)))
 }
 
 #[inline]
 fn utf8(bytes: &[u8]) -> Result<&str> {
-    std::str::from_utf8(bytes).map_err(|_| damaged())
+    std::str::from_utf8(bytes).map_err(|_| corrupt_data_error())
 }
 
 pub(super) fn read_bytes(bytes: &[u8], ty: &Type, depth: u8) -> Result<Value> {
@@ -458,27 +460,27 @@ pub(super) fn read_bytes(bytes: &[u8], ty: &Type, depth: u8) -> Result<Value> {
         Type::Text | Type::Varchar(_) | Type::Name | Type::InternalChar | Type::Jsonpath | Type::Unknown => {
             Value::Text(Text::new(utf8(bytes)?))
         }
-        Type::Char(_) => Value::Bpchar(read_padded(bytes)?),
+        Type::Char(_) => Value::Bpchar(read_bpchar(bytes)?),
         Type::Bytea => Value::bytea(bytes),
         Type::Json => Value::Json(Text::new(utf8(bytes)?)),
-        Type::Jsonb => Value::Jsonb(Arc::new(Json::parse(utf8(bytes)?).map_err(|_| damaged())?)),
-        Type::Numeric(_) => Value::Numeric(read_wide_number(bytes)?),
+        Type::Jsonb => Value::Jsonb(Arc::new(Json::parse(utf8(bytes)?).map_err(|_| corrupt_data_error())?)),
+        Type::Numeric(_) => Value::Numeric(read_big_numeric(bytes)?),
         Type::Array(_) | Type::Int2vector | Type::Oidvector => Value::Array(Arc::new(read_array(bytes, ty, depth)?)),
         Type::Record | Type::Row(_) => Value::Record(read_record(bytes, ty, depth)?.into()),
-        _ => return Err(damaged()),
+        _ => return Err(corrupt_data_error()),
     })
 }
 
-fn read_padded(bytes: &[u8]) -> Result<Text> {
+fn read_bpchar(bytes: &[u8]) -> Result<Text> {
     let mut cursor = ByteCursor(bytes);
-    let blanks = usize::try_from(cursor.varint()?).map_err(|_| damaged())?;
+    let blanks = usize::try_from(cursor.varint()?).map_err(|_| corrupt_data_error())?;
     let kept = utf8(cursor.0)?;
     if blanks == 0 {
         return Ok(Text::new(kept));
     }
     // The longest char(n) bounds the blanks that damaged bytes can ask for.
     if blanks > 10_485_760 {
-        return Err(damaged());
+        return Err(corrupt_data_error());
     }
     let mut text = String::with_capacity(kept.len() + blanks);
     text.push_str(kept);
@@ -486,41 +488,41 @@ fn read_padded(bytes: &[u8]) -> Result<Text> {
     Ok(text.into())
 }
 
-fn read_wide_number(bytes: &[u8]) -> Result<Numeric> {
+fn read_big_numeric(bytes: &[u8]) -> Result<Numeric> {
     let mut cursor = ByteCursor(bytes);
     match cursor.byte()? {
         0 => Ok(Numeric::NAN),
         1 => Ok(Numeric::INFINITY),
         2 => Ok(Numeric::NEG_INFINITY),
         3 => {
-            let scale = u32::try_from(cursor.varint()?).map_err(|_| damaged())?;
+            let scale = u32::try_from(cursor.varint()?).map_err(|_| corrupt_data_error())?;
             let sign = if cursor.byte()? == 0 { Sign::Plus } else { Sign::Minus };
-            Numeric::from_big(BigInt::from_bytes_be(sign, cursor.0), scale).map_err(|_| damaged())
+            Numeric::from_big(BigInt::from_bytes_be(sign, cursor.0), scale).map_err(|_| corrupt_data_error())
         }
-        _ => Err(damaged()),
+        _ => Err(corrupt_data_error()),
     }
 }
 
 fn read_array(bytes: &[u8], ty: &Type, depth: u8) -> Result<Array> {
     let mut cursor = ByteCursor(bytes);
     let stored = read_type(&mut cursor)?;
-    let element = declared_or(ty.element(), &stored);
+    let element = declared_or_stored_type(ty.element(), &stored);
     let count = cursor.varint()?;
     let mut dimensions = Vec::new();
     for _ in 0..count.min(7) {
-        let length = u32::try_from(cursor.varint()?).map_err(|_| damaged())?;
-        let lower = i32::try_from(unzigzag(cursor.varint()?)).map_err(|_| damaged())?;
+        let length = u32::try_from(cursor.varint()?).map_err(|_| corrupt_data_error())?;
+        let lower = i32::try_from(unzigzag(cursor.varint()?)).map_err(|_| corrupt_data_error())?;
         dimensions.push(crate::Dimension { length, lower });
     }
     let mut values = Vec::new();
     while !cursor.0.is_empty() {
         values.push(read_element(&mut cursor, element, depth)?);
     }
-    Array::with_dimensions(stored, dimensions, values).map_err(|_| damaged())
+    Array::with_dimensions(stored, dimensions, values).map_err(|_| corrupt_data_error())
 }
 
 /// The declared type of a part that may hold composite values, which are padded by it; else the stored one.
-fn declared_or<'a>(declared: Option<&'a Type>, stored: &'a Type) -> &'a Type {
+fn declared_or_stored_type<'a>(declared: Option<&'a Type>, stored: &'a Type) -> &'a Type {
     declared.filter(|ty| ty.has_named()).unwrap_or(stored)
 }
 
@@ -534,7 +536,7 @@ fn read_record(bytes: &[u8], ty: &Type, depth: u8) -> Result<Vec<Value>> {
     let mut values = Vec::new();
     while !cursor.0.is_empty() {
         let stored = read_type(&mut cursor)?;
-        let ty = declared_or(fields.get(values.len()).map(|(_, ty)| ty), &stored);
+        let ty = declared_or_stored_type(fields.get(values.len()).map(|(_, ty)| ty), &stored);
         values.push(read_element(&mut cursor, ty, depth)?);
     }
     values.resize(values.len().max(fields.len()), Value::Null);
@@ -542,13 +544,13 @@ fn read_record(bytes: &[u8], ty: &Type, depth: u8) -> Result<Vec<Value>> {
 }
 
 fn read_type(cursor: &mut ByteCursor<'_>) -> Result<Type> {
-    let oid = u32::try_from(cursor.varint()?).map_err(|_| damaged())?;
-    Type::from_oid(oid, -1).ok_or_else(damaged)
+    let oid = u32::try_from(cursor.varint()?).map_err(|_| corrupt_data_error())?;
+    Type::from_oid(oid, -1).ok_or_else(corrupt_data_error)
 }
 
 fn read_element(cursor: &mut ByteCursor<'_>, ty: &Type, depth: u8) -> Result<Value> {
     if depth >= MAX_DEPTH {
-        return Err(damaged());
+        return Err(corrupt_data_error());
     }
     let class = cursor.byte()?;
     read_payload(class, ty, cursor, depth + 1)

@@ -3,7 +3,7 @@
 use crate::error::{Error, Result, SqlState};
 
 /// The error for damaged stored bytes.
-pub(super) fn damaged() -> Error {
+pub(super) fn corrupt_data_error() -> Error {
     Error::new(SqlState::DATA_CORRUPTED, "a stored row is damaged")
 }
 
@@ -14,21 +14,21 @@ pub(super) struct ByteCursor<'a>(pub &'a [u8]);
 impl<'a> ByteCursor<'a> {
     #[inline]
     pub fn byte(&mut self) -> Result<u8> {
-        let (first, rest) = self.0.split_first().ok_or_else(damaged)?;
+        let (first, rest) = self.0.split_first().ok_or_else(corrupt_data_error)?;
         self.0 = rest;
         Ok(*first)
     }
 
     #[inline]
     pub fn take(&mut self, length: usize) -> Result<&'a [u8]> {
-        let (head, rest) = self.0.split_at_checked(length).ok_or_else(damaged)?;
+        let (head, rest) = self.0.split_at_checked(length).ok_or_else(corrupt_data_error)?;
         self.0 = rest;
         Ok(head)
     }
 
     #[inline]
     pub fn array<const N: usize>(&mut self) -> Result<[u8; N]> {
-        let (head, rest) = self.0.split_first_chunk::<N>().ok_or_else(damaged)?;
+        let (head, rest) = self.0.split_first_chunk::<N>().ok_or_else(corrupt_data_error)?;
         self.0 = rest;
         Ok(*head)
     }
@@ -41,12 +41,12 @@ impl<'a> ByteCursor<'a> {
                 self.0 = rest;
                 Ok(u64::from(*first))
             }
-            _ => self.long_varint(),
+            _ => self.read_multibyte_varint(),
         }
     }
 
     #[inline(never)]
-    fn long_varint(&mut self) -> Result<u64> {
+    fn read_multibyte_varint(&mut self) -> Result<u64> {
         let first = self.byte()?;
         let mut value = u64::from(first & 0x7f);
         let mut shift = 7;
@@ -54,7 +54,7 @@ impl<'a> ByteCursor<'a> {
             let byte = self.byte()?;
             let bits = u64::from(byte & 0x7f);
             if shift > 63 || (shift == 63 && bits > 1) {
-                return Err(damaged());
+                return Err(corrupt_data_error());
             }
             value |= bits << shift;
             if byte < 0x80 {
@@ -71,7 +71,7 @@ impl<'a> ByteCursor<'a> {
             let byte = self.byte()?;
             let bits = u128::from(byte & 0x7f);
             if shift > 126 || (shift == 126 && bits > 3) {
-                return Err(damaged());
+                return Err(corrupt_data_error());
             }
             value |= bits << shift;
             if byte < 0x80 {
@@ -84,7 +84,7 @@ impl<'a> ByteCursor<'a> {
     /// Reads length-prefixed bytes, and checks the length against the remaining input.
     #[inline]
     pub fn sized(&mut self) -> Result<&'a [u8]> {
-        let length = usize::try_from(self.varint()?).map_err(|_| damaged())?;
+        let length = usize::try_from(self.varint()?).map_err(|_| corrupt_data_error())?;
         self.take(length)
     }
 }

@@ -1,13 +1,16 @@
 //! Reads stored rows by column. First the offsets of the wanted fields are found, row by row. Then the fields of one
 //! column are decoded together, and only for the rows that still matter.
 
-use super::codec::{BYTES, EIGHT, FOUR, INT, NULL, NUMBER, SIXTEEN, VERSION, read_payload};
-use super::cursor::{ByteCursor, damaged, unzigzag};
+use super::codec::{
+    CLASS_BYTES, CLASS_FIXED_4, CLASS_FIXED_8, CLASS_FIXED_16, CLASS_NULL, CLASS_NUMERIC, CLASS_VARINT,
+    ROW_FORMAT_VERSION, read_payload,
+};
+use super::cursor::{ByteCursor, corrupt_data_error, unzigzag};
 use crate::error::Result;
 use crate::{Type, Value};
 
 const CLASS_BITS: u32 = 3;
-const HIGH_BITS: u64 = 0x8080_8080_8080_8080;
+const VARINT_CONTINUATION_MASK: u64 = 0x8080_8080_8080_8080;
 
 /// The class of a field, and the offset of its payload in a buffer of rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,12 +20,12 @@ pub struct FieldLocation(u32);
 /// has, and returns how many of its bytes hold them. `None` if the row is damaged or the buffer too large.
 #[inline]
 pub fn locate_fields(row: &[u8], base: usize, ids: &[u32], fields: &mut [FieldLocation]) -> Option<usize> {
-    if row.first() != Some(&VERSION) || (base + row.len()) >> (u32::BITS - CLASS_BITS) > 0 {
+    if row.first() != Some(&ROW_FORMAT_VERSION) || (base + row.len()) >> (u32::BITS - CLASS_BITS) > 0 {
         return None;
     }
     let (mut at, mut next, mut wanted) = (1, 0_u64, 0);
     while wanted < ids.len() && at < row.len() {
-        let (head, payload) = short_varint(row, at)?;
+        let (head, payload) = read_short_varint(row, at)?;
         let (id, class) = (next.saturating_add(head >> CLASS_BITS), (head & 7) as u8);
         next = id.saturating_add(1);
         while ids.get(wanted).is_some_and(|want| u64::from(*want) < id) {
@@ -32,11 +35,11 @@ pub fn locate_fields(row: &[u8], base: usize, ids: &[u32], fields: &mut [FieldLo
             *fields.get_mut(wanted)? = FieldLocation(((base + payload) as u32) << CLASS_BITS | u32::from(class));
             wanted += 1;
         }
-        at = if class == INT {
+        at = if class == CLASS_VARINT {
             skip_varint(row, payload)?
-        } else if class == NUMBER {
+        } else if class == CLASS_NUMERIC {
             skip_number(row, payload)?
-        } else if class == BYTES {
+        } else if class == CLASS_BYTES {
             skip_bytes(row, payload)?
         } else {
             payload + fixed_size(class)?
@@ -46,7 +49,7 @@ pub fn locate_fields(row: &[u8], base: usize, ids: &[u32], fields: &mut [FieldLo
 }
 
 /// The offset that marks a row whose columns differ from those of the others.
-const IRREGULAR_OFFSET: u32 = u32::MAX;
+const IRREGULAR_ROW_OFFSET: u32 = u32::MAX;
 
 /// Like [`locate_fields`], for all rows of a buffer, which end at `ends`. `fields` has the fields of one row after the
 /// other, all absent at first.
@@ -61,8 +64,9 @@ pub fn locate_in_rows(rows: &[u8], ends: &[u32], ids: &[u32], fields: &mut [Fiel
         return None;
     }
     let starts = || std::iter::once(0).chain(ends.iter().copied()).take(ends.len());
-    let behind_version =
-        |start: u32| if rows.get(start as usize) == Some(&VERSION) { start + 1 } else { IRREGULAR_OFFSET };
+    let behind_version = |start: u32| {
+        if rows.get(start as usize) == Some(&ROW_FORMAT_VERSION) { start + 1 } else { IRREGULAR_ROW_OFFSET }
+    };
     let mut places: Vec<u32> = starts().map(behind_version).collect();
     let (mut next, mut wanted) = (0, 0);
     while wanted < ids.len()
@@ -79,10 +83,10 @@ pub fn locate_in_rows(rows: &[u8], ends: &[u32], ids: &[u32], fields: &mut [Fiel
             wanted += 1;
         }
         match class {
-            INT => pass_field(rows, ends, head, &mut places, |at| skip_varint(rows, at)),
-            NUMBER => pass_field(rows, ends, head, &mut places, |at| skip_number(rows, at)),
-            BYTES => pass_field(rows, ends, head, &mut places, |at| skip_bytes(rows, at)),
-            _ => pass_field(rows, ends, head, &mut places, |at| Some(at + fixed_size(class)?)),
+            CLASS_VARINT => skip_field_in_all_rows(rows, ends, head, &mut places, |at| skip_varint(rows, at)),
+            CLASS_NUMERIC => skip_field_in_all_rows(rows, ends, head, &mut places, |at| skip_number(rows, at)),
+            CLASS_BYTES => skip_field_in_all_rows(rows, ends, head, &mut places, |at| skip_bytes(rows, at)),
+            _ => skip_field_in_all_rows(rows, ends, head, &mut places, |at| Some(at + fixed_size(class)?)),
         }
     }
     for (((start, end), place), of_row) in starts().zip(ends).zip(places).zip(fields.chunks_exact_mut(ids.len())) {
@@ -96,32 +100,38 @@ pub fn locate_in_rows(rows: &[u8], ends: &[u32], ids: &[u32], fields: &mut [Fiel
 
 /// Advances each offset past the field there, if that begins with `head`.
 #[inline]
-fn pass_field(rows: &[u8], ends: &[u32], head: u8, places: &mut [u32], skip: impl Fn(usize) -> Option<usize>) {
+fn skip_field_in_all_rows(
+    rows: &[u8],
+    ends: &[u32],
+    head: u8,
+    places: &mut [u32],
+    skip: impl Fn(usize) -> Option<usize>,
+) {
     for (place, end) in places.iter_mut().zip(ends) {
         let is_regular = *place < *end && rows.get(*place as usize) == Some(&head);
         let behind = if is_regular { skip(*place as usize + 1) } else { None };
-        *place = behind.and_then(|behind| u32::try_from(behind).ok()).unwrap_or(IRREGULAR_OFFSET);
+        *place = behind.and_then(|behind| u32::try_from(behind).ok()).unwrap_or(IRREGULAR_ROW_OFFSET);
     }
 }
 
 #[inline]
 fn skip_number(bytes: &[u8], at: usize) -> Option<usize> {
-    skip_varint(bytes, short_varint(bytes, at)?.1)
+    skip_varint(bytes, read_short_varint(bytes, at)?.1)
 }
 
 #[inline]
 fn skip_bytes(bytes: &[u8], at: usize) -> Option<usize> {
-    let (length, start) = short_varint(bytes, at)?;
+    let (length, start) = read_short_varint(bytes, at)?;
     start.checked_add(usize::try_from(length).ok()?)
 }
 
 #[inline]
 fn fixed_size(class: u8) -> Option<usize> {
     match class {
-        NULL => Some(0),
-        FOUR => Some(4),
-        EIGHT => Some(8),
-        SIXTEEN => Some(16),
+        CLASS_NULL => Some(0),
+        CLASS_FIXED_4 => Some(4),
+        CLASS_FIXED_8 => Some(8),
+        CLASS_FIXED_16 => Some(16),
         _ => None,
     }
 }
@@ -137,39 +147,39 @@ impl FieldLocation {
     }
 
     #[inline]
-    fn payload(self, class: u8) -> Option<usize> {
+    fn payload_offset(self, class: u8) -> Option<usize> {
         (self.class() == class).then_some((self.0 >> CLASS_BITS) as usize)
     }
 
     /// Whether the row holds an explicit NULL.
     #[inline]
     pub fn is_null(self) -> bool {
-        self.class() == NULL
+        self.class() == CLASS_NULL
     }
 
     /// An integer, boolean, date or time.
     #[inline]
     pub fn integer(self, rows: &[u8]) -> Option<i64> {
-        Some(unzigzag(varint(rows, self.payload(INT)?)?))
+        Some(unzigzag(read_varint_branchless(rows, self.payload_offset(CLASS_VARINT)?)?))
     }
 
     /// A timestamp, or the bits of a double.
     #[inline]
     pub fn word(self, rows: &[u8]) -> Option<i64> {
-        Some(i64::from_le_bytes(*rows.get(self.payload(EIGHT)?..)?.first_chunk()?))
+        Some(i64::from_le_bytes(*rows.get(self.payload_offset(CLASS_FIXED_8)?..)?.first_chunk()?))
     }
 
     /// Coefficient and scale of a numeric whose coefficient fits 64 bits.
     #[inline]
     pub fn decimal(self, rows: &[u8]) -> Option<(i64, u16)> {
-        let (scale, at) = short_varint(rows, self.payload(NUMBER)?)?;
-        Some((unzigzag(varint(rows, at)?), u16::try_from(scale).ok()?))
+        let (scale, at) = read_short_varint(rows, self.payload_offset(CLASS_NUMERIC)?)?;
+        Some((unzigzag(read_varint_branchless(rows, at)?), u16::try_from(scale).ok()?))
     }
 
     /// The bytes of a text, not checked to be UTF-8.
     #[inline]
     pub fn bytes(self, rows: &[u8]) -> Option<&[u8]> {
-        let (length, at) = short_varint(rows, self.payload(BYTES)?)?;
+        let (length, at) = read_short_varint(rows, self.payload_offset(CLASS_BYTES)?)?;
         rows.get(at..)?.get(..usize::try_from(length).ok()?)
     }
 
@@ -177,7 +187,7 @@ impl FieldLocation {
     #[inline]
     pub fn padded(self, rows: &[u8]) -> Option<(&[u8], u64)> {
         let bytes = self.bytes(rows)?;
-        let (blanks, at) = short_varint(bytes, 0)?;
+        let (blanks, at) = read_short_varint(bytes, 0)?;
         Some((bytes.get(at..)?, blanks))
     }
 
@@ -186,20 +196,20 @@ impl FieldLocation {
     /// # Errors
     /// XX001 if the bytes are not a value of this type.
     pub fn value(self, rows: &[u8], ty: &Type) -> Result<Value> {
-        let payload = rows.get((self.0 >> CLASS_BITS) as usize..).ok_or_else(damaged)?;
+        let payload = rows.get((self.0 >> CLASS_BITS) as usize..).ok_or_else(corrupt_data_error)?;
         read_payload(self.class(), ty, &mut ByteCursor(payload), 0)
     }
 }
 
 /// A varint that usually has one byte, and the offset after it.
 #[inline]
-fn short_varint(bytes: &[u8], at: usize) -> Option<(u64, usize)> {
+fn read_short_varint(bytes: &[u8], at: usize) -> Option<(u64, usize)> {
     let first = *bytes.get(at)?;
-    if first < 0x80 { Some((u64::from(first), at + 1)) } else { long_varint(bytes, at) }
+    if first < 0x80 { Some((u64::from(first), at + 1)) } else { read_multibyte_varint(bytes, at) }
 }
 
 #[inline(never)]
-fn long_varint(bytes: &[u8], at: usize) -> Option<(u64, usize)> {
+fn read_multibyte_varint(bytes: &[u8], at: usize) -> Option<(u64, usize)> {
     let mut cursor = ByteCursor(bytes.get(at..)?);
     let value = cursor.varint().ok()?;
     Some((value, bytes.len() - cursor.0.len()))
@@ -207,15 +217,15 @@ fn long_varint(bytes: &[u8], at: usize) -> Option<(u64, usize)> {
 
 /// The eight bytes at `at` with the high bits of those that end a varint, if there is one.
 #[inline]
-fn word_with_end(bytes: &[u8], at: usize) -> Option<(u64, u64)> {
+fn load_varint_word(bytes: &[u8], at: usize) -> Option<(u64, u64)> {
     let word = u64::from_le_bytes(*bytes.get(at..)?.first_chunk()?);
-    Some((word, !word & HIGH_BITS)).filter(|(_, ends)| *ends != 0)
+    Some((word, !word & VARINT_CONTINUATION_MASK)).filter(|(_, ends)| *ends != 0)
 }
 
 /// Reads up to eight bytes without a branch on their number, which varies from row to row.
 #[inline]
-fn varint(bytes: &[u8], at: usize) -> Option<u64> {
-    let Some((word, ends)) = word_with_end(bytes, at) else { return Some(long_varint(bytes, at)?.0) };
+fn read_varint_branchless(bytes: &[u8], at: usize) -> Option<u64> {
+    let Some((word, ends)) = load_varint_word(bytes, at) else { return Some(read_multibyte_varint(bytes, at)?.0) };
     let word = word & (ends ^ (ends - 1));
     let word = (word & 0x007f_007f_007f_007f) | (word & 0x7f00_7f00_7f00_7f00) >> 1;
     let word = (word & 0x0000_3fff_0000_3fff) | (word & 0x3fff_0000_3fff_0000) >> 2;
@@ -224,7 +234,7 @@ fn varint(bytes: &[u8], at: usize) -> Option<u64> {
 
 #[inline]
 fn skip_varint(bytes: &[u8], at: usize) -> Option<usize> {
-    let length = match word_with_end(bytes, at) {
+    let length = match load_varint_word(bytes, at) {
         Some((_, ends)) => ends.trailing_zeros() as usize / 8,
         None => bytes.get(at..)?.iter().position(|byte| *byte < 0x80)?,
     };

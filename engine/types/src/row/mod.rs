@@ -21,12 +21,14 @@ mod key_number;
 mod table_key;
 mod wide;
 
-pub use codec::{EncodedRow, RowWriter, decode_row, encode_row, is_plain, is_readable_as, same_columns};
-pub use compare::RowCompare;
+pub use codec::{EncodedRow, RowWriter, decode_row, encode_row, have_equal_columns, is_fully_inline, round_trips_as};
+pub use compare::ColumnComparator;
 pub use field::{FieldLocation, locate_fields, locate_in_rows};
-pub use key::{decode_key, encode_key, encode_key_with, has_shapes, is_exact_in_key, skip_key};
-pub use table_key::{TableKey, group_span};
-pub use wide::{InlineLimits, UNREAD, decode_needed, detach_values, is_unread, plain_row};
+pub use key::{decode_key, encode_key, encode_key_with_shapes, may_contain_arrays, round_trips_through_key, skip_key};
+pub use table_key::{TableKeyPrefix, group_span};
+pub use wide::{
+    InlineLimits, UNREAD_LARGE_VALUE, decode_needed_columns, is_unread, move_values_out_of_line, to_inline_row,
+};
 
 #[cfg(test)]
 mod tests;

@@ -13,13 +13,13 @@ use quorate_storage::keys::{Span, USER_PREFIX};
 /// Length of a prefix.
 const PREFIX_LENGTH: usize = 9;
 /// Set in the storage ID of a group, and in no table's OID.
-const GROUP_BIT: u32 = 1 << 31;
+const TABLE_GROUP_ID_BIT: u32 = 1 << 31;
 
 /// Makes and reads the prefixes of keys.
 #[derive(Clone, Copy, Debug)]
-pub struct TableKey;
+pub struct TableKeyPrefix;
 
-impl TableKey {
+impl TableKeyPrefix {
     /// The prefix of all keys of an index.
     pub fn prefix(storage: u32, index: u32) -> Vec<u8> {
         let mut key = Vec::with_capacity(PREFIX_LENGTH + 23);
@@ -31,12 +31,12 @@ impl TableKey {
 
     /// All keys of an index.
     pub fn span(storage: u32, index: u32) -> Span {
-        Span::prefix(&TableKey::prefix(storage, index))
+        Span::prefix(&TableKeyPrefix::prefix(storage, index))
     }
 
     /// All keys with a storage ID: those of one table, or of its whole group.
     pub fn table_span(storage: u32) -> Span {
-        Span::prefix(&TableKey::prefix(storage, 0)[..PREFIX_LENGTH - 4])
+        Span::prefix(&TableKeyPrefix::prefix(storage, 0)[..PREFIX_LENGTH - 4])
     }
 
     /// Storage ID and index of a key, and the bytes of its columns; `None` if it is not a table's key.
@@ -49,18 +49,18 @@ impl TableKey {
 
     /// The storage ID of the group whose definition has this hash.
     pub fn group_id(hash: u64) -> u32 {
-        hash as u32 | GROUP_BIT
+        hash as u32 | TABLE_GROUP_ID_BIT
     }
 
     /// Whether a storage ID is that of a group.
     pub fn is_group(storage: u32) -> bool {
-        storage & GROUP_BIT != 0
+        storage & TABLE_GROUP_ID_BIT != 0
     }
 }
 
 /// The start and the end of the keys of the group that holds `key`; `None` outside groups. The start belongs to the group.
 pub fn group_span(key: &[u8]) -> Option<(Vec<u8>, Vec<u8>)> {
     let storage = u32::from_be_bytes(*key.strip_prefix(&[USER_PREFIX])?.first_chunk()?);
-    let Span { start, end } = TableKey::is_group(storage).then(|| TableKey::table_span(storage))?;
+    let Span { start, end } = TableKeyPrefix::is_group(storage).then(|| TableKeyPrefix::table_span(storage))?;
     Some((start, end))
 }

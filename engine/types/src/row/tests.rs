@@ -121,7 +121,7 @@ proptest! {
         let back = decode_key(&mut rest, &ty, descending).unwrap();
         prop_assert_eq!(rest, &[0u8, 1, 254, 255]);
         prop_assert_eq!(&back, &values[0]);
-        if is_exact_in_key(&ty) {
+        if round_trips_through_key(&ty) {
             prop_assert_eq!(shown(&back), shown(&values[0]));
         }
         let mut rest = bytes.as_slice();
@@ -217,19 +217,19 @@ fn absent_columns_keep_their_slot_and_explicit_nulls_fill_it() {
 
 #[test]
 fn table_keys_nest() {
-    let prefix = TableKey::prefix(7, 1);
+    let prefix = TableKeyPrefix::prefix(7, 1);
     assert_eq!(prefix, [0x10, 0, 0, 0, 7, 0, 0, 0, 1]);
-    assert!(TableKey::table_span(7).covers(&TableKey::span(7, 1)));
-    assert!(!TableKey::span(7, 1).overlaps(&TableKey::span(7, 2)));
-    assert_eq!(TableKey::parse(&[0x10, 0, 0, 0, 7, 0, 0, 0, 1, 0x40]), Some((7, 1, &[0x40u8][..])));
+    assert!(TableKeyPrefix::table_span(7).covers(&TableKeyPrefix::span(7, 1)));
+    assert!(!TableKeyPrefix::span(7, 1).overlaps(&TableKeyPrefix::span(7, 2)));
+    assert_eq!(TableKeyPrefix::parse(&[0x10, 0, 0, 0, 7, 0, 0, 0, 1, 0x40]), Some((7, 1, &[0x40u8][..])));
 }
 
 #[test]
 fn a_group_spans_its_indexes_and_begins_with_its_own_start() {
-    let group = TableKey::group_id(7);
+    let group = TableKeyPrefix::group_id(7);
     let span = Some((vec![0x10, 0x80, 0, 0, 7], vec![0x10, 0x80, 0, 0, 8]));
-    assert_eq!(group_span(&TableKey::prefix(group, 16_400)), span);
-    assert_eq!(group_span(&TableKey::table_span(group).start), span);
-    assert_eq!(group_span(&TableKey::prefix(16_399, 16_400)), None);
+    assert_eq!(group_span(&TableKeyPrefix::prefix(group, 16_400)), span);
+    assert_eq!(group_span(&TableKeyPrefix::table_span(group).start), span);
+    assert_eq!(group_span(&TableKeyPrefix::prefix(16_399, 16_400)), None);
     assert_eq!(group_span(&[0x03, 0x80, 0, 0, 7]), None);
 }

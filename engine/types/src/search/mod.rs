@@ -11,18 +11,18 @@ mod query;
 mod query_text;
 mod vector;
 
-pub use query::{MAX_DISTANCE, PartialQuery, QueryNode, QueryOp, QueryOperand, QueryTerm, TsQuery};
+pub use query::{MAX_PHRASE_DISTANCE, QueryNode, QueryOp, QueryOperand, QueryTerm, StopWordPrunedQuery, TsQuery};
 pub use query_text::parse_query;
-pub use vector::{Lexeme, MAX_PLACE, MAX_POSITIONS, VectorBuilder, WordPosition, lexemes};
-pub(crate) use vector::{parse_vector, receive_vector, write_vector};
+pub use vector::{Lexeme, MAX_POSITIONS_PER_WORD, MAX_WORD_POSITION, TsVectorBuilder, WordPosition, lexemes};
+pub(crate) use vector::{decode_binary_vector, parse_vector, write_vector};
 
 use crate::oid::Oid;
 
 /// Maximum bytes of a word.
-pub const MAX_WORD: usize = 2_046;
+pub const MAX_WORD_BYTES: usize = 2_046;
 
 /// The OID of the dictionary that the function `unaccent` takes.
-pub const UNACCENT_DICTIONARY: Oid = 13_799;
+pub const UNACCENT_DICTIONARY_OID: Oid = 13_799;
 
 /// The configurations, each with a dictionary of the same language. Values store their OIDs, so new ones are appended.
 pub const CONFIGURATIONS: [&str; 29] = [
@@ -72,13 +72,13 @@ impl TsConfiguration {
 
     /// The configuration that a name in a string means.
     pub fn named(name: &str) -> Option<TsConfiguration> {
-        let name = bare(name);
+        let name = unqualified_name(name);
         CONFIGURATIONS.iter().position(|known| known.eq_ignore_ascii_case(name)).map(TsConfiguration)
     }
 
     /// The configuration whose dictionary has this name.
     pub fn of_dictionary(name: &str) -> Option<TsConfiguration> {
-        TsConfiguration::all().find(|known| known.dictionary_name().eq_ignore_ascii_case(bare(name)))
+        TsConfiguration::all().find(|known| known.dictionary_name().eq_ignore_ascii_case(unqualified_name(name)))
     }
 
     /// The configuration with this OID, or whose dictionary has it.
@@ -106,7 +106,7 @@ impl TsConfiguration {
     }
 }
 
-fn bare(name: &str) -> &str {
+fn unqualified_name(name: &str) -> &str {
     let name = name.trim();
     name.strip_prefix("pg_catalog.").unwrap_or(name).trim_matches('"')
 }

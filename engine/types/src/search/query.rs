@@ -6,13 +6,13 @@
 //! Items are stored from the last to the first. The binary form of the protocol is the same without the second number, which
 //! makes queries of different sizes sort as in PostgreSQL.
 
-use super::{MAX_WORD, take, take_word, write_word};
+use super::{MAX_WORD_BYTES, take, take_word, write_word};
 use crate::error::{Error, Result, SqlState};
-use crate::io::binary::malformed;
+use crate::io::binary::malformed_binary_error;
 use crate::{Text, Value, interrupt, stack};
 
 /// The greatest distance of a phrase operator.
-pub const MAX_DISTANCE: u16 = 16_384;
+pub const MAX_PHRASE_DISTANCE: u16 = 16_384;
 /// Maximum words and operators of a query.
 const MAX_ITEMS: usize = 1 << 16;
 
@@ -56,7 +56,7 @@ impl QueryOp {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Item {
+enum TsQueryItem {
     Term(QueryTerm),
     Not,
     /// With the number of items of its right side.
@@ -65,11 +65,11 @@ enum Item {
 
 /// A query; it may be empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct TsQuery(Vec<Item>);
+pub struct TsQuery(Vec<TsQueryItem>);
 
 /// A subtree, which is never empty.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct QueryOperand<'a>(&'a [Item]);
+pub struct QueryOperand<'a>(&'a [TsQueryItem]);
 
 /// The root of a subtree.
 pub enum QueryNode<'a> {
@@ -82,9 +82,9 @@ impl<'a> QueryOperand<'a> {
     pub fn node(self) -> QueryNode<'a> {
         let (below, root) = self.0.split_at(self.0.len() - 1);
         match &root[0] {
-            Item::Term(term) => QueryNode::Term(term),
-            Item::Not => QueryNode::Not(QueryOperand(below)),
-            Item::Binary(op, right) => {
+            TsQueryItem::Term(term) => QueryNode::Term(term),
+            TsQueryItem::Not => QueryNode::Not(QueryOperand(below)),
+            TsQueryItem::Binary(op, right) => {
                 let (left, right) = below.split_at(below.len() - right);
                 QueryNode::Binary(QueryOperand(left), *op, QueryOperand(right))
             }
@@ -92,7 +92,7 @@ impl<'a> QueryOperand<'a> {
     }
 
     fn write(self, around: u8, out: &mut String) {
-        stack::deeper(|| match self.node() {
+        stack::with_enough_stack(|| match self.node() {
             QueryNode::Term(term) => {
                 write_word(&term.text, out);
                 out.push_str(if term.prefix || term.weights != 0 { ":" } else { "" });
@@ -124,11 +124,11 @@ impl<'a> QueryOperand<'a> {
 impl TsQuery {
     /// The query of one word.
     pub fn term(term: QueryTerm) -> Result<TsQuery> {
-        if term.text.len() > MAX_WORD {
+        if term.text.len() > MAX_WORD_BYTES {
             let message = format!("word is too long in tsquery: \"{}\"", term.text.as_str());
             return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
         }
-        Ok(TsQuery(vec![Item::Term(term)]))
+        Ok(TsQuery(vec![TsQueryItem::Term(term)]))
     }
 
     /// The whole tree, unless the query is empty.
@@ -143,7 +143,7 @@ impl TsQuery {
 
     /// The words from left to right.
     pub fn terms(&self) -> impl Iterator<Item = &QueryTerm> {
-        self.0.iter().filter_map(|item| if let Item::Term(term) = item { Some(term) } else { None })
+        self.0.iter().filter_map(|item| if let TsQueryItem::Term(term) = item { Some(term) } else { None })
     }
 
     /// The opposite; an empty query stays so.
@@ -151,8 +151,8 @@ impl TsQuery {
         if self.0.is_empty() {
             return Ok(self);
         }
-        self.0.push(Item::Not);
-        self.limited()
+        self.0.push(TsQueryItem::Not);
+        self.check_size_limit()
     }
 
     /// Both queries under an operator; if one is empty, the other.
@@ -161,11 +161,11 @@ impl TsQuery {
         let has_both = length > 0 && !self.0.is_empty();
         interrupt::spend(length)?;
         self.0.extend(right.0);
-        self.0.extend(has_both.then_some(Item::Binary(op, length)));
-        self.limited()
+        self.0.extend(has_both.then_some(TsQueryItem::Binary(op, length)));
+        self.check_size_limit()
     }
 
-    fn limited(self) -> Result<TsQuery> {
+    fn check_size_limit(self) -> Result<TsQuery> {
         if self.0.len() <= MAX_ITEMS {
             return Ok(self);
         }
@@ -175,13 +175,13 @@ impl TsQuery {
 
     /// The query in a stored value.
     pub fn of(value: &Value) -> Result<TsQuery> {
-        let Value::Bytea(bytes) = value else { return Err(malformed()) };
-        TsQuery::decode(bytes, bytes.get(8..).ok_or_else(malformed)?)
+        let Value::Bytea(bytes) = value else { return Err(malformed_binary_error()) };
+        TsQuery::decode(bytes, bytes.get(8..).ok_or_else(malformed_binary_error)?)
     }
 
     /// The query in the binary form of the protocol.
     pub(crate) fn receive(bytes: &[u8]) -> Result<TsQuery> {
-        TsQuery::decode(bytes, bytes.get(4..).ok_or_else(malformed)?)
+        TsQuery::decode(bytes, bytes.get(4..).ok_or_else(malformed_binary_error)?)
     }
 
     /// Appends the binary form of a stored value.
@@ -192,24 +192,24 @@ impl TsQuery {
     }
 
     fn decode(mut head: &[u8], mut rest: &[u8]) -> Result<TsQuery> {
-        let count = u32::from_be_bytes(take(&mut head).ok_or_else(malformed)?);
-        let items: Option<Vec<Item>> = (0..count).map(|_| take_item(&mut rest)).collect();
-        let mut items = items.filter(|_| rest.is_empty()).ok_or_else(malformed)?;
+        let count = u32::from_be_bytes(take(&mut head).ok_or_else(malformed_binary_error)?);
+        let items: Option<Vec<TsQueryItem>> = (0..count).map(|_| take_item(&mut rest)).collect();
+        let mut items = items.filter(|_| rest.is_empty()).ok_or_else(malformed_binary_error)?;
         items.reverse();
         let mut sizes: Vec<usize> = Vec::new();
         for item in &mut items {
-            let mut operand = || sizes.pop().ok_or_else(malformed);
+            let mut operand = || sizes.pop().ok_or_else(malformed_binary_error);
             let below = match item {
-                Item::Term(_) => 0,
-                Item::Not => operand()?,
-                Item::Binary(_, right) => {
+                TsQueryItem::Term(_) => 0,
+                TsQueryItem::Not => operand()?,
+                TsQueryItem::Binary(_, right) => {
                     *right = operand()?;
                     *right + operand()?
                 }
             };
             sizes.push(below + 1);
         }
-        if sizes.len() > 1 { Err(malformed()) } else { TsQuery(items).limited() }
+        if sizes.len() > 1 { Err(malformed_binary_error()) } else { TsQuery(items).check_size_limit() }
     }
 
     /// The stored value.
@@ -218,15 +218,15 @@ impl TsQuery {
         bytes.extend((self.terms().map(|term| term.text.len() + 1).sum::<usize>() as u32).to_be_bytes());
         for item in self.0.iter().rev() {
             match item {
-                Item::Term(term) => {
+                TsQueryItem::Term(term) => {
                     bytes.extend([1, term.weights, u8::from(term.prefix)]);
                     bytes.extend_from_slice(term.text.as_bytes());
                     bytes.push(0);
                 }
-                Item::Not => bytes.extend([2, 1]),
-                Item::Binary(QueryOp::And, _) => bytes.extend([2, 2]),
-                Item::Binary(QueryOp::Or, _) => bytes.extend([2, 3]),
-                Item::Binary(QueryOp::Phrase(distance), _) => {
+                TsQueryItem::Not => bytes.extend([2, 1]),
+                TsQueryItem::Binary(QueryOp::And, _) => bytes.extend([2, 2]),
+                TsQueryItem::Binary(QueryOp::Or, _) => bytes.extend([2, 3]),
+                TsQueryItem::Binary(QueryOp::Phrase(distance), _) => {
                     bytes.extend([2, 4].into_iter().chain(distance.to_be_bytes()))
                 }
             }
@@ -242,19 +242,19 @@ impl TsQuery {
     }
 }
 
-fn take_item(rest: &mut &[u8]) -> Option<Item> {
+fn take_item(rest: &mut &[u8]) -> Option<TsQueryItem> {
     Some(match take::<2>(rest)? {
         [1, weights @ 0..16] => {
             let [prefix] = take::<1>(rest)?;
-            let word = take_word(rest).filter(|word| (1..=MAX_WORD).contains(&word.len()))?;
-            Item::Term(QueryTerm { text: Text::new(word), weights, prefix: prefix != 0 })
+            let word = take_word(rest).filter(|word| (1..=MAX_WORD_BYTES).contains(&word.len()))?;
+            TsQueryItem::Term(QueryTerm { text: Text::new(word), weights, prefix: prefix != 0 })
         }
-        [2, 1] => Item::Not,
-        [2, 2] => Item::Binary(QueryOp::And, 0),
-        [2, 3] => Item::Binary(QueryOp::Or, 0),
+        [2, 1] => TsQueryItem::Not,
+        [2, 2] => TsQueryItem::Binary(QueryOp::And, 0),
+        [2, 3] => TsQueryItem::Binary(QueryOp::Or, 0),
         [2, 4] => {
-            let distance = Some(u16::from_be_bytes(take(rest)?)).filter(|distance| *distance <= MAX_DISTANCE)?;
-            Item::Binary(QueryOp::Phrase(distance), 0)
+            let distance = Some(u16::from_be_bytes(take(rest)?)).filter(|distance| *distance <= MAX_PHRASE_DISTANCE)?;
+            TsQueryItem::Binary(QueryOp::Phrase(distance), 0)
         }
         _ => return None,
     })
@@ -263,25 +263,25 @@ fn take_item(rest: &mut &[u8]) -> Option<Item> {
 /// A query from which stop words are left out. The positions that they took at its ends widen the phrases that it
 /// becomes part of. The default is one stop word.
 #[derive(Clone, Debug, Default)]
-pub struct PartialQuery {
+pub struct StopWordPrunedQuery {
     pub query: TsQuery,
     before: u16,
     after: u16,
 }
 
-impl From<TsQuery> for PartialQuery {
-    fn from(query: TsQuery) -> PartialQuery {
-        PartialQuery { query, before: 0, after: 0 }
+impl From<TsQuery> for StopWordPrunedQuery {
+    fn from(query: TsQuery) -> StopWordPrunedQuery {
+        StopWordPrunedQuery { query, before: 0, after: 0 }
     }
 }
 
-impl PartialQuery {
-    pub fn negated(self) -> Result<PartialQuery> {
-        Ok(PartialQuery { query: self.query.negated()?, ..self })
+impl StopWordPrunedQuery {
+    pub fn negated(self) -> Result<StopWordPrunedQuery> {
+        Ok(StopWordPrunedQuery { query: self.query.negated()?, ..self })
     }
 
-    pub fn join(self, op: QueryOp, right: PartialQuery) -> Result<PartialQuery> {
-        let sum = |a: u16, b: u16, c: u16| (a + b + c).min(MAX_DISTANCE);
+    pub fn join(self, op: QueryOp, right: StopWordPrunedQuery) -> Result<StopWordPrunedQuery> {
+        let sum = |a: u16, b: u16, c: u16| (a + b + c).min(MAX_PHRASE_DISTANCE);
         let (op, before, after) = match (op, self.query.0.is_empty(), right.query.0.is_empty()) {
             (QueryOp::Phrase(distance), true, true) => {
                 let width = sum(self.before, distance, right.before);
@@ -297,6 +297,6 @@ impl PartialQuery {
             (_, false, true) => (op, self.before, self.after),
             (_, false, false) => (op, 0, 0),
         };
-        Ok(PartialQuery { query: self.query.join(op, right.query)?, before, after })
+        Ok(StopWordPrunedQuery { query: self.query.join(op, right.query)?, before, after })
     }
 }

@@ -1,18 +1,18 @@
 //! The text form of `tsquery`: words with `:*AB`, the operators `!`, `<->`, `<2>`, `&` and `|`, and parentheses.
 
-use super::{MAX_DISTANCE, PartialQuery, QueryOp, QueryTerm, TsQuery, WordPosition, read_word};
+use super::{MAX_PHRASE_DISTANCE, QueryOp, QueryTerm, StopWordPrunedQuery, TsQuery, WordPosition, read_word};
 use crate::error::{Error, Result, SqlState};
 use crate::interrupt;
 
 /// An operator that waits for its right side.
-enum Pending {
+enum PendingOperator {
     Open,
     Not,
-    Binary(PartialQuery, QueryOp),
+    Binary(StopWordPrunedQuery, QueryOp),
 }
 
 /// Reads a query. `expand` makes an operand of each word: the word itself, or its normal forms.
-pub fn parse_query(text: &str, expand: &mut dyn FnMut(QueryTerm) -> Result<PartialQuery>) -> Result<TsQuery> {
+pub fn parse_query(text: &str, expand: &mut dyn FnMut(QueryTerm) -> Result<StopWordPrunedQuery>) -> Result<TsQuery> {
     let wrong = |what: &str| Error::new(SqlState::SYNTAX_ERROR, format!("{what} in tsquery: \"{text}\""));
     let (mut rest, mut pending) = (text.trim_start(), Vec::new());
     if rest.is_empty() {
@@ -21,7 +21,7 @@ pub fn parse_query(text: &str, expand: &mut dyn FnMut(QueryTerm) -> Result<Parti
     loop {
         interrupt::spend(1)?;
         if let Some(after) = rest.strip_prefix(['!', '(']) {
-            pending.push(if rest.starts_with('!') { Pending::Not } else { Pending::Open });
+            pending.push(if rest.starts_with('!') { PendingOperator::Not } else { PendingOperator::Open });
             rest = after.trim_start();
             continue;
         }
@@ -38,16 +38,20 @@ pub fn parse_query(text: &str, expand: &mut dyn FnMut(QueryTerm) -> Result<Parti
         }
         let op = read_operator(&mut rest)?.ok_or_else(|| wrong("syntax error"))?;
         let left = reduce(&mut pending, operand, op.precedence())?;
-        pending.push(Pending::Binary(left, op));
+        pending.push(PendingOperator::Binary(left, op));
     }
 }
 
 /// Applies the pending operators that bind at least as tightly as `precedence`, up to the nearest parenthesis.
-fn reduce(pending: &mut Vec<Pending>, mut operand: PartialQuery, precedence: u8) -> Result<PartialQuery> {
+fn reduce(
+    pending: &mut Vec<PendingOperator>,
+    mut operand: StopWordPrunedQuery,
+    precedence: u8,
+) -> Result<StopWordPrunedQuery> {
     loop {
         operand = match pending.pop() {
-            Some(Pending::Not) => operand.negated()?,
-            Some(Pending::Binary(left, op)) if op.precedence() >= precedence => left.join(op, operand)?,
+            Some(PendingOperator::Not) => operand.negated()?,
+            Some(PendingOperator::Binary(left, op)) if op.precedence() >= precedence => left.join(op, operand)?,
             other => {
                 pending.extend(other);
                 return Ok(operand);
@@ -91,10 +95,10 @@ fn read_operator(rest: &mut &str) -> Result<Option<QueryOp>> {
 impl QueryOp {
     /// The phrase operator with a distance that a user gives.
     pub fn phrase(distance: i64) -> Result<QueryOp> {
-        u16::try_from(distance).ok().filter(|distance| *distance <= MAX_DISTANCE).map(QueryOp::Phrase).ok_or_else(
+        u16::try_from(distance).ok().filter(|distance| *distance <= MAX_PHRASE_DISTANCE).map(QueryOp::Phrase).ok_or_else(
             || {
                 let message = format!(
-                    "distance in phrase operator must be an integer value between zero and {MAX_DISTANCE} inclusive"
+                    "distance in phrase operator must be an integer value between zero and {MAX_PHRASE_DISTANCE} inclusive"
                 );
                 Error::new(SqlState::INVALID_PARAMETER_VALUE, message)
             },

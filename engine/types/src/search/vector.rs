@@ -4,18 +4,18 @@
 //!   count (i32)   { word 00   count (u16)   position (u16) ... } ...
 //! ```
 
-use super::{MAX_WORD, read_word, take, take_word, write_word};
+use super::{MAX_WORD_BYTES, read_word, take, take_word, write_word};
 use crate::budget::ValueBudget;
 use crate::error::{Error, Result, SqlState};
-use crate::io::binary::malformed;
+use crate::io::binary::malformed_binary_error;
 use crate::{Text, Value};
 use std::fmt::Write;
 
 /// The last position in a document. Later words get this position too.
-pub const MAX_PLACE: u16 = 0x3fff;
+pub const MAX_WORD_POSITION: u16 = 0x3fff;
 /// Maximum positions that a word keeps.
-pub const MAX_POSITIONS: usize = 256;
-const MAX_BYTES: usize = (1 << 20) - 1;
+pub const MAX_POSITIONS_PER_WORD: usize = 256;
+const MAX_TSVECTOR_BYTES: usize = (1 << 20) - 1;
 
 /// The position of a word, from 1, with its weight in the upper two bits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,11 +24,11 @@ pub struct WordPosition(u16);
 impl WordPosition {
     /// A position with the weight 0 (D) to 3 (A).
     pub fn new(place: usize, weight: u8) -> WordPosition {
-        WordPosition(u16::from(weight) << 14 | place.min(usize::from(MAX_PLACE)) as u16)
+        WordPosition(u16::from(weight) << 14 | place.min(usize::from(MAX_WORD_POSITION)) as u16)
     }
 
     pub fn place(self) -> usize {
-        usize::from(self.0 & MAX_PLACE)
+        usize::from(self.0 & MAX_WORD_POSITION)
     }
 
     pub fn weight(self) -> u8 {
@@ -80,15 +80,15 @@ pub fn lexemes(vector: &Value) -> impl Iterator<Item = Lexeme<'_>> {
 
 /// Collects words in any order and with repetitions.
 #[derive(Default)]
-pub struct VectorBuilder {
+pub struct TsVectorBuilder {
     words: Vec<(Text, Option<WordPosition>)>,
     budget: ValueBudget,
 }
 
-impl VectorBuilder {
+impl TsVectorBuilder {
     pub fn push(&mut self, word: &str, position: Option<WordPosition>) -> Result<()> {
-        if word.len() > MAX_WORD {
-            let message = format!("word is too long ({} bytes, max {MAX_WORD} bytes)", word.len());
+        if word.len() > MAX_WORD_BYTES {
+            let message = format!("word is too long ({} bytes, max {MAX_WORD_BYTES} bytes)", word.len());
             return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
         }
         self.budget.grow(word.len() + 32)?;
@@ -117,8 +117,9 @@ impl VectorBuilder {
             bytes.extend(positions().flat_map(|position| position.0.to_be_bytes()));
             count += 1;
         }
-        if bytes.len() > MAX_BYTES {
-            let message = format!("string is too long for tsvector ({} bytes, max {MAX_BYTES} bytes)", bytes.len());
+        if bytes.len() > MAX_TSVECTOR_BYTES {
+            let message =
+                format!("string is too long for tsvector ({} bytes, max {MAX_TSVECTOR_BYTES} bytes)", bytes.len());
             return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
         }
         bytes[..4].copy_from_slice(&count.to_be_bytes());
@@ -128,7 +129,7 @@ impl VectorBuilder {
 
 pub(crate) fn parse_vector(text: &str) -> Result<Value> {
     let wrong = |what: &str| Error::new(SqlState::SYNTAX_ERROR, format!("{what} in tsvector: \"{text}\""));
-    let (mut rest, mut vector) = (text.trim_start(), VectorBuilder::default());
+    let (mut rest, mut vector) = (text.trim_start(), TsVectorBuilder::default());
     while !rest.is_empty() {
         let word = read_word(&mut rest, |_| false).ok_or_else(|| wrong("syntax error"))?;
         let Some(after) = rest.strip_prefix(':') else {
@@ -146,7 +147,7 @@ pub(crate) fn parse_vector(text: &str) -> Result<Value> {
         }
         rest = after.trim_start();
     }
-    vector.finish(MAX_POSITIONS)
+    vector.finish(MAX_POSITIONS_PER_WORD)
 }
 
 fn parse_position(written: &str) -> Option<WordPosition> {
@@ -172,12 +173,12 @@ pub(crate) fn write_vector(vector: &Value, out: &mut String) {
     }
 }
 
-pub(crate) fn receive_vector(mut rest: &[u8]) -> Result<Value> {
-    let mut vector = VectorBuilder::default();
-    for _ in 0..u32::from_be_bytes(take(&mut rest).ok_or_else(malformed)?) {
+pub(crate) fn decode_binary_vector(mut rest: &[u8]) -> Result<Value> {
+    let mut vector = TsVectorBuilder::default();
+    for _ in 0..u32::from_be_bytes(take(&mut rest).ok_or_else(malformed_binary_error)?) {
         let is_valid = |it: &Lexeme<'_>| !it.text.is_empty() && it.positions().all(|position| position.place() > 0);
-        let lexeme = take_lexeme(&mut rest).filter(is_valid).ok_or_else(malformed)?;
+        let lexeme = take_lexeme(&mut rest).filter(is_valid).ok_or_else(malformed_binary_error)?;
         vector.push_all(lexeme.text, lexeme.positions())?;
     }
-    if rest.is_empty() { vector.finish(MAX_POSITIONS) } else { Err(malformed()) }
+    if rest.is_empty() { vector.finish(MAX_POSITIONS_PER_WORD) } else { Err(malformed_binary_error()) }
 }

@@ -46,7 +46,7 @@ impl From<Stable> for Type {
 /// The type as values know it: a named type becomes the one that stores it.
 impl From<&Type> for Stable {
     fn from(ty: &Type) -> Stable {
-        without_named(ty, Type::stored)
+        replace_named_types(ty, Type::stored)
     }
 }
 
@@ -57,21 +57,21 @@ impl From<Type> for Stable {
 }
 
 /// The type with each named type in it replaced.
-fn without_named(ty: &Type, replace: fn(&Type) -> &Type) -> Stable {
+fn replace_named_types(ty: &Type, replace: fn(&Type) -> &Type) -> Stable {
     convert!(ty, Type => Stable,
-        Type::Array(element) => Stable::Array(Box::new(without_named(element, replace))),
+        Type::Array(element) => Stable::Array(Box::new(replace_named_types(element, replace))),
         Type::Row(row) => {
-            let fields = row.fields.iter().map(|(name, ty)| (name.clone(), without_named(ty, replace))).collect();
+            let fields = row.fields.iter().map(|(name, ty)| (name.clone(), replace_named_types(ty, replace))).collect();
             Stable::Row(Arc::new(RowType { table: row.table.clone(), fields }))
         }
-        Type::Named(_) => without_named(replace(ty), replace),
+        Type::Named(_) => replace_named_types(replace(ty), replace),
     )
 }
 
 impl Type {
     /// The type as a program that embeds the engine sees it: a domain is its base type, any other named type is text.
     pub fn outward(&self) -> Stable {
-        without_named(self, |ty| match ty.base() {
+        replace_named_types(self, |ty| match ty.base() {
             Type::Named(_) => &Type::Text,
             base => base,
         })

@@ -54,7 +54,7 @@ pub mod binary {
 
     /// Appends an i32 length (-1 for NULL) and the binary form.
     pub fn encode_sized(value: &Value, ty: &Type, out: &mut Vec<u8>) {
-        crate::io::binary::encode_sized(value, &ty.into(), out);
+        crate::io::binary::encode_length_prefixed(value, &ty.into(), out);
     }
 
     /// Reads a value of type `ty`; SQLSTATE 22P03 (or the type's own errors) for invalid bytes.

@@ -151,12 +151,12 @@ impl Type {
 
     /// The OID of the type.
     pub fn oid(&self) -> Oid {
-        self.inner().oid()
+        self.to_engine_type().oid()
     }
 
     /// The OID of the array over this type; 0 if there is none.
     pub fn array_oid(&self) -> Oid {
-        self.inner().array_oid()
+        self.to_engine_type().array_oid()
     }
 
     /// The type with this OID and modifier (-1 for none), if it is one of ours.
@@ -166,57 +166,57 @@ impl Type {
 
     /// The modifier as the wire and `pg_attribute.atttypmod` carry it; -1 if there is none.
     pub fn typmod(&self) -> i32 {
-        self.inner().typmod()
+        self.to_engine_type().typmod()
     }
 
     /// This type with the modifier `typmod` in the form of [`Type::typmod`].
     pub fn with_typmod(self, typmod: i32) -> Type {
-        self.inner().with_typmod(typmod).into()
+        self.to_engine_type().with_typmod(typmod).into()
     }
 
     /// This type without modifiers.
     pub fn without_modifiers(&self) -> Type {
-        self.inner().without_modifiers().into()
+        self.to_engine_type().without_modifiers().into()
     }
 
     /// Applies modifiers as written in SQL, `numeric(10, 2)` giving `[10, 2]`; errors as PostgreSQL's.
     pub fn with_modifiers(self, modifiers: &[i64]) -> Result<Type> {
-        self.inner().with_modifiers(modifiers).map(Into::into)
+        self.to_engine_type().with_modifiers(modifiers).map(Into::into)
     }
 
     /// The category by which operators and common types are resolved.
     pub fn category(&self) -> Category {
-        self.inner().category()
+        self.to_engine_type().category()
     }
 
     /// Whether the type is preferred within its category.
     pub fn is_preferred(&self) -> bool {
-        self.inner().is_preferred()
+        self.to_engine_type().is_preferred()
     }
 
     /// smallint, integer or bigint.
     pub fn is_integer(&self) -> bool {
-        self.inner().is_integer()
+        self.to_engine_type().is_integer()
     }
 
     /// A type of numbers to compute with (not OIDs).
     pub fn is_number(&self) -> bool {
-        self.inner().is_number()
+        self.to_engine_type().is_number()
     }
 
     /// text, varchar, char, name or an undecided literal.
     pub fn is_string(&self) -> bool {
-        self.inner().is_string()
+        self.to_engine_type().is_string()
     }
 
     /// oid and the types shown as names of objects.
     pub fn is_oid(&self) -> bool {
-        self.inner().is_oid()
+        self.to_engine_type().is_oid()
     }
 
     /// Whether values of the type have an order (`<`, indexes, ORDER BY). `json`, `jsonpath` and `xid` have not.
     pub fn is_orderable(&self) -> bool {
-        self.inner().is_orderable()
+        self.to_engine_type().is_orderable()
     }
 
     /// Whether the types are the same apart from modifiers.
@@ -226,17 +226,17 @@ impl Type {
 
     /// Bytes of a value in PostgreSQL (`pg_type.typlen`): -1 if they vary.
     pub fn type_len(&self) -> i16 {
-        self.inner().type_len()
+        self.to_engine_type().type_len()
     }
 
     /// The name in `pg_type`, such as `int4` or `_int4`.
     pub fn internal_name(&self) -> String {
-        self.inner().internal_name()
+        self.to_engine_type().internal_name()
     }
 
     /// The name without modifiers as error messages and `format_type(oid, NULL)` show it, such as `character varying`.
     pub fn sql_name(&self) -> String {
-        self.inner().sql_name()
+        self.to_engine_type().sql_name()
     }
 
     /// The type that a name means in SQL: a `pg_type` name, or one of the standard's spellings, in lower case with
@@ -245,7 +245,7 @@ impl Type {
         crate::Type::by_name(name).filter(|ty| !ty.has_named()).map(Into::into)
     }
 
-    fn inner(&self) -> crate::Type {
+    fn to_engine_type(&self) -> crate::Type {
         self.into()
     }
 }
@@ -253,6 +253,6 @@ impl Type {
 /// As `format_type` shows it, with modifiers: `numeric(10,2)`, `timestamp(3) without time zone`, `integer[]`.
 impl fmt::Display for Type {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(&self.inner(), f)
+        fmt::Display::fmt(&self.to_engine_type(), f)
     }
 }

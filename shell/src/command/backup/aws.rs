@@ -1,20 +1,23 @@
 //! Detects settings of other S3 clients that the commands do not support. Ignoring them would send a backup by a route
 //! that the user did not intend.
 
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitStatus, Failure};
 use std::net::IpAddr;
 use std::path::PathBuf;
 
-type Environment<'e> = &'e dyn Fn(&str) -> Option<String>;
+type EnvLookup<'e> = &'e dyn Fn(&str) -> Option<String>;
 
 /// Fails if the environment names a proxy for the service, or a profile with an endpoint while none is given.
-pub(super) fn refuse_unused_settings(endpoint: Option<&str>, variable: Environment<'_>) -> Result<(), Failure> {
+pub(super) fn refuse_unsupported_settings(endpoint: Option<&str>, variable: EnvLookup<'_>) -> Result<(), Failure> {
     let (scheme, rest) = endpoint.and_then(|it| it.split_once("://")).unwrap_or(("https", "s3.amazonaws.com"));
     let host = host_of(rest.split('/').next().unwrap_or_default());
-    if let Some(name) = proxy_for(scheme, host, variable) {
+    if let Some(name) = proxy_variable_for(scheme, host, variable) {
         let spared = if endpoint.is_some() { host } else { "amazonaws.com" };
-        return Err(Failure::new(Exit::Usage, format!("{name} names a proxy, and S3 cannot be reached through one"))
-            .with_hint(format!("If the nodes reach the service directly, add {spared} to NO_PROXY.")));
+        return Err(Failure::new(
+            ExitStatus::Usage,
+            format!("{name} names a proxy, and S3 cannot be reached through one"),
+        )
+        .with_hint(format!("If the nodes reach the service directly, add {spared} to NO_PROXY.")));
     }
     let home = || Some(PathBuf::from(variable("HOME")?).join(".aws/config"));
     let Some(file) = variable("AWS_CONFIG_FILE").map(PathBuf::from).or_else(home).filter(|_| endpoint.is_none()) else {
@@ -24,7 +27,9 @@ pub(super) fn refuse_unused_settings(endpoint: Option<&str>, variable: Environme
     if std::fs::read_to_string(&file).is_ok_and(|config| has_endpoint(&config, &profile)) {
         let message =
             format!("profile \"{profile}\" in {} names an endpoint, and profiles are not used", file.display());
-        return Err(Failure::new(Exit::Usage, message).with_hint("Give it with --endpoint or AWS_ENDPOINT_URL_S3."));
+        return Err(
+            Failure::new(ExitStatus::Usage, message).with_hint("Give it with --endpoint or AWS_ENDPOINT_URL_S3.")
+        );
     }
     Ok(())
 }
@@ -35,12 +40,12 @@ fn host_of(authority: &str) -> &str {
 }
 
 /// The variable that would send requests to this host through a proxy.
-fn proxy_for(scheme: &str, host: &str, variable: Environment<'_>) -> Option<String> {
+fn proxy_variable_for(scheme: &str, host: &str, variable: EnvLookup<'_>) -> Option<String> {
     let set = |name: &str| [name.to_owned(), name.to_uppercase()].into_iter().find(|name| variable(name).is_some());
     let exceptions = set("no_proxy").and_then(|name| variable(&name)).unwrap_or_default();
     let covers = |entry: &str| {
         if let Some(range) = entry.trim().split_once('/') {
-            return is_within(host, range);
+            return is_in_network(host, range);
         }
         let domain = host_of(entry.trim()).trim_start_matches(['*', '.']);
         entry.trim() == "*" || host == domain || !domain.is_empty() && host.ends_with(&format!(".{domain}"))
@@ -52,7 +57,7 @@ fn proxy_for(scheme: &str, host: &str, variable: Environment<'_>) -> Option<Stri
 }
 
 /// Whether a host is an address of a network such as `10.0.0.0/8`.
-fn is_within(host: &str, (network, length): (&str, &str)) -> bool {
+fn is_in_network(host: &str, (network, length): (&str, &str)) -> bool {
     let bits = |text: &str| match text.parse().ok()? {
         IpAddr::V4(address) => Some(u128::from(address.to_bits()) << 96),
         IpAddr::V6(address) => Some(address.to_bits()),
@@ -79,7 +84,7 @@ mod tests {
         let is_refused = |endpoint, spared: &str| {
             let variables = [("HTTPS_PROXY", "http://proxy:3128"), ("no_proxy", spared)];
             let variable = |name: &str| variables.iter().find(|it| it.0 == name).map(|it| it.1.to_owned());
-            refuse_unused_settings(endpoint, &variable).is_err()
+            refuse_unsupported_settings(endpoint, &variable).is_err()
         };
         assert!(is_refused(None, "example.com") && is_refused(Some("https://s3.badexample.com:9000"), "example.com,"));
         assert!(

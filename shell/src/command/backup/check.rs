@@ -1,10 +1,10 @@
 //! `quorate check`: CHECK CLUSTER or CHECK TABLE, with an exit code.
 
 use super::super::CommandContext;
-use super::super::cluster::{QueryAnswer, print_rows};
+use super::super::cluster::{ClusterOutputFormat, print_rows};
 use super::statement::StatementBuilder;
 use crate::client::RowCollector;
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitStatus, Failure};
 use clap::Args;
 use quorate::sql::catalog::{parse_qualified, quote_ident};
 
@@ -28,31 +28,35 @@ pub struct CheckArgs {
     database: Option<String>,
     /// Output format
     #[arg(long, value_enum, default_value_t)]
-    format: QueryAnswer,
+    format: ClusterOutputFormat,
 }
 
 /// Runs the command.
 pub fn run(context: &CommandContext, args: &CheckArgs) -> Result<(), Failure> {
     let name = |table: &String| match parse_qualified(table) {
         Some(parts) => Ok(parts.iter().map(|part| quote_ident(part)).collect::<Vec<_>>().join(".")),
-        None => Err(Failure::new(Exit::Usage, format!("\"{table}\" is no name of a table"))),
+        None => Err(Failure::new(ExitStatus::Usage, format!("\"{table}\" is no name of a table"))),
     };
     let tables = args.table.iter().map(name).collect::<Result<Vec<_>, _>>()?;
     let sql = if tables.is_empty() { "CHECK CLUSTER".to_owned() } else { format!("CHECK TABLE {}", tables.join(", ")) };
     let statement = StatementBuilder { label: "check", sql, database: args.database.clone(), relay: None };
-    let findings = statement.run_at(context, &super::existing(Some(&args.target))?)?;
-    let verdict = judge(&findings);
+    let findings = statement.run_on_target(context, &super::parse_existing_target(Some(&args.target))?)?;
+    let verdict = fail_on_findings(&findings);
     print_rows("findings", findings, args.format, context)?;
     verdict
 }
 
 /// Fails if a finding is a difference, or something could not be checked.
-pub(super) fn judge(findings: &RowCollector) -> Result<(), Failure> {
+pub(super) fn fail_on_findings(findings: &RowCollector) -> Result<(), Failure> {
     let with =
         |status| findings.rows.iter().filter(|row| row.get(2).and_then(Option::as_deref) == Some(status)).count();
     match (with("failed"), with("not checked")) {
         (0, 0) => Ok(()),
-        (0, _) => Err(Failure::new(Exit::TimedOut, "no difference was found, but not everything could be checked")),
-        (failed, _) => Err(Failure::new(Exit::CheckFailed, format!("the check has failed, with {failed} findings"))),
+        (0, _) => {
+            Err(Failure::new(ExitStatus::TimedOut, "no difference was found, but not everything could be checked"))
+        }
+        (failed, _) => {
+            Err(Failure::new(ExitStatus::CheckFailed, format!("the check has failed, with {failed} findings")))
+        }
     }
 }

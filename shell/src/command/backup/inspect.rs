@@ -1,13 +1,13 @@
 //! `quorate backup list`, `verify` and `expire`: this process opens the store itself.
 
-use super::super::cluster::{QueryAnswer, print_rows};
+use super::super::cluster::{ClusterOutputFormat, print_rows};
 use super::super::sql::OpenedTarget;
-use super::super::units::counted;
+use super::super::units::pluralize;
 use super::super::{CommandContext, runtime, units};
 use super::statement::StatementBuilder;
 use super::store::StoreFlags;
-use crate::client::{Address, Column, ColumnKind, RowCollector, SqlError};
-use crate::exit::{Exit, Failure};
+use crate::client::{Column, ColumnKind, RowCollector, SqlError, TargetAddress};
+use crate::exit::{ExitStatus, Failure};
 use clap::Args;
 use indicatif::HumanBytes;
 use quorate::IntoValue as _;
@@ -17,26 +17,27 @@ use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime};
 use tokio::runtime::Runtime;
 
-const LIST: &str = "Examples:\n  quorate backup list ./saved\n  quorate backup list s3://bucket/bank --format json";
-const VERIFY: &str =
+const LIST_EXAMPLES: &str =
+    "Examples:\n  quorate backup list ./saved\n  quorate backup list s3://bucket/bank --format json";
+const VERIFY_EXAMPLES: &str =
     "Examples:\n  quorate backup verify ./saved\n  quorate backup verify ./saved --key-file key --deep";
-const EXPIRE: &str =
+const EXPIRE_EXAMPLES: &str =
     "Examples:\n  quorate backup expire ./saved --keep 14d\n  quorate backup expire s3://bucket/bank --keep 12h";
 
 #[derive(Debug, Args)]
-#[command(before_help = LIST)]
+#[command(before_help = LIST_EXAMPLES)]
 pub(super) struct ListArgs {
     /// Directory, or s3://BUCKET/PREFIX
     dest: String,
     /// Output format
     #[arg(long, value_enum, default_value_t)]
-    format: QueryAnswer,
+    format: ClusterOutputFormat,
     #[command(flatten)]
     store: StoreFlags,
 }
 
 #[derive(Debug, Args)]
-#[command(before_help = VERIFY)]
+#[command(before_help = VERIFY_EXAMPLES)]
 pub(super) struct VerifyArgs {
     /// Directory, or s3://BUCKET/PREFIX
     dest: String,
@@ -48,24 +49,24 @@ pub(super) struct VerifyArgs {
 }
 
 #[derive(Debug, Args)]
-#[command(before_help = EXPIRE)]
+#[command(before_help = EXPIRE_EXAMPLES)]
 pub(super) struct ExpireArgs {
     /// Directory, or s3://BUCKET/PREFIX
     dest: String,
     /// Keep this period restorable; the newest backup is always kept
-    #[arg(long, value_name = "TIME", value_parser = units::duration)]
+    #[arg(long, value_name = "TIME", value_parser = units::parse_duration)]
     keep: Duration,
     #[command(flatten)]
     store: StoreFlags,
 }
 
-fn failure(error: quorate::Error) -> Failure {
-    SqlError::of_session(&error).into()
+fn to_failure(error: quorate::Error) -> Failure {
+    SqlError::from_session_error(&error).into()
 }
 
 pub(super) fn list(context: &CommandContext, args: &ListArgs) -> Result<(), Failure> {
-    let store = args.store.store(&args.dest, None)?;
-    let windows = runtime()?.block_on(store.list()).map_err(failure)?;
+    let store = args.store.open_store(&args.dest, None)?;
+    let windows = runtime()?.block_on(store.list()).map_err(to_failure)?;
     let number = |name: &str| Column { kind: ColumnKind::Number, ..Column::text(name) };
     let columns = vec![
         Column::text("source"),
@@ -85,33 +86,33 @@ pub(super) fn list(context: &CommandContext, args: &ListArgs) -> Result<(), Fail
 }
 
 pub(super) fn verify(context: &CommandContext, args: &VerifyArgs) -> Result<(), Failure> {
-    let (store, runtime, bar) = (args.store.store(&args.dest, None)?, runtime()?, context.bar("verify"));
+    let (store, runtime, bar) = (args.store.open_store(&args.dest, None)?, runtime()?, context.progress_bar("verify"));
     let found = runtime.block_on(store.verify(|done, total| {
         bar.set_length(total);
         bar.set_position(done);
     }));
     bar.finish_and_clear();
-    let found = found.map_err(failure)?;
+    let found = found.map_err(to_failure)?;
     if !found.problems.is_empty() {
-        return Err(Failure::new(Exit::CheckFailed, found.problems.join("\n"))
+        return Err(Failure::new(ExitStatus::CheckFailed, found.problems.join("\n"))
             .with_hint("The moments that need these objects cannot be restored. Take a new backup with --full."));
     }
-    let (backups, rows) = (counted(found.manifests, "backup"), counted(found.rows, "version"));
-    context.note(&format!("Sound: {backups}, {rows} of rows, {}.", HumanBytes(found.bytes)));
+    let (backups, rows) = (pluralize(found.manifests, "backup"), pluralize(found.rows, "version"));
+    context.print_progress(&format!("Sound: {backups}, {rows} of rows, {}.", HumanBytes(found.bytes)));
     if args.deep {
-        let windows = runtime.block_on(store.list()).map_err(failure)?;
+        let windows = runtime.block_on(store.list()).map_err(to_failure)?;
         for source in windows.into_iter().map(|window| window.source).collect::<BTreeSet<_>>() {
             restore_and_check(context, &runtime, &store, &source)?;
-            context.note(&format!("The newest backup of source {source} was restored and checked."));
+            context.print_progress(&format!("The newest backup of source {source} was restored and checked."));
         }
     }
     Ok(())
 }
 
 fn restore_and_check(context: &CommandContext, runtime: &Runtime, store: &Store, source: &str) -> Result<(), Failure> {
-    let sql = RestoreOptions::default().source(source).sql(store).map_err(failure)?;
+    let sql = RestoreOptions::default().source(source).sql(store).map_err(to_failure)?;
     let folder = tempfile::tempdir()?;
-    let opened = OpenedTarget::open(runtime, &Address::Directory(folder.path().to_owned()))?;
+    let opened = OpenedTarget::open(runtime, &TargetAddress::Directory(folder.path().to_owned()))?;
     let run = |label, sql| {
         let statement = StatementBuilder { label, sql, database: None, relay: None };
         runtime.block_on(statement.run(context, opened.connector.as_ref()))
@@ -119,13 +120,13 @@ fn restore_and_check(context: &CommandContext, runtime: &Runtime, store: &Store,
     let findings = run("restore", sql).and_then(|_| run("check", "CHECK CLUSTER".to_owned()));
     opened.close(runtime)?;
     let findings = findings?;
-    super::check::judge(&findings)
-        .or_else(|failure| print_rows("findings", findings, QueryAnswer::Table, context).and(Err(failure)))
+    super::check::fail_on_findings(&findings)
+        .or_else(|failure| print_rows("findings", findings, ClusterOutputFormat::Table, context).and(Err(failure)))
 }
 
 pub(super) fn expire(context: &CommandContext, args: &ExpireArgs) -> Result<(), Failure> {
-    let gone = runtime()?.block_on(args.store.store(&args.dest, None)?.expire(args.keep)).map_err(failure)?;
-    context.note(&format!(
+    let gone = runtime()?.block_on(args.store.open_store(&args.dest, None)?.expire(args.keep)).map_err(to_failure)?;
+    context.print_progress(&format!(
         "Deleted {} manifests and {} pieces: {}.",
         gone.manifests,
         gone.pieces,

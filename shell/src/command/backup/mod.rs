@@ -11,15 +11,15 @@ pub mod restore;
 mod statement;
 mod store;
 
-use super::units::counted;
+use super::units::pluralize;
 use super::{CommandContext, runtime, units};
-use crate::client::Address;
-use crate::exit::{Exit, Failure};
+use crate::client::TargetAddress;
+use crate::exit::{ExitStatus, Failure};
 use clap::{Args, Subcommand};
 use indicatif::HumanBytes;
 use quorate::SqlState;
 use quorate::backup::{BackupOptions, Store};
-use statement::{StatementBuilder, cell, count};
+use statement::{StatementBuilder, first_row_field, first_row_number};
 use std::time::Duration;
 use store::StoreFlags;
 use tokio::time::Instant;
@@ -36,7 +36,7 @@ Examples:
 #[command(disable_help_subcommand = true)]
 pub struct BackupArgs {
     #[command(subcommand)]
-    command: Option<Command>,
+    command: Option<BackupSubcommand>,
     /// Data directory, or URL of a server
     #[arg(required = true)]
     target: Option<String>,
@@ -59,13 +59,13 @@ pub struct BackupArgs {
     )]
     as_of: Option<String>,
     /// Back up continuously, at this interval
-    #[arg(long, value_name = "TIME", value_parser = units::duration, help_heading = "Continuous backup")]
+    #[arg(long, value_name = "TIME", value_parser = units::parse_duration, help_heading = "Continuous backup")]
     every: Option<Duration>,
     /// With --every: keep this period restorable
     #[arg(
         long,
         value_name = "TIME",
-        value_parser = units::duration,
+        value_parser = units::parse_duration,
         requires = "every",
         help_heading = "Continuous backup"
     )]
@@ -81,7 +81,7 @@ pub struct BackupArgs {
 }
 
 #[derive(Debug, Subcommand)]
-enum Command {
+enum BackupSubcommand {
     /// List the times that can be restored
     List(inspect::ListArgs),
     /// Read all objects and check them
@@ -109,45 +109,56 @@ impl BackupArgs {
 /// Runs `quorate backup`.
 pub fn run(context: &CommandContext, args: &BackupArgs) -> Result<(), Failure> {
     match &args.command {
-        Some(Command::List(args)) => return inspect::list(context, args),
-        Some(Command::Verify(args)) => return inspect::verify(context, args),
-        Some(Command::Expire(args)) => return inspect::expire(context, args),
+        Some(BackupSubcommand::List(args)) => return inspect::list(context, args),
+        Some(BackupSubcommand::Verify(args)) => return inspect::verify(context, args),
+        Some(BackupSubcommand::Expire(args)) => return inspect::expire(context, args),
         None => {}
     }
-    let (target, dest) = (existing(args.target.as_deref())?, args.dest.as_deref().unwrap_or_default());
+    let (target, dest) = (parse_existing_target(args.target.as_deref())?, args.dest.as_deref().unwrap_or_default());
     // The node writes a continuous or shared backup itself. Any other goes to the directory as this process sees it.
-    let is_of_node = args.shared || args.stop || args.every.is_some() && matches!(target, Address::Directory(_));
-    let relay = store::relay(&target, dest, true).filter(|_| !is_of_node);
+    let is_of_node = args.shared || args.stop || args.every.is_some() && matches!(target, TargetAddress::Directory(_));
+    let relay = store::relay_client_for(&target, dest, true).filter(|_| !is_of_node);
     if relay.is_some() && args.every.is_some() {
-        return Err(Failure::new(Exit::Usage, "a continuous backup cannot write into a directory of this machine")
-            .with_hint("Name an S3 store, or a directory that all nodes see with --shared, or run this on a node."));
+        return Err(Failure::new(
+            ExitStatus::Usage,
+            "a continuous backup cannot write into a directory of this machine",
+        )
+        .with_hint("Name an S3 store, or a directory that all nodes see with --shared, or run this on a node."));
     }
-    let store = if args.stop { args.store.named(dest, None)? } else { args.store.store(dest, relay.as_ref())? };
+    let store = if args.stop {
+        args.store.store_without_env_check(dest, None)?
+    } else {
+        args.store.open_store(dest, relay.as_ref())?
+    };
     let store = if args.shared { store.shared() } else { store };
     let run = |options: BackupOptions, relay| {
-        StatementBuilder { label: "backup", sql: options.sql(&store), database: None, relay }.run_at(context, &target)
+        StatementBuilder { label: "backup", sql: options.sql(&store), database: None, relay }
+            .run_on_target(context, &target)
     };
     let began = Instant::now();
     let rows = run(args.options(), relay)?;
     if args.stop {
-        context.note(&format!("The continuous backup into {dest} has ended."));
+        context.print_progress(&format!("The continuous backup into {dest} has ended."));
         return Ok(());
     }
-    if is_of_node && !args.shared && !dest.contains("://") && !has_backup(&store, count(&rows, "id"))? {
+    if is_of_node && !args.shared && !dest.contains("://") && !has_backup(&store, first_row_number(&rows, "id"))? {
         run(args.database.iter().fold(BackupOptions::default(), BackupOptions::database).stop(), None)?;
         return Err(Failure::new(
-            Exit::Failed,
+            ExitStatus::Failed,
             format!("the node sees another directory as {dest}, so its job is ended"),
         )
         .with_hint("Under systemd, name a directory outside of /tmp, and add it to ReadWritePaths= of the unit."));
     }
-    let (kind, unit) = if cell(&rows, "kind") == "full" { ("Full", "row") } else { ("Incremental", "change") };
-    let (id, time, seconds) = (cell(&rows, "id"), cell(&rows, "time"), began.elapsed().as_secs_f64());
-    let (written, bytes) = (counted(count(&rows, "rows"), unit), HumanBytes(count(&rows, "bytes")));
-    context.note(&format!("{kind} backup as of {time} (ID {id}): {written}, {bytes}, {seconds:.1} s."));
+    let (kind, unit) =
+        if first_row_field(&rows, "kind") == "full" { ("Full", "row") } else { ("Incremental", "change") };
+    let (id, time, seconds) =
+        (first_row_field(&rows, "id"), first_row_field(&rows, "time"), began.elapsed().as_secs_f64());
+    let (written, bytes) =
+        (pluralize(first_row_number(&rows, "rows"), unit), HumanBytes(first_row_number(&rows, "bytes")));
+    context.print_progress(&format!("{kind} backup as of {time} (ID {id}): {written}, {bytes}, {seconds:.1} s."));
     if let Some(every) = args.every {
-        let job = cell(&rows, "job_id");
-        context.note(&format!(
+        let job = first_row_field(&rows, "job_id");
+        context.print_progress(&format!(
             "Job {job} goes on every {every:?} while the database runs. SHOW JOBS shows it; --stop ends it."
         ));
     }
@@ -163,10 +174,10 @@ fn has_backup(store: &Store, id: u64) -> Result<bool, Failure> {
 }
 
 /// Parses a target that must exist: a missing directory is an error, and is not created.
-fn existing(target: Option<&str>) -> Result<Address, Failure> {
-    match Address::parse(target) {
-        Address::Directory(path) if !path.join("FORMAT").exists() => {
-            Err(Failure::new(Exit::Directory, format!("{} is no data directory", path.display()))
+fn parse_existing_target(target: Option<&str>) -> Result<TargetAddress, Failure> {
+    match TargetAddress::parse(target) {
+        TargetAddress::Directory(path) if !path.join("FORMAT").exists() => {
+            Err(Failure::new(ExitStatus::Directory, format!("{} is no data directory", path.display()))
                 .with_hint("The database comes first: quorate backup TARGET DEST, quorate check TARGET."))
         }
         address => Ok(address),

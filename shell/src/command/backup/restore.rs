@@ -1,11 +1,11 @@
 //! `quorate restore`: into a new directory, a directory that exists, or a running cluster.
 
-use super::super::units::counted;
+use super::super::units::pluralize;
 use super::super::{CommandContext, local};
-use super::statement::{StatementBuilder, cell, count};
+use super::statement::{StatementBuilder, first_row_field, first_row_number};
 use super::store::{self, StoreFlags};
-use crate::client::Address;
-use crate::exit::{Exit, Failure};
+use crate::client::TargetAddress;
+use crate::exit::{ExitStatus, Failure};
 use clap::Args;
 use quorate::backup::RestoreOptions;
 use tokio::time::Instant;
@@ -58,17 +58,18 @@ impl RestoreArgs {
 
 /// Runs the command.
 pub fn run(context: &CommandContext, args: &RestoreArgs) -> Result<(), Failure> {
-    let target = Address::parse(Some(&args.target));
-    let relay = store::relay(&target, &args.src, false).filter(|_| !args.shared);
-    let store = args.store.store(&args.src, relay.as_ref())?;
+    let target = TargetAddress::parse(Some(&args.target));
+    let relay = store::relay_client_for(&target, &args.src, false).filter(|_| !args.shared);
+    let store = args.store.open_store(&args.src, relay.as_ref())?;
     let sql = args.options().sql(&if args.shared { store.shared() } else { store });
-    let sql = sql.map_err(|error| Failure::new(Exit::Usage, error.message()))?;
+    let sql = sql.map_err(|error| Failure::new(ExitStatus::Usage, error.message()))?;
     let database = args.database.clone().filter(|_| args.table.is_some());
     let (statement, began) = (StatementBuilder { label: "restore", sql, database, relay }, Instant::now());
-    let rows = local::undoing_creation(&target, || statement.run_at(context, &target))?;
-    let time = Some(cell(&rows, "time")).filter(|time| !time.is_empty()).map(|time| format!("{time} "));
-    let (tables, loaded) = (counted(count(&rows, "tables"), "table"), counted(count(&rows, "rows"), "row"));
-    let (id, time, seconds) = (cell(&rows, "id"), time.unwrap_or_default(), began.elapsed().as_secs_f64());
-    context.note(&format!("Restored {tables} as of {time}(ID {id}): {loaded}, {seconds:.1} s."));
+    let rows = local::with_cleanup_on_failure(&target, || statement.run_on_target(context, &target))?;
+    let time = Some(first_row_field(&rows, "time")).filter(|time| !time.is_empty()).map(|time| format!("{time} "));
+    let (tables, loaded) =
+        (pluralize(first_row_number(&rows, "tables"), "table"), pluralize(first_row_number(&rows, "rows"), "row"));
+    let (id, time, seconds) = (first_row_field(&rows, "id"), time.unwrap_or_default(), began.elapsed().as_secs_f64());
+    context.print_progress(&format!("Restored {tables} as of {time}(ID {id}): {loaded}, {seconds:.1} s."));
     Ok(())
 }

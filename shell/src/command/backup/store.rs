@@ -1,9 +1,9 @@
 //! The flags and environment variables that open a backup store. Secrets never stand on the command line.
 
-use super::super::variable;
+use super::super::non_empty_env_var;
 use super::aws;
-use crate::client::{Address, LocalNode};
-use crate::exit::{Exit, Failure};
+use crate::client::{LocalNode, TargetAddress};
+use crate::exit::{ExitStatus, Failure};
 use clap::Args;
 use quorate::backup::{RelayClient, Store};
 use std::path::{Path, PathBuf};
@@ -37,36 +37,36 @@ pub(super) struct StoreFlags {
 
 impl StoreFlags {
     /// The store at `place`, or the one behind the relay to it.
-    pub(super) fn store(&self, place: &str, relay: Option<&RelayClient>) -> Result<Store, Failure> {
+    pub(super) fn open_store(&self, place: &str, relay: Option<&RelayClient>) -> Result<Store, Failure> {
         if place.starts_with("s3://") {
-            aws::refuse_unused_settings(self.endpoint(place).as_deref(), &variable)?;
+            aws::refuse_unsupported_settings(self.endpoint(place).as_deref(), &non_empty_env_var)?;
         }
-        self.named(place, relay)
+        self.store_without_env_check(place, relay)
     }
 
     fn endpoint(&self, place: &str) -> Option<String> {
-        let set = || variable("AWS_ENDPOINT_URL_S3").or_else(|| variable("AWS_ENDPOINT_URL"));
+        let set = || non_empty_env_var("AWS_ENDPOINT_URL_S3").or_else(|| non_empty_env_var("AWS_ENDPOINT_URL"));
         self.endpoint.clone().or_else(|| set().filter(|_| place.starts_with("s3://")))
     }
 
     /// The store, without the check for proxies and profiles: for a statement that names it but does not open it.
-    pub(super) fn named(&self, place: &str, relay: Option<&RelayClient>) -> Result<Store, Failure> {
+    pub(super) fn store_without_env_check(&self, place: &str, relay: Option<&RelayClient>) -> Result<Store, Failure> {
         let mut store = match relay {
             Some(relay) => Store::new(relay.url()),
             None if place.contains("://") || place.is_empty() => Store::new(place),
             None => std::path::absolute(place)?.as_path().into(),
         };
-        let variable = |name: &str| variable(name).filter(|_| place.starts_with("s3://"));
+        let variable = |name: &str| non_empty_env_var(name).filter(|_| place.starts_with("s3://"));
         let endpoint = self.endpoint(place);
         let bundle = variable("AWS_CA_BUNDLE").filter(|_| !endpoint.as_ref().is_some_and(|it| it.starts_with("http:")));
         let region = self.region.clone().or_else(|| variable("AWS_REGION")).or_else(|| variable("AWS_DEFAULT_REGION"));
         store = endpoint.into_iter().fold(store, Store::endpoint);
         store = region.into_iter().fold(store, Store::region);
         if let Some(file) = self.ca_file.clone().or(bundle.map(PathBuf::from)) {
-            store = store.certificate(text_of(&file)?);
+            store = store.certificate(read_text_file(&file)?);
         }
         if let Some(file) = &self.key_file {
-            store = store.key(text_of(file)?.trim_end_matches(['\r', '\n']));
+            store = store.key(read_text_file(file)?.trim_end_matches(['\r', '\n']));
         }
         Ok(match (&self.instance_credentials, variable("AWS_ACCESS_KEY_ID").zip(variable("AWS_SECRET_ACCESS_KEY"))) {
             (Some(service), _) => store.instance_credentials(service.clone()),
@@ -78,19 +78,19 @@ impl StoreFlags {
 
 /// The relay by which another process reaches a directory as this one sees it. A node on the same machine may have
 /// another user, other mounts and a `/tmp` of its own.
-pub(super) fn relay(target: &Address, place: &str, may_write: bool) -> Option<RelayClient> {
+pub(super) fn relay_client_for(target: &TargetAddress, place: &str, may_write: bool) -> Option<RelayClient> {
     let is_elsewhere = match target {
-        Address::Url(_) => true,
-        Address::Directory(directory) => LocalNode::find(directory).is_some(),
-        Address::Memory => false,
+        TargetAddress::Url(_) => true,
+        TargetAddress::Directory(directory) => LocalNode::find(directory).is_some(),
+        TargetAddress::Memory => false,
     };
     let root = std::path::absolute(place).ok().filter(|_| !place.contains("://") && is_elsewhere)?;
     Some(RelayClient::new(root, may_write))
 }
 
-fn text_of(file: &Path) -> Result<String, Failure> {
+fn read_text_file(file: &Path) -> Result<String, Failure> {
     let text = std::fs::read_to_string(file);
-    let failure = |why: String| Failure::new(Exit::Usage, format!("cannot read {}: {why}", file.display()));
+    let failure = |why: String| Failure::new(ExitStatus::Usage, format!("cannot read {}: {why}", file.display()));
     match text {
         Ok(text) if !text.contains('\0') => Ok(text),
         Err(error) if error.kind() != std::io::ErrorKind::InvalidData => Err(failure(error.to_string())),

@@ -3,7 +3,7 @@
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use quorate::http::chart::{Line, STYLE, Unit, chart, grouped};
 use quorate_bench::target::Target;
-use quorate_bench::tpcc::{ConsistencyCondition, LiveCounters, LiveType, Report, TransactionKind};
+use quorate_bench::tpcc::{ConsistencyCondition, LiveCounters, LiveTypeCounters, Report, TransactionKind};
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::sync::atomic::Ordering::Relaxed;
@@ -11,19 +11,19 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 /// Maximum number of points in a chart.
-const MAX_POINTS: u32 = 600;
+const MAX_CHART_POINTS: u32 = 600;
 
 /// The time series of a run.
 #[derive(Default)]
 pub(super) struct TimeSeries {
     /// Seconds since the begin, and the counters of each kind of transaction then.
-    ticks: Vec<(f64, [Counters; 5])>,
+    ticks: Vec<(f64, [CounterSample; 5])>,
     /// Commits by path; empty if the servers do not count them.
     paths: BTreeMap<String, i64>,
 }
 
 #[derive(Clone, Copy)]
-struct Counters {
+struct CounterSample {
     committed: u64,
     retries: u64,
     /// The sum of the latencies, in microseconds.
@@ -32,8 +32,8 @@ struct Counters {
 
 impl TimeSeries {
     /// Notes the counters of a run of about this `length`, until the future is dropped.
-    pub(super) async fn follow(&mut self, live: &LiveCounters, length: Duration) -> Infallible {
-        let read = |of: &LiveType| Counters {
+    pub(super) async fn record_samples(&mut self, live: &LiveCounters, length: Duration) -> Infallible {
+        let read = |of: &LiveTypeCounters| CounterSample {
             committed: of.committed.load(Relaxed),
             retries: of.retries.load(Relaxed),
             latency: of.latency.load(Relaxed),
@@ -41,7 +41,7 @@ impl TimeSeries {
         let began = Instant::now();
         loop {
             self.ticks.push((began.elapsed().as_secs_f64(), live.types().each_ref().map(read)));
-            tokio::time::sleep((length / MAX_POINTS).max(Duration::from_millis(500))).await;
+            tokio::time::sleep((length / MAX_CHART_POINTS).max(Duration::from_millis(500))).await;
         }
     }
 
@@ -55,22 +55,24 @@ impl TimeSeries {
     }
 
     /// One line of a chart. `value` gets the seconds between two ticks and the counters of that interval.
-    fn line(&self, kind: TransactionKind, value: impl Fn(f64, Counters) -> Option<f64>) -> Line {
-        let between = |pair: &[(f64, [Counters; 5])]| {
+    fn chart_line(&self, kind: TransactionKind, value: impl Fn(f64, CounterSample) -> Option<f64>) -> Line {
+        let between = |pair: &[(f64, [CounterSample; 5])]| {
             let (before, after) = (pair[0].1[kind as usize], pair[1].1[kind as usize]);
             let (committed, retries) = (after.committed - before.committed, after.retries - before.retries);
-            value(pair[1].0 - pair[0].0, Counters { committed, retries, latency: after.latency - before.latency })
+            value(pair[1].0 - pair[0].0, CounterSample { committed, retries, latency: after.latency - before.latency })
         };
         Line { name: kind.name().to_owned(), values: self.ticks.windows(2).map(between).collect() }
     }
 
-    fn charts(&self) -> Markup {
+    fn render_charts(&self) -> Markup {
         let end = Unit::Milliseconds.show(self.ticks.last().map_or(0.0, |tick| tick.0.round() * 1e3));
         let ends = ["begin of the ramp", end.as_str()];
-        let orders = [self.line(TransactionKind::NewOrder, |seconds, it| Some(it.committed as f64 * 60.0 / seconds))];
-        let mean = |_, it: Counters| (it.committed > 0).then(|| it.latency as f64 / 1e3 / it.committed as f64);
-        let latencies = TransactionKind::ALL.map(|kind| self.line(kind, mean));
-        let retries = TransactionKind::ALL.map(|kind| self.line(kind, |seconds, it| Some(it.retries as f64 / seconds)));
+        let orders =
+            [self.chart_line(TransactionKind::NewOrder, |seconds, it| Some(it.committed as f64 * 60.0 / seconds))];
+        let mean = |_, it: CounterSample| (it.committed > 0).then(|| it.latency as f64 / 1e3 / it.committed as f64);
+        let latencies = TransactionKind::ALL.map(|kind| self.chart_line(kind, mean));
+        let retries =
+            TransactionKind::ALL.map(|kind| self.chart_line(kind, |seconds, it| Some(it.retries as f64 / seconds)));
         html! {
             section.card { h2 { "New orders a minute" } (chart(&orders, Unit::Count, ends)) }
             .charts.pair {
@@ -80,7 +82,7 @@ impl TimeSeries {
         }
     }
 
-    fn commit_paths(&self) -> Markup {
+    fn render_commit_paths(&self) -> Markup {
         let all = self.paths.values().sum::<i64>().max(1) as f64;
         html! {
             section.card {
@@ -99,7 +101,7 @@ impl TimeSeries {
 }
 
 /// The whole page.
-pub(super) fn page(report: &Report, record: &TimeSeries, conditions: &[ConsistencyCondition]) -> String {
+pub(super) fn render_page(report: &Report, record: &TimeSeries, conditions: &[ConsistencyCondition]) -> String {
     let page = html! {
         (DOCTYPE)
         html lang="en" {
@@ -111,17 +113,17 @@ pub(super) fn page(report: &Report, record: &TimeSeries, conditions: &[Consisten
             }
             body { .page { main {
                 header { h1 { "TPC-C-style result" } span.dim { "unaudited, not a TPC result" } }
-                (verdict(report))
-                (record.charts())
-                (transactions(report))
-                .charts.pair { (consistency(conditions)) (record.commit_paths()) }
+                (render_verdict(report))
+                (record.render_charts())
+                (render_transactions(report))
+                .charts.pair { (render_consistency(conditions)) (record.render_commit_paths()) }
             } } }
         }
     };
     page.into_string()
 }
 
-fn verdict(report: &Report) -> Markup {
+fn render_verdict(report: &Report) -> Markup {
     html! {
         section class={ "hero " (if report.pass { "ok" } else { "bad" }) } {
             i.pulse {}
@@ -137,7 +139,7 @@ fn verdict(report: &Report) -> Markup {
     }
 }
 
-fn transactions(report: &Report) -> Markup {
+fn render_transactions(report: &Report) -> Markup {
     html! {
         section.card {
             h2 { "Transactions" }
@@ -155,7 +157,7 @@ fn transactions(report: &Report) -> Markup {
     }
 }
 
-fn consistency(conditions: &[ConsistencyCondition]) -> Markup {
+fn render_consistency(conditions: &[ConsistencyCondition]) -> Markup {
     html! {
         section.card {
             h2 { "Consistency conditions" }

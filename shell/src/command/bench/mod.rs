@@ -33,12 +33,12 @@ Examples:
 #[command(before_help = EXAMPLES)]
 pub struct BenchArgs {
     #[command(subcommand)]
-    what: What,
+    what: BenchSubcommand,
 }
 
 #[derive(Debug, Subcommand)]
 #[command(disable_help_subcommand = true)]
-enum What {
+enum BenchSubcommand {
     /// TPC-C-style orders and payments (unaudited)
     Tpcc(Box<TpccArgs>),
     /// Round trips of typical statements between distant nodes
@@ -49,7 +49,7 @@ enum What {
 
 /// One step of a benchmark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum Step {
+enum BenchStep {
     /// Make the tables and fill them
     Init,
     /// Run the transactions
@@ -64,7 +64,7 @@ enum Step {
 struct TpccArgs {
     /// One step; all if left out
     #[arg(value_enum)]
-    step: Option<Step>,
+    step: Option<BenchStep>,
     /// Servers, separated by commas; nodes in this process if left out
     #[arg(long, value_delimiter = ',', env = "QUORATE_URL", hide_env_values = true, help_heading = "Database")]
     url: Vec<String>,
@@ -91,20 +91,20 @@ struct TpccArgs {
     #[arg(long, value_name = "N", default_value_t = 8, help_heading = "Workload")]
     clients: usize,
     /// Time of the measurement
-    #[arg(long, value_name = "TIME", default_value = "20s", value_parser = units::duration, help_heading = "Workload")]
+    #[arg(long, value_name = "TIME", default_value = "20s", value_parser = units::parse_duration, help_heading = "Workload")]
     duration: Duration,
     /// Warm-up time before the measurement
     #[arg(
         long,
         value_name = "TIME",
         default_value = "2s",
-        value_parser = units::duration,
+        value_parser = units::parse_duration,
         help_heading = "Workload",
         hide_short_help = true
     )]
     ramp: Duration,
     /// none, spec, or a factor of the specification's keying and think times
-    #[arg(long, default_value = "none", value_parser = pace, help_heading = "Workload", hide_short_help = true)]
+    #[arg(long, default_value = "none", value_parser = parse_pacing, help_heading = "Workload", hide_short_help = true)]
     pace: TerminalPacing,
     /// serializable, repeatable-read or read-committed
     #[arg(long, value_name = "LEVEL", default_value = "serializable", help_heading = "Workload")]
@@ -159,7 +159,7 @@ impl TpccArgs {
     }
 }
 
-fn pace(text: &str) -> Result<TerminalPacing, String> {
+fn parse_pacing(text: &str) -> Result<TerminalPacing, String> {
     match text {
         "none" => Ok(TerminalPacing::None),
         "spec" => Ok(TerminalPacing::Factor(1.0)),
@@ -173,9 +173,9 @@ fn pace(text: &str) -> Result<TerminalPacing, String> {
 /// Runs a benchmark.
 pub fn run(context: &CommandContext, args: BenchArgs) -> Result<(), Failure> {
     let args = match args.what {
-        What::Tpcc(args) => args,
-        What::Distance(args) => return distance::run(context, &args),
-        What::Scale(args) => return scale::run(context, &args),
+        BenchSubcommand::Tpcc(args) => args,
+        BenchSubcommand::Distance(args) => return distance::run(context, &args),
+        BenchSubcommand::Scale(args) => return scale::run(context, &args),
     };
     let runtime = runtime()?;
     let prepared = target::PreparedTarget::open(context, &runtime, &args)?;
@@ -189,9 +189,9 @@ mod tests {
 
     #[test]
     fn paces_are_factors_of_the_specification() {
-        assert_eq!(pace("none"), Ok(TerminalPacing::None));
-        assert_eq!(pace("spec"), Ok(TerminalPacing::Factor(1.0)));
-        assert_eq!(pace("0.1"), Ok(TerminalPacing::Factor(0.1)));
-        assert!(pace("-1").is_err() && pace("fast").is_err());
+        assert_eq!(parse_pacing("none"), Ok(TerminalPacing::None));
+        assert_eq!(parse_pacing("spec"), Ok(TerminalPacing::Factor(1.0)));
+        assert_eq!(parse_pacing("0.1"), Ok(TerminalPacing::Factor(0.1)));
+        assert!(parse_pacing("-1").is_err() && parse_pacing("fast").is_err());
     }
 }

@@ -11,7 +11,7 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 /// Seconds between lines of a log.
-const LOG_EVERY: u32 = 5;
+const LOG_INTERVAL_SECONDS: u32 = 5;
 
 /// A display that ends with [`ProgressDisplay::finish`].
 pub(super) struct ProgressDisplay {
@@ -27,7 +27,7 @@ impl ProgressDisplay {
 }
 
 /// Draws or logs the text of `line` once a second, until finished.
-fn show(
+fn start_display(
     context: &CommandContext,
     template: &str,
     length: u64,
@@ -43,7 +43,7 @@ fn show(
         for second in 0u32.. {
             let text = line(&drawn);
             drawn.set_message(text.clone());
-            if logs && second > 0 && second.is_multiple_of(LOG_EVERY) {
+            if logs && second > 0 && second.is_multiple_of(LOG_INTERVAL_SECONDS) {
                 eprintln!("{text}");
             }
             tokio::time::sleep(Duration::from_secs(1)).await;
@@ -53,9 +53,9 @@ fn show(
 }
 
 /// Rows loaded.
-pub(super) fn loading(context: &CommandContext, progress: Arc<LoadProgress>) -> ProgressDisplay {
+pub(super) fn show_load_progress(context: &CommandContext, progress: Arc<LoadProgress>) -> ProgressDisplay {
     let began = Instant::now();
-    show(context, "load   {bar:30} {percent:>3}%   {msg}", 100, move |bar| {
+    start_display(context, "load   {bar:30} {percent:>3}%   {msg}", 100, move |bar| {
         let (done, total) = progress.rows();
         bar.set_length(total.max(1));
         bar.set_position(done);
@@ -66,18 +66,22 @@ pub(super) fn loading(context: &CommandContext, progress: Arc<LoadProgress>) -> 
 }
 
 /// Transactions of the last second.
-pub(super) fn running(context: &CommandContext, options: &Options, live: Arc<LiveCounters>) -> ProgressDisplay {
+pub(super) fn show_run_progress(
+    context: &CommandContext,
+    options: &Options,
+    live: Arc<LiveCounters>,
+) -> ProgressDisplay {
     let began = Instant::now();
     let ramp = options.ramp;
     let length = (options.ramp + options.duration).as_secs().max(1);
     let mut before = [0u64; 5];
-    show(context, "run    {bar:30} {msg}", length, move |bar| {
+    start_display(context, "run    {bar:30} {msg}", length, move |bar| {
         let elapsed = began.elapsed();
         bar.set_position(elapsed.as_secs());
         let now: [u64; 5] = std::array::from_fn(|at| live.types()[at].committed.load(Ordering::Relaxed));
         let rates: Vec<u64> = now.iter().zip(before).map(|(now, before)| now.saturating_sub(before)).collect();
         before = now;
-        let sum = |of: fn(&quorate_bench::tpcc::LiveType) -> u64| live.types().iter().map(of).sum::<u64>();
+        let sum = |of: fn(&quorate_bench::tpcc::LiveTypeCounters) -> u64| live.types().iter().map(of).sum::<u64>();
         let retries = sum(|of| of.retries.load(Ordering::Relaxed));
         let errors = sum(|of| of.errors.load(Ordering::Relaxed));
         let phase = if elapsed < ramp { " (ramp)" } else { "" };
@@ -94,17 +98,17 @@ pub(super) fn running(context: &CommandContext, options: &Options, live: Arc<Liv
 }
 
 /// The newest line of `status`.
-pub(super) fn following(context: &CommandContext, status: watch::Receiver<String>) -> ProgressDisplay {
-    show(context, "{spinner} {msg}", 1, move |bar| {
+pub(super) fn show_status_line(context: &CommandContext, status: watch::Receiver<String>) -> ProgressDisplay {
+    start_display(context, "{spinner} {msg}", 1, move |bar| {
         bar.tick();
         status.borrow().clone()
     })
 }
 
 /// The check.
-pub(super) fn checking(context: &CommandContext) -> ProgressDisplay {
+pub(super) fn show_check_progress(context: &CommandContext) -> ProgressDisplay {
     let began = Instant::now();
-    show(context, "check  {spinner} {msg}", 1, move |bar| {
+    start_display(context, "check  {spinner} {msg}", 1, move |bar| {
         bar.tick();
         format!("12 conditions, {} s", began.elapsed().as_secs())
     })

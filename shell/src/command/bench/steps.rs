@@ -3,8 +3,8 @@
 use super::super::CommandContext;
 use super::html::{self, TimeSeries};
 use super::progress;
-use super::{Step, TpccArgs};
-use crate::exit::{Exit, Failure};
+use super::{BenchStep, TpccArgs};
+use crate::exit::{ExitStatus, Failure};
 use quorate_bench::target::{Target, TargetError};
 use quorate_bench::tpcc::{
     self, ConsistencyCondition, LiveCounters, LoadProgress, Options, Report, RunResults, SchemaLayout,
@@ -20,17 +20,17 @@ pub(super) async fn run(context: &CommandContext, args: &TpccArgs, target: &Arc<
     let all = args.step.is_none();
     let page = args.html.as_deref().map(|path| create(path, args)).transpose()?;
     let mut record = TimeSeries::default();
-    if all || args.step == Some(Step::Init) {
+    if all || args.step == Some(BenchStep::Init) {
         load(context, target, &options, args.layout()).await?;
     }
     let results = match args.step {
-        None | Some(Step::Run) => {
-            Some(measure(context, target, (&options, args.procedures), page.is_some().then_some(&mut record)).await?)
-        }
+        None | Some(BenchStep::Run) => Some(
+            run_benchmark(context, target, (&options, args.procedures), page.is_some().then_some(&mut record)).await?,
+        ),
         _ => None,
     };
     let checked = match args.step {
-        None | Some(Step::Check) => Some(check(context, target).await?),
+        None | Some(BenchStep::Check) => Some(check(context, target).await?),
         _ => None,
     };
     match (results, checked) {
@@ -45,22 +45,22 @@ pub(super) async fn run(context: &CommandContext, args: &TpccArgs, target: &Arc<
                 known,
             );
             if let Some(mut page) = page {
-                page.write_all(html::page(&found, &record, known.map_or(&[], |known| known.0)).as_bytes())?;
+                page.write_all(html::render_page(&found, &record, known.map_or(&[], |known| known.0)).as_bytes())?;
             }
-            report(args, &found)
+            print_report(args, &found)
         }
-        (None, Some((conditions, _))) => verdict(args, &conditions),
+        (None, Some((conditions, _))) => report_consistency(args, &conditions),
         (None, None) => Ok(()),
     }
 }
 
 /// Creates the file of `--html` before the run, so that a wrong path does not waste a run.
 fn create(path: &std::path::Path, args: &TpccArgs) -> Result<std::fs::File, Failure> {
-    if matches!(args.step, Some(Step::Init | Step::Check)) {
-        return Err(Failure::new(Exit::Usage, "--html reports a run, and this step has none"));
+    if matches!(args.step, Some(BenchStep::Init | BenchStep::Check)) {
+        return Err(Failure::new(ExitStatus::Usage, "--html reports a run, and this step has none"));
     }
     std::fs::File::create(path)
-        .map_err(|error| Failure::new(Exit::Failed, format!("cannot write {}: {error}", path.display())))
+        .map_err(|error| Failure::new(ExitStatus::Failed, format!("cannot write {}: {error}", path.display())))
 }
 
 async fn load(
@@ -71,22 +71,22 @@ async fn load(
 ) -> Result<(), Failure> {
     let started = Instant::now();
     let counted = Arc::new(LoadProgress::default());
-    let shown = progress::loading(context, counted.clone());
-    let loaded = tpcc::load_as(target.clone(), options, layout, counted.clone()).await;
+    let shown = progress::show_load_progress(context, counted.clone());
+    let loaded = tpcc::load_with_layout(target.clone(), options, layout, counted.clone()).await;
     shown.finish();
-    loaded.map_err(failure)?;
-    say(context, &format!("loaded {} rows in {:.1} s", counted.rows().0, started.elapsed().as_secs_f64()));
-    tpcc::analyze(target.as_ref()).await.map_err(failure)
+    loaded.map_err(target_failure)?;
+    print_status(context, &format!("loaded {} rows in {:.1} s", counted.rows().0, started.elapsed().as_secs_f64()));
+    tpcc::analyze(target.as_ref()).await.map_err(target_failure)
 }
 
-async fn measure(
+async fn run_benchmark(
     context: &CommandContext,
     target: &Arc<dyn Target>,
     (options, procedures): (&Options, bool),
     record: Option<&mut TimeSeries>,
 ) -> Result<RunResults, Failure> {
     let live = Arc::new(LiveCounters::default());
-    let shown = progress::running(context, options, live.clone());
+    let shown = progress::show_run_progress(context, options, live.clone());
     let stop = live.clone();
     // After an interrupt, the measurements so far are reported.
     let interrupted = tokio::spawn(async move {
@@ -96,8 +96,8 @@ async fn measure(
     });
     let running = async {
         match procedures {
-            true => tpcc::run_procedures(target.clone(), options, wall(), live.clone()).await,
-            false => tpcc::run(target.clone(), options, wall(), live.clone()).await,
+            true => tpcc::run_procedures(target.clone(), options, wall_clock_micros(), live.clone()).await,
+            false => tpcc::run(target.clone(), options, wall_clock_micros(), live.clone()).await,
         }
     };
     let results = match record {
@@ -106,7 +106,7 @@ async fn measure(
             record.count_commits(target.as_ref(), -1).await;
             let results = tokio::select! {
                 results = running => results,
-                never = record.follow(&live, options.ramp + options.duration) => match never {},
+                never = record.record_samples(&live, options.ramp + options.duration) => match never {},
             };
             record.count_commits(target.as_ref(), 1).await;
             results
@@ -114,7 +114,7 @@ async fn measure(
     };
     interrupted.abort();
     shown.finish();
-    results.map_err(failure)
+    results.map_err(target_failure)
 }
 
 async fn check(
@@ -122,25 +122,25 @@ async fn check(
     target: &Arc<dyn Target>,
 ) -> Result<(Vec<ConsistencyCondition>, TransactionCounts), Failure> {
     let started = Instant::now();
-    let shown = progress::checking(context);
+    let shown = progress::show_check_progress(context);
     let checked = tpcc::check(target.as_ref()).await;
     shown.finish();
-    let checked = checked.map_err(failure)?;
-    say(context, &format!("checked in {:.1} s", started.elapsed().as_secs_f64()));
+    let checked = checked.map_err(target_failure)?;
+    print_status(context, &format!("checked in {:.1} s", started.elapsed().as_secs_f64()));
     Ok(checked)
 }
 
-fn report(args: &TpccArgs, report: &Report) -> Result<(), Failure> {
+fn print_report(args: &TpccArgs, report: &Report) -> Result<(), Failure> {
     let text = if args.json {
-        serde_json::to_string(report).map_err(|error| Failure::new(Exit::Failed, error.to_string()))?
+        serde_json::to_string(report).map_err(|error| Failure::new(ExitStatus::Failed, error.to_string()))?
     } else {
         report.to_string()
     };
     writeln!(std::io::stdout(), "{text}")?;
-    if report.pass { Ok(()) } else { Err(Failure::told(Exit::CheckFailed)) }
+    if report.pass { Ok(()) } else { Err(Failure::already_reported(ExitStatus::CheckFailed)) }
 }
 
-fn verdict(args: &TpccArgs, conditions: &[ConsistencyCondition]) -> Result<(), Failure> {
+fn report_consistency(args: &TpccArgs, conditions: &[ConsistencyCondition]) -> Result<(), Failure> {
     let broken: Vec<&ConsistencyCondition> = conditions.iter().filter(|condition| condition.violations != 0).collect();
     let mut out = std::io::stdout().lock();
     if args.json {
@@ -154,15 +154,15 @@ fn verdict(args: &TpccArgs, conditions: &[ConsistencyCondition]) -> Result<(), F
         }
         writeln!(out, "  {} of {} conditions hold", conditions.len() - broken.len(), conditions.len())?;
     }
-    if broken.is_empty() { Ok(()) } else { Err(Failure::told(Exit::CheckFailed)) }
+    if broken.is_empty() { Ok(()) } else { Err(Failure::already_reported(ExitStatus::CheckFailed)) }
 }
 
-pub(super) fn failure(error: TargetError) -> Failure {
-    let exit = Exit::of_statement(Some(&error.sqlstate), &error.message);
+pub(super) fn target_failure(error: TargetError) -> Failure {
+    let exit = ExitStatus::for_statement_error(Some(&error.sqlstate), &error.message);
     Failure::new(exit, error.to_string())
 }
 
-pub(super) fn say(context: &CommandContext, text: &str) {
+pub(super) fn print_status(context: &CommandContext, text: &str) {
     if !context.global.quiet {
         eprintln!("{text}");
     }
@@ -170,7 +170,7 @@ pub(super) fn say(context: &CommandContext, text: &str) {
 
 /// Microseconds since 1970: orders carry the date on which they were entered.
 #[expect(clippy::disallowed_methods, reason = "the driver stands outside of the database, and dates are for people")]
-fn wall() -> u64 {
+fn wall_clock_micros() -> u64 {
     let passed = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
     u64::try_from(passed.as_micros()).unwrap_or(u64::MAX)
 }

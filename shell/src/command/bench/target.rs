@@ -2,10 +2,10 @@
 
 use super::super::CommandContext;
 use super::super::local::{DataLocation, LocalCluster};
-use super::steps::say;
-use super::{Step, TpccArgs};
+use super::steps::print_status;
+use super::{BenchStep, TpccArgs};
 use crate::client::{RemoteConnector, is_url};
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitStatus, Failure};
 use quorate_bench::target::{
     DialedConnection, EmbeddedTarget, PostgresTarget, QueryProtocol, Target, TargetDialer, TargetError, TlsTarget,
 };
@@ -16,7 +16,7 @@ use tokio::runtime::Runtime;
 use tokio::time::Instant;
 
 /// Time limit for the nodes of this process to replicate all ranges.
-const SETTLE_TIMEOUT: Duration = Duration::from_secs(30);
+const REPLICATION_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A target that is ready.
 pub(super) struct PreparedTarget {
@@ -33,36 +33,40 @@ impl PreparedTarget {
         args: &TpccArgs,
     ) -> Result<PreparedTarget, Failure> {
         if !args.url.is_empty() {
-            return Ok(PreparedTarget { target: servers(&args.url, args.protocol)?, cluster: None, temporary: None });
+            return Ok(PreparedTarget {
+                target: remote_target(&args.url, args.protocol)?,
+                cluster: None,
+                temporary: None,
+            });
         }
-        if args.dir.is_none() && matches!(args.step, Some(Step::Run | Step::Check)) {
-            return Err(Failure::new(Exit::Usage, "a step alone needs data that were loaded before")
+        if args.dir.is_none() && matches!(args.step, Some(BenchStep::Run | BenchStep::Check)) {
+            return Err(Failure::new(ExitStatus::Usage, "a step alone needs data that were loaded before")
                 .with_hint("Say where they are with --dir DIR or --url URL, or leave the step out to do all."));
         }
         let temporary = (args.dir.is_none() && !args.memory).then(temporary_directory);
         let keep = match args.dir.as_ref().or(temporary.as_ref()) {
-            Some(directory) => DataLocation::Directory(made(directory)?),
+            Some(directory) => DataLocation::Directory(create_directory(directory)?),
             None => DataLocation::Memory,
         };
         let count = usize::try_from(args.nodes).unwrap_or(1);
         let started = runtime.block_on(LocalCluster::start(count, &keep, None));
-        let cluster = started.map_err(|error| Failure::of_start(&error))?;
-        let settled = runtime.block_on(settle(context, &cluster));
-        let target = Arc::new(EmbeddedTarget::new(&cluster.nodes(), description(count, args)));
+        let cluster = started.map_err(|error| Failure::from_start_error(&error))?;
+        let settled = runtime.block_on(wait_for_replication(context, &cluster));
+        let target = Arc::new(EmbeddedTarget::new(&cluster.nodes(), describe_target(count, args)));
         let prepared = PreparedTarget { target, cluster: Some(cluster), temporary };
         if settled {
             return Ok(prepared);
         }
         prepared.close(runtime)?;
-        let message = format!("the replicas of {count} nodes were not made within {SETTLE_TIMEOUT:?}");
-        Err(Failure::new(Exit::TimedOut, message))
+        let message = format!("the replicas of {count} nodes were not made within {REPLICATION_TIMEOUT:?}");
+        Err(Failure::new(ExitStatus::TimedOut, message))
     }
 
     /// Stops the nodes that this process has started.
     pub(super) fn close(self, runtime: &Runtime) -> Result<(), Failure> {
         drop(self.target);
         let stopped = match &self.cluster {
-            Some(cluster) => runtime.block_on(cluster.shutdown()).map_err(|error| Failure::of_start(&error)),
+            Some(cluster) => runtime.block_on(cluster.shutdown()).map_err(|error| Failure::from_start_error(&error)),
             None => Ok(()),
         };
         if let Some(directory) = &self.temporary {
@@ -73,45 +77,48 @@ impl PreparedTarget {
 }
 
 /// Waits until all ranges are replicated, so that the measurement includes replication.
-async fn settle(context: &CommandContext, cluster: &LocalCluster) -> bool {
-    let voters = cluster.voters();
+async fn wait_for_replication(context: &CommandContext, cluster: &LocalCluster) -> bool {
+    let voters = cluster.expected_voter_count();
     if voters > 1 {
-        say(context, &format!("waiting until every range has {voters} voters"));
+        print_status(context, &format!("waiting until every range has {voters} voters"));
     }
     let started = Instant::now();
-    let settled = cluster.settle(SETTLE_TIMEOUT).await;
+    let settled = cluster.wait_for_replication(REPLICATION_TIMEOUT).await;
     if settled && voters > 1 {
-        say(context, &format!("every range has {voters} voters after {:.1} s", started.elapsed().as_secs_f64()));
+        print_status(
+            context,
+            &format!("every range has {voters} voters after {:.1} s", started.elapsed().as_secs_f64()),
+        );
     }
     settled
 }
 
-pub(super) fn servers(urls: &[String], protocol: QueryProtocol) -> Result<Arc<dyn Target>, Failure> {
+pub(super) fn remote_target(urls: &[String], protocol: QueryProtocol) -> Result<Arc<dyn Target>, Failure> {
     if !urls.iter().all(|url| is_url(url)) {
-        return Err(Failure::new(Exit::Usage, "--url takes URLs").with_hint("postgres://USER@HOST:PORT/DATABASE"));
+        return Err(Failure::new(ExitStatus::Usage, "--url takes URLs").with_hint("postgres://USER@HOST:PORT/DATABASE"));
     }
     let servers = PostgresTarget { urls: urls.to_vec(), protocol };
-    let parsed: Vec<_> = urls.iter().map(|url| RemoteConnector::parse(url, &super::super::variable)).collect();
+    let parsed: Vec<_> = urls.iter().map(|url| RemoteConnector::parse(url, &super::super::non_empty_env_var)).collect();
     // Use TLS only if the URL demands it: its cost would distort runs on loopback.
     Ok(if parsed.iter().flatten().any(RemoteConnector::requires_tls) {
-        let all = parsed.into_iter().collect::<Result<_, _>>().map_err(|why| Failure::new(Exit::Usage, why))?;
-        Arc::new(TlsTarget { servers, dial: Box::new(InTurn(all)) })
+        let all = parsed.into_iter().collect::<Result<_, _>>().map_err(|why| Failure::new(ExitStatus::Usage, why))?;
+        Arc::new(TlsTarget { servers, dial: Box::new(RoundRobinConnectors(all)) })
     } else {
         Arc::new(servers)
     })
 }
 
 /// Servers that are dialled in turn.
-struct InTurn(Vec<RemoteConnector>);
+struct RoundRobinConnectors(Vec<RemoteConnector>);
 
 #[async_trait::async_trait]
-impl TargetDialer for InTurn {
+impl TargetDialer for RoundRobinConnectors {
     async fn dial(&self, index: usize) -> Result<DialedConnection, TargetError> {
         self.0[index % self.0.len()].dial().await.map_err(|error| TargetError::new("08001", error.message))
     }
 }
 
-fn description(count: usize, args: &TpccArgs) -> String {
+fn describe_target(count: usize, args: &TpccArgs) -> String {
     let plural = if count == 1 { "node" } else { "nodes" };
     let sync = if args.memory { "in memory, nothing synced" } else { "fsync on" };
     format!("embedded, {count} {plural} x RF {} in this process, {sync}", count.min(3))
@@ -121,8 +128,9 @@ fn temporary_directory() -> PathBuf {
     std::env::temp_dir().join(format!("quorate-bench-{}", std::process::id()))
 }
 
-fn made(directory: &Path) -> Result<PathBuf, Failure> {
-    std::fs::create_dir_all(directory)
-        .map_err(|error| Failure::new(Exit::Directory, format!("cannot make {}: {error}", directory.display())))?;
+fn create_directory(directory: &Path) -> Result<PathBuf, Failure> {
+    std::fs::create_dir_all(directory).map_err(|error| {
+        Failure::new(ExitStatus::Directory, format!("cannot make {}: {error}", directory.display()))
+    })?;
     Ok(directory.to_path_buf())
 }

@@ -1,27 +1,27 @@
 //! `quorate cluster status`: the nodes and ranges of a cluster, summed up in a few sentences.
 
-use super::{QueryAnswer, query};
+use super::{ClusterOutputFormat, query};
 use crate::client::{Connection, RowCollector};
 use crate::exit::Failure;
-use crate::render::harmless;
+use crate::render::sanitize_message;
 use indicatif::HumanDuration;
 use quorate::node::{Health, Voters};
 use serde_json::json;
 use std::io::{self, Write};
 use std::time::Duration;
 
-pub(super) async fn status(connection: &mut dyn Connection, format: QueryAnswer) -> Result<(), Failure> {
+pub(super) async fn print_status(connection: &mut dyn Connection, format: ClusterOutputFormat) -> Result<(), Failure> {
     let nodes = query(connection, "SHOW NODES").await?;
     let ranges = query(connection, "SHOW RANGES").await?;
     // Older servers have no such table.
     let damaged = query(connection, Health::DAMAGED).await.map(|found| found.rows).unwrap_or_default();
     let damaged = damaged.into_iter().flatten().flatten().filter_map(|node| node.parse().ok()).collect();
-    let health = Health { damaged, ..health_of(&nodes, &ranges, factor(connection).await) };
+    let health = Health { damaged, ..health_of(&nodes, &ranges, fetch_replication_factor(connection).await) };
     // A server without this setting is of 0.1.0, whose cluster version is 1.
-    let version = number(connection, "SHOW cluster_version").await.unwrap_or(1);
-    let (ailments, warnings) = warnings(connection).await;
-    let mut text = harmless(&health.sentence_with(&ailments)).to_string();
-    match upgraded(&nodes, version) {
+    let version = query_number(connection, "SHOW cluster_version").await.unwrap_or(1);
+    let (ailments, warnings) = fetch_warnings(connection).await;
+    let mut text = sanitize_message(&health.sentence_with(&ailments)).to_string();
+    match count_upgraded_nodes(&nodes, version) {
         0 => {}
         newer => text += &format!(" Being upgraded: {newer} of {} nodes run a newer release.", health.nodes),
     }
@@ -30,13 +30,13 @@ pub(super) async fn status(connection: &mut dyn Connection, format: QueryAnswer)
         text +=
             &format!(" Node {node} has lost data; it rejoins by itself once every range has a majority without it.");
     }
-    text.extend(warnings.iter().map(|warning| format!(" Warning: {}.", harmless(warning))));
-    let (backup_age, backups) = backups(connection).await.unwrap_or_default();
+    text.extend(warnings.iter().map(|warning| format!(" Warning: {}.", sanitize_message(warning))));
+    let (backup_age, backups) = fetch_backup_summary(connection).await.unwrap_or_default();
     text += &backups;
     let mut out = io::stdout().lock();
     match format {
-        QueryAnswer::Table | QueryAnswer::Csv => writeln!(out, "{text}")?,
-        QueryAnswer::Json | QueryAnswer::Jsonl => writeln!(
+        ClusterOutputFormat::Table | ClusterOutputFormat::Csv => writeln!(out, "{text}")?,
+        ClusterOutputFormat::Json | ClusterOutputFormat::Jsonl => writeln!(
             out,
             "{}",
             json!({
@@ -52,7 +52,7 @@ pub(super) async fn status(connection: &mut dyn Connection, format: QueryAnswer)
                 "damaged_nodes": health.damaged,
                 "tolerated_failures": health.tolerated,
                 "cluster_version": version,
-                "upgrade_held": nodes.rows.iter().any(|row| holds(&nodes, row)),
+                "upgrade_held": nodes.rows.iter().any(|row| is_holding_upgrade(&nodes, row)),
                 "backup_age_seconds": backup_age,
                 "warnings": Vec::from_iter(ailments.iter().chain(&warnings)),
                 "text": text,
@@ -63,7 +63,7 @@ pub(super) async fn status(connection: &mut dyn Connection, format: QueryAnswer)
 }
 
 /// The messages of `quorate.warnings`, which older servers lack: those on sick nodes and cut links, and the others.
-async fn warnings(connection: &mut dyn Connection) -> (Vec<String>, Vec<String>) {
+async fn fetch_warnings(connection: &mut dyn Connection) -> (Vec<String>, Vec<String>) {
     let found = query(connection, "SELECT kind, message FROM quorate.warnings").await;
     let (mut ailments, mut others) = (Vec::new(), Vec::new());
     for row in found.map(|found| found.rows).unwrap_or_default() {
@@ -74,7 +74,7 @@ async fn warnings(connection: &mut dyn Connection) -> (Vec<String>, Vec<String>)
 }
 
 /// The age of the newest backup in seconds, and sentences about backups; `None` for a server that knows none.
-async fn backups(connection: &mut dyn Connection) -> Option<(Option<u64>, String)> {
+async fn fetch_backup_summary(connection: &mut dyn Connection) -> Option<(Option<u64>, String)> {
     let sql = "SELECT extract(epoch FROM age)::bigint, store, database_name FROM quorate.backups ORDER BY age LIMIT 1";
     let newest = query(connection, sql).await.ok()?.rows.pop();
     let (age, mut text) = match newest.as_deref() {
@@ -88,27 +88,31 @@ async fn backups(connection: &mut dyn Connection) -> Option<(Option<u64>, String
     };
     let sql = "SELECT format(' Warning: job %s: %s.', job_id, error) FROM quorate.jobs WHERE state = 'retrying'";
     text.extend(query(connection, sql).await.ok()?.rows.into_iter().flatten().flatten());
-    Some((age, harmless(&text).to_string()))
+    Some((age, sanitize_message(&text).to_string()))
 }
 
 /// The replication factor. Older servers have no such table, and always the factor 3.
-pub(super) async fn factor(connection: &mut dyn Connection) -> usize {
+pub(super) async fn fetch_replication_factor(connection: &mut dyn Connection) -> usize {
     let sql = "SELECT value FROM quorate.cluster_settings WHERE name = 'replication_factor'";
-    number(connection, sql).await.unwrap_or(3).into()
+    query_number(connection, sql).await.unwrap_or(3).into()
 }
 
-async fn number(connection: &mut dyn Connection, sql: &str) -> Option<u16> {
+async fn query_number(connection: &mut dyn Connection, sql: &str) -> Option<u16> {
     query(connection, sql).await.ok()?.rows.first()?.first()?.as_deref()?.parse().ok()
 }
 
 /// The number of nodes whose release supports a newer cluster version than `version`.
-fn upgraded(nodes: &RowCollector, version: u16) -> usize {
+fn count_upgraded_nodes(nodes: &RowCollector, version: u16) -> usize {
     let known = |row| field(nodes, row, "max_cluster_version").and_then(|known| known.parse::<u16>().ok());
-    nodes.rows.iter().filter(|row| holds(nodes, row) || known(row).is_some_and(|known| known > version)).count()
+    nodes
+        .rows
+        .iter()
+        .filter(|row| is_holding_upgrade(nodes, row) || known(row).is_some_and(|known| known > version))
+        .count()
 }
 
 /// Whether the node of a row holds an upgrade. It then names the held version as its newest.
-fn holds(nodes: &RowCollector, row: &crate::client::Row) -> bool {
+fn is_holding_upgrade(nodes: &RowCollector, row: &crate::client::Row) -> bool {
     field(nodes, row, "version").is_some_and(|release| release.ends_with("(held)"))
 }
 
@@ -179,9 +183,9 @@ mod tests {
     #[test]
     fn nodes_of_a_newer_release_are_counted_until_the_cluster_has_its_version() {
         let nodes = rows(&["node_id", "max_cluster_version"], &[&["1", "2"], &["2", "1"], &["3", "2"]]);
-        assert_eq!([1, 2].map(|version| upgraded(&nodes, version)), [2, 0]);
-        assert_eq!(upgraded(&rows(&["node_id"], &[&["1"]]), 1), 0, "a server that tells of no versions");
-        assert_eq!(upgraded(&rows(&["version"], &[&["0.5.0 (held)"], &["0.4.0"]]), 5), 1);
+        assert_eq!([1, 2].map(|version| count_upgraded_nodes(&nodes, version)), [2, 0]);
+        assert_eq!(count_upgraded_nodes(&rows(&["node_id"], &[&["1"]]), 1), 0, "a server that tells of no versions");
+        assert_eq!(count_upgraded_nodes(&rows(&["version"], &[&["0.5.0 (held)"], &["0.4.0"]]), 5), 1);
     }
 
     #[test]

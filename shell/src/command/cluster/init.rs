@@ -1,8 +1,8 @@
 //! `quorate cluster secret` and `init`: a cluster from a list of names and a shared secret.
 
-use crate::command::{CommandContext, runtime, units, variable};
-use crate::exit::{Exit, Failure};
-use crate::render::harmless;
+use crate::command::{CommandContext, non_empty_env_var, runtime, units};
+use crate::exit::{ExitStatus, Failure};
+use crate::render::sanitize_message;
 use clap::Args;
 use quorate::SqlState;
 use quorate::node::MemberList;
@@ -33,13 +33,14 @@ pub(super) struct InitArgs {
     #[arg(long, value_name = "FILE", env = "QUORATE_ROOT_PASSWORD_FILE")]
     root_password_file: Option<PathBuf>,
     /// How long to wait for the nodes
-    #[arg(long, value_name = "TIME", default_value = "5min", value_parser = units::duration)]
+    #[arg(long, value_name = "TIME", default_value = "5min", value_parser = units::parse_duration)]
     wait: Duration,
 }
 
 /// The list of `--members` and `--cluster-secret`.
 pub(in crate::command) fn member_list(members: &[String], secret: &Path) -> Result<MemberList, Failure> {
-    MemberList::new(members, secret).map_err(|error| Failure { exit: Exit::Usage, ..Failure::of_start(&error) })
+    MemberList::new(members, secret)
+        .map_err(|error| Failure { exit: ExitStatus::Usage, ..Failure::from_start_error(&error) })
 }
 
 pub(super) fn print_secret() -> Result<(), Failure> {
@@ -48,24 +49,24 @@ pub(super) fn print_secret() -> Result<(), Failure> {
 
 pub(super) fn run(context: &CommandContext, args: &InitArgs) -> Result<(), Failure> {
     let list = member_list(&args.members, &args.cluster_secret)?;
-    let password = args.root_password_file.as_deref().map(password_in).transpose()?;
-    let password = password.or_else(|| variable("QUORATE_ROOT_PASSWORD"));
-    let report = |obstacles: &str| context.note(&format!("waiting: {}", harmless(obstacles)));
+    let password = args.root_password_file.as_deref().map(read_password_file).transpose()?;
+    let password = password.or_else(|| non_empty_env_var("QUORATE_ROOT_PASSWORD"));
+    let report = |obstacles: &str| context.print_progress(&format!("waiting: {}", sanitize_message(obstacles)));
     let runtime = runtime()?;
     let formed = runtime.block_on(list.init(password.as_deref(), args.wait, &report));
     // The look-up of a name may still hang.
     runtime.shutdown_background();
-    let formed = formed.map_err(|error| match Failure::of_start(&error) {
-        failure if error.is(SqlState::QUERY_CANCELED) => Failure { exit: Exit::TimedOut, ..failure },
+    let formed = formed.map_err(|error| match Failure::from_start_error(&error) {
+        failure if error.is(SqlState::QUERY_CANCELED) => Failure { exit: ExitStatus::TimedOut, ..failure },
         failure => failure,
     })?;
     let outcome = if formed.is_new { "is formed" } else { "was formed already; nothing was changed" };
-    Ok(writeln!(io::stdout().lock(), "The cluster \"{}\" {outcome}.", harmless(&formed.cluster_name))?)
+    Ok(writeln!(io::stdout().lock(), "The cluster \"{}\" {outcome}.", sanitize_message(&formed.cluster_name))?)
 }
 
 /// The first line of the file.
-fn password_in(file: &Path) -> Result<String, Failure> {
-    let wrong = |why: String| Failure::new(Exit::Usage, format!("the password file {} {why}", file.display()));
+fn read_password_file(file: &Path) -> Result<String, Failure> {
+    let wrong = |why: String| Failure::new(ExitStatus::Usage, format!("the password file {} {why}", file.display()));
     let text = std::fs::read_to_string(file).map_err(|error| wrong(format!("cannot be read: {error}")))?;
     let line = text.lines().next().filter(|line| !line.is_empty());
     line.map(str::to_owned).ok_or_else(|| wrong("has no password in its first line".to_owned()))

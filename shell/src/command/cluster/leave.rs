@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 /// Interval at which the node's state is polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// After this long without progress, the user is told what may be the reason.
-const STUCK_THRESHOLD: Duration = Duration::from_secs(30);
+const NO_PROGRESS_HINT_DELAY: Duration = Duration::from_secs(30);
 /// Time limit for a drained node to stop. An embedded node stops only when its program stops it.
 const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -37,10 +37,14 @@ impl NodeRow {
 
 pub(super) async fn drain(connection: &mut dyn Connection, node: u64, context: &CommandContext) -> Result<(), Failure> {
     fetch(connection, &format!("SELECT quorate.drain_node({node})")).await?;
-    context.note(&format!("node {node} finishes its transactions, hands over what it leads, and stops"));
-    match stops(connection, node).await {
-        Ok(true) => context.note(&format!("node {node} has stopped; start it again before it counts as dead")),
-        Ok(false) => context.note(&format!("node {node} still runs, and takes no leaderships until it is restarted")),
+    context.print_progress(&format!("node {node} finishes its transactions, hands over what it leads, and stops"));
+    match wait_until_stopped(connection, node).await {
+        Ok(true) => {
+            context.print_progress(&format!("node {node} has stopped; start it again before it counts as dead"))
+        }
+        Ok(false) => {
+            context.print_progress(&format!("node {node} still runs, and takes no leaderships until it is restarted"))
+        }
         // This session was on the drained node.
         Err(error) if error.kind == ErrorKind::Connection || error.sqlstate.as_deref() == Some("57P01") => {}
         Err(error) => return Err(error.into()),
@@ -49,7 +53,7 @@ pub(super) async fn drain(connection: &mut dyn Connection, node: u64, context: &
 }
 
 /// Waits for a drained node; whether it has stopped in time.
-async fn stops(connection: &mut dyn Connection, node: u64) -> Result<bool, SqlError> {
+async fn wait_until_stopped(connection: &mut dyn Connection, node: u64) -> Result<bool, SqlError> {
     let deadline = Instant::now() + STOP_TIMEOUT;
     while Instant::now() < deadline {
         if !NodeRow::read(connection, node).await?.is_live() {
@@ -69,9 +73,9 @@ pub(super) async fn decommission(
     fetch(connection, &format!("SELECT quorate.decommission_node({node})")).await?;
     let (began, first) = (Instant::now(), NodeRow::read(connection, node).await?);
     let all = first.number("ranges");
-    context.note(&format!("node {node} has {all} replicas, {} MiB", first.number("size_mb")));
+    context.print_progress(&format!("node {node} has {all} replicas, {} MiB", first.number("size_mb")));
     if !wait {
-        context.note(&format!("when it has none: quorate cluster remove {node} TARGET"));
+        context.print_progress(&format!("when it has none: quorate cluster remove {node} TARGET"));
         return Ok(());
     }
     let (mut left, mut told) = (all, began);
@@ -80,15 +84,20 @@ pub(super) async fn decommission(
         let row = NodeRow::read(connection, node).await?;
         if row.number("ranges") != left {
             (left, told) = (row.number("ranges"), Instant::now());
-            context.note(&format!("node {node} has {left} replicas{}", estimate(&first, &row, began.elapsed())));
-        } else if told.elapsed() >= STUCK_THRESHOLD {
+            context.print_progress(&format!(
+                "node {node} has {left} replicas{}",
+                estimate_remaining_time(&first, &row, began.elapsed())
+            ));
+        } else if told.elapsed() >= NO_PROGRESS_HINT_DELAY {
             told = Instant::now();
-            context.note("no replica has moved for a while: a large one is being copied, or the other nodes are down");
+            context.print_progress(
+                "no replica has moved for a while: a large one is being copied, or the other nodes are down",
+            );
         }
     }
     if quorate::session::gives_out(node, connection.process_id()) {
         // A drain would end this session too soon. A node that removes itself drains first.
-        context.note(&format!("node {node} finishes its transactions and stops"));
+        context.print_progress(&format!("node {node} finishes its transactions and stops"));
         return remove(connection, node, context).await;
     }
     // Once it is removed, its clients cannot finish their transactions.
@@ -98,17 +107,18 @@ pub(super) async fn decommission(
             return Err(error.into());
         }
     } else {
-        context.note(&format!("node {node} finishes its transactions and stops"));
+        context.print_progress(&format!("node {node} finishes its transactions and stops"));
         let hint = format!("Finish through another node: quorate cluster remove {node} TARGET");
-        if !stops(connection, node).await.map_err(|error| Failure::from(error).with_hint(hint))? {
-            context.note(&format!("node {node} still runs, probably inside a program; its sessions will fail"));
+        if !wait_until_stopped(connection, node).await.map_err(|error| Failure::from(error).with_hint(hint))? {
+            context
+                .print_progress(&format!("node {node} still runs, probably inside a program; its sessions will fail"));
         }
     }
     remove(connection, node, context).await
 }
 
 /// Estimates the remaining time from the pace so far. Each replica counts as its size plus one MiB.
-fn estimate(first: &NodeRow, now: &NodeRow, elapsed: Duration) -> String {
+fn estimate_remaining_time(first: &NodeRow, now: &NodeRow, elapsed: Duration) -> String {
     let [all, left] = [first, now].map(|row| row.number("ranges") + row.number("size_mb"));
     if left == 0 || left >= all {
         return String::new();
@@ -123,7 +133,7 @@ pub(super) async fn recommission(
     context: &CommandContext,
 ) -> Result<(), Failure> {
     fetch(connection, &format!("SELECT quorate.recommission_node({node})")).await?;
-    context.note(&format!("node {node} stays"));
+    context.print_progress(&format!("node {node} stays"));
     Ok(())
 }
 
@@ -133,7 +143,8 @@ pub(super) async fn remove(
     context: &CommandContext,
 ) -> Result<(), Failure> {
     fetch(connection, &format!("SELECT quorate.remove_node({node})")).await?;
-    context
-        .note(&format!("node {node} is no member any more; once its process has ended, its directory can be deleted"));
+    context.print_progress(&format!(
+        "node {node} is no member any more; once its process has ended, its directory can be deleted"
+    ));
     Ok(())
 }

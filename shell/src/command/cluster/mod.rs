@@ -15,8 +15,8 @@ pub(super) use init::member_list;
 
 use super::sql::OpenedTarget;
 use super::{CommandContext, runtime};
-use crate::client::{Address, Column, ColumnKind, Connection, LocalNode, RowCollector, SqlError, fetch};
-use crate::exit::{Exit, Failure};
+use crate::client::{Column, ColumnKind, Connection, LocalNode, RowCollector, SqlError, TargetAddress, fetch};
+use crate::exit::{ExitStatus, Failure};
 use crate::render::{Format, Palette, Style, write_result};
 use clap::{Args, Subcommand, ValueEnum};
 use serde_json::{Map, Value, json};
@@ -59,14 +59,14 @@ const SETTINGS_EXAMPLES: &str =
 #[command(before_help = EXAMPLES)]
 pub struct ClusterArgs {
     #[command(subcommand)]
-    command: Command,
+    command: ClusterSubcommand,
 }
 
 #[derive(Debug, Subcommand)]
 #[command(disable_help_subcommand = true)]
-enum Command {
+enum ClusterSubcommand {
     #[command(flatten)]
-    Ask(What),
+    Ask(OnlineSubcommand),
     /// Print a new secret for --cluster-secret
     #[command(before_help = init::SECRET_EXAMPLES)]
     Secret,
@@ -80,10 +80,10 @@ enum Command {
 
 #[derive(Debug, Subcommand)]
 #[command(disable_help_subcommand = true)]
-enum What {
+enum OnlineSubcommand {
     /// Say whether the cluster is healthy
     #[command(before_help = STATUS_EXAMPLES)]
-    Status(Query),
+    Status(QueryArgs),
     /// Show load, sessions, statements and hot keys, until ^C
     #[command(before_help = TOP_EXAMPLES)]
     Top {
@@ -91,22 +91,22 @@ enum What {
         #[arg(long)]
         once: bool,
         #[command(flatten)]
-        query: Query,
+        query: QueryArgs,
     },
     /// List the nodes
     #[command(before_help = NODES_EXAMPLES)]
-    Nodes(Query),
+    Nodes(QueryArgs),
     /// List the ranges
     #[command(before_help = RANGES_EXAMPLES)]
-    Ranges(Query),
+    Ranges(QueryArgs),
     /// Show or change the cluster's settings
     #[command(before_help = SETTINGS_EXAMPLES)]
     Settings {
         /// Change a setting; the value `default` resets it
-        #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
+        #[arg(long, value_name = "NAME=VALUE", value_parser = parse_assignment)]
         set: Vec<(String, String)>,
         #[command(flatten)]
-        query: Query,
+        query: QueryArgs,
     },
     /// Stop a node gracefully, unless a range would lose its quorum; it keeps its replicas
     #[command(before_help = DRAIN_EXAMPLES)]
@@ -114,7 +114,7 @@ enum What {
         /// The node's id, as `nodes` prints it
         node: u64,
         #[command(flatten)]
-        query: Query,
+        query: QueryArgs,
     },
     /// Give the replicas of a node to others, so that it can be removed
     #[command(before_help = DECOMMISSION_EXAMPLES)]
@@ -128,7 +128,7 @@ enum What {
         #[arg(long, conflicts_with = "wait")]
         undo: bool,
         #[command(flatten)]
-        query: Query,
+        query: QueryArgs,
     },
     /// Remove a node that will not come back: its certificate is refused from then on
     #[command(before_help = REMOVE_EXAMPLES)]
@@ -136,52 +136,52 @@ enum What {
         /// The node's id, as `nodes` prints it
         node: u64,
         #[command(flatten)]
-        query: Query,
+        query: QueryArgs,
     },
     /// Make an upgrade final that `start --hold-version` has held
     ///
     /// Every node must be up and run the new release. The previous release can neither start nor join afterwards.
     #[command(before_help = FINALIZE_EXAMPLES)]
-    Finalize(Query),
+    Finalize(QueryArgs),
     /// Print the CA certificate with which clients verify servers (sslrootcert)
     #[command(before_help = CA_EXAMPLES)]
-    Ca(Query),
+    Ca(QueryArgs),
     /// Manage the tokens with which nodes join
     #[command(subcommand, before_help = TOKEN_EXAMPLES)]
-    Token(Token),
+    Token(TokenSubcommand),
 }
 
 #[derive(Debug, Subcommand)]
 #[command(disable_help_subcommand = true)]
-enum Token {
+enum TokenSubcommand {
     /// Create and print a token (valid 1 h, one use)
     #[command(before_help = CREATE_EXAMPLES)]
-    Create(Query),
+    Create(QueryArgs),
     /// List the tokens
     #[command(before_help = LIST_EXAMPLES)]
-    List(Query),
+    List(QueryArgs),
     /// Revoke a token
     #[command(before_help = REVOKE_EXAMPLES)]
     Revoke {
         /// The token's id, as `list` prints it
         id: String,
         #[command(flatten)]
-        query: Query,
+        query: QueryArgs,
     },
 }
 
 #[derive(Debug, Args)]
-struct Query {
+struct QueryArgs {
     /// Data directory of a node that runs on this machine, or URL
     #[arg(env = "QUORATE_URL", hide_env_values = true)]
     target: String,
     /// Output format
     #[arg(long, value_enum, default_value_t)]
-    format: QueryAnswer,
+    format: ClusterOutputFormat,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub(super) enum QueryAnswer {
+pub(super) enum ClusterOutputFormat {
     #[default]
     Table,
     Json,
@@ -189,41 +189,43 @@ pub(super) enum QueryAnswer {
     Csv,
 }
 
-fn assignment(text: &str) -> Result<(String, String), &'static str> {
+fn parse_assignment(text: &str) -> Result<(String, String), &'static str> {
     let (name, value) = text.split_once('=').ok_or("name a setting and its value: retention=2h")?;
     Ok((name.trim().replace('-', "_"), value.trim().to_owned()))
 }
 
 /// `text` as a string constant of SQL.
-fn literal(text: &str) -> String {
+fn quote_literal(text: &str) -> String {
     format!("'{}'", text.replace('\'', "''"))
 }
 
 /// Runs the command through one node.
 pub fn run(context: &CommandContext, args: ClusterArgs) -> Result<(), Failure> {
     let what = match args.command {
-        Command::Ask(what) => what,
-        Command::Secret => return init::print_secret(),
-        Command::Init(args) => return init::run(context, &args),
-        Command::Recover(args) => return recover::run(&args),
+        ClusterSubcommand::Ask(what) => what,
+        ClusterSubcommand::Secret => return init::print_secret(),
+        ClusterSubcommand::Init(args) => return init::run(context, &args),
+        ClusterSubcommand::Recover(args) => return recover::run(&args),
     };
-    let query = what.query();
-    if let (What::Ca(_), Address::Directory(path)) = (&what, Address::parse(Some(&query.target))) {
-        return print_ca(&ca_of(&path)?, query.format);
+    let query = what.query_args();
+    if let (OnlineSubcommand::Ca(_), TargetAddress::Directory(path)) =
+        (&what, TargetAddress::parse(Some(&query.target)))
+    {
+        return print_ca(&read_ca_certificate(&path)?, query.format);
     }
     let format = query.format;
     let runtime = runtime()?;
     let opened = open(&runtime, &query.target)?;
     let asked = async {
         let mut connection = opened.connector.connect(None).await?;
-        let done = ask(connection.as_mut(), &what, format, context).await;
+        let done = run_subcommand(connection.as_mut(), &what, format, context).await;
         connection.close().await;
         done
     };
     let done = runtime.block_on(async {
-        match (&what, Address::parse(Some(&query.target))) {
-            (What::Status(_) | What::Nodes(_), Address::Directory(path)) => {
-                outage::unless_unavailable(asked, &path, &what, context).await
+        match (&what, TargetAddress::parse(Some(&query.target))) {
+            (OnlineSubcommand::Status(_) | OnlineSubcommand::Nodes(_), TargetAddress::Directory(path)) => {
+                outage::await_or_report_outage(asked, &path, &what, context).await
             }
             _ => asked.await,
         }
@@ -231,84 +233,93 @@ pub fn run(context: &CommandContext, args: ClusterArgs) -> Result<(), Failure> {
     done.and(opened.close(&runtime))
 }
 
-impl What {
-    fn query(&self) -> &Query {
+impl OnlineSubcommand {
+    fn query_args(&self) -> &QueryArgs {
         match self {
-            What::Status(query) | What::Nodes(query) | What::Ranges(query) | What::Ca(query) => query,
-            What::Finalize(query)
-            | What::Settings { query, .. }
-            | What::Top { query, .. }
-            | What::Drain { query, .. }
-            | What::Decommission { query, .. }
-            | What::Remove { query, .. } => query,
-            What::Token(Token::Create(query) | Token::List(query) | Token::Revoke { query, .. }) => query,
+            OnlineSubcommand::Status(query)
+            | OnlineSubcommand::Nodes(query)
+            | OnlineSubcommand::Ranges(query)
+            | OnlineSubcommand::Ca(query) => query,
+            OnlineSubcommand::Finalize(query)
+            | OnlineSubcommand::Settings { query, .. }
+            | OnlineSubcommand::Top { query, .. }
+            | OnlineSubcommand::Drain { query, .. }
+            | OnlineSubcommand::Decommission { query, .. }
+            | OnlineSubcommand::Remove { query, .. } => query,
+            OnlineSubcommand::Token(
+                TokenSubcommand::Create(query) | TokenSubcommand::List(query) | TokenSubcommand::Revoke { query, .. },
+            ) => query,
         }
     }
 }
 
 /// Connects to a running node. Unlike `quorate sql`, this never opens a directory itself.
 fn open(runtime: &Runtime, text: &str) -> Result<OpenedTarget, Failure> {
-    match Address::parse(Some(text)) {
-        Address::Directory(path) => match LocalNode::find(&path) {
-            Some(place) => OpenedTarget::at(&place),
-            None => Err(Failure::new(Exit::NoConnection, format!("no node is running in {}", path.display()))
+    match TargetAddress::parse(Some(text)) {
+        TargetAddress::Directory(path) => match LocalNode::find(&path) {
+            Some(place) => OpenedTarget::connect_to_local_node(&place),
+            None => Err(Failure::new(ExitStatus::NoConnection, format!("no node is running in {}", path.display()))
                 .with_hint(format!("Start it with: quorate start {}", path.display()))),
         },
         address => OpenedTarget::open(runtime, &address),
     }
 }
 
-async fn ask(
+async fn run_subcommand(
     connection: &mut dyn Connection,
-    what: &What,
-    format: QueryAnswer,
+    what: &OnlineSubcommand,
+    format: ClusterOutputFormat,
     context: &CommandContext,
 ) -> Result<(), Failure> {
     match what {
-        What::Status(_) => health::status(connection, format).await,
-        What::Top { once, .. } => top::run(connection, *once, format, context).await,
-        What::Nodes(_) => list(connection, "nodes", "SHOW NODES", format, context).await,
-        What::Ranges(_) => list(connection, "ranges", "SHOW RANGES", format, context).await,
-        What::Settings { set, .. } => {
+        OnlineSubcommand::Status(_) => health::print_status(connection, format).await,
+        OnlineSubcommand::Top { once, .. } => top::run(connection, *once, format, context).await,
+        OnlineSubcommand::Nodes(_) => query_and_print(connection, "nodes", "SHOW NODES", format, context).await,
+        OnlineSubcommand::Ranges(_) => query_and_print(connection, "ranges", "SHOW RANGES", format, context).await,
+        OnlineSubcommand::Settings { set, .. } => {
             for (name, value) in set {
                 fetch(
                     connection,
-                    &format!("SELECT quorate.set_cluster_setting({}, {})", literal(name), literal(value)),
+                    &format!("SELECT quorate.set_cluster_setting({}, {})", quote_literal(name), quote_literal(value)),
                 )
                 .await?;
             }
-            list(connection, "settings", "SELECT * FROM quorate.cluster_settings", format, context).await
+            query_and_print(connection, "settings", "SELECT * FROM quorate.cluster_settings", format, context).await
         }
-        What::Drain { node, .. } => leave::drain(connection, *node, context).await,
-        What::Decommission { node, undo: true, .. } => leave::recommission(connection, *node, context).await,
-        What::Decommission { node, wait, .. } => leave::decommission(connection, *node, *wait, context).await,
-        What::Remove { node, .. } => leave::remove(connection, *node, context).await,
-        What::Finalize(_) => finalize(connection, format).await,
-        What::Ca(_) => {
+        OnlineSubcommand::Drain { node, .. } => leave::drain(connection, *node, context).await,
+        OnlineSubcommand::Decommission { node, undo: true, .. } => {
+            leave::recommission(connection, *node, context).await
+        }
+        OnlineSubcommand::Decommission { node, wait, .. } => {
+            leave::decommission(connection, *node, *wait, context).await
+        }
+        OnlineSubcommand::Remove { node, .. } => leave::remove(connection, *node, context).await,
+        OnlineSubcommand::Finalize(_) => finalize_upgrade(connection, format).await,
+        OnlineSubcommand::Ca(_) => {
             let rows = fetch(connection, "SELECT quorate.ca_certificate()").await?;
             print_ca(&rows.into_iter().flatten().next().flatten().unwrap_or_default(), format)
         }
-        What::Token(Token::List(_)) => {
-            list(connection, "tokens", "SELECT * FROM quorate.join_tokens", format, context).await
+        OnlineSubcommand::Token(TokenSubcommand::List(_)) => {
+            query_and_print(connection, "tokens", "SELECT * FROM quorate.join_tokens", format, context).await
         }
-        What::Token(Token::Create(_)) => create(connection, format).await,
-        What::Token(Token::Revoke { id, .. }) => revoke(connection, id).await,
+        OnlineSubcommand::Token(TokenSubcommand::Create(_)) => create(connection, format).await,
+        OnlineSubcommand::Token(TokenSubcommand::Revoke { id, .. }) => revoke_token(connection, id).await,
     }
 }
 
 async fn query(connection: &mut dyn Connection, sql: &str) -> Result<RowCollector, SqlError> {
     let mut rows = RowCollector::default();
-    match connection.run(&crate::repl::qualified(sql), &mut rows).await? {
+    match connection.run(&crate::repl::qualify_with_pg_catalog(sql), &mut rows).await? {
         crate::client::ExpectedInput::Done => Ok(rows),
-        crate::client::ExpectedInput::CopyIn => Err(SqlError::usage("the server wants data")),
+        crate::client::ExpectedInput::CopyIn => Err(SqlError::usage_error("the server wants data")),
     }
 }
 
-async fn list(
+async fn query_and_print(
     connection: &mut dyn Connection,
     name: &str,
     sql: &str,
-    format: QueryAnswer,
+    format: ClusterOutputFormat,
     context: &CommandContext,
 ) -> Result<(), Failure> {
     print_rows(name, query(connection, sql).await?, format, context)
@@ -317,28 +328,28 @@ async fn list(
 pub(super) fn print_rows(
     name: &str,
     rows: RowCollector,
-    format: QueryAnswer,
+    format: ClusterOutputFormat,
     context: &CommandContext,
 ) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
     let style = |format| Style { format, palette: Palette::plain(), max_rows: None, width: None };
     match format {
-        QueryAnswer::Json => {
-            let objects: Vec<Value> = rows.rows.iter().map(|row| object(&rows.columns, row)).collect();
+        ClusterOutputFormat::Json => {
+            let objects: Vec<Value> = rows.rows.iter().map(|row| row_to_json(&rows.columns, row)).collect();
             writeln!(out, "{}", json!({"schema": 1, name: objects}))?;
         }
-        QueryAnswer::Table if context.terminal.stdout => {
+        ClusterOutputFormat::Table if context.terminal.stdout => {
             let palette = Palette::new(context.terminal.color_stdout());
             write_result(&Style { palette, ..style(Format::Box) }, rows.columns, rows.rows, &mut out)?;
         }
-        QueryAnswer::Table => drop(write_result(&style(Format::Table), rows.columns, rows.rows, &mut out)?),
-        QueryAnswer::Jsonl => drop(write_result(&style(Format::Jsonl), rows.columns, rows.rows, &mut out)?),
-        QueryAnswer::Csv => drop(write_result(&style(Format::Csv), rows.columns, rows.rows, &mut out)?),
+        ClusterOutputFormat::Table => drop(write_result(&style(Format::Table), rows.columns, rows.rows, &mut out)?),
+        ClusterOutputFormat::Jsonl => drop(write_result(&style(Format::Jsonl), rows.columns, rows.rows, &mut out)?),
+        ClusterOutputFormat::Csv => drop(write_result(&style(Format::Csv), rows.columns, rows.rows, &mut out)?),
     }
     Ok(())
 }
 
-fn object(columns: &[Column], row: &crate::client::Row) -> Value {
+fn row_to_json(columns: &[Column], row: &crate::client::Row) -> Value {
     let fields = columns.iter().zip(row).map(|(column, cell)| {
         let value = match (cell.as_deref(), column.kind) {
             (None, _) => Value::Null,
@@ -354,69 +365,71 @@ fn object(columns: &[Column], row: &crate::client::Row) -> Value {
 }
 
 /// Reads the cluster's CA certificate from a node's directory. The node need not run.
-fn ca_of(directory: &Path) -> Result<String, Failure> {
+fn read_ca_certificate(directory: &Path) -> Result<String, Failure> {
     let file = directory.join("identity").join("ca.crt");
     std::fs::read_to_string(&file).map_err(|error| {
-        Failure::new(Exit::Failed, format!("cannot read {}: {error}", file.display()))
+        Failure::new(ExitStatus::Failed, format!("cannot read {}: {error}", file.display()))
             .with_hint("Name the directory of a node that has been started, or a URL.")
     })
 }
 
-fn print_ca(certificate: &str, format: QueryAnswer) -> Result<(), Failure> {
+fn print_ca(certificate: &str, format: ClusterOutputFormat) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
     match format {
-        QueryAnswer::Json | QueryAnswer::Jsonl => {
+        ClusterOutputFormat::Json | ClusterOutputFormat::Jsonl => {
             writeln!(out, "{}", json!({"schema": 1, "certificate": certificate}))?
         }
-        QueryAnswer::Table | QueryAnswer::Csv => writeln!(out, "{}", certificate.trim_end())?,
+        ClusterOutputFormat::Table | ClusterOutputFormat::Csv => writeln!(out, "{}", certificate.trim_end())?,
     }
     Ok(())
 }
 
-async fn create(connection: &mut dyn Connection, format: QueryAnswer) -> Result<(), Failure> {
+async fn create(connection: &mut dyn Connection, format: ClusterOutputFormat) -> Result<(), Failure> {
     let rows = fetch(connection, "SELECT quorate.create_join_token()").await?;
     let token = rows.first().and_then(|row| row.first()).cloned().flatten().unwrap_or_default();
     let mut out = io::stdout().lock();
     match format {
-        QueryAnswer::Json | QueryAnswer::Jsonl => writeln!(out, "{}", json!({"schema": 1, "token": token}))?,
-        QueryAnswer::Table | QueryAnswer::Csv => writeln!(out, "{token}")?,
+        ClusterOutputFormat::Json | ClusterOutputFormat::Jsonl => {
+            writeln!(out, "{}", json!({"schema": 1, "token": token}))?
+        }
+        ClusterOutputFormat::Table | ClusterOutputFormat::Csv => writeln!(out, "{token}")?,
     }
     Ok(())
 }
 
-async fn finalize(connection: &mut dyn Connection, format: QueryAnswer) -> Result<(), Failure> {
+async fn finalize_upgrade(connection: &mut dyn Connection, format: ClusterOutputFormat) -> Result<(), Failure> {
     let done = fetch(connection, "SELECT quorate.set_cluster_setting('cluster_version', 'newest')").await;
     let failed_with = |state| done.as_ref().is_err_and(|error| error.sqlstate.as_deref() == Some(state));
     // Servers before 0.5.0 do not know the setting.
     if failed_with("42704") {
         let message = "the upgrade cannot be finalized: the node that was asked runs an older release";
-        return Err(Failure::new(Exit::Failed, message).with_hint("Start every node with the new release."));
+        return Err(Failure::new(ExitStatus::Failed, message).with_hint("Start every node with the new release."));
     }
     if failed_with("42501") {
         let message = "permission denied to finalize the upgrade";
-        return Err(Failure::new(Exit::Failed, message).with_hint("Connect as a superuser."));
+        return Err(Failure::new(ExitStatus::Failed, message).with_hint("Connect as a superuser."));
     }
     done?;
     let rows = fetch(connection, "SHOW cluster_version").await?;
     let version = rows.into_iter().flatten().next().flatten().unwrap_or_default();
     let mut out = io::stdout().lock();
     match format {
-        QueryAnswer::Json | QueryAnswer::Jsonl => {
+        ClusterOutputFormat::Json | ClusterOutputFormat::Jsonl => {
             writeln!(out, "{}", json!({"schema": 1, "cluster_version": version.parse::<u16>().ok()}))?;
         }
-        QueryAnswer::Table | QueryAnswer::Csv => {
+        ClusterOutputFormat::Table | ClusterOutputFormat::Csv => {
             writeln!(out, "The upgrade is final. The cluster has version {version}.")?
         }
     }
     Ok(())
 }
 
-async fn revoke(connection: &mut dyn Connection, id: &str) -> Result<(), Failure> {
-    let sql = format!("SELECT quorate.revoke_join_token({})", literal(id));
+async fn revoke_token(connection: &mut dyn Connection, id: &str) -> Result<(), Failure> {
+    let sql = format!("SELECT quorate.revoke_join_token({})", quote_literal(id));
     let rows = fetch(connection, &sql).await?;
     match rows.first().and_then(|row| row.first()).and_then(Option::as_deref) {
         Some("t") => Ok(()),
-        _ => Err(Failure::new(Exit::Failed, format!("there is no token \"{id}\" that could still be used"))
+        _ => Err(Failure::new(ExitStatus::Failed, format!("there is no token \"{id}\" that could still be used"))
             .with_hint("quorate cluster token list TARGET")),
     }
 }

@@ -1,7 +1,7 @@
 //! `quorate cluster top`: health, load, sessions, statements and heat on one screen.
 
 use super::health::health_of;
-use super::{CommandContext, QueryAnswer, print_rows, query};
+use super::{ClusterOutputFormat, CommandContext, print_rows, query};
 use crate::client::Connection;
 use crate::exit::Failure;
 use crate::render::{Format, Palette, Style, write_result};
@@ -11,7 +11,7 @@ use std::time::Duration;
 const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The parts of the screen: name in JSON, title, maximum rows on a screen of 50 lines, and query.
-const PARTS: [(&str, &str, usize, &str); 4] = [
+const SCREEN_SECTIONS: [(&str, &str, usize, &str); 4] = [
     (
         "nodes",
         "Nodes",
@@ -54,24 +54,24 @@ const PARTS: [(&str, &str, usize, &str); 4] = [
 pub(super) async fn run(
     connection: &mut dyn Connection,
     once: bool,
-    format: QueryAnswer,
+    format: ClusterOutputFormat,
     context: &CommandContext,
 ) -> Result<(), Failure> {
-    if format != QueryAnswer::Table {
-        for (name, _, rows, sql) in PARTS {
-            print_rows(name, query(connection, &limited(sql, rows, 1_000)).await?, format, context)?;
+    if format != ClusterOutputFormat::Table {
+        for (name, _, rows, sql) in SCREEN_SECTIONS {
+            print_rows(name, query(connection, &limit_query(sql, rows, 1_000)).await?, format, context)?;
         }
         return Ok(());
     }
     if once || !context.terminal.stdout {
-        let screen = screen(connection, context, (120, 50)).await?;
+        let screen = render_screen(connection, context, (120, 50)).await?;
         return Ok(io::stdout().write_all(screen.as_bytes())?);
     }
     let drawing = async {
         loop {
             let size =
                 terminal_size::terminal_size().map_or((80, 24), |(width, height)| (width.0.into(), height.0.into()));
-            let screen = screen(connection, context, size).await?;
+            let screen = render_screen(connection, context, size).await?;
             let lines: Vec<&str> = screen.lines().take(size.1 - 1).collect();
             // Lines are written over the former ones, and cut at the edge: clearing the screen first would flicker.
             writeln!(io::stdout(), "\x1b[H\x1b[?7l{}\x1b[?7h\x1b[J", lines.join("\x1b[K\n"))?;
@@ -84,11 +84,11 @@ pub(super) async fn run(
     }
 }
 
-fn limited(sql: &str, rows: usize, width: usize) -> String {
+fn limit_query(sql: &str, rows: usize, width: usize) -> String {
     format!("{} LIMIT {rows}", sql.replace("{width}", &width.to_string()))
 }
 
-async fn screen(
+async fn render_screen(
     connection: &mut dyn Connection,
     context: &CommandContext,
     (width, height): (usize, usize),
@@ -96,7 +96,11 @@ async fn screen(
     let (nodes, ranges) = (query(connection, "SHOW NODES").await?, query(connection, "SHOW RANGES").await);
     let mut out = Vec::new();
     if let Ok(ranges) = ranges {
-        writeln!(out, "{}", health_of(&nodes, &ranges, super::health::factor(connection).await).sentence())?;
+        writeln!(
+            out,
+            "{}",
+            health_of(&nodes, &ranges, super::health::fetch_replication_factor(connection).await).sentence()
+        )?;
     }
     let style = Style {
         format: Format::Table,
@@ -104,9 +108,9 @@ async fn screen(
         max_rows: None,
         width: None,
     };
-    for (_, title, rows, sql) in PARTS {
+    for (_, title, rows, sql) in SCREEN_SECTIONS {
         let rows = (rows * height.saturating_sub(16) / 34).max(3);
-        match query(connection, &limited(sql, rows, width.saturating_sub(56).max(20))).await {
+        match query(connection, &limit_query(sql, rows, width.saturating_sub(56).max(20))).await {
             Ok(found) if found.rows.is_empty() => writeln!(out, "\n{title}: none")?,
             Ok(found) => {
                 writeln!(out, "\n{title}")?;

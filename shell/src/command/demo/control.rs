@@ -13,7 +13,7 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 /// The commands of `\demo`.
-const COMMANDS: &str = "  \\demo ls                 list the nodes and their addresses
+const DEMO_COMMANDS_HELP: &str = "  \\demo ls                 list the nodes and their addresses
   \\demo kill N             end node N as a crash would
   \\demo stop N             shut node N down cleanly
   \\demo start N            start node N again
@@ -28,23 +28,23 @@ const COMMANDS: &str = "  \\demo ls                 list the nodes and their add
 /// Time limit for watching a recovery.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(15);
 /// Interval at which the recovery is polled.
-const SETTLE_STEP: Duration = Duration::from_millis(20);
+const RECOVERY_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Time limit for the other nodes to get all replicas before a node is stopped.
-const SETTLE_TIMEOUT: Duration = Duration::from_secs(5);
+const REPLICATION_TIMEOUT: Duration = Duration::from_secs(5);
 /// The time that `\demo slow` adds to each fsync.
-const SLOW_FSYNC: Duration = Duration::from_millis(500);
-const WATCH_HEALTH: &str = "Within some seconds: SELECT * FROM quorate.warnings;   SHOW RANGES;   \\demo heal";
+const INJECTED_FSYNC_DELAY: Duration = Duration::from_millis(500);
+const WATCH_HEALTH_HINT: &str = "Within some seconds: SELECT * FROM quorate.warnings;   SHOW RANGES;   \\demo heal";
 
 /// Carries out the `\demo` commands.
 pub(in crate::command) struct DemoCluster {
     cluster: Arc<LocalCluster>,
     /// The paused transfer, if any. The lock is held only briefly.
-    paused: Mutex<Option<Paused>>,
+    paused: Mutex<Option<PausedTransfer>>,
     pub(super) console: OnceLock<ConsoleKey>,
 }
 
 /// A transfer between two ranges that has all votes and no outcome.
-struct Paused {
+struct PausedTransfer {
     /// The node that coordinates it.
     coordinator: usize,
     transaction: String,
@@ -57,26 +57,28 @@ struct Paused {
 impl DemoControl for DemoCluster {
     async fn control(&self, words: &[&str]) -> Result<DemoReply, SqlError> {
         let (number, text) = match words {
-            [] | ["help"] => (0, format!("{}\n\n{COMMANDS}", self.list())),
-            ["ls"] => (0, self.list()),
+            [] | ["help"] => (0, format!("{}\n\n{DEMO_COMMANDS_HELP}", self.list_nodes())),
+            ["ls"] => (0, self.list_nodes()),
             ["kill", "coordinator"] => self.kill_coordinator().await?,
-            ["kill", node] => (self.number(node)?, self.kill(self.number(node)?).await?),
-            ["stop", node] => (self.number(node)?, self.stop(self.number(node)?).await?),
-            ["start", node] => (0, self.start(self.number(node)?).await?),
-            ["cut", one, other] => (0, self.cut(self.number(one)?, self.number(other)?).await?),
-            ["slow", node] => (0, self.slow(self.number(node)?).await?),
+            ["kill", node] => (self.parse_node_number(node)?, self.kill(self.parse_node_number(node)?).await?),
+            ["stop", node] => (self.parse_node_number(node)?, self.stop(self.parse_node_number(node)?).await?),
+            ["start", node] => (0, self.start(self.parse_node_number(node)?).await?),
+            ["cut", one, other] => {
+                (0, self.cut_link(self.parse_node_number(one)?, self.parse_node_number(other)?).await?)
+            }
+            ["slow", node] => (0, self.slow_down_disk(self.parse_node_number(node)?).await?),
             ["heal"] => (0, self.heal()),
-            ["pause", "pre-commit"] => (0, self.pause().await?),
+            ["pause", "pre-commit"] => (0, self.start_paused_transfer().await?),
             ["console"] => {
-                (0, self.console.get().ok_or_else(|| SqlError::usage("this demo has no console"))?.login_url())
+                (0, self.console.get().ok_or_else(|| SqlError::usage_error("this demo has no console"))?.login_url())
             }
             ["resume"] => (0, self.resume().await?),
             _ => {
-                let error = SqlError::usage(format!("there is no command \\demo {}", words.join(" ")));
-                return Err(error.with_hint(format!("The commands are:\n{COMMANDS}")));
+                let error = SqlError::usage_error(format!("there is no command \\demo {}", words.join(" ")));
+                return Err(error.with_hint(format!("The commands are:\n{DEMO_COMMANDS_HELP}")));
             }
         };
-        Ok(DemoReply { text, session_lost: self.cluster.is_current(number) })
+        Ok(DemoReply { text, session_lost: self.cluster.is_current_gateway(number) })
     }
 }
 
@@ -85,14 +87,14 @@ impl DemoCluster {
         DemoCluster { cluster, paused: Mutex::default(), console: OnceLock::new() }
     }
 
-    fn number(&self, word: &str) -> Result<usize, SqlError> {
-        let count = self.cluster.states().len();
+    fn parse_node_number(&self, word: &str) -> Result<usize, SqlError> {
+        let count = self.cluster.node_states().len();
         let number = word.parse().ok().filter(|number| (1..=count).contains(number));
-        number.ok_or_else(|| SqlError::usage(format!("\"{word}\" is no node: there are 1 to {count}")))
+        number.ok_or_else(|| SqlError::usage_error(format!("\"{word}\" is no node: there are 1 to {count}")))
     }
 
-    fn list(&self) -> String {
-        let lines = self.cluster.states().into_iter().map(|state| {
+    fn list_nodes(&self) -> String {
+        let lines = self.cluster.node_states().into_iter().map(|state| {
             let status = if state.running { "running" } else { "down" };
             let sql = state.sql.map(|sql| format!("   postgres://root@{sql}/postgres")).unwrap_or_default();
             let locality = state.locality.map(|locality| format!("{locality}   ")).unwrap_or_default();
@@ -106,45 +108,50 @@ impl DemoCluster {
     }
 
     /// Waits until the ranges are replicated, so that stopping a node loses nothing.
-    async fn spare(&self) -> Result<(), SqlError> {
-        let all_run = self.cluster.states().iter().all(|state| state.running);
-        if !all_run || self.cluster.settle(SETTLE_TIMEOUT).await {
+    async fn wait_for_replication(&self) -> Result<(), SqlError> {
+        let all_run = self.cluster.node_states().iter().all(|state| state.running);
+        if !all_run || self.cluster.wait_for_replication(REPLICATION_TIMEOUT).await {
             return Ok(());
         }
-        let error = SqlError::usage("the other nodes do not have all replicas yet");
+        let error = SqlError::usage_error("the other nodes do not have all replicas yet");
         Err(error.with_hint("Try again in a moment; SHOW RANGES tells where replicas are."))
     }
 
     pub(in crate::command) async fn kill(&self, number: usize) -> Result<String, SqlError> {
-        self.spare().await?;
+        self.wait_for_replication().await?;
         if !self.cluster.kill(number).await {
-            return Err(not_running(number));
+            return Err(node_not_running_error(number));
         }
-        Ok(format!("node {number} killed, as by a crash: nothing flushed, no peer told. {}", self.outlook()))
+        Ok(format!(
+            "node {number} killed, as by a crash: nothing flushed, no peer told. {}",
+            self.describe_fault_tolerance()
+        ))
     }
 
-    async fn cut(&self, one: usize, other: usize) -> Result<String, SqlError> {
+    async fn cut_link(&self, one: usize, other: usize) -> Result<String, SqlError> {
         if one == other {
-            return Err(SqlError::usage("a link has two different nodes").with_hint("For example: \\demo cut 1 2"));
+            return Err(
+                SqlError::usage_error("a link has two different nodes").with_hint("For example: \\demo cut 1 2")
+            );
         }
-        self.spare().await?;
+        self.wait_for_replication().await?;
         for (node, peer) in [(one, other), (other, one)] {
             self.cluster.change_faults(node, |faults| faults.cut.extend([peer]));
         }
-        Ok(format!("the link between {} and {} is cut.\n{WATCH_HEALTH}", self.name(one), self.name(other)))
+        Ok(format!("the link between {} and {} is cut.\n{WATCH_HEALTH_HINT}", self.name(one), self.name(other)))
     }
 
-    async fn slow(&self, number: usize) -> Result<String, SqlError> {
-        self.spare().await?;
-        self.cluster.change_faults(number, |faults| faults.fsync_delay = SLOW_FSYNC);
-        let (name, delay) = (self.name(number), SLOW_FSYNC.as_millis());
+    async fn slow_down_disk(&self, number: usize) -> Result<String, SqlError> {
+        self.wait_for_replication().await?;
+        self.cluster.change_faults(number, |faults| faults.fsync_delay = INJECTED_FSYNC_DELAY);
+        let (name, delay) = (self.name(number), INJECTED_FSYNC_DELAY.as_millis());
         Ok(format!(
-            "each fsync of {name} takes {delay} ms, which shows while rows are written steadily.\n{WATCH_HEALTH}"
+            "each fsync of {name} takes {delay} ms, which shows while rows are written steadily.\n{WATCH_HEALTH_HINT}"
         ))
     }
 
     fn heal(&self) -> String {
-        for state in self.cluster.states() {
+        for state in self.cluster.node_states() {
             self.cluster.change_faults(state.number, |faults| *faults = InjectedFaults::default());
         }
         "all links and disks work again. A node that was found unfit gains no leaders for at least 30 s.".to_owned()
@@ -152,36 +159,37 @@ impl DemoCluster {
 
     /// A node by its number, and by its id where that differs: nodes join concurrently.
     fn name(&self, number: usize) -> String {
-        match self.cluster.states()[number - 1].id {
+        match self.cluster.node_states()[number - 1].id {
             Some(id) if id != number as u64 => format!("node {number} (node_id {id})"),
             _ => format!("node {number}"),
         }
     }
 
     /// Starts a transfer between two ranges on a node other than the shell's, and pauses it before PreCommit.
-    async fn pause(&self) -> Result<String, SqlError> {
-        if self.paused().is_some() {
-            return Err(SqlError::usage("a transfer is paused already").with_hint("\\demo resume lets it go on."));
+    async fn start_paused_transfer(&self) -> Result<String, SqlError> {
+        if self.lock_paused_transfer().is_some() {
+            return Err(SqlError::usage_error("a transfer is paused already").with_hint("\\demo resume lets it go on."));
         }
-        let other = |state: &NodeState| state.running && !self.cluster.is_current(state.number);
-        let coordinator = self.cluster.states().into_iter().find(other);
+        let other = |state: &NodeState| state.running && !self.cluster.is_current_gateway(state.number);
+        let coordinator = self.cluster.node_states().into_iter().find(other);
         let coordinator = coordinator.map(|state| state.number).ok_or_else(|| {
-            SqlError::usage("no other node runs").with_hint("\\demo ls shows the nodes, \\demo start N starts one.")
+            SqlError::usage_error("no other node runs")
+                .with_hint("\\demo ls shows the nodes, \\demo start N starts one.")
         })?;
-        let node = self.cluster.node(coordinator).ok_or_else(|| not_running(coordinator))?;
-        let mut session = Session::open(&node).await?;
+        let node = self.cluster.node(coordinator).ok_or_else(|| node_not_running_error(coordinator))?;
+        let mut session = DemoSession::open(&node).await?;
         session.make_accounts().await?;
         let before = session.balances().await?;
         node.hold_next_commit();
         let committing = tokio::spawn(async move { session.transfer().await });
-        let transaction = tokio::time::timeout(SETTLE_TIMEOUT, node.held_commit()).await.ok().flatten();
+        let transaction = tokio::time::timeout(REPLICATION_TIMEOUT, node.held_commit()).await.ok().flatten();
         let Some(transaction) = transaction else {
             node.release_commits();
             let why = match committing.await {
                 Ok(Err(why)) => why,
                 _ => "it was over too soon".to_owned(),
             };
-            return Err(SqlError::usage(format!("no transfer could be paused: {why}")));
+            return Err(SqlError::usage_error(format!("no transfer could be paused: {why}")));
         };
         // Nodes join concurrently, so their ids may differ from their numbers here.
         let id = node.id();
@@ -193,17 +201,18 @@ impl DemoCluster {
              \x20 SELECT * FROM quorate.in_doubt;   SELECT * FROM quorate.locks;\n\
              \x20 \\demo resume                      \\demo kill coordinator"
         );
-        *self.paused() = Some(Paused { coordinator, transaction, before, committing });
+        *self.lock_paused_transfer() = Some(PausedTransfer { coordinator, transaction, before, committing });
         Ok(text)
     }
 
-    fn paused(&self) -> MutexGuard<'_, Option<Paused>> {
+    fn lock_paused_transfer(&self) -> MutexGuard<'_, Option<PausedTransfer>> {
         self.paused.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn take_paused(&self) -> Result<Paused, SqlError> {
-        self.paused().take().ok_or_else(|| {
-            SqlError::usage("no transaction is paused").with_hint("\\demo pause pre-commit begins one and pauses it.")
+    fn take_paused(&self) -> Result<PausedTransfer, SqlError> {
+        self.lock_paused_transfer().take().ok_or_else(|| {
+            SqlError::usage_error("no transaction is paused")
+                .with_hint("\\demo pause pre-commit begins one and pauses it.")
         })
     }
 
@@ -222,19 +231,19 @@ impl DemoCluster {
     /// Kills the coordinator of the held transaction, and watches what the ranges do.
     async fn kill_coordinator(&self) -> Result<(usize, String), SqlError> {
         let paused = self.take_paused()?;
-        self.spare().await?;
+        self.wait_for_replication().await?;
         if !self.cluster.kill(paused.coordinator).await {
-            return Err(not_running(paused.coordinator));
+            return Err(node_not_running_error(paused.coordinator));
         }
         paused.committing.abort();
         let began = Instant::now();
         let mut lines =
             vec![format!("node {} killed; transaction {} is in doubt.", paused.coordinator, paused.transaction)];
-        let witness = self.cluster.nodes().into_iter().next().ok_or_else(|| not_running(1))?;
-        let mut session = Session::open(&witness).await?;
+        let witness = self.cluster.nodes().into_iter().next().ok_or_else(|| node_not_running_error(1))?;
+        let mut session = DemoSession::open(&witness).await?;
         let mut seen = Vec::new();
         while began.elapsed() < RECOVERY_TIMEOUT {
-            let now = session.in_doubt(&paused.transaction).await.unwrap_or_default();
+            let now = session.in_doubt_states(&paused.transaction).await.unwrap_or_default();
             if now != seen {
                 let at = began.elapsed().as_secs_f64();
                 let what = if now.is_empty() { "nothing is locked any more".to_owned() } else { now.join("; ") };
@@ -244,56 +253,58 @@ impl DemoCluster {
             if seen.is_empty() && began.elapsed() > RECOVERY_TIMEOUT / 10 {
                 break;
             }
-            tokio::time::sleep(SETTLE_STEP).await;
+            tokio::time::sleep(RECOVERY_POLL_INTERVAL).await;
         }
         let after = session.balances().await?;
         let outcome = if after == paused.before { "rolled it back" } else { "committed it" };
-        let [from, to] = after[..] else { return Err(SqlError::usage("the accounts are gone")) };
+        let [from, to] = after[..] else { return Err(SqlError::usage_error("the accounts are gone")) };
         lines.push(format!("The ranges {outcome} without its coordinator: the accounts hold {from} and {to}."));
-        lines.push(self.outlook());
+        lines.push(self.describe_fault_tolerance());
         Ok((paused.coordinator, lines.join("\n")))
     }
 
     async fn stop(&self, number: usize) -> Result<String, SqlError> {
-        self.spare().await?;
+        self.wait_for_replication().await?;
         match self.cluster.stop(number).await {
-            Ok(true) => Ok(format!("node {number} stopped in good order. {}", self.outlook())),
-            Ok(false) => Err(not_running(number)),
-            Err(error) => Err(SqlError::of_session(&error)),
+            Ok(true) => Ok(format!("node {number} stopped in good order. {}", self.describe_fault_tolerance())),
+            Ok(false) => Err(node_not_running_error(number)),
+            Err(error) => Err(SqlError::from_session_error(&error)),
         }
     }
 
     async fn start(&self, number: usize) -> Result<String, SqlError> {
         let began = Instant::now();
         match self.cluster.restart(number).await {
-            Ok(true) => {
-                Ok(format!("node {number} is back ({:.1} s). {}", began.elapsed().as_secs_f64(), self.outlook()))
-            }
-            Ok(false) => Err(SqlError::usage(format!("node {number} is running"))),
-            Err(error) => Err(SqlError::of_session(&error)),
+            Ok(true) => Ok(format!(
+                "node {number} is back ({:.1} s). {}",
+                began.elapsed().as_secs_f64(),
+                self.describe_fault_tolerance()
+            )),
+            Ok(false) => Err(SqlError::usage_error(format!("node {number} is running"))),
+            Err(error) => Err(SqlError::from_session_error(&error)),
         }
     }
 
     /// Describes the state of the cluster and which failures it can still survive.
-    pub(in crate::command) fn outlook(&self) -> String {
-        let states = self.cluster.states();
-        outlook(states.iter().filter(|state| state.running).count(), states.len())
+    pub(in crate::command) fn describe_fault_tolerance(&self) -> String {
+        let states = self.cluster.node_states();
+        describe_availability(states.iter().filter(|state| state.running).count(), states.len())
     }
 }
 
 /// A session for the demo's own statements.
-struct Session {
+struct DemoSession {
     connection: Box<dyn Connection>,
 }
 
-impl Session {
-    async fn open(node: &Node) -> Result<Session, SqlError> {
+impl DemoSession {
+    async fn open(node: &Node) -> Result<DemoSession, SqlError> {
         let connection = EmbeddedTarget::new(std::slice::from_ref(node), "a node").connect(0).await;
-        Ok(Session { connection: connection.map_err(told)? })
+        Ok(DemoSession { connection: connection.map_err(to_sql_error)? })
     }
 
     async fn query(&mut self, sql: &str) -> Result<Vec<Row>, SqlError> {
-        self.connection.query(sql).await.map_err(told)
+        self.connection.query(sql).await.map_err(to_sql_error)
     }
 
     /// Two accounts in two ranges, if they are not there.
@@ -315,7 +326,7 @@ impl Session {
     }
 
     /// The state of the transaction in each range.
-    async fn in_doubt(&mut self, transaction: &str) -> Result<Vec<String>, SqlError> {
+    async fn in_doubt_states(&mut self, transaction: &str) -> Result<Vec<String>, SqlError> {
         let rows = self
             .query(&format!(
                 "SELECT 'r' || range_id || ' ' || key || ': ' || state || CASE WHEN recovering THEN \
@@ -332,16 +343,17 @@ impl Session {
     }
 }
 
-fn told(error: TargetError) -> SqlError {
-    SqlError::usage(error.to_string())
+fn to_sql_error(error: TargetError) -> SqlError {
+    SqlError::usage_error(error.to_string())
 }
 
-fn not_running(number: usize) -> SqlError {
-    SqlError::usage(format!("node {number} is not running")).with_hint(format!("\\demo start {number} starts it."))
+fn node_not_running_error(number: usize) -> SqlError {
+    SqlError::usage_error(format!("node {number} is not running"))
+        .with_hint(format!("\\demo start {number} starts it."))
 }
 
 /// Describes the availability with `running` of `all` nodes, if each range has a replica on up to three of them.
-fn outlook(running: usize, all: usize) -> String {
+fn describe_availability(running: usize, all: usize) -> String {
     let replicas = all.min(3);
     let down = all - running;
     let spare = (replicas - 1) / 2;
@@ -358,14 +370,14 @@ fn outlook(running: usize, all: usize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::outlook;
+    use super::describe_availability;
 
     #[test]
     fn the_outlook_counts_majorities() {
-        assert_eq!(outlook(3, 3), "3 of 3 nodes are up: 1 more may fail.");
-        assert_eq!(outlook(2, 3), "2 of 3 nodes are up: still available, no further failure tolerated.");
-        assert!(outlook(1, 3).contains("no majority"));
-        assert!(outlook(1, 1).contains("no further failure"));
-        assert!(outlook(3, 5).contains("no majority"));
+        assert_eq!(describe_availability(3, 3), "3 of 3 nodes are up: 1 more may fail.");
+        assert_eq!(describe_availability(2, 3), "2 of 3 nodes are up: still available, no further failure tolerated.");
+        assert!(describe_availability(1, 3).contains("no majority"));
+        assert!(describe_availability(1, 1).contains("no further failure"));
+        assert!(describe_availability(3, 5).contains("no majority"));
     }
 }

@@ -9,10 +9,10 @@ use super::local::{DataLocation, LocalCluster};
 use super::playground::Playground;
 use super::ports::try_bind;
 use super::relay::NodeGeography;
-use super::sql::{converse, run_scripts};
-use super::web::{HttpAddress, USUAL_PORT};
+use super::sql::{run_interactive, run_scripts};
+use super::web::{DEFAULT_HTTP_PORT, HttpAddress};
 use super::{CommandContext, runtime};
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitStatus, Failure};
 use crate::render::Format;
 use crate::repl::{Shell, ShellOptions};
 use clap::Args;
@@ -31,7 +31,7 @@ Examples:
   quorate demo --no-shell -e 'SHOW NODES'";
 
 /// The port for SQL clients that the first node takes if it is free.
-const USUAL_SQL_PORT: u16 = 7432;
+const DEFAULT_SQL_PORT: u16 = 7432;
 pub(super) const MAX_NODES: u64 = 9;
 
 /// Start a demo cluster in this process, with a shell.
@@ -96,8 +96,11 @@ impl DemoArgs {
         for (what, flag, address) in [("SQL clients", "--sql-addr", self.sql_addr), ("HTTP", "--http-addr", http)] {
             let Some(address) = address else { continue };
             if address.ip() != Ipv4Addr::LOCALHOST {
-                return Err(Failure::new(Exit::Usage, format!("{flag} {address}: the demo listens on 127.0.0.1 only"))
-                    .with_hint("`quorate start` runs a node that other machines can reach."));
+                return Err(Failure::new(
+                    ExitStatus::Usage,
+                    format!("{flag} {address}: the demo listens on 127.0.0.1 only"),
+                )
+                .with_hint("`quorate start` runs a node that other machines can reach."));
             }
             sockets.push(try_bind(TcpListener::bind, what, flag, address)?);
         }
@@ -107,41 +110,41 @@ impl DemoArgs {
 }
 
 /// Three regions, over which the nodes are dealt in turn.
-struct Regions;
+struct DemoRegions;
 
-impl Regions {
+impl DemoRegions {
     /// The name of each, and its round trip to the next in milliseconds.
-    const ALL: [(&str, u64); 3] = [("us-east", 60), ("us-west", 140), ("eu-west", 80)];
+    const NAMES_AND_RTT_MS: [(&str, u64); 3] = [("us-east", 60), ("us-west", 140), ("eu-west", 80)];
 }
 
-impl NodeGeography for Regions {
+impl NodeGeography for DemoRegions {
     fn locality(&self, node: usize) -> String {
-        format!("region={}", Regions::ALL[node % 3].0)
+        format!("region={}", DemoRegions::NAMES_AND_RTT_MS[node % 3].0)
     }
 
     fn round_trip(&self, one: usize, other: usize) -> Duration {
         let first = [(one, other), (other, one)].into_iter().find(|(first, next)| (first + 1) % 3 == next % 3);
-        Duration::from_millis(first.map_or(0, |(first, _)| Regions::ALL[first % 3].1))
+        Duration::from_millis(first.map_or(0, |(first, _)| DemoRegions::NAMES_AND_RTT_MS[first % 3].1))
     }
 }
 
 /// Runs the cluster and the shell.
 pub fn run(context: &CommandContext, args: DemoArgs) -> Result<(), Failure> {
     args.check_addresses()?;
-    let keeping = crate::allocator::keep_within(quorate::node::MemoryBudget::LEAST);
+    let keeping = crate::allocator::enforce_memory_budget(quorate::node::MemoryBudget::LEAST);
     let runtime = runtime()?;
     runtime.spawn(keeping);
     let count = usize::try_from(args.nodes).unwrap_or(1);
     let keep = match &args.dir {
-        Some(directory) => DataLocation::Directory(made(directory)?),
+        Some(directory) => DataLocation::Directory(create_directory(directory)?),
         None => DataLocation::Memory,
     };
-    let sql_port = Some(args.sql_addr.map_or(USUAL_SQL_PORT, |address| address.port()));
+    let sql_port = Some(args.sql_addr.map_or(DEFAULT_SQL_PORT, |address| address.port()));
     let started = match args.regions {
-        true => runtime.block_on(LocalCluster::start_spread(count, sql_port, Arc::new(Regions))),
+        true => runtime.block_on(LocalCluster::start_geo_distributed(count, sql_port, Arc::new(DemoRegions))),
         false => runtime.block_on(LocalCluster::start(count, &keep, sql_port)),
     };
-    let cluster = Arc::new(started.map_err(|error| Failure::of_start(&error))?);
+    let cluster = Arc::new(started.map_err(|error| Failure::from_start_error(&error))?);
     let interactive = context.terminal.stdin && !args.no_shell;
     let control = Arc::new(DemoCluster::new(cluster.clone()));
     let playground = Arc::new(Playground::new(cluster.clone(), control.clone()));
@@ -152,7 +155,7 @@ pub fn run(context: &CommandContext, args: DemoArgs) -> Result<(), Failure> {
             runtime.block_on(sample::load(&node.db()))?;
         }
         if interactive && !context.global.quiet {
-            greet(&cluster, &args, key);
+            print_banner(&cluster, &args, key);
         }
         let options = ShellOptions {
             format: args.format,
@@ -163,12 +166,12 @@ pub fn run(context: &CommandContext, args: DemoArgs) -> Result<(), Failure> {
         };
         let shell = Shell::connect(runtime.handle().clone(), cluster.clone(), options, context.terminal)?;
         let mut shell = shell.with_demo(control.clone());
-        let done = talk(&mut shell, &args, interactive);
+        let done = run_shell(&mut shell, &args, interactive);
         shell.close();
         done
     });
     runtime.block_on(playground.close());
-    let stopped = runtime.block_on(cluster.shutdown()).map_err(|error| Failure::of_start(&error));
+    let stopped = runtime.block_on(cluster.shutdown()).map_err(|error| Failure::from_start_error(&error));
     done.and(stopped)
 }
 
@@ -179,15 +182,15 @@ async fn open_console(address: HttpAddress, playground: &Arc<Playground>) -> Res
         HttpAddress::At(address) => bind(address.port())
             .await
             .map(Some)
-            .map_err(|error| Failure::of_start(&error).with_hint("Choose another with --http-addr.")),
-        HttpAddress::Auto => match bind(USUAL_PORT).await {
+            .map_err(|error| Failure::from_start_error(&error).with_hint("Choose another with --http-addr.")),
+        HttpAddress::Auto => match bind(DEFAULT_HTTP_PORT).await {
             Ok(console) => Ok(Some(console)),
             Err(_) => Ok(bind(0).await.ok()),
         },
     }
 }
 
-fn talk(shell: &mut Shell, args: &DemoArgs, interactive: bool) -> Result<(), Failure> {
+fn run_shell(shell: &mut Shell, args: &DemoArgs, interactive: bool) -> Result<(), Failure> {
     if !interactive {
         shell.watch_interrupts();
     }
@@ -195,20 +198,21 @@ fn talk(shell: &mut Shell, args: &DemoArgs, interactive: bool) -> Result<(), Fai
         run_scripts(shell, &args.execute, &[])?;
     }
     match (interactive, args.no_shell) {
-        (true, _) => converse(shell, None),
+        (true, _) => run_interactive(shell, None),
         (false, false) => run_scripts(shell, &[], &[]),
         (false, true) => Ok(()),
     }
 }
 
-fn made(directory: &PathBuf) -> Result<PathBuf, Failure> {
-    std::fs::create_dir_all(directory)
-        .map_err(|error| Failure::new(Exit::Directory, format!("cannot make {}: {error}", directory.display())))?;
+fn create_directory(directory: &PathBuf) -> Result<PathBuf, Failure> {
+    std::fs::create_dir_all(directory).map_err(|error| {
+        Failure::new(ExitStatus::Directory, format!("cannot make {}: {error}", directory.display()))
+    })?;
     Ok(directory.clone())
 }
 
-fn greet(cluster: &LocalCluster, args: &DemoArgs, console: Option<&ConsoleKey>) {
-    let states = cluster.states();
+fn print_banner(cluster: &LocalCluster, args: &DemoArgs, console: Option<&ConsoleKey>) {
+    let states = cluster.node_states();
     let data = match &args.dir {
         Some(directory) => format!("data is kept in {}", directory.display()),
         None => "data is in memory and is lost on exit".to_owned(),
@@ -216,8 +220,14 @@ fn greet(cluster: &LocalCluster, args: &DemoArgs, console: Option<&ConsoleKey>) 
     let plural = if states.len() == 1 { "node" } else { "nodes" };
     eprintln!("quorate {} · {} {plural} in this process · {data}", env!("CARGO_PKG_VERSION"), states.len());
     if args.regions {
-        let link =
-            |at: usize| format!("{} ─ {} {} ms", Regions::ALL[at].0, Regions::ALL[(at + 1) % 3].0, Regions::ALL[at].1);
+        let link = |at: usize| {
+            format!(
+                "{} ─ {} {} ms",
+                DemoRegions::NAMES_AND_RTT_MS[at].0,
+                DemoRegions::NAMES_AND_RTT_MS[(at + 1) % 3].0,
+                DemoRegions::NAMES_AND_RTT_MS[at].1
+            )
+        };
         eprintln!("  delay  {}   {}   {}", link(0), link(1), link(2));
     }
     if let Some(sql) = states.first().and_then(|state| state.sql) {
@@ -227,7 +237,7 @@ fn greet(cluster: &LocalCluster, args: &DemoArgs, console: Option<&ConsoleKey>) 
         eprintln!("  watch  {}", console.login_url());
     }
     if args.wants_sample(true) {
-        eprintln!("{}", sample::INTRODUCTION);
+        eprintln!("{}", sample::SAMPLE_BANNER_TEXT);
     }
     eprintln!("  help   \\?  meta-commands   \\h SELECT  syntax   \\demo  kill nodes, cut links");
 }

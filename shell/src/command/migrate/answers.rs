@@ -3,11 +3,11 @@
 //! Invariant: no answer of either side is assumed, and no value of a row is shown.
 
 use super::super::CommandContext;
-use super::differences::{DifferenceCause, Differences};
+use super::differences::{ColumnDifferences, DifferenceCause};
 use super::progress::ProgressDisplay;
 use super::source::SourceSession;
-use super::sql::{PUBLISHABLE, RELATIONS, RelationName, identifier};
-use super::stop::StopSignal;
+use super::sql::{PUBLISHABLE_CONDITION, RelationName, USER_RELATIONS_SQL, quote_identifier};
+use super::stop::MigrationStop;
 use super::target::TargetDatabase;
 use crate::client::SqlError;
 use crate::repl::literal;
@@ -17,12 +17,12 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The rows from which the order of a column, or the language of its vectors, is judged.
 const SAMPLE_ROWS: usize = 1_000;
 /// The characters of a value that are sorted, and those of a row that are stemmed.
-const SORTED_LENGTH: usize = 40;
-const STEMMED_LENGTH: usize = 2_000;
+const SORT_SAMPLE_CHARS: usize = 40;
+const STEM_SAMPLE_CHARS: usize = 2_000;
 /// The last characters of Unicode, Latin-1 and ASCII. A source refuses those that its encoding lacks.
-const REPERTOIRES: [char; 3] = [char::MAX, '\u{ff}', '\u{7f}'];
+const CHARSET_MAX_CHARS: [char; 3] = [char::MAX, '\u{ff}', '\u{7f}'];
 /// Words whose stems the releases of Snowball have changed. Some configurations stem ASCII words as English.
-const WORDS: [(&str, &str); 12] = [
+const STEMMER_PROBE_WORDS: [(&str, &str); 12] = [
     ("english", "added adding egged university evening biologist pasted organization"),
     ("russian", "added university"),
     ("hindi", "added university"),
@@ -38,7 +38,7 @@ const WORDS: [(&str, &str); 12] = [
 ];
 
 /// Stems as a vector writes them, by language.
-type Changed = BTreeMap<&'static str, Vec<String>>;
+type ChangedStems = BTreeMap<&'static str, Vec<String>>;
 
 /// The target, and behind it a database with the collations that the target does not have yet.
 pub(super) struct ComparedDatabases<'a>(pub(super) Vec<&'a mut TargetDatabase>);
@@ -47,7 +47,7 @@ impl ComparedDatabases<'_> {
     async fn rows<const N: usize>(&mut self, sql: &str) -> Result<Vec<[String; N]>, SqlError> {
         let mut answer = Ok(Vec::new());
         for side in &mut self.0 {
-            answer = side.rows(sql).await;
+            answer = side.query_rows(sql).await;
             if !answer.as_ref().is_err_and(|error| matches!(error.sqlstate.as_deref(), Some("42704" | "3F000"))) {
                 break;
             }
@@ -57,7 +57,7 @@ impl ComparedDatabases<'_> {
 }
 
 /// The ways in which the sides treat the strings of a collation differently.
-struct Collation {
+struct CollationDifferences {
     /// The letters whose lower or upper case differs.
     letters: String,
     /// Whether some side orders otherwise than by bytes.
@@ -69,14 +69,14 @@ pub(super) async fn check(
     source: &mut SourceSession,
     sides: &mut ComparedDatabases<'_>,
     tables: &BTreeSet<RelationName>,
-    differences: &mut Differences,
-) -> Result<(), StopSignal> {
+    differences: &mut ColumnDifferences,
+) -> Result<(), MigrationStop> {
     let sql = format!(
-        "SELECT n.nspname, c.relname, a.attname, a.attcollation::regcollation FROM pg_attribute a, {RELATIONS} \
-         AND {PUBLISHABLE} AND a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped AND a.attcollation <> 0"
+        "SELECT n.nspname, c.relname, a.attname, a.attcollation::regcollation FROM pg_attribute a, {USER_RELATIONS_SQL} \
+         AND {PUBLISHABLE_CONDITION} AND a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped AND a.attcollation <> 0"
     );
     let (mut texts, mut collations) = (BTreeMap::<RelationName, Vec<(String, String)>>::new(), BTreeMap::new());
-    for [schema, name, column, collation] in source.rows(&sql).await? {
+    for [schema, name, column, collation] in source.query_rows(&sql).await? {
         let Some(table) = Some(RelationName::new(schema, name)).filter(|table| tables.contains(table)) else {
             continue;
         };
@@ -90,23 +90,24 @@ pub(super) async fn check(
         progress.show(done as u64, texts.len() as u64, &format!("{done} of {} tables; {table}", texts.len()));
         let mut searched = Vec::new();
         for (column, name) in columns {
-            let (Collation { letters, has_language }, subject) = (&collations[name], table.column(column));
+            let (CollationDifferences { letters, has_language }, subject) =
+                (&collations[name], table.column_label(column));
             // The next row would have such a letter.
             if let Some(letter) = letters.chars().find(char::is_ascii) {
                 differences.add(DifferenceCause::Case, subject.clone(), &letter.to_string());
-            } else if !letters.is_empty() && !differences.is_agreed(DifferenceCause::Case, &subject) {
+            } else if !letters.is_empty() && !differences.is_accepted(DifferenceCause::Case, &subject) {
                 searched.push((column.as_str(), format!("[{letters}]")));
             }
             if *has_language
-                && !differences.is_agreed(DifferenceCause::Order, &subject)
-                && !sorts_alike(source, sides, table, column, name).await?
+                && !differences.is_accepted(DifferenceCause::Order, &subject)
+                && !has_same_sort_order(source, sides, table, column, name).await?
             {
                 differences.add(DifferenceCause::Order, subject, "");
             }
         }
-        for ((column, _), [letter]) in searched.iter().zip(find(source, table, &searched).await?) {
+        for ((column, _), [letter]) in searched.iter().zip(find_pattern_matches(source, table, &searched).await?) {
             if !letter.is_empty() {
-                differences.add(DifferenceCause::Case, table.column(column), &letter);
+                differences.add(DifferenceCause::Case, table.column_label(column), &letter);
             }
         }
     }
@@ -117,11 +118,11 @@ async fn compare_collation(
     source: &mut SourceSession,
     sides: &mut ComparedDatabases<'_>,
     name: &str,
-) -> Result<Collation, StopSignal> {
+) -> Result<CollationDifferences, MigrationStop> {
     let sql = format!("SELECT 'a' < 'B' COLLATE {name}");
     let has_language = source.row(&sql).await? == ["t"] || sides.rows(&sql).await? == [["t"]];
     let mut letters = String::new();
-    for last in REPERTOIRES {
+    for last in CHARSET_MAX_CHARS {
         let has_case =
             |letter: &char| letter.is_lowercase() || letter.is_uppercase() || !letter.to_lowercase().eq([*letter]);
         // The letter before it shows the mappings that only hold at the end of a word.
@@ -129,7 +130,7 @@ async fn compare_collation(
             "SELECT c, lower('A' || c COLLATE {name}), upper(c COLLATE {name}) FROM unnest(string_to_array('{}', NULL)) c",
             String::from_iter(('A'..=last).filter(has_case))
         );
-        let expected: BTreeSet<[String; 3]> = match source.rows(&sql).await {
+        let expected: BTreeSet<[String; 3]> = match source.query_rows(&sql).await {
             Err(error) if error.sqlstate.starts_with("22") => continue,
             rows => rows?.into_iter().collect(),
         };
@@ -138,40 +139,40 @@ async fn compare_collation(
         );
         break;
     }
-    Ok(Collation { letters, has_language })
+    Ok(CollationDifferences { letters, has_language })
 }
 
 /// For each column a match of its pattern, or an empty text. The table is read once.
-async fn find(
+async fn find_pattern_matches(
     source: &mut SourceSession,
     table: &RelationName,
     columns: &[(&str, String)],
-) -> Result<Vec<[String; 1]>, StopSignal> {
+) -> Result<Vec<[String; 1]>, MigrationStop> {
     if columns.is_empty() {
         return Ok(Vec::new());
     }
     let found = |(column, pattern): &(&str, String)| {
-        format!("max(substring({}::text COLLATE \"C\" FROM {}))", identifier(column), literal(pattern))
+        format!("max(substring({}::text COLLATE \"C\" FROM {}))", quote_identifier(column), literal(pattern))
     };
     let list = Vec::from_iter(columns.iter().map(found)).join(", ");
-    let sql = format!("SELECT unnest(found) FROM (SELECT ARRAY[{list}] FROM ONLY {}) t (found)", table.sql());
-    Ok(source.rows(&sql).await?)
+    let sql = format!("SELECT unnest(found) FROM (SELECT ARRAY[{list}] FROM ONLY {}) t (found)", table.to_quoted_sql());
+    Ok(source.query_rows(&sql).await?)
 }
 
-async fn sorts_alike(
+async fn has_same_sort_order(
     source: &mut SourceSession,
     sides: &mut ComparedDatabases<'_>,
     table: &RelationName,
     column: &str,
     collation: &str,
-) -> Result<bool, StopSignal> {
+) -> Result<bool, MigrationStop> {
     let sorted =
         |from: String| format!("SELECT v FROM {from} AS t (v) ORDER BY v COLLATE {collation}, v COLLATE \"C\"");
-    let (column, table) = (identifier(column), table.sql());
+    let (column, table) = (quote_identifier(column), table.to_quoted_sql());
     let first = format!(
-        "(SELECT left({column}::text, {SORTED_LENGTH}) FROM ONLY {table} WHERE {column} IS NOT NULL LIMIT {SAMPLE_ROWS})"
+        "(SELECT left({column}::text, {SORT_SAMPLE_CHARS}) FROM ONLY {table} WHERE {column} IS NOT NULL LIMIT {SAMPLE_ROWS})"
     );
-    let mut expected: Vec<[String; 1]> = source.rows(&sorted(first)).await?;
+    let mut expected: Vec<[String; 1]> = source.query_rows(&sorted(first)).await?;
     expected.dedup();
     if expected.len() < 2 {
         return Ok(true);
@@ -185,8 +186,8 @@ async fn check_stems(
     source: &mut SourceSession,
     sides: &mut ComparedDatabases<'_>,
     tables: &BTreeSet<RelationName>,
-    differences: &mut Differences,
-) -> Result<(), StopSignal> {
+    differences: &mut ColumnDifferences,
+) -> Result<(), MigrationStop> {
     let sql = format!(
         "SELECT n.nspname, c.relname, u.name, ARRAY(SELECT cfgname FROM pg_ts_config \
            WHERE oid < 16384 AND strpos(replace(u.code, 'pg_catalog.', ''), quote_literal(cfgname)) > 0), u.is_column \
@@ -198,9 +199,9 @@ async fn check_stems(
              AND ARRAY[t.oid, t.typelem, t.typbasetype] && ARRAY['tsvector'::regtype, 'tsquery'::regtype]::oid[] \
            UNION ALL SELECT indrelid, x.relname, false, pg_get_indexdef(x.oid) FROM pg_index JOIN pg_class x ON x.oid = indexrelid \
            WHERE pg_get_expr(indexprs, indrelid) LIKE '%to_tsvector(%') u (id, name, is_column, code), \
-         {RELATIONS} AND c.oid = u.id"
+         {USER_RELATIONS_SQL} AND c.oid = u.id"
     );
-    let mut searched = source.rows::<5>(&sql).await?;
+    let mut searched = source.query_rows::<5>(&sql).await?;
     searched.retain(|[schema, table, ..]| tables.contains(&RelationName::new(schema.clone(), table.clone())));
     if searched.is_empty() {
         return Ok(());
@@ -210,16 +211,16 @@ async fn check_stems(
     for [schema, table, name, named, is_column] in searched {
         let table = RelationName::new(schema, table);
         let mut used = BTreeSet::from_iter(named.split(['{', ',', '}']).filter(|it| changed.contains_key(it)));
-        if named == "{}" && !differences.is_agreed(DifferenceCause::Stems, &table.column(&name)) {
+        if named == "{}" && !differences.is_accepted(DifferenceCause::Stems, &table.column_label(&name)) {
             used.extend(changed.keys().copied().filter(|language| *language == default || is_column != "t"));
             if is_column == "t" {
-                used.extend(languages_seen(source, &table, &name, &changed).await?);
+                used.extend(detect_languages(source, &table, &name, &changed).await?);
             }
         }
         if !used.is_empty() {
             differences.add(
                 DifferenceCause::Stems,
-                table.column(&name),
+                table.column_label(&name),
                 &format!("in {}", Vec::from_iter(used).join(", ")),
             );
         }
@@ -228,13 +229,16 @@ async fn check_stems(
 }
 
 /// The languages in which the sides differ, each with stems that only the source makes.
-async fn changed_stems(source: &mut SourceSession, sides: &mut ComparedDatabases<'_>) -> Result<Changed, StopSignal> {
-    let mut changed = Changed::new();
-    for (language, words) in WORDS {
+async fn changed_stems(
+    source: &mut SourceSession,
+    sides: &mut ComparedDatabases<'_>,
+) -> Result<ChangedStems, MigrationStop> {
+    let mut changed = ChangedStems::new();
+    for (language, words) in STEMMER_PROBE_WORDS {
         let sql = format!(
             "SELECT word, strip(to_tsvector('pg_catalog.{language}', word)) FROM unnest(string_to_array('{words}', ' ')) word"
         );
-        let mut expected: Vec<[String; 2]> = match source.rows(&sql).await {
+        let mut expected: Vec<[String; 2]> = match source.query_rows(&sql).await {
             // The source's encoding cannot hold the words of this language, so it has no stems to compare.
             Err(error) if error.sqlstate.starts_with("22") => continue,
             rows => rows?,
@@ -250,23 +254,23 @@ async fn changed_stems(source: &mut SourceSession, sides: &mut ComparedDatabases
 
 /// A vector does not say by which configuration it was made. A language shows by one of its changed stems, or by a stem
 /// that it makes of the row's other columns and the default configuration does not.
-async fn languages_seen(
+async fn detect_languages(
     source: &mut SourceSession,
     table: &RelationName,
     column: &str,
-    changed: &Changed,
-) -> Result<Vec<&'static str>, StopSignal> {
+    changed: &ChangedStems,
+) -> Result<Vec<&'static str>, MigrationStop> {
     let patterns = Vec::from_iter(changed.values().map(|stems| (column, stems.join("|"))));
     let mut seen = Vec::new();
-    for (language, [stem]) in changed.keys().zip(find(source, table, &patterns).await?) {
+    for (language, [stem]) in changed.keys().zip(find_pattern_matches(source, table, &patterns).await?) {
         let sql = format!(
-            "SELECT EXISTS (SELECT FROM (SELECT {}::text, left((to_jsonb(t.*) - {})::text, {STEMMED_LENGTH}) \
+            "SELECT EXISTS (SELECT FROM (SELECT {}::text, left((to_jsonb(t.*) - {})::text, {STEM_SAMPLE_CHARS}) \
                FROM ONLY {} t LIMIT {SAMPLE_ROWS}) s (vector, body), unnest(to_tsvector('{language}', body)) stem \
              WHERE strpos(vector, quote_literal(lexeme)) > 0 \
              AND lexeme <> ALL (tsvector_to_array(to_tsvector(body) || to_tsvector('simple', body))))",
-            identifier(column),
+            quote_identifier(column),
             literal(column),
-            table.sql()
+            table.to_quoted_sql()
         );
         if !stem.is_empty() || source.row(&sql).await? == ["t"] {
             seen.push(*language);

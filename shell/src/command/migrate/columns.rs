@@ -3,31 +3,31 @@
 //! This file only says where to look. The verdict comes from trying the rows (`samples`) or comparing them (`compare`).
 
 use super::source::SourceSession;
-use super::sql::{self, PUBLISHABLE, RELATIONS, RelationName, identifier};
+use super::sql::{self, PUBLISHABLE_CONDITION, RelationName, USER_RELATIONS_SQL, quote_identifier};
 use quorate_pgclient::Error;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Types whose values all have the same meaning and text on both sides.
-const PLAIN: [&str; 26] = [
+const COMPATIBLE_TYPES: [&str; 26] = [
     "bool", "int2", "int4", "int8", "float4", "float8", "oid", "money", "text", "varchar", "bpchar", "citext", "bytea",
     "uuid", "bit", "varbit", "inet", "cidr", "macaddr", "macaddr8", "time", "timetz", "tsvector", "vector", "halfvec",
     "enum",
 ];
 /// Types that differ only near their limits, each with the condition for an ordinary value.
-const BOUNDED: [(&str, &str); 7] = [
+const RANGE_LIMITED_TYPES: [(&str, &str); 7] = [
     ("date", "? BETWEEN '1000-01-01' AND '9000-01-01'"),
     ("timestamp", "? BETWEEN '1000-01-01' AND '9000-01-01'"),
     ("timestamptz", "? BETWEEN '1000-01-01' AND '9000-01-01'"),
     ("interval", "? BETWEEN '-1000 years' AND '1000 years'"),
     ("numeric", "? BETWEEN -1e100 AND 1e100"),
-    ("json", ORDINARY_JSON),
-    ("jsonb", ORDINARY_JSON),
+    ("json", SAFE_JSON_CONDITION),
+    ("jsonb", SAFE_JSON_CONDITION),
 ];
 /// A document that cannot be deep, and has no escaped code point.
-const ORDINARY_JSON: &str =
+const SAFE_JSON_CONDITION: &str =
     r"length(?::text) - length(translate(?::text, '[{', '')) < 100 AND strpos(?::text, '\u') = 0";
 /// The bytes of a value from which its key, with a sort key, may be too long.
-const LONG_KEY: usize = 2_000;
+const LONG_KEY_THRESHOLD_BYTES: usize = 2_000;
 
 pub(super) struct Column {
     pub(super) name: String,
@@ -45,24 +45,30 @@ pub(super) struct Column {
 
 impl Column {
     /// Whether any of its values may come out otherwise at the target.
-    pub(super) fn is_delicate(&self) -> bool {
-        self.is_generated || !PLAIN.contains(&self.base.as_str()) && (self.is_array || self.ordinary().is_none())
+    pub(super) fn may_differ_at_target(&self) -> bool {
+        self.is_generated
+            || !COMPATIBLE_TYPES.contains(&self.base.as_str())
+                && (self.is_array || self.safe_value_condition().is_none())
     }
 
-    fn ordinary(&self) -> Option<&'static str> {
-        BOUNDED.iter().find(|(name, _)| *name == self.base).map(|(_, condition)| *condition)
+    fn safe_value_condition(&self) -> Option<&'static str> {
+        RANGE_LIMITED_TYPES.iter().find(|(name, _)| *name == self.base).map(|(_, condition)| *condition)
     }
 
     /// The conditions for the values that a sample would miss.
-    pub(super) fn unusual(&self) -> Vec<String> {
+    pub(super) fn edge_case_conditions(&self) -> Vec<String> {
         let conditions = [
-            self.is_delicate().then(|| "num_nonnulls(?) = 1".to_owned()),
-            self.ordinary().filter(|_| !self.is_array).map(|condition| format!("NOT ({condition})")),
+            self.may_differ_at_target().then(|| "num_nonnulls(?) = 1".to_owned()),
+            self.safe_value_condition().filter(|_| !self.is_array).map(|condition| format!("NOT ({condition})")),
             self.is_array.then(|| "array_lower(?, 1) <> 1".to_owned()),
-            self.is_long_key.then(|| format!("octet_length(?::text) > {LONG_KEY}")),
+            self.is_long_key.then(|| format!("octet_length(?::text) > {LONG_KEY_THRESHOLD_BYTES}")),
             self.feeds_code.then(|| r#"?::text COLLATE "C" ~ '[^\x01-\x7f]'"#.to_owned()),
         ];
-        conditions.into_iter().flatten().map(|condition| condition.replace('?', &identifier(&self.name))).collect()
+        conditions
+            .into_iter()
+            .flatten()
+            .map(|condition| condition.replace('?', &quote_identifier(&self.name)))
+            .collect()
     }
 }
 
@@ -84,12 +90,12 @@ pub(super) async fn read(source: &mut SourceSession) -> Result<BTreeMap<Relation
            a.attlen = -1 AND ((c.oid, a.attnum::int) IN (TABLE code) OR a.atttypid IN (SELECT contypid FROM pg_constraint) \
              OR (c.oid, a.attnum::int) IN (TABLE keys) AND (base.name = 'citext' \
                OR a.attcollation IN (SELECT oid FROM pg_collation WHERE NOT collisdeterministic))) \
-         FROM pg_attribute a JOIN base ON base.id = a.atttypid, {RELATIONS} AND {PUBLISHABLE} \
+         FROM pg_attribute a JOIN base ON base.id = a.atttypid, {USER_RELATIONS_SQL} AND {PUBLISHABLE_CONDITION} \
          AND a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped ORDER BY c.oid, a.attnum"
     );
-    let vectors: BTreeSet<[String; 3]> = source.rows(&sql::vector_columns()).await?.into_iter().collect();
+    let vectors: BTreeSet<[String; 3]> = source.query_rows(&sql::vector_columns_query()).await?.into_iter().collect();
     let mut tables = BTreeMap::<RelationName, Vec<Column>>::new();
-    for [schema, table, name, is_generated, base, flags @ ..] in source.rows::<8>(&sql).await? {
+    for [schema, table, name, is_generated, base, flags @ ..] in source.query_rows::<8>(&sql).await? {
         let has_vectors = vectors.contains(&[schema.clone(), table.clone(), name.clone()]);
         let ([is_array, is_long_key, feeds_code], is_generated) = (flags.map(|flag| flag == "t"), is_generated == "t");
         let column = Column { name, is_generated, has_vectors, base, is_array, is_long_key, feeds_code };

@@ -2,8 +2,8 @@
 //! `--finish` if it has appeared since.
 
 use super::report::{MigrationReport, ReportLevel};
-use super::state::{MigrationState, StateFact};
-use super::stop::StopSignal;
+use super::state::{MigrationState, MigrationStateKey};
+use super::stop::MigrationStop;
 use super::target::TargetDatabase;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +17,7 @@ pub(super) enum DifferenceCause {
 
 impl DifferenceCause {
     /// The line of the state for a column or an index.
-    pub(super) fn fact(self, subject: &str) -> String {
+    pub(super) fn state_entry(self, subject: &str) -> String {
         let noun = match self {
             DifferenceCause::Values => "values",
             DifferenceCause::Stems => "stems",
@@ -41,33 +41,36 @@ impl DifferenceCause {
 }
 
 #[derive(Default)]
-pub(super) struct Differences {
+pub(super) struct ColumnDifferences {
     /// The facts of those that need no search.
     agreed: BTreeSet<String>,
     /// Each with an example, which may be empty.
     found: BTreeMap<(DifferenceCause, String), String>,
 }
 
-impl Differences {
-    pub(super) fn agreed_in(state: &MigrationState) -> Differences {
-        Differences { agreed: state.all(StateFact::Differs).cloned().collect(), found: BTreeMap::new() }
+impl ColumnDifferences {
+    pub(super) fn accepted_in(state: &MigrationState) -> ColumnDifferences {
+        ColumnDifferences {
+            agreed: state.values_of(MigrationStateKey::Differs).cloned().collect(),
+            found: BTreeMap::new(),
+        }
     }
 
-    pub(super) fn is_agreed(&self, cause: DifferenceCause, subject: &str) -> bool {
-        self.agreed.contains(&cause.fact(subject))
+    pub(super) fn is_accepted(&self, cause: DifferenceCause, subject: &str) -> bool {
+        self.agreed.contains(&cause.state_entry(subject))
     }
 
     pub(super) fn add(&mut self, cause: DifferenceCause, subject: String, example: &str) {
-        if !self.is_agreed(cause, &subject) {
+        if !self.is_accepted(cause, &subject) {
             self.found.insert((cause, subject), example.to_owned());
         }
     }
 
-    pub(super) fn facts(&self) -> Vec<String> {
-        self.found.keys().map(|(cause, subject)| cause.fact(subject)).collect()
+    pub(super) fn state_entries(&self) -> Vec<String> {
+        self.found.keys().map(|(cause, subject)| cause.state_entry(subject)).collect()
     }
 
-    pub(super) fn report(&self, report: &mut MigrationReport) {
+    pub(super) fn add_to_report(&self, report: &mut MigrationReport) {
         for ((cause, subject), example) in &self.found {
             let line = if example.is_empty() { subject.clone() } else { format!("{subject}: {example}") };
             report.add(ReportLevel::Loss, cause.text(), [line]);
@@ -75,19 +78,19 @@ impl Differences {
     }
 
     /// Adds those that were found to the state. Fails if there are any, unless the user accepts them.
-    pub(super) async fn review(
+    pub(super) async fn require_acceptance(
         self,
         target: &mut TargetDatabase,
         state: &mut MigrationState,
         accepts_losses: bool,
-    ) -> Result<(), StopSignal> {
+    ) -> Result<(), MigrationStop> {
         let mut report = MigrationReport::default();
-        self.report(&mut report);
+        self.add_to_report(&mut report);
         report.print()?;
         if !accepts_losses && !self.found.is_empty() {
             let hint = "Remove their causes, or add --accept-losses. The target still follows the source.";
-            return Err(StopSignal::check_failed("the sides differ in ways that the report has not listed", hint));
+            return Err(MigrationStop::check_failed("the sides differ in ways that the report has not listed", hint));
         }
-        Ok(state.add(target, StateFact::Differs, self.facts()).await?)
+        Ok(state.add(target, MigrationStateKey::Differs, self.state_entries()).await?)
     }
 }

@@ -46,12 +46,12 @@ mod writers;
 
 use super::sql::OpenedTarget;
 use super::{CommandContext, local, runtime};
-use crate::client::{Address, Connector, RemoteConnector};
-use crate::exit::{Exit, Failure};
+use crate::client::{Connector, RemoteConnector, TargetAddress};
+use crate::exit::{ExitStatus, Failure};
 use clap::Args;
 use source::SourceDatabase;
 use std::time::Duration;
-use stop::StopSignal;
+use stop::MigrationStop;
 use target::TargetDatabase;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::Instant;
@@ -65,7 +65,7 @@ Examples:
 /// How long runs may fail one after the other on a lost connection.
 const RECONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 /// A run that has had both connections for this long ends such a series.
-const STEADY_RUN_TIME: Duration = Duration::from_secs(5);
+const MIN_STABLE_RUN_TIME: Duration = Duration::from_secs(5);
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// Move a running PostgreSQL database here. Can be interrupted and run again.
@@ -116,25 +116,29 @@ pub(crate) fn run(context: &CommandContext, args: &MigrateArgs) -> Result<(), Fa
     let Some(target) = &args.target else {
         return Ok(runtime.block_on(remove::abandon_source(context, &mut source))?);
     };
-    let address = match Address::parse(Some(target)) {
+    let address = match TargetAddress::parse(Some(target)) {
         // Opening would create it.
-        Address::Directory(path) if (args.check || args.finish || args.abandon) && !path.exists() => Address::Memory,
+        TargetAddress::Directory(path) if (args.check || args.finish || args.abandon) && !path.exists() => {
+            TargetAddress::Memory
+        }
         address => address,
     };
     let database = match &address {
-        Address::Url(url) => RemoteConnector::parse(url, &super::variable).map(|it| it.database().to_owned()).ok(),
-        Address::Memory | Address::Directory(_) => None,
+        TargetAddress::Url(url) => {
+            RemoteConnector::parse(url, &super::non_empty_env_var).map(|it| it.database().to_owned()).ok()
+        }
+        TargetAddress::Memory | TargetAddress::Directory(_) => None,
     };
     // Only a refusal by the report leaves nothing in a new directory that another run needs.
     let mut late = Ok(());
-    local::undoing_creation(&address, || {
+    local::with_cleanup_on_failure(&address, || {
         let opened = OpenedTarget::open(&runtime, &address)?;
         let database = database.unwrap_or_else(|| "postgres".to_owned());
         let destination = Destination { connector: opened.connector.as_ref(), database };
-        let done = runtime.block_on(interruptible(context, args, &mut source, &destination));
+        let done = runtime.block_on(run_until_interrupted(context, args, &mut source, &destination));
         let closed = opened.close(&runtime);
         match done {
-            Err(failure) if failure.exit == Exit::CheckFailed => Err(failure),
+            Err(failure) if failure.exit == ExitStatus::CheckFailed => Err(failure),
             done => {
                 late = done.and(closed);
                 Ok(())
@@ -146,7 +150,7 @@ pub(crate) fn run(context: &CommandContext, args: &MigrateArgs) -> Result<(), Fa
     late
 }
 
-async fn interruptible(
+async fn run_until_interrupted(
     context: &CommandContext,
     args: &MigrateArgs,
     source: &mut SourceDatabase,
@@ -154,15 +158,15 @@ async fn interruptible(
 ) -> Result<(), Failure> {
     let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
     tokio::select! {
-        done = persist(context, args, source, destination) => return done,
+        done = run_with_reconnects(context, args, source, destination) => return done,
         _ = interrupt.recv() => {}
         _ = terminate.recv() => {}
     }
-    Err(Failure::new(Exit::Interrupted, "interrupted").with_hint("The same command goes on from here."))
+    Err(Failure::new(ExitStatus::Interrupted, "interrupted").with_hint("The same command goes on from here."))
 }
 
 /// Runs the step, and again from its start after a lost connection or an unknown outcome.
-async fn persist(
+async fn run_with_reconnects(
     context: &CommandContext,
     args: &MigrateArgs,
     source: &mut SourceDatabase,
@@ -181,18 +185,18 @@ async fn persist(
                 }
             };
             connected = Some(Instant::now());
-            step(context, args, source, &mut target, destination).await
+            run_migration_step(context, args, source, &mut target, destination).await
         };
         let failure = match attempt.await {
             Ok(()) => return Ok(()),
-            Err(StopSignal::Failed(failure)) => return Err(failure),
-            Err(StopSignal::Again(failure)) => failure,
+            Err(MigrationStop::Failed(failure)) => return Err(failure),
+            Err(MigrationStop::Again(failure)) => failure,
         };
-        if connected.is_some_and(|since| since.elapsed() > STEADY_RUN_TIME) {
+        if connected.is_some_and(|since| since.elapsed() > MIN_STABLE_RUN_TIME) {
             failing_since = None;
         }
         if failing_since.is_none() {
-            context.note(&format!("Trying again: {}", crate::render::harmless(&failure.message)));
+            context.print_progress(&format!("Trying again: {}", crate::render::sanitize_message(&failure.message)));
         }
         if failing_since.get_or_insert_with(Instant::now).elapsed() > RECONNECT_TIMEOUT {
             return Err(failure);
@@ -201,17 +205,17 @@ async fn persist(
     }
 }
 
-async fn step(
+async fn run_migration_step(
     context: &CommandContext,
     args: &MigrateArgs,
     source: &mut SourceDatabase,
     target: &mut TargetDatabase,
     destination: &Destination<'_>,
-) -> Result<(), StopSignal> {
+) -> Result<(), MigrationStop> {
     if args.finish {
         finish::finish(context, args, source, target).await
     } else if args.abandon {
-        remove::abandon(context, source, target).await
+        remove::abandon_migration(context, source, target).await
     } else {
         start::start(context, args, source, target, destination).await
     }

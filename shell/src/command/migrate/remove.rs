@@ -1,50 +1,50 @@
 //! Removes what a move has made, after it is finished or when it is given up.
 
 use super::super::CommandContext;
-use super::source::{NAME, SourceDatabase};
-use super::state::{MigrationState, StateFact};
-use super::stop::StopSignal;
+use super::source::{PUBLICATION_NAME, SourceDatabase};
+use super::state::{MigrationState, MigrationStateKey};
+use super::stop::MigrationStop;
 use super::target::TargetDatabase;
 use super::way_back;
-use crate::render::harmless;
+use crate::render::sanitize_message;
 use crate::repl::literal;
 use std::time::Duration;
 
 /// How often, and after which pause, a slot is dropped again whose reader has not left yet.
-const MAX_ATTEMPTS: u32 = 100;
+const MAX_DROP_SLOT_ATTEMPTS: u32 = 100;
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
-pub(super) async fn abandon(
+pub(super) async fn abandon_migration(
     context: &CommandContext,
     source: &mut SourceDatabase,
     target: &mut TargetDatabase,
-) -> Result<(), StopSignal> {
+) -> Result<(), MigrationStop> {
     target.lock(context).await?;
     let Some(mut state) = MigrationState::read(target, source).await? else {
-        if source.publication().await?.is_some() {
+        if source.publication_comment().await?.is_some() {
             let hint = "Name that target, or leave TARGET out if it is gone.";
-            return Err(StopSignal::failed("the source is in a move to another target", hint));
+            return Err(MigrationStop::failed("the source is in a move to another target", hint));
         }
-        context.note("No move is under way.");
+        context.print_progress("No move is under way.");
         return Ok(());
     };
-    if !state.has(StateFact::Ended) {
-        state.add(target, StateFact::Ended, ["abandoned".to_owned()]).await?;
+    if !state.has(MigrationStateKey::Ended) {
+        state.add(target, MigrationStateKey::Ended, ["abandoned".to_owned()]).await?;
     }
-    way_back::undo(target, &mut state).await?;
-    let advice = way_back::prepare_source(source, &state).await?;
+    way_back::remove_failback(target, &mut state).await?;
+    let advice = way_back::prepare_source_for_failback(source, &state).await?;
     remove(source, target, &state).await?;
-    context.note("The move is given up. The source is as before; the target keeps its tables and roles.");
+    context.print_progress("The move is given up. The source is as before; the target keeps its tables and roles.");
     if let Some(advice) = advice {
-        context.note(&harmless(&advice));
+        context.print_progress(&sanitize_message(&advice));
     }
     Ok(())
 }
 
 /// Cleans a source whose target is gone.
-pub(super) async fn abandon_source(context: &CommandContext, source: &mut SourceDatabase) -> Result<(), StopSignal> {
+pub(super) async fn abandon_source(context: &CommandContext, source: &mut SourceDatabase) -> Result<(), MigrationStop> {
     clean_source(source).await?;
-    context.note("The source has no slot and no publication of a move any more.");
+    context.print_progress("The source has no slot and no publication of a move any more.");
     Ok(())
 }
 
@@ -53,18 +53,18 @@ pub(super) async fn remove(
     source: &mut SourceDatabase,
     target: &mut TargetDatabase,
     state: &MigrationState,
-) -> Result<(), StopSignal> {
+) -> Result<(), MigrationStop> {
     if target.subscription().await?.is_some() {
         // The command drops the slot itself, since the nodes may not reach the source any more.
         target.alter_subscription("DISABLE").await?;
         target.alter_subscription("SET (slot_name = NONE)").await?;
-        target.run(&format!("DROP SUBSCRIPTION {NAME}")).await?;
+        target.run(&format!("DROP SUBSCRIPTION {PUBLICATION_NAME}")).await?;
     }
-    if source.publication().await?.is_none_or(|label| label == state.label()) {
+    if source.publication_comment().await?.is_none_or(|label| label == state.migration_label()) {
         clean_source(source).await?;
     }
     target.run("BEGIN").await?;
-    let label = literal(&state.label());
+    let label = literal(&state.migration_label());
     if target.row(&format!("SELECT count(*) FROM quorate.holds WHERE name = {label}")).await? != ["0"] {
         target.run(&format!("SELECT quorate.drop_cursor({label})")).await?;
     }
@@ -72,14 +72,14 @@ pub(super) async fn remove(
     Ok(target.run("COMMIT").await?)
 }
 
-async fn clean_source(source: &mut SourceDatabase) -> Result<(), StopSignal> {
+async fn clean_source(source: &mut SourceDatabase) -> Result<(), MigrationStop> {
     drop_slot(source).await?;
-    Ok(source.session.run(&format!("DROP PUBLICATION IF EXISTS {NAME}")).await?)
+    Ok(source.session.run(&format!("DROP PUBLICATION IF EXISTS {PUBLICATION_NAME}")).await?)
 }
 
 /// Drops the move's slot if it exists, and ends its reader for that.
-pub(super) async fn drop_slot(source: &mut SourceDatabase) -> Result<(), StopSignal> {
-    let slot = format!("FROM pg_replication_slots WHERE slot_name = {}", literal(&source.slot()));
+pub(super) async fn drop_slot(source: &mut SourceDatabase) -> Result<(), MigrationStop> {
+    let slot = format!("FROM pg_replication_slots WHERE slot_name = {}", literal(&source.slot_name()));
     let sql = format!(
         "SELECT pg_terminate_backend(active_pid, 1000) {slot}; SELECT pg_drop_replication_slot(slot_name) {slot}"
     );
@@ -87,7 +87,7 @@ pub(super) async fn drop_slot(source: &mut SourceDatabase) -> Result<(), StopSig
     loop {
         match source.session.run(&sql).await {
             // A slot whose creation is ended disappears by itself.
-            Err(error) if matches!(error.sqlstate.as_str(), "55006" | "42704") && attempts < MAX_ATTEMPTS => {
+            Err(error) if matches!(error.sqlstate.as_str(), "55006" | "42704") && attempts < MAX_DROP_SLOT_ATTEMPTS => {
                 attempts += 1
             }
             dropped => return Ok(dropped?),

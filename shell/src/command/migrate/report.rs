@@ -1,8 +1,8 @@
 //! The list of all that stands in the way of a move, or will not carry over.
 
-use super::super::units::counted;
+use super::super::units::pluralize;
 use crate::exit::Failure;
-use crate::render::harmless;
+use crate::render::sanitize_message;
 use std::io::{self, Write as _};
 
 /// The lines for findings on a screen, which has a heading and a verdict too.
@@ -19,7 +19,7 @@ pub(super) enum ReportLevel {
 }
 
 impl ReportLevel {
-    fn word(self) -> &'static str {
+    fn label(self) -> &'static str {
         match self {
             ReportLevel::Blocker => "blocker",
             ReportLevel::Loss => "loss",
@@ -28,7 +28,7 @@ impl ReportLevel {
     }
 }
 
-struct Finding {
+struct MigrationFinding {
     level: ReportLevel,
     text: String,
     /// Statements that it concerns, or its remedy.
@@ -37,7 +37,7 @@ struct Finding {
 
 #[derive(Default)]
 pub(super) struct MigrationReport {
-    findings: Vec<Finding>,
+    findings: Vec<MigrationFinding>,
 }
 
 impl MigrationReport {
@@ -46,12 +46,17 @@ impl MigrationReport {
         let text = text.into();
         match self.findings.iter_mut().find(|other| other.level == level && other.text == text) {
             Some(finding) => finding.lines.extend(lines),
-            None => self.findings.push(Finding { level, text, lines: lines.into_iter().collect() }),
+            None => self.findings.push(MigrationFinding { level, text, lines: lines.into_iter().collect() }),
         }
     }
 
     /// Adds a finding about these things, if there are any.
-    pub(super) fn list(&mut self, level: ReportLevel, text: &str, things: impl IntoIterator<Item = impl ToString>) {
+    pub(super) fn add_finding(
+        &mut self,
+        level: ReportLevel,
+        text: &str,
+        things: impl IntoIterator<Item = impl ToString>,
+    ) {
         let lines: Vec<String> = things.into_iter().map(|thing| thing.to_string()).collect();
         if !lines.is_empty() {
             self.add(level, text, lines);
@@ -66,32 +71,32 @@ impl MigrationReport {
     pub(super) fn summary(&self) -> String {
         let losses = self.count(ReportLevel::Loss);
         let (blockers, notes) =
-            (counted(self.count(ReportLevel::Blocker), "blocker"), counted(self.count(ReportLevel::Note), "note"));
+            (pluralize(self.count(ReportLevel::Blocker), "blocker"), pluralize(self.count(ReportLevel::Note), "note"));
         format!("{blockers}, {losses} {}, {notes}", if losses == 1 { "loss" } else { "losses" })
     }
 
     /// Prints all findings whole.
     pub(super) fn print(&self) -> Result<(), Failure> {
-        self.lines(usize::MAX).iter().try_for_each(|line| say(line))
+        self.render_lines(usize::MAX).iter().try_for_each(|line| print_result_line(line))
     }
 
     /// Prints as much as fits a screen.
-    pub(super) fn print_briefly(&self) -> Result<(), Failure> {
-        self.lines(SCREEN_LINES).iter().try_for_each(|line| say(line))
+    pub(super) fn print_one_screen(&self) -> Result<(), Failure> {
+        self.render_lines(SCREEN_LINES).iter().try_for_each(|line| print_result_line(line))
     }
 
     /// The gravest findings get the room first: each its text and one of its lines, then further lines in turns. They
     /// come last, where a terminal leaves the reader.
-    fn lines(&self, mut room: usize) -> Vec<String> {
+    fn render_lines(&self, mut room: usize) -> Vec<String> {
         let of = |level| self.findings.iter().filter(move |finding| finding.level == level);
-        let mut shown: Vec<(&Finding, usize)> = Vec::new();
+        let mut shown: Vec<(&MigrationFinding, usize)> = Vec::new();
         for finding in [ReportLevel::Blocker, ReportLevel::Loss, ReportLevel::Note].into_iter().flat_map(of) {
             let lines = finding.lines.len().min(1);
             let Some(rest) = room.checked_sub(1 + lines) else { break };
             shown.push((finding, lines));
             room = rest;
         }
-        let is_cut = |(finding, lines): &(&Finding, usize)| *lines < finding.lines.len();
+        let is_cut = |(finding, lines): &(&MigrationFinding, usize)| *lines < finding.lines.len();
         while room > 0 && shown.iter().any(is_cut) {
             for (_, lines) in shown.iter_mut().filter(|entry| is_cut(entry)).take(room) {
                 *lines += 1;
@@ -101,7 +106,7 @@ impl MigrationReport {
         let mut text = Vec::new();
         for level in [ReportLevel::Note, ReportLevel::Loss, ReportLevel::Blocker] {
             for (finding, lines) in shown.iter().filter(|(finding, _)| finding.level == level) {
-                text.push(format!("{}: {}", level.word(), finding.text));
+                text.push(format!("{}: {}", level.label(), finding.text));
                 text.extend(finding.lines[..*lines].iter().map(|line| format!("    {line}")));
                 if let Some(last) = text.last_mut().filter(|_| *lines < finding.lines.len()) {
                     *last = format!("{last}    (and {} more)", finding.lines.len() - lines);
@@ -111,16 +116,16 @@ impl MigrationReport {
         match self.findings.len() - shown.len() {
             0 if !shown.iter().any(is_cut) => {}
             0 => text.push("--all shows every line.".to_owned()),
-            more => text.push(format!("--all shows every line, and {}.", counted(more as u64, "further finding"))),
+            more => text.push(format!("--all shows every line, and {}.", pluralize(more as u64, "further finding"))),
         }
         text
     }
 }
 
 /// Prints a line of the result, for which a script may wait.
-pub(super) fn say(line: &str) -> Result<(), Failure> {
+pub(super) fn print_result_line(line: &str) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
-    Ok(writeln!(out, "{}", harmless(line)).and_then(|()| out.flush())?)
+    Ok(writeln!(out, "{}", sanitize_message(line)).and_then(|()| out.flush())?)
 }
 
 #[cfg(test)]
@@ -130,18 +135,18 @@ mod tests {
     #[test]
     fn the_gravest_findings_get_the_room() {
         let mut report = MigrationReport::default();
-        report.list(ReportLevel::Note, "n", ["x"]);
-        report.list(ReportLevel::Loss, "l", 1..=9);
-        report.list(ReportLevel::Blocker, "b", ["y"]);
+        report.add_finding(ReportLevel::Note, "n", ["x"]);
+        report.add_finding(ReportLevel::Loss, "l", 1..=9);
+        report.add_finding(ReportLevel::Blocker, "b", ["y"]);
         let (loss, blocker) = (["loss: l", "    1", "    2    (and 7 more)"], ["blocker: b", "    y"]);
         assert_eq!(
-            report.lines(5),
+            report.render_lines(5),
             [&loss[..], &blocker, &["--all shows every line, and 1 further finding."]].concat()
         );
         assert_eq!(
-            report.lines(7),
+            report.render_lines(7),
             [&["note: n", "    x"][..], &loss, &blocker, &["--all shows every line."]].concat()
         );
-        assert_eq!(report.lines(14), report.lines(usize::MAX));
+        assert_eq!(report.render_lines(14), report.render_lines(usize::MAX));
     }
 }

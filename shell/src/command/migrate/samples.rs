@@ -4,16 +4,16 @@
 //! compute a column or choose a partition by the rules of a language. Rows go in batches that are rolled back.
 
 use super::super::CommandContext;
-use super::super::units::counted;
+use super::super::units::pluralize;
 use super::columns::{self, Column};
-use super::differences::{DifferenceCause, Differences};
+use super::differences::{ColumnDifferences, DifferenceCause};
 use super::progress::ProgressDisplay;
 use super::report::{MigrationReport, ReportLevel};
 use super::source::{SourceDatabase, SourceSession};
-use super::sql::{RANGES_IN_A_LANGUAGE, RelationName, identifier};
-use super::stop::StopSignal;
+use super::sql::{COLLATED_PARTITION_CONDITION, RelationName, quote_identifier};
+use super::stop::MigrationStop;
 use super::trial::TrialRun;
-use crate::client::{self, ErrorKind, Notice, ResultReceiver, Row, SqlError, rehearse};
+use crate::client::{self, ErrorKind, Notice, ResultReceiver, Row, SqlError, run_trial_copy};
 use crate::repl::literal;
 use quorate::Rehearsal;
 use std::collections::BTreeSet;
@@ -23,7 +23,7 @@ use std::io;
 const SAMPLE_ROWS: usize = 100;
 const BATCH_BYTES: usize = 1 << 20;
 /// The OIDs of the operators that order `text` and `char`, in the stored tree of a check.
-const ORDERS_TEXT: &str = "':opno (66[4-7]|105[89]|106[01]) '";
+const TEXT_ORDERING_OPS_PATTERN: &str = "':opno (66[4-7]|105[89]|106[01]) '";
 
 /// Reports the tables whose rows would stop the copy, and adds the columns that come back with other values.
 pub(super) async fn check(
@@ -31,27 +31,27 @@ pub(super) async fn check(
     source: &mut SourceDatabase,
     trial: &mut TrialRun,
     tables: &BTreeSet<RelationName>,
-    differences: &mut Differences,
+    differences: &mut ColumnDifferences,
     report: &mut MigrationReport,
-) -> Result<(), StopSignal> {
+) -> Result<(), MigrationStop> {
     let condition = format!(
-        "(c.oid IN (SELECT conrelid FROM pg_constraint WHERE conbin::text ~ {ORDERS_TEXT}) OR c.oid IN (\
-         SELECT relid FROM pg_class c, pg_partition_tree(c.oid) WHERE {RANGES_IN_A_LANGUAGE}))"
+        "(c.oid IN (SELECT conrelid FROM pg_constraint WHERE conbin::text ~ {TEXT_ORDERING_OPS_PATTERN}) OR c.oid IN (\
+         SELECT relid FROM pg_class c, pg_partition_tree(c.oid) WHERE {COLLATED_PARTITION_CONDITION}))"
     );
-    let by_language: BTreeSet<RelationName> = source.session.names(&condition).await?;
-    let (mut rehearsal, mut reader) = (trial.rehearsal().await?, source.connect().await?);
+    let by_language: BTreeSet<RelationName> = source.session.query_relation_names(&condition).await?;
+    let (mut rehearsal, mut reader) = (trial.trial_copy_session().await?, source.connect().await?);
     let mut progress = ProgressDisplay::new(context, "rows");
     let all = columns::read(&mut source.session).await?;
     for (done, (table, columns)) in all.iter().filter(|(table, _)| tables.contains(table)).enumerate() {
-        let [oid] = trial.scratch.row(&format!("SELECT {}::regclass::oid", literal(&table.sql()))).await?;
-        let mut batch = Batch::new(table, oid.parse().unwrap_or_default(), columns);
+        let [oid] = trial.scratch.row(&format!("SELECT {}::regclass::oid", literal(&table.to_quoted_sql()))).await?;
+        let mut batch = SampleBatch::new(table, oid.parse().unwrap_or_default(), columns);
         let mut show = |rows: u64| {
-            let text = format!("{done} of {} tables; {table}, {}", tables.len(), counted(rows, "row"));
+            let text = format!("{done} of {} tables; {table}, {}", tables.len(), pluralize(rows, "row"));
             progress.show(done as u64, tables.len() as u64, &text);
         };
         show(0);
         let is_whole = by_language.contains(table) || columns.iter().any(|column| column.is_generated);
-        for clause in clauses(columns, is_whole) {
+        for clause in sample_query_suffixes(columns, is_whole) {
             if let Some((remedy, message)) = batch.try_rows(&mut reader, &mut rehearsal, &clause, &mut show).await? {
                 let text = format!("rows of these tables would stop the copy; {remedy}");
                 report.add(ReportLevel::Blocker, text, [format!("{table}: {message}")]);
@@ -60,14 +60,14 @@ pub(super) async fn check(
                 break;
             }
         }
-        batch.differing.iter().for_each(|name| differences.add(DifferenceCause::Values, table.column(name), ""));
+        batch.differing.iter().for_each(|name| differences.add(DifferenceCause::Values, table.column_label(name), ""));
     }
     Ok(())
 }
 
 /// The ends of the queries for a table's rows.
-fn clauses(columns: &[Column], is_whole: bool) -> Vec<String> {
-    let unusual: Vec<String> = columns.iter().flat_map(Column::unusual).collect();
+fn sample_query_suffixes(columns: &[Column], is_whole: bool) -> Vec<String> {
+    let unusual: Vec<String> = columns.iter().flat_map(Column::edge_case_conditions).collect();
     match () {
         () if columns.iter().all(|column| column.is_generated) => Vec::new(),
         () if is_whole => vec![String::new()],
@@ -77,7 +77,7 @@ fn clauses(columns: &[Column], is_whole: bool) -> Vec<String> {
 }
 
 /// Rows of one table on their way to the trial.
-struct Batch<'t> {
+struct SampleBatch<'t> {
     oid: u32,
     /// The stored columns, then the generated ones.
     columns: Vec<&'t Column>,
@@ -85,19 +85,21 @@ struct Batch<'t> {
     /// The query for all of `columns`, which both sides run.
     select: String,
     rows: Vec<u8>,
-    expected: Sums,
+    expected: ColumnHashSums,
     /// The columns that have come back with other values.
     differing: BTreeSet<&'t str>,
 }
 
-impl<'t> Batch<'t> {
-    fn new(table: &RelationName, oid: u32, columns: &'t [Column]) -> Batch<'t> {
+impl<'t> SampleBatch<'t> {
+    fn new(table: &RelationName, oid: u32, columns: &'t [Column]) -> SampleBatch<'t> {
         let (generated, mut columns): (Vec<&Column>, Vec<&Column>) = columns.iter().partition(|it| it.is_generated);
         let stored = columns.len();
         columns.extend(generated);
-        let (select, expected) =
-            (format!("SELECT {} FROM ONLY {}", list(&columns), table.sql()), Sums::new(columns.len()));
-        Batch { oid, columns, stored, select, rows: Vec::new(), expected, differing: BTreeSet::new() }
+        let (select, expected) = (
+            format!("SELECT {} FROM ONLY {}", column_list_sql(&columns), table.to_quoted_sql()),
+            ColumnHashSums::new(columns.len()),
+        );
+        SampleBatch { oid, columns, stored, select, rows: Vec::new(), expected, differing: BTreeSet::new() }
     }
 
     /// Returns a remedy and a message if the rows would stop a copy.
@@ -107,13 +109,13 @@ impl<'t> Batch<'t> {
         rehearsal: &mut Rehearsal,
         clause: &str,
         show: &mut impl FnMut(u64),
-    ) -> Result<Option<(&'static str, String)>, StopSignal> {
+    ) -> Result<Option<(&'static str, String)>, MigrationStop> {
         source.copy_out(&format!("COPY ({} {clause}) TO STDOUT", self.select)).await?;
         for count in 0.. {
-            let line = match source.line().await {
+            let line = match source.next_copy_line().await {
                 // The source cannot write a value in UTF-8.
                 Err(error) if error.sqlstate.starts_with("22") => {
-                    return Ok(Some(obstacle(&error.sqlstate, &error.message)));
+                    return Ok(Some(remedy_and_message(&error.sqlstate, &error.message)));
                 }
                 line => line?,
             };
@@ -121,7 +123,9 @@ impl<'t> Batch<'t> {
             if self.rows.len() >= BATCH_BYTES || line.is_none() && !self.rows.is_empty() {
                 match self.flush(rehearsal).await {
                     Err(error) if error.kind != ErrorKind::Statement => return Err(error.into()),
-                    Err(error) => return Ok(Some(obstacle(&error.sqlstate.unwrap_or_default(), &error.message))),
+                    Err(error) => {
+                        return Ok(Some(remedy_and_message(&error.sqlstate.unwrap_or_default(), &error.message)));
+                    }
                     Ok(()) => show(count),
                 }
             }
@@ -141,10 +145,17 @@ impl<'t> Batch<'t> {
     }
 
     async fn flush(&mut self, rehearsal: &mut Rehearsal) -> Result<(), SqlError> {
-        let (rows, mut found) = (std::mem::take(&mut self.rows), Sums::new(self.columns.len()));
-        let expected = std::mem::replace(&mut self.expected, Sums::new(self.columns.len()));
+        let (rows, mut found) = (std::mem::take(&mut self.rows), ColumnHashSums::new(self.columns.len()));
+        let expected = std::mem::replace(&mut self.expected, ColumnHashSums::new(self.columns.len()));
         let query = format!("SET LOCAL TimeZone = 'UTC'; COPY ({}) TO STDOUT", self.select);
-        rehearse(rehearsal, (self.oid, &list(&self.columns[..self.stored])), &rows, &query, &mut found).await?;
+        run_trial_copy(
+            rehearsal,
+            (self.oid, &column_list_sql(&self.columns[..self.stored])),
+            &rows,
+            &query,
+            &mut found,
+        )
+        .await?;
         let sums = self.columns.iter().copied().zip(expected.0.iter().zip(&found.0));
         let differing = sums.filter(|(column, (expected, found))| expected != found && !column.has_vectors);
         self.differing.extend(differing.map(|(column, _)| column.name.as_str()));
@@ -152,12 +163,12 @@ impl<'t> Batch<'t> {
     }
 }
 
-fn list(columns: &[&Column]) -> String {
-    Vec::from_iter(columns.iter().map(|column| identifier(&column.name))).join(", ")
+fn column_list_sql(columns: &[&Column]) -> String {
+    Vec::from_iter(columns.iter().map(|column| quote_identifier(&column.name))).join(", ")
 }
 
 /// The remedy for an error, and its message without the value that it may quote.
-fn obstacle(sqlstate: &str, message: &str) -> (&'static str, String) {
+fn remedy_and_message(sqlstate: &str, message: &str) -> (&'static str, String) {
     let remedy = match sqlstate {
         "42883" | "42P01" | "42704" => "give the routines that they call a SET search_path at the source",
         "23514" if message.ends_with("partition constraint") => {
@@ -169,11 +180,11 @@ fn obstacle(sqlstate: &str, message: &str) -> (&'static str, String) {
 }
 
 /// For each column, the sum of the hashes of its values in the text of COPY.
-struct Sums(Vec<u64>);
+struct ColumnHashSums(Vec<u64>);
 
-impl Sums {
-    fn new(columns: usize) -> Sums {
-        Sums(vec![0; columns])
+impl ColumnHashSums {
+    fn new(columns: usize) -> ColumnHashSums {
+        ColumnHashSums(vec![0; columns])
     }
 
     fn add(&mut self, line: &[u8]) {
@@ -185,7 +196,7 @@ impl Sums {
     }
 }
 
-impl ResultReceiver for Sums {
+impl ResultReceiver for ColumnHashSums {
     fn columns(&mut self, _: Vec<client::Column>) -> io::Result<()> {
         Ok(())
     }

@@ -1,19 +1,19 @@
 //! The database that is moved: sessions with it, and how pg_dump and the nodes reach it.
 
-use super::super::{CommandContext, variable};
-use super::sql::{PUBLISHABLE, RelationName, SETTINGS, last, texts};
-use super::stop::StopSignal;
-use crate::client::ask_password;
-use crate::exit::{Exit, Failure};
+use super::super::{CommandContext, non_empty_env_var};
+use super::sql::{PUBLISHABLE_CONDITION, RelationName, SESSION_SETUP_SQL, last, rows_to_strings};
+use super::stop::MigrationStop;
+use crate::client::prompt_for_password;
+use crate::exit::{ExitStatus, Failure};
 use quorate_net::Runtime;
 use quorate_pgclient::{Client, Config, ConnectionDefaults, Conninfo, Error, ErrorKind, TcpDialer};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// The name of the publication at the source, and of the subscription at the target.
-pub(super) const NAME: &str = "quorate_migrate";
+pub(super) const PUBLICATION_NAME: &str = "quorate_migrate";
 
-const DEFAULTS: ConnectionDefaults =
+const CONNECTION_DEFAULTS: ConnectionDefaults =
     ConnectionDefaults { application_name: "quorate migrate", ..ConnectionDefaults::POSTGRES };
 
 /// One session with the source.
@@ -21,7 +21,7 @@ pub(super) struct SourceSession(Client);
 
 impl SourceSession {
     async fn start(mut client: Client) -> Result<SourceSession, Error> {
-        client.query(SETTINGS).await?;
+        client.query(SESSION_SETUP_SQL).await?;
         // It would change the text of a `regclass`.
         client.query("SET quote_all_identifiers = off").await?;
         // The marker's commit has to reach the disk, but no standby.
@@ -36,24 +36,27 @@ impl SourceSession {
         self.0.query(sql).await.map(drop)
     }
 
-    pub(super) async fn rows<const N: usize>(&mut self, sql: &str) -> Result<Vec<[String; N]>, Error> {
-        self.0.query(sql).await.map(texts)
+    pub(super) async fn query_rows<const N: usize>(&mut self, sql: &str) -> Result<Vec<[String; N]>, Error> {
+        self.0.query(sql).await.map(rows_to_strings)
     }
 
     pub(super) async fn row<const N: usize>(&mut self, sql: &str) -> Result<[String; N], Error> {
-        self.rows(sql).await.map(last)
+        self.query_rows(sql).await.map(last)
     }
 
-    pub(super) async fn names<T: FromIterator<RelationName>>(&mut self, condition: &str) -> Result<T, Error> {
-        self.rows(&RelationName::query(condition)).await.map(RelationName::all)
+    pub(super) async fn query_relation_names<T: FromIterator<RelationName>>(
+        &mut self,
+        condition: &str,
+    ) -> Result<T, Error> {
+        self.query_rows(&RelationName::names_query(condition)).await.map(RelationName::from_rows)
     }
 
-    /// Begins a COPY TO STDOUT, whose lines [`SourceSession::line`] returns.
+    /// Begins a COPY TO STDOUT, whose lines [`SourceSession::next_copy_line`] returns.
     pub(super) async fn copy_out(&mut self, sql: &str) -> Result<(), Error> {
         self.0.copy_out(sql).await
     }
 
-    pub(super) async fn line(&mut self) -> Result<Option<bytes::Bytes>, Error> {
+    pub(super) async fn next_copy_line(&mut self) -> Result<Option<bytes::Bytes>, Error> {
         self.0.receive().await
     }
 
@@ -82,19 +85,20 @@ impl SourceDatabase {
         context: &CommandContext,
         text: &str,
         for_nodes: Option<&str>,
-    ) -> Result<SourceDatabase, StopSignal> {
-        let unusable = |which: &str, why| Failure::new(Exit::Usage, format!("{which} cannot be used: {why}"));
+    ) -> Result<SourceDatabase, MigrationStop> {
+        let unusable = |which: &str, why| Failure::new(ExitStatus::Usage, format!("{which} cannot be used: {why}"));
         let of_source = |why| unusable("the source's connection string", why);
-        let mut config = Config::parse(text, DEFAULTS, Some(&variable))
+        let mut config = Config::parse(text, CONNECTION_DEFAULTS, Some(&non_empty_env_var))
             .map_err(of_source)?
-            .with_warnings(|warning| crate::terminal::tell(format_args!("warning: {warning}")));
-        let info = Conninfo::read(text, &variable).map_err(of_source)?;
-        let for_nodes = for_nodes.map(|text| Config::parse(text, DEFAULTS, None).and(Conninfo::read_alone(text)));
+            .with_warnings(|warning| crate::terminal::print_message(format_args!("warning: {warning}")));
+        let info = Conninfo::read(text, &non_empty_env_var).map_err(of_source)?;
+        let for_nodes =
+            for_nodes.map(|text| Config::parse(text, CONNECTION_DEFAULTS, None).and(Conninfo::parse_standalone(text)));
         let for_nodes = for_nodes.transpose().map_err(|why| unusable("--source-for-nodes", why))?;
         let client = match config.connect(&TcpDialer, &Runtime::real()).await {
             Err(error) if error.kind == ErrorKind::NoPassword && context.terminal.stderr => {
                 let prompt = format!("Password for user {} at the source: ", config.user());
-                config = config.with_password(ask_password(prompt).await.map_err(Failure::from)?);
+                config = config.with_password(prompt_for_password(prompt).await.map_err(Failure::from)?);
                 config.connect(&TcpDialer, &Runtime::real()).await?
             }
             Err(error) if error.kind == ErrorKind::NoPassword => {
@@ -102,16 +106,16 @@ impl SourceDatabase {
             }
             client => client?,
         };
-        let password = config.password_at(client.place()).unwrap_or_default();
-        let info = completed(info, &config, &String::from_utf8_lossy(&password));
+        let password = config.password_for_address(client.server_address()).unwrap_or_default();
+        let info = self_contained_conninfo(info, &config, &String::from_utf8_lossy(&password));
         let version = client.server_version();
         if version < 15 {
             let message = format!("the source is PostgreSQL {version}, and a move needs 15 or later");
-            return Err(StopSignal::check_failed(message, "Upgrade it, or move it with pg_dump."));
+            return Err(MigrationStop::check_failed(message, "Upgrade it, or move it with pg_dump."));
         }
         let mut session = SourceSession::start(client).await?;
         if session.row("SELECT version() LIKE '%(Quorate %'").await? == ["t"] {
-            let failure = Failure::new(Exit::Usage, "the source is Quorate, not PostgreSQL");
+            let failure = Failure::new(ExitStatus::Usage, "the source is Quorate, not PostgreSQL");
             return Err(failure.with_hint("The source comes first. A backup moves data between clusters.").into());
         }
         let [oid, cluster] = session
@@ -134,7 +138,7 @@ impl SourceDatabase {
     }
 
     /// Logs in as the nodes will, which needs a right and a free sender.
-    pub(super) async fn try_replication(&self) -> Result<(), Error> {
+    pub(super) async fn check_replication_login(&self) -> Result<(), Error> {
         let config = self.config.clone().with_parameter("replication", "database");
         config.connect(&TcpDialer, &Runtime::real()).await?.close().await;
         Ok(())
@@ -153,12 +157,12 @@ impl SourceDatabase {
     }
 
     /// Slots belong to the whole server, so the name tells the database.
-    pub(super) fn slot(&self) -> String {
-        format!("{NAME}_{}", self.oid)
+    pub(super) fn slot_name(&self) -> String {
+        format!("{PUBLICATION_NAME}_{}", self.oid)
     }
 
     /// The connection string for pg_dump, and the password apart from it.
-    pub(super) fn for_programs(&self) -> (String, Option<String>) {
+    pub(super) fn pg_dump_conninfo(&self) -> (String, Option<String>) {
         let options = format!("{} -c standard_conforming_strings=on", self.info.get("options").unwrap_or_default());
         let info = self.info.clone().without(&["password", "options"]).or("options", options.trim_start());
         (info.text(), self.info.get("password").map(str::to_owned))
@@ -170,7 +174,7 @@ impl SourceDatabase {
     }
 
     /// The connection string for the subscription, with the password.
-    pub(super) fn for_nodes(&self) -> String {
+    pub(super) fn subscription_conninfo(&self) -> String {
         let Some(info) = self.for_nodes.clone() else { return self.info.text() };
         // A string that names only the address must not weaken TLS.
         let inherited = ["user", "password", "dbname", "sslmode", "sslrootcert", "channel_binding", "require_auth"];
@@ -179,41 +183,44 @@ impl SourceDatabase {
     }
 
     /// The tables whose rows can move.
-    pub(super) async fn tables(&mut self) -> Result<BTreeSet<RelationName>, Error> {
-        self.session.names(PUBLISHABLE).await
+    pub(super) async fn publishable_tables(&mut self) -> Result<BTreeSet<RelationName>, Error> {
+        self.session.query_relation_names(PUBLISHABLE_CONDITION).await
     }
 
     /// The tables of the move's publication.
-    pub(super) async fn published(&mut self) -> Result<BTreeSet<RelationName>, Error> {
-        self.session.names(&is_published("c.oid")).await
+    pub(super) async fn published_tables(&mut self) -> Result<BTreeSet<RelationName>, Error> {
+        self.session.query_relation_names(&is_published_sql("c.oid")).await
     }
 
     /// The comment of the move's publication, which names the move; none without a publication.
-    pub(super) async fn publication(&mut self) -> Result<Option<String>, Error> {
-        let sql = format!("SELECT obj_description(oid, 'pg_publication') FROM pg_publication WHERE pubname = '{NAME}'");
-        Ok(self.session.rows(&sql).await?.pop().map(|[comment]| comment))
+    pub(super) async fn publication_comment(&mut self) -> Result<Option<String>, Error> {
+        let sql = format!(
+            "SELECT obj_description(oid, 'pg_publication') FROM pg_publication WHERE pubname = '{PUBLICATION_NAME}'"
+        );
+        Ok(self.session.query_rows(&sql).await?.pop().map(|[comment]| comment))
     }
 
     /// Commits a message, and returns its position. Each commit before it, even an asynchronous one, is then on disk
     /// at a lower position.
-    pub(super) async fn mark(&mut self) -> Result<String, Error> {
-        let [position] = self.session.row(&format!("SELECT pg_logical_emit_message(true, '{NAME}', ''::text)")).await?;
+    pub(super) async fn emit_wal_marker(&mut self) -> Result<String, Error> {
+        let [position] =
+            self.session.row(&format!("SELECT pg_logical_emit_message(true, '{PUBLICATION_NAME}', ''::text)")).await?;
         Ok(position)
     }
 }
 
 /// The condition that the table with this OID is in the move's publication.
-pub(super) fn is_published(oid: &str) -> String {
+pub(super) fn is_published_sql(oid: &str) -> String {
     format!(
         "{oid} IN (SELECT r.prrelid FROM pg_publication_rel r JOIN pg_publication p ON p.oid = r.prpubid \
-         WHERE p.pubname = '{NAME}')"
+         WHERE p.pubname = '{PUBLICATION_NAME}')"
     )
 }
 
 /// Makes a string stand alone: pg_dump has other defaults than this command, and a node has neither its environment
 /// nor its home directory.
-fn completed(info: Conninfo, config: &Config, password: &str) -> Conninfo {
-    let at_home = variable("HOME").map(|home| PathBuf::from(home).join(".postgresql/root.crt"));
+fn self_contained_conninfo(info: Conninfo, config: &Config, password: &str) -> Conninfo {
+    let at_home = non_empty_env_var("HOME").map(|home| PathBuf::from(home).join(".postgresql/root.crt"));
     let root = match info.get("sslrootcert") {
         Some("system") => Some(PathBuf::from("system")),
         Some(file) => std::path::absolute(Path::new(file)).ok(),
@@ -229,5 +236,5 @@ fn completed(info: Conninfo, config: &Config, password: &str) -> Conninfo {
     if !password.is_empty() {
         info = info.or("password", password);
     }
-    info.or("port", &DEFAULTS.port.to_string()).or("user", config.user()).or("dbname", config.database())
+    info.or("port", &CONNECTION_DEFAULTS.port.to_string()).or("user", config.user()).or("dbname", config.database())
 }

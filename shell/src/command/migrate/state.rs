@@ -2,7 +2,7 @@
 //! created together with the schema and dropped last.
 
 use super::source::SourceDatabase;
-use super::stop::StopSignal;
+use super::stop::MigrationStop;
 use super::target::TargetDatabase;
 use crate::client::SqlError;
 use crate::repl::literal;
@@ -11,7 +11,7 @@ use crate::repl::literal;
 const BATCH_ROWS: usize = 500;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum StateFact {
+pub(super) enum MigrationStateKey {
     /// A random name of the move, which the comment of its publication repeats.
     Move,
     /// The identity of the source.
@@ -32,18 +32,18 @@ pub(super) enum StateFact {
     Ended,
 }
 
-impl StateFact {
+impl MigrationStateKey {
     fn name(self) -> &'static str {
         match self {
-            StateFact::Move => "move",
-            StateFact::Source => "source",
-            StateFact::Statement => "statement",
-            StateFact::LeftOut => "left out",
-            StateFact::Differs => "differs",
-            StateFact::Subscribed => "subscribed",
-            StateFact::WayBack => "way back",
-            StateFact::Released => "released",
-            StateFact::Ended => "ended",
+            MigrationStateKey::Move => "move",
+            MigrationStateKey::Source => "source",
+            MigrationStateKey::Statement => "statement",
+            MigrationStateKey::LeftOut => "left out",
+            MigrationStateKey::Differs => "differs",
+            MigrationStateKey::Subscribed => "subscribed",
+            MigrationStateKey::WayBack => "way back",
+            MigrationStateKey::Released => "released",
+            MigrationStateKey::Ended => "ended",
         }
     }
 }
@@ -56,14 +56,14 @@ impl MigrationState {
     pub(super) async fn read(
         target: &mut TargetDatabase,
         source: &SourceDatabase,
-    ) -> Result<Option<MigrationState>, StopSignal> {
+    ) -> Result<Option<MigrationState>, MigrationStop> {
         if !target.exists || target.row("SELECT to_regclass('quorate_migrate.state') IS NULL").await? == ["t"] {
             return Ok(None);
         }
-        let state = MigrationState(target.rows("SELECT fact, value FROM quorate_migrate.state").await?);
-        if state.get(StateFact::Source) != Some(&source.identity) {
+        let state = MigrationState(target.query_rows("SELECT fact, value FROM quorate_migrate.state").await?);
+        if state.get(MigrationStateKey::Source) != Some(&source.identity) {
             let message = format!("the target is in a move from another source than {}", source.describe());
-            return Err(StopSignal::failed(message, "Name the source with which the move began."));
+            return Err(MigrationStop::failed(message, "Name the source with which the move began."));
         }
         Ok(Some(state))
     }
@@ -78,8 +78,10 @@ impl MigrationState {
         // The facts steer a superuser's command, so `pg_write_all_data` must not reach them.
         target.run("ALTER TABLE quorate_migrate.state ENABLE ROW LEVEL SECURITY").await?;
         let mut state = MigrationState::default();
-        state.add(target, StateFact::Move, [format!("{:016x}", quorate_net::Runtime::real().random_u64())]).await?;
-        state.add(target, StateFact::Source, [source.identity.clone()]).await?;
+        state
+            .add(target, MigrationStateKey::Move, [format!("{:016x}", quorate_net::Runtime::real().random_u64())])
+            .await?;
+        state.add(target, MigrationStateKey::Source, [source.identity.clone()]).await?;
         Ok(state)
     }
 
@@ -89,27 +91,27 @@ impl MigrationState {
         target.run("DROP SCHEMA quorate_migrate").await
     }
 
-    pub(super) fn all(&self, fact: StateFact) -> impl Iterator<Item = &String> {
+    pub(super) fn values_of(&self, fact: MigrationStateKey) -> impl Iterator<Item = &String> {
         self.0.iter().filter(move |[name, _]| name == fact.name()).map(|[_, value]| value)
     }
 
-    pub(super) fn get(&self, fact: StateFact) -> Option<&String> {
-        self.all(fact).next()
+    pub(super) fn get(&self, fact: MigrationStateKey) -> Option<&String> {
+        self.values_of(fact).next()
     }
 
-    pub(super) fn has(&self, fact: StateFact) -> bool {
+    pub(super) fn has(&self, fact: MigrationStateKey) -> bool {
         self.get(fact).is_some()
     }
 
     /// The comment of the publication, and the name of the cursor that keeps the released state readable.
-    pub(super) fn label(&self) -> String {
-        format!("quorate_migrate_{}", self.get(StateFact::Move).map_or("", String::as_str))
+    pub(super) fn migration_label(&self) -> String {
+        format!("quorate_migrate_{}", self.get(MigrationStateKey::Move).map_or("", String::as_str))
     }
 
     pub(super) async fn add(
         &mut self,
         target: &mut TargetDatabase,
-        fact: StateFact,
+        fact: MigrationStateKey,
         values: impl IntoIterator<Item = String>,
     ) -> Result<(), SqlError> {
         let added: Vec<[String; 2]> = values.into_iter().map(|value| [fact.name().to_owned(), value]).collect();
@@ -122,7 +124,11 @@ impl MigrationState {
         Ok(())
     }
 
-    pub(super) async fn forget(&mut self, target: &mut TargetDatabase, fact: StateFact) -> Result<(), SqlError> {
+    pub(super) async fn remove_entries(
+        &mut self,
+        target: &mut TargetDatabase,
+        fact: MigrationStateKey,
+    ) -> Result<(), SqlError> {
         self.0.retain(|[name, _]| name != fact.name());
         target.run(&format!("DELETE FROM quorate_migrate.state WHERE fact = '{}'", fact.name())).await
     }

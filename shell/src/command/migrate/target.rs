@@ -2,8 +2,8 @@
 
 use super::super::CommandContext;
 use super::Destination;
-use super::source::NAME;
-use super::sql::{RelationName, SETTINGS, identifier, last, number, texts};
+use super::source::PUBLICATION_NAME;
+use super::sql::{RelationName, SESSION_SETUP_SQL, last, parse_count, quote_identifier, rows_to_strings};
 use crate::client::{Connection, Connector, SqlError, fetch};
 use crate::repl::literal;
 use std::collections::BTreeSet;
@@ -43,73 +43,79 @@ impl TargetDatabase {
     pub(super) async fn connect(connector: &dyn Connector, database: &str) -> Result<TargetDatabase, SqlError> {
         let connection = connector.connect(Some(database)).await?;
         let mut target = TargetDatabase { connection, database: database.to_owned(), exists: true };
-        target.run(SETTINGS).await?;
+        target.run(SESSION_SETUP_SQL).await?;
         Ok(target)
     }
 
     /// Creates the database. `locale` is a clause of `CREATE DATABASE`.
     pub(super) async fn create(&mut self, locale: &str) -> Result<(), SqlError> {
-        self.run(&format!("CREATE DATABASE {} TEMPLATE template0 {locale}", identifier(&self.database))).await
+        self.run(&format!("CREATE DATABASE {} TEMPLATE template0 {locale}", quote_identifier(&self.database))).await
     }
 
     pub(super) async fn run(&mut self, sql: &str) -> Result<(), SqlError> {
         fetch(self.connection.as_mut(), sql).await.map(drop)
     }
 
-    pub(super) async fn rows<const N: usize>(&mut self, sql: &str) -> Result<Vec<[String; N]>, SqlError> {
-        fetch(self.connection.as_mut(), sql).await.map(texts)
+    pub(super) async fn query_rows<const N: usize>(&mut self, sql: &str) -> Result<Vec<[String; N]>, SqlError> {
+        fetch(self.connection.as_mut(), sql).await.map(rows_to_strings)
     }
 
     pub(super) async fn row<const N: usize>(&mut self, sql: &str) -> Result<[String; N], SqlError> {
-        self.rows(sql).await.map(last)
+        self.query_rows(sql).await.map(last)
     }
 
-    pub(super) async fn names<T: FromIterator<RelationName>>(&mut self, condition: &str) -> Result<T, SqlError> {
-        self.rows(&RelationName::query(condition)).await.map(RelationName::all)
+    pub(super) async fn query_relation_names<T: FromIterator<RelationName>>(
+        &mut self,
+        condition: &str,
+    ) -> Result<T, SqlError> {
+        self.query_rows(&RelationName::names_query(condition)).await.map(RelationName::from_rows)
     }
 
     pub(super) async fn tables(&mut self) -> Result<BTreeSet<RelationName>, SqlError> {
-        self.names("c.relkind = 'r'").await
+        self.query_relation_names("c.relkind = 'r'").await
     }
 
     /// Waits for other commands, and for the last statement of one that was killed.
     pub(super) async fn lock(&mut self, context: &CommandContext) -> Result<(), SqlError> {
         if self.row(&format!("SELECT pg_try_advisory_lock({ADVISORY_LOCK_KEY})")).await? != ["t"] {
-            context.note("Waiting for another quorate migrate on this target.");
+            context.print_progress("Waiting for another quorate migrate on this target.");
             self.run(&format!("SELECT pg_advisory_lock({ADVISORY_LOCK_KEY})")).await?;
         }
         Ok(())
     }
 
-    pub(super) async fn unlock(&mut self) -> Result<(), SqlError> {
+    pub(super) async fn release_advisory_lock(&mut self) -> Result<(), SqlError> {
         self.run(&format!("SELECT pg_advisory_unlock({ADVISORY_LOCK_KEY})")).await
     }
 
     pub(super) async fn subscription(&mut self) -> Result<Option<SubscriptionRow>, SqlError> {
         let sql = format!(
             "SELECT state, error, applied_lsn, tables, tables_copied FROM quorate.subscriptions WHERE {}",
-            self.is_ours()
+            self.own_subscription_condition()
         );
-        Ok(self.rows(&sql).await?.pop().map(|[state, error, applied, tables, copied]| SubscriptionRow {
+        Ok(self.query_rows(&sql).await?.pop().map(|[state, error, applied, tables, copied]| SubscriptionRow {
             state,
             error,
             applied,
-            tables: number(&tables),
-            tables_copied: number(&copied),
+            tables: parse_count(&tables),
+            tables_copied: parse_count(&copied),
         }))
     }
 
     /// The condition for the move's rows in the views of subscriptions.
-    pub(super) fn is_ours(&self) -> String {
-        format!("name = '{NAME}' AND database_name = {}", literal(&self.database))
+    pub(super) fn own_subscription_condition(&self) -> String {
+        format!("name = '{PUBLICATION_NAME}' AND database_name = {}", literal(&self.database))
     }
 
-    pub(super) async fn subscribed(&mut self) -> Result<BTreeSet<RelationName>, SqlError> {
-        let condition = format!("c.oid IN (SELECT relid FROM quorate.subscription_tables WHERE {})", self.is_ours());
-        self.names(&condition).await
+    pub(super) async fn subscribed_tables(&mut self) -> Result<BTreeSet<RelationName>, SqlError> {
+        let condition = format!(
+            "c.oid IN (SELECT relid FROM quorate.subscription_tables WHERE {})",
+            self.own_subscription_condition()
+        );
+        self.query_relation_names(&condition).await
     }
 
     pub(super) async fn alter_subscription(&mut self, action: &str) -> Result<(), SqlError> {
-        self.run(&format!("ALTER SUBSCRIPTION {NAME} {action}")).await
+        self.run(&format!("ALTER SUBSCRIPTION {PUBLICATION_NAME} {action}")).await
     }
 }

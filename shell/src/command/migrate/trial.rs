@@ -2,26 +2,26 @@
 
 use super::super::local::SingleNode;
 use super::dump::SchemaStatement;
-use super::namesakes::NameClashes;
-use super::refusals::Refusals;
+use super::namesakes::RoleNameClashes;
+use super::refusals::RefusedStatements;
 use super::report::{MigrationReport, ReportLevel};
-use super::sql::{SETTINGS, identifier};
+use super::sql::{SESSION_SETUP_SQL, quote_identifier};
 use super::target::TargetDatabase;
 use crate::client::{ErrorKind, GatewaySource, LocalConnector, SqlError};
 use indicatif::ProgressBar;
 use quorate::Rehearsal;
 use std::sync::Arc;
 
-const ROUTINES: [&str; 2] = ["CREATE FUNCTION ", "CREATE PROCEDURE "];
+const CREATE_ROUTINE_PREFIXES: [&str; 2] = ["CREATE FUNCTION ", "CREATE PROCEDURE "];
 /// The superuser of the trial. The source may have roles with the names of the usual ones.
-const USER: &str = "quorate migrate trial";
+const TRIAL_SUPERUSER: &str = "quorate migrate trial";
 
 /// The target, as far as a statement can depend on it.
-pub(super) struct TargetStage<'a> {
+pub(super) struct TargetEnvironment<'a> {
     pub(super) database: &'a str,
     /// A clause of `CREATE DATABASE`.
     pub(super) locale: &'a str,
-    pub(super) roles: &'a NameClashes,
+    pub(super) roles: &'a RoleNameClashes,
 }
 
 pub(super) struct TrialRun {
@@ -29,13 +29,13 @@ pub(super) struct TrialRun {
     pub(super) scratch: TargetDatabase,
     /// Empty if the locale is refused.
     pub(super) locale: String,
-    pub(super) refusals: Refusals,
+    pub(super) refusals: RefusedStatements,
 }
 
 impl TrialRun {
     pub(super) async fn open(
         node: Arc<SingleNode>,
-        stage: TargetStage<'_>,
+        stage: TargetEnvironment<'_>,
         report: &mut MigrationReport,
     ) -> Result<TrialRun, SqlError> {
         let (connector, mut locale) = (LocalConnector::new(node.clone()), stage.locale.to_owned());
@@ -49,15 +49,15 @@ impl TrialRun {
             }
             scratch = TargetDatabase::connect(&connector, stage.database).await?;
         }
-        let user = identifier(USER);
+        let user = quote_identifier(TRIAL_SUPERUSER);
         scratch.run(&format!("CREATE USER {user} SUPERUSER; SET SESSION AUTHORIZATION {user}")).await?;
         for name in ["postgres", "root"].into_iter().filter(|name| !stage.roles.is_at_target(name)) {
-            scratch.run(&format!("ALTER ROLE {name} RENAME TO \"{USER} {name}\"")).await?;
+            scratch.run(&format!("ALTER ROLE {name} RENAME TO \"{TRIAL_SUPERUSER} {name}\"")).await?;
         }
-        for sql in stage.roles.stand_ins() {
+        for sql in stage.roles.placeholder_role_statements() {
             scratch.run(&sql).await?;
         }
-        Ok(TrialRun { node, scratch, locale, refusals: Refusals::default() })
+        Ok(TrialRun { node, scratch, locale, refusals: RefusedStatements::default() })
     }
 
     /// Runs statements, and returns those that Quorate takes.
@@ -82,7 +82,7 @@ impl TrialRun {
     }
 
     /// A dump creates routines without a look at their bodies. Now that all objects exist, each is created once more.
-    pub(super) async fn check_bodies(
+    pub(super) async fn check_routine_bodies(
         &mut self,
         accepted: &[SchemaStatement],
         report: &mut MigrationReport,
@@ -92,20 +92,24 @@ impl TrialRun {
             false) FROM pg_catalog.pg_namespace WHERE nspname = 'public' OR oid >= 16384";
         self.scratch.run(path).await?;
         self.scratch.run("SET check_function_bodies = on").await?;
-        for routine in accepted.iter().filter(|it| ROUTINES.iter().any(|start| it.sql.starts_with(start))) {
+        for routine in
+            accepted.iter().filter(|it| CREATE_ROUTINE_PREFIXES.iter().any(|start| it.sql.starts_with(start)))
+        {
             if let Err(error) = self.scratch.run(&routine.sql.replacen("CREATE", "CREATE OR REPLACE", 1)).await
                 && matches!(error.sqlstate.as_deref(), Some("0A000" | "42601" | "42883" | "42704"))
             {
-                let line = format!("{}: {}", routine.shown(), error.message);
+                let line = format!("{}: {}", routine.display_prefix(), error.message);
                 report.add(ReportLevel::Loss, "these routines are created, but fail when they are called", [line]);
             }
         }
-        self.scratch.run(SETTINGS).await
+        self.scratch.run(SESSION_SETUP_SQL).await
     }
 
     /// A session that takes rows as a subscription does.
-    pub(super) async fn rehearsal(&self) -> Result<Rehearsal, SqlError> {
-        let gateway = self.node.gateway().ok_or_else(SqlError::no_node)?;
-        Rehearsal::start(gateway, USER, &self.scratch.database).await.map_err(|error| SqlError::of_session(&error))
+    pub(super) async fn trial_copy_session(&self) -> Result<Rehearsal, SqlError> {
+        let gateway = self.node.gateway().ok_or_else(SqlError::no_node_error)?;
+        Rehearsal::start(gateway, TRIAL_SUPERUSER, &self.scratch.database)
+            .await
+            .map_err(|error| SqlError::from_session_error(&error))
     }
 }

@@ -12,18 +12,21 @@
 use super::dump::unquoted;
 use super::report::{MigrationReport, ReportLevel};
 use super::source::SourceDatabase;
-use super::sql::{PUBLISHABLE, RANGES_IN_A_LANGUAGE, RELATIONS, RelationName, identifier, only};
-use super::state::{MigrationState, StateFact};
-use super::stop::StopSignal;
+use super::sql::{
+    COLLATED_PARTITION_CONDITION, PUBLISHABLE_CONDITION, RelationName, USER_RELATIONS_SQL, only_tables_sql,
+    quote_identifier,
+};
+use super::state::{MigrationState, MigrationStateKey};
+use super::stop::MigrationStop;
 use super::target::TargetDatabase;
 use crate::client::SqlError;
 use crate::render::quoted;
-use crate::repl::{TokenKind, literal, pieces};
+use crate::repl::{TokenKind, literal, tokenize};
 use quorate_pgclient::Error;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The publication at the target, and the subscription and the schema at the source.
-const NAME: &str = "quorate_back";
+const FAILBACK_OBJECT_NAME: &str = "quorate_back";
 
 /// Adds the tables whose changes would stall the way back.
 pub(super) async fn check(
@@ -34,28 +37,29 @@ pub(super) async fn check(
 ) -> Result<(), Error> {
     let stalls = |why: &str| format!("a way back would stall {why}");
     if source.session.row("SELECT current_setting('is_superuser')").await? != ["on"] {
-        let found = without_equality(source).await?.into_iter().filter(|(table, _)| tables.contains(table));
+        let found =
+            keyless_tables_without_equality(source).await?.into_iter().filter(|(table, _)| tables.contains(table));
         let text =
             stalls("at these tables, whose rows PostgreSQL cannot compare; give them a key, or finish as a superuser");
-        report.list(level, &text, found.map(|(table, ty)| format!("{table}: {ty}")));
+        report.add_finding(level, &text, found.map(|(table, ty)| format!("{table}: {ty}")));
     }
     let condition = "c.relreplident = 'f' AND EXISTS (SELECT FROM pg_index i JOIN pg_attribute a ON a.attrelid = i.indrelid \
         WHERE i.indrelid = c.oid AND i.indisprimary AND a.attnum = ANY (i.indkey) AND a.attgenerated <> '')";
-    let found: BTreeSet<RelationName> = source.session.names(condition).await?;
+    let found: BTreeSet<RelationName> = source.session.query_relation_names(condition).await?;
     let text = stalls("at these tables, whose key is generated; choose another with REPLICA IDENTITY USING INDEX");
-    report.list(level, &text, found.intersection(tables));
+    report.add_finding(level, &text, found.intersection(tables));
     let text = stalls("at routines that need a search path; type this at the source");
-    report.list(level, &text, routines_without_path(source, tables).await?);
+    report.add_finding(level, &text, search_path_fix_statements(source, tables).await?);
     Ok(())
 }
 
 /// The tables without a key, each with a type in its columns that has no equality.
-async fn without_equality(source: &mut SourceDatabase) -> Result<Vec<(RelationName, String)>, Error> {
+async fn keyless_tables_without_equality(source: &mut SourceDatabase) -> Result<Vec<(RelationName, String)>, Error> {
     let sql = format!(
         "WITH RECURSIVE parts (whole, part) AS (SELECT oid, typbasetype FROM pg_type WHERE typtype = 'd' \
            UNION ALL SELECT oid, typelem FROM pg_type WHERE typcategory = 'A' AND typtype <> 'd' \
            UNION ALL SELECT t.oid, atttypid FROM pg_type t JOIN pg_attribute ON attrelid = t.typrelid WHERE attnum > 0), \
-         held (schema, name, id) AS (SELECT n.nspname, c.relname, c.reltype FROM {RELATIONS} AND {PUBLISHABLE} \
+         held (schema, name, id) AS (SELECT n.nspname, c.relname, c.reltype FROM {USER_RELATIONS_SQL} AND {PUBLISHABLE_CONDITION} \
              AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indimmediate AND (indisprimary OR indisreplident)) \
            UNION SELECT schema, name, part FROM held JOIN parts ON whole = id) \
          SELECT schema, name, id::regtype FROM held JOIN pg_type t ON t.oid = id WHERE typtype = 'b' AND typcategory <> 'A' \
@@ -65,7 +69,7 @@ async fn without_equality(source: &mut SourceDatabase) -> Result<Vec<(RelationNa
     );
     Ok(source
         .session
-        .rows(&sql)
+        .query_rows(&sql)
         .await?
         .into_iter()
         .map(|[schema, name, ty]| (RelationName::new(schema, name), ty))
@@ -73,7 +77,7 @@ async fn without_equality(source: &mut SourceDatabase) -> Result<Vec<(RelationNa
 }
 
 /// A statement for each routine that a write to a table calls, and that names an object of a user without its schema.
-async fn routines_without_path(
+async fn search_path_fix_statements(
     source: &mut SourceDatabase,
     tables: &BTreeSet<RelationName>,
 ) -> Result<Vec<String>, Error> {
@@ -87,14 +91,14 @@ async fn routines_without_path(
            UNION ALL SELECT 'pg_attrdef'::regclass, f.oid, adrelid FROM pg_attrdef f \
              JOIN pg_attribute ON (attrelid, attnum) = (adrelid, adnum) WHERE attgenerated <> '') code (class, id, owner) \
          JOIN pg_depend d ON (d.classid, d.objid, d.refclassid) = (class, id, 'pg_proc'::regclass) \
-         JOIN pg_proc p ON p.oid = d.refobjid, {RELATIONS} AND c.oid = owner"
+         JOIN pg_proc p ON p.oid = d.refobjid, {USER_RELATIONS_SQL} AND c.oid = owner"
     );
-    let mut called = source.session.rows::<4>(&sql).await?;
+    let mut called = source.session.query_rows::<4>(&sql).await?;
     called.retain(|[_, _, schema, table]| tables.contains(&RelationName::new(schema.clone(), table.clone())));
     if called.is_empty() {
         return Ok(Vec::new());
     }
-    let needy = needing_path(source).await?;
+    let needy = routines_needing_search_path(source).await?;
     let remedy = |[routine, _, schema, table]: [String; 4]| {
         let path = if schema == "public" { schema.clone() } else { format!("{}, public", quoted(&schema)) };
         format!("ALTER FUNCTION {routine} SET search_path = {path};  -- for {}", RelationName::new(schema, table))
@@ -103,15 +107,15 @@ async fn routines_without_path(
 }
 
 /// The names of the routines that set no search path although their bodies, or those that they call, rely on one.
-async fn needing_path(source: &mut SourceDatabase) -> Result<BTreeSet<String>, Error> {
+async fn routines_needing_search_path(source: &mut SourceDatabase) -> Result<BTreeSet<String>, Error> {
     let sql = "WITH named (name, is_own) AS (SELECT proname, oid >= 16384 FROM pg_proc UNION ALL \
           SELECT typname, oid >= 16384 FROM pg_type) SELECT name FROM named GROUP BY name HAVING bool_and(is_own)";
-    let own: BTreeSet<String> = source.session.rows(sql).await?.into_iter().map(|[name]| name).collect();
+    let own: BTreeSet<String> = source.session.query_rows(sql).await?.into_iter().map(|[name]| name).collect();
     let sql = "SELECT proname, coalesce(pg_get_function_sqlbody(p.oid), prosrc) FROM pg_proc p JOIN pg_language l ON l.oid = prolang \
         WHERE p.oid >= 16384 AND lanname IN ('sql', 'plpgsql') AND strpos(concat(proconfig), 'search_path=') = 0";
     let (mut open, mut callers) = (Vec::new(), BTreeMap::<String, Vec<String>>::new());
-    for [routine, body] in source.session.rows(sql).await? {
-        let words = pieces(&body).filter(|piece| !matches!(piece.token, TokenKind::Space | TokenKind::Comment));
+    for [routine, body] in source.session.query_rows(sql).await? {
+        let words = tokenize(&body).filter(|piece| !matches!(piece.token, TokenKind::Space | TokenKind::Comment));
         let words = Vec::from_iter([""].into_iter().chain(words.map(|piece| piece.text(&body))).chain([""]));
         for window in words.windows(3) {
             let (before, name, is_call) = (window[0].to_ascii_lowercase(), unquoted(window[1]), window[2] == "(");
@@ -139,72 +143,79 @@ pub(super) async fn open(
     target: &mut TargetDatabase,
     state: &mut MigrationState,
     tables: &BTreeSet<RelationName>,
-) -> Result<(), StopSignal> {
+) -> Result<(), MigrationStop> {
     // Slots belong to the whole cluster, so the name tells the database.
     let sql = "SELECT CASE WHEN datname ~ '^[a-z0-9_]{1,40}$' THEN datname::text ELSE oid::text END \
         FROM pg_database WHERE datname = current_database()";
     let [database] = target.row(sql).await?;
-    let slot = format!("{NAME}_{database}");
-    state.add(target, StateFact::WayBack, [slot.clone()]).await?;
-    let present: BTreeSet<RelationName> = target.names("c.relkind = 'p'").await?;
-    let wholes = &source.session.names::<BTreeSet<RelationName>>(RANGES_IN_A_LANGUAGE).await? & &present;
-    let list = if tables.is_empty() { String::new() } else { format!(" FOR TABLE {}", only(tables.union(&wholes))) };
+    let slot = format!("{FAILBACK_OBJECT_NAME}_{database}");
+    state.add(target, MigrationStateKey::WayBack, [slot.clone()]).await?;
+    let present: BTreeSet<RelationName> = target.query_relation_names("c.relkind = 'p'").await?;
+    let wholes =
+        &source.session.query_relation_names::<BTreeSet<RelationName>>(COLLATED_PARTITION_CONDITION).await? & &present;
+    let list = if tables.is_empty() {
+        String::new()
+    } else {
+        format!(" FOR TABLE {}", only_tables_sql(tables.union(&wholes)))
+    };
     let with = if wholes.is_empty() { "" } else { " WITH (publish_via_partition_root)" };
-    target.run(&format!("CREATE PUBLICATION {NAME}{list}{with}")).await?;
+    target.run(&format!("CREATE PUBLICATION {FAILBACK_OBJECT_NAME}{list}{with}")).await?;
     Ok(target.run(&format!("SELECT pg_create_logical_replication_slot({}, 'pgoutput')", literal(&slot))).await?)
 }
 
 /// Removes a way back that was made before a release: it would return the rows that still come from the source.
-pub(super) async fn undo(target: &mut TargetDatabase, state: &mut MigrationState) -> Result<(), SqlError> {
-    let Some(slot) = state.get(StateFact::WayBack).filter(|_| !state.has(StateFact::Released)) else { return Ok(()) };
+pub(super) async fn remove_failback(target: &mut TargetDatabase, state: &mut MigrationState) -> Result<(), SqlError> {
+    let Some(slot) = state.get(MigrationStateKey::WayBack).filter(|_| !state.has(MigrationStateKey::Released)) else {
+        return Ok(());
+    };
     let sql = format!(
         "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots \
          WHERE slot_name = {} AND database = current_database()",
         literal(slot)
     );
     target.run(&sql).await?;
-    target.run(&format!("DROP PUBLICATION IF EXISTS {NAME}")).await?;
-    state.forget(target, StateFact::WayBack).await
+    target.run(&format!("DROP PUBLICATION IF EXISTS {FAILBACK_OBJECT_NAME}")).await?;
+    state.remove_entries(target, MigrationStateKey::WayBack).await
 }
 
 /// Makes the source ready for the way back, if there is one, and returns the advice for the user.
-pub(super) async fn prepare_source(
+pub(super) async fn prepare_source_for_failback(
     source: &mut SourceDatabase,
     state: &MigrationState,
 ) -> Result<Option<String>, Error> {
-    let Some(slot) = state.get(StateFact::WayBack) else { return Ok(None) };
+    let Some(slot) = state.get(MigrationStateKey::WayBack) else { return Ok(None) };
     if source.session.row("SELECT current_setting('is_superuser')").await? == ["on"] {
-        for ty in BTreeSet::from_iter(without_equality(source).await?.into_iter().map(|(_, ty)| ty)) {
-            source.session.run(&equality_for(&ty)).await?;
+        for ty in BTreeSet::from_iter(keyless_tables_without_equality(source).await?.into_iter().map(|(_, ty)| ty)) {
+            source.session.run(&text_equality_ddl(&ty)).await?;
         }
     }
     let sql = format!(
-        "SELECT to_regnamespace('{NAME}') IS NOT NULL, EXISTS (SELECT FROM pg_class WHERE relrowsecurity AND relforcerowsecurity)"
+        "SELECT to_regnamespace('{FAILBACK_OBJECT_NAME}') IS NOT NULL, EXISTS (SELECT FROM pg_class WHERE relrowsecurity AND relforcerowsecurity)"
     );
     let [has_operators, binds_owners] = source.session.row(&sql).await?;
     let more = if binds_owners == "t" && source.version >= 16 { ", run_as_owner" } else { "" };
     let operators = match has_operators == "t" {
         true => format!(
-            "\nThe source's schema {NAME} compares the rows of tables without a key. Drop it after the subscription."
+            "\nThe source's schema {FAILBACK_OBJECT_NAME} compares the rows of tables without a key. Drop it after the subscription."
         ),
         false => String::new(),
     };
     Ok(Some(format!(
         "The target keeps its changes for the way back. Type this at the source, with the target's URL:\n    \
-         CREATE SUBSCRIPTION {NAME} CONNECTION '...' PUBLICATION {NAME}\n        \
+         CREATE SUBSCRIPTION {FAILBACK_OBJECT_NAME} CONNECTION '...' PUBLICATION {FAILBACK_OBJECT_NAME}\n        \
          WITH (copy_data = false, create_slot = false, slot_name = {}{more});{operators}",
         literal(slot)
     )))
 }
 
 /// The statements that make two values of a type equal if their texts are.
-fn equality_for(ty: &str) -> String {
-    let class = identifier(ty);
+fn text_equality_ddl(ty: &str) -> String {
+    let class = quote_identifier(ty);
     format!(
-        "CREATE SCHEMA IF NOT EXISTS {NAME}; \
-         CREATE FUNCTION {NAME}.same({ty}, {ty}) RETURNS bool IMMUTABLE STRICT RETURN $1::text = $2::text; \
-         CREATE FUNCTION {NAME}.hash({ty}) RETURNS int IMMUTABLE STRICT RETURN hashtext($1::text); \
-         CREATE OPERATOR {NAME}.= (FUNCTION = {NAME}.same, LEFTARG = {ty}, RIGHTARG = {ty}); \
-         CREATE OPERATOR CLASS {NAME}.{class} DEFAULT FOR TYPE {ty} USING hash AS OPERATOR 1 {NAME}.=, FUNCTION 1 {NAME}.hash({ty})"
+        "CREATE SCHEMA IF NOT EXISTS {FAILBACK_OBJECT_NAME}; \
+         CREATE FUNCTION {FAILBACK_OBJECT_NAME}.same({ty}, {ty}) RETURNS bool IMMUTABLE STRICT RETURN $1::text = $2::text; \
+         CREATE FUNCTION {FAILBACK_OBJECT_NAME}.hash({ty}) RETURNS int IMMUTABLE STRICT RETURN hashtext($1::text); \
+         CREATE OPERATOR {FAILBACK_OBJECT_NAME}.= (FUNCTION = {FAILBACK_OBJECT_NAME}.same, LEFTARG = {ty}, RIGHTARG = {ty}); \
+         CREATE OPERATOR CLASS {FAILBACK_OBJECT_NAME}.{class} DEFAULT FOR TYPE {ty} USING hash AS OPERATOR 1 {FAILBACK_OBJECT_NAME}.=, FUNCTION 1 {FAILBACK_OBJECT_NAME}.hash({ty})"
     )
 }

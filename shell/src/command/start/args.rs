@@ -147,7 +147,7 @@ pub struct StartArgs {
     #[arg(
         long,
         value_name = "SIZE",
-        value_parser = units::size,
+        value_parser = units::parse_byte_size,
         env = "QUORATE_MAX_MEMORY",
         help_heading = "Memory and disk"
     )]
@@ -156,21 +156,21 @@ pub struct StartArgs {
     #[arg(
         long,
         value_name = "SIZE",
-        value_parser = units::size,
+        value_parser = units::parse_byte_size,
         env = "QUORATE_CACHE",
         hide_short_help = true,
         help_heading = "Memory and disk"
     )]
     pub(super) cache: Option<u64>,
     /// Failure domains, largest first: region=eu,zone=a
-    #[arg(long, value_name = "TIERS", value_parser = locality, env = "QUORATE_LOCALITY", help_heading = "Cluster")]
+    #[arg(long, value_name = "TIERS", value_parser = parse_locality, env = "QUORATE_LOCALITY", help_heading = "Cluster")]
     pub(super) locality: Option<Locality>,
     /// New addresses of the other nodes, if all addresses have changed
     #[arg(
         long,
         value_name = "ID=HOST:PORT",
         value_delimiter = ',',
-        value_parser = peer,
+        value_parser = parse_peer,
         env = "QUORATE_PEER",
         hide_short_help = true,
         help_heading = "Cluster"
@@ -182,7 +182,7 @@ pub struct StartArgs {
     #[arg(
         long,
         value_name = "TIME",
-        value_parser = units::duration,
+        value_parser = units::parse_duration,
         env = "QUORATE_RETENTION",
         help_heading = "Settings of the whole cluster",
         hide_short_help = true
@@ -194,7 +194,7 @@ pub struct StartArgs {
     #[arg(
         long,
         value_name = "TIME",
-        value_parser = units::duration,
+        value_parser = units::parse_duration,
         env = "QUORATE_DEAD_NODE_TIMEOUT",
         hide_short_help = true,
         help_heading = "Settings of the whole cluster"
@@ -207,7 +207,7 @@ pub struct StartArgs {
     #[arg(
         long,
         value_name = "LEVEL",
-        value_parser = units::isolation,
+        value_parser = units::parse_isolation,
         env = "QUORATE_DEFAULT_TRANSACTION_ISOLATION",
         hide_short_help = true,
         help_heading = "Settings of the whole cluster"
@@ -217,7 +217,7 @@ pub struct StartArgs {
     #[arg(
         long,
         value_name = "SIZE",
-        value_parser = units::size,
+        value_parser = units::parse_byte_size,
         env = "QUORATE_TXN_MEMORY",
         hide_short_help = true,
         help_heading = "Memory and disk"
@@ -227,7 +227,7 @@ pub struct StartArgs {
     #[arg(
         long,
         value_name = "SIZE",
-        value_parser = units::size,
+        value_parser = units::parse_byte_size,
         env = "QUORATE_QUERY_MEMORY",
         hide_short_help = true,
         help_heading = "Memory and disk"
@@ -238,7 +238,7 @@ pub struct StartArgs {
         long,
         value_name = "SIZE",
         default_value = "32GiB",
-        value_parser = units::size,
+        value_parser = units::parse_byte_size,
         env = "QUORATE_QUERY_DISK",
         hide_short_help = true,
         help_heading = "Memory and disk"
@@ -259,11 +259,11 @@ pub struct StartArgs {
     pub(super) max_running: Option<usize>,
 }
 
-fn locality(text: &str) -> Result<Locality, String> {
+fn parse_locality(text: &str) -> Result<Locality, String> {
     text.parse().map_err(|error: Error| error.hint().unwrap_or(error.message()).to_owned())
 }
 
-fn peer(text: &str) -> Result<(u64, SocketAddr), String> {
+fn parse_peer(text: &str) -> Result<(u64, SocketAddr), String> {
     let parts = text.split_once('=').and_then(|(id, address)| Some((id.parse().ok()?, address)));
     let (id, address) = parts.ok_or("name a node and its address: 2=10.0.0.2:7433")?;
     let found = address.to_socket_addrs().map_err(|error| error.to_string())?.next();

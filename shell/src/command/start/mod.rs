@@ -14,17 +14,17 @@ mod args;
 
 pub use args::StartArgs;
 
-use super::advertise::{self, host_name, host_of, listening, resolve};
+use super::advertise::{self, host_name, host_of, listen_address, resolve};
 use super::cluster::{member_list, outage};
-use super::console::KeyFile;
-use super::founding::{self, ExpectedDirectory, FoundingGuard};
+use super::console::ConsoleKeyFile;
+use super::founding::{self, AccidentalFoundingGuard, ExpectedDirectoryState};
 use super::ports::try_bind;
 use super::signals::Signals;
 use super::web::HttpAddress;
 use super::{CommandContext, runtime};
-use crate::client::NodeFile;
-use crate::exit::{Exit, Failure};
-use crate::terminal::tell;
+use crate::client::NodeAddressFile;
+use crate::exit::{ExitStatus, Failure};
+use crate::terminal::print_message;
 use quorate::error::{Error, ErrorKind, SqlState};
 use quorate::http::HttpListener;
 use quorate::node::{ClusterSettings, JoinToken, MemberList, MemoryBudget, Network, Node, NodeOptions};
@@ -34,13 +34,13 @@ use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::time::Duration;
 
 /// How long open transactions may go on when the node is asked to stop.
-const GRACE_PERIOD: Duration = Duration::from_secs(10);
+const SHUTDOWN_GRACE_PERIOD: Duration = Duration::from_secs(10);
 /// Time without a majority after which the node reports that it is waiting.
-const MAJORITY_TIMEOUT: Duration = Duration::from_secs(3);
+const QUORUM_WAIT_NOTICE_DELAY: Duration = Duration::from_secs(3);
 /// Time for sessions to receive the reason why the node stopped itself.
-const LAST_WORDS: Duration = Duration::from_millis(500);
+const FATAL_ERROR_DELIVERY_TIME: Duration = Duration::from_millis(500);
 /// Time for blocking tasks after the node has ended; the look-up of a name may hang for much longer.
-const LAST_LOOK_UP: Duration = Duration::from_millis(500);
+const BLOCKING_TASK_SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl StartArgs {
     /// The advertised `HOST:PORT` of a node that listens on `bound`, unless the host is given by its address.
@@ -51,37 +51,38 @@ impl StartArgs {
     /// The node's network, given the address of `--advertise`.
     fn network(&self, advertised: Option<SocketAddr>) -> Network {
         let found = self.advertise.as_deref().zip(advertised);
-        let advertised = found.map(|(text, found)| advertise::announced(text, found, self.node_addr, &self.members));
-        let listen = advertised.map_or(self.node_addr, |advertised| listening(self.node_addr, advertised));
+        let advertised =
+            found.map(|(text, found)| advertise::address_to_announce(text, found, self.node_addr, &self.members));
+        let listen = advertised.map_or(self.node_addr, |advertised| listen_address(self.node_addr, advertised));
         Network { listen, advertise: advertised.into_iter().collect() }
     }
 
-    fn list(&self) -> Result<Option<MemberList>, Failure> {
+    fn read_member_list(&self) -> Result<Option<MemberList>, Failure> {
         let Some(secret) = &self.cluster_secret else { return Ok(None) };
         Ok(Some(member_list(&self.members, secret)?.known_as(self.name(self.node_addr))))
     }
 
-    fn budget(&self) -> MemoryBudget {
+    fn memory_budget(&self) -> MemoryBudget {
         let shares = self.max_memory.map_or_else(MemoryBudget::of_machine, MemoryBudget::of);
         shares.with(self.cache, self.query_memory, self.txn_memory)
     }
 
-    fn expected(&self) -> ExpectedDirectory {
+    fn expected_directory_state(&self) -> ExpectedDirectoryState {
         match () {
-            () if self.new => ExpectedDirectory::New,
-            () if self.join.is_some() || !self.members.is_empty() => ExpectedDirectory::Joining,
-            () if self.existing => ExpectedDirectory::Existing,
-            () => ExpectedDirectory::Either,
+            () if self.new => ExpectedDirectoryState::New,
+            () if self.join.is_some() || !self.members.is_empty() => ExpectedDirectoryState::Joining,
+            () if self.existing => ExpectedDirectoryState::Existing,
+            () => ExpectedDirectoryState::Either,
         }
     }
 
     fn options(&self) -> Result<NodeOptions, Failure> {
         if self.trust_loopback && !self.sql_addr.ip().is_loopback() {
-            return Err(Failure::new(Exit::Usage, "--trust-loopback needs a loopback address as --sql-addr"));
+            return Err(Failure::new(ExitStatus::Usage, "--trust-loopback needs a loopback address as --sql-addr"));
         }
-        if self.budget().total < MemoryBudget::LEAST {
+        if self.memory_budget().total < MemoryBudget::LEAST {
             let message = format!("--max-memory must be at least {}MiB", MemoryBudget::LEAST >> 20);
-            return Err(Failure::new(Exit::Usage, message));
+            return Err(Failure::new(ExitStatus::Usage, message));
         }
         let mut options = NodeOptions::directory(&self.dir);
         // With a list the node waits for its name, in `start_node`.
@@ -91,12 +92,15 @@ impl StartArgs {
         }
         let (retention, dead_node_timeout) = (self.retention, self.dead_node_timeout);
         options.cluster = ClusterSettings { retention, dead_node_timeout, ..ClusterSettings::default() };
-        options.cluster.check().map_err(|error| Failure { exit: Exit::Usage, ..Failure::of_start(&error) })?;
+        options
+            .cluster
+            .check()
+            .map_err(|error| Failure { exit: ExitStatus::Usage, ..Failure::from_start_error(&error) })?;
         options.locality = self.locality.clone().unwrap_or_default();
         options.peers = self.peer.iter().copied().collect();
         if let Some(text) = &self.join {
             let token: JoinToken = text.trim().parse().map_err(|error| {
-                Failure::new(Exit::Usage, format!("the join token cannot be used: {error}"))
+                Failure::new(ExitStatus::Usage, format!("the join token cannot be used: {error}"))
                     .with_hint("Copy the whole line that `quorate start` or `quorate cluster token create` prints.")
             })?;
             options = options.joining(token);
@@ -120,7 +124,7 @@ impl StartArgs {
     }
 
     /// The SQL address that is printed for clients.
-    fn reached(&self, sql: SocketAddr) -> String {
+    fn displayed_sql_address(&self, sql: SocketAddr) -> String {
         if !sql.ip().is_unspecified() {
             return sql.to_string();
         }
@@ -136,17 +140,17 @@ impl StartArgs {
 
 /// Runs the node.
 pub fn run(context: &CommandContext, args: StartArgs) -> Result<(), Failure> {
-    let (options, list) = (args.options()?, args.list()?);
+    let (options, list) = (args.options()?, args.read_member_list()?);
     check_ports(&args, &options)?;
     check_certificate(&args)?;
-    let guard = founding::check(&args.dir, args.expected())?;
+    let guard = founding::check(&args.dir, args.expected_directory_state())?;
     let clients = raise_file_limit();
     if clients < args.max_connections {
         tracing::warn!(
             "the limit on open files allows fewer than {clients} connections; raise it (ulimit -Hn, LimitNOFILE)"
         );
     }
-    let budget = args.budget();
+    let budget = args.memory_budget();
     let has_own_limits = args.cache.or(args.query_memory).or(args.txn_memory).is_some();
     if has_own_limits
         && budget.is_overdrawn()
@@ -157,11 +161,11 @@ pub fn run(context: &CommandContext, args: StartArgs) -> Result<(), Failure> {
             "with this --cache, --query-memory and --txn-memory the node may need more than its {total} MiB"
         );
     }
-    let keeping = crate::allocator::keep_within(budget.total);
+    let keeping = crate::allocator::enforce_memory_budget(budget.total);
     let runtime = runtime()?;
     runtime.spawn(keeping);
     let served = runtime.block_on(serve(context, &args, options, list.as_ref(), guard));
-    runtime.shutdown_timeout(LAST_LOOK_UP);
+    runtime.shutdown_timeout(BLOCKING_TASK_SHUTDOWN_TIMEOUT);
     served
 }
 
@@ -180,7 +184,7 @@ fn check_ports(args: &StartArgs, options: &NodeOptions) -> Result<(), Failure> {
 /// Fails if a file of the certificate cannot be read, before anything is written to the directory.
 fn check_certificate(args: &StartArgs) -> Result<(), Failure> {
     args.sql_cert.iter().chain(&args.sql_key).try_for_each(|path| {
-        let failed = |error| Failure::new(Exit::Failed, format!("cannot read {}: {error}", path.display()));
+        let failed = |error| Failure::new(ExitStatus::Failed, format!("cannot read {}: {error}", path.display()));
         std::fs::File::open(path).map(drop).map_err(failed)
     })
 }
@@ -190,15 +194,15 @@ async fn serve(
     args: &StartArgs,
     options: NodeOptions,
     list: Option<&MemberList>,
-    guard: FoundingGuard,
+    guard: AccidentalFoundingGuard,
 ) -> Result<(), Failure> {
     let mut signals = Signals::listen()?;
-    while run_node(context, args, options.clone(), list, guard, &mut signals).await? == End::Restart {}
+    while run_node(context, args, options.clone(), list, guard, &mut signals).await? == NodeExitReason::Restart {}
     Ok(())
 }
 
 #[derive(PartialEq, Eq)]
-enum End {
+enum NodeExitReason {
     Drained,
     /// See [`Node::wants_restart`].
     Restart,
@@ -212,13 +216,13 @@ async fn start_node(args: &StartArgs, mut options: NodeOptions, list: Option<&Me
                 Some(args.network(Some(advertise::resolve_with_retries(text, args.node_addr.port()).await)));
         }
         match list {
-            Some(list) => Node::start_listed(options, args.budget(), list, args.hold_version).await,
-            None if args.hold_version => Node::start_held(options, args.budget()).await,
-            None => Node::start_within(options, args.budget()).await,
+            Some(list) => Node::start_listed(options, args.memory_budget(), list, args.hold_version).await,
+            None if args.hold_version => Node::start_held(options, args.memory_budget()).await,
+            None => Node::start_within(options, args.memory_budget()).await,
         }
     };
     tokio::select! {
-        started = starting => started.map_err(|error| Failure::of_start(&error)),
+        started = starting => started.map_err(|error| Failure::from_start_error(&error)),
         Err(failure) = args.http_addr.listen_while_starting(), if list.is_some() => Err(failure),
     }
 }
@@ -228,13 +232,13 @@ async fn run_node(
     args: &StartArgs,
     options: NodeOptions,
     list: Option<&MemberList>,
-    guard: FoundingGuard,
+    guard: AccidentalFoundingGuard,
     signals: &mut Signals,
-) -> Result<End, Failure> {
+) -> Result<NodeExitReason, Failure> {
     let node = tokio::select! {
         started = start_node(args, options, list) => started?,
         // A node that waits for its cluster has nothing to drain.
-        () = signals.next() => return list.map(|_| End::Drained).ok_or(Failure::told(Exit::NotDrained)),
+        () = signals.next() => return list.map(|_| NodeExitReason::Drained).ok_or(Failure::already_reported(ExitStatus::NotDrained)),
     };
     node.known_as(node.node_address().and_then(|bound| args.name(bound)));
     if let Some(level) = args.default_transaction_isolation {
@@ -245,71 +249,71 @@ async fn run_node(
         Err(failure) => return stop(&node, failure).await,
     };
     let sql = listener.local_addr();
-    let _key = KeyFile::write(&args.dir, http.as_ref().map(HttpListener::key))?;
-    let file = NodeFile::write(&args.dir, sql)?;
+    let _key = ConsoleKeyFile::write(&args.dir, http.as_ref().map(HttpListener::key))?;
+    let file = NodeAddressFile::write(&args.dir, sql)?;
     let served = tokio::select! {
-        Err(failure) = introduce(context, args, &node, &listener, http.as_ref()) => Err(failure),
-        Err(failure) = guard.watch(&node, &args.dir, founding::WATCH_PERIOD) => Err(failure),
-        never = outage::publish(&node, &args.dir) => match never {},
+        Err(failure) = announce_and_print_banner(context, args, &node, &listener, http.as_ref()) => Err(failure),
+        Err(failure) = guard.watch_for_foreign_dial(&node, &args.dir, founding::FOREIGN_DIAL_WATCH_PERIOD) => Err(failure),
+        never = outage::maintain_outage_file(&node, &args.dir) => match never {},
         () = node.draining() => Ok(()),
-        why = node.failed() => Err(Failure::of_stop(&why)),
+        why = node.failed() => Err(Failure::from_fatal_node_error(&why)),
         () = signals.next() => Ok(()),
     };
     if let Err(failure) = served {
         // Sessions are told why before the process ends.
         drop(http);
-        listener.shutdown(LAST_WORDS).await;
+        listener.shutdown(FATAL_ERROR_DELIVERY_TIME).await;
         return stop(&node, failure).await;
     }
     let drained = tokio::select! {
         drained = drain(&node, listener) => drained,
         () = signals.next() => {
-            tell("stopped before the drain was over; the next start recovers from the log");
-            Err(Failure::told(Exit::NotDrained))
+            print_message("stopped before the drain was over; the next start recovers from the log");
+            Err(Failure::already_reported(ExitStatus::NotDrained))
         }
     };
     drop(file);
-    drained.map(|()| End::Drained)
+    drained.map(|()| NodeExitReason::Drained)
 }
 
 /// Stops a node at once. If it has lost data, whatever has failed is a consequence of that.
-async fn stop(node: &Node, failure: Failure) -> Result<End, Failure> {
+async fn stop(node: &Node, failure: Failure) -> Result<NodeExitReason, Failure> {
     let reason = node.failure().filter(|_| node.wants_restart());
     node.kill().await;
     let reason = reason.ok_or(failure)?;
     tracing::warn!("{}; the node starts again", reason.message());
-    Ok(End::Restart)
+    Ok(NodeExitReason::Restart)
 }
 
 async fn listen(
     args: &StartArgs,
     node: &Node,
-    guard: FoundingGuard,
+    guard: AccidentalFoundingGuard,
 ) -> Result<(Listener, Option<HttpListener>), Failure> {
     if node.node_address().is_some_and(|address| !address.ip().is_loopback()) {
-        guard.watch(node, &args.dir, founding::LISTEN_PERIOD).await?;
+        guard.watch_for_foreign_dial(node, &args.dir, founding::LISTEN_BEFORE_SERVING_TIME).await?;
     }
     node.limit_query_disk(args.query_disk);
     if let Some(statements) = args.max_running {
         node.limit_running(statements);
     }
     let bound = Listener::bind(args.sql_addr, node.gateway(), args.server_options()).await;
-    let sql = bound.map_err(|error| Failure::of_start(&error))?;
+    let sql = bound.map_err(|error| Failure::from_start_error(&error))?;
     Ok((sql, args.http_addr.listen(node, &args.server_options()).await?))
 }
 
 async fn drain(node: &Node, listener: Listener) -> Result<(), Failure> {
     node.drain();
-    tell(format_args!("draining: {} SQL sessions", listener.sessions()));
-    listener.shutdown(GRACE_PERIOD).await;
-    tell("draining: handing over leaderships");
-    node.shutdown().await.map_err(|error| Failure::of_stop(&error))?;
-    tell("drained");
+    print_message(format_args!("draining: {} SQL sessions", listener.sessions()));
+    listener.shutdown(SHUTDOWN_GRACE_PERIOD).await;
+    print_message("draining: handing over leaderships");
+    node.shutdown().await.map_err(|error| Failure::from_fatal_node_error(&error))?;
+    print_message("drained");
     Ok(())
 }
 
 /// Announces the node's address to the cluster, and prints how to use it. Waits for a majority if necessary.
-async fn introduce(
+async fn announce_and_print_banner(
     context: &CommandContext,
     args: &StartArgs,
     node: &Node,
@@ -318,27 +322,27 @@ async fn introduce(
 ) -> Result<(), Failure> {
     let introduced = async {
         loop {
-            match introduction(args, node, listener, http).await {
-                Err(error) if wants_majority(&error) => tracing::debug!(%error, "not introduced yet"),
+            match startup_banner(args, node, listener, http).await {
+                Err(error) if is_waiting_for_quorum(&error) => tracing::debug!(%error, "not introduced yet"),
                 done => return done,
             }
         }
     };
     let mut introduced = std::pin::pin!(introduced);
-    let text = match tokio::time::timeout(MAJORITY_TIMEOUT, &mut introduced).await {
+    let text = match tokio::time::timeout(QUORUM_WAIT_NOTICE_DELAY, &mut introduced).await {
         Ok(done) => done,
         Err(_) => {
             let number = node.id();
-            tell(format_args!(
+            print_message(format_args!(
                 "node {number} runs and waits for others: the cluster serves once a majority of its nodes runs"
             ));
             if let Some(outage) = node.outage() {
-                tell(format_args!("{outage} {}", outage::ADVICE));
+                print_message(format_args!("{outage} {}", outage::MISSING_NODES_HINT));
             }
             introduced.await
         }
     };
-    let (text, password) = text.map_err(|error| Failure::of_start(&error))?;
+    let (text, password) = text.map_err(|error| Failure::from_start_error(&error))?;
     // No client could log in without the password.
     let text = if context.global.quiet { password.unwrap_or_default() } else { text };
     let mut out = std::io::stdout().lock();
@@ -348,20 +352,20 @@ async fn introduce(
 }
 
 /// Whether a retry may succeed once more nodes run. The writes of the start-up are safe to repeat.
-fn wants_majority(error: &Error) -> bool {
+fn is_waiting_for_quorum(error: &Error) -> bool {
     error.kind() == ErrorKind::Unavailable || error.is(SqlState::STATEMENT_COMPLETION_UNKNOWN)
 }
 
 /// The start-up message, and separately its line with the password that `root` was given.
-async fn introduction(
+async fn startup_banner(
     args: &StartArgs,
     node: &Node,
     listener: &Listener,
     http: Option<&HttpListener>,
 ) -> Result<(String, Option<String>), Error> {
-    let sql = args.reached(listener.local_addr());
+    let sql = args.displayed_sql_address(listener.local_addr());
     node.announce(Some(sql.clone())).await?;
-    let mut text = headline(args, node);
+    let mut text = banner_headline(args, node);
     let dir = args.dir.display();
     text.push_str(&format!("  SQL      postgres://root@{sql}/postgres   (local: quorate sql {dir})\n"));
     if listener.needs_passwords() {
@@ -396,7 +400,7 @@ async fn introduction(
     Ok((text, password))
 }
 
-fn headline(args: &StartArgs, node: &Node) -> String {
+fn banner_headline(args: &StartArgs, node: &Node) -> String {
     let name = node.cluster_name().unwrap_or("quorate");
     let number = node.id();
     match (&args.join, node.is_new_cluster()) {

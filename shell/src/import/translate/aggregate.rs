@@ -3,9 +3,9 @@
 use super::Untranslatable;
 use super::expr::{Expr, ValueKind};
 use super::parse::{expect, finish};
-use super::query::direction;
+use super::query::sort_direction;
 use super::scope::Scope;
-use crate::import::lex::{Cursor, Token, list};
+use crate::import::lex::{SqliteTokenCursor, Token, split_at_commas};
 use crate::import::types::Type;
 use crate::render::quoted;
 
@@ -25,44 +25,44 @@ const WINDOW_FUNCTIONS: [&str; 11] = [
 ];
 
 const FRAME_UNITS: [&str; 3] = ["ROWS", "RANGE", "GROUPS"];
-const FRAME_WORDS: [&str; 10] =
+const FRAME_KEYWORDS: [&str; 10] =
     ["BETWEEN", "AND", "UNBOUNDED", "PRECEDING", "FOLLOWING", "CURRENT ROW", "EXCLUDE", "NO OTHERS", "GROUP", "TIES"];
 
 impl Scope<'_> {
     /// Translates a call, if it is one of an aggregate or a window function.
-    pub fn aggregate(
+    pub fn translate_aggregate_call(
         &self,
         name: &str,
         inner: &[Token],
-        cursor: &mut Cursor<'_>,
+        cursor: &mut SqliteTokenCursor<'_>,
     ) -> Result<Option<Expr>, Untranslatable> {
-        let is_scalar = matches!(name, "min" | "max") && list(inner).count() > 1;
+        let is_scalar = matches!(name, "min" | "max") && split_at_commas(inner).count() > 1;
         if is_scalar || !(AGGREGATES.contains(&name) || WINDOW_FUNCTIONS.contains(&name)) {
             return Ok(None);
         }
-        let mut inner = Cursor(inner);
+        let mut inner = SqliteTokenCursor(inner);
         let is_distinct = inner.eat_any(&["distinct", "all"]) == Some("distinct");
         let arguments = if inner.eat("*") { finish(&inner).map(|()| Vec::new())? } else { self.expressions(inner.0)? };
-        let clauses = self.call_clauses(cursor)?;
+        let clauses = self.translate_filter_and_over(cursor)?;
         let is_converted = |value: &Expr| match name {
             "avg" | "sum" | "total" => value.kind.is_text(),
             "group_concat" => value.is_nocase,
             _ => false,
         };
         if is_distinct && arguments.iter().any(is_converted) {
-            self.doubt(format!("{name} converts its texts before it applies DISTINCT"));
+            self.add_caveat(format!("{name} converts its texts before it applies DISTINCT"));
         }
         let distinct = if is_distinct { "DISTINCT " } else { "" };
         let call = |name: &str, arguments: &str| format!("({name}({distinct}{arguments}){clauses})");
         let result = if AGGREGATES.contains(&name) {
-            self.group_function(name, &arguments, is_distinct, call)?
+            self.translate_group_aggregate(name, &arguments, is_distinct, call)?
         } else {
-            self.window_function(name, &arguments, call)?
+            self.translate_window_function(name, &arguments, call)?
         };
         result.map(Some).ok_or_else(|| format!("{name} has no translation with {} arguments", arguments.len()))
     }
 
-    fn group_function(
+    fn translate_group_aggregate(
         &self,
         name: &str,
         arguments: &[Expr],
@@ -73,17 +73,19 @@ impl Scope<'_> {
             ("count", []) => (ValueKind::Integer, call(name, "*")),
             ("count", [value]) if is_distinct => (ValueKind::Integer, call(name, &self.key(value))),
             ("count", [value]) => (ValueKind::Integer, call(name, &value.sql)),
-            ("avg", [value]) => (ValueKind::Real, call(name, &self.real(value)?)),
-            ("total", [value]) => (ValueKind::Real, format!("coalesce({}, 0)", call("sum", &self.real(value)?))),
+            ("avg", [value]) => (ValueKind::Real, call(name, &self.convert_to_real(value)?)),
+            ("total", [value]) => {
+                (ValueKind::Real, format!("coalesce({}, 0)", call("sum", &self.convert_to_real(value)?)))
+            }
             ("sum", [value]) => match value.kind {
                 ValueKind::Null | ValueKind::Boolean | ValueKind::Integer => {
-                    (ValueKind::Integer, call(name, &self.integer(value)?) + "::bigint")
+                    (ValueKind::Integer, call(name, &self.convert_to_integer(value)?) + "::bigint")
                 }
                 ValueKind::Decimal | ValueKind::Numeric | ValueKind::Scaled => {
-                    (ValueKind::Scaled, call(name, &self.scaled(value)?))
+                    (ValueKind::Scaled, call(name, &self.convert_to_scaled(value)?))
                 }
                 ValueKind::Real => (ValueKind::Real, call(name, &value.sql)),
-                _ => (ValueKind::Widened, call(name, &self.real(value)?)),
+                _ => (ValueKind::Widened, call(name, &self.convert_to_real(value)?)),
             },
             ("min" | "max", [value]) => match value.kind {
                 kind if kind.ty() == Type::Boolean => {
@@ -102,13 +104,13 @@ impl Scope<'_> {
         Ok(Some(Expr::new(kind, sql)))
     }
 
-    fn window_function(
+    fn translate_window_function(
         &self,
         name: &str,
         arguments: &[Expr],
         call: impl Fn(&str, &str) -> String,
     ) -> Result<Option<Expr>, Untranslatable> {
-        let int = |value: &Expr| self.integer(value).map(|sql| sql + "::int");
+        let int = |value: &Expr| self.convert_to_integer(value).map(|sql| sql + "::int");
         Ok(Some(match (name, arguments) {
             ("row_number" | "rank" | "dense_rank", []) => Expr::new(ValueKind::Integer, call(name, "")),
             ("percent_rank" | "cume_dist", []) => Expr::new(ValueKind::Real, call(name, "")),
@@ -121,7 +123,7 @@ impl Scope<'_> {
                 let mut values: Vec<String> = results.iter().map(|sql| format!("{sql}::{}", kind.ty().sql())).collect();
                 if let Some(offset) = arguments.get(1) {
                     if !matches!(offset.as_integer(), Some(0..)) {
-                        self.doubt(format!("{name} with a computed or negative offset may take another row"));
+                        self.add_caveat(format!("{name} with a computed or negative offset may take another row"));
                     }
                     values.insert(1, int(offset)?);
                 }
@@ -132,17 +134,17 @@ impl Scope<'_> {
     }
 
     /// Translates `FILTER` and `OVER`.
-    fn call_clauses(&self, cursor: &mut Cursor<'_>) -> Result<String, Untranslatable> {
+    fn translate_filter_and_over(&self, cursor: &mut SqliteTokenCursor<'_>) -> Result<String, Untranslatable> {
         let mut sql = String::new();
         if matches!(cursor.0, [word, Token::Group(_), ..] if word.is("filter")) {
             cursor.take();
-            let mut inner = Cursor(cursor.group().unwrap_or_default());
+            let mut inner = SqliteTokenCursor(cursor.take_parenthesized().unwrap_or_default());
             expect(&mut inner, "WHERE")?;
-            sql += &format!(" FILTER (WHERE {})", self.truth(&self.whole(inner.0)?)?);
+            sql += &format!(" FILTER (WHERE {})", self.convert_to_boolean(&self.whole_expression(inner.0)?)?);
         }
         if cursor.0.len() > 1 && cursor.eat("over") {
-            let window = match cursor.group() {
-                Some(inner) => self.window(inner)?,
+            let window = match cursor.take_parenthesized() {
+                Some(inner) => self.translate_window(inner)?,
                 None => window_name(cursor)?,
             };
             sql += &format!(" OVER {window}");
@@ -151,16 +153,16 @@ impl Scope<'_> {
     }
 
     /// Translates an item of the clause `WINDOW`.
-    pub fn named_window(&self, tokens: &[Token]) -> Result<String, Untranslatable> {
-        let mut cursor = Cursor(tokens);
+    pub fn translate_named_window(&self, tokens: &[Token]) -> Result<String, Untranslatable> {
+        let mut cursor = SqliteTokenCursor(tokens);
         let name = window_name(&mut cursor)?;
         expect(&mut cursor, "AS")?;
-        Ok(format!("{name} AS {}", self.window(cursor.group().unwrap_or_default())?))
+        Ok(format!("{name} AS {}", self.translate_window(cursor.take_parenthesized().unwrap_or_default())?))
     }
 
     /// Translates the definition of a window, and puts it in parentheses.
-    fn window(&self, tokens: &[Token]) -> Result<String, Untranslatable> {
-        let (mut cursor, mut words) = (Cursor(tokens), Vec::new());
+    fn translate_window(&self, tokens: &[Token]) -> Result<String, Untranslatable> {
+        let (mut cursor, mut words) = (SqliteTokenCursor(tokens), Vec::new());
         if tokens.first().is_some_and(|first| !first.is_any(&["partition", "order"]) && !first.is_any(&FRAME_UNITS)) {
             words.push(window_name(&mut cursor)?);
         }
@@ -168,12 +170,12 @@ impl Scope<'_> {
             let mut separator = cursor.eat_any(&[clause]);
             while let Some(before) = separator {
                 words.extend([before.to_owned(), self.key(&self.expression(&mut cursor)?)]);
-                words.extend((clause == "ORDER BY").then(|| direction(&mut cursor)));
+                words.extend((clause == "ORDER BY").then(|| sort_direction(&mut cursor)));
                 separator = cursor.eat_any(&[","]);
             }
         }
         while !cursor.0.is_empty() {
-            match cursor.eat_any(&FRAME_UNITS).or_else(|| cursor.eat_any(&FRAME_WORDS)) {
+            match cursor.eat_any(&FRAME_UNITS).or_else(|| cursor.eat_any(&FRAME_KEYWORDS)) {
                 Some(word) => words.push(word.to_owned()),
                 None => words.push(self.expression(&mut cursor)?.sql),
             }
@@ -182,6 +184,6 @@ impl Scope<'_> {
     }
 }
 
-fn window_name(cursor: &mut Cursor<'_>) -> Result<String, Untranslatable> {
+fn window_name(cursor: &mut SqliteTokenCursor<'_>) -> Result<String, Untranslatable> {
     Ok(quoted(&cursor.name().ok_or("a window lacks its name")?.to_ascii_lowercase()))
 }

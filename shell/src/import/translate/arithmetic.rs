@@ -1,24 +1,24 @@
 //! Operators and functions of numbers. Integers give integers, any real gives a real, and an undefined result is NULL.
 
 use super::Untranslatable;
-use super::expr::{Affinity, Expr, MixedNumber, ValueKind, decimal};
-use super::scope::{ExprUse, Scope};
+use super::expr::{Affinity, Expr, MixedNumber, ValueKind, real_to_numeric_sql};
+use super::scope::{ExprPosition, Scope};
 
 /// Functions of one real: the name, and the condition on the argument under which they are defined.
-const OF_REALS: [(&str, &str); 6] =
+const REAL_FUNCTION_DOMAINS: [(&str, &str); 6] =
     [("cos", ""), ("exp", ""), ("ln", "> 0"), ("log10", "> 0"), ("sin", ""), ("sqrt", ">= 0")];
 
 impl Scope<'_> {
     /// Translates `+`, `-`, `*` and `/`.
     pub fn arithmetic(&self, left: &Expr, operator: &str, right: &Expr) -> Result<Expr, Untranslatable> {
-        let (left, right) = (self.number(left)?, self.number(right)?);
+        let (left, right) = (self.convert_to_number(left)?, self.convert_to_number(right)?);
         let apply = |a: &str, b: &str| match operator {
-            "/" => format!("({a} / {})", divisor(&right, b)),
+            "/" => format!("({a} / {})", null_if_zero(&right, b)),
             _ => format!("({a} {operator} {b})"),
         };
         // No cast in an index key: the database converts the integer itself, and a query uses the index only if it is
         // spelled alike.
-        let is_key = self.context.place == ExprUse::IndexKey;
+        let is_key = self.context.place == ExprPosition::IndexKey;
         if is_key
             && matches!(
                 (left.kind, right.kind),
@@ -27,7 +27,7 @@ impl Scope<'_> {
         {
             return Ok(Expr::new(ValueKind::Real, apply(&left.sql, &right.sql)));
         }
-        let real = apply(&self.real(&left)?, &self.real(&right)?);
+        let real = apply(&self.convert_to_real(&left)?, &self.convert_to_real(&right)?);
         match result_kind(&left, &right) {
             ValueKind::Integer => {
                 // Columns have 64 bits; constants and the results of functions may have 32.
@@ -38,8 +38,8 @@ impl Scope<'_> {
                 ))
             }
             ValueKind::Scaled => {
-                let (a, b) = (self.parts(&left), self.parts(&right));
-                let is_integer = both(a.is_integer, b.is_integer);
+                let (a, b) = (self.number_parts(&left), self.number_parts(&right));
+                let is_integer = merge_conditions(a.is_integer, b.is_integer);
                 if operator != "/" {
                     return Ok(Expr::of_parts(MixedNumber {
                         is_integer,
@@ -47,13 +47,13 @@ impl Scope<'_> {
                         real,
                     }));
                 }
-                let integer = format!("div({}, {})", a.integer, divisor(&right, &b.integer));
+                let integer = format!("div({}, {})", a.integer, null_if_zero(&right, &b.integer));
                 let real = format!("CASE WHEN {} THEN {integer}::float8 ELSE {real} END", is_integer.join(" AND "));
                 Ok(Expr::of_parts(MixedNumber { is_integer, integer, real }))
             }
             kind => {
                 if kind == ValueKind::Widened && operator == "/" {
-                    self.doubt("a division keeps its fraction also in the rows in which SQLite has two integers");
+                    self.add_caveat("a division keeps its fraction also in the rows in which SQLite has two integers");
                 }
                 Ok(Expr::new(kind, real))
             }
@@ -62,38 +62,40 @@ impl Scope<'_> {
 
     /// `%` cuts the fractions off, and yet gives a real unless both operands are integers.
     pub fn remainder(&self, left: &Expr, right: &Expr) -> Result<Expr, Untranslatable> {
-        let sql = format!("({} % {})", self.integer(left)?, divisor(right, &self.integer(right)?));
-        let (left, right) = (self.number(left)?, self.number(right)?);
+        let sql =
+            format!("({} % {})", self.convert_to_integer(left)?, null_if_zero(right, &self.convert_to_integer(right)?));
+        let (left, right) = (self.convert_to_number(left)?, self.convert_to_number(right)?);
         Ok(match result_kind(&left, &right) {
             ValueKind::Integer => Expr::new(ValueKind::Integer, sql),
             ValueKind::Scaled => {
-                let is_integer = both(self.parts(&left).is_integer, self.parts(&right).is_integer);
+                let is_integer =
+                    merge_conditions(self.number_parts(&left).is_integer, self.number_parts(&right).is_integer);
                 Expr::of_parts(MixedNumber { is_integer, integer: format!("{sql}::numeric"), real: sql + "::float8" })
             }
             kind => Expr::new(kind, sql + "::float8"),
         })
     }
 
-    pub fn bits(&self, left: &Expr, operator: &str, right: &Expr) -> Result<Expr, Untranslatable> {
-        let (a, b) = (self.integer(left)?, self.integer(right)?);
+    pub fn bitwise_operation(&self, left: &Expr, operator: &str, right: &Expr) -> Result<Expr, Untranslatable> {
+        let (a, b) = (self.convert_to_integer(left)?, self.convert_to_integer(right)?);
         if matches!(operator, "&" | "|") {
             return Ok(Expr::new(ValueKind::Integer, format!("({a}::bigint {operator} {b}::bigint)")));
         }
         if !matches!(right.as_integer(), Some(0..64)) {
-            self.doubt("a shift by less than 0 or more than 63 bits has another result");
+            self.add_caveat("a shift by less than 0 or more than 63 bits has another result");
         }
         Ok(Expr::new(ValueKind::Integer, format!("({a}::bigint {operator} {b}::int)")))
     }
 
     /// Translates a call, if the function is one of numbers.
     pub fn math_function(&self, name: &str, arguments: &[Expr]) -> Result<Option<Expr>, Untranslatable> {
-        let real = |value: &Expr| self.real(&self.math_argument(name, value)?);
+        let real = |value: &Expr| self.convert_to_real(&self.math_argument(name, value)?);
         Ok(Some(match (name, arguments) {
             ("abs", [value]) if value.kind.is_text() => {
-                Expr::new(ValueKind::Real, format!("abs({})", self.real(value)?))
+                Expr::new(ValueKind::Real, format!("abs({})", self.convert_to_real(value)?))
             }
             ("abs" | "ceil" | "ceiling" | "floor", [value]) => {
-                self.keeping_class(name, &self.math_argument(name, value)?)
+                self.call_keeping_class(name, &self.math_argument(name, value)?)
             }
             ("sign", [value]) => Expr::new(ValueKind::Integer, format!("sign({})::int", real(value)?)),
             ("round", [value]) => self.round(value, None)?,
@@ -106,14 +108,20 @@ impl Scope<'_> {
             }
             ("mod", [left, right]) => {
                 if left.kind != ValueKind::Integer || right.kind != ValueKind::Integer {
-                    self.doubt("mod divides decimal fractions exactly, where SQLite has errors of rounding");
+                    self.add_caveat("mod divides decimal fractions exactly, where SQLite has errors of rounding");
                 }
                 Expr::new(
                     ValueKind::Real,
-                    format!("mod({}, nullif({}, 0))::float8", decimal(&real(left)?), decimal(&real(right)?)),
+                    format!(
+                        "mod({}, nullif({}, 0))::float8",
+                        real_to_numeric_sql(&real(left)?),
+                        real_to_numeric_sql(&real(right)?)
+                    ),
                 )
             }
-            (_, [value]) if let Some((name, domain)) = OF_REALS.iter().find(|(known, _)| *known == name) => {
+            (_, [value])
+                if let Some((name, domain)) = REAL_FUNCTION_DOMAINS.iter().find(|(known, _)| *known == name) =>
+            {
                 let value = real(value)?;
                 let call = format!("{name}({value})");
                 Expr::new(
@@ -127,17 +135,17 @@ impl Scope<'_> {
 
     fn math_argument(&self, function: &str, value: &Expr) -> Result<Expr, Untranslatable> {
         if value.kind.is_text() {
-            self.doubt(format!("{function} reads a text that is no number as 0, where SQLite gives NULL"));
+            self.add_caveat(format!("{function} reads a text that is no number as 0, where SQLite gives NULL"));
         }
-        self.number(value)
+        self.convert_to_number(value)
     }
 
     /// Calls a function that gives an integer for an integer, and a real for a real.
-    fn keeping_class(&self, name: &str, number: &Expr) -> Expr {
+    fn call_keeping_class(&self, name: &str, number: &Expr) -> Expr {
         match number.kind {
             ValueKind::Integer if name != "abs" => Expr::new(ValueKind::Integer, &number.sql),
             ValueKind::Numeric | ValueKind::Scaled if name != "abs" => {
-                let parts = self.parts(number);
+                let parts = self.number_parts(number);
                 Expr::of_parts(MixedNumber { real: format!("{name}({})", parts.real), ..parts })
             }
             ValueKind::Decimal => Expr::new(ValueKind::Decimal, format!("({name}({}) + 0.0)", number.sql)),
@@ -146,9 +154,9 @@ impl Scope<'_> {
     }
 
     fn round(&self, value: &Expr, digits: Option<&Expr>) -> Result<Expr, Untranslatable> {
-        let real = self.real(value)?;
+        let real = self.convert_to_real(value)?;
         let sql = match digits.map(|digits| (digits, digits.as_integer())) {
-            None | Some((_, Some(..=0))) => decimal(&format!("trunc({real} + sign({real}) * 0.5)")),
+            None | Some((_, Some(..=0))) => real_to_numeric_sql(&format!("trunc({real} + sign({real}) * 0.5)")),
             // SQLite adds a little to a small number, so that 2.675, whose real is slightly less, goes up.
             Some((_, Some(digits @ 1..=8))) => {
                 let factor = format!(
@@ -158,8 +166,8 @@ impl Scope<'_> {
                 format!("round({real}::text::numeric * {factor}, {digits})")
             }
             Some((digits, _)) => {
-                self.doubt("round to a computed or large number of places may differ in the last of them");
-                let digits = self.integer(digits)?;
+                self.add_caveat("round to a computed or large number of places may differ in the last of them");
+                let digits = self.convert_to_integer(digits)?;
                 format!("(round({real}::numeric, (({digits} + abs({digits})) / 2)::int) + 0.0)")
             }
         };
@@ -177,11 +185,11 @@ fn result_kind(left: &Expr, right: &Expr) -> ValueKind {
 }
 
 /// A form of `value` that is NULL instead of 0.
-fn divisor(value: &Expr, sql: &str) -> String {
+fn null_if_zero(value: &Expr, sql: &str) -> String {
     if value.as_integer().is_some_and(|number| number != 0) { sql.to_owned() } else { format!("nullif({sql}, 0)") }
 }
 
-fn both(mut conditions: Vec<String>, others: Vec<String>) -> Vec<String> {
+fn merge_conditions(mut conditions: Vec<String>, others: Vec<String>) -> Vec<String> {
     conditions.extend(others);
     conditions.sort_unstable();
     conditions.dedup();

@@ -2,10 +2,10 @@
 
 use super::Untranslatable;
 use super::expr::{Affinity, Collation, Expr, ValueKind};
-use super::scope::{ExprUse, Field, Relation, Scope, TranslationContext};
+use super::scope::{ExprPosition, Field, Relation, Scope, TranslationContext};
 use crate::import::lex::Token;
 use crate::import::schema::{Column, Table};
-use crate::import::spelling::Spelling;
+use crate::import::spelling::ValueTextFormat;
 use crate::import::types::Type;
 use crate::import::value::Value;
 use crate::render::quoted;
@@ -13,11 +13,12 @@ use crate::repl::literal;
 
 impl From<&Table> for Relation {
     fn from(table: &Table) -> Relation {
-        let mut relation = Relation { name: table.name.clone(), fields: table.columns.iter().map(field).collect() };
+        let mut relation =
+            Relation { name: table.name.clone(), fields: table.columns.iter().map(field_of_column).collect() };
         for (at, column) in table.columns.iter().enumerate() {
             let Some(tokens) = &column.generated else { continue };
-            let context = TranslationContext::new(&[], ExprUse::Stored);
-            if let Ok(value) = Scope::of_table(&context, &relation).generated(column, tokens) {
+            let context = TranslationContext::new(&[], ExprPosition::Stored);
+            if let Ok(value) = Scope::of_table(&context, &relation).generated_value(column, tokens) {
                 relation.fields[at].value = value.renamed(quoted(&column.name));
             }
         }
@@ -25,11 +26,11 @@ impl From<&Table> for Relation {
     }
 }
 
-fn field(column: &Column) -> Field {
+fn field_of_column(column: &Column) -> Field {
     let (survey, kind) = (&column.survey, kind_of(column));
     let has_numbers = survey.has_integers || survey.has_reals;
     let is_converted = match kind {
-        ValueKind::Parsed(Type::Boolean, spelling) => has_numbers || spelling == Spelling::Other,
+        ValueKind::Parsed(Type::Boolean, spelling) => has_numbers || spelling == ValueTextFormat::Other,
         ValueKind::Parsed(Type::Bytea, _) => true,
         ValueKind::Text | ValueKind::Parsed(..) => has_numbers,
         ValueKind::Blob => has_numbers || survey.spelling.is_some(),
@@ -58,7 +59,7 @@ fn field(column: &Column) -> Field {
 }
 
 fn is_declared_real(column: &Column) -> bool {
-    Type::proposed(&column.declared) == [Type::Double]
+    Type::candidates_for_declared(&column.declared) == [Type::Double]
 }
 
 fn kind_of(column: &Column) -> ValueKind {
@@ -71,12 +72,12 @@ fn kind_of(column: &Column) -> ValueKind {
         Type::Numeric => ValueKind::Numeric,
         Type::Text => ValueKind::Text,
         Type::Bytea if survey.spelling.is_some() && !survey.has_blobs => {
-            ValueKind::Parsed(Type::Bytea, Spelling::Other)
+            ValueKind::Parsed(Type::Bytea, ValueTextFormat::Other)
         }
         Type::Bytea => ValueKind::Blob,
         Type::Boolean if survey.spelling.is_none() => ValueKind::Boolean,
-        Type::Json | Type::Uuid => ValueKind::Parsed(column.ty, Spelling::Other),
-        ty => ValueKind::Parsed(ty, survey.spelling.unwrap_or(Spelling::usual(ty))),
+        Type::Json | Type::Uuid => ValueKind::Parsed(column.ty, ValueTextFormat::Other),
+        ty => ValueKind::Parsed(ty, survey.spelling.unwrap_or(ValueTextFormat::sqlite_default_for(ty))),
     }
 }
 
@@ -92,26 +93,27 @@ impl Scope<'_> {
         };
         match Value::of(tokens).or(word) {
             Some(value @ Value::Real(_)) if column.ty == Type::Text => self.text(&Expr::of_value(value)?),
-            Some(value) => {
-                Ok(column.ty.input(value).map_or("NULL".to_owned(), |text| literal(&String::from_utf8_lossy(&text))))
-            }
-            None => Ok(self.stored(&self.whole(tokens)?, column)?.sql),
+            Some(value) => Ok(column
+                .ty
+                .input_text(value)
+                .map_or("NULL".to_owned(), |text| literal(&String::from_utf8_lossy(&text)))),
+            None => Ok(self.convert_for_column(&self.whole_expression(tokens)?, column)?.sql),
         }
     }
 
     /// The value of a generated column. Without a declared type, it has that of its expression.
-    pub fn generated(&self, column: &Column, tokens: &[Token]) -> Result<Expr, Untranslatable> {
-        let value = self.whole(tokens)?;
-        let value = match column.survey.choice() {
+    pub fn generated_value(&self, column: &Column, tokens: &[Token]) -> Result<Expr, Untranslatable> {
+        let value = self.whole_expression(tokens)?;
+        let value = match column.survey.best_type() {
             None if value.kind != ValueKind::Text => value,
-            _ => self.stored(&value, column)?,
+            _ => self.convert_for_column(&value, column)?,
         };
         let is_nocase = value.kind == ValueKind::Text && column.type_name() == "citext";
         Ok(Expr { affinity: Affinity::of(&column.declared), is_nocase, ..Expr::new(value.kind, value.sql) })
     }
 
     /// Converts a value to the type of a column, as the column's affinity does.
-    fn stored(&self, value: &Expr, column: &Column) -> Result<Expr, Untranslatable> {
+    fn convert_for_column(&self, value: &Expr, column: &Column) -> Result<Expr, Untranslatable> {
         let is_number = value.kind.is_number() || value.digits.is_some();
         let is_integer = matches!(value.kind, ValueKind::Boolean | ValueKind::Integer) || value.digits.is_some();
         let (kind, sql, is_exact) = match (column.ty, value.kind) {
@@ -124,21 +126,21 @@ impl Scope<'_> {
             {
                 return Err(format!("a {} does not fit a column of {}", own.sql(), ty.sql()));
             }
-            (Type::Bigint, _) if is_integer => (ValueKind::Integer, self.integer(value)?, true),
-            (Type::Bigint, _) => (ValueKind::Integer, self.number(value)?.cast("bigint"), false),
-            (Type::Double, _) => (ValueKind::Real, self.real(value)?, is_number),
-            (Type::Numeric, _) => (ValueKind::Numeric, self.scaled(value)?, is_number),
+            (Type::Bigint, _) if is_integer => (ValueKind::Integer, self.convert_to_integer(value)?, true),
+            (Type::Bigint, _) => (ValueKind::Integer, self.convert_to_number(value)?.cast("bigint"), false),
+            (Type::Double, _) => (ValueKind::Real, self.convert_to_real(value)?, is_number),
+            (Type::Numeric, _) => (ValueKind::Numeric, self.convert_to_scaled(value)?, is_number),
             (Type::Boolean, kind) if !matches!(kind, ValueKind::Parsed(..)) => {
-                (ValueKind::Boolean, self.truth(value)?, kind == ValueKind::Boolean)
+                (ValueKind::Boolean, self.convert_to_boolean(value)?, kind == ValueKind::Boolean)
             }
             (ty, kind) if ty == kind.ty() => (kind, value.sql.clone(), true),
             (Type::Timestamptz, _) => (
                 kind_of(column),
-                format!("({} AT TIME ZONE 'UTC')", self.instant(value)?),
+                format!("({} AT TIME ZONE 'UTC')", self.utc_timestamp(value)?),
                 value.kind != ValueKind::Text,
             ),
             (ty @ (Type::Date | Type::Time | Type::Timestamp), kind) => {
-                let sql = format!("{}::{}", self.instant(value)?, ty.sql());
+                let sql = format!("{}::{}", self.utc_timestamp(value)?, ty.sql());
                 match kind {
                     ValueKind::Parsed(Type::Date, spelling) if ty == Type::Timestamp => {
                         (ValueKind::Parsed(ty, spelling), sql, true)
@@ -149,7 +151,7 @@ impl Scope<'_> {
             (ty, _) => (kind_of(column), format!("{}::{}", self.text(value)?, ty.sql()), false),
         };
         if !is_exact {
-            self.doubt(format!(
+            self.add_caveat(format!(
                 "the value is converted to {}, where SQLite keeps one that does not fit",
                 column.ty.sql()
             ));

@@ -2,44 +2,47 @@
 //! are ordered by it: numbers before texts before blobs.
 
 use super::Untranslatable;
-use super::convert::{NUMBER, SPACE, constant_as, spelled_number};
+use super::convert::{NUMBER_REGEX, WHITESPACE_REGEX, constant_as, parse_number};
 use super::expr::{Affinity, Collation, Expr, ValueKind};
 use super::query::Query;
-use super::scope::{ExprUse, Scope};
-use crate::import::spelling::Spelling;
+use super::scope::{ExprPosition, Scope};
+use crate::import::spelling::ValueTextFormat;
 use crate::import::types::Type;
 use crate::import::value::Value;
 use crate::repl::literal;
 
-pub const UPPER: &str = "'ABCDEFGHIJKLMNOPQRSTUVWXYZ'";
-pub const LOWER: &str = "'abcdefghijklmnopqrstuvwxyz'";
+pub const UPPERCASE_LETTERS_SQL: &str = "'ABCDEFGHIJKLMNOPQRSTUVWXYZ'";
+pub const LOWERCASE_LETTERS_SQL: &str = "'abcdefghijklmnopqrstuvwxyz'";
 
-const SPELLINGS: &str = "dates are compared as times, but SQLite compares their texts, which have several formats";
+const DATE_COMPARISON_CAVEAT: &str =
+    "dates are compared as times, but SQLite compares their texts, which have several formats";
 
 impl Scope<'_> {
     pub fn compare(&self, left: &Expr, operator: &str, right: &Expr) -> Result<String, Untranslatable> {
         // A date without a time sorts before all texts that begin with it, whatever their precision.
-        let is_regular =
-            matches!(left.kind, ValueKind::Parsed(Type::Timestamp, Spelling::Fixed { .. } | Spelling::Varying { .. }));
+        let is_regular = matches!(
+            left.kind,
+            ValueKind::Parsed(Type::Timestamp, ValueTextFormat::Fixed { .. } | ValueTextFormat::Varying { .. })
+        );
         let is_day = right.kind == ValueKind::Text && right.constant.as_ref().is_some_and(|it| Type::Date.fits(it));
         if is_regular && is_day && matches!(operator, "<" | ">=") {
             return Ok(format!("({} {operator} {})", left.sql, right.cast("timestamp")));
         }
-        let (left, right) = self.align(left, right)?;
+        let (left, right) = self.align_operands(left, right)?;
         Ok(format!("({left} {operator} {right})"))
     }
 
-    pub fn is(&self, left: &Expr, is_negated: bool, right: &Expr) -> Result<String, Untranslatable> {
+    pub fn translate_is(&self, left: &Expr, is_negated: bool, right: &Expr) -> Result<String, Untranslatable> {
         let not = if is_negated { " NOT" } else { "" };
         match (right.kind, &right.constant) {
             (ValueKind::Null, Some(_)) => Ok(format!("({} IS{not} NULL)", left.sql)),
-            (ValueKind::Boolean, Some(_)) => Ok(format!("({} IS{not} {})", self.truth(left)?, right.sql)),
+            (ValueKind::Boolean, Some(_)) => Ok(format!("({} IS{not} {})", self.convert_to_boolean(left)?, right.sql)),
             _ => self.compare(left, if is_negated { "IS DISTINCT FROM" } else { "IS NOT DISTINCT FROM" }, right),
         }
     }
 
     pub fn between(&self, value: &Expr, low: &Expr, high: &Expr) -> Result<String, Untranslatable> {
-        let ((first, low), (second, high)) = (self.align(value, low)?, self.align(value, high)?);
+        let ((first, low), (second, high)) = (self.align_operands(value, low)?, self.align_operands(value, high)?);
         Ok(if first == second {
             format!("({first} BETWEEN {low} AND {high})")
         } else {
@@ -52,11 +55,11 @@ impl Scope<'_> {
         let mut groups: Vec<(String, Vec<String>)> = Vec::new();
         for item in items {
             if item.collation == Collation::Explicit {
-                self.doubt("a COLLATE in the list of IN is ignored");
+                self.add_caveat("a COLLATE in the list of IN is ignored");
             }
             let item = Expr { collation: Collation::None, ..item.without_affinity() };
-            let (left, right) = self.align(value, &item)?;
-            self.spend(&left)?;
+            let (left, right) = self.align_operands(value, &item)?;
+            self.charge_sql_bytes(&left)?;
             match groups.iter_mut().find(|(form, _)| *form == left) {
                 Some((_, rights)) => rights.push(right),
                 None => groups.push((left, vec![right])),
@@ -72,27 +75,27 @@ impl Scope<'_> {
             [field] => self.operand(field).renamed("item".to_owned()),
             _ => Expr::new(ValueKind::Row, "item"),
         };
-        Ok(match self.align(value, &item)? {
+        Ok(match self.align_operands(value, &item)? {
             (left, right) if right == item.sql => format!("({left} IN ({}))", query.sql),
             (left, right) => format!("({left} IN (SELECT {right} FROM ({}) AS items (item)))", query.sql),
         })
     }
 
     /// The SQL of two values that compare here as the operands do in SQLite.
-    pub fn align(&self, left: &Expr, right: &Expr) -> Result<(String, String), Untranslatable> {
+    pub fn align_operands(&self, left: &Expr, right: &Expr) -> Result<(String, String), Untranslatable> {
         if left.kind == ValueKind::Row || right.kind == ValueKind::Row {
-            self.doubt("rows are compared without SQLite's conversions");
+            self.add_caveat("rows are compared without SQLite's conversions");
             return Ok((left.sql.clone(), right.sql.clone()));
         }
         let is_stamp = |value: &Expr| matches!(value.kind, ValueKind::Parsed(Type::Timestamp | Type::Timestamptz, _));
         let are_alike = left.is_blank || right.is_blank || (left.is_canonical && right.is_canonical);
         if is_stamp(left) && is_stamp(right) && are_alike {
-            return Ok((self.instant(left)?, self.instant(right)?));
+            return Ok((self.utc_timestamp(left)?, self.utc_timestamp(right)?));
         }
         let deciding = if right.collation > left.collation { right } else { left };
         let is_nocase = deciding.is_nocase && deciding.collation != Collation::None;
         let (left, right) = (self.with_affinity(left, right)?, self.with_affinity(right, left)?);
-        let form = |value: &Expr, other: &Expr| self.comparable(value, other, is_nocase);
+        let form = |value: &Expr, other: &Expr| self.comparable_form(value, other, is_nocase);
         Ok((form(&left, &right)?, form(&right, &left)?))
     }
 
@@ -103,7 +106,8 @@ impl Scope<'_> {
             // A column without values is taken to spell its truth values as the schema does.
             (_, _, ValueKind::Boolean)
                 if value.is_blank
-                    && let Some(spelling @ (Spelling::Letter | Spelling::Word)) = other.as_text().map(Spelling::of) =>
+                    && let Some(spelling @ (ValueTextFormat::Letter | ValueTextFormat::Word)) =
+                        other.as_text().map(ValueTextFormat::detect) =>
             {
                 Ok(Expr { kind: ValueKind::Parsed(Type::Boolean, spelling), ..value })
             }
@@ -114,12 +118,12 @@ impl Scope<'_> {
                 self.with_number_affinity(value, other.kind)
             }
             (_, Affinity::Blob, ValueKind::Text) if other.kind.is_number() => {
-                self.doubt("a column without a type is imported as text, and compared with a number");
+                self.add_caveat("a column without a type is imported as text, and compared with a number");
                 self.with_number_affinity(value, other.kind)
             }
             // In such a column, SQLite stores the texts that spell a number as numbers.
             (_, Affinity::Number, ValueKind::Text)
-                if other.kind.is_number() || other.as_text().and_then(spelled_number).is_some() =>
+                if other.kind.is_number() || other.as_text().and_then(parse_number).is_some() =>
             {
                 self.with_number_affinity(value, ValueKind::Integer)
             }
@@ -130,12 +134,12 @@ impl Scope<'_> {
     /// A text that spells a number becomes that number.
     fn with_number_affinity(&self, value: Expr, other: ValueKind) -> Result<Expr, Untranslatable> {
         if let Some(text) = value.as_text() {
-            return spelled_number(text).map_or(Ok(value), Expr::of_value);
+            return parse_number(text).map_or(Ok(value), Expr::of_value);
         } else if let Some(digits) = &value.digits {
             return Ok(Expr::new(ValueKind::Integer, digits));
         }
         let text = self.text(&value)?;
-        let is_number = format!("{text} ~ '^{SPACE}{NUMBER}{SPACE}$'");
+        let is_number = format!("{text} ~ '^{WHITESPACE_REGEX}{NUMBER_REGEX}{WHITESPACE_REGEX}$'");
         Ok(match other {
             // NaN stands for the other texts: it is greater than all numbers.
             kind if kind.is_number() => {
@@ -150,7 +154,7 @@ impl Scope<'_> {
                 Expr::new(ValueKind::Text, format!("CASE WHEN {is_number} THEN '' ELSE {text} END"))
             }
             ValueKind::Text => {
-                self.doubt("a text that spells a number is compared as a text");
+                self.add_caveat("a text that spells a number is compared as a text");
                 value
             }
             _ => value,
@@ -158,31 +162,31 @@ impl Scope<'_> {
     }
 
     /// The form of `value` in which it is compared with `other`.
-    fn comparable(&self, value: &Expr, other: &Expr, is_nocase: bool) -> Result<String, Untranslatable> {
+    fn comparable_form(&self, value: &Expr, other: &Expr, is_nocase: bool) -> Result<String, Untranslatable> {
         let is_native = |a: &Expr, b: &Expr| constant_as(a, b.kind).is_some() && !is_nocase;
         let is_keyword = |a: &Expr, b: &Expr| a.is_nocase && b.as_text().is_some_and(str::is_ascii);
         Ok(match (value.kind, other.kind) {
             // Queries and ON CONFLICT find a partial index by this comparison.
             (ValueKind::Text, ValueKind::Text)
                 if is_nocase
-                    && self.context.place == ExprUse::Stored
+                    && self.context.place == ExprPosition::Stored
                     && (is_keyword(value, other) || is_keyword(other, value)) =>
             {
                 value.sql.clone()
             }
-            (own, theirs) if class(own) != class(theirs) || own == ValueKind::Null => {
-                format!("CASE WHEN {} IS NOT NULL THEN {} END", value.sql, class(own))
+            (own, theirs) if storage_class_rank(own) != storage_class_rank(theirs) || own == ValueKind::Null => {
+                format!("CASE WHEN {} IS NOT NULL THEN {} END", value.sql, storage_class_rank(own))
             }
-            (own, theirs) if is_irregular(own, other) || is_irregular(theirs, value) => {
-                self.doubt(SPELLINGS);
-                self.instant(value)?
+            (own, theirs) if has_irregular_date_text(own, other) || has_irregular_date_text(theirs, value) => {
+                self.add_caveat(DATE_COMPARISON_CAVEAT);
+                self.utc_timestamp(value)?
             }
             _ if is_native(value, other) => constant_as(value, other.kind).unwrap_or_default(),
             _ if is_native(other, value) => value.sql.clone(),
             (ValueKind::Parsed(ty, _), theirs) if value.kind == theirs && ty != Type::Json && !is_nocase => {
                 value.sql.clone()
             }
-            (ValueKind::Text | ValueKind::Parsed(..), _) if is_nocase => self.folded(value)?,
+            (ValueKind::Text | ValueKind::Parsed(..), _) if is_nocase => self.ascii_lowercase_sql(value)?,
             (ValueKind::Text | ValueKind::Parsed(..), _) => self.text(value)?,
             (ValueKind::Boolean, theirs) if theirs != ValueKind::Boolean => value.cast("int"),
             // Without a type, the constant leaves the other operand as it is, so that an index serves.
@@ -199,9 +203,9 @@ impl Scope<'_> {
     /// The value as a key by which rows are sorted or grouped.
     pub fn key(&self, value: &Expr) -> String {
         if value.is_nocase && !value.is_ascii {
-            self.doubt("NOCASE also ignores the case of letters beyond ASCII");
-        } else if matches!(value.kind, ValueKind::Parsed(_, Spelling::Irregular)) {
-            self.doubt(SPELLINGS);
+            self.add_caveat("NOCASE also ignores the case of letters beyond ASCII");
+        } else if matches!(value.kind, ValueKind::Parsed(_, ValueTextFormat::Irregular)) {
+            self.add_caveat(DATE_COMPARISON_CAVEAT);
         }
         value.sql.clone()
     }
@@ -214,7 +218,7 @@ impl Scope<'_> {
         let value = Expr { collation: Collation::Explicit, ..value.clone() };
         if value.kind != ValueKind::Text {
             if is_nocase {
-                self.doubt("COLLATE NOCASE is ignored on a value that is no text here");
+                self.add_caveat("COLLATE NOCASE is ignored on a value that is no text here");
             }
             return Ok(value);
         }
@@ -232,25 +236,29 @@ impl Scope<'_> {
                 escape.sql.clone()
             }
             Some(escape) => {
-                self.doubt("the ESCAPE of a LIKE may be a letter or a wildcard");
-                self.folded(escape)?
+                self.add_caveat("the ESCAPE of a LIKE may be a letter or a wildcard");
+                self.ascii_lowercase_sql(escape)?
             }
         };
-        Ok(format!("({} LIKE {} ESCAPE {escape})", self.folded(value)?, self.folded(pattern)?))
+        Ok(format!(
+            "({} LIKE {} ESCAPE {escape})",
+            self.ascii_lowercase_sql(value)?,
+            self.ascii_lowercase_sql(pattern)?
+        ))
     }
 
     /// The text with its ASCII letters in lower case.
-    pub fn folded(&self, value: &Expr) -> Result<String, Untranslatable> {
+    pub fn ascii_lowercase_sql(&self, value: &Expr) -> Result<String, Untranslatable> {
         if let Some(text) = value.as_text() {
             return Ok(literal(&text.to_ascii_lowercase()));
         }
         let text = self.text(&Expr { collation: Collation::None, ..value.clone() })?;
-        Ok(format!("translate({text}, {UPPER}, {LOWER})"))
+        Ok(format!("translate({text}, {UPPERCASE_LETTERS_SQL}, {LOWERCASE_LETTERS_SQL})"))
     }
 }
 
 /// The place of a storage class in SQLite's order.
-fn class(kind: ValueKind) -> u8 {
+fn storage_class_rank(kind: ValueKind) -> u8 {
     match kind {
         ValueKind::Null | ValueKind::Row => 0,
         ValueKind::Text | ValueKind::Parsed(..) => 2,
@@ -261,8 +269,8 @@ fn class(kind: ValueKind) -> u8 {
 
 /// Whether the original texts of these dates cannot be reconstructed, so that they can be compared with `other` only as
 /// times.
-fn is_irregular(kind: ValueKind, other: &Expr) -> bool {
+fn has_irregular_date_text(kind: ValueKind, other: &Expr) -> bool {
     let is_time = matches!(other.kind, ValueKind::Parsed(_, spelling) if spelling.is_time())
-        || other.as_text().is_some_and(|text| Spelling::of(text).is_time());
-    is_time && matches!(kind, ValueKind::Parsed(_, Spelling::Varying { .. } | Spelling::Irregular))
+        || other.as_text().is_some_and(|text| ValueTextFormat::detect(text).is_time());
+    is_time && matches!(kind, ValueKind::Parsed(_, ValueTextFormat::Varying { .. } | ValueTextFormat::Irregular))
 }

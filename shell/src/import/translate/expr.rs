@@ -1,7 +1,7 @@
 //! A translated expression: its SQL, and what SQLite knows about its value.
 
 use super::Untranslatable;
-use crate::import::spelling::Spelling;
+use crate::import::spelling::ValueTextFormat;
 use crate::import::types::Type;
 use crate::import::value::Value;
 use crate::repl::literal;
@@ -25,7 +25,7 @@ pub enum ValueKind {
     Widened,
     Text,
     /// A text, as a value of another type such as `date`.
-    Parsed(Type, Spelling),
+    Parsed(Type, ValueTextFormat),
     Blob,
     /// Several values in parentheses.
     Row,
@@ -71,7 +71,7 @@ pub enum Affinity {
 impl Affinity {
     /// SQLite's rule for a declared type in lower case.
     pub fn of(declared: &str) -> Affinity {
-        match Type::proposed(declared) {
+        match Type::candidates_for_declared(declared) {
             [Type::Text] => Affinity::Text,
             [Type::Bytea] => Affinity::Blob,
             // `ANY` is the type of a STRICT table that converts nothing.
@@ -134,7 +134,7 @@ impl Expr {
     }
 
     pub fn of_value(value: Value) -> Result<Expr, Untranslatable> {
-        let input = |ty: Type| String::from_utf8_lossy(&ty.input(value.clone()).unwrap_or_default()).into_owned();
+        let input = |ty: Type| String::from_utf8_lossy(&ty.input_text(value.clone()).unwrap_or_default()).into_owned();
         let (kind, sql) = match &value {
             Value::Null => (ValueKind::Null, "NULL".to_owned()),
             Value::Integer(number) if *number < 0 => (ValueKind::Integer, format!("({number})")),
@@ -151,7 +151,8 @@ impl Expr {
 
     pub fn of_parts(parts: MixedNumber) -> Expr {
         let MixedNumber { is_integer, integer, real } = &parts;
-        let sql = format!("CASE WHEN {} THEN {integer} ELSE {} END", is_integer.join(" AND "), decimal(real));
+        let sql =
+            format!("CASE WHEN {} THEN {integer} ELSE {} END", is_integer.join(" AND "), real_to_numeric_sql(real));
         Expr { parts: Some(Box::new(parts)), ..Expr::new(ValueKind::Scaled, sql) }
     }
 
@@ -186,6 +187,6 @@ impl Expr {
 }
 
 /// A real as `numeric` with a scale above 0. A direct cast would keep only 15 digits.
-pub fn decimal(real: &str) -> String {
+pub fn real_to_numeric_sql(real: &str) -> String {
     format!("({real}::text::numeric + 0.0)")
 }

@@ -4,8 +4,8 @@ use super::Untranslatable;
 use super::parse::finish;
 use super::query::is_query;
 use super::scope::{Relation, Scope};
-use crate::import::lex::{Cursor, Token};
-use crate::import::schema::names;
+use crate::import::lex::{SqliteTokenCursor, Token};
+use crate::import::schema::parse_names;
 use crate::render::quoted;
 
 const JOIN_WORDS: [&str; 7] = ["NATURAL", "LEFT", "RIGHT", "FULL", "OUTER", "INNER", "CROSS"];
@@ -14,9 +14,9 @@ const MAX_TABLES: usize = 64;
 
 impl Scope<'_> {
     /// Translates the clause, and makes its columns known.
-    pub fn from(&mut self, tokens: &[Token]) -> Result<String, Untranslatable> {
-        let mut cursor = Cursor(tokens);
-        let mut sql = self.item(&mut cursor)?;
+    pub fn translate_from(&mut self, tokens: &[Token]) -> Result<String, Untranslatable> {
+        let mut cursor = SqliteTokenCursor(tokens);
+        let mut sql = self.translate_from_item(&mut cursor)?;
         loop {
             let words: Vec<&str> = std::iter::from_fn(|| cursor.eat_any(&JOIN_WORDS)).collect();
             if cursor.eat_any(&["join", ","]).is_none() {
@@ -24,14 +24,14 @@ impl Scope<'_> {
             }
             let side = ["LEFT", "RIGHT", "FULL"].into_iter().find(|side| words.contains(side));
             let first_right = self.sources.len();
-            let item = self.item(&mut cursor)?;
+            let item = self.translate_from_item(&mut cursor)?;
             let condition = if cursor.eat("on") {
-                self.truth(&self.expression(&mut cursor)?)?
+                self.convert_to_boolean(&self.expression(&mut cursor)?)?
             } else if cursor.eat("using") {
-                let columns = cursor.group().and_then(names).ok_or("USING lacks its columns")?;
-                self.using(&columns, first_right, side)?
+                let columns = cursor.take_parenthesized().and_then(parse_names).ok_or("USING lacks its columns")?;
+                self.using_condition(&columns, first_right, side)?
             } else if words.contains(&"NATURAL") {
-                self.using(&self.shared_columns(first_right), first_right, side)?
+                self.using_condition(&self.shared_columns(first_right), first_right, side)?
             } else {
                 "true".to_owned()
             };
@@ -39,23 +39,23 @@ impl Scope<'_> {
         }
     }
 
-    fn item(&mut self, cursor: &mut Cursor<'_>) -> Result<String, Untranslatable> {
+    fn translate_from_item(&mut self, cursor: &mut SqliteTokenCursor<'_>) -> Result<String, Untranslatable> {
         if self.sources.len() >= MAX_TABLES {
             return Err("it joins too many tables".to_owned());
         }
-        let (sql, source) = match cursor.group() {
+        let (sql, source) = match cursor.take_parenthesized() {
             Some(inner) if is_query(inner) => {
                 // A subquery in FROM does not see the items beside it.
                 let beside = std::mem::take(&mut self.sources);
                 let query = self.query(inner, None)?;
                 self.sources = beside;
-                let name = alias(cursor).unwrap_or_else(|| format!("subquery {}", self.number_subquery()));
+                let name = parse_alias(cursor).unwrap_or_else(|| format!("subquery {}", self.next_subquery_number()));
                 let relation = Relation::of_query(&name, &[], &query.fields)?;
                 (format!("({}) AS {} ({})", query.sql, quoted(&name), relation.column_list()), relation.aliased(&name))
             }
             Some(inner) => {
-                let mut scope = self.inner();
-                let sql = self.descend(|| scope.from(inner))?;
+                let mut scope = self.nested_scope();
+                let sql = self.with_depth_check(|| scope.translate_from(inner))?;
                 let sources = scope.sources;
                 let sql = if sources.len() > 1 { format!("({sql})") } else { sql };
                 self.sources.extend(sources);
@@ -63,11 +63,11 @@ impl Scope<'_> {
             }
             None => {
                 let name = cursor.name().ok_or("FROM lacks a table")?;
-                if cursor.group().is_some() {
+                if cursor.take_parenthesized().is_some() {
                     return Err(format!("SQLite's function {name} has no translation"));
                 }
                 let relation = self.relation(&name)?;
-                let name = alias(cursor).unwrap_or_else(|| relation.name.clone());
+                let name = parse_alias(cursor).unwrap_or_else(|| relation.name.clone());
                 // A hint for SQLite's planner.
                 if cursor.eat_any(&["not indexed", "indexed by"]) == Some("indexed by") {
                     cursor.take();
@@ -75,7 +75,7 @@ impl Scope<'_> {
                 (format!("{} AS {}", quoted(&relation.name), quoted(&name)), relation.aliased(&name))
             }
         };
-        source.fields.iter().try_for_each(|field| self.spend(&field.value.sql))?;
+        source.fields.iter().try_for_each(|field| self.charge_sql_bytes(&field.value.sql))?;
         self.sources.push(source);
         Ok(sql)
     }
@@ -88,7 +88,12 @@ impl Scope<'_> {
     }
 
     /// The condition of `USING`. It is written out, since the columns may need a conversion.
-    fn using(&mut self, columns: &[String], first_right: usize, side: Option<&str>) -> Result<String, Untranslatable> {
+    fn using_condition(
+        &mut self,
+        columns: &[String],
+        first_right: usize,
+        side: Option<&str>,
+    ) -> Result<String, Untranslatable> {
         let mut conditions = Vec::new();
         for name in columns {
             let find = |mut places: std::ops::Range<usize>| {
@@ -107,14 +112,14 @@ impl Scope<'_> {
                 _ => Some(values[0].clone()),
             };
             self.sources[right.0].fields[right.1].is_hidden = true;
-            self.spend(conditions.last().map_or("", String::as_str))?;
+            self.charge_sql_bytes(conditions.last().map_or("", String::as_str))?;
         }
         Ok(if conditions.is_empty() { "true".to_owned() } else { conditions.join(" AND ") })
     }
 }
 
 /// Reads the alias of a table or a result column, if one follows.
-pub fn alias(cursor: &mut Cursor<'_>) -> Option<String> {
+pub fn parse_alias(cursor: &mut SqliteTokenCursor<'_>) -> Option<String> {
     let is_keyword =
         |token: &Token| token.is_any(&JOIN_WORDS) || token.is_any(&["join", "on", "using", "not", "indexed"]);
     let is_announced = cursor.eat("as");

@@ -1,15 +1,15 @@
 //! Calls, and the scalar functions of texts and choices. A function that is not listed has no translation.
 
 use super::Untranslatable;
-use super::compare::{LOWER, UPPER};
+use super::compare::{LOWERCASE_LETTERS_SQL, UPPERCASE_LETTERS_SQL};
 use super::expr::{Collation, Expr, ValueKind};
-use super::scope::{ExprUse, Scope};
-use crate::import::lex::{Cursor, Token};
+use super::scope::{ExprPosition, Scope};
+use crate::import::lex::{SqliteTokenCursor, Token};
 use crate::repl::literal;
 
 /// The names of result columns that are not those of SQLite's functions: a result is named as PostgreSQL's counterpart
 /// names it.
-const RESULT_NAMES: [(&str, &str); 7] = [
+const RESULT_COLUMN_NAMES: [(&str, &str); 7] = [
     ("char", "chr"),
     ("group_concat", "string_agg"),
     ("ifnull", "coalesce"),
@@ -21,23 +21,30 @@ const RESULT_NAMES: [(&str, &str); 7] = [
 
 impl Scope<'_> {
     /// Translates a name in lower case with the parentheses after it; `cursor` stands behind them.
-    pub fn call(&self, name: &str, inner: &[Token], cursor: &mut Cursor<'_>) -> Result<Expr, Untranslatable> {
+    pub fn translate_call(
+        &self,
+        name: &str,
+        inner: &[Token],
+        cursor: &mut SqliteTokenCursor<'_>,
+    ) -> Result<Expr, Untranslatable> {
         let result = match name {
             "cast" => return self.cast(inner),
             "exists" => Expr::new(ValueKind::Boolean, format!("(EXISTS ({}))", self.query(inner, None)?.sql)),
-            _ if let Some(result) = self.aggregate(name, inner, cursor)? => result,
-            _ => self.scalar(name, &self.expressions(inner)?)?,
+            _ if let Some(result) = self.translate_aggregate_call(name, inner, cursor)? => result,
+            _ => self.scalar_function(name, &self.expressions(inner)?)?,
         };
-        let name = RESULT_NAMES.iter().find(|(theirs, _)| *theirs == name).map_or(name, |(_, ours)| ours);
+        let name = RESULT_COLUMN_NAMES.iter().find(|(theirs, _)| *theirs == name).map_or(name, |(_, ours)| ours);
         Ok(Expr { name: Some(name.to_owned()), ..result })
     }
 
-    fn scalar(&self, name: &str, arguments: &[Expr]) -> Result<Expr, Untranslatable> {
+    fn scalar_function(&self, name: &str, arguments: &[Expr]) -> Result<Expr, Untranslatable> {
         match (name, arguments) {
             ("coalesce", [_, _, ..]) | ("ifnull", [_, _]) => self.coalesce(arguments),
-            ("iif", [condition, results @ ..]) if results.len() == 2 => self.choice(&[self.truth(condition)?], results),
+            ("iif", [condition, results @ ..]) if results.len() == 2 => {
+                self.build_case(&[self.convert_to_boolean(condition)?], results)
+            }
             ("nullif", [value, other]) => self.nullif(value, other),
-            ("min" | "max", [_, _, ..]) => self.extreme(name, arguments),
+            ("min" | "max", [_, _, ..]) => self.scalar_min_max(name, arguments),
             ("substr" | "substring", [value, start, length @ ..]) if length.len() < 2 => {
                 self.substr(value, start, length.first())
             }
@@ -56,12 +63,18 @@ impl Scope<'_> {
         };
         let (kind, sql) = match (name, arguments) {
             // Queries and ON CONFLICT find the index by this call.
-            ("lower" | "upper", [value]) if self.context.place == ExprUse::IndexKey && value.is_nocase => {
+            ("lower" | "upper", [value]) if self.context.place == ExprPosition::IndexKey && value.is_nocase => {
                 (ValueKind::Text, format!("{name}({})", value.sql))
             }
-            ("lower" | "upper", [_]) if self.context.place == ExprUse::IndexKey => (ValueKind::Text, call(name)?),
-            ("lower", [value]) => (ValueKind::Text, format!("translate({}, {UPPER}, {LOWER})", self.text(value)?)),
-            ("upper", [value]) => (ValueKind::Text, format!("translate({}, {LOWER}, {UPPER})", self.text(value)?)),
+            ("lower" | "upper", [_]) if self.context.place == ExprPosition::IndexKey => (ValueKind::Text, call(name)?),
+            ("lower", [value]) => (
+                ValueKind::Text,
+                format!("translate({}, {UPPERCASE_LETTERS_SQL}, {LOWERCASE_LETTERS_SQL})", self.text(value)?),
+            ),
+            ("upper", [value]) => (
+                ValueKind::Text,
+                format!("translate({}, {LOWERCASE_LETTERS_SQL}, {UPPERCASE_LETTERS_SQL})", self.text(value)?),
+            ),
             ("length", [value]) if value.kind == ValueKind::Blob => {
                 (ValueKind::Integer, format!("length({})", value.sql))
             }
@@ -75,7 +88,7 @@ impl Scope<'_> {
             // With nothing to look for, SQLite returns the first argument as it is, even if the third is NULL.
             ("replace", [value, old, _]) => {
                 if value.kind.is_number() {
-                    self.doubt("replace of the empty text in a number gives a text");
+                    self.add_caveat("replace of the empty text in a number gives a text");
                 }
                 let (value, old) = (self.text(value)?, self.text(old)?);
                 (ValueKind::Text, format!("CASE WHEN {old} = '' THEN {value} ELSE {} END", call(name)?))
@@ -83,12 +96,12 @@ impl Scope<'_> {
             ("unicode", [value]) => (ValueKind::Integer, format!("ascii(nullif({}, ''))", self.text(value)?)),
             ("char", [code]) => {
                 if !matches!(code.as_integer(), Some(1..0xd800 | 0xe000..=0x10ffff)) {
-                    self.doubt("char gives NULL for NULL, and fails for a number that is no character");
+                    self.add_caveat("char gives NULL for NULL, and fails for a number that is no character");
                 }
-                (ValueKind::Text, format!("chr({}::int)", self.integer(code)?))
+                (ValueKind::Text, format!("chr({}::int)", self.convert_to_integer(code)?))
             }
             ("concat", [_, ..]) | ("concat_ws", [_, _, ..]) => {
-                self.doubt(format!("{name} is PostgreSQL's, which has not been compared with SQLite's"));
+                self.add_caveat(format!("{name} is PostgreSQL's, which has not been compared with SQLite's"));
                 (ValueKind::Text, call(name)?)
             }
             _ => return Err(format!("SQLite's function {name} has no translation")),
@@ -105,7 +118,7 @@ impl Scope<'_> {
         };
         let int = |value: &Expr| match value.as_integer() {
             Some(_) => Ok(value.sql.clone()),
-            None => self.integer(value).map(|sql| sql + "::int"),
+            None => self.convert_to_integer(value).map(|sql| sql + "::int"),
         };
         let place = int(start)?;
         let first = match start.as_integer() {
@@ -130,7 +143,7 @@ impl Scope<'_> {
     }
 
     fn nullif(&self, value: &Expr, other: &Expr) -> Result<Expr, Untranslatable> {
-        let (left, right) = self.align(&value.without_affinity(), &other.without_affinity())?;
+        let (left, right) = self.align_operands(&value.without_affinity(), &other.without_affinity())?;
         if left == value.sql
             && value.kind == other.kind
             && value.collation.max(other.collation) != Collation::Explicit
@@ -138,18 +151,18 @@ impl Scope<'_> {
         {
             return Ok(Expr::new(value.kind, format!("nullif({left}, {right})")));
         }
-        self.choice(&[format!("({left} = {right}) IS NOT true")], std::slice::from_ref(value))
+        self.build_case(&[format!("({left} = {right}) IS NOT true")], std::slice::from_ref(value))
     }
 
     /// `min` and `max` of several arguments are NULL if any of them is.
-    fn extreme(&self, name: &str, arguments: &[Expr]) -> Result<Expr, Untranslatable> {
+    fn scalar_min_max(&self, name: &str, arguments: &[Expr]) -> Result<Expr, Untranslatable> {
         let (kind, values) = self.unify(arguments)?;
         if arguments.iter().any(|value| value.is_nocase) {
-            self.doubt(format!("{name} of several arguments ignores the collation NOCASE"));
+            self.add_caveat(format!("{name} of several arguments ignores the collation NOCASE"));
         } else if kind == ValueKind::Scaled {
             // Between 1 and 1.0, SQLite's choice depends on their order.
             let reals = values.iter().map(|value| Expr::new(ValueKind::Widened, format!("{value}::float8")));
-            return self.extreme(name, &reals.collect::<Vec<_>>());
+            return self.scalar_min_max(name, &reals.collect::<Vec<_>>());
         }
         let (function, values) = (if name == "min" { "least" } else { "greatest" }, values.join(", "));
         let result = Expr::new(kind, format!("CASE WHEN num_nulls({values}) = 0 THEN {function}({values}) END"));
@@ -168,7 +181,9 @@ impl Scope<'_> {
                 .collect(),
             _ => return Err(format!("this path after {operator} has no translation")),
         };
-        self.doubt(format!("{operator} gives a text as the document spells it, also for a number or a truth value"));
+        self.add_caveat(format!(
+            "{operator} gives a text as the document spells it, also for a number or a truth value"
+        ));
         let function = if operator == "->" { "json_extract_path" } else { "json_extract_path_text" };
         Ok(Expr::new(
             ValueKind::Text,

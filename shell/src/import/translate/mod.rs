@@ -41,7 +41,7 @@ pub use scope::Relation;
 use super::lex::Token;
 use super::schema::{Column, View};
 use crate::render::quoted;
-use scope::{ExprUse, Scope, TranslationContext};
+use scope::{ExprPosition, Scope, TranslationContext};
 
 /// Why there is no translation.
 pub type Untranslatable = String;
@@ -66,47 +66,51 @@ impl Translation {
 
 /// The condition of a check.
 pub fn check(table: &Relation, tokens: &[Token]) -> Result<Translation, Untranslatable> {
-    in_table(table, ExprUse::Query, |scope| scope.truth(&scope.whole(tokens)?))
+    translate_in_table_scope(table, ExprPosition::Query, |scope| {
+        scope.convert_to_boolean(&scope.whole_expression(tokens)?)
+    })
 }
 
 /// The condition of a partial index.
 pub fn index_condition(table: &Relation, tokens: &[Token]) -> Result<Translation, Untranslatable> {
-    in_table(table, ExprUse::Stored, |scope| scope.truth(&scope.whole(tokens)?))
+    translate_in_table_scope(table, ExprPosition::Stored, |scope| {
+        scope.convert_to_boolean(&scope.whole_expression(tokens)?)
+    })
 }
 
 /// An expression in the key of an index.
 pub fn index_key(table: &Relation, tokens: &[Token]) -> Result<Translation, Untranslatable> {
-    in_table(table, ExprUse::IndexKey, |scope| Ok(scope.key(&scope.whole(tokens)?)))
+    translate_in_table_scope(table, ExprPosition::IndexKey, |scope| Ok(scope.key(&scope.whole_expression(tokens)?)))
 }
 
 /// The default of a column.
 pub fn default(column: &Column, tokens: &[Token]) -> Result<Translation, Untranslatable> {
-    in_table(&Relation::default(), ExprUse::Query, |scope| scope.default_of(column, tokens))
+    translate_in_table_scope(&Relation::default(), ExprPosition::Query, |scope| scope.default_of(column, tokens))
 }
 
 /// The type and the expression of a generated column.
-pub fn generated(
+pub fn generated_column(
     table: &Relation,
     column: &Column,
     tokens: &[Token],
 ) -> Result<(&'static str, Translation), Untranslatable> {
-    let context = TranslationContext::new(&[], ExprUse::Stored);
-    let value = Scope::of_table(&context, table).generated(column, tokens)?;
+    let context = TranslationContext::new(&[], ExprPosition::Stored);
+    let value = Scope::of_table(&context, table).generated_value(column, tokens)?;
     Ok((value.type_name(), context.finish(value.sql)))
 }
 
 /// The statement that creates a view, and the view as later ones see it.
 pub fn view(view: &View, known: &[Relation]) -> Result<(Translation, Relation), Untranslatable> {
-    let context = TranslationContext::new(known, ExprUse::Query);
+    let context = TranslationContext::new(known, ExprPosition::Query);
     let query = Scope::new(&context).query(&view.query, None)?;
     let relation = Relation::of_query(&view.name, &view.columns, &query.fields)?;
     let sql = format!("CREATE VIEW {} ({}) AS {}", quoted(&view.name), relation.column_list(), query.sql);
     Ok((context.finish(sql), relation))
 }
 
-fn in_table(
+fn translate_in_table_scope(
     table: &Relation,
-    place: ExprUse,
+    place: ExprPosition,
     translate: impl FnOnce(&Scope<'_>) -> Result<String, Untranslatable>,
 ) -> Result<Translation, Untranslatable> {
     let context = TranslationContext::new(&[], place);

@@ -12,10 +12,10 @@ use std::collections::BTreeSet;
 const MAX_DEPTH: usize = 200;
 /// Maximum bytes of SQL for one expression, and for all parts of a definition together.
 const MAX_SQL_BYTES: usize = 1 << 20;
-const BUDGET: usize = 64 << 20;
+const MAX_TOTAL_SQL_BYTES: usize = 64 << 20;
 
 /// The names of the column that SQLite adds to a table.
-const ROWID: [&str; 3] = ["rowid", "oid", "_rowid_"];
+const ROWID_NAMES: [&str; 3] = ["rowid", "oid", "_rowid_"];
 
 /// A column of a table, a view or a query.
 #[derive(Clone, Debug, Default)]
@@ -88,7 +88,7 @@ impl Relation {
 
 /// The place where an expression is used.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ExprUse {
+pub enum ExprPosition {
     Query,
     /// A generated column or the condition of an index, which take only immutable functions.
     Stored,
@@ -99,7 +99,7 @@ pub enum ExprUse {
 /// The state of one translation.
 pub struct TranslationContext<'a> {
     known: &'a [Relation],
-    pub place: ExprUse,
+    pub place: ExprPosition,
     doubts: RefCell<BTreeSet<String>>,
     depth: Cell<usize>,
     spent: Cell<usize>,
@@ -107,7 +107,7 @@ pub struct TranslationContext<'a> {
 }
 
 impl TranslationContext<'_> {
-    pub fn new(known: &[Relation], place: ExprUse) -> TranslationContext<'_> {
+    pub fn new(known: &[Relation], place: ExprPosition) -> TranslationContext<'_> {
         TranslationContext {
             known,
             place,
@@ -146,34 +146,34 @@ impl<'a> Scope<'a> {
         Scope { sources: vec![table.clone()], ..Scope::new(context) }
     }
 
-    pub fn inner(&self) -> Scope<'_> {
+    pub fn nested_scope(&self) -> Scope<'_> {
         Scope { outer: Some(self), ..Scope::new(self.context) }
     }
 
     /// Notes a way in which the result may differ from SQLite's.
-    pub fn doubt(&self, how: impl Into<String>) {
+    pub fn add_caveat(&self, how: impl Into<String>) {
         self.context.doubts.borrow_mut().insert(how.into());
     }
 
     /// Counts generated SQL against the size limit.
-    pub fn spend(&self, sql: &str) -> Result<(), Untranslatable> {
+    pub fn charge_sql_bytes(&self, sql: &str) -> Result<(), Untranslatable> {
         self.context.spent.set(self.context.spent.get() + sql.len());
-        if sql.len() > MAX_SQL_BYTES || self.context.spent.get() > BUDGET {
+        if sql.len() > MAX_SQL_BYTES || self.context.spent.get() > MAX_TOTAL_SQL_BYTES {
             return Err("its translation is too long".to_owned());
         }
         Ok(())
     }
 
     /// A number for the name of a subquery without an alias.
-    pub fn number_subquery(&self) -> usize {
+    pub fn next_subquery_number(&self) -> usize {
         self.context.subqueries.replace(self.context.subqueries.get() + 1)
     }
 
-    fn levels(&self) -> impl Iterator<Item = &Scope<'a>> {
+    fn scope_chain(&self) -> impl Iterator<Item = &Scope<'a>> {
         std::iter::successors(Some(self), |scope| scope.outer)
     }
 
-    pub fn descend<T>(&self, step: impl FnOnce() -> Result<T, Untranslatable>) -> Result<T, Untranslatable> {
+    pub fn with_depth_check<T>(&self, step: impl FnOnce() -> Result<T, Untranslatable>) -> Result<T, Untranslatable> {
         let depth = self.context.depth.get();
         if depth == MAX_DEPTH {
             return Err("it nests too deeply".to_owned());
@@ -185,7 +185,7 @@ impl<'a> Scope<'a> {
     }
 
     pub fn relation(&self, name: &str) -> Result<&Relation, Untranslatable> {
-        let mut relations = self.levels().flat_map(|scope| &scope.defined).chain(self.context.known);
+        let mut relations = self.scope_chain().flat_map(|scope| &scope.defined).chain(self.context.known);
         relations
             .find(|it| it.name.eq_ignore_ascii_case(name))
             .ok_or_else(|| format!("there is no table {}", quoted(name)))
@@ -196,7 +196,7 @@ impl<'a> Scope<'a> {
         match tokens {
             [name @ (Token::Word(_) | Token::Quoted(_))] if !name.is("null") => {
                 let name = name.name()?;
-                self.levels().find_map(|scope| {
+                self.scope_chain().find_map(|scope| {
                     let columns = scope.sources.iter().filter_map(|source| source.field(&name));
                     let mut fields = columns.filter(|field| !field.is_hidden).chain(&scope.aliases);
                     fields.find(|field| field.name.eq_ignore_ascii_case(&name)).map(Field::unqualified)
@@ -204,7 +204,7 @@ impl<'a> Scope<'a> {
             }
             [owner, Token::Symbol("."), name] | [_, Token::Symbol("."), owner, Token::Symbol("."), name] => {
                 let (owner, name) = (owner.name()?, name.name()?);
-                let sources = self.levels().flat_map(|scope| &scope.sources);
+                let sources = self.scope_chain().flat_map(|scope| &scope.sources);
                 sources.filter(|it| it.name.eq_ignore_ascii_case(&owner)).find_map(|it| it.field(&name)).cloned()
             }
             _ => None,
@@ -214,7 +214,7 @@ impl<'a> Scope<'a> {
     /// The value of a column as an operand.
     pub fn operand(&self, field: &Field) -> Expr {
         if let Some(doubt) = &field.doubt {
-            self.doubt(doubt);
+            self.add_caveat(doubt);
         }
         Expr { name: Some(field.name.clone()), ..field.value.clone() }
     }
@@ -225,14 +225,14 @@ impl<'a> Scope<'a> {
             return Ok(self.operand(&field));
         }
         let name = tokens.last().and_then(Token::name).unwrap_or_default();
-        let mut fields = self.levels().flat_map(|scope| &scope.sources).flat_map(|source| &source.fields);
-        let is_rowid = ROWID.iter().any(|rowid| rowid.eq_ignore_ascii_case(&name));
+        let mut fields = self.scope_chain().flat_map(|scope| &scope.sources).flat_map(|source| &source.fields);
+        let is_rowid = ROWID_NAMES.iter().any(|rowid| rowid.eq_ignore_ascii_case(&name));
         let may_be_column = fields.any(|field| field.is_unnamed) && !name.chars().all(char::is_alphabetic);
         match tokens {
             // SQLite reads an unknown name in double quotes as a text.
             [Token::Quoted(_)] if !(is_rowid || may_be_column && name.contains('(')) => {
                 if may_be_column {
-                    self.doubt(format!("{} is read as a text, not as a column without an alias", quoted(&name)));
+                    self.add_caveat(format!("{} is read as a text, not as a column without an alias", quoted(&name)));
                 }
                 Expr::of_value(Value::Text(name.into_bytes()))
             }

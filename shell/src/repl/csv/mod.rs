@@ -16,19 +16,19 @@ mod record;
 mod value;
 
 pub(super) use record::CsvRecord;
-pub(super) use value::{CsvKind, CsvProducer, ValueSpelling};
+pub(super) use value::{CsvColumnKind, CsvSourceProgram, CsvValueFormat};
 
 use crate::client::SqlError;
 use record::CsvField;
 use std::fmt::Display;
 use value::ValueReader;
 
-pub(super) const SKIP_TITLE: &str = "If a title stands above the header, pass over it with --skip LINES.";
-const CHOOSE_QUOTES: &str =
+pub(super) const SKIP_TITLE_HINT: &str = "If a title stands above the header, pass over it with --skip LINES.";
+const CHOOSE_QUOTES_HINT: &str =
     "If quotes are plain characters in this file, say --quotes off; if they enclose values, --quotes on.";
-const KEPT_QUOTES: &str =
+const TEXT_AFTER_QUOTE_HINT: &str =
     "Text follows the closing quote. If that is meant, say --quotes on; if no value is enclosed, --quotes off.";
-const EMPTY_ROWS: &str = "Spreadsheets write a line of delimiters for an empty row.";
+const EMPTY_ROWS_HINT: &str = "Spreadsheets write a line of delimiters for an empty row.";
 
 /// How a file is laid out.
 #[derive(Debug)]
@@ -40,7 +40,7 @@ pub(super) struct CsvLayout {
     pub(super) skipped: usize,
     pub(super) has_header: bool,
     /// The column of each field; `None` leaves the field out.
-    pub(super) fields: Vec<Option<CsvKind>>,
+    pub(super) fields: Vec<Option<CsvColumnKind>>,
 }
 
 /// Messages with their hints. Only the first message of each hint is kept.
@@ -74,7 +74,7 @@ pub(super) struct CsvNormalizer {
 }
 
 impl CsvNormalizer {
-    pub(super) fn new(layout: CsvLayout, spelling: ValueSpelling) -> CsvNormalizer {
+    pub(super) fn new(layout: CsvLayout, spelling: CsvValueFormat) -> CsvNormalizer {
         CsvNormalizer {
             record: CsvRecord::new(layout.delimiter, layout.quotes != Some(false)),
             values: ValueReader::new(spelling),
@@ -95,11 +95,11 @@ impl CsvNormalizer {
 
     /// Takes the next line with its ending, and appends the row that it completes to `out`. An empty line ends the
     /// file.
-    pub(super) fn line(&mut self, line: &[u8], out: &mut Vec<u8>) -> Result<(), SqlError> {
+    pub(super) fn normalize_line(&mut self, line: &[u8], out: &mut Vec<u8>) -> Result<(), SqlError> {
         if line.is_empty() {
             return self.record.expect_closed().and_then(|()| self.values.finish());
         }
-        let (number, begins) = (self.lines + 1, !self.record.is_open());
+        let (number, begins) = (self.lines + 1, !self.record.has_open_quote());
         self.lines = number + line.trim_ascii_end().iter().filter(|byte| **byte == b'\n').count();
         if begins {
             self.start = number;
@@ -111,7 +111,7 @@ impl CsvNormalizer {
             return Ok(());
         }
         self.record.read(line, number)?;
-        if self.record.is_open() {
+        if self.record.has_open_quote() {
             return Ok(());
         }
         self.check_quotes()?;
@@ -127,7 +127,7 @@ impl CsvNormalizer {
         }
         self.check_width()?;
         if self.layout.fields.len() > 1 && self.record.fields().all(|field| field.text.is_empty()) {
-            self.warnings.add(self.start, "a row without any value was loaded", EMPTY_ROWS);
+            self.warnings.add(self.start, "a row without any value was loaded", EMPTY_ROWS_HINT);
         }
         self.write(out)
     }
@@ -140,10 +140,14 @@ impl CsvNormalizer {
         // COPY drops such quotes.
         let has_kept = |field: CsvField<'_>| !field.is_quoted && field.text.trim_ascii_start().starts_with(b"\"");
         if let Some(at) = self.record.fields().position(has_kept) {
-            self.warnings.add(self.start, format_args!("the quotes in field {} were kept", at + 1), KEPT_QUOTES);
+            self.warnings.add(
+                self.start,
+                format_args!("the quotes in field {} were kept", at + 1),
+                TEXT_AFTER_QUOTE_HINT,
+            );
         }
         // Quotes in the header show that the program knows quoting.
-        if self.layout.delimiter != b'\t' || self.values.spelling.writer != CsvProducer::Unknown {
+        if self.layout.delimiter != b'\t' || self.values.spelling.writer != CsvSourceProgram::Unknown {
             return Ok(());
         }
         for (at, CsvField { text, .. }) in self.record.fields().enumerate().filter(|(_, field)| field.is_quoted) {
@@ -152,13 +156,13 @@ impl CsvNormalizer {
                 let (first, last, field) = (self.start, self.lines, at + 1);
                 let message =
                     format!("line {first}: the quote in field {field} would join the lines up to {last} into one row");
-                return Err(malformed(message, CHOOSE_QUOTES));
+                return Err(malformed_csv_error(message, CHOOSE_QUOTES_HINT));
             }
             if !has(b"\t\r\n\"") {
                 self.warnings.add(
                     self.start,
                     format_args!("the quotes around field {} were removed", at + 1),
-                    CHOOSE_QUOTES,
+                    CHOOSE_QUOTES_HINT,
                 );
             }
         }
@@ -177,16 +181,16 @@ impl CsvNormalizer {
         let (expected, hint) = match self.width {
             Some(width) if width != found => (width, "A value that holds the delimiter needs quotes."),
             Some(_) => (columns, "The rows before it have nothing after the last column."),
-            None if found == columns + 1 && self.values.spelling.writer == CsvProducer::Quoting => {
+            None if found == columns + 1 && self.values.spelling.writer == CsvSourceProgram::Quoting => {
                 (columns, "R's write.table gives row names no field in the header: write with col.names = NA.")
             }
             None if columns > 1 && found == self.header_width => {
                 (columns, "The last fields have values, but no name in the header. Name them in the file.")
             }
-            None => (columns, SKIP_TITLE),
+            None => (columns, SKIP_TITLE_HINT),
         };
         let noun = if found == 1 { "field" } else { "fields" };
-        Err(malformed(format!("line {} has {found} {noun} instead of {expected}", self.start), hint))
+        Err(malformed_csv_error(format!("line {} has {found} {noun} instead of {expected}", self.start), hint))
     }
 
     fn write(&mut self, out: &mut Vec<u8>) -> Result<(), SqlError> {
@@ -203,8 +207,8 @@ impl CsvNormalizer {
 }
 
 /// An error with the code that COPY has for bad CSV.
-fn malformed(message: String, hint: &str) -> SqlError {
-    SqlError { sqlstate: Some("22P04".to_owned()), ..SqlError::usage(message) }.with_hint(hint)
+fn malformed_csv_error(message: String, hint: &str) -> SqlError {
+    SqlError { sqlstate: Some("22P04".to_owned()), ..SqlError::usage_error(message) }.with_hint(hint)
 }
 
 /// Appends a value, within quotes if COPY would misread it.
@@ -221,23 +225,23 @@ fn push_value(value: &[u8], out: &mut Vec<u8>) {
 mod tests {
     use super::*;
 
-    fn tidy(skipped: usize, kinds: [CsvKind; 2]) -> CsvNormalizer {
+    fn tidy(skipped: usize, kinds: [CsvColumnKind; 2]) -> CsvNormalizer {
         let layout =
             CsvLayout { delimiter: b',', quotes: None, skipped, has_header: false, fields: kinds.map(Some).into() };
-        CsvNormalizer::new(layout, ValueSpelling { doubts_dates: true, ..ValueSpelling::default() })
+        CsvNormalizer::new(layout, CsvValueFormat { doubts_dates: true, ..CsvValueFormat::default() })
     }
 
     fn tidied(tidy: &mut CsvNormalizer, text: &str) -> Result<String, String> {
         let mut out = Vec::new();
         for line in text.split_inclusive('\n').chain([""]) {
-            tidy.line(line.as_bytes(), &mut out).map_err(|error| error.message)?;
+            tidy.normalize_line(line.as_bytes(), &mut out).map_err(|error| error.message)?;
         }
         Ok(String::from_utf8(out).unwrap())
     }
 
     #[test]
     fn only_what_copy_would_misread_is_changed() {
-        let of = |text| tidied(&mut tidy(0, [CsvKind::Text, CsvKind::Date]), text);
+        let of = |text| tidied(&mut tidy(0, [CsvColumnKind::Text, CsvColumnKind::Date]), text);
         for same in ["a,\"b\r\nc\"\n,\n", "\"a,\"\"\n\n\"\"\",\"b,c\"\n", "\"\",\n", "04.03.2024,03.03.2024\n"] {
             assert_eq!(of(same).as_deref(), Ok(same));
         }
@@ -250,7 +254,7 @@ mod tests {
 
     #[test]
     fn lines_are_counted_as_in_the_file() {
-        let mut tidy = tidy(1, [CsvKind::Date, CsvKind::Text]);
+        let mut tidy = tidy(1, [CsvColumnKind::Date, CsvColumnKind::Text]);
         tidied(&mut tidy, "a,b\n\n\n2024-03-04,\n\n4/3/2024,\n").unwrap();
         assert_eq!([1, 2, 3].map(|line| tidy.line_in_file(line)), [2, 5, 7]);
         assert_eq!(tidy.warnings.0[0].0, "line 7: \"4/3/2024\" was read month first");

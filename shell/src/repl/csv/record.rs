@@ -4,7 +4,7 @@ use crate::client::SqlError;
 
 /// Maximum bytes of a record, which is the database's limit for a row of COPY.
 const MAX_RECORD_BYTES: usize = 64 << 20;
-const QUOTES_OFF: &str =
+const QUOTES_OFF_HINT: &str =
     "Within quotes, a quote is written twice. If quotes are plain characters in this file, say --quotes off.";
 
 /// A field without its quotes.
@@ -34,7 +34,7 @@ impl CsvRecord {
     }
 
     /// Whether the last line has ended within quotes.
-    pub(in crate::repl) fn is_open(&self) -> bool {
+    pub(in crate::repl) fn has_open_quote(&self) -> bool {
         self.open.is_some()
     }
 
@@ -47,16 +47,16 @@ impl CsvRecord {
 
     /// Reads a line with its ending. It begins a new record unless quotes are open.
     pub(in crate::repl) fn read(&mut self, line: &[u8], number: usize) -> Result<(), SqlError> {
-        if !self.is_open() {
+        if !self.has_open_quote() {
             self.text.clear();
             self.ends.clear();
         }
         let length = line.iter().rposition(|byte| !matches!(byte, b'\r' | b'\n')).map_or(0, |last| last + 1);
         let (mut rest, ending) = line.split_at(length);
-        while let Some(behind) = rest.get(self.field(rest, number)? + 1..) {
+        while let Some(behind) = rest.get(self.read_field(rest, number)? + 1..) {
             rest = behind;
         }
-        if self.is_open() {
+        if self.has_open_quote() {
             self.text.extend_from_slice(ending);
         }
         if self.text.len() > MAX_RECORD_BYTES { self.expect_closed() } else { Ok(()) }
@@ -64,18 +64,18 @@ impl CsvRecord {
 
     /// Fails if quotes are open.
     pub(in crate::repl) fn expect_closed(&self) -> Result<(), SqlError> {
-        self.open.map_or(Ok(()), |line| Err(self.refusal(line, "has a quote that is never closed")))
+        self.open.map_or(Ok(()), |line| Err(self.quoting_error(line, "has a quote that is never closed")))
     }
 
     /// Reads the field at the start of `text`, or its part in this line; returns its length.
-    fn field(&mut self, text: &[u8], line: usize) -> Result<usize, SqlError> {
+    fn read_field(&mut self, text: &[u8], line: usize) -> Result<usize, SqlError> {
         let delimiter = self.delimiter;
         let end_from = |at: usize| at + text[at..].iter().take_while(|byte| **byte != delimiter).count();
         let lead = text.iter().take_while(|byte| **byte == b' ' && delimiter != b' ').count();
         let (lead, inside) = match self.open {
             Some(_) => (0, 0),
             None if self.has_quotes && text.get(lead) == Some(&b'"') => (lead, lead + 1),
-            None => return Ok(self.plain(&text[..end_from(0)])),
+            None => return Ok(self.push_unquoted_field(&text[..end_from(0)])),
         };
         let Some(closing) = closing_quote(text, inside) else {
             self.open.get_or_insert(line);
@@ -86,9 +86,10 @@ impl CsvRecord {
         let behind = &text[closing + 1..end];
         if !behind.trim_ascii().is_empty() {
             // `"Heroes" live` is text that begins with a quote. In CSV, `"a "b" c"` is more likely quoted wrongly.
-            let is_plain = !self.is_open() && end == end_from(0) && (delimiter == b'\t' || !behind.contains(&b'"'));
-            let refusal = || self.refusal(self.open.unwrap_or(line), "goes on after its closing quote");
-            return if is_plain { Ok(self.plain(&text[..end])) } else { Err(refusal()) };
+            let is_plain =
+                !self.has_open_quote() && end == end_from(0) && (delimiter == b'\t' || !behind.contains(&b'"'));
+            let refusal = || self.quoting_error(self.open.unwrap_or(line), "goes on after its closing quote");
+            return if is_plain { Ok(self.push_unquoted_field(&text[..end])) } else { Err(refusal()) };
         }
         self.unquote(&text[..lead], &text[inside..closing]);
         self.text.extend_from_slice(behind);
@@ -97,7 +98,7 @@ impl CsvRecord {
         Ok(end)
     }
 
-    fn plain(&mut self, text: &[u8]) -> usize {
+    fn push_unquoted_field(&mut self, text: &[u8]) -> usize {
         self.text.extend_from_slice(text);
         self.ends.push((self.text.len(), false));
         text.len()
@@ -113,8 +114,8 @@ impl CsvRecord {
         }));
     }
 
-    fn refusal(&self, line: usize, cause: &str) -> SqlError {
-        super::malformed(format!("line {line}: field {} {cause}", self.ends.len() + 1), QUOTES_OFF)
+    fn quoting_error(&self, line: usize, cause: &str) -> SqlError {
+        super::malformed_csv_error(format!("line {line}: field {} {cause}", self.ends.len() + 1), QUOTES_OFF_HINT)
     }
 }
 

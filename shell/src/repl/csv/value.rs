@@ -13,13 +13,14 @@ use super::record::CsvField;
 use crate::client::SqlError;
 use std::borrow::Cow;
 
-const CHOOSE_ORDER: &str = "Say in which order dates are written: --dates dmy, or --dates mdy.";
-const CHOOSE_NULL: &str = "Say how a missing value is written: --null NA, or --null ''.";
-const NO_GROUPS: &str = "Save the numbers with one kind of decimal mark, and without separators of thousands.";
+const DATE_ORDER_HINT: &str = "Say in which order dates are written: --dates dmy, or --dates mdy.";
+const NULL_MARKER_HINT: &str = "Say how a missing value is written: --null NA, or --null ''.";
+const THOUSANDS_SEPARATOR_HINT: &str =
+    "Save the numbers with one kind of decimal mark, and without separators of thousands.";
 
 /// The types of columns, as far as they are read differently.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::repl) enum CsvKind {
+pub(in crate::repl) enum CsvColumnKind {
     /// Any word may be a value.
     Text,
     /// `numeric`, `real` and `double precision`.
@@ -32,7 +33,7 @@ pub(in crate::repl) enum CsvKind {
 
 /// The program that has written the file, judged by its first field.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(in crate::repl) enum CsvProducer {
+pub(in crate::repl) enum CsvSourceProgram {
     /// The header begins with `""`.
     R,
     /// The first field has quotes, so other text probably has them too.
@@ -43,8 +44,8 @@ pub(in crate::repl) enum CsvProducer {
 
 /// How the file spells values, as far as that is known before it is read.
 #[derive(Debug, Default)]
-pub(in crate::repl) struct ValueSpelling {
-    pub(in crate::repl) writer: CsvProducer,
+pub(in crate::repl) struct CsvValueFormat {
+    pub(in crate::repl) writer: CsvSourceProgram,
     /// The user's word for a missing value.
     pub(in crate::repl) null: Option<String>,
     /// The user has said that a comma is the decimal mark.
@@ -54,21 +55,21 @@ pub(in crate::repl) struct ValueSpelling {
 }
 
 /// A value with its line.
-type Example = Option<(usize, String)>;
+type ValueWithLine = Option<(usize, String)>;
 
 /// The state between the values of one file.
 #[derive(Debug, Default)]
 pub(super) struct ValueReader {
-    pub(super) spelling: ValueSpelling,
+    pub(super) spelling: CsvValueFormat,
     /// The first fractions with a point and with a comma.
-    point: Example,
-    comma: Example,
+    point: ValueWithLine,
+    comma: ValueWithLine,
     /// Whether a comma was seen that cannot be a thousands separator.
     has_decimal_comma: bool,
 }
 
 impl ValueReader {
-    pub(super) fn new(spelling: ValueSpelling) -> ValueReader {
+    pub(super) fn new(spelling: CsvValueFormat) -> ValueReader {
         ValueReader { spelling, ..ValueReader::default() }
     }
 
@@ -76,7 +77,7 @@ impl ValueReader {
     pub(super) fn read<'a>(
         &mut self,
         field: CsvField<'a>,
-        kind: CsvKind,
+        kind: CsvColumnKind,
         line: usize,
         warnings: &mut Warnings,
     ) -> Result<Option<Cow<'a, [u8]>>, SqlError> {
@@ -84,8 +85,8 @@ impl ValueReader {
             return Ok(None);
         }
         match kind {
-            CsvKind::Fraction => return self.fraction(field.text, line).map(Some),
-            CsvKind::Date if self.spelling.doubts_dates => check_date(field.text, line, warnings)?,
+            CsvColumnKind::Fraction => return self.normalize_decimal_comma(field.text, line).map(Some),
+            CsvColumnKind::Date if self.spelling.doubts_dates => check_date(field.text, line, warnings)?,
             _ => {}
         }
         Ok(Some(field.text.into()))
@@ -98,11 +99,11 @@ impl ValueReader {
         let message = format!("line {line}: the comma in \"{number}\" may be a decimal mark or separate thousands");
         let hint =
             "If it is a decimal mark, say --decimal-comma. Else save the numbers without separators of thousands.";
-        Err(SqlError::usage(message).with_hint(hint))
+        Err(SqlError::usage_error(message).with_hint(hint))
     }
 
-    fn is_null(&self, field: CsvField<'_>, kind: CsvKind, line: usize, warnings: &mut Warnings) -> bool {
-        let is_text = kind == CsvKind::Text;
+    fn is_null(&self, field: CsvField<'_>, kind: CsvColumnKind, line: usize, warnings: &mut Warnings) -> bool {
+        let is_text = kind == CsvColumnKind::Text;
         if is_text && field.is_quoted {
             return false;
         }
@@ -111,20 +112,20 @@ impl ValueReader {
             _ if text.is_empty() => true,
             (Some(null), _) => text == null.as_bytes(),
             _ if text != b"NA" => false,
-            (None, CsvProducer::Unknown) if is_text => false,
-            (None, CsvProducer::Quoting) if is_text => {
-                warnings.add(line, "NA was kept as text, although it has no quotes", CHOOSE_NULL);
+            (None, CsvSourceProgram::Unknown) if is_text => false,
+            (None, CsvSourceProgram::Quoting) if is_text => {
+                warnings.add(line, "NA was kept as text, although it has no quotes", NULL_MARKER_HINT);
                 false
             }
             (None, _) => {
-                warnings.add(line, "NA was read as NULL", CHOOSE_NULL);
+                warnings.add(line, "NA was read as NULL", NULL_MARKER_HINT);
                 true
             }
         }
     }
 
     /// Replaces the decimal comma of a number by a point.
-    fn fraction<'a>(&mut self, text: &'a [u8], line: usize) -> Result<Cow<'a, [u8]>, SqlError> {
+    fn normalize_decimal_comma<'a>(&mut self, text: &'a [u8], line: usize) -> Result<Cow<'a, [u8]>, SqlError> {
         let example = || (line, String::from_utf8_lossy(text).into_owned());
         if text.contains(&b'.') {
             self.point.get_or_insert_with(example);
@@ -132,7 +133,7 @@ impl ValueReader {
         let comma = text.iter().position(|byte| *byte == b',');
         if let Some(at) = comma {
             self.comma.get_or_insert_with(example);
-            self.has_decimal_comma |= !may_be_grouped(&text[..at], &text[at + 1..]);
+            self.has_decimal_comma |= !may_be_thousands_separator(&text[..at], &text[at + 1..]);
         }
         let has_groups = text.iter().filter(|byte| matches!(byte, b'.' | b',')).count() > 1;
         let message = match (&self.point, &self.comma) {
@@ -145,12 +146,12 @@ impl ValueReader {
             }
             _ => return Ok(comma.map_or(text.into(), |at| [&text[..at], b".", &text[at + 1..]].concat().into())),
         };
-        Err(SqlError::usage(message).with_hint(NO_GROUPS))
+        Err(SqlError::usage_error(message).with_hint(THOUSANDS_SEPARATOR_HINT))
     }
 }
 
 /// Whether a comma between these digits could separate thousands.
-fn may_be_grouped(before: &[u8], after: &[u8]) -> bool {
+fn may_be_thousands_separator(before: &[u8], after: &[u8]) -> bool {
     let digits = before.iter().filter(|byte| byte.is_ascii_digit());
     matches!(digits.clone().next(), Some(b'1'..=b'9')) && digits.count() <= 3 && after.trim_ascii().len() == 3
 }
@@ -168,8 +169,8 @@ fn check_date(value: &[u8], line: usize, warnings: &mut Warnings) -> Result<(), 
     }
     if date.contains('.') {
         let message = format!("line {line}: \"{date}\" would be read month first");
-        return Err(SqlError::usage(message).with_hint(CHOOSE_ORDER));
+        return Err(SqlError::usage_error(message).with_hint(DATE_ORDER_HINT));
     }
-    warnings.add(line, format_args!("\"{date}\" was read month first"), CHOOSE_ORDER);
+    warnings.add(line, format_args!("\"{date}\" was read month first"), DATE_ORDER_HINT);
     Ok(())
 }

@@ -4,7 +4,7 @@ use crate::client::SqlError;
 use quorate::error::SqlState;
 
 /// The explanation and advice for each code, or for the two characters of its class.
-const PAGES: &[(&str, &str, &str)] = &[
+const SQLSTATE_HELP_PAGES: &[(&str, &str, &str)] = &[
     ("0B", "A transaction cannot begin so.", "Leave out the mode that the message names."),
     ("2D", "A transaction cannot end here.", "COMMIT or ROLLBACK outside of the function."),
     ("34", "There is no cursor of that name.", "DECLARE it first, in the same transaction."),
@@ -125,12 +125,12 @@ const PAGES: &[(&str, &str, &str)] = &[
 pub(super) fn page(code: &str) -> Result<String, SqlError> {
     let code = code.to_uppercase();
     let unknown = || {
-        SqlError::usage(format!("\"{code}\" is no SQLSTATE"))
+        SqlError::usage_error(format!("\"{code}\" is no SQLSTATE"))
             .with_hint("An SQLSTATE has five letters and digits, such as 40001.")
     };
     let state = SqlState::from_code(&code).ok_or_else(unknown)?;
-    let exact = PAGES.iter().find(|(known, ..)| *known == code);
-    let class = || PAGES.iter().find(|(known, ..)| code.starts_with(known) && known.len() == 2);
+    let exact = SQLSTATE_HELP_PAGES.iter().find(|(known, ..)| *known == code);
+    let class = || SQLSTATE_HELP_PAGES.iter().find(|(known, ..)| code.starts_with(known) && known.len() == 2);
     let (_, happened, remedy) = exact.or_else(class).ok_or_else(unknown)?;
     let retry = match state {
         state if state.is_ambiguous() => "Only if it may happen twice: the outcome is unknown.",

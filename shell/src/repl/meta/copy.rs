@@ -3,7 +3,7 @@
 use super::words::path;
 use crate::client::SqlError;
 use crate::repl::copy::{CopyData, CopyOrigin};
-use crate::repl::lex::{TokenKind, outermost};
+use crate::repl::lex::{TokenKind, top_level_tokens};
 use crate::repl::output::Output;
 use crate::repl::printer::Printer;
 use crate::repl::script::Script;
@@ -17,18 +17,18 @@ use tokio::time::Instant;
 /// Runs `\copy` with its arguments in `text`.
 pub(super) fn run(shell: &mut Shell, text: &str, script: &mut Script) -> Result<(), SqlError> {
     let text = &shell.variables.interpolate(text.trim());
-    let direction = outermost(text).find(|piece| piece.is(text, &["from", "to"])).ok_or_else(usage)?;
+    let direction = top_level_tokens(text).find(|piece| piece.is(text, &["from", "to"])).ok_or_else(usage_error)?;
     let (head, rest) = (&text[..direction.end], text[direction.end..].trim_start());
     let (file, options) = file_and_options(rest);
     let is_in = direction.is(text, &["from"]);
     let sql = &format!("COPY {head} {} {options}", if is_in { "STDIN" } else { "STDOUT" });
     // In quotes, these words are names of files.
-    match (is_in, rest.split_whitespace().next().ok_or_else(usage)?.to_lowercase().as_str()) {
-        (_, "program") => Err(SqlError::usage("\\copy with PROGRAM is not supported")
+    match (is_in, rest.split_whitespace().next().ok_or_else(usage_error)?.to_lowercase().as_str()) {
+        (_, "program") => Err(SqlError::usage_error("\\copy with PROGRAM is not supported")
             .with_hint("Use a pipe: zcat a.gz | quorate sql DIR -e 'COPY t FROM STDIN'")),
-        (true, "stdin") | (false, "stdout") => shell.statement(sql, false, CopyData::after(script)),
+        (true, "stdin") | (false, "stdout") => shell.run_statement(sql, false, CopyData::from_script(script)),
         (true, "pstdin") => shell.show(sql, false),
-        (true, _) => shell.statement(sql, false, CopyData::new(CopyOrigin::File(LineSource::open(&path(&file))?))),
+        (true, _) => shell.run_statement(sql, false, CopyData::new(CopyOrigin::File(LineSource::open(&path(&file))?))),
         (false, "pstdout") => {
             let chosen = std::mem::replace(&mut shell.output, Output::stdout());
             let done = shell.show(sql, false);
@@ -40,7 +40,7 @@ pub(super) fn run(shell: &mut Shell, text: &str, script: &mut Script) -> Result<
 }
 
 fn file_and_options(text: &str) -> (String, &str) {
-    match outermost(text).next().filter(|_| text.starts_with(['\'', '"'])) {
+    match top_level_tokens(text).next().filter(|_| text.starts_with(['\'', '"'])) {
         Some(name) if name.token == TokenKind::Text => (text[1..name.end - 1].replace("''", "'"), &text[name.end..]),
         Some(name) => (name.text(text).to_owned(), &text[name.end..]),
         None => {
@@ -50,17 +50,17 @@ fn file_and_options(text: &str) -> (String, &str) {
     }
 }
 
-fn usage() -> SqlError {
-    super::unknown("\\copy")
+fn usage_error() -> SqlError {
+    super::unknown_command_error("\\copy")
 }
 
 fn to_file(shell: &mut Shell, sql: &str, path: PathBuf) -> Result<(), SqlError> {
     let (started, mut file) = (Instant::now(), LazyFile { path, file: None });
-    let mut printer = Printer::new(shell.style(false), shell.errors(), &mut file);
+    let mut printer = Printer::new(shell.style(false), shell.message_palette(), &mut file);
     shell.submit(sql, &mut printer, &mut CopyData::new(CopyOrigin::StandardInput))?;
     let tag = printer.tag.take();
-    file.flush().map_err(|error| SqlError::output(&error))?;
-    shell.footer(tag, None, false, started.elapsed())
+    file.flush().map_err(|error| SqlError::output_error(&error))?;
+    shell.write_footer(tag, None, false, started.elapsed())
 }
 
 /// A file that is created at its first use, so that a mistyped query leaves an earlier export as it is.

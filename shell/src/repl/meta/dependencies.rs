@@ -1,13 +1,13 @@
 //! The order in which types, sequences, tables and views can be created, from `pg_depend`.
 
-use super::definitions::texts;
+use super::definitions::query_text_rows;
 use crate::client::SqlError;
 use crate::repl::shell::Shell;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Each object with one that it needs. Defaults, checks and the rules of views count as their relation or domain, and
 /// an array as its element. Foreign keys do not count: they are added last.
-const EDGES: &str = "WITH named (class, id, name) AS ( \
+const DEPENDENCY_EDGES_QUERY: &str = "WITH named (class, id, name) AS ( \
         SELECT 'pg_class'::regclass, oid, oid::regclass::text FROM pg_class WHERE oid >= 16384 \
         UNION ALL SELECT 'pg_type'::regclass, oid, rtrim(format_type(oid, NULL), '[]') FROM pg_type WHERE oid >= 16384 \
         UNION ALL SELECT 'pg_proc'::regclass, oid, oid::regprocedure::text FROM pg_proc WHERE oid >= 16384 \
@@ -20,7 +20,7 @@ UNION ALL SELECT 'pg_rewrite'::regclass, oid, ev_class::regclass::text FROM pg_r
     JOIN named b ON b.class::oid = d.refclassid AND b.id = d.refobjid WHERE d.deptype = 'n' ORDER BY 1, 2";
 
 /// Each routine with a standard body, with each type of its parameters and of its result.
-const SIGNATURES: &str = "SELECT p.oid::regprocedure::text, rtrim(format_type(t, NULL), '[]') FROM pg_proc p, \
+const ROUTINE_TYPES_QUERY: &str = "SELECT p.oid::regprocedure::text, rtrim(format_type(t, NULL), '[]') FROM pg_proc p, \
     unnest(coalesce(proallargtypes, proargtypes::oid[]) || prorettype) t WHERE p.oid >= 16384 AND prosrc = ''";
 
 /// The objects that each object needs, by name.
@@ -30,11 +30,11 @@ pub(super) struct Dependencies(BTreeMap<String, Vec<String>>);
 impl Dependencies {
     pub(super) fn read(shell: &mut Shell) -> Result<Dependencies, SqlError> {
         let mut all = Dependencies::default();
-        for [object, needed] in texts(shell, EDGES)? {
+        for [object, needed] in query_text_rows(shell, DEPENDENCY_EDGES_QUERY)? {
             all.0.entry(object).or_default().push(needed);
         }
         let mut signatures: BTreeMap<String, Vec<String>> = BTreeMap::new();
-        for [routine, ty] in texts(shell, SIGNATURES)? {
+        for [routine, ty] in query_text_rows(shell, ROUTINE_TYPES_QUERY)? {
             signatures.entry(routine).or_default().push(ty);
         }
         signatures.iter().for_each(|(routine, types)| all.break_cycles(routine, types));

@@ -3,26 +3,27 @@
 use super::super::shell::Shell;
 use super::literal;
 use crate::client::SqlError;
-use crate::repl::qualified;
+use crate::repl::qualify_with_pg_catalog;
 
 /// Schemas that lists leave out.
-pub(super) const OURS: &str = "n.nspname NOT IN ('pg_catalog', 'information_schema', 'quorate', 'pg_toast')";
+pub(super) const USER_SCHEMA_CONDITION: &str =
+    "n.nspname NOT IN ('pg_catalog', 'information_schema', 'quorate', 'pg_toast')";
 
-const KINDS: &str = "CASE c.relkind WHEN 'r' THEN 'table' WHEN 'p' THEN 'table' WHEN 'v' THEN 'view' \
+const RELKIND_NAME_SQL: &str = "CASE c.relkind WHEN 'r' THEN 'table' WHEN 'p' THEN 'table' WHEN 'v' THEN 'view' \
                      WHEN 'S' THEN 'sequence' WHEN 'i' THEN 'index' ELSE 'other' END";
 
 /// Relations of these kinds whose names fit.
 pub(super) fn relations(shell: &mut Shell, kinds: &[&str], pattern: Option<&str>) -> Result<(), SqlError> {
     let kinds: Vec<String> = kinds.iter().map(|kind| literal(kind)).collect();
     let sql = format!(
-        "SELECT n.nspname AS schema, c.relname AS name, {KINDS} AS kind, r.rolname AS owner \
+        "SELECT n.nspname AS schema, c.relname AS name, {RELKIND_NAME_SQL} AS kind, r.rolname AS owner \
          FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
          LEFT JOIN pg_roles r ON r.oid = c.relowner \
-         WHERE c.relkind IN ({}) AND {OURS}{} ORDER BY 1, 2",
+         WHERE c.relkind IN ({}) AND {USER_SCHEMA_CONDITION}{} ORDER BY 1, 2",
         kinds.join(", "),
-        filter(pattern, "c.relname"),
+        pattern_condition(pattern, "c.relname"),
     );
-    shell.show(&qualified(&sql), false)
+    shell.show(&qualify_with_pg_catalog(&sql), false)
 }
 
 /// Indexes whose names fit.
@@ -31,15 +32,15 @@ pub(super) fn indexes(shell: &mut Shell, pattern: Option<&str>) -> Result<(), Sq
         "SELECT n.nspname AS schema, c.relname AS name, t.relname AS \"table\", i.indisunique AS \"unique\" \
          FROM pg_index i JOIN pg_class c ON c.oid = i.indexrelid \
          JOIN pg_class t ON t.oid = i.indrelid JOIN pg_namespace n ON n.oid = c.relnamespace \
-         WHERE {OURS}{} ORDER BY 1, 3, 2",
-        filter(pattern, "c.relname"),
+         WHERE {USER_SCHEMA_CONDITION}{} ORDER BY 1, 3, 2",
+        pattern_condition(pattern, "c.relname"),
     );
-    shell.show(&qualified(&sql), false)
+    shell.show(&qualify_with_pg_catalog(&sql), false)
 }
 
 pub(super) fn schemas(shell: &mut Shell) -> Result<(), SqlError> {
-    let sql = format!("SELECT n.nspname AS name FROM pg_namespace n WHERE {OURS} ORDER BY 1");
-    shell.show(&qualified(&sql), false)
+    let sql = format!("SELECT n.nspname AS name FROM pg_namespace n WHERE {USER_SCHEMA_CONDITION} ORDER BY 1");
+    shell.show(&qualify_with_pg_catalog(&sql), false)
 }
 
 /// Roles, and whose members they are.
@@ -48,32 +49,32 @@ pub(super) fn roles(shell: &mut Shell) -> Result<(), SqlError> {
                array(SELECT b.rolname FROM pg_auth_members m JOIN pg_roles b ON b.oid = m.roleid \
                      WHERE m.member = r.oid ORDER BY 1) AS member_of \
                FROM pg_roles r WHERE r.rolname !~ '^pg_' ORDER BY 1";
-    shell.show(&qualified(sql), false)
+    shell.show(&qualify_with_pg_catalog(sql), false)
 }
 
 /// Access lists of tables and sequences, and of columns that have their own.
-pub(super) fn rights(shell: &mut Shell, pattern: Option<&str>) -> Result<(), SqlError> {
+pub(super) fn list_privileges(shell: &mut Shell, pattern: Option<&str>) -> Result<(), SqlError> {
     let sql = format!(
-        "SELECT n.nspname AS schema, c.relname AS name, {KINDS} AS kind, \
+        "SELECT n.nspname AS schema, c.relname AS name, {RELKIND_NAME_SQL} AS kind, \
          array_to_string(c.relacl, E'\\n') AS rights, \
          array_to_string(array(SELECT a.attname || ': ' || array_to_string(a.attacl, ', ') \
                                FROM pg_attribute a WHERE a.attrelid = c.oid AND a.attacl IS NOT NULL), E'\\n') \
          AS columns \
          FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace \
-         WHERE c.relkind IN ('r', 'p', 'S') AND {OURS}{} ORDER BY 1, 2",
-        filter(pattern, "c.relname"),
+         WHERE c.relkind IN ('r', 'p', 'S') AND {USER_SCHEMA_CONDITION}{} ORDER BY 1, 2",
+        pattern_condition(pattern, "c.relname"),
     );
-    shell.show(&qualified(&sql), false)
+    shell.show(&qualify_with_pg_catalog(&sql), false)
 }
 
 pub(super) fn databases(shell: &mut Shell) -> Result<(), SqlError> {
     let sql = "SELECT d.datname AS name, r.rolname AS owner FROM pg_database d \
                LEFT JOIN pg_roles r ON r.oid = d.datdba ORDER BY 1";
-    shell.show(&qualified(sql), false)
+    shell.show(&qualify_with_pg_catalog(sql), false)
 }
 
 /// A condition for psql's patterns: `*` any characters, `?` one.
-pub(super) fn filter(pattern: Option<&str>, column: &str) -> String {
+pub(super) fn pattern_condition(pattern: Option<&str>, column: &str) -> String {
     let Some(pattern) = pattern else { return String::new() };
     let mut like = String::new();
     for c in pattern.to_lowercase().chars() {
@@ -93,8 +94,8 @@ mod tests {
 
     #[test]
     fn patterns_are_those_of_psql() {
-        assert_eq!(filter(Some("Acc*_?"), "n"), " AND n LIKE 'acc%\\__'");
-        assert_eq!(filter(Some("o'b"), "n"), " AND n LIKE 'o''b'");
-        assert_eq!(filter(None, "n"), "");
+        assert_eq!(pattern_condition(Some("Acc*_?"), "n"), " AND n LIKE 'acc%\\__'");
+        assert_eq!(pattern_condition(Some("o'b"), "n"), " AND n LIKE 'o''b'");
+        assert_eq!(pattern_condition(None, "n"), "");
     }
 }

@@ -9,27 +9,27 @@
 //! delimiters. A new table has columns for those as far as some row has a value there.
 
 use crate::client::SqlError;
-use crate::repl::csv::{CsvKind, SKIP_TITLE};
+use crate::repl::csv::{CsvColumnKind, SKIP_TITLE_HINT};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The bytes of a name that the server keeps.
-const MAX_NAME: usize = 63;
+const MAX_NAME_BYTES: usize = 63;
 
 /// A column that takes values.
 #[derive(Clone, Debug)]
 pub(super) struct HeaderColumn {
     pub(super) name: String,
-    pub(super) kind: CsvKind,
+    pub(super) kind: CsvColumnKind,
     pub(super) has_default: bool,
 }
 
 /// The fields without the empty ones at their end.
-pub(super) fn without_trailing(fields: &[String]) -> &[String] {
+pub(super) fn trim_trailing_empty(fields: &[String]) -> &[String] {
     &fields[..fields.iter().rposition(|field| !field.is_empty()).map_or(fields.len(), |last| last + 1)]
 }
 
 /// The number of fields without a name at the start of a header.
-pub(super) fn unnamed(fields: &[String]) -> usize {
+pub(super) fn count_leading_unnamed(fields: &[String]) -> usize {
     fields.iter().position(|field| !field.is_empty()).unwrap_or(0)
 }
 
@@ -42,13 +42,13 @@ pub(super) fn default_name(at: usize) -> String {
 pub(super) fn new_columns(fields: &[String]) -> Vec<HeaderColumn> {
     distinct_names(fields)
         .into_iter()
-        .map(|name| HeaderColumn { name, kind: CsvKind::Text, has_default: false })
+        .map(|name| HeaderColumn { name, kind: CsvColumnKind::Text, has_default: false })
         .collect()
 }
 
 /// A name of its own for each field. The second `note` is `note_2`.
 fn distinct_names(fields: &[String]) -> Vec<String> {
-    let cut = |name: &str, room: usize| name[..name.floor_char_boundary(MAX_NAME - room)].to_owned();
+    let cut = |name: &str, room: usize| name[..name.floor_char_boundary(MAX_NAME_BYTES - room)].to_owned();
     let written: Vec<String> = fields.iter().map(|field| cut(&field.to_ascii_lowercase(), 0)).collect();
     let (mut taken, mut counts) = (BTreeSet::from_iter(written.clone()), BTreeMap::new());
     let mut names = Vec::with_capacity(written.len());
@@ -87,15 +87,15 @@ pub(super) fn named_columns(
         exact.or_else(|| columns.iter().find(|column| plain(&column.name) == plain(field)))
     };
     let has_gaps = fields.iter().any(String::is_empty);
-    let named_end = without_trailing(fields).len();
+    let named_end = trim_trailing_empty(fields).len();
     // One word among empty fields is more likely a row whose value happens to be the name of a column.
-    if skip.is_some() && has_gaps && named_end - unnamed(fields) < 2 && columns.len() > 1 {
+    if skip.is_some() && has_gaps && named_end - count_leading_unnamed(fields) < 2 && columns.len() > 1 {
         return Ok(None);
     }
     // An earlier import may have made columns for the unnamed fields at the end.
     let has_column = |at: &usize| columns.iter().any(|column| column.name == default_name(*at));
     let fields = &fields[..named_end + (named_end..fields.len()).take_while(has_column).count()];
-    let (unnamed, names) = fields.split_at(unnamed(fields));
+    let (unnamed, names) = fields.split_at(count_leading_unnamed(fields));
     let (mut named, mut stranger) = (Vec::<&HeaderColumn>::new(), None);
     // A repeated or unnamed field goes to the column that a new table would have for it.
     for (name, distinct) in names.iter().zip(&distinct_names(fields)[unnamed.len()..]) {
@@ -110,9 +110,8 @@ pub(super) fn named_columns(
             return Ok(None);
         }
         let message = format!("the first line looks like a header, but the table has no column \"{stranger}\"");
-        return Err(
-            SqlError::usage(message).with_hint("To load by position, use --skip 1; if the line is a row, --skip 0.")
-        );
+        return Err(SqlError::usage_error(message)
+            .with_hint("To load by position, use --skip 1; if the line is a row, --skip 0."));
     }
     let is_free = |column: &&HeaderColumn| !column.has_default && named.iter().all(|taken| taken.name != column.name);
     let leading = (0..unnamed.len()).map(|at| columns.get(at).filter(is_free));
@@ -120,26 +119,27 @@ pub(super) fn named_columns(
 }
 
 /// Whether a row could be a header in some other table or language.
-pub(super) fn is_like_names(fields: &[String], columns: usize) -> bool {
-    fields.iter().take(columns).skip(unnamed(fields)).all(|field| is_like_name(field))
+pub(super) fn looks_like_header(fields: &[String], columns: usize) -> bool {
+    fields.iter().take(columns).skip(count_leading_unnamed(fields)).all(|field| looks_like_name(field))
 }
 
-fn is_like_name(field: &str) -> bool {
+fn looks_like_name(field: &str) -> bool {
     field.starts_with(|c: char| c.is_alphabetic() || c == '_') && !field.contains('@')
 }
 
 /// Judges the header of a new table. A line with at least as many gaps as names may be a title: it is taken for a header
 /// if it has several words and nothing else, which returns a warning, or if the user has confirmed it.
-pub(super) fn check_gaps(fields: &[String], is_confirmed: bool) -> Result<Option<String>, SqlError> {
+pub(super) fn check_unnamed_fields(fields: &[String], is_confirmed: bool) -> Result<Option<String>, SqlError> {
     let (gaps, names): (Vec<usize>, Vec<usize>) =
-        (unnamed(fields)..fields.len()).partition(|at| fields[*at].is_empty());
+        (count_leading_unnamed(fields)..fields.len()).partition(|at| fields[*at].is_empty());
     let Some(at) = gaps.first().filter(|_| gaps.len() >= names.len() && !is_confirmed) else { return Ok(None) };
-    if names.len() > 1 && names.iter().all(|at| is_like_name(&fields[*at])) {
+    if names.len() > 1 && names.iter().all(|at| looks_like_name(&fields[*at])) {
         return Ok(Some(format!(
             "the first line was taken for the header, although {} fields have no name",
             gaps.len()
         )));
     }
-    Err(SqlError::usage(format!("field {} of the header has no name", at + 1))
-        .with_hint(format!("Name it in the file, or confirm a header on the first line with --skip 0. {SKIP_TITLE}")))
+    Err(SqlError::usage_error(format!("field {} of the header has no name", at + 1)).with_hint(format!(
+        "Name it in the file, or confirm a header on the first line with --skip 0. {SKIP_TITLE_HINT}"
+    )))
 }

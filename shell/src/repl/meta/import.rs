@@ -3,15 +3,18 @@
 //! Invariant: the table and its rows come in one transaction.
 
 use super::header::{
-    HeaderColumn, check_gaps, default_name, is_like_names, named_columns, new_columns, unnamed, without_trailing,
+    HeaderColumn, check_unnamed_fields, count_leading_unnamed, default_name, looks_like_header, named_columns,
+    new_columns, trim_trailing_empty,
 };
 use super::literal;
 use super::words::{path, table_name, unquoted};
 use crate::client::{Row, SqlError};
-use crate::render::harmless;
+use crate::render::sanitize_message;
 use crate::repl::copy::{CopyData, CopyOrigin};
-use crate::repl::csv::{CsvKind, CsvLayout, CsvNormalizer, CsvProducer, CsvRecord, SKIP_TITLE, ValueSpelling};
-use crate::repl::qualified;
+use crate::repl::csv::{
+    CsvColumnKind, CsvLayout, CsvNormalizer, CsvRecord, CsvSourceProgram, CsvValueFormat, SKIP_TITLE_HINT,
+};
+use crate::repl::qualify_with_pg_catalog;
 use crate::repl::shell::Shell;
 use crate::repl::source::{LineSource, with_encoding_hint};
 use quorate::sql::catalog::quote_ident;
@@ -20,11 +23,11 @@ use std::path::Path;
 
 const DELIMITERS: [u8; 4] = *b",;\t|";
 /// A first line with an open quote is read up to this size.
-const MAX_FIRST: usize = 1 << 20;
-const OPTIONS: &str = "The options are --skip LINES, --delimiter CHARACTER, --quotes on|off, --null TEXT, --decimal-comma and --dates dmy|mdy|ymd.";
-const SKIP_HEADER: &str =
+const MAX_FIRST_LINE_BYTES: usize = 1 << 20;
+const OPTIONS_HINT: &str = "The options are --skip LINES, --delimiter CHARACTER, --quotes on|off, --null TEXT, --decimal-comma and --dates dmy|mdy|ymd.";
+const SKIP_HEADER_HINT: &str =
     "If the first line is a header, load by position with --skip 1; if it is a row, say --skip 0.";
-const NAME_FIELD: &str =
+const UNNAMED_FIELD_HINT: &str =
     "pandas and R write the names of rows there. Name the field in the file, or load by position with --skip 1.";
 
 #[derive(Default)]
@@ -42,21 +45,22 @@ struct Options {
 }
 
 impl Options {
-    fn record(&self, delimiter: u8) -> CsvRecord {
+    fn new_record(&self, delimiter: u8) -> CsvRecord {
         CsvRecord::new(delimiter, self.quotes != Some(false))
     }
 }
 
 /// `.import [OPTIONS] FILE TABLE`
 pub(super) fn run(shell: &mut Shell, args: &[&str]) -> Result<(), SqlError> {
-    let (mut options, [file, table]) = parse(args).ok_or_else(|| super::unknown(".import").with_hint(OPTIONS))?;
+    let (mut options, [file, table]) =
+        parse(args).ok_or_else(|| super::unknown_command_error(".import").with_hint(OPTIONS_HINT))?;
     let (table, file) = (table_name(table)?, path(file));
-    let style = shell.rows("SHOW DateStyle")?.rows.into_iter().flatten().flatten().next().unwrap_or_default();
+    let style = shell.query_rows("SHOW DateStyle")?.rows.into_iter().flatten().flatten().next().unwrap_or_default();
     let Some(order) = options.dates else { return load(shell, &file, &table, &mut options, style.contains("MDY")) };
-    shell.rows(&format!("SET DateStyle = {order}"))?;
+    shell.query_rows(&format!("SET DateStyle = {order}"))?;
     let loaded = load(shell, &file, &table, &mut options, false);
     // After a failure in a block this fails too, and the rollback restores the setting.
-    let restored = shell.rows(&format!("SET DateStyle = {}", literal(&style)));
+    let restored = shell.query_rows(&format!("SET DateStyle = {}", literal(&style)));
     loaded.and(restored.map(drop))
 }
 
@@ -75,13 +79,13 @@ fn load(
     let mut doubt = None;
     let header = if columns.is_empty() {
         let used = used_fields(&fields, file, delimiter, options, shell.encoding)?;
-        doubt = check_gaps(used, options.skip == Some(0))?;
+        doubt = check_unnamed_fields(used, options.skip == Some(0))?;
         Some(new_columns(used).into_iter().map(Some).collect())
     } else {
         named_columns(&fields, &columns, options.skip)?
     };
     let has_header = header.is_some();
-    let may_be_header = !has_header && options.skip.is_none() && is_like_names(&fields, columns.len());
+    let may_be_header = !has_header && options.skip.is_none() && looks_like_header(&fields, columns.len());
     let targets: Vec<Option<HeaderColumn>> = header.unwrap_or_else(|| columns.iter().cloned().map(Some).collect());
 
     let names: Vec<String> = targets.iter().flatten().map(|column| quote_ident(&column.name)).collect();
@@ -90,32 +94,35 @@ fn load(
         format!("{}COPY {table} ({}) FROM STDIN (FORMAT csv)", create.as_deref().unwrap_or_default(), names.join(", "));
     let kinds = targets.iter().map(|column| column.as_ref().map(|column| column.kind)).collect();
     let writer = match first.as_bytes() {
-        [b'"', b'"', next, ..] if has_header && *next == delimiter => CsvProducer::R,
-        [b'"', ..] if has_header => CsvProducer::Quoting,
-        _ => CsvProducer::Unknown,
+        [b'"', b'"', next, ..] if has_header && *next == delimiter => CsvSourceProgram::R,
+        [b'"', ..] if has_header => CsvSourceProgram::Quoting,
+        _ => CsvSourceProgram::Unknown,
     };
     let mut tidy = CsvNormalizer::new(
         CsvLayout { delimiter, quotes: options.quotes, skipped, has_header, fields: kinds },
-        ValueSpelling { writer, null: options.null.take(), decimal_comma: options.decimal_comma, doubts_dates },
+        CsvValueFormat { writer, null: options.null.take(), decimal_comma: options.decimal_comma, doubts_dates },
     );
-    let done =
-        shell.statement(&sql, false, CopyData::new(CopyOrigin::File(source)).starting_with(first).through(&mut tidy));
-    done.map_err(|error| explained(error, &tidy, may_be_header))?;
+    let done = shell.run_statement(
+        &sql,
+        false,
+        CopyData::new(CopyOrigin::File(source)).starting_with(first).with_normalizer(&mut tidy),
+    );
+    done.map_err(|error| with_import_hints(error, &tidy, may_be_header))?;
 
     match create {
         Some(create) if !shell.options.quiet => {
-            shell.tell(&format!("NOTICE:  the table is new: {}", harmless(create.trim_end())));
+            shell.print_message(&format!("NOTICE:  the table is new: {}", sanitize_message(create.trim_end())));
         }
-        None if has_header => warn_of_unnamed(shell, &targets[..unnamed(&fields)]),
+        None if has_header => warn_of_unnamed(shell, &targets[..count_leading_unnamed(&fields)]),
         _ => {}
     }
     if let Some(doubt) = doubt {
-        shell.warn(doubt, SKIP_TITLE);
+        shell.warn(doubt, SKIP_TITLE_HINT);
     }
     if may_be_header {
         let message =
             format!("the first line names no column of the table, and was loaded as a row: {}", fields.join(", "));
-        shell.warn(message, SKIP_HEADER);
+        shell.warn(message, SKIP_HEADER_HINT);
     }
     tidy.warnings.0.into_iter().for_each(|(message, hint)| shell.warn(message, hint));
     Ok(())
@@ -130,7 +137,7 @@ fn warn_of_unnamed(shell: &mut Shell, targets: &[Option<HeaderColumn>]) {
             Some(column) => format!("loaded into column \"{}\"", column.name),
             None => "left out".to_owned(),
         };
-        shell.warn(format!("field {} has no name in the header, and was {fate}", at + 1), NAME_FIELD);
+        shell.warn(format!("field {} has no name in the header, and was {fate}", at + 1), UNNAMED_FIELD_HINT);
     }
 }
 
@@ -172,7 +179,7 @@ fn first_line(source: &mut LineSource, options: &mut Options, encoding: Encoding
     let mut first = loop {
         let line = source.text_line(encoding)?.trim_start_matches('\u{feff}').to_owned();
         match line.trim_end_matches(['\r', '\n']).as_bytes() {
-            _ if line.is_empty() => return Err(SqlError::usage("the file has no lines to import")),
+            _ if line.is_empty() => return Err(SqlError::usage_error("the file has no lines to import")),
             [b's', b'e', b'p', b'=', delimiter] => options.delimiter = options.delimiter.or(Some(*delimiter)),
             [_, ..] if skipped >= options.skip.unwrap_or(0) => break line,
             _ => {}
@@ -180,13 +187,13 @@ fn first_line(source: &mut LineSource, options: &mut Options, encoding: Encoding
         skipped += 1;
     };
     let delimiters = options.delimiter.map_or(DELIMITERS.to_vec(), |given| vec![given]);
-    let mut readings: Vec<CsvRecord> = delimiters.into_iter().map(|delimiter| options.record(delimiter)).collect();
+    let mut readings: Vec<CsvRecord> = delimiters.into_iter().map(|delimiter| options.new_record(delimiter)).collect();
     let mut last = first.clone();
     loop {
         // The line goes on while a quote lacks its partner, and some delimiter puts that quote at the start of a field.
-        readings.retain_mut(|record| record.read(last.as_bytes(), skipped + 1).is_ok() && record.is_open());
+        readings.retain_mut(|record| record.read(last.as_bytes(), skipped + 1).is_ok() && record.has_open_quote());
         let is_paired = first.matches('"').count().is_multiple_of(2);
-        if is_paired || readings.is_empty() || first.len() >= MAX_FIRST || source.ahead().is_empty() {
+        if is_paired || readings.is_empty() || first.len() >= MAX_FIRST_LINE_BYTES || source.peek_bytes().is_empty() {
             return Ok((first, skipped));
         }
         last = source.text_line(encoding)?;
@@ -203,7 +210,7 @@ fn used_fields<'f>(
     options: &mut Options,
     encoding: Encoding,
 ) -> Result<&'f [String], SqlError> {
-    let mut width = without_trailing(header).len();
+    let mut width = trim_trailing_empty(header).len();
     // On some systems, all readers of a name in /dev/fd share one position.
     let can_be_read_twice = || file.canonicalize().is_ok_and(|real| real.is_file() && !real.starts_with("/dev/fd"));
     if width == header.len() || !can_be_read_twice() {
@@ -211,7 +218,7 @@ fn used_fields<'f>(
     }
     let mut source = LineSource::open(file)?;
     let (first, skipped) = first_line(&mut source, options, encoding)?;
-    let (mut record, mut number) = (options.record(delimiter), skipped + first.lines().count());
+    let (mut record, mut number) = (options.new_record(delimiter), skipped + first.lines().count());
     while width < header.len() {
         let line = source.line(encoding)?;
         if line.is_empty() {
@@ -237,16 +244,16 @@ fn columns_of(shell: &mut Shell, table: &str) -> Result<Vec<HeaderColumn>, SqlEr
         let [name, ty, has_default] = <[Option<String>; 3]>::try_from(row).ok()?;
         Some(HeaderColumn { name: name?, kind: kind_of(&ty?), has_default: has_default? == "t" })
     };
-    Ok(shell.rows(&qualified(&sql))?.rows.into_iter().filter_map(column).collect())
+    Ok(shell.query_rows(&qualify_with_pg_catalog(&sql))?.rows.into_iter().filter_map(column).collect())
 }
 
-fn kind_of(ty: &str) -> CsvKind {
+fn kind_of(ty: &str) -> CsvColumnKind {
     match ty {
-        "numeric" | "real" | "double precision" => CsvKind::Fraction,
-        "date" | "timestamp without time zone" | "timestamp with time zone" => CsvKind::Date,
-        "smallint" | "integer" | "bigint" | "boolean" | "uuid" | "interval" => CsvKind::Scalar,
-        "time without time zone" | "time with time zone" => CsvKind::Scalar,
-        _ => CsvKind::Text,
+        "numeric" | "real" | "double precision" => CsvColumnKind::Fraction,
+        "date" | "timestamp without time zone" | "timestamp with time zone" => CsvColumnKind::Date,
+        "smallint" | "integer" | "bigint" | "boolean" | "uuid" | "interval" => CsvColumnKind::Scalar,
+        "time without time zone" | "time with time zone" => CsvColumnKind::Scalar,
+        _ => CsvColumnKind::Text,
     }
 }
 
@@ -254,12 +261,12 @@ fn kind_of(ty: &str) -> CsvKind {
 /// fields counts.
 fn fields_of(line: &str, number: usize, options: &Options, columns: usize) -> Result<(u8, Vec<String>), SqlError> {
     let split = |delimiter: u8| -> Result<(u8, Vec<String>), SqlError> {
-        let mut record = options.record(delimiter);
+        let mut record = options.new_record(delimiter);
         record.read(line.as_bytes(), number)?;
         record.expect_closed()?;
         // Another delimiter has taken the quote for an opening one, and has read on.
         if record.fields().any(|field| !field.is_quoted && field.text.iter().any(|byte| b"\r\n".contains(byte))) {
-            let error = SqlError::usage(format!("line {number} has a quote that is never closed"));
+            let error = SqlError::usage_error(format!("line {number} has a quote that is never closed"));
             return Err(error.with_hint("If quotes are plain characters in this file, say --quotes off."));
         }
         Ok((delimiter, record.fields().map(|field| String::from_utf8_lossy(field.text).trim().to_owned()).collect()))
@@ -278,27 +285,28 @@ fn fields_of(line: &str, number: usize, options: &Options, columns: usize) -> Re
         found.retain(|(delimiter, _)| *delimiter != b',');
     }
     if found.len() > 1 {
-        found.retain(|(_, fields)| fields.len() == columns || without_trailing(fields).len() == columns);
+        found.retain(|(_, fields)| fields.len() == columns || trim_trailing_empty(fields).len() == columns);
     }
-    let unclear =
-        || SqlError::usage("the first line has several possible delimiters").with_hint("Choose one: --delimiter ';'");
+    let unclear = || {
+        SqlError::usage_error("the first line has several possible delimiters").with_hint("Choose one: --delimiter ';'")
+    };
     found.pop().filter(|_| found.is_empty()).ok_or_else(unclear)
 }
 
 /// The error of the COPY with the line of the file, and with hints that name this command's options.
-fn explained(mut error: SqlError, tidy: &CsvNormalizer, may_be_header: bool) -> SqlError {
+fn with_import_hints(mut error: SqlError, tidy: &CsvNormalizer, may_be_header: bool) -> SqlError {
     let context = error.context.clone().unwrap_or_default();
     let Some((table, rest)) = context.split_once(", line ") else { return error };
     let (digits, rest) = rest.split_at(rest.find(|c: char| !c.is_ascii_digit()).unwrap_or(rest.len()));
     let Ok(line) = digits.parse::<usize>() else { return error };
     error.context = Some(format!("{table}, line {}{rest}", tidy.line_in_file(line)));
     if line == 1 && may_be_header {
-        error.hint.get_or_insert_with(|| SKIP_HEADER.to_owned());
+        error.hint.get_or_insert_with(|| SKIP_HEADER_HINT.to_owned());
     }
     let blamed = rest.strip_prefix(", column ").and_then(|rest| rest.split_once(": "));
     if let Some((column, value)) = blamed.filter(|_| matches!(error.sqlstate.as_deref(), Some("22P02" | "22007"))) {
         if unquoted(value).eq_ignore_ascii_case(column) {
-            error.hint.get_or_insert_with(|| SKIP_TITLE.to_owned());
+            error.hint.get_or_insert_with(|| SKIP_TITLE_HINT.to_owned());
         } else if !value.contains(char::is_numeric) {
             error
                 .hint

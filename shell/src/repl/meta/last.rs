@@ -7,25 +7,25 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 /// The statement to run; `None` if the user has declined its confirmation.
-fn statement(shell: &mut Shell) -> Result<Option<String>, SqlError> {
+fn statement_to_run(shell: &mut Shell) -> Result<Option<String>, SqlError> {
     let last = shell.last.clone();
     if last.is_empty() {
-        return Err(SqlError::usage("no statement was run yet"));
+        return Err(SqlError::usage_error("no statement was run yet"));
     }
     Ok(shell.is_confirmed(&last).then_some(last))
 }
 
 /// `\g`, `\gx`
-pub(super) fn again(shell: &mut Shell, vertical: bool) -> Result<(), SqlError> {
-    let Some(sql) = statement(shell)? else { return Ok(()) };
-    shell.paged(|shell| shell.show(&sql, vertical))
+pub(super) fn run_again(shell: &mut Shell, vertical: bool) -> Result<(), SqlError> {
+    let Some(sql) = statement_to_run(shell)? else { return Ok(()) };
+    shell.with_pager(|shell| shell.show(&sql, vertical))
 }
 
 /// `\gexec`: each value is SQL, never a meta-command. They run row by row, up to the first error.
 pub(super) fn gexec(shell: &mut Shell) -> Result<(), SqlError> {
-    let Some(sql) = statement(shell)? else { return Ok(()) };
+    let Some(sql) = statement_to_run(shell)? else { return Ok(()) };
     let mut keyboard = InterruptListener::new(&shell.runtime)?;
-    for generated in shell.rows(&sql)?.rows.into_iter().flatten().flatten() {
+    for generated in shell.query_rows(&sql)?.rows.into_iter().flatten().flatten() {
         keyboard.check()?;
         if !shell.is_confirmed(&generated) {
             break;
@@ -37,10 +37,13 @@ pub(super) fn gexec(shell: &mut Shell) -> Result<(), SqlError> {
 
 /// `\gset [PREFIX]`: a variable per column; NULL unsets it.
 pub(super) fn gset(shell: &mut Shell, prefix: &str) -> Result<(), SqlError> {
-    let Some(sql) = statement(shell)? else { return Ok(()) };
-    let result = shell.rows(&sql)?;
+    let Some(sql) = statement_to_run(shell)? else { return Ok(()) };
+    let result = shell.query_rows(&sql)?;
     let [row] = &result.rows[..] else {
-        return Err(SqlError::usage(format!("\\gset needs one row, but the statement returned {}", result.rows.len())));
+        return Err(SqlError::usage_error(format!(
+            "\\gset needs one row, but the statement returned {}",
+            result.rows.len()
+        )));
     };
     for (column, value) in result.columns.iter().zip(row) {
         let name = format!("{prefix}{}", column.name);
@@ -54,13 +57,13 @@ pub(super) fn gset(shell: &mut Shell, prefix: &str) -> Result<(), SqlError> {
 
 /// `\watch [[i=]SECONDS] [c=COUNT]`
 pub(super) fn watch(shell: &mut Shell, args: &[&str]) -> Result<(), SqlError> {
-    let (interval, count) = schedule(args).ok_or_else(|| super::unknown("\\watch"))?;
-    let Some(sql) = statement(shell)? else { return Ok(()) };
+    let (interval, count) = parse_watch_args(args).ok_or_else(|| super::unknown_command_error("\\watch"))?;
+    let Some(sql) = statement_to_run(shell)? else { return Ok(()) };
     let mut keyboard = InterruptListener::new(&shell.runtime)?;
     for run in 1..=count {
         let started = Instant::now();
-        if shell.settings.format.is_for_people() {
-            shell.say(&format!("Run {run} (every {} s)", interval.as_secs_f64()))?;
+        if shell.settings.format.is_human_readable() {
+            shell.print_output(&format!("Run {run} (every {} s)", interval.as_secs_f64()))?;
         }
         shell.show(&sql, false)?;
         let pause = if run == count { Duration::ZERO } else { interval.saturating_sub(started.elapsed()) };
@@ -72,7 +75,7 @@ pub(super) fn watch(shell: &mut Shell, args: &[&str]) -> Result<(), SqlError> {
     Ok(())
 }
 
-fn schedule(args: &[&str]) -> Option<(Duration, u64)> {
+fn parse_watch_args(args: &[&str]) -> Option<(Duration, u64)> {
     let (mut interval, mut count) = (Duration::from_secs(2), u64::MAX);
     for arg in args {
         match arg.split_once('=').unwrap_or(("i", arg)) {

@@ -34,11 +34,11 @@ use super::run::StopReason;
 use super::script::Script;
 use super::shell::Shell;
 use crate::client::SqlError;
-use quorate::sql::catalog::closest;
-use words::{path, words};
+use quorate::sql::catalog::closest_name;
+use words::{path, split_arguments};
 
 /// How deep `\i` may nest.
-const MAX_DEPTH: usize = 16;
+const MAX_INCLUDE_DEPTH: usize = 16;
 
 /// A meta-command.
 pub(super) struct MetaCommand {
@@ -95,7 +95,7 @@ pub(super) const COMMANDS: &[MetaCommand] = &[
 ];
 
 /// The dot commands and what they stand for.
-const DOTS: &[(&str, &str)] = &[
+const DOT_COMMAND_ALIASES: &[(&str, &str)] = &[
     (".tables", "\\dt"),
     (".indexes", "\\di"),
     (".databases", "\\l"),
@@ -112,7 +112,7 @@ const DOTS: &[(&str, &str)] = &[
 
 /// Runs a meta-command; `Some` if it ends the script.
 pub(super) fn run(shell: &mut Shell, text: &str, script: &mut Script) -> Result<Option<StopReason>, SqlError> {
-    let text = unaliased(text);
+    let text = resolve_alias(text);
     if shell.restricted.is_some() {
         return unrestrict(shell, &text).map(|()| None);
     }
@@ -123,7 +123,7 @@ pub(super) fn run(shell: &mut Shell, text: &str, script: &mut Script) -> Result<
     if name.eq_ignore_ascii_case("\\copy") {
         return copy::run(shell, rest, script).map(|()| None);
     }
-    let words = words(rest, &shell.variables);
+    let words = split_arguments(rest, &shell.variables);
     let args: Vec<&str> = words.iter().map(String::as_str).collect();
     let first = args.first().copied();
     match (name, args.as_slice()) {
@@ -135,11 +135,11 @@ pub(super) fn run(shell: &mut Shell, text: &str, script: &mut Script) -> Result<
         ("\\set", args) => set::set(shell, rest, args)?,
         ("\\unset", [name]) => set::unset(shell, name),
         ("\\o", _) => display::output(shell, first)?,
-        ("\\echo", args) => shell.say(&args.join(" "))?,
+        ("\\echo", args) => shell.print_output(&args.join(" "))?,
         ("\\c" | "\\connect", _) => connect(shell, first)?,
         ("\\conninfo", _) => conninfo(shell)?,
         ("\\i" | "\\include", [file]) => return include(shell, file),
-        ("\\g" | "\\gx" | "\\G", []) => last::again(shell, name != "\\g")?,
+        ("\\g" | "\\gx" | "\\G", []) => last::run_again(shell, name != "\\g")?,
         ("\\gexec", []) => last::gexec(shell)?,
         ("\\gset", [] | [_]) => last::gset(shell, first.unwrap_or_default())?,
         ("\\watch", args) => last::watch(shell, args)?,
@@ -147,18 +147,18 @@ pub(super) fn run(shell: &mut Shell, text: &str, script: &mut Script) -> Result<
         (".import", args) => import::run(shell, args)?,
         ("\\restrict", [key]) => shell.restricted = Some((*key).to_owned()),
         ("\\demo", args) => demo(shell, args)?,
-        (_, args) => shell.paged(|shell| look_up(shell, name, args))?,
+        (_, args) => shell.with_pager(|shell| run_display_command(shell, name, args))?,
     }
     Ok(None)
 }
 
 /// The commands that only show something.
-fn look_up(shell: &mut Shell, name: &str, args: &[&str]) -> Result<(), SqlError> {
+fn run_display_command(shell: &mut Shell, name: &str, args: &[&str]) -> Result<(), SqlError> {
     let pattern = args.first().copied();
     match (name.trim_end_matches(['+', 'S']), args) {
-        ("\\?", _) => shell.say(&help::list()),
-        ("\\h" | "\\help", _) => shell.say(&syntax::page(&args.join(" "))?),
-        ("\\err", [code]) => shell.say(&codes::page(code)?),
+        ("\\?", _) => shell.print_output(&help::list()),
+        ("\\h" | "\\help", _) => shell.print_output(&syntax::page(&args.join(" "))?),
+        ("\\err", [code]) => shell.print_output(&codes::page(code)?),
         ("\\d", []) => describe::relations(shell, &["r", "p", "v", "S"], None),
         ("\\d", [name]) => relation::describe(shell, name),
         ("\\dt", _) => describe::relations(shell, &["r", "p"], pattern),
@@ -168,11 +168,11 @@ fn look_up(shell: &mut Shell, name: &str, args: &[&str]) -> Result<(), SqlError>
         ("\\sf", [_, ..]) => routines::show(shell, &args.join(" ")),
         ("\\dn", _) => describe::schemas(shell),
         ("\\du", _) => describe::roles(shell),
-        ("\\dp" | "\\z", _) => describe::rights(shell, pattern),
+        ("\\dp" | "\\z", _) => describe::list_privileges(shell, pattern),
         ("\\l", _) => describe::databases(shell),
         (".schema", _) => dump::schema(shell, args),
         (".dump", _) => dump::dump(shell, args),
-        _ => Err(unknown(name)),
+        _ => Err(unknown_command_error(name)),
     }
 }
 
@@ -181,14 +181,14 @@ fn split_name(text: &str) -> (&str, &str) {
 }
 
 /// The backslash command that a dot command or a bare word stands for.
-fn unaliased(text: &str) -> String {
+fn resolve_alias(text: &str) -> String {
     let (name, args) = split_name(text);
     let is_bare = args.trim_matches([' ', ';']).is_empty();
     let means = match name.to_lowercase().as_str() {
         "exit" | "quit" if is_bare => "\\q",
         "help" if is_bare => "\\?",
         "help" => "\\h",
-        _ => DOTS.iter().find(|(dot, _)| *dot == name).map_or(name, |(_, means)| means),
+        _ => DOT_COMMAND_ALIASES.iter().find(|(dot, _)| *dot == name).map_or(name, |(_, means)| means),
     };
     format!("{means}{args}")
 }
@@ -196,18 +196,18 @@ fn unaliased(text: &str) -> String {
 /// pg_dump encloses its output in `\restrict KEY` and `\unrestrict KEY`, so that no name in a database can run `\!`.
 fn unrestrict(shell: &mut Shell, text: &str) -> Result<(), SqlError> {
     let ended = shell.restricted.take_if(|key| text.split_whitespace().eq(["\\unrestrict", key.as_str()]));
-    ended
-        .map(drop)
-        .ok_or_else(|| SqlError::usage("after \\restrict, the only meta-command is \\unrestrict with the same key"))
+    ended.map(drop).ok_or_else(|| {
+        SqlError::usage_error("after \\restrict, the only meta-command is \\unrestrict with the same key")
+    })
 }
 
-fn unknown(name: &str) -> SqlError {
+fn unknown_command_error(name: &str) -> SqlError {
     if let Some(known) = COMMANDS.iter().find(|known| known.name == name) {
-        return SqlError::usage(format!("{name} needs: {name} {}", known.args));
+        return SqlError::usage_error(format!("{name} needs: {name} {}", known.args));
     }
-    let names = COMMANDS.iter().map(|known| known.name).chain(DOTS.iter().map(|(dot, _)| *dot));
-    let error = SqlError::usage(format!("there is no command {name}"));
-    match closest(name, names) {
+    let names = COMMANDS.iter().map(|known| known.name).chain(DOT_COMMAND_ALIASES.iter().map(|(dot, _)| *dot));
+    let error = SqlError::usage_error(format!("there is no command {name}"));
+    match closest_name(name, names) {
         Some(near) => error.with_hint(format!("Did you mean {near}?  \\? lists all.")),
         None => error.with_hint("\\? lists all commands."),
     }
@@ -223,12 +223,12 @@ fn conninfo(shell: &mut Shell) -> Result<(), SqlError> {
     let place = shell.connector.describe();
     let session = shell.session()?;
     let text = format!("database \"{}\" as \"{}\", {place}", session.database(), session.user());
-    shell.say(&text)
+    shell.print_output(&text)
 }
 
 fn include(shell: &mut Shell, file: &str) -> Result<Option<StopReason>, SqlError> {
-    if shell.depth > MAX_DEPTH {
-        return Err(SqlError::usage(format!("files include each other more than {MAX_DEPTH} deep")));
+    if shell.depth > MAX_INCLUDE_DEPTH {
+        return Err(SqlError::usage_error(format!("files include each other more than {MAX_INCLUDE_DEPTH} deep")));
     }
     let done = shell.run_script(&mut Script::open(&path(file))?);
     // A dump that failed has not come to its `\unrestrict`.
@@ -243,11 +243,11 @@ fn include(shell: &mut Shell, file: &str) -> Result<Option<StopReason>, SqlError
 
 fn demo(shell: &mut Shell, args: &[&str]) -> Result<(), SqlError> {
     let Some(demo) = shell.demo.clone() else {
-        return Err(SqlError::usage("\\demo works in `quorate demo` only"));
+        return Err(SqlError::usage_error("\\demo works in `quorate demo` only"));
     };
     let runtime = shell.runtime.clone();
     let told = runtime.block_on(demo.control(args))?;
-    shell.say(&told.text)?;
+    shell.print_output(&told.text)?;
     if told.session_lost {
         // Reconnect now, so that `\demo pause` knows which node the shell uses.
         shell.session()?;
@@ -261,14 +261,14 @@ mod tests {
 
     #[test]
     fn dot_commands_stand_for_others() {
-        assert_eq!(unaliased(".mode csv"), "\\pset format csv");
-        assert_eq!(unaliased("\\d t"), "\\d t");
-        assert_eq!(unknown(".tabels").hint.as_deref(), Some("Did you mean .tables?  \\? lists all."));
+        assert_eq!(resolve_alias(".mode csv"), "\\pset format csv");
+        assert_eq!(resolve_alias("\\d t"), "\\d t");
+        assert_eq!(unknown_command_error(".tabels").hint.as_deref(), Some("Did you mean .tables?  \\? lists all."));
     }
 
     #[test]
     fn slips_are_noticed() {
-        assert_eq!(unknown("\\timign").hint.as_deref(), Some("Did you mean \\timing?  \\? lists all."));
-        assert_eq!(unknown("\\err").message, "\\err needs: \\err CODE");
+        assert_eq!(unknown_command_error("\\timign").hint.as_deref(), Some("Did you mean \\timing?  \\? lists all."));
+        assert_eq!(unknown_command_error("\\err").message, "\\err needs: \\err CODE");
     }
 }

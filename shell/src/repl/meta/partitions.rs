@@ -3,11 +3,11 @@
 //! A dump creates each partition as a table of its own, and attaches it after its rows and indexes.
 
 /// Each partitioned table with its clause of CREATE TABLE.
-pub(super) const KEYS: &str =
+pub(super) const PARTITION_KEYS_QUERY: &str =
     "SELECT partrelid::regclass::text, ' PARTITION BY ' || pg_get_partkeydef(partrelid) FROM pg_partitioned_table";
 
 /// Each partition with its parent, and the statement that attaches it.
-pub(super) const ATTACHED: &str = "SELECT inhparent::regclass::text, inhrelid::regclass::text, \
+pub(super) const ATTACH_PARTITIONS_QUERY: &str = "SELECT inhparent::regclass::text, inhrelid::regclass::text, \
     format('ALTER TABLE %s ATTACH PARTITION %s %s', inhparent::regclass::text, inhrelid::regclass::text, \
     pg_get_expr(c.relpartbound, c.oid)) FROM pg_inherits JOIN pg_class c ON c.oid = inhrelid \
     WHERE c.relkind IN ('r', 'p') ORDER BY 3";
@@ -24,7 +24,7 @@ macro_rules! policy_clauses {
 }
 
 /// Each table with a statement of its row security.
-pub(super) const POLICIES: &str = concat!(
+pub(super) const POLICIES_QUERY: &str = concat!(
     "SELECT name, statement FROM (SELECT 1 AS turn, polrelid::regclass::text AS name, \
      format('CREATE POLICY %I ON %s', polname, polrelid::regclass::text) || ",
     policy_clauses!(),
@@ -39,7 +39,7 @@ pub(super) const POLICIES: &str = concat!(
 );
 
 /// The titles of `\d` with the queries of their lines, for the table with this OID as a literal.
-pub(super) fn described(oid: &str) -> [(&'static str, String); 5] {
+pub(super) fn describe_sections(oid: &str) -> [(&'static str, String); 5] {
     let bound = "|| ' ' || pg_get_expr(c.relpartbound, c.oid) FROM pg_inherits JOIN pg_class c ON c.oid = inhrelid";
     [
         (

@@ -19,14 +19,14 @@ macro_rules! entry_clauses {
 }
 
 /// Each table with the statement that sets its replica identity.
-pub(super) const IDENTITIES: &str = concat!(
+pub(super) const REPLICA_IDENTITIES_QUERY: &str = concat!(
     "SELECT name, format('ALTER TABLE %s REPLICA IDENTITY %s', name, kind) FROM (SELECT c.oid::regclass::text AS name, ",
     identity!(),
     " AS kind FROM pg_class c WHERE c.relkind IN ('r', 'p', 'm') AND c.relreplident <> 'd') s WHERE kind IS NOT NULL ORDER BY 1"
 );
 
 /// The statements that create all publications.
-pub(super) const CREATED: &str = concat!(
+pub(super) const CREATE_PUBLICATIONS_QUERY: &str = concat!(
     "SELECT statement FROM (SELECT pubname, 1 AS turn, concat('CREATE PUBLICATION ', quote_ident(pubname), \
        CASE WHEN puballtables THEN ' FOR ALL TABLES' END, ' WITH (publish = ', quote_literal(concat_ws(', ', \
        CASE WHEN pubinsert THEN 'insert' END, CASE WHEN pubupdate THEN 'update' END, CASE WHEN pubdelete THEN 'delete' END, \
@@ -43,7 +43,7 @@ pub(super) const CREATED: &str = concat!(
 );
 
 /// The titles of `\d` with the queries of their lines, for the table with this OID as a literal.
-pub(super) fn described(oid: &str) -> [(&'static str, String); 2] {
+pub(super) fn describe_sections(oid: &str) -> [(&'static str, String); 2] {
     let (identity, clauses) = (identity!(), entry_clauses!());
     [
         (

@@ -4,11 +4,11 @@ use super::super::shell::Shell;
 use super::literal;
 use crate::client::{Column, Row, SqlError, fetch};
 use crate::render::{Format, write_result};
-use crate::repl::qualified;
-use quorate::sql::catalog::closest;
+use crate::repl::qualify_with_pg_catalog;
+use quorate::sql::catalog::closest_name;
 
 /// The facts that `\d` shows about a relation.
-struct Found {
+struct RelationInfo {
     oid: String,
     schema: String,
     name: String,
@@ -19,9 +19,9 @@ struct Found {
 pub(super) fn describe(shell: &mut Shell, name: &str) -> Result<(), SqlError> {
     let found = find(shell, name)?;
     let title = format!("{} \"{}.{}\"", kind(&found.kind), found.schema, found.name);
-    shell.say(&title)?;
+    shell.print_output(&title)?;
     show_columns(shell, &found)?;
-    list(shell, "Indexes:", &indexes(&found.oid), |row| {
+    print_section(shell, "Indexes:", &indexes_query(&found.oid), |row| {
         let marks = match (row[1].as_deref(), row[2].as_deref()) {
             (Some("t"), _) => "PRIMARY KEY, ",
             (_, Some("t")) => "UNIQUE, ",
@@ -34,18 +34,21 @@ pub(super) fn describe(shell: &mut Shell, name: &str) -> Result<(), SqlError> {
     })?;
     let constraint =
         |row: &Row| format!("\"{}\" {}", row[0].clone().unwrap_or_default(), row[1].clone().unwrap_or_default());
-    list(shell, "Check constraints:", &constraints(&found.oid, "c"), constraint)?;
-    list(shell, "Foreign-key constraints:", &constraints(&found.oid, "f"), constraint)?;
-    list(shell, "Triggers:", &super::routines::triggers(&found.oid), |row| row[0].clone().unwrap_or_default())?;
+    print_section(shell, "Check constraints:", &constraints_query(&found.oid, "c"), constraint)?;
+    print_section(shell, "Foreign-key constraints:", &constraints_query(&found.oid, "f"), constraint)?;
+    print_section(shell, "Triggers:", &super::routines::triggers_query(&found.oid), |row| {
+        row[0].clone().unwrap_or_default()
+    })?;
     let oid = literal(&found.oid);
-    let mut more = super::partitions::described(&oid).into_iter().chain(super::publications::described(&oid));
-    more.try_for_each(|(title, sql)| list(shell, title, &sql, |row| row[0].clone().unwrap_or_default()))
+    let mut more =
+        super::partitions::describe_sections(&oid).into_iter().chain(super::publications::describe_sections(&oid));
+    more.try_for_each(|(title, sql)| print_section(shell, title, &sql, |row| row[0].clone().unwrap_or_default()))
 }
 
-fn find(shell: &mut Shell, name: &str) -> Result<Found, SqlError> {
+fn find(shell: &mut Shell, name: &str) -> Result<RelationInfo, SqlError> {
     let (schema, table) = match name.split_once('.') {
-        Some((schema, table)) => (Some(folded(schema)), folded(table)),
-        None => (None, folded(name)),
+        Some((schema, table)) => (Some(fold_identifier(schema)), fold_identifier(table)),
+        None => (None, fold_identifier(name)),
     };
     let place = match &schema {
         Some(schema) => format!("n.nspname = {}", literal(schema)),
@@ -57,25 +60,27 @@ fn find(shell: &mut Shell, name: &str) -> Result<Found, SqlError> {
         literal(&table)
     );
     let runtime = shell.runtime.clone();
-    let rows = runtime.block_on(fetch(shell.session()?.as_mut(), &qualified(&sql)))?;
+    let rows = runtime.block_on(fetch(shell.session()?.as_mut(), &qualify_with_pg_catalog(&sql)))?;
     let text = |row: &Row, at: usize| row.get(at).cloned().flatten().unwrap_or_default();
     match rows.first() {
-        Some(row) => Ok(Found { oid: text(row, 0), schema: text(row, 1), name: text(row, 2), kind: text(row, 3) }),
-        None => Err(missing(shell, name, &table)),
+        Some(row) => {
+            Ok(RelationInfo { oid: text(row, 0), schema: text(row, 1), name: text(row, 2), kind: text(row, 3) })
+        }
+        None => Err(missing_relation_error(shell, name, &table)),
     }
 }
 
-fn missing(shell: &mut Shell, name: &str, table: &str) -> SqlError {
-    let error = SqlError::usage(format!("relation \"{name}\" does not exist"));
+fn missing_relation_error(shell: &mut Shell, name: &str, table: &str) -> SqlError {
+    let error = SqlError::usage_error(format!("relation \"{name}\" does not exist"));
     let tables = shell.schema().table_names();
-    match closest(table, tables.iter().map(String::as_str)) {
+    match closest_name(table, tables.iter().map(String::as_str)) {
         Some(near) => error.with_hint(format!("Did you mean \"{near}\"?")),
         None => error,
     }
 }
 
 /// A name as the catalog has it: lower case unless quoted.
-fn folded(name: &str) -> String {
+fn fold_identifier(name: &str) -> String {
     match name.strip_prefix('"').and_then(|name| name.strip_suffix('"')) {
         Some(quoted) => quoted.to_owned(),
         None => name.to_lowercase(),
@@ -92,7 +97,7 @@ fn kind(letter: &str) -> &'static str {
     }
 }
 
-fn show_columns(shell: &mut Shell, found: &Found) -> Result<(), SqlError> {
+fn show_columns(shell: &mut Shell, found: &RelationInfo) -> Result<(), SqlError> {
     let sql = format!(
         "SELECT a.attname, format_type(a.atttypid, a.atttypmod), a.attnotnull, \
          format(CASE a.attgenerated WHEN 's' THEN 'generated always as (%s) stored' \
@@ -102,7 +107,7 @@ fn show_columns(shell: &mut Shell, found: &Found) -> Result<(), SqlError> {
         literal(&found.oid)
     );
     let runtime = shell.runtime.clone();
-    let rows = runtime.block_on(fetch(shell.session()?.as_mut(), &qualified(&sql)))?;
+    let rows = runtime.block_on(fetch(shell.session()?.as_mut(), &qualify_with_pg_catalog(&sql)))?;
     let rows: Vec<Row> = rows
         .into_iter()
         .map(|mut row| {
@@ -121,10 +126,10 @@ fn show_columns(shell: &mut Shell, found: &Found) -> Result<(), SqlError> {
     if style.format == Format::Box {
         style.format = Format::Table;
     }
-    write_result(&style, columns, rows, &mut shell.output).map(|_| ()).map_err(|error| SqlError::output(&error))
+    write_result(&style, columns, rows, &mut shell.output).map(|_| ()).map_err(|error| SqlError::output_error(&error))
 }
 
-fn indexes(oid: &str) -> String {
+fn indexes_query(oid: &str) -> String {
     format!(
         "SELECT c.relname, i.indisprimary, i.indisunique, pg_get_indexdef(i.indexrelid), \
          (SELECT pg_get_constraintdef(x.oid) FROM pg_constraint x WHERE x.conrelid = i.indrelid AND x.conindid = c.oid AND x.contype = 'x') \
@@ -134,7 +139,7 @@ fn indexes(oid: &str) -> String {
     )
 }
 
-fn constraints(oid: &str, kind: &str) -> String {
+fn constraints_query(oid: &str, kind: &str) -> String {
     format!(
         "SELECT r.conname, pg_get_constraintdef(r.oid) FROM pg_constraint r \
          WHERE r.conrelid = {}::oid AND r.contype = {} ORDER BY 1",
@@ -144,16 +149,16 @@ fn constraints(oid: &str, kind: &str) -> String {
 }
 
 /// Writes a line per row of a query under a title, if there are rows.
-fn list(shell: &mut Shell, title: &str, sql: &str, line: impl Fn(&Row) -> String) -> Result<(), SqlError> {
+fn print_section(shell: &mut Shell, title: &str, sql: &str, line: impl Fn(&Row) -> String) -> Result<(), SqlError> {
     let runtime = shell.runtime.clone();
-    let rows = runtime.block_on(fetch(shell.session()?.as_mut(), &qualified(sql)))?;
+    let rows = runtime.block_on(fetch(shell.session()?.as_mut(), &qualify_with_pg_catalog(sql)))?;
     if rows.is_empty() {
         return Ok(());
     }
-    shell.say(title)?;
+    shell.print_output(title)?;
     for row in &rows {
         let text = format!("    {}", line(row));
-        shell.say(&text)?;
+        shell.print_output(&text)?;
     }
     Ok(())
 }

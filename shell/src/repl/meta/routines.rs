@@ -1,19 +1,19 @@
 //! Routines and triggers in lists and dumps. A dump has triggers after the rows, so that loading does not fire them.
 
-use super::definitions::texts;
-use super::describe::{OURS, filter};
+use super::definitions::query_text_rows;
+use super::describe::{USER_SCHEMA_CONDITION, pattern_condition};
 use super::literal;
 use crate::client::SqlError;
-use crate::repl::qualified;
+use crate::repl::qualify_with_pg_catalog;
 use crate::repl::shell::Shell;
 use std::collections::BTreeMap;
 
 /// A body may name tables and routines that come later.
-pub(super) const UNCHECKED: &str = "SET check_function_bodies = off";
+pub(super) const DISABLE_BODY_CHECKS_SQL: &str = "SET check_function_bodies = off";
 
 /// Selects the statements that follow the rows in a dump, each with its relation or routine. The state of a trigger is set in a
 /// partitioned table before it is set in the partitions.
-pub(super) const AFTER_ROWS: &str = "SELECT name, statement FROM ( \
+pub(super) const POST_DATA_QUERY: &str = "SELECT name, statement FROM ( \
     SELECT 1 AS turn, tgrelid::regclass::text AS name, pg_get_triggerdef(oid, true) AS statement FROM pg_trigger \
       WHERE NOT tgisinternal AND tgparentid = 0 \
     UNION ALL SELECT 2 + (SELECT count(*) FROM pg_partition_ancestors(t.tgrelid)), t.tgrelid::regclass::text, \
@@ -27,7 +27,7 @@ pub(super) const AFTER_ROWS: &str = "SELECT name, statement FROM ( \
       FROM pg_description WHERE classoid = 'pg_proc'::regclass AND objoid >= 16384) parts ORDER BY turn, statement";
 
 /// The CREATE of the routine `p`. The server writes none for an aggregate.
-const CREATE: &str = "COALESCE((SELECT format('CREATE AGGREGATE %s.%I(%s) (%s)', p.pronamespace::regnamespace, p.proname, \
+const CREATE_ROUTINE_SQL: &str = "COALESCE((SELECT format('CREATE AGGREGATE %s.%I(%s) (%s)', p.pronamespace::regnamespace, p.proname, \
       COALESCE(NULLIF(pg_get_function_arguments(p.oid), ''), '*'), concat_ws(', ', \
         'SFUNC = ' || aggtransfn::text, 'STYPE = ' || format_type(aggtranstype, NULL), 'INITCOND = ' || quote_literal(agginitval), \
         'FINALFUNC = ' || NULLIF(aggfinalfn::text, '-'), CASE WHEN aggfinalextra THEN 'FINALFUNC_EXTRA' END, \
@@ -37,17 +37,17 @@ const CREATE: &str = "COALESCE((SELECT format('CREATE AGGREGATE %s.%I(%s) (%s)',
     FROM pg_aggregate WHERE p.prokind = 'a' AND aggfnoid = p.oid), pg_get_functiondef(p.oid))";
 
 /// The CREATE of each routine, by its signature.
-pub(super) fn created(shell: &mut Shell) -> Result<BTreeMap<String, String>, SqlError> {
+pub(super) fn create_statements(shell: &mut Shell) -> Result<BTreeMap<String, String>, SqlError> {
     let sql = format!(
-        "SELECT p.oid::regprocedure, {CREATE} FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace \
-         WHERE p.oid >= 16384 AND {OURS} AND n.nspname !~ '^pg_'"
+        "SELECT p.oid::regprocedure, {CREATE_ROUTINE_SQL} FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace \
+         WHERE p.oid >= 16384 AND {USER_SCHEMA_CONDITION} AND n.nspname !~ '^pg_'"
     );
-    Ok(texts(shell, &sql)?.into_iter().map(|[name, create]| (name, create.trim_end().to_owned())).collect())
+    Ok(query_text_rows(shell, &sql)?.into_iter().map(|[name, create]| (name, create.trim_end().to_owned())).collect())
 }
 
 /// Each table with the function of one of its triggers.
-pub(super) fn of_triggers(shell: &mut Shell) -> Result<Vec<[String; 2]>, SqlError> {
-    texts(shell, "SELECT tgrelid::regclass, tgfoid::regprocedure FROM pg_trigger WHERE NOT tgisinternal")
+pub(super) fn trigger_functions(shell: &mut Shell) -> Result<Vec<[String; 2]>, SqlError> {
+    query_text_rows(shell, "SELECT tgrelid::regclass, tgfoid::regprocedure FROM pg_trigger WHERE NOT tgisinternal")
 }
 
 /// `\df`: the routines whose names fit.
@@ -55,21 +55,24 @@ pub(super) fn list(shell: &mut Shell, pattern: Option<&str>) -> Result<(), SqlEr
     let sql = format!(
         "SELECT n.nspname AS schema, p.proname AS name, pg_get_function_arguments(p.oid) AS arguments, \
                 pg_get_function_result(p.oid) AS result, CASE p.prokind WHEN 'p' THEN 'procedure' WHEN 'a' THEN 'aggregate' ELSE 'function' END AS kind \
-         FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace WHERE {OURS}{} ORDER BY 1, 2, 3",
-        filter(pattern, "p.proname"),
+         FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace WHERE {USER_SCHEMA_CONDITION}{} ORDER BY 1, 2, 3",
+        pattern_condition(pattern, "p.proname"),
     );
-    shell.show(&qualified(&sql), false)
+    shell.show(&qualify_with_pg_catalog(&sql), false)
 }
 
 /// `\sf`: the CREATE of one routine.
 pub(super) fn show(shell: &mut Shell, name: &str) -> Result<(), SqlError> {
     let ty = if name.contains('(') { "regprocedure" } else { "regproc" };
-    let found = texts(shell, &format!("SELECT {CREATE} FROM pg_proc p WHERE p.oid = {}::{ty}", literal(name)))?;
-    found.iter().try_for_each(|[create]| shell.say(create.trim_end()))
+    let found = query_text_rows(
+        shell,
+        &format!("SELECT {CREATE_ROUTINE_SQL} FROM pg_proc p WHERE p.oid = {}::{ty}", literal(name)),
+    )?;
+    found.iter().try_for_each(|[create]| shell.print_output(create.trim_end()))
 }
 
 /// The query of a line for each trigger of a relation.
-pub(super) fn triggers(oid: &str) -> String {
+pub(super) fn triggers_query(oid: &str) -> String {
     format!(
         "SELECT regexp_replace(pg_get_triggerdef(oid, true), '^CREATE (CONSTRAINT )?TRIGGER ', '') || \
                 CASE tgenabled WHEN 'D' THEN ' (disabled)' WHEN 'R' THEN ' (on replicas)' WHEN 'A' THEN ' (always)' ELSE '' END \

@@ -1,9 +1,9 @@
 //! `\set` and `\unset`: variables, a few of which steer the shell.
 
-use super::display::{self, switch};
+use super::display::{self, parse_toggle};
 use super::literal;
 use crate::client::SqlError;
-use crate::repl::lex::{TokenKind, pieces};
+use crate::repl::lex::{TokenKind, tokenize};
 use crate::repl::shell::Shell;
 
 /// `\set [NAME [VALUE...]]`; `text` is the arguments as they were written.
@@ -11,10 +11,10 @@ pub(super) fn set(shell: &mut Shell, text: &str, args: &[&str]) -> Result<(), Sq
     let [name, value @ ..] = args else {
         let lines: Vec<String> =
             shell.variables.0.iter().map(|(name, value)| format!("{name} = {}", literal(value))).collect();
-        return lines.iter().try_for_each(|line| shell.say(line));
+        return lines.iter().try_for_each(|line| shell.print_output(line));
     };
-    if pieces(text).any(|piece| piece.is(text, &["`"])) {
-        let error = SqlError::usage("commands in backquotes are not supported");
+    if tokenize(text).any(|piece| piece.is(text, &["`"])) {
+        let error = SqlError::usage_error("commands in backquotes are not supported");
         return Err(error.with_hint("Pass the value from outside: --set NAME=\"$(command)\"."));
     }
     match *name {
@@ -43,11 +43,12 @@ impl Shell {
     /// # Errors
     /// The name is not one word, or is that of a mode of psql which this shell does not have.
     pub fn set_variable(&mut self, name: &str, value: &str) -> Result<(), SqlError> {
-        if !pieces(name).map(|piece| piece.token).eq([TokenKind::Word]) {
-            return Err(SqlError::usage(format!("\"{name}\" is not a name for a variable")));
+        if !tokenize(name).map(|piece| piece.token).eq([TokenKind::Word]) {
+            return Err(SqlError::usage_error(format!("\"{name}\" is not a name for a variable")));
         }
-        let is_on = || switch(Some(value).filter(|value| !value.is_empty()), false);
-        let unsupported = |hint: &str| Err(SqlError::usage(format!("{name} {value} is not supported")).with_hint(hint));
+        let is_on = || parse_toggle(Some(value).filter(|value| !value.is_empty()), false);
+        let unsupported =
+            |hint: &str| Err(SqlError::usage_error(format!("{name} {value} is not supported")).with_hint(hint));
         match name {
             "ON_ERROR_STOP" => self.options.keep_going = !is_on()?,
             "QUIET" => self.options.quiet = is_on()?,

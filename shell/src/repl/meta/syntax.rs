@@ -1,25 +1,25 @@
 //! `\h NAME`: the syntax of statements, as far as this release has them.
 
 use crate::client::SqlError;
-use quorate::sql::catalog::closest;
+use quorate::sql::catalog::closest_name;
 
 /// The pages. Each begins with `# `, and the names of its statements with commas between them.
-const PAGES: &str = include_str!("syntax.txt");
+const SYNTAX_HELP_TEXT: &str = include_str!("syntax.txt");
 /// Words of a statement that are no part of its name.
-const OPTIONAL: [&str; 6] = ["OR", "REPLACE", "UNIQUE", "TEMP", "TEMPORARY", "UNLOGGED"];
+const OPTIONAL_KEYWORDS: [&str; 6] = ["OR", "REPLACE", "UNIQUE", "TEMP", "TEMPORARY", "UNLOGGED"];
 /// The list of names has three columns of this width.
-const WIDTH: usize = 26;
+const NAME_COLUMN_WIDTH: usize = 26;
 
 /// Each name with its page.
 fn statements() -> impl Iterator<Item = (&'static str, &'static str)> {
-    let pages = PAGES.split("# ").filter_map(|page| page.split_once('\n'));
+    let pages = SYNTAX_HELP_TEXT.split("# ").filter_map(|page| page.split_once('\n'));
     pages.flat_map(|(names, grammar)| names.trim_end().split(", ").map(move |name| (name, grammar.trim_end())))
 }
 
 /// The page of a statement, or the list of all.
 pub(super) fn page(name: &str) -> Result<String, SqlError> {
     let upper = name.to_uppercase();
-    let words: Vec<&str> = upper.split_whitespace().filter(|word| !OPTIONAL.contains(word)).collect();
+    let words: Vec<&str> = upper.split_whitespace().filter(|word| !OPTIONAL_KEYWORDS.contains(word)).collect();
     if name.trim().is_empty() {
         return Ok(list());
     }
@@ -28,8 +28,8 @@ pub(super) fn page(name: &str) -> Result<String, SqlError> {
     if let Some(pages) = found {
         return Ok(pages.join("\n\n"));
     }
-    let error = SqlError::usage(format!("there is no page about {name}"));
-    Err(match closest(&words.join(" "), statements().map(|(name, _)| name)) {
+    let error = SqlError::usage_error(format!("there is no page about {name}"));
+    Err(match closest_name(&words.join(" "), statements().map(|(name, _)| name)) {
         Some(near) => error.with_hint(format!("Did you mean {near}?")),
         None => error.with_hint("\\h lists all."),
     })
@@ -46,7 +46,7 @@ fn pages_about(words: &str) -> Vec<&'static str> {
 }
 
 fn list() -> String {
-    let mut names: Vec<String> = statements().map(|(name, _)| format!("{name:WIDTH$}")).collect();
+    let mut names: Vec<String> = statements().map(|(name, _)| format!("{name:NAME_COLUMN_WIDTH$}")).collect();
     names.sort_unstable();
     let lines = names.chunks(3).map(|names| format!("  {}", names.concat().trim_end()));
     format!("\\h NAME shows the syntax of:\n{}", Vec::from_iter(lines).join("\n"))
@@ -69,7 +69,7 @@ mod tests {
     #[test]
     fn a_page_has_the_words_of_its_names() {
         for (name, grammar) in statements() {
-            assert!(name.len() < WIDTH && name.split(' ').all(|word| grammar.contains(word)), "{name}");
+            assert!(name.len() < NAME_COLUMN_WIDTH && name.split(' ').all(|word| grammar.contains(word)), "{name}");
         }
     }
 }

@@ -1,13 +1,13 @@
 //! The arguments of meta-commands.
 
 use crate::client::SqlError;
-use crate::repl::lex::{TokenKind, pieces};
+use crate::repl::lex::{TokenKind, tokenize};
 use crate::repl::variables::Variables;
 use std::path::PathBuf;
 
 /// Cuts at white space and puts variables in. Single quotes group and are removed; double quotes group and stay, as
 /// they are part of a name.
-pub(super) fn words(text: &str, variables: &Variables) -> Vec<String> {
+pub(super) fn split_arguments(text: &str, variables: &Variables) -> Vec<String> {
     let (mut words, mut rest) = (Vec::new(), text.trim_start());
     while !rest.is_empty() {
         let word;
@@ -21,12 +21,12 @@ pub(super) fn words(text: &str, variables: &Variables) -> Vec<String> {
 fn first_word<'a>(mut rest: &'a str, variables: &Variables) -> (String, &'a str) {
     let mut word = String::new();
     while let Some(first) = rest.chars().next().filter(|first| !first.is_whitespace()) {
-        let (text, length) = match (first, pieces(rest).next()) {
+        let (text, length) = match (first, tokenize(rest).next()) {
             ('\'', Some(piece)) if piece.token == TokenKind::Text => {
                 (rest[1..piece.end - 1].replace("''", "'"), piece.end)
             }
             ('"', Some(piece)) if piece.token == TokenKind::Quoted => (piece.text(rest).to_owned(), piece.end),
-            _ => variables.reference(rest).unwrap_or_else(|| (first.to_string(), first.len_utf8())),
+            _ => variables.expand_reference(rest).unwrap_or_else(|| (first.to_string(), first.len_utf8())),
         };
         word.push_str(&text);
         rest = &rest[length..];
@@ -48,12 +48,15 @@ pub(super) fn unquoted(word: &str) -> &str {
 /// A word that is to stand in a statement as a table: `name` or `schema.name`, quoted or not.
 pub(super) fn table_name(word: &str) -> Result<String, SqlError> {
     let is_name = |token| matches!(token, TokenKind::Word | TokenKind::Quoted);
-    match pieces(word).collect::<Vec<_>>()[..] {
+    match tokenize(word).collect::<Vec<_>>()[..] {
         [name] if is_name(name.token) => Ok(word.to_owned()),
         [schema, dot, name] if is_name(schema.token) && dot.is(word, &["."]) && is_name(name.token) => {
             Ok(word.to_owned())
         }
-        _ => Err(SqlError::usage(format!("{word} is not the name of a table")).with_hint("Put it in double quotes.")),
+        _ => {
+            Err(SqlError::usage_error(format!("{word} is not the name of a table"))
+                .with_hint("Put it in double quotes."))
+        }
     }
 }
 
@@ -64,7 +67,7 @@ mod tests {
     #[test]
     fn quotes_group_and_variables_are_put_in() {
         let variables = Variables([("dir".to_owned(), "a b".to_owned())].into());
-        let cut = words(" 'a b.sql'  :dir/x 'it''s :dir' s.\"T 1\" '' :none it's", &variables);
+        let cut = split_arguments(" 'a b.sql'  :dir/x 'it''s :dir' s.\"T 1\" '' :none it's", &variables);
         assert_eq!(cut, ["a b.sql", "a b/x", "it's :dir", "s.\"T 1\"", "", ":none", "it's"]);
     }
 }

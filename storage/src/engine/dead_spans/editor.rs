@@ -18,17 +18,17 @@ use smallvec::SmallVec;
 use std::sync::atomic::Ordering;
 
 /// The entries by which a span grows in each direction from one seed. It bounds the pause of the writer.
-const MAX_GROWTH: u64 = 4096;
+const MAX_SPAN_GROWTH_ENTRIES: u64 = 4096;
 /// This cut of a batch reaches on to the next entry, so that a load into a gap does not cut once for each row. So does each one
 /// with twice the number of the last: rows that replace tombstones gain nothing by the seek.
-const FIRST_WIDE_CUT: usize = 4;
+const WIDE_CUT_THRESHOLD: usize = 4;
 /// After so many samples of a batch in a row that have found no run, only one in so many is tried, until one does. Each costs two
 /// seeks, and the entries of a secondary index are often deleted far apart.
-const FRUITLESS_SAMPLES: usize = 8;
+const FAILED_SAMPLES_BEFORE_BACKOFF: usize = 8;
 /// The least ticks of the clock between two reviews.
-const REVIEW_TICKS: u64 = 4096;
+const MIN_REVIEW_INTERVAL_TICKS: u64 = 4096;
 /// The spans that one review counts again.
-const REVIEWED_SPANS: usize = 64;
+const SPANS_PER_REVIEW: usize = 64;
 
 /// The state that editors hand on to each other.
 #[derive(Debug, Default)]
@@ -41,7 +41,7 @@ pub(super) struct EditorState {
 
 impl EditorState {
     /// Picks one in `odds` deletions. The count is hashed, since a statement deletes from its indexes in a fixed rhythm.
-    fn samples(&mut self, odds: u64) -> bool {
+    fn should_sample(&mut self, odds: u64) -> bool {
         const GOLDEN_RATIO: u64 = 0x9e37_79b9_7f4a_7c15;
         self.deletions += 1;
         let mixed = self.deletions.wrapping_mul(GOLDEN_RATIO);
@@ -63,14 +63,14 @@ pub(in crate::engine) struct DeadSpanEditor<'a> {
     /// The seeds that were picked by chance.
     samples: Vec<Vec<u8>>,
     /// Keys that no span covers or borders, around the last deletion that was looked up: the start and the end, both excluded.
-    clear: (Key, Key),
+    clear: (InlineDataKey, InlineDataKey),
 }
 
-type Key = SmallVec<[u8; 32]>;
+type InlineDataKey = SmallVec<[u8; 32]>;
 
 /// The dead entries at one end of a span.
 #[derive(Default)]
-struct Run {
+struct DeadEntryRun {
     entries: u64,
     greatest_id: u64,
     first: Option<Bytes>,
@@ -78,9 +78,13 @@ struct Run {
     stop: Option<Bytes>,
 }
 
-impl Run {
-    fn read(entries: &mut RawEntries<'_>, max_entries: u64, is_beyond: impl Fn(&[u8]) -> bool) -> Result<Run, Error> {
-        let mut run = Run::default();
+impl DeadEntryRun {
+    fn read(
+        entries: &mut RawEntries<'_>,
+        max_entries: u64,
+        is_beyond: impl Fn(&[u8]) -> bool,
+    ) -> Result<DeadEntryRun, Error> {
+        let mut run = DeadEntryRun::default();
         for entry in entries {
             let (key, value) = entry?;
             let Some(id) = deletion_id(value.as_deref()).filter(|_| run.entries < max_entries && !is_beyond(&key))
@@ -98,15 +102,15 @@ impl Run {
 
 impl<'a> DeadSpanEditor<'a> {
     pub(in crate::engine) fn new(host: &'a dyn DeadSpanHost) -> DeadSpanEditor<'a> {
-        DeadSpanEditor::holding(host, host.dead_spans().upkeep.lock())
+        DeadSpanEditor::with_guard(host, host.dead_spans().upkeep.lock())
     }
 
     /// An editor, unless there is another.
     pub(super) fn try_new(host: &'a dyn DeadSpanHost) -> Option<DeadSpanEditor<'a>> {
-        Some(DeadSpanEditor::holding(host, host.dead_spans().upkeep.try_lock()?))
+        Some(DeadSpanEditor::with_guard(host, host.dead_spans().upkeep.try_lock()?))
     }
 
-    fn holding(host: &'a dyn DeadSpanHost, upkeep: MutexGuard<'a, EditorState>) -> DeadSpanEditor<'a> {
+    fn with_guard(host: &'a dyn DeadSpanHost, upkeep: MutexGuard<'a, EditorState>) -> DeadSpanEditor<'a> {
         let (cut, cuts, seeds, samples, clear) = Default::default();
         DeadSpanEditor { host, spans: host.dead_spans(), upkeep, cut, cuts, seeds, samples, clear }
     }
@@ -133,7 +137,7 @@ impl<'a> DeadSpanEditor<'a> {
                 return;
             }
             self.cuts += 1;
-            let is_wide = self.cuts >= FIRST_WIDE_CUT && self.cuts.is_power_of_two();
+            let is_wide = self.cuts >= WIDE_CUT_THRESHOLD && self.cuts.is_power_of_two();
             let gap = is_wide.then(|| self.gap_from(key)).flatten();
             self.before_load(&gap.unwrap_or_else(|| Span::point(key)));
             invariant!(self.spans.map.read().covering(key).is_none(), "a dead span hides a new value");
@@ -141,19 +145,22 @@ impl<'a> DeadSpanEditor<'a> {
         if deletion_id(value).is_none() {
             return;
         }
-        let is_sampled = self.upkeep.samples(self.spans.min_entries);
-        if !is_clear && self.borders(key) {
-            self.seed(key.to_vec());
+        let is_sampled = self.upkeep.should_sample(self.spans.min_entries);
+        if !is_clear && self.is_adjacent_to_span(key) {
+            self.request_span_around(key.to_vec());
         } else if is_sampled {
             self.samples.push(key.to_vec());
         }
     }
 
     /// Whether an uncovered key is the next one before or after a span. Remembers the keys between those two.
-    fn borders(&mut self, key: &[u8]) -> bool {
+    fn is_adjacent_to_span(&mut self, key: &[u8]) -> bool {
         let map = self.spans.map.read();
         let (before, after) = map.neighbours(key);
-        self.clear = (Key::from_slice(before.unwrap_or_default()), Key::from_slice(after.unwrap_or(&[u8::MAX])));
+        self.clear = (
+            InlineDataKey::from_slice(before.unwrap_or_default()),
+            InlineDataKey::from_slice(after.unwrap_or(&[u8::MAX])),
+        );
         before == Some(key) || after.is_some_and(|start| is_successor(key, start))
     }
 
@@ -167,11 +174,11 @@ impl<'a> DeadSpanEditor<'a> {
 
     /// Announces that any key of `keys` may get a value.
     pub(in crate::engine) fn before_load(&mut self, keys: &Span) {
-        self.spans.map.write().cut(keys, &mut self.cut);
+        self.spans.map.write().remove_keys(keys, &mut self.cut);
     }
 
     /// Asks for a span around `key`.
-    pub(in crate::engine) fn seed(&mut self, key: Vec<u8>) {
+    pub(in crate::engine) fn request_span_around(&mut self, key: Vec<u8>) {
         self.seeds.push(key);
     }
 
@@ -184,26 +191,27 @@ impl<'a> DeadSpanEditor<'a> {
         if let Err(error) = self.update() {
             tracing::debug!(%error, "some deleted keys got no dead span");
         }
-        self.spans.map.write().fit(self.spans.max_bytes);
+        self.spans.map.write().shrink_to_budget(self.spans.max_bytes);
     }
 
     fn update(&mut self) -> Result<(), Error> {
-        self.cut.iter().try_for_each(|(whole, entries)| self.count_pieces(whole, *entries))?;
-        self.seeds.iter().try_for_each(|seed| self.grow(seed).map(drop))?;
+        self.cut.iter().try_for_each(|(whole, entries)| self.recount_split_spans(whole, *entries))?;
+        self.seeds.iter().try_for_each(|seed| self.grow_from_seed(seed).map(drop))?;
         let mut fruitless = 0;
         for sample in &self.samples {
-            let is_tried = fruitless < FRUITLESS_SAMPLES || fruitless.is_multiple_of(FRUITLESS_SAMPLES);
-            fruitless = if is_tried && self.grow(sample)? { 0 } else { fruitless + 1 };
+            let is_tried =
+                fruitless < FAILED_SAMPLES_BEFORE_BACKOFF || fruitless.is_multiple_of(FAILED_SAMPLES_BEFORE_BACKOFF);
+            fruitless = if is_tried && self.grow_from_seed(sample)? { 0 } else { fruitless + 1 };
         }
-        let pause = REVIEW_TICKS.max(self.spans.map.read().count() as u64);
+        let pause = MIN_REVIEW_INTERVAL_TICKS.max(self.spans.map.read().count() as u64);
         if self.spans.clock() - self.upkeep.reviewed_at >= pause {
-            self.review()?;
+            self.merge_and_prune_spans()?;
         }
         Ok(())
     }
 
     /// Counts the short spans within `whole`, which had so many entries. The long ones share the rest.
-    fn count_pieces(&self, whole: &Span, mut entries: u64) -> Result<(), Error> {
+    fn recount_split_spans(&self, whole: &Span, mut entries: u64) -> Result<(), Error> {
         let DeadSpans { map, min_entries, .. } = self.spans;
         let pieces: Vec<Span> = {
             let map = map.read();
@@ -219,7 +227,7 @@ impl<'a> DeadSpanEditor<'a> {
                 Some((last, scan)) if is_successor(&last, &start) => scan,
                 _ => self.host.entries(&Span::new(start.clone(), whole.end.clone()), false),
             };
-            let run = Run::read(&mut scan, *min_entries, |key| *key >= *end)?;
+            let run = DeadEntryRun::read(&mut scan, *min_entries, |key| *key >= *end)?;
             open = run.stop.map(|last| (last, scan));
             if run.entries < *min_entries {
                 entries = entries.saturating_sub(run.entries);
@@ -241,7 +249,7 @@ impl<'a> DeadSpanEditor<'a> {
     }
 
     /// Covers the dead entries around `seed`, if there are enough or they continue a span. Returns whether it is covered now.
-    fn grow(&self, seed: &[u8]) -> Result<bool, Error> {
+    fn grow_from_seed(&self, seed: &[u8]) -> Result<bool, Error> {
         let DeadSpans { map, clock, min_entries, .. } = self.spans;
         let Some(free) = self.uncovered_around(seed) else { return Ok(true) };
         let before = self.run(&Span::new(free.start.clone(), seed), true)?;
@@ -270,38 +278,38 @@ impl<'a> DeadSpanEditor<'a> {
         all.contains(key).then(|| Span::new(before.unwrap_or(&all.start), after.unwrap_or(&all.end)))
     }
 
-    fn run(&self, span: &Span, reverse: bool) -> Result<Run, Error> {
+    fn run(&self, span: &Span, reverse: bool) -> Result<DeadEntryRun, Error> {
         if span.start >= span.end {
-            return Ok(Run::default());
+            return Ok(DeadEntryRun::default());
         }
-        Run::read(&mut self.host.entries(span, reverse), MAX_GROWTH, |_| false)
+        DeadEntryRun::read(&mut self.host.entries(span, reverse), MAX_SPAN_GROWTH_ENTRIES, |_| false)
     }
 
     /// Joins the chains that no longer grow, and drops some of the spans whose entries were collected and compacted away.
-    fn review(&mut self) -> Result<(), Error> {
+    fn merge_and_prune_spans(&mut self) -> Result<(), Error> {
         self.upkeep.reviewed_at = self.spans.clock();
         let mut map = self.spans.map.write();
         map.join_all(self.upkeep.reviewed_at, self.spans.min_entries);
         let mut rest = map.starting_from(&self.upkeep.review_from);
-        let due = rest.by_ref().take(REVIEWED_SPANS);
+        let due = rest.by_ref().take(SPANS_PER_REVIEW);
         let due: Vec<_> = due.map(|(start, span)| (Span::new(start.clone(), span.end.clone()), span.entries)).collect();
         self.upkeep.review_from = rest.next().map(|(start, _)| start.clone()).unwrap_or_default();
         drop(map);
-        due.iter().try_for_each(|(span, entries)| self.count_pieces(span, *entries))
+        due.iter().try_for_each(|(span, entries)| self.recount_split_spans(span, *entries))
     }
 }
 
 /// Picks seeds among the ascending pairs of a bulk load, enough to cover all its long runs of tombstones.
 #[derive(Default)]
-pub(in crate::engine) struct LoadSeeds {
+pub(in crate::engine) struct BulkLoadSeedPicker {
     streak: u64,
     seeds: Vec<Vec<u8>>,
 }
 
-impl LoadSeeds {
-    pub(in crate::engine) fn offer(&mut self, spans: &DeadSpans, key: &[u8], value: &[u8]) {
+impl BulkLoadSeedPicker {
+    pub(in crate::engine) fn observe_pair(&mut self, spans: &DeadSpans, key: &[u8], value: &[u8]) {
         self.streak = if deletion_id(Some(value)).is_some() { self.streak + 1 } else { 0 };
-        if self.streak % MAX_GROWTH == spans.min_entries {
+        if self.streak % MAX_SPAN_GROWTH_ENTRIES == spans.min_entries {
             self.seeds.push(key.to_vec());
         }
     }
@@ -310,7 +318,7 @@ impl LoadSeeds {
     pub(in crate::engine) fn grow(self, host: &dyn DeadSpanHost) {
         for seed in self.seeds {
             let mut editor = DeadSpanEditor::new(host);
-            editor.seed(seed);
+            editor.request_span_around(seed);
             editor.finish();
         }
     }

@@ -16,9 +16,9 @@ use std::collections::{BTreeMap, btree_map};
 use std::ops::Bound;
 
 /// The memory of a span beside the bytes of its keys.
-const SPAN_BYTES: usize = 128;
+const SPAN_OVERHEAD_BYTES: usize = 128;
 /// The adjacent spans on each side of a new one that are considered for joining.
-const MAX_NEIGHBOURS: usize = 32;
+const MAX_JOIN_NEIGHBOURS: usize = 32;
 
 #[derive(Clone, Debug, Encode, Decode)]
 pub(in crate::engine) struct DeadSpan {
@@ -32,12 +32,12 @@ pub(in crate::engine) struct DeadSpan {
 
 impl DeadSpan {
     fn bytes(&self, start: &[u8]) -> u64 {
-        (SPAN_BYTES + start.len() + self.end.len()) as u64
+        (SPAN_OVERHEAD_BYTES + start.len() + self.end.len()) as u64
     }
 }
 
 /// A span with its first key.
-type Listed<'a> = (&'a Vec<u8>, &'a DeadSpan);
+type SpanMapEntry<'a> = (&'a Vec<u8>, &'a DeadSpan);
 
 #[derive(Debug, Default)]
 pub(super) struct SpanMap {
@@ -62,7 +62,7 @@ impl SpanMap {
         self.spans.range::<[u8], _>((Bound::Unbounded, Bound::Included(key)))
     }
 
-    pub(super) fn covering(&self, key: &[u8]) -> Option<Listed<'_>> {
+    pub(super) fn covering(&self, key: &[u8]) -> Option<SpanMapEntry<'_>> {
         self.starting_up_to(key).next_back().filter(|(_, span)| *key < *span.end)
     }
 
@@ -73,7 +73,7 @@ impl SpanMap {
     }
 
     /// The only possible key between the bound of a scan and the next span in its direction, with the start of that span.
-    pub(super) fn lone_key<'a>(&'a self, bound: &'a [u8], reverse: bool) -> Option<(&'a [u8], &'a [u8])> {
+    pub(super) fn single_key_before_span<'a>(&'a self, bound: &'a [u8], reverse: bool) -> Option<(&'a [u8], &'a [u8])> {
         if reverse {
             let key = bound.strip_suffix(&[0])?;
             let (start, span) = self.starting_up_to(key).next_back()?;
@@ -85,7 +85,11 @@ impl SpanMap {
     }
 
     /// The span that begins at `start`, and those that follow it in one direction without a key between them.
-    pub(super) fn chain<'a>(&'a self, start: &[u8], reverse: bool) -> impl Iterator<Item = Listed<'a>> + use<'a> {
+    pub(super) fn adjacent_spans<'a>(
+        &'a self,
+        start: &[u8],
+        reverse: bool,
+    ) -> impl Iterator<Item = SpanMapEntry<'a>> + use<'a> {
         let mut spans = if reverse { self.starting_up_to(start) } else { self.starting_from(start) };
         let first = if reverse { spans.next_back() } else { spans.next() };
         std::iter::successors(first, move |(start, span)| match reverse {
@@ -107,7 +111,7 @@ impl SpanMap {
 
     /// Takes `keys` out of all spans. Adds those spans to `cut` as they were, with their entries, unless they are pieces of an
     /// earlier cut.
-    pub(super) fn cut(&mut self, keys: &Span, cut: &mut Vec<(Span, u64)>) {
+    pub(super) fn remove_keys(&mut self, keys: &Span, cut: &mut Vec<(Span, u64)>) {
         let first = self.covering(&keys.start).map_or(&keys.start, |(start, _)| start).clone();
         let met: Vec<_> = self.spans.extract_if(&first..&keys.end, |_, _| true).collect();
         for (start, span) in met {
@@ -129,7 +133,7 @@ impl SpanMap {
 
     /// Sets the entries of a span. With fewer than `min_entries` it is dropped, unless it is part of a chain.
     pub(super) fn set_entries(&mut self, start: &[u8], entries: u64, min_entries: u64) {
-        let is_alone = || [false, true].into_iter().all(|reverse| self.chain(start, reverse).nth(1).is_none());
+        let is_alone = || [false, true].into_iter().all(|reverse| self.adjacent_spans(start, reverse).nth(1).is_none());
         if entries < min_entries && is_alone() {
             self.remove(start);
         } else if let Some(span) = self.spans.get_mut(start) {
@@ -139,14 +143,15 @@ impl SpanMap {
 
     /// Joins the spans that are old enough in the chain around `start`.
     pub(super) fn join_around(&mut self, start: &[u8], clock: u64, min_entries: u64) {
-        let Some((first, _)) = self.chain(start, true).take(MAX_NEIGHBOURS).last() else { return };
-        let seams = seams(self.chain(first, false).take(2 * MAX_NEIGHBOURS), clock, min_entries);
+        let Some((first, _)) = self.adjacent_spans(start, true).take(MAX_JOIN_NEIGHBOURS).last() else { return };
+        let seams =
+            joinable_boundaries(self.adjacent_spans(first, false).take(2 * MAX_JOIN_NEIGHBOURS), clock, min_entries);
         self.join_at(seams);
     }
 
     /// Joins all adjacent spans that are old enough.
     pub(super) fn join_all(&mut self, clock: u64, min_entries: u64) {
-        self.join_at(seams(self.spans.iter(), clock, min_entries));
+        self.join_at(joinable_boundaries(self.spans.iter(), clock, min_entries));
     }
 
     fn join_at(&mut self, seams: Vec<Vec<u8>>) {
@@ -165,7 +170,7 @@ impl SpanMap {
     }
 
     /// If the spans exceed `max_bytes`, frees a quarter of that: by joining all chains, then by evicting the shortest spans.
-    pub(super) fn fit(&mut self, max_bytes: u64) {
+    pub(super) fn shrink_to_budget(&mut self, max_bytes: u64) {
         if self.bytes <= max_bytes {
             return;
         }
@@ -185,7 +190,11 @@ impl SpanMap {
 }
 
 /// The first keys of those ascending spans that may join the span before them.
-fn seams<'a>(spans: impl Iterator<Item = Listed<'a>>, clock: u64, min_entries: u64) -> Vec<Vec<u8>> {
+fn joinable_boundaries<'a>(
+    spans: impl Iterator<Item = SpanMapEntry<'a>>,
+    clock: u64,
+    min_entries: u64,
+) -> Vec<Vec<u8>> {
     let mut seams = Vec::new();
     let (mut end, mut entries, mut stamp) = (None, 0, 0);
     for (start, span) in spans {

@@ -36,7 +36,7 @@ use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-pub(super) use self::editor::{DeadSpanEditor, LoadSeeds};
+pub(super) use self::editor::{BulkLoadSeedPicker, DeadSpanEditor};
 pub(super) use self::skipper::DeadSpanSkipper;
 
 /// Keys with their values in scan order; a deletion marker has no value.
@@ -72,7 +72,7 @@ impl DeadSpans {
         let clock = spans.iter().map(|(_, span)| span.stamp).max().unwrap_or(0);
         let mut map = SpanMap::default();
         spans.into_iter().for_each(|(start, span)| map.insert(start, span));
-        map.fit(max_bytes);
+        map.shrink_to_budget(max_bytes);
         DeadSpans { upkeep: Mutex::default(), map: RwLock::new(map), clock: clock.into(), min_entries, max_bytes }
     }
 

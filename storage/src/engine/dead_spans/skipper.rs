@@ -5,10 +5,10 @@ use super::{DeadSpanEditor, DeadSpanHost, deletion_id};
 use crate::mutation::planted;
 
 /// Of consecutive dead entries, the first looks for a span, and then one in so many.
-const LOOKUP_STRIDE: u64 = 4;
+const SPAN_LOOKUP_INTERVAL: u64 = 4;
 /// A scan that steps over this many times the entries of the shortest span asks for one itself. That covers the tombstones of
 /// earlier releases, and spans that were lost.
-const REPAIR_FACTOR: u64 = 16;
+const SPAN_REQUEST_FACTOR: u64 = 16;
 
 /// Tells one scan where to seek.
 #[derive(Clone, Copy)]
@@ -37,30 +37,31 @@ impl<'a> DeadSpanSkipper<'a> {
             return None;
         }
         self.streak += 1;
-        if self.streak % LOOKUP_STRIDE == 1 { self.look_up(key) } else { None }
+        if self.streak % SPAN_LOOKUP_INTERVAL == 1 { self.look_up(key) } else { None }
     }
 
     fn look_up(&mut self, key: &[u8]) -> Option<Vec<u8>> {
         let map = self.host.dead_spans().map.read();
         let Some((start, _)) = map.covering(key) else {
             drop(map);
-            self.repair(key);
+            self.request_span_if_needed(key);
             return None;
         };
-        let bound = self.bound_behind(&map, start);
+        let bound = self.bound_after_chain(&map, start);
         self.streak = u64::from(bound.is_none());
         bound
     }
 
     /// If a single key lies between the scan's bound and further spans that it may skip: that key, and the bound behind those.
-    pub(in crate::engine) fn hop(&self, bound: &[u8]) -> Option<(Vec<u8>, Vec<u8>)> {
+    pub(in crate::engine) fn hop_over_single_key(&self, bound: &[u8]) -> Option<(Vec<u8>, Vec<u8>)> {
         let map = self.host.dead_spans().map.read();
-        let (key, start) = map.lone_key(bound, self.reverse)?;
-        self.bound_behind(&map, start).map(|behind| (key.to_vec(), behind))
+        let (key, start) = map.single_key_before_span(bound, self.reverse)?;
+        self.bound_after_chain(&map, start).map(|behind| (key.to_vec(), behind))
     }
 
-    fn bound_behind(&self, map: &SpanMap, start: &[u8]) -> Option<Vec<u8>> {
-        let (start, last) = map.chain(start, self.reverse).take_while(|(_, span)| self.may_skip(span)).last()?;
+    fn bound_after_chain(&self, map: &SpanMap, start: &[u8]) -> Option<Vec<u8>> {
+        let (start, last) =
+            map.adjacent_spans(start, self.reverse).take_while(|(_, span)| self.may_skip(span)).last()?;
         Some(if self.reverse { start.clone() } else { last.end.clone() })
     }
 
@@ -68,12 +69,12 @@ impl<'a> DeadSpanSkipper<'a> {
         span.greatest_id < self.needed_from && (span.stamp <= self.clock || planted("dead-span-after-view"))
     }
 
-    fn repair(&mut self, key: &[u8]) {
-        if self.streak > REPAIR_FACTOR * self.host.dead_spans().min_entries
+    fn request_span_if_needed(&mut self, key: &[u8]) {
+        if self.streak > SPAN_REQUEST_FACTOR * self.host.dead_spans().min_entries
             && let Some(mut editor) = DeadSpanEditor::try_new(self.host)
         {
             self.streak = 0;
-            editor.seed(key.to_vec());
+            editor.request_span_around(key.to_vec());
             editor.finish();
         }
     }

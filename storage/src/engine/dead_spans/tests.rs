@@ -2,7 +2,7 @@
 
 use super::{DeadSpanEditor, DeadSpanHost, DeadSpanSkipper, deletion_id};
 use crate::engine::{Engine, EngineSettings, LsmEngine, MemoryEngine, Op};
-use crate::mutation::assert_noticed;
+use crate::mutation::assert_bug_detected;
 use crate::{Keyspace, Span};
 use std::path::Path;
 
@@ -184,6 +184,6 @@ fn a_scan_keeps_the_rows_of_its_view() {
 
 #[test]
 fn planted_bugs_are_noticed() {
-    assert_noticed("dead-span-after-view", a_scan_keeps_the_rows_of_its_view);
-    assert_noticed("dead-span-backdated", an_older_scan_pays_for_the_deletions_since_its_id);
+    assert_bug_detected("dead-span-after-view", a_scan_keeps_the_rows_of_its_view);
+    assert_bug_detected("dead-span-backdated", an_older_scan_pays_for_the_deletions_since_its_id);
 }

@@ -8,38 +8,38 @@
 
 use super::cursor::BlockPart;
 use super::memtable::MemtableKey;
-use super::scan::BatchWrite;
+use super::scan::VersionedWrite;
 use crate::Span;
-use crate::sorted::{DisjointBlocks, KeyBounds, KeyHeads, MergeSource, SortedBlock, directed};
+use crate::sorted::{AbbreviatedKeys, DisjointBlocks, KeyBounds, MergeSource, SortedBlock, in_direction};
 use parking_lot::RwLock;
 use std::sync::{Arc, OnceLock};
 
-const ROWS: usize = 12;
+const MAX_BLOCK_RUNS: usize = 12;
 
 #[derive(Clone)]
-struct Stamped {
+struct MemtableBlock {
     batch: u64,
     block: SortedBlock,
     /// Copies of the block's bounds, so that the search of a row touches no block.
     first_key: MemtableKey,
     last_key: MemtableKey,
     /// Made by the first lookup: most blocks are only scanned.
-    heads: Arc<OnceLock<KeyHeads>>,
+    heads: Arc<OnceLock<AbbreviatedKeys>>,
 }
 
-impl Stamped {
-    fn new(block: &SortedBlock, batch: u64) -> Stamped {
+impl MemtableBlock {
+    fn new(block: &SortedBlock, batch: u64) -> MemtableBlock {
         let (first_key, last_key) =
             (MemtableKey::from_slice(block.first_key()), MemtableKey::from_slice(block.last_key()));
-        Stamped { batch, block: block.clone(), first_key, last_key, heads: Arc::default() }
+        MemtableBlock { batch, block: block.clone(), first_key, last_key, heads: Arc::default() }
     }
 
     fn find(&self, key: &[u8]) -> Option<usize> {
-        self.heads.get_or_init(|| KeyHeads::of(&self.block)).find(&self.block, key)
+        self.heads.get_or_init(|| AbbreviatedKeys::of(&self.block)).find(&self.block, key)
     }
 }
 
-impl KeyBounds for Stamped {
+impl KeyBounds for MemtableBlock {
     fn first_key(&self) -> &[u8] {
         &self.first_key
     }
@@ -52,66 +52,67 @@ impl KeyBounds for Stamped {
 /// The blocks of one keyspace. The lock is held for one search, which may have to make the heads of its blocks first.
 /// A memtable without blocks has no lock to take.
 #[derive(Default)]
-pub(super) struct KeyspaceBlocks(OnceLock<RwLock<Rows>>);
+pub(super) struct KeyspaceBlocks(OnceLock<RwLock<BlockRuns>>);
 
-type Rows = [Arc<DisjointBlocks<Stamped>>; ROWS];
+type BlockRuns = [Arc<DisjointBlocks<MemtableBlock>>; MAX_BLOCK_RUNS];
 
 /// The rows that have blocks: an empty one has room for any, so they come first.
-fn used(rows: &Rows) -> impl Iterator<Item = &Arc<DisjointBlocks<Stamped>>> {
+fn non_empty_runs(rows: &BlockRuns) -> impl Iterator<Item = &Arc<DisjointBlocks<MemtableBlock>>> {
     rows.iter().take_while(|row| !row.is_empty())
 }
 
 impl KeyspaceBlocks {
     /// Keeps a block; `false` if no row has room for it.
     pub(super) fn add(&self, block: &SortedBlock, batch: u64) -> bool {
-        let stamped = Stamped::new(block, batch);
+        let stamped = MemtableBlock::new(block, batch);
         let mut rows = self.0.get_or_init(RwLock::default).write();
-        let Some(row) = rows.iter_mut().find(|row| row.has_room_for(&stamped)) else { return false };
+        let Some(row) = rows.iter_mut().find(|row| row.is_disjoint_from(&stamped)) else { return false };
         Arc::make_mut(row).insert(stamped);
         true
     }
 
     /// Whether a block overlaps `span`.
     pub(super) fn overlap(&self, span: &Span) -> bool {
-        self.0.get().is_some_and(|rows| used(&rows.read()).any(|row| !row.overlapping(span).is_empty()))
+        self.0.get().is_some_and(|rows| non_empty_runs(&rows.read()).any(|row| !row.overlapping(span).is_empty()))
     }
 
     /// The newest value of `key` as of `batch`.
-    pub(super) fn get(&self, key: &[u8], batch: u64) -> Option<BatchWrite> {
+    pub(super) fn get(&self, key: &[u8], batch: u64) -> Option<VersionedWrite> {
         let rows = self.0.get()?.read();
-        let around = used(&rows).filter_map(|row| row.around(key)).filter(|stamped| stamped.batch <= batch);
+        let around =
+            non_empty_runs(&rows).filter_map(|row| row.block_covering(key)).filter(|stamped| stamped.batch <= batch);
         let found = around.filter_map(|stamped| Some((stamped, stamped.find(key)?)));
         let (stamped, place) = found.max_by_key(|(stamped, _)| stamped.batch)?;
-        Some(BatchWrite {
+        Some(VersionedWrite {
             batch: stamped.batch,
             value: Some(stamped.block.bytes().slice(stamped.block.value_range(place))),
         })
     }
 
     /// The pairs of `span` as of `batch`: one source for each row that overlaps it.
-    pub(super) fn sources(&self, span: &Span, reverse: bool, batch: u64) -> Vec<MergeSource<'static, BatchWrite>> {
+    pub(super) fn sources(&self, span: &Span, reverse: bool, batch: u64) -> Vec<MergeSource<'static, VersionedWrite>> {
         let Some(rows) = self.0.get() else { return Vec::new() };
-        let source = |row: &Arc<DisjointBlocks<Stamped>>| -> Option<MergeSource<'static, BatchWrite>> {
+        let source = |row: &Arc<DisjointBlocks<MemtableBlock>>| -> Option<MergeSource<'static, VersionedWrite>> {
             let count = Some(row.overlapping(span).len()).filter(|count| *count > 0)?;
             let (row, span) = (Arc::clone(row), span.clone());
-            Some(Box::new(directed(0..count, reverse).flat_map(move |number| {
+            Some(Box::new(in_direction(0..count, reverse).flat_map(move |number| {
                 let stamped = &row.overlapping(&span)[number];
                 let (block, written) = (stamped.block.clone(), stamped.batch);
                 let places = if written <= batch { block.within(&span) } else { 0..0 };
-                directed(places, reverse).map(move |place| {
+                in_direction(places, reverse).map(move |place| {
                     let (key, value) = block.pair(place);
-                    Ok((key, BatchWrite { batch: written, value: Some(value) }))
+                    Ok((key, VersionedWrite { batch: written, value: Some(value) }))
                 })
             })))
         };
-        used(&rows.read()).filter_map(source).collect()
+        non_empty_runs(&rows.read()).filter_map(source).collect()
     }
 
     /// The pairs of `span` as of `batch`, ascending in each row.
     pub(super) fn parts(&self, span: &Span, batch: u64) -> Vec<Vec<BlockPart>> {
         let Some(rows) = self.0.get() else { return Vec::new() };
         let rows = rows.read().clone();
-        let parts = |row: &Arc<DisjointBlocks<Stamped>>| -> Vec<BlockPart> {
+        let parts = |row: &Arc<DisjointBlocks<MemtableBlock>>| -> Vec<BlockPart> {
             let visible = row.overlapping(span).iter().filter(|stamped| stamped.batch <= batch);
             visible.map(|stamped| (stamped.block.clone(), stamped.block.within(span), stamped.batch)).collect()
         };
@@ -119,7 +120,7 @@ impl KeyspaceBlocks {
     }
 
     /// The span of the first row, if that has at least `least` bytes.
-    pub(super) fn extent(&self, least: u64) -> Option<Span> {
+    pub(super) fn first_run_span(&self, least: u64) -> Option<Span> {
         let row = Arc::clone(&self.0.get()?.read()[0]);
         let bytes: u64 = row.iter().map(|stamped| stamped.block.bytes().len() as u64).sum();
         Some(Span { start: row.first()?.span().start, end: row.last()?.span().end }).filter(|_| bytes >= least)

@@ -47,30 +47,37 @@ fn has_any(inputs: &[LiveTable], tables: &BTreeSet<u64>) -> bool {
 }
 
 /// The most urgent compaction, if any is due. A level whose target is below `smallest` bytes is not used.
-pub(super) fn choose(version: &Version, smallest: u64, damaged: &BTreeSet<u64>) -> Option<Compaction> {
+pub(super) fn choose_compaction(version: &Version, smallest: u64, damaged: &BTreeSet<u64>) -> Option<Compaction> {
     let due = Keyspace::ALL.into_iter().flat_map(|keyspace| {
-        let levels = urgencies(version.levels(keyspace), smallest).filter(|(urgency, _)| *urgency >= 100);
+        let levels = level_scores(version.levels(keyspace), smallest).filter(|(urgency, _)| *urgency >= 100);
         levels.map(move |(urgency, level)| (urgency, keyspace, level))
     });
     let due: BTreeSet<_> = due.collect();
     let compaction = due.into_iter().rev().find_map(|(_, keyspace, level)| {
         let levels = version.levels(keyspace);
         let (inputs, to) = match level {
-            0 => flushes(levels, smallest, damaged).or_else(|| newest_flushes(levels, damaged))?,
-            _ => one_table(levels, level, damaged)?,
+            0 => pick_l0_compaction(levels, smallest, damaged).or_else(|| pick_intra_l0_compaction(levels, damaged))?,
+            _ => pick_least_overlapping(levels, level, damaged)?,
         };
         Some(compaction_of(levels, keyspace, inputs, to))
     });
-    compaction.or_else(|| Keyspace::ALL.into_iter().find_map(|keyspace| reclaim(version, keyspace, smallest, damaged)))
+    compaction.or_else(|| {
+        Keyspace::ALL.into_iter().find_map(|keyspace| choose_space_reclaim(version, keyspace, smallest, damaged))
+    })
 }
 
 /// Rewrites a table of which a part was discarded: only that frees the part's disk space.
-fn reclaim(version: &Version, keyspace: Keyspace, smallest: u64, damaged: &BTreeSet<u64>) -> Option<Compaction> {
+fn choose_space_reclaim(
+    version: &Version,
+    keyspace: Keyspace,
+    smallest: u64,
+    damaged: &BTreeSet<u64>,
+) -> Option<Compaction> {
     let levels = version.levels(keyspace);
     let tables = levels.iter().enumerate().flat_map(|(level, tables)| tables.iter().map(move |table| (level, table)));
     let mut tables = tables.filter(|(_, table)| !table.record.gone.is_empty() && !damaged.contains(&table.table.id));
     let (inputs, to) = tables.find_map(|(level, table)| match level {
-        0 => flushes(levels, smallest, damaged),
+        0 => pick_l0_compaction(levels, smallest, damaged),
         _ => Some((vec![table.clone()], level)),
     })?;
     Some(compaction_of(levels, keyspace, inputs, to))
@@ -89,32 +96,34 @@ fn bytes<'a>(tables: impl IntoIterator<Item = &'a LiveTable>) -> u64 {
 
 /// The bytes that compacting a level downwards is expected to free. Deletions are small, so by their size alone they would
 /// wait long.
-fn freed(levels: &Levels, level: usize) -> u64 {
+fn estimated_freed_bytes(levels: &Levels, level: usize) -> u64 {
     let deletions: u64 = levels[level].iter().map(|placed| placed.table.deletions()).sum();
-    hidden(levels, deletions).max(deletions * MIN_FREED_BYTES)
+    estimated_shadowed_bytes(levels, deletions).max(deletions * MIN_FREED_BYTES)
 }
 
 /// The bytes of a keyspace's tables that this many deletions are expected to hide. One value can be large: a
 /// reservation of a large commit has hundreds of kilobytes.
-pub(super) fn hidden(levels: &Levels, deletions: u64) -> u64 {
+pub(super) fn estimated_shadowed_bytes(levels: &Levels, deletions: u64) -> u64 {
     let all = || levels.iter().flatten();
     let mean = bytes(all()).checked_div(all().map(|placed| placed.table.values()).sum()).unwrap_or(0);
     deletions.saturating_mul(mean).min(bytes(all()))
 }
 
 /// The percentage of its target that each level holds, with the level.
-fn urgencies(levels: &Levels, smallest: u64) -> impl Iterator<Item = (u64, usize)> {
-    let targets = targets(bytes(&levels[LEVELS - 1]), smallest);
-    let sorted = (1..LEVELS - 1)
-        .map(move |level| ((bytes(&levels[level]) + freed(levels, level)) * 100 / targets[level].max(1), level));
+fn level_scores(levels: &Levels, smallest: u64) -> impl Iterator<Item = (u64, usize)> {
+    let targets = level_target_bytes(bytes(&levels[LEVELS - 1]), smallest);
+    let sorted = (1..LEVELS - 1).map(move |level| {
+        ((bytes(&levels[level]) + estimated_freed_bytes(levels, level)) * 100 / targets[level].max(1), level)
+    });
     // Freeing half of a small keyspace is cheap, and an idle store may get no further flush that would trigger it.
     let worth = (bytes(levels.iter().flatten()) / 2).clamp(smallest.div_ceil(8), smallest);
-    let flushes = ((levels[0].len() as u64 * 100 / L0_COMPACTION_TRIGGER).max(freed(levels, 0) * 100 / worth), 0);
+    let flushes =
+        ((levels[0].len() as u64 * 100 / L0_COMPACTION_TRIGGER).max(estimated_freed_bytes(levels, 0) * 100 / worth), 0);
     sorted.chain([flushes])
 }
 
 /// Bytes that each level should hold at most, given those in the last; 0 for levels that are not used.
-fn targets(last: u64, smallest: u64) -> [u64; LEVELS] {
+fn level_target_bytes(last: u64, smallest: u64) -> [u64; LEVELS] {
     let mut targets = [0; LEVELS];
     let mut target = last;
     for level in (1..LEVELS - 1).rev() {
@@ -128,17 +137,18 @@ fn targets(last: u64, smallest: u64) -> [u64; LEVELS] {
 }
 
 /// All tables of level 0, with those that they overlap in the first level in use; `None` if one of them is damaged.
-fn flushes(levels: &Levels, smallest: u64, damaged: &BTreeSet<u64>) -> Option<(Vec<LiveTable>, usize)> {
-    let targets = targets(bytes(&levels[LEVELS - 1]), smallest);
+fn pick_l0_compaction(levels: &Levels, smallest: u64, damaged: &BTreeSet<u64>) -> Option<(Vec<LiveTable>, usize)> {
+    let targets = level_target_bytes(bytes(&levels[LEVELS - 1]), smallest);
     let is_used = |level: &usize| targets[*level] > 0 || !levels[*level].is_empty();
     let to = (1..LEVELS - 1).find(is_used).unwrap_or(LEVELS - 1);
     let mut inputs = levels[0].clone();
-    let met = levels[to].iter().filter(|below| levels[0].iter().any(|flush| meet(&flush.record, &below.record)));
+    let met =
+        levels[to].iter().filter(|below| levels[0].iter().any(|flush| tables_overlap(&flush.record, &below.record)));
     let met: Vec<LiveTable> = met.cloned().collect();
     if has_any(&inputs, damaged) || has_any(&met, damaged) {
         return None;
     }
-    let (new, old) = (bytes(&inputs) + freed(levels, 0), bytes(&met));
+    let (new, old) = (bytes(&inputs) + estimated_freed_bytes(levels, 0), bytes(&met));
     // Keep small tables in level 0: compacting them down would rewrite tables that are many times larger.
     if new < smallest && new * LEVEL_RATIO < old {
         return Some((inputs, 0));
@@ -149,7 +159,7 @@ fn flushes(levels: &Levels, smallest: u64, damaged: &BTreeSet<u64>) -> Option<(V
 
 /// The newest tables of level 0 that are of similar size, if there are enough. A large result is left alone until half
 /// as much has been added after it, so each byte is rewritten only a few times.
-fn newest_flushes(levels: &Levels, damaged: &BTreeSet<u64>) -> Option<(Vec<LiveTable>, usize)> {
+fn pick_intra_l0_compaction(levels: &Levels, damaged: &BTreeSet<u64>) -> Option<(Vec<LiveTable>, usize)> {
     let mut inputs: Vec<LiveTable> = Vec::new();
     for flush in levels[0].iter().take_while(|flush| !damaged.contains(&flush.table.id)) {
         if !inputs.is_empty() && flush.record.bytes > 2 * bytes(&inputs) {
@@ -162,10 +172,11 @@ fn newest_flushes(levels: &Levels, damaged: &BTreeSet<u64>) -> Option<(Vec<LiveT
 
 /// The table of a level that overlaps the fewest bytes in the next level relative to its size, and the tables that it
 /// overlaps.
-fn one_table(levels: &Levels, level: usize, damaged: &BTreeSet<u64>) -> Option<(Vec<LiveTable>, usize)> {
+fn pick_least_overlapping(levels: &Levels, level: usize, damaged: &BTreeSet<u64>) -> Option<(Vec<LiveTable>, usize)> {
     let to = level + 1;
-    let met =
-        |table: &LiveTable| levels[to].iter().filter(|below| meet(&table.record, &below.record)).cloned().collect();
+    let met = |table: &LiveTable| {
+        levels[to].iter().filter(|below| tables_overlap(&table.record, &below.record)).cloned().collect()
+    };
     let cost = |table: &(LiveTable, Vec<LiveTable>)| bytes(&table.1) * 100 / table.0.record.bytes.max(1);
     let is_sound =
         |(table, met): &(LiveTable, Vec<LiveTable>)| !damaged.contains(&table.table.id) && !has_any(met, damaged);
@@ -174,7 +185,7 @@ fn one_table(levels: &Levels, level: usize, damaged: &BTreeSet<u64>) -> Option<(
     Some((std::iter::once(table).chain(met).collect(), to))
 }
 
-fn meet(one: &TableRecord, other: &TableRecord) -> bool {
+fn tables_overlap(one: &TableRecord, other: &TableRecord) -> bool {
     one.overlaps(&other.bounds())
 }
 
@@ -185,8 +196,8 @@ mod tests {
     #[test]
     fn levels_are_used_as_the_last_one_grows() {
         const MIB: u64 = 1 << 20;
-        assert_eq!(targets(300 * MIB, 32 * MIB), [0; LEVELS]);
-        assert_eq!(targets(1000 * MIB, 32 * MIB), [0, 0, 0, 0, 0, 100 * MIB, 0]);
-        assert_eq!(targets(10_000 * MIB, 32 * MIB), [0, 0, 0, 0, 100 * MIB, 1000 * MIB, 0]);
+        assert_eq!(level_target_bytes(300 * MIB, 32 * MIB), [0; LEVELS]);
+        assert_eq!(level_target_bytes(1000 * MIB, 32 * MIB), [0, 0, 0, 0, 0, 100 * MIB, 0]);
+        assert_eq!(level_target_bytes(10_000 * MIB, 32 * MIB), [0, 0, 0, 0, 100 * MIB, 1000 * MIB, 0]);
     }
 }

@@ -7,8 +7,8 @@
 //! The result replaces its inputs in one edit. If a part of them was discarded meanwhile, the result would bring it
 //! back, so it is thrown away and the next choice starts from the remaining tables.
 
-use super::choose::{Compaction, choose};
-use super::cursor::LaneEntry;
+use super::choose::{Compaction, choose_compaction};
+use super::cursor::MergeInputEntry;
 use super::inventory::InventoryEdit;
 use super::table::{TableSeriesWriter, table_error};
 use super::table_cursor::TableCursor;
@@ -21,10 +21,10 @@ use std::sync::Arc;
 
 type Entries = Box<dyn Iterator<Item = lsm_tree::Result<InternalValue>>>;
 
-/// A table of less than [`super::Sizes::small`] divided by this is always rewritten, so that tiny ones do not pile up.
+/// A table of less than [`super::SizeThresholds::small`] divided by this is always rewritten, so that tiny ones do not pile up.
 const TINY_TABLE_DIVISOR: u64 = 4;
 /// So is one of less than the bytes of the engine divided by this, unless it is half full: each edit lists all tables.
-const MANY_TABLES: u64 = 4_000;
+const ENGINE_SHARE_DIVISOR: u64 = 4_000;
 /// A table with fewer values than this for each deletion is always rewritten: only that drops deletions.
 const MIN_VALUES_PER_DELETION: u64 = 8;
 
@@ -32,17 +32,17 @@ impl LsmEngine {
     /// Does the most urgent compaction; `false` if none is due.
     pub(super) fn compact(&self) -> Result<bool, Error> {
         let _one = self.compacting.lock();
-        self.check_alive()?;
+        self.check_not_failed()?;
         let (version, compaction) = {
             let mut book = self.book.lock();
             let version = self.layers().tables.clone();
-            let Some(compaction) = choose(&version, self.sizes.level, &self.tables.marks.numbers()) else {
+            let Some(compaction) = choose_compaction(&version, self.sizes.level, &self.tables.marks.numbers()) else {
                 return Ok(false);
             };
             book.compacting_keyspace = Some(compaction.keyspace);
             (version, compaction)
         };
-        let done = self.replace(&compaction, &version);
+        let done = self.run_compaction(&compaction, &version);
         self.book.lock().compacting_keyspace = None;
         done.map_err(|error| self.fail(error))?;
         drop((version, compaction));
@@ -50,9 +50,9 @@ impl LsmEngine {
         Ok(true)
     }
 
-    fn replace(&self, compaction: &Compaction, version: &Version) -> Result<(), Error> {
+    fn run_compaction(&self, compaction: &Compaction, version: &Version) -> Result<(), Error> {
         let (intact, inputs): (Vec<LiveTable>, Vec<LiveTable>) =
-            compaction.inputs.iter().cloned().partition(|input| self.stays_intact(input, compaction, version));
+            compaction.inputs.iter().cloned().partition(|input| self.can_reuse_input(input, compaction, version));
         let mut fences = compaction.fences.clone();
         fences.extend(intact.iter().map(|input| input.record.smallest.clone()));
         fences.sort_unstable();
@@ -74,9 +74,10 @@ impl LsmEngine {
     }
 
     /// Whether an input can be part of the result as it is.
-    fn stays_intact(&self, input: &LiveTable, compaction: &Compaction, version: &Version) -> bool {
-        let min_bytes =
-            (version.bytes() / MANY_TABLES).min(self.sizes.table / 2).max(self.sizes.small / TINY_TABLE_DIVISOR);
+    fn can_reuse_input(&self, input: &LiveTable, compaction: &Compaction, version: &Version) -> bool {
+        let min_bytes = (version.bytes() / ENGINE_SHARE_DIVISOR)
+            .min(self.sizes.table / 2)
+            .max(self.sizes.small / TINY_TABLE_DIVISOR);
         let LiveTable { table, record } = input;
         let has_garbage = !record.gone.is_empty() || table.deletions() > table.values() / MIN_VALUES_PER_DELETION;
         if compaction.to == 0 || has_garbage || record.bytes < min_bytes {
@@ -88,7 +89,7 @@ impl LsmEngine {
         others.all(|other| {
             let mut within = TableCursor::new(vec![(other.table.clone(), bounds.clone())]);
             // After an error both are compacted, and the compaction handles it.
-            matches!(within.advance(&mut LaneEntry::default()), Ok(false))
+            matches!(within.advance(&mut MergeInputEntry::default()), Ok(false))
         })
     }
 
@@ -98,7 +99,7 @@ impl LsmEngine {
         let mut series = TableSeriesWriter::new(&self.tables, compaction.keyspace, newest);
         if compaction.to == 0 {
             // The result must be fewer tables than before.
-            series = series.undivided();
+            series = series.single_table();
         }
         let mut fences = compaction.fences.iter().peekable();
         let (mut last, mut step) = (None, 0);
@@ -111,7 +112,7 @@ impl LsmEngine {
                 Err(error) => return Err(table_error(error, &self.path, "compacting tables of")),
             };
             step += (entry.key.user_key.len() + entry.value.len()) as u64;
-            if step >= self.sizes.step && !self.pace.compacted(std::mem::take(&mut step)) {
+            if step >= self.sizes.step && !self.pace.on_compaction_progress(std::mem::take(&mut step)) {
                 return Ok(None);
             }
             // The newest version comes first.
@@ -121,12 +122,12 @@ impl LsmEngine {
             last = Some(entry.key.user_key.clone());
             if entry.is_tombstone()
                 && !leaves_older
-                && version.ends_at(compaction.keyspace, compaction.to, &entry.key.user_key)
+                && version.is_bottommost_for_key(compaction.keyspace, compaction.to, &entry.key.user_key)
             {
                 continue;
             }
             while fences.next_if(|fence| fence.as_slice() <= &*entry.key.user_key).is_some() {
-                series.cut()?;
+                series.finish_current_table()?;
             }
             series.add(entry)?;
         }

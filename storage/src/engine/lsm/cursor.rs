@@ -9,9 +9,9 @@
 //!
 //! Invariant: no two lanes are at the same key. The older one advances as soon as they meet.
 
-use super::dead_spans::LiveView;
+use super::dead_spans::SpanSkippingView;
 use super::memtable::MemtableIter;
-use super::scan::BatchWrite;
+use super::scan::VersionedWrite;
 use super::table_cursor::TableCursor;
 use crate::engine::{Pair, PairCursor, SpanCursor};
 use crate::sorted::SortedBlock;
@@ -22,7 +22,7 @@ use std::ops::Range;
 
 /// The current entry of a lane.
 #[derive(Default)]
-pub(super) struct LaneEntry {
+pub(super) struct MergeInputEntry {
     pub key: Vec<u8>,
     pub batch: u64,
     /// The block that holds the value.
@@ -31,36 +31,36 @@ pub(super) struct LaneEntry {
     pub value: Option<Range<usize>>,
 }
 
-impl LaneEntry {
+impl MergeInputEntry {
     /// The key and the write as owned values; the value shares the block.
-    pub(super) fn to_written(&self) -> (Bytes, BatchWrite) {
+    pub(super) fn to_owned_write(&self) -> (Bytes, VersionedWrite) {
         let value = self.value.clone().map(|value| self.block.slice(value));
-        (Bytes::copy_from_slice(&self.key), BatchWrite { batch: self.batch, value })
+        (Bytes::copy_from_slice(&self.key), VersionedWrite { batch: self.batch, value })
     }
 }
 
 /// Pairs of a block that a memtable keeps, with the batch that wrote them.
 pub(super) type BlockPart = (SortedBlock, Range<usize>, u64);
 
-enum Input {
+enum MergeInputCursor {
     Tables(TableCursor),
     Blocks { current: Option<BlockPart>, rest: std::vec::IntoIter<BlockPart> },
     List(Box<MemtableIter>),
 }
 
-struct Lane {
-    entry: LaneEntry,
-    input: Input,
+struct MergeInput {
+    entry: MergeInputEntry,
+    input: MergeInputCursor,
 }
 
-impl Lane {
+impl MergeInput {
     /// Moves to the next entry; `false` at the end.
     #[inline]
     fn advance(&mut self) -> Result<bool, Error> {
         let entry = &mut self.entry;
         match &mut self.input {
-            Input::Tables(tables) => tables.advance(entry),
-            Input::Blocks { current, rest } => loop {
+            MergeInputCursor::Tables(tables) => tables.advance(entry),
+            MergeInputCursor::Blocks { current, rest } => loop {
                 if let Some((block, places, _)) = current
                     && let Some(place) = places.next()
                 {
@@ -73,7 +73,7 @@ impl Lane {
                 let Some((block, _, batch)) = current else { return Ok(false) };
                 (entry.block, entry.batch) = (block.bytes().clone(), *batch);
             },
-            Input::List(source) => {
+            MergeInputCursor::List(source) => {
                 let Some((key, written)) = source.next().transpose()? else { return Ok(false) };
                 entry.key.clear();
                 entry.key.extend_from_slice(&key);
@@ -88,10 +88,10 @@ impl Lane {
     /// Moves from an entry below `key` to the first that is not; `false` at the end.
     fn advance_to(&mut self, key: &[u8]) -> Result<bool, Error> {
         match &mut self.input {
-            Input::Tables(tables) => tables.skip_blocks_below(key),
-            Input::Blocks { current, rest } => {
+            MergeInputCursor::Tables(tables) => tables.skip_blocks_below(key),
+            MergeInputCursor::Blocks { current, rest } => {
                 while let Some((block, places, batch)) = current {
-                    places.start = places.start.max(block.below(key));
+                    places.start = places.start.max(block.count_below(key));
                     if places.start < places.end {
                         (self.entry.block, self.entry.batch) = (block.bytes().clone(), *batch);
                         break;
@@ -99,7 +99,7 @@ impl Lane {
                     *current = rest.next();
                 }
             }
-            Input::List(walk) => walk.skip_to(key),
+            MergeInputCursor::List(walk) => walk.skip_to(key),
         }
         while self.advance()? {
             if self.entry.key.as_slice() >= key {
@@ -112,36 +112,38 @@ impl Lane {
 
 /// The newest entries of a span of Data as of a view.
 pub(super) struct MergeCursor<'a> {
-    lanes: Vec<Lane>,
+    lanes: Vec<MergeInput>,
     /// Lanes that have not read their first entry.
-    unread: Vec<Input>,
+    unread: Vec<MergeInputCursor>,
     /// Whether the entry of the first lane has been returned or skipped.
     is_taken: bool,
-    live: LiveView<'a>,
+    live: SpanSkippingView<'a>,
     /// The current entry, if it was looked up between two dead spans.
-    lone: LaneEntry,
+    lone: MergeInputEntry,
 }
 
 impl<'a> MergeCursor<'a> {
-    pub(super) fn new(live: LiveView<'a>, span: &Span) -> MergeCursor<'a> {
-        let LiveView { layers, view, .. } = &live;
+    pub(super) fn new(live: SpanSkippingView<'a>, span: &Span) -> MergeCursor<'a> {
+        let SpanSkippingView { layers, view, .. } = &live;
         let mut unread = Vec::new();
         if span.start < span.end {
             for memtable in layers.sealed.iter().chain([&layers.active]) {
-                let (rows, list) = memtable.lanes(Keyspace::Data, span, view.batch);
-                unread.extend(rows.into_iter().map(|row| Input::Blocks { current: None, rest: row.into_iter() }));
-                unread.push(Input::List(list));
+                let (rows, list) = memtable.cursor_inputs(Keyspace::Data, span, view.batch);
+                unread.extend(
+                    rows.into_iter().map(|row| MergeInputCursor::Blocks { current: None, rest: row.into_iter() }),
+                );
+                unread.push(MergeInputCursor::List(list));
             }
             let runs = layers.tables.runs(Keyspace::Data, span);
-            unread.extend(runs.into_iter().map(|run| Input::Tables(TableCursor::new(run))));
+            unread.extend(runs.into_iter().map(|run| MergeInputCursor::Tables(TableCursor::new(run))));
         }
-        MergeCursor { lanes: Vec::new(), unread, is_taken: false, live, lone: LaneEntry::default() }
+        MergeCursor { lanes: Vec::new(), unread, is_taken: false, live, lone: MergeInputEntry::default() }
     }
 
     #[cold]
     fn start(&mut self) -> Result<(), Error> {
         while let Some(input) = self.unread.pop() {
-            self.lanes.insert(0, Lane { entry: LaneEntry::default(), input });
+            self.lanes.insert(0, MergeInput { entry: MergeInputEntry::default(), input });
             self.advance_first()?;
         }
         Ok(())
@@ -153,7 +155,7 @@ impl<'a> MergeCursor<'a> {
         if !first.advance()? {
             self.lanes.remove(0);
         } else if rest.first().is_some_and(|second| first.entry.key >= second.entry.key) {
-            self.sink()?;
+            self.sift_down_first()?;
         }
         Ok(())
     }
@@ -162,7 +164,7 @@ impl<'a> MergeCursor<'a> {
     fn seek(&mut self, key: &[u8]) -> Result<(), Error> {
         while let Some(first) = self.lanes.first_mut().filter(|first| *first.entry.key < *key) {
             if first.advance_to(key)? {
-                self.sink()?;
+                self.sift_down_first()?;
             } else {
                 self.lanes.remove(0);
             }
@@ -172,7 +174,7 @@ impl<'a> MergeCursor<'a> {
     }
 
     /// Makes the seek over dead spans that is due.
-    fn skip(&mut self) -> Result<(), Error> {
+    fn skip_dead_spans(&mut self) -> Result<(), Error> {
         let Some(rest) = self.live.take_seek() else {
             self.lanes.clear();
             return Ok(());
@@ -182,23 +184,23 @@ impl<'a> MergeCursor<'a> {
 
     /// Moves to the next entry that has a value and is not skipped. Returns it with the position of that value.
     #[inline]
-    fn next_value(&mut self, end: Option<&[u8]>) -> Result<Option<(&LaneEntry, Range<usize>)>, Error> {
+    fn next_value(&mut self, end: Option<&[u8]>) -> Result<Option<(&MergeInputEntry, Range<usize>)>, Error> {
         loop {
             if self.live.is_seek_due() {
-                if let Some(pair) = self.live.next_lone(end)? {
+                if let Some(pair) = self.live.next_without_seek(end)? {
                     (self.lone.key, self.lone.block) = pair;
                     return Ok(Some((&self.lone, 0..self.lone.block.len())));
                 }
-                self.skip()?;
+                self.skip_dead_spans()?;
             } else if std::mem::take(&mut self.is_taken) {
                 self.advance_first()?;
             } else if !self.unread.is_empty() {
                 self.start()?;
             }
             let first = self.lanes.first().filter(|first| end.is_none_or(|end| *first.entry.key < *end));
-            let Some(Lane { entry, .. }) = first else { return Ok(None) };
+            let Some(MergeInput { entry, .. }) = first else { return Ok(None) };
             self.is_taken = true;
-            if !self.live.skips(&entry.key, entry.value.clone().map(|value| &entry.block[value]))
+            if !self.live.should_skip(&entry.key, entry.value.clone().map(|value| &entry.block[value]))
                 && let Some(value) = entry.value.clone()
             {
                 return Ok(Some((&self.lanes[0].entry, value)));
@@ -207,7 +209,7 @@ impl<'a> MergeCursor<'a> {
     }
 
     /// Moves the first lane to its sorted position among the others.
-    fn sink(&mut self) -> Result<(), Error> {
+    fn sift_down_first(&mut self) -> Result<(), Error> {
         let mut at = 0;
         while let [lane, next, ..] = &mut self.lanes[at..] {
             match lane.entry.key.cmp(&next.entry.key) {
@@ -256,7 +258,7 @@ impl SpanCursor for SeekingCursor<'_> {
         self.end.clone_from(&span.end);
         self.cursor.start()?;
         if self.cursor.live.is_seek_due() {
-            self.cursor.skip()?;
+            self.cursor.skip_dead_spans()?;
         }
         self.cursor.seek(&span.start)
     }

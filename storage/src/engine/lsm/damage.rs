@@ -9,7 +9,7 @@
 //! Invariant: a table is never dropped because it is damaged: the older values that it hides would come back.
 
 use super::LsmEngine;
-use super::files::{read_note, sealed_note};
+use super::files::{encode_side_file, read_side_file};
 use super::inventory::TableInventory;
 use crate::directory::replace_file;
 use crate::engine::TableDamage;
@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-const FILE: &str = "damaged";
+const DAMAGED_TABLES_FILE: &str = "damaged";
 
 /// The damaged tables. A mark that is lost costs time only: the damage is found again.
 pub(super) struct DamagedTables {
@@ -28,12 +28,12 @@ pub(super) struct DamagedTables {
 
 impl DamagedTables {
     pub(super) fn new(directory: &Path) -> DamagedTables {
-        DamagedTables { path: directory.join(FILE), tables: Mutex::default() }
+        DamagedTables { path: directory.join(DAMAGED_TABLES_FILE), tables: Mutex::default() }
     }
 
     /// Loads the marks of an earlier process, and marks the tables that could not be opened. Writes nothing.
     pub(super) fn load(&self, inventory: &TableInventory, unopened: impl Iterator<Item = (u64, u128)>) {
-        let stored: Vec<(u64, u128)> = read_note(&self.path).unwrap_or_default();
+        let stored: Vec<(u64, u128)> = read_side_file(&self.path).unwrap_or_default();
         let is_there =
             |(id, checksum): &(u64, u128)| inventory.tables.get(id).is_some_and(|it| it.checksum == *checksum);
         *self.tables.lock() = stored.into_iter().filter(is_there).chain(unopened).collect();
@@ -63,7 +63,7 @@ impl DamagedTables {
 
     fn store(&self, tables: &BTreeMap<u64, u128>) {
         let tables: Vec<(u64, u128)> = tables.iter().map(|(id, checksum)| (*id, *checksum)).collect();
-        if let Err(error) = replace_file(&self.path, &sealed_note(&tables)) {
+        if let Err(error) = replace_file(&self.path, &encode_side_file(&tables)) {
             tracing::warn!(%error, "the list of damaged tables was not written");
         }
     }
@@ -80,7 +80,7 @@ impl LsmEngine {
         let damage = damaged.map(|placed| TableDamage {
             table: placed.table.id,
             keyspace: placed.record.keyspace,
-            spans: placed.record.parts(&placed.record.bounds()),
+            spans: placed.record.undiscarded_parts(&placed.record.bounds()),
         });
         damage.collect()
     }

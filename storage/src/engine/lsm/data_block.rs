@@ -13,9 +13,9 @@
 //! ```
 //! Every function returns `None` for a block that is malformed.
 
-use super::cursor::LaneEntry;
+use super::cursor::MergeInputEntry;
 
-const END_OF_ENTRIES: u8 = 0xff;
+const END_OF_ENTRIES_MARKER: u8 = 0xff;
 const TRAILER_BYTES: usize = 31;
 
 /// A position in a block.
@@ -34,7 +34,7 @@ impl BlockReader {
 
     #[inline]
     pub(super) fn is_at_end(&self, block: &[u8]) -> bool {
-        block.get(self.at).is_none_or(|kind| *kind == END_OF_ENTRIES)
+        block.get(self.at).is_none_or(|kind| *kind == END_OF_ENTRIES_MARKER)
     }
 
     /// Whether the next entry has a whole key.
@@ -44,7 +44,7 @@ impl BlockReader {
 
     /// Reads the next entry of `entry.block`. Unless that is a restart, `entry` must be the one before.
     #[inline]
-    pub(super) fn read(&mut self, entry: &mut LaneEntry) -> Option<()> {
+    pub(super) fn read(&mut self, entry: &mut MergeInputEntry) -> Option<()> {
         let block = &entry.block[..];
         let kind = *block.get(self.at)?;
         let mut at = self.at + 1;
@@ -103,7 +103,7 @@ impl<'a> RestartPoints<'a> {
     }
 
     /// The number of restarts whose keys are below `key`.
-    pub(super) fn below(&self, key: &[u8]) -> Option<usize> {
+    pub(super) fn count_below(&self, key: &[u8]) -> Option<usize> {
         let (mut low, mut high) = (0, self.offsets.len() / self.offset_bytes);
         while low < high {
             let middle = low.midpoint(high);

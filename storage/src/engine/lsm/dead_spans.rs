@@ -5,9 +5,9 @@
 //! release that ignores it has run in between. The spans of later batches return when the Raft log is replayed.
 
 use super::cursor::{MergeCursor, SeekingCursor};
-use super::files::{read_note, sealed_note};
+use super::files::{encode_side_file, read_side_file};
 use super::memtable::{Memtable, MemtableKey};
-use super::scan::{self, BatchWrite};
+use super::scan::{self, VersionedWrite};
 use super::{Layers, LsmEngine, OpenView};
 use crate::engine::Pair;
 use crate::engine::dead_spans::{DeadSpanHost, DeadSpanSkipper, DeadSpans, RawEntries, SpanList};
@@ -17,35 +17,35 @@ use bytes::Bytes;
 use std::path::Path;
 use std::sync::Arc;
 
-const FILE: &str = "dead-spans";
+const DEAD_SPANS_FILE: &str = "dead-spans";
 /// The greatest memory of the spans. Each flush writes them all.
-const MAX_BYTES: u64 = 16 << 20;
+const MAX_DEAD_SPAN_BYTES: u64 = 16 << 20;
 
 /// The part of the cache that the spans may take.
-pub(super) fn share_of(cache_bytes: u64) -> u64 {
-    (cache_bytes / 16).min(MAX_BYTES)
+pub(super) fn dead_span_budget(cache_bytes: u64) -> u64 {
+    (cache_bytes / 16).min(MAX_DEAD_SPAN_BYTES)
 }
 
 /// The stored spans, if they are those of `batch`.
 pub(super) fn load(directory: &Path, batch: u64) -> SpanList {
-    let stored: Option<(u64, SpanList)> = read_note(&directory.join(FILE));
+    let stored: Option<(u64, SpanList)> = read_side_file(&directory.join(DEAD_SPANS_FILE));
     stored.filter(|(flushed, _)| *flushed == batch).map(|(_, spans)| spans).unwrap_or_default()
 }
 
 impl LsmEngine {
     /// Stores the spans that held when a memtable was sealed, after its flush.
     pub(super) fn store_dead_spans(&self, flushed: &Memtable) {
-        let (path, spans) = (self.path.join(FILE), self.dead_spans.as_of(flushed.sealed_at()));
+        let (path, spans) = (self.path.join(DEAD_SPANS_FILE), self.dead_spans.as_of(flushed.sealed_at()));
         if spans.is_empty() && !path.exists() {
             return;
         }
-        if let Err(error) = std::fs::write(path, sealed_note(&(flushed.newest(), spans))) {
+        if let Err(error) = std::fs::write(path, encode_side_file(&(flushed.newest_batch(), spans))) {
             tracing::debug!(%error, "the dead spans were not stored");
         }
     }
 
     pub(super) fn merge_cursor(&self, span: &Span, needed_from: u64) -> MergeCursor<'_> {
-        MergeCursor::new(LiveView::new(self, span, false, needed_from), span)
+        MergeCursor::new(SpanSkippingView::new(self, span, false, needed_from), span)
     }
 }
 
@@ -59,7 +59,7 @@ impl DeadSpanHost for LsmEngine {
         let (layers, mut rest) = (self.layers(), span.clone());
         // Opening a scan lists all tables of its span, which here may be most of the engine.
         let parts = std::iter::from_fn(move || {
-            let part = layers.tables.take_nearest(Keyspace::Data, &mut rest, reverse)?;
+            let part = layers.tables.take_next_subspan(Keyspace::Data, &mut rest, reverse)?;
             Some(scan::entries(&layers, u64::MAX, Keyspace::Data, &part, reverse))
         });
         Box::new(parts.flatten().map(|entry| entry.map(|(key, written)| (key, written.value))))
@@ -70,7 +70,7 @@ impl DeadSpanHost for LsmEngine {
 ///
 /// A seek searches every table and memtable. So it is put off while single keys lie between the spans, as the few rows that
 /// stay in a queue do: a lookup finds such a key in one table.
-pub(super) struct LiveView<'a> {
+pub(super) struct SpanSkippingView<'a> {
     pub(super) layers: Arc<Layers>,
     pub(super) view: OpenView,
     skipper: DeadSpanSkipper<'a>,
@@ -81,17 +81,17 @@ pub(super) struct LiveView<'a> {
     reverse: bool,
 }
 
-impl<'a> LiveView<'a> {
-    fn new(engine: &'a LsmEngine, span: &Span, reverse: bool, needed_from: u64) -> LiveView<'a> {
+impl<'a> SpanSkippingView<'a> {
+    fn new(engine: &'a LsmEngine, span: &Span, reverse: bool, needed_from: u64) -> SpanSkippingView<'a> {
         let skipper = DeadSpanSkipper::new(engine, reverse, needed_from);
         let layers = engine.layers();
         let far = MemtableKey::from_slice(if reverse { &span.start } else { &span.end });
-        LiveView { layers, view: engine.views.open(&engine.visible), skipper, target: None, far, reverse }
+        SpanSkippingView { layers, view: engine.views.open(&engine.visible), skipper, target: None, far, reverse }
     }
 
     /// Takes note of the scan's next entry. Returns whether a seek is due that skips it.
     #[inline]
-    pub(super) fn skips(&mut self, key: &[u8], value: Option<&[u8]>) -> bool {
+    pub(super) fn should_skip(&mut self, key: &[u8], value: Option<&[u8]>) -> bool {
         let Some(bound) = self.skipper.visit(key, value) else { return false };
         self.target = Some(bound);
         true
@@ -102,8 +102,9 @@ impl<'a> LiveView<'a> {
     }
 
     /// The next pair below `end` that is found without the seek, which then goes further.
-    pub(super) fn next_lone(&mut self, end: Option<&[u8]>) -> Result<Option<(Vec<u8>, Bytes)>, Error> {
-        while let Some((key, behind)) = self.target.as_ref().and_then(|target| self.skipper.hop(target)) {
+    pub(super) fn next_without_seek(&mut self, end: Option<&[u8]>) -> Result<Option<(Vec<u8>, Bytes)>, Error> {
+        while let Some((key, behind)) = self.target.as_ref().and_then(|target| self.skipper.hop_over_single_key(target))
+        {
             let is_within = if self.reverse { *key >= *self.far } else { *key < *end.unwrap_or(&self.far) };
             if !is_within {
                 break;
@@ -123,24 +124,24 @@ impl<'a> LiveView<'a> {
         (rest.start < rest.end).then_some(rest)
     }
 
-    fn entries(&self, span: &Span) -> MergeIter<'static, BatchWrite> {
+    fn entries(&self, span: &Span) -> MergeIter<'static, VersionedWrite> {
         scan::entries(&self.layers, self.view.batch, Keyspace::Data, span, self.reverse)
     }
 }
 
 /// A scan of Data that skips dead spans. It begins as a plain scan, which is the cheapest to open. At its first seek an
 /// ascending scan changes to a cursor; a descending one is opened again at each.
-pub(super) struct LiveScan<'a> {
-    plain: Option<(LiveView<'a>, MergeIter<'static, BatchWrite>)>,
+pub(super) struct SpanSkippingScan<'a> {
+    plain: Option<(SpanSkippingView<'a>, MergeIter<'static, VersionedWrite>)>,
     cursor: Option<Box<SeekingCursor<'a>>>,
 }
 
-impl<'a> LiveScan<'a> {
+impl<'a> SpanSkippingScan<'a> {
     /// `span` is not empty.
-    pub(super) fn new(engine: &'a LsmEngine, span: &Span, reverse: bool, needed_from: u64) -> LiveScan<'a> {
-        let live = LiveView::new(engine, span, reverse, needed_from);
+    pub(super) fn new(engine: &'a LsmEngine, span: &Span, reverse: bool, needed_from: u64) -> SpanSkippingScan<'a> {
+        let live = SpanSkippingView::new(engine, span, reverse, needed_from);
         let entries = live.entries(span);
-        LiveScan { plain: Some((live, entries)), cursor: None }
+        SpanSkippingScan { plain: Some((live, entries)), cursor: None }
     }
 
     fn seek(&mut self) {
@@ -155,23 +156,23 @@ impl<'a> LiveScan<'a> {
     }
 }
 
-impl Iterator for LiveScan<'_> {
+impl Iterator for SpanSkippingScan<'_> {
     type Item = Result<Pair, Error>;
 
     fn next(&mut self) -> Option<Self::Item> {
         while let Some((live, entries)) = &mut self.plain {
             if live.is_seek_due() {
-                if let Some(pair) = live.next_lone(None).transpose() {
+                if let Some(pair) = live.next_without_seek(None).transpose() {
                     return Some(pair.map(|(key, value)| (key.into(), value)));
                 }
                 self.seek();
                 continue;
             }
-            let (key, BatchWrite { value, .. }) = match entries.next()? {
+            let (key, VersionedWrite { value, .. }) = match entries.next()? {
                 Ok(entry) => entry,
                 Err(error) => return Some(Err(error)),
             };
-            if !live.skips(&key, value.as_deref())
+            if !live.should_skip(&key, value.as_deref())
                 && let Some(value) = value
             {
                 return Some(Ok((key, value)));

@@ -41,7 +41,7 @@ impl FileOperations for DiskFiles {
 
     fn write_back(&self, path: &Path, table: &File) -> Result<(), Error> {
         match start_writing(table) {
-            Err(error) if !is_not_offered(&error) => Err(Error::io(format!("writing {}", path.display()), error)),
+            Err(error) if !is_unsupported(&error) => Err(Error::io(format!("writing {}", path.display()), error)),
             _ => Ok(()),
         }
     }
@@ -58,21 +58,21 @@ impl FileOperations for DiskFiles {
 }
 
 /// Encodes a note: a small, optional file beside the manifest.
-pub(super) fn sealed_note(content: &impl Encode) -> Vec<u8> {
+pub(super) fn encode_side_file(content: &impl Encode) -> Vec<u8> {
     let mut bytes = codec::encode(content);
     bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
     bytes
 }
 
 /// The content of a note; `None` unless the file exists and is intact.
-pub(super) fn read_note<T: Decode<()>>(path: &Path) -> Option<T> {
+pub(super) fn read_side_file<T: Decode<()>>(path: &Path) -> Option<T> {
     let bytes = std::fs::read(path).ok()?;
     let (body, crc) = bytes.split_last_chunk()?;
     (crc32fast::hash(body) == u32::from_le_bytes(*crc)).then(|| codec::decode(body).ok()).flatten()
 }
 
 /// Whether a kernel, a sandbox or a file system lacks the call. The table's fsync writes the pages then.
-fn is_not_offered(error: &std::io::Error) -> bool {
+fn is_unsupported(error: &std::io::Error) -> bool {
     [libc::ENOSYS, libc::EOPNOTSUPP, libc::EPERM, libc::EINVAL, libc::ESPIPE].map(Some).contains(&error.raw_os_error())
 }
 
@@ -98,7 +98,7 @@ mod tests {
 
     #[test]
     fn a_system_without_early_write_back_is_no_failed_disk() {
-        let offered = |code| !is_not_offered(&std::io::Error::from_raw_os_error(code));
+        let offered = |code| !is_unsupported(&std::io::Error::from_raw_os_error(code));
         assert_eq!([libc::ENOSYS, libc::EIO, libc::ENOSPC].map(offered), [false, true, true]);
         let device = Path::new("/dev/null");
         DiskFiles.write_back(device, &File::open(device).unwrap()).unwrap();

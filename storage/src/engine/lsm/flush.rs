@@ -8,11 +8,11 @@
 
 use super::inventory::InventoryEdit;
 use super::memtable::Memtable;
-use super::scan::BatchWrite;
+use super::scan::VersionedWrite;
 use super::table::TableSeriesWriter;
 use super::version::Version;
 use super::{LsmEngine, NewTable, Table};
-use crate::engine::dead_spans::{DeadSpanEditor, LoadSeeds};
+use crate::engine::dead_spans::{BulkLoadSeedPicker, DeadSpanEditor};
 use crate::engine::{Batches, EngineTask, MAX_KEY_BYTES, Op};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
@@ -30,23 +30,30 @@ impl LsmEngine {
     /// Like [`LsmEngine::flush`]. That of a persist, as by a close or after a snapshot, `may_divide` a large memtable between two
     /// threads. Others do not, since the halves may be too small for the last level.
     pub(super) fn flush_sealed(&self, _flushing: &MutexGuard<'_, ()>, may_divide: bool) -> Result<bool, Error> {
-        self.check_alive()?;
+        self.check_not_failed()?;
         let layers = self.layers();
         let Some(memtable) = layers.sealed.clone() else { return Ok(false) };
         // Remove unused files first: leftovers of an earlier start may be filling the disk.
         self.tables.remove_unused().map_err(|error| self.fail(error))?;
-        let is_divided = may_divide && memtable.written() >= 4 * self.sizes.small && self.pace.has(EngineTask::Flush);
-        let new = self.write_out(&memtable, &layers.tables, is_divided).map_err(|error| self.fail(error))?;
-        let (edit, tables) = adding(new, memtable.newest());
+        let is_divided =
+            may_divide && memtable.written_bytes() >= 4 * self.sizes.small && self.pace.has_worker(EngineTask::Flush);
+        let new =
+            self.write_memtable_tables(&memtable, &layers.tables, is_divided).map_err(|error| self.fail(error))?;
+        let (edit, tables) = edit_adding_tables(new, memtable.newest_batch());
         self.install(&[], edit, tables, |layers| {
             layers.sealed = None;
-            self.pace.flushed();
+            self.pace.on_flush_finished();
         })?;
         self.store_dead_spans(&memtable);
         Ok(true)
     }
 
-    fn write_out(&self, memtable: &Arc<Memtable>, below: &Version, is_divided: bool) -> Result<Vec<NewTable>, Error> {
+    fn write_memtable_tables(
+        &self,
+        memtable: &Arc<Memtable>,
+        below: &Version,
+        is_divided: bool,
+    ) -> Result<Vec<NewTable>, Error> {
         let all = Span::new([], vec![u8::MAX; MAX_KEY_BYTES + 1]);
         let mut parts = Vec::from_iter(Keyspace::ALL.map(|keyspace| (keyspace, all.clone())));
         if is_divided && let Some(median) = memtable.samples.median(Keyspace::Data).filter(|key| !key.is_empty()) {
@@ -80,66 +87,71 @@ impl LsmEngine {
         keyspace: Keyspace,
         span: &Span,
     ) -> Result<Vec<NewTable>, Error> {
-        let mut series = TableSeriesWriter::new(&self.tables, keyspace, memtable.newest());
+        let mut series = TableSeriesWriter::new(&self.tables, keyspace, memtable.newest_batch());
         // A load gets tables of its own, which overlap no others and so are never compacted.
-        let load = memtable.extent_of_blocks(keyspace, self.sizes.small);
+        let load = memtable.bulk_load_span(keyspace, self.sizes.small);
         let mut fences = load.into_iter().flat_map(|span| [span.start, span.end]).peekable();
         let mut step = 0;
         for entry in memtable.entries(keyspace, span) {
-            let (key, BatchWrite { batch, value }) = entry?;
+            let (key, VersionedWrite { batch, value }) = entry?;
             step += (key.len() + value.as_ref().map_or(0, Bytes::len)) as u64;
             if step >= self.sizes.step {
-                self.pace.wrote_out(std::mem::take(&mut step));
+                self.pace.on_flush_progress(std::mem::take(&mut step));
             }
             while fences.next_if(|fence| **fence <= *key).is_some() {
-                series.cut()?;
+                series.finish_current_table()?;
             }
             match value {
                 Some(value) => series.add(InternalValue::from_components(key, value, batch, ValueType::Value))?,
                 // Drop a deletion if no older table holds a value for it to hide.
-                None if below.lacks(keyspace, &key) => {}
+                None if below.is_known_absent(keyspace, &key) => {}
                 None => series.add(InternalValue::new_tombstone(key, batch))?,
             }
         }
-        self.pace.wrote_out(step);
+        self.pace.on_flush_progress(step);
         series.finish()
     }
 
     /// Ingests ascending runs of writes, keyspace by keyspace, into spans that are empty.
     pub(super) fn ingest_runs(&self, batches: Batches<'_>) -> Result<(), Error> {
-        let mut seeds = LoadSeeds::default();
+        let mut seeds = BulkLoadSeedPicker::default();
         let mut new = self.write_runs(batches, self.visible.load(Ordering::Acquire) + 1, &mut seeds)?;
         // A deletion in a memtable would hide what is in a table.
-        let (batch, flushing) = self.flush_beside_writer(false)?;
+        let (batch, flushing) = self.flush_concurrently(false)?;
         new.iter_mut().for_each(|new| new.record.newest = batch);
         let rows = || new.iter().map(|new| &new.record).filter(|record| record.keyspace == Keyspace::Data);
         let ends = rows().next().zip(rows().next_back());
         let span = ends.map(|(first, last)| Span::new(first.smallest.clone(), Span::point(&last.greatest).end));
-        let (edit, tables) = adding(new, batch);
+        let (edit, tables) = edit_adding_tables(new, batch);
         let mut editor = DeadSpanEditor::new(self);
         span.iter().for_each(|span| editor.before_load(span));
         self.install(&[], edit, tables, |_| {})?;
         editor.finish();
         drop(flushing);
-        span.iter().for_each(|span| self.forget_values(span));
+        span.iter().for_each(|span| self.evict_cached_values(span));
         seeds.grow(self);
         Ok(())
     }
 
     /// Evicts a span of Data that an edit has changed from the cache of values.
-    fn forget_values(&self, span: &Span) {
+    fn evict_cached_values(&self, span: &Span) {
         self.empty_batch(&mut self.writer.lock());
-        self.recall.forget_span(span);
+        self.recall.evict_span(span);
     }
 
-    fn write_runs(&self, batches: Batches<'_>, batch: u64, seeds: &mut LoadSeeds) -> Result<Vec<NewTable>, Error> {
+    fn write_runs(
+        &self,
+        batches: Batches<'_>,
+        batch: u64,
+        seeds: &mut BulkLoadSeedPicker,
+    ) -> Result<Vec<NewTable>, Error> {
         let mut new = Vec::new();
         let mut series: Option<(Keyspace, TableSeriesWriter<'_>)> = None;
         for op in batches.map(|batch| batch.map(Vec::into_iter)) {
             for op in op? {
                 let Op::Put { keyspace, key, value } = op else { continue };
                 if keyspace == Keyspace::Data {
-                    seeds.offer(&self.dead_spans, &key, &value);
+                    seeds.observe_pair(&self.dead_spans, &key, &value);
                 }
                 if series.as_ref().is_none_or(|(current, _)| *current != keyspace) {
                     let next = (keyspace, TableSeriesWriter::new(&self.tables, keyspace, batch));
@@ -163,7 +175,8 @@ impl LsmEngine {
         if span.start >= span.end {
             return Ok(());
         }
-        let keys = self.look(span, keyspace, false).take(self.sizes.many_keys).map(|pair| Ok(pair?.0.to_vec()));
+        let keys =
+            self.scan_directed(span, keyspace, false).take(self.sizes.many_keys).map(|pair| Ok(pair?.0.to_vec()));
         let keys = keys.collect::<Result<Vec<_>, Error>>();
         let mut damaged = self.damaged_tables().into_iter().filter(|table| table.keyspace == keyspace);
         let meets_damage = damaged.any(|table| table.spans.iter().any(|part| part.overlaps(span)));
@@ -174,19 +187,19 @@ impl LsmEngine {
             Ok(_) | Err(Error::DamagedTable(_)) => {}
             Err(error) => return Err(error),
         }
-        drop(self.flush_beside_writer(false)?);
+        drop(self.flush_concurrently(false)?);
         let edit = InventoryEdit { discarded: vec![(keyspace, span.clone())], ..InventoryEdit::default() };
         self.install(&[], edit, Vec::new(), |_| {})?;
-        self.pace.discarded();
+        self.pace.on_span_discarded();
         if keyspace == Keyspace::Data {
-            self.forget_values(span);
+            self.evict_cached_values(span);
         }
         Ok(())
     }
 }
 
 /// The edit that adds `new` when everything up to `batch` is in tables.
-fn adding(new: Vec<NewTable>, batch: u64) -> (InventoryEdit, Vec<Arc<Table>>) {
+fn edit_adding_tables(new: Vec<NewTable>, batch: u64) -> (InventoryEdit, Vec<Arc<Table>>) {
     let split = |NewTable { table, record }: NewTable| ((table.id, record), table);
     let (added, tables) = new.into_iter().map(split).unzip();
     (InventoryEdit { batch, added, ..InventoryEdit::default() }, tables)

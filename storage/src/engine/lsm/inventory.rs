@@ -8,7 +8,7 @@
 //! ```
 //! The manifest is the list of the edits, so that a crash leaves the inventory after one of them.
 
-use crate::engine::without;
+use crate::engine::subtract_span;
 use crate::{Error, Keyspace, Span};
 use bincode::{Decode, Encode};
 use std::collections::BTreeMap;
@@ -38,8 +38,8 @@ impl TableRecord {
     }
 
     /// The parts of `span` that are not discarded, in order.
-    pub(super) fn parts(&self, span: &Span) -> Vec<Span> {
-        self.gone.iter().fold(vec![span.clone()], without)
+    pub(super) fn undiscarded_parts(&self, span: &Span) -> Vec<Span> {
+        self.gone.iter().fold(vec![span.clone()], subtract_span)
     }
 
     /// The span from its smallest key to its greatest.
@@ -48,13 +48,13 @@ impl TableRecord {
     }
 
     /// The table after `span` was discarded; `None` if nothing is left of it.
-    fn discarding(&self, span: &Span) -> Option<TableRecord> {
+    fn after_discard(&self, span: &Span) -> Option<TableRecord> {
         let mut left = self.clone();
         if !self.gone.iter().any(|gone| gone.covers(span)) {
             left.gone.retain(|gone| !span.covers(gone));
             left.gone.push(span.clone());
         }
-        (!left.parts(&self.bounds()).is_empty()).then_some(left)
+        (!left.undiscarded_parts(&self.bounds()).is_empty()).then_some(left)
     }
 }
 
@@ -105,7 +105,7 @@ impl TableInventory {
             if record.keyspace != keyspace || !record.overlaps(span) {
                 return true;
             }
-            let left = record.discarding(span);
+            let left = record.after_discard(span);
             let remains = left.is_some();
             if let Some(left) = left {
                 *record = Arc::new(left);
@@ -140,7 +140,7 @@ mod tests {
         inventory.apply(&InventoryEdit { discarded, ..InventoryEdit::default() }).unwrap();
         assert_eq!(inventory.tables.keys().copied().collect::<Vec<_>>(), [1, 3]);
         let all = Span::new("", "z");
-        assert_eq!(inventory.tables[&1].parts(&all), [Span::new("", "c"), Span::new("h", "z")]);
+        assert_eq!(inventory.tables[&1].undiscarded_parts(&all), [Span::new("", "c"), Span::new("h", "z")]);
         let discarded = vec![(Keyspace::Data, Span::new("i", "l")), (Keyspace::Data, Span::new("h", "i"))];
         inventory.apply(&InventoryEdit { discarded, ..InventoryEdit::default() }).unwrap();
         assert_eq!(inventory.tables.keys().copied().collect::<Vec<_>>(), [1], "nothing is left of 3");

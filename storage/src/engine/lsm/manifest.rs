@@ -19,13 +19,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 const MAGIC: &[u8; 16] = b"quorate state 1\n";
-const HEADER: usize = 12;
+const RECORD_HEADER_BYTES: usize = 12;
 /// The last byte of a record, so that a sector which holds only its end is not all zeros.
-const END: u8 = 0xed;
+const RECORD_END_MARKER: u8 = 0xed;
 /// A crash leaves whole sectors.
-const SECTOR: usize = 512;
+const SECTOR_BYTES: usize = 512;
 /// Bytes after which the list is rewritten, unless the live tables alone account for much of them.
-const REWRITE_BYTES: u64 = 4 << 20;
+const REWRITE_THRESHOLD_BYTES: u64 = 4 << 20;
 
 /// The open manifest.
 pub(super) struct Manifest {
@@ -41,7 +41,8 @@ pub(super) struct Manifest {
 impl Manifest {
     /// Writes a manifest without tables.
     pub(super) fn create(path: &Path, files: Arc<dyn FileOperations>) -> Result<Manifest, Error> {
-        let mut manifest = Manifest { path: path.to_path_buf(), files, file: None, bytes: 0, limit: REWRITE_BYTES };
+        let mut manifest =
+            Manifest { path: path.to_path_buf(), files, file: None, bytes: 0, limit: REWRITE_THRESHOLD_BYTES };
         manifest.rewrite(&TableInventory::default())?;
         Ok(manifest)
     }
@@ -68,21 +69,21 @@ impl Manifest {
         }
         // A killed process may have left its last edit unsynced. Sync it, since tables and log entries are removed
         // because of it.
-        let file = open_end(path)?;
+        let file = open_for_append(path)?;
         file.sync_data().map_err(|error| Error::io(format!("syncing {}", path.display()), error))?;
         sync_dir(path.parent().unwrap_or(path))?;
         let file = rest.is_empty().then_some(file);
         let used = (bytes.len() - rest.len()) as u64;
         let path = path.to_path_buf();
-        Ok((Manifest { path, files, file, bytes: used, limit: REWRITE_BYTES.max(2 * used) }, inventory))
+        Ok((Manifest { path, files, file, bytes: used, limit: REWRITE_THRESHOLD_BYTES.max(2 * used) }, inventory))
     }
 
     /// Makes `edit` durable; `after` is the resulting inventory. After an error the edit may or may not be durable.
-    pub(super) fn note(&mut self, edit: &InventoryEdit, after: &TableInventory) -> Result<(), Error> {
+    pub(super) fn log_edit(&mut self, edit: &InventoryEdit, after: &TableInventory) -> Result<(), Error> {
         let Some(file) = self.file.as_ref().filter(|_| self.bytes < self.limit) else {
             return self.rewrite(after);
         };
-        let record = record(edit);
+        let record = encode_record(edit);
         self.files.append(&self.path, file, &record)?;
         self.bytes += record.len() as u64;
         Ok(())
@@ -90,29 +91,29 @@ impl Manifest {
 
     fn rewrite(&mut self, inventory: &TableInventory) -> Result<(), Error> {
         let mut bytes = MAGIC.to_vec();
-        bytes.extend(record(&inventory.as_edit()));
+        bytes.extend(encode_record(&inventory.as_edit()));
         self.files.replace(&self.path, &bytes)?;
-        self.file = Some(open_end(&self.path)?);
+        self.file = Some(open_for_append(&self.path)?);
         self.bytes = bytes.len() as u64;
-        self.limit = REWRITE_BYTES.max(4 * self.bytes);
+        self.limit = REWRITE_THRESHOLD_BYTES.max(4 * self.bytes);
         Ok(())
     }
 }
 
-fn open_end(path: &Path) -> Result<File, Error> {
+fn open_for_append(path: &Path) -> Result<File, Error> {
     let opened = OpenOptions::new().append(true).open(path);
     opened.map_err(|error| Error::io(format!("opening {}", path.display()), error))
 }
 
-fn record(edit: &InventoryEdit) -> Vec<u8> {
+fn encode_record(edit: &InventoryEdit) -> Vec<u8> {
     let edit = codec::encode(edit);
     let length = edit.len() as u32;
-    let mut record = Vec::with_capacity(HEADER + edit.len() + 1);
+    let mut record = Vec::with_capacity(RECORD_HEADER_BYTES + edit.len() + 1);
     record.extend_from_slice(&length.to_le_bytes());
     record.extend_from_slice(&(!length).to_le_bytes());
     record.extend_from_slice(&crc32fast::hash(&edit).to_le_bytes());
     record.extend_from_slice(&edit);
-    record.push(END);
+    record.push(RECORD_END_MARKER);
     record
 }
 
@@ -126,19 +127,19 @@ fn length(bytes: &[u8]) -> Option<usize> {
 /// The edit at the beginning of `bytes`, if its record is intact, and the bytes after it.
 fn read(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     let length = length(bytes)?;
-    let crc = bytes.get(8..HEADER)?;
-    let (edit, rest) = bytes.get(HEADER..)?.split_at_checked(length)?;
+    let crc = bytes.get(8..RECORD_HEADER_BYTES)?;
+    let (edit, rest) = bytes.get(RECORD_HEADER_BYTES..)?.split_at_checked(length)?;
     let (end, rest) = rest.split_first()?;
-    (*end == END && crc == crc32fast::hash(edit).to_le_bytes()).then_some((edit, rest))
+    (*end == RECORD_END_MARKER && crc == crc32fast::hash(edit).to_le_bytes()).then_some((edit, rest))
 }
 
 /// Whether the invalid record at `at` was being appended when the process or the machine died.
 fn is_torn(bytes: &[u8], at: usize) -> bool {
-    let end = at + length(&bytes[at..]).map_or(HEADER, |length| HEADER + length + 1);
+    let end = at + length(&bytes[at..]).map_or(RECORD_HEADER_BYTES, |length| RECORD_HEADER_BYTES + length + 1);
     let Some(rest) = bytes.get(end..) else { return true };
-    let first = (SECTOR - at % SECTOR).min(end - at);
+    let first = (SECTOR_BYTES - at % SECTOR_BYTES).min(end - at);
     let (first, others) = bytes[at..end].split_at(first);
-    let mut sectors = std::iter::once(first).chain(others.chunks(SECTOR));
+    let mut sectors = std::iter::once(first).chain(others.chunks(SECTOR_BYTES));
     let is_empty = |bytes: &[u8]| bytes.iter().all(|&byte| byte == 0);
     is_empty(rest) && sectors.any(is_empty)
 }
@@ -166,15 +167,15 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("manifest");
         let mut manifest = Manifest::create(&path, Arc::new(DiskFiles)).unwrap();
-        manifest.note(&edit(1), &TableInventory::default()).unwrap();
+        manifest.log_edit(&edit(1), &TableInventory::default()).unwrap();
         let before = std::fs::read(&path).unwrap().len();
-        manifest.note(&edit(2), &TableInventory::default()).unwrap();
+        manifest.log_edit(&edit(2), &TableInventory::default()).unwrap();
         let whole = std::fs::read(&path).unwrap();
         assert_eq!(batch(&path).unwrap(), 2);
         for cut in (before..whole.len()).step_by(7) {
             std::fs::write(&path, &whole[..cut]).unwrap();
             assert_eq!(batch(&path).unwrap(), 1, "cut at {cut}");
-            let mut zeros = whole[..cut.next_multiple_of(SECTOR).min(whole.len())].to_vec();
+            let mut zeros = whole[..cut.next_multiple_of(SECTOR_BYTES).min(whole.len())].to_vec();
             let written = zeros.len();
             zeros.resize(whole.len(), 0);
             std::fs::write(&path, &zeros).unwrap();
@@ -193,14 +194,14 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("manifest");
         let mut manifest = Manifest::create(&path, Arc::new(DiskFiles)).unwrap();
-        manifest.note(&edit(1), &TableInventory::default()).unwrap();
+        manifest.log_edit(&edit(1), &TableInventory::default()).unwrap();
         let mut torn = std::fs::read(&path).unwrap();
         torn.truncate(torn.len() - 3);
         std::fs::write(&path, &torn).unwrap();
         let (mut manifest, mut inventory) = Manifest::open(&path, Arc::new(DiskFiles)).unwrap();
         assert_eq!(std::fs::read(&path).unwrap(), torn, "opening changes nothing");
         inventory.apply(&edit(5)).unwrap();
-        manifest.note(&edit(5), &inventory).unwrap();
+        manifest.log_edit(&edit(5), &inventory).unwrap();
         assert_eq!(batch(&path).unwrap(), 5);
     }
 }

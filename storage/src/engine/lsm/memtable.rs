@@ -16,7 +16,7 @@
 use super::blocks::KeyspaceBlocks;
 use super::cursor::BlockPart;
 use super::sample::WriteSamples;
-use super::scan::{self, BatchWrite};
+use super::scan::{self, VersionedWrite};
 use super::table;
 use crate::sorted::{MergeIter, MergeSource, SortedBlock};
 use crate::{Error, Keyspace, Span};
@@ -29,13 +29,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The number of entries that a scan fetches in its first step; later steps fetch more.
-const FIRST_STEP: usize = 4;
+const FIRST_SCAN_BATCH_ENTRIES: usize = 4;
 /// Entries that one step of a scan takes at most.
-const MAX_STEP: usize = 256;
+const MAX_SCAN_BATCH_ENTRIES: usize = 256;
 
 /// Typical keys are stored inline in their nodes, so a comparison costs one CPU cache miss instead of two.
-pub(super) type MemtableKey = SmallVec<[u8; INLINE_KEY]>;
-const INLINE_KEY: usize = 36;
+pub(super) type MemtableKey = SmallVec<[u8; INLINE_KEY_BYTES]>;
+const INLINE_KEY_BYTES: usize = 36;
 
 /// One batch's write of a key: a value or a deletion.
 struct Version {
@@ -96,23 +96,23 @@ impl Versions {
 }
 
 /// The memory of a key beyond the bytes written: its node in the skip list, and the reference count of its value.
-const NODE_BYTES: u64 = 176;
+const NODE_OVERHEAD_BYTES: u64 = 176;
 
 /// The expected bytes written per key. Only the size of the filter depends on it.
 const TYPICAL_KEY_BYTES: u64 = 128;
 
 /// A Bloom filter of a memtable's keys: three bits for each, in one word.
-struct Filter(Box<[AtomicU64]>);
+struct MemtableBloomFilter(Box<[AtomicU64]>);
 
-impl Filter {
+impl MemtableBloomFilter {
     /// A filter with 12 bits or more for each key of a memtable of so many bytes.
-    fn new(bytes: u64) -> Filter {
+    fn new(bytes: u64) -> MemtableBloomFilter {
         let words = usize::try_from(bytes / TYPICAL_KEY_BYTES * 12 / 64).unwrap_or(0).next_power_of_two();
-        Filter(std::iter::repeat_with(AtomicU64::default).take(words).collect())
+        MemtableBloomFilter(std::iter::repeat_with(AtomicU64::default).take(words).collect())
     }
 
     /// The word of a key, and its bits in it.
-    fn place(&self, keyspace: Keyspace, hash: u64) -> (&AtomicU64, u64) {
+    fn word_and_mask(&self, keyspace: Keyspace, hash: u64) -> (&AtomicU64, u64) {
         // Keyspaces have keys in common.
         let hash = hash.rotate_left(keyspace as u32 * 11);
         let word = &self.0[hash as usize & (self.0.len() - 1)];
@@ -120,12 +120,12 @@ impl Filter {
     }
 
     fn add(&self, keyspace: Keyspace, hash: u64) {
-        let (word, bits) = self.place(keyspace, hash);
+        let (word, bits) = self.word_and_mask(keyspace, hash);
         word.fetch_or(bits, Ordering::Relaxed);
     }
 
     fn may_have(&self, keyspace: Keyspace, hash: u64) -> bool {
-        let (word, bits) = self.place(keyspace, hash);
+        let (word, bits) = self.word_and_mask(keyspace, hash);
         word.load(Ordering::Relaxed) & bits == bits
     }
 }
@@ -135,7 +135,7 @@ pub(super) struct Memtable {
     maps: [SkipMap<MemtableKey, Mutex<Versions>>; Keyspace::ALL.len()],
     blocks: [KeyspaceBlocks; Keyspace::ALL.len()],
     /// The filter of the keys in `maps`.
-    filter: Filter,
+    filter: MemtableBloomFilter,
     pub(super) samples: WriteSamples,
     /// Bytes of all writes, including overwritten ones: the Raft log replays them all after a crash.
     written: AtomicU64,
@@ -163,7 +163,7 @@ impl Memtable {
         Memtable {
             maps,
             blocks,
-            filter: Filter::new(bytes),
+            filter: MemtableBloomFilter::new(bytes),
             samples,
             written,
             keys,
@@ -174,18 +174,18 @@ impl Memtable {
         }
     }
 
-    pub(super) fn written(&self) -> u64 {
+    pub(super) fn written_bytes(&self) -> u64 {
         self.written.load(Ordering::Relaxed)
     }
 
     /// An estimate of its memory. Overwritten values count; the heads of blocks, 4 bytes a pair, do not.
-    pub(super) fn resident(&self) -> u64 {
-        self.written() + self.keys.load(Ordering::Relaxed) * NODE_BYTES
+    pub(super) fn resident_bytes(&self) -> u64 {
+        self.written_bytes() + self.keys.load(Ordering::Relaxed) * NODE_OVERHEAD_BYTES
     }
 
     /// The measure by which it is full. It bounds the log that a start replays, and the memory at twice as much.
     pub(super) fn load(&self) -> u64 {
-        self.written().max(self.resident() / 2)
+        self.written_bytes().max(self.resident_bytes() / 2)
     }
 
     pub(super) fn deletions(&self, keyspace: Keyspace) -> u64 {
@@ -193,12 +193,12 @@ impl Memtable {
     }
 
     /// The newest batch in it; 0 if there is none.
-    pub(super) fn newest(&self) -> u64 {
+    pub(super) fn newest_batch(&self) -> u64 {
         self.newest.load(Ordering::Acquire)
     }
 
     /// The oldest batch in it; 0 if there is none.
-    pub(super) fn oldest(&self) -> u64 {
+    pub(super) fn oldest_batch(&self) -> u64 {
         self.oldest.load(Ordering::Acquire)
     }
 
@@ -211,9 +211,9 @@ impl Memtable {
     }
 
     /// Notes that a batch of this size is being written.
-    pub(super) fn begin(&self, batch: u64, bytes: u64) {
+    pub(super) fn begin_batch(&self, batch: u64, bytes: u64) {
         self.written.fetch_add(bytes, Ordering::Relaxed);
-        if self.oldest() == 0 {
+        if self.oldest_batch() == 0 {
             self.oldest.store(batch, Ordering::Release);
         }
         self.newest.store(batch, Ordering::Release);
@@ -223,7 +223,7 @@ impl Memtable {
     pub(super) fn write(&self, keyspace: Keyspace, key: &[u8], value: Option<Bytes>, batch: u64, views: &[u64]) {
         let hash = table::hash(key);
         if let Some(value) = &value {
-            self.samples.offer(keyspace, key, hash, value);
+            self.samples.sample_write(keyspace, key, hash, value);
         } else {
             self.deletions[keyspace as usize].fetch_add(1, Ordering::Relaxed);
         }
@@ -240,7 +240,7 @@ impl Memtable {
     /// Sets the keys of a block.
     pub(super) fn write_block(&self, keyspace: Keyspace, block: &SortedBlock, batch: u64, views: &[u64]) {
         if self.blocks[keyspace as usize].add(block, batch) {
-            self.samples.offer_block(keyspace, block);
+            self.samples.sample_block(keyspace, block);
         } else {
             for (key, value) in (0..block.count()).map(|place| block.pair(place)) {
                 self.write(keyspace, &key, Some(value), batch, views);
@@ -253,12 +253,12 @@ impl Memtable {
     }
 
     /// The span of a bulk load of at least `least` bytes, if there is one.
-    pub(super) fn extent_of_blocks(&self, keyspace: Keyspace, least: u64) -> Option<Span> {
-        self.blocks[keyspace as usize].extent(least)
+    pub(super) fn bulk_load_span(&self, keyspace: Keyspace, least: u64) -> Option<Span> {
+        self.blocks[keyspace as usize].first_run_span(least)
     }
 
     /// Forgets that `batch` deleted `key`, if that is still its newest version.
-    pub(super) fn forget(&self, keyspace: Keyspace, key: &[u8], batch: u64) {
+    pub(super) fn drop_deletion(&self, keyspace: Keyspace, key: &[u8], batch: u64) {
         if let Some(entry) = self.maps[keyspace as usize].get(key) {
             let newest = entry.value().lock().kept.last().map(|newest| (newest.batch, newest.value.is_none()));
             if newest == Some((batch, true)) && self.blocks[keyspace as usize].get(key, batch).is_none() {
@@ -280,13 +280,13 @@ impl Memtable {
         }
     }
 
-    pub(super) fn knows(&self, keyspace: Keyspace, key: &[u8]) -> bool {
-        !matches!(self.get(keyspace, key, table::hash(key), self.newest()), LookupResult::Nothing)
+    pub(super) fn has_entry(&self, keyspace: Keyspace, key: &[u8]) -> bool {
+        !matches!(self.get(keyspace, key, table::hash(key), self.newest_batch()), LookupResult::Nothing)
     }
 
     /// The newest version of every key of `span`, which is not empty; for a memtable that is not written any more.
-    pub(super) fn entries(self: &Arc<Self>, keyspace: Keyspace, span: &Span) -> MergeIter<'static, BatchWrite> {
-        scan::newest(self.sources(keyspace, span, false, self.newest()).collect(), false)
+    pub(super) fn entries(self: &Arc<Self>, keyspace: Keyspace, span: &Span) -> MergeIter<'static, VersionedWrite> {
+        scan::merge_newest(self.sources(keyspace, span, false, self.newest_batch()).collect(), false)
     }
 
     /// The entries of `span`, which is not empty, as of a batch that a view holds open.
@@ -296,14 +296,14 @@ impl Memtable {
         span: &Span,
         reverse: bool,
         batch: u64,
-    ) -> impl Iterator<Item = MergeSource<'static, BatchWrite>> {
-        let walk: MergeSource<'static, BatchWrite> =
+    ) -> impl Iterator<Item = MergeSource<'static, VersionedWrite>> {
+        let walk: MergeSource<'static, VersionedWrite> =
             Box::new(MemtableIter::new(self.clone(), keyspace, span, reverse, batch));
         self.blocks[keyspace as usize].sources(span, reverse, batch).into_iter().chain([walk])
     }
 
     /// Like `sources`, for an ascending cursor: returns the rows of blocks, and the skip list.
-    pub(super) fn lanes(
+    pub(super) fn cursor_inputs(
         self: &Arc<Self>,
         keyspace: Keyspace,
         span: &Span,
@@ -327,7 +327,7 @@ impl Memtable {
         reverse: bool,
         batch: u64,
         most: usize,
-    ) -> (Vec<Listed>, Vec<u8>) {
+    ) -> (Vec<SkipListEntry>, Vec<u8>) {
         // Not `SkipMap::range`: in 0.1.3 it keeps a reference to each entry that it passes, so that removed ones are never freed.
         let map = &self.maps[keyspace as usize];
         let first = if reverse { map.upper_bound(bounds.1) } else { map.lower_bound(bounds.0) };
@@ -337,11 +337,11 @@ impl Memtable {
         for entry in inside {
             let versions = entry.value().lock();
             let Some(version) = versions.kept.iter().rev().find(|version| version.batch <= batch) else { continue };
-            let written = BatchWrite { batch: version.batch, value: version.value.clone() };
+            let written = VersionedWrite { batch: version.batch, value: version.value.clone() };
             drop(versions);
             if found.is_empty() {
                 found.reserve(most);
-                keys.reserve(most * entry.key().len().min(INLINE_KEY));
+                keys.reserve(most * entry.key().len().min(INLINE_KEY_BYTES));
             }
             found.push((keys.len()..keys.len() + entry.key().len(), written));
             keys.extend_from_slice(entry.key());
@@ -354,7 +354,7 @@ impl Memtable {
 }
 
 /// An entry of the skip list, with the position of its key in a buffer.
-type Listed = (Range<usize>, BatchWrite);
+type SkipListEntry = (Range<usize>, VersionedWrite);
 type Bounds<'a> = (Bound<&'a [u8]>, Bound<&'a [u8]>);
 
 /// The entries of a span as of a batch that a view holds open, in steps that grow.
@@ -365,7 +365,7 @@ pub(super) struct MemtableIter {
     high: Bound<Vec<u8>>,
     reverse: bool,
     batch: u64,
-    ready: std::vec::IntoIter<Listed>,
+    ready: std::vec::IntoIter<SkipListEntry>,
     /// The keys of the current step.
     keys: Bytes,
     step: usize,
@@ -377,7 +377,18 @@ impl MemtableIter {
     fn new(memtable: Arc<Memtable>, keyspace: Keyspace, span: &Span, reverse: bool, batch: u64) -> MemtableIter {
         let (low, high) = (Bound::Included(span.start.clone()), Bound::Excluded(span.end.clone()));
         let (ready, keys) = (Vec::new().into_iter(), Bytes::new());
-        MemtableIter { memtable, keyspace, low, high, reverse, batch, ready, keys, step: FIRST_STEP, done: false }
+        MemtableIter {
+            memtable,
+            keyspace,
+            low,
+            high,
+            reverse,
+            batch,
+            ready,
+            keys,
+            step: FIRST_SCAN_BATCH_ENTRIES,
+            done: false,
+        }
     }
 
     /// Skips the entries below `key` in an ascending walk.
@@ -386,7 +397,7 @@ impl MemtableIter {
             self.ready.next();
         }
         if self.ready.len() == 0 && !self.done {
-            (self.low, self.step) = (Bound::Included(key.to_vec()), FIRST_STEP);
+            (self.low, self.step) = (Bound::Included(key.to_vec()), FIRST_SCAN_BATCH_ENTRIES);
         }
     }
 
@@ -394,7 +405,7 @@ impl MemtableIter {
         let bounds = (self.low.as_ref().map(Vec::as_slice), self.high.as_ref().map(Vec::as_slice));
         let (found, keys) = self.memtable.read(self.keyspace, bounds, self.reverse, self.batch, self.step);
         self.done = found.len() < self.step;
-        self.step = (self.step * 4).min(MAX_STEP);
+        self.step = (self.step * 4).min(MAX_SCAN_BATCH_ENTRIES);
         if let Some((last, _)) = found.last().filter(|_| !self.done) {
             let bound = if self.reverse { &mut self.high } else { &mut self.low };
             *bound = Bound::Excluded(keys[last.clone()].to_vec());
@@ -404,7 +415,7 @@ impl MemtableIter {
 }
 
 impl Iterator for MemtableIter {
-    type Item = Result<(Bytes, BatchWrite), Error>;
+    type Item = Result<(Bytes, VersionedWrite), Error>;
 
     fn next(&mut self) -> Option<Self::Item> {
         if self.ready.len() == 0 && !self.done {
@@ -453,7 +464,7 @@ mod tests {
                     keys.len()
                 );
             }
-            keys.iter().for_each(|key| memtable.forget(Keyspace::Lock, key, 2));
+            keys.iter().for_each(|key| memtable.drop_deletion(Keyspace::Lock, key, 2));
         };
         let keys = [1, 2, 3].map(|key| Bytes::from(vec![key]));
         come_and_go(&keys);
@@ -467,7 +478,7 @@ mod tests {
 
     #[test]
     fn the_filter_knows_every_key_and_few_others() {
-        let filter = Filter::new(1 << 20);
+        let filter = MemtableBloomFilter::new(1 << 20);
         let hash = |n: u32| table::hash(&n.to_be_bytes());
         (0..8192).for_each(|n| filter.add(Keyspace::Data, hash(n)));
         assert!((0..8192).all(|n| filter.may_have(Keyspace::Data, hash(n))));

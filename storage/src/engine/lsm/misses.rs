@@ -18,7 +18,7 @@ impl RecentMisses {
     }
 
     /// Records the miss of the block with this hash, and returns whether it was missed recently.
-    pub(super) fn is_repeated(&self, hash: u64) -> bool {
+    pub(super) fn record_and_check_repeat(&self, hash: u64) -> bool {
         let fingerprint = (hash >> 32) as u32;
         self.0[hash as u32 as usize % self.0.len()].swap(fingerprint, Ordering::Relaxed) == fingerprint
     }

@@ -71,7 +71,7 @@ mod views;
 mod write;
 
 use self::cursor::SeekingCursor;
-use self::dead_spans::LiveScan;
+use self::dead_spans::SpanSkippingScan;
 use self::files::{DiskFiles, FileOperations};
 use self::inventory::{InventoryEdit, TableInventory};
 use self::manifest::Manifest;
@@ -104,11 +104,11 @@ use std::sync::{Arc, OnceLock, PoisonError};
 
 const MANIFEST: &str = "manifest";
 /// The level of a new table until it is installed, when the other tables determine its real level.
-const UNPLACED: u8 = u8::MAX;
+const UNASSIGNED_LEVEL: u8 = u8::MAX;
 
 /// Thresholds in bytes. They affect when work happens, never the results of reads; tests make them small.
 #[derive(Clone, Copy, Debug)]
-struct Sizes {
+struct SizeThresholds {
     /// The [load](Memtable::load) at which a memtable is sealed.
     memtable: u64,
     /// Bytes of keys and values after which the next table of a series begins.
@@ -128,10 +128,10 @@ struct Sizes {
     dead_entries: u64,
 }
 
-impl Sizes {
-    fn of(settings: &EngineSettings) -> Sizes {
+impl SizeThresholds {
+    fn of(settings: &EngineSettings) -> SizeThresholds {
         let memtable = settings.memtable_bytes;
-        Sizes {
+        SizeThresholds {
             memtable,
             table: 32 << 20,
             step: 1 << 20,
@@ -147,7 +147,7 @@ impl Sizes {
 /// An [`Engine`] on disk, of format 2.
 pub struct LsmEngine {
     path: PathBuf,
-    sizes: Sizes,
+    sizes: SizeThresholds,
     /// The current layers. Locked only to copy or exchange the pointer.
     layers: ShardedLock<Arc<Layers>>,
     /// The newest batch that readers see.
@@ -165,7 +165,7 @@ pub struct LsmEngine {
     /// Held for one compaction.
     compacting: Mutex<()>,
     /// Held while an edit becomes durable.
-    book: Mutex<Book>,
+    book: Mutex<TableSet>,
     tables: Arc<TableDirectory>,
     pace: WriteThrottle,
     scrub: ScrubState,
@@ -184,7 +184,7 @@ struct Layers {
 }
 
 /// The inventory of tables, and the manifest that records it.
-struct Book {
+struct TableSet {
     manifest: Manifest,
     inventory: TableInventory,
     open: BTreeMap<u64, Arc<Table>>,
@@ -211,13 +211,13 @@ impl LsmEngine {
     /// # Errors
     /// As [`LsmEngine::open`].
     pub fn open_despite_damage(path: &Path, settings: &EngineSettings) -> Result<LsmEngine, Error> {
-        LsmEngine::open_on(path, settings.cache_bytes, Sizes::of(settings), Arc::new(DiskFiles))
+        LsmEngine::open_on(path, settings.cache_bytes, SizeThresholds::of(settings), Arc::new(DiskFiles))
     }
 
     fn open_on(
         path: &Path,
         cache_bytes: u64,
-        sizes: Sizes,
+        sizes: SizeThresholds,
         files: Arc<dyn FileOperations>,
     ) -> Result<LsmEngine, Error> {
         if !path.exists() {
@@ -226,12 +226,12 @@ impl LsmEngine {
         }
         let lock = lock(path)?;
         let tables = Arc::new(TableDirectory::new(path, files.clone(), sizes, cache_bytes / 2)?);
-        let book = Book::open(&path.join(MANIFEST), &tables, files)?;
+        let book = TableSet::open(&path.join(MANIFEST), &tables, files)?;
         book.load_hints(path);
         let batch = book.inventory.batch;
         let version = Arc::new(Version::new(&book.inventory, &book.open, sizes.small));
         let active = Arc::new(Memtable::new(sizes.memtable));
-        let span_bytes = dead_spans::share_of(cache_bytes);
+        let span_bytes = dead_spans::dead_span_budget(cache_bytes);
         Ok(LsmEngine {
             path: path.to_path_buf(),
             sizes,
@@ -258,7 +258,7 @@ impl LsmEngine {
     }
 
     /// Publishes new layers to readers.
-    fn change(&self, change: impl FnOnce(&mut Layers)) {
+    fn update_layers(&self, change: impl FnOnce(&mut Layers)) {
         let mut current = self.layers.write().unwrap_or_else(PoisonError::into_inner);
         let mut layers = Layers::clone(&current);
         change(&mut layers);
@@ -278,7 +278,7 @@ impl LsmEngine {
         change: impl FnOnce(&mut Layers),
     ) -> Result<bool, Error> {
         let mut book = self.book.lock();
-        self.check_alive()?;
+        self.check_not_failed()?;
         let is_there = |input: &LiveTable| {
             let record = book.inventory.tables.get(&input.table.id);
             record.is_some_and(|record| Arc::ptr_eq(record, &input.record))
@@ -287,14 +287,15 @@ impl LsmEngine {
             return Ok(false);
         }
         let version = self.layers().tables.clone();
-        for (_, record) in edit.added.iter_mut().filter(|(_, record)| record.level == UNPLACED) {
-            record.level = if book.compacting_keyspace == Some(record.keyspace) { 0 } else { version.place(record) };
+        for (_, record) in edit.added.iter_mut().filter(|(_, record)| record.level == UNASSIGNED_LEVEL) {
+            record.level =
+                if book.compacting_keyspace == Some(record.keyspace) { 0 } else { version.choose_level(record) };
         }
         // From here on the manifest may list the new tables, even if the write fails.
         new.iter().for_each(|table| table.set_in_use(true));
-        let gone = book.carry_out(&edit, new).map_err(|error| self.fail(error))?;
+        let gone = book.apply_edit(&edit, new).map_err(|error| self.fail(error))?;
         let version = Arc::new(Version::new(&book.inventory, &book.open, self.sizes.small));
-        self.change(|layers| {
+        self.update_layers(|layers| {
             layers.tables = version;
             change(layers);
         });
@@ -307,8 +308,8 @@ impl LsmEngine {
     }
 
     /// Fails after an earlier failure: the state of the disk is then unknown, so nothing more may be written.
-    fn check_alive(&self) -> Result<(), Error> {
-        self.failure.get().map_or(Ok(()), |first| Err(first.lasting()))
+    fn check_not_failed(&self) -> Result<(), Error> {
+        self.failure.get().map_or(Ok(()), |first| Err(first.to_sticky_error()))
     }
 
     fn fail(&self, error: Error) -> Error {
@@ -318,7 +319,7 @@ impl LsmEngine {
         error
     }
 
-    fn look(&self, span: &Span, keyspace: Keyspace, reverse: bool) -> Pairs<'_> {
+    fn scan_directed(&self, span: &Span, keyspace: Keyspace, reverse: bool) -> Pairs<'_> {
         if span.start >= span.end {
             return Box::new(std::iter::empty());
         }
@@ -326,7 +327,7 @@ impl LsmEngine {
         let layers = self.layers();
         let view = self.views.open(&self.visible);
         let scan = SpanScan::new(&layers, view.batch, keyspace, span, reverse);
-        Box::new(scan.holding(view))
+        Box::new(scan.with_view(view))
     }
 }
 
@@ -352,15 +353,15 @@ impl Layers {
     }
 }
 
-impl Book {
-    fn open(path: &Path, tables: &Arc<TableDirectory>, files: Arc<dyn FileOperations>) -> Result<Book, Error> {
+impl TableSet {
+    fn open(path: &Path, tables: &Arc<TableDirectory>, files: Arc<dyn FileOperations>) -> Result<TableSet, Error> {
         if !path.exists() {
-            if tables.has_unused() {
+            if tables.has_unused_files() {
                 return Err(Error::Damaged(format!("{} is missing", path.display())));
             }
             let manifest = Manifest::create(path, files)?;
             let (open, unopened) = (BTreeMap::new(), BTreeMap::new());
-            return Ok(Book {
+            return Ok(TableSet {
                 manifest,
                 inventory: TableInventory::default(),
                 open,
@@ -378,19 +379,19 @@ impl Book {
                 }
                 tracing::error!(keyspace = record.keyspace.name(), %error, "a table file is damaged");
                 unopened.insert(*id, error);
-                Ok(tables.unopened(*id, record))
+                Ok(tables.unreadable_table(*id, record))
             });
             open.insert(*id, table?);
         }
         let records = inventory.tables.iter().filter(|(id, _)| unopened.contains_key(*id));
         tables.marks.load(&inventory, records.map(|(id, record)| (*id, record.checksum)));
-        Ok(Book { manifest, inventory, open, compacting_keyspace: None, unopened })
+        Ok(TableSet { manifest, inventory, open, compacting_keyspace: None, unopened })
     }
 
     /// Applies an edit, and returns the tables that are no longer listed.
-    fn carry_out(&mut self, edit: &InventoryEdit, new: Vec<Arc<Table>>) -> Result<Vec<Arc<Table>>, Error> {
+    fn apply_edit(&mut self, edit: &InventoryEdit, new: Vec<Arc<Table>>) -> Result<Vec<Arc<Table>>, Error> {
         self.inventory.apply(edit)?;
-        self.manifest.note(edit, &self.inventory)?;
+        self.manifest.log_edit(edit, &self.inventory)?;
         self.open.extend(new.into_iter().map(|table| (table.id, table)));
         let named = &self.inventory.tables;
         Ok(self.open.extract_if(.., |id, _| !named.contains_key(id)).map(|(_, table)| table).collect())
@@ -424,18 +425,18 @@ impl Engine for LsmEngine {
     }
 
     fn scan<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a> {
-        self.look(span, keyspace, false)
+        self.scan_directed(span, keyspace, false)
     }
 
     fn scan_reverse<'a>(&'a self, keyspace: Keyspace, span: &Span) -> Pairs<'a> {
-        self.look(span, keyspace, true)
+        self.scan_directed(span, keyspace, true)
     }
 
     fn scan_live<'a>(&'a self, span: &Span, reverse: bool, needed_from: u64) -> Pairs<'a> {
         if span.start >= span.end {
             return Box::new(std::iter::empty());
         }
-        Box::new(LiveScan::new(self, span, reverse, needed_from))
+        Box::new(SpanSkippingScan::new(self, span, reverse, needed_from))
     }
 
     fn cursor<'a>(&'a self, span: &Span, needed_from: u64) -> Box<dyn PairCursor + 'a> {
@@ -452,7 +453,7 @@ impl Engine for LsmEngine {
     }
 
     fn settled(&self) -> Result<Box<dyn EngineView>, Error> {
-        self.settle()?;
+        self.flush_aged_writes()?;
         let layers = Arc::new(Layers { tables: self.layers().tables.clone(), ..Layers::default() });
         Ok(Box::new(LsmView { layers, view: self.views.open(&self.visible) }))
     }
@@ -466,7 +467,7 @@ impl Engine for LsmEngine {
     }
 
     fn persist(&self) -> Result<(), Error> {
-        self.flush_beside_writer(true).map(drop)
+        self.flush_concurrently(true).map(drop)
     }
 
     fn discard(&self, keyspace: Keyspace, span: &Span) -> Result<(), Error> {
@@ -482,14 +483,14 @@ impl Engine for LsmEngine {
     }
 
     fn serve(&self, duty: EngineTask) {
-        self.pace.serve(duty, || match duty {
+        self.pace.run_worker(duty, || match duty {
             EngineTask::Flush => self.flush(),
             EngineTask::Compact => self.compact(),
         });
     }
 
     fn end_service(&self) {
-        self.pace.end();
+        self.pace.stop_workers();
     }
 
     fn keep_memory(&self) -> Option<Box<dyn Send>> {
@@ -506,13 +507,15 @@ impl Engine for LsmEngine {
 
     fn is_behind(&self) -> bool {
         let layers = self.layers();
-        layers.sealed.is_some() || layers.tables.depth() >= write::L0_THROTTLE_TRIGGER
+        layers.sealed.is_some() || layers.tables.max_l0_tables() >= write::L0_THROTTLE_TRIGGER
     }
 
     fn has_garbage(&self) -> bool {
         let layers = self.layers();
-        let hidden = |keyspace| choose::hidden(layers.tables.levels(keyspace), layers.active.deletions(keyspace));
-        self.tables.has_unused() || Keyspace::ALL.into_iter().map(hidden).sum::<u64>() >= self.sizes.small
+        let hidden = |keyspace| {
+            choose::estimated_shadowed_bytes(layers.tables.levels(keyspace), layers.active.deletions(keyspace))
+        };
+        self.tables.has_unused_files() || Keyspace::ALL.into_iter().map(hidden).sum::<u64>() >= self.sizes.small
     }
 
     fn damage(&self) -> Vec<TableDamage> {
@@ -533,18 +536,20 @@ impl Engine for LsmEngine {
 
     fn memory(&self) -> super::EngineMemory {
         let layers = self.layers();
-        let memtables = layers.sealed.iter().chain([&layers.active]).map(|memtable| memtable.resident()).sum();
+        let memtables = layers.sealed.iter().chain([&layers.active]).map(|memtable| memtable.resident_bytes()).sum();
         let cache = self.recall.bytes() + self.tables.cached_bytes() + self.dead_spans.bytes();
         super::EngineMemory { cache, memtables }
     }
 
-    fn block_loads(&self) -> super::BlockLoads {
+    fn block_loads(&self) -> super::BlockLoadCounts {
         self.tables.block_loads()
     }
 
     fn size(&self) -> u64 {
         let layers = self.layers();
-        layers.tables.bytes() + layers.active.written() + layers.sealed.as_ref().map_or(0, |sealed| sealed.written())
+        layers.tables.bytes()
+            + layers.active.written_bytes()
+            + layers.sealed.as_ref().map_or(0, |sealed| sealed.written_bytes())
     }
 }
 
@@ -564,7 +569,10 @@ impl EngineView for LsmView {
         if span.start >= span.end {
             return Box::new(std::iter::empty());
         }
-        let layers = Layers { tables: Arc::new(self.layers.tables.newer(span, id)), ..Layers::clone(&self.layers) };
+        let layers = Layers {
+            tables: Arc::new(self.layers.tables.with_versions_above(span, id)),
+            ..Layers::clone(&self.layers)
+        };
         Box::new(SpanScan::new(&layers, self.view.batch, Keyspace::Data, span, false))
     }
 

@@ -20,15 +20,15 @@ use parking_lot::{Condvar, Mutex};
 #[derive(Default)]
 pub(super) struct WriteThrottle {
     /// Held for moments.
-    state: Mutex<State>,
+    state: Mutex<ThrottleState>,
     changed: Condvar,
 }
 
 #[derive(Default)]
-struct State {
+struct ThrottleState {
     /// The state of the thread for each duty.
-    flusher: Worker,
-    compactor: Worker,
+    flusher: WorkerStatus,
+    compactor: WorkerStatus,
     /// Whether the threads must stop.
     ending: bool,
     /// Counts the events that may have brought new work.
@@ -40,15 +40,15 @@ struct State {
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
-enum Worker {
+enum WorkerStatus {
     #[default]
     Absent,
     Works,
     Waits,
 }
 
-impl State {
-    fn worker(&mut self, duty: EngineTask) -> &mut Worker {
+impl ThrottleState {
+    fn worker(&mut self, duty: EngineTask) -> &mut WorkerStatus {
         match duty {
             EngineTask::Flush => &mut self.flusher,
             EngineTask::Compact => &mut self.compactor,
@@ -56,20 +56,20 @@ impl State {
     }
 
     /// Whether the active memtable may grow beyond `written` bytes of `limit`.
-    fn admits(&self, written: u64, limit: u64) -> bool {
+    fn can_grow_memtable(&self, written: u64, limit: u64) -> bool {
         let paced = limit / 4;
         self.sealed.is_none_or(|(all, out)| written.min(limit) < limit - paced + paced * out.min(all) / all.max(1))
     }
 }
 
 impl WriteThrottle {
-    fn change(&self, change: impl FnOnce(&mut State)) {
+    fn change(&self, change: impl FnOnce(&mut ThrottleState)) {
         change(&mut self.state.lock());
         self.changed.notify_all();
     }
 
     /// Notes that a memtable of this many bytes waits to be flushed.
-    pub(super) fn sealed(&self, bytes: u64) {
+    pub(super) fn on_memtable_sealed(&self, bytes: u64) {
         self.change(|state| {
             state.sealed = Some((bytes, 0));
             state.news += 1;
@@ -77,12 +77,12 @@ impl WriteThrottle {
     }
 
     /// Records that more of its bytes have been written to tables.
-    pub(super) fn wrote_out(&self, bytes: u64) {
+    pub(super) fn on_flush_progress(&self, bytes: u64) {
         self.change(|state| state.sealed = state.sealed.map(|(all, out)| (all, out + bytes)));
     }
 
     /// Notes that the sealed memtable has become tables.
-    pub(super) fn flushed(&self) {
+    pub(super) fn on_flush_finished(&self) {
         self.change(|state| {
             state.sealed = None;
             state.news += 1;
@@ -90,23 +90,23 @@ impl WriteThrottle {
     }
 
     /// Notes that a span was discarded, which may leave tables to be rewritten.
-    pub(super) fn discarded(&self) {
+    pub(super) fn on_span_discarded(&self) {
         self.change(|state| state.news += 1);
     }
 
     /// Notes that a compaction has read this many more bytes. Returns `false` if its thread must stop.
-    pub(super) fn compacted(&self, bytes: u64) -> bool {
+    pub(super) fn on_compaction_progress(&self, bytes: u64) -> bool {
         self.change(|state| state.compacted += bytes);
         let state = self.state.lock();
-        !state.ending || state.compactor == Worker::Absent
+        !state.ending || state.compactor == WorkerStatus::Absent
     }
 
     /// Waits until the active memtable, which has taken `written` of `limit` bytes, may take more. `false` if no thread
     /// flushes the sealed one.
     pub(super) fn await_flush(&self, written: u64, limit: u64) -> bool {
         let mut state = self.state.lock();
-        while !state.admits(written, limit) {
-            if state.flusher == Worker::Absent {
+        while !state.can_grow_memtable(written, limit) {
+            if state.flusher == WorkerStatus::Absent {
                 return false;
             }
             self.changed.wait(&mut state);
@@ -119,10 +119,10 @@ impl WriteThrottle {
         let mut state = self.state.lock();
         while state.compacted == *seen {
             match state.compactor {
-                Worker::Absent => return None,
+                WorkerStatus::Absent => return None,
                 // The compactor is idle, so there is nothing to wait for.
-                Worker::Waits => return Some(u64::MAX),
-                Worker::Works => self.changed.wait(&mut state),
+                WorkerStatus::Waits => return Some(u64::MAX),
+                WorkerStatus::Works => self.changed.wait(&mut state),
             }
         }
         let progress = state.compacted - *seen;
@@ -131,17 +131,17 @@ impl WriteThrottle {
     }
 
     /// Whether a thread has this duty.
-    pub(super) fn has(&self, duty: EngineTask) -> bool {
-        *self.state.lock().worker(duty) != Worker::Absent
+    pub(super) fn has_worker(&self, duty: EngineTask) -> bool {
+        *self.state.lock().worker(duty) != WorkerStatus::Absent
     }
 
-    /// Runs `work` on this thread whenever there may be some, until [`end`](WriteThrottle::end) or a failure. `work` says whether it
+    /// Runs `work` on this thread whenever there may be some, until [`stop_workers`](WriteThrottle::stop_workers) or a failure. `work` says whether it
     /// has done something.
-    pub(super) fn serve(&self, duty: EngineTask, mut work: impl FnMut() -> Result<bool, Error>) {
-        let _present = Present { pace: self, duty };
+    pub(super) fn run_worker(&self, duty: EngineTask, mut work: impl FnMut() -> Result<bool, Error>) {
+        let _present = WorkerExitGuard { pace: self, duty };
         let mut state = self.state.lock();
         while !state.ending {
-            *state.worker(duty) = Worker::Works;
+            *state.worker(duty) = WorkerStatus::Works;
             let news = state.news;
             drop(state);
             self.changed.notify_all();
@@ -149,7 +149,7 @@ impl WriteThrottle {
             let Ok(worked) = work() else { return };
             state = self.state.lock();
             if !worked && state.news == news {
-                *state.worker(duty) = Worker::Waits;
+                *state.worker(duty) = WorkerStatus::Waits;
                 self.changed.notify_all();
                 while state.news == news && !state.ending {
                     self.changed.wait(&mut state);
@@ -159,19 +159,19 @@ impl WriteThrottle {
     }
 
     /// Makes the threads stop after their current work.
-    pub(super) fn end(&self) {
+    pub(super) fn stop_workers(&self) {
         self.change(|state| state.ending = true);
     }
 }
 
 /// Notifies the writer when a thread ends, even by a panic.
-struct Present<'a> {
+struct WorkerExitGuard<'a> {
     pace: &'a WriteThrottle,
     duty: EngineTask,
 }
 
-impl Drop for Present<'_> {
+impl Drop for WorkerExitGuard<'_> {
     fn drop(&mut self) {
-        self.pace.change(|state| *state.worker(self.duty) = Worker::Absent);
+        self.pace.change(|state| *state.worker(self.duty) = WorkerStatus::Absent);
     }
 }

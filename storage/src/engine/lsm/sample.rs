@@ -13,11 +13,11 @@ use std::fs::File;
 use std::ops::Bound;
 
 /// Bytes of a memtable that one sample stands for, on average.
-const MEMTABLE_STEP: u64 = 32 << 10;
+const MEMTABLE_BYTES_PER_SAMPLE: u64 = 32 << 10;
 /// Maximum number of samples kept per table.
-const PER_TABLE: u64 = 128;
+const MAX_SAMPLES_PER_TABLE: u64 = 128;
 /// A sample of a table stands for at least this many times the bytes of its own key.
-const MIN_WEIGHT: u64 = 512;
+const MIN_SAMPLE_BYTES_PER_KEY_BYTE: u64 = 512;
 
 /// The samples of a memtable, by keyspace. A lock is held for one insertion or one span.
 #[derive(Default)]
@@ -26,17 +26,17 @@ pub(super) struct WriteSamples([Mutex<BTreeMap<Bytes, u64>>; Keyspace::ALL.len()
 impl WriteSamples {
     /// Samples a write with a probability proportional to its size. The key's hash decides, so a key that is overwritten
     /// counts once.
-    pub(super) fn offer(&self, keyspace: Keyspace, key: &[u8], hash: u64, value: &[u8]) {
+    pub(super) fn sample_write(&self, keyspace: Keyspace, key: &[u8], hash: u64, value: &[u8]) {
         let bytes = (key.len() + value.len()) as u64;
-        if hash % MEMTABLE_STEP < bytes {
-            self.0[keyspace as usize].lock().insert(Bytes::copy_from_slice(key), bytes.max(MEMTABLE_STEP));
+        if hash % MEMTABLE_BYTES_PER_SAMPLE < bytes {
+            self.0[keyspace as usize].lock().insert(Bytes::copy_from_slice(key), bytes.max(MEMTABLE_BYTES_PER_SAMPLE));
         }
     }
 
     /// Samples a block at even distances.
-    pub(super) fn offer_block(&self, keyspace: Keyspace, block: &sorted::SortedBlock) {
+    pub(super) fn sample_block(&self, keyspace: Keyspace, block: &sorted::SortedBlock) {
         let bytes = block.bytes().len() as u64;
-        let count = (bytes.div_ceil(MEMTABLE_STEP) as usize).min(block.count());
+        let count = (bytes.div_ceil(MEMTABLE_BYTES_PER_SAMPLE) as usize).min(block.count());
         let keys = (0..count).map(|sample| block.pair(sample * block.count() / count).0);
         self.0[keyspace as usize].lock().extend(keys.map(|key| (key, bytes / count as u64)));
     }
@@ -60,7 +60,7 @@ impl WriteSamples {
 }
 
 /// Samples a table by the top level of its index, ascending.
-pub(super) fn of_index(table: &lsm_tree::Table) -> lsm_tree::Result<Vec<KeySample>> {
+pub(super) fn sample_table_index(table: &lsm_tree::Table) -> lsm_tree::Result<Vec<KeySample>> {
     let (file, metadata) = (File::open(table.path.as_path())?, &table.metadata);
     let index = IndexBlock::new(Block::from_file(&file, table.regions.tli, metadata.index_block_compression)?);
     let key_bytes = index.as_slice().len() / index.len().max(1);
@@ -72,7 +72,10 @@ pub(super) fn of_index(table: &lsm_tree::Table) -> lsm_tree::Result<Vec<KeySampl
     // The keys are copied, so that they do not keep the whole index in memory.
     let keys = index.iter().map(|entry| Bytes::copy_from_slice(entry.materialize(index.as_slice()).end_key()));
     let mut samples = keys.map(|key| KeySample { key, bytes }).collect();
-    merge_neighbours(&mut samples, (total / PER_TABLE).max(key_bytes as u64 * MIN_WEIGHT));
+    merge_neighbours(
+        &mut samples,
+        (total / MAX_SAMPLES_PER_TABLE).max(key_bytes as u64 * MIN_SAMPLE_BYTES_PER_KEY_BYTE),
+    );
     samples.shrink_to_fit();
     Ok(samples)
 }

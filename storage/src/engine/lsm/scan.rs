@@ -1,6 +1,6 @@
 //! Reading a span: memtables and tables, merged, newest versions only.
 
-use super::cursor::LaneEntry;
+use super::cursor::MergeInputEntry;
 use super::reverse_cursor::ReverseCursor;
 use super::table_cursor::TableCursor;
 use super::version::TableRun;
@@ -11,14 +11,17 @@ use crate::{Error, Keyspace, Span};
 use bytes::Bytes;
 
 /// One batch's write of a key.
-pub(super) struct BatchWrite {
+pub(super) struct VersionedWrite {
     pub(super) batch: u64,
     /// `None` if it deleted the key.
     pub(super) value: Option<Bytes>,
 }
 
 /// Merges the sources, keeping the newest version of each key.
-pub(super) fn newest(sources: Vec<MergeSource<'static, BatchWrite>>, reverse: bool) -> MergeIter<'static, BatchWrite> {
+pub(super) fn merge_newest(
+    sources: Vec<MergeSource<'static, VersionedWrite>>,
+    reverse: bool,
+) -> MergeIter<'static, VersionedWrite> {
     MergeIter::new(sources, reverse, |kept, other| {
         if other.batch > kept.batch {
             *kept = other;
@@ -33,16 +36,16 @@ pub(super) fn entries(
     keyspace: Keyspace,
     span: &Span,
     reverse: bool,
-) -> MergeIter<'static, BatchWrite> {
+) -> MergeIter<'static, VersionedWrite> {
     let memtables = layers.sealed.iter().chain([&layers.active]);
     let memtables = memtables.flat_map(|memtable| memtable.sources(keyspace, span, reverse, batch));
-    let tables = layers.tables.runs(keyspace, span).into_iter().map(|run| tables(run, reverse));
-    newest(memtables.chain(tables).collect(), reverse)
+    let tables = layers.tables.runs(keyspace, span).into_iter().map(|run| table_run_source(run, reverse));
+    merge_newest(memtables.chain(tables).collect(), reverse)
 }
 
 /// The pairs of a span as of a view, in one direction.
 pub(super) struct SpanScan {
-    entries: MergeIter<'static, BatchWrite>,
+    entries: MergeIter<'static, VersionedWrite>,
     /// Keeps the versions alive that the scan has not reached, unless the caller holds a view.
     _view: Option<OpenView>,
 }
@@ -54,7 +57,7 @@ impl SpanScan {
     }
 
     /// Attaches the view that the scan needs.
-    pub(super) fn holding(self, view: OpenView) -> SpanScan {
+    pub(super) fn with_view(self, view: OpenView) -> SpanScan {
         SpanScan { _view: Some(view), ..self }
     }
 }
@@ -65,8 +68,8 @@ impl Iterator for SpanScan {
     fn next(&mut self) -> Option<Self::Item> {
         loop {
             match self.entries.next()? {
-                Ok((_, BatchWrite { value: None, .. })) => {}
-                Ok((key, BatchWrite { value: Some(value), .. })) => return Some(Ok((key, value))),
+                Ok((_, VersionedWrite { value: None, .. })) => {}
+                Ok((key, VersionedWrite { value: Some(value), .. })) => return Some(Ok((key, value))),
                 Err(error) => return Some(Err(error)),
             }
         }
@@ -74,12 +77,12 @@ impl Iterator for SpanScan {
 }
 
 /// Reads tables in sequence, opening each when the scan reaches it.
-fn tables(run: TableRun, reverse: bool) -> MergeSource<'static, BatchWrite> {
+fn table_run_source(run: TableRun, reverse: bool) -> MergeSource<'static, VersionedWrite> {
     if reverse {
         return Box::new(run.into_iter().rev().flat_map(|(table, span)| ReverseCursor::new(table, span)));
     }
-    let (mut cursor, mut entry) = (TableCursor::new(run), LaneEntry::default());
+    let (mut cursor, mut entry) = (TableCursor::new(run), MergeInputEntry::default());
     Box::new(std::iter::from_fn(move || {
-        cursor.advance(&mut entry).map(|is| is.then(|| entry.to_written())).transpose()
+        cursor.advance(&mut entry).map(|is| is.then(|| entry.to_owned_write())).transpose()
     }))
 }

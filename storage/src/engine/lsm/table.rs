@@ -14,8 +14,8 @@ use super::damage::DamagedTables;
 use super::files::FileOperations;
 use super::inventory::TableRecord;
 use super::misses::RecentMisses;
-use super::{Sizes, UNPLACED, newest, sample};
-use crate::engine::{BlockLoads, KeySample};
+use super::{SizeThresholds, UNASSIGNED_LEVEL, newest, sample};
+use crate::engine::{BlockLoadCounts, KeySample};
 use crate::{Error, Keyspace, descriptors};
 use bytes::Bytes;
 use lsm_tree::table::block::BlockType;
@@ -42,11 +42,11 @@ const KEYS_PER_BLOCK: usize = 16;
 /// Extension of a table's file.
 const EXTENSION: &str = "table";
 /// Resident filters and indexes may take the size of the block cache divided by this.
-const RESIDENT_FRACTION: u64 = 4;
+const PINNED_INDEX_CACHE_DIVISOR: u64 = 4;
 /// The keyspaces other than Data and Values get the size of the block cache divided by this.
-const SIDE_CACHE: u64 = 8;
+const SIDE_CACHE_DIVISOR: u64 = 8;
 /// The most missed blocks that are remembered: 64 MiB for a block cache of 64 GiB.
-const MAX_MISSES: u64 = 1 << 24;
+const MAX_REMEMBERED_MISSES: u64 = 1 << 24;
 /// The tree id that lsm-tree sees for all tables of an engine; their numbers distinguish them.
 const TREE_ID: u64 = 0;
 
@@ -54,7 +54,7 @@ const TREE_ID: u64 = 0;
 pub(super) struct TableDirectory {
     directory: PathBuf,
     files: Arc<dyn FileOperations>,
-    sizes: Sizes,
+    sizes: SizeThresholds,
     data_blocks: Arc<Cache>,
     /// A separate cache, because garbage collection reads all old versions and records once and would fill a cache of
     /// any size.
@@ -79,31 +79,31 @@ impl TableDirectory {
     pub(super) fn new(
         directory: &Path,
         files: Arc<dyn FileOperations>,
-        sizes: Sizes,
+        sizes: SizeThresholds,
         cache_bytes: u64,
     ) -> Result<TableDirectory, Error> {
-        let found = numbers(directory)?;
+        let found = list_table_numbers(directory)?;
         Ok(TableDirectory {
             directory: directory.to_path_buf(),
             files,
             sizes,
-            data_blocks: Arc::new(Cache::with_capacity_bytes(cache_bytes - cache_bytes / SIDE_CACHE)),
-            other_blocks: Arc::new(Cache::with_capacity_bytes(cache_bytes / SIDE_CACHE)),
-            misses: RecentMisses::new((cache_bytes / BLOCK_BYTES as u64).min(MAX_MISSES) as usize),
+            data_blocks: Arc::new(Cache::with_capacity_bytes(cache_bytes - cache_bytes / SIDE_CACHE_DIVISOR)),
+            other_blocks: Arc::new(Cache::with_capacity_bytes(cache_bytes / SIDE_CACHE_DIVISOR)),
+            misses: RecentMisses::new((cache_bytes / BLOCK_BYTES as u64).min(MAX_REMEMBERED_MISSES) as usize),
             lookups: Arc::default(),
             scanned_from_files: AtomicU64::new(0),
             scanned_from_cache: AtomicU64::new(0),
-            open_files: Arc::new(DescriptorTable::new(descriptors::tables(descriptors::limit()))),
+            open_files: Arc::new(DescriptorTable::new(descriptors::open_table_limit(descriptors::limit()))),
             next: AtomicU64::new(found.iter().max().map_or(1, |last| last + 1)),
             resident: AtomicU64::new(0),
-            max_resident: cache_bytes / RESIDENT_FRACTION,
+            max_resident: cache_bytes / PINNED_INDEX_CACHE_DIVISOR,
             unused: Mutex::new(found),
             marks: DamagedTables::new(directory),
         })
     }
 
-    pub(super) fn block_loads(&self) -> BlockLoads {
-        BlockLoads {
+    pub(super) fn block_loads(&self) -> BlockLoadCounts {
+        BlockLoadCounts {
             read: self.lookups.block_load_io_count() as u64 + self.scanned_from_files.load(Ordering::Relaxed),
             cached: self.lookups.block_load_cached_count() as u64 + self.scanned_from_cache.load(Ordering::Relaxed),
         }
@@ -115,13 +115,13 @@ impl TableDirectory {
     }
 
     /// Whether there are files of tables that are not open.
-    pub(super) fn has_unused(&self) -> bool {
+    pub(super) fn has_unused_files(&self) -> bool {
         !self.unused.lock().is_empty()
     }
 
     /// Bytes of filters and indexes that stay in memory.
     #[cfg(test)]
-    pub(super) fn resident(&self) -> u64 {
+    pub(super) fn resident_index_bytes(&self) -> u64 {
         self.resident.load(Ordering::Relaxed)
     }
 
@@ -152,7 +152,7 @@ impl TableDirectory {
     }
 
     /// A table that the manifest names and that cannot be opened: every read of it fails.
-    pub(super) fn unopened(self: &Arc<TableDirectory>, id: u64, record: &TableRecord) -> Arc<Table> {
+    pub(super) fn unreadable_table(self: &Arc<TableDirectory>, id: u64, record: &TableRecord) -> Arc<Table> {
         // The table's file may be missing, and the next table must not get its number.
         self.next.fetch_max(id.saturating_add(1), Ordering::Relaxed);
         self.table(id, record.keyspace, record.checksum, None)
@@ -178,7 +178,7 @@ impl TableDirectory {
             in_use: AtomicBool::new(true),
             top_index: OnceLock::new(),
             samples: OnceLock::new(),
-            newest_id: AtomicU64::new(newest::UNKNOWN),
+            newest_id: AtomicU64::new(newest::UNKNOWN_NEWEST_ID),
         })
     }
 
@@ -198,7 +198,7 @@ fn resident_bytes(table: &lsm_tree::Table) -> u64 {
     (filter + 2 * table.pinned_block_index_size()) as u64
 }
 
-fn numbers(directory: &Path) -> Result<Vec<u64>, Error> {
+fn list_table_numbers(directory: &Path) -> Result<Vec<u64>, Error> {
     let failed = |error| Error::io(format!("reading {}", directory.display()), error);
     let mut found = Vec::new();
     for file in std::fs::read_dir(directory).map_err(failed)? {
@@ -254,13 +254,13 @@ impl Table {
         let inner = self.inner()?;
         let block = Block::from_file(&*self.file()?, inner.regions.tli, inner.metadata.index_block_compression)?;
         if block.header.block_type != BlockType::Index {
-            return Err(malformed("the index is no index block"));
+            return Err(malformed_table_error("the index is no index block"));
         }
         Ok(self.top_index.get_or_init(|| IndexBlock::new(block)))
     }
 
     pub(super) fn inner(&self) -> lsm_tree::Result<&lsm_tree::Table> {
-        self.inner.as_ref().ok_or_else(|| malformed("the file could not be opened"))
+        self.inner.as_ref().ok_or_else(|| malformed_table_error("the file could not be opened"))
     }
 
     pub(super) fn path(&self) -> PathBuf {
@@ -285,7 +285,7 @@ impl Table {
         let cache = &self.inner()?.cache;
         cache.insert_block(self.cache_id(), offset, block);
         let place = [self.id, *offset].map(u64::to_le_bytes);
-        if self.keyspace == Keyspace::Data && self.tables.misses.is_repeated(hash(place.as_flattened())) {
+        if self.keyspace == Keyspace::Data && self.tables.misses.record_and_check_repeat(hash(place.as_flattened())) {
             // A lookup marks the block as used.
             drop(cache.get_block(self.cache_id(), offset));
         }
@@ -307,7 +307,7 @@ impl Table {
         if let Some(samples) = self.samples.get() {
             return Ok(samples);
         }
-        let samples = self.inner().and_then(sample::of_index).map_err(|error| self.error(error))?;
+        let samples = self.inner().and_then(sample::sample_table_index).map_err(|error| self.error(error))?;
         Ok(self.samples.get_or_init(|| samples))
     }
 
@@ -370,7 +370,7 @@ pub(super) fn is_damage(error: &std::io::Error) -> bool {
         || error.raw_os_error() == Some(libc::EIO)
 }
 
-pub(super) fn malformed(what: &'static str) -> lsm_tree::Error {
+pub(super) fn malformed_table_error(what: &'static str) -> lsm_tree::Error {
     std::io::Error::new(ErrorKind::InvalidData, what).into()
 }
 
@@ -402,11 +402,11 @@ pub(super) struct TableSeriesWriter<'a> {
     newest: u64,
     /// Bytes of keys and values after which the next table begins.
     limit: u64,
-    current: Option<Growing>,
+    current: Option<TableUnderConstruction>,
     complete: Vec<NewTable>,
 }
 
-struct Growing {
+struct TableUnderConstruction {
     id: u64,
     path: PathBuf,
     writer: Writer,
@@ -429,7 +429,7 @@ impl<'a> TableSeriesWriter<'a> {
     }
 
     /// Makes the series write a single table, however large.
-    pub(super) fn undivided(mut self) -> Self {
+    pub(super) fn single_table(mut self) -> Self {
         self.limit = u64::MAX;
         self
     }
@@ -437,15 +437,15 @@ impl<'a> TableSeriesWriter<'a> {
     /// Adds an entry with a greater key than those before.
     pub(super) fn add(&mut self, entry: InternalValue) -> Result<(), Error> {
         if self.current.as_ref().is_some_and(|growing| growing.bytes >= self.limit) {
-            self.cut()?;
+            self.finish_current_table()?;
         }
         let block_bytes = block_bytes(entry.key.user_key.len());
         let growing = match &mut self.current {
             Some(growing) if growing.block_bytes == block_bytes => growing,
             current => {
-                let begin = || Growing::begin(self.tables, self.keyspace, &entry.key.user_key);
+                let begin = || TableUnderConstruction::begin(self.tables, self.keyspace, &entry.key.user_key);
                 let growing = current.take().map_or_else(begin, Ok)?;
-                current.insert(growing.with_blocks_of(block_bytes, self.keyspace))
+                current.insert(growing.with_block_size(block_bytes, self.keyspace))
             }
         };
         growing.add(entry)?;
@@ -457,10 +457,10 @@ impl<'a> TableSeriesWriter<'a> {
     }
 
     /// Completes the current table, so that the next entry begins another one.
-    pub(super) fn cut(&mut self) -> Result<(), Error> {
+    pub(super) fn finish_current_table(&mut self) -> Result<(), Error> {
         let Some(growing) = self.current.take() else { return Ok(()) };
         self.tables.files.write_back(&growing.path, &growing.file)?;
-        let Growing { id, path, writer, smallest, greatest, newest_id, .. } = growing;
+        let TableUnderConstruction { id, path, writer, smallest, greatest, newest_id, .. } = growing;
         let finished = writer.finish().map_err(|error| table_error(error, &path, "writing"))?;
         let checksum = finished.map_or(0, |(_, checksum)| checksum.into_u128());
         let table = self.tables.open(id, self.keyspace, checksum)?;
@@ -470,7 +470,7 @@ impl<'a> TableSeriesWriter<'a> {
         }
         let record = TableRecord {
             keyspace: self.keyspace,
-            level: UNPLACED,
+            level: UNASSIGNED_LEVEL,
             newest: self.newest,
             checksum,
             bytes: table.inner.as_ref().map_or(0, |inner| inner.metadata.file_size),
@@ -484,7 +484,7 @@ impl<'a> TableSeriesWriter<'a> {
 
     /// Finishes the series, and returns its tables, all durable.
     pub(super) fn finish(mut self) -> Result<Vec<NewTable>, Error> {
-        self.cut()?;
+        self.finish_current_table()?;
         Ok(std::mem::take(&mut self.complete))
     }
 }
@@ -496,8 +496,8 @@ impl Drop for TableSeriesWriter<'_> {
     }
 }
 
-impl Growing {
-    fn begin(tables: &TableDirectory, keyspace: Keyspace, first: &UserKey) -> Result<Growing, Error> {
+impl TableUnderConstruction {
+    fn begin(tables: &TableDirectory, keyspace: Keyspace, first: &UserKey) -> Result<TableUnderConstruction, Error> {
         let id = tables.next.fetch_add(1, Ordering::Relaxed);
         let path = tables.path(id);
         let writer = Writer::new(path.clone(), id, 0).map_err(|error| table_error(error, &path, "creating"))?;
@@ -514,15 +514,26 @@ impl Growing {
             _ => writer,
         };
         let (smallest, greatest) = (first.clone(), first.clone());
-        Ok(Growing { id, path, writer, file, bytes: 0, started: 0, block_bytes: 0, smallest, greatest, newest_id: 0 })
+        Ok(TableUnderConstruction {
+            id,
+            path,
+            writer,
+            file,
+            bytes: 0,
+            started: 0,
+            block_bytes: 0,
+            smallest,
+            greatest,
+            newest_id: 0,
+        })
     }
 
     /// Sets the sizes at which the next entry closes its block, and that block its part of the index.
-    fn with_blocks_of(self, block_bytes: usize, keyspace: Keyspace) -> Growing {
+    fn with_block_size(self, block_bytes: usize, keyspace: Keyspace) -> TableUnderConstruction {
         let data = if keyspace == Keyspace::History { block_bytes.max(HISTORY_BLOCK_BYTES) } else { block_bytes };
         let part = if block_bytes > BLOCK_BYTES { 2 * block_bytes } else { BLOCK_BYTES };
         let writer = self.writer.use_data_block_size(data as u32).use_meta_partition_size(part as u32);
-        Growing { writer, block_bytes, ..self }
+        TableUnderConstruction { writer, block_bytes, ..self }
     }
 
     fn add(&mut self, entry: InternalValue) -> Result<(), Error> {

@@ -2,7 +2,7 @@
 //!
 //! An index lists the last key of each block. A partitioned one has a top level that lists the last key of each part.
 
-use super::table::{Table, malformed};
+use super::table::{Table, malformed_table_error};
 use crate::Error;
 use bytes::Bytes;
 use lsm_tree::table::block::BlockType;
@@ -28,18 +28,18 @@ impl TableBlocks {
     }
 
     /// The index, or the first of its parts that ends at or after `key`.
-    pub(super) fn index_reaching(&mut self, key: &[u8]) -> lsm_tree::Result<Option<IndexBlock>> {
+    pub(super) fn seek_index_partition(&mut self, key: &[u8]) -> lsm_tree::Result<Option<IndexBlock>> {
         self.index(|top| handles_from(top, key).next())
     }
 
     /// The first block that ends at or after `key`.
-    pub(super) fn first_reaching(&mut self, key: &[u8]) -> lsm_tree::Result<Option<KeyedBlockHandle>> {
-        Ok(self.index_reaching(key)?.and_then(|index| handles_from(&index, key).next()))
+    pub(super) fn seek_block(&mut self, key: &[u8]) -> lsm_tree::Result<Option<KeyedBlockHandle>> {
+        Ok(self.seek_index_partition(key)?.and_then(|index| handles_from(&index, key).next()))
     }
 
     /// The last block that ends before `key`.
     pub(super) fn last_before(&mut self, key: &[u8]) -> lsm_tree::Result<Option<KeyedBlockHandle>> {
-        match self.index_reaching(key)?.and_then(|index| last_before(&index, key)) {
+        match self.seek_index_partition(key)?.and_then(|index| last_before(&index, key)) {
             None => Ok(self.index(|top| last_before(top, key))?.and_then(|index| last_before(&index, key))),
             found => Ok(found),
         }
@@ -60,15 +60,19 @@ impl TableBlocks {
     }
 
     /// The bytes of a data block. The blocks up to `ahead` may be read with it.
-    pub(super) fn data(&mut self, handle: BlockHandle, ahead: Option<&KeyedBlockHandle>) -> lsm_tree::Result<Bytes> {
+    pub(super) fn read_data_block(
+        &mut self,
+        handle: BlockHandle,
+        ahead: Option<&KeyedBlockHandle>,
+    ) -> lsm_tree::Result<Bytes> {
         let compression = self.table.inner()?.metadata.data_block_compression;
         Ok(self.load(handle, BlockType::Data, compression, ahead)?.data.into())
     }
 
     /// The error for a data block that cannot be parsed.
     #[cold]
-    pub(super) fn malformed(&self) -> Error {
-        self.table.error(malformed("a block is malformed"))
+    pub(super) fn malformed_block_error(&self) -> Error {
+        self.table.error(malformed_table_error("a block is malformed"))
     }
 
     fn load(
@@ -81,7 +85,7 @@ impl TableBlocks {
         if let Some(block) = self.table.cached_block(handle.offset())? {
             return Ok(block);
         }
-        let block = Block::from_reader(&mut self.stored(handle, ahead)?, compression)?;
+        let block = Block::from_reader(&mut self.read_raw_block(handle, ahead)?, compression)?;
         if block.header.block_type != kind {
             return Err(lsm_tree::Error::InvalidTag(("BlockType", block.header.block_type.into())));
         }
@@ -90,7 +94,7 @@ impl TableBlocks {
     }
 
     /// The stored bytes of a block. A read that directly follows the previous one fetches twice as much.
-    fn stored(&mut self, handle: BlockHandle, ahead: Option<&KeyedBlockHandle>) -> lsm_tree::Result<&[u8]> {
+    fn read_raw_block(&mut self, handle: BlockHandle, ahead: Option<&KeyedBlockHandle>) -> lsm_tree::Result<&[u8]> {
         let (offset, size) = (*handle.offset(), handle.size() as usize);
         let (start, held) = (self.portion.0, self.portion.1.len());
         let end = start + held as u64;

@@ -2,7 +2,7 @@
 //!
 //! Blocks that the cache lacks are read from the file in portions that grow.
 
-use super::cursor::LaneEntry;
+use super::cursor::MergeInputEntry;
 use super::data_block::{BlockReader, RestartPoints};
 use super::table::Table;
 use super::table_blocks::{TableBlocks, handles_from};
@@ -14,24 +14,24 @@ use lsm_tree::table::{IndexBlock, KeyedBlockHandle};
 use std::sync::Arc;
 
 /// The most block handles that are fetched from the index at a time.
-const MAX_HANDLES: usize = 128;
+const MAX_HANDLES_PER_FETCH: usize = 128;
 /// The number fetched at first and after a jump: few, since the scan may end or jump again.
-const FIRST_HANDLES: usize = 2;
+const INITIAL_HANDLES_PER_FETCH: usize = 2;
 
 /// Reads tables in sequence, opening each when the cursor reaches it.
 pub(super) struct TableCursor {
-    /// The position in the current block, which the [`LaneEntry`] holds.
+    /// The position in the current block, which the [`MergeInputEntry`] holds.
     reader: BlockReader,
     /// Whether the current block may hold keys outside of the span.
     is_at_border: bool,
-    part: Option<Box<Part>>,
+    part: Option<Box<TableSpanBlocks>>,
     rest: std::vec::IntoIter<(Arc<Table>, Span)>,
     /// The key of the last jump, below which nothing need be read.
     least_key: Vec<u8>,
 }
 
 /// The blocks of one table that overlap a span.
-struct Part {
+struct TableSpanBlocks {
     blocks: TableBlocks,
     span: Span,
     handles: std::vec::IntoIter<KeyedBlockHandle>,
@@ -62,20 +62,20 @@ impl TableCursor {
         }
         if part.handles.len() == 0 && part.next_key < self.least_key {
             part.next_key.clone_from(&self.least_key);
-            part.wanted = FIRST_HANDLES;
+            part.wanted = INITIAL_HANDLES_PER_FETCH;
         }
     }
 
     /// Advances `entry`, which only this cursor has written, to the next entry; `false` at the end.
     #[inline]
-    pub(super) fn advance(&mut self, entry: &mut LaneEntry) -> Result<bool, Error> {
+    pub(super) fn advance(&mut self, entry: &mut MergeInputEntry) -> Result<bool, Error> {
         loop {
             if self.reader.is_at_end(&entry.block) && !self.next_block(entry)? {
                 return Ok(false);
             }
             let is_read = self.reader.read(entry).is_some();
             match &self.part {
-                Some(part) if !is_read => return Err(part.blocks.malformed()),
+                Some(part) if !is_read => return Err(part.blocks.malformed_block_error()),
                 Some(part) if self.is_at_border && entry.key < part.span.start => {}
                 Some(part) if self.is_at_border && entry.key >= part.span.end => self.reader = BlockReader::END,
                 _ => return Ok(true),
@@ -83,20 +83,20 @@ impl TableCursor {
         }
     }
 
-    fn next_block(&mut self, entry: &mut LaneEntry) -> Result<bool, Error> {
+    fn next_block(&mut self, entry: &mut MergeInputEntry) -> Result<bool, Error> {
         loop {
             if let Some(part) = &mut self.part {
                 let (before, least) = (part.last_key.take(), part.span.start.as_slice().max(&self.least_key));
                 let is_entered = before.is_none_or(|before| before[..] < *least);
                 if let Some((block, is_last)) = part.next_block().map_err(|error| part.blocks.table.error(error))? {
                     let least = is_entered.then(|| part.span.start.as_slice().max(&self.least_key));
-                    self.reader = reader_from(&block, least).ok_or_else(|| part.blocks.malformed())?;
+                    self.reader = reader_from(&block, least).ok_or_else(|| part.blocks.malformed_block_error())?;
                     (entry.block, self.is_at_border) = (block, is_entered || is_last);
                     return Ok(true);
                 }
             }
             let Some((table, span)) = self.rest.next() else { return Ok(false) };
-            self.part = Some(Box::new(Part::new(table, span, &self.least_key)));
+            self.part = Some(Box::new(TableSpanBlocks::new(table, span, &self.least_key)));
         }
     }
 }
@@ -104,13 +104,20 @@ impl TableCursor {
 /// The last restart below `key`, or else the first.
 fn reader_from(block: &[u8], key: Option<&[u8]>) -> Option<BlockReader> {
     let restarts = RestartPoints::of(block)?;
-    restarts.reader(key.map_or(Some(0), |key| restarts.below(key))?.saturating_sub(1))
+    restarts.reader(key.map_or(Some(0), |key| restarts.count_below(key))?.saturating_sub(1))
 }
 
-impl Part {
-    fn new(table: Arc<Table>, span: Span, least_key: &[u8]) -> Part {
+impl TableSpanBlocks {
+    fn new(table: Arc<Table>, span: Span, least_key: &[u8]) -> TableSpanBlocks {
         let (next_key, handles) = (span.start.as_slice().max(least_key).to_vec(), Vec::new().into_iter());
-        Part { blocks: TableBlocks::new(table), span, handles, next_key, wanted: FIRST_HANDLES, last_key: None }
+        TableSpanBlocks {
+            blocks: TableBlocks::new(table),
+            span,
+            handles,
+            next_key,
+            wanted: INITIAL_HANDLES_PER_FETCH,
+            last_key: None,
+        }
     }
 
     /// The next data block, and whether it reaches the end of the span.
@@ -121,12 +128,13 @@ impl Part {
         let Some(handle) = self.handles.next() else { return Ok(None) };
         let is_last = handle.end_key()[..] >= self.span.end[..];
         self.last_key = Some(handle.end_key().clone());
-        Ok(Some((self.blocks.data(handle.into_inner(), self.handles.as_slice().last())?, is_last)))
+        Ok(Some((self.blocks.read_data_block(handle.into_inner(), self.handles.as_slice().last())?, is_last)))
     }
 
     fn more_handles(&mut self) -> lsm_tree::Result<Vec<KeyedBlockHandle>> {
-        let handles = self.blocks.index_reaching(&self.next_key)?.map_or(Vec::new(), |index| self.handles_in(&index));
-        self.wanted = (2 * self.wanted).min(MAX_HANDLES);
+        let handles =
+            self.blocks.seek_index_partition(&self.next_key)?.map_or(Vec::new(), |index| self.handles_in(&index));
+        self.wanted = (2 * self.wanted).min(MAX_HANDLES_PER_FETCH);
         match handles.last() {
             Some(last) => {
                 self.next_key.clear();

@@ -44,7 +44,7 @@ pub(super) type TableRun = Vec<(Arc<Table>, Span)>;
 pub(super) struct Version {
     keyspaces: [Levels; Keyspace::ALL.len()],
     bytes: [u64; Keyspace::ALL.len()],
-    /// See [`super::Sizes`].
+    /// See [`super::SizeThresholds`].
     small: u64,
 }
 
@@ -69,7 +69,7 @@ impl Version {
     }
 
     /// Only the tables of Data that may hold a version above `id` in `span`.
-    pub(super) fn newer(&self, span: &Span, id: u64) -> Version {
+    pub(super) fn with_versions_above(&self, span: &Span, id: u64) -> Version {
         let mut version = Version { small: self.small, ..Version::default() };
         let is_newer = |placed: &&LiveTable| placed.table.newest_id() > id && placed.record.overlaps(span);
         let levels = self.levels(Keyspace::Data).each_ref();
@@ -92,7 +92,7 @@ impl Version {
     }
 
     /// The most tables that any keyspace has in level 0. Lookups and scans slow down with it when compactions lag.
-    pub(super) fn depth(&self) -> usize {
+    pub(super) fn max_l0_tables(&self) -> usize {
         self.keyspaces.iter().map(|levels| levels[0].len()).max().unwrap_or(0)
     }
 
@@ -111,12 +111,12 @@ impl Version {
     /// The tables that may hold `key`, newest first.
     fn candidates<'a>(&'a self, keyspace: Keyspace, key: &'a [u8]) -> impl Iterator<Item = &'a LiveTable> {
         let [newest_first, sorted @ ..] = self.levels(keyspace);
-        let sorted = sorted.iter().filter_map(|level| level.get(first_reaching(level, key)));
+        let sorted = sorted.iter().filter_map(|level| level.get(seek_table(level, key)));
         newest_first.iter().chain(sorted).filter(|placed| placed.may_hold(key))
     }
 
     /// Whether no table holds a value of `key`, as far as that is cheap to know.
-    pub(super) fn lacks(&self, keyspace: Keyspace, key: &[u8]) -> bool {
+    pub(super) fn is_known_absent(&self, keyspace: Keyspace, key: &[u8]) -> bool {
         if self.candidates(keyspace, key).next().is_none() {
             return true;
         }
@@ -125,9 +125,9 @@ impl Version {
     }
 
     /// Whether no table below `level` covers `key`, so that a deletion in that level has nothing to hide.
-    pub(super) fn ends_at(&self, keyspace: Keyspace, level: usize, key: &[u8]) -> bool {
+    pub(super) fn is_bottommost_for_key(&self, keyspace: Keyspace, level: usize, key: &[u8]) -> bool {
         let mut below = self.levels(keyspace)[level + 1..].iter();
-        !below.any(|level| level.get(first_reaching(level, key)).is_some_and(|placed| placed.may_hold(key)))
+        !below.any(|level| level.get(seek_table(level, key)).is_some_and(|placed| placed.may_hold(key)))
     }
 
     /// The tables to read for `span`: each run is sorted, and a key is in each run once at most.
@@ -135,13 +135,13 @@ impl Version {
         let [newest_first, sorted @ ..] = self.levels(keyspace);
         let parts = |placed: &LiveTable| {
             let table = placed.table.clone();
-            placed.record.parts(span).into_iter().map(move |part| (table.clone(), part))
+            placed.record.undiscarded_parts(span).into_iter().map(move |part| (table.clone(), part))
         };
         let overlapping = |placed: &&LiveTable| placed.record.overlaps(span);
         let mut runs: Vec<TableRun> =
             newest_first.iter().filter(overlapping).map(|placed| parts(placed).collect()).collect();
         runs.extend(sorted.iter().map(|level| {
-            let from = first_reaching(level, &span.start);
+            let from = seek_table(level, &span.start);
             level[from..].iter().take_while(overlapping).flat_map(parts).collect()
         }));
         runs.retain(|run| !run.is_empty());
@@ -150,24 +150,24 @@ impl Version {
 
     /// Splits off the first part of `rest`, or the last, that overlaps at most two tables of each sorted level. `None` if `rest`
     /// is empty.
-    pub(super) fn take_nearest(&self, keyspace: Keyspace, rest: &mut Span, reverse: bool) -> Option<Span> {
+    pub(super) fn take_next_subspan(&self, keyspace: Keyspace, rest: &mut Span, reverse: bool) -> Option<Span> {
         if rest.start >= rest.end {
             return None;
         }
         let sorted = self.levels(keyspace)[1..].iter();
         if reverse {
-            let before = sorted.filter_map(|level| level.get(first_reaching(level, &rest.end).checked_sub(1)?));
+            let before = sorted.filter_map(|level| level.get(seek_table(level, &rest.end).checked_sub(1)?));
             let start = before.map(|placed| &placed.record.smallest).fold(&rest.start, Ord::max).clone();
             Some(Span { end: std::mem::replace(&mut rest.end, start.clone()), start })
         } else {
-            let after = sorted.filter_map(|level| level.get(first_reaching(level, &rest.start) + 2));
+            let after = sorted.filter_map(|level| level.get(seek_table(level, &rest.start) + 2));
             let end = after.map(|placed| &placed.record.smallest).fold(&rest.end, Ord::min).clone();
             Some(Span { start: std::mem::replace(&mut rest.start, end.clone()), end })
         }
     }
 
     /// The level for a new table whose keys are in no memtable: the last level if no other table overlaps it.
-    pub(super) fn place(&self, record: &TableRecord) -> u8 {
+    pub(super) fn choose_level(&self, record: &TableRecord) -> u8 {
         let span = record.bounds();
         let mut others = self.levels(record.keyspace).iter().flatten();
         // A small table in the last level would never be compacted.
@@ -180,6 +180,6 @@ impl Version {
 }
 
 /// The index of the first table of a sorted level that ends at or after `key`.
-fn first_reaching(level: &[LiveTable], key: &[u8]) -> usize {
+fn seek_table(level: &[LiveTable], key: &[u8]) -> usize {
     level.partition_point(|placed| placed.record.greatest.as_slice() < key)
 }

@@ -19,9 +19,9 @@ use std::sync::atomic::Ordering;
 /// With this many tables in level 0 of a keyspace, the writer is throttled in favour of compactions.
 pub(super) const L0_THROTTLE_TRIGGER: usize = 8;
 /// The bytes that a write takes in the log besides its key and value.
-const OVERHEAD_BYTES: u64 = 32;
+const LOG_WRITE_OVERHEAD_BYTES: u64 = 32;
 /// The most bytes that are copied into a block. Rows so wide cost little in the skip list.
-const MAX_RUN_BYTES: usize = 8 << 20;
+const MAX_SORTED_BLOCK_BYTES: usize = 8 << 20;
 
 /// The writer's state between batches.
 #[derive(Default)]
@@ -43,14 +43,14 @@ impl LsmEngine {
         check_keys(&ops)?;
         check_lengths(blocks.iter().flat_map(|(_, block)| block.keys().map(<[u8]>::len)))?;
         let mut writer = self.writer.lock();
-        self.check_alive()?;
+        self.check_not_failed()?;
         if ops.is_empty() && blocks.is_empty() {
             return Ok(());
         }
         let bytes = ops.iter().map(bytes_of).chain(blocks.iter().map(|(_, block)| block.bytes().len() as u64)).sum();
         self.make_room(&mut writer, bytes)?;
         if blocks.is_empty() && ops.len() >= self.sizes.block_keys {
-            let runs = [Keyspace::Data, Keyspace::History].map(|keyspace| self.take_run(keyspace, &mut ops));
+            let runs = [Keyspace::Data, Keyspace::History].map(|keyspace| self.take_sorted_block(keyspace, &mut ops));
             self.apply(&mut writer, &Vec::from_iter(runs.into_iter().flatten()), ops, bytes);
         } else {
             self.apply(&mut writer, blocks, ops, bytes);
@@ -60,7 +60,7 @@ impl LsmEngine {
 
     /// Takes the writes of a keyspace out of `ops` as a block, if they are many ascending puts. They must overlap no other block:
     /// rows that are rewritten again and again would make every lookup search more blocks.
-    fn take_run(&self, keyspace: Keyspace, ops: &mut Vec<Op>) -> Option<(Keyspace, SortedBlock)> {
+    fn take_sorted_block(&self, keyspace: Keyspace, ops: &mut Vec<Op>) -> Option<(Keyspace, SortedBlock)> {
         let (mut pairs, mut bytes) = (Vec::<(&[u8], &[u8])>::new(), 0);
         for op in ops.iter().filter(|op| keyspace_of(op) == keyspace) {
             let Op::Put { key, value, .. } = op else { return None };
@@ -71,7 +71,7 @@ impl LsmEngine {
             bytes += key.len() + value.len();
         }
         let span = Span::new(pairs.first()?.0, Span::point(pairs.last()?.0).end);
-        let is_too_large = bytes > MAX_RUN_BYTES;
+        let is_too_large = bytes > MAX_SORTED_BLOCK_BYTES;
         if pairs.len() < self.sizes.block_keys || is_too_large || self.layers().active.has_block_in(keyspace, &span) {
             return None;
         }
@@ -87,14 +87,14 @@ impl LsmEngine {
         editor.before_ops(&ops);
         let active = self.layers().active.clone();
         self.views.list(&mut writer.views);
-        self.forget_deleted(writer);
+        self.drop_needless_deletions(writer);
         let batch = self.visible.load(Ordering::Relaxed) + 1;
         self.begun.store(batch, Ordering::Release);
         self.recall.begin_batch(&ops, batch);
-        active.begin(batch, bytes);
+        active.begin_batch(batch, bytes);
         for (keyspace, block) in blocks {
             if *keyspace == Keyspace::Data {
-                self.recall.forget(block.keys());
+                self.recall.evict_keys(block.keys());
                 block.pairs().for_each(|(key, value)| editor.before_write(key, Some(value)));
             }
             active.write_block(*keyspace, block, batch, &writer.views);
@@ -116,14 +116,14 @@ impl LsmEngine {
 
     /// Drops the last batch's deletions that hide no older state, once no reader sees the deleted values. So
     /// short-lived intents leave no tombstones.
-    fn forget_deleted(&self, writer: &mut WriterState) {
+    fn drop_needless_deletions(&self, writer: &mut WriterState) {
         let batch = self.visible.load(Ordering::Relaxed);
         let layers = self.layers();
         let is_seen = writer.views.first().is_some_and(|oldest| *oldest < batch);
         for (keyspace, key) in writer.deleted.drain(..).filter(|_| !is_seen) {
-            let sealed_knows = layers.sealed.as_ref().is_some_and(|sealed| sealed.knows(keyspace, &key));
-            if !sealed_knows && layers.tables.lacks(keyspace, &key) {
-                layers.active.forget(keyspace, &key, batch);
+            let sealed_knows = layers.sealed.as_ref().is_some_and(|sealed| sealed.has_entry(keyspace, &key));
+            if !sealed_knows && layers.tables.is_known_absent(keyspace, &key) {
+                layers.active.drop_deletion(keyspace, &key, batch);
             }
         }
     }
@@ -134,18 +134,18 @@ impl LsmEngine {
         if !self.pace.await_flush(load, self.sizes.memtable) {
             self.flush()?;
         }
-        self.check_alive()?;
+        self.check_not_failed()?;
         if load >= self.sizes.memtable {
             self.seal(writer);
-            if !self.pace.has(EngineTask::Compact) {
+            if !self.pace.has_worker(EngineTask::Compact) {
                 while self.compact()? {}
             }
         }
-        self.give_way(writer, bytes)
+        self.throttle_for_compaction(writer, bytes)
     }
 
-    fn give_way(&self, writer: &mut WriterState, bytes: u64) -> Result<(), Error> {
-        let depth = self.layers().tables.depth();
+    fn throttle_for_compaction(&self, writer: &mut WriterState, bytes: u64) -> Result<(), Error> {
+        let depth = self.layers().tables.max_l0_tables();
         writer.owed = if depth < L0_THROTTLE_TRIGGER {
             0
         } else {
@@ -157,7 +157,7 @@ impl LsmEngine {
                 return self.compact().map(|_| ());
             };
             writer.owed = writer.owed.saturating_sub(compacted);
-            self.check_alive()?;
+            self.check_not_failed()?;
         }
         Ok(())
     }
@@ -165,25 +165,25 @@ impl LsmEngine {
     /// Seals the active memtable and begins a new one. No other memtable may be sealed.
     fn seal(&self, writer: &mut WriterState) {
         writer.deleted.clear();
-        let written = self.layers().active.written();
+        let written = self.layers().active.written_bytes();
         self.layers().active.set_sealed_at(self.dead_spans.clock());
         let next = Arc::new(Memtable::new(self.sizes.memtable));
-        self.change(|layers| {
+        self.update_layers(|layers| {
             assert!(layers.sealed.is_none(), "a memtable is sealed only after the one before it was flushed");
             layers.sealed = Some(std::mem::replace(&mut layers.active, next));
-            self.pace.sealed(written);
+            self.pace.on_memtable_sealed(written);
         });
     }
 
     /// Flushes all earlier writes into tables while other threads keep writing. Returns the number of an empty batch
     /// that separates all tables from all memtables for as long as the guard blocks further flushes.
-    pub(super) fn flush_beside_writer(&self, may_divide: bool) -> Result<(u64, MutexGuard<'_, ()>), Error> {
+    pub(super) fn flush_concurrently(&self, may_divide: bool) -> Result<(u64, MutexGuard<'_, ()>), Error> {
         self.flush()?;
         let mut writer = self.writer.lock();
         let flushing = self.flushing.lock();
         // Rarely has work: only if another memtable was sealed since the first line.
         self.flush_sealed(&flushing, may_divide)?;
-        if self.layers().active.newest() > 0 {
+        if self.layers().active.newest_batch() > 0 {
             self.seal(&mut writer);
         }
         let batch = self.empty_batch(&mut writer);
@@ -202,17 +202,17 @@ impl LsmEngine {
     }
 
     /// Starts a flush if writes that were already visible at the previous call are still only in the active memtable.
-    pub(super) fn settle(&self) -> Result<(), Error> {
+    pub(super) fn flush_aged_writes(&self) -> Result<(), Error> {
         let mut writer = self.writer.lock();
-        self.check_alive()?;
+        self.check_not_failed()?;
         let asked = std::mem::replace(&mut writer.asked, self.visible.load(Ordering::Relaxed));
         let layers = self.layers();
-        if layers.sealed.is_none() && (1..=asked).contains(&layers.active.oldest()) {
+        if layers.sealed.is_none() && (1..=asked).contains(&layers.active.oldest_batch()) {
             self.seal(&mut writer);
-            if !self.pace.has(EngineTask::Flush) {
+            if !self.pace.has_worker(EngineTask::Flush) {
                 self.flush()?;
             }
-        } else if layers.sealed.is_none() && layers.active.oldest() == 0 {
+        } else if layers.sealed.is_none() && layers.active.oldest_batch() == 0 {
             // No flush is coming that would remove the unused files.
             self.tables.remove_unused().map_err(|error| self.fail(error))?;
         }
@@ -229,5 +229,5 @@ fn bytes_of(op: &Op) -> u64 {
         Op::Put { key, value, .. } => key.len() + value.len(),
         Op::Delete { key, .. } => key.len(),
     };
-    bytes as u64 + OVERHEAD_BYTES
+    bytes as u64 + LOG_WRITE_OVERHEAD_BYTES
 }

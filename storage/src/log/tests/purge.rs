@@ -136,7 +136,7 @@ fn files_that_a_crash_left_unused_are_deleted_by_the_next_purge() {
     let live = all(&log, R1);
     copy(&running, &crashed);
 
-    let files = || torn::files(&crashed, torn::APPEND).unwrap().len();
+    let files = || torn::files(&crashed, torn::APPEND_QUEUE_EXTENSION).unwrap().len();
     let before = files();
     let log = disk(&crashed);
     assert_eq!((files(), log.needs_purge()), (before, true));
@@ -171,5 +171,5 @@ fn removed_groups_count_against_the_memory_of_the_log() {
     assert!(log.memory() <= 300_000);
     // This entry fits only without them, and evicts all others.
     fill(&log, 31, 1, 200_000);
-    assert_eq!(log.memory(), 100 * crate::log::disk::REMOVED_GROUP_BYTES);
+    assert_eq!(log.memory(), 100 * crate::log::disk::REMOVED_GROUP_OVERHEAD_BYTES);
 }

@@ -33,8 +33,8 @@ use std::sync::Arc;
 use tokio::sync::oneshot::Sender;
 
 /// The number of writes, and the bytes of their values, after which a batch is closed.
-const BATCH_OPS: usize = 4096;
-const BATCH_BYTES: usize = 16 << 20;
+const MAX_BATCH_OPS: usize = 4096;
+const MAX_BATCH_BYTES: usize = 16 << 20;
 
 /// The applier's state of an initialized range.
 #[derive(Debug)]
@@ -46,7 +46,7 @@ pub(in crate::store) struct RangeState {
 
 /// The entries of a parked range, starting with the one that waits for [`ApplyTask::Resume`].
 #[derive(Debug)]
-struct Parked {
+struct ParkedEntries {
     serial: u64,
     entries: Vec<ApplyEntry>,
 }
@@ -63,7 +63,7 @@ pub struct Applier {
     /// (`damage.rs`).
     pub(in crate::store) stalled: BTreeMap<RangeId, Vec<(RangeId, ReplicaId)>>,
     batch: ApplyBatch,
-    parked: BTreeMap<RangeId, Parked>,
+    parked: BTreeMap<RangeId, ParkedEntries>,
 }
 
 impl std::fmt::Debug for Applier {
@@ -97,12 +97,12 @@ impl Applier {
                         parked.entries.extend(entries);
                         continue;
                     }
-                    let (applied, changes) = self.entries(range, serial, entries, false)?;
+                    let (applied, changes) = self.apply_entries(range, serial, entries, false)?;
                     results.push(ApplyResult::Entries { range, serial, applied, changes, awaited });
                 }
                 ApplyTask::Resume { range } => {
-                    let Some(Parked { serial, entries }) = self.parked.remove(&range) else { continue };
-                    let (applied, changes) = self.entries(range, serial, entries, true)?;
+                    let Some(ParkedEntries { serial, entries }) = self.parked.remove(&range) else { continue };
+                    let (applied, changes) = self.apply_entries(range, serial, entries, true)?;
                     results.push(ApplyResult::Entries { range, serial, applied, changes, awaited: true });
                 }
                 ApplyTask::Create { range, replica } => results.extend(self.create(range, replica)?),
@@ -149,7 +149,7 @@ impl Applier {
             let Some(descriptor) = found.descriptor else {
                 return Err(Error::Damaged(format!("{range} has entries to apply but no descriptor")));
             };
-            let is_sealed = merge::is_marked(self.engine.as_ref(), range, merge::SEALED)?;
+            let is_sealed = merge::has_floor_flag(self.engine.as_ref(), range, merge::SEALED_FLAG_SUFFIX)?;
             let state = RangeState { descriptor: Arc::new(descriptor), applied: found.applied, is_sealed };
             self.ranges.insert(range, state);
         }
@@ -160,12 +160,12 @@ impl Applier {
     pub(super) fn forget(&mut self, range: RangeId) {
         self.ranges.remove(&range);
         let entries = self.parked.remove(&range).into_iter().flat_map(|parked| parked.entries);
-        entries.filter_map(|entry| entry.waiting).for_each(WaitingProposer::ambiguous);
+        entries.filter_map(|entry| entry.waiting).for_each(WaitingProposer::reply_ambiguous);
     }
 
     /// Applies entries of one range. `has_room` means that the store has made room for the keys that the first entry
     /// absorbs.
-    fn entries(
+    fn apply_entries(
         &mut self,
         range: RangeId,
         serial: u64,
@@ -177,7 +177,7 @@ impl Applier {
         let mut entries = entries.into_iter();
         while let Some(mut entry) = entries.next() {
             if self.stalled.contains_key(&range) {
-                entry.waiting.into_iter().for_each(WaitingProposer::ambiguous);
+                entry.waiting.into_iter().for_each(WaitingProposer::reply_ambiguous);
                 continue;
             }
             if entry.position.index != applied.index + 1 {
@@ -189,9 +189,10 @@ impl Applier {
                 changes.extend(self.change(range, entry)?);
             } else if !entry.data.is_empty() {
                 let (command, reply) = decode(&mut entry)?;
-                if !has_room && let Some(absorbing) = self.absorbing(range, position, &command)? {
+                if !has_room && let Some(absorbing) = self.pending_absorb_request(range, position, &command)? {
                     entry.waiting = reply.map(|reply| WaitingProposer::Command(command, reply));
-                    self.parked.insert(range, Parked { serial, entries: [entry].into_iter().chain(entries).collect() });
+                    self.parked
+                        .insert(range, ParkedEntries { serial, entries: [entry].into_iter().chain(entries).collect() });
                     changes.push(absorbing);
                     break;
                 }
@@ -206,12 +207,15 @@ impl Applier {
                 self.batch.replies.extend(reply.map(|reply| (reply, outcome)));
                 changes.extend(change);
             } else if let Some(waiting) = entry.waiting {
-                waiting.ambiguous();
+                waiting.reply_ambiguous();
             }
             (applied, has_room) = (position, false);
             self.state(range)?.applied = applied;
             self.batch.ranges.insert(range, applied);
-            if self.batch.ops.len() >= BATCH_OPS || self.batch.bytes >= BATCH_BYTES || !self.batch.blocks.is_empty() {
+            if self.batch.ops.len() >= MAX_BATCH_OPS
+                || self.batch.bytes >= MAX_BATCH_BYTES
+                || !self.batch.blocks.is_empty()
+            {
                 self.flush()?;
             }
         }
@@ -219,14 +223,14 @@ impl Applier {
     }
 
     /// The request for room, if the command is going to absorb a range.
-    fn absorbing(
+    fn pending_absorb_request(
         &mut self,
         range: RangeId,
         position: RaftPosition,
         command: &Command,
     ) -> Result<Option<RangeChange>, Error> {
         let Some(AdminAction::Absorb(right)) = &command.admin else { return Ok(None) };
-        if self.refusal(range, position, command)?.is_some() {
+        if self.rejection_reason(range, position, command)?.is_some() {
             return Ok(None);
         }
         let merged = Arc::new(self.state(range)?.descriptor.absorb(right));
@@ -234,7 +238,7 @@ impl Applier {
     }
 
     /// The reason why a command has no effect, apart from its guards.
-    fn refusal(
+    fn rejection_reason(
         &mut self,
         range: RangeId,
         position: RaftPosition,
@@ -251,13 +255,14 @@ impl Applier {
         let is_allowed = match &command.admin {
             Some(AdminAction::Split { .. } | AdminAction::Seal) => {
                 self.flush()?;
-                !merge::is_marked(self.engine.as_ref(), range, merge::UNFLUSHED)? || planted("split-before-flush")
+                !merge::has_floor_flag(self.engine.as_ref(), range, merge::UNFLUSHED_FLAG_SUFFIX)?
+                    || planted("split-before-flush")
             }
             Some(AdminAction::Absorb(right)) => {
                 let left = state.descriptor.clone();
                 self.flush()?;
                 // A guard could fail after the store has destroyed the replicas of the sealed range.
-                command.guards.is_empty() && right.follows(self.engine.as_ref(), &left)?
+                command.guards.is_empty() && right.is_absorbable_by(self.engine.as_ref(), &left)?
             }
             _ => true,
         };
@@ -270,20 +275,21 @@ impl Applier {
         position: RaftPosition,
         command: Command,
     ) -> Result<(ProposalOutcome, Option<RangeChange>), Error> {
-        if let Some(refusal) = self.refusal(range, position, &command)? {
+        if let Some(refusal) = self.rejection_reason(range, position, &command)? {
             return Ok((refusal, None));
         }
         let descriptor = self.state(range)?.descriptor.clone();
-        if self.batch.has_touched(&command.guards) || matches!(command.admin, Some(AdminAction::Versions(_))) {
+        if self.batch.may_write_guarded_key(&command.guards) || matches!(command.admin, Some(AdminAction::Versions(_)))
+        {
             self.flush()?;
         }
         let guards = command.guards.len();
-        let ops = match range::writes(self.engine.as_ref(), command.guards, command.ops)? {
+        let ops = match range::evaluate_guards(self.engine.as_ref(), command.guards, command.ops)? {
             Ok(ops) => ops,
             Err(guard) => return Ok((ProposalOutcome::GuardFailed { guard }, None)),
         };
         if let Some(AdminAction::Versions(versions)) = &command.admin {
-            match versions.writes(self.engine.as_ref())? {
+            match versions.build_blocks(self.engine.as_ref())? {
                 Ok(blocks) => self.batch.blocks = blocks,
                 Err(row) => return Ok((ProposalOutcome::GuardFailed { guard: guards + row }, None)),
             }
@@ -295,7 +301,7 @@ impl Applier {
         }
         if let Some(AdminAction::Checksum(token)) = &command.admin {
             self.flush()?;
-            self.views.captures.reach(*token, position.index, &descriptor.span, self.engine.as_ref());
+            self.views.captures.capture_if_expected(*token, position.index, &descriptor.span, self.engine.as_ref());
         }
         let change = match command.admin {
             Some(AdminAction::Split { key, right }) => {
@@ -315,11 +321,11 @@ impl Applier {
     }
 
     fn seal(&mut self, mut ops: Vec<Op>, before: &RangeDescriptor) -> Result<RangeChange, Error> {
-        ops.push(local::put_floor(before.id, merge::SEALED, Vec::new()));
+        ops.push(local::put_floor(before.id, merge::SEALED_FLAG_SUFFIX, Vec::new()));
         self.batch.extend(ops);
         self.state(before.id)?.is_sealed = true;
         let sealed = RangeDescriptor { generation: before.generation + 1, ..before.clone() };
-        self.describe(sealed).map(RangeChange::Reshaped)
+        self.set_descriptor(sealed).map(RangeChange::Reshaped)
     }
 
     fn absorb(
@@ -328,18 +334,18 @@ impl Applier {
         before: &RangeDescriptor,
         right: &SealedRange,
     ) -> Result<RangeChange, Error> {
-        ops.extend(merge::absorbing(before.id, right));
+        ops.extend(merge::absorb_floor_ops(before.id, right));
         self.batch.extend(ops);
-        self.describe(before.absorb(right)).map(RangeChange::Reshaped)
+        self.set_descriptor(before.absorb(right)).map(RangeChange::Reshaped)
     }
 
     /// Gives a range a new descriptor as part of this batch.
-    fn describe(&mut self, descriptor: RangeDescriptor) -> Result<Arc<RangeDescriptor>, Error> {
+    fn set_descriptor(&mut self, descriptor: RangeDescriptor) -> Result<Arc<RangeDescriptor>, Error> {
         let descriptor = Arc::new(descriptor);
         self.batch.extend(vec![local::put_descriptor(&descriptor)]);
         self.batch.descriptors.push(descriptor.clone());
         let before = std::mem::replace(&mut self.state(descriptor.id)?.descriptor, descriptor.clone());
-        invariant!(succeeds(&descriptor, &before), "{descriptor:?} cannot follow {before:?}");
+        invariant!(is_valid_successor(&descriptor, &before), "{descriptor:?} cannot follow {before:?}");
         Ok(descriptor)
     }
 
@@ -354,9 +360,10 @@ impl Applier {
         }
         // After an interrupted snapshot, a replica that began anew would vote without the entries that it has acknowledged.
         let is_new = local::load_snapshot(self.engine.as_ref(), right.id)? == RaftPosition::default();
-        let allowed = here.filter(|id| is_new && known.allows(*id) && known.replica.is_none_or(|found| found <= *id));
-        let (left, right) = (self.describe(left)?, Arc::new(right));
-        self.batch.extend(merge::splitting(self.engine.as_ref(), left.id, right.id)?.into_iter().collect());
+        let allowed =
+            here.filter(|id| is_new && known.can_create_replica(*id) && known.replica.is_none_or(|found| found <= *id));
+        let (left, right) = (self.set_descriptor(left)?, Arc::new(right));
+        self.batch.extend(merge::split_neighbour_op(self.engine.as_ref(), left.id, right.id)?.into_iter().collect());
         let change = if let Some(replica) = allowed {
             self.batch.extend(create_right(self.engine.as_ref(), &ops, left.id, &right, replica)?);
             let state = RangeState { descriptor: right.clone(), applied: RaftPosition::FIRST, is_sealed: false };
@@ -376,15 +383,15 @@ impl Applier {
     fn change(&mut self, range: RangeId, entry: ApplyEntry) -> Result<Option<RangeChange>, Error> {
         let before = self.state(range)?.descriptor.clone();
         let entered = if entry.data.is_empty() {
-            before.leave().map(|after| (ConfChangeV2::default(), after)).ok_or(crate::range::ChangeRefusal::Stale)
+            before.leave_joint().map(|after| (ConfChangeV2::default(), after)).ok_or(crate::range::ChangeRefusal::Stale)
         } else {
             let change: MemberChange = codec::decode(&entry.data)?;
-            before.enter(&change).map(|after| (raft_change(&before, &after), after))
+            before.enter_change(&change).map(|after| (raft_change(&before, &after), after))
         };
         let (outcome, change) = match entered {
             Err(refusal) => (ChangeOutcome::Refused(refusal), None),
             Ok((raft, after)) => {
-                let descriptor = self.describe(after)?;
+                let descriptor = self.set_descriptor(after)?;
                 let index = entry.position.index;
                 let change = RangeChange::Members { index, raft, descriptor: descriptor.clone() };
                 (ChangeOutcome::Applied(descriptor), Some(change))
@@ -392,7 +399,7 @@ impl Applier {
         };
         match entry.waiting {
             Some(WaitingProposer::Change(reply)) => self.batch.changes.push((reply, outcome)),
-            Some(waiting) => waiting.ambiguous(),
+            Some(waiting) => waiting.reply_ambiguous(),
             None => {}
         }
         Ok(change)
@@ -401,7 +408,7 @@ impl Applier {
     /// Writes the batch, publishes what it changed, then answers the proposers.
     pub(in crate::store) fn flush(&mut self) -> Result<(), Error> {
         let mut batch = std::mem::take(&mut self.batch);
-        invariant!(batch.has_positions(), "an entry is written without its applied position");
+        invariant!(batch.covers_applied_positions(), "an entry is written without its applied position");
         let applied: Vec<(RangeId, u64)> = batch.ranges.iter().map(|(range, at)| (*range, at.index)).collect();
         let positions: Vec<Op> = batch.ranges.iter().map(|(range, at)| local::put_applied(*range, *at)).collect();
         if planted("applied-apart") {
@@ -410,7 +417,7 @@ impl Applier {
             batch.ops.extend(positions);
         }
         if batch.has_local_writes && !planted("local-change-unannounced") {
-            self.views.changing_replica(|| self.engine.write_blocks(batch.blocks, batch.ops))?;
+            self.views.with_replica_change(|| self.engine.write_blocks(batch.blocks, batch.ops))?;
         } else if !batch.ops.is_empty() || !batch.blocks.is_empty() {
             self.engine.write_blocks(batch.blocks, batch.ops)?;
         }
@@ -428,7 +435,7 @@ impl Applier {
 }
 
 /// Whether a descriptor is newer than the one `before`, and has given no replica id out again.
-fn succeeds(after: &RangeDescriptor, before: &RangeDescriptor) -> bool {
+fn is_valid_successor(after: &RangeDescriptor, before: &RangeDescriptor) -> bool {
     let is_known = |member: &ReplicaDescriptor| before.replica(member.replica).is_some_and(|it| it.node == member.node);
     let fresh = before.next_replica..after.next_replica;
     after.is_newer_than(before)
@@ -440,7 +447,7 @@ fn succeeds(after: &RangeDescriptor, before: &RangeDescriptor) -> bool {
 fn decode(entry: &mut ApplyEntry) -> Result<(Command, Option<Sender<ProposalOutcome>>), Error> {
     match entry.waiting.take() {
         Some(WaitingProposer::Command(command, reply)) => return Ok((command, Some(reply))),
-        Some(other) => other.ambiguous(),
+        Some(other) => other.reply_ambiguous(),
         None => {}
     }
     Ok((codec::decode(&entry.data)?, None))

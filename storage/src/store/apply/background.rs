@@ -10,20 +10,20 @@
 
 use crate::range::snapshot::RaftSnapshot;
 use crate::range::{delete_data, local};
-use crate::store::event::{ApplyResult, idle_view};
+use crate::store::event::{ApplyResult, leaderless_view};
 use crate::store::{ReplicaView, ReplicaViews};
 use crate::{Engine, Error, RangeId, ReplicaId, Span, invariant};
 use std::sync::Arc;
 
 /// A snapshot below this size is written as ordinary batches, which needs no tables of its own.
-const SMALL_SNAPSHOT: usize = 1 << 20;
+const SMALL_SNAPSHOT_BYTES: usize = 1 << 20;
 
 /// Work that the applier has begun and left to the background.
 #[derive(Debug)]
-pub struct BackgroundJob(pub(in crate::store) BackgroundWork);
+pub struct BackgroundJob(pub(in crate::store) BackgroundJobKind);
 
 #[derive(Debug)]
-pub(in crate::store) enum BackgroundWork {
+pub(in crate::store) enum BackgroundJobKind {
     /// The replica's id is written, and must be durable before the replica votes.
     Create { range: RangeId, replica: ReplicaId },
     /// The snapshot replaces the data of `span`.
@@ -65,14 +65,15 @@ impl BackgroundWorker {
         let (mut results, mut installed) = (Vec::new(), Vec::new());
         for BackgroundJob(work) in jobs {
             results.push(match work {
-                BackgroundWork::Create { range, replica } => ApplyResult::Created { range, replica: Some(replica) },
-                BackgroundWork::Install { serial, span, snapshot } => {
+                BackgroundJobKind::Create { range, replica } => ApplyResult::Created { range, replica: Some(replica) },
+                BackgroundJobKind::Install { serial, span, snapshot } => {
                     let range = snapshot.header.descriptor.id;
-                    installed.push(idle_view(Arc::new(snapshot.header.descriptor.clone()), snapshot.header.index));
+                    installed
+                        .push(leaderless_view(Arc::new(snapshot.header.descriptor.clone()), snapshot.header.index));
                     self.install(&span, *snapshot)?;
                     ApplyResult::Installed { range, serial }
                 }
-                BackgroundWork::Destroy { range, span } => {
+                BackgroundJobKind::Destroy { range, span } => {
                     if let Some(span) = span {
                         self.discard(range, &span)?;
                     }
@@ -85,7 +86,7 @@ impl BackgroundWorker {
 
     fn install(&self, span: &Span, mut snapshot: RaftSnapshot) -> Result<(), Error> {
         delete_data(self.engine.as_ref(), span)?;
-        if snapshot.bytes < SMALL_SNAPSHOT {
+        if snapshot.bytes < SMALL_SNAPSHOT_BYTES {
             snapshot.batches().try_for_each(|batch| self.engine.write(batch?))?;
         } else {
             self.engine.ingest(&mut snapshot.batches())?;
@@ -96,8 +97,8 @@ impl BackgroundWorker {
             local::put_replica(range, header.to),
             local::put_descriptor(&header.descriptor),
             local::put_applied(range, position),
-            local::put_initial(range, position),
-            local::delete_unfinished(range),
+            local::put_initial_position(range, position),
+            local::delete_unfinished_marker(range),
         ];
         ops.extend(header.floors.into_iter().map(|(suffix, value)| local::put_floor(range, &suffix, value)));
         self.engine.write(ops)
@@ -106,6 +107,6 @@ impl BackgroundWorker {
     /// Deletes the data of a span that is marked as unfinished, then the mark.
     pub(in crate::store) fn discard(&self, range: RangeId, span: &Span) -> Result<(), Error> {
         delete_data(self.engine.as_ref(), span)?;
-        self.engine.write(vec![local::delete_unfinished(range)])
+        self.engine.write(vec![local::delete_unfinished_marker(range)])
     }
 }

@@ -52,13 +52,13 @@ impl Default for ApplyBatch {
 
 impl ApplyBatch {
     /// Whether a guarded key may be among the writes of the batch.
-    pub(super) fn has_touched(&self, guards: &[Guard]) -> bool {
+    pub(super) fn may_write_guarded_key(&self, guards: &[Guard]) -> bool {
         !self.ops.is_empty()
             && guards.iter().any(|guard| self.touched.contains(&self.hasher.hash_one((guard.keyspace, &*guard.key))))
     }
 
     /// Whether the batch moves an applied position with its writes, and that of every range that it describes anew.
-    pub(super) fn has_positions(&self) -> bool {
+    pub(super) fn covers_applied_positions(&self) -> bool {
         (self.ops.is_empty() && self.blocks.is_empty() || !self.ranges.is_empty())
             && self.descriptors.iter().all(|descriptor| self.ranges.contains_key(&descriptor.id))
     }
@@ -80,7 +80,7 @@ impl ApplyBatch {
 
     /// Deletes the data of a range that this store must not hold, after the batch.
     pub(in crate::store) fn discard(&mut self, descriptor: &RangeDescriptor) {
-        self.ops.push(local::put_unfinished(descriptor.id, &descriptor.span));
+        self.ops.push(local::put_unfinished_marker(descriptor.id, &descriptor.span));
         self.discards.push((descriptor.id, descriptor.span.clone()));
     }
 }

@@ -18,18 +18,18 @@ use crate::log::{GroupAppend, LogBatch};
 use crate::range::local::RaftPosition;
 use crate::store::Store;
 use crate::store::event::ApplyTask;
-use crate::store::replica::peer::{Peer, raft_last};
+use crate::store::replica::peer::{Peer, last_log_index};
 use crate::{Error, RangeId, invariant};
 
 /// A truncation that gains fewer entries is not worth its write, unless the range is idle or pins old files.
-const MIN_GAIN: u64 = 64;
+const MIN_TRUNCATED_ENTRIES: u64 = 64;
 /// A store is quiet if it has logged fewer than so many bytes in so many ticks.
-const QUIET_THRESHOLD: (u64, u64) = (16 << 10, 30);
+const QUIET_BYTES_AND_TICKS: (u64, u64) = (16 << 10, 30);
 /// Bytes logged since a store was last tidied that make it worth another flush.
-const WORTH_TIDYING: u64 = 4 << 20;
+const IDLE_CLEANUP_MIN_BYTES: u64 = 4 << 20;
 /// The number of checkpoints that tidy a store: they note the memtable, flush it, truncate the log, and remove its
 /// files.
-const TIDYING: u8 = 4;
+const IDLE_CLEANUP_CHECKPOINTS: u8 = 4;
 
 /// Decides when checkpoints are due.
 #[derive(Default)]
@@ -48,18 +48,18 @@ pub(in crate::store) struct CheckpointSchedule {
 impl CheckpointSchedule {
     /// For a store that is opened with so many bytes of state.
     pub(in crate::store) fn new(state: u64, has_long_log: bool) -> CheckpointSchedule {
-        let tidying_left = if state >= WORTH_TIDYING || has_long_log { TIDYING } else { 0 };
+        let tidying_left = if state >= IDLE_CLEANUP_MIN_BYTES || has_long_log { IDLE_CLEANUP_CHECKPOINTS } else { 0 };
         CheckpointSchedule { tidying_left, is_wanted: has_long_log, ..CheckpointSchedule::default() }
     }
 
     pub(in crate::store) fn tick(&mut self, ticks: u64, has_garbage: impl FnOnce() -> bool) {
-        if !ticks.is_multiple_of(QUIET_THRESHOLD.1)
-            || self.logged - std::mem::replace(&mut self.at_check, self.logged) >= QUIET_THRESHOLD.0
+        if !ticks.is_multiple_of(QUIET_BYTES_AND_TICKS.1)
+            || self.logged - std::mem::replace(&mut self.at_check, self.logged) >= QUIET_BYTES_AND_TICKS.0
         {
             return;
         }
-        if self.logged - self.at_tidying >= WORTH_TIDYING || self.tidying_left == 0 && has_garbage() {
-            (self.at_tidying, self.tidying_left) = (self.logged, TIDYING);
+        if self.logged - self.at_tidying >= IDLE_CLEANUP_MIN_BYTES || self.tidying_left == 0 && has_garbage() {
+            (self.at_tidying, self.tidying_left) = (self.logged, IDLE_CLEANUP_CHECKPOINTS);
         }
         if self.tidying_left > 0 && !self.is_running {
             self.tidying_left -= 1;
@@ -68,7 +68,7 @@ impl CheckpointSchedule {
     }
 
     /// Whether a checkpoint begins now; one is due after `every` bytes.
-    fn begin(&mut self, every: u64) -> bool {
+    fn begin_if_due(&mut self, every: u64) -> bool {
         let is_due = !self.is_running && (self.is_wanted || self.logged - self.at_checkpoint >= every);
         if is_due {
             (self.at_checkpoint, self.is_wanted, self.is_running) = (self.logged, false, true);
@@ -79,7 +79,7 @@ impl CheckpointSchedule {
 
 impl Store {
     pub(in crate::store) fn maybe_checkpoint(&mut self) {
-        if self.checkpoints.begin(self.settings.checkpoint_bytes) {
+        if self.checkpoints.begin_if_due(self.settings.checkpoint_bytes) {
             self.tasks.push(ApplyTask::Checkpoint);
         }
     }
@@ -97,23 +97,23 @@ impl Store {
             let Some(peer) = self.peers.get_mut(&range).filter(|peer| !peer.is_installing()) else {
                 continue;
             };
-            let Some(position) = truncate_at(peer, index, keep, budget) else {
+            let Some(position) = truncation_position(peer, index, keep, budget) else {
                 continue;
             };
             invariant!(position.index <= index, "the log of {range} is truncated beyond its durable state");
             batch.groups.push(GroupAppend { truncate_to: Some(position.index), ..GroupAppend::new(range) });
-            peer.node.mut_store().truncated(position);
+            peer.node.mut_store().on_truncated(position);
         }
         if batch.groups.is_empty() { Ok(()) } else { self.log.append(batch, false) }
     }
 }
 
 /// Where a group's log may begin now; `None` if not much would be gained.
-fn truncate_at(peer: &Peer, durable: u64, keep: u64, budget: u64) -> Option<RaftPosition> {
+fn truncation_position(peer: &Peer, durable: u64, keep: u64, budget: u64) -> Option<RaftPosition> {
     let raft = &peer.node.raft;
     let mut index = durable.min(raft.raft_log.applied);
     if peer.lead.is_some() {
-        let last = raft_last(&peer.node);
+        let last = last_log_index(&peer.node);
         for (id, progress) in raft.prs().iter() {
             // Keep the log for an absent follower, which may be back at once, unless the log is pinning old files.
             let waited_for = progress.recent_active || keep > 0;
@@ -123,13 +123,13 @@ fn truncate_at(peer: &Peer, durable: u64, keep: u64, budget: u64) -> Option<Raft
             }
         }
         index = peer.snapshots.values().fold(index, |index, pin| index.min(pin.index));
-    } else if !peer.votes_alone() {
+    } else if !peer.is_only_voter() {
         index = index.saturating_sub(keep);
     }
     let window = peer.node.store();
     // A few entries of a load are many megabytes, and no more may follow them.
-    let gain = if keep == 0 || index == window.last() { 1 } else { MIN_GAIN };
-    if index < window.begin().index + gain || index > window.last() {
+    let gain = if keep == 0 || index == window.last() { 1 } else { MIN_TRUNCATED_ENTRIES };
+    if index < window.start_position().index + gain || index > window.last() {
         return None;
     }
     Some(RaftPosition { index, term: window.term_at(index)? })
@@ -150,7 +150,7 @@ mod tests {
                 schedule.logged += bytes_per_tick;
                 schedule.is_running = false;
                 schedule.tick(*tick, || *tick == GARBAGE_AT);
-                schedule.begin(64 << 20)
+                schedule.begin_if_due(64 << 20)
             };
             ticks.by_ref().take(500).filter(begins).count() as u8
         })
@@ -160,17 +160,20 @@ mod tests {
     fn a_quiet_store_is_tidied_after_large_writes_and_for_garbage() {
         assert_eq!(
             checkpoints(CheckpointSchedule::new(0, false), [100, 0, 200 << 10, 100, 0, 0]),
-            [0, 0, 1, TIDYING, 0, TIDYING]
+            [0, 0, 1, IDLE_CLEANUP_CHECKPOINTS, 0, IDLE_CLEANUP_CHECKPOINTS]
         );
     }
 
     #[test]
     fn a_large_store_is_tidied_once_after_its_start() {
-        assert_eq!(checkpoints(CheckpointSchedule::new(80 << 20, false), [100, 0, 0]), [TIDYING, 0, 0]);
+        assert_eq!(
+            checkpoints(CheckpointSchedule::new(80 << 20, false), [100, 0, 0]),
+            [IDLE_CLEANUP_CHECKPOINTS, 0, 0]
+        );
     }
 
     #[test]
     fn a_long_log_gets_a_checkpoint_at_the_start_and_is_tidied_when_the_store_is_quiet() {
-        assert_eq!(checkpoints(CheckpointSchedule::new(0, true), [1 << 10, 0, 0]), [1, TIDYING, 0]);
+        assert_eq!(checkpoints(CheckpointSchedule::new(0, true), [1 << 10, 0, 0]), [1, IDLE_CLEANUP_CHECKPOINTS, 0]);
     }
 }

@@ -10,7 +10,7 @@
 //! no older one. Otherwise it could help former members, whose logs lack committed entries, to a majority.
 //! Invariant: a tombstone is durable before the removed replica's vote is dropped.
 
-use super::background::{BackgroundJob, BackgroundWork, BackgroundWorker};
+use super::background::{BackgroundJob, BackgroundJobKind, BackgroundWorker};
 use crate::mutation::planted;
 use crate::range::local;
 use crate::range::snapshot::RaftSnapshot;
@@ -35,13 +35,13 @@ impl Applier {
         self.flush()?;
         let known = local::load(self.engine.as_ref(), range)?;
         if known.lost == Some(replica) {
-            self.views.damage.call_for(range, replica);
+            self.views.damage.note_message_for_lost(range, replica);
         }
-        if known.replica.is_some() || known.unfinished.is_some() || !known.allows(replica) {
+        if known.replica.is_some() || known.unfinished.is_some() || !known.can_create_replica(replica) {
             return Ok(Some(ApplyResult::Created { range, replica: None }));
         }
         self.engine.write(vec![local::put_replica(range, replica)])?;
-        self.jobs.push(BackgroundJob(BackgroundWork::Create { range, replica }));
+        self.jobs.push(BackgroundJob(BackgroundJobKind::Create { range, replica }));
         Ok(None)
     }
 
@@ -57,12 +57,12 @@ impl Applier {
         self.end_stall(range)?;
         let new = &snapshot.header.descriptor.span;
         let old = local::load(self.engine.as_ref(), range)?.descriptor;
-        let span = old.map_or_else(|| new.clone(), |old| hull(&old.span, new));
+        let span = old.map_or_else(|| new.clone(), |old| enclosing_span(&old.span, new));
         let position = stores_position.then(|| snapshot.header.position());
         let ops = local::begin_snapshot(self.engine.as_ref(), range, &span, position)?;
-        self.views.changing_replica(|| self.engine.write(ops))?;
+        self.views.with_replica_change(|| self.engine.write(ops))?;
         self.forget(range);
-        self.jobs.push(BackgroundJob(BackgroundWork::Install { serial, span, snapshot }));
+        self.jobs.push(BackgroundJob(BackgroundJobKind::Install { serial, span, snapshot }));
         Ok(())
     }
 
@@ -76,11 +76,11 @@ impl Applier {
         let mut ops =
             vec![local::put_tombstone(range, smallest), local::delete_replica(range), local::delete_snapshot(range)];
         ops.extend(local::delete_state(self.engine.as_ref(), range)?);
-        ops.extend(span.as_ref().map(|span| local::put_unfinished(range, span)));
-        self.views.changing_replica(|| self.engine.write(ops))?;
+        ops.extend(span.as_ref().map(|span| local::put_unfinished_marker(range, span)));
+        self.views.with_replica_change(|| self.engine.write(ops))?;
         self.forget(range);
         self.views.remove(range);
-        self.jobs.push(BackgroundJob(BackgroundWork::Destroy { range, span }));
+        self.jobs.push(BackgroundJob(BackgroundJobKind::Destroy { range, span }));
         Ok(())
     }
 
@@ -104,6 +104,6 @@ impl Applier {
 }
 
 /// The smallest span that holds both. The spans of one range overlap: its first key never changes.
-fn hull(old: &Span, new: &Span) -> Span {
+fn enclosing_span(old: &Span, new: &Span) -> Span {
     Span::new(old.start.clone().min(new.start.clone()), old.end.clone().max(new.end.clone()))
 }

@@ -18,7 +18,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, mpsc};
 
 /// Maximum bytes of entries that the raft loop applies itself: a fraction of a millisecond of work.
-const MAX_INLINE_BYTES: usize = 32 << 10;
+const MAX_INLINE_APPLY_BYTES: usize = 32 << 10;
 
 #[derive(Debug)]
 struct Shared {
@@ -51,9 +51,9 @@ pub fn apply_queue(applier: Applier) -> (ApplySender, ApplyReceiver) {
 
 impl Shared {
     /// Runs `work` with the applier, which is dropped if that fails or panics.
-    fn with<T>(&self, work: impl FnOnce(&mut Applier) -> Result<T, Error>) -> Result<T, Error> {
+    fn with_applier<T>(&self, work: impl FnOnce(&mut Applier) -> Result<T, Error>) -> Result<T, Error> {
         let mut slot = self.applier.lock();
-        let mut applier = slot.take().ok_or_else(ended)?;
+        let mut applier = slot.take().ok_or_else(applier_ended_error)?;
         let done = work(&mut applier)?;
         *slot = Some(applier);
         Ok(done)
@@ -62,7 +62,7 @@ impl Shared {
 
 impl ApplySender {
     /// Whether `tasks` are next in order, and quickly applied: they neither wait for the engine nor leave jobs.
-    pub(in crate::store) fn may_apply(&self, tasks: &[ApplyTask]) -> bool {
+    pub(in crate::store) fn can_apply_inline(&self, tasks: &[ApplyTask]) -> bool {
         let is_plain = |entry: &ApplyEntry| matches!(&entry.waiting, Some(WaitingProposer::Command(command, _)) if command.admin.is_none());
         let bytes = |task: &ApplyTask| match task {
             ApplyTask::Entries { entries, awaited: false, .. } if entries.iter().all(is_plain) => {
@@ -71,20 +71,20 @@ impl ApplySender {
             _ => None,
         };
         self.shared.queued.load(Ordering::Acquire) == 0
-            && tasks.iter().map(bytes).sum::<Option<usize>>().is_some_and(|bytes| bytes <= MAX_INLINE_BYTES)
+            && tasks.iter().map(bytes).sum::<Option<usize>>().is_some_and(|bytes| bytes <= MAX_INLINE_APPLY_BYTES)
             && self.shared.applier.lock().as_ref().is_some_and(|applier| !applier.engine.is_behind())
     }
 
-    /// Applies `tasks` on this thread, after [`ApplySender::may_apply`].
+    /// Applies `tasks` on this thread, after [`ApplySender::can_apply_inline`].
     pub(in crate::store) fn apply(&self, tasks: Vec<ApplyTask>) -> Result<Vec<ApplyResult>, Error> {
         invariant!(self.shared.queued.load(Ordering::Acquire) == 0, "entries overtake those in the queue");
-        self.shared.with(|applier| applier.apply(tasks))
+        self.shared.with_applier(|applier| applier.apply(tasks))
     }
 
     /// Sends `tasks` to the apply thread.
     pub(in crate::store) fn send(&self, tasks: Vec<ApplyTask>) -> Result<(), Error> {
         self.shared.queued.fetch_add(1, Ordering::AcqRel);
-        self.tasks.send(tasks).map_err(|_| ended())
+        self.tasks.send(tasks).map_err(|_| applier_ended_error())
     }
 }
 
@@ -96,7 +96,8 @@ impl ApplyReceiver {
     ) -> Result<(), Error> {
         while let Ok(mut tasks) = self.tasks.recv() {
             let lists = 1 + self.tasks.try_iter().map(|more| tasks.extend(more)).count();
-            let (results, jobs) = self.shared.with(|applier| Ok((applier.apply(tasks)?, applier.take_jobs())))?;
+            let (results, jobs) =
+                self.shared.with_applier(|applier| Ok((applier.apply(tasks)?, applier.take_jobs())))?;
             hand_in(results, jobs)?;
             self.shared.queued.fetch_sub(lists, Ordering::AcqRel);
         }
@@ -104,6 +105,6 @@ impl ApplyReceiver {
     }
 }
 
-fn ended() -> Error {
+fn applier_ended_error() -> Error {
     Error::Poisoned("the apply loop ended".into())
 }

@@ -17,7 +17,7 @@ use bincode::{Decode, Encode};
 use std::collections::BTreeMap;
 
 /// Maximum number of boots in a history. An older position cannot be checked, and is accepted.
-const MAX_BOOTS: usize = 256;
+const MAX_BOOT_HISTORY_LEN: usize = 256;
 
 /// A moment in the history of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
@@ -38,7 +38,7 @@ impl LogPosition {
 
 /// The time from one start of a node to the next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
-pub(in crate::store) struct Boot {
+pub(in crate::store) struct BootRecord {
     last: LogPosition,
     /// Whether a replica has asked for a vote or given one.
     has_voted: bool,
@@ -46,7 +46,7 @@ pub(in crate::store) struct Boot {
 
 /// The newest boots of a log, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
-pub struct BootHistory(pub(in crate::store) Vec<Boot>);
+pub struct BootHistory(pub(in crate::store) Vec<BootRecord>);
 
 /// The result of looking for a position in a history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
@@ -61,14 +61,14 @@ pub enum PositionCheck {
 
 impl BootHistory {
     /// Begins a boot with this random id.
-    pub fn begin(&mut self, id: u64) {
+    pub fn begin_boot(&mut self, id: u64) {
         let (boot, count) = self.position().map_or((0, 0), |last| (last.boot + 1, last.count));
-        self.0.drain(..self.0.len().saturating_sub(MAX_BOOTS - 1));
-        self.0.push(Boot { last: LogPosition { boot, id, count }, has_voted: false });
+        self.0.drain(..self.0.len().saturating_sub(MAX_BOOT_HISTORY_LEN - 1));
+        self.0.push(BootRecord { last: LogPosition { boot, id, count }, has_voted: false });
     }
 
     /// Counts a batch, which may hold a vote.
-    pub fn count(&mut self, votes: bool) {
+    pub fn count_batch(&mut self, votes: bool) {
         if let Some(boot) = self.0.last_mut() {
             boot.last.count += 1;
             boot.has_voted |= votes;
@@ -91,7 +91,7 @@ impl BootHistory {
             return PositionCheck::Found;
         }
         // Only boots that cannot have come before the position count: the original may have voted in the others.
-        let is_later = |boot: &Boot| boot.last.boot >= position.boot || Some(boot.last) == self.position();
+        let is_later = |boot: &BootRecord| boot.last.boot >= position.boot || Some(boot.last) == self.position();
         if self.0.iter().any(|boot| boot.has_voted && !boot.last.shares_boot_with(position) && is_later(boot)) {
             PositionCheck::MissingAndVoted
         } else {
@@ -113,7 +113,7 @@ impl PeerPositions {
 
     /// Records a peer's first position, or one of its remembered boot. Returns `false` for another boot, which has to be
     /// verified first.
-    pub fn hear(&mut self, node: NodeId, position: LogPosition) -> bool {
+    pub fn record_position(&mut self, node: NodeId, position: LogPosition) -> bool {
         let known = self.0.entry(node).or_insert(position);
         let is_known = known.shares_boot_with(position);
         if is_known && position.count > known.count {
@@ -124,8 +124,8 @@ impl PeerPositions {
 
     /// Records the position of a new boot that has found `asked` in its history. It is refused if a late message has raised
     /// the remembered position since the question: the peer may lack that one.
-    pub fn follow(&mut self, node: NodeId, asked: Option<LogPosition>, position: LogPosition) {
-        if !self.hear(node, position) && (self.of(node) == asked || planted("late-mark-ignored")) {
+    pub fn record_new_boot(&mut self, node: NodeId, asked: Option<LogPosition>, position: LogPosition) {
+        if !self.record_position(node, position) && (self.of(node) == asked || planted("late-mark-ignored")) {
             self.0.insert(node, position);
         }
     }
@@ -143,8 +143,8 @@ mod tests {
     fn live(history: &BootHistory, boots: &[(u64, u64)], votes: bool) -> BootHistory {
         let mut history = history.clone();
         for (id, batches) in boots {
-            history.begin(*id);
-            (0..*batches).for_each(|_| history.count(votes));
+            history.begin_boot(*id);
+            (0..*batches).for_each(|_| history.count_batch(votes));
         }
         history
     }
@@ -153,7 +153,7 @@ mod tests {
     fn a_copy_lacks_the_position_however_far_it_has_counted() {
         let snapshot = live(&BootHistory::default(), &[(1, 5), (2, 5)], true);
         let mut original = snapshot.clone();
-        original.count(false);
+        original.count_batch(false);
         let restarted = live(&original, &[(3, 1), (4, 1)], true);
         for position in [original.position().unwrap(), restarted.position().unwrap()] {
             assert_eq!(restarted.find(position), PositionCheck::Found);
@@ -169,7 +169,7 @@ mod tests {
     fn a_position_from_before_the_kept_boots_passes() {
         let first = live(&BootHistory::default(), &[(0, 3)], false);
         let later = live(&first, &(1..1000).map(|id| (id, 1)).collect::<Vec<_>>(), false);
-        assert_eq!(later.0.len(), MAX_BOOTS);
+        assert_eq!(later.0.len(), MAX_BOOT_HISTORY_LEN);
         assert_eq!(later.find(first.position().unwrap()), PositionCheck::Found);
     }
 }

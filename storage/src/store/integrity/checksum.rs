@@ -53,7 +53,7 @@ impl std::fmt::Debug for PendingChecksums {
 
 impl PendingChecksums {
     /// Keeps a view if the token is expected and has none.
-    pub(in crate::store) fn reach(&self, token: u64, index: u64, span: &Span, engine: &dyn Engine) {
+    pub(in crate::store) fn capture_if_expected(&self, token: u64, index: u64, span: &Span, engine: &dyn Engine) {
         if let Some(capture) = self.0.lock().get_mut(&token) {
             capture.get_or_insert_with(|| CapturedReplica { index, span: span.clone(), view: engine.view() });
         }
@@ -67,7 +67,7 @@ impl StoreHandle {
     }
 
     /// Takes the view of a token, if its entry has been applied.
-    pub fn captured(&self, token: u64) -> Option<CapturedReplica> {
+    pub fn take_captured_replica(&self, token: u64) -> Option<CapturedReplica> {
         self.views.captures.0.lock().get_mut(&token)?.take()
     }
 

@@ -22,11 +22,11 @@
 //! acknowledged.
 //! Invariant: the data of a damaged table is discarded only in spans that no replica holds.
 
-use crate::engine::{TableDamage, without};
+use crate::engine::{TableDamage, subtract_span};
 use crate::mutation::planted;
 use crate::range::AdminAction;
 use crate::range::local::{self, LocalState};
-use crate::store::core::ask_membership;
+use crate::store::core::send_membership_query;
 use crate::store::event::ApplyTask;
 use crate::store::replica::peer::Peer;
 use crate::store::{Applier, Store, StoreHandle};
@@ -37,11 +37,11 @@ use raft::eraftpb::EntryType;
 use std::collections::BTreeMap;
 
 /// Ticks between two sweeps, while there is damage.
-const SWEEP_TICKS: u64 = 10;
+const SWEEP_INTERVAL_TICKS: u64 = 10;
 /// The number of sweeps for which a lost replica counts as damaged after a message for it.
-const LOST_SWEEPS: u8 = 5;
+const LOST_REPLICA_REPORT_SWEEPS: u8 = 5;
 /// Bytes of entries that are searched for splits at a time.
-const SEARCH_BYTES: u64 = 4 << 20;
+const SPLIT_SEARCH_BATCH_BYTES: u64 = 4 << 20;
 
 /// The damage known to the applier, the store loop and readers. The lock is held for one change or copy.
 #[derive(Debug, Default)]
@@ -64,8 +64,8 @@ impl DamagedReplicas {
     }
 
     /// Notes that a message came for a lost replica.
-    pub(in crate::store) fn call_for(&self, range: RangeId, replica: ReplicaId) {
-        self.0.lock().lost.insert(range, (replica, LOST_SWEEPS));
+    pub(in crate::store) fn note_message_for_lost(&self, range: RangeId, replica: ReplicaId) {
+        self.0.lock().lost.insert(range, (replica, LOST_REPLICA_REPORT_SWEEPS));
     }
 }
 
@@ -87,11 +87,11 @@ impl StoreHandle {
 
 impl Store {
     /// A tick's work for damaged replicas.
-    pub(in crate::store) fn tend_damage(&mut self) {
+    pub(in crate::store) fn tick_damaged_replicas(&mut self) {
         let views = self.views.clone();
         let mut state = views.damage.0.lock();
         let State { listed, stalled, unreadable, lost } = &mut *state;
-        let is_due = self.ticks.is_multiple_of(SWEEP_TICKS);
+        let is_due = self.ticks.is_multiple_of(SWEEP_INTERVAL_TICKS);
         let has_any = || !listed.is_empty() || !stalled.is_empty() || !lost.is_empty();
         if is_due && (has_any() || !self.engine.damage().is_empty()) {
             self.tasks.push(ApplyTask::Sweep);
@@ -101,20 +101,20 @@ impl Store {
             // A stalled replica does not apply its removal, and an unapplied change of members keeps it from
             // campaigning.
             if let Some(peer) = self.peers.get(range).filter(|peer| is_due && peer.lead.is_none()) {
-                ask_membership(&mut self.outbox, peer, self.node);
+                send_membership_query(&mut self.outbox, peer, self.node);
             }
         }
         let can_repair = self.settings.version.has(Feature::Repair);
         // A replay may stall before the other voters were added. Such a replica does not lead, since it has changes to apply.
-        let is_alone = |peer: &Peer| peer.votes_alone() && peer.lead.is_some();
+        let is_alone = |peer: &Peer| peer.is_only_voter() && peer.lead.is_some();
         let is_fatal = |range: &RangeId| !can_repair || self.peers.get(range).is_some_and(is_alone);
         if let Some((_, (error, _))) = unreadable.iter().find(|(range, _)| is_fatal(range)) {
             return self.poison(error);
         }
         unreadable.retain(|range, (_, tried)| {
             let leads = self.peers.get(range).is_some_and(|peer| peer.lead.is_some());
-            if leads && let Some(peer) = self.touch(*range) {
-                *tried += usize::from(peer.pass_leadership_on(*tried));
+            if leads && let Some(peer) = self.wake_and_mark_dirty(*range) {
+                *tried += usize::from(peer.try_transfer_leadership(*tried));
             }
             leads
         });
@@ -124,7 +124,7 @@ impl Store {
 impl Peer {
     /// Begins a hand-over unless one is in progress, and returns whether it did. The voters take turns in ring order,
     /// so that damaged ones do not pass the range back and forth while a healthy one exists.
-    fn pass_leadership_on(&mut self, tried: usize) -> bool {
+    fn try_transfer_leadership(&mut self, tried: usize) -> bool {
         let raft = &self.node.raft;
         let members = self.descriptor.iter().filter(|_| raft.lead_transferee.is_none()).flat_map(|it| &it.replicas);
         let voters = members.filter(|member| matches!(member.role, ReplicaRole::Voter | ReplicaRole::Incoming));
@@ -133,7 +133,7 @@ impl Peer {
         others.indirect_sort_by_key(|id| id.wrapping_sub(self.replica.0));
         let Some(next) = tried.checked_rem(others.len()).map(|at| others[at]) else { return false };
         self.node.transfer_leader(next);
-        self.observe();
+        self.track_raft_state();
         true
     }
 }
@@ -143,7 +143,7 @@ impl Applier {
     pub(in crate::store) fn stall(&mut self, range: RangeId, error: Error) -> Result<(), Error> {
         tracing::warn!(%range, %error, "a damaged replica applies no more entries");
         self.flush()?;
-        let lost = match self.lost_behind(range) {
+        let lost = match self.lost_split_descendants(range) {
             // With damage in the keyspace Local nothing is listed, and the replica still votes.
             Err(Error::DamagedTable(_)) => Vec::new(),
             lost => lost?,
@@ -161,8 +161,8 @@ impl Applier {
             return Ok(());
         }
         // Delete in reverse order: after a crash, the logs that lead to the remaining ones must still exist.
-        for (right, replica) in self.lost_behind(range)?.into_iter().rev() {
-            self.engine.write(vec![local::put_lost(right, replica)])?;
+        for (right, replica) in self.lost_split_descendants(range)?.into_iter().rev() {
+            self.engine.write(vec![local::put_lost_replica_marker(right, replica)])?;
             self.destroy(right, ReplicaId(replica.0 + 1))?;
         }
         Ok(())
@@ -180,15 +180,15 @@ impl Applier {
         let mut listed = Vec::from_iter(self.stalled.values().flatten().copied());
         for (range, state) in &states {
             let (Some(replica), Some(descriptor)) = (state.replica, &state.descriptor) else { continue };
-            if self.stalled.contains_key(range) || damage.iter().any(|table| table.concerns(&descriptor.span)) {
+            if self.stalled.contains_key(range) || damage.iter().any(|table| table.overlaps_range(&descriptor.span)) {
                 listed.push((*range, replica));
                 if planted("damaged-votes") {
-                    self.engine.write(vec![local::put_unfinished(*range, &descriptor.span)])?;
+                    self.engine.write(vec![local::put_unfinished_marker(*range, &descriptor.span)])?;
                 }
             }
         }
         for table in &damage {
-            gaps(table, &states).iter().try_for_each(|gap| self.engine.discard(table.keyspace, gap))?;
+            unowned_spans(table, &states).iter().try_for_each(|gap| self.engine.discard(table.keyspace, gap))?;
         }
         let mut state = self.views.damage.0.lock();
         state.lost.retain(|range, (replica, sweeps)| {
@@ -201,13 +201,13 @@ impl Applier {
     }
 
     /// The lost replicas that the stalled replica of `range` would have split off, directly or indirectly.
-    fn lost_behind(&self, range: RangeId) -> Result<Vec<(RangeId, ReplicaId)>, Error> {
+    fn lost_split_descendants(&self, range: RangeId) -> Result<Vec<(RangeId, ReplicaId)>, Error> {
         let left = local::load(self.engine.as_ref(), range)?;
         let (Some(replica), Some(descriptor)) = (left.replica, left.descriptor) else { return Ok(Vec::new()) };
-        let mut lost = self.lost_by(range, left.applied.index + 1, &descriptor.span)?;
+        let mut lost = self.lost_split_children(range, left.applied.index + 1, &descriptor.span)?;
         let mut searched = 0;
         while let Some(right) = lost.get(searched).copied() {
-            let more = self.lost_by(right, 0, &descriptor.span)?;
+            let more = self.lost_split_children(right, 0, &descriptor.span)?;
             lost.extend(Vec::from_iter(more.into_iter().filter(|it| !lost.contains(it))));
             searched += 1;
         }
@@ -217,12 +217,12 @@ impl Applier {
 
     /// The ranges that the committed entries of `range` from `next` on split off `span`, and that have a log but no
     /// state.
-    fn lost_by(&self, range: RangeId, next: u64, span: &Span) -> Result<Vec<RangeId>, Error> {
+    fn lost_split_children(&self, range: RangeId, next: u64, span: &Span) -> Result<Vec<RangeId>, Error> {
         let Some((first, last)) = self.log.bounds(range)? else { return Ok(Vec::new()) };
         let last = last.min(self.log.hard_state(range)?.map_or(0, |state| state.commit));
         let (mut next, mut lost) = (next.max(first), Vec::new());
         while next <= last {
-            let entries = self.log.entries(range, next, last + 1, SEARCH_BYTES)?;
+            let entries = self.log.entries(range, next, last + 1, SPLIT_SEARCH_BATCH_BYTES)?;
             next += entries.len() as u64;
             for entry in
                 entries.iter().filter(|it| it.get_entry_type() == EntryType::EntryNormal && !it.data.is_empty())
@@ -242,8 +242,8 @@ impl Applier {
 }
 
 /// The parts of a table that belong to no replica, and that no background job works on.
-fn gaps(table: &TableDamage, states: &BTreeMap<RangeId, LocalState>) -> Vec<Span> {
+fn unowned_spans(table: &TableDamage, states: &BTreeMap<RangeId, LocalState>) -> Vec<Span> {
     let held = states.values().filter(|_| !planted("table-dropped"));
     let held = held.flat_map(|state| state.descriptor.iter().map(|it| &it.span).chain(&state.unfinished));
-    held.fold(table.spans.clone(), |gaps, span| without(gaps, &span.in_keyspace(table.keyspace)))
+    held.fold(table.spans.clone(), |gaps, span| subtract_span(gaps, &span.in_keyspace(table.keyspace)))
 }

@@ -9,8 +9,8 @@
 //! Invariant: a position is sent only after its batch is durable, so a crash never looks like an old copy.
 //! Invariant: a store that is held sends nothing and publishes no term.
 
-use super::boots::{Boot, BootHistory, LogPosition, PeerPositions, PositionCheck};
-use crate::log::{LogBatch, StoreNote};
+use super::boots::{BootHistory, BootRecord, LogPosition, PeerPositions, PositionCheck};
+use crate::log::{LogBatch, StoreMetadataKind};
 use crate::range::local;
 use crate::store::Store;
 use crate::store::event::{EffectSink, StoreNotice};
@@ -19,7 +19,7 @@ use crate::{Engine, Error, Feature, LogStore, NodeId, RangeId, codec, invariant}
 use parking_lot::Mutex;
 
 /// Ticks after which new log positions of peers join a batch, and after which they get their own.
-const SAVE_AFTER: (u64, u64) = (5, 10);
+const SAVE_DELAY_TICKS: (u64, u64) = (5, 10);
 
 /// The history of a store and of its peers. The lock is held for one call.
 #[derive(Debug, Default)]
@@ -41,7 +41,7 @@ struct State {
 
 impl LogPositions {
     /// The position that may be sent to peers; `None` until the first batch of this boot is durable.
-    pub fn own(&self) -> Option<LogPosition> {
+    pub fn durable_position(&self) -> Option<LogPosition> {
         self.0.lock().durable
     }
 
@@ -65,14 +65,14 @@ impl LogPositions {
         self.0.lock().peers.of(node)
     }
 
-    /// See [`PeerPositions::hear`].
-    pub fn hear(&self, node: NodeId, position: LogPosition) -> bool {
-        self.0.lock().peers.hear(node, position)
+    /// See [`PeerPositions::record_position`].
+    pub fn record_position(&self, node: NodeId, position: LogPosition) -> bool {
+        self.0.lock().peers.record_position(node, position)
     }
 
-    /// See [`PeerPositions::follow`].
-    pub fn follow(&self, node: NodeId, asked: Option<LogPosition>, position: LogPosition) {
-        self.0.lock().peers.follow(node, asked, position);
+    /// See [`PeerPositions::record_new_boot`].
+    pub fn record_new_boot(&self, node: NodeId, asked: Option<LogPosition>, position: LogPosition) {
+        self.0.lock().peers.record_new_boot(node, asked, position);
     }
 
     /// Drops the position of a node that was removed from the cluster.
@@ -81,30 +81,30 @@ impl LogPositions {
     }
 
     /// Suspends all Raft work of the store, or lets it resume at its next event.
-    pub fn hold(&self, is_held: bool) {
+    pub fn set_raft_suspended(&self, is_held: bool) {
         self.0.lock().is_held = is_held;
     }
 
     /// Whether the store's Raft work is suspended.
-    pub fn is_held(&self) -> bool {
+    pub fn is_raft_suspended(&self) -> bool {
         self.0.lock().is_held
     }
 
     /// Counts a batch that is about to be synced.
-    pub(in crate::store) fn count(&self, batch: &mut LogBatch, votes: bool, ticks: u64) {
+    pub(in crate::store) fn count_batch(&self, batch: &mut LogBatch, votes: bool, ticks: u64) {
         let mut state = self.0.lock();
-        state.history.count(votes);
+        state.history.count_batch(votes);
         invariant!(
             state.durable.is_none_or(|position| state.history.find(position) == PositionCheck::Found),
             "a position was sent that the log does not have"
         );
         let is_new = std::mem::take(&mut state.is_new);
         let Some((present, earlier)) = state.history.0.split_last() else { return };
-        batch.notes.push((StoreNote::Boot, codec::encode(present)));
+        batch.notes.push((StoreMetadataKind::Boot, codec::encode(present)));
         if is_new {
-            batch.notes.push((StoreNote::EarlierBoots, codec::encode(&earlier)));
+            batch.notes.push((StoreMetadataKind::EarlierBoots, codec::encode(&earlier)));
         }
-        state.save_peers(batch, ticks, SAVE_AFTER.0);
+        state.save_peers(batch, ticks, SAVE_DELAY_TICKS.0);
     }
 }
 
@@ -112,7 +112,7 @@ impl State {
     fn save_peers(&mut self, batch: &mut LogBatch, ticks: u64, after: u64) {
         if ticks >= self.saved.1 + after && self.peers != self.saved.0 {
             self.saved = (self.peers.clone(), ticks);
-            batch.notes.push((StoreNote::Peers, codec::encode(&self.peers)));
+            batch.notes.push((StoreMetadataKind::Peers, codec::encode(&self.peers)));
         }
     }
 }
@@ -123,8 +123,8 @@ impl BootHistory {
     /// # Errors
     /// Any error of the log.
     pub fn read(log: &dyn LogStore) -> Result<BootHistory, Error> {
-        let mut history = BootHistory(read(log, StoreNote::EarlierBoots)?.unwrap_or_default());
-        history.0.extend(read::<Boot>(log, StoreNote::Boot)?);
+        let mut history = BootHistory(read(log, StoreMetadataKind::EarlierBoots)?.unwrap_or_default());
+        history.0.extend(read::<BootRecord>(log, StoreMetadataKind::Boot)?);
         Ok(history)
     }
 }
@@ -135,7 +135,7 @@ impl PeerPositions {
     /// # Errors
     /// Any error of the log.
     pub fn read(log: &dyn LogStore) -> Result<PeerPositions, Error> {
-        Ok(read(log, StoreNote::Peers)?.unwrap_or_default())
+        Ok(read(log, StoreMetadataKind::Peers)?.unwrap_or_default())
     }
 }
 
@@ -147,7 +147,7 @@ impl Store {
     pub fn begin_boot(&mut self, id: u64) -> Result<(), Error> {
         let (mut history, peers) = (BootHistory::read(self.log.as_ref())?, PeerPositions::read(self.log.as_ref())?);
         let last = history.position();
-        history.begin(id);
+        history.begin_boot(id);
         invariant!(
             last.is_none_or(|position| history.find(position) == PositionCheck::Found),
             "a new boot has lost the one before"
@@ -166,22 +166,22 @@ impl Store {
             if self.is_stopped() {
                 state.save_peers(&mut batch, self.ticks, 0);
             } else if std::mem::replace(&mut state.looked_at, self.ticks) != self.ticks {
-                state.save_peers(&mut batch, self.ticks, SAVE_AFTER.1);
+                state.save_peers(&mut batch, self.ticks, SAVE_DELAY_TICKS.1);
             }
             state.is_new
         };
         if is_new {
-            positions.count(&mut batch, false, self.ticks);
+            positions.count_batch(&mut batch, false, self.ticks);
         }
         if !batch.notes.is_empty() {
             self.log.append(batch, true)?;
-            self.appended_for(sink);
+            self.notify_appended(sink);
         }
         Ok(())
     }
 
     /// Tells the sink that the log has appended, and how far it has counted.
-    pub(in crate::store) fn appended_for(&self, sink: &mut dyn EffectSink) {
+    pub(in crate::store) fn notify_appended(&self, sink: &mut dyn EffectSink) {
         sink.appended();
         let state = self.views.positions.0.lock();
         // Opening may have appended before the boot began.
@@ -191,7 +191,7 @@ impl Store {
     }
 
     /// Stops the store, because a message has shown that its log and the leader's cannot both be right.
-    pub(in crate::store) fn on_proof(&mut self, range: RangeId, leader: NodeId, proof: AmnesiaEvidence) {
+    pub(in crate::store) fn on_amnesia_evidence(&mut self, range: RangeId, leader: NodeId, proof: AmnesiaEvidence) {
         let leader = leader.0;
         match proof {
             // Log positions detect this before the message arrives, and under fewer assumptions.
@@ -217,6 +217,6 @@ pub fn has_lost_state(engine: &dyn Engine, log: &dyn LogStore) -> Result<bool, E
     Ok(local::is_empty(engine)? && !log.groups()?.is_empty())
 }
 
-fn read<T: bincode::Decode<()>>(log: &dyn LogStore, note: StoreNote) -> Result<Option<T>, Error> {
+fn read<T: bincode::Decode<()>>(log: &dyn LogStore, note: StoreMetadataKind) -> Result<Option<T>, Error> {
     log.note(note)?.map(|bytes| codec::decode(&bytes)).transpose()
 }

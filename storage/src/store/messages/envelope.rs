@@ -24,33 +24,33 @@ pub struct PositionExchange {
 
 impl PositionExchange {
     /// The greeting for `node` from the store that has these log positions.
-    pub fn to(node: NodeId, positions: &LogPositions) -> PositionExchange {
-        PositionExchange { own: positions.own(), yours: positions.of(node) }
+    pub fn for_node(node: NodeId, positions: &LogPositions) -> PositionExchange {
+        PositionExchange { own: positions.durable_position(), yours: positions.of(node) }
     }
 
     /// Whether the receiver is known to understand log positions. One that has sent a position does, whatever version this node has
     /// heard of.
-    pub fn is_understood(&self, version: &ClusterVersion) -> bool {
+    pub fn is_supported_by_receiver(&self, version: &ClusterVersion) -> bool {
         self.own.is_some() && (self.yours.is_some() || version.has(Feature::LogPositions))
     }
 }
 
-pub fn encode_marked(greeting: PositionExchange, messages: &[RaftMessage]) -> Vec<u8> {
+pub fn encode_with_positions(greeting: PositionExchange, messages: &[RaftMessage]) -> Vec<u8> {
     codec::encode(&(greeting, messages))
 }
 
-pub fn encode_unmarked(messages: &[RaftMessage]) -> Vec<u8> {
+pub fn encode_without_positions(messages: &[RaftMessage]) -> Vec<u8> {
     codec::encode(&messages)
 }
 
 /// # Errors
 /// [`Error::Damaged`] if the bytes are no marked envelope.
-pub fn decode_marked(bytes: &[u8]) -> Result<(PositionExchange, Vec<RaftMessage>), Error> {
+pub fn decode_with_positions(bytes: &[u8]) -> Result<(PositionExchange, Vec<RaftMessage>), Error> {
     codec::decode(bytes)
 }
 
 /// # Errors
 /// [`Error::Damaged`] if the bytes are no unmarked envelope.
-pub fn decode_unmarked(bytes: &[u8]) -> Result<Vec<RaftMessage>, Error> {
+pub fn decode_without_positions(bytes: &[u8]) -> Result<Vec<RaftMessage>, Error> {
     codec::decode(bytes)
 }

@@ -23,26 +23,26 @@ use std::collections::BTreeMap;
 
 /// Ticks beyond the election timeout after which a node is silent. By then the other voters, whose ticks are not aligned
 /// with ours, have missed it for long enough to vote.
-const MARGIN_TICKS: u64 = 2;
+const SILENCE_MARGIN_TICKS: u64 = 2;
 
 /// The nodes with which this store exchanges node heartbeats.
 #[derive(Default)]
 pub(in crate::store) struct HeartbeatPeers {
-    nodes: BTreeMap<NodeId, Neighbour>,
+    nodes: BTreeMap<NodeId, HeartbeatPeer>,
     /// How many incarnations this process has drawn.
     drawn: u64,
 }
 
-struct Neighbour {
+struct HeartbeatPeer {
     /// The incarnation that this store sends to the neighbour.
     ours: u64,
-    hearing: Hearing,
+    hearing: PeerLiveness,
     /// The tick of the neighbour's last heartbeat, or at which it was first expected.
     heard: u64,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Hearing {
+enum PeerLiveness {
     Expected,
     Incarnation(u64),
     Silent,
@@ -52,26 +52,28 @@ impl HeartbeatPeers {
     /// The incarnation of a node, unless it is silent.
     pub(in crate::store) fn incarnation(&self, node: NodeId) -> Option<u64> {
         match self.nodes.get(&node)?.hearing {
-            Hearing::Incarnation(incarnation) => Some(incarnation),
-            Hearing::Expected | Hearing::Silent => None,
+            PeerLiveness::Incarnation(incarnation) => Some(incarnation),
+            PeerLiveness::Expected | PeerLiveness::Silent => None,
         }
     }
 
     pub(in crate::store) fn is_silent(&self, node: NodeId) -> bool {
-        self.nodes.get(&node).is_some_and(|neighbour| neighbour.hearing == Hearing::Silent)
+        self.nodes.get(&node).is_some_and(|neighbour| neighbour.hearing == PeerLiveness::Silent)
     }
 
     /// The tick of a node's last heartbeat.
-    pub(in crate::store) fn heard(&self, node: NodeId) -> u64 {
+    pub(in crate::store) fn last_heartbeat_tick(&self, node: NodeId) -> u64 {
         self.nodes.get(&node).map_or(0, |neighbour| neighbour.heard)
     }
 }
 
 impl Store {
     /// Begins to exchange node heartbeats with a node.
-    pub(in crate::store) fn meet(&mut self, node: NodeId) {
+    pub(in crate::store) fn add_heartbeat_peer(&mut self, node: NodeId) {
         if node != self.node && !self.neighbours.nodes.contains_key(&node) {
-            self.neighbours.nodes.insert(node, Neighbour { ours: 0, hearing: Hearing::Expected, heard: self.ticks });
+            self.neighbours
+                .nodes
+                .insert(node, HeartbeatPeer { ours: 0, hearing: PeerLiveness::Expected, heard: self.ticks });
             self.renew_incarnation(node);
             self.send_heartbeat(node);
         }
@@ -93,11 +95,11 @@ impl Store {
     }
 
     pub(in crate::store) fn on_node_heartbeat(&mut self, from: NodeId, incarnation: u64) {
-        self.meet(from);
+        self.add_heartbeat_peer(from);
         let Some(neighbour) = self.neighbours.nodes.get_mut(&from) else { return };
         let incarnation = if planted("incarnation-ignored") { 0 } else { incarnation };
         neighbour.heard = self.ticks;
-        if std::mem::replace(&mut neighbour.hearing, Hearing::Incarnation(incarnation)) != neighbour.hearing {
+        if std::mem::replace(&mut neighbour.hearing, PeerLiveness::Incarnation(incarnation)) != neighbour.hearing {
             self.views.silent.write().remove(&from);
             self.on_neighbour_changed(from);
         }
@@ -110,8 +112,10 @@ impl Store {
         for node in nodes {
             let Some(neighbour) = self.neighbours.nodes.get_mut(&node) else { continue };
             let silence = self.ticks - neighbour.heard;
-            if neighbour.hearing != Hearing::Silent && silence >= self.settings.election_ticks as u64 + MARGIN_TICKS {
-                neighbour.hearing = Hearing::Silent;
+            if neighbour.hearing != PeerLiveness::Silent
+                && silence >= self.settings.election_ticks as u64 + SILENCE_MARGIN_TICKS
+            {
+                neighbour.hearing = PeerLiveness::Silent;
                 self.views.silent.write().insert(node);
                 self.renew_incarnation(node);
                 self.on_neighbour_changed(node);

@@ -15,14 +15,14 @@ use bytes::Bytes;
 use raft::eraftpb::{Entry, EntryType, Message, MessageType};
 
 /// Context that raft-rs puts into votes of a leadership transfer.
-const TRANSFER: &[u8] = b"CampaignTransfer";
+const CAMPAIGN_TRANSFER_CONTEXT: &[u8] = b"CampaignTransfer";
 
 /// Maximum bytes of one envelope, unless a single entry is larger. The network accepts twice as many, and no command
 /// exceeds this.
-const ENVELOPE_BYTES: usize = MAX_COMMAND_BYTES;
+const MAX_ENVELOPE_BYTES: usize = MAX_COMMAND_BYTES;
 
 /// An upper bound of the bytes of a message or an entry besides their data.
-const OVERHEAD_BYTES: usize = 64;
+const MESSAGE_OVERHEAD_BYTES: usize = 64;
 
 /// One message between two replicas of a range.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -178,14 +178,14 @@ bincode::impl_borrow_decode!(RaftEntry);
 
 /// Packs `messages` into envelopes that fit the network's limit. raft-rs puts all that a follower lacks into one
 /// append, which is split if necessary.
-pub(super) fn in_envelopes(messages: Vec<RaftMessage>, mut send: impl FnMut(Vec<RaftMessage>)) {
-    if messages.iter().map(RaftMessage::bytes).sum::<usize>() <= ENVELOPE_BYTES {
+pub(super) fn pack_into_envelopes(messages: Vec<RaftMessage>, mut send: impl FnMut(Vec<RaftMessage>)) {
+    if messages.iter().map(RaftMessage::bytes).sum::<usize>() <= MAX_ENVELOPE_BYTES {
         return send(messages);
     }
     let (mut envelope, mut bytes) = (Vec::new(), 0);
-    for message in messages.into_iter().flat_map(RaftMessage::cut) {
+    for message in messages.into_iter().flat_map(RaftMessage::split_to_fit_envelope) {
         let more = message.bytes();
-        if bytes + more > ENVELOPE_BYTES && bytes > 0 {
+        if bytes + more > MAX_ENVELOPE_BYTES && bytes > 0 {
             send(std::mem::take(&mut envelope));
             bytes = 0;
         }
@@ -198,12 +198,12 @@ pub(super) fn in_envelopes(messages: Vec<RaftMessage>, mut send: impl FnMut(Vec<
 impl RaftMessage {
     /// The approximate size in bytes, rarely an underestimate.
     pub(in crate::store) fn bytes(&self) -> usize {
-        let RaftBody::Append { entries, .. } = &self.body else { return OVERHEAD_BYTES };
-        entries.iter().map(RaftEntry::bytes).sum::<usize>() + OVERHEAD_BYTES
+        let RaftBody::Append { entries, .. } = &self.body else { return MESSAGE_OVERHEAD_BYTES };
+        entries.iter().map(RaftEntry::bytes).sum::<usize>() + MESSAGE_OVERHEAD_BYTES
     }
 
     /// Splits the message into ones that each fit into an envelope.
-    fn cut(self) -> Vec<RaftMessage> {
+    fn split_to_fit_envelope(self) -> Vec<RaftMessage> {
         let RaftMessage { range, to, from, term, body } = self;
         let RaftBody::Append { mut index, mut log_term, commit, entries } = body else {
             return vec![RaftMessage { range, to, from, term, body }];
@@ -213,7 +213,7 @@ impl RaftMessage {
         loop {
             let mut bytes = 0;
             let mut part = Vec::new();
-            while let Some(entry) = rest.next_if(|entry| bytes == 0 || bytes + entry.bytes() < ENVELOPE_BYTES) {
+            while let Some(entry) = rest.next_if(|entry| bytes == 0 || bytes + entry.bytes() < MAX_ENVELOPE_BYTES) {
                 bytes += entry.bytes();
                 part.push(entry);
             }
@@ -230,7 +230,7 @@ impl RaftMessage {
 
 impl RaftEntry {
     fn bytes(&self) -> usize {
-        self.data.len() + OVERHEAD_BYTES
+        self.data.len() + MESSAGE_OVERHEAD_BYTES
     }
 }
 
@@ -254,7 +254,7 @@ pub(in crate::store) fn to_wire(range: RangeId, mut message: Message) -> Option<
             log_term: message.log_term,
             commit: message.commit,
             commit_term: message.commit_term,
-            transfer: message.context.as_ref() == TRANSFER,
+            transfer: message.context.as_ref() == CAMPAIGN_TRANSFER_CONTEXT,
         },
         MessageType::MsgRequestVoteResponse | MessageType::MsgRequestPreVoteResponse => RaftBody::VoteReply {
             pre: message.get_msg_type() == MessageType::MsgRequestPreVoteResponse,
@@ -264,10 +264,10 @@ pub(in crate::store) fn to_wire(range: RangeId, mut message: Message) -> Option<
             granted: 0,
         },
         MessageType::MsgHeartbeat => {
-            RaftBody::Heartbeat { commit: message.commit, round: round_from(&message.context), grant: 0 }
+            RaftBody::Heartbeat { commit: message.commit, round: decode_read_round(&message.context), grant: 0 }
         }
         MessageType::MsgHeartbeatResponse => {
-            RaftBody::HeartbeatReply { commit: message.commit, round: round_from(&message.context), granted: 0 }
+            RaftBody::HeartbeatReply { commit: message.commit, round: decode_read_round(&message.context), granted: 0 }
         }
         MessageType::MsgTimeoutNow => RaftBody::TimeoutNow,
         _ => return None,
@@ -301,7 +301,7 @@ pub(in crate::store) fn from_wire(wire: RaftMessage) -> Option<Message> {
             message.commit = commit;
             message.commit_term = commit_term;
             if transfer {
-                message.context = Bytes::from_static(TRANSFER);
+                message.context = Bytes::from_static(CAMPAIGN_TRANSFER_CONTEXT);
             }
         }
         RaftBody::VoteReply { pre, reject, commit, commit_term, granted: _ } => {
@@ -314,12 +314,12 @@ pub(in crate::store) fn from_wire(wire: RaftMessage) -> Option<Message> {
         RaftBody::Heartbeat { commit, round, grant: _ } => {
             message.set_msg_type(MessageType::MsgHeartbeat);
             message.commit = commit;
-            message.context = round_to(round);
+            message.context = encode_read_round(round);
         }
         RaftBody::HeartbeatReply { commit, round, granted: _ } => {
             message.set_msg_type(MessageType::MsgHeartbeatResponse);
             message.commit = commit;
-            message.context = round_to(round);
+            message.context = encode_read_round(round);
         }
         RaftBody::TimeoutNow => message.set_msg_type(MessageType::MsgTimeoutNow),
         RaftBody::AskMembership { .. } | RaftBody::Gone { .. } => return None,
@@ -329,12 +329,12 @@ pub(in crate::store) fn from_wire(wire: RaftMessage) -> Option<Message> {
 }
 
 /// The number of a read round as raft-rs carries it.
-pub(in crate::store) fn round_to(round: Option<u64>) -> Bytes {
+pub(in crate::store) fn encode_read_round(round: Option<u64>) -> Bytes {
     round.map(|round| Bytes::copy_from_slice(&round.to_be_bytes())).unwrap_or_default()
 }
 
-/// Reverses [`round_to`].
-pub(in crate::store) fn round_from(context: &[u8]) -> Option<u64> {
+/// Reverses [`encode_read_round`].
+pub(in crate::store) fn decode_read_round(context: &[u8]) -> Option<u64> {
     context.try_into().ok().map(u64::from_be_bytes)
 }
 
@@ -408,7 +408,7 @@ mod tests {
         let append = message(RaftBody::Append { index: 11, log_term: 6, commit: 9, entries });
         let heartbeat = message(RaftBody::Heartbeat { commit: 9, round: None, grant: 0 });
         let mut envelopes = Vec::new();
-        in_envelopes(vec![heartbeat.clone(), append, heartbeat.clone()], |envelope| {
+        pack_into_envelopes(vec![heartbeat.clone(), append, heartbeat.clone()], |envelope| {
             assert!(crate::codec::encode(&envelope).len() < 9 << 20);
             envelopes.push(envelope);
         });
@@ -423,7 +423,7 @@ mod tests {
         );
 
         let mut envelopes = Vec::new();
-        in_envelopes(vec![heartbeat.clone(), heartbeat.clone()], |envelope| envelopes.push(envelope));
+        pack_into_envelopes(vec![heartbeat.clone(), heartbeat.clone()], |envelope| envelopes.push(envelope));
         assert_eq!(envelopes, [[heartbeat.clone(), heartbeat]]);
     }
 

@@ -11,7 +11,7 @@
 //! Heartbeats overtake entries, and raft-rs repeats a probing append at every reply to one. While a large probe is on its way, an
 //! empty append is sent in its place, which asks whether the probe has arrived.
 
-use super::message::{RaftBody, RaftMessage, in_envelopes};
+use super::message::{RaftBody, RaftMessage, pack_into_envelopes};
 use crate::mutation::planted;
 use crate::range::local::RaftPosition;
 use crate::store::event::EffectSink;
@@ -23,11 +23,11 @@ use std::collections::BTreeMap;
 /// An append of this many bytes is large.
 const LARGE_APPEND_BYTES: usize = 64 << 10;
 /// Maximum entries that follow a large append at its priority. A busy range always has some in flight, and would never return.
-const MAX_FOLLOWING_ENTRIES: u64 = 256;
+const MAX_ENTRIES_AFTER_BULK_APPEND: u64 = 256;
 
 /// How soon an envelope has to leave.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Urgency {
+pub enum SendPriority {
     /// A message whose delay would be taken for a failure.
     Control,
     Ordinary,
@@ -37,7 +37,7 @@ pub enum Urgency {
 
 /// The last append that went to a follower as bulk.
 #[derive(Clone, Copy, Debug)]
-pub(in crate::store) struct InBulk {
+pub(in crate::store) struct LastBulkAppend {
     /// The index before the first entry.
     after: u64,
     /// The position of the last entry.
@@ -49,7 +49,7 @@ pub(in crate::store) struct InBulk {
 /// The messages that wait for the end of a pass.
 pub(in crate::store) struct Outbox {
     version: ClusterVersion,
-    queued: BTreeMap<(Urgency, NodeId), Vec<RaftMessage>>,
+    queued: BTreeMap<(SendPriority, NodeId), Vec<RaftMessage>>,
 }
 
 impl Outbox {
@@ -60,14 +60,16 @@ impl Outbox {
     pub(in crate::store) fn push(&mut self, to: NodeId, message: RaftMessage) {
         let is_log = matches!(message.body, RaftBody::Append { .. } | RaftBody::AppendReply { .. });
         let is_control = (!is_log || message.range == ORACLE_RANGE) && self.version.has(Feature::Priorities);
-        let urgency = if is_control && !planted("heartbeats-queued") { Urgency::Control } else { Urgency::Ordinary };
+        let urgency =
+            if is_control && !planted("heartbeats-queued") { SendPriority::Control } else { SendPriority::Ordinary };
         self.queued.entry((urgency, to)).or_default().push(message);
     }
 
     /// Like [`Outbox::push`], for a message of raft-rs, which may be an append.
-    pub(in crate::store) fn push_of(&mut self, peer: &mut Peer, to: NodeId, mut message: RaftMessage) {
-        if self.version.has(Feature::Priorities) && !planted("heartbeats-queued") && peer.sends_as_bulk(&mut message) {
-            self.queued.entry((Urgency::Bulk, to)).or_default().push(message);
+    pub(in crate::store) fn push_from_peer(&mut self, peer: &mut Peer, to: NodeId, mut message: RaftMessage) {
+        if self.version.has(Feature::Priorities) && !planted("heartbeats-queued") && peer.classify_as_bulk(&mut message)
+        {
+            self.queued.entry((SendPriority::Bulk, to)).or_default().push(message);
         } else {
             self.push(to, message);
         }
@@ -79,21 +81,22 @@ impl Outbox {
 
     pub(in crate::store) fn flush(&mut self, sink: &mut dyn EffectSink) {
         for ((urgency, to), messages) in std::mem::take(&mut self.queued) {
-            in_envelopes(messages, |envelope| sink.send(to, urgency, envelope));
+            pack_into_envelopes(messages, |envelope| sink.send(to, urgency, envelope));
         }
     }
 }
 
 impl Peer {
     /// Whether a message goes as bulk. A repetition of the append that is on its way loses its entries.
-    fn sends_as_bulk(&mut self, message: &mut RaftMessage) -> bool {
+    fn classify_as_bulk(&mut self, message: &mut RaftMessage) -> bool {
         let is_large = message.bytes() >= LARGE_APPEND_BYTES;
         let RaftBody::Append { index, log_term, entries, .. } = &mut message.body else { return false };
         if (!is_large && self.in_bulk.is_empty()) || self.lead.is_none_or(|lead| lead.term != message.term) {
             return false;
         }
         let Some(progress) = self.node.raft.prs().get(message.to.0) else { return false };
-        let is_on_its_way = |sent: &InBulk| progress.matched < sent.end.index.min(sent.large + MAX_FOLLOWING_ENTRIES);
+        let is_on_its_way =
+            |sent: &LastBulkAppend| progress.matched < sent.end.index.min(sent.large + MAX_ENTRIES_AFTER_BULK_APPEND);
         let before = self.in_bulk.remove(&message.to).filter(is_on_its_way);
         let end = entries.last().map(|entry| RaftPosition { index: entry.index, term: entry.term });
         let is_probe = progress.state == ProgressState::Probe && !planted("probe-repeated");
@@ -102,8 +105,8 @@ impl Peer {
                 (*index, *log_term, *entries) = (before.end.index, before.end.term, Vec::new());
                 before
             }
-            (_, Some(end)) if is_large => InBulk { after: *index, end, large: end.index },
-            (Some(before), Some(end)) => InBulk { after: *index, end, ..before },
+            (_, Some(end)) if is_large => LastBulkAppend { after: *index, end, large: end.index },
+            (Some(before), Some(end)) => LastBulkAppend { after: *index, end, ..before },
             (Some(before), None) => before,
             (None, _) => return false,
         };
@@ -112,7 +115,7 @@ impl Peer {
     }
 
     /// Forgets the append that was on its way to a follower, if this reply says that it is lost.
-    pub(in crate::store) fn note_refusal(&mut self, reply: &RaftMessage) {
+    pub(in crate::store) fn on_append_rejected(&mut self, reply: &RaftMessage) {
         if let RaftBody::AppendReply { index, reject: Some(_), .. } = reply.body
             && self.in_bulk.get(&reply.from).is_some_and(|sent| sent.end.index == index)
         {

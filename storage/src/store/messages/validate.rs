@@ -9,11 +9,11 @@
 
 use super::message::{RaftBody, RaftEntry, RaftMessage};
 use crate::range::MAX_COMMAND_BYTES;
-use crate::store::replica::peer::{Peer, raft_last};
+use crate::store::replica::peer::{Peer, last_log_index};
 use crate::{NodeId, ReplicaId};
 
 /// Larger indexes, terms and bounds cannot arise: they would take centuries.
-pub(in crate::store) const MAX_NUMBER: u64 = 1 << 62;
+pub(in crate::store) const MAX_PLAUSIBLE_INDEX: u64 = 1 << 62;
 
 /// Why a message is dropped.
 pub(in crate::store) type DropReason = &'static str;
@@ -41,17 +41,17 @@ pub(in crate::store) enum AmnesiaEvidence {
 }
 
 /// Judges a message for `peer`, from the replica's claimed node.
-pub(in crate::store) fn judge(peer: &Peer, node: NodeId, message: &RaftMessage) -> MessageVerdict {
+pub(in crate::store) fn validate_message(peer: &Peer, node: NodeId, message: &RaftMessage) -> MessageVerdict {
     match check(peer, node, message) {
         Err(reason) => MessageVerdict::Drop(reason),
-        Ok(()) if is_gone(peer, message.from) => MessageVerdict::SenderGone,
+        Ok(()) if is_removed_replica(peer, message.from) => MessageVerdict::SenderGone,
         Ok(()) => compare_logs(peer, message),
     }
 }
 
 fn compare_logs(peer: &Peer, message: &RaftMessage) -> MessageVerdict {
     match &message.body {
-        RaftBody::Heartbeat { commit, .. } if *commit > raft_last(&peer.node) && peer.descriptor.is_some() => {
+        RaftBody::Heartbeat { commit, .. } if *commit > last_log_index(&peer.node) && peer.descriptor.is_some() => {
             // The leader of an earlier term may remember entries that were dropped by an interrupted snapshot.
             if message.term < peer.term() {
                 return MessageVerdict::Drop("commit index beyond the log");
@@ -61,7 +61,7 @@ fn compare_logs(peer: &Peer, message: &RaftMessage) -> MessageVerdict {
         RaftBody::Append { index, log_term, commit, entries } => {
             let (log, committed) = (peer.node.store(), peer.node.raft.raft_log.committed.min(*commit));
             let differs = |(index, term): &(u64, u64)| match peer.node.raft.raft_log.term(*index) {
-                _ if *index < log.begin().index => *term > log.begin().term,
+                _ if *index < log.start_position().index => *term > log.start_position().term,
                 ours => ours.is_ok_and(|ours| ours != 0 && ours != *term),
             };
             let theirs = [(*index, *log_term)].into_iter().chain(entries.iter().map(|entry| (entry.index, entry.term)));
@@ -72,7 +72,7 @@ fn compare_logs(peer: &Peer, message: &RaftMessage) -> MessageVerdict {
     }
 }
 
-fn is_gone(peer: &Peer, sender: ReplicaId) -> bool {
+fn is_removed_replica(peer: &Peer, sender: ReplicaId) -> bool {
     peer.descriptor
         .as_ref()
         .is_some_and(|descriptor| sender < descriptor.next_replica && descriptor.replica(sender).is_none())
@@ -85,13 +85,13 @@ fn check(peer: &Peer, node: NodeId, message: &RaftMessage) -> Result<(), DropRea
     if peer.addresses.get(&message.from).is_some_and(|known| *known != node) {
         return Err("the sending replica lives on another node");
     }
-    if message.term == 0 || message.term >= MAX_NUMBER {
+    if message.term == 0 || message.term >= MAX_PLAUSIBLE_INDEX {
         return Err("impossible term");
     }
-    let last = raft_last(&peer.node);
+    let last = last_log_index(&peer.node);
     match &message.body {
         RaftBody::Append { index, log_term, commit, entries } => {
-            bounded(&[*index, *commit])?;
+            check_plausible(&[*index, *commit])?;
             // raft-rs reports term 0 for any entry that it does not have; no log of ours begins before index 10.
             if *index == 0 || *log_term == 0 {
                 return Err("entries after none");
@@ -100,7 +100,7 @@ fn check(peer: &Peer, node: NodeId, message: &RaftMessage) -> Result<(), DropRea
         }
         RaftBody::AppendReply { index, commit, reject } => {
             let (hint, term) = reject.unwrap_or_default();
-            bounded(&[*index, *commit, hint, term])?;
+            check_plausible(&[*index, *commit, hint, term])?;
             let beyond = peer.lead.is_some_and(|lead| lead.term == message.term) && *index > last && reject.is_none();
             if beyond || hint > *index {
                 return Err("a reply about entries that were not sent");
@@ -111,11 +111,11 @@ fn check(peer: &Peer, node: NodeId, message: &RaftMessage) -> Result<(), DropRea
             if (*log_term, *index) < (peer.interrupted.term, peer.interrupted.index) {
                 return Err("a candidate behind an interrupted snapshot");
             }
-            bounded(&[*index, *log_term, *commit, *commit_term])
+            check_plausible(&[*index, *log_term, *commit, *commit_term])
         }
-        RaftBody::VoteReply { commit, commit_term, granted, .. } => bounded(&[*commit, *commit_term, *granted]),
-        RaftBody::Heartbeat { grant, .. } => bounded(&[*grant]),
-        RaftBody::HeartbeatReply { commit, granted, .. } => bounded(&[*commit, *granted]),
+        RaftBody::VoteReply { commit, commit_term, granted, .. } => check_plausible(&[*commit, *commit_term, *granted]),
+        RaftBody::Heartbeat { grant, .. } => check_plausible(&[*grant]),
+        RaftBody::HeartbeatReply { commit, granted, .. } => check_plausible(&[*commit, *granted]),
         RaftBody::TimeoutNow | RaftBody::AskMembership { .. } => Ok(()),
         RaftBody::Gone { .. } | RaftBody::Sleep { .. } | RaftBody::Asleep { .. } | RaftBody::NodeHeartbeat { .. } => {
             Err("not a Raft message")
@@ -123,8 +123,8 @@ fn check(peer: &Peer, node: NodeId, message: &RaftMessage) -> Result<(), DropRea
     }
 }
 
-fn bounded(numbers: &[u64]) -> Result<(), DropReason> {
-    if numbers.iter().all(|number| *number < MAX_NUMBER) { Ok(()) } else { Err("impossible number") }
+fn check_plausible(numbers: &[u64]) -> Result<(), DropReason> {
+    if numbers.iter().all(|number| *number < MAX_PLAUSIBLE_INDEX) { Ok(()) } else { Err("impossible number") }
 }
 
 fn check_entries(index: u64, log_term: u64, term: u64, entries: &[RaftEntry]) -> Result<(), DropReason> {

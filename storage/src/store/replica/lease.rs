@@ -31,13 +31,13 @@
 //! Invariant: a bound that was acknowledged is reported with every later vote of this replica.
 //! Invariant: there is no bound while a split or a change of members is proposed and not applied.
 
-use super::peer::{Peer, raft_last};
+use super::peer::{Peer, last_log_index};
 use super::sleep::SleepState;
 use crate::mutation::planted;
 use crate::store::StoreSettings;
 use crate::store::handle::Role;
 use crate::store::messages::message::RaftBody;
-use crate::store::messages::validate::MAX_NUMBER;
+use crate::store::messages::validate::MAX_PLAUSIBLE_INDEX;
 use crate::{DIRECTORY_RANGE, ORACLE_RANGE, RangeId, ReplicaId, invariant};
 use quorate_sort::IndirectSort;
 use std::collections::BTreeMap;
@@ -45,15 +45,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 /// The minimum distance of a bound ahead of the greatest ID read.
-const MIN_AHEAD: u64 = 64;
+const MIN_BOUND_LEAD_IDS: u64 = 64;
 /// The maximum distance of a bound ahead of the greatest ID read.
-const MAX_AHEAD: u64 = 1 << 20;
+const MAX_BOUND_LEAD_IDS: u64 = 1 << 20;
 /// A range is read rarely if more IDs than the first number pass between its reads. Its bound then covers the second number of such gaps.
-const RARE_READ_GAP: (u64, u64) = (256, 32);
+const RARE_READ_ID_GAP: (u64, u64) = (256, 32);
 /// After so many heartbeats with reads at new IDs, and no entry, the bound is as far ahead as it may be.
-const ONLY_READ: u64 = 10;
+const READ_ONLY_AFTER_HEARTBEATS: u64 = 10;
 /// How far G is raised beyond what is granted.
-const BOUND_HEADROOM: u64 = 1 << 20;
+const GRANTED_BOUND_HEADROOM_IDS: u64 = 1 << 20;
 
 /// The state that the store and a range's participant share during one term of leadership.
 #[derive(Debug, Default)]
@@ -72,7 +72,7 @@ impl Lease {
     }
 
     /// The greatest bound that any earlier leader may have: no write of this term may be at or below it.
-    pub fn voted(&self) -> u64 {
+    pub fn max_earlier_bound(&self) -> u64 {
         self.voted
     }
 
@@ -83,14 +83,14 @@ impl Lease {
     }
 
     /// Notes a read at this ID, so that the bound is kept ahead of it.
-    pub fn saw(&self, id: u64) {
+    pub fn record_read(&self, id: u64) {
         if id > self.seen.load(Ordering::Relaxed) {
             self.seen.fetch_max(id, Ordering::Relaxed);
         }
     }
 
-    /// Notes that a floor of at least [`Lease::voted`] has been applied, so that the members may change.
-    pub fn keep_floor(&self) {
+    /// Notes that a floor of at least [`Lease::max_earlier_bound`] has been applied, so that the members may change.
+    pub fn mark_floor_applied(&self) {
         self.floor_kept.store(true, Ordering::Release);
     }
 
@@ -114,7 +114,7 @@ pub(in crate::store) struct LeaseGrants {
     said: BTreeMap<ReplicaId, u64>,
     /// Index of the newest split or change of members that was proposed in this term.
     changing: u64,
-    pace: Pace,
+    pace: ReadIdRate,
     /// The log's last index, and the number of heartbeats with reads at new IDs since that entry.
     only_read: (u64, u64),
     heartbeat_ticks: usize,
@@ -126,7 +126,7 @@ pub(in crate::store) struct LeaseGrants {
 
 /// How fast the IDs grow at which the range is read.
 #[derive(Default)]
-struct Pace {
+struct ReadIdRate {
     ticks: usize,
     /// The greatest ID seen at the last heartbeat.
     last: u64,
@@ -136,9 +136,9 @@ struct Pace {
     gaps: [u64; 2],
 }
 
-impl Pace {
+impl ReadIdRate {
     /// Notes a heartbeat. Returns whether the range has been read at new IDs since the last one.
-    fn beat(&mut self, seen: u64) -> bool {
+    fn on_heartbeat(&mut self, seen: u64) -> bool {
         let step = seen.saturating_sub(self.last);
         let known = self.last > 0;
         self.last = self.last.max(seen);
@@ -151,10 +151,10 @@ impl Pace {
 
     /// How far ahead of the greatest ID the bound should be: enough for two heartbeats, or for the next rare read. The
     /// smaller of the last steps counts, because the oracle skips IDs now and then.
-    fn ahead(&self) -> u64 {
+    fn desired_lead(&self) -> u64 {
         let [step, gap] = [self.steps, self.gaps].map(|[last, before]| last.min(before));
-        let rare = if gap > RARE_READ_GAP.0 { gap.saturating_mul(RARE_READ_GAP.1) } else { 0 };
-        step.saturating_mul(2).max(rare).clamp(MIN_AHEAD, MAX_AHEAD)
+        let rare = if gap > RARE_READ_ID_GAP.0 { gap.saturating_mul(RARE_READ_ID_GAP.1) } else { 0 };
+        step.saturating_mul(2).max(rare).clamp(MIN_BOUND_LEAD_IDS, MAX_BOUND_LEAD_IDS)
     }
 }
 
@@ -170,7 +170,7 @@ impl LeaseGrants {
             ask: 0,
             said: BTreeMap::new(),
             changing: 0,
-            pace: Pace::default(),
+            pace: ReadIdRate::default(),
             only_read: (0, 0),
             heartbeat_ticks: settings.heartbeat_ticks,
             asks: settings.leases,
@@ -196,11 +196,11 @@ impl LeaseGrants {
         self.lease.end();
         self.ask = 0;
         self.said.clear();
-        self.pace = Pace { ticks: self.pace.ticks, ..Pace::default() };
+        self.pace = ReadIdRate { ticks: self.pace.ticks, ..ReadIdRate::default() };
     }
 
     /// Whether this leader's log holds a floor as high as the bounds that its votes reported.
-    pub(super) fn is_floor_kept(&self) -> bool {
+    pub(super) fn is_floor_logged(&self) -> bool {
         self.lease.voted == 0 || self.lease.floor_kept.load(Ordering::Acquire)
     }
 }
@@ -214,7 +214,7 @@ pub(in crate::store) enum LeaseInfo {
 }
 
 impl LeaseInfo {
-    pub(in crate::store) fn by(from: ReplicaId, body: &RaftBody) -> LeaseInfo {
+    pub(in crate::store) fn from_message(from: ReplicaId, body: &RaftBody) -> LeaseInfo {
         match body {
             RaftBody::Heartbeat { grant, .. } => LeaseInfo::Grant(*grant),
             RaftBody::HeartbeatReply { granted, .. } => LeaseInfo::Granted(from, *granted),
@@ -250,7 +250,7 @@ impl Peer {
     }
 
     /// Adds this replica's lease information to a message of `term`; `durable` is G.
-    pub(in crate::store) fn speak(&self, term: u64, body: &mut RaftBody, durable: u64) {
+    pub(in crate::store) fn attach_lease_info(&self, term: u64, body: &mut RaftBody, durable: u64) {
         let grants = &self.grants;
         match body {
             RaftBody::Heartbeat { grant, .. } if self.lead.is_some_and(|lead| lead.term == term) => *grant = grants.ask,
@@ -260,7 +260,7 @@ impl Peer {
             RaftBody::VoteReply { granted, .. } => *granted = grants.granted,
             _ => {}
         }
-        self.speak_of_sleep(body);
+        self.add_sleep_signal(body);
     }
 
     /// A tick of a leader.
@@ -271,40 +271,40 @@ impl Peer {
         }
         self.grants.pace.ticks = 0;
         let seen = self.grants.lease.seen.load(Ordering::Relaxed);
-        if self.grants.pace.beat(seen) {
-            let (last, (written, beats)) = (raft_last(&self.node), self.grants.only_read);
+        if self.grants.pace.on_heartbeat(seen) {
+            let (last, (written, beats)) = (last_log_index(&self.node), self.grants.only_read);
             self.grants.only_read = (last, if written == last { beats + 1 } else { 0 });
-            if !self.is_only_read() {
+            if !self.has_only_reads() {
                 // A near bound has to be advanced by heartbeats, so the range must stay awake.
-                self.rest = SleepState::BUSY;
+                self.rest = SleepState::FULLY_AWAKE;
             }
-            self.ask_for_bound();
+            self.request_bound();
         }
     }
 
-    fn is_only_read(&self) -> bool {
+    fn has_only_reads(&self) -> bool {
         let (written, beats) = self.grants.only_read;
-        written == raft_last(&self.node) && beats >= ONLY_READ
+        written == last_log_index(&self.node) && beats >= READ_ONLY_AFTER_HEARTBEATS
     }
 
     /// Makes the next heartbeats ask for a bound ahead of the reads.
-    pub(in crate::store) fn ask_for_bound(&mut self) {
+    pub(in crate::store) fn request_bound(&mut self) {
         let seen = self.grants.lease.seen.load(Ordering::Relaxed);
-        let wanted = self.grants.asks && self.grants.records_reads && seen > 0 && !self.votes_alone();
-        if !wanted || self.role() != Role::Leader || self.is_changing() {
+        let wanted = self.grants.asks && self.grants.records_reads && seen > 0 && !self.is_only_voter();
+        if !wanted || self.role() != Role::Leader || self.has_pending_change() {
             return;
         }
-        let ahead = if self.is_only_read() { MAX_AHEAD } else { self.grants.pace.ahead() };
+        let ahead = if self.has_only_reads() { MAX_BOUND_LEAD_IDS } else { self.grants.pace.desired_lead() };
         let grants = &mut self.grants;
-        grants.ask = grants.ask.max(seen.saturating_add(ahead)).min(MAX_NUMBER - 1);
+        grants.ask = grants.ask.max(seen.saturating_add(ahead)).min(MAX_PLAUSIBLE_INDEX - 1);
         grants.granted = grants.granted.max(grants.ask);
     }
 
     /// Publishes the bound that a quorum has granted; `durable` is G.
-    pub(in crate::store) fn count_grants(&mut self, durable: u64) {
+    pub(in crate::store) fn publish_quorum_bound(&mut self, durable: u64) {
         let ask = self.grants.ask;
         invariant!(
-            ask == 0 && self.grants.lease.bound() == 0 || self.lead.is_some() && !self.is_changing(),
+            ask == 0 && self.grants.lease.bound() == 0 || self.lead.is_some() && !self.has_pending_change(),
             "{} has a bound while it changes, or without leading",
             self.range
         );
@@ -317,39 +317,39 @@ impl Peer {
             other => self.grants.said.get(&other).copied().unwrap_or(0),
         };
         let members = descriptor.conf_state();
-        let new = by_majority(members.voters.iter().map(said).collect());
-        let old = by_majority(members.voters_outgoing.iter().map(said).collect());
+        let new = quorum_bound(members.voters.iter().map(said).collect());
+        let old = quorum_bound(members.voters_outgoing.iter().map(said).collect());
         let bound = ask.min(new.unwrap_or(0)).min(old.unwrap_or(u64::MAX));
         self.grants.lease.bound.fetch_max(bound, Ordering::SeqCst);
     }
 
     /// Revokes the bound because the entry just appended splits the range, or is a step of a merge.
-    pub(in crate::store) fn splits(&mut self) {
+    pub(in crate::store) fn revoke_bound_for_reshape(&mut self) {
         if planted("lease-kept-over-split") {
             return;
         }
-        self.grants.changing = raft_last(&self.node);
+        self.grants.changing = last_log_index(&self.node);
         self.grants.end();
     }
 
     /// Revokes the bound while the members change; raft-rs proposes to leave a joint configuration by itself.
-    pub(super) fn watch_members(&mut self) {
-        if self.changes_members() && self.grants.ask > 0 {
+    pub(super) fn revoke_bound_on_conf_change(&mut self) {
+        if self.is_changing_members() && self.grants.ask > 0 {
             self.grants.end();
         }
     }
 
-    fn is_changing(&self) -> bool {
-        self.applied() < self.grants.changing || self.changes_members()
+    fn has_pending_change(&self) -> bool {
+        self.applied() < self.grants.changing || self.is_changing_members()
     }
 
-    fn changes_members(&self) -> bool {
+    fn is_changing_members(&self) -> bool {
         self.node.raft.has_pending_conf() && !planted("lease-kept-over-change")
     }
 }
 
 /// The greatest bound that every voter of some majority has granted; `None` if there are no voters.
-fn by_majority(mut granted: Vec<u64>) -> Option<u64> {
+fn quorum_bound(mut granted: Vec<u64>) -> Option<u64> {
     granted.indirect_sort_by(|one, other| other.cmp(one));
     granted.get(granted.len() / 2).copied()
 }
@@ -357,7 +357,7 @@ fn by_majority(mut granted: Vec<u64>) -> Option<u64> {
 impl crate::store::Store {
     /// The value to raise G to before a bound of `granted` is acknowledged; `None` if G is high enough.
     pub(in crate::store) fn raise_granted(&self, granted: u64) -> Option<u64> {
-        (granted > self.granted).then(|| granted.saturating_add(BOUND_HEADROOM))
+        (granted > self.granted).then(|| granted.saturating_add(GRANTED_BOUND_HEADROOM_IDS))
     }
 }
 
@@ -370,30 +370,34 @@ mod tests {
         let cases: [(&[u64], Option<u64>); 5] =
             [(&[], None), (&[7], Some(7)), (&[7, 3], Some(3)), (&[3, 9, 7], Some(7)), (&[1, 9, 8, 2], Some(2))];
         for (granted, bound) in cases {
-            assert_eq!(by_majority(granted.to_vec()), bound, "{granted:?}");
+            assert_eq!(quorum_bound(granted.to_vec()), bound, "{granted:?}");
         }
     }
 
     #[test]
     fn the_bound_reaches_the_next_read_of_a_range_that_is_read_rarely() {
-        let mut pace = Pace::default();
+        let mut pace = ReadIdRate::default();
         let ahead = [1_000, 1_000, 3_000, 3_000, 3_000, 6_000, 6_000].map(|seen| {
-            pace.beat(seen);
-            pace.ahead()
+            pace.on_heartbeat(seen);
+            pace.desired_lead()
         });
         assert_eq!(ahead, [64, 64, 64, 64, 64, 64_000, 64_000]);
     }
 
     #[test]
     fn the_bound_keeps_ahead_of_a_steady_pace_and_ignores_one_jump() {
-        let mut pace = Pace::default();
-        assert_eq!((pace.beat(1_000_000), pace.ahead()), (true, MIN_AHEAD), "the first ID tells no pace");
+        let mut pace = ReadIdRate::default();
+        assert_eq!(
+            (pace.on_heartbeat(1_000_000), pace.desired_lead()),
+            (true, MIN_BOUND_LEAD_IDS),
+            "the first ID tells no pace"
+        );
         let found: Vec<(bool, u64)> = [1_000_500, 1_001_100, 5_001_600, 5_002_100, 5_002_100]
             .into_iter()
-            .map(|seen| (pace.beat(seen), pace.ahead()))
+            .map(|seen| (pace.on_heartbeat(seen), pace.desired_lead()))
             .collect();
         assert_eq!(found, [(true, 64), (true, 1000), (true, 1200), (true, 1000), (false, 64)]);
         pace.steps = [u64::MAX; 2];
-        assert_eq!(pace.ahead(), MAX_AHEAD);
+        assert_eq!(pace.desired_lead(), MAX_BOUND_LEAD_IDS);
     }
 }

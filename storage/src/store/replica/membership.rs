@@ -15,7 +15,7 @@
 //!
 //! Invariant: a removed replica deletes itself only when no majority can need its vote any more.
 
-use super::peer::{Peer, raft_last};
+use super::peer::{Peer, last_log_index};
 use crate::mutation::planted;
 use crate::range::{ChangeRefusal, MemberChange, ReplicaChange, raft_change};
 use crate::store::Store;
@@ -28,7 +28,7 @@ use std::sync::Arc;
 use tokio::sync::oneshot::Sender;
 
 /// How many entries a replica may be behind and still count as keeping up.
-const KEEPS_UP: u64 = 1000;
+const MAX_CAUGHT_UP_LAG_ENTRIES: u64 = 1000;
 
 /// A voter that lacks entries which its leader knows to be raft-committed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,7 +50,7 @@ impl Peer {
             return answer(reply, ChangeOutcome::NotLeader { leader: self.leader() });
         }
         match self.propose_change(change) {
-            Ok(()) => self.wait(WaitingProposer::Change(reply)),
+            Ok(()) => self.register_proposer(WaitingProposer::Change(reply)),
             Err(refusal) => answer(reply, ChangeOutcome::Refused(refusal)),
         }
     }
@@ -60,11 +60,11 @@ impl Peer {
             return Err(ChangeRefusal::Busy);
         };
         let raft = &self.node.raft;
-        let ready = self.role() == Role::Leader && self.grants.is_floor_kept();
+        let ready = self.role() == Role::Leader && self.grants.is_floor_logged();
         if !ready || raft.has_pending_conf() || raft.lead_transferee.is_some() {
             return Err(ChangeRefusal::Busy);
         }
-        let after = before.enter(change)?;
+        let after = before.enter_change(change)?;
         for step in &change.changes {
             self.check_step(&before, *step)?;
         }
@@ -73,7 +73,7 @@ impl Peer {
         }
         let raft = raft_change(&before, &after);
         self.node.propose_conf_change(codec::encode(change), raft).map_err(|_| ChangeRefusal::Busy)?;
-        self.watch_members();
+        self.revoke_bound_on_conf_change();
         Ok(())
     }
 
@@ -84,7 +84,7 @@ impl Peer {
             }
             ReplicaChange::Promote(node) => {
                 let replica = before.replica_on(node).map(|member| member.replica);
-                let ready = replica.is_some_and(|replica| self.keeps_up(replica));
+                let ready = replica.is_some_and(|replica| self.is_caught_up(replica));
                 if ready { Ok(()) } else { Err(ChangeRefusal::Behind(node)) }
             }
             _ => Ok(()),
@@ -96,7 +96,7 @@ impl Peer {
     fn check_majority(&self, after: &RangeDescriptor) -> Result<(), ChangeRefusal> {
         let voters = after.conf_state().voters;
         let answers = |id: u64| self.node.raft.prs().get(id).is_some_and(|progress| progress.recent_active);
-        let is_there = |id: &&u64| **id == self.replica.0 || answers(**id) && self.keeps_up(ReplicaId(**id));
+        let is_there = |id: &&u64| **id == self.replica.0 || answers(**id) && self.is_caught_up(ReplicaId(**id));
         if voters.iter().filter(is_there).count() * 2 > voters.len() {
             return Ok(());
         }
@@ -105,13 +105,11 @@ impl Peer {
     }
 
     /// Whether a follower receives the log and is near its end.
-    fn keeps_up(&self, replica: ReplicaId) -> bool {
-        let last = raft_last(&self.node);
-        self.node
-            .raft
-            .prs()
-            .get(replica.0)
-            .is_some_and(|progress| progress.state == ProgressState::Replicate && progress.matched + KEEPS_UP >= last)
+    fn is_caught_up(&self, replica: ReplicaId) -> bool {
+        let last = last_log_index(&self.node);
+        self.node.raft.prs().get(replica.0).is_some_and(|progress| {
+            progress.state == ProgressState::Replicate && progress.matched + MAX_CAUGHT_UP_LAG_ENTRIES >= last
+        })
     }
 
     /// Hands leadership to the best of the remaining voters: raft-rs cannot lead a group that it is no member of.
@@ -124,11 +122,11 @@ impl Peer {
         }
         let term = self.term();
         self.node.raft.become_follower(term, raft::INVALID_ID);
-        self.observe();
+        self.track_raft_state();
     }
 
     /// Whether this replica leads, and a majority of the voters knows its membership to be raft-committed.
-    pub(in crate::store) fn members_settled(&self) -> bool {
+    pub(in crate::store) fn is_membership_settled(&self) -> bool {
         let (Some(lead), Some(descriptor)) = (self.lead, &self.descriptor) else {
             return false;
         };
@@ -145,11 +143,11 @@ impl Peer {
     }
 
     /// The other members, each with the number of this leader's entries that it has not acknowledged.
-    pub(in crate::store) fn lags(&self) -> impl Iterator<Item = (NodeId, u64)> {
+    pub(in crate::store) fn replication_lags(&self) -> impl Iterator<Item = (NodeId, u64)> {
         let members = self.descriptor.iter().filter(|_| self.lead.is_some()).flat_map(|range| &range.replicas);
         members.filter(|member| member.replica != self.replica).filter_map(|member| {
             let progress = self.node.raft.prs().get(member.replica.0)?;
-            Some((member.node, raft_last(&self.node).saturating_sub(progress.matched)))
+            Some((member.node, last_log_index(&self.node).saturating_sub(progress.matched)))
         })
     }
 
@@ -163,10 +161,10 @@ impl Peer {
     }
 
     /// The nodes of the other voters that keep up with this leader.
-    pub(in crate::store) fn successors(&self) -> Vec<NodeId> {
+    pub(in crate::store) fn transfer_candidates(&self) -> Vec<NodeId> {
         let members = self.descriptor.iter().filter(|_| self.lead.is_some()).flat_map(|range| &range.replicas);
         let voters = members.filter(|member| member.role == ReplicaRole::Voter && member.replica != self.replica);
-        voters.filter(|voter| self.keeps_up(voter.replica)).map(|voter| voter.node).collect()
+        voters.filter(|voter| self.is_caught_up(voter.replica)).map(|voter| voter.node).collect()
     }
 
     /// Hands leadership to `node`, if its replica votes and keeps up; otherwise nothing happens.
@@ -176,9 +174,9 @@ impl Peer {
         };
         let votes = [ReplicaRole::Voter, ReplicaRole::Incoming];
         let target = descriptor.replica_on(node).filter(|member| votes.contains(&member.role));
-        if let Some(replica) = target.map(|member| member.replica).filter(|replica| self.keeps_up(*replica)) {
+        if let Some(replica) = target.map(|member| member.replica).filter(|replica| self.is_caught_up(*replica)) {
             self.node.transfer_leader(replica.0);
-            self.observe();
+            self.track_raft_state();
         }
     }
 
@@ -191,20 +189,20 @@ impl Peer {
         if let Err(error) = self.node.step(order) {
             tracing::debug!(range = %self.range, %error, "campaign refused");
         }
-        self.observe();
+        self.track_raft_state();
     }
 }
 
 impl Store {
     /// Makes raft-rs follow a descriptor that was applied by the entry at `index`.
-    pub(in crate::store) fn on_members(
+    pub(in crate::store) fn on_conf_change_applied(
         &mut self,
         range: RangeId,
         index: u64,
         change: &ConfChangeV2,
         descriptor: Arc<RangeDescriptor>,
     ) -> Result<(), Error> {
-        let Some(peer) = self.touch(range) else { return Ok(()) };
+        let Some(peer) = self.wake_and_mark_dirty(range) else { return Ok(()) };
         if peer.lead.is_some() && descriptor.replica(peer.replica).is_none() {
             peer.step_down(&descriptor);
         }
@@ -215,7 +213,7 @@ impl Store {
         }
         peer.conf_index = index;
         peer.set_descriptor(descriptor);
-        peer.observe();
+        peer.track_raft_state();
         Ok(())
     }
 }

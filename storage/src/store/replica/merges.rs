@@ -18,16 +18,16 @@ use super::peer::Peer;
 use crate::mutation::planted;
 use crate::store::Store;
 use crate::store::event::ApplyTask;
-use crate::store::messages::validate::MAX_NUMBER;
+use crate::store::messages::validate::MAX_PLAUSIBLE_INDEX;
 use crate::{RangeDescriptor, RangeId, ReplicaId};
 use std::sync::Arc;
 
 /// The tombstone of a range that was absorbed: no replica has so great an id.
-pub(in crate::store) const FOR_GOOD: ReplicaId = ReplicaId(MAX_NUMBER);
+pub(in crate::store) const ABSORBED_TOMBSTONE_ID: ReplicaId = ReplicaId(MAX_PLAUSIBLE_INDEX);
 
 /// The keys that a parked replica is about to hold.
 #[derive(Debug)]
-pub(in crate::store) struct MergeClaim {
+pub(in crate::store) struct PendingMergeSpan {
     /// The range after the entry.
     pub(in crate::store) merged: Arc<RangeDescriptor>,
     /// The range that it absorbs.
@@ -40,18 +40,18 @@ impl Store {
     /// Claims the keys for a replica that the applier has parked before the entry that makes it `merged`.
     pub(in crate::store) fn on_absorbing(&mut self, merged: Arc<RangeDescriptor>, right: RangeId) {
         let range = merged.id;
-        self.claims.insert(range, MergeClaim { merged, right, is_granted: false });
-        self.make_room(range);
+        self.claims.insert(range, PendingMergeSpan { merged, right, is_granted: false });
+        self.clear_span_for_merge(range);
     }
 
     /// Advances every pending claim.
-    pub(in crate::store) fn pursue_claims(&mut self) {
+    pub(in crate::store) fn advance_merge_claims(&mut self) {
         let waiting = self.claims.iter().filter(|(_, claim)| !claim.is_granted);
         let waiting: Vec<RangeId> = waiting.map(|(range, _)| *range).collect();
-        waiting.into_iter().for_each(|range| self.make_room(range));
+        waiting.into_iter().for_each(|range| self.clear_span_for_merge(range));
     }
 
-    fn make_room(&mut self, range: RangeId) {
+    fn clear_span_for_merge(&mut self, range: RangeId) {
         let Some(claim) = self.claims.get(&range) else { return };
         let (merged, right) = (claim.merged.clone(), claim.right);
         if self.peers.get(&range).is_none_or(Peer::is_installing) {
@@ -70,7 +70,7 @@ impl Store {
         let mut others = self.peers.values().chain(self.removing.values()).filter(|peer| peer.range != range);
         // A replica without data may have gained some by a split since its removal began.
         let is_unknown = self.removing.values().any(|peer| peer.descriptor.is_none());
-        if (is_unknown || others.any(|peer| peer.holds(&merged.span))) && !planted("absorbed-over-replica") {
+        if (is_unknown || others.any(|peer| peer.overlaps_span(&merged.span))) && !planted("absorbed-over-replica") {
             return;
         }
         self.claims.entry(range).and_modify(|claim| claim.is_granted = true);
@@ -80,7 +80,7 @@ impl Store {
     /// Lets a replica that can never apply its log be destroyed. It forgets its leader, so that the node asks the members
     /// whether it is still one of them.
     fn abandon(&mut self, range: RangeId) {
-        let Some(peer) = self.touch(range) else { return };
+        let Some(peer) = self.wake_and_mark_dirty(range) else { return };
         peer.replay_to = 0;
         if peer.lead.is_none() {
             peer.node.raft.leader_id = raft::INVALID_ID;
@@ -97,7 +97,7 @@ impl Store {
     /// Destroys the replica of a range that was absorbed, if there is one and it is not busy.
     pub(in crate::store) fn destroy_absorbed(&mut self, range: RangeId) {
         if self.peers.contains_key(&range) {
-            self.destroy(range, FOR_GOOD);
+            self.destroy(range, ABSORBED_TOMBSTONE_ID);
         }
     }
 }

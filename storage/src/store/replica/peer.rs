@@ -11,15 +11,15 @@
 //! Invariant: from the moment that a snapshot is stepped in until it is installed, the raft-rs node gets no other input.
 
 use super::lease::LeaseGrants;
-use super::replica_log::{ReplicaLog, is_change};
+use super::replica_log::{ReplicaLog, is_conf_change};
 use super::sleep::SleepState;
 use crate::range::local::RaftPosition;
 use crate::range::snapshot::RaftSnapshot;
 use crate::range::{AdminAction, MAX_COMMAND_BYTES};
 use crate::store::event::{ApplyEntry, ApplyTask, WaitingProposer, answer};
 use crate::store::handle::Role;
-use crate::store::messages::message::{round_from, round_to};
-use crate::store::messages::outbox::InBulk;
+use crate::store::messages::message::{decode_read_round, encode_read_round};
+use crate::store::messages::outbox::LastBulkAppend;
 use crate::store::settings::StoreSettings;
 use crate::store::siblings::SiblingTag;
 use crate::{
@@ -32,7 +32,7 @@ use std::sync::Arc;
 use tokio::sync::oneshot::Sender;
 
 /// The initial state of a replica that is created or found on disk.
-pub(in crate::store) struct PeerStart {
+pub(in crate::store) struct InitialPeerState {
     pub(in crate::store) range: RangeId,
     pub(in crate::store) replica: ReplicaId,
     /// Identifies this instance of the replica on this store; never reused.
@@ -54,7 +54,7 @@ pub(in crate::store) struct Leadership {
 
 /// Pending leadership confirmations.
 #[derive(Default)]
-struct Confirms {
+struct LeadershipConfirmations {
     /// The callers that wait for the next round.
     queued: Vec<Sender<bool>>,
     /// Rounds in flight, oldest first.
@@ -92,7 +92,7 @@ pub(in crate::store) struct Peer {
     pub(in crate::store) led: Option<u64>,
     pub(in crate::store) snapshots: BTreeMap<ReplicaId, OutgoingSnapshot>,
     /// The followers to which large entries are on their way.
-    pub(in crate::store) in_bulk: BTreeMap<ReplicaId, InBulk>,
+    pub(in crate::store) in_bulk: BTreeMap<ReplicaId, LastBulkAppend>,
     pub(in crate::store) incoming: Option<IncomingSnapshot>,
     /// Index of the newest membership change that this instance of the replica has applied.
     pub(super) conf_index: u64,
@@ -103,7 +103,7 @@ pub(in crate::store) struct Peer {
     pub(in crate::store) grants: LeaseGrants,
     pub(in crate::store) rest: SleepState,
     waiting: VecDeque<(RaftPosition, WaitingProposer)>,
-    confirms: Confirms,
+    confirms: LeadershipConfirmations,
     seed: u64,
     attempts: u64,
     pub(in crate::store) election_ticks: u64,
@@ -111,11 +111,11 @@ pub(in crate::store) struct Peer {
 
 impl Peer {
     /// The placeholder term and role before anything is published.
-    pub(super) const UNPUBLISHED: (u64, Role) = (0, Role::Follower(None));
+    pub(super) const UNPUBLISHED_ROLE: (u64, Role) = (0, Role::Follower(None));
 
     /// `granted` is the bound that the replica may have granted before a restart.
     pub(in crate::store) fn new(
-        start: PeerStart,
+        start: InitialPeerState,
         log: &Arc<dyn LogStore>,
         settings: &StoreSettings,
         granted: u64,
@@ -137,7 +137,7 @@ impl Peer {
             descriptor: None,
             addresses: BTreeMap::new(),
             lead: None,
-            published: Peer::UNPUBLISHED,
+            published: Peer::UNPUBLISHED_ROLE,
             led: None,
             snapshots: BTreeMap::new(),
             in_bulk: BTreeMap::new(),
@@ -146,9 +146,9 @@ impl Peer {
             interrupted: RaftPosition::default(),
             replay_to,
             grants: LeaseGrants::new(start.range, granted, settings),
-            rest: SleepState::BUSY,
+            rest: SleepState::FULLY_AWAKE,
             waiting: VecDeque::new(),
-            confirms: Confirms::default(),
+            confirms: LeadershipConfirmations::default(),
             seed: settings.seed ^ start.range.0.rotate_left(32) ^ start.replica.0,
             attempts: 0,
             election_ticks: settings.election_ticks as u64,
@@ -156,7 +156,7 @@ impl Peer {
         if let Some(descriptor) = descriptor {
             peer.set_descriptor(descriptor);
         }
-        peer.observe();
+        peer.track_raft_state();
         Ok(peer)
     }
 
@@ -166,7 +166,7 @@ impl Peer {
     }
 
     /// Whether this replica holds keys of `span`, or is installing a snapshot that does.
-    pub(super) fn holds(&self, span: &Span) -> bool {
+    pub(super) fn overlaps_span(&self, span: &Span) -> bool {
         let coming = self.incoming.as_ref().map(|incoming| match incoming {
             IncomingSnapshot::Stepped(snapshot) => &snapshot.header.descriptor,
             IncomingSnapshot::Installing(_, descriptor, _) => descriptor,
@@ -175,7 +175,7 @@ impl Peer {
     }
 
     /// Whether this replica is the range's only voter.
-    pub(in crate::store) fn votes_alone(&self) -> bool {
+    pub(in crate::store) fn is_only_voter(&self) -> bool {
         self.node.raft.prs().is_singleton() && self.node.raft.promotable()
     }
 
@@ -212,24 +212,24 @@ impl Peer {
 
     /// To be called after everything that may change raft-rs' state: tracks leadership, and replaces the election
     /// timeout that raft-rs has drawn from the process's generator.
-    pub(in crate::store) fn observe(&mut self) {
+    pub(in crate::store) fn track_raft_state(&mut self) {
         invariant!(!self.is_installing(), "{} has got input while it installs a snapshot", self.range);
         let raft = &self.node.raft;
         let leads = (raft.state == StateRole::Leader).then_some(raft.term);
         if self.lead.map(|lead| lead.term) != leads {
             self.resign();
-            let start = raft_last(&self.node);
+            let start = last_log_index(&self.node);
             self.lead = leads.map(|term| Leadership { term, start });
             leads.into_iter().for_each(|term| self.grants.begin(term));
         }
-        self.watch_members();
-        let timeout = self.timeout();
+        self.revoke_bound_on_conf_change();
+        let timeout = self.election_timeout();
         self.node.raft.set_randomized_election_timeout(timeout);
     }
 
     /// The election timeout, derived only from state that every run with the same seed passes through. So it does not
     /// matter how often raft-rs drew one of its own.
-    fn timeout(&self) -> usize {
+    fn election_timeout(&self) -> usize {
         let mixed = mix(self.seed ^ mix(self.term() ^ self.attempts.rotate_left(32)));
         (self.election_ticks + mixed % self.election_ticks) as usize
     }
@@ -241,7 +241,7 @@ impl Peer {
         self.snapshots.clear();
         self.in_bulk.clear();
         for (_, waiting) in self.waiting.drain(..) {
-            waiting.ambiguous();
+            waiting.reply_ambiguous();
         }
         let confirms = std::mem::take(&mut self.confirms);
         let rounds = confirms.rounds.into_iter().flat_map(|(_, replies)| replies);
@@ -259,8 +259,8 @@ impl Peer {
         let leads = self.lead.is_some();
         // Entries that are not applied may add other voters. If their replay stalls, a leader's lease must still run out.
         let log = &self.node.raft.raft_log;
-        let lags = log.applied < log.committed && log.persisted == raft_last(&self.node);
-        if !leads && self.votes_alone() && !lags {
+        let lags = log.applied < log.committed && log.persisted == last_log_index(&self.node);
+        if !leads && self.is_only_voter() && !lags {
             self.campaign();
             return true;
         }
@@ -269,7 +269,7 @@ impl Peer {
             self.attempts += 1;
         }
         if something {
-            self.observe();
+            self.track_raft_state();
         }
         if self.lead.is_some() {
             self.tick_lease();
@@ -279,7 +279,7 @@ impl Peer {
 
     /// Whether this is a replica without a vote that has missed its leader for two more election timeouts. One that
     /// votes would campaign, and learn from the answers if it was removed.
-    pub(in crate::store) fn hears_no_peer(&self) -> bool {
+    pub(in crate::store) fn is_isolated_non_voter(&self) -> bool {
         let elapsed = self.node.raft.election_elapsed as u64;
         !self.node.raft.promotable() && elapsed > 0 && elapsed.is_multiple_of(2 * self.election_ticks)
     }
@@ -287,15 +287,15 @@ impl Peer {
     /// Tries to win a term. The only voter wins in this step, which raft-rs allows only once its whole log is
     /// durable; it tries again at the next tick.
     pub(in crate::store) fn campaign(&mut self) {
-        let durable = self.node.raft.raft_log.persisted == raft_last(&self.node);
-        if self.is_installing() || self.lead.is_some() || (self.votes_alone() && !durable) {
+        let durable = self.node.raft.raft_log.persisted == last_log_index(&self.node);
+        if self.is_installing() || self.lead.is_some() || (self.is_only_voter() && !durable) {
             return;
         }
         self.attempts += 1;
         if let Err(error) = self.node.campaign() {
             tracing::debug!(range = %self.range, %error, "campaign refused");
         }
-        self.observe();
+        self.track_raft_state();
     }
 
     /// Appends the command if this replica leads in its term. Returns whether it did.
@@ -325,15 +325,15 @@ impl Peer {
             return false;
         }
         if splits {
-            self.splits();
+            self.revoke_bound_for_reshape();
         }
-        self.wait(WaitingProposer::Command(command, reply));
+        self.register_proposer(WaitingProposer::Command(command, reply));
         true
     }
 
     /// Remembers the proposer of the entry that was appended last.
-    pub(super) fn wait(&mut self, waiting: WaitingProposer) {
-        let position = RaftPosition { index: raft_last(&self.node), term: self.term() };
+    pub(super) fn register_proposer(&mut self, waiting: WaitingProposer) {
+        let position = RaftPosition { index: last_log_index(&self.node), term: self.term() };
         invariant!(
             self.lead.is_some_and(|lead| lead.term == position.term)
                 && self
@@ -367,13 +367,13 @@ impl Peer {
         self.confirms.next += 1;
         let queued = std::mem::take(&mut self.confirms.queued);
         self.confirms.rounds.push_back((round, queued));
-        self.ask_for_bound();
-        self.node.read_index(round_to(Some(round)).to_vec());
+        self.request_bound();
+        self.node.read_index(encode_read_round(Some(round)).to_vec());
     }
 
     /// Completes a round that a quorum has answered, and with it every earlier one.
     pub(in crate::store) fn end_confirm(&mut self, context: &[u8]) {
-        let Some(round) = round_from(context) else { return };
+        let Some(round) = decode_read_round(context) else { return };
         while let Some((_, replies)) = self.confirms.rounds.pop_front_if(|(begun, _)| *begun <= round) {
             for reply in replies {
                 answer(reply, true);
@@ -382,26 +382,26 @@ impl Peer {
     }
 
     /// Raft-committed entries as work for the applier, each with its waiting proposer.
-    pub(in crate::store) fn hand_over(&mut self, entries: Vec<Entry>) -> Option<ApplyTask> {
+    pub(in crate::store) fn committed_to_apply_task(&mut self, entries: Vec<Entry>) -> Option<ApplyTask> {
         let last = entries.last()?.index;
         invariant!(!self.is_installing(), "{} applies entries while it installs a snapshot", self.range);
-        let entries = entries.into_iter().map(|entry| self.with_waiting(entry)).collect();
+        let entries = entries.into_iter().map(|entry| self.attach_proposer(entry)).collect();
         self.node.mut_store().evict(last);
         let awaited = match self.lead {
             Some(_) => self.role() == Role::Candidate,
-            None => self.votes_alone(),
+            None => self.is_only_voter(),
         };
         Some(ApplyTask::Entries { range: self.range, serial: self.serial, entries, awaited })
     }
 
-    fn with_waiting(&mut self, entry: Entry) -> ApplyEntry {
+    fn attach_proposer(&mut self, entry: Entry) -> ApplyEntry {
         let position = RaftPosition { index: entry.index, term: entry.term };
         let mut found = None;
         while let Some((at, waiting)) = self.waiting.pop_front_if(|(at, _)| at.index <= position.index) {
             if at == position {
                 found = Some(waiting);
             } else {
-                waiting.ambiguous();
+                waiting.reply_ambiguous();
             }
         }
         apply_entry(entry, found)
@@ -411,13 +411,13 @@ impl Peer {
 /// A log entry as the applier takes it.
 pub(in crate::store) fn apply_entry(entry: Entry, waiting: Option<WaitingProposer>) -> ApplyEntry {
     let position = RaftPosition { index: entry.index, term: entry.term };
-    let change = is_change(&entry);
+    let change = is_conf_change(&entry);
     let data = if change { entry.context } else { entry.data };
     ApplyEntry { position, change, data, waiting }
 }
 
 /// Index of the last entry of a node's log, durable or not.
-pub(in crate::store) fn raft_last(node: &RawNode<ReplicaLog>) -> u64 {
+pub(in crate::store) fn last_log_index(node: &RawNode<ReplicaLog>) -> u64 {
     node.raft.raft_log.last_index()
 }
 

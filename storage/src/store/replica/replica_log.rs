@@ -24,7 +24,7 @@ use std::sync::Arc;
 /// Bytes of entries that stay cached after they were handed to the applier.
 const CACHE_BYTES: usize = 256 << 10;
 /// The bytes of an entry besides its data.
-const ENTRY_OVERHEAD: usize = 64;
+const ENTRY_OVERHEAD_BYTES: usize = 64;
 
 pub(in crate::store) struct ReplicaLog {
     range: RangeId,
@@ -80,30 +80,30 @@ impl ReplicaLog {
         };
         while self.last < last {
             let entries = self.log.entries(self.range, self.last + 1, last + 1, 4 << 20)?;
-            entries.iter().for_each(|entry| self.note(entry));
+            entries.iter().for_each(|entry| self.record_last_entry(entry));
         }
         Ok(())
     }
 
     /// Records an entry as the last one.
-    fn note(&mut self, entry: &Entry) {
+    fn record_last_entry(&mut self, entry: &Entry) {
         let Entry { index, term, .. } = *entry;
         if self.runs.last().is_none_or(|run| run.term != term) {
             self.runs.push(RaftPosition { index, term });
         }
-        if is_change(entry) {
+        if is_conf_change(entry) {
             self.changes.push(index);
         }
         self.last = index;
     }
 
     /// Whether one of these entries changes the members.
-    pub(in crate::store) fn has_change(&self, indexes: RangeInclusive<u64>) -> bool {
+    pub(in crate::store) fn has_conf_change(&self, indexes: RangeInclusive<u64>) -> bool {
         let next = self.changes.partition_point(|index| index < indexes.start());
         self.changes.get(next).is_some_and(|index| index <= indexes.end())
     }
 
-    pub(in crate::store) fn begin(&self) -> RaftPosition {
+    pub(in crate::store) fn start_position(&self) -> RaftPosition {
         self.begin
     }
 
@@ -112,7 +112,7 @@ impl ReplicaLog {
     }
 
     /// Records entries that the log batch has made durable; they replace any at or after the first one's index.
-    pub(in crate::store) fn appended(&mut self, entries: Vec<Entry>) {
+    pub(in crate::store) fn on_appended(&mut self, entries: Vec<Entry>) {
         let Some(first) = entries.first().map(|entry| entry.index) else {
             return;
         };
@@ -121,15 +121,15 @@ impl ReplicaLog {
         }
         self.changes.truncate(self.changes.partition_point(|index| *index < first));
         while self.cache.back().is_some_and(|entry| entry.index >= first) {
-            self.cache_bytes -= self.cache.pop_back().map_or(0, |entry| cost(&entry));
+            self.cache_bytes -= self.cache.pop_back().map_or(0, |entry| cached_entry_bytes(&entry));
         }
         if self.cache.back().is_some_and(|entry| entry.index + 1 != first) {
             self.cache.clear();
             self.cache_bytes = 0;
         }
         for entry in entries {
-            self.note(&entry);
-            self.cache_bytes += cost(&entry);
+            self.record_last_entry(&entry);
+            self.cache_bytes += cached_entry_bytes(&entry);
             self.cache.push_back(entry);
         }
         invariant!(
@@ -142,7 +142,7 @@ impl ReplicaLog {
     /// Drops cached entries up to `handed` (given to the applier) while the cache is over its budget.
     pub(super) fn evict(&mut self, handed: u64) {
         while self.cache_bytes > CACHE_BYTES && self.cache.front().is_some_and(|entry| entry.index <= handed) {
-            self.cache_bytes -= self.cache.pop_front().map_or(0, |entry| cost(&entry));
+            self.cache_bytes -= self.cache.pop_front().map_or(0, |entry| cached_entry_bytes(&entry));
         }
     }
 
@@ -152,7 +152,7 @@ impl ReplicaLog {
     }
 
     /// Notes that a snapshot replaced the log.
-    pub(in crate::store) fn installed(&mut self, position: RaftPosition) {
+    pub(in crate::store) fn on_snapshot_installed(&mut self, position: RaftPosition) {
         self.begin = position;
         self.last = position.index;
         self.runs.clear();
@@ -162,7 +162,7 @@ impl ReplicaLog {
     }
 
     /// Notes that the log now begins after `position`.
-    pub(in crate::store) fn truncated(&mut self, position: RaftPosition) {
+    pub(in crate::store) fn on_truncated(&mut self, position: RaftPosition) {
         self.begin = position;
         let keep = self.runs.partition_point(|run| run.index <= position.index).saturating_sub(1);
         self.runs.drain(..keep);
@@ -181,7 +181,7 @@ impl ReplicaLog {
     }
 
     /// Replicas that raft-rs wanted to send a snapshot to since the last call.
-    pub(super) fn take_wanted(&mut self) -> Vec<ReplicaId> {
+    pub(super) fn take_snapshot_requests(&mut self) -> Vec<ReplicaId> {
         std::mem::take(self.wanted.get_mut())
     }
 
@@ -193,10 +193,10 @@ impl ReplicaLog {
     /// All entries from `low` to before `high`, without their data, which may be gigabytes. raft-rs reads without a limit
     /// only to search them for membership changes, when it campaigns. If it missed one, a majority of the former members
     /// could elect this replica.
-    fn outline(&self, low: u64, high: u64) -> Vec<Entry> {
+    fn entries_without_data(&self, low: u64, high: u64) -> Vec<Entry> {
         let entry = |index| {
             let mut entry = Entry { index, term: self.term_at(index).unwrap_or_default(), ..Entry::default() };
-            if self.has_change(index..=index) && !planted("unapplied-change-missed") {
+            if self.has_conf_change(index..=index) && !planted("unapplied-change-missed") {
                 entry.set_entry_type(EntryType::EntryConfChangeV2);
             }
             entry
@@ -220,7 +220,7 @@ impl ReplicaLog {
         let mut found = Vec::with_capacity(take.min(1024));
         let mut bytes = 0;
         for entry in self.cache.iter().skip(skip).take(take) {
-            bytes += cost(entry) as u64;
+            bytes += cached_entry_bytes(entry) as u64;
             if bytes > max && !found.is_empty() {
                 break;
             }
@@ -231,12 +231,12 @@ impl ReplicaLog {
 }
 
 /// Whether the entry changes the members.
-pub(super) fn is_change(entry: &Entry) -> bool {
+pub(super) fn is_conf_change(entry: &Entry) -> bool {
     entry.get_entry_type() != EntryType::EntryNormal
 }
 
-fn cost(entry: &Entry) -> usize {
-    entry.data.len() + entry.context.len() + ENTRY_OVERHEAD
+fn cached_entry_bytes(entry: &Entry) -> usize {
+    entry.data.len() + entry.context.len() + ENTRY_OVERHEAD_BYTES
 }
 
 impl Storage for ReplicaLog {
@@ -254,7 +254,7 @@ impl Storage for ReplicaLog {
         if low <= self.begin.index {
             return Err(raft::Error::Store(StorageError::Compacted));
         }
-        let Some(max) = max_size.into() else { return Ok(self.outline(low, high)) };
+        let Some(max) = max_size.into() else { return Ok(self.entries_without_data(low, high)) };
         self.read(low, high, max).map_err(|error| {
             self.failure.set(Some(error));
             raft::Error::Store(StorageError::LogTemporarilyUnavailable)
@@ -296,7 +296,7 @@ mod tests {
     fn append(window: &mut ReplicaLog, entries: Vec<Entry>) {
         let group = GroupAppend { entries: entries.clone(), ..GroupAppend::new(RangeId(4)) };
         window.log.append(LogBatch { groups: vec![group], ..LogBatch::default() }, true).unwrap();
-        window.appended(entries);
+        window.on_appended(entries);
     }
 
     fn indexes(window: &ReplicaLog, low: u64, high: u64) -> Vec<(u64, u64)> {
@@ -316,7 +316,7 @@ mod tests {
         assert_eq!(terms, [None, Some(5), Some(6), Some(6), Some(8), Some(8), None]);
         assert_eq!(indexes(&window, 12, 15), [(12, 6), (13, 8), (14, 8)]);
 
-        window.truncated(RaftPosition { index: 12, term: 6 });
+        window.on_truncated(RaftPosition { index: 12, term: 6 });
         assert_eq!((window.term_at(11), window.term_at(12), window.term_at(13)), (None, Some(6), Some(8)));
         assert_eq!(window.entries(12, 15, None, GetEntriesContext::empty(false)).unwrap_err(), compacted());
 
@@ -340,7 +340,7 @@ mod tests {
         let changes = |window: &ReplicaLog, low, high| -> Vec<u64> {
             let all = window.entries(low, high, None, GetEntriesContext::empty(false)).unwrap();
             assert_eq!(all.len() as u64, high - low);
-            all.iter().filter(|entry| is_change(entry)).map(|entry| entry.index).collect()
+            all.iter().filter(|entry| is_conf_change(entry)).map(|entry| entry.index).collect()
         };
         let mut window = open();
         append(&mut window, vec![entry(11, 6), change(12, 6), change(13, 6)]);
@@ -349,7 +349,7 @@ mod tests {
         let mut again = open();
         append(&mut again, vec![change(14, 8)]);
         assert_eq!(changes(&again, 11, 15), [12, 14], "in the log and in the cache");
-        again.truncated(RaftPosition { index: 12, term: 6 });
+        again.on_truncated(RaftPosition { index: 12, term: 6 });
         assert_eq!(changes(&again, 13, 15), [14]);
     }
 

@@ -21,10 +21,10 @@
 //! A lost or late message leaves one replica awake among sleepers. A leader then goes on with heartbeats and a follower asks
 //! for votes, and either wakes the others. The directory, the oracle and the catalog never sleep.
 //!
-//! Invariant: a replica is in `ReplicaViews::awake` unless it is asleep.
+//! Invariant: a replica is in `ReplicaViews::awake_ranges` unless it is asleep.
 //! Invariant: `recent_active` of a sleeping leader is set only for followers that fell asleep with it and are still heard.
 
-use super::peer::{Peer, raft_last};
+use super::peer::{Peer, last_log_index};
 use crate::mutation::planted;
 use crate::store::Store;
 use crate::store::handle::Role;
@@ -35,9 +35,9 @@ use std::collections::BTreeSet;
 
 /// Maximum replicas that one tick wakes without a request: thousands of elections at once would delay those that
 /// clients wait for.
-pub(in crate::store) const WAKES_PER_TICK: usize = 50;
+pub(in crate::store) const MAX_WAKES_PER_TICK: usize = 50;
 /// How often, within the longest sleep, the store looks for replicas that have slept for so long.
-const SWEEPS_PER_SLEEP: u64 = 10;
+const CHECKS_PER_MAX_SLEEP: u64 = 10;
 
 /// Whether a replica sleeps.
 pub(in crate::store) enum SleepState {
@@ -50,7 +50,7 @@ pub(in crate::store) enum SleepState {
 }
 
 impl SleepState {
-    pub(in crate::store) const BUSY: SleepState = SleepState::Awake { idle: 0 };
+    pub(in crate::store) const FULLY_AWAKE: SleepState = SleepState::Awake { idle: 0 };
 }
 
 /// Replicas that wait for their turn to wake.
@@ -109,10 +109,10 @@ impl Peer {
     }
 
     /// Turns a drowsy leader's heartbeat into Sleep, and a sleeping follower's reply into Asleep.
-    pub(super) fn speak_of_sleep(&self, body: &mut RaftBody) {
+    pub(super) fn add_sleep_signal(&self, body: &mut RaftBody) {
         match (&self.rest, &*body) {
             (SleepState::Drowsy(_), &RaftBody::Heartbeat { commit, round: None, .. })
-                if commit == raft_last(&self.node) || planted("sleep-before-entries") =>
+                if commit == last_log_index(&self.node) || planted("sleep-before-entries") =>
             {
                 *body = RaftBody::Sleep { commit };
             }
@@ -124,7 +124,7 @@ impl Peer {
     }
 
     fn has_applied_all(&self) -> bool {
-        self.applied() == raft_last(&self.node) && self.descriptor.as_ref().is_some_and(|range| !range.is_joint())
+        self.applied() == last_log_index(&self.node) && self.descriptor.as_ref().is_some_and(|range| !range.is_joint())
     }
 
     /// Whether this replica leads and waits for nothing.
@@ -164,7 +164,7 @@ impl Peer {
     }
 
     /// Whether this follower is the one to campaign. All followers lose their leader together and would split the vote.
-    fn is_heir(&self, neighbours: &HeartbeatPeers) -> bool {
+    fn is_designated_candidate(&self, neighbours: &HeartbeatPeers) -> bool {
         let leader = self.leader();
         let heirs = || self.voters().filter(|voter| Some(voter.node) != leader && !neighbours.is_silent(voter.node));
         let place = self.range.0.checked_rem(heirs().count() as u64);
@@ -179,14 +179,14 @@ impl Peer {
 
 impl Store {
     /// Counts a tick of an awake replica. Returns whether the replica needs no more ticks.
-    pub(in crate::store) fn doze(&mut self, range: RangeId) -> bool {
+    pub(in crate::store) fn tick_towards_sleep(&mut self, range: RangeId) -> bool {
         let may_sleep = range >= FIRST_USER_RANGE && self.settings.version.has(Feature::Sleep);
         let Some(peer) = self.peers.get_mut(&range) else {
             self.views.awake.write().remove(&range);
             return true;
         };
         if !may_sleep || !peer.is_idle() {
-            peer.rest = SleepState::BUSY;
+            peer.rest = SleepState::FULLY_AWAKE;
             return false;
         }
         match &mut peer.rest {
@@ -194,16 +194,16 @@ impl Store {
             SleepState::Awake { .. } => {
                 peer.rest = SleepState::Drowsy(BTreeSet::new());
                 let nodes: Vec<NodeId> = peer.members().map(|member| member.node).collect();
-                nodes.into_iter().for_each(|node| self.meet(node));
+                nodes.into_iter().for_each(|node| self.add_heartbeat_peer(node));
             }
-            SleepState::Drowsy(_) => return self.follow_followers(range),
+            SleepState::Drowsy(_) => return self.try_sleep_as_leader(range),
             SleepState::Asleep { .. } => return true,
         }
         false
     }
 
     /// Lets a drowsy leader sleep, if a majority does and only silent nodes are missing.
-    fn follow_followers(&mut self, range: RangeId) -> bool {
+    fn try_sleep_as_leader(&mut self, range: RangeId) -> bool {
         let Some(peer) = self.peers.get_mut(&range) else { return false };
         let SleepState::Drowsy(asleep) = &peer.rest else { return false };
         let is_silent = |member: &ReplicaDescriptor| self.neighbours.is_silent(member.node);
@@ -241,7 +241,8 @@ impl Store {
             return;
         };
         // raft-rs ignores requests for votes until it has counted an election timeout without its leader.
-        let silence = if is_lost { peer.election_ticks } else { self.ticks - self.neighbours.heard(node) };
+        let silence =
+            if is_lost { peer.election_ticks } else { self.ticks - self.neighbours.last_heartbeat_tick(node) };
         if !planted("silence-uncounted") {
             peer.node.raft.election_elapsed = silence.min(peer.election_ticks) as usize;
         }
@@ -266,7 +267,11 @@ impl Store {
     }
 
     /// The replica that a message is for, marked as dirty, and woken unless the message confirms its sleep.
-    pub(in crate::store) fn touch_by(&mut self, message: &RaftMessage, signal: SleepSignal) -> Option<&mut Peer> {
+    pub(in crate::store) fn wake_for_message(
+        &mut self,
+        message: &RaftMessage,
+        signal: SleepSignal,
+    ) -> Option<&mut Peer> {
         let peer = self.peers.get_mut(&message.range).filter(|peer| !peer.is_installing())?;
         let confirms = message.term == peer.term() && matches!(signal, SleepSignal::Sleep(_) | SleepSignal::Asleep);
         if peer.is_asleep() && !confirms {
@@ -275,13 +280,19 @@ impl Store {
         self.dirty.insert(message.range);
         let peer = self.peers.get_mut(&message.range)?;
         if signal == SleepSignal::Work {
-            peer.rest = SleepState::BUSY;
+            peer.rest = SleepState::FULLY_AWAKE;
         }
         Some(peer)
     }
 
     /// Acts on a signal of `term`, whose message raft-rs has stepped.
-    pub(in crate::store) fn on_signal(&mut self, range: RangeId, from: ReplicaId, term: u64, signal: SleepSignal) {
+    pub(in crate::store) fn on_sleep_signal(
+        &mut self,
+        range: RangeId,
+        from: ReplicaId,
+        term: u64,
+        signal: SleepSignal,
+    ) {
         if signal == SleepSignal::Work {
             return;
         }
@@ -307,7 +318,7 @@ impl Store {
         for (range, peer) in self.peers.iter_mut().filter(|(_, peer)| peer.is_asleep()) {
             if peer.lead.is_none() {
                 match peer.has_lost_leader(&self.neighbours) {
-                    true if peer.is_heir(&self.neighbours) => self.alarms.urgent.extend([*range]),
+                    true if peer.is_designated_candidate(&self.neighbours) => self.alarms.urgent.extend([*range]),
                     true => delayed.push(*range),
                     false => {}
                 }
@@ -322,25 +333,25 @@ impl Store {
             }
         }
         // By then the followers that campaign have had their turns, and have woken these by asking for their votes.
-        let due = self.ticks + (self.settings.heartbeat_ticks + delayed.len() / WAKES_PER_TICK) as u64;
+        let due = self.ticks + (self.settings.heartbeat_ticks + delayed.len() / MAX_WAKES_PER_TICK) as u64;
         self.alarms.delayed.extend(delayed.into_iter().map(|range| (due, range)));
     }
 
     /// Starts the election of a range at once, because a request waits for its leader.
-    pub(in crate::store) fn on_sought(&mut self, range: RangeId) {
+    pub(in crate::store) fn on_leader_needed(&mut self, range: RangeId) {
         if self.peers.get(&range).is_some_and(|peer| peer.has_lost_leader(&self.neighbours))
-            && let Some(peer) = self.touch(range).filter(|peer| peer.node.raft.promotable())
+            && let Some(peer) = self.wake_and_mark_dirty(range).filter(|peer| peer.node.raft.promotable())
         {
             peer.campaign();
         }
     }
 
     pub(in crate::store) fn is_sweep_due(&self) -> bool {
-        self.ticks.is_multiple_of(self.settings.longest_sleep_ticks.div_ceil(SWEEPS_PER_SLEEP))
+        self.ticks.is_multiple_of(self.settings.longest_sleep_ticks.div_ceil(CHECKS_PER_MAX_SLEEP))
     }
 
     /// Wakes the replicas whose turn it is.
-    pub(in crate::store) fn ring_alarms(&mut self) {
+    pub(in crate::store) fn wake_due_replicas(&mut self) {
         let (now, longest) = (self.ticks, self.settings.longest_sleep_ticks);
         if self.is_sweep_due() {
             invariant!(
@@ -350,14 +361,14 @@ impl Store {
             let due = self.peers.iter().filter(|(_, peer)| peer.has_overslept(now, longest));
             self.alarms.delayed.extend(due.map(|(range, _)| (now, *range)));
         }
-        let mut left = WAKES_PER_TICK;
+        let mut left = MAX_WAKES_PER_TICK;
         while left > 0
             && let Some((range, is_urgent)) = self.alarms.next(now)
         {
             let Some(peer) = self.peers.get(&range).filter(|peer| peer.is_asleep()) else { continue };
             let is_lost = peer.has_lost_leader(&self.neighbours);
             if is_lost && is_urgent {
-                self.on_sought(range);
+                self.on_leader_needed(range);
             } else if is_lost || peer.lead.is_some() || peer.has_overslept(now, longest) {
                 self.wake(range, None);
             } else {

@@ -13,15 +13,15 @@
 //! ```
 //! raft-rs on the leader never sees a snapshot leave: it probes the follower until the acknowledgement arrives.
 
-use super::peer::{IncomingSnapshot, OutgoingSnapshot, Peer, raft_last};
+use super::peer::{IncomingSnapshot, OutgoingSnapshot, Peer, last_log_index};
 use crate::log::{GroupAppend, LogBatch};
 use crate::mutation::planted;
 use crate::range::local::RaftPosition;
 use crate::range::snapshot::{RaftSnapshot, SnapshotHeader, is_floor};
 use crate::store::Store;
 use crate::store::event::{SnapshotRequest, StoreNotice, answer};
-use crate::store::messages::validate::MAX_NUMBER;
-use crate::store::process::post;
+use crate::store::messages::validate::MAX_PLAUSIBLE_INDEX;
+use crate::store::process::queue_messages;
 use crate::{Error, NodeId, RangeDescriptor, RangeId, ReplicaId, invariant};
 use raft::eraftpb::{Message, MessageType, Snapshot, SnapshotMetadata};
 use std::collections::BTreeSet;
@@ -32,7 +32,7 @@ impl Store {
     pub(in crate::store) fn request_snapshots(&mut self, range: RangeId) {
         let now = self.ticks;
         let Some(peer) = self.peers.get_mut(&range) else { return };
-        let wanted = peer.node.mut_store().take_wanted();
+        let wanted = peer.node.mut_store().take_snapshot_requests();
         let Some(lead) = peer.lead else { return };
         for to in wanted {
             let under_way = peer.snapshots.get(&to).is_some_and(|pin| pin.until.is_none_or(|until| now < until));
@@ -47,7 +47,7 @@ impl Store {
 
     pub(in crate::store) fn on_snapshot_sent(&mut self, range: RangeId, to: ReplicaId, ok: bool) {
         let until = self.ticks + 2 * self.settings.election_ticks as u64;
-        let Some(peer) = self.touch(range) else { return };
+        let Some(peer) = self.wake_and_mark_dirty(range) else { return };
         if !ok {
             peer.snapshots.remove(&to);
         } else if let Some(pin) = peer.snapshots.get_mut(&to) {
@@ -57,26 +57,31 @@ impl Store {
 
     /// Whether a snapshot would be taken; asked before the rest of it is received.
     pub(in crate::store) fn on_snapshot_offered(&mut self, header: &SnapshotHeader, reply: Sender<bool>) {
-        let wanted = self.wants(header);
+        let wanted = self.needs_snapshot(header);
         answer(reply, wanted);
     }
 
     pub(in crate::store) fn on_snapshot(&mut self, snapshot: Box<RaftSnapshot>, reply: Sender<bool>) {
-        let taken = self.wants(&snapshot.header)
-            && self.touch(snapshot.header.descriptor.id).is_some_and(|peer| step_snapshot(peer, snapshot));
+        let taken = self.needs_snapshot(&snapshot.header)
+            && self
+                .wake_and_mark_dirty(snapshot.header.descriptor.id)
+                .is_some_and(|peer| step_snapshot(peer, snapshot));
         answer(reply, taken);
     }
 
     /// Whether a snapshot is useful. A replica that already has its content lets raft-rs say so to the leader, which
     /// otherwise would never learn where to resume the log. The replica may have been empty when the leader asked, and
     /// have got its data by a split since.
-    fn wants(&mut self, header: &SnapshotHeader) -> bool {
-        let checked =
-            self.check_snapshot(header).and_then(|offer| self.make_room_for(&header.descriptor).map(|()| offer));
+    fn needs_snapshot(&mut self, header: &SnapshotHeader) -> bool {
+        let checked = self
+            .check_snapshot(header)
+            .and_then(|offer| self.clear_span_for_snapshot(&header.descriptor).map(|()| offer));
         match checked {
-            Ok(Offer::New) => true,
-            Ok(Offer::Known) => {
-                if let Some(peer) = self.touch(header.descriptor.id).filter(|_| !planted("known-snapshot-unanswered")) {
+            Ok(SnapshotUsefulness::New) => true,
+            Ok(SnapshotUsefulness::Known) => {
+                if let Some(peer) =
+                    self.wake_and_mark_dirty(header.descriptor.id).filter(|_| !planted("known-snapshot-unanswered"))
+                {
                     step_header(peer, header);
                 }
                 false
@@ -88,7 +93,7 @@ impl Store {
         }
     }
 
-    fn check_snapshot(&self, header: &SnapshotHeader) -> Result<Offer, &'static str> {
+    fn check_snapshot(&self, header: &SnapshotHeader) -> Result<SnapshotUsefulness, &'static str> {
         let descriptor = &header.descriptor;
         let Some(peer) = self.peers.get(&descriptor.id) else {
             return Err("no replica of the range here");
@@ -104,7 +109,10 @@ impl Store {
             return Err("its term is not in the log yet");
         }
         check_members(descriptor, self.node, header)?;
-        if header.index >= MAX_NUMBER || header.term >= MAX_NUMBER || !(1..=header.term).contains(&header.entry_term) {
+        if header.index >= MAX_PLAUSIBLE_INDEX
+            || header.term >= MAX_PLAUSIBLE_INDEX
+            || !(1..=header.term).contains(&header.entry_term)
+        {
             return Err("impossible position");
         }
         if !header.floors.iter().all(|(suffix, _)| is_floor(suffix)) {
@@ -114,19 +122,23 @@ impl Store {
             if header.index < peer.interrupted.index {
                 return Err("older than an interrupted snapshot");
             }
-            return Ok(Offer::New);
+            return Ok(SnapshotUsefulness::New);
         }
         let ours = peer.node.store().term_at(header.index);
-        if ours.is_none_or(|term| term == header.entry_term) { Ok(Offer::Known) } else { Err("contradicts the log") }
+        if ours.is_none_or(|term| term == header.entry_term) {
+            Ok(SnapshotUsefulness::Known)
+        } else {
+            Err("contradicts the log")
+        }
     }
 
     /// Checks that no other replica has keys of a snapshot. Those of absorbed ranges are destroyed, so that the next snapshot fits.
-    fn make_room_for(&mut self, descriptor: &RangeDescriptor) -> Result<(), &'static str> {
+    fn clear_span_for_snapshot(&mut self, descriptor: &RangeDescriptor) -> Result<(), &'static str> {
         self.destroy_superseded(descriptor);
         // The applier may yet have to split this range off a replica that it will delete then.
         let others = self.peers.values().chain(self.removing.values());
         let mut others = others.filter(|other| other.range != descriptor.id);
-        if others.any(|other| other.holds(&descriptor.span)) {
+        if others.any(|other| other.overlaps_span(&descriptor.span)) {
             return Err("another replica here holds keys of it");
         }
         let mut claimed = self.claims.values().map(|claim| &claim.merged);
@@ -144,7 +156,10 @@ impl Store {
         let Some(IncomingSnapshot::Installing(mut ready, descriptor, position)) = peer.incoming.take() else {
             return Ok(());
         };
-        invariant!(raft_last(&peer.node) == position.index, "{range} has taken entries while it installed a snapshot");
+        invariant!(
+            last_log_index(&peer.node) == position.index,
+            "{range} has taken entries while it installed a snapshot"
+        );
         // The view is published after the engine has persisted the snapshot.
         invariant!(
             self.views.get(range).is_some_and(|view| view.applied == position.index),
@@ -153,21 +168,21 @@ impl Store {
         let hard_state = Some(peer.node.raft.hard_state());
         let group = GroupAppend { reset: true, hard_state, ..GroupAppend::new(range) };
         let mut batch = LogBatch { groups: vec![group], ..LogBatch::default() };
-        self.views.positions.count(&mut batch, false, self.ticks);
+        self.views.positions.count_batch(&mut batch, false, self.ticks);
         self.log.append(batch, true)?;
         self.reset = true;
         self.claims.remove(&range);
-        peer.node.mut_store().installed(position);
+        peer.node.mut_store().on_snapshot_installed(position);
         peer.set_descriptor(descriptor);
         peer.interrupted = RaftPosition::default();
         // The applier has published the replica as a new one.
-        peer.published = Peer::UNPUBLISHED;
+        peer.published = Peer::UNPUBLISHED_ROLE;
         let messages = ready.take_persisted_messages();
         let mut light = peer.node.advance_append(*ready);
         peer.node.advance_apply_to(position.index);
-        post(&mut self.outbox, peer, messages, self.granted);
-        post(&mut self.outbox, peer, light.take_messages(), self.granted);
-        peer.observe();
+        queue_messages(&mut self.outbox, peer, messages, self.granted);
+        queue_messages(&mut self.outbox, peer, light.take_messages(), self.granted);
+        peer.track_raft_state();
         self.dirty.insert(range);
         Ok(())
     }
@@ -175,13 +190,13 @@ impl Store {
 
 /// For how many election timeouts the log is kept for a follower that accepted a snapshot and is silent: it may still be
 /// installing.
-const MAX_INSTALL: u64 = 300;
+const MAX_INSTALL_ELECTION_TIMEOUTS: u64 = 300;
 
 impl Peer {
     /// Ends the pins of followers that are no further behind than the log is kept for (`budget` entries), or that were given up.
-    pub(in crate::store) fn end_pins(&mut self, now: u64, budget: u64) {
-        let last = raft_last(&self.node);
-        let (progress, timeout) = (self.node.raft.prs(), MAX_INSTALL * self.election_ticks);
+    pub(in crate::store) fn release_log_pins(&mut self, now: u64, budget: u64) {
+        let last = last_log_index(&self.node);
+        let (progress, timeout) = (self.node.raft.prs(), MAX_INSTALL_ELECTION_TIMEOUTS * self.election_ticks);
         self.snapshots.retain(|to, pin| {
             let Some(until) = pin.until else { return true };
             let enough = pin.index.max(last.saturating_sub(budget));
@@ -192,7 +207,7 @@ impl Peer {
 }
 
 /// The value of a snapshot to its receiver.
-enum Offer {
+enum SnapshotUsefulness {
     /// It holds more than the replica knows to be raft-committed.
     New,
     /// It holds nothing new.
@@ -201,7 +216,7 @@ enum Offer {
 
 fn check_members(descriptor: &RangeDescriptor, node: NodeId, header: &SnapshotHeader) -> Result<(), &'static str> {
     let ids: BTreeSet<ReplicaId> = descriptor.replicas.iter().map(|member| member.replica).collect();
-    let valid = ids.iter().all(|id| (1..MAX_NUMBER).contains(&id.0) && *id < descriptor.next_replica);
+    let valid = ids.iter().all(|id| (1..MAX_PLAUSIBLE_INDEX).contains(&id.0) && *id < descriptor.next_replica);
     if ids.len() != descriptor.replicas.len() || !valid || descriptor.conf_state().voters.is_empty() {
         return Err("impossible membership");
     }
@@ -241,5 +256,5 @@ fn step_header(peer: &mut Peer, header: &SnapshotHeader) {
     if let Err(error) = peer.node.step(message) {
         tracing::debug!(range = %peer.range, %error, "snapshot refused");
     }
-    peer.observe();
+    peer.track_raft_state();
 }

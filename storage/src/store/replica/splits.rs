@@ -39,10 +39,10 @@ impl Store {
     }
 
     /// Gives a range its descriptor after a split or a step of a merge; returns whether this replica leads it.
-    pub(in crate::store) fn on_reshaped(&mut self, range: RangeId, descriptor: Arc<RangeDescriptor>) -> bool {
+    pub(in crate::store) fn on_span_changed(&mut self, range: RangeId, descriptor: Arc<RangeDescriptor>) -> bool {
         invariant!(self.views.is_disjoint(range), "{range} holds keys of another replica");
         self.claims.remove(&range);
-        let Some(peer) = self.touch(range) else { return false };
+        let Some(peer) = self.wake_and_mark_dirty(range) else { return false };
         peer.node.skip_bcast_commit(true);
         peer.set_descriptor(descriptor);
         peer.lead.is_some()
@@ -57,8 +57,8 @@ impl Store {
         let Some(right) = right.filter(|right| !self.removing.contains_key(&right.id)) else { return Ok(()) };
         let range = right.id;
         let Some(replica) = right.replica_on(self.node).map(|member| member.replica) else { return Ok(()) };
-        self.insert_new(right, replica)?;
-        if leads && let Some(peer) = self.touch(range) {
+        self.insert_new_replica(right, replica)?;
+        if leads && let Some(peer) = self.wake_and_mark_dirty(range) {
             peer.campaign();
         }
         self.on_created(range, None)

@@ -7,13 +7,13 @@
 
 mod pieces;
 
-pub use pieces::{SalvagePatch, SalvagedPiece, pieces};
+pub use pieces::{SalvagePatch, SalvagedSpan, assign_spans};
 
 use super::Applier;
 use super::event::{ApplyResult, ApplyTask, RangeChange};
-use super::replica::merges::FOR_GOOD;
+use super::replica::merges::ABSORBED_TOMBSTONE_ID;
 use super::replica::peer::apply_entry;
-use crate::engine::without;
+use crate::engine::subtract_span;
 use crate::log::{GroupAppend, LogBatch};
 use crate::range::local;
 use crate::{Engine, Error, Keyspace, LogStore, NodeId, Op, RangeDescriptor, RangeId, Span};
@@ -21,7 +21,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Bytes of entries that are applied at a time.
-const REPLAY_BYTES: u64 = 4 << 20;
+const REPLAY_BATCH_BYTES: u64 = 4 << 20;
 
 /// A stopped store.
 pub struct SurvivingStore {
@@ -34,7 +34,7 @@ pub struct SurvivingStore {
 }
 
 /// One pass over the logs of a survivor.
-struct Replay<'a> {
+struct LogReplayPass<'a> {
     applier: Applier,
     /// The last index to apply in each range.
     limit: &'a dyn Fn(RangeId) -> Result<u64, Error>,
@@ -42,7 +42,7 @@ struct Replay<'a> {
 }
 
 /// If the applier has stopped a replica before it absorbs a neighbour, returns the descriptor of the merged range.
-fn absorbing(mut results: Vec<ApplyResult>) -> Option<Arc<RangeDescriptor>> {
+fn pending_merge_descriptor(mut results: Vec<ApplyResult>) -> Option<Arc<RangeDescriptor>> {
     let ApplyResult::Entries { mut changes, .. } = results.pop()? else { return None };
     let RangeChange::Absorbing { merged, .. } = changes.pop()? else { return None };
     Some(merged)
@@ -68,7 +68,7 @@ impl SurvivingStore {
 
     fn apply_up_to(&self, limit: impl Fn(RangeId) -> Result<u64, Error>) -> Result<(), Error> {
         let applier = Applier::new(self.node, self.engine.clone(), self.log.clone(), Arc::default());
-        let mut replay = Replay { applier, limit: &limit, done: BTreeSet::new() };
+        let mut replay = LogReplayPass { applier, limit: &limit, done: BTreeSet::new() };
         // Splits among the entries add ranges, which have logs of their own.
         loop {
             let mut states = local::load_all(self.engine.as_ref())?;
@@ -80,7 +80,7 @@ impl SurvivingStore {
         }
     }
 
-    fn replay(&self, replay: &mut Replay<'_>, range: RangeId) -> Result<(), Error> {
+    fn replay(&self, replay: &mut LogReplayPass<'_>, range: RangeId) -> Result<(), Error> {
         if !replay.done.insert(range) {
             return Ok(());
         }
@@ -95,12 +95,12 @@ impl SurvivingStore {
         }
         let (mut next, last) = (applied.index + 1, last.min(limit));
         while next <= last {
-            let entries = self.log.entries(range, next, last + 1, REPLAY_BYTES)?;
+            let entries = self.log.entries(range, next, last + 1, REPLAY_BATCH_BYTES)?;
             next += entries.len() as u64;
             let entries = entries.into_iter().map(|entry| apply_entry(entry, None)).collect();
             let mut task = ApplyTask::Entries { range, serial: 0, entries, awaited: false };
-            while let Some(merged) = absorbing(replay.applier.apply(vec![task])?) {
-                if !self.make_room(replay, &merged)? {
+            while let Some(merged) = pending_merge_descriptor(replay.applier.apply(vec![task])?) {
+                if !self.clear_span_for_merge(replay, &merged)? {
                     return Ok(());
                 }
                 task = ApplyTask::Resume { range };
@@ -110,7 +110,7 @@ impl SurvivingStore {
     }
 
     /// Destroys the replicas whose keys `merged` absorbs, as a running store does; `false` if one of them is newer.
-    fn make_room(&self, replay: &mut Replay<'_>, merged: &RangeDescriptor) -> Result<bool, Error> {
+    fn clear_span_for_merge(&self, replay: &mut LogReplayPass<'_>, merged: &RangeDescriptor) -> Result<bool, Error> {
         loop {
             let mut held = local::load_all(self.engine.as_ref())?.into_values().filter_map(|state| state.descriptor);
             match held.find(|held| held.id != merged.id && held.span.overlaps(&merged.span)) {
@@ -119,7 +119,9 @@ impl SurvivingStore {
                 // The log of that range may split off ranges that are not absorbed.
                 Some(held) if !replay.done.contains(&held.id) => self.replay(replay, held.id)?,
                 Some(held) => {
-                    replay.applier.apply(vec![ApplyTask::Destroy { range: held.id, smallest: FOR_GOOD }])?;
+                    replay
+                        .applier
+                        .apply(vec![ApplyTask::Destroy { range: held.id, smallest: ABSORBED_TOMBSTONE_ID }])?;
                     let jobs = replay.applier.take_jobs();
                     replay.applier.background().run(jobs)?;
                 }
@@ -153,15 +155,15 @@ impl SurvivingStore {
     ///
     /// # Errors
     /// Any error of the engines.
-    pub fn take(&self, piece: &SalvagedPiece, survivors: &[SurvivingStore]) -> Result<(), Error> {
+    pub fn take(&self, piece: &SalvagedSpan, survivors: &[SurvivingStore]) -> Result<(), Error> {
         let source = piece.source.as_ref().map(|(at, _)| *at);
         let replace = |keyspaces: &[Keyspace], span: &Span, source: Option<usize>| match source {
             Some(0) => Ok(()),
             _ => self.replace(keyspaces, span, source.map(|at| &survivors[at])),
         };
-        let Some(patches) = &piece.patches else { return replace(&Keyspace::BY_KEY, &piece.span, source) };
+        let Some(patches) = &piece.patches else { return replace(&Keyspace::RANGE_KEYED, &piece.span, source) };
         replace(&[Keyspace::History, Keyspace::Lock, Keyspace::Record], &piece.span, None)?;
-        let readable = patches.iter().fold(vec![piece.span.clone()], |rest, patch| without(rest, &patch.span));
+        let readable = patches.iter().fold(vec![piece.span.clone()], |rest, patch| subtract_span(rest, &patch.span));
         readable.iter().try_for_each(|span| replace(&[Keyspace::Data, Keyspace::Values], span, source))?;
         patches.iter().try_for_each(|patch| replace(&[Keyspace::Data, Keyspace::Values], &patch.span, patch.source))?;
         // Only the history referred to these values.
@@ -194,7 +196,9 @@ impl SurvivingStore {
         let old = old.map(|pair| Ok(Op::Delete { keyspace: Keyspace::Local, key: pair?.0.into() }));
         let mut ops = old.collect::<Result<Vec<Op>, Error>>()?;
         for range in ranges {
-            ops.extend(range.replica_on(self.node).into_iter().flat_map(|own| local::put_new(range, own.replica)));
+            ops.extend(
+                range.replica_on(self.node).into_iter().flat_map(|own| local::put_new_replica(range, own.replica)),
+            );
         }
         ops.extend(more);
         self.engine.write(ops)?;

@@ -10,7 +10,7 @@
 //! older replicas fill.
 
 use super::SurvivingStore;
-use crate::engine::{Pairs, without};
+use crate::engine::{Pairs, subtract_span};
 use crate::keys::{local_key, unescape_terminated};
 use crate::range::local;
 use crate::{Error, FIRST_USER_RANGE, Keyspace, Op, RangeDescriptor, Span, codec};
@@ -19,12 +19,12 @@ use quorate_sort::IndirectSort;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// The suffix of the local key under which the target keeps the [`Harm`] of a replica.
-const HARM: &[u8] = b"harm";
+/// The suffix of the local key under which the target keeps the [`ReplicaDamage`] of a replica.
+const REPLICA_DAMAGE_SUFFIX: &[u8] = b"harm";
 
 /// A span, and the newest replica that holds it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SalvagedPiece {
+pub struct SalvagedSpan {
     /// The keys.
     pub span: Span,
     /// The survivor's position in the list, and its descriptor; `None` if no replica survives.
@@ -44,11 +44,11 @@ pub struct SalvagePatch {
 
 /// The damage of a replica that cannot be read completely.
 #[derive(Encode, Decode)]
-struct Harm {
+struct ReplicaDamage {
     hole: Option<Span>,
 }
 
-impl Harm {
+impl ReplicaDamage {
     /// Makes the hole enclose `rows`.
     fn widen(&mut self, rows: Span) {
         let hole = self.hole.take().unwrap_or_else(|| rows.clone());
@@ -57,25 +57,25 @@ impl Harm {
 }
 
 /// The rows of `range` to which a span of large values belongs.
-fn rows_of(values: &Span, range: &Span) -> Span {
+fn rows_of_large_values(values: &Span, range: &Span) -> Span {
     let around = |key: &[u8]| unescape_terminated(key).map_or_else(|| range.clone(), |(row, _)| Span::point(&row));
     Span::new(around(&values.start).start, around(&values.end).end)
 }
 
-struct Replica {
+struct SurvivingReplica {
     at: usize,
     range: RangeDescriptor,
     applied: local::RaftPosition,
-    harm: Option<Harm>,
+    harm: Option<ReplicaDamage>,
 }
 
-impl Replica {
-    fn hole(&self) -> Option<&Span> {
+impl SurvivingReplica {
+    fn unreadable_span(&self) -> Option<&Span> {
         self.harm.as_ref()?.hole.as_ref()
     }
 
-    fn readable(&self) -> Vec<Span> {
-        self.hole().into_iter().fold(vec![self.range.span.clone()], without)
+    fn readable_spans(&self) -> Vec<Span> {
+        self.unreadable_span().into_iter().fold(vec![self.range.span.clone()], subtract_span)
     }
 }
 
@@ -84,37 +84,38 @@ impl Replica {
 ///
 /// # Errors
 /// A survivor cannot be read.
-pub fn pieces(survivors: &[SurvivingStore], cuts: &[&[u8]]) -> Result<Vec<SalvagedPiece>, Error> {
+pub fn assign_spans(survivors: &[SurvivingStore], cuts: &[&[u8]]) -> Result<Vec<SalvagedSpan>, Error> {
     let mut replicas = Vec::new();
     for (at, survivor) in survivors.iter().enumerate() {
         replicas.extend(survivor.replicas(at)?);
     }
     // The rows of a system range refer to each other, so they all come from one replica.
-    replicas.retain(|it| it.range.id >= FIRST_USER_RANGE || it.hole().is_none());
+    replicas.retain(|it| it.range.id >= FIRST_USER_RANGE || it.unreadable_span().is_none());
     // Oldest first, so that newer replicas overwrite older ones. Among equals the first sound survivor wins: it needs no copy.
     replicas.indirect_sort_by_key(|it| {
         (it.range.generation, it.applied.term, it.applied.index, it.harm.is_none(), Reverse(it.at))
     });
     let patches = |hole: Span| {
-        let parts = overlay(&replicas, Replica::readable, &[&hole.start, &hole.end]).into_iter();
+        let parts =
+            overlay_replica_spans(&replicas, SurvivingReplica::readable_spans, &[&hole.start, &hole.end]).into_iter();
         let inside = parts.filter(|(span, _)| hole.covers(span));
         Vec::from_iter(inside.map(|(span, newest)| SalvagePatch { span, source: newest.map(|it| it.at) }))
     };
-    let piece = |(span, newest): (Span, Option<&Replica>)| {
+    let piece = |(span, newest): (Span, Option<&SurvivingReplica>)| {
         let damaged = newest.filter(|it| it.harm.is_some());
-        let patches =
-            damaged.map(|it| it.hole().and_then(|hole| hole.intersect(&span)).map(patches).unwrap_or_default());
-        SalvagedPiece { span, source: newest.map(|it| (it.at, it.range.clone())), patches }
+        let patches = damaged
+            .map(|it| it.unreadable_span().and_then(|hole| hole.intersect(&span)).map(patches).unwrap_or_default());
+        SalvagedSpan { span, source: newest.map(|it| (it.at, it.range.clone())), patches }
     };
-    Ok(overlay(&replicas, |it| vec![it.range.span.clone()], cuts).into_iter().map(piece).collect())
+    Ok(overlay_replica_spans(&replicas, |it| vec![it.range.span.clone()], cuts).into_iter().map(piece).collect())
 }
 
 /// The spans between all `cuts` and all ends of `spans`, each with the last of `replicas` that has it.
-fn overlay<'a>(
-    replicas: &'a [Replica],
-    spans: fn(&Replica) -> Vec<Span>,
+fn overlay_replica_spans<'a>(
+    replicas: &'a [SurvivingReplica],
+    spans: fn(&SurvivingReplica) -> Vec<Span>,
     cuts: &[&[u8]],
-) -> Vec<(Span, Option<&'a Replica>)> {
+) -> Vec<(Span, Option<&'a SurvivingReplica>)> {
     let parts =
         Vec::from_iter(replicas.iter().flat_map(|replica| spans(replica).into_iter().map(move |span| (span, replica))));
     let ends = parts.iter().flat_map(|(span, _)| [&*span.start, &*span.end]);
@@ -127,7 +128,7 @@ fn overlay<'a>(
 
 /// The second to last key before a damaged block, or else `edge`; `None` if all pairs can be read. A scan that ends at
 /// the very last key of a block loads the next block too.
-fn before_damage(pairs: Pairs<'_>, edge: &[u8]) -> Result<Option<Vec<u8>>, Error> {
+fn safe_key_before_damage(pairs: Pairs<'_>, edge: &[u8]) -> Result<Option<Vec<u8>>, Error> {
     let (mut last, mut before) = (None, None);
     for pair in pairs {
         match pair {
@@ -145,35 +146,43 @@ impl SurvivingStore {
     ///
     /// # Errors
     /// Any error of the engine.
-    pub fn note_harm(&self) -> Result<(), Error> {
-        let notes = self.replicas(0)?.into_iter().filter_map(|Replica { range, harm, .. }| {
-            Some(Op::Put { keyspace: Keyspace::Local, key: local_key(range.id, HARM), value: codec::encode(&harm?) })
+    pub fn record_damage(&self) -> Result<(), Error> {
+        let notes = self.replicas(0)?.into_iter().filter_map(|SurvivingReplica { range, harm, .. }| {
+            Some(Op::Put {
+                keyspace: Keyspace::Local,
+                key: local_key(range.id, REPLICA_DAMAGE_SUFFIX),
+                value: codec::encode(&harm?),
+            })
         });
         self.engine.write(notes.collect())?;
         self.engine.persist()
     }
 
-    fn replicas(&self, at: usize) -> Result<Vec<Replica>, Error> {
+    fn replicas(&self, at: usize) -> Result<Vec<SurvivingReplica>, Error> {
         let states = local::load_all(self.engine.as_ref())?.into_values();
         let held = states.filter_map(|state| Some((state.descriptor?, state.applied)));
-        held.map(|(range, applied)| Ok(Replica { at, harm: self.harm(&range)?, range, applied })).collect()
+        held.map(|(range, applied)| Ok(SurvivingReplica { at, harm: self.find_damage(&range)?, range, applied }))
+            .collect()
     }
 
-    fn harm(&self, range: &RangeDescriptor) -> Result<Option<Harm>, Error> {
-        if let Some(noted) = self.engine.get(Keyspace::Local, &local_key(range.id, HARM))? {
+    fn find_damage(&self, range: &RangeDescriptor) -> Result<Option<ReplicaDamage>, Error> {
+        if let Some(noted) = self.engine.get(Keyspace::Local, &local_key(range.id, REPLICA_DAMAGE_SUFFIX))? {
             return codec::decode(&noted).map(Some);
         }
         let (mut harm, damage) = (None, self.engine.damage());
-        for keyspace in Keyspace::BY_KEY {
+        for keyspace in Keyspace::RANGE_KEYED {
             let keys = range.span.in_keyspace(keyspace);
             let tables = damage.iter().filter(|table| table.keyspace == keyspace);
             let suspect =
                 Vec::from_iter(tables.flat_map(|table| &table.spans).filter_map(|span| span.intersect(&keys)));
             if !suspect.is_empty() && !self.can_read(keyspace, &keys)? {
-                let harm = harm.get_or_insert(Harm { hole: None });
+                let harm = harm.get_or_insert(ReplicaDamage { hole: None });
                 match keyspace {
-                    Keyspace::Data => harm.widen(self.hole(keyspace, &keys, &suspect)?),
-                    Keyspace::Values => harm.widen(rows_of(&self.hole(keyspace, &keys, &suspect)?, &range.span)),
+                    Keyspace::Data => harm.widen(self.find_unreadable_span(keyspace, &keys, &suspect)?),
+                    Keyspace::Values => harm.widen(rows_of_large_values(
+                        &self.find_unreadable_span(keyspace, &keys, &suspect)?,
+                        &range.span,
+                    )),
                     _ => {}
                 }
             }
@@ -182,14 +191,14 @@ impl SurvivingStore {
     }
 
     fn can_read(&self, keyspace: Keyspace, keys: &Span) -> Result<bool, Error> {
-        Ok(before_damage(self.engine.scan(keyspace, keys), &[])?.is_none()
-            && before_damage(self.engine.scan_reverse(keyspace, keys), &[])?.is_none())
+        Ok(safe_key_before_damage(self.engine.scan(keyspace, keys), &[])?.is_none()
+            && safe_key_before_damage(self.engine.scan_reverse(keyspace, keys), &[])?.is_none())
     }
 
     /// One span that encloses the unreadable rows of `keys`; `suspect` are the spans that damaged tables overlap.
-    fn hole(&self, keyspace: Keyspace, keys: &Span, suspect: &[Span]) -> Result<Span, Error> {
-        let first = before_damage(self.engine.scan(keyspace, keys), &keys.start)?;
-        let last = before_damage(self.engine.scan_reverse(keyspace, keys), &keys.end)?;
+    fn find_unreadable_span(&self, keyspace: Keyspace, keys: &Span, suspect: &[Span]) -> Result<Span, Error> {
+        let first = safe_key_before_damage(self.engine.scan(keyspace, keys), &keys.start)?;
+        let last = safe_key_before_damage(self.engine.scan_reverse(keyspace, keys), &keys.end)?;
         // A scan opens all tables at once, so it may fail long before it comes to the damaged one.
         let start = first.max(suspect.iter().map(|span| span.start.clone()).min());
         let end = last.into_iter().chain(suspect.iter().map(|span| span.end.clone()).max()).min();
@@ -197,7 +206,7 @@ impl SurvivingStore {
         else {
             return Ok(keys.clone());
         };
-        for rest in without(vec![keys.clone()], &hole) {
+        for rest in subtract_span(vec![keys.clone()], &hole) {
             if !self.can_read(keyspace, &rest)? {
                 return Ok(keys.clone());
             }
@@ -221,7 +230,7 @@ mod tests {
         for &(id, start, end, generation) in ranges {
             let (id, span, next_replica) = (RangeId(id), Span::new(start, end), ReplicaId(2));
             let range = RangeDescriptor { id, span, generation, conf_ver: 1, replicas: Vec::new(), next_replica };
-            engine.write(local::put_new(&range, ReplicaId(1)).into()).unwrap();
+            engine.write(local::put_new_replica(&range, ReplicaId(1)).into()).unwrap();
         }
         SurvivingStore { node: NodeId(1), engine: Arc::new(engine), log: Arc::new(MemoryLog::new()) }
     }
@@ -230,7 +239,7 @@ mod tests {
     fn each_key_comes_from_the_newest_replica_that_holds_it() {
         let held = [&[(4, "a", "x", 1)][..], &[(4, "a", "f", 2), (6, "m", "x", 3)]];
         let found =
-            pieces(&held.map(|ranges| survivor(MemoryEngine::new(), ranges)), &[b"a", b"z"]).unwrap().into_iter();
+            assign_spans(&held.map(|ranges| survivor(MemoryEngine::new(), ranges)), &[b"a", b"z"]).unwrap().into_iter();
         let found: Vec<_> = found.map(|piece| (piece.span.start[0], piece.source.map(|(at, _)| at))).collect();
         assert_eq!(found, [(b'a', Some(1)), (b'f', Some(0)), (b'm', Some(1)), (b'x', None)]);
     }
@@ -271,12 +280,14 @@ mod tests {
     fn salvaged(survivors: &[SurvivingStore]) -> [usize; 2] {
         let (target, all) = (&survivors[0], Span::new("a", "z"));
         for _ in 0..2 {
-            target.note_harm().unwrap();
-            let [piece] = &pieces(survivors, &[b"a", b"z"]).unwrap()[..] else { panic!("a range is not divided") };
+            target.record_damage().unwrap();
+            let [piece] = &assign_spans(survivors, &[b"a", b"z"]).unwrap()[..] else {
+                panic!("a range is not divided")
+            };
             assert!(piece.patches.is_some());
             target.take(piece, survivors).unwrap();
         }
-        assert!(Keyspace::BY_KEY.iter().all(|keyspace| target.can_read(*keyspace, &all).unwrap()));
+        assert!(Keyspace::RANGE_KEYED.iter().all(|keyspace| target.can_read(*keyspace, &all).unwrap()));
         [1, 2].map(|age| {
             target.engine.scan(Keyspace::Data, &all).filter(|pair| pair.as_ref().unwrap().1[0] == age).count()
         })

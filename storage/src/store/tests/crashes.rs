@@ -3,7 +3,7 @@
 use super::world::*;
 use crate::store::StoreSettings;
 use crate::store::event::StoreEvent;
-use crate::store::salvage::{SurvivingStore, pieces};
+use crate::store::salvage::{SurvivingStore, assign_spans};
 use crate::{Command, Guard, GuardCondition, Keyspace, NodeId, ProposalOutcome, RangeId};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -164,7 +164,7 @@ fn a_survivor_applies_its_uncommitted_tail_only_when_told_to() {
         [SurvivingStore { node: leader, engine: Arc::new(node.engine.crash(0)), log: Arc::new(node.log.crash()) }];
     let state = || {
         let has_row = survivors[0].engine.get(Keyspace::Data, &key("x")).unwrap().is_some();
-        (pieces(&survivors, &[]).unwrap().len(), has_row)
+        (assign_spans(&survivors, &[]).unwrap().len(), has_row)
     };
     assert_eq!(state(), (1, false));
     survivors[0].apply_committed().unwrap();

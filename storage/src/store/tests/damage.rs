@@ -3,7 +3,7 @@
 use super::world::*;
 use crate::engine::{Engine, TableDamage};
 use crate::log::LogStore;
-use crate::mutation::assert_noticed;
+use crate::mutation::assert_bug_detected;
 use crate::range::{ReplicaChange, local};
 use crate::store::StoreSettings;
 use crate::store::event::{ChangeOutcome, StoreEvent};
@@ -17,7 +17,7 @@ const RIGHT: RangeId = RangeId(9);
 /// Damages the row `bad`, in a table that begins before the range.
 fn rot(world: &mut World, node: u64) {
     let table = TableDamage { table: 1, keyspace: Keyspace::Data, spans: vec![Span::new([0x01], key("m"))] };
-    world.node(node).engine.rot(table, Span::point(&key("bad")));
+    world.node(node).engine.inject_damage(table, Span::point(&key("bad")));
 }
 
 /// Proposes an entry that every replica must read `bad` for.
@@ -41,14 +41,14 @@ fn a_damaged_replica_keeps_its_data_until_it_is_removed() {
     assert_eq!(world.value(NodeId(3), "good").as_deref(), Some("1"));
     assert_eq!(world.node(3).handle.damaged_replicas(), [(R, ReplicaId(3))]);
     remove(&mut world, 3);
-    assert!(!world.node(3).engine.has_rot() && world.node(3).handle.damaged_replicas().is_empty());
+    assert!(!world.node(3).engine.has_injected_damage() && world.node(3).handle.damaged_replicas().is_empty());
     world.grow(3);
     world.assert_equal(R, 3);
 }
 
 #[test]
 fn a_dropped_table_is_noticed() {
-    assert_noticed("table-dropped", a_damaged_replica_keeps_its_data_until_it_is_removed);
+    assert_bug_detected("table-dropped", a_damaged_replica_keeps_its_data_until_it_is_removed);
 }
 
 #[test]
@@ -69,7 +69,7 @@ fn a_damaged_replica_stands_by_what_it_has_acknowledged() {
 
 #[test]
 fn a_vote_from_an_emptied_replica_is_noticed() {
-    assert_noticed("damaged-votes", a_damaged_replica_stands_by_what_it_has_acknowledged);
+    assert_bug_detected("damaged-votes", a_damaged_replica_stands_by_what_it_has_acknowledged);
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn a_replica_with_unapplied_changes_of_members_does_not_campaign() {
 
 #[test]
 fn a_campaign_among_former_members_is_noticed() {
-    assert_noticed("unapplied-change-missed", a_replica_with_unapplied_changes_of_members_does_not_campaign);
+    assert_bug_detected("unapplied-change-missed", a_replica_with_unapplied_changes_of_members_does_not_campaign);
 }
 
 #[test]
@@ -149,7 +149,7 @@ fn a_replay_that_stalls_before_the_range_had_other_voters_stops_no_store() {
     world.cut.clear();
     world.tick(20);
     remove(&mut world, 1);
-    assert!(!world.node(1).engine.has_rot());
+    assert!(!world.node(1).engine.has_injected_damage());
     world.grow(1);
     world.assert_equal(R, 3);
 }

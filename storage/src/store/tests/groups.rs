@@ -2,7 +2,7 @@
 
 use super::world::*;
 use crate::keys::local_key;
-use crate::range::local::FLOOR;
+use crate::range::local::FLOOR_KEY_PREFIX;
 use crate::store::event::StoreEvent;
 use crate::store::{Role, StoreSettings};
 use crate::{Command, Guard, GuardCondition, Keyspace, NodeId, Op, ProposalOutcome, RangeId};
@@ -171,7 +171,7 @@ fn a_follower_deposes_a_leader_that_is_heard() {
 #[test]
 pub(super) fn a_split_gives_both_sides_and_inherits_floors() {
     let mut world = World::new(3, &[1, 2, 3], settings());
-    let floor = [FLOOR, b"id"].concat();
+    let floor = [FLOOR_KEY_PREFIX, b"id"].concat();
     let put_floor = Op::Put { keyspace: Keyspace::Local, key: local_key(R, &floor), value: b"77".to_vec() };
     world.write(R, vec![put("a", "1"), put("x", "1"), put_floor]);
     let right = RangeId(9);

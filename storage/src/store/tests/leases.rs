@@ -20,7 +20,7 @@ fn lease(world: &mut World) -> (NodeId, Arc<Lease>) {
 
 /// A read at `id` that the bound does not cover: a round.
 fn read(world: &mut World, leader: NodeId, lease: &Lease, id: u64) {
-    lease.saw(id);
+    lease.record_read(id);
     let (reply, _answer) = channel();
     world.give(leader, vec![StoreEvent::Confirm { range: R, term: lease.term(), reply }]);
 }
@@ -104,7 +104,7 @@ fn handed_over(crashes: bool) -> (World, Arc<Lease>, Arc<Lease>) {
 fn one_round_brings_a_bound_and_heartbeats_keep_it_ahead() {
     let mut world = World::new(3, &[1, 2, 3], settings());
     let (leader, lease) = lease(&mut world);
-    assert_eq!((lease.voted(), lease.bound()), (0, 0));
+    assert_eq!((lease.max_earlier_bound(), lease.bound()), (0, 0));
     read(&mut world, leader, &lease, 1_000);
     world.settle();
     assert_eq!(lease.bound(), 1_064);
@@ -114,7 +114,7 @@ fn one_round_brings_a_bound_and_heartbeats_keep_it_ahead() {
     world.tick(20);
     assert_eq!(lease.bound(), 1_064, "a range that is not read asks for nothing");
     for seen in [1_100, 1_200, 1_300] {
-        lease.saw(seen);
+        lease.record_read(seen);
         world.tick(2);
     }
     assert_eq!(lease.bound(), 1_500, "two heartbeats ahead");
@@ -155,13 +155,13 @@ fn leases_can_be_left_out() {
 fn the_votes_tell_of_the_bound() {
     let (_world, old, new) = handed_over(false);
     assert!(new.term() > old.term());
-    assert_eq!(new.voted(), 1_064, "its own bound was never asked for");
+    assert_eq!(new.max_earlier_bound(), 1_064, "its own bound was never asked for");
 }
 
 #[test]
 pub(super) fn a_voter_that_was_restarted_tells_of_what_it_may_have_granted() {
     let (_world, _old, new) = handed_over(true);
-    assert_eq!(new.voted(), 1_064 + (1 << 20));
+    assert_eq!(new.max_earlier_bound(), 1_064 + (1 << 20));
 }
 
 #[test]
@@ -171,7 +171,7 @@ pub(super) fn members_change_only_once_the_floor_is_in_the_log() {
     let out = others(&world, out)[0];
     let refused = world.change(&[ReplicaChange::Remove(out)]);
     assert_eq!(refused, ChangeOutcome::Refused(ChangeRefusal::Busy));
-    new.keep_floor();
+    new.mark_floor_applied();
     let stays = others(&world, out).into_iter().find(|node| *node != world.elect(R)).unwrap();
     let alone = world.change(&[ReplicaChange::Remove(out)]);
     assert_eq!(alone, ChangeOutcome::Refused(ChangeRefusal::Behind(stays)), "the majority that remains is not there");
@@ -214,7 +214,7 @@ fn a_voter_that_gets_its_data_by_a_split_tells_of_what_it_granted_before() {
     run_hearing(&mut world, leader, late, right);
     let term = world.nodes[&leader].handle.view(right).unwrap().term;
     let lease = world.nodes[&leader].handle.lease(right, term).unwrap();
-    lease.saw(1_000);
+    lease.record_read(1_000);
     let (reply, _answer) = channel();
     world.give(leader, vec![StoreEvent::Confirm { range: right, term, reply }]);
     run_hearing(&mut world, leader, late, right);
@@ -267,7 +267,7 @@ fn nothing_counts_that_is_not_durable_or_of_another_term() {
         voter.after_step(term, &LeaseInfo::Grant(granted));
         let mut replies = [term, term - 1].map(|of| {
             let mut reply = RaftBody::HeartbeatReply { commit: 0, round: None, granted: 0 };
-            voter.speak(of, &mut reply, durable);
+            voter.attach_lease_info(of, &mut reply, durable);
             reply
         });
         replies.indirect_sort_by_key(|reply| format!("{reply:?}"));
@@ -277,16 +277,16 @@ fn nothing_counts_that_is_not_durable_or_of_another_term() {
     assert_eq!(said(term, 0, 5_000), [reply(0), reply(0)], "granted to an earlier term");
     assert_eq!(said(term, 1_000, 400), [reply(0), reply(400)], "durable up to there; an earlier term is told nothing");
 
-    lease.saw(1_000);
+    lease.record_read(1_000);
     let peer = world.node(leader.0).store.peers.get_mut(&R).unwrap();
-    peer.ask_for_bound();
+    peer.request_bound();
     peer.after_step(term - 1, &LeaseInfo::Granted(ReplicaId(other.0), 2_000));
-    peer.count_grants(5_000);
+    peer.publish_quorum_bound(5_000);
     assert_eq!(lease.bound(), 0, "an answer of an earlier term");
     peer.after_step(term, &LeaseInfo::Granted(ReplicaId(other.0), 2_000));
-    peer.count_grants(500);
+    peer.publish_quorum_bound(500);
     assert_eq!(lease.bound(), 500, "its own grant is not durable");
-    peer.count_grants(5_000);
+    peer.publish_quorum_bound(5_000);
     assert_eq!(lease.bound(), 1_064, "never more than it asked for");
 }
 
@@ -303,15 +303,15 @@ fn a_joint_membership_needs_both_majorities() {
     let comes = ReplicaDescriptor { node: NodeId(4), replica: ReplicaId(4), role: ReplicaRole::Incoming };
     joint.replicas.push(comes);
     peer.set_descriptor(Arc::new(joint));
-    lease.saw(1_000);
-    peer.ask_for_bound();
+    lease.record_read(1_000);
+    peer.request_bound();
     peer.after_step(lease.term(), &LeaseInfo::Granted(ReplicaId(4), 1_064));
-    peer.count_grants(5_000);
+    peer.publish_quorum_bound(5_000);
     assert_eq!(lease.bound(), 0, "a majority of the new voters only");
     peer.after_step(lease.term(), &LeaseInfo::Granted(ReplicaId(goes.0), 900));
-    peer.count_grants(5_000);
+    peer.publish_quorum_bound(5_000);
     assert_eq!(lease.bound(), 900);
     peer.after_step(lease.term(), &LeaseInfo::Granted(ReplicaId(stays.0), 1_064));
-    peer.count_grants(5_000);
+    peer.publish_quorum_bound(5_000);
     assert_eq!(lease.bound(), 1_064);
 }

@@ -2,7 +2,7 @@
 
 use super::world::*;
 use crate::log::LogStore;
-use crate::mutation::assert_noticed;
+use crate::mutation::assert_bug_detected;
 use crate::range::local::RaftPosition;
 use crate::range::{ChangeRefusal, MemberChange, ReplicaChange, local};
 use crate::store::event::{ChangeOutcome, StoreEvent};
@@ -159,7 +159,7 @@ fn a_change_that_the_leaders_fsync_commits_is_saved_as_committed() {
 
 #[test]
 fn a_change_that_is_applied_unsaved_is_noticed() {
-    assert_noticed("change-applied-unsaved", a_change_that_the_leaders_fsync_commits_is_saved_as_committed);
+    assert_bug_detected("change-applied-unsaved", a_change_that_the_leaders_fsync_commits_is_saved_as_committed);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use super::world::*;
 use crate::engine::Engine;
 use crate::keys::local_key;
-use crate::mutation::assert_noticed;
+use crate::mutation::assert_bug_detected;
 use crate::range::merge::{self, SealedRange};
 use crate::range::{AdminAction, MemberChange, ReplicaChange, local};
 use crate::store::salvage::SurvivingStore;
@@ -43,7 +43,7 @@ fn seal(world: &mut World, range: RangeId) -> (SealedRange, Vec<Op>) {
     let leader = world.elect(range);
     let view = world.nodes[&leader].engine.view();
     let sealed = SealedRange::read(view.as_ref(), range).unwrap().unwrap();
-    let content = merge::content(view.as_ref(), &sealed.span, usize::MAX).unwrap().unwrap();
+    let content = merge::read_span_content(view.as_ref(), &sealed.span, usize::MAX).unwrap().unwrap();
     (sealed, content)
 }
 
@@ -57,7 +57,7 @@ fn merge(world: &mut World) {
 }
 
 fn note_flushed(world: &mut World) {
-    world.write(R, vec![Op::Delete { keyspace: Keyspace::Local, key: local_key(R, merge::UNFLUSHED) }]);
+    world.write(R, vec![Op::Delete { keyspace: Keyspace::Local, key: local_key(R, merge::UNFLUSHED_FLAG_SUFFIX) }]);
 }
 
 fn change(world: &mut World, range: RangeId, changes: &[ReplicaChange]) {
@@ -208,7 +208,7 @@ fn a_removed_replica_does_not_absorb_over_a_newer_one() {
     assert_eq!(ranges_on(&world, 3), [R, NEWER]);
 
     let store = &mut world.node(3).store;
-    store.touch(R).unwrap().node.raft.raft_log.commit_to(absorbed_at);
+    store.wake_and_mark_dirty(R).unwrap().node.raft.raft_log.commit_to(absorbed_at);
     world.tick(2);
     assert!(world.node(3).store.claims.contains_key(&R), "the replica is parked");
     assert_eq!(world.value(NodeId(3), "x").as_deref(), Some("2"));
@@ -237,15 +237,15 @@ fn a_stopped_store_replays_an_absorption() {
 
 #[test]
 fn absorbing_before_the_replica_is_destroyed_is_noticed() {
-    assert_noticed("absorbed-over-replica", a_sealed_range_takes_no_write_and_is_absorbed);
+    assert_bug_detected("absorbed-over-replica", a_sealed_range_takes_no_write_and_is_absorbed);
 }
 
 #[test]
 fn a_second_absorption_is_noticed() {
-    assert_noticed("absorbed-twice", a_range_that_offers_itself_again_after_a_split_at_its_key_is_refused);
+    assert_bug_detected("absorbed-twice", a_range_that_offers_itself_again_after_a_split_at_its_key_is_refused);
 }
 
 #[test]
 fn a_split_before_the_flush_is_noticed() {
-    assert_noticed("split-before-flush", a_range_splits_only_after_its_absorption_is_noted_as_flushed);
+    assert_bug_detected("split-before-flush", a_range_splits_only_after_its_absorption_is_noted_as_flushed);
 }

@@ -2,7 +2,7 @@
 
 use super::world::*;
 use crate::NodeId;
-use crate::mutation::assert_noticed;
+use crate::mutation::assert_bug_detected;
 use crate::store::event::StoreEvent;
 use crate::store::{RaftBody, RaftMessage};
 
@@ -71,7 +71,7 @@ fn replies_to_heartbeats_do_not_repeat_entries_that_are_on_their_way() {
 
 #[test]
 fn a_repeated_probe_is_noticed() {
-    assert_noticed("probe-repeated", replies_to_heartbeats_do_not_repeat_entries_that_are_on_their_way);
+    assert_bug_detected("probe-repeated", replies_to_heartbeats_do_not_repeat_entries_that_are_on_their_way);
 }
 
 #[test]
@@ -85,5 +85,5 @@ fn a_follower_that_hears_only_heartbeats_stays_awake() {
 
 #[test]
 fn a_follower_that_sleeps_without_its_entries_is_noticed() {
-    assert_noticed("sleep-before-entries", a_follower_that_hears_only_heartbeats_stays_awake);
+    assert_bug_detected("sleep-before-entries", a_follower_that_hears_only_heartbeats_stays_awake);
 }

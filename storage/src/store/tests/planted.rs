@@ -1,36 +1,36 @@
 //! Tests of this folder fail when the bug that they guard against is planted.
 
 use super::{crashes, groups, leases, snapshots};
-use crate::mutation::assert_noticed;
+use crate::mutation::assert_bug_detected;
 
 #[test]
 fn split_unpersisted() {
-    assert_noticed("split-unpersisted", crashes::a_split_that_a_crash_undid_is_applied_again_without_a_leader);
+    assert_bug_detected("split-unpersisted", crashes::a_split_that_a_crash_undid_is_applied_again_without_a_leader);
 }
 
 #[test]
 fn known_snapshot_unanswered() {
-    assert_noticed("known-snapshot-unanswered", snapshots::a_snapshot_of_what_a_replica_has_already_is_answered);
+    assert_bug_detected("known-snapshot-unanswered", snapshots::a_snapshot_of_what_a_replica_has_already_is_answered);
 }
 
 #[test]
 fn dead_majority() {
-    assert_noticed("dead-majority", leases::members_change_only_once_the_floor_is_in_the_log);
+    assert_bug_detected("dead-majority", leases::members_change_only_once_the_floor_is_in_the_log);
 }
 
 #[test]
 fn grant_unpersisted() {
-    assert_noticed("grant-unpersisted", leases::a_voter_that_was_restarted_tells_of_what_it_may_have_granted);
+    assert_bug_detected("grant-unpersisted", leases::a_voter_that_was_restarted_tells_of_what_it_may_have_granted);
 }
 
 #[test]
 fn lease_kept_over_split() {
-    assert_noticed("lease-kept-over-split", leases::a_split_takes_the_bound_away_until_its_leader_has_applied_it);
+    assert_bug_detected("lease-kept-over-split", leases::a_split_takes_the_bound_away_until_its_leader_has_applied_it);
 }
 
 #[test]
 fn lease_kept_over_change() {
-    assert_noticed(
+    assert_bug_detected(
         "lease-kept-over-change",
         leases::a_change_of_members_takes_the_bound_away_until_its_leader_has_applied_it,
     );
@@ -38,10 +38,10 @@ fn lease_kept_over_change() {
 
 #[test]
 fn guards_unchecked() {
-    assert_noticed("guards-unchecked", groups::guards_see_earlier_entries_of_the_same_batch);
+    assert_bug_detected("guards-unchecked", groups::guards_see_earlier_entries_of_the_same_batch);
 }
 
 #[test]
 fn generation_unchecked() {
-    assert_noticed("generation-unchecked", groups::a_split_gives_both_sides_and_inherits_floors);
+    assert_bug_detected("generation-unchecked", groups::a_split_gives_both_sides_and_inherits_floors);
 }

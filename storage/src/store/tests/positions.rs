@@ -4,8 +4,8 @@ use super::world::*;
 use crate::engine::MemoryEngine;
 use crate::store::event::{EffectSink, StoreEffects, StoreEvent, StoreNotice};
 use crate::store::{
-    BootHistory, LogPosition, PeerPositions, PositionCheck, RaftBody, RaftEntry, RaftMessage, StoreSettings, Urgency,
-    has_lost_state,
+    BootHistory, LogPosition, PeerPositions, PositionCheck, RaftBody, RaftEntry, RaftMessage, SendPriority,
+    StoreSettings, has_lost_state,
 };
 use crate::{ClusterVersion, Error, NodeId, ReplicaId};
 
@@ -17,7 +17,7 @@ struct Told {
 }
 
 impl EffectSink for Told {
-    fn send(&mut self, _: NodeId, _: Urgency, _: Vec<RaftMessage>) {}
+    fn send(&mut self, _: NodeId, _: SendPriority, _: Vec<RaftMessage>) {}
 
     fn notice(&mut self, notice: StoreNotice) {
         if let StoreNotice::LogDurable(position) = notice {
@@ -36,9 +36,9 @@ fn a_held_store_only_writes_positions_and_those_of_peers_do_not_count() {
     let mut world = World::new(1, &[1], settings());
     let (node, mut told) = (world.node(1), Told::default());
     node.store.begin_boot(7).unwrap();
-    node.handle.positions().hold(true);
+    node.handle.positions().set_raft_suspended(true);
     let theirs = LogPosition { boot: 3, id: 9, count: 40 };
-    assert!(node.handle.positions().hear(NodeId(2), theirs));
+    assert!(node.handle.positions().record_position(NodeId(2), theirs));
     for _ in 0..30 {
         node.store.handle(StoreEvent::Tick);
         assert!(node.store.process(&mut told).unwrap().is_empty());
@@ -48,7 +48,7 @@ fn a_held_store_only_writes_positions_and_those_of_peers_do_not_count() {
     assert_eq!(node.handle.view(R).unwrap().term, 0);
     assert_eq!(PeerPositions::read(&node.log.crash()).unwrap().of(NodeId(2)), Some(theirs));
 
-    node.handle.positions().hold(false);
+    node.handle.positions().set_raft_suspended(false);
     let copy = node.log.crash();
     world.write(R, vec![put("a", "1")]);
     let later = world.node(1).handle.positions().history().position().unwrap();

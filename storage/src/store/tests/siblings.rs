@@ -1,7 +1,7 @@
 //! The proposals of one transaction to ranges with different leaders share one append on every node.
 
 use super::world::*;
-use crate::store::Urgency;
+use crate::store::SendPriority;
 use crate::store::event::{EffectSink, StoreEffects, StoreEvent, StoreNotice};
 use crate::store::{RaftMessage, SiblingTag};
 use crate::{NodeId, ProposalOutcome, RangeId};
@@ -17,7 +17,7 @@ struct Counting {
 }
 
 impl EffectSink for Counting {
-    fn send(&mut self, to: NodeId, urgency: Urgency, messages: Vec<RaftMessage>) {
+    fn send(&mut self, to: NodeId, urgency: SendPriority, messages: Vec<RaftMessage>) {
         self.effects.send(to, urgency, messages);
     }
 
@@ -54,7 +54,7 @@ fn every_node_writes_them_with_one_append() {
         let (store, mut sink) = (&mut world.nodes.get_mut(&leader).unwrap().store, Counting::default());
         store.handle(event);
         assert!(store.awaits_siblings());
-        store.send_ahead(&mut sink);
+        store.send_before_fsync(&mut sink);
         assert_eq!((sink.effects.messages.len(), sink.appended), (2, 0), "the entry leaves before it is written here");
         on_their_way.extend(sink.effects.messages.into_iter().map(|(to, messages)| (leader, to, messages)));
     }
@@ -64,7 +64,7 @@ fn every_node_writes_them_with_one_append() {
     for (id, node) in &mut world.nodes {
         assert!(!node.store.awaits_siblings(), "{id} has both");
         let mut sink = Counting::default();
-        node.store.send_ahead(&mut sink);
+        node.store.send_before_fsync(&mut sink);
         assert_eq!(sink.effects.messages, [], "{id} acknowledges nothing before it is durable");
         let tasks = node.store.process(&mut sink).unwrap();
         node.tasks.push_back(tasks);

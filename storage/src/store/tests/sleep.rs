@@ -1,10 +1,10 @@
 //! Ranges that fall asleep, and everything that has to wake them.
 
 use super::world::*;
-use crate::mutation::assert_noticed;
+use crate::mutation::assert_bug_detected;
 use crate::range::{AdminAction, ChangeRefusal, ReplicaChange};
 use crate::store::event::{ChangeOutcome, StoreEvent};
-use crate::store::replica::sleep::WAKES_PER_TICK;
+use crate::store::replica::sleep::MAX_WAKES_PER_TICK;
 use crate::store::{RaftBody, Role, StoreSettings};
 use crate::{ClusterVersion, Command, NodeId, ProposalOutcome, RangeId};
 use tokio::sync::oneshot::channel;
@@ -88,7 +88,7 @@ fn nothing_sleeps_or_sends_node_heartbeats_beside_an_older_release() {
     let has_sent_heartbeat =
         |node: &Node| (1..=3).any(|other| node.store.neighbours.incarnation(NodeId(other)).is_some());
     assert!(!world.nodes.values().any(has_sent_heartbeat));
-    version.learn(4, 4);
+    version.update_versions(4, 4);
     world.tick(FALLING);
     assert_eq!(sleepers(&world, R), [1, 2, 3]);
 }
@@ -206,7 +206,7 @@ fn a_change_of_members_does_not_count_a_follower_that_died_in_its_sleep() {
 #[test]
 fn elections_are_paced_and_a_range_that_is_asked_for_goes_first() {
     let (mut world, leader, followers) = sleeping(3, settings());
-    let ranges: Vec<RangeId> = (5..5 + 5 * WAKES_PER_TICK as u64).map(RangeId).collect();
+    let ranges: Vec<RangeId> = (5..5 + 5 * MAX_WAKES_PER_TICK as u64).map(RangeId).collect();
     for right in ranges.iter().rev() {
         let admin = Some(AdminAction::Split { key: key(&format!("{:04}", right.0)), right: *right });
         let command = Command { admin, ..world.command(leader, R, vec![]) };
@@ -220,7 +220,7 @@ fn elections_are_paced_and_a_range_that_is_asked_for_goes_first() {
         world.tick(1);
     }
     let (first, last) = (led(&world), ranges[ranges.len() - 1]);
-    assert!((1..=2 * WAKES_PER_TICK).contains(&first) && world.leader(last).is_none(), "{first} are led");
+    assert!((1..=2 * MAX_WAKES_PER_TICK).contains(&first) && world.leader(last).is_none(), "{first} are led");
     world.give(followers[0], vec![StoreEvent::Sought { range: last }]);
     world.settle();
     assert_eq!((world.leader(last), led(&world)), (Some(followers[0]), first + 1));
@@ -234,7 +234,7 @@ fn a_range_that_is_only_read_sleeps_under_a_far_bound() {
     let lease = world.nodes[&leader].handle.lease(R, term(&world, leader)).unwrap();
     let mut rounds = 0;
     for id in (1..=200).map(|read| read * 200) {
-        lease.saw(id);
+        lease.record_read(id);
         if id > lease.bound() {
             let (reply, _answer) = channel();
             world.give(leader, vec![StoreEvent::Confirm { range: R, term: lease.term(), reply }]);
@@ -248,10 +248,10 @@ fn a_range_that_is_only_read_sleeps_under_a_far_bound() {
 
 #[test]
 fn an_ignored_incarnation_is_noticed() {
-    assert_noticed("incarnation-ignored", a_leader_that_restarts_before_it_is_missed_is_replaced);
+    assert_bug_detected("incarnation-ignored", a_leader_that_restarts_before_it_is_missed_is_replaced);
 }
 
 #[test]
 fn a_follower_that_has_not_counted_the_silence_is_noticed() {
-    assert_noticed("silence-uncounted", the_followers_of_a_silent_leader_elect_at_once_and_it_steps_down);
+    assert_bug_detected("silence-uncounted", the_followers_of_a_silent_leader_elect_at_once_and_it_steps_down);
 }

@@ -3,7 +3,7 @@
 use super::world::*;
 use crate::engine::{Engine, MemoryEngine};
 use crate::log::{Entry, HardState, LogBatch, LogStore, MemoryLog};
-use crate::mutation::assert_noticed;
+use crate::mutation::assert_bug_detected;
 use crate::range::snapshot::{RaftSnapshot, SnapshotError, SnapshotReader, SnapshotWriter};
 use crate::range::{ReplicaChange, local};
 use crate::scratch::Spool;
@@ -78,7 +78,7 @@ fn a_replica_with_an_interrupted_snapshot_votes_only_for_logs_that_reach_it() {
 
 #[test]
 fn a_vote_without_the_position_of_an_interrupted_snapshot_is_noticed() {
-    assert_noticed(
+    assert_bug_detected(
         "interrupted-snapshot-votes",
         a_replica_with_an_interrupted_snapshot_votes_only_for_logs_that_reach_it,
     );
@@ -120,7 +120,7 @@ fn a_crash_after_any_batch_of_an_install_elects_no_former_member() {
 
 #[test]
 fn a_vote_after_a_crash_between_the_batches_of_an_install_is_noticed() {
-    assert_noticed("interrupted-snapshot-votes", a_crash_after_any_batch_of_an_install_elects_no_former_member);
+    assert_bug_detected("interrupted-snapshot-votes", a_crash_after_any_batch_of_an_install_elects_no_former_member);
 }
 
 fn assert_never_leads(world: &mut World, node: u64, range: RangeId) {
@@ -228,7 +228,7 @@ impl LogStore for FullLog {
         self.0.granted()
     }
 
-    fn note(&self, note: crate::log::StoreNote) -> Result<Option<Vec<u8>>, Error> {
+    fn note(&self, note: crate::log::StoreMetadataKind) -> Result<Option<Vec<u8>>, Error> {
         self.0.note(note)
     }
 
@@ -451,7 +451,7 @@ fn engine_and_log_that_do_not_belong_together_are_refused() {
     };
     assert!(open(node.engine.crash(0), node.log.crash()).is_ok());
 
-    let old = MemoryEngine::with_crashes();
+    let old = MemoryEngine::with_crash_tracking();
     let mut ops: Vec<Op> = Vec::new();
     for pair in node.engine.scan(crate::Keyspace::Local, &Span::new([0], [0xff])) {
         let (key, value) = pair.unwrap();

@@ -3,7 +3,7 @@
 use super::world::{R, descriptor, proposing, put};
 use crate::engine::{Engine, MemoryEngine};
 use crate::log::{LogBatch, LogStore, MemoryLog};
-use crate::store::driver::{RaftLoop, apply_loop, apply_queue, gather, lend_thread, step};
+use crate::store::driver::{RaftLoop, apply_loop, apply_queue, gather_sibling_entries, lend_thread, step};
 use crate::store::event::{StoreEffects, StoreEvent};
 use crate::store::{OpenedStore, Role, SiblingTag, Store, StoreHandle, StoreSettings};
 use crate::{Command, Error, Keyspace, NodeId, ProposalOutcome, RangeId};
@@ -128,15 +128,15 @@ fn an_idle_raft_loop_applies_a_small_entry_itself_but_overtakes_nothing() {
     std::thread::scope(|scope| {
         let raft = scope.spawn(move || RaftLoop::new(store, inbox, tasks, StoreEffects::default(), clock()).run(true));
         assert_eq!(propose(&handle, 0).blocking_recv().unwrap(), ProposalOutcome::Applied { index: 12 });
-        let syncs = handle.syncs().count();
+        let syncs = handle.sync_latencies().count();
         let large = Command { ops: vec![put("k", &"v".repeat(64 << 10))], ..command(1) };
         let (event, mut large) = proposing(R, large, None);
         handle.send(event);
-        while handle.syncs().count() < syncs + 1 {
+        while handle.sync_latencies().count() < syncs + 1 {
             std::thread::yield_now();
         }
         let mut behind = propose(&handle, 2);
-        while handle.syncs().count() < syncs + 2 {
+        while handle.sync_latencies().count() < syncs + 2 {
             std::thread::yield_now();
         }
         handle.send(StoreEvent::Shutdown);
@@ -170,7 +170,7 @@ fn a_queue_that_is_never_empty_does_not_lengthen_the_wait() {
     store.handle(event);
     assert!(store.awaits_siblings());
     handle.send(StoreEvent::Tick);
-    gather(&mut store, &inbox, &mut StoreEffects::default(), &clock(), Duration::ZERO);
+    gather_sibling_entries(&mut store, &inbox, &mut StoreEffects::default(), &clock(), Duration::ZERO);
     assert_eq!(inbox.drain().len(), 1, "it is left for after the fsync");
 }
 
@@ -207,7 +207,7 @@ impl LogStore for FailingLog {
         self.log.granted()
     }
 
-    fn note(&self, note: crate::log::StoreNote) -> Result<Option<Vec<u8>>, Error> {
+    fn note(&self, note: crate::log::StoreMetadataKind) -> Result<Option<Vec<u8>>, Error> {
         self.log.note(note)
     }
 

@@ -108,12 +108,12 @@ impl Node {
     pub fn apply_without_flush(&mut self) -> usize {
         self.applier.apply(self.tasks.drain(..).flatten().collect()).unwrap();
         self.applier.background().write(self.applier.take_jobs()).unwrap();
-        self.engine.unpersisted()
+        self.engine.unpersisted_batches()
     }
 
     pub fn data(&self, span: &Span) -> Vec<(Keyspace, Vec<u8>, Vec<u8>)> {
         let mut found = Vec::new();
-        for keyspace in Keyspace::BY_KEY {
+        for keyspace in Keyspace::RANGE_KEYED {
             for pair in self.engine.scan(keyspace, &span.in_keyspace(keyspace)) {
                 let (key, value) = pair.unwrap();
                 found.push((keyspace, key.to_vec(), value.to_vec()));
@@ -146,7 +146,8 @@ impl World {
         let (nodes, queue, cut) = (BTreeMap::new(), VecDeque::new(), BTreeSet::new());
         let mut world = World { nodes, queue, cut, unheard: None, settings, seed };
         for id in (1..=count).map(NodeId) {
-            let mut node = Node::open(id, MemoryEngine::with_crashes(), MemoryLog::new(), world.settings.clone());
+            let mut node =
+                Node::open(id, MemoryEngine::with_crash_tracking(), MemoryLog::new(), world.settings.clone());
             node.store.bootstrap(&[descriptor(members)]).unwrap();
             world.nodes.insert(id, node);
         }

@@ -198,7 +198,7 @@ impl FastCommitModel {
         } else if register.is_open() {
             state.columns[member].answers[attempt][GATEWAY] = register;
             let votes = state.answers(attempt, GATEWAY);
-            if self.members.survey(0, votes, |survey| survey.unanimous()) {
+            if self.members.survey(0, votes, |survey| survey.is_unanimous()) {
                 state.finish(attempt, GATEWAY, Verdict::Commit(register.commit_id()));
             }
         }
@@ -244,7 +244,7 @@ impl FastCommitModel {
     /// Records a commit once all registers are PREPARED, whether or not a process knows it.
     fn note_unanimity(&self, state: &mut State, attempt: usize) {
         let registers = state.columns.iter().map(|column| column.registers[attempt]);
-        if self.members.survey(0, registers, |survey| survey.unanimous()) {
+        if self.members.survey(0, registers, |survey| survey.is_unanimous()) {
             state.attempts[attempt].history.note(Verdict::Commit(attempt as u8 + 1));
         }
     }

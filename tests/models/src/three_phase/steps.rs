@@ -4,7 +4,7 @@ use super::super::registers::{ForgottenStatus, RegisterAnswer, RegisterValue, Ve
 use super::{Mutant, Phase, State, ThreePhase};
 use quorate_txn::TxnId;
 use quorate_txn::api::RegisterState;
-use quorate_txn::commit::{ProposedValue, RecoveryDecision, RegisterMessage, RegisterSurvey};
+use quorate_txn::commit::{InquiryReplies, ProposedValue, RecoveryDecision, RegisterMessage};
 
 /// One step: of a process, or a message that arrives.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -88,7 +88,7 @@ impl ThreePhase {
         }
     }
 
-    fn survey<T>(&self, state: &State, process: usize, ask: impl FnOnce(&RegisterSurvey<'_>) -> T) -> T {
+    fn survey<T>(&self, state: &State, process: usize, ask: impl FnOnce(&InquiryReplies<'_>) -> T) -> T {
         self.surveyed.survey(self.ballot(process), state.answers(process), ask)
     }
 
@@ -196,8 +196,9 @@ impl ThreePhase {
     fn proposed(&self, state: &mut State, process: usize, member: usize, cell: RegisterValue) {
         let Some(value) = state.processes[process].sent.value() else { return };
         let before = std::mem::replace(&mut state.columns[member].answers[process], cell);
-        let known =
-            self.survey(state, process, |survey| survey.outcome().or_else(|| survey.accepted(value).then_some(value)));
+        let known = self.survey(state, process, |survey| {
+            survey.outcome().or_else(|| survey.is_accepted_by_quorum(value).then_some(value))
+        });
         if let Some(value) = known {
             state.finish(process, value.into());
         } else if cell.accepted() != Some(self.ballot(process)) {

@@ -13,7 +13,7 @@ pub(super) async fn in_fresh_databases<T>(
     servers: &Servers,
     work: impl AsyncFnOnce(&str) -> Result<T, String>,
 ) -> Result<T, String> {
-    let prefix = format!("differ_{:x}_{:x}_", std::process::id(), Runtime::real().wall());
+    let prefix = format!("differ_{:x}_{:x}_", std::process::id(), Runtime::real().wall_clock_micros());
     let databases = format!("SELECT datname FROM pg_database WHERE starts_with(datname, '{prefix}')");
     let roles = format!("SELECT rolname FROM pg_roles WHERE starts_with(rolname, '{prefix}')");
     let sides = [Connection::open(&servers.postgres, "").await?, Connection::open(&servers.quorate[0], "").await?];

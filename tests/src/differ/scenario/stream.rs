@@ -13,7 +13,9 @@ use super::step::begins;
 use crate::differ::answer::Answer;
 use crate::wire::FIRST_USER_OID;
 use quorate_net::runtime::Runtime;
-use quorate_pgclient::replication::{Change, Datum, FromSender, Message, OldRow, Relation, ReplicaIdentity, Tuple};
+use quorate_pgclient::replication::{
+    Change, Datum, Message, OldRow, Relation, ReplicaIdentity, Tuple, WalSenderMessage,
+};
 use quorate_pgclient::{Client, Config, ConnectionDefaults, TcpDialer};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -285,7 +287,9 @@ async fn read(client: &mut Client, command: &str, last: usize) -> Result<Vec<Gro
     let reading = async {
         while reader.groups.last().is_none_or(|group| group.mark != last) {
             let data = client.receive().await.map_err(|error| error.to_string())?.ok_or("the stream has ended")?;
-            if let FromSender::Data { body, .. } = FromSender::decode(data).map_err(|error| error.to_string())? {
+            if let WalSenderMessage::Data { body, .. } =
+                WalSenderMessage::decode(data).map_err(|error| error.to_string())?
+            {
                 reader.add(Message::decode(body).map_err(|error| error.to_string())?)?;
             }
         }

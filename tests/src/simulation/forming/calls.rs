@@ -3,7 +3,7 @@
 use super::site::FormingSite;
 use async_trait::async_trait;
 use bytes::Bytes;
-use quorate_net::secret::{CallError, SecretClient};
+use quorate_net::secret::{CallError, SharedSecretClient};
 use rand::RngExt;
 use std::sync::Arc;
 use std::time::Duration;
@@ -33,7 +33,7 @@ struct Fate {
 }
 
 #[async_trait]
-impl SecretClient for MachineCalls {
+impl SharedSecretClient for MachineCalls {
     async fn call(&self, callee: &str, request: Bytes, deadline: Duration) -> Result<Bytes, CallError> {
         let (site, from) = (&self.site, self.from);
         let to = (0..site.machines()).find(|machine| name(*machine) == callee).ok_or(CallError::Unresolved)?;

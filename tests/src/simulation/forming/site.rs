@@ -5,7 +5,7 @@ use super::calls::{MachineCalls, name};
 use crate::simulation::{LinkFaults, World};
 use parking_lot::Mutex;
 use quorate::node::{Forming, MemoryStorage};
-use quorate_net::secret::SecretServer;
+use quorate_net::secret::SharedSecretServer;
 use quorate_net::{Runtime, SimulatedProcess};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -53,7 +53,7 @@ struct Machine {
     files: Arc<MemoryStorage>,
     /// The id of the node that has run from this disk, if one has.
     id: Option<u64>,
-    listener: Option<(Arc<dyn SecretServer>, Runtime)>,
+    listener: Option<(Arc<dyn SharedSecretServer>, Runtime)>,
 }
 
 impl FormingSite {
@@ -90,7 +90,7 @@ impl FormingSite {
         draw(&mut state.rng, state.unreliability)
     }
 
-    pub(super) fn listener(&self, machine: usize) -> Option<(Arc<dyn SecretServer>, Runtime)> {
+    pub(super) fn listener(&self, machine: usize) -> Option<(Arc<dyn SharedSecretServer>, Runtime)> {
         self.state.lock().machines[machine].listener.clone()
     }
 

@@ -19,12 +19,12 @@ use crate::simulation::ClusterState;
 use bytes::Bytes;
 use quorate::sql::catalog::{Descriptor, IndexId};
 use quorate::sql::exec::catalog::store::descriptor_key;
-use quorate::sql::row::TableKey;
+use quorate::sql::row::TableKeyPrefix;
 use quorate_storage::keys::{CATALOG_PREFIX, END_PREFIX, unescape_terminated};
 use quorate_storage::{Keyspace, Op};
 use quorate_txn::api::RegisterState;
 use quorate_txn::mvcc::{decode_history, decode_newest, history_id, newest_id, piece};
-use quorate_txn::record::{FILL, RecordHeader, attempt_of_key};
+use quorate_txn::record::{IN_PLACE_ID_KEY_SUFFIX, RecordHeader, attempt_of_key};
 use quorate_txn::{Attempt, TxnId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -108,7 +108,7 @@ impl CollectedWrites {
     }
 
     fn record(&mut self, engine_key: &[u8], value: &[u8]) -> Option<String> {
-        if let Some(attempt) = engine_key.strip_suffix(&[FILL]).and_then(attempt_of_key) {
+        if let Some(attempt) = engine_key.strip_suffix(&[IN_PLACE_ID_KEY_SUFFIX]).and_then(attempt_of_key) {
             self.filled.insert(attempt, newest_id(value).ok()?);
         }
         let attempt = attempt_of_key(engine_key)?;
@@ -150,7 +150,7 @@ impl CollectedWrites {
 
     /// Whether the catalog has an index with this storage ID at `floor` or later.
     fn is_listed(&self, (storage, index): (u32, u32), floor: TxnId) -> bool {
-        let (first, last) = if TableKey::is_group(storage) { (0, u32::MAX) } else { (storage, storage) };
+        let (first, last) = if TableKeyPrefix::is_group(storage) { (0, u32::MAX) } else { (storage, storage) };
         let tables = self.versions.range(descriptor_key(first)..=descriptor_key(last));
         let mut seen =
             tables.flat_map(|(_, all)| all.range(..=floor).next_back().into_iter().chain(all.range(floor..)));
@@ -165,7 +165,7 @@ impl CollectedWrites {
         let floor = replicas.floors(node, &key)?.0;
         self.gone.insert((key.clone(), id));
         let newer = self.versions.get(&key)?.range(id..).nth(1).map(|(newer, _)| *newer);
-        let garbage = newer.is_some_and(|newer| newer <= floor) || piece::has_key_form(&key) && id <= floor;
+        let garbage = newer.is_some_and(|newer| newer <= floor) || piece::looks_like_piece_key(&key) && id <= floor;
         (!garbage).then(|| format!("deletes {} at {id}, which a read at {floor} sees", key.escape_ascii()))
     }
 
@@ -208,7 +208,7 @@ fn in_index(
 ) -> Option<(Vec<u8>, (u32, u32), TxnId)> {
     let older = unescape_terminated(engine_key).filter(|_| keyspace != Keyspace::Data);
     let key = older.map_or_else(|| engine_key.to_vec(), |(key, _)| key);
-    let (table, index, _) = TableKey::parse(&key)?;
+    let (table, index, _) = TableKeyPrefix::parse(&key)?;
     let (floor, _) = replicas.floors(node, &key)?;
     Some((key, (table, index), floor))
 }

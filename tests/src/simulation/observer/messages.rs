@@ -80,7 +80,7 @@ impl MessageObserver {
 
     /// An answer is about to leave.
     pub fn answers(&self, from: PeerId, question: &Message, answer: &Bytes) {
-        if question.kind != kind::ORACLE {
+        if question.kind != kind::MSG_ORACLE {
             return;
         }
         let ask = codec::decode::<IdRequest>(&question.payload, question.payload.len() + 1);
@@ -403,7 +403,7 @@ mod tests {
                 catalog_id: TxnId(0),
                 witness: None,
             };
-            let question = Message { kind: kind::ORACLE, payload: payload.into() };
+            let question = Message { kind: kind::MSG_ORACLE, payload: payload.into() };
             message_observer.answers(PeerId(1), &question, &codec::encode(&ServiceAnswer::Done(given)).into());
             message_observer.take()
         };

@@ -14,8 +14,8 @@ use super::MAX_FINDINGS;
 use quorate_storage::keys::{ARBITER_PREFIX, unescape_terminated};
 use quorate_storage::{Keyspace, Op};
 use quorate_txn::api::{RecordKey, RegisterState};
-use quorate_txn::commit::{RegisterCore, is_wide, quorum};
-use quorate_txn::record::{self, RecordHeader, RecordPlan, attempt_of_key};
+use quorate_txn::commit::{RegisterMutableState, has_many_participants, quorum};
+use quorate_txn::record::{self, ImmutableRecordPart, RecordHeader, attempt_of_key};
 use quorate_txn::{Attempt, Ballot, TxnId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,12 +30,12 @@ pub(super) struct ObservedRegisters {
 #[derive(Debug, Default)]
 struct Seen {
     /// Changes of each register, by the engine key of its header.
-    registers: BTreeMap<Vec<u8>, BTreeMap<u64, RegisterCore>>,
+    registers: BTreeMap<Vec<u8>, BTreeMap<u64, RegisterMutableState>>,
     participants: BTreeSet<Vec<u8>>,
     acceptors: BTreeSet<Vec<u8>>,
     /// The commit ID of the first vote on path FAST.
     fast: Option<TxnId>,
-    outcome: Option<RegisterCore>,
+    outcome: Option<RegisterMutableState>,
 }
 
 fn puts(ops: &[Op]) -> impl Iterator<Item = (&[u8], &[u8])> {
@@ -59,7 +59,7 @@ impl ObservedRegisters {
     /// `is_passed` tells by the engine key whether it will never get one.
     pub(super) fn are_all_decided(&self, attempt: Attempt, own: &[u8], is_passed: impl Fn(&[u8]) -> bool) -> bool {
         let Some(seen) = self.attempts.get(&attempt) else { return true };
-        let is_apart = is_wide(seen.participants.len()) && !seen.acceptors.contains(own);
+        let is_apart = has_many_participants(seen.participants.len()) && !seen.acceptors.contains(own);
         let asking = if is_apart { &seen.acceptors } else { &seen.participants };
         asking.iter().all(|key| match seen.registers.get(key) {
             Some(register) => register.values().next_back().is_some_and(|core| core.state.is_decided()),
@@ -72,8 +72,10 @@ impl ObservedRegisters {
     }
 
     fn plan(&mut self, key: &[u8], value: &[u8]) {
-        let Some((&record::PLAN, header_key)) = key.split_last() else { return };
-        let (Some(attempt), Ok(plan)) = (attempt_of_key(header_key), RecordPlan::decode(value)) else { return };
+        let Some((&record::PLAN_KEY_SUFFIX, header_key)) = key.split_last() else { return };
+        let (Some(attempt), Ok(plan)) = (attempt_of_key(header_key), ImmutableRecordPart::decode(value)) else {
+            return;
+        };
         let header_key = |part_key| record::header_key(&RecordKey { part_key, attempt });
         let seen = self.attempts.entry(attempt).or_default();
         seen.participants.extend(plan.participants.into_iter().map(header_key));
@@ -146,7 +148,7 @@ impl Seen {
     }
 
     /// Describes the violation if the votes so far do not justify this outcome.
-    fn unfounded(&self, outcome: RegisterCore) -> Option<String> {
+    fn unfounded(&self, outcome: RegisterMutableState) -> Option<String> {
         if let Some(commit_id) = self.fast {
             let fine = match outcome.state {
                 RegisterState::Committed => outcome.commit_id == commit_id && self.all_voted(),
@@ -206,7 +208,8 @@ mod tests {
         let ballot = Ballot { round, terminator: (0, 0) };
         let commit_id = if matches!(state, PreCommit | Committed) { TxnId(70) } else { TxnId(0) };
         let accepted = if matches!(state, PreCommit | PreAbort) { ballot } else { Ballot::default() };
-        let core = RegisterCore { state, promised: ballot, accepted, commit_id, ..RegisterCore::default() };
+        let core =
+            RegisterMutableState { state, promised: ballot, accepted, commit_id, ..RegisterMutableState::default() };
         put(record::header_key(&record(part)), RecordHeader::decided(seq, core).encode())
     }
 
@@ -215,7 +218,11 @@ mod tests {
         let mut seen = ObservedRegisters::default();
         let parts: Vec<Vec<u8>> = (0..3).map(|part| vec![part]).collect();
         for part in 0..3 {
-            let plan = RecordPlan { participants: parts.clone(), acceptors: parts.clone(), ..RecordPlan::default() };
+            let plan = ImmutableRecordPart {
+                participants: parts.clone(),
+                acceptors: parts.clone(),
+                ..ImmutableRecordPart::default()
+            };
             seen.writes(&[header(part, 1, Prepared, 0), put(record::plan_key(&record(part)), plan.encode())]);
         }
         seen
@@ -259,9 +266,10 @@ mod tests {
     /// A vote of one of two participants on path FAST.
     fn fast(part: u8, commit_id: u64) -> [Op; 2] {
         let participants = vec![vec![0], vec![1]];
-        let core = RegisterCore { state: Prepared, commit_id: TxnId(commit_id), ..RegisterCore::default() };
+        let core =
+            RegisterMutableState { state: Prepared, commit_id: TxnId(commit_id), ..RegisterMutableState::default() };
         let vote = put(record::header_key(&record(part)), RecordHeader::decided(1, core).encode());
-        let plan = RecordPlan { participants, ..RecordPlan::default() };
+        let plan = ImmutableRecordPart { participants, ..ImmutableRecordPart::default() };
         [vote, put(record::plan_key(&record(part)), plan.encode())]
     }
 

@@ -12,10 +12,10 @@ use super::MAX_FINDINGS;
 use quorate_storage::engine::MemoryEngine;
 use quorate_storage::keys::{local_key, unescape_terminated};
 use quorate_storage::range::local::{self, LocalState};
-use quorate_storage::range::merge::SEALED;
+use quorate_storage::range::merge::SEALED_FLAG_SUFFIX;
 use quorate_storage::{Engine, Error, Keyspace, Op, RangeDescriptor, RangeId, Span};
 use quorate_txn::api::RegisterState;
-use quorate_txn::participant::{ATTEMPT_FLOOR, FLOOR, HISTORY_FLOOR};
+use quorate_txn::participant::{ATTEMPT_FLOOR_SUFFIX, COMMIT_FLOOR_SUFFIX, HISTORY_FLOOR_SUFFIX};
 use quorate_txn::record::RecordHeader;
 use quorate_txn::{TxnId, record};
 use std::collections::{BTreeMap, BTreeSet};
@@ -130,10 +130,10 @@ impl ObservedReplicas {
             }
             let replica = here.ranges.entry(range).or_default();
             match suffix {
-                FLOOR => replica.floor = id(value),
-                SEALED if value.is_some() => _ = self.sealed.insert(range),
-                HISTORY_FLOOR => replica.collected.0 = id(value),
-                ATTEMPT_FLOOR => {
+                COMMIT_FLOOR_SUFFIX => replica.floor = id(value),
+                SEALED_FLAG_SUFFIX if value.is_some() => _ = self.sealed.insert(range),
+                HISTORY_FLOOR_SUFFIX => replica.collected.0 = id(value),
+                ATTEMPT_FLOOR_SUFFIX => {
                     replica.collected.1 = id(value);
                     let passed = self.passed.entry(range).or_default();
                     *passed = id(value).max(*passed);
@@ -201,8 +201,8 @@ fn left(engine: &MemoryEngine) -> Result<OnDisk, Error> {
     let mut ranges = OnDisk::default();
     for (range, local) in local::load_all(engine)? {
         let floor = |suffix| Ok::<_, Error>(id(engine.get(Keyspace::Local, &local_key(range, suffix))?.as_deref()));
-        let collected = (floor(HISTORY_FLOOR)?, floor(ATTEMPT_FLOOR)?);
-        let found = LocalReplica { local, floor: floor(FLOOR)?, collected };
+        let collected = (floor(HISTORY_FLOOR_SUFFIX)?, floor(ATTEMPT_FLOOR_SUFFIX)?);
+        let found = LocalReplica { local, floor: floor(COMMIT_FLOOR_SUFFIX)?, collected };
         ranges.change(range, |here| *here = found);
     }
     Ok(ranges)
@@ -273,10 +273,10 @@ fn commits_below_floor(here: &OnDisk, op: &Op) -> Option<String> {
 mod tests {
     use super::*;
     use quorate_storage::ReplicaId;
-    use quorate_storage::range::local::{RaftPosition, put_applied, put_descriptor, put_floor, put_unfinished};
+    use quorate_storage::range::local::{RaftPosition, put_applied, put_descriptor, put_floor, put_unfinished_marker};
     use quorate_txn::Attempt;
     use quorate_txn::api::RecordKey;
-    use quorate_txn::commit::RegisterCore;
+    use quorate_txn::commit::RegisterMutableState;
 
     fn descriptor(range: u64, start: &str, end: &str, generation: u64) -> RangeDescriptor {
         RangeDescriptor {
@@ -300,7 +300,7 @@ mod tests {
     /// One range of `a` to `z` with floor 50 on node 1.
     fn one() -> ObservedReplicas {
         let mut replicas = ObservedReplicas::default();
-        let floor = put_floor(RangeId(4), FLOOR, 50_u64.to_be_bytes().to_vec());
+        let floor = put_floor(RangeId(4), COMMIT_FLOOR_SUFFIX, 50_u64.to_be_bytes().to_vec());
         replicas.writes(1, &[put_descriptor(&descriptor(4, "a", "z", 1)), applied(4, 10), floor]);
         assert_eq!(replicas.findings, Vec::<String>::new());
         replicas
@@ -319,7 +319,7 @@ mod tests {
         finds(&[data("k"), applied(5, 11)], "without the position");
         let mut replicas = one();
         replicas.writes(1, &[data("k"), applied(4, 11)]);
-        replicas.writes(1, &[put_unfinished(RangeId(4), &Span::new("a", "z"))]);
+        replicas.writes(1, &[put_unfinished_marker(RangeId(4), &Span::new("a", "z"))]);
         replicas.writes(1, &[data("k")]);
         assert_eq!(replicas.findings, Vec::<String>::new());
     }
@@ -331,8 +331,11 @@ mod tests {
                 part_key: b"k".to_vec(),
                 attempt: Attempt { gateway: 1, incarnation: 1, counter: 1, birth: TxnId(1) },
             };
-            let core =
-                RegisterCore { state: RegisterState::Committed, commit_id: TxnId(id), ..RegisterCore::default() };
+            let core = RegisterMutableState {
+                state: RegisterState::Committed,
+                commit_id: TxnId(id),
+                ..RegisterMutableState::default()
+            };
             let value = RecordHeader::decided(1, core).encode();
             [Op::Put { keyspace: Keyspace::Record, key: record::header_key(&record), value }, applied(4, 11)]
         };

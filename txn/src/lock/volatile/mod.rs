@@ -13,16 +13,16 @@
 
 use super::queue::{LockQueue, LockSpec, LockWaiter, QueuedLock};
 use super::{LiveGrants, WaitTicket};
-use crate::api::{HeldLocks, KeepLocks, LockClass, LockMode, LockTerms};
-use crate::{Attempt, StartId};
+use crate::api::{HeldLocks, LockClass, LockMode, LockOptions, LockRetention};
+use crate::{Attempt, TxnAge};
 use bincode::{Decode, Encode};
 use quorate_storage::{RangeId, Span, invariant};
 use std::collections::{BTreeMap, BTreeSet, btree_map};
 
 /// Bytes of a packed lock besides its key.
-const PACKED_OVERHEAD: usize = 16;
+const PACKED_LOCK_OVERHEAD_BYTES: usize = 16;
 /// The last attempt in a table drops the map if it has more locks than these. Removing a few keeps its memory for the next one.
-const FEW_KEYS: usize = 8;
+const DROP_MAP_THRESHOLD_KEYS: usize = 8;
 
 /// Identifies the locks of an attempt in a range; never reused.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -63,7 +63,7 @@ pub struct LockOwner {
     /// The attempt.
     pub attempt: Attempt,
     /// Its age.
-    pub start: StartId,
+    pub start: TxnAge,
 }
 
 /// The reason why a waiting request is woken.
@@ -77,7 +77,7 @@ pub enum WakeReason {
 
 /// The table's entry for one attempt.
 #[derive(Debug)]
-struct Known {
+struct AttemptLocks {
     owner: LockOwner,
     grant: GrantId,
     /// The keys that it holds or waits for.
@@ -89,7 +89,7 @@ struct Known {
 pub struct LockTable {
     keys: BTreeMap<Vec<u8>, LockQueue>,
     /// An entry outlives its last key until the attempt is released, to show that its locks were released and not lost.
-    attempts: BTreeMap<Attempt, Known>,
+    attempts: BTreeMap<Attempt, AttemptLocks>,
     waiting: BTreeMap<WaitTicket, Vec<u8>>,
     /// The most recent grant.
     last: GrantId,
@@ -112,15 +112,15 @@ impl LockTable {
         order: u32,
         ticket: WaitTicket,
     ) -> bool {
-        self.enter(key, QueuedLock { owner, lock: lock.into(), order, renewed: order }, Some(ticket))
+        self.grant_or_enqueue(key, QueuedLock { owner, lock: lock.into(), order, renewed: order }, Some(ticket))
     }
 
     /// Locks `key` unless that needs a wait; in that case it changes nothing. Returns whether the lock is held now.
     pub fn try_request(&mut self, key: &[u8], owner: LockOwner, lock: LockSpec, order: u32) -> bool {
-        self.enter(key, QueuedLock { owner, lock, order, renewed: order }, None)
+        self.grant_or_enqueue(key, QueuedLock { owner, lock, order, renewed: order }, None)
     }
 
-    fn enter(&mut self, key: &[u8], wanted: QueuedLock, ticket: Option<WaitTicket>) -> bool {
+    fn grant_or_enqueue(&mut self, key: &[u8], wanted: QueuedLock, ticket: Option<WaitTicket>) -> bool {
         let QueuedLock { owner, order, .. } = wanted;
         let entry = self.keys.entry(key.to_vec()).or_insert_with(|| LockQueue::of(key));
         if entry.renew(wanted) {
@@ -130,10 +130,10 @@ impl LockTable {
             }
             return true;
         }
-        let is_new = !entry.knows(owner.attempt);
-        let granted = entry.enter(wanted, ticket);
+        let is_new = !entry.has_holder_or_waiter(owner.attempt);
+        let granted = entry.grant_or_enqueue(wanted, ticket);
         if is_new && (granted || ticket.is_some()) {
-            enrol(&mut self.attempts, &mut self.last, owner).keys.push(key.to_vec());
+            get_or_register_attempt(&mut self.attempts, &mut self.last, owner).keys.push(key.to_vec());
         }
         if let Some(ticket) = ticket.filter(|_| !granted) {
             let before = self.waiting.insert(ticket, key.to_vec());
@@ -143,8 +143,8 @@ impl LockTable {
     }
 
     /// The grant of an attempt, which is issued now if it has none.
-    pub fn enrol(&mut self, owner: LockOwner) -> GrantId {
-        enrol(&mut self.attempts, &mut self.last, owner).grant
+    pub fn get_or_issue_grant(&mut self, owner: LockOwner) -> GrantId {
+        get_or_register_attempt(&mut self.attempts, &mut self.last, owner).grant
     }
 
     /// The grants that stay live if those of these attempts are revoked.
@@ -157,39 +157,39 @@ impl LockTable {
     /// Whether a request would have to wait.
     pub fn would_wait(&self, key: &[u8], owner: LockOwner, lock: impl Into<LockSpec>) -> bool {
         let lock = lock.into();
-        self.keys.get(key).is_some_and(|entry| !entry.holds(owner.attempt, lock) && entry.blocks(owner, lock))
+        self.keys.get(key).is_some_and(|entry| !entry.holds(owner.attempt, lock) && entry.must_wait(owner, lock))
     }
 
     /// Whether another transaction than `own` has locked `key` against writers, and `own` has not locked it. An inserter that is
     /// about to find the key taken does not stop its deletion.
-    pub fn keeps_out(&self, key: &[u8], own: StartId, is_deletion: bool) -> bool {
+    pub fn blocks_writer(&self, key: &[u8], own: TxnAge, is_deletion: bool) -> bool {
         // A transaction that is alone in the range need not search its own locks.
         if self.attempts.values().all(|known| known.owner.start == own) {
             return false;
         }
         let Some(entry) = self.keys.get(key) else { return false };
         let stops = |lock: LockSpec| {
-            lock.mode.conflicts(LockMode::NoKeyUpdate) && !(is_deletion && lock.terms.keep == KeepLocks::Absent)
+            lock.mode.conflicts(LockMode::NoKeyUpdate) && !(is_deletion && lock.terms.keep == LockRetention::Absent)
         };
         !entry.holders.iter().any(|hold| hold.owner.start == own) && entry.holders.iter().any(|hold| stops(hold.lock))
     }
 
     /// Notes that an inserter has found `key` free. Its lock now stops deletions too, as of a row that their own transaction made.
-    pub fn found_free(&mut self, key: &[u8], attempt: Attempt) {
+    pub fn note_key_found_absent(&mut self, key: &[u8], attempt: Attempt) {
         let holders = self.keys.get_mut(key).into_iter().flat_map(|entry| &mut entry.holders);
         for hold in holders.filter(|hold| hold.owner.attempt == attempt) {
-            hold.lock.terms.keep = KeepLocks::All;
+            hold.lock.terms.keep = LockRetention::All;
         }
     }
 
     /// The locks on the keys of `span`, with the transactions that hold them.
-    pub fn within(&self, span: &Span) -> impl Iterator<Item = (&[u8], StartId, LockSpec)> {
+    pub fn within(&self, span: &Span) -> impl Iterator<Item = (&[u8], TxnAge, LockSpec)> {
         let locked = self.keys.range::<[u8], _>(super::bounds(span));
         locked.flat_map(|(key, entry)| entry.holders.iter().map(|hold| (key.as_slice(), hold.owner.start, hold.lock)))
     }
 
     /// Whether a transaction other than `own` has locked a key in `span`.
-    pub fn foreign_within(&self, span: &Span, own: StartId) -> bool {
+    pub fn has_foreign_in_span(&self, span: &Span, own: TxnAge) -> bool {
         self.within(span).any(|(_, holder, _)| holder != own)
     }
 
@@ -202,14 +202,14 @@ impl LockTable {
         if let Some(entry) = self.keys.get_mut(&key) {
             entry.waiters.retain(|waiter| waiter.ticket != ticket);
         }
-        self.settle(&key, &mut wakes);
+        self.grant_and_prune(&key, &mut wakes);
         wakes
     }
 
     /// The attempt has ended: its locks are free, its waiting requests are woken as unlocked.
     pub fn release(&mut self, attempt: Attempt) -> Vec<WakeReason> {
         let keys = self.attempts.remove(&attempt).map(|known| known.keys).unwrap_or_default();
-        if self.attempts.is_empty() && self.waiting.is_empty() && keys.len() > FEW_KEYS {
+        if self.attempts.is_empty() && self.waiting.is_empty() && keys.len() > DROP_MAP_THRESHOLD_KEYS {
             self.keys.clear();
             return Vec::new();
         }
@@ -223,18 +223,19 @@ impl LockTable {
 
     /// The attempt under which the transaction of `voter` has locked rows here: that one itself, or an earlier one. Its named locks
     /// have the same age, but attempts of their own.
-    pub fn locker_of(&self, voter: LockOwner) -> Attempt {
+    pub fn locking_attempt_of(&self, voter: LockOwner) -> Attempt {
         if voter.attempt <= voter.start.first {
             return voter.attempt;
         }
         let mut known = self.attempts.range(voter.start.first..=voter.attempt).rev();
-        let is_locker =
-            |known: &Known| known.owner.start == voter.start && known.keys.iter().any(|key| super::is_of_table(key));
+        let is_locker = |known: &AttemptLocks| {
+            known.owner.start == voter.start && known.keys.iter().any(|key| super::is_table_key(key))
+        };
         known.find(|(_, known)| is_locker(known)).map_or(voter.attempt, |(attempt, _)| *attempt)
     }
 
     /// Whether none of these locks was lost.
-    pub fn has(&self, holding: &HeldLocks) -> bool {
+    pub fn still_holds(&self, holding: &HeldLocks) -> bool {
         self.grant_of(holding.owner) == Some(holding.grant)
     }
 
@@ -249,19 +250,19 @@ impl LockTable {
             let Some(entry) = self.keys.get_mut(&key) else { continue };
             let before = entry.holders.len();
             // The release of rows may arrive after a later request for the same key.
-            let latest = |hold: &QueuedLock| if super::is_of_table(&key) { hold.renewed } else { hold.order };
+            let latest = |hold: &QueuedLock| if super::is_table_key(&key) { hold.renewed } else { hold.order };
             let given_back =
                 |hold: &QueuedLock| hold.owner.attempt == attempt && hold.order > after && latest(hold) <= up_to;
             entry.holders.retain(|hold| !given_back(hold));
             let mut changed = entry.holders.len() < before;
-            for waiter in entry.waiters.extract_if(.., |it| super::is_of_table(&key) && given_back(&it.wanted)) {
+            for waiter in entry.waiters.extract_if(.., |it| super::is_table_key(&key) && given_back(&it.wanted)) {
                 self.waiting.remove(&waiter.ticket);
                 wakes.push(WakeReason::Unlocked(waiter.ticket));
                 changed = true;
             }
-            let known = entry.knows(attempt);
+            let known = entry.has_holder_or_waiter(attempt);
             if changed {
-                self.settle(&key, &mut wakes);
+                self.grant_and_prune(&key, &mut wakes);
             }
             if known {
                 kept.push(key);
@@ -279,8 +280,8 @@ impl LockTable {
         for &key in keys {
             let Some(entry) = self.keys.get_mut(key) else { continue };
             entry.holders.retain(|hold| (hold.owner.attempt, hold.order, hold.renewed) != (attempt, order, order));
-            left.extend((!entry.knows(attempt)).then_some(key));
-            self.settle(key, &mut wakes);
+            left.extend((!entry.has_holder_or_waiter(attempt)).then_some(key));
+            self.grant_and_prune(key, &mut wakes);
         }
         if let Some(known) = self.attempts.get_mut(&attempt) {
             // They are among the attempt's latest keys, so the search from the end is short.
@@ -313,14 +314,14 @@ impl LockTable {
     }
 
     /// Whether all locks would take more than about `bytes` when they are packed. Looks no further than that.
-    pub fn exceeds(&self, bytes: usize) -> bool {
-        self.keys.keys().try_fold(bytes, |room, key| room.checked_sub(key.len() + PACKED_OVERHEAD)).is_none()
+    pub fn packed_size_exceeds(&self, bytes: usize) -> bool {
+        self.keys.keys().try_fold(bytes, |room, key| room.checked_sub(key.len() + PACKED_LOCK_OVERHEAD_BYTES)).is_none()
     }
 
     /// Installs the locks that an earlier leader had granted, each attempt's once. No lock has been requested from this table yet.
     pub fn unpack(&mut self, packed: Vec<TransferredLocks>) {
         // Terms are not packed, so each lock gets the strongest.
-        let terms = LockTerms { class: LockClass::Firm, ..LockTerms::ORDINARY };
+        let terms = LockOptions { class: LockClass::Firm, ..LockOptions::DEFAULT_OPTIONS };
         for TransferredLocks { owner, grant, holds } in packed {
             let mut keys: Vec<Vec<u8>> = Vec::with_capacity(holds.len());
             for (key, mode, order) in holds {
@@ -330,12 +331,12 @@ impl LockTable {
                     keys.push(key);
                 }
             }
-            self.attempts.insert(owner.attempt, Known { owner, grant, keys });
+            self.attempts.insert(owner.attempt, AttemptLocks { owner, grant, keys });
         }
     }
 
     /// Drops the keys from `from` on, which now belong to another range. Waiting requests are sent again.
-    pub fn cut(&mut self, from: &[u8]) {
+    pub fn drop_keys_from(&mut self, from: &[u8]) {
         drop(self.keys.split_off(from));
         self.cut_at = self.last.number;
         self.waiting.clear();
@@ -344,7 +345,7 @@ impl LockTable {
         }
         self.keys.retain(|_, entry| !entry.holders.is_empty());
         for (attempt, known) in &mut self.attempts {
-            known.keys.retain(|key| self.keys.get(key).is_some_and(|entry| entry.knows(*attempt)));
+            known.keys.retain(|key| self.keys.get(key).is_some_and(|entry| entry.has_holder_or_waiter(*attempt)));
         }
     }
 
@@ -371,7 +372,7 @@ impl LockTable {
                 }
                 stays
             });
-            if settle(entry, &mut self.waiting, &mut wakes) {
+            if grant_to_waiters(entry, &mut self.waiting, &mut wakes) {
                 place.remove();
             }
         }
@@ -379,19 +380,19 @@ impl LockTable {
     }
 
     /// The attempt whose request waits under `ticket`.
-    pub fn waits_as(&self, ticket: WaitTicket) -> Option<Attempt> {
+    pub fn waiting_attempt(&self, ticket: WaitTicket) -> Option<Attempt> {
         let entry = self.keys.get(self.waiting.get(&ticket)?)?;
         entry.waiters.iter().find(|waiter| waiter.ticket == ticket).map(|waiter| waiter.wanted.owner.attempt)
     }
 
     /// The edges of the wait-for graph.
-    pub fn waits(&self) -> impl Iterator<Item = (WaitTicket, LockOwner, Attempt)> {
+    pub fn wait_edges(&self) -> impl Iterator<Item = (WaitTicket, LockOwner, Attempt)> {
         let busy = self.waiting.values().collect::<BTreeSet<_>>().into_iter().filter_map(|key| self.keys.get(key));
-        busy.flat_map(LockQueue::waits)
+        busy.flat_map(LockQueue::wait_edges)
     }
 
     /// How many requests wait for locks that the attempt holds.
-    pub fn waiting_for(&self, attempt: Attempt) -> usize {
+    pub fn count_waiters_on(&self, attempt: Attempt) -> usize {
         if self.waiting.is_empty() {
             return 0;
         }
@@ -401,16 +402,16 @@ impl LockTable {
 
     /// All locks and waits, by key: holders first, then the queue in its order.
     pub fn list(&self) -> impl Iterator<Item = (&[u8], LockMode, Attempt, bool)> {
-        self.keys.iter().flat_map(Self::listed)
+        self.keys.iter().flat_map(Self::list_queue_entries)
     }
 
     /// The part of [`LockTable::list`] with the keys that a request waits for.
     pub fn list_contended(&self) -> impl Iterator<Item = (&[u8], LockMode, Attempt, bool)> {
         let keys: BTreeSet<_> = self.waiting.values().collect();
-        keys.into_iter().filter_map(|key| self.keys.get_key_value(key)).flat_map(Self::listed)
+        keys.into_iter().filter_map(|key| self.keys.get_key_value(key)).flat_map(Self::list_queue_entries)
     }
 
-    fn listed<'a>(
+    fn list_queue_entries<'a>(
         (key, entry): (&'a Vec<u8>, &'a LockQueue),
     ) -> impl Iterator<Item = (&'a [u8], LockMode, Attempt, bool)> {
         let holders = entry.holders.iter().map(move |hold| (key.as_slice(), hold.lock.mode, hold.owner.attempt, true));
@@ -437,8 +438,14 @@ impl LockTable {
     /// Asserts the invariants that span the whole table.
     pub fn check(&self) {
         invariant!(self.list().all(|(_, _, attempt, _)| self.attempts.contains_key(&attempt)), "a lock has no grant");
-        invariant!(self.keys.values().all(LockQueue::is_settled), "a request waits for a lock that is free");
-        invariant!(self.waiting.keys().all(|ticket| self.waits_as(*ticket).is_some()), "a ticket is in no queue");
+        invariant!(
+            self.keys.values().all(LockQueue::has_no_grantable_waiter),
+            "a request waits for a lock that is free"
+        );
+        invariant!(
+            self.waiting.keys().all(|ticket| self.waiting_attempt(*ticket).is_some()),
+            "a ticket is in no queue"
+        );
     }
 
     /// Whether there are no locks and no waits.
@@ -447,23 +454,31 @@ impl LockTable {
     }
 
     /// Grants `key` to the waiters that can have it, and forgets the key if no holder or waiter is left.
-    fn settle(&mut self, key: &[u8], wakes: &mut Vec<WakeReason>) {
-        if self.keys.get_mut(key).is_some_and(|entry| settle(entry, &mut self.waiting, wakes)) {
+    fn grant_and_prune(&mut self, key: &[u8], wakes: &mut Vec<WakeReason>) {
+        if self.keys.get_mut(key).is_some_and(|entry| grant_to_waiters(entry, &mut self.waiting, wakes)) {
             self.keys.remove(key);
         }
     }
 }
 
 /// The entry of `owner`; a new one gets the grant after `last`.
-fn enrol<'a>(attempts: &'a mut BTreeMap<Attempt, Known>, last: &mut GrantId, owner: LockOwner) -> &'a mut Known {
+fn get_or_register_attempt<'a>(
+    attempts: &'a mut BTreeMap<Attempt, AttemptLocks>,
+    last: &mut GrantId,
+    owner: LockOwner,
+) -> &'a mut AttemptLocks {
     attempts.entry(owner.attempt).or_insert_with(|| {
         last.number += 1;
-        Known { owner, grant: *last, keys: Vec::new() }
+        AttemptLocks { owner, grant: *last, keys: Vec::new() }
     })
 }
 
 /// Grants a key to the waiters that can have it. Returns whether no holder or waiter is left.
-fn settle(entry: &mut LockQueue, waiting: &mut BTreeMap<WaitTicket, Vec<u8>>, wakes: &mut Vec<WakeReason>) -> bool {
+fn grant_to_waiters(
+    entry: &mut LockQueue,
+    waiting: &mut BTreeMap<WaitTicket, Vec<u8>>,
+    wakes: &mut Vec<WakeReason>,
+) -> bool {
     let first = wakes.len();
     entry.grant(wakes);
     for wake in &wakes[first..] {

@@ -5,12 +5,12 @@ use crate::TxnId;
 use LockMode::{KeyShare, NoKeyUpdate, Share, Update};
 
 /// The key of a named lock, whose queue is fair.
-const NAME: &[u8] = &[quorate_storage::keys::NAMED_PREFIX];
+const NAME: &[u8] = &[quorate_storage::keys::NAMED_LOCK_PREFIX];
 
 /// The transaction of this age (smaller is older).
 fn txn(age: u64) -> LockOwner {
     let attempt = Attempt { gateway: 1, incarnation: 1, counter: age, birth: TxnId(1) };
-    LockOwner { attempt, start: StartId { read_id: TxnId(age), first: attempt } }
+    LockOwner { attempt, start: TxnAge { read_id: TxnId(age), first: attempt } }
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn sharers_enter_together_and_do_not_overtake_an_older_updater() {
 fn everybody_waits_for_the_one_before_and_the_first_for_holders() {
     let mut locks = LockTable::default();
     let waits = |locks: &LockTable| -> Vec<(u64, u64)> {
-        locks.waits().map(|(ticket, _, holder)| (ticket.0, holder.counter)).collect()
+        locks.wait_edges().map(|(ticket, _, holder)| (ticket.0, holder.counter)).collect()
     };
     assert!(locks.request(NAME, txn(1), Share, 0, WaitTicket(1)));
     assert!(locks.request(NAME, txn(2), Share, 0, WaitTicket(2)));
@@ -81,9 +81,9 @@ fn a_later_attempt_finds_its_row_locks_and_not_its_named_ones() {
     let (mut locks, start) = (LockTable::default(), txn(1).start);
     let [first, named, voter] = [1, 2, 3].map(|counter| LockOwner { start, ..txn(counter) });
     assert!(locks.request(NAME, named, Update, 0, WaitTicket(1)));
-    assert_eq!(locks.locker_of(voter), voter.attempt);
+    assert_eq!(locks.locking_attempt_of(voter), voter.attempt);
     assert!(locks.request(b"k", first, Update, 0, WaitTicket(2)));
-    assert_eq!(locks.locker_of(voter), first.attempt);
+    assert_eq!(locks.locking_attempt_of(voter), first.attempt);
 }
 
 #[test]
@@ -105,7 +105,7 @@ fn a_row_waits_only_for_conflicting_holders() {
     assert!(!locks.request(b"k", txn(1), Update, 1, WaitTicket(2)));
     assert!(locks.request(b"k", txn(2), NoKeyUpdate, 2, WaitTicket(3)));
     assert!(!locks.request(b"k", txn(3), Share, 1, WaitTicket(4)));
-    assert!(locks.waits().all(|(_, _, holder)| holder == txn(2).attempt));
+    assert!(locks.wait_edges().all(|(_, _, holder)| holder == txn(2).attempt));
     assert_eq!(locks.release_taken(txn(2).attempt, 2, &[b"k"]), [WakeReason::Granted(WaitTicket(4))]);
 }
 
@@ -153,18 +153,18 @@ fn locks_travel_under_their_name_and_a_cut_leaves_each_side_its_own() {
     assert!(!left.request(b"a", txn(3), Update, 1, WaitTicket(3)));
     let mut right = LockTable::of(RangeId(9), 6);
     right.unpack(left.pack(b"m"));
-    left.cut(b"m");
+    left.drop_keys_from(b"m");
     let holdings = [1, 2].map(|age| {
         let owner = txn(age).attempt;
         HeldLocks { owner, grant: left.grant_of(owner).unwrap() }
     });
     for table in [&left, &right] {
-        assert!(holdings.iter().all(|holding| table.has(holding)));
+        assert!(holdings.iter().all(|holding| table.still_holds(holding)));
     }
     assert!(left.would_wait(b"a", txn(9), Share) && !left.would_wait(b"m", txn(9), Share));
     assert!(right.would_wait(b"m", txn(9), Share) && !right.would_wait(b"a", txn(9), Share));
-    assert!(left.waits().next().is_none(), "whoever waited comes again");
+    assert!(left.wait_edges().next().is_none(), "whoever waited comes again");
     right.release(txn(1).attempt);
     assert!(right.request(b"m", txn(1), Update, 1, WaitTicket(4)));
-    assert!(!right.has(&holdings[0]), "a late request gets another name");
+    assert!(!right.still_holds(&holdings[0]), "a late request gets another name");
 }

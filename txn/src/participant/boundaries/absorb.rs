@@ -10,19 +10,19 @@
 //! Afterwards the leader asks all members whether the entry is durable in their engines, and then lets the range split again.
 
 use crate::api::{LockExtent, LockMode, MergeOffer, MergeProposal, Reply, Request};
-use crate::lock::KeyUse;
+use crate::lock::LockOrWrite;
 use crate::mvcc::EntryBatch;
-use crate::participant::propose::{AppliedEntry, PendingEntry};
+use crate::participant::propose::{EntryApplyOutcome, PendingEntry};
 use crate::participant::registry::Participants;
 use crate::participant::service::{EarlyReply, Participant};
-use crate::participant::start::FLOOR;
+use crate::participant::start::COMMIT_FLOOR_SUFFIX;
 use crate::participant::state::{GcFloors, ParticipantState};
-use crate::{StartId, TxnId};
+use crate::{TxnAge, TxnId};
 use async_trait::async_trait;
 use quorate_net::Backoff;
 use quorate_storage::mutation::planted;
 use quorate_storage::range::AdminAction;
-use quorate_storage::range::merge::UNFLUSHED;
+use quorate_storage::range::merge::UNFLUSHED_FLAG_SUFFIX;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{Engine, Keyspace, NodeId, RangeId, Span, keys};
 use std::collections::BTreeSet;
@@ -33,11 +33,11 @@ use std::time::Duration;
 /// from queueing.
 const MERGE_AGREEMENT_TTL: Duration = Duration::from_secs(3);
 /// Pauses before the members are asked for a flush. The first lets the next absorption share it.
-const FLUSHING: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
+const FLUSH_REQUEST_BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
 
 /// The calls that a merge makes to other ranges and nodes; the router implements them.
 #[async_trait]
-pub(crate) trait MergeCalls: Send + Sync {
+pub(crate) trait MergeRpcClient: Send + Sync {
     /// The reply of the range that holds the keys just below `key`; `None` if it cannot be reached now.
     async fn ask_below(&self, key: &[u8], request: &Request) -> Option<Reply>;
 
@@ -47,7 +47,7 @@ pub(crate) trait MergeCalls: Send + Sync {
 
 impl Participant {
     /// Handles a [`crate::api::Request::MayAbsorb`].
-    pub(in crate::participant) async fn may_absorb(
+    pub(in crate::participant) async fn handle_may_absorb(
         self: &Arc<Self>,
         view: &ReplicaView,
         proposal: MergeProposal,
@@ -58,13 +58,13 @@ impl Participant {
         }
         let size = move |engine: &dyn Engine| {
             let sampled = |keyspace| engine.sample(keyspace, &span.in_keyspace(keyspace));
-            Keyspace::OF_ROWS
+            Keyspace::ROW_KEYSPACES
                 .into_iter()
                 .map(|keyspace| Ok(sampled(keyspace)?.iter().map(|it| it.bytes).sum::<u64>()))
                 .sum()
         };
         if let Some(room) = proposal.room
-            && self.read_apart::<u64>(size).await? > room
+            && self.read_off_runtime::<u64>(size).await? > room
         {
             return Ok(Reply::Declined);
         }
@@ -73,7 +73,7 @@ impl Participant {
             return Ok(Reply::Busy);
         }
         let floors = GcFloors { history: proposal.history, attempts: proposal.attempts };
-        if !planted("merge-history-kept") && self.raise(view, floors).await.is_err() {
+        if !planted("merge-history-kept") && self.raise_gc_floors(view, floors).await.is_err() {
             return Ok(Reply::Busy);
         }
         let until = self.runtime.now() + MERGE_AGREEMENT_TTL;
@@ -92,37 +92,37 @@ impl Participant {
         offer: MergeOffer,
     ) -> Result<Reply, EarlyReply> {
         let MergeOffer { sealed, content } = offer;
-        if sealed.was_absorbed(self.engine.view().as_ref(), self.range).map_err(|error| self.failed(error))? {
+        if sealed.was_absorbed(self.engine.view().as_ref(), self.range).map_err(|error| self.on_engine_error(error))? {
             return Ok(Reply::Ok);
         }
         let ids = self.seams.ids.get().and_then(Weak::upgrade).ok_or_else(|| Box::new(Reply::NotReady))?;
         let fresh = ids.newest_id().await.ok_or_else(|| Box::new(Reply::NotReady))?;
-        let latched = self.stand_still(&view.descriptor.span.end).await?;
+        let latched = self.latch_range_for_split(&view.descriptor.span.end).await?;
         let floor = fresh.max(self.state.lock().floor);
         let mut batch = EntryBatch { guards: Vec::new(), ops: content };
-        batch.put(Keyspace::Local, keys::local_key(self.range, FLOOR), floor.0.to_be_bytes().to_vec());
-        self.revoke_shared(&mut batch);
+        batch.put(Keyspace::Local, keys::local_key(self.range, COMMIT_FLOOR_SUFFIX), floor.0.to_be_bytes().to_vec());
+        self.revoke_shared_grants(&mut batch);
         let (span, generation) = (sealed.span.clone(), view.descriptor.absorb(&sealed).generation);
         let entry = PendingEntry::new(view.descriptor.generation, batch);
         let entry = PendingEntry { admin: Some(AdminAction::Absorb(sealed)), latched: Some(latched), ..entry };
         let this = self.clone();
         let applied = move |state: &mut ParticipantState| {
-            state.take_over(span, floor);
+            state.adopt_absorbed_span(span, floor);
             this.runtime.spawn(this.clone().await_flush(generation));
         };
         match self.propose(entry, applied).await? {
-            AppliedEntry::Yes(_) => Ok(Reply::Ok),
-            AppliedEntry::Guard(_) => Err(Box::new(Reply::NotReady)),
+            EntryApplyOutcome::Yes(_) => Ok(Reply::Ok),
+            EntryApplyOutcome::Guard(_) => Err(Box::new(Reply::NotReady)),
         }
     }
 
-    /// Clears [`UNFLUSHED`] once every member holds the range durably in `generation`. A member that is added later begins
+    /// Clears [`UNFLUSHED_FLAG_SUFFIX`] once every member holds the range durably in `generation`. A member that is added later begins
     /// with a snapshot of that generation.
     pub(in crate::participant) async fn await_flush(self: Arc<Self>, generation: u64) {
-        let (mut flushed, mut backoff) = (BTreeSet::new(), FLUSHING);
+        let (mut flushed, mut backoff) = (BTreeSet::new(), FLUSH_REQUEST_BACKOFF);
         loop {
             backoff.wait(&self.runtime).await;
-            let (Ok(view), Some(neighbours)) = (self.current(generation), self.neighbours()) else { return };
+            let (Ok(view), Some(neighbours)) = (self.current_view(generation), self.merge_rpc_client()) else { return };
             let members = view.descriptor.replicas.iter().map(|member| (member.node, member.replica));
             let missing: Vec<_> = members.filter(|member| !flushed.contains(member)).collect();
             let asked = missing.iter().map(|(node, _)| neighbours.has_flushed(*node, self.range, generation));
@@ -132,29 +132,29 @@ impl Participant {
                 continue;
             }
             let mut batch = EntryBatch::default();
-            batch.delete(Keyspace::Local, keys::local_key(self.range, UNFLUSHED));
+            batch.delete(Keyspace::Local, keys::local_key(self.range, UNFLUSHED_FLAG_SUFFIX));
             if self.propose(PendingEntry::new(generation, batch), |_| {}).await.is_ok() {
                 return;
             }
         }
     }
 
-    pub(in crate::participant) fn neighbours(&self) -> Option<Arc<dyn MergeCalls>> {
+    pub(in crate::participant) fn merge_rpc_client(&self) -> Option<Arc<dyn MergeRpcClient>> {
         self.seams.neighbours.get()?.upgrade()
     }
 }
 
 impl ParticipantState {
     /// Takes over the keys of `span`, which were neither read nor written above `floor`.
-    fn take_over(&mut self, span: Span, floor: TxnId) {
+    fn adopt_absorbed_span(&mut self, span: Span, floor: TxnId) {
         if !planted("merge-floor-low") {
             self.floor = self.floor.max(floor);
-            self.saw(floor);
+            self.record_seen_id(floor);
         }
         // The absorbed range may have had rivals of a grant that both halves of a split knew.
-        self.unclaimed.note_span(&span, KeyUse::new(StartId::default(), LockMode::Update, LockExtent::WHOLE));
+        self.unclaimed.record_span_use(&span, LockOrWrite::new(TxnAge::default(), LockMode::Update, LockExtent::WHOLE));
         if !planted("recent-kept") {
-            self.recent.wrote_in(span, floor);
+            self.recent.record_span_write(span, floor);
         }
         let shared: Vec<_> = self.locks.shared_attempts().filter(|_| !planted("merge-locks-kept")).collect();
         shared.into_iter().for_each(|attempt| self.unlock(attempt));
@@ -164,7 +164,7 @@ impl ParticipantState {
 
 impl Participants {
     /// Gives the ranges a way to call their neighbours and members. Without it, none is merged.
-    pub(crate) fn route_by(&self, neighbours: Weak<dyn MergeCalls>) {
+    pub(crate) fn set_merge_rpc_client(&self, neighbours: Weak<dyn MergeRpcClient>) {
         if self.parts.seams.neighbours.set(neighbours).is_err() {
             tracing::warn!("participants have a router already");
         }
@@ -177,9 +177,9 @@ impl Participants {
         }
         let engine = self.parts.engine.clone();
         let flush = async {
-            let persisted = self.parts.runtime.blocking(move || engine.persist()).await;
+            let persisted = self.parts.runtime.run_blocking(move || engine.persist()).await;
             persisted.is_some_and(|persisted| persisted.map_err(|error| self.parts.store.fail(error)).is_ok())
         };
-        self.flushes.share(flush).await
+        self.flushes.run_or_join_flush(flush).await
     }
 }

@@ -16,10 +16,10 @@
 
 use super::registers::latch_key;
 use crate::api::{HeldLocks, PrepareRequest, RangeRequest, RecordKey, Reply, Request};
-use crate::lock::SpanChange;
+use crate::lock::SpanChangeStatus;
 use crate::mvcc::EntryBatch;
-use crate::participant::admit::{Blocker, WriteBase};
-use crate::participant::propose::{AppliedEntry, LatchGuard, PendingEntry};
+use crate::participant::admit::{Blocker, EvaluationBase};
+use crate::participant::propose::{EntryApplyOutcome, LatchGuard, PendingEntry};
 use crate::participant::service::{EarlyReply, Participant};
 use crate::participant::state::ParticipantState;
 use futures::future::join_all;
@@ -29,7 +29,7 @@ use std::sync::Arc;
 
 /// Maximum number of waits for keys. Then the commit falls back to path FAST, whose votes hold their keys in each
 /// range.
-const MAX_WAITS: usize = 4;
+const MAX_KEY_WAITS: usize = 4;
 
 /// How an atomic commit ended.
 #[derive(Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ pub(crate) enum AtomicOutcome {
 }
 
 /// The part of a commit in one range.
-struct Share {
+struct RangeCommitPart {
     participant: Arc<Participant>,
     view: ReplicaView,
     record: RecordKey,
@@ -53,12 +53,12 @@ struct Share {
     holding: Option<HeldLocks>,
 }
 
-type Admitted = (LatchGuard, Vec<SpanChange>);
-type Refusal = (usize, EarlyReply);
+type AdmittedPart = (LatchGuard, Vec<SpanChangeStatus>);
+type IndexedRefusal = (usize, EarlyReply);
 
 impl Participant {
     /// Whether no other replica of the range can be elected.
-    pub(crate) fn votes_alone(&self) -> bool {
+    pub(crate) fn is_only_voter(&self) -> bool {
         self.store.view(self.range).is_some_and(|view| view.descriptor.only_voter() == Some(self.node))
     }
 }
@@ -72,55 +72,58 @@ pub(crate) async fn commit_atomically(requests: Vec<(Arc<Participant>, RangeRequ
     }
 }
 
-async fn evaluate(requests: Vec<(Arc<Participant>, RangeRequest)>) -> Result<Vec<(Share, PendingEntry)>, Refusal> {
-    let accept = |(place, (participant, request))| Share::accept(participant, request).map_err(|halt| (place, halt));
+async fn evaluate(
+    requests: Vec<(Arc<Participant>, RangeRequest)>,
+) -> Result<Vec<(RangeCommitPart, PendingEntry)>, IndexedRefusal> {
+    let accept =
+        |(place, (participant, request))| RangeCommitPart::accept(participant, request).map_err(|halt| (place, halt));
     let shares = requests.into_iter().enumerate().map(accept).collect::<Result<Vec<_>, _>>()?;
     let admitted = admit_all(&shares).await?;
     let mut entries = Vec::with_capacity(shares.len());
     for (place, (mut share, admitted)) in shares.into_iter().zip(admitted).enumerate() {
-        let entry = share.entry(admitted, place == 0).map_err(|halt| (place, halt))?;
+        let entry = share.build_entry(admitted, place == 0).map_err(|halt| (place, halt))?;
         entries.push((share, entry));
     }
     Ok(entries)
 }
 
 /// Latches the keys of all shares.
-async fn admit_all(shares: &[Share]) -> Result<Vec<Admitted>, Refusal> {
-    for _ in 0..MAX_WAITS {
-        let admitted: Vec<Admitted> = shares.iter().map_while(Share::admit_now).collect();
+async fn admit_all(shares: &[RangeCommitPart]) -> Result<Vec<AdmittedPart>, IndexedRefusal> {
+    for _ in 0..MAX_KEY_WAITS {
+        let admitted: Vec<AdmittedPart> = shares.iter().map_while(RangeCommitPart::admit_now).collect();
         let place = admitted.len();
         let Some(blocked) = shares.get(place) else { return Ok(admitted) };
         drop(admitted);
-        blocked.wait().await.map_err(|halt| (place, halt))?;
+        blocked.await_admissible().await.map_err(|halt| (place, halt))?;
     }
     Err((0, Box::new(Reply::NotReady)))
 }
 
-async fn propose(entries: Vec<(Share, PendingEntry)>) -> AtomicOutcome {
+async fn propose(entries: Vec<(RangeCommitPart, PendingEntry)>) -> AtomicOutcome {
     let Some(batcher) = entries.first().map(|(share, _)| share.participant.batcher.clone()) else {
         return AtomicOutcome::Committed(Vec::new());
     };
     let (mut proposals, mut outcomes) = (Vec::with_capacity(entries.len()), Vec::with_capacity(entries.len()));
-    for (Share { participant, prepare, .. }, entry) in entries {
+    for (RangeCommitPart { participant, prepare, .. }, entry) in entries {
         let (commit_id, committer) = (prepare.commit_id, prepare.meta.owner());
-        let (proposal, outcome) = participant.proposal(entry, move |state| {
-            state.saw(commit_id);
+        let (proposal, outcome) = participant.prepare_proposal(entry, move |state| {
+            state.record_seen_id(commit_id);
             state.unlock_committed(committer);
         });
         proposals.push(proposal);
         outcomes.push(outcome);
     }
     batcher.propose_atomically(proposals);
-    conclude(&join_all(outcomes).await)
+    combine_outcomes(&join_all(outcomes).await)
 }
 
-fn conclude(outcomes: &[Result<AppliedEntry, EarlyReply>]) -> AtomicOutcome {
+fn combine_outcomes(outcomes: &[Result<EntryApplyOutcome, EarlyReply>]) -> AtomicOutcome {
     let (mut indexes, mut unproposed) = (Vec::with_capacity(outcomes.len()), 0);
     for outcome in outcomes {
         match outcome.as_ref().map_err(AsRef::as_ref) {
-            Ok(AppliedEntry::Yes(index)) => indexes.push(*index),
+            Ok(EntryApplyOutcome::Yes(index)) => indexes.push(*index),
             Err(Reply::NotLeader { maybe_applied: false, .. }) => unproposed += 1,
-            Ok(AppliedEntry::Guard(_)) | Err(Reply::EpochMismatch { .. }) => return AtomicOutcome::Torn,
+            Ok(EntryApplyOutcome::Guard(_)) | Err(Reply::EpochMismatch { .. }) => return AtomicOutcome::Torn,
             Err(_) => {}
         }
     }
@@ -131,8 +134,8 @@ fn conclude(outcomes: &[Result<AppliedEntry, EarlyReply>]) -> AtomicOutcome {
     }
 }
 
-impl Share {
-    fn accept(participant: Arc<Participant>, request: RangeRequest) -> Result<Share, EarlyReply> {
+impl RangeCommitPart {
+    fn accept(participant: Arc<Participant>, request: RangeRequest) -> Result<RangeCommitPart, EarlyReply> {
         let view = participant.accept(&request)?;
         let (prepare, holding) = match request.request {
             Request::CommitOne(prepare) if prepare.token.is_none() => (prepare, None),
@@ -140,42 +143,42 @@ impl Share {
             _ => return Err(Box::new(Reply::Declined)),
         };
         let record = RecordKey { part_key: prepare.part_key.clone(), attempt: prepare.meta.attempt };
-        Ok(Share { participant, view, record, prepare, holding })
+        Ok(RangeCommitPart { participant, view, record, prepare, holding })
     }
 
-    fn admission(&self, state: &mut ParticipantState, latch: &[u8]) -> Result<Vec<SpanChange>, Blocker> {
-        let over = if planted("atomic-on-top") { WriteBase::Proposed } else { WriteBase::Applied };
+    fn try_admit(&self, state: &mut ParticipantState, latch: &[u8]) -> Result<Vec<SpanChangeStatus>, Blocker> {
+        let over = if planted("atomic-on-top") { EvaluationBase::Proposed } else { EvaluationBase::Applied };
         state.admit_commit(&self.prepare, latch, over)
     }
 
-    fn admit_now(&self) -> Option<Admitted> {
+    fn admit_now(&self) -> Option<AdmittedPart> {
         let latch = latch_key(&self.record);
-        let changes = self.admission(&mut self.participant.state.lock(), &latch).ok()?;
-        Some((self.participant.latched(latch, &self.prepare), changes))
+        let changes = self.try_admit(&mut self.participant.state.lock(), &latch).ok()?;
+        Some((self.participant.take_latch_guard(latch, &self.prepare), changes))
     }
 
     /// Returns when the share could be admitted, or with the reason why it never will be.
-    async fn wait(&self) -> Result<(), EarlyReply> {
+    async fn await_admissible(&self) -> Result<(), EarlyReply> {
         let latch = latch_key(&self.record);
-        self.participant.admit(&self.view, self.record.attempt, |state| self.admission(state, &latch)).await?;
-        drop(self.participant.latched(latch, &self.prepare));
+        self.participant.admit(&self.view, self.record.attempt, |state| self.try_admit(state, &latch)).await?;
+        drop(self.participant.take_latch_guard(latch, &self.prepare));
         Ok(())
     }
 
     /// Validates the share, and moves its writes into an entry.
-    fn entry(&mut self, (latched, changes): Admitted, is_anchor: bool) -> Result<PendingEntry, EarlyReply> {
-        let Share { participant, view, record, prepare, holding } = self;
+    fn build_entry(&mut self, (latched, changes): AdmittedPart, is_anchor: bool) -> Result<PendingEntry, EarlyReply> {
+        let RangeCommitPart { participant, view, record, prepare, holding } = self;
         // A split may have been applied since the request was accepted; none begins while keys are latched.
-        let generation = participant.current(view.descriptor.generation)?.descriptor.generation;
-        participant.still_has(holding.as_ref())?;
-        participant.unchanged(&prepare.reads, changes, (prepare.meta.read_id, prepare.commit_id))?;
+        let generation = participant.current_view(view.descriptor.generation)?.descriptor.generation;
+        participant.check_locks_held(holding.as_ref())?;
+        participant.check_unchanged(&prepare.reads, changes, (prepare.meta.read_id, prepare.commit_id))?;
         let mut batch = EntryBatch::with_capacity(prepare.writes.len());
         if is_anchor {
-            let is_settled = participant.header(record).map_err(|error| participant.failed(error))?.is_some();
+            let is_settled = participant.header(record).map_err(|error| participant.on_engine_error(error))?.is_some();
             if is_settled && !planted("atomic-marker-unread") {
                 return Err(Box::new(Reply::Aborted));
             }
-            participant.mark(&mut batch, record, prepare)?;
+            participant.add_commit_marker(&mut batch, record, prepare)?;
         }
         participant.versions(&mut batch, std::mem::take(&mut prepare.writes), record.attempt, prepare.commit_id)?;
         Ok(PendingEntry {

@@ -24,12 +24,12 @@
 
 use super::registers::{latch_key, outcome_of};
 use crate::api::{BaseVersion, HeldLocks, PrepareRequest, RecordKey, RegisterState, Reply, Write};
-use crate::commit::RegisterCore;
-use crate::lock::{BLOCK_KEYS, SpanChange};
+use crate::commit::RegisterMutableState;
+use crate::lock::{MIN_BLOCK_LATCH_KEYS, SpanChangeStatus};
 use crate::mvcc::{self, EntryBatch};
 use crate::oracle::CommitIds;
-use crate::participant::admit::WriteBase;
-use crate::participant::propose::{AppliedEntry, LatchGuard, PendingEntry};
+use crate::participant::admit::EvaluationBase;
+use crate::participant::propose::{EntryApplyOutcome, LatchGuard, PendingEntry};
 use crate::participant::service::{EarlyReply, Participant};
 use crate::record::{self, RecordHeader};
 use crate::{Attempt, TxnId};
@@ -41,10 +41,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// How long latches are held while a commit ID is drawn, beyond two round trips.
-const ID_TIMEOUT: Duration = Duration::from_millis(250);
+const COMMIT_ID_TIMEOUT: Duration = Duration::from_millis(250);
 /// Maximum bytes of versions that one entry may replace. They are not in the entry, but the applier moves them in one
 /// step.
-const MAX_MOVED: usize = 32 << 20;
+const MAX_REPLACED_BYTES_PER_ENTRY: usize = 32 << 20;
 
 impl Participant {
     /// Validates and commits at `prepare.commit_id`, if the transaction still has the locks that it names. A replay is answered
@@ -62,7 +62,7 @@ impl Participant {
             Err(halt)
                 if matches!(*halt, Reply::ReadInvalid { .. }) && may_recover && !planted("invalid-read-unsettled") =>
             {
-                self.refuse(view, &record, halt).await
+                self.persist_refusal(view, &record, halt).await
             }
             Err(halt) if is_refusal(&halt) => self.refuse_one(view, &record, halt).await,
             other => other,
@@ -79,26 +79,27 @@ impl Participant {
         let (latched, changes) = self.admit_one(view, record, &mut prepare).await?;
         // If a speculatively read version is lost, so is the row's lock: either check detects it.
         if !planted("speculation-unchecked") {
-            self.still_has(holding)?;
+            self.check_locks_held(holding)?;
         }
         let (commit_id, committer) = (prepare.commit_id, prepare.meta.owner());
-        self.unchanged(&prepare.reads, changes, (prepare.meta.read_id, commit_id))?;
+        self.check_unchanged(&prepare.reads, changes, (prepare.meta.read_id, commit_id))?;
         let (mut batch, attempt) = (EntryBatch::with_capacity(prepare.writes.len()), record.attempt);
-        self.mark(&mut batch, record, &prepare)?;
+        self.add_commit_marker(&mut batch, record, &prepare)?;
         self.versions(&mut batch, prepare.writes, attempt, commit_id)?;
         // No proposed version replaces the latch of a key in a block.
-        let open = (self.draw_ahead(attempt, commit_id) && latched.has_keys()).then(|| (attempt, batch.newest()));
+        let open = (self.preallocate_commit_ids(attempt, commit_id) && latched.has_keys())
+            .then(|| (attempt, batch.data_writes()));
         let (latched, wrote) = (Some(latched), Some(commit_id));
         let entry = PendingEntry { latched, wrote, open, ..PendingEntry::new(view.descriptor.generation, batch) };
         let applied = self
             .propose(entry, move |state| {
-                state.saw(commit_id);
+                state.record_seen_id(commit_id);
                 state.unlock_committed(committer);
             })
             .await?;
         match applied {
-            AppliedEntry::Yes(index) => Ok(Reply::Committed { commit_id, index }),
-            AppliedEntry::Guard(_) => self.after_failed_guard(record),
+            EntryApplyOutcome::Yes(index) => Ok(Reply::Committed { commit_id, index }),
+            EntryApplyOutcome::Guard(_) => self.after_failed_guard(record),
         }
     }
 
@@ -108,40 +109,40 @@ impl Participant {
         view: &ReplicaView,
         record: &RecordKey,
         prepare: &mut PrepareRequest,
-    ) -> Result<(LatchGuard, Vec<SpanChange>), EarlyReply> {
+    ) -> Result<(LatchGuard, Vec<SpanChangeStatus>), EarlyReply> {
         let latch = latch_key(record);
-        let mut over = WriteBase::Proposed;
+        let mut over = EvaluationBase::Proposed;
         loop {
             match self.admit(view, record.attempt, |state| state.admit_commit(prepare, &latch, over)).await {
-                Ok(changes) => return Ok((self.latched(latch, prepare), changes)),
-                Err(halt) if over == WriteBase::Committed || !matches!(*halt, Reply::NeedHigherId { .. }) => {
-                    return Err(ended_durably(halt));
+                Ok(changes) => return Ok((self.take_latch_guard(latch, prepare), changes)),
+                Err(halt) if over == EvaluationBase::Committed || !matches!(*halt, Reply::NeedHigherId { .. }) => {
+                    return Err(into_durable_abort(halt));
                 }
                 Err(_) => {}
             }
-            if let Some(admitted) = self.admit_drawn(view, record, prepare).await? {
+            if let Some(admitted) = self.admit_then_allocate_id(view, record, prepare).await? {
                 return Ok(admitted);
             }
-            over = WriteBase::Committed;
+            over = EvaluationBase::Committed;
         }
     }
 
     /// Latches the commit first, and draws its ID then; `None` if the gateway has to draw one.
-    async fn admit_drawn(
+    async fn admit_then_allocate_id(
         self: &Arc<Self>,
         view: &ReplicaView,
         record: &RecordKey,
         prepare: &mut PrepareRequest,
-    ) -> Result<Option<(LatchGuard, Vec<SpanChange>)>, EarlyReply> {
+    ) -> Result<Option<(LatchGuard, Vec<SpanChangeStatus>)>, EarlyReply> {
         let Some(catalog_id) = prepare.catalog_id else { return Ok(None) };
         let latch = latch_key(record);
         let claimed = self.admit(view, record.attempt, |state| state.admit_claim(prepare, &latch)).await;
-        let above = claimed.map_err(ended_durably)?;
-        let latched = self.latched(latch, prepare);
-        let Some(drawn) = self.draw(above).await.filter(|drawn| drawn.catalog_id <= catalog_id) else {
+        let above = claimed.map_err(into_durable_abort)?;
+        let latched = self.take_latch_guard(latch, prepare);
+        let Some(drawn) = self.allocate_commit_id(above).await.filter(|drawn| drawn.catalog_id <= catalog_id) else {
             return Ok(None);
         };
-        self.current(view.descriptor.generation)?;
+        self.current_view(view.descriptor.generation)?;
         let too_low = std::mem::replace(&mut prepare.commit_id, drawn.commit_id);
         match self.admit(view, record.attempt, |state| state.admit_claimed(prepare)).await {
             Ok(changes) => Ok(Some((latched, changes))),
@@ -149,27 +150,32 @@ impl Participant {
                 prepare.commit_id = too_low;
                 Ok(None)
             }
-            Err(halt) => Err(ended_durably(halt)),
+            Err(halt) => Err(into_durable_abort(halt)),
         }
     }
 
     /// Takes over the latches of an admitted commit.
-    pub(in crate::participant) fn latched(self: &Arc<Self>, latch: Vec<u8>, prepare: &PrepareRequest) -> LatchGuard {
-        if prepare.writes.len() >= BLOCK_KEYS && self.state.lock().latches.has_block(&latch) {
+    pub(in crate::participant) fn take_latch_guard(
+        self: &Arc<Self>,
+        latch: Vec<u8>,
+        prepare: &PrepareRequest,
+    ) -> LatchGuard {
+        if prepare.writes.len() >= MIN_BLOCK_LATCH_KEYS && self.state.lock().latches.has_block(&latch) {
             return LatchGuard::new(self, latch, Vec::new());
         }
         LatchGuard::new(self, latch, prepare.writes.iter().map(|write| write.key.clone()).collect())
     }
 
     /// A commit ID above `above`, if the oracle gives one soon.
-    pub(in crate::participant) async fn draw(&self, above: TxnId) -> Option<CommitIds> {
+    pub(in crate::participant) async fn allocate_commit_id(&self, above: TxnId) -> Option<CommitIds> {
         let ids = self.seams.ids.get().and_then(std::sync::Weak::upgrade)?;
-        let drawn = self.runtime.timeout(ID_TIMEOUT + 2 * self.seams.round_trip(), ids.commit_ids(above)).await??;
+        let drawn =
+            self.runtime.timeout(COMMIT_ID_TIMEOUT + 2 * self.seams.round_trip(), ids.commit_ids(above)).await??;
         (drawn.commit_id > above).then_some(drawn)
     }
 
     /// Adds the marker, guarded by its absence.
-    pub(super) fn mark(
+    pub(super) fn add_commit_marker(
         &self,
         batch: &mut EntryBatch,
         record: &RecordKey,
@@ -177,10 +183,13 @@ impl Participant {
     ) -> Result<(), EarlyReply> {
         let marker = record::header_key(record);
         batch.guard(Keyspace::Record, marker.clone(), GuardCondition::Absent);
-        let core =
-            RegisterCore { state: RegisterState::Committed, commit_id: prepare.commit_id, ..RegisterCore::default() };
+        let core = RegisterMutableState {
+            state: RegisterState::Committed,
+            commit_id: prepare.commit_id,
+            ..RegisterMutableState::default()
+        };
         batch.put(Keyspace::Record, marker, RecordHeader::decided(1, core).encode());
-        self.name_newest(batch, prepare)
+        self.record_newest_attempt(batch, prepare)
     }
 
     /// Adds the versions, guarded by what was validated.
@@ -194,12 +203,12 @@ impl Participant {
         // A write that leaves these tables meanwhile is either in the engine or has failed.
         let (mut proposed, committed) = {
             let state = self.state.lock();
-            (state.latches.proposed_under(&writes), state.committed_under(&writes))
+            (state.latches.proposed_versions_for(&writes), state.committed_intents_for(&writes))
         };
         let mut moved = 0;
         for Write { key, value, base } in writes {
             let stored = match proposed.remove(&key) {
-                None => self.replaced(&key, committed.as_deref())?,
+                None => self.value_after_resolution(&key, committed.as_deref())?,
                 proposed => proposed,
             };
             // An intent that deletes an absent key leaves no version that a guard could ask for.
@@ -212,13 +221,15 @@ impl Participant {
                 return Err(Box::new(Reply::NeedHigherId { above: newest }));
             }
             moved += stored.as_ref().map_or(0, Bytes::len);
-            if moved > MAX_MOVED {
+            if moved > MAX_REPLACED_BYTES_PER_ENTRY {
                 return Err(Box::new(Reply::TooMuch));
             }
             if value.is_none() && stored.is_none() {
-                self.deletes_nothing(&key, commit_id, attempt);
+                self.note_absent_key_deletion(&key, commit_id, attempt);
             }
-            batch.version(key, commit_id, value.as_deref(), stored.as_ref()).map_err(|error| self.failed(error))?;
+            batch
+                .put_version(key, commit_id, value.as_deref(), stored.as_ref())
+                .map_err(|error| self.on_engine_error(error))?;
         }
         Ok(())
     }
@@ -232,17 +243,17 @@ impl Participant {
         halt: EarlyReply,
     ) -> Result<Reply, EarlyReply> {
         if matches!(*halt, Reply::Aborted | Reply::LocksLost) {
-            return self.refuse(view, record, halt).await;
+            return self.persist_refusal(view, record, halt).await;
         }
-        match self.header(record).map_err(|error| self.failed(error))? {
+        match self.header(record).map_err(|error| self.on_engine_error(error))? {
             Some(header) if !planted("replay-refused") => Ok(outcome_of(&header)),
-            _ => Err(self.refusal(record.attempt, halt)),
+            _ => Err(self.confirmed_refusal(record.attempt, halt)),
         }
     }
 
     /// Handles a failed guard: a marker appeared between evaluation and apply. The latches keep the other guards true.
     fn after_failed_guard(&self, record: &RecordKey) -> Result<Reply, EarlyReply> {
-        match self.header(record).map_err(|error| self.failed(error))? {
+        match self.header(record).map_err(|error| self.on_engine_error(error))? {
             Some(header) => Ok(outcome_of(&header)),
             None => Err(Box::new(Reply::NotReady)),
         }
@@ -252,7 +263,7 @@ impl Participant {
     pub(super) fn validate(&self, key: &[u8], base: BaseVersion, stored: Option<&Bytes>) -> Result<TxnId, EarlyReply> {
         let newest = match stored {
             None => TxnId(0),
-            Some(stored) => mvcc::newest_id(stored).map_err(|error| self.failed(error))?,
+            Some(stored) => mvcc::newest_id(stored).map_err(|error| self.on_engine_error(error))?,
         };
         let unchecked =
             planted(if matches!(base, BaseVersion::Is(_)) { "speculation-unchecked" } else { "base-unchecked" });
@@ -267,7 +278,7 @@ impl Participant {
 
 /// Turns a refusal caused by a held key into a durable abort. The holder may leave, and a late copy of the commit could
 /// then be accepted.
-fn ended_durably(halt: EarlyReply) -> EarlyReply {
+fn into_durable_abort(halt: EarlyReply) -> EarlyReply {
     if matches!(*halt, Reply::WriteConflict { .. }) { Box::new(Reply::Aborted) } else { halt }
 }
 

@@ -17,14 +17,14 @@
 //! Invariant: rows are written only while the register is PREPARED, under a guard on its header.
 //! Invariant: a key with a version that is not committed is reserved, and the ID of that version is stored beside the record.
 
-use super::prepare::{next_header, vote};
+use super::prepare::{next_header, vote_reply};
 use super::registers::latch_key;
 use crate::TxnId;
 use crate::api::{PrepareRequest, RecordKey, RegisterState, Reply};
 use crate::lock::{IntentHolder, KeySet, Reservation};
 use crate::mvcc::{self, EntryBatch};
 use crate::participant::admit;
-use crate::participant::propose::{AppliedEntry, LatchGuard, PendingEntry};
+use crate::participant::propose::{EntryApplyOutcome, LatchGuard, PendingEntry};
 use crate::participant::service::{EarlyReply, Participant};
 use crate::record::{self, Intent, RecordHeader};
 use quorate_storage::mutation::planted;
@@ -35,9 +35,9 @@ use quorate_storage::{Error, Keyspace, Span};
 use std::sync::Arc;
 
 /// Maximum number of blocks that one entry releases.
-const MAX_RELEASED_BLOCKS: usize = 64;
+const MAX_RELEASED_BLOCKS_PER_ENTRY: usize = 64;
 /// Bytes of a span that are searched for aborted rows at a time.
-const SEARCHED_BYTES: usize = 512 << 10;
+const UNDO_SEARCH_BATCH_BYTES: usize = 512 << 10;
 
 impl Participant {
     /// Reserves a block of keys; the register is PENDING afterwards. A repeated request changes nothing.
@@ -68,77 +68,77 @@ impl Participant {
             });
         let bound = admitted.await?.map_err(|key| Box::new(Reply::LockNotAvailable { key }))?;
         let latched = LatchGuard::new(self, latch, Vec::new());
-        let before = self.header(record).map_err(|error| self.failed(error))?;
+        let before = self.header(record).map_err(|error| self.on_engine_error(error))?;
         if let Some(header) = before.filter(|header| header.core.state != RegisterState::Pending) {
-            return Ok(vote(&header));
+            return Ok(vote_reply(&header));
         }
         // A late copy of a refused span may arrive before or after the parts that have replaced it.
         let span = keys.span();
-        if let Some((header, own)) = before.zip(self.reserved_in(record, &span))
+        if let Some((header, own)) = before.zip(self.overlapping_reservation(record, &span))
             && !planted("span-reserved-twice")
         {
-            return Ok(if own.covers(&span) { vote(&header) } else { Reply::Declined });
+            return Ok(if own.covers(&span) { vote_reply(&header) } else { Reply::Declined });
         }
         let header = next_header(before.as_ref(), prepare, bound, RegisterState::Pending);
-        let mut batch = self.intents(record, prepare, before.as_ref(), &header)?;
+        let mut batch = self.build_intents_entry(record, prepare, before.as_ref(), &header)?;
         batch.put(Keyspace::Lock, keys.first_key().to_vec(), Intent::encode_reservation(record, &keys));
         let holder = IntentHolder::new(record.clone(), &header, KeySet::reserved(keys));
         let entry = PendingEntry { latched: Some(latched), ..PendingEntry::new(view.descriptor.generation, batch) };
-        match self.propose_holder(entry, holder, prepare.superseded()).await? {
-            AppliedEntry::Yes(_) => Ok(vote(&header)),
-            AppliedEntry::Guard(_) => Err(Box::new(Reply::NotReady)),
+        match self.propose_holder(entry, holder, prepare.superseded_record()).await? {
+            EntryApplyOutcome::Yes(_) => Ok(vote_reply(&header)),
+            EntryApplyOutcome::Guard(_) => Err(Box::new(Reply::NotReady)),
         }
     }
 
     /// The extent of the attempt's first reservation that overlaps `span`.
-    fn reserved_in(&self, record: &RecordKey, span: &Span) -> Option<Span> {
+    fn overlapping_reservation(&self, record: &RecordKey, span: &Span) -> Option<Span> {
         self.state.lock().intents.get(record)?.keys.blocks().overlapping(span).first().map(Reservation::span)
     }
 
     /// Writes rows under reserved keys. It takes no latch, so several blocks of an attempt may be in flight at once.
-    pub(in crate::participant) async fn fill(
+    pub(in crate::participant) async fn write_reserved_rows(
         self: &Arc<Self>,
         view: &ReplicaView,
         record: RecordKey,
         versions: NewVersions,
     ) -> Result<Reply, EarlyReply> {
-        let header = match self.header(&record).map_err(|error| self.failed(error))? {
+        let header = match self.header(&record).map_err(|error| self.on_engine_error(error))? {
             Some(header) if header.core.state == RegisterState::Prepared => header,
-            Some(header) => return Ok(vote(&header)),
+            Some(header) => return Ok(vote_reply(&header)),
             None => return Ok(Reply::Forgotten),
         };
         // Record the ID before proposing: an abort that is applied right after the entry must find it.
-        if !self.state.lock().begin_fill(&record, TxnId(versions.id), self.runtime.now()) {
+        if !self.state.lock().begin_in_place_writes(&record, TxnId(versions.id), self.runtime.now()) {
             return Ok(Reply::NotReady);
         }
         let mut batch = EntryBatch::default();
         batch.guard(Keyspace::Record, record::header_key(&record), RecordHeader::guard(Some(&header)));
-        batch.put(Keyspace::Record, record::fill_key(&record), versions.id.to_be_bytes().to_vec());
+        batch.put(Keyspace::Record, record::in_place_id_key(&record), versions.id.to_be_bytes().to_vec());
         let rows = versions.rows.clone();
         let entry = PendingEntry {
             admin: Some(AdminAction::Versions(versions)),
             ..PendingEntry::new(view.descriptor.generation, batch)
         };
         match self.propose(entry, |_| {}).await? {
-            AppliedEntry::Yes(_) => Ok(Reply::Ok),
-            AppliedEntry::Guard(0) => Ok(Reply::NotReady),
-            AppliedEntry::Guard(guard) if guard > rows.count() => Ok(Reply::TooMuch),
-            AppliedEntry::Guard(guard) => {
+            EntryApplyOutcome::Yes(_) => Ok(Reply::Ok),
+            EntryApplyOutcome::Guard(0) => Ok(Reply::NotReady),
+            EntryApplyOutcome::Guard(guard) if guard > rows.count() => Ok(Reply::TooMuch),
+            EntryApplyOutcome::Guard(guard) => {
                 let key = rows.key(guard - 1).to_vec();
-                let newest = mvcc::newest(self.engine.as_ref(), &key).map_err(|error| self.failed(error))?;
+                let newest = mvcc::newest(self.engine.as_ref(), &key).map_err(|error| self.on_engine_error(error))?;
                 Ok(Reply::WriteConflict { key, newest: newest.map_or(TxnId(0), |version| version.id) })
             }
         }
     }
 
     /// The ID of the rows that an attempt has written in place, if there are any.
-    pub(in crate::participant) fn stored_fill_id(&self, record: &RecordKey) -> Result<Option<TxnId>, Error> {
-        let stored = self.engine.get(Keyspace::Record, &record::fill_key(record))?;
+    pub(in crate::participant) fn stored_in_place_id(&self, record: &RecordKey) -> Result<Option<TxnId>, Error> {
+        let stored = self.engine.get(Keyspace::Record, &record::in_place_id_key(record))?;
         stored.filter(|_| !planted("fill-id-unloaded")).map(|stored| mvcc::newest_id(&stored)).transpose()
     }
 
     /// Releases some blocks of a decided attempt, after undoing their rows if it aborted. Returns whether none is left.
-    pub(super) async fn release_next(
+    pub(super) async fn release_next_blocks(
         self: &Arc<Self>,
         generation: u64,
         record: &RecordKey,
@@ -148,8 +148,10 @@ impl Participant {
             let state = self.state.lock();
             let Some(holder) = state.intents.get(record) else { return Ok(true) };
             let undone = holder.aborted_id();
-            let blocks = state.intents.next_blocks(record, if undone.is_some() { 1 } else { MAX_RELEASED_BLOCKS });
-            (undone, blocks, holder.keys.blocks().len(), holder.keys.single().next().is_some())
+            let blocks = state
+                .intents
+                .next_blocks_to_release(record, if undone.is_some() { 1 } else { MAX_RELEASED_BLOCKS_PER_ENTRY });
+            (undone, blocks, holder.keys.blocks().len(), holder.keys.individual_keys().next().is_some())
         };
         let mut ready = 0;
         for block in &blocks {
@@ -171,23 +173,25 @@ impl Participant {
             batch.delete(Keyspace::Lock, block.first_key().to_vec());
         }
         if all {
-            batch.delete(Keyspace::Record, record::fill_key(record));
+            batch.delete(Keyspace::Record, record::in_place_id_key(record));
         }
         if last {
-            self.leave_participants(&mut batch, record, header).map_err(|error| self.failed(error))?;
+            self.trim_plan_to_participants(&mut batch, record, header).map_err(|error| self.on_engine_error(error))?;
         }
         let record = record.clone();
         let entry = PendingEntry::new(generation, batch);
-        self.propose(entry, move |state| if last { state.resolved(&record) } else { state.released(&record, &blocks) })
-            .await?;
+        self.propose(entry, move |state| {
+            if last { state.on_intents_resolved(&record) } else { state.on_blocks_released(&record, &blocks) }
+        })
+        .await?;
         Ok(last)
     }
 
     /// Like [`Participant::undo`], for all keys of a span.
     async fn undo_span(self: &Arc<Self>, generation: u64, mut rest: Span, id: TxnId) -> Result<(), EarlyReply> {
         while rest.start < rest.end {
-            self.current(generation)?;
-            match self.keys_written_at(&mut rest, id).map_err(|error| self.failed(error))? {
+            self.current_view(generation)?;
+            match self.keys_written_at(&mut rest, id).map_err(|error| self.on_engine_error(error))? {
                 Some(keys) => self.undo(generation, &keys, id).await?,
                 None => tokio::task::yield_now().await,
             }
@@ -203,7 +207,7 @@ impl Participant {
         let (mut keys, mut bytes) = (BlockBuilder::default(), 0);
         for pair in self.engine.scan(Keyspace::Data, &rest.clone()) {
             let (key, stored) = pair?;
-            if bytes >= SEARCHED_BYTES {
+            if bytes >= UNDO_SEARCH_BATCH_BYTES {
                 rest.start = key.to_vec();
                 return Ok(keys.finish());
             }
@@ -221,7 +225,8 @@ impl Participant {
         let mut done = 0;
         while done < keys.count() {
             let mut batch = EntryBatch::default();
-            done = batch.undo(self.engine.view().as_ref(), keys, done, id).map_err(|error| self.failed(error))?;
+            done =
+                batch.undo(self.engine.view().as_ref(), keys, done, id).map_err(|error| self.on_engine_error(error))?;
             if !batch.ops.is_empty() {
                 self.propose(PendingEntry::new(generation, batch), |_| {}).await?;
             }

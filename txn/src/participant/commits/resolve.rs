@@ -36,10 +36,10 @@ use super::registers::latch_key;
 use crate::api::{RecordKey, RegisterState, Reply};
 use crate::commit::{MAX_ACCEPTORS, RegisterMessage};
 use crate::lock::LockOwner;
-use crate::mvcc::{self, EntryBatch, UnresolvedAttempts, Versions};
-use crate::participant::propose::{AppliedEntry, LatchGuard, PendingEntry};
+use crate::mvcc::{self, EntryBatch, MvccReader, UnresolvedAttempts};
+use crate::participant::propose::{EntryApplyOutcome, LatchGuard, PendingEntry};
 use crate::participant::service::{EarlyReply, Participant};
-use crate::record::{self, Intent, RecordHeader, RecordPlan};
+use crate::record::{self, ImmutableRecordPart, Intent, RecordHeader};
 use crate::{Attempt, TxnId};
 use bytes::Bytes;
 use quorate_storage::mutation::planted;
@@ -47,12 +47,12 @@ use quorate_storage::{Error, Keyspace, Span, invariant};
 use std::sync::Arc;
 
 /// Bytes of versions and keys after which an entry ends; the rest follows in further entries.
-const ENTRY_BYTES: usize = 512 << 10;
-const ENTRY_KEYS: usize = 2048;
+const MAX_RESOLVE_ENTRY_BYTES: usize = 512 << 10;
+const MAX_RESOLVE_ENTRY_KEYS: usize = 2048;
 /// Keys per background entry. Bounded, because other entries and writers of the next keys wait until it is applied.
-const PIECE_KEYS: usize = 1024;
+const MAX_BACKGROUND_ENTRY_KEYS: usize = 1024;
 /// Bytes of replaced versions after which an entry ends too: they are not in the entry, but the applier moves them.
-const MOVED_BYTES: usize = 8 << 20;
+const MAX_REPLACED_BYTES_PER_ENTRY: usize = 8 << 20;
 
 impl Participant {
     /// Writes a register's decision, and resolves its intents: in the same entry if they fit, else in later ones.
@@ -62,21 +62,21 @@ impl Participant {
         record: &RecordKey,
         before: Option<&RecordHeader>,
         header: &RecordHeader,
-    ) -> Result<AppliedEntry, EarlyReply> {
-        let (keys, all) = self.state.lock().intents.next(record, ENTRY_KEYS);
-        let mut batch = decision(record, before, header);
+    ) -> Result<EntryApplyOutcome, EarlyReply> {
+        let (keys, all) = self.state.lock().intents.next(record, MAX_RESOLVE_ENTRY_KEYS);
+        let mut batch = decision_entry(record, before, header);
         let whole = all && self.resolve_some(&mut batch, record, header, &keys)? == keys.len();
         let decided = header.core.state;
         // The outcome of a wide attempt travels in waves, each of which waits for the one before.
         let mut is_wide = false;
         match before {
-            _ if !whole => batch = decision(record, before, header),
+            _ if !whole => batch = decision_entry(record, before, header),
             // The plan of a FAST vote already holds nothing but the participants' names.
             Some(before) if before.core.is_fast() && decided == RegisterState::Committed => {}
             Some(_) => {
-                let plan = self.plan(record).map_err(|error| self.failed(error))?;
+                let plan = self.read_record_plan(record).map_err(|error| self.on_engine_error(error))?;
                 is_wide = plan.acceptors.len() == MAX_ACCEPTORS;
-                leave_names(&mut batch, record, header, plan);
+                write_trimmed_plan(&mut batch, record, header, plan);
             }
             None => {}
         }
@@ -88,9 +88,9 @@ impl Participant {
         let (of, start) = (record.clone(), header.start);
         let applied = self.propose(entry, move |state| {
             if whole {
-                state.resolved(&of);
+                state.on_intents_resolved(&of);
             } else {
-                state.decided(&of, decided, wrote);
+                state.on_holder_decided(&of, decided, wrote);
             }
             // After an abort the gateway may continue with another attempt and keep its locks.
             if wrote.is_some() {
@@ -99,13 +99,13 @@ impl Participant {
         });
         let applied = applied.await?;
         if !whole {
-            self.resolve_soon(record);
+            self.spawn_resolution(record);
         }
         Ok(applied)
     }
 
     /// Starts resolving the remaining intents of a decided attempt, unless that is already running.
-    pub(in crate::participant) fn resolve_soon(self: &Arc<Self>, record: &RecordKey) {
+    pub(in crate::participant) fn spawn_resolution(self: &Arc<Self>, record: &RecordKey) {
         let mut state = self.state.lock();
         let is_queued = state.intents.get(record).is_some_and(|holder| holder.is_early)
             && state.latches.is_held(&latch_key(record));
@@ -143,11 +143,11 @@ impl Participant {
     async fn resolve_next(self: &Arc<Self>, record: &RecordKey) -> Result<bool, EarlyReply> {
         let Some(view) = self.store.view(self.range) else { return Ok(true) };
         let generation = view.descriptor.generation;
-        self.current(generation)?;
+        self.current_view(generation)?;
         let latch = latch_key(record);
         self.admit(&view, record.attempt, |state| state.admit_resolution(record.attempt, &latch)).await?;
         let latched = LatchGuard::new(self, latch, Vec::new());
-        let header = self.header(record).map_err(|error| self.failed(error))?;
+        let header = self.header(record).map_err(|error| self.on_engine_error(error))?;
         let Some(header) = header.filter(|header| header.core.state.is_decided()) else {
             // The entry of an early commit was lost.
             drop(latched);
@@ -162,9 +162,9 @@ impl Participant {
             return self.transition(&view, record, RegisterMessage::DoCommit { commit_id }).await.map(|_| false);
         };
         if self.state.lock().intents.get(record).is_some_and(|holder| !holder.keys.blocks().is_empty()) {
-            return self.release_next(generation, record, &header).await;
+            return self.release_next_blocks(generation, record, &header).await;
         }
-        let (mut keys, all) = self.state.lock().intents.next(record, PIECE_KEYS);
+        let (mut keys, all) = self.state.lock().intents.next(record, MAX_BACKGROUND_ENTRY_KEYS);
         if keys.is_empty() {
             return Ok(true);
         }
@@ -173,21 +173,21 @@ impl Participant {
         let taken = self.resolve_some(&mut batch, record, &header, &keys)?;
         let last = all && taken == keys.len();
         if last {
-            self.leave_participants(&mut batch, record, &header).map_err(|error| self.failed(error))?;
+            self.trim_plan_to_participants(&mut batch, record, &header).map_err(|error| self.on_engine_error(error))?;
         }
         keys.truncate(taken);
         let entry = PendingEntry { latched: Some(latched), ..PendingEntry::new(generation, batch) };
         let of = record.clone();
         let applied = self.propose(entry, move |state| {
             if last {
-                state.resolved(&of);
+                state.on_intents_resolved(&of);
             } else {
-                state.resolved_some(&of, &keys);
+                state.on_some_intents_resolved(&of, &keys);
             }
         });
         match applied.await? {
-            AppliedEntry::Yes(_) => Ok(last),
-            AppliedEntry::Guard(_) => Err(Box::new(Reply::NotReady)),
+            EntryApplyOutcome::Yes(_) => Ok(last),
+            EntryApplyOutcome::Guard(_) => Err(Box::new(Reply::NotReady)),
         }
     }
 
@@ -203,11 +203,11 @@ impl Participant {
         let mut rest = Span::new(Span::point(&span.start).end, span.end);
         let mut has_any = false;
         while rest.start < rest.end {
-            let keys = self.first_intents(&rest).map_err(|error| self.failed(error))?;
+            let keys = self.first_intents(&rest).map_err(|error| self.on_engine_error(error))?;
             let mut batch = EntryBatch::with_capacity(keys.len());
             let taken = self.resolve_some(&mut batch, record, header, &keys)?;
             let Some(last) = keys[..taken].last() else { break };
-            if let AppliedEntry::Guard(_) = self.propose(PendingEntry::new(generation, batch), |_| {}).await? {
+            if let EntryApplyOutcome::Guard(_) = self.propose(PendingEntry::new(generation, batch), |_| {}).await? {
                 return Err(Box::new(Reply::NotReady));
             }
             rest.start = Span::point(last).end;
@@ -219,11 +219,11 @@ impl Participant {
     /// The keys of as many intents of `span` as one entry resolves.
     fn first_intents(&self, span: &Span) -> Result<Vec<Vec<u8>>, Error> {
         let (mut keys, mut bytes) = (Vec::new(), 0);
-        for pair in self.engine.scan(Keyspace::Lock, span).take(PIECE_KEYS) {
+        for pair in self.engine.scan(Keyspace::Lock, span).take(MAX_BACKGROUND_ENTRY_KEYS) {
             let (key, stored) = pair?;
             keys.push(key.to_vec());
             bytes += key.len() + stored.len();
-            if bytes >= ENTRY_BYTES {
+            if bytes >= MAX_RESOLVE_ENTRY_BYTES {
                 break;
             }
         }
@@ -244,25 +244,27 @@ impl Participant {
             // Read before the intent: if another entry resolves the intent meanwhile, its version is not mistaken for
             // the replaced one.
             let replaced = if commits { self.engine.get(Keyspace::Data, key) } else { Ok(None) };
-            let replaced = replaced.map_err(|error| self.failed(error))?;
-            let stored = self.engine.get(Keyspace::Lock, key).map_err(|error| self.failed(error))?;
+            let replaced = replaced.map_err(|error| self.on_engine_error(error))?;
+            let stored = self.engine.get(Keyspace::Lock, key).map_err(|error| self.on_engine_error(error))?;
             let size = key.len() + stored.as_ref().map_or(0, Bytes::len);
-            if moved >= MOVED_BYTES || bytes > 0 && bytes + size > ENTRY_BYTES {
+            if moved >= MAX_REPLACED_BYTES_PER_ENTRY || bytes > 0 && bytes + size > MAX_RESOLVE_ENTRY_BYTES {
                 return Ok(done);
             }
-            let intent =
-                stored.map(|stored| Intent::decode(&stored)).transpose().map_err(|error| self.failed(error))?;
+            let intent = stored
+                .map(|stored| Intent::decode(&stored))
+                .transpose()
+                .map_err(|error| self.on_engine_error(error))?;
             let Some(intent) = intent.filter(|intent| intent.attempt == record.attempt) else { continue };
             bytes += size;
             batch.delete(Keyspace::Lock, key.clone());
             if commits {
                 moved += replaced.as_ref().map_or(0, Bytes::len);
                 if intent.value.is_none() && replaced.is_none() {
-                    self.deletes_nothing(key, header.core.commit_id, record.attempt);
+                    self.note_absent_key_deletion(key, header.core.commit_id, record.attempt);
                 }
                 let written =
-                    batch.version(key.clone(), header.core.commit_id, intent.value.as_deref(), replaced.as_ref());
-                written.map_err(|error| self.failed(error))?;
+                    batch.put_version(key.clone(), header.core.commit_id, intent.value.as_deref(), replaced.as_ref());
+                written.map_err(|error| self.on_engine_error(error))?;
             }
         }
         Ok(keys.len())
@@ -271,7 +273,7 @@ impl Participant {
     /// Deleting an absent key leaves no version. Still, later writes at a smaller ID must be refused: a blind write,
     /// such as that of an index build, would undo the deletion. Only this leader remembers the deletion: the next one
     /// starts with a floor above every ID given out before.
-    pub(in crate::participant) fn deletes_nothing(&self, key: &[u8], commit_id: TxnId, attempt: Attempt) {
+    pub(in crate::participant) fn note_absent_key_deletion(&self, key: &[u8], commit_id: TxnId, attempt: Attempt) {
         if !planted("deletion-unrecorded") {
             self.state.lock().cache.record_key(key, commit_id, attempt);
         }
@@ -279,57 +281,61 @@ impl Participant {
 
     /// Drops the plan once the range has nothing left to do. For a commit over several ranges it keeps the names of the
     /// other members, arbiters included, because garbage collection asks them before it deletes the record.
-    pub(super) fn leave_participants(
+    pub(super) fn trim_plan_to_participants(
         &self,
         batch: &mut EntryBatch,
         record: &RecordKey,
         header: &RecordHeader,
     ) -> Result<(), Error> {
-        leave_names(batch, record, header, self.plan(record)?);
+        write_trimmed_plan(batch, record, header, self.read_record_plan(record)?);
         Ok(())
     }
 
     /// The Data value of `key` once the intents of `committed` are resolved.
-    pub(in crate::participant) fn replaced(
+    pub(in crate::participant) fn value_after_resolution(
         &self,
         key: &[u8],
         committed: Option<&UnresolvedAttempts>,
     ) -> Result<Option<Bytes>, EarlyReply> {
         let stored = if committed.is_some_and(|committed| committed.span().contains(key)) {
-            let newest = Versions::new(self.engine.as_ref(), committed).newest(key);
+            let newest = MvccReader::new(self.engine.as_ref(), committed).newest(key);
             newest.map(|newest| newest.map(|newest| mvcc::encode_newest(newest.id, newest.value.as_deref()).into()))
         } else {
             self.engine.get(Keyspace::Data, key)
         };
-        stored.map_err(|error| self.failed(error))
+        stored.map_err(|error| self.on_engine_error(error))
     }
 
     /// Whether a request waits for the intents or the locks of a record's attempt.
     fn is_waited_for(&self, record: &RecordKey) -> bool {
         let state = self.state.lock();
-        state.locks.waiting_for(record.attempt) > 0 || !state.waited_for(record).is_empty()
+        state.locks.count_waiters_on(record.attempt) > 0 || !state.awaited_keys(record).is_empty()
     }
 }
 
-/// See [`Participant::leave_participants`].
-fn leave_names(
+/// See [`Participant::trim_plan_to_participants`].
+fn write_trimmed_plan(
     batch: &mut EntryBatch,
     record: &RecordKey,
     header: &RecordHeader,
-    RecordPlan { mut participants, acceptors, .. }: RecordPlan,
+    ImmutableRecordPart { mut participants, acceptors, .. }: ImmutableRecordPart,
 ) {
     let plan_key = record::plan_key(record);
     let arbiters: Vec<_> = acceptors.into_iter().filter(|acceptor| !participants.contains(acceptor)).collect();
     participants.extend(arbiters);
     if header.core.state == RegisterState::Committed && participants.len() > 1 {
-        batch.put(Keyspace::Record, plan_key, RecordPlan { participants, ..RecordPlan::default() }.encode());
+        batch.put(
+            Keyspace::Record,
+            plan_key,
+            ImmutableRecordPart { participants, ..ImmutableRecordPart::default() }.encode(),
+        );
     } else {
         batch.delete(Keyspace::Record, plan_key);
     }
 }
 
 /// An entry with only the decision.
-fn decision(record: &RecordKey, before: Option<&RecordHeader>, header: &RecordHeader) -> EntryBatch {
+fn decision_entry(record: &RecordKey, before: Option<&RecordHeader>, header: &RecordHeader) -> EntryBatch {
     let (mut batch, key) = (EntryBatch::default(), record::header_key(record));
     batch.guard(Keyspace::Record, key.clone(), RecordHeader::guard(before));
     batch.put(Keyspace::Record, key, header.encode());

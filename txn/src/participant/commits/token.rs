@@ -13,11 +13,11 @@
 //! Invariant: the record changes in the entry that prepares, guarded by its previous value; so the log decides the
 //! order.
 
-use super::registers::MAX_RACES;
+use super::registers::MAX_TRANSITION_RETRIES;
 use crate::Attempt;
 use crate::api::{PrepareRequest, RecordKey, Reply};
 use crate::mvcc::EntryBatch;
-use crate::participant::propose::{AppliedEntry, PendingEntry};
+use crate::participant::propose::{EntryApplyOutcome, PendingEntry};
 use crate::participant::service::{EarlyReply, Participant};
 use crate::record::{self, TokenState};
 use quorate_storage::store::ReplicaView;
@@ -27,11 +27,15 @@ use std::sync::Arc;
 impl Participant {
     /// Adds a write to the attempt's entry that names it as the newest of its token; [`Reply::Aborted`] if it may no
     /// longer prepare.
-    pub(super) fn name_newest(&self, batch: &mut EntryBatch, prepare: &PrepareRequest) -> Result<(), EarlyReply> {
+    pub(super) fn record_newest_attempt(
+        &self,
+        batch: &mut EntryBatch,
+        prepare: &PrepareRequest,
+    ) -> Result<(), EarlyReply> {
         let Some(first) = prepare.token else { return Ok(()) };
         let token = RecordKey { part_key: prepare.part_key.clone(), attempt: first };
         let attempt = prepare.meta.attempt;
-        let before = self.token(&token).map_err(|error| self.failed(error))?;
+        let before = self.read_token_state(&token).map_err(|error| self.on_engine_error(error))?;
         match before {
             Some(TokenState::Closed) => return Err(Box::new(Reply::Aborted)),
             Some(TokenState::Newest(newest)) if newest.counter > attempt.counter => {
@@ -52,9 +56,9 @@ impl Participant {
         token: &RecordKey,
         aborted: Attempt,
     ) -> Result<Reply, EarlyReply> {
-        let _latched = self.latch_record(view, token, || Ok(self.token(token)?.is_some())).await?;
-        for _ in 0..MAX_RACES {
-            let before = self.token(token).map_err(|error| self.failed(error))?;
+        let _latched = self.latch_record(view, token, || Ok(self.read_token_state(token)?.is_some())).await?;
+        for _ in 0..MAX_TRANSITION_RETRIES {
+            let before = self.read_token_state(token).map_err(|error| self.on_engine_error(error))?;
             match before {
                 Some(TokenState::Closed) => return Ok(Reply::Token(None)),
                 Some(TokenState::Newest(newest)) if newest.counter > aborted.counter => {
@@ -68,7 +72,7 @@ impl Participant {
             batch.put(Keyspace::Record, key, TokenState::Closed.encode());
             let generation = view.descriptor.generation;
             let entry = PendingEntry::new(generation, batch);
-            if let AppliedEntry::Yes(_) = self.propose(entry, |_| {}).await? {
+            if let EntryApplyOutcome::Yes(_) = self.propose(entry, |_| {}).await? {
                 return Ok(Reply::Token(None));
             }
         }
@@ -76,7 +80,7 @@ impl Participant {
     }
 
     /// The record of a token as applied.
-    fn token(&self, token: &RecordKey) -> Result<Option<TokenState>, Error> {
+    fn read_token_state(&self, token: &RecordKey) -> Result<Option<TokenState>, Error> {
         let stored = self.engine.get(Keyspace::Record, &record::token_key(token))?;
         stored.map(|stored| TokenState::decode(&stored)).transpose()
     }

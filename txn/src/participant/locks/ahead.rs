@@ -17,18 +17,18 @@ use quorate_sort::IndirectSort;
 use std::sync::Arc;
 
 /// Maximum number of IDs drawn at once.
-const MAX_DRAWN_IDS: usize = 16;
+const MAX_PREALLOCATED_IDS: usize = 16;
 
 /// IDs that are drawn but not yet taken.
 #[derive(Debug, Default)]
-pub(in crate::participant) struct PredrawnIds {
+pub(in crate::participant) struct PreallocatedCommitIds {
     /// In ascending order.
     ids: Vec<CommitIds>,
     /// Whether a request for more IDs is in flight.
     drawing: bool,
 }
 
-impl PredrawnIds {
+impl PreallocatedCommitIds {
     /// Takes the least ID above `at`. Lower ones are dropped, since later waiters cannot use them either.
     pub fn take(&mut self, at: TxnId) -> Option<CommitIds> {
         let place = self.ids.iter().position(|drawn| drawn.commit_id > at).unwrap_or(self.ids.len());
@@ -36,8 +36,8 @@ impl PredrawnIds {
     }
 
     /// The number of IDs to draw now for `waiting` requests.
-    fn begin(&mut self, waiting: usize) -> usize {
-        let wanted = waiting.min(MAX_DRAWN_IDS);
+    fn begin_allocation(&mut self, waiting: usize) -> usize {
+        let wanted = waiting.min(MAX_PREALLOCATED_IDS);
         if self.drawing || self.ids.len() > wanted / 2 {
             return 0;
         }
@@ -45,7 +45,7 @@ impl PredrawnIds {
         wanted
     }
 
-    fn end(&mut self, drawn: impl Iterator<Item = CommitIds>) {
+    fn finish_allocation(&mut self, drawn: impl Iterator<Item = CommitIds>) {
         self.drawing = false;
         self.ids.extend(drawn);
         self.ids.indirect_sort_by_key(|drawn| drawn.commit_id);
@@ -54,25 +54,25 @@ impl PredrawnIds {
 
 impl Participant {
     /// Draws IDs above `above` if a request waits for a lock of `attempt`; returns whether one does.
-    pub(in crate::participant) fn draw_ahead(self: &Arc<Self>, attempt: Attempt, above: TxnId) -> bool {
+    pub(in crate::participant) fn preallocate_commit_ids(self: &Arc<Self>, attempt: Attempt, above: TxnId) -> bool {
         let (waiting, wanted) = {
             let mut state = self.state.lock();
-            let waiting = state.locks.waiting_for(attempt);
-            (waiting, state.ahead.begin(waiting))
+            let waiting = state.locks.count_waiters_on(attempt);
+            (waiting, state.ahead.begin_allocation(waiting))
         };
         if wanted > 0 {
             let participant = self.clone();
             self.runtime.spawn(async move {
                 // They go to the oracle as one request.
-                let drawn = join_all((0..wanted).map(|_| participant.draw(above))).await;
-                participant.state.lock().ahead.end(drawn.into_iter().flatten());
+                let drawn = join_all((0..wanted).map(|_| participant.allocate_commit_id(above))).await;
+                participant.state.lock().ahead.finish_allocation(drawn.into_iter().flatten());
             });
         }
         waiting > 0
     }
 
     /// Takes an ID that was drawn ahead, for a request that read the state at `at`.
-    pub(super) fn drawn_ahead(&self, at: TxnId) -> Option<CommitIds> {
+    pub(super) fn take_preallocated_id(&self, at: TxnId) -> Option<CommitIds> {
         self.state.lock().ahead.take(at)
     }
 }
@@ -84,14 +84,14 @@ mod tests {
     #[test]
     fn each_gets_the_least_id_above_what_it_read() {
         let ids = |id| CommitIds { commit_id: TxnId(id), catalog_id: TxnId(0) };
-        let mut ahead = PredrawnIds::default();
-        assert_eq!(ahead.begin(0), 0);
-        assert_eq!(ahead.begin(4), 4);
-        assert_eq!(ahead.begin(4), 0, "they are on their way");
-        ahead.end([7, 5, 9, 6].map(ids).into_iter());
-        assert_eq!(ahead.begin(4), 0, "there are enough");
+        let mut ahead = PreallocatedCommitIds::default();
+        assert_eq!(ahead.begin_allocation(0), 0);
+        assert_eq!(ahead.begin_allocation(4), 4);
+        assert_eq!(ahead.begin_allocation(4), 0, "they are on their way");
+        ahead.finish_allocation([7, 5, 9, 6].map(ids).into_iter());
+        assert_eq!(ahead.begin_allocation(4), 0, "there are enough");
         assert_eq!([5, 5, 8].map(|at| ahead.take(TxnId(at))), [Some(ids(6)), Some(ids(7)), Some(ids(9))]);
         assert_eq!(ahead.take(TxnId(0)), None);
-        assert_eq!(ahead.begin(100), MAX_DRAWN_IDS);
+        assert_eq!(ahead.begin_allocation(100), MAX_PREALLOCATED_IDS);
     }
 }

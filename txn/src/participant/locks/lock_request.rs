@@ -2,7 +2,7 @@
 
 use crate::TxnId;
 use crate::api::{Reply, TxnMeta};
-use crate::lock::{GrantId, KeyUse, LockSpec, is_of_table};
+use crate::lock::{GrantId, LockOrWrite, LockSpec, is_table_key};
 use crate::participant::service::EarlyReply;
 use crate::participant::state::ParticipantState;
 use quorate_storage::mutation::planted;
@@ -26,10 +26,14 @@ impl LockRequest {
     }
 
     /// Notes that a key was locked, and fails if the attempt's grant has changed.
-    pub(in crate::participant) fn got(&mut self, state: &mut ParticipantState, key: &[u8]) -> Result<(), EarlyReply> {
-        self.note_use(state, key);
-        if is_of_table(key) && !planted("former-holder-forgotten") {
-            self.after = state.former.latest(key, self.lock, self.after.max(state.floor));
+    pub(in crate::participant) fn on_key_locked(
+        &mut self,
+        state: &mut ParticipantState,
+        key: &[u8],
+    ) -> Result<(), EarlyReply> {
+        self.record_reclaim_conflict(state, key);
+        if is_table_key(key) && !planted("former-holder-forgotten") {
+            self.after = state.former.max_conflicting_id(key, self.lock, self.after.max(state.floor));
         }
         let grant = state.locks.grant_of(self.meta.attempt);
         if (grant.is_none() || self.grant.is_some() && self.grant != grant) && !planted("grant-unchecked") {
@@ -40,15 +44,17 @@ impl LockRequest {
     }
 
     /// Notes the lock as a rival of those that an earlier leader has granted.
-    pub(super) fn note_use(&self, state: &mut ParticipantState, key: &[u8]) {
+    pub(super) fn record_reclaim_conflict(&self, state: &mut ParticipantState, key: &[u8]) {
         if state.unclaimed.is_open() {
-            state.unclaimed.note(key, KeyUse::new(self.meta.start, self.lock.mode, self.lock.terms.extent));
+            state
+                .unclaimed
+                .record_key_use(key, LockOrWrite::new(self.meta.start, self.lock.mode, self.lock.terms.extent));
         }
     }
 
     /// Confirms an inserter's lock on a key that is free. False if a deletion has passed it since the key was read.
-    pub(in crate::participant) fn keep_free(&self, state: &mut ParticipantState, key: &[u8]) -> bool {
-        state.locks.found_free(key, self.meta.attempt);
+    pub(in crate::participant) fn confirm_absent_key_lock(&self, state: &mut ParticipantState, key: &[u8]) -> bool {
+        state.locks.note_key_found_absent(key, self.meta.attempt);
         !state.latches.is_held(key)
     }
 
@@ -57,7 +63,7 @@ impl LockRequest {
         // Locks that are being handed over must stay as they were packed.
         if !keys.is_empty() && !state.frozen {
             let wakes = state.locks.release_taken(self.meta.attempt, self.order, keys);
-            state.deliver(wakes);
+            state.signal_woken(wakes);
         }
     }
 }

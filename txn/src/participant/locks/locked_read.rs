@@ -14,11 +14,11 @@
 use super::handover::LockArguments;
 use super::lock_request::LockRequest;
 use crate::TxnId;
-use crate::api::{Blob, KeepLocks, LockClass, LockWait, Read, ReadResult, RegisterState, Reply, TxnMeta};
-use crate::lock::{GrantId, LockSpec, is_of_table};
-use crate::mvcc::{self, UnresolvedAttempts, Version, Versions};
+use crate::api::{Blob, LockClass, LockRetention, LockWait, Read, ReadResult, RegisterState, Reply, TxnMeta};
+use crate::lock::{GrantId, LockSpec, is_table_key};
+use crate::mvcc::{self, MvccReader, UnresolvedAttempts, Version};
 use crate::participant::admit::{Blocker, PendingRead};
-use crate::participant::reads::read::NEWEST;
+use crate::participant::reads::read::READ_NEWEST_ID;
 use crate::participant::service::{EarlyReply, Participant};
 use crate::participant::state::ParticipantState;
 use crate::participant::wait::QueuedRequest;
@@ -31,17 +31,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// How often a read restarts after concurrent writes, before its gateway is asked to retry.
-const MAX_ROUNDS: usize = 16;
+const MAX_READ_RESTARTS: usize = 16;
 
 /// How long NOWAIT and SKIP LOCKED wait for a row that is being committed. The writer's client may already have been
 /// told of the commit before this range hears of it.
 const NOWAIT_GRACE: Duration = Duration::from_millis(50);
 
 /// With more intents than this in a span, SKIP LOCKED considers only those of one page.
-const MANY_INTENTS: usize = 64;
+const SKIP_LOCKED_PAGING_THRESHOLD: usize = 64;
 
 /// A read that locks, and what it has locked so far.
-struct Locker<'a> {
+struct LockingRead<'a> {
     request: LockRequest,
     reads: &'a [Read],
     wait: LockWait,
@@ -56,7 +56,7 @@ struct Locker<'a> {
 }
 
 /// The result of reading the newest state.
-struct Newest {
+struct NewestReadResult {
     results: Vec<ReadResult>,
     /// The ID at which the result is valid and recorded.
     at: TxnId,
@@ -74,11 +74,11 @@ impl Participant {
     ) -> Result<(Reply, Option<GrantId>, TxnId), EarlyReply> {
         let LockArguments { meta, ref reads, lock: (mode, wait), speculative, terms, order, held } = locking;
         let request = LockRequest::new(meta, LockSpec { mode, terms }, order, held);
-        let page = if wait == LockWait::SkipLocked { self.first_page(meta, reads)? } else { None };
+        let page = if wait == LockWait::SkipLocked { self.split_first_page(meta, reads)? } else { None };
         let reads = page.as_ref().map_or(reads.as_slice(), |(page, _)| std::slice::from_ref(page));
         let (locked, skipped) = (BTreeSet::new(), BTreeSet::new());
         let (waited, pauses_until) = (false, None);
-        let mut locker = Locker { request, reads, wait, locked, skipped, waited, pauses_until };
+        let mut locker = LockingRead { request, reads, wait, locked, skipped, waited, pauses_until };
         for read in reads {
             if let Read::Get { key } = read {
                 self.lock_key(view, &mut locker, key).await?;
@@ -86,32 +86,32 @@ impl Participant {
         }
         if speculative
             && let [Read::Get { key }] = reads
-            && let Some(reply) = self.speculate(&locker, key)?
+            && let Some(reply) = self.read_speculatively(&locker, key)?
         {
             return Ok((reply, locker.request.grant, locker.request.after));
         }
-        for _ in 0..MAX_ROUNDS {
-            let Newest { results, at, shown } = self.read_newest(view, &mut locker).await?;
+        for _ in 0..MAX_READ_RESTARTS {
+            let NewestReadResult { results, at, shown } = self.read_newest(view, &mut locker).await?;
             let found = locker.not_yet_locked(&results);
             if found.is_empty() {
                 // A read that skips rows depends only on those that it returns.
                 let since = if wait == LockWait::SkipLocked { shown } else { at };
                 let newest = (since > meta.read_id).then_some(since);
-                let drawn = if locker.waited { self.drawn_ahead(at) } else { None };
-                if terms.keep == KeepLocks::Absent {
+                let drawn = if locker.waited { self.take_preallocated_id(at) } else { None };
+                if terms.keep == LockRetention::Absent {
                     // A key for which the reply has no room is locked again by the request that asks for it next.
                     let taken = reads.iter().enumerate().filter_map(|(at, read)| match (read, results.get(at)) {
                         (Read::Get { key }, Some(ReadResult::Value(Some(_))) | None) => Some(key.as_slice()),
                         _ => None,
                     });
                     let mut state = self.state.lock();
-                    if !locker.keep_free(&mut state, &results) {
+                    if !locker.confirm_absent_key_locks(&mut state, &results) {
                         continue;
                     }
                     locker.request.release(&mut state, &Vec::from_iter(taken));
-                } else if terms.keep == KeepLocks::Present {
+                } else if terms.keep == LockRetention::Present {
                     let free = reads.iter().zip(&results).filter_map(|pair| match pair {
-                        (Read::Get { key }, ReadResult::Value(None)) if is_of_table(key) => Some(key.as_slice()),
+                        (Read::Get { key }, ReadResult::Value(None)) if is_table_key(key) => Some(key.as_slice()),
                         _ => None,
                     });
                     locker.request.release(&mut self.state.lock(), &Vec::from_iter(free));
@@ -138,13 +138,21 @@ impl Participant {
 
     /// Splits a scan over many intents into its first page and the rest, since all intents of a span are skipped one by
     /// one. Any split point is correct, so the engine is read without admission.
-    fn first_page(&self, meta: TxnMeta, reads: &[Read]) -> Result<Option<(Read, Span)>, EarlyReply> {
+    fn split_first_page(&self, meta: TxnMeta, reads: &[Read]) -> Result<Option<(Read, Span)>, EarlyReply> {
         let &[Read::Scan { ref span, limit, reverse }] = reads else { return Ok(None) };
-        if self.state.lock().intents.blocks_span(span, NEWEST, [meta.attempt; 2]).nth(MANY_INTENTS).is_none() {
+        if self
+            .state
+            .lock()
+            .intents
+            .blocks_span(span, READ_NEWEST_ID, [meta.attempt; 2])
+            .nth(SKIP_LOCKED_PAGING_THRESHOLD)
+            .is_none()
+        {
             return Ok(None);
         }
-        let versions = Versions::new(self.engine.as_ref(), None);
-        let mut found = self.evaluate_reads(reads, NEWEST, versions).map_err(|error| self.failed(error))?;
+        let versions = MvccReader::new(self.engine.as_ref(), None);
+        let mut found =
+            self.evaluate_reads(reads, READ_NEWEST_ID, versions).map_err(|error| self.on_engine_error(error))?;
         let Some(ReadResult::Pairs { resume: Some(rest), .. }) = found.results.pop() else { return Ok(None) };
         let (start, end) = if reverse { (&rest.end, &span.end) } else { (&span.start, &rest.start) };
         Ok(Some((Read::Scan { span: Span::new(start.clone(), end.clone()), limit, reverse }, rest)))
@@ -152,23 +160,24 @@ impl Participant {
 
     /// Answers a read of a key that the request has locked, if the key's newest version is proposed but not yet
     /// applied.
-    fn speculate(&self, locker: &Locker<'_>, key: &[u8]) -> Result<Option<Reply>, EarlyReply> {
+    fn read_speculatively(&self, locker: &LockingRead<'_>, key: &[u8]) -> Result<Option<Reply>, EarlyReply> {
         let proposed = {
             let state = self.state.lock();
-            state.latches.newest_proposed(key).filter(|_| !state.latches.is_evaluated(key)).cloned()
+            state.latches.newest_proposed(key).filter(|_| !state.latches.is_latched(key)).cloned()
         };
         let Some(proposed) = proposed else { return Ok(None) };
-        let Version { id, value } = mvcc::decode_newest(&proposed.stored).map_err(|error| self.failed(error))?;
+        let Version { id, value } =
+            mvcc::decode_newest(&proposed.stored).map_err(|error| self.on_engine_error(error))?;
         let at = id.max(locker.request.meta.read_id);
-        let (newest, drawn) = ((at > locker.request.meta.read_id).then_some(at), self.drawn_ahead(at));
+        let (newest, drawn) = ((at > locker.request.meta.read_id).then_some(at), self.take_preallocated_id(at));
         let results = vec![ReadResult::Value(value.map(Blob))];
         Ok(Some(Reply::Rows { results, newest, drawn, speculated: Some(id) }))
     }
 
     /// Locks one key; `false` if it was skipped.
-    async fn lock_key(&self, view: &ReplicaView, locker: &mut Locker<'_>, key: &[u8]) -> Result<bool, EarlyReply> {
+    async fn lock_key(&self, view: &ReplicaView, locker: &mut LockingRead<'_>, key: &[u8]) -> Result<bool, EarlyReply> {
         let owner = locker.request.meta.owner();
-        let is_instant = locker.request.lock.terms.keep == KeepLocks::Nothing;
+        let is_instant = locker.request.lock.terms.keep == LockRetention::Nothing;
         if locker.wait != LockWait::Wait {
             self.await_committers(view, locker, key).await?;
         }
@@ -179,42 +188,42 @@ impl Participant {
                 return Err(Box::new(Reply::NotReady));
             }
             if locker.wait != LockWait::Wait && state.locks.would_wait(key, owner, locker.request.lock) {
-                return locker.give_up(key);
+                return locker.skip_or_refuse(key);
             }
             if is_instant && !state.locks.would_wait(key, owner, locker.request.lock) {
-                locker.request.note_use(&mut state, key);
+                locker.request.record_reclaim_conflict(&mut state, key);
                 return Ok(true);
             }
-            let ticket = state.ticket();
+            let ticket = state.issue_ticket();
             let is_granted = state.locks.request(key, owner, locker.request.lock, locker.request.order, ticket);
-            self.watch(&mut state);
+            self.register_for_housekeeping(&mut state);
             if is_granted {
-                return locker.request.got(&mut state, key).map(|()| true);
+                return locker.request.on_key_locked(&mut state, key).map(|()| true);
             }
-            QueuedRequest::new(self, (ticket, state.expect(ticket)))
+            QueuedRequest::new(self, (ticket, state.register_waiter(ticket)))
         };
         locker.waited = true;
         self.seams.waiting.notify_one();
-        waiting.woken().await?;
-        self.current(view.descriptor.generation)?;
+        waiting.await_wakeup().await?;
+        self.current_view(view.descriptor.generation)?;
         let mut state = self.state.lock();
         if is_instant {
             locker.request.release(&mut state, &[key]);
         }
-        locker.request.got(&mut state, key).map(|()| true)
+        locker.request.on_key_locked(&mut state, key).map(|()| true)
     }
 
     /// Waits a moment while a lock on `key` stops the request, and its holder has voted in this range.
     async fn await_committers(
         &self,
         view: &ReplicaView,
-        locker: &mut Locker<'_>,
+        locker: &mut LockingRead<'_>,
         key: &[u8],
     ) -> Result<(), EarlyReply> {
         loop {
             let (waiting, left) = {
                 let mut state = self.state.lock();
-                let Some(written) = locker.written_by_committer(&state, key) else { return Ok(()) };
+                let Some(written) = locker.committing_holder_intent_key(&state, key) else { return Ok(()) };
                 let now = self.runtime.now();
                 let left = locker.pauses_until.get_or_insert(now + NOWAIT_GRACE).saturating_duration_since(now);
                 if left.is_zero() {
@@ -222,31 +231,35 @@ impl Participant {
                 }
                 (QueuedRequest::new(self, state.wait_on(written, None)), left)
             };
-            self.runtime.timeout(left, waiting.woken()).await.transpose()?;
-            self.current(view.descriptor.generation)?;
+            self.runtime.timeout(left, waiting.await_wakeup()).await.transpose()?;
+            self.current_view(view.descriptor.generation)?;
         }
     }
 
     /// Reads the newest state once no write to it is in flight, and records the read at the ID where it is valid.
-    async fn read_newest(self: &Arc<Self>, view: &ReplicaView, locker: &mut Locker<'_>) -> Result<Newest, EarlyReply> {
+    async fn read_newest(
+        self: &Arc<Self>,
+        view: &ReplicaView,
+        locker: &mut LockingRead<'_>,
+    ) -> Result<NewestReadResult, EarlyReply> {
         let read_id = locker.request.meta.read_id;
         let mut at = read_id;
-        for _ in 0..MAX_ROUNDS {
-            self.may_serve(view, at).await?;
+        for _ in 0..MAX_READ_RESTARTS {
+            self.await_read_permission(view, at).await?;
             let unresolved = self.admit_newest(view, locker, at).await?;
             // A later deletion changes the result as a later row does, so it must raise the ID too.
-            let recorded = if planted("lock-skips-deletions") { NEWEST } else { at };
-            let versions = Versions::new(self.engine.as_ref(), unresolved.as_deref()).with_deletions_after(recorded);
-            let read = self.evaluate_reads(locker.reads, NEWEST, versions);
-            let mut read = read.map_err(|error| self.failed(error))?;
-            self.still_whole(read_id)?;
-            self.current(view.descriptor.generation)?;
+            let recorded = if planted("lock-skips-deletions") { READ_NEWEST_ID } else { at };
+            let versions = MvccReader::new(self.engine.as_ref(), unresolved.as_deref()).with_deletions_after(recorded);
+            let read = self.evaluate_reads(locker.reads, READ_NEWEST_ID, versions);
+            let mut read = read.map_err(|error| self.on_engine_error(error))?;
+            self.check_not_collected(read_id)?;
+            self.current_view(view.descriptor.generation)?;
             if read.greatest <= at {
                 if read.shown > read_id && !locker.skipped.is_empty() {
                     // A skipped row may bear the ID of a large commit that is not decided.
-                    let reads = locker.kept(&read.results);
-                    let kept = self.evaluate_reads(&reads, NEWEST, versions);
-                    let kept = kept.map_err(|error| self.failed(error))?;
+                    let reads = locker.unskipped_reads(&read.results);
+                    let kept = self.evaluate_reads(&reads, READ_NEWEST_ID, versions);
+                    let kept = kept.map_err(|error| self.on_engine_error(error))?;
                     if kept.results.len() == reads.len() {
                         read.shown = read.shown.min(kept.greatest);
                     }
@@ -254,7 +267,7 @@ impl Participant {
                 if at > read_id && locker.request.lock.terms.class == LockClass::Firm {
                     self.release_deleted(locker, &read.results, versions)?;
                 }
-                return Ok(Newest { results: read.results, at, shown: read.shown });
+                return Ok(NewestReadResult { results: read.results, at, shown: read.shown });
             }
             at = read.greatest;
         }
@@ -265,11 +278,11 @@ impl Participant {
     /// inserters of these keys.
     fn release_deleted(
         &self,
-        locker: &mut Locker<'_>,
+        locker: &mut LockingRead<'_>,
         results: &[ReadResult],
-        versions: Versions<'_>,
+        versions: MvccReader<'_>,
     ) -> Result<(), EarlyReply> {
-        if locker.request.lock.terms.keep != KeepLocks::All {
+        if locker.request.lock.terms.keep != LockRetention::All {
             return Ok(());
         }
         let versions = versions.with_deletions_after(locker.request.meta.read_id);
@@ -278,8 +291,8 @@ impl Participant {
             match (read, result) {
                 // The guard of a constraint has no value either, but no tombstone.
                 (Read::Get { key }, ReadResult::Value(None)) => {
-                    let alone = self.evaluate_reads(std::slice::from_ref(read), NEWEST, versions);
-                    if alone.map_err(|error| self.failed(error))?.greatest > locker.request.meta.read_id {
+                    let alone = self.evaluate_reads(std::slice::from_ref(read), READ_NEWEST_ID, versions);
+                    if alone.map_err(|error| self.on_engine_error(error))?.greatest > locker.request.meta.read_id {
                         gone.insert(key.clone());
                     }
                 }
@@ -291,7 +304,7 @@ impl Participant {
                 _ => {}
             }
         }
-        gone.retain(|key| is_of_table(key));
+        gone.retain(|key| is_table_key(key));
         locker.locked.retain(|key| !gone.contains(key));
         locker.request.release(&mut self.state.lock(), &Vec::from_iter(gone.iter().map(Vec::as_slice)));
         Ok(())
@@ -300,7 +313,7 @@ impl Participant {
     async fn admit_newest(
         &self,
         view: &ReplicaView,
-        locker: &mut Locker<'_>,
+        locker: &mut LockingRead<'_>,
         at: TxnId,
     ) -> Result<Option<Arc<UnresolvedAttempts>>, EarlyReply> {
         let may_wait = locker.wait == LockWait::Wait;
@@ -311,19 +324,22 @@ impl Participant {
                 attempt: locker.request.meta.attempt,
                 reads: locker.reads,
                 at,
-                settled: NEWEST,
+                settled: READ_NEWEST_ID,
                 skipped: &locker.skipped,
             };
             let admission = self.admit(view, locker.request.meta.attempt, |state| match state.admit_read(&reading) {
-                Err(Blocker::Intent(key)) if !may_wait && (waited || state.intents.is_put_aside(&key)) => {
+                Err(Blocker::Intent(key)) if !may_wait && (waited || state.intents.is_held_by_detached(&key)) => {
                     held.push(key);
                     for read in locker.reads.iter().filter(|_| locker.wait == LockWait::SkipLocked) {
                         let span = match read {
                             Read::Get { key } => &Span::point(key),
                             Read::Scan { span, .. } => span,
                         };
-                        let keys = state.intents.blocks_span(span, NEWEST, [reading.attempt; 2]).map(|(key, _)| key);
-                        held.extend(keys.filter(|key| waited || state.intents.is_put_aside(key)).map(<[u8]>::to_vec));
+                        let keys =
+                            state.intents.blocks_span(span, READ_NEWEST_ID, [reading.attempt; 2]).map(|(key, _)| key);
+                        held.extend(
+                            keys.filter(|key| waited || state.intents.is_held_by_detached(key)).map(<[u8]>::to_vec),
+                        );
                     }
                     Ok(None)
                 }
@@ -344,15 +360,15 @@ impl Participant {
                 return Ok(unresolved);
             }
             for key in held {
-                locker.give_up(&key)?;
+                locker.skip_or_refuse(&key)?;
             }
         }
     }
 }
 
-impl Locker<'_> {
+impl LockingRead<'_> {
     /// If the request would wait for `key`: a key with an intent of one of its holders, whose commit is about to be decided.
-    fn written_by_committer(&self, state: &ParticipantState, key: &[u8]) -> Option<Vec<u8>> {
+    fn committing_holder_intent_key(&self, state: &ParticipantState, key: &[u8]) -> Option<Vec<u8>> {
         if state.intents.is_empty() || !state.locks.would_wait(key, self.request.meta.owner(), self.request.lock) {
             return None;
         }
@@ -363,18 +379,18 @@ impl Locker<'_> {
     }
 
     /// Confirms an inserter's locks on the keys that are free. False if a deletion has passed one since it was read.
-    fn keep_free(&self, state: &mut ParticipantState, results: &[ReadResult]) -> bool {
+    fn confirm_absent_key_locks(&self, state: &mut ParticipantState, results: &[ReadResult]) -> bool {
         let mut is_current = true;
         for pair in self.reads.iter().zip(results) {
             if let (Read::Get { key }, ReadResult::Value(None)) = pair {
-                is_current &= self.request.keep_free(state, key);
+                is_current &= self.request.confirm_absent_key_lock(state, key);
             }
         }
         is_current
     }
 
     /// Handles a key that another transaction holds, for a request that does not wait.
-    fn give_up(&mut self, key: &[u8]) -> Result<bool, EarlyReply> {
+    fn skip_or_refuse(&mut self, key: &[u8]) -> Result<bool, EarlyReply> {
         if self.wait == LockWait::NoWait {
             return Err(Box::new(Reply::LockNotAvailable { key: key.to_vec() }));
         }
@@ -395,7 +411,7 @@ impl Locker<'_> {
     }
 
     /// Reads of the rows in `results` that are not skipped.
-    fn kept(&self, results: &[ReadResult]) -> Vec<Read> {
+    fn unskipped_reads(&self, results: &[ReadResult]) -> Vec<Read> {
         let mut keys: Vec<&[u8]> = Vec::new();
         for (read, result) in self.reads.iter().zip(results) {
             match (read, result) {

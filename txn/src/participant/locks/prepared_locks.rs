@@ -6,7 +6,7 @@
 //! Invariant: no split separates stored locks from the record of their attempt. It copies them to both halves, so a leader ignores
 //! and deletes those without an undecided record in its range.
 
-use super::handover::MAX_BYTES;
+use super::handover::MAX_TRANSFERRED_LOCK_BYTES;
 use crate::Attempt;
 use crate::api::{PrepareRequest, RecordKey, Reply, Write};
 use crate::lock::{IntentHolder, OwnAttempts, TransferredLocks};
@@ -22,7 +22,7 @@ use quorate_storage::{Error, Feature, Keyspace, Span, codec, keys};
 use std::sync::Arc;
 
 /// Begins the keys in this range's part of [`Keyspace::Local`]; the attempt follows.
-const PREFIX: &[u8] = b"floor/prepared/";
+const PREPARED_LOCKS_PREFIX: &[u8] = b"floor/prepared/";
 
 /// The stored locks of one attempt.
 #[derive(Encode, Decode)]
@@ -41,7 +41,7 @@ impl PreparedLocks {
 
 impl Participant {
     fn prepared_key(&self, attempt: Attempt) -> Vec<u8> {
-        keys::local_key(self.range, &[PREFIX, &codec::encode(&attempt)].concat())
+        keys::local_key(self.range, &[PREPARED_LOCKS_PREFIX, &codec::encode(&attempt)].concat())
     }
 
     /// Adds the locks of a detached attempt to its vote, and returns their span.
@@ -54,8 +54,8 @@ impl Participant {
         if prepare.detached.is_none() || !self.store.version().has(Feature::LockRules) {
             return None;
         }
-        let locker = self.state.lock().locks.locker_of(prepare.meta.owner());
-        Some(self.put_prepared_locks(batch, (record, locker), &prepare.writes, prepare.own()))
+        let locker = self.state.lock().locks.locking_attempt_of(prepare.meta.owner());
+        Some(self.put_prepared_locks(batch, (record, locker), &prepare.writes, prepare.own_attempts()))
     }
 
     /// Stores the locks that `locker` has reclaimed after the vote of a detached attempt, which found none.
@@ -79,7 +79,7 @@ impl Participant {
         let mut batch = EntryBatch::default();
         let span = self.put_prepared_locks(&mut batch, (&record, locker), &[], [attempt; 2]);
         let entry = PendingEntry { latched, ..PendingEntry::new(view.descriptor.generation, batch) };
-        self.propose(entry, move |state| state.intents.cover_locks(&record, span)).await.map(drop)
+        self.propose(entry, move |state| state.intents.set_stored_lock_span(&record, span)).await.map(drop)
     }
 
     /// Adds the locks of `locker` that neither `writes` nor the `own` intents replace, and returns their span.
@@ -92,12 +92,13 @@ impl Participant {
     ) -> Span {
         let state = self.state.lock();
         let is_unwritten = |key: &[u8]| {
-            writes.binary_search_by(|write| write.key.as_slice().cmp(key)).is_err() && !state.intents.own(key, own)
+            writes.binary_search_by(|write| write.key.as_slice().cmp(key)).is_err()
+                && !state.intents.is_held_by_own(key, own)
         };
         let prepared = PreparedLocks { record: record.clone(), locks: state.locks.pack_attempt(locker, &is_unwritten) };
         drop(state);
         let (span, mut value) = (prepared.span(), codec::encode(&prepared));
-        if value.len() > MAX_BYTES || planted("prepared-locks-unstored") {
+        if value.len() > MAX_TRANSFERRED_LOCK_BYTES || planted("prepared-locks-unstored") {
             tracing::warn!(range = %self.range, attempt = %record.attempt, "too many locks to store: they end with this leader");
             value = codec::encode(&PreparedLocks { locks: None, ..prepared });
         }
@@ -119,7 +120,9 @@ impl Participant {
         batch: &mut EntryBatch,
     ) -> Result<Vec<PreparedLocks>, Error> {
         let mut undecided = Vec::new();
-        for pair in self.engine.scan(Keyspace::Local, &Span::prefix(&keys::local_key(self.range, PREFIX))) {
+        for pair in
+            self.engine.scan(Keyspace::Local, &Span::prefix(&keys::local_key(self.range, PREPARED_LOCKS_PREFIX)))
+        {
             let (key, value) = pair?;
             let prepared: PreparedLocks = codec::decode(&value)?;
             let is_here = span.contains(&prepared.record.part_key);

@@ -8,7 +8,7 @@ use crate::api::{Read, ReadChanges, Reply};
 use crate::lock::IntentHolder;
 use crate::mvcc::{ChangePage, EntryBatch};
 use crate::participant::admit::PendingRead;
-use crate::participant::propose::{AppliedEntry, PendingEntry};
+use crate::participant::propose::{EntryApplyOutcome, PendingEntry};
 use crate::participant::service::{EarlyReply, Participant};
 use crate::participant::state::GcFloors;
 use quorate_storage::Span;
@@ -20,7 +20,7 @@ use std::sync::Arc;
 
 impl Participant {
     /// Handles a [`crate::api::Request::Changes`].
-    pub(in crate::participant) async fn changes(
+    pub(in crate::participant) async fn handle_changes(
         self: &Arc<Self>,
         view: &ReplicaView,
         request: ReadChanges,
@@ -32,9 +32,9 @@ impl Participant {
         let (reads, skipped) = (spans.iter().map(scan).collect::<Vec<Read>>(), BTreeSet::new());
         let at = if planted("changes-unrecorded") { after } else { upto };
         let reading = PendingRead { attempt: meta.attempt, reads: &reads, at, settled: upto, skipped: &skipped };
-        self.may_serve(view, upto).await?;
+        self.await_read_permission(view, upto).await?;
         let admission = self.admit(view, meta.attempt, |state| {
-            state.has_history(needed)?;
+            state.check_history_available(needed)?;
             let unresolved = state.admit_read(&reading)?;
             Ok((unresolved, spans.iter().map(|span| state.recent.written_after(span, after)).collect::<Vec<_>>()))
         });
@@ -43,22 +43,22 @@ impl Participant {
         let mut page = ChangePage::new(engine.as_ref(), unresolved.as_deref(), (after, upto), old_values);
         let mut resume = None;
         for (span, named) in spans.iter().zip(named) {
-            resume = page.add(span, first_upto, named).map_err(|error| self.failed(error))?;
+            resume = page.add(span, first_upto, named).map_err(|error| self.on_engine_error(error))?;
             if resume.is_some() {
                 break;
             }
             first_upto = upto;
         }
-        self.still_whole(needed)?;
-        self.current(view.descriptor.generation)?;
+        self.check_not_collected(needed)?;
+        self.current_view(view.descriptor.generation)?;
         Ok(Reply::Changes { versions: page.finish(), resume })
     }
 
     /// Handles a [`crate::api::Request::Frontier`].
-    pub(in crate::participant) fn frontier(&self, spans: &[Span], upto: TxnId) -> Reply {
+    pub(in crate::participant) fn handle_frontier(&self, spans: &[Span], upto: TxnId) -> Reply {
         let mut state = self.state.lock();
         // Any attempt that prepares from now on commits above `upto`.
-        state.saw(upto);
+        state.record_seen_id(upto);
         let in_the_way = |holder: &&IntentHolder| {
             !holder.state.is_decided()
                 && holder.visible_from() <= upto
@@ -84,19 +84,19 @@ impl Participant {
         let is_needed =
             |holder: &IntentHolder| holder.start.read_id < floor || holder.keys.within(&span).next().is_some();
         let is_held = self.state.lock().intents.holders().any(is_needed);
-        if is_held || self.gateways.oldest().is_some_and(|oldest| oldest < floor) {
+        if is_held || self.gateways.oldest_read_id().is_some_and(|oldest| oldest < floor) {
             return Ok(Reply::Declined);
         }
         if !planted("discard-unfenced") {
-            self.raise(view, GcFloors { history: floor, attempts: floor }).await?;
+            self.raise_gc_floors(view, GcFloors { history: floor, attempts: floor }).await?;
         }
         if span.start == span.end {
             return Ok(Reply::Ok);
         }
         let entry = PendingEntry::new(view.descriptor.generation, EntryBatch::default());
         match self.propose(PendingEntry { admin: Some(AdminAction::Discard(span)), ..entry }, |_| {}).await? {
-            AppliedEntry::Yes(_) => Ok(Reply::Ok),
-            AppliedEntry::Guard(_) => Err(Box::new(Reply::NotReady)),
+            EntryApplyOutcome::Yes(_) => Ok(Reply::Ok),
+            EntryApplyOutcome::Guard(_) => Err(Box::new(Reply::NotReady)),
         }
     }
 }

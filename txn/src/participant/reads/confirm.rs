@@ -15,11 +15,11 @@ use tokio::sync::oneshot;
 #[derive(Debug, Default)]
 pub(in crate::participant) struct ConfirmationRounds {
     running: bool,
-    next: Vec<Asking>,
+    next: Vec<WaitingRead>,
 }
 
 /// A read that waits for a round, with the ID at which it reads.
-type Asking = (TxnId, oneshot::Sender<bool>);
+type WaitingRead = (TxnId, oneshot::Sender<bool>);
 
 impl ConfirmationRounds {
     /// Drops all waiting reads.
@@ -30,8 +30,8 @@ impl ConfirmationRounds {
 
 impl Participant {
     /// Whether a read at `at` is allowed without a round.
-    pub(super) fn may_serve_now(&self, view: &ReplicaView, at: TxnId) -> bool {
-        self.lease.saw(at.0);
+    pub(super) fn has_read_permission_now(&self, view: &ReplicaView, at: TxnId) -> bool {
+        self.lease.record_read(at.0);
         at.0 <= self.lease.bound()
             || at.0 <= self.confirmed.load(Ordering::Acquire)
             || view.descriptor.only_voter() == Some(self.node)
@@ -39,12 +39,12 @@ impl Participant {
     }
 
     /// Waits until a read at `at` is allowed.
-    pub(in crate::participant) async fn may_serve(
+    pub(in crate::participant) async fn await_read_permission(
         self: &Arc<Self>,
         view: &ReplicaView,
         at: TxnId,
     ) -> Result<(), EarlyReply> {
-        if self.may_serve_now(view, at) {
+        if self.has_read_permission_now(view, at) {
             return Ok(());
         }
         let confirmed = {
@@ -58,20 +58,20 @@ impl Participant {
         };
         match confirmed.await {
             Ok(true) => Ok(()),
-            Ok(false) | Err(_) => Err(self.not_leader(false)),
+            Ok(false) | Err(_) => Err(self.not_leader_reply(false)),
         }
     }
 
     /// Waits until this leadership is confirmed by a round that begins now: what is applied here then is the newest state.
-    pub(in crate::participant) async fn confirmed_leader(&self) -> Result<(), EarlyReply> {
+    pub(in crate::participant) async fn confirm_leadership(&self) -> Result<(), EarlyReply> {
         let confirmed = self.store.confirm_leadership(self.range, self.term).await;
-        if confirmed { Ok(()) } else { Err(self.not_leader(false)) }
+        if confirmed { Ok(()) } else { Err(self.not_leader_reply(false)) }
     }
 
     /// The reply that refuses an attempt without a record here. An earlier copy of the request may have been accepted
     /// and its record collected since; in that case the reply is not a refusal.
-    pub(in crate::participant) fn refusal(&self, attempt: Attempt, halt: EarlyReply) -> EarlyReply {
-        match self.state.lock().is_remembered(attempt) {
+    pub(in crate::participant) fn confirmed_refusal(&self, attempt: Attempt, halt: EarlyReply) -> EarlyReply {
+        match self.state.lock().check_attempt_floor(attempt) {
             Err(Blocker::Forgotten) => Box::new(Reply::Forgotten),
             _ => halt,
         }
@@ -92,7 +92,7 @@ impl Participant {
     }
 
     /// The waiting reads, and the greatest ID known to be handed out before the round starts.
-    fn next_round(&self) -> Option<(Vec<Asking>, TxnId)> {
+    fn next_round(&self) -> Option<(Vec<WaitingRead>, TxnId)> {
         let mut state = self.state.lock();
         let waiting = std::mem::take(&mut state.confirm.next);
         if waiting.is_empty() {

@@ -17,15 +17,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The rate is limited by a leaky bucket: each write adds this much debt, and the passing time pays it off.
-const WRITE_DEBT: Duration = Duration::from_millis(100);
+const DEBT_PER_WRITE: Duration = Duration::from_millis(100);
 /// The debt up to which closed timestamps are given.
-const TOLERATED_DEBT: Duration = Duration::from_secs(1);
+const MAX_DEBT_FOR_CLOSING: Duration = Duration::from_secs(1);
 /// The debt beyond which writes are not counted.
-const MAX_DEBT: Duration = Duration::from_secs(3);
+const WRITE_DEBT_CAP: Duration = Duration::from_secs(3);
 /// How long closed timestamps are declined after a push, beyond the round trips of the commit's next try.
-const DECLINE_PERIOD: Duration = Duration::from_millis(50);
+const CLOSING_PAUSE_AFTER_PUSH: Duration = Duration::from_millis(50);
 /// Those round trips: the refusal and the next request, the oracle, a refresh, and one to spare.
-const RETRY_TRIPS: u32 = 4;
+const COMMIT_RETRY_ROUND_TRIPS: u32 = 4;
 
 /// The recent writes of a range. A write only counts itself; the debt is settled when a closed timestamp is asked for.
 #[derive(Clone, Copy, Debug, Default)]
@@ -39,33 +39,35 @@ pub(in crate::participant) struct WriteRate {
 
 impl WriteRate {
     /// Counts a commit, a vote or a chunk.
-    pub fn wrote(&mut self) {
+    pub fn record_write(&mut self) {
         self.writes = self.writes.saturating_add(1);
     }
 
     /// Notes that a commit is sent back for an ID that a closed timestamp rules out.
-    pub fn pushed(&mut self, now: Instant, round_trip: Duration) {
-        self.wrote();
-        self.paused_until = Some(now + DECLINE_PERIOD + RETRY_TRIPS * round_trip);
+    pub fn record_push(&mut self, now: Instant, round_trip: Duration) {
+        self.record_write();
+        self.paused_until = Some(now + CLOSING_PAUSE_AFTER_PUSH + COMMIT_RETRY_ROUND_TRIPS * round_trip);
     }
 
     /// The time for which a leadership that began at `since` declines closed timestamps; zero if it gives one now.
-    fn declines_for(&mut self, since: Instant, now: Instant) -> Duration {
+    fn closing_pause(&mut self, since: Instant, now: Instant) -> Duration {
         let paid = now.saturating_duration_since(self.settled.replace(now).unwrap_or(since));
-        let owed = self.debt + WRITE_DEBT * std::mem::take(&mut self.writes);
-        self.debt = owed.saturating_sub(paid).min(MAX_DEBT);
+        let owed = self.debt + DEBT_PER_WRITE * std::mem::take(&mut self.writes);
+        self.debt = owed.saturating_sub(paid).min(WRITE_DEBT_CAP);
         let pause = self.paused_until.map_or(Duration::ZERO, |until| until.saturating_duration_since(now));
-        self.debt.saturating_sub(TOLERATED_DEBT).max(pause)
+        self.debt.saturating_sub(MAX_DEBT_FOR_CLOSING).max(pause)
     }
 }
 
 impl Participant {
     /// Handles a [`crate::api::Request::CloseTimestamp`].
     pub(in crate::participant) async fn close_for_copy(self: &Arc<Self>, generation: u64, at: TxnId) -> Reply {
-        let declined = self.state.lock().write_rate.declines_for(self.since, self.runtime.now());
+        let declined = self.state.lock().write_rate.closing_pause(self.since, self.runtime.now());
         if !declined.is_zero() {
-            return Reply::NotClosed(declined.max(DECLINE_PERIOD));
+            return Reply::NotClosed(declined.max(CLOSING_PAUSE_AFTER_PUSH));
         }
-        self.close_timestamp(generation, at, true).await.map_or(Reply::NotClosed(DECLINE_PERIOD), Reply::Closed)
+        self.close_timestamp(generation, at, true)
+            .await
+            .map_or(Reply::NotClosed(CLOSING_PAUSE_AFTER_PUSH), Reply::Closed)
     }
 }

@@ -11,14 +11,14 @@
 //!
 //! Invariant: a follower answers only what the leader would have answered at the same ID.
 
-use super::read::{REFRESH_BYTES, SCAN_BYTES, limits_of, room_after, unread};
+use super::read::{MAX_READ_REPLY_BYTES, MAX_REFRESH_STEP_BYTES, limits_of, remaining_reply_bytes, unread_scan_result};
 use crate::api::{Blob, ClosedTimestamp, Read, ReadResult, Reply};
-use crate::columns::survives;
+use crate::columns::is_read_still_valid;
 use crate::lock::IntentHolder;
-use crate::mvcc::{ChangeSearch, Versions};
+use crate::mvcc::{ChangeSearchResult, MvccReader};
 use crate::participant::registry::Participants;
 use crate::participant::service::Participant;
-use crate::participant::start::{HISTORY_FLOOR, stored_floor};
+use crate::participant::start::{HISTORY_FLOOR_SUFFIX, stored_floor};
 use crate::participant::state::ParticipantState;
 use crate::{ReadSpan, TxnId};
 use parking_lot::Mutex;
@@ -30,11 +30,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Maximum spans that a closed timestamp lists. A range with more writes in flight declines.
-const MAX_BUSY: usize = 256;
+const MAX_IN_FLIGHT_SPANS: usize = 256;
 /// A holder of more keys than this is listed by their extent.
-const FEW_KEYS: usize = 16;
+const MAX_LISTED_HOLDER_KEYS: usize = 16;
 /// How long distant readers get no fresh closed timestamp after one has sent a commit back to its gateway.
-const DECLINE_PERIOD: Duration = Duration::from_secs(10);
+const CLOSING_PAUSE_AFTER_PUSH: Duration = Duration::from_secs(10);
 
 /// The timestamps that a leader has closed.
 #[derive(Clone, Copy, Debug, Default)]
@@ -62,17 +62,17 @@ impl From<ClosedTimestamp> for HeldClosedTimestamp {
 impl ParticipantState {
     /// Closes `at` for `span`, and returns the writes that may still commit at or below it.
     fn close_timestamp(&mut self, span: &Span, at: TxnId) -> Option<Vec<(Span, TxnId)>> {
-        if self.frozen || self.has_history(at).is_err() {
+        if self.frozen || self.check_history_available(at).is_err() {
             return None;
         }
         let holders = self.intents.holders().filter(|holder| holder.visible_from() <= at);
         let intents = holders.flat_map(|holder| spans_of(holder).into_iter().map(|span| (span, holder.visible_from())));
         let latches = self.latches.in_flight(span).filter(|(_, from)| *from <= at);
-        let busy: Vec<(Span, TxnId)> = intents.chain(latches).take(MAX_BUSY + 1).collect();
-        if busy.len() > MAX_BUSY {
+        let busy: Vec<(Span, TxnId)> = intents.chain(latches).take(MAX_IN_FLIGHT_SPANS + 1).collect();
+        if busy.len() > MAX_IN_FLIGHT_SPANS {
             return None;
         }
-        self.saw(at);
+        self.record_seen_id(at);
         if !planted("range-unclosed") {
             self.whole.closed = self.whole.closed.max(at);
         }
@@ -81,7 +81,7 @@ impl ParticipantState {
 }
 
 fn spans_of(IntentHolder { keys, .. }: &IntentHolder) -> Vec<Span> {
-    if keys.len() <= FEW_KEYS && !keys.has_spans() {
+    if keys.len() <= MAX_LISTED_HOLDER_KEYS && !keys.has_spans() {
         return keys.iter().map(Span::point).collect();
     }
     keys.first().zip(keys.last()).map(|(first, last)| Span::new(first, Span::point(last).end)).into_iter().collect()
@@ -96,16 +96,16 @@ impl Participant {
         at: TxnId,
         insisted: bool,
     ) -> Option<ClosedTimestamp> {
-        let view = self.current(generation).ok().filter(|_| self.is_ready())?;
+        let view = self.current_view(generation).ok().filter(|_| self.is_ready())?;
         // Readers of the catalog push its changes with or without a closed timestamp, and would otherwise need many round trips.
         let may_decline = !insisted && self.range != CATALOG_RANGE;
         if may_decline && self.state.lock().whole.declines_until.is_some_and(|until| self.runtime.now() < until) {
             return None;
         }
-        self.may_serve(&view, at).await.ok()?;
+        self.await_read_permission(&view, at).await.ok()?;
         let busy = self.state.lock().close_timestamp(&view.descriptor.span, at)?;
         // Read after the list: whatever had left it by then is applied.
-        let applied = (self.current(generation).ok()?.applied, self.term);
+        let applied = (self.current_view(generation).ok()?.applied, self.term);
         Some(ClosedTimestamp { at, generation, applied, busy })
     }
 
@@ -114,11 +114,11 @@ impl Participant {
         if let Reply::NeedHigherId { above } = reply {
             let (mut state, now) = (self.state.lock(), self.runtime.now());
             if above == state.whole.closed {
-                state.whole.declines_until = Some(now + DECLINE_PERIOD);
+                state.whole.declines_until = Some(now + CLOSING_PAUSE_AFTER_PUSH);
             }
             // The closed timestamps for copies have usually risen since the refusal.
             if above <= state.whole.closed {
-                state.write_rate.pushed(now, self.seams.round_trip());
+                state.write_rate.record_push(now, self.seams.round_trip());
             }
         }
         reply
@@ -147,16 +147,16 @@ impl Participants {
         reads: &[ReadSpan],
         (from, to): (TxnId, TxnId),
     ) -> Option<bool> {
-        let (compare, mut room) = (self.parts.seams.compare(), REFRESH_BYTES);
-        self.with_replica(range, closed, ReadSpan::oldest(reads, from), |versions| {
+        let (compare, mut room) = (self.parts.seams.comparator(), MAX_REFRESH_STEP_BYTES);
+        self.with_replica(range, closed, ReadSpan::oldest_read_id(reads, from), |versions| {
             for ReadSpan { span, columns, since } in reads {
                 let same = |before: Option<&[u8]>, after: Option<&[u8]>| {
-                    columns.as_ref().is_some_and(|columns| survives(compare, columns, before, after))
+                    columns.as_ref().is_some_and(|columns| is_read_still_valid(compare, columns, before, after))
                 };
-                match versions.changed_in(span, (since.unwrap_or(from), to), &same, &mut room)? {
-                    ChangeSearch::Unchanged => {}
-                    ChangeSearch::Changed(_) => return Ok(Some(false)),
-                    ChangeSearch::UpTo(_) => return Ok(None),
+                match versions.find_change_in_span(span, (since.unwrap_or(from), to), &same, &mut room)? {
+                    ChangeSearchResult::Unchanged => {}
+                    ChangeSearchResult::Changed(_) => return Ok(Some(false)),
+                    ChangeSearchResult::UpTo(_) => return Ok(None),
                 }
             }
             Ok(Some(true))
@@ -170,7 +170,7 @@ impl Participants {
         range: RangeId,
         HeldClosedTimestamp { closed, checked }: &HeldClosedTimestamp,
         oldest: TxnId,
-        look: impl FnOnce(Versions<'_>) -> Result<T, Error>,
+        look: impl FnOnce(MvccReader<'_>) -> Result<T, Error>,
     ) -> Option<T> {
         let (engine, store) = (self.parts.engine.as_ref(), &self.parts.store);
         let revision = store.local_revision()?;
@@ -183,22 +183,22 @@ impl Participants {
             if lags || state.descriptor.is_none_or(|descriptor| descriptor.generation != closed.generation) {
                 return Ok(None);
             }
-            let floor = stored_floor(engine, range, HISTORY_FLOOR)?;
+            let floor = stored_floor(engine, range, HISTORY_FLOOR_SUFFIX)?;
             // A change that has begun meanwhile has left this revision behind for good.
             *checked.lock() = Some((revision, floor));
             Ok(Some(floor))
         };
         let found = floor_if_caught_up().and_then(|floor| {
             let is_kept = floor.is_some_and(|floor| floor <= oldest || planted("follower-reads-collected"));
-            is_kept.then(|| look(Versions::new(engine, None))).transpose()
+            is_kept.then(|| look(MvccReader::new(engine, None))).transpose()
         });
         let found = found.map_err(|error| store.read_failed(range, error)).ok()?;
         found.filter(|_| store.local_revision() == Some(revision))
     }
 }
 
-fn read_all(versions: Versions<'_>, reads: &[Read], at: TxnId) -> Result<Vec<ReadResult>, Error> {
-    let (mut results, mut room) = (Vec::with_capacity(reads.len()), SCAN_BYTES);
+fn read_all(versions: MvccReader<'_>, reads: &[Read], at: TxnId) -> Result<Vec<ReadResult>, Error> {
+    let (mut results, mut room) = (Vec::with_capacity(reads.len()), MAX_READ_REPLY_BYTES);
     for read in reads {
         results.push(match read {
             Read::Get { .. } if room == 0 => break,
@@ -207,13 +207,13 @@ fn read_all(versions: Versions<'_>, reads: &[Read], at: TxnId) -> Result<Vec<Rea
                 room = room.saturating_sub(value.as_ref().map_or(0, |value| value.len()));
                 ReadResult::Value(value.map(Blob))
             }
-            Read::Scan { span, .. } if room == 0 => unread(span),
+            Read::Scan { span, .. } if room == 0 => unread_scan_result(span),
             Read::Scan { span, limit, reverse } => {
                 let limits = limits_of(*limit, room);
                 let scanned = versions.scan_at(span, at, *reverse, limits)?;
                 let pairs = scanned.pairs.into_iter().map(|(key, value)| (Blob(key), Blob(value))).collect();
                 let result = ReadResult::Pairs { pairs, resume: scanned.resume };
-                room = room_after(&result, limits);
+                room = remaining_reply_bytes(&result, limits);
                 result
             }
         });

@@ -13,7 +13,7 @@
 
 use crate::TxnId;
 use crate::api::{Read, ReadResult, Reply, TxnMeta};
-use crate::mvcc::{ScanLimits, UnresolvedAttempts, Versions};
+use crate::mvcc::{MvccReader, ScanLimits, UnresolvedAttempts};
 use crate::participant::admit::{Blocker, PendingRead};
 use crate::participant::service::{EarlyReply, Participant};
 use crate::participant::state::ParticipantState;
@@ -24,7 +24,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Ends a look at the first row, or after about fifty tombstones.
-const LOOK: ScanLimits = ScanLimits { pairs: 1, bytes: 4 << 10 };
+const GAP_SCAN_LIMITS: ScanLimits = ScanLimits { pairs: 1, bytes: 4 << 10 };
 
 impl Participant {
     /// Handles a [`crate::api::Request::ReadWithGaps`].
@@ -40,25 +40,30 @@ impl Participant {
             let mut answered = reads.iter().zip(&results);
             answered.any(|pair| matches!(pair, (Read::Get { key }, ReadResult::Value(None)) if *key == span.start))
         };
-        let gaps = wanted.into_iter().filter(is_missed).map(|span| self.gap(meta, span));
-        let gaps = gaps.collect::<Result<_, _>>().map_err(|error| self.failed(error))?;
-        self.still_whole(meta.read_id)?;
-        self.current(view.descriptor.generation)?;
+        let gaps = wanted.into_iter().filter(is_missed).map(|span| self.find_key_gap(meta, span));
+        let gaps = gaps.collect::<Result<_, _>>().map_err(|error| self.on_engine_error(error))?;
+        self.check_not_collected(meta.read_id)?;
+        self.current_view(view.descriptor.generation)?;
         Ok(Reply::RowsWithGaps { results, gaps })
     }
 
     /// The first part of `wanted` that is empty at S, and recorded as read there. It may hold no key.
-    fn gap(&self, meta: TxnMeta, wanted: Span) -> Result<Span, Error> {
-        let mut gap = self.before_first_row(wanted, meta.read_id, None)?;
+    fn find_key_gap(&self, meta: TxnMeta, wanted: Span) -> Result<Span, Error> {
+        let mut gap = self.span_before_first_row(wanted, meta.read_id, None)?;
         let unresolved = self.state.lock().admit_gap(meta, &mut gap);
-        self.before_first_row(gap, meta.read_id, unresolved.as_deref())
+        self.span_before_first_row(gap, meta.read_id, unresolved.as_deref())
     }
 
-    fn before_first_row(&self, span: Span, at: TxnId, unresolved: Option<&UnresolvedAttempts>) -> Result<Span, Error> {
+    fn span_before_first_row(
+        &self,
+        span: Span,
+        at: TxnId,
+        unresolved: Option<&UnresolvedAttempts>,
+    ) -> Result<Span, Error> {
         if span.start >= span.end {
             return Ok(span);
         }
-        let scanned = Versions::new(self.engine.as_ref(), unresolved).scan_at(&span, at, false, LOOK)?;
+        let scanned = MvccReader::new(self.engine.as_ref(), unresolved).scan_at(&span, at, false, GAP_SCAN_LIMITS)?;
         let row = scanned.pairs.first().map(|(key, _)| key.to_vec());
         let end = row.or(scanned.resume.map(|rest| rest.start)).unwrap_or(span.end);
         Ok(Span { start: span.start, end })

@@ -1,6 +1,6 @@
 //! Reads of [large values](quorate_storage::large_value). They never change, so they need no admission and are not recorded.
 
-use super::read::SCAN_BYTES;
+use super::read::MAX_READ_REPLY_BYTES;
 use crate::TxnId;
 use crate::api::{Blob, ReadResult, Reply};
 use crate::participant::service::{EarlyReply, Participant};
@@ -44,18 +44,18 @@ impl Participant {
         let mut results = Vec::new();
         let mut bytes = 0;
         for (key, reference) in wanted {
-            let value = find(self.engine.as_ref(), &key, reference).map_err(|error| self.failed(error))?;
+            let value = find(self.engine.as_ref(), &key, reference).map_err(|error| self.on_engine_error(error))?;
             bytes += value.as_ref().map_or(0, Bytes::len);
             results.push(ReadResult::Value(value.map(Blob)));
-            if bytes >= SCAN_BYTES {
+            if bytes >= MAX_READ_REPLY_BYTES {
                 break;
             }
         }
         // A missing value is damage, unless it was collected, or was written under a newer leader.
         if results.contains(&ReadResult::Value(None)) {
-            self.still_whole(read_id)?;
-            self.confirmed_leader().await?;
-            self.current(view.descriptor.generation)?;
+            self.check_not_collected(read_id)?;
+            self.confirm_leadership().await?;
+            self.current_view(view.descriptor.generation)?;
         }
         Ok(Reply::Rows { results, newest: None, drawn: None, speculated: None })
     }

@@ -9,10 +9,10 @@
 //!
 //! Invariant: a plain read that declines has waited in no queue, and keeps no lock that it could release.
 
-use super::read::{NEWEST, SCAN_BYTES, limits_of};
+use super::read::{MAX_READ_REPLY_BYTES, READ_NEWEST_ID, limits_of};
 use crate::TxnId;
-use crate::api::{HeldLocks, KeepLocks, RangeRequest, Read, ReadResult, Request, TxnMeta};
-use crate::mvcc::{ScanResult, UnresolvedAttempts, Versions};
+use crate::api::{HeldLocks, LockRetention, RangeRequest, Read, ReadResult, Request, TxnMeta};
+use crate::mvcc::{MvccReader, ScanResult, UnresolvedAttempts};
 use crate::participant::admit::{PendingRead, ReadTarget};
 use crate::participant::locks::lock_request::LockRequest;
 use crate::participant::service::Participant;
@@ -24,7 +24,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// A plain read skips no key.
-static NO_KEYS: BTreeSet<Vec<u8>> = BTreeSet::new();
+static EMPTY_SKIP_SET: BTreeSet<Vec<u8>> = BTreeSet::new();
 
 impl Participant {
     /// The value of `key` at S.
@@ -48,7 +48,7 @@ impl Participant {
             return None;
         }
         let values = self.read_admitted(&view, meta, keys, |versions| {
-            let mut gets = versions.gets(keys.iter().copied(), meta.read_id);
+            let mut gets = versions.key_reader(keys.iter().copied(), meta.read_id);
             let mut values = Vec::with_capacity(keys.len());
             while let Some(key) = keys.get(values.len()).filter(|_| room > 0) {
                 let value = gets.version(key)?.and_then(|version| version.value);
@@ -71,9 +71,11 @@ impl Participant {
         reverse: bool,
     ) -> Option<ScanResult> {
         let view = self.ready_view(generation).ok().filter(|view| view.descriptor.span.covers(span))?;
-        let scan = |versions: Versions<'_>| versions.scan_at(span, meta.read_id, reverse, limits_of(limit, SCAN_BYTES));
+        let scan = |versions: MvccReader<'_>| {
+            versions.scan_at(span, meta.read_id, reverse, limits_of(limit, MAX_READ_REPLY_BYTES))
+        };
         let scanned = self.read_admitted(&view, meta, &[span], scan)?;
-        self.count_plain(meta, || vec![Read::Scan { span: span.clone(), limit, reverse }]);
+        self.count_plain_read(meta, || vec![Read::Scan { span: span.clone(), limit, reverse }]);
         Some(scanned)
     }
 
@@ -83,15 +85,15 @@ impl Participant {
         let view = self.check(request).ok()?;
         let read =
             self.read_admitted(&view, meta, reads, |versions| self.evaluate_reads(reads, meta.read_id, versions))?;
-        self.count(&request.request);
+        self.count_request(&request.request);
         Some(read.results)
     }
 
     /// Locks `key` and returns its value, if the lock is free and the key has no version above S.
     pub(crate) fn lock_now(&self, generation: u64, request: &mut LockRequest, key: &[u8]) -> Option<Option<Bytes>> {
         let view = self.view_holding(generation, key)?;
-        let is_supported = matches!(request.lock.terms.keep, KeepLocks::All | KeepLocks::Absent);
-        if !is_supported || !self.may_serve_now(&view, request.meta.read_id) {
+        let is_supported = matches!(request.lock.terms.keep, LockRetention::All | LockRetention::Absent);
+        if !is_supported || !self.has_read_permission_now(&view, request.meta.read_id) {
             return None;
         }
         let unresolved = self.admit_with_lock(request, key)?;
@@ -114,22 +116,22 @@ impl Participant {
         view: &ReplicaView,
         meta: &TxnMeta,
         reads: &[impl ReadTarget],
-        read: impl FnOnce(Versions<'_>) -> Result<T, Error>,
+        read: impl FnOnce(MvccReader<'_>) -> Result<T, Error>,
     ) -> Option<T> {
         let at = meta.read_id;
-        if !self.may_serve_now(view, at) {
+        if !self.has_read_permission_now(view, at) {
             return None;
         }
-        let reading = PendingRead { attempt: meta.attempt, reads, at, settled: at, skipped: &NO_KEYS };
+        let reading = PendingRead { attempt: meta.attempt, reads, at, settled: at, skipped: &EMPTY_SKIP_SET };
         let unresolved = self.state.lock().admit_read(&reading).ok()?;
-        self.checked(view, at, read(Versions::new(self.engine.as_ref(), unresolved.as_deref())))
+        self.validate_read_result(view, at, read(MvccReader::new(self.engine.as_ref(), unresolved.as_deref())))
     }
 
     /// The result of a read of the engine, unless its versions were collected or the leadership has ended meanwhile.
-    fn checked<T>(&self, view: &ReplicaView, at: TxnId, read: Result<T, Error>) -> Option<T> {
-        let read = read.map_err(|error| self.failed(error)).ok()?;
-        self.still_whole(at).ok()?;
-        self.current(view.descriptor.generation).ok()?;
+    fn validate_read_result<T>(&self, view: &ReplicaView, at: TxnId, read: Result<T, Error>) -> Option<T> {
+        let read = read.map_err(|error| self.on_engine_error(error)).ok()?;
+        self.check_not_collected(at).ok()?;
+        self.current_view(view.descriptor.generation).ok()?;
         Some(read)
     }
 
@@ -137,17 +139,23 @@ impl Participant {
     /// Returns the intents that the read must treat as versions.
     fn admit_with_lock(&self, request: &mut LockRequest, key: &[u8]) -> Option<Option<Arc<UnresolvedAttempts>>> {
         let (owner, at) = (request.meta.owner(), request.meta.read_id);
-        let reading = PendingRead { attempt: owner.attempt, reads: &[key], at, settled: NEWEST, skipped: &NO_KEYS };
+        let reading = PendingRead {
+            attempt: owner.attempt,
+            reads: &[key],
+            at,
+            settled: READ_NEWEST_ID,
+            skipped: &EMPTY_SKIP_SET,
+        };
         let mut state = self.state.lock();
-        if request.grant.is_some_and(|grant| !state.locks.has(&HeldLocks { owner: owner.attempt, grant })) {
+        if request.grant.is_some_and(|grant| !state.locks.still_holds(&HeldLocks { owner: owner.attempt, grant })) {
             return None;
         }
-        state.may_read(&reading).ok()?;
+        state.check_read_admissible(&reading).ok()?;
         if !state.locks.try_request(key, owner, request.lock, request.order) {
             return None;
         }
-        self.watch(&mut state);
-        request.got(&mut state, key).ok()?;
+        self.register_for_housekeeping(&mut state);
+        request.on_key_locked(&mut state, key).ok()?;
         Some(state.record_read(&reading))
     }
 
@@ -163,16 +171,17 @@ impl Participant {
         if request.after > at {
             return None;
         }
-        let newest = self.checked(view, at, Versions::new(self.engine.as_ref(), unresolved).newest(key))?;
+        let newest =
+            self.validate_read_result(view, at, MvccReader::new(self.engine.as_ref(), unresolved).newest(key))?;
         if newest.as_ref().is_some_and(|version| version.id > at) && !planted("plain-lock-overtaken") {
             return None;
         }
         let value = newest.and_then(|version| version.value);
-        if request.lock.terms.keep == KeepLocks::Absent {
+        if request.lock.terms.keep == LockRetention::Absent {
             let mut state = self.state.lock();
             if value.is_some() {
                 request.release(&mut state, &[key]);
-            } else if !request.keep_free(&mut state, key) {
+            } else if !request.confirm_absent_key_lock(&mut state, key) {
                 return None;
             }
         }

@@ -1,9 +1,9 @@
 //! Reads at an ID, and refreshes of earlier reads.
 
 use crate::api::{Blob, Read, ReadResult, Reply, TxnMeta};
-use crate::columns::survives;
-use crate::lock::{self, SpanChange};
-use crate::mvcc::{self, ChangeSearch, KeyReader, ScanLimits, ScanResult, Versions};
+use crate::columns::is_read_still_valid;
+use crate::lock::{self, SpanChangeStatus};
+use crate::mvcc::{self, ChangeSearchResult, KeyReader, MvccReader, ScanLimits, ScanResult};
 use crate::participant::admit::{Blocker, PendingRead};
 use crate::participant::service::{EarlyReply, Participant};
 use crate::participant::state::ParticipantState;
@@ -19,15 +19,15 @@ use std::sync::atomic::Ordering;
 
 /// Bytes after which the reads of a request stop. This keeps the reply small and frees the thread, which may be the
 /// network's.
-pub(super) const SCAN_BYTES: usize = 1 << 20;
+pub(super) const MAX_READ_REPLY_BYTES: usize = 1 << 20;
 /// Bytes that a refresh checks before it reports its progress. A refresh that outlasted its caller's time-out would
 /// restart for ever, and other requests from the caller's node wait meanwhile.
-pub(super) const REFRESH_BYTES: usize = 4 << 20;
+pub(super) const MAX_REFRESH_STEP_BYTES: usize = 4 << 20;
 /// Reads the newest state, whatever its ID.
-pub(in crate::participant) const NEWEST: TxnId = TxnId(u64::MAX);
+pub(in crate::participant) const READ_NEWEST_ID: TxnId = TxnId(u64::MAX);
 
 /// From this many spans in a request on, one cursor for all is cheaper than a scan for each.
-const MANY_SPANS: usize = 8;
+const MIN_SPANS_FOR_SHARED_CURSOR: usize = 8;
 
 /// The results of a request's reads.
 #[derive(Debug, Default)]
@@ -41,13 +41,13 @@ pub(in crate::participant) struct EvaluatedReads {
 }
 
 impl EvaluatedReads {
-    fn saw(&mut self, (newest, shown): (TxnId, TxnId)) {
+    fn record_seen_ids(&mut self, (newest, shown): (TxnId, TxnId)) {
         self.greatest = self.greatest.max(newest);
         self.shown = self.shown.max(shown);
     }
 
     fn result_of(&mut self, scanned: ScanResult) -> ReadResult {
-        self.saw((scanned.greatest, scanned.shown));
+        self.record_seen_ids((scanned.greatest, scanned.shown));
         let pairs = scanned.pairs.into_iter().map(|(key, value)| (Blob(key), Blob(value))).collect();
         ReadResult::Pairs { pairs, resume: scanned.resume }
     }
@@ -73,7 +73,7 @@ impl Participant {
         let at = meta.read_id;
         let skipped = BTreeSet::new();
         let reading = PendingRead { attempt: meta.attempt, reads, at, settled: at, skipped: &skipped };
-        self.may_serve(view, at).await?;
+        self.await_read_permission(view, at).await?;
         let passes = planted("lease-kept-over-split") && at.0 <= self.lease.bound();
         let admission = self.admit(view, meta.attempt, |state| {
             let frozen = passes && std::mem::take(&mut state.frozen);
@@ -82,16 +82,16 @@ impl Participant {
             admitted
         });
         let unresolved = admission.await?;
-        let evaluated = self.evaluate_reads(reads, at, Versions::new(self.engine.as_ref(), unresolved.as_deref()));
-        let EvaluatedReads { results, .. } = evaluated.map_err(|error| self.failed(error))?;
-        self.still_whole(at)?;
-        self.current(view.descriptor.generation)?;
+        let evaluated = self.evaluate_reads(reads, at, MvccReader::new(self.engine.as_ref(), unresolved.as_deref()));
+        let EvaluatedReads { results, .. } = evaluated.map_err(|error| self.on_engine_error(error))?;
+        self.check_not_collected(at)?;
+        self.current_view(view.descriptor.generation)?;
         Ok(results)
     }
 
     /// Checks that a read at `at`, just done without a latch, missed nothing. Collection begins only after this floor
     /// has risen.
-    pub(in crate::participant) fn still_whole(&self, at: TxnId) -> Result<(), EarlyReply> {
+    pub(in crate::participant) fn check_not_collected(&self, at: TxnId) -> Result<(), EarlyReply> {
         let floor = TxnId(self.collected.load(Ordering::Acquire));
         if at < floor && !planted("history-unfenced") { Err(Box::new(Reply::TooOld { floor })) } else { Ok(()) }
     }
@@ -116,7 +116,7 @@ impl Participant {
                         QueuedRequest::new(self, state.wait_on(key, Some(attempt)))
                     }
                     Err(Blocker::Unresolved(mut keys)) => {
-                        state.intents.want(&keys);
+                        state.intents.mark_awaited(&keys);
                         self.wanted.notify_waiters();
                         // The keys are resolved in order, so wait for the last.
                         QueuedRequest::new(self, state.wait_on(keys.pop().unwrap_or_default(), Some(attempt)))
@@ -132,8 +132,8 @@ impl Participant {
                     }
                 }
             };
-            waiting.woken().await?;
-            self.current(view.descriptor.generation)?;
+            waiting.await_wakeup().await?;
+            self.current_view(view.descriptor.generation)?;
         }
     }
 
@@ -142,33 +142,33 @@ impl Participant {
         &self,
         reads: &[Read],
         at: TxnId,
-        versions: Versions<'_>,
+        versions: MvccReader<'_>,
     ) -> Result<EvaluatedReads, Error> {
-        if reads.len() >= MANY_SPANS
+        if reads.len() >= MIN_SPANS_FOR_SHARED_CURSOR
             && let Some(evaluated) = self.scan_in_key_order(versions, reads, at)?
         {
             return Ok(evaluated);
         }
         let mut evaluated = EvaluatedReads { results: Vec::with_capacity(reads.len()), ..EvaluatedReads::default() };
         let keys = reads.iter().filter_map(|read| if let Read::Get { key } = read { Some(&key[..]) } else { None });
-        let (mut gets, mut room) = (versions.gets(keys, at), SCAN_BYTES);
+        let (mut gets, mut room) = (versions.key_reader(keys, at), MAX_READ_REPLY_BYTES);
         for read in reads {
             let result = match read {
                 Read::Get { .. } if room == 0 && self.store.version().has(Feature::BoundedGets) => break,
                 Read::Get { key } => {
                     let (result, ids) = get(&mut gets, key, at)?;
-                    evaluated.saw(ids);
+                    evaluated.record_seen_ids(ids);
                     if let ReadResult::Value(Some(value)) = &result {
                         room = room.saturating_sub(value.len());
                     }
                     result
                 }
-                Read::Scan { span, .. } if room == 0 => unread(span),
+                Read::Scan { span, .. } if room == 0 => unread_scan_result(span),
                 Read::Scan { span, limit, reverse } => {
                     let limits = limits_of(*limit, room);
                     let result = evaluated.result_of(versions.scan_at(span, at, *reverse, limits)?);
                     if reads.len() > 1 {
-                        room = room_after(&result, limits);
+                        room = remaining_reply_bytes(&result, limits);
                     }
                     result
                 }
@@ -182,7 +182,7 @@ impl Participant {
     /// room for all and the first ones of the request are not those with the first keys.
     fn scan_in_key_order(
         &self,
-        versions: Versions<'_>,
+        versions: MvccReader<'_>,
         reads: &[Read],
         at: TxnId,
     ) -> Result<Option<EvaluatedReads>, Error> {
@@ -202,14 +202,14 @@ impl Participant {
         };
         let mut cursor = versions.span_cursor(&Span { start: first.start.clone(), end: last.end.clone() }, at);
         let results = reads.iter().map(|_| ReadResult::Value(None)).collect();
-        let (mut evaluated, mut room) = (EvaluatedReads { results, ..EvaluatedReads::default() }, SCAN_BYTES);
+        let (mut evaluated, mut room) = (EvaluatedReads { results, ..EvaluatedReads::default() }, MAX_READ_REPLY_BYTES);
         for (span, limit, place) in scans {
             let limits = limits_of(limit, room);
             let result = match room {
-                0 => unread(span),
+                0 => unread_scan_result(span),
                 _ => evaluated.result_of(versions.scan_next(&mut *cursor, span, at, limits)?),
             };
-            room = room_after(&result, limits);
+            room = remaining_reply_bytes(&result, limits);
             if room == 0 && !is_sorted {
                 return Ok(None);
             }
@@ -225,62 +225,65 @@ impl Participant {
         refresh: RefreshRequest<'_>,
     ) -> Result<Reply, EarlyReply> {
         let RefreshRequest { meta, spans, from, to, prepared } = refresh;
-        self.may_serve(view, to).await?;
+        self.await_read_permission(view, to).await?;
         let changes =
             self.admit(view, meta.attempt, |state| state.admit_refresh(&meta, spans, (from, to), prepared)).await;
         let changes = changes.map_err(|halt| match *halt {
             Reply::WriteConflict { key, .. } => Box::new(Reply::ReadInvalid { key }),
             _ => halt,
         })?;
-        let rest = self.unchanged_within(spans, changes, (from, to), REFRESH_BYTES)?;
-        self.still_whole(ReadSpan::oldest(spans, from))?;
-        self.current(view.descriptor.generation)?;
+        let rest = self.check_unchanged_bounded(spans, changes, (from, to), MAX_REFRESH_STEP_BYTES)?;
+        self.check_not_collected(ReadSpan::oldest_read_id(spans, from))?;
+        self.current_view(view.descriptor.generation)?;
         Ok(if rest.is_empty() { Reply::Ok } else { Reply::Unfinished { spans: rest } })
     }
 
     /// Checks that no span has a version in `(from, to]`, or since its own read ID if it has one. Reads the engine
     /// where the recent writes cannot answer.
-    pub(in crate::participant) fn unchanged(
+    pub(in crate::participant) fn check_unchanged(
         &self,
         spans: &[ReadSpan],
-        changes: Vec<SpanChange>,
+        changes: Vec<SpanChangeStatus>,
         interval: (TxnId, TxnId),
     ) -> Result<(), EarlyReply> {
-        self.unchanged_within(spans, changes, interval, usize::MAX).map(drop)
+        self.check_unchanged_bounded(spans, changes, interval, usize::MAX).map(drop)
     }
 
     /// Like `unchanged`, but stops after `room` bytes and returns the unchecked spans.
-    fn unchanged_within(
+    fn check_unchanged_bounded(
         &self,
         spans: &[ReadSpan],
-        changes: Vec<SpanChange>,
+        changes: Vec<SpanChangeStatus>,
         (from, to): (TxnId, TxnId),
         mut room: usize,
     ) -> Result<Vec<ReadSpan>, EarlyReply> {
         // Fetched after the spans are admitted, and only if the engine must be read.
-        let unresolved =
-            LazyCell::new(|| self.state.lock().intents.unresolved(spans.iter().map(|read| lock::bounds(&read.span))));
-        let versions = || Versions::new(self.engine.as_ref(), unresolved.as_deref());
+        let unresolved = LazyCell::new(|| {
+            self.state.lock().intents.unresolved_for_read(spans.iter().map(|read| lock::bounds(&read.span)))
+        });
+        let versions = || MvccReader::new(self.engine.as_ref(), unresolved.as_deref());
         let looks = spans.iter().zip(changes).enumerate().filter(|_| !planted("refresh-unchecked"));
         for (at, (ReadSpan { span, columns, since }, change)) in looks {
             let interval = (since.unwrap_or(from), to);
             let looked = match (change, columns) {
-                (SpanChange::No, _) => Ok(ChangeSearch::Unchanged),
-                (SpanChange::Yes(key), None) => Ok(ChangeSearch::Changed(key)),
-                (SpanChange::Unknown, None) => versions().changed_in(span, interval, &|_, _| false, &mut room),
+                (SpanChangeStatus::No, _) => Ok(ChangeSearchResult::Unchanged),
+                (SpanChangeStatus::Yes(key), None) => Ok(ChangeSearchResult::Changed(key)),
+                (SpanChangeStatus::Unknown, None) => {
+                    versions().find_change_in_span(span, interval, &|_, _| false, &mut room)
+                }
                 (_, Some(columns)) => {
                     let same = |before: Option<&[u8]>, after: Option<&[u8]>| {
-                        survives(self.seams.compare(), columns, before, after)
+                        is_read_still_valid(self.seams.comparator(), columns, before, after)
                     };
-                    versions().changed_in(span, interval, &same, &mut room)
+                    versions().find_change_in_span(span, interval, &same, &mut room)
                 }
             };
-            match looked.map_err(|error| self.failed(error))? {
-                ChangeSearch::Changed(key) if !self.passes_for_unchanged(&key) => {
+            match looked.map_err(|error| self.on_engine_error(error))? {
+                ChangeSearchResult::Changed(key) if !self.is_deletion_overlooked(&key) => {
                     return Err(Box::new(Reply::ReadInvalid { key }));
                 }
-                ChangeSearch::Changed(_) | ChangeSearch::Unchanged => {}
-                ChangeSearch::UpTo(start) => {
+                ChangeSearchResult::Changed(_) | ChangeSearchResult::Unchanged => {}
+                ChangeSearchResult::UpTo(start) => {
                     let span = Span { start, end: span.end.clone() };
                     let begun = ReadSpan { span, columns: columns.clone(), since: *since };
                     return Ok([&[begun][..], &spans[at + 1..]].concat());
@@ -291,7 +294,7 @@ impl Participant {
     }
 
     /// Always false, unless the bug is planted that overlooks deletions.
-    fn passes_for_unchanged(&self, key: &[u8]) -> bool {
+    fn is_deletion_overlooked(&self, key: &[u8]) -> bool {
         let newest = || mvcc::newest(self.engine.as_ref(), key);
         planted("deletions-unseen") && matches!(newest(), Ok(Some(version)) if version.value.is_none())
     }
@@ -303,12 +306,12 @@ pub(super) fn limits_of(limit: u64, room: usize) -> ScanLimits {
 }
 
 /// The answer to a scan for which the reply has no room.
-pub(super) fn unread(span: &Span) -> ReadResult {
+pub(super) fn unread_scan_result(span: &Span) -> ReadResult {
     ReadResult::Pairs { pairs: Vec::new(), resume: Some(span.clone()) }
 }
 
 /// The bytes of the reply left for the request's later scans: none if this scan stopped short of its own limit.
-pub(super) fn room_after(result: &ReadResult, limits: ScanLimits) -> usize {
+pub(super) fn remaining_reply_bytes(result: &ReadResult, limits: ScanLimits) -> usize {
     let ReadResult::Pairs { pairs, resume } = result else { return limits.bytes };
     if resume.is_some() && pairs.len() < limits.pairs {
         return 0;
@@ -320,7 +323,7 @@ pub(super) fn room_after(result: &ReadResult, limits: ScanLimits) -> usize {
 /// is a tombstone.
 fn get(gets: &mut KeyReader<'_>, key: &[u8], at: TxnId) -> Result<(ReadResult, (TxnId, TxnId)), Error> {
     let version = gets.version(key)?;
-    let id = version.as_ref().filter(|_| at == NEWEST).map_or(TxnId(0), |version| version.id);
+    let id = version.as_ref().filter(|_| at == READ_NEWEST_ID).map_or(TxnId(0), |version| version.id);
     let value = version.and_then(|version| version.value).map(Blob);
     let shown = if value.is_some() { id } else { TxnId(0) };
     Ok((ReadResult::Value(value), (id, shown)))

@@ -16,16 +16,16 @@ use std::time::Duration;
 /// How long a piece runs before it yields its thread.
 const TIME_SLICE: Duration = Duration::from_micros(500);
 /// The computing after which a reduction or a collection counts as [long work](quorate_net::long_work).
-pub(crate) const SHORT_WORK: Duration = TIME_SLICE.saturating_mul(3);
+pub(crate) const LONG_WORK_THRESHOLD: Duration = TIME_SLICE.saturating_mul(3);
 /// A scan that asks for this many pairs is probably a later page of a long one.
-const LONG_PAGE: u64 = 1024;
+const LONG_SCAN_MIN_PAIRS: u64 = 1024;
 /// Maximum pairs in a piece. This bounds the work wasted when a gateway on another node cancels.
-const PIECE_PAIRS: u64 = 1 << 17;
+const MAX_REDUCE_STEP_PAIRS: u64 = 1 << 17;
 /// Time limit of a piece, so that on a slow node it ends well before its call times out.
-const PIECE_TIME: Duration = Duration::from_millis(100);
+const MAX_REDUCE_STEP_TIME: Duration = Duration::from_millis(100);
 
 /// Bytes of large values after which a piece ends. A step of the walk does not count them.
-const PIECE_VALUE_BYTES: usize = 4 << 20;
+const MAX_REDUCE_LARGE_VALUE_BYTES: usize = 4 << 20;
 
 /// Aborts a task when its caller is dropped.
 struct AbortOnDrop(tokio::task::AbortHandle);
@@ -38,10 +38,12 @@ impl Drop for AbortOnDrop {
 
 impl Request {
     /// Whether it may read so much that other requests should not wait behind it. It takes no latch and no lock.
-    pub(crate) fn may_read_much(&self) -> bool {
+    pub(crate) fn may_be_long_read(&self) -> bool {
         match self {
             Request::Reduce { .. } | Request::Changes(_) => true,
-            Request::Read { reads, lock: None, .. } => matches!(reads[..], [Read::Scan { limit: LONG_PAGE.., .. }]),
+            Request::Read { reads, lock: None, .. } => {
+                matches!(reads[..], [Read::Scan { limit: LONG_SCAN_MIN_PAIRS.., .. }])
+            }
             _ => false,
         }
     }
@@ -49,12 +51,12 @@ impl Request {
 
 impl Participant {
     /// Handles a request on the statement threads: the network threads are few, and other nodes wait for them.
-    pub(crate) async fn handle_beside_network(self: Arc<Self>, request: RangeRequest) -> Reply {
+    pub(crate) async fn handle_on_statement_thread(self: Arc<Self>, request: RangeRequest) -> Reply {
         let runtime = self.runtime.clone();
         if runtime.is_simulated() {
             return self.handle(request).await;
         }
-        let task = runtime.spawn(runtime.demote_after(SHORT_WORK, async move { self.handle(request).await }));
+        let task = runtime.spawn(runtime.offload_after(LONG_WORK_THRESHOLD, async move { self.handle(request).await }));
         let _abort = AbortOnDrop(task.abort_handle());
         task.await.unwrap_or(Reply::Declined)
     }
@@ -70,16 +72,16 @@ impl Participant {
         let declined = || Box::new(Reply::Declined);
         let mut reduction = self.seams.reduce.get().and_then(|reduce| reduce.begin(program)).ok_or_else(declined)?;
         let (at, skipped) = (meta.read_id, BTreeSet::new());
-        let reads = [Read::Scan { span: span.clone(), limit: PIECE_PAIRS, reverse: false }];
+        let reads = [Read::Scan { span: span.clone(), limit: MAX_REDUCE_STEP_PAIRS, reverse: false }];
         let reading = PendingRead { attempt: meta.attempt, reads: &reads, at, settled: at, skipped: &skipped };
-        self.may_serve(view, at).await?;
+        self.await_read_permission(view, at).await?;
         let unresolved = self.admit(view, meta.attempt, |state| state.admit_read(&reading)).await?;
         let mut walk = VersionIter::new(self.engine.as_ref(), unresolved.as_deref(), span, at);
         let began = self.runtime.now();
         let (mut turn, mut pairs, mut is_accepted) = (began, 0, true);
-        let mut room = PIECE_VALUE_BYTES;
+        let mut room = MAX_REDUCE_LARGE_VALUE_BYTES;
         let mut untaken = None;
-        while walk.resume().is_some() {
+        while walk.resume_key().is_some() {
             let stepped = walk.step(|key, value| {
                 if room == 0 {
                     untaken.get_or_insert_with(|| key.to_vec());
@@ -89,12 +91,17 @@ impl Participant {
                 is_accepted = is_accepted
                     && match LargeRow::parse(value) {
                         None => reduction.add(key, value).is_some(),
-                        Some(row) => self.add_wide(reduction.as_mut(), key, row, &mut room).is_some(),
+                        Some(row) => self.add_row_with_large_values(reduction.as_mut(), key, row, &mut room).is_some(),
                     };
             });
-            stepped.map_err(|error| self.failed(error))?;
+            stepped.map_err(|error| self.on_engine_error(error))?;
             let now = self.runtime.now();
-            if !is_accepted || room == 0 || pairs >= PIECE_PAIRS || reduction.is_full() || now >= began + PIECE_TIME {
+            if !is_accepted
+                || room == 0
+                || pairs >= MAX_REDUCE_STEP_PAIRS
+                || reduction.is_full()
+                || now >= began + MAX_REDUCE_STEP_TIME
+            {
                 break;
             }
             if now >= turn + TIME_SLICE {
@@ -102,15 +109,21 @@ impl Participant {
                 turn = self.runtime.now();
             }
         }
-        self.still_whole(at)?;
-        self.current(view.descriptor.generation)?;
+        self.check_not_collected(at)?;
+        self.current_view(view.descriptor.generation)?;
         let output = is_accepted.then(|| reduction.finish()).flatten().ok_or_else(declined)?.into();
-        Ok(Reply::Reduced { output, pairs, resume: untaken.or_else(|| walk.resume().map(<[u8]>::to_vec)) })
+        Ok(Reply::Reduced { output, pairs, resume: untaken.or_else(|| walk.resume_key().map(<[u8]>::to_vec)) })
     }
 
     /// Adds a row with the large values that the reduction needs, and takes their bytes from `room`. If one cannot be read, the
     /// reduction declines, and the plain scan finds out why.
-    fn add_wide(&self, reduction: &mut dyn Reduction, key: &[u8], row: LargeRow<'_>, room: &mut usize) -> Option<()> {
+    fn add_row_with_large_values(
+        &self,
+        reduction: &mut dyn Reduction,
+        key: &[u8],
+        row: LargeRow<'_>,
+        room: &mut usize,
+    ) -> Option<()> {
         if !row.references().any(|reference| reduction.needs(reference.column)) {
             return reduction.add(key, row.head);
         }

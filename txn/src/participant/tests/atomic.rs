@@ -5,7 +5,7 @@ use crate::TxnId;
 use crate::api::{BaseVersion, LockMode, LockWait, PrepareRequest, RangeRequest, Read, Reply, Request, TxnMeta};
 use crate::participant::{AtomicOutcome, commit_atomically};
 use quorate_storage::Keyspace;
-use quorate_storage::mutation::assert_noticed;
+use quorate_storage::mutation::assert_bug_detected;
 use quorate_storage::store::StoreEvent;
 use tokio::task::JoinHandle;
 
@@ -126,7 +126,7 @@ async fn the_store_refuses_ranges_with_other_voters() {
 
 #[test]
 fn torn_atomic_commits_are_noticed() {
-    assert_noticed("atomic-marker-unread", an_attempt_that_was_settled_commits_nowhere);
-    assert_noticed("atomic-on-top", nothing_is_evaluated_on_top_of_an_entry_that_may_fail);
-    assert_noticed("atomic-among-voters", the_store_refuses_ranges_with_other_voters);
+    assert_bug_detected("atomic-marker-unread", an_attempt_that_was_settled_commits_nowhere);
+    assert_bug_detected("atomic-on-top", nothing_is_evaluated_on_top_of_an_entry_that_may_fail);
+    assert_bug_detected("atomic-among-voters", the_store_refuses_ranges_with_other_voters);
 }

@@ -248,13 +248,16 @@ async fn a_leader_that_is_cut_off_says_nothing_of_what_may_be_decided_elsewhere(
 async fn a_raise_outlives_its_caller() {
     let world = World::new(3).await;
     let leader = world.leader(LEFT).await;
-    let (view, early) = (leader.serving().unwrap(), world.read_id());
+    let (view, early) = (leader.serving_view().unwrap(), world.read_id());
     let floors = || GcFloors { history: world.commit_id(), attempts: TxnId(0) };
     let (first, second) = (floors(), floors());
-    assert!(leader.raise(&view, first).now_or_never().is_none(), "the entry is in flight");
-    assert!(leader.state.lock().has_history(early).is_err(), "nothing below the floor is admitted meanwhile");
+    assert!(leader.raise_gc_floors(&view, first).now_or_never().is_none(), "the entry is in flight");
+    assert!(
+        leader.state.lock().check_history_available(early).is_err(),
+        "nothing below the floor is admitted meanwhile"
+    );
     world.pause(100).await;
     assert_eq!(leader.state.lock().floors.history, first.history);
-    leader.raise(&view, second).await.unwrap();
+    leader.raise_gc_floors(&view, second).await.unwrap();
     assert_eq!(leader.state.lock().floors.history, second.history);
 }

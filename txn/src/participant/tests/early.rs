@@ -5,7 +5,7 @@ use crate::api::{
     BaseVersion, LockMode, LockWait, PrepareRequest, Read, ReadChanges, RegisterState, Reply, Request, TxnMeta,
 };
 use crate::{ReadSpan, TxnId};
-use quorate_storage::mutation::assert_noticed;
+use quorate_storage::mutation::assert_bug_detected;
 use quorate_storage::store::StoreEvent;
 use quorate_storage::{Keyspace, Span};
 use tokio::task::JoinHandle;
@@ -73,7 +73,7 @@ async fn readers_see_a_commit_whose_entry_is_still_queued() {
 #[test]
 fn early_commits_that_readers_miss_are_noticed() {
     for bug in ["early-commit-unseen", "early-commit-unnoted"] {
-        assert_noticed(bug, readers_see_a_commit_whose_entry_is_still_queued);
+        assert_bug_detected(bug, readers_see_a_commit_whose_entry_is_still_queued);
     }
 }
 
@@ -128,7 +128,7 @@ async fn a_resolution_that_the_store_refused_is_repeated_and_not_overtaken() {
 
 #[test]
 fn a_write_that_overtakes_a_resolution_is_noticed() {
-    assert_noticed("early-commit-unguarded", a_resolution_that_the_store_refused_is_repeated_and_not_overtaken);
+    assert_bug_detected("early-commit-unguarded", a_resolution_that_the_store_refused_is_repeated_and_not_overtaken);
 }
 
 #[tokio::test(start_paused = true)]

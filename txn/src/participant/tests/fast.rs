@@ -231,11 +231,11 @@ async fn the_next_attempt_waits_for_who_reads_the_record_of_the_one_before() {
     let taken = world.start(LEFT, Request::PrepareFast(next(&world, &refused))).await;
     assert!(!taken.is_finished());
     let known = leader.header(&record(&refused)).unwrap();
-    let register = leader.register(&record(&refused), known.as_ref()).unwrap().unwrap();
+    let register = leader.read_register(&record(&refused), known.as_ref()).unwrap().unwrap();
     assert_eq!((register.state, register.participants), (RegisterState::Prepared, refused.participants.clone()));
     drop(inquiring);
     assert_eq!(state(taken.await.unwrap()), RegisterState::Prepared);
-    assert_eq!(leader.register(&record(&refused), known.as_ref()).unwrap(), None, "its plan is gone");
+    assert_eq!(leader.read_register(&record(&refused), known.as_ref()).unwrap(), None, "its plan is gone");
     // The record stays latched until then.
     assert!(leader.latch_record(&view, &record(&refused), || Ok(true)).await.is_ok());
 }

@@ -4,7 +4,7 @@ use super::world::*;
 use crate::api::{
     HeldLocks, LockClaim, LockMode, LockWait, RangeRequest, Read, RegisterState, Reply, Request, TxnMeta,
 };
-use crate::commit::RegisterCore;
+use crate::commit::RegisterMutableState;
 use crate::lock::GrantId;
 use crate::{TxnId, record};
 use quorate_storage::store::StoreEvent;
@@ -45,7 +45,7 @@ async fn locks_go_with_a_planned_hand_over_and_are_missed_after_a_crash() {
     let holding = locked(&world, LEFT, first, &[0x20, 0x21]).await;
     let before = world.leader(LEFT).await;
     let to = NodeId(before.node.0 % 3 + 1);
-    assert!(world.nodes[before.node.0 as usize - 1].participants.hand_over(LEFT).await);
+    assert!(world.nodes[before.node.0 as usize - 1].participants.prepare_lock_transfer(LEFT).await);
     before.store.send(StoreEvent::TransferLeader { range: LEFT, to });
     led_after(&world, before.term()).await;
     let now = world.leader(LEFT).await;
@@ -75,7 +75,7 @@ async fn a_leader_that_is_not_relieved_goes_on_with_its_locks() {
     let (first, second) = (world.begin(1), world.begin(2));
     let holding = locked(&world, LEFT, first, &[0x20]).await;
     let leader = world.leader(LEFT).await;
-    assert!(world.nodes[leader.node.0 as usize - 1].participants.hand_over(LEFT).await);
+    assert!(world.nodes[leader.node.0 as usize - 1].participants.prepare_lock_transfer(LEFT).await);
     world.pause(3_000).await;
     let later = locked(&world, LEFT, second, &[0x21]).await;
     assert_eq!(holds(&world, LEFT, 0x20, holding).await, Reply::Ok);
@@ -97,7 +97,7 @@ async fn a_commit_that_fails_after_passing_on_a_lock_loses_its_claim() {
     txn.commit_id = world.commit_id();
     // A marker that is not applied yet when the commit is evaluated makes its guard fail.
     world.cut.lock().insert(leader.node);
-    let core = RegisterCore { state: RegisterState::Aborted, ..RegisterCore::default() };
+    let core = RegisterMutableState { state: RegisterState::Aborted, ..RegisterMutableState::default() };
     let (key, value) = (record::header_key(&record(&txn)), record::RecordHeader::decided(1, core).encode());
     let (store, generation) = (leader.store.clone(), leader.store.view(LEFT).unwrap().descriptor.generation);
     let ops = vec![Op::Put { keyspace: Keyspace::Record, key, value }];

@@ -78,6 +78,6 @@ async fn the_floor_of_a_bound_goes_into_the_log_and_over_a_split() {
     let right = quorate_storage::RangeId(9);
     assert_eq!(world.ask(LEFT, Request::Split { key: vec![0x50], right }).await, Reply::Ok);
     let leader = world.leader(right).await;
-    assert!(leader.stored_floor(crate::participant::FLOOR).unwrap() >= bound);
-    assert_eq!(leader.lease.voted(), 0, "nobody has granted anything for the right half");
+    assert!(leader.stored_floor(crate::participant::COMMIT_FLOOR_SUFFIX).unwrap() >= bound);
+    assert_eq!(leader.lease.max_earlier_bound(), 0, "nobody has granted anything for the right half");
 }

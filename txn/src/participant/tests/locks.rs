@@ -62,24 +62,24 @@ async fn only_a_request_that_waits_is_refused() {
     assert_eq!(world.ask(LEFT, lock(first, 0x20, LockWait::Wait)).await, rows(None, None));
     let waiting = world.start(LEFT, lock(second, 0x20, LockWait::Wait)).await;
     let participants = &world.nodes[0].participants;
-    let [wait] = participants.waits()[..] else { panic!("one waits") };
+    let [wait] = participants.wait_edges()[..] else { panic!("one waits") };
     assert_eq!((wait.range, wait.waiter, wait.holder), (LEFT, second.owner(), first.attempt));
     let refuse = |circle: &[TxnMeta]| {
         let circle = circle.iter().map(|meta| meta.attempt).collect();
-        participants.refuse(vec![DeadlockVictim { range: LEFT, ticket: wait.ticket, circle }]);
+        participants.refuse_deadlock_victims(vec![DeadlockVictim { range: LEFT, ticket: wait.ticket, circle }]);
     };
     refuse(&[first, second]);
     world.pause(10).await;
     assert!(!waiting.is_finished(), "the ticket is another's");
     refuse(&[second, first]);
     assert_eq!(waiting.await.unwrap(), Reply::Deadlock { circle: vec![second.attempt, first.attempt] });
-    assert!(participants.waits().is_empty());
+    assert!(participants.wait_edges().is_empty());
 
     let waiting = world.start(LEFT, lock(second, 0x20, LockWait::Wait)).await;
-    let [wait] = participants.waits()[..] else { panic!("one waits") };
+    let [wait] = participants.wait_edges()[..] else { panic!("one waits") };
     assert_eq!(world.ask(LEFT, Request::Unlock { attempt: first.attempt }).await, Reply::Ok);
     let circle = vec![second.attempt, first.attempt];
-    participants.refuse(vec![DeadlockVictim { range: LEFT, ticket: wait.ticket, circle }]);
+    participants.refuse_deadlock_victims(vec![DeadlockVictim { range: LEFT, ticket: wait.ticket, circle }]);
     assert_eq!(waiting.await.unwrap(), rows(None, None), "it was granted before");
 }
 
@@ -136,7 +136,7 @@ async fn locks_outlast_a_vote_and_its_abort() {
     let other = world.start(LEFT, lock(third, 0x21, LockWait::Wait)).await;
     world.pause(500).await;
     let holder = |wait: &crate::deadlock::WaitEdge| (wait.waiter, wait.holder);
-    let waits: Vec<_> = world.nodes[0].participants.waits().iter().map(holder).collect();
+    let waits: Vec<_> = world.nodes[0].participants.wait_edges().iter().map(holder).collect();
     assert_eq!(waits, [(second.owner(), first.attempt), (third.owner(), first.attempt)]);
     world.ask(LEFT, do_abort).await;
     world.pause(100).await;

@@ -1,7 +1,7 @@
 //! Three-phase commit, as one participant sees it.
 
 use super::world::*;
-use crate::api::{LockMode, Register, RegisterState, Reply, Request, Write};
+use crate::api::{LockMode, ParticipantRegister, RegisterState, Reply, Request, Write};
 use crate::participant::GatewayHeartbeat;
 use crate::participant::service::Participant;
 use crate::{Ballot, TxnId};
@@ -16,7 +16,7 @@ fn state(reply: Reply) -> RegisterState {
     }
 }
 
-async fn prepared(world: &World, key: u8, counter: u64) -> (crate::api::PrepareRequest, Register) {
+async fn prepared(world: &World, key: u8, counter: u64) -> (crate::api::PrepareRequest, ParticipantRegister) {
     let txn = prepare(world.begin(counter), key, "new");
     let Reply::Register(register) = world.ask(LEFT, Request::CanCommit(txn.clone())).await else { panic!("no vote") };
     assert_eq!(register.state, RegisterState::Prepared);
@@ -136,11 +136,11 @@ async fn chunks_are_left_alone_while_their_gateway_goes_on() {
         oldest: None,
     };
     for _ in 0..20 {
-        world.nodes[0].participants.heard(gateway(&[1]));
+        world.nodes[0].participants.record_heartbeat(gateway(&[1]));
         world.pause(1_000).await;
     }
     assert!(!asked(), "it may be busy elsewhere");
-    world.nodes[0].participants.heard(gateway(&[]));
+    world.nodes[0].participants.record_heartbeat(gateway(&[]));
     world.pause(1_000).await;
     assert!(asked(), "it said that the attempt is over");
 }

@@ -173,7 +173,7 @@ pub(super) async fn intents_in_a_span_are_read_and_resolved_without_being_listed
         let first = world.leader(LEFT).await.node;
         world.cut.lock().extend(changes_leader.then_some(first));
         let (leader, latch) = (world.leader(LEFT).await, latch_key(&record));
-        assert_eq!(leader.state.lock().intents.get(&record).unwrap().keys.single().count(), 0);
+        assert_eq!(leader.state.lock().intents.get(&record).unwrap().keys.individual_keys().count(), 0);
         let decision =
             if value.is_some() { Request::DoCommit { record, commit_id } } else { Request::DoAbort { record } };
         world.ask(LEFT, decision).await;

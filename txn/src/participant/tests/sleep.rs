@@ -8,7 +8,8 @@ use quorate_storage::{Keyspace, Span};
 async fn a_lock_in_a_sleeping_range_is_watched_until_its_gateway_is_gone() {
     let world = World::new(1).await;
     let leader = world.leader(LEFT).await;
-    let watched = || Vec::from_iter(world.nodes[0].participants.watched().iter().map(|leader| leader.range));
+    let watched =
+        || Vec::from_iter(world.nodes[0].participants.participants_with_locks().iter().map(|leader| leader.range));
     world.pause(1_000).await;
     assert_eq!(watched(), []);
     let mut meta = world.begin(1);

@@ -5,8 +5,8 @@ use crate::api::{
 };
 use crate::oracle::CommitIds;
 use crate::participant::{AttemptResolver, IdSource, Participant, Participants, RecoveryOutcome};
-use crate::record::RecordPlan;
-use crate::{Attempt, StartId, TxnId};
+use crate::record::ImmutableRecordPart;
+use crate::{Attempt, TxnAge, TxnId};
 use async_trait::async_trait;
 use parking_lot::Mutex;
 use quorate_net::runtime::Runtime;
@@ -61,7 +61,7 @@ impl AttemptResolver for Seam {
         Some(wanted)
     }
 
-    async fn terminate(&self, record: RecordKey, plan: RecordPlan) -> RecoveryOutcome {
+    async fn terminate(&self, record: RecordKey, plan: ImmutableRecordPart) -> RecoveryOutcome {
         self.terminated.lock().push(record);
         if plan.detached.is_some() { RecoveryOutcome::Detached } else { RecoveryOutcome::Perhaps }
     }
@@ -148,7 +148,7 @@ impl World {
     /// A transaction that begins now; `counter` is its age too.
     pub fn begin(&self, counter: u64) -> TxnMeta {
         let attempt = Attempt { gateway: 1, incarnation: 1, counter, birth: self.read_id() };
-        TxnMeta { attempt, start: StartId { read_id: TxnId(counter), first: attempt }, read_id: self.read_id() }
+        TxnMeta { attempt, start: TxnAge { read_id: TxnId(counter), first: attempt }, read_id: self.read_id() }
     }
 
     pub async fn ask(&self, range: RangeId, request: Request) -> Reply {
@@ -312,7 +312,7 @@ async fn drive(
                 }
             }
             for change in effects.roles {
-                participants.on_role(change.range);
+                participants.on_role_change(change.range);
             }
         }
         mail.extend(sent);

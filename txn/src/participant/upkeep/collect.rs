@@ -26,12 +26,12 @@ use crate::api::{RecordKey, RegisterState, Reply};
 use crate::lock::Latch;
 use crate::mvcc::{self, EntryBatch, Garbage, GarbageSweep};
 use crate::participant::admit::Blocker;
-use crate::participant::propose::{AppliedEntry, LatchGuard, PendingEntry};
+use crate::participant::propose::{EntryApplyOutcome, LatchGuard, PendingEntry};
 use crate::participant::service::{EarlyReply, Participant};
-use crate::participant::start::{ATTEMPT_FLOOR, HISTORY_FLOOR};
-use crate::participant::state::{GcFloors, ParticipantState, RAISING, WHOLE_RANGE};
+use crate::participant::start::{ATTEMPT_FLOOR_SUFFIX, HISTORY_FLOOR_SUFFIX};
+use crate::participant::state::{FLOOR_RAISE_WAIT_KEY, GcFloors, ParticipantState, WHOLE_RANGE_WAIT_KEY};
 use crate::participant::wait::QueuedRequest;
-use crate::record::{self, DecidedRecord, OldRecords};
+use crate::record::{self, CollectableRecords, DecidedRecord};
 use quorate_storage::mutation::planted;
 use quorate_storage::store::ReplicaView;
 use quorate_storage::{GuardCondition, Keyspace, invariant, keys};
@@ -49,14 +49,14 @@ impl Drop for FloorRaiseGuard {
     fn drop(&mut self) {
         let mut state = self.0.state.lock();
         state.raising = state.floors;
-        state.wake(RAISING);
+        state.wake(FLOOR_RAISE_WAIT_KEY);
     }
 }
 
 impl Participant {
     /// Deletes versions that only reads below `floor` see.
     pub(in crate::participant) async fn collect_history(self: &Arc<Self>, floor: TxnId) -> Result<(), EarlyReply> {
-        let Some(view) = self.serving() else { return Ok(()) };
+        let Some(view) = self.serving_view() else { return Ok(()) };
         if self.is_empty(&view, Keyspace::History).await? {
             return Ok(());
         }
@@ -67,9 +67,10 @@ impl Participant {
         let mut raised = false;
         loop {
             // Stops a closing node from waiting for the end of a walk that finds nothing.
-            self.current(view.descriptor.generation)?;
-            let found =
-                sweep.next(self.engine.as_ref(), MAX_DELETIONS_PER_ENTRY).map_err(|error| self.failed(error))?;
+            self.current_view(view.descriptor.generation)?;
+            let found = sweep
+                .next(self.engine.as_ref(), MAX_DELETIONS_PER_ENTRY)
+                .map_err(|error| self.on_engine_error(error))?;
             let Some(garbage) = found else { return Ok(()) };
             if garbage == Garbage::default() {
                 tokio::task::yield_now().await;
@@ -83,7 +84,7 @@ impl Participant {
                 }
             }
             if !std::mem::replace(&mut raised, true) {
-                self.raise(&view, GcFloors { history: floor, attempts: TxnId(0) }).await?;
+                self.raise_gc_floors(&view, GcFloors { history: floor, attempts: TxnId(0) }).await?;
             }
             invariant!(floor <= self.state.lock().floors.history, "versions are deleted above the history floor");
             self.delete_versions(&view, garbage).await?;
@@ -96,7 +97,7 @@ impl Participant {
             return Ok(true);
         }
         let first = self.engine.scan(keyspace, &view.descriptor.span.in_keyspace(keyspace)).next();
-        let is_empty = first.transpose().map_err(|error| self.failed(error))?.is_none();
+        let is_empty = first.transpose().map_err(|error| self.on_engine_error(error))?.is_none();
         if is_empty {
             self.state.lock().empty_at.insert(keyspace, view.applied);
             tokio::task::yield_now().await;
@@ -115,26 +116,26 @@ impl Participant {
 
     /// Deletes records of attempts born below `floor`.
     pub(in crate::participant) async fn collect_records(self: &Arc<Self>, floor: TxnId) -> Result<(), EarlyReply> {
-        let Some(view) = self.serving() else { return Ok(()) };
+        let Some(view) = self.serving_view() else { return Ok(()) };
         let mut rest = view.descriptor.span.in_keyspace(Keyspace::Record);
         let mut raised = std::mem::take(&mut self.state.lock().floor_awaited);
         if raised {
-            self.raise(&view, GcFloors { history: TxnId(0), attempts: floor }).await?;
+            self.raise_gc_floors(&view, GcFloors { history: TxnId(0), attempts: floor }).await?;
         }
         if self.is_empty(&view, Keyspace::Record).await? {
             return Ok(());
         }
         while rest.start < rest.end {
-            self.current(view.descriptor.generation)?;
-            let old = record::old(self.engine.as_ref(), &mut rest, floor, MAX_DELETIONS_PER_ENTRY);
-            let OldRecords { decided, tokens } = old.map_err(|error| self.failed(error))?;
-            let deletable = self.forgettable(decided).await;
+            self.current_view(view.descriptor.generation)?;
+            let old = record::find_collectable_records(self.engine.as_ref(), &mut rest, floor, MAX_DELETIONS_PER_ENTRY);
+            let CollectableRecords { decided, tokens } = old.map_err(|error| self.on_engine_error(error))?;
+            let deletable = self.filter_deletable(decided).await;
             if deletable.is_empty() && tokens.is_empty() {
                 tokio::task::yield_now().await;
                 continue;
             }
             if !std::mem::replace(&mut raised, true) {
-                self.raise(&view, GcFloors { history: TxnId(0), attempts: floor }).await?;
+                self.raise_gc_floors(&view, GcFloors { history: TxnId(0), attempts: floor }).await?;
             }
             let mut batch = EntryBatch::default();
             tokens.into_iter().for_each(|token| batch.delete(Keyspace::Record, token));
@@ -155,7 +156,7 @@ impl Participant {
     }
 
     /// Filters the records to those that may be deleted.
-    async fn forgettable(&self, mut found: Vec<DecidedRecord>) -> Vec<DecidedRecord> {
+    async fn filter_deletable(&self, mut found: Vec<DecidedRecord>) -> Vec<DecidedRecord> {
         {
             let state = self.state.lock();
             found.retain(|decided| state.intents.get(&decided.record).is_none());
@@ -185,17 +186,20 @@ impl Participant {
     }
 
     /// Handles a [`crate::api::Request::Ended`].
-    pub(in crate::participant) async fn ended(self: &Arc<Self>, records: &[RecordKey]) -> Result<Reply, EarlyReply> {
+    pub(in crate::participant) async fn handle_ended(
+        self: &Arc<Self>,
+        records: &[RecordKey],
+    ) -> Result<Reply, EarlyReply> {
         // A deposed leader might not know yet of a vote that has been counted.
-        self.confirmed_leader().await?;
+        self.confirm_leadership().await?;
         let mut ended = Vec::with_capacity(records.len());
         for record in records {
-            let header = self.header(record).map_err(|error| self.failed(error))?;
+            let header = self.header(record).map_err(|error| self.on_engine_error(error))?;
             let mut state = self.state.lock();
             let decided = match header {
                 Some(header) => header.core.state.is_decided(),
-                None if record.is_arbiters() && !planted("arbiters-unfenced") => {
-                    let forgotten = matches!(state.is_remembered(record.attempt), Err(Blocker::Forgotten));
+                None if record.is_arbiter_record() && !planted("arbiters-unfenced") => {
+                    let forgotten = matches!(state.check_attempt_floor(record.attempt), Err(Blocker::Forgotten));
                     state.floor_awaited |= !forgotten;
                     forgotten
                 }
@@ -206,13 +210,13 @@ impl Participant {
         Ok(Reply::Ended(ended))
     }
 
-    pub(in crate::participant) fn serving(&self) -> Option<ReplicaView> {
+    pub(in crate::participant) fn serving_view(&self) -> Option<ReplicaView> {
         let view = self.store.view(self.range).filter(|_| self.is_ready())?;
-        self.current(view.descriptor.generation).ok()
+        self.current_view(view.descriptor.generation).ok()
     }
 
     /// Raises floors: later requests below them are refused, and those admitted earlier have finished.
-    pub(in crate::participant) async fn raise(
+    pub(in crate::participant) async fn raise_gc_floors(
         self: &Arc<Self>,
         view: &ReplicaView,
         to: GcFloors,
@@ -227,15 +231,15 @@ impl Participant {
                 return Err(Box::new(Reply::NotReady));
             }
             state.raising = floors;
-            (FloorRaiseGuard(self.clone()), state.latches.taken(), floors)
+            (FloorRaiseGuard(self.clone()), state.latches.total_acquired(), floors)
         };
         self.collected.fetch_max(floors.history.0, Ordering::AcqRel);
-        self.released(admitted).await?;
+        self.await_latches_released(admitted).await?;
         if self.state.lock().intents.holders().any(|holder| holder.start.read_id < to.history) {
             return Err(Box::new(Reply::NotReady));
         }
         let mut batch = EntryBatch::default();
-        for (suffix, floor) in [(HISTORY_FLOOR, floors.history), (ATTEMPT_FLOOR, floors.attempts)] {
+        for (suffix, floor) in [(HISTORY_FLOOR_SUFFIX, floors.history), (ATTEMPT_FLOOR_SUFFIX, floors.attempts)] {
             batch.put(Keyspace::Local, keys::local_key(self.range, suffix), floor.0.to_be_bytes().to_vec());
         }
         let entry = PendingEntry { raising: Some(raising), ..PendingEntry::new(view.descriptor.generation, batch) };
@@ -245,37 +249,39 @@ impl Participant {
             state.floors = floors;
         };
         match self.propose(entry, raised).await? {
-            AppliedEntry::Yes(_) => Ok(()),
-            AppliedEntry::Guard(_) => Err(Box::new(Reply::NotReady)),
+            EntryApplyOutcome::Yes(_) => Ok(()),
+            EntryApplyOutcome::Guard(_) => Err(Box::new(Reply::NotReady)),
         }
     }
 
     /// Waits until the first `admitted` latches are all released.
-    async fn released(&self, admitted: u64) -> Result<(), EarlyReply> {
+    async fn await_latches_released(&self, admitted: u64) -> Result<(), EarlyReply> {
         loop {
             let waiting = {
                 let mut state = self.state.lock();
                 if state.latches.are_released(admitted) {
                     return Ok(());
                 }
-                QueuedRequest::new(self, state.wait_on(WHOLE_RANGE.to_vec(), None))
+                QueuedRequest::new(self, state.wait_on(WHOLE_RANGE_WAIT_KEY.to_vec(), None))
             };
-            waiting.woken().await?;
+            waiting.await_wakeup().await?;
         }
     }
 
     async fn delete_versions(self: &Arc<Self>, view: &ReplicaView, garbage: Garbage) -> Result<(), EarlyReply> {
         let Garbage { mut history, values, tombstones } = garbage;
         let mut batch = EntryBatch::default();
-        let mut latched = LatchGuard::nothing(self);
+        let mut latched = LatchGuard::empty(self);
         for (key, id) in tombstones {
             let stored = if self.latch_tombstone(&key, &mut latched) {
-                self.engine.get(Keyspace::Data, &key).map_err(|error| self.failed(error))?
+                self.engine.get(Keyspace::Data, &key).map_err(|error| self.on_engine_error(error))?
             } else {
                 None
             };
-            let newest =
-                stored.map(|stored| mvcc::newest_id(&stored)).transpose().map_err(|error| self.failed(error))?;
+            let newest = stored
+                .map(|stored| mvcc::newest_id(&stored))
+                .transpose()
+                .map_err(|error| self.on_engine_error(error))?;
             if newest == Some(id) {
                 batch.guard(Keyspace::Data, key.clone(), GuardCondition::StartsWith(id.0.to_be_bytes().to_vec()));
                 batch.delete(Keyspace::Data, key);
@@ -296,7 +302,7 @@ impl Participant {
     fn latch_tombstone(&self, key: &[u8], latched: &mut LatchGuard) -> bool {
         let mut state = self.state.lock();
         let attempt = crate::Attempt::default();
-        if state.latches.is_held(key) || state.intents.foreign(key, [attempt; 2]).is_some() {
+        if state.latches.is_held(key) || state.intents.foreign_holder(key, [attempt; 2]).is_some() {
             return false;
         }
         // Readers need not wait: they see the key as absent both before and after.
@@ -316,8 +322,8 @@ impl Participant {
         }
         let entry = PendingEntry { latched, ..PendingEntry::new(view.descriptor.generation, batch) };
         match self.propose(entry, |_| {}).await? {
-            AppliedEntry::Yes(_) => Ok(()),
-            AppliedEntry::Guard(_) => Err(Box::new(Reply::NotReady)),
+            EntryApplyOutcome::Yes(_) => Ok(()),
+            EntryApplyOutcome::Guard(_) => Err(Box::new(Reply::NotReady)),
         }
     }
 }

@@ -9,7 +9,7 @@
 //! late, and the ranges refuse requests that need collected data. Nothing else depends on it.
 //!
 //! The samples begin with the process. Until they span the retention, the node asks the oracle, whose samples are in its log
-//! ([`crate::Client::collect_earlier`]).
+//! ([`crate::Client::collect_by_oracle_times`]).
 
 use crate::TxnId;
 use crate::participant::state::GcFloors;
@@ -18,7 +18,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 /// The default of the setting `hold_limit`.
-pub const HOLD_LIMIT: Duration = Duration::from_hours(24);
+pub const DEFAULT_HOLD_AGE_LIMIT: Duration = Duration::from_hours(24);
 /// How long decided records are kept, unless the retention is shorter.
 const RECORD_RETENTION: Duration = Duration::from_secs(60);
 /// Bounds of the pause between two samples.
@@ -26,7 +26,7 @@ const SAMPLE_INTERVAL_BOUNDS: (Duration, Duration) = (Duration::from_millis(100)
 
 /// The tasks that are due now.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(in crate::participant) struct DueTasks {
+pub(in crate::participant) struct DueGcTasks {
     pub sample: bool,
     pub records: bool,
     pub history: bool,
@@ -36,7 +36,7 @@ pub(in crate::participant) struct DueTasks {
 #[derive(Debug, Default)]
 pub(in crate::participant) struct GcHorizon {
     retention: Option<Duration>,
-    /// The age of history beyond which holds do not count, if it is not [`HOLD_LIMIT`].
+    /// The age of history beyond which holds do not count, if it is not [`DEFAULT_HOLD_AGE_LIMIT`].
     pub hold_limit: Option<Duration>,
     /// Oldest first.
     samples: VecDeque<(Instant, TxnId)>,
@@ -47,7 +47,7 @@ pub(in crate::participant) struct GcHorizon {
 
 impl GcHorizon {
     /// Changes the retention; `None` collects nothing.
-    pub fn retain(&mut self, retention: Option<Duration>, now: Instant) {
+    pub fn set_retention(&mut self, retention: Option<Duration>, now: Instant) {
         self.retention = retention;
         self.next_sample = retention.map(|_| now);
         self.next_records = retention.map(|retention| now + retention.min(RECORD_RETENTION));
@@ -59,14 +59,14 @@ impl GcHorizon {
     }
 
     /// The retention, unless the samples span it.
-    pub fn unsampled(&self, now: Instant) -> Option<Duration> {
+    pub fn retention_if_not_sampled(&self, now: Instant) -> Option<Duration> {
         let spanned = self.samples.front().map(|(at, _)| now.saturating_duration_since(*at));
         self.retention.filter(|retention| spanned.is_none_or(|spanned| spanned < *retention))
     }
 
     /// Returns the tasks that are due, and schedules their next turn.
-    pub fn due(&mut self, now: Instant) -> DueTasks {
-        let Some(retention) = self.retention else { return DueTasks::default() };
+    pub fn take_due_tasks(&mut self, now: Instant) -> DueGcTasks {
+        let Some(retention) = self.retention else { return DueGcTasks::default() };
         let is_due = |next: &mut Option<Instant>, pause: Duration| {
             let due = next.is_some_and(|next| next <= now);
             if due {
@@ -74,7 +74,7 @@ impl GcHorizon {
             }
             due
         };
-        DueTasks {
+        DueGcTasks {
             sample: is_due(
                 &mut self.next_sample,
                 (retention / 64).clamp(SAMPLE_INTERVAL_BOUNDS.0, SAMPLE_INTERVAL_BOUNDS.1),
@@ -115,8 +115,8 @@ mod tests {
         let start = quorate_net::Runtime::seeded(1).now();
         let at = |seconds| start + Duration::from_secs(seconds);
         let mut horizon = GcHorizon::default();
-        assert_eq!(horizon.due(at(0)), DueTasks::default(), "nothing is collected unless asked for");
-        horizon.retain(Some(Duration::from_secs(100)), at(0));
+        assert_eq!(horizon.take_due_tasks(at(0)), DueGcTasks::default(), "nothing is collected unless asked for");
+        horizon.set_retention(Some(Duration::from_secs(100)), at(0));
         for seconds in 0..=200 {
             horizon.sample(at(seconds), TxnId(1_000 + seconds));
         }
@@ -131,11 +131,11 @@ mod tests {
     fn things_are_due_once_each_time() {
         let start = quorate_net::Runtime::seeded(1).now();
         let mut horizon = GcHorizon::default();
-        horizon.retain(Some(Duration::from_secs(40)), start);
-        let due = |horizon: &mut GcHorizon, seconds| horizon.due(start + Duration::from_secs(seconds));
-        assert_eq!(due(&mut horizon, 0), DueTasks { sample: true, records: false, history: false });
-        assert_eq!(due(&mut horizon, 0), DueTasks::default());
-        assert_eq!(due(&mut horizon, 40), DueTasks { sample: true, records: true, history: true });
-        assert_eq!(due(&mut horizon, 50), DueTasks { sample: true, records: false, history: true });
+        horizon.set_retention(Some(Duration::from_secs(40)), start);
+        let due = |horizon: &mut GcHorizon, seconds| horizon.take_due_tasks(start + Duration::from_secs(seconds));
+        assert_eq!(due(&mut horizon, 0), DueGcTasks { sample: true, records: false, history: false });
+        assert_eq!(due(&mut horizon, 0), DueGcTasks::default());
+        assert_eq!(due(&mut horizon, 40), DueGcTasks { sample: true, records: true, history: true });
+        assert_eq!(due(&mut horizon, 50), DueGcTasks { sample: true, records: false, history: true });
     }
 }

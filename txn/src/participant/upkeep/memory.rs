@@ -4,7 +4,7 @@
 //! the sum exceeds the budget. Aging only raises low-water marks: it costs a writer another ID or a refresh a read of
 //! the engine, never a wrong answer. A range that has to shrink also stops accepting claims to the locks of its predecessor.
 
-use crate::MainUser;
+use crate::DominantRequester;
 use crate::participant::registry::Participants;
 use crate::participant::service::Participant;
 use crate::participant::state::ParticipantState;
@@ -17,18 +17,18 @@ use std::time::Duration;
 /// The time between two sweeps.
 pub(in crate::participant) const SWEEP_INTERVAL: Duration = Duration::from_secs(2);
 /// The number of sweeps without a request after which a range is idle.
-const IDLE_SWEEPS: u8 = 5;
+const SWEEPS_UNTIL_IDLE: u8 = 5;
 
 /// The budget of a node, and its use at the last sweep, in bytes.
 #[derive(Debug)]
-pub(in crate::participant) struct RangeMemory {
+pub(in crate::participant) struct RangeCacheBudget {
     limit: AtomicU64,
     used: AtomicU64,
 }
 
-impl Default for RangeMemory {
-    fn default() -> RangeMemory {
-        RangeMemory { limit: AtomicU64::new(u64::MAX), used: AtomicU64::new(0) }
+impl Default for RangeCacheBudget {
+    fn default() -> RangeCacheBudget {
+        RangeCacheBudget { limit: AtomicU64::new(u64::MAX), used: AtomicU64::new(0) }
     }
 }
 
@@ -44,28 +44,28 @@ impl ParticipantState {
         (self.cache.bytes() + self.former.bytes() + self.recent.bytes() + self.unclaimed.bytes()) as u64
     }
 
-    fn age(&mut self) {
-        self.cache.age();
-        self.former.age();
-        self.recent.age();
+    fn rotate_cache_generations(&mut self) {
+        self.cache.rotate_generations();
+        self.former.rotate_generations();
+        self.recent.rotate_generations();
     }
 }
 
 impl Participant {
     /// Ages an idle range; returns its bytes afterwards.
     fn sweep(&self) -> u64 {
-        let (age, MainUser { requests, .. }) = self.usage();
+        let (age, DominantRequester { requests, .. }) = self.leadership_usage();
         let mut state = self.state.lock();
         state.locks.check();
         invariant!(
             state.is_watched || state.locks.is_empty() && state.intents.is_empty(),
             "locks or intents are not watched"
         );
-        self.expire_unclaimed(&mut state, age);
+        self.expire_reclaim_evidence(&mut state, age);
         let idle = if state.swept.requests == requests { state.swept.idle.saturating_add(1) } else { 0 };
         state.swept = SweepState { requests, idle };
-        if idle >= IDLE_SWEEPS {
-            state.age();
+        if idle >= SWEEPS_UNTIL_IDLE {
+            state.rotate_cache_generations();
         }
         state.cached_bytes()
     }
@@ -73,7 +73,7 @@ impl Participant {
     /// Ages the range; returns its bytes afterwards.
     fn shrink(&self) -> u64 {
         let mut state = self.state.lock();
-        state.age();
+        state.rotate_cache_generations();
         state.unclaimed.close();
         state.cached_bytes()
     }

@@ -3,42 +3,42 @@
 use crate::api::{Read, Request, TxnMeta};
 use crate::footprint::RangeFootprint;
 use crate::participant::service::Participant;
-use crate::{MainUser, RangeTraffic, heat};
+use crate::{DominantRequester, RangeTraffic, heat};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 impl Participant {
     /// Counts a request as load, and offers it to the samples of keys and of transactions.
-    pub(in crate::participant) fn count(&self, request: &Request) {
+    pub(in crate::participant) fn count_request(&self, request: &Request) {
         self.seams.requests.fetch_add(1, Ordering::Relaxed);
         if let Some(meta) = transaction_of(request) {
             let serial = self.meter.lock().record(meta, request);
-            self.note_heat(serial, request);
+            self.sample_key_access(serial, request);
         }
     }
 
     pub(in crate::participant) fn count_gets(&self, meta: &TxnMeta, keys: &[&[u8]]) {
-        self.count_plain(meta, || keys.iter().map(|key| Read::Get { key: key.to_vec() }).collect());
+        self.count_plain_read(meta, || keys.iter().map(|key| Read::Get { key: key.to_vec() }).collect());
     }
 
     /// Counts a plain read like a request. That is built only if a sample wants it.
-    pub(in crate::participant) fn count_plain(&self, meta: &TxnMeta, reads: impl Fn() -> Vec<Read>) {
+    pub(in crate::participant) fn count_plain_read(&self, meta: &TxnMeta, reads: impl Fn() -> Vec<Read>) {
         let request = || Request::Read { meta: *meta, reads: reads(), lock: None, speculative: false };
         self.seams.requests.fetch_add(1, Ordering::Relaxed);
         let serial = self.meter.lock().record_read(meta, request);
         if heat::is_sampled(serial) {
-            self.note_heat(serial, &request());
+            self.sample_key_access(serial, &request());
         }
     }
 
-    fn note_heat(&self, serial: u64, request: &Request) {
-        if let Some(touch) = heat::sampled(serial, request) {
+    fn sample_key_access(&self, serial: u64, request: &Request) {
+        if let Some(touch) = heat::sample_request(serial, request) {
             self.seams.heat.lock().add(touch);
         }
     }
 
     /// How long this leadership has lasted, and which node has sent most of its requests.
-    pub fn usage(&self) -> (Duration, MainUser) {
+    pub fn leadership_usage(&self) -> (Duration, DominantRequester) {
         (self.runtime.now().duration_since(self.since), self.meter.lock().usage)
     }
 
@@ -52,7 +52,7 @@ impl Participant {
     }
 
     /// The number of transactions in the sample; `None` if none is being taken.
-    pub fn sampled(&self) -> Option<usize> {
+    pub fn sample_size(&self) -> Option<usize> {
         self.meter.lock().sampler.as_ref().map(|sampler| sampler.transactions())
     }
 

@@ -7,17 +7,17 @@
 //!                          where that cannot be: as chunks of intents before the vote
 //! ```
 
-use super::path::PROPOSAL_BYTES;
+use super::path::MAX_UNCHUNKED_WRITE_BYTES;
 use super::reserver::KeyReserver;
 use crate::api::{BaseVersion, HeldLocks, PrepareRequest, TxnMeta, Write};
 use crate::error::{Error, Result};
-use crate::lock::{Reservation, is_of_table};
+use crate::lock::{Reservation, is_table_key};
 use crate::mvcc::piece;
 use crate::router::Route;
 use crate::transaction::handle::Transaction;
 use crate::transaction::options::Isolation;
 use crate::transaction::reads::read::check_key;
-use crate::transaction::recording::PIECE_BYTES;
+use crate::transaction::recording::MAX_RECORD_PIECE_BYTES;
 use crate::transaction::writes::overlay::WriteRef;
 use crate::{Attempt, ReadSpan, TxnId};
 use quorate_storage::range::MAX_COMMAND_BYTES;
@@ -28,14 +28,14 @@ use std::sync::Arc;
 /// plan.
 pub const MAX_WRITE_BYTES: usize = MAX_COMMAND_BYTES - (1 << 20);
 /// Bytes counted for every write in addition to key and value.
-pub(in crate::transaction) const WRITE_OVERHEAD: usize = 32;
+pub(in crate::transaction) const WRITE_OVERHEAD_BYTES: usize = 32;
 /// Maximum bytes of writes in all votes of a commit, which are sent at once. Parts beyond that count as large.
-const MAX_VOTED_BYTES: usize = 16 << 20;
+const MAX_BYTES_SENT_WITH_VOTES: usize = 16 << 20;
 /// Bytes of writes after which the grouping lets other tasks run.
-const TURN_BYTES: usize = 2 << 20;
+const YIELD_INTERVAL_BYTES: usize = 2 << 20;
 /// Maximum number of ranges that one transaction may write in, and maximum bytes of their part keys in an acceptor's
 /// record.
-const MAX_PARTS: usize = 10_000;
+const MAX_WRITTEN_RANGES: usize = 10_000;
 const MAX_PART_KEY_BYTES: usize = 4 << 20;
 
 /// A transaction's writes, reads and locks in one range.
@@ -83,7 +83,12 @@ impl RangePart {
         self.part_key.clone()
     }
 
-    pub fn prepare(self, meta: TxnMeta, commit_id: TxnId, foreign_reads: bool) -> (Arc<Route>, PrepareRequest) {
+    pub fn into_prepare_request(
+        self,
+        meta: TxnMeta,
+        commit_id: TxnId,
+        foreign_reads: bool,
+    ) -> (Arc<Route>, PrepareRequest) {
         let prepare = PrepareRequest {
             meta,
             participants: vec![self.part_key.clone()],
@@ -114,27 +119,27 @@ impl Transaction {
     }
 
     /// Groups writes and reads by range. Reads in ranges without writes are returned separately.
-    pub(in crate::transaction) async fn cut(&mut self) -> Result<(Vec<RangePart>, Vec<ReadSpan>)> {
+    pub(in crate::transaction) async fn group_by_range(&mut self) -> Result<(Vec<RangePart>, Vec<ReadSpan>)> {
         invariant!(!self.is_deferred(), "a transaction commits before its S is chosen");
-        self.bound_reads();
+        self.shrink_read_set();
         // One lookup by hash for each key that is read and written saves sorting it, and searching for it.
-        self.reads.drop_guarded(|key| self.overlay.set_base(key, BaseVersion::NotAfter(self.read_id)));
-        self.reads.settle();
+        self.reads.drop_points_checked_by_writes(|key| self.overlay.set_base(key, BaseVersion::NotAfter(self.read_id)));
+        self.reads.sort_points();
         if !self.overlay.spilled.is_empty() {
-            Box::pin(self.split_ahead()).await?;
+            Box::pin(self.presplit_ranges()).await?;
         }
-        let mut parts = self.cut_writes().await?;
+        let mut parts = self.group_writes_by_range().await?;
         let mut reads = if self.options.isolation == Isolation::Serializable {
-            self.unwritten_reads(&parts)
+            self.reads_not_covered_by_writes(&parts)
         } else {
-            self.validated_spans()
+            self.spans_to_validate()
         };
         if self.changes_catalog {
             reads = self.outside_private(reads);
-            reads.extend(self.relied());
+            reads.extend(self.catalog_read_spans());
         }
         let mut outside = Vec::new();
-        for (route, read) in self.client.router().cut(reads).await? {
+        for (route, read) in self.client.router().split_by_range(reads).await? {
             let at = parts.partition_point(|part| part.part_key < route.descriptor.span.start);
             match parts.get_mut(at).filter(|part| part.route.descriptor.id == route.descriptor.id) {
                 Some(part) => part.reads.push(read),
@@ -145,7 +150,7 @@ impl Transaction {
     }
 
     /// The reads that no write of `parts` checks. The read set must be settled.
-    fn unwritten_reads(&self, parts: &[RangePart]) -> Vec<ReadSpan> {
+    fn reads_not_covered_by_writes(&self, parts: &[RangePart]) -> Vec<ReadSpan> {
         if parts.iter().any(|part| part.is_large) {
             // If the disk cannot be read, the read stays in the set, which is safe.
             return self.reads.spans(|key| self.overlay.has(key));
@@ -159,25 +164,27 @@ impl Transaction {
     }
 
     /// The spans of the row locks that a detached transaction keeps.
-    pub(super) fn spans_to_keep(&self) -> Vec<ReadSpan> {
-        let spans =
-            self.holdings().map(|(span, _)| span).filter(|span| is_of_table(&span.start) && self.has_lock_rules());
+    pub(super) fn detached_lock_spans(&self) -> Vec<ReadSpan> {
+        let spans = self
+            .held_locks()
+            .map(|(span, _)| span)
+            .filter(|span| is_table_key(&span.start) && self.supports_lock_rules());
         spans.cloned().map(ReadSpan::from).collect()
     }
 
     /// Adds a part without writes for each further range in which a detached transaction keeps locks.
     pub(super) async fn add_locked_parts(&self, parts: &mut Vec<RangePart>) -> Result<()> {
-        for (route, locked) in self.client.router().cut(self.spans_to_keep()).await? {
+        for (route, locked) in self.client.router().split_by_range(self.detached_lock_spans()).await? {
             let at = parts.partition_point(|part| part.part_key < route.descriptor.span.start);
             if !parts.get(at).is_some_and(|part| route.descriptor.span.contains(&part.part_key)) {
                 parts.insert(at, RangePart::new(route, locked.span.start, None));
             }
         }
-        check_width(parts)
+        check_part_limits(parts)
     }
 
-    async fn cut_writes(&self) -> Result<Vec<RangePart>> {
-        let (mut parts, mut room, mut reserver) = (Vec::new(), MAX_VOTED_BYTES, None);
+    async fn group_writes_by_range(&self) -> Result<Vec<RangePart>> {
+        let (mut parts, mut room, mut reserver) = (Vec::new(), MAX_BYTES_SENT_WITH_VOTES, None);
         let mut writes = self.overlay.iter(&Span::all(), false);
         let mut next = writes.advance()?;
         while let Some(WriteRef { key: first, .. }) = next {
@@ -186,15 +193,15 @@ impl Transaction {
             let token = Some(self.first).filter(|first| parts.is_empty() && *first != self.attempt);
             let mut part = RangePart::new(self.client.router().locate(first).await?, first.to_vec(), token);
             while let Some(write) = next.filter(|write| *write.key < *part.route.descriptor.span.end) {
-                let turn = part.bytes / TURN_BYTES;
-                part.bytes += checked_size(write)? + WRITE_OVERHEAD + part.part_key.len();
+                let turn = part.bytes / YIELD_INTERVAL_BYTES;
+                part.bytes += checked_size(write)? + WRITE_OVERHEAD_BYTES + part.part_key.len();
                 part.keys += 1;
-                part.is_large = part.bytes > PROPOSAL_BYTES.min(room);
+                part.is_large = part.bytes > MAX_UNCHUNKED_WRITE_BYTES.min(room);
                 if part.is_large {
                     let earlier = std::mem::take(&mut part.writes);
-                    let reserver = reserver.get_or_insert_with(|| self.reserver());
+                    let reserver = reserver.get_or_insert_with(|| self.new_key_reserver());
                     for key in earlier.iter().map(|write| write.key.as_slice()).chain([write.key]) {
-                        if self.goes_in_place(key) {
+                        if self.is_written_in_place(key) {
                             part.keys_in_place += 1;
                             reserver.push(key);
                         } else if self.may_reserve(key) {
@@ -206,7 +213,7 @@ impl Transaction {
                 } else {
                     part.writes.push(self.to_write(write));
                 }
-                if part.bytes / TURN_BYTES > turn {
+                if part.bytes / YIELD_INTERVAL_BYTES > turn {
                     tokio::task::yield_now().await;
                 }
                 next = writes.advance()?;
@@ -217,12 +224,12 @@ impl Transaction {
             room -= if part.is_large { 0 } else { part.bytes };
             parts.push(part);
         }
-        check_width(&parts).map(|()| parts)
+        check_part_limits(&parts).map(|()| parts)
     }
 
-    fn reserver(&self) -> Box<KeyReserver> {
+    fn new_key_reserver(&self) -> Box<KeyReserver> {
         let has_spans = self.client.version().has(Feature::ReservedSpans);
-        Box::new(KeyReserver::new(self.memory.room_beside_spans().filter(|_| has_spans)))
+        Box::new(KeyReserver::new(self.memory.exact_key_budget().filter(|_| has_spans)))
     }
 
     /// Converts a buffered write for its range. The read set must be settled.
@@ -247,14 +254,14 @@ fn checked_size(WriteRef { key, value, .. }: WriteRef<'_>) -> Result<usize> {
     check_key(key)?;
     let (size, limit) = (key.len() + value.map_or(0, <[u8]>::len), MAX_WRITE_BYTES);
     // A piece may hold a value of that size.
-    let fits = size <= limit || size <= limit + PIECE_BYTES && value.is_some_and(piece::is_piece);
+    let fits = size <= limit || size <= limit + MAX_RECORD_PIECE_BYTES && value.is_some_and(piece::is_piece);
     if fits { Ok(size) } else { Err(Error::TooLarge { what: "a key with its value", size, limit }) }
 }
 
-fn check_width(parts: &[RangePart]) -> Result<()> {
+fn check_part_limits(parts: &[RangePart]) -> Result<()> {
     let (size, limit) = (parts.iter().map(|part| part.part_key.len()).sum(), MAX_PART_KEY_BYTES);
     match parts.len() {
-        ranges if ranges > MAX_PARTS => Err(Error::TooManyRanges { ranges, limit: MAX_PARTS }),
+        ranges if ranges > MAX_WRITTEN_RANGES => Err(Error::TooManyRanges { ranges, limit: MAX_WRITTEN_RANGES }),
         _ if size > limit => Err(Error::TooLarge { what: "the list of a transaction's ranges", size, limit }),
         _ => Ok(()),
     }

@@ -17,7 +17,7 @@
 use super::by_range::RangePart;
 use super::path::{EarlierAttempts, PathChoice, WriteSize, choose};
 use crate::api::{HeldLocks, PrepareRequest, RecordKey, Reply, Request};
-use crate::coordinator::{AbortReason, CommitDecision, RefusedVotes, VoteTimeout, unexpected};
+use crate::coordinator::{AbortReason, CommitDecision, RefusedVotes, VoteTimeout, unexpected_reply_error};
 use crate::error::{Error, Result, RetryReason};
 use crate::mvcc::piece;
 use crate::oracle::CommitIds;
@@ -25,31 +25,31 @@ use crate::router::{Route, SendOutcome};
 use crate::trace::{CommitPath, FallbackReason, RequestPhase, StepRecorder, TraceEvent};
 use crate::transaction::handle::Transaction;
 use crate::transaction::observer::TransactionEnd;
-use crate::transaction::options::{CommitProtocol, Committed, Isolation};
+use crate::transaction::options::{CommitInfo, CommitProtocol, Isolation};
 use crate::{ReadSpan, TxnId};
 use bytes::Bytes;
 use futures::future::{Either, join, ready};
 use quorate_net::Backoff;
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_storage::mutation::planted;
 use quorate_storage::{Feature, Span};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// Maximum attempts of one commit before the transaction must be run again.
-pub(super) const MAX_ATTEMPTS: usize = 8;
+pub(super) const MAX_COMMIT_ATTEMPTS: usize = 8;
 /// Maximum number of IDs that a commit in one range tries.
-pub(in crate::transaction) const MAX_IDS: usize = 8;
+pub(in crate::transaction) const MAX_COMMIT_ID_TRIES: usize = 8;
 /// Maximum number of IDs that an atomic commit tries. Then it falls back to votes, which block later readers.
-const ATOMIC_IDS: usize = 3;
+const MAX_ATOMIC_COMMIT_ID_TRIES: usize = 3;
 
 /// A transaction's reads and locks in ranges where it does not write.
-struct Outside {
+struct NonParticipantReads {
     reads: Vec<ReadSpan>,
     locks: Vec<(Span, HeldLocks)>,
 }
 
-impl Outside {
+impl NonParticipantReads {
     fn is_empty(&self) -> bool {
         self.reads.is_empty() && self.locks.is_empty()
     }
@@ -63,38 +63,38 @@ impl Transaction {
     /// [`Error::Retry`]: nothing was committed, run the transaction again. [`Error::Unavailable`]: nothing was
     /// committed. [`Error::Ambiguous`]: the outcome is unknown. [`Error::ReadOnly`], [`Error::TooLarge`].
     /// [`Error::OutOfMemory`]: nothing was tried yet, the transaction is still open.
-    pub fn commit(&mut self) -> impl Future<Output = Result<Committed>> + Send + Unpin {
+    pub fn commit(&mut self) -> impl Future<Output = Result<CommitInfo>> + Send + Unpin {
         match self.commit_now() {
             Some(committed) => Either::Left(ready(Ok(committed))),
-            None => Either::Right(self.commit_waiting()),
+            None => Either::Right(self.commit_slow_path()),
         }
     }
 
     #[crate::boxed]
-    async fn commit_waiting(&mut self) -> Result<Committed> {
+    async fn commit_slow_path(&mut self) -> Result<CommitInfo> {
         self.check_open()?;
-        self.make_room().await?;
-        if self.has_pieces() {
+        self.spill_if_needed().await?;
+        if self.may_have_record_or_notes() {
             self.seal_record().await?;
         }
         let recorder = self.has_writes().then(|| StepRecorder::new(self.client.router().runtime()));
-        let locked = if self.has_postponed() { self.take_unwritten().await } else { Ok(()) };
-        let locked = locked.and(self.check_owed_locks());
-        let confirmed = if locked.is_ok() { self.confirm_unwritten().await } else { locked };
+        let locked = if self.has_postponed() { self.acquire_unchecked_postponed().await } else { Ok(()) };
+        let locked = locked.and(self.check_no_failed_postponed());
+        let confirmed = if locked.is_ok() { self.confirm_unwritten_speculation().await } else { locked };
         let result = match (confirmed, &recorder) {
             (Err(error), _) => Err(error),
-            (Ok(()), None) => self.end_reading().await.map(|()| (None, CommitPath::ReadOnly)),
+            (Ok(()), None) => self.finish_read_only().await.map(|()| (None, CommitPath::ReadOnly)),
             // Boxed, so that the future of a read-only transaction stays small.
-            (Ok(()), Some(recorder)) => boxed(|| self.commit_writes(recorder)).await,
+            (Ok(()), Some(recorder)) => box_in_place(|| self.commit_writes(recorder)).await,
         };
-        self.conclude(&result);
+        self.finish_commit(&result);
         // As after a rollback, no write tells the ranges of the end, and the client may try the rows through another node at once.
         self.keeps_out |= recorder.is_none() && self.locker.is_some() && self.has_firm_locks();
         self.release().await;
         if let Ok((_, path)) = &result {
-            self.client.committed(*path);
+            self.client.count_commit(*path);
         }
-        result.map(|(commit_id, path)| Committed {
+        result.map(|(commit_id, path)| CommitInfo {
             commit_id,
             path,
             trace: recorder.map(StepRecorder::finish).unwrap_or_default(),
@@ -102,14 +102,14 @@ impl Transaction {
     }
 
     /// Ends the transaction with the result of its commit, and tells the observer.
-    pub(in crate::transaction) fn conclude(&mut self, result: &Result<(Option<TxnId>, CommitPath)>) {
+    pub(in crate::transaction) fn finish_commit(&mut self, result: &Result<(Option<TxnId>, CommitPath)>) {
         self.finished = true;
         if result.is_ok() {
-            self.speculation_confirmed();
-            self.keep_postponing();
+            self.mark_speculation_confirmed();
+            self.reset_postpone_cooldown();
         }
         if let Some(watch) = &mut self.watch {
-            watch.ends(match result {
+            watch.record_end(match result {
                 Ok((commit_id, _)) => TransactionEnd::Committed(*commit_id),
                 Err(Error::Ambiguous) => TransactionEnd::Unknown,
                 Err(_) => TransactionEnd::Aborted,
@@ -121,21 +121,21 @@ impl Transaction {
         if self.options.read_only {
             return Err(Error::ReadOnly);
         }
-        self.fix_start_to_end().await?;
+        self.resolve_start_before_end().await?;
         // The grant of a named lock tells nothing of its former holders, so the ID has to be drawn after it.
-        self.drawn.take_if(|_| !self.named.holdings().is_empty());
+        self.drawn.take_if(|_| !self.named.held_locks().is_empty());
         let mut past = EarlierAttempts { above: self.read_id.max(self.former_holder), ..EarlierAttempts::default() };
         let mut refused: Option<RefusedVotes> = None;
         // A leader of an older release frees the lock on a key when it votes for a write of it.
-        let relies_on_votes = !self.has_lock_rules() && self.keeps_out && self.relies_on_locks();
-        for _ in 0..MAX_ATTEMPTS {
+        let relies_on_votes = !self.supports_lock_rules() && self.keeps_out && self.relies_on_locks();
+        for _ in 0..MAX_COMMIT_ATTEMPTS {
             self.observe_attempt()?;
-            let (mut parts, outside) = self.cut().await?;
-            parts.iter().for_each(|part| self.note_use(&part.route, true));
+            let (mut parts, outside) = self.group_by_range().await?;
+            parts.iter().for_each(|part| self.record_range_use(&part.route, true));
             let participants = parts.len();
-            let way = self.way(&parts, past, relies_on_votes);
+            let way = self.choose_commit_path(&parts, past, relies_on_votes);
             let is_useless = |refused: &mut RefusedVotes| {
-                way == PathChoice::One || !refused.is_of(parts.iter().map(RangePart::part_key))
+                way == PathChoice::One || !refused.has_same_participants(parts.iter().map(RangePart::part_key))
             };
             if refused.take_if(is_useless).is_some() && relies_on_votes {
                 return Err(Error::Retry(RetryReason::LocksLost));
@@ -148,16 +148,18 @@ impl Transaction {
                 PathChoice::Fast => CommitPath::Fast { participants },
                 PathChoice::ThreePhase(reason) => CommitPath::ThreePhase { participants, reason },
             };
-            recorder.note(recorder.now(), TraceEvent::Attempt { attempt: self.attempt, path });
+            recorder.record_step(recorder.now(), TraceEvent::Attempt { attempt: self.attempt, path });
             let (decision, left) = match way {
                 PathChoice::One => (self.commit_one(parts, outside, past.above, recorder).await?, None),
                 PathChoice::Fast => self.commit_fast(parts, outside, past.above, recorder).await?,
-                PathChoice::ThreePhase(_) => (boxed(|| self.commit_many(parts, outside, recorder)).await?, None),
+                PathChoice::ThreePhase(_) => {
+                    (box_in_place(|| self.commit_three_phase(parts, outside, recorder)).await?, None)
+                }
             };
             match decision {
                 CommitDecision::Committed(commit_id) => {
                     if let Some(refused) = refused {
-                        refused.superseded();
+                        refused.mark_superseded();
                     }
                     return Ok((Some(commit_id), path));
                 }
@@ -176,7 +178,9 @@ impl Transaction {
                 CommitDecision::Aborted(AbortReason::Moved) => past.moved = true,
                 CommitDecision::Aborted(AbortReason::TooMuch) => past.large = true,
                 CommitDecision::Aborted(AbortReason::Slow) => {}
-                CommitDecision::Aborted(AbortReason::Pushed { above }) => past.pushed(way == PathChoice::One, above),
+                CommitDecision::Aborted(AbortReason::Pushed { above }) => {
+                    past.record_push(way == PathChoice::One, above)
+                }
             }
             refused = left;
             if relies_on_votes && way != PathChoice::One && refused.is_none() {
@@ -189,7 +193,7 @@ impl Transaction {
 
     /// Whether the transaction relies on its locks: below SERIALIZABLE, where not everything that it has read is validated.
     pub(super) fn relies_on_locks(&self) -> bool {
-        self.options.isolation != Isolation::Serializable && self.holdings().next().is_some()
+        self.options.isolation != Isolation::Serializable && self.held_locks().next().is_some()
     }
 
     /// Tells the observer, if there is one, what this attempt is about to write.
@@ -198,19 +202,19 @@ impl Transaction {
             let writes = self.overlay.iter(&Span::all(), false);
             let shown = |value: Option<Bytes>| value.filter(|value| !piece::is_piece(value));
             let writes = writes.map(|write| write.map(|(key, write)| (key.to_vec(), shown(write.value))));
-            watch.commits(self.attempt, writes.collect::<Result<_>>()?);
+            watch.record_commit_attempt(self.attempt, writes.collect::<Result<_>>()?);
         }
         Ok(())
     }
 
-    fn way(&self, parts: &[RangePart], past: EarlierAttempts, relies_on_votes: bool) -> PathChoice {
+    fn choose_commit_path(&self, parts: &[RangePart], past: EarlierAttempts, relies_on_votes: bool) -> PathChoice {
         let load = |part: &RangePart| WriteSize { range: part.route.descriptor.id, keys: part.keys, bytes: part.bytes };
         let loads: Vec<WriteSize> = parts.iter().map(load).collect();
         let suspicion =
-            |at: usize| self.client.router().suspicion(&parts[at].route, parts.iter().map(|part| &*part.route));
+            |at: usize| self.client.router().availability_risk(&parts[at].route, parts.iter().map(|part| &*part.route));
         match choose(&loads, past, self.protocol, self.changes_catalog, suspicion) {
             // On path FAST, participants would begin recovery before the extended time-out expires.
-            PathChoice::Fast if self.timeout(parts).is_extended() => PathChoice::ThreePhase(FallbackReason::Size),
+            PathChoice::Fast if self.vote_timeout(parts).is_extended() => PathChoice::ThreePhase(FallbackReason::Size),
             // CanCommit checks that the first votes still stand, and cannot be pushed again.
             PathChoice::Fast if past.pushes > 0 && relies_on_votes || self.is_reclaiming => {
                 PathChoice::ThreePhase(FallbackReason::Pushed)
@@ -219,7 +223,7 @@ impl Transaction {
         }
     }
 
-    pub(in crate::transaction) fn timeout(&self, parts: &[RangePart]) -> VoteTimeout {
+    pub(in crate::transaction) fn vote_timeout(&self, parts: &[RangePart]) -> VoteTimeout {
         self.client.coordinator().timeout(parts.iter().map(|part| part.keys).sum())
     }
 
@@ -232,23 +236,23 @@ impl Transaction {
         recorder: &StepRecorder,
     ) -> Result<CommitDecision> {
         let meta = self.meta();
-        let locks = self.cut_locks(&mut parts);
+        let locks = self.group_locks_by_range(&mut parts);
         let Some(part) = parts.into_iter().next() else {
             return Ok(CommitDecision::Aborted(AbortReason::Moved));
         };
         let (range, holding) = (part.route.descriptor.id, part.holding);
-        let outside = Outside { reads: outside, locks };
-        let (route, mut prepare) = part.prepare(meta, TxnId(0), !outside.reads.is_empty());
+        let outside = NonParticipantReads { reads: outside, locks };
+        let (route, mut prepare) = part.into_prepare_request(meta, TxnId(0), !outside.reads.is_empty());
         // The participant may draw a new ID only if nothing has to be checked elsewhere at that ID.
         prepare.catalog_id = (outside.is_empty() && !self.changes_catalog).then_some(self.catalog.id);
         prepare.commit_id = above;
         let mut in_doubt = false;
-        let result = self.push_one(&route, holding, &mut prepare, &outside, &mut in_doubt, recorder).await;
+        let result = self.retry_with_higher_ids(&route, holding, &mut prepare, &outside, &mut in_doubt, recorder).await;
         if matches!(result, Ok(CommitDecision::Committed(_))) {
-            self.unlocked_by_commit(&[range]);
+            self.note_unlocked_by_commit(&[range]);
         } else if in_doubt {
             let record = RecordKey { part_key: prepare.part_key, attempt: self.attempt };
-            if let Some(commit_id) = self.client.coordinator().settle(record).await? {
+            if let Some(commit_id) = self.client.coordinator().settle_one_range_attempt(record).await? {
                 return Ok(CommitDecision::Committed(commit_id));
             }
         }
@@ -257,18 +261,18 @@ impl Transaction {
 
     /// Sends the commit with ever higher IDs, above that of `prepare`, until it is accepted or permanently refused.
     /// Sets `in_doubt` if a copy may still be accepted.
-    async fn push_one(
+    async fn retry_with_higher_ids(
         &mut self,
         route: &Arc<Route>,
         holding: Option<HeldLocks>,
         prepare: &mut PrepareRequest,
-        outside: &Outside,
+        outside: &NonParticipantReads,
         in_doubt: &mut bool,
         recorder: &StepRecorder,
     ) -> Result<CommitDecision> {
         let conflict = |reason| Ok(CommitDecision::Aborted(AbortReason::Conflict(reason)));
         let mut backoff = Backoff::new(Duration::from_micros(200), Duration::from_millis(5));
-        for pushes in 0..MAX_IDS {
+        for pushes in 0..MAX_COMMIT_ID_TRIES {
             if pushes > 2 {
                 backoff.wait(self.client.router().runtime()).await;
             }
@@ -277,13 +281,13 @@ impl Transaction {
                 prepare.commit_id = TxnId(0);
             } else {
                 let ids = self.commit_ids(least, recorder).await?;
-                if !self.planned_for(ids).await? {
+                if !self.is_plan_valid_at(ids).await? {
                     return conflict(RetryReason::CatalogChanged);
                 }
                 prepare.commit_id = ids.commit_id;
                 // A new ID needs no second check of catalog changes that were found harmless.
                 prepare.catalog_id = prepare.catalog_id.map(|known| known.max(ids.catalog_id));
-                if !self.refresh_outside(outside, ids.commit_id, recorder).await? {
+                if !self.refresh_non_participants(outside, ids.commit_id, recorder).await? {
                     return conflict(RetryReason::ReadConflict);
                 }
             }
@@ -294,13 +298,13 @@ impl Transaction {
             };
             let delivery = self.client.router().send(route, make).await;
             let part = (route.descriptor.id, prepare.part_key.as_slice());
-            recorder.answered(at, RequestPhase::CommitOne, part, &delivery);
+            recorder.record_answer(at, RequestPhase::CommitOne, part, &delivery);
             *in_doubt |= delivery.in_doubt;
             match delivery.answer {
                 SendOutcome::Reply(Reply::Committed { commit_id, .. }) => {
-                    recorder.round();
+                    recorder.count_raft_round();
                     if is_left {
-                        recorder.note(recorder.now(), TraceEvent::CommitId(commit_id));
+                        recorder.record_step(recorder.now(), TraceEvent::CommitId(commit_id));
                     }
                     return Ok(CommitDecision::Committed(commit_id));
                 }
@@ -328,7 +332,7 @@ impl Transaction {
                 }
                 SendOutcome::Reply(other) => {
                     *in_doubt = true;
-                    return Err(unexpected(&other));
+                    return Err(unexpected_reply_error(&other));
                 }
                 // The outcome is unknown: an earlier copy of the request may have been accepted, or may still be if
                 // only the range's members have changed.
@@ -344,13 +348,13 @@ impl Transaction {
 
     /// Whether the commit saves a round trip if the range's leader draws its ID, which needs only to be above S.
     fn leaves_id_to_leader(&self, route: &Route, prepare: &PrepareRequest) -> bool {
-        let leader = || self.client.router().led_elsewhere(route);
+        let leader = || self.client.router().remote_leader(route);
         prepare.catalog_id.is_some()
             && prepare.commit_id == self.read_id
             && self.drawn.is_none_or(|drawn| drawn.commit_id <= self.read_id)
             && self.client.is_networked()
             && self.client.version().has(Feature::Visits)
-            && self.client.oracle().led_elsewhere().is_some_and(|oracle| leader() == Some(oracle))
+            && self.client.oracle().remote_leader().is_some_and(|oracle| leader() == Some(oracle))
     }
 
     /// Commits on path FAST. If the attempt is pushed, also returns its remaining votes.
@@ -361,21 +365,25 @@ impl Transaction {
         mut above: TxnId,
         recorder: &StepRecorder,
     ) -> Result<(CommitDecision, Option<RefusedVotes>)> {
-        let (meta, outlasts_election) = (self.meta(), self.outlasts_election(&parts, true));
-        let outside = Outside { locks: self.cut_locks(&mut parts), reads: outside };
+        let (meta, outlasts_election) = (self.meta(), self.can_wait_for_election(&parts, true));
+        let outside = NonParticipantReads { locks: self.group_locks_by_range(&mut parts), reads: outside };
         let conflict = |reason| Ok((CommitDecision::Aborted(AbortReason::Conflict(reason)), None));
         let ranges: Vec<_> = parts.iter().map(|part| part.route.descriptor.id).collect();
         let holdings = parts.iter().filter_map(|part| Some((part.part_key(), part.holding?))).collect();
         let foreign_reads = !outside.reads.is_empty();
-        let prepares: Vec<_> = parts.into_iter().map(|part| part.prepare(meta, TxnId(0), foreign_reads)).collect();
-        let mut tries =
-            if self.protocol == CommitProtocol::Auto && self.attempt == self.first { ATOMIC_IDS } else { 0 };
+        let prepares: Vec<_> =
+            parts.into_iter().map(|part| part.into_prepare_request(meta, TxnId(0), foreign_reads)).collect();
+        let mut tries = if self.protocol == CommitProtocol::Auto && self.attempt == self.first {
+            MAX_ATOMIC_COMMIT_ID_TRIES
+        } else {
+            0
+        };
         let ended = loop {
             let ids = self.commit_ids(above, recorder).await?;
-            if !self.planned_for(ids).await? {
+            if !self.is_plan_valid_at(ids).await? {
                 return conflict(RetryReason::CatalogChanged);
             }
-            if !self.refresh_outside(&outside, ids.commit_id, recorder).await? {
+            if !self.refresh_non_participants(&outside, ids.commit_id, recorder).await? {
                 return conflict(RetryReason::ReadConflict);
             }
             let (coordinator, attempt, commit_id) = (self.client.coordinator(), self.attempt, ids.commit_id);
@@ -395,7 +403,7 @@ impl Transaction {
             }
         };
         if matches!(ended.0, CommitDecision::Committed(_)) {
-            self.unlocked_by_commit(&ranges);
+            self.note_unlocked_by_commit(&ranges);
         }
         Ok(ended)
     }
@@ -409,27 +417,27 @@ impl Transaction {
             None if self.changes_catalog => oracle.catalog_commit_id(above).await?,
             None => oracle.commit_id(above).await?,
         };
-        recorder.note(at, TraceEvent::CommitId(ids.commit_id));
+        recorder.record_step(at, TraceEvent::CommitId(ids.commit_id));
         Ok(ids)
     }
 
     /// Ends a transaction that wrote nothing, checking that it has held its locks up to now.
-    async fn end_reading(&self) -> Result<()> {
+    async fn finish_read_only(&self) -> Result<()> {
         self.check_catalog().await?;
-        let mut locks = self.named.holdings();
-        locks.extend(self.holdings().map(|(span, holding)| (span.clone(), holding)));
+        let mut locks = self.named.held_locks();
+        locks.extend(self.held_locks().map(|(span, holding)| (span.clone(), holding)));
         // If a speculatively read version is lost, so is the row's lock: either check detects it.
         if locks.is_empty() || planted("speculation-unconfirmed") {
             return Ok(());
         }
-        boxed(|| self.client.coordinator().ask_for_locks(&locks, Some(self.claimant(TxnId(0))))).await.map(drop)
+        box_in_place(|| self.client.coordinator().verify_locks(&locks, Some(self.claimant(TxnId(0))))).await.map(drop)
     }
 
-    /// Groups the locks by range, as [`Transaction::cut`] does reads. Locks in the range of a part are checked with its
+    /// Groups the locks by range, as [`Transaction::group_by_range`] does reads. Locks in the range of a part are checked with its
     /// prepare; the others are returned.
-    fn cut_locks(&self, parts: &mut [RangePart]) -> Vec<(Span, HeldLocks)> {
-        let mut outside = self.named.holdings();
-        for (span, holding) in self.holdings() {
+    fn group_locks_by_range(&self, parts: &mut [RangePart]) -> Vec<(Span, HeldLocks)> {
+        let mut outside = self.named.held_locks();
+        for (span, holding) in self.held_locks() {
             let inside = |part: &&mut RangePart| part.holding.is_none() && part.route.descriptor.span.covers(span);
             match parts.iter_mut().find(inside) {
                 Some(part) => part.holding = Some(holding),
@@ -439,9 +447,9 @@ impl Transaction {
         outside
     }
 
-    async fn refresh_outside(
+    async fn refresh_non_participants(
         &self,
-        Outside { reads, locks }: &Outside,
+        NonParticipantReads { reads, locks }: &NonParticipantReads,
         to: TxnId,
         recorder: &StepRecorder,
     ) -> Result<bool> {
@@ -450,7 +458,7 @@ impl Transaction {
             return if locks.is_empty() {
                 Ok(true)
             } else {
-                coordinator.ask_for_locks(locks, claimant).await.map(|_| true)
+                coordinator.verify_locks(locks, claimant).await.map(|_| true)
             };
         }
         let at = recorder.now();
@@ -459,29 +467,29 @@ impl Transaction {
         let valid = if locks.is_empty() {
             refreshing.await?
         } else {
-            let (held, valid) = boxed(|| join(coordinator.ask_for_locks(locks, claimant), refreshing)).await;
+            let (held, valid) = box_in_place(|| join(coordinator.verify_locks(locks, claimant), refreshing)).await;
             held.and(valid)?
         };
-        recorder.note(at, TraceEvent::Refreshed { spans: reads.len(), valid });
+        recorder.record_step(at, TraceEvent::Refreshed { spans: reads.len(), valid });
         Ok(valid)
     }
 
     /// Commits by three-phase commit.
-    async fn commit_many(
+    async fn commit_three_phase(
         &mut self,
         parts: Vec<RangePart>,
         outside: Vec<ReadSpan>,
         recorder: &StepRecorder,
     ) -> Result<CommitDecision> {
         let ranges: Vec<_> = parts.iter().map(|part| part.route.descriptor.id).collect();
-        let plan = match self.lay(parts, outside, None, recorder).await? {
-            Ok(plan) => plan.drawn(self.drawn.take()),
+        let plan = match self.send_large_parts(parts, outside, None, recorder).await? {
+            Ok(plan) => plan.with_preallocated_id(self.drawn.take()),
             Err(abort) => return Ok(CommitDecision::Aborted(abort)),
         };
         let decision = self.client.coordinator().commit(&plan, self, recorder).await?;
-        self.taken = plan.into_taken();
+        self.taken = plan.into_taken_locks();
         if matches!(decision, CommitDecision::Committed(_)) {
-            self.unlocked_by_commit(&ranges);
+            self.note_unlocked_by_commit(&ranges);
         }
         Ok(decision)
     }

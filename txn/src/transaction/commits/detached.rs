@@ -12,20 +12,20 @@
 //!
 //! The gateway that prepares, commits or rolls back may die at any step. The participants then ask for the verdict of the
 //! record, and a record that no participant asks about (none was prepared, or all have ended) is cleared away by
-//! [`Client::look_after_detached`].
+//! [`Client::sweep_abandoned_detached`].
 //!
 //! Invariant: [`DetachOutcome::Prepared`] is returned only when the record says so.
 //! Invariant: an error other than [`Error::Ambiguous`] means that the attempt is not and will never be prepared.
 
 use super::by_range::RangePart;
-use super::commit::MAX_ATTEMPTS;
+use super::commit::MAX_COMMIT_ATTEMPTS;
 use crate::api::{LockMode, LockWait, RecordKey};
 use crate::commit::{ProposedValue, choose_acceptors};
 use crate::coordinator::{AbortReason, AttemptRegisters, Coordinator};
-use crate::detached::{DetachedRecord, DetachedStage, DetachedVerdict, verdict};
+use crate::detached::{DetachedDecision, DetachedRecord, DetachedStage, verdict};
 use crate::error::{Error, Result, RetryReason};
 use crate::participant::{AttemptResolver, RecoveryOutcome};
-use crate::record::RecordPlan;
+use crate::record::ImmutableRecordPart;
 use crate::trace::StepRecorder;
 use crate::transaction::client::{Client, ClientShared};
 use crate::transaction::handle::Transaction;
@@ -42,7 +42,7 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 /// Maximum tries to change a record before the conflict is reported.
-const MAX_CHANGES: usize = 100;
+const MAX_RECORD_UPDATE_TRIES: usize = 100;
 /// How long a client waits for the participants once the decision is written. It affects only when the client is
 /// answered.
 const NOTIFY_TIMEOUT: Duration = Duration::from_secs(2);
@@ -70,7 +70,7 @@ pub enum FinishOutcome {
 }
 
 /// A change to a record.
-enum Change {
+enum DetachedRecordChange {
     Keep,
     Put(DetachedRecord),
     Delete,
@@ -86,17 +86,17 @@ impl Transaction {
     #[crate::boxed]
     pub async fn detach(&mut self, name: &[u8], about: Vec<u8>) -> Result<DetachOutcome> {
         self.check_open()?;
-        self.fix_start_to_end().await?;
-        self.take_postponed().await?;
-        self.make_room().await?;
+        self.resolve_start_before_end().await?;
+        self.acquire_postponed_locks().await?;
+        self.spill_if_needed().await?;
         self.seal_record().await?;
-        let result = match self.confirm().await {
+        let result = match self.confirm_speculation().await {
             Ok(()) => self.detach_writes(name, about).await,
             Err(error) => Err(error),
         };
         self.finished = true;
         if let Some(watch) = &mut self.watch {
-            watch.ends(match &result {
+            watch.record_end(match &result {
                 Ok(DetachOutcome::Prepared(_)) | Err(Error::Ambiguous) => TransactionEnd::Unknown,
                 Ok(DetachOutcome::NameTaken) | Err(_) => TransactionEnd::Aborted,
             });
@@ -106,17 +106,20 @@ impl Transaction {
     }
 
     async fn detach_writes(&mut self, name: &[u8], about: Vec<u8>) -> Result<DetachOutcome> {
-        self.check_owed_locks()?;
+        self.check_no_failed_postponed()?;
         if self.changes_catalog {
             return Err(Error::Stopped("a change of the catalog cannot be detached".into()));
         }
-        let gates =
-            if self.has_lock_rules() && !planted("prepared-gates-unstored") { self.passed_gates() } else { Vec::new() };
+        let gates = if self.supports_lock_rules() && !planted("prepared-gates-unstored") {
+            self.passed_gates()
+        } else {
+            Vec::new()
+        };
         let record = |attempt, stage, participants: Vec<Vec<u8>>| {
             let acceptors = choose_acceptors(&participants, None);
             DetachedRecord { attempt, stage, participants, acceptors, about: about.clone(), gates: gates.clone() }
         };
-        if self.overlay.is_empty() && self.spans_to_keep().is_empty() {
+        if self.overlay.is_empty() && self.detached_lock_spans().is_empty() {
             self.check_catalog().await?;
             let commit_id = self.client.oracle().fresh_commit_id().await?.commit_id;
             let detached = record(self.attempt, DetachedStage::Prepared(commit_id), Vec::new());
@@ -127,10 +130,10 @@ impl Transaction {
             return Err(Error::ReadOnly);
         }
         // A leader of an older release frees the lock on a key when it votes for a write of it.
-        let relies_on_votes = !self.has_lock_rules() && self.keeps_out;
-        for _ in 0..MAX_ATTEMPTS {
+        let relies_on_votes = !self.supports_lock_rules() && self.keeps_out;
+        for _ in 0..MAX_COMMIT_ATTEMPTS {
             self.observe_attempt()?;
-            let (mut parts, outside) = self.cut().await?;
+            let (mut parts, outside) = self.group_by_range().await?;
             self.add_locked_parts(&mut parts).await?;
             let detached =
                 record(self.attempt, DetachedStage::Preparing, parts.iter().map(RangePart::part_key).collect());
@@ -163,10 +166,10 @@ impl Transaction {
         outside: Vec<ReadSpan>,
     ) -> Result<Result<TxnId, AbortReason>> {
         let recorder = StepRecorder::new(self.client.router().runtime());
-        let voted = match self.lay(parts, outside, Some(name), &recorder).await {
+        let voted = match self.send_large_parts(parts, outside, Some(name), &recorder).await {
             Ok(Ok(plan)) => {
                 let voted = self.client.coordinator().prepare(&plan, self, &recorder).await;
-                self.taken = plan.into_taken();
+                self.taken = plan.into_taken_locks();
                 Ok(voted)
             }
             Ok(Err(abort)) => Ok(Err(abort)),
@@ -184,7 +187,7 @@ impl Transaction {
             }),
             (Err(error), Ok(Ok(commit_id))) => {
                 tracing::debug!(attempt = %detached.attempt, %error, "whether it is detached is unknown");
-                match self.client.detached(name).await {
+                match self.client.get_detached_record(name).await {
                     Ok(Some(now))
                         if now.attempt == detached.attempt && now.stage == DetachedStage::Prepared(commit_id) =>
                     {
@@ -200,18 +203,18 @@ impl Transaction {
     async fn change_detached<T>(
         &mut self,
         name: &[u8],
-        decide: impl Fn(Option<DetachedRecord>) -> (Change, T),
+        decide: impl Fn(Option<DetachedRecord>) -> (DetachedRecordChange, T),
     ) -> Result<T> {
         let stored = self.get(name, Some((LockMode::Update, LockWait::Wait))).await?;
         let detached = stored.map(|stored| read_record(&stored)).transpose()?;
         let (change, said) = decide(detached);
         match change {
-            Change::Keep => {
+            DetachedRecordChange::Keep => {
                 self.rollback().await;
                 return Ok(said);
             }
-            Change::Put(detached) => self.put(name.to_vec(), detached.encode()),
-            Change::Delete => self.delete(name.to_vec()),
+            DetachedRecordChange::Put(detached) => self.put(name.to_vec(), detached.encode()),
+            DetachedRecordChange::Delete => self.delete(name.to_vec()),
         }
         self.commit().await?;
         Ok(said)
@@ -229,7 +232,7 @@ impl Client {
     /// # Errors
     /// [`Error::Unavailable`] when its range cannot be reached.
     #[crate::boxed]
-    pub async fn detached(&self, name: &[u8]) -> Result<Option<DetachedRecord>> {
+    pub async fn get_detached_record(&self, name: &[u8]) -> Result<Option<DetachedRecord>> {
         let mut txn = self.begin(TxnOptions { read_only: true, ..TxnOptions::default() }).await?;
         let stored = txn.get(name, None).await?;
         stored.map(|stored| read_record(&stored)).transpose()
@@ -267,21 +270,21 @@ impl Client {
                     DetachedStage::Prepared(commit_id) if commit => {
                         let committing =
                             DetachedRecord { stage: DetachedStage::Committing(commit_id), ..detached.clone() };
-                        go(detached, Change::Put(committing), ProposedValue::Commit(commit_id))
+                        go(detached, DetachedRecordChange::Put(committing), ProposedValue::Commit(commit_id))
                     }
-                    DetachedStage::Prepared(_) => go(detached, Change::Delete, ProposedValue::Abort),
+                    DetachedStage::Prepared(_) => go(detached, DetachedRecordChange::Delete, ProposedValue::Abort),
                     // The gateway that began the commit may be gone.
                     DetachedStage::Committing(commit_id) if commit => {
-                        go(detached, Change::Keep, ProposedValue::Commit(commit_id))
+                        go(detached, DetachedRecordChange::Keep, ProposedValue::Commit(commit_id))
                     }
-                    DetachedStage::Committing(_) => (Change::Keep, Err(FinishOutcome::Committing)),
-                    DetachedStage::Preparing => (Change::Keep, Err(FinishOutcome::Unknown)),
+                    DetachedStage::Committing(_) => (DetachedRecordChange::Keep, Err(FinishOutcome::Committing)),
+                    DetachedStage::Preparing => (DetachedRecordChange::Keep, Err(FinishOutcome::Unknown)),
                 },
-                None => (Change::Keep, Err(FinishOutcome::Unknown)),
+                None => (DetachedRecordChange::Keep, Err(FinishOutcome::Unknown)),
             });
         match said.await? {
             Ok((detached, value)) => {
-                self.bring_behind(name, &detached, value).await;
+                self.drive_detached_in_background(name, &detached, value).await;
                 Ok(FinishOutcome::Done)
             }
             Err(finish) => Ok(finish),
@@ -292,13 +295,13 @@ impl Client {
     /// not `Prepared` and is unchanged between two sweeps; its stage then decides the outcome. Never returns. The node
     /// runs it as a task.
     #[crate::boxed]
-    pub async fn look_after_detached(&self, span: Span) {
+    pub async fn sweep_abandoned_detached(&self, span: Span) {
         let mut before: BTreeMap<Vec<u8>, (Attempt, DetachedStage)> = BTreeMap::new();
         loop {
             self.router().runtime().sleep(SWEEP_INTERVAL).await;
             // Check locally first, so that an idle range gets no requests.
-            let any = self.shared.participants.holds_any(&span).unwrap_or(false);
-            if !any || !self.leads(&span.start).await {
+            let any = self.shared.participants.has_versions_in(&span).unwrap_or(false);
+            if !any || !self.is_leader_for_key(&span.start).await {
                 before.clear();
                 continue;
             }
@@ -310,7 +313,7 @@ impl Client {
                     continue;
                 }
                 if before.get(&name) == Some(&now) {
-                    self.end_left_behind(&name, &detached).await;
+                    self.end_abandoned_detached(&name, &detached).await;
                 }
                 open.insert(name, now);
             }
@@ -318,14 +321,14 @@ impl Client {
         }
     }
 
-    async fn leads(&self, key: &[u8]) -> bool {
+    async fn is_leader_for_key(&self, key: &[u8]) -> bool {
         let here = self.router().locate(key).await;
         here.is_ok_and(|route| self.router().is_local(route.descriptor.id))
     }
 
-    async fn end_left_behind(&self, name: &[u8], detached: &DetachedRecord) {
+    async fn end_abandoned_detached(&self, name: &[u8], detached: &DetachedRecord) {
         match self.verdict_of(name, detached.attempt).await {
-            Ok(DetachedVerdict::Is(value)) => self.bring_behind(name, detached, value).await,
+            Ok(DetachedDecision::Is(value)) => self.drive_detached_in_background(name, detached, value).await,
             Ok(_) => {}
             Err(error) => tracing::debug!(attempt = %detached.attempt, %error, "a record is looked at again later"),
         }
@@ -334,8 +337,8 @@ impl Client {
     /// Writes a record, unless the name is in use.
     async fn insert_detached(&self, name: &[u8], detached: &DetachedRecord) -> Result<bool> {
         self.change_detached(name, |found| match found {
-            Some(_) => (Change::Keep, false),
-            None => (Change::Put(detached.clone()), true),
+            Some(_) => (DetachedRecordChange::Keep, false),
+            None => (DetachedRecordChange::Put(detached.clone()), true),
         })
         .await
     }
@@ -343,41 +346,42 @@ impl Client {
     /// Marks the record as `Prepared` after all participants have voted, unless it was deleted.
     async fn promote_detached(&self, name: &[u8], attempt: Attempt, commit_id: TxnId) -> Result<bool> {
         self.change_detached(name, |found| match found {
-            Some(detached) if detached.attempt == attempt && detached.stage == DetachedStage::Preparing => {
-                (Change::Put(DetachedRecord { stage: DetachedStage::Prepared(commit_id), ..detached }), true)
-            }
-            _ => (Change::Keep, false),
+            Some(detached) if detached.attempt == attempt && detached.stage == DetachedStage::Preparing => (
+                DetachedRecordChange::Put(DetachedRecord { stage: DetachedStage::Prepared(commit_id), ..detached }),
+                true,
+            ),
+            _ => (DetachedRecordChange::Keep, false),
         })
         .await
     }
 
     /// Deletes the record of an attempt that was not promoted, and then the attempt's intents.
     async fn withdraw_detached(&self, name: &[u8], detached: &DetachedRecord) -> Result<()> {
-        self.drop_open(name, detached.attempt).await.map_err(|error| {
+        self.delete_preparing_record(name, detached.attempt).await.map_err(|error| {
             tracing::debug!(attempt = %detached.attempt, %error, "the record of a failed attempt is left to recovery");
             Error::Unavailable(None)
         })?;
-        self.spawn_bringing(name, detached, ProposedValue::Abort);
+        self.spawn_drive_detached(name, detached, ProposedValue::Abort);
         Ok(())
     }
 
-    async fn drop_open(&self, name: &[u8], attempt: Attempt) -> Result<()> {
+    async fn delete_preparing_record(&self, name: &[u8], attempt: Attempt) -> Result<()> {
         self.change_detached(name, |found| match found {
             Some(detached) if detached.attempt == attempt && detached.stage == DetachedStage::Preparing => {
-                (Change::Delete, ())
+                (DetachedRecordChange::Delete, ())
             }
-            _ => (Change::Keep, ()),
+            _ => (DetachedRecordChange::Keep, ()),
         })
         .await
     }
 
     /// The record's verdict on the attempt. An attempt that is still `Preparing` is aborted, unless its gateway reports
     /// it as active.
-    async fn verdict_of(&self, name: &[u8], attempt: Attempt) -> Result<DetachedVerdict> {
+    async fn verdict_of(&self, name: &[u8], attempt: Attempt) -> Result<DetachedDecision> {
         loop {
-            match verdict(self.detached(name).await?.as_ref(), attempt) {
-                DetachedVerdict::Open if !self.shared.participants.is_at_work(attempt) => {
-                    self.drop_open(name, attempt).await?
+            match verdict(self.get_detached_record(name).await?.as_ref(), attempt) {
+                DetachedDecision::Open if !self.shared.participants.is_attempt_running(attempt) => {
+                    self.delete_preparing_record(name, attempt).await?
                 }
                 said => return Ok(said),
             }
@@ -385,28 +389,33 @@ impl Client {
     }
 
     /// Drives the attempt to `value`, and deletes the record of a commit once all participants know of it.
-    async fn bring(&self, name: &[u8], attempt: Attempt, members: AttemptRegisters<'_>, value: ProposedValue) {
+    async fn drive_detached(&self, name: &[u8], attempt: Attempt, members: AttemptRegisters<'_>, value: ProposedValue) {
         let all_know = self.coordinator().finish(attempt, members, value).await;
         if !all_know || value == ProposedValue::Abort {
             return;
         }
         let removed = self.change_detached(name, |found| match found {
             Some(detached) if detached.attempt == attempt && matches!(detached.stage, DetachedStage::Committing(_)) => {
-                (Change::Delete, ())
+                (DetachedRecordChange::Delete, ())
             }
-            _ => (Change::Keep, ()),
+            _ => (DetachedRecordChange::Keep, ()),
         });
         if let Err(error) = removed.await {
             tracing::debug!(%attempt, %error, "the record of a commit that is over goes later");
         }
     }
 
-    fn spawn_bringing(&self, name: &[u8], detached: &DetachedRecord, value: ProposedValue) -> oneshot::Receiver<()> {
+    fn spawn_drive_detached(
+        &self,
+        name: &[u8],
+        detached: &DetachedRecord,
+        value: ProposedValue,
+    ) -> oneshot::Receiver<()> {
         let (client, name, detached) = (self.clone(), name.to_vec(), detached.clone());
         let (over, seen) = oneshot::channel();
         self.router().tasks().spawn(async move {
             let members = AttemptRegisters { participants: &detached.participants, acceptors: &detached.acceptors };
-            client.bring(&name, detached.attempt, members, value).await;
+            client.drive_detached(&name, detached.attempt, members, value).await;
             if over.send(()).is_err() {
                 tracing::trace!(attempt = %detached.attempt, "no caller waited for the detached transaction");
             }
@@ -415,8 +424,8 @@ impl Client {
     }
 
     /// Runs `bring` in the background and waits only a while for it: the outcome is already certain.
-    async fn bring_behind(&self, name: &[u8], detached: &DetachedRecord, value: ProposedValue) {
-        let over = self.spawn_bringing(name, detached, value);
+    async fn drive_detached_in_background(&self, name: &[u8], detached: &DetachedRecord, value: ProposedValue) {
+        let over = self.spawn_drive_detached(name, detached, value);
         if self.router().runtime().timeout(NOTIFY_TIMEOUT, over).await.is_none() {
             tracing::debug!(attempt = %detached.attempt, "not all participants know yet what became of what was detached");
         }
@@ -425,11 +434,11 @@ impl Client {
     async fn change_detached<T>(
         &self,
         name: &[u8],
-        decide: impl Fn(Option<DetachedRecord>) -> (Change, T),
+        decide: impl Fn(Option<DetachedRecord>) -> (DetachedRecordChange, T),
     ) -> Result<T> {
         let mut options = TxnOptions::default();
         let mut backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(100));
-        for _ in 0..MAX_CHANGES {
+        for _ in 0..MAX_RECORD_UPDATE_TRIES {
             let mut txn = self.begin(options).await?;
             match txn.change_detached(name, &decide).await {
                 Err(Error::Retry(_)) => options.start = Some(txn.start_id()),
@@ -455,18 +464,18 @@ impl AttemptResolver for AttemptRecovery {
         raised.inspect_err(|error| tracing::debug!(%error, "the horizon cannot be raised now")).ok()
     }
 
-    async fn terminate(&self, record: RecordKey, mut plan: RecordPlan) -> RecoveryOutcome {
+    async fn terminate(&self, record: RecordKey, mut plan: ImmutableRecordPart) -> RecoveryOutcome {
         let attempt = record.attempt;
         if let Some(name) = plan.detached.as_ref().filter(|_| !planted("detached-terminated")) {
             let Some(shared) = self.client.upgrade() else { return RecoveryOutcome::Perhaps };
             let client = Client { shared };
             match client.verdict_of(name, attempt).await {
-                Ok(DetachedVerdict::Is(value)) => {
+                Ok(DetachedDecision::Is(value)) => {
                     let members = AttemptRegisters { participants: &plan.participants, acceptors: &plan.acceptors };
-                    client.bring(name, attempt, members, value).await;
+                    client.drive_detached(name, attempt, members, value).await;
                 }
-                Ok(DetachedVerdict::Wait) => return RecoveryOutcome::Detached,
-                Ok(DetachedVerdict::Open) => {}
+                Ok(DetachedDecision::Wait) => return RecoveryOutcome::Detached,
+                Ok(DetachedDecision::Open) => {}
                 Err(error) => tracing::debug!(%attempt, %error, "what is detached cannot be asked for now"),
             }
             return RecoveryOutcome::Perhaps;
@@ -481,6 +490,6 @@ impl AttemptResolver for AttemptRecovery {
     }
 
     async fn ended(&self, records: Vec<RecordKey>) -> Vec<bool> {
-        self.coordinator.ask_ended(records).await
+        self.coordinator.query_finished_records(records).await
     }
 }

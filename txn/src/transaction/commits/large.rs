@@ -9,11 +9,11 @@
 //! in between. Rows of the tables that it creates are *private*: no other transaction can name them before the commit, so they
 //! are written first, under an ID of their own. Its other rows go as intents, as do all in a cluster with older nodes.
 
-use super::by_range::{RangePart, WRITE_OVERHEAD};
-use super::window::{CommitWindow, LARGEST_BLOCK};
+use super::by_range::{RangePart, WRITE_OVERHEAD_BYTES};
+use super::window::{CommitWindow, MAX_BLOCK_BYTES};
 use crate::api::{PrepareRequest, RecordKey, RegisterState, Reply, Request, ReservedSpan, Write};
-use crate::commit::is_wide;
-use crate::coordinator::{AbortReason, AttemptShape, CommitPlan, ReservedRowWriter, unexpected};
+use crate::commit::has_many_participants;
+use crate::coordinator::{AbortReason, AttemptFlags, CommitPlan, ReservedRowWriter, unexpected_reply_error};
 use crate::error::{Error, Result, RetryReason};
 use crate::lock::Reservation;
 use crate::mvcc::piece;
@@ -35,30 +35,30 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 /// Size at which a chunk of intents is full.
-const CHUNK_BYTES: usize = LARGEST_BLOCK;
+const INTENT_CHUNK_BYTES: usize = MAX_BLOCK_BYTES;
 /// Maximum rows in a block: entries of other ranges wait while it is applied.
-const BLOCK_ROWS: usize = 8192;
+const MAX_BLOCK_ROWS: usize = 8192;
 /// Maximum parts that a range is split into, however small the range size: a commit has a limited number of
 /// participants.
-const MAX_PIECES: usize = 2048;
+const MAX_PRESPLIT_RANGES: usize = 2048;
 /// Row locks travel in the entry of a split. With more than these, splitting is left until after the commit.
-const MAX_MOVED_LOCKS: usize = 16 << 10;
-const MAX_MOVED_KEY_BYTES: u64 = 700 << 10;
+const MAX_LOCKS_FOR_PRESPLIT: usize = 16 << 10;
+const MAX_PRESPLIT_LOCK_KEY_BYTES: u64 = 700 << 10;
 
 /// Maximum keys of other transactions that are left out of one reserved span. Each costs an entry.
-const MAX_HOLES: usize = 256;
+const MAX_EXCLUDED_KEYS_PER_SPAN: usize = 256;
 
 /// Gives the start and the end of the group that holds a key, if any does.
-pub(in crate::transaction) type GroupOf = fn(&[u8]) -> Option<(Vec<u8>, Vec<u8>)>;
+pub(in crate::transaction) type GroupBoundsFn = fn(&[u8]) -> Option<(Vec<u8>, Vec<u8>)>;
 
 impl Client {
     /// Sets the size in bytes beyond which a large commit splits a range before it writes there.
-    pub fn split_above(&self, range_size: u64) {
+    pub fn set_range_size(&self, range_size: u64) {
         self.shared.range_size.store(range_size, Ordering::Relaxed);
     }
 
     /// Names the groups of keys that a large commit leaves whole, unless it writes more than `size` bytes to one.
-    pub fn keep_groups(&self, group_of: GroupOf, size: u64) {
+    pub fn set_unsplit_groups(&self, group_of: GroupBoundsFn, size: u64) {
         *self.shared.groups.lock() = Some((group_of, usize::try_from(size).unwrap_or(usize::MAX)));
     }
 
@@ -77,10 +77,10 @@ impl Transaction {
 
     /// Whether `key` is in a span of [`Transaction::mark_private`].
     pub fn is_private(&self, key: &[u8]) -> bool {
-        self.private_from(key).first().is_some_and(|span| span.contains(key))
+        self.private_spans_from(key).first().is_some_and(|span| span.contains(key))
     }
 
-    fn private_from(&self, key: &[u8]) -> &[Span] {
+    fn private_spans_from(&self, key: &[u8]) -> &[Span] {
         &self.private[self.private.partition_point(|span| span.end.as_slice() <= key)..]
     }
 
@@ -89,7 +89,7 @@ impl Transaction {
         let mut outside = Vec::with_capacity(reads.len());
         for mut read in reads {
             let end = read.span.end.clone();
-            for private in self.private_from(&read.span.start).iter().take_while(|private| private.start < end) {
+            for private in self.private_spans_from(&read.span.start).iter().take_while(|private| private.start < end) {
                 let start = std::mem::replace(&mut read.span.start, private.end.clone());
                 outside.push(ReadSpan { span: Span::new(start, private.start.clone()), ..read.clone() });
             }
@@ -100,23 +100,23 @@ impl Transaction {
     }
 
     /// Whether the row of `key` is written in place, if its part is large.
-    pub(super) fn goes_in_place(&self, key: &[u8]) -> bool {
+    pub(super) fn is_written_in_place(&self, key: &[u8]) -> bool {
         self.may_reserve(key) && (!self.changes_catalog || self.is_private(key))
     }
 
     /// Whether the write of `key` needs no other checks than a reservation and its row get.
     pub(super) fn may_reserve(&self, key: &[u8]) -> bool {
         self.large_writes
-            && !(self.has_pieces() && piece::has_key_form(key))
+            && !(self.may_have_record_or_notes() && piece::looks_like_piece_key(key))
             && self.speculated.as_ref().is_none_or(|speculated| speculated.key != key)
             && self.base_for_lock(key).is_none()
     }
 
     /// Splits the ranges that the writes would make too large: they cannot be split during the commit.
-    pub(super) async fn split_ahead(&self) -> Result<()> {
-        let (router, sizes, mut keys) = (self.client.router(), self.overlay.spilled.sizes(), Vec::new());
-        let has_many_locks =
-            self.memory.locked_rows() > MAX_MOVED_LOCKS || self.memory.locked_bytes() > MAX_MOVED_KEY_BYTES;
+    pub(super) async fn presplit_ranges(&self) -> Result<()> {
+        let (router, sizes, mut keys) = (self.client.router(), self.overlay.spilled.piece_sizes(), Vec::new());
+        let has_many_locks = self.memory.locked_rows() > MAX_LOCKS_FOR_PRESPLIT
+            || self.memory.locked_bytes() > MAX_PRESPLIT_LOCK_KEY_BYTES;
         let groups = self.client.shared.groups.lock().unwrap_or((|_| None, usize::MAX));
         // The entries of the record lie beyond all ranges.
         let in_ranges = sizes.partition_point(|(key, _)| key.first() < Some(&END_PREFIX));
@@ -136,12 +136,12 @@ impl Transaction {
                 _ => break,
             }
         }
-        try_join_all(done.into_iter().map(|key| router.reach(key))).await.map(drop)
+        try_join_all(done.into_iter().map(|key| router.await_range_serving(key))).await.map(drop)
     }
 
     /// Sends the reservations and chunks that do not fit into the votes, and returns the attempt's plan. An attempt
     /// that the record `detached` decides needs no arbiter.
-    pub(super) async fn lay(
+    pub(super) async fn send_large_parts(
         &mut self,
         parts: Vec<RangePart>,
         outside: Vec<ReadSpan>,
@@ -149,41 +149,42 @@ impl Transaction {
         recorder: &StepRecorder,
     ) -> Result<Result<CommitPlan, AbortReason>> {
         let part_keys: Vec<_> = parts.iter().map(RangePart::part_key).collect();
-        let shape = AttemptShape {
+        let shape = AttemptFlags {
             changes_catalog: self.changes_catalog,
-            wide: is_wide(parts.len()) && detached.is_none() && self.large_writes,
-            timeout: self.timeout(&parts).with_election(self.outlasts_election(&parts, false)),
+            wide: has_many_participants(parts.len()) && detached.is_none() && self.large_writes,
+            timeout: self.vote_timeout(&parts).with_election(self.can_wait_for_election(&parts, false)),
             reserved: parts
                 .iter()
                 .filter(|part| part.keys_in_place > 0)
                 .filter_map(|part| Some((part.part_key(), extent(&part.reserved)?)))
                 .collect(),
         };
-        let takes_long = detached.is_some() || shape.is_announced() || parts.iter().any(|part| part.is_large);
+        let takes_long =
+            detached.is_some() || shape.needs_heartbeat_listing() || parts.iter().any(|part| part.is_large);
         if takes_long && self.locker != Some(self.attempt) {
             self.is_laying = true;
-            self.client.begin_laying(self.attempt);
+            self.client.begin_writing_intents(self.attempt);
         }
         self.progress().begin(parts.iter().filter(|part| part.is_large).map(|part| part.keys).sum());
         let mut prepares = Vec::with_capacity(parts.len());
         for part in parts {
-            match self.lay_part(part, recorder).await {
+            match self.send_large_part(part, recorder).await {
                 Ok(prepare) => prepares.push(prepare),
                 Err(refusal) => {
-                    self.client.coordinator().spread(self.attempt, part_keys, None);
+                    self.client.coordinator().spawn_outcome_delivery(self.attempt, part_keys, None);
                     return refusal.map(Err);
                 }
             }
         }
         let coordinator = self.client.coordinator();
-        let arbiter = if detached.is_none() { coordinator.arbiter(self.attempt, &prepares).await } else { None };
+        let arbiter = if detached.is_none() { coordinator.choose_arbiter(self.attempt, &prepares).await } else { None };
         let locks =
-            self.holdings().map(|(span, holding)| (span.clone(), holding)).chain(self.named.holdings()).collect();
-        let catalog = (self.catalog.id, if self.changes_catalog { Vec::new() } else { self.relied() });
+            self.held_locks().map(|(span, holding)| (span.clone(), holding)).chain(self.named.held_locks()).collect();
+        let catalog = (self.catalog.id, if self.changes_catalog { Vec::new() } else { self.catalog_read_spans() });
         let relies = self.is_reclaiming || self.relies_on_locks();
         let plan = CommitPlan::new(self.meta(), (prepares, arbiter), outside, catalog, shape)
-            .holding(locks, self.former_holder)
-            .reclaiming(self.taken.take(), relies);
+            .with_held_locks(locks, self.former_holder)
+            .with_reclaimable_locks(self.taken.take(), relies);
         Ok(Ok(match detached {
             Some(name) => plan.detached(name),
             None => plan,
@@ -191,29 +192,30 @@ impl Transaction {
     }
 
     /// Sends the reservations and chunks that precede a part's vote; returns the vote.
-    async fn lay_part(
+    async fn send_large_part(
         &self,
         mut part: RangePart,
         recorder: &StepRecorder,
-    ) -> Result<(Arc<Route>, PrepareRequest), Refusal> {
+    ) -> Result<(Arc<Route>, PrepareRequest), PartSendFailure> {
         let reserved = std::mem::take(&mut part.reserved);
         let has_chunks = part.is_large && part.keys_in_place < part.keys;
-        let (route, mut prepare) = part.prepare(self.meta(), TxnId(0), false);
+        let (route, mut prepare) = part.into_prepare_request(self.meta(), TxnId(0), false);
         let reads = std::mem::take(&mut prepare.reads);
         for reservation in reserved {
             match reservation {
                 Reservation::Keys(keys) => {
                     let reserve = || Request::Reserve(prepare.clone(), keys.clone());
-                    pending(
+                    expect_pending(
                         &route,
-                        self.send_ahead(&route, &prepare.part_key, RequestPhase::Reserve, reserve, recorder).await,
+                        self.send_before_vote(&route, &prepare.part_key, RequestPhase::Reserve, reserve, recorder)
+                            .await,
                     )?;
                 }
                 Reservation::Span(span) => self.reserve_span(&route, &prepare, span, recorder).await?,
             }
         }
         if has_chunks {
-            prepare.writes = self.spill(&route, &prepare, recorder).await?;
+            prepare.writes = self.send_intent_chunks(&route, &prepare, recorder).await?;
         }
         Ok((route, PrepareRequest { reads, ..prepare }))
     }
@@ -225,26 +227,29 @@ impl Transaction {
         prepare: &PrepareRequest,
         span: ReservedSpan,
         recorder: &StepRecorder,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), PartSendFailure> {
         let (mut spans, mut holes) = (vec![span], 0);
         while let Some(span) = spans.pop() {
             let reserve = || Request::ReserveSpan(prepare.clone(), span.clone());
-            match self.send_ahead(route, &prepare.part_key, RequestPhase::Reserve, reserve, recorder).await {
+            match self.send_before_vote(route, &prepare.part_key, RequestPhase::Reserve, reserve, recorder).await {
                 SendOutcome::Reply(Reply::LockNotAvailable { key }) => {
                     holes += 1;
-                    let parts = self.around(span, &key).map_err(Err)?.filter(|_| holes <= MAX_HOLES);
+                    let parts = self
+                        .split_span_around(span, &key)
+                        .map_err(Err)?
+                        .filter(|_| holes <= MAX_EXCLUDED_KEYS_PER_SPAN);
                     spans.extend(
                         parts.ok_or(Ok(AbortReason::Conflict(RetryReason::WriteConflict { newest: TxnId(0) })))?,
                     );
                 }
-                answer => pending(route, answer)?,
+                answer => expect_pending(route, answer)?,
             }
         }
         Ok(())
     }
 
     /// The parts of `span` on both sides of `hole`; `None` if that key cannot be left out.
-    fn around(&self, span: ReservedSpan, hole: &[u8]) -> Result<Option<Vec<ReservedSpan>>> {
+    fn split_span_around(&self, span: ReservedSpan, hole: &[u8]) -> Result<Option<Vec<ReservedSpan>>> {
         let (next, keys) = (Span::point(hole).end, span.keys.div_ceil(2));
         let is_inside = *span.first <= *hole && *hole < *span.last && next.len() <= MAX_KEY_BYTES;
         // The second part is stored under `next`, which therefore must get no intent.
@@ -259,14 +264,14 @@ impl Transaction {
     }
 
     /// Writes intents in chunks; returns the last chunk, which is sent with the vote.
-    async fn spill(
+    async fn send_intent_chunks(
         &self,
         route: &Arc<Route>,
         prepare: &PrepareRequest,
         recorder: &StepRecorder,
-    ) -> Result<Vec<Write>, Refusal> {
+    ) -> Result<Vec<Write>, PartSendFailure> {
         let mut written = self.overlay.iter(&route.descriptor.span, false);
-        let intent = |write: WriteRef<'_>| (!self.goes_in_place(write.key)).then(|| self.to_write(write));
+        let intent = |write: WriteRef<'_>| (!self.is_written_in_place(write.key)).then(|| self.to_write(write));
         let writes =
             std::iter::from_fn(move || Some(written.advance().transpose()?.map(intent))).filter_map(Result::transpose);
         let mut chunks = chunks(writes, prepare.part_key.len());
@@ -277,16 +282,18 @@ impl Transaction {
             let spill = || Request::Spill(chunk.clone());
             // Build the next chunk while this one is in flight.
             let (sent, made) =
-                join(self.send_ahead(route, &prepare.part_key, RequestPhase::Spill, spill, recorder), async { next() })
-                    .await;
-            following = pending(route, sent).and(made)?;
+                join(self.send_before_vote(route, &prepare.part_key, RequestPhase::Spill, spill, recorder), async {
+                    next()
+                })
+                .await;
+            following = expect_pending(route, sent).and(made)?;
             self.progress().advance(chunk.writes.len());
         }
         Ok(writes)
     }
 
     /// Sends a request that precedes the vote.
-    async fn send_ahead(
+    async fn send_before_vote(
         &self,
         route: &Arc<Route>,
         part_key: &[u8],
@@ -296,8 +303,8 @@ impl Transaction {
     ) -> SendOutcome {
         let at = recorder.now();
         let delivery = self.client.router().send(route, make).await;
-        recorder.answered(at, phase, (route.descriptor.id, part_key), &delivery);
-        recorder.round();
+        recorder.record_answer(at, phase, (route.descriptor.id, part_key), &delivery);
+        recorder.count_raft_round();
         delivery.answer
     }
 
@@ -309,14 +316,15 @@ impl Transaction {
             let (at, count) = (recorder.now(), rows.count());
             let fill = || Request::Fill(record.clone(), NewVersions { id: id.0, rows: rows.clone() });
             let (range, delivery) = self.client.router().deliver_to_key(part_key, fill).await?;
-            recorder.answered(at, RequestPhase::Fill, (range, part_key), &delivery);
-            recorder.round();
+            recorder.record_answer(at, RequestPhase::Fill, (range, part_key), &delivery);
+            recorder.count_raft_round();
             match delivery.answer {
                 SendOutcome::Reply(Reply::Ok) => self.progress().advance(count),
                 SendOutcome::Reply(Reply::TooMuch) if count > 1 => {
-                    blocks.extend([count / 2..count, 0..count / 2].into_iter().filter_map(|half| rows.part(half)));
+                    blocks
+                        .extend([count / 2..count, 0..count / 2].into_iter().filter_map(|half| rows.copy_range(half)));
                 }
-                SendOutcome::Reply(reply) => return Err(Error::Retry(conflict(&reply)?)),
+                SendOutcome::Reply(reply) => return Err(Error::Retry(conflict_reason(&reply)?)),
                 SendOutcome::Moved | SendOutcome::Unavailable => return Err(Error::Unavailable(Some(range))),
             }
         }
@@ -324,12 +332,12 @@ impl Transaction {
     }
 
     /// A source of the rows of `span` that are written in place: each call gives a block of about that many bytes.
-    fn blocks_of(&self, span: &Span) -> impl FnMut(usize) -> Option<Result<SortedBlock>> {
+    fn row_block_source(&self, span: &Span) -> impl FnMut(usize) -> Option<Result<SortedBlock>> {
         let (mut writes, mut block) = (self.overlay.iter(span, false), BlockBuilder::default());
         move |bytes| {
-            while block.size() < bytes && block.count() < BLOCK_ROWS {
+            while block.size() < bytes && block.count() < MAX_BLOCK_ROWS {
                 match writes.advance() {
-                    Ok(Some(write)) if self.goes_in_place(write.key) => {
+                    Ok(Some(write)) if self.is_written_in_place(write.key) => {
                         mvcc::push_row(&mut block, write.key, self.base_of(write).limit(), write.value);
                     }
                     Ok(Some(_)) => {}
@@ -349,17 +357,17 @@ impl ReservedRowWriter for Transaction {
         let (mut sending, mut in_flight) = (FuturesUnordered::new(), 0);
         let mut window = CommitWindow::new(self.client.is_networked());
         for (part_key, span) in reserved {
-            let mut next_block = self.blocks_of(span);
-            while let Some(rows) = next_block(window.block()).transpose()? {
+            let mut next_block = self.row_block_source(span);
+            while let Some(rows) = next_block(window.next_block_bytes()).transpose()? {
                 let (bytes, sent) = (rows.bytes().len(), router.runtime().now());
                 in_flight += bytes;
                 let answer = self.send_rows(part_key, id, rows, recorder);
                 sending.push(answer.map_ok(move |()| (bytes, in_flight, sent)));
-                while !window.has_room(sending.len(), in_flight)
+                while !window.has_capacity(sending.len(), in_flight)
                     && let Some((bytes, together, sent)) = sending.next().await.transpose()?
                 {
                     in_flight -= bytes;
-                    window.answered(together, router.runtime().now() - sent);
+                    window.on_block_acknowledged(together, router.runtime().now() - sent);
                 }
             }
         }
@@ -369,25 +377,25 @@ impl ReservedRowWriter for Transaction {
 }
 
 /// The reason why a part could not be sent: either the attempt is aborted, or the commit fails.
-type Refusal = Result<AbortReason>;
+type PartSendFailure = Result<AbortReason>;
 
 /// Checks that a request has left the register PENDING.
-fn pending(route: &Route, answer: SendOutcome) -> Result<(), Refusal> {
+fn expect_pending(route: &Route, answer: SendOutcome) -> Result<(), PartSendFailure> {
     match answer {
         SendOutcome::Reply(Reply::Register(register)) if register.state == RegisterState::Pending => Ok(()),
         SendOutcome::Reply(Reply::TooOld { floor }) => Err(Ok(AbortReason::TooOld { floor })),
-        SendOutcome::Reply(reply) => Err(conflict(&reply).map(AbortReason::Conflict)),
+        SendOutcome::Reply(reply) => Err(conflict_reason(&reply).map(AbortReason::Conflict)),
         SendOutcome::Moved => Err(Ok(AbortReason::Moved)),
         SendOutcome::Unavailable => Err(Err(Error::Unavailable(Some(route.descriptor.id)))),
     }
 }
 
 /// The reason why a range refused a chunk of an attempt. A chunk alone commits nothing.
-fn conflict(reply: &Reply) -> Result<RetryReason> {
+fn conflict_reason(reply: &Reply) -> Result<RetryReason> {
     match reply {
         Reply::WriteConflict { newest, .. } => Ok(RetryReason::WriteConflict { newest: *newest }),
         Reply::Aborted | Reply::Register(_) | Reply::Forgotten => Ok(RetryReason::Aborted),
-        other => Err(unexpected(other)),
+        other => Err(unexpected_reply_error(other)),
     }
 }
 
@@ -402,11 +410,11 @@ fn split_keys<'a>(blocks: &[(&'a [u8], usize)], range_size: usize) -> Vec<&'a [u
     if total <= range_size {
         return Vec::new();
     }
-    let pieces = total.div_ceil((range_size / 4 * 3).max(1)).min(MAX_PIECES);
+    let pieces = total.div_ceil((range_size / 4 * 3).max(1)).min(MAX_PRESPLIT_RANGES);
     let (part, mut before, mut keys) = (total.div_ceil(pieces), 0, Vec::new());
     for (key, bytes) in blocks {
         if before >= part * (keys.len() + 1) {
-            keys.push(piece::neighbour(key));
+            keys.push(piece::base_key(key));
         }
         before += bytes;
     }
@@ -418,7 +426,7 @@ fn split_keys<'a>(blocks: &[(&'a [u8], usize)], range_size: usize) -> Vec<&'a [u
 fn split_between_groups(
     blocks: &[(&[u8], usize)],
     range_size: usize,
-    (group_of, group_size): (GroupOf, usize),
+    (group_of, group_size): (GroupBoundsFn, usize),
 ) -> Vec<Vec<u8>> {
     let start_of = |key: &[u8]| group_of(key).map(|(start, _)| start);
     let outer = split_keys(blocks, range_size).into_iter();
@@ -429,18 +437,18 @@ fn split_between_groups(
     Vec::from_iter(keys)
 }
 
-/// Cuts writes into chunks of about [`CHUNK_BYTES`], in order. `record` is the bytes that each intent needs to name its
+/// Cuts writes into chunks of about [`INTENT_CHUNK_BYTES`], in order. `record` is the bytes that each intent needs to name its
 /// record.
 fn chunks(writes: impl Iterator<Item = Result<Write>>, record: usize) -> impl Iterator<Item = Result<Vec<Write>>> {
     let size =
-        move |write: &Write| write.key.len() + write.value.as_ref().map_or(0, Vec::len) + WRITE_OVERHEAD + record;
+        move |write: &Write| write.key.len() + write.value.as_ref().map_or(0, Vec::len) + WRITE_OVERHEAD_BYTES + record;
     let mut writes = writes.peekable();
     std::iter::from_fn(move || {
         let mut chunk = match writes.next()? {
             Ok(first) => vec![first],
             Err(error) => return Some(Err(error)),
         };
-        let mut room = CHUNK_BYTES.saturating_sub(size(&chunk[0]));
+        let mut room = INTENT_CHUNK_BYTES.saturating_sub(size(&chunk[0]));
         while let Some(Ok(write)) = writes.next_if(|write| write.as_ref().is_ok_and(|write| size(write) <= room)) {
             room -= size(&write);
             chunk.push(write);
@@ -468,7 +476,7 @@ mod tests {
     fn a_group_is_split_only_above_its_own_size() {
         let keys: Vec<[u8; 2]> = (0..120).map(|key| [key / 60, key % 60]).collect();
         let blocks: Vec<(&[u8], usize)> = keys.iter().map(|key| (key.as_slice(), 1)).collect();
-        let second: GroupOf = |key| (key[0] == 1).then(|| (vec![1], vec![2]));
+        let second: GroupBoundsFn = |key| (key[0] == 1).then(|| (vec![1], vec![2]));
         assert_eq!(split_between_groups(&blocks, 64, (second, 512)), [vec![0, 40], vec![1]]);
         assert_eq!(split_between_groups(&blocks, 64, (second, 48)), [vec![0, 40], vec![1], vec![1, 30]]);
     }
@@ -476,8 +484,8 @@ mod tests {
     #[test]
     fn chunks_are_full_but_not_overfull_and_keep_the_order() {
         let write = |key: u8, size: usize| Write { key: vec![key], value: Some(vec![0; size]), base: BaseVersion::Any };
-        let third = CHUNK_BYTES / 3;
-        let sizes = [third, third, third, 2 * CHUNK_BYTES, 1, 1];
+        let third = INTENT_CHUNK_BYTES / 3;
+        let sizes = [third, third, third, 2 * INTENT_CHUNK_BYTES, 1, 1];
         let writes = sizes.iter().enumerate().map(|(key, size)| Ok(write(key as u8, *size)));
         let keys: Vec<Vec<u8>> =
             chunks(writes, 0).map(|chunk| chunk.unwrap().iter().map(|write| write.key[0]).collect()).collect();

@@ -10,21 +10,21 @@
 //! left out on purpose: reads in unreachable ranges make either path fail, and the refresh follows ranges that move.
 
 use crate::TxnId;
-use crate::router::Suspicion;
+use crate::router::AvailabilityRisk;
 use crate::trace::FallbackReason;
 use crate::transaction::options::CommitProtocol;
 use quorate_storage::RangeId;
 
 /// Maximum number of ranges on path FAST.
-const MAX_FAST: usize = 16;
+const MAX_FAST_PATH_RANGES: usize = 16;
 /// Maximum keys per participant on path FAST.
 const MAX_FAST_KEYS: usize = 1024;
 /// Maximum bytes of writes per participant on path FAST.
 const MAX_FAST_BYTES: usize = 256 << 10;
 /// A range's writes beyond this many bytes are sent in chunks before the votes.
-pub(super) const PROPOSAL_BYTES: usize = 1 << 20;
+pub(super) const MAX_UNCHUNKED_WRITE_BYTES: usize = 1 << 20;
 /// After this many refusals of its commit ID, a commit locks its keys before it chooses the ID.
-const MAX_PUSHES: usize = 2;
+const MAX_COMMIT_ID_PUSHES: usize = 2;
 
 /// The size of a commit's writes in one range.
 #[derive(Clone, Copy, Debug)]
@@ -49,9 +49,9 @@ pub(in crate::transaction) struct EarlierAttempts {
 
 impl EarlierAttempts {
     /// Notes an attempt that was refused for IDs up to `above`; `for_good` if it had already tried several IDs.
-    pub fn pushed(&mut self, for_good: bool, above: TxnId) {
+    pub fn record_push(&mut self, for_good: bool, above: TxnId) {
         self.above = self.above.max(above);
-        self.pushes += if for_good { MAX_PUSHES } else { 1 };
+        self.pushes += if for_good { MAX_COMMIT_ID_PUSHES } else { 1 };
     }
 }
 
@@ -69,11 +69,11 @@ pub(super) fn choose(
     past: EarlierAttempts,
     protocol: CommitProtocol,
     changes_catalog: bool,
-    suspicion: impl Fn(usize) -> Option<Suspicion>,
+    suspicion: impl Fn(usize) -> Option<AvailabilityRisk>,
 ) -> PathChoice {
     let several = loads.len() > 1;
-    let large = past.large || loads.iter().any(|load| load.bytes > PROPOSAL_BYTES);
-    let pushed = past.pushes >= MAX_PUSHES;
+    let large = past.large || loads.iter().any(|load| load.bytes > MAX_UNCHUNKED_WRITE_BYTES);
+    let pushed = past.pushes >= MAX_COMMIT_ID_PUSHES;
     if !several && !large && (!pushed || protocol == CommitProtocol::OneRound) {
         return PathChoice::One;
     }
@@ -84,7 +84,7 @@ pub(super) fn choose(
         return PathChoice::ThreePhase(FallbackReason::Catalog);
     }
     let fits = |load: &WriteSize| load.keys <= MAX_FAST_KEYS && load.bytes <= MAX_FAST_BYTES;
-    if large || loads.len() > MAX_FAST || (several && !loads.iter().all(fits)) {
+    if large || loads.len() > MAX_FAST_PATH_RANGES || (several && !loads.iter().all(fits)) {
         return PathChoice::ThreePhase(FallbackReason::Size);
     }
     if protocol == CommitProtocol::OneRound {
@@ -121,7 +121,7 @@ mod tests {
         assert_eq!(way(&[SMALL; 17], fresh, Auto), PathChoice::ThreePhase(FallbackReason::Size));
         let keys = WriteSize { keys: MAX_FAST_KEYS + 1, ..SMALL };
         let bytes = WriteSize { bytes: MAX_FAST_BYTES + 1, ..SMALL };
-        let chunks = WriteSize { bytes: PROPOSAL_BYTES + 1, ..SMALL };
+        let chunks = WriteSize { bytes: MAX_UNCHUNKED_WRITE_BYTES + 1, ..SMALL };
         for large in [keys, bytes, chunks] {
             assert_eq!(way(&[SMALL, large], fresh, Auto), PathChoice::ThreePhase(FallbackReason::Size));
         }
@@ -154,16 +154,16 @@ mod tests {
         );
         let catalog = choose(&[SMALL; 2], EarlierAttempts::default(), OneRound, true, |_| None);
         assert_eq!(catalog, PathChoice::ThreePhase(FallbackReason::Catalog));
-        let suspect = |at| (at == 1).then_some(Suspicion::Far);
+        let suspect = |at| (at == 1).then_some(AvailabilityRisk::Far);
         let other = WriteSize { range: RangeId(9), ..SMALL };
         let far = choose(&[SMALL, other], EarlierAttempts::default(), Auto, false, suspect);
-        assert_eq!(far, PathChoice::ThreePhase(FallbackReason::Suspicious(RangeId(9), Suspicion::Far)));
+        assert_eq!(far, PathChoice::ThreePhase(FallbackReason::Suspicious(RangeId(9), AvailabilityRisk::Far)));
     }
 
     #[test]
     fn one_round_yields_only_to_what_cannot_be() {
         let past = EarlierAttempts { pushes: 9, moved: true, ..EarlierAttempts::default() };
-        assert_eq!(choose(&[SMALL; 2], past, OneRound, false, |_| Some(Suspicion::Far)), PathChoice::Fast);
+        assert_eq!(choose(&[SMALL; 2], past, OneRound, false, |_| Some(AvailabilityRisk::Far)), PathChoice::Fast);
         assert_eq!(way(&[SMALL], past, OneRound), PathChoice::One);
         assert_eq!(way(&[SMALL; 17], past, OneRound), PathChoice::ThreePhase(FallbackReason::Size));
     }

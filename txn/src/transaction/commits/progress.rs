@@ -11,7 +11,7 @@ pub struct CommitProgress {
 
 impl CommitProgress {
     /// The number of writes that the ranges have accepted, and the total; `None` before a large commit begins.
-    pub fn committed(&self) -> Option<(u64, u64)> {
+    pub fn accepted_and_total(&self) -> Option<(u64, u64)> {
         let total = self.total.load(Ordering::Relaxed);
         (total > 0).then(|| (self.done.load(Ordering::Relaxed).min(total), total))
     }

@@ -8,15 +8,15 @@
 //! Invariant: a span lies within one index. Its first key has no intent, since the span is stored under that key.
 
 use crate::api::ReservedSpan;
-use crate::lock::{Reservation, is_of_table};
+use crate::lock::{Reservation, is_table_key};
 use quorate_storage::Span;
 use quorate_storage::keys::MAX_KEY_BYTES;
 use quorate_storage::sorted::{BlockBuilder, KeyBounds, SortedBlock};
 
 /// Size at which a block of reserved keys is full.
-const BLOCK_BYTES: usize = 512 << 10;
+const RESERVATION_BLOCK_BYTES: usize = 512 << 10;
 /// Maximum bytes of the keys of an index that stay exact beside spans.
-const FEW_BYTES: usize = 32 << 10;
+const MAX_EXACT_INDEX_KEY_BYTES: usize = 32 << 10;
 /// Maximum keys in a span. After an abort, a writer waits until the whole span around its key is undone.
 const MAX_SPAN_KEYS: u32 = 64 << 10;
 /// The bytes at the start of a table's key that name its table and index.
@@ -52,7 +52,7 @@ impl KeyReserver {
         self.block.push(key, &[]);
         if self.has_many_keys() {
             self.span = self.block.finish().as_ref().map(span_of);
-        } else if self.block.size() >= BLOCK_BYTES {
+        } else if self.block.size() >= RESERVATION_BLOCK_BYTES {
             self.close();
         }
     }
@@ -81,7 +81,7 @@ impl KeyReserver {
 
     /// Moves on to the index of `key`. Returns whether the key has joined an open span.
     fn extend_span(&mut self, key: &[u8]) -> bool {
-        let index = key.first_chunk().filter(|_| self.room.is_some() && is_of_table(key)).copied();
+        let index = key.first_chunk().filter(|_| self.room.is_some() && is_table_key(key)).copied();
         if index != self.index {
             self.close();
             self.index = index;
@@ -100,7 +100,7 @@ impl KeyReserver {
     }
 
     fn has_many_keys(&self) -> bool {
-        self.index.is_some() && self.room.is_some_and(|room| self.exact_bytes() > room.min(FEW_BYTES))
+        self.index.is_some() && self.room.is_some_and(|room| self.exact_bytes() > room.min(MAX_EXACT_INDEX_KEY_BYTES))
     }
 
     /// Returns the reservations since the last call.

@@ -7,14 +7,14 @@
 //!   any, with very many       takes no more, since a load would need memory for each row
 //! ```
 
-use crate::api::{KeepLocks, LockClass, LockExtent, LockMode, LockTerms, LockWait, ReadResult};
-use crate::columns::FILTER;
+use crate::api::{LockClass, LockExtent, LockMode, LockOptions, LockRetention, LockWait, ReadResult};
+use crate::columns::FILTER_LIST_MARKER;
 use crate::error::{Error, Result};
 use crate::transaction::handle::Transaction;
 use crate::transaction::options::Isolation;
-use crate::transaction::reads::get_many::FetchedValues;
-use crate::transaction::reads::large_values::is_wide;
-use crate::transaction::reads::read::{check_key, misfit};
+use crate::transaction::reads::get_many::ValueFetchMode;
+use crate::transaction::reads::large_values::has_large_values;
+use crate::transaction::reads::read::{check_key, unexpected_result_error};
 use crate::transaction::request::RequestedLock;
 use crate::{ImpliedLock, UsedColumns};
 use bytes::Bytes;
@@ -30,12 +30,12 @@ pub struct NewestValues {
 }
 
 /// A transaction that locks on other terms until this is dropped.
-struct WithTerms<'t> {
+struct LockOptionsGuard<'t> {
     txn: &'t mut Transaction,
-    before: LockTerms,
+    before: LockOptions,
 }
 
-impl Deref for WithTerms<'_> {
+impl Deref for LockOptionsGuard<'_> {
     type Target = Transaction;
 
     fn deref(&self) -> &Transaction {
@@ -43,13 +43,13 @@ impl Deref for WithTerms<'_> {
     }
 }
 
-impl DerefMut for WithTerms<'_> {
+impl DerefMut for LockOptionsGuard<'_> {
     fn deref_mut(&mut self) -> &mut Transaction {
         self.txn
     }
 }
 
-impl Drop for WithTerms<'_> {
+impl Drop for LockOptionsGuard<'_> {
     fn drop(&mut self) {
         self.txn.terms = self.before;
     }
@@ -57,24 +57,24 @@ impl Drop for WithTerms<'_> {
 
 impl Transaction {
     /// Whether all nodes know the terms of locks, implied locks and filters.
-    pub fn has_lock_rules(&self) -> bool {
+    pub fn supports_lock_rules(&self) -> bool {
         self.client.version().has(Feature::LockRules)
     }
 
     /// Whether its locks are [firm](LockClass::Firm).
     pub fn has_firm_locks(&self) -> bool {
-        matches!(self.options.isolation, Isolation::ReadCommitted) && self.has_lock_rules()
+        matches!(self.options.isolation, Isolation::ReadCommitted) && self.supports_lock_rules()
     }
 
-    fn with_terms(&mut self, terms: LockTerms) -> WithTerms<'_> {
+    fn with_lock_options(&mut self, terms: LockOptions) -> LockOptionsGuard<'_> {
         let before = std::mem::replace(&mut self.terms, terms);
-        WithTerms { txn: self, before }
+        LockOptionsGuard { txn: self, before }
     }
 
     /// The transaction, for reads of keys that it is about to insert: those that have a value do not stay locked.
-    pub fn inserter(&mut self) -> impl DerefMut<Target = Transaction> + Send {
-        let keep = if self.has_firm_locks() { KeepLocks::Absent } else { KeepLocks::All };
-        self.with_terms(LockTerms { keep, ..LockTerms::ORDINARY })
+    pub fn for_insert(&mut self) -> impl DerefMut<Target = Transaction> + Send {
+        let keep = if self.has_firm_locks() { LockRetention::Absent } else { LockRetention::All };
+        self.with_lock_options(LockOptions { keep, ..LockOptions::DEFAULT_OPTIONS })
     }
 
     /// Waits for locks on `keys`, and returns an empty value for each that exists then, under the transaction's own writes. S stays,
@@ -83,8 +83,14 @@ impl Transaction {
     /// # Errors
     /// As [`Transaction::get`].
     #[crate::boxed]
-    pub async fn lock_newest(&mut self, keys: &[Vec<u8>], mode: LockMode, keep: KeepLocks) -> Result<NewestValues> {
-        self.lock_unwritten(keys, mode, LockTerms { keep, ..LockTerms::ORDINARY }, FetchedValues::PRESENCE).await
+    pub async fn lock_newest(&mut self, keys: &[Vec<u8>], mode: LockMode, keep: LockRetention) -> Result<NewestValues> {
+        self.lock_keys_not_written(
+            keys,
+            mode,
+            LockOptions { keep, ..LockOptions::DEFAULT_OPTIONS },
+            ValueFetchMode::PRESENCE_ONLY,
+        )
+        .await
     }
 
     /// Like [`Transaction::lock_newest`], but returns the values, and keeps no lock.
@@ -93,26 +99,27 @@ impl Transaction {
     /// As [`Transaction::get`].
     #[crate::boxed]
     pub async fn read_newest(&mut self, keys: &[Vec<u8>]) -> Result<NewestValues> {
-        let terms = LockTerms { keep: KeepLocks::Nothing, ..LockTerms::ORDINARY };
-        let mut newest = self.lock_unwritten(keys, LockMode::KeyShare, terms, FetchedValues::All).await?;
-        if newest.values.iter().flatten().any(is_wide) {
-            self.attach_to_rows(keys, &mut newest.values, &None, FetchedValues::All).await?;
+        let terms = LockOptions { keep: LockRetention::Nothing, ..LockOptions::DEFAULT_OPTIONS };
+        let mut newest = self.lock_keys_not_written(keys, LockMode::KeyShare, terms, ValueFetchMode::All).await?;
+        if newest.values.iter().flatten().any(has_large_values) {
+            self.attach_to_rows(keys, &mut newest.values, &None, ValueFetchMode::All).await?;
         }
         Ok(newest)
     }
 
-    async fn lock_unwritten(
+    async fn lock_keys_not_written(
         &mut self,
         keys: &[Vec<u8>],
         mode: LockMode,
-        terms: LockTerms,
-        shown: FetchedValues,
+        terms: LockOptions,
+        shown: ValueFetchMode,
     ) -> Result<NewestValues> {
-        let own = keys.iter().map(|key| Ok(self.overlay.get_before(key, self.sees)?.map(|value| shown.of(value))));
+        let own =
+            keys.iter().map(|key| Ok(self.overlay.get_before(key, self.sees)?.map(|value| shown.apply_to(value))));
         let own = own.collect::<Result<Vec<_>>>()?;
         let unwritten = (0..keys.len()).filter(|at| own[*at].is_none()).collect();
         let NewestValues { values, is_newer } =
-            self.with_terms(terms).lock_stored(keys, unwritten, Some((mode, LockWait::Wait)), shown).await?;
+            self.with_lock_options(terms).lock_stored(keys, unwritten, Some((mode, LockWait::Wait)), shown).await?;
         let values = own.into_iter().zip(values).map(|(own, stored)| own.unwrap_or(stored)).collect();
         Ok(NewestValues { values, is_newer })
     }
@@ -124,7 +131,7 @@ impl Transaction {
         keys: &[Vec<u8>],
         mut wanted: Vec<usize>,
         lock: RequestedLock,
-        shown: FetchedValues,
+        shown: ValueFetchMode,
     ) -> Result<NewestValues> {
         self.check_open()?;
         keys.iter().try_for_each(|key| check_key(key))?;
@@ -133,16 +140,16 @@ impl Transaction {
             let round = self.get_from_ranges(keys, &wanted, lock).await?;
             wanted = round.missing;
             for (asked, rows) in round.found {
-                self.granted(&rows, lock, asked.iter().map(|at| keys[*at].as_slice()))?;
+                self.record_granted_locks(&rows, lock, asked.iter().map(|at| keys[*at].as_slice()))?;
                 // The transaction commits after the writers that it has waited for.
                 self.drawn.take_if(|drawn| rows.newest >= Some(drawn.commit_id));
                 newest.is_newer |= rows.newest.is_some();
-                if self.terms.keep != KeepLocks::Nothing {
+                if self.terms.keep != LockRetention::Nothing {
                     self.count_locks(asked.iter().map(|at| keys[*at].as_slice()), lock);
                 }
                 for (at, result) in asked.into_iter().zip(rows.results) {
-                    let ReadResult::Value(value) = result else { return Err(misfit(Some(&result))) };
-                    newest.values[at] = shown.of(value.map(Bytes::from));
+                    let ReadResult::Value(value) = result else { return Err(unexpected_result_error(Some(&result))) };
+                    newest.values[at] = shown.apply_to(value.map(Bytes::from));
                 }
             }
         }
@@ -164,31 +171,34 @@ impl Transaction {
     ) -> Result<Vec<usize>> {
         let is_written = |at: &usize| self.overlay.has(&keys[*at]) && !self.is_private(&keys[*at]);
         let mut written = Vec::from_iter((0..keys.len()).filter(is_written));
-        let terms = LockTerms { keep: KeepLocks::Present, ..self.terms };
-        let locked =
-            self.with_terms(terms).lock_stored(keys, written.clone(), lock, FetchedValues::PRESENCE).await?.values;
+        let terms = LockOptions { keep: LockRetention::Present, ..self.terms };
+        let locked = self
+            .with_lock_options(terms)
+            .lock_stored(keys, written.clone(), lock, ValueFetchMode::PRESENCE_ONLY)
+            .await?
+            .values;
         // Both a skipped row and an inserted one show as absent.
         written.retain(|at| locked[*at].is_none() && matches!(lock, Some((_, LockWait::SkipLocked))));
-        let stored = self.lock_stored(keys, written.clone(), None, FetchedValues::PRESENCE).await?.values;
+        let stored = self.lock_stored(keys, written.clone(), None, ValueFetchMode::PRESENCE_ONLY).await?.values;
         written.retain(|at| stored[*at].is_some());
         Ok(written)
     }
 
     /// The columns of a read of a key's existence, which implies `lock` unless the transaction takes that itself.
-    pub fn implying(&self, lock: ImpliedLock) -> UsedColumns {
+    pub fn columns_implying_lock(&self, lock: ImpliedLock) -> UsedColumns {
         // A schema change keeps writers out by the gates of its tables.
         let implies =
-            self.options.isolation != Isolation::ReadCommitted && !self.changes_catalog && self.has_lock_rules();
+            self.options.isolation != Isolation::ReadCommitted && !self.changes_catalog && self.supports_lock_rules();
         if implies { lock.to_columns() } else { Some([].into()) }
     }
 
     /// Makes the commit validate `key` as if these columns had been read, at every isolation level.
     pub fn depend_on(&mut self, key: &[u8], columns: &UsedColumns) {
-        if self.notes_reads() {
-            self.bound_reads();
+        if self.tracks_reads() {
+            self.shrink_read_set();
             self.reads.add_point(key, columns);
         } else {
-            self.must_stay_valid(Span::point(key), columns);
+            self.require_valid_at_commit(Span::point(key), columns);
         }
     }
 
@@ -198,9 +208,9 @@ impl Transaction {
     /// As [`Transaction::get`].
     #[crate::boxed]
     pub async fn lock_implied_parents(&mut self, rows: &[Vec<u8>]) -> Result<()> {
-        if self.has_lock_rules() && !self.changes_catalog && self.has_room_for_locks() {
-            let terms = LockTerms { class: LockClass::Implied, ..LockTerms::ORDINARY };
-            self.lock_unwritten(rows, LockMode::KeyShare, terms, FetchedValues::PRESENCE).await?;
+        if self.supports_lock_rules() && !self.changes_catalog && self.has_lock_memory_left() {
+            let terms = LockOptions { class: LockClass::Implied, ..LockOptions::DEFAULT_OPTIONS };
+            self.lock_keys_not_written(rows, LockMode::KeyShare, terms, ValueFetchMode::PRESENCE_ONLY).await?;
         }
         Ok(())
     }
@@ -210,12 +220,12 @@ impl Transaction {
     /// # Errors
     /// As [`Transaction::get`].
     #[crate::boxed]
-    pub async fn guard_entries(&mut self, guards: &[Vec<u8>], extent: LockExtent) -> Result<()> {
-        if (self.options.isolation == Isolation::ReadCommitted || self.is_again()) && self.has_room_for_locks() {
-            let terms = LockTerms { extent, ..LockTerms::ORDINARY };
-            self.lock_unwritten(guards, LockMode::NoKeyUpdate, terms, FetchedValues::PRESENCE).await?;
-        } else if self.has_lock_rules() {
-            let columns = self.implying(ImpliedLock::Guard(extent));
+    pub async fn take_guard_locks(&mut self, guards: &[Vec<u8>], extent: LockExtent) -> Result<()> {
+        if (self.options.isolation == Isolation::ReadCommitted || self.is_retry()) && self.has_lock_memory_left() {
+            let terms = LockOptions { extent, ..LockOptions::DEFAULT_OPTIONS };
+            self.lock_keys_not_written(guards, LockMode::NoKeyUpdate, terms, ValueFetchMode::PRESENCE_ONLY).await?;
+        } else if self.supports_lock_rules() {
+            let columns = self.columns_implying_lock(ImpliedLock::Guard(extent));
             guards.iter().for_each(|guard| self.depend_on(guard, &columns));
         }
         Ok(())
@@ -230,7 +240,7 @@ impl Transaction {
     }
 
     /// The columns of a read that depends only on no further value passing `filter`; see [`crate::ValueComparator::passes`].
-    pub fn filtering(&self, filter: &[u32]) -> UsedColumns {
-        self.has_lock_rules().then(|| [FILTER].iter().chain(filter).copied().collect())
+    pub fn columns_for_filter(&self, filter: &[u32]) -> UsedColumns {
+        self.supports_lock_rules().then(|| [FILTER_LIST_MARKER].iter().chain(filter).copied().collect())
     }
 }

@@ -7,7 +7,7 @@ use crate::lock::GrantId;
 use crate::router::Route;
 use crate::transaction::handle::Transaction;
 use crate::transaction::options::WriteMark;
-use crate::transaction::reads::known::KnownRows;
+use crate::transaction::reads::known::TxnRowCache;
 use crate::transaction::request::{ReadReply, RequestedLock};
 use quorate_storage::{Feature, Span};
 use std::sync::Arc;
@@ -23,7 +23,7 @@ pub(in crate::transaction) struct RangeLocks {
 
 impl RangeLocks {
     /// Widens its span to cover another.
-    pub fn cover(&mut self, span: Span) {
+    pub fn widen_span(&mut self, span: Span) {
         if span.start < self.span.start {
             self.span.start = span.start;
         }
@@ -39,25 +39,25 @@ impl Transaction {
     #[crate::boxed]
     pub async fn unlock_since(&mut self, mark: WriteMark) {
         let (after, up_to) = (mark.locks.max(self.kept_locks), self.lock_requests);
-        let Some(attempt) = self.locker.filter(|_| after < up_to && self.keeps_track()) else { return };
-        self.known = KnownRows::default();
+        let Some(attempt) = self.locker.filter(|_| after < up_to && self.tracks_lock_grants()) else { return };
+        self.known = TxnRowCache::default();
         self.memory.unlock_after(after);
         self.taken.release_after(after);
-        self.follows_changes_since(after);
+        self.note_definition_locks_released(after);
         for (range, locked) in &self.locked {
             let (router, span) = (Arc::clone(self.client.router()), locked.span.clone());
             let since = async move { unlock(&router, span, || Request::UnlockSince { attempt, after, up_to }).await };
-            self.now_or_later(*range, Box::pin(since)).await;
+            self.run_local_or_spawn(*range, Box::pin(since)).await;
         }
     }
 
     /// Whether the transaction tracks the grants of its locks, and checks them when it ends.
-    pub(in crate::transaction) fn keeps_track(&self) -> bool {
+    pub(in crate::transaction) fn tracks_lock_grants(&self) -> bool {
         self.client.version().has(Feature::LockGrants)
     }
 
     /// The locks that ranges have granted.
-    pub(in crate::transaction) fn holdings(&self) -> impl Iterator<Item = (&Span, HeldLocks)> {
+    pub(in crate::transaction) fn held_locks(&self) -> impl Iterator<Item = (&Span, HeldLocks)> {
         let owner = self.locker;
         let holding = move |locked: &RangeLocks| Some(HeldLocks { owner: owner?, grant: locked.grant? });
         self.locked.values().filter_map(move |locked| Some((&locked.span, holding(locked)?)))
@@ -68,14 +68,14 @@ impl Transaction {
     ///
     /// # Errors
     /// [`RetryReason::LocksLost`] if the range returned a different grant before.
-    pub(in crate::transaction) fn granted<'k>(
+    pub(in crate::transaction) fn record_granted_locks<'k>(
         &mut self,
         rows: &ReadReply,
         lock: RequestedLock,
         gets: impl Iterator<Item = &'k [u8]>,
     ) -> Result<()> {
         if let Some(lock) = lock {
-            self.note_taken(rows, lock, gets);
+            self.record_taken_locks(rows, lock, gets);
         }
         self.former_holder = self.former_holder.max(rows.after);
         rows.grant.as_ref().map_or(Ok(()), |(route, grant)| self.note_grant(route, *grant))
@@ -86,7 +86,7 @@ impl Transaction {
         self.locked.get(&route.descriptor.id)?.grant
     }
 
-    /// The part of [`Transaction::granted`] that records the grant.
+    /// The part of [`Transaction::record_granted_locks`] that records the grant.
     pub(in crate::transaction) fn note_grant(&mut self, route: &Route, grant: GrantId) -> Result<()> {
         let Some(locked) = self.locked.get_mut(&route.descriptor.id) else { return Ok(()) };
         // An outdated route may have added keys that were split off before this grant. Their range does not know it.

@@ -20,7 +20,7 @@ use crate::transaction::client::Client;
 use crate::transaction::handle::Transaction;
 use crate::transaction::named::SessionLocks;
 use crate::transaction::options::{Isolation, TxnOptions};
-use crate::transaction::reads::get_many::FetchedValues;
+use crate::transaction::reads::get_many::ValueFetchMode;
 use crate::transaction::request::RequestedLock;
 use quorate_storage::RangeId;
 use quorate_storage::keys::USER_PREFIX;
@@ -29,9 +29,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Maximum number of postponed locks.
-const MAX_LOCKS: usize = 1_024;
+const MAX_POSTPONED_LOCKS: usize = 1_024;
 /// The transactions of a session that lock as usual after one with postponed locks has failed.
-const ABSTAINING: u8 = 2;
+const POSTPONE_COOLDOWN_TXNS: u8 = 2;
 
 /// The locks that a transaction has not taken yet.
 #[derive(Debug, Default)]
@@ -43,7 +43,7 @@ pub(in crate::transaction) struct PostponedLocks {
 
 /// A session's experience with its last calls.
 #[derive(Debug, Default)]
-pub(in crate::transaction) struct CallHistory {
+pub(in crate::transaction) struct RoutineCallHistory {
     /// A key of the distant range that the last one has read first.
     key: Option<Vec<u8>>,
     /// The number of transactions that shall not postpone.
@@ -57,12 +57,12 @@ impl Client {
     /// # Errors
     /// As [`Client::begin`].
     #[crate::boxed]
-    pub async fn begin_call(&self, session: &SessionLocks, options: TxnOptions) -> Result<Transaction> {
-        if !self.reads_nearby() || options.isolation == Isolation::ReadCommitted {
+    pub async fn begin_routine_call(&self, session: &SessionLocks, options: TxnOptions) -> Result<Transaction> {
+        if !self.can_use_follower_reads() || options.isolation == Isolation::ReadCommitted {
             return self.begin(options).await;
         }
-        let key = session.habit().key.take();
-        let mut txn = self.begin_near(options, key.as_deref()).await?;
+        let key = session.call_history().key.take();
+        let mut txn = self.begin_for_follower_reads(options, key.as_deref()).await?;
         txn.is_call = true;
         txn.postpone_locks(session);
         Ok(txn)
@@ -73,23 +73,24 @@ impl Transaction {
     /// Lets a new transaction postpone its locks, unless it is a retry or the session has just failed that way.
     pub fn postpone_locks(&mut self, session: &SessionLocks) {
         let TxnOptions { isolation, read_only, start, .. } = self.options;
-        if isolation == Isolation::Serializable && !read_only && start.is_none() && self.client.reads_nearby() {
-            let abstains = &mut session.habit().abstains;
+        if isolation == Isolation::Serializable && !read_only && start.is_none() && self.client.can_use_follower_reads()
+        {
+            let abstains = &mut session.call_history().abstains;
             self.postponed = (*abstains == 0).then(Box::default);
             *abstains = abstains.saturating_sub(1);
         }
     }
 
     /// Notes a read of a distant range, where the session's next call is likely to begin too.
-    pub(in crate::transaction) fn note_habit(&self, route: &Route) {
+    pub(in crate::transaction) fn remember_distant_range(&self, route: &Route) {
         if let Some(session) = self.session().filter(|_| self.is_call) {
-            session.habit().key.get_or_insert_with(|| route.descriptor.span.start.clone());
+            session.call_history().key.get_or_insert_with(|| route.descriptor.span.start.clone());
         }
     }
 
-    fn abstain(&self, transactions: u8) {
+    fn set_postpone_cooldown(&self, transactions: u8) {
         if let Some(session) = self.session() {
-            session.habit().abstains = transactions;
+            session.call_history().abstains = transactions;
         }
     }
 
@@ -102,7 +103,7 @@ impl Transaction {
     ) -> Result<RequestedLock> {
         let (Some(postponed), Some((mode, wait))) = (&mut self.postponed, lock) else { return Ok(lock) };
         let (router, mut ranges) = (self.client.router(), BTreeSet::new());
-        let mut pays = wait == LockWait::Wait && postponed.locks.len() + keys.len() <= MAX_LOCKS;
+        let mut pays = wait == LockWait::Wait && postponed.locks.len() + keys.len() <= MAX_POSTPONED_LOCKS;
         for key in keys {
             // The holders of locks on the catalog rely on having waited.
             pays &= key.first() >= Some(&USER_PREFIX);
@@ -113,23 +114,23 @@ impl Transaction {
             let range = route.descriptor.id;
             pays = match router.distant_leader(&route) {
                 // The first read there brings the closed timestamp, unless the leader declines.
-                Some(_) => !postponed.ranges.contains(&range) || router.is_closed(&route, self.read_id),
+                Some(_) => !postponed.ranges.contains(&range) || router.has_closed_timestamp(&route, self.read_id),
                 None => router.is_local(range) && !postponed.locks.is_empty(),
             };
             ranges.insert(range);
         }
         if !pays {
-            return self.take_postponed().await.map(|()| lock);
+            return self.acquire_postponed_locks().await.map(|()| lock);
         }
         postponed.ranges.extend(ranges);
         for key in keys {
             postponed.locks.entry(key.clone()).and_modify(|known| *known = mode.max(*known)).or_insert(mode);
         }
-        self.abstain(ABSTAINING);
+        self.set_postpone_cooldown(POSTPONE_COOLDOWN_TXNS);
         Ok(None)
     }
 
-    /// Whether [`Transaction::take_postponed`] has anything to do.
+    /// Whether [`Transaction::acquire_postponed_locks`] has anything to do.
     pub fn is_postponing(&self) -> bool {
         self.postponed.is_some()
     }
@@ -139,7 +140,7 @@ impl Transaction {
     }
 
     /// Fails if an earlier try to take the postponed locks has not succeeded.
-    pub(in crate::transaction) fn check_owed_locks(&self) -> Result<()> {
+    pub(in crate::transaction) fn check_no_failed_postponed(&self) -> Result<()> {
         if self.owes_locks && !planted("postponed-locks-dropped") {
             return Err(Error::Retry(RetryReason::ReadConflict));
         }
@@ -150,7 +151,7 @@ impl Transaction {
     ///
     /// # Errors
     /// [`Error::Retry`] if a lock is not free, or its row has changed.
-    pub async fn take_postponed(&mut self) -> Result<()> {
+    pub async fn acquire_postponed_locks(&mut self) -> Result<()> {
         match self.postponed.take() {
             Some(postponed) if !postponed.locks.is_empty() => self.take_locks(postponed.locks).await,
             _ => Ok(()),
@@ -159,7 +160,7 @@ impl Transaction {
 
     /// Takes the postponed locks that the commit will not check.
     #[crate::boxed]
-    pub(in crate::transaction) async fn take_unwritten(&mut self) -> Result<()> {
+    pub(in crate::transaction) async fn acquire_unchecked_postponed(&mut self) -> Result<()> {
         let Some(mut postponed) = self.postponed.take() else { return Ok(()) };
         let unwritten = postponed.locks.extract_if(.., |key, _| !self.overlay.has(key)).collect();
         let taken = if planted("postponed-locks-untaken") { Ok(()) } else { self.take_locks(unwritten).await };
@@ -181,7 +182,8 @@ impl Transaction {
             if taken.is_ok() {
                 let no_columns = Some(Arc::from([]));
                 let lock = Some((mode, LockWait::NoWait));
-                taken = reader.read_many(&keys, lock, &no_columns, false, FetchedValues::PRESENCE).await.map(drop);
+                taken =
+                    reader.read_many(&keys, lock, &no_columns, false, ValueFetchMode::PRESENCE_ONLY).await.map(drop);
             }
         }
         drop(reader);
@@ -205,9 +207,9 @@ impl Transaction {
     }
 
     /// Notes that the transaction has committed.
-    pub(in crate::transaction) fn keep_postponing(&self) {
+    pub(in crate::transaction) fn reset_postpone_cooldown(&self) {
         if self.has_postponed() {
-            self.abstain(0);
+            self.set_postpone_cooldown(0);
         }
     }
 }

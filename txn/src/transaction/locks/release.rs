@@ -15,22 +15,22 @@ const UNLOCK_TIMEOUT: Duration = Duration::from_millis(50);
 
 impl Transaction {
     /// Notes that this attempt's commit has released its locks in these ranges.
-    pub(in crate::transaction) fn unlocked_by_commit(&mut self, ranges: &[RangeId]) {
+    pub(in crate::transaction) fn note_unlocked_by_commit(&mut self, ranges: &[RangeId]) {
         if self.locker == Some(self.attempt) {
             self.locked.retain(|range, _| !ranges.contains(range));
         }
     }
 
     /// Removes the running attempt from the gateway's heartbeats, so that ranges may recover what is left of its intents.
-    pub(in crate::transaction) fn end_laying(&mut self) {
+    pub(in crate::transaction) fn end_writing_intents(&mut self) {
         if std::mem::take(&mut self.is_laying) {
             self.client.end_locking(self.attempt);
         }
     }
 
     /// Removes the transaction from the gateway's heartbeats. Returns the attempt that held the locks.
-    fn no_longer_locking(&mut self) -> Attempt {
-        self.end_laying();
+    fn unregister_locking(&mut self) -> Attempt {
+        self.end_writing_intents();
         let Some(locker) = self.locker.take() else { return self.attempt };
         self.client.end_locking(locker);
         locker
@@ -38,18 +38,18 @@ impl Transaction {
 
     /// Releases all volatile locks: on this node at once, on others in the background.
     pub(in crate::transaction) async fn release(&mut self) {
-        let attempt = self.no_longer_locking();
+        let attempt = self.unregister_locking();
         for (range, locked) in std::mem::take(&mut self.locked) {
             let router = Arc::clone(self.client.router());
             let unlocking = async move { unlock(&router, locked.span, || Request::Unlock { attempt }).await };
-            self.now_or_later(range, Box::pin(unlocking)).await;
+            self.run_local_or_spawn(range, Box::pin(unlocking)).await;
         }
     }
 
     /// Runs `work` for a range: at once if this node leads it, else in the background. A transaction with explicit
     /// locks waits briefly for their release, so that the rows are free when its client gets the answer. The future is
     /// boxed because it is large, and would otherwise be part of every caller's future.
-    pub(super) async fn now_or_later(&self, range: RangeId, work: BoxFuture<'static, ()>) {
+    pub(super) async fn run_local_or_spawn(&self, range: RangeId, work: BoxFuture<'static, ()>) {
         let router = self.client.router();
         if router.is_local(range) {
             return work.await;
@@ -81,8 +81,8 @@ pub(in crate::transaction) async fn unlock(router: &Router, mut span: Span, make
 
 impl Drop for Transaction {
     fn drop(&mut self) {
-        let attempt = self.no_longer_locking();
-        self.client.open().ended(self.listed);
+        let attempt = self.unregister_locking();
+        self.client.open().unregister(self.listed);
         self.note_seen();
         if self.finished || self.locked.is_empty() || tokio::runtime::Handle::try_current().is_err() {
             return;

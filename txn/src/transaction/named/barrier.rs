@@ -9,7 +9,7 @@
 //!
 //! Invariant: no commit depends on a barrier, so its locks may be lost and its marks missed.
 
-use super::gate::{ANY, Gate, PAUSES};
+use super::gate::{ANY_GATE_LOCK_NAME, DRAIN_POLL_BACKOFF, ObjectLockGate};
 use super::hold::NamedLock;
 use super::{LockSharing, SessionLocks, key};
 use crate::Attempt;
@@ -24,24 +24,24 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How long one call of [`Barrier::close`] waits for the transactions inside its gates.
+/// How long one call of [`GateBarrier::close`] waits for the transactions inside its gates.
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// Gates that a session keeps closed to all others. Needs `Feature::NamedLocks`.
 #[derive(Debug, quorate_derive::SendSync)]
-pub struct Barrier {
-    holds: Arc<BarrierHolds>,
+pub struct GateBarrier {
+    holds: Arc<BarrierLocks>,
     until: Instant,
 }
 
 /// A granted lock with its mode.
-type Granted = (Arc<NamedLock>, LockSharing);
+type GrantedNamedLock = (Arc<NamedLock>, LockSharing);
 
 /// The locks of a barrier, by name. The mutex is held for one look or change.
 #[derive(Debug, Default)]
-pub(super) struct BarrierHolds(Mutex<BTreeMap<Vec<u8>, Granted>>);
+pub(super) struct BarrierLocks(Mutex<BTreeMap<Vec<u8>, GrantedNamedLock>>);
 
-impl BarrierHolds {
+impl BarrierLocks {
     pub fn attempts(&self) -> Vec<Attempt> {
         self.0.lock().values().map(|(hold, _)| hold.attempt).collect()
     }
@@ -52,7 +52,7 @@ impl BarrierHolds {
     }
 
     /// Whether the session may pass a gate because it alone has closed it. A shared lock is given up instead.
-    pub fn admits_owner(&self, name: &[u8]) -> bool {
+    pub fn can_owner_pass(&self, name: &[u8]) -> bool {
         let is_exclusive = matches!(self.0.lock().get(name), Some((_, LockSharing::Exclusive)));
         if !is_exclusive {
             drop(self.remove(name));
@@ -61,17 +61,17 @@ impl BarrierHolds {
     }
 }
 
-impl Barrier {
+impl GateBarrier {
     /// A barrier without gates, which opens by itself after `limit`. A session has one at a time.
-    pub fn new(session: &SessionLocks, limit: Duration) -> Barrier {
-        let (holds, runtime) = (Arc::<BarrierHolds>::default(), session.0.client.router().runtime().clone());
+    pub fn new(session: &SessionLocks, limit: Duration) -> GateBarrier {
+        let (holds, runtime) = (Arc::<BarrierLocks>::default(), session.0.client.router().runtime().clone());
         let (weak, until) = (Arc::downgrade(&holds), runtime.now() + limit);
         session.0.state.lock().barrier = weak.clone();
         session.0.client.spawn(async move {
             runtime.sleep_until(until).await;
             drop(weak.upgrade().map(|holds| std::mem::take(&mut *holds.0.lock())));
         });
-        Barrier { holds, until }
+        GateBarrier { holds, until }
     }
 
     /// The moment at which it opens by itself.
@@ -83,17 +83,28 @@ impl Barrier {
     /// whether it queues behind others that have closed a gate.
     ///
     /// # Errors
-    /// As [`Transaction::claim`].
+    /// As [`Transaction::acquire_named_lock`].
     #[crate::boxed]
-    pub async fn close(&self, txn: &Transaction, gates: &[(Gate, LockSharing)], wait: LockWait) -> Result<()> {
+    pub async fn close(
+        &self,
+        txn: &Transaction,
+        gates: &[(ObjectLockGate, LockSharing)],
+        wait: LockWait,
+    ) -> Result<()> {
         let (runtime, mut timeout) = (txn.client.router().runtime(), CLOSE_TIMEOUT);
-        self.lock(txn, ANY.to_vec(), LockSharing::Shared, LockWait::Wait).await?;
+        self.lock(txn, ANY_GATE_LOCK_NAME.to_vec(), LockSharing::Shared, LockWait::Wait).await?;
         for (gate, sharing) in gates {
             if !self.lock(txn, gate.name(), *sharing, wait).await? {
                 continue;
             }
-            let (began, mut pauses) = (runtime.now(), PAUSES);
-            while txn.client.post(&BroadcastMessage::Close(*gate)).await.0.iter().any(|inside| *inside != txn.attempt)
+            let (began, mut pauses) = (runtime.now(), DRAIN_POLL_BACKOFF);
+            while txn
+                .client
+                .broadcast_message(&BroadcastMessage::Close(*gate))
+                .await
+                .0
+                .iter()
+                .any(|inside| *inside != txn.attempt)
                 && runtime.now() - began < timeout
             {
                 pauses.wait(runtime).await;
@@ -105,12 +116,12 @@ impl Barrier {
 
     /// Locks a name, unless the session has. Returns whether it is locked.
     async fn lock(&self, txn: &Transaction, name: Vec<u8>, sharing: LockSharing, wait: LockWait) -> Result<bool> {
-        if txn.keeper()?.claims(&name) || self.holds.0.lock().contains_key(&name) {
+        if txn.require_session()?.has_claim_on(&name) || self.holds.0.lock().contains_key(&name) {
             return Ok(true);
         }
         let (runtime, hold) =
             (txn.client.router().runtime(), NamedLock::new(&txn.client, key(b'l', &name), txn.read_id));
-        let _waiting = txn.link(LockOwner { attempt: hold.attempt, start: txn.start });
+        let _waiting = txn.register_session_wait(LockOwner { attempt: hold.attempt, start: txn.start });
         let left = self.until.saturating_duration_since(runtime.now());
         let granted =
             runtime.timeout(left, hold.lock(sharing, wait, txn.start, txn.read_id)).await.unwrap_or(Ok(false))?;

@@ -11,7 +11,7 @@
 //! mark may be missed or forgotten. Prepared transactions are found by their records.
 
 use super::LockSharing;
-use super::gate::{ClosedGates, Gate};
+use super::gate::{ClosedGates, ObjectLockGate};
 use super::hold::NamedLock;
 use crate::api::LockWait;
 use crate::bulletin::BroadcastMessage;
@@ -25,7 +25,7 @@ use std::sync::Arc;
 
 /// Maximum marks on a node; beyond that it drops the older half. The marks of dropped tables would otherwise stay for
 /// ever.
-const MAX_MARKS: usize = 16_384;
+const MAX_SCHEMA_CHANGE_MARKS: usize = 16_384;
 
 /// The mark of a schema change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,40 +38,40 @@ pub(super) struct SchemaChangeMark {
 /// The marks of schema changes on a node.
 #[derive(Debug, Default)]
 pub(super) struct SchemaChangeMarks {
-    marked: BTreeMap<Gate, SchemaChangeMark>,
+    marked: BTreeMap<ObjectLockGate, SchemaChangeMark>,
     markings: u64,
 }
 
 /// A statement at READ COMMITTED.
 #[derive(Clone, Copy)]
-pub(super) struct StatementPlan<'a> {
+pub(super) struct GatedStatement<'a> {
     /// The newest catalog in which its plan is known to hold.
     holds_in: TxnId,
     /// The gates whose changes are its own, or wait for it.
-    own: &'a [Gate],
+    own: &'a [ObjectLockGate],
 }
 
 impl SchemaChangeMarks {
-    fn mark(&mut self, gate: Gate) {
+    fn mark(&mut self, gate: ObjectLockGate) {
         self.markings += 1;
         self.marked.insert(gate, SchemaChangeMark { number: self.markings, opened: None });
-        if self.marked.len() > MAX_MARKS {
-            let oldest = self.markings - MAX_MARKS as u64 / 2;
+        if self.marked.len() > MAX_SCHEMA_CHANGE_MARKS {
+            let oldest = self.markings - MAX_SCHEMA_CHANGE_MARKS as u64 / 2;
             self.marked.retain(|_, change| change.number > oldest);
         }
     }
 
     /// The first mark that is closed, or newer than the plan.
-    pub fn first_in_the_way(
+    pub fn first_blocking_mark(
         &self,
-        plan: StatementPlan<'_>,
-        gates: &[Gate],
-        passed: &[Gate],
-    ) -> Option<(Gate, SchemaChangeMark)> {
+        plan: GatedStatement<'_>,
+        gates: &[ObjectLockGate],
+        passed: &[ObjectLockGate],
+    ) -> Option<(ObjectLockGate, SchemaChangeMark)> {
         if self.marked.is_empty() {
             return None;
         }
-        let marks = gates.iter().flat_map(|gate| self.marked.range(Gate { level: 0, ..*gate }..=*gate));
+        let marks = gates.iter().flat_map(|gate| self.marked.range(ObjectLockGate { level: 0, ..*gate }..=*gate));
         marks.map(|(gate, change)| (*gate, *change)).find(|(gate, change)| {
             let is_newer = |opened| opened > plan.holds_in && !planted("opened-gate-unchecked");
             change.opened.is_none_or(is_newer) && !gate.is_among(passed) && !plan.own.contains(gate)
@@ -79,62 +79,67 @@ impl SchemaChangeMarks {
     }
 }
 
-fn name_of(gate: Gate) -> Vec<u8> {
+fn gate_lock_name(gate: ObjectLockGate) -> Vec<u8> {
     [&b"d"[..], &gate.object.to_be_bytes(), &[gate.level]].concat()
 }
 
 impl ClosedGates {
     /// Marks a gate, and returns the transactions at READ COMMITTED inside.
-    pub fn close_for_change(&self, gate: Gate) -> Vec<Attempt> {
+    pub fn close_for_change(&self, gate: ObjectLockGate) -> Vec<Attempt> {
         self.marks.lock().changes.mark(gate);
-        self.open.passed(|passed, isolation| isolation == Isolation::ReadCommitted && gate.is_among(passed))
+        self.open
+            .attempts_inside_gates(|passed, isolation| isolation == Isolation::ReadCommitted && gate.is_among(passed))
     }
 }
 
 impl Transaction {
     /// The statement as the gates of schema changes see it; `None` if they do not block this transaction.
-    pub(super) fn plan<'a>(&self, holds_in: TxnId, own: &'a [Gate]) -> Option<StatementPlan<'a>> {
+    pub(super) fn gated_statement<'a>(&self, holds_in: TxnId, own: &'a [ObjectLockGate]) -> Option<GatedStatement<'a>> {
         match self.options.isolation {
-            Isolation::ReadCommitted => Some(StatementPlan { holds_in, own }),
+            Isolation::ReadCommitted => Some(GatedStatement { holds_in, own }),
             _ => None,
         }
     }
 
     /// Notes that the transaction locks the definition of an object. A change that has closed its gates waits for that
     /// lock next, so the transaction must not wait for the change.
-    pub fn goes_before_changes(&mut self, object: u32) {
+    pub fn note_definition_locked(&mut self, object: u32) {
         self.named.locked_objects.get_or_insert_default().entry(object).or_insert(self.lock_requests);
     }
 
     /// Notes that the locks taken after `request` are released, so changes no longer wait for them.
-    pub(in crate::transaction) fn follows_changes_since(&mut self, request: u32) {
+    pub(in crate::transaction) fn note_definition_locks_released(&mut self, request: u32) {
         if let Some(objects) = &mut self.named.locked_objects {
             objects.retain(|_, locked| *locked <= request);
         }
     }
 
-    pub(super) fn ignores_change(&self, gate: Gate) -> bool {
+    pub(super) fn ignores_change(&self, gate: ObjectLockGate) -> bool {
         self.is_changing(gate) || self.named.locked_objects.as_ref().is_some_and(|all| all.contains_key(&gate.object))
     }
 
-    fn is_changing(&self, gate: Gate) -> bool {
-        self.keeper().is_ok_and(|keeper| keeper.claims(&name_of(gate)))
+    fn is_changing(&self, gate: ObjectLockGate) -> bool {
+        self.require_session().is_ok_and(|keeper| keeper.has_claim_on(&gate_lock_name(gate)))
     }
 
     /// Waits until the change that marked a gate has ended. Returns the newest catalog change, under which the running
     /// statement is valid, and a lock that holds off the next change until the gate is passed.
     pub(super) async fn await_change(
         &self,
-        gate: Gate,
+        gate: ObjectLockGate,
         change: SchemaChangeMark,
         wait: LockWait,
     ) -> Result<(TxnId, Option<Arc<NamedLock>>)> {
-        let turn = if change.opened.is_none() { Some(self.await_turn(name_of(gate), wait).await?) } else { None };
+        let turn = if change.opened.is_none() {
+            Some(self.acquire_exclusive_name(gate_lock_name(gate), wait).await?)
+        } else {
+            None
+        };
         let now = self.client.oracle().read_id().await?;
         if let Some(known) = self.gates().marks.lock().changes.marked.get_mut(&gate).filter(|known| **known == change) {
             known.opened.get_or_insert(now.catalog_id);
         }
-        match self.statement_holds(now.catalog_id, now.read_id).await? {
+        match self.is_statement_catalog_unchanged(now.catalog_id, now.read_id).await? {
             true => Ok((now.catalog_id, turn)),
             false => Err(Error::RestartStatement),
         }
@@ -144,14 +149,19 @@ impl Transaction {
     /// were any; `None` if this transaction has closed it before, or cannot.
     ///
     /// # Errors
-    /// As [`Transaction::claim`].
+    /// As [`Transaction::acquire_named_lock`].
     #[crate::boxed]
-    pub async fn close_for_change(&self, gate: Gate) -> Result<Option<bool>> {
-        let is_possible = self.client.version().has(Feature::Reliance) && self.keeper().is_ok();
-        if !is_possible || gate.and_lower().any(|gate| self.is_changing(gate)) || planted("change-awaits-nobody") {
+    pub async fn close_for_change(&self, gate: ObjectLockGate) -> Result<Option<bool>> {
+        let is_possible = self.client.version().has(Feature::Reliance) && self.require_session().is_ok();
+        if !is_possible
+            || gate.with_lower_levels().any(|gate| self.is_changing(gate))
+            || planted("change-awaits-nobody")
+        {
             return Ok(None);
         }
-        self.lock_name(name_of(gate), LockSharing::Shared, LockWait::Wait).await?;
-        Ok(Some(self.in_time(self.drain(gate, BroadcastMessage::Change, LockWait::Wait)).await?.has_waited))
+        self.lock_name(gate_lock_name(gate), LockSharing::Shared, LockWait::Wait).await?;
+        Ok(Some(
+            self.with_lock_timeout(self.drain_gate(gate, BroadcastMessage::Change, LockWait::Wait)).await?.has_waited,
+        ))
     }
 }

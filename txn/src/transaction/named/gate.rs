@@ -12,7 +12,7 @@
 //!
 //! Invariant: on a node that has answered, every transaction is either waited for or meets the mark.
 
-use super::change::{SchemaChangeMark, SchemaChangeMarks, StatementPlan};
+use super::change::{GatedStatement, SchemaChangeMark, SchemaChangeMarks};
 use super::hold::NamedLock;
 use super::{LockScope, LockSharing, NamedLockRequest, key};
 use crate::Attempt;
@@ -20,7 +20,7 @@ use crate::api::LockWait;
 use crate::bulletin::BroadcastMessage;
 use crate::detached::DetachedStage;
 use crate::error::{Error, Result, RetryReason};
-use crate::history::holds::PREPARED;
+use crate::history::holds::PREPARED_TXN_PREFIX;
 use crate::inspect::{OpenTransactionEntry, OpenTransactions};
 use crate::lock::LockOwner;
 use crate::transaction::Transaction;
@@ -34,34 +34,34 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The name that every transaction locks in shared mode when it closes a gate.
-pub(super) const ANY: &[u8] = b"G";
+pub(super) const ANY_GATE_LOCK_NAME: &[u8] = b"G";
 /// The pauses between two polls of the transactions inside a gate.
-pub(super) const PAUSES: Backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(25));
+pub(super) const DRAIN_POLL_BACKOFF: Backoff = Backoff::new(Duration::from_millis(1), Duration::from_millis(25));
 
 /// Up to so many gates are looked for one by one among those that were passed.
-const FEW_GATES: usize = 64;
+const MAX_GATES_FOR_LINEAR_SEARCH: usize = 64;
 
 /// One of the gates of an object. A transaction that passes it passes those of the lower levels too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
-pub struct Gate {
+pub struct ObjectLockGate {
     pub object: u32,
     pub level: u8,
 }
 
 /// The gates that a transaction has passed.
-pub(crate) type PassedGates = SmallVec<[Gate; 4]>;
+pub(crate) type PassedGates = SmallVec<[ObjectLockGate; 4]>;
 
-impl Gate {
+impl ObjectLockGate {
     pub(super) fn name(self) -> Vec<u8> {
         [&b"g"[..], &self.object.to_be_bytes(), &[self.level]].concat()
     }
 
-    pub(super) fn is_among(self, passed: &[Gate]) -> bool {
+    pub(super) fn is_among(self, passed: &[ObjectLockGate]) -> bool {
         passed.iter().any(|passed| passed.object == self.object && passed.level >= self.level)
     }
 
-    pub(super) fn and_lower(self) -> impl Iterator<Item = Gate> {
-        (0..=self.level).map(move |level| Gate { level, ..self })
+    pub(super) fn with_lower_levels(self) -> impl Iterator<Item = ObjectLockGate> {
+        (0..=self.level).map(move |level| ObjectLockGate { level, ..self })
     }
 }
 
@@ -76,21 +76,21 @@ pub(crate) struct ClosedGates {
 #[derive(Debug, Default)]
 pub(super) struct GateMarks {
     /// The marked gates, each with the serial number of its latest marking.
-    marked: BTreeMap<Gate, u64>,
+    marked: BTreeMap<ObjectLockGate, u64>,
     markings: u64,
     /// The node has seen a moment without closed gates, so it has missed no mark.
     complete: bool,
     /// The gates that the node has marked as a precaution, until `complete`.
-    suspected: BTreeSet<Gate>,
+    suspected: BTreeSet<ObjectLockGate>,
     pub changes: SchemaChangeMarks,
 }
 
 /// The reason why a transaction cannot pass.
-enum Stop {
+enum GateBlockReason {
     /// A lock has marked the gate, with this number.
-    Lock(Gate, u64),
+    Lock(ObjectLockGate, u64),
     /// A schema change has marked the gate.
-    Change(Gate, SchemaChangeMark),
+    Change(ObjectLockGate, SchemaChangeMark),
 }
 
 /// The result of a wait for the transactions inside a gate.
@@ -100,7 +100,7 @@ pub(super) struct DrainOutcome {
 }
 
 impl GateMarks {
-    fn mark(&mut self, gate: Gate) {
+    fn mark(&mut self, gate: ObjectLockGate) {
         self.markings += 1;
         self.marked.insert(gate, self.markings);
     }
@@ -112,32 +112,32 @@ impl ClosedGates {
     }
 
     /// Marks a gate, and returns the transactions inside.
-    pub fn close(&self, gate: Gate) -> Vec<Attempt> {
+    pub fn close(&self, gate: ObjectLockGate) -> Vec<Attempt> {
         self.marks.lock().mark(gate);
-        self.open.passed(|passed, _| gate.is_among(passed))
+        self.open.attempts_inside_gates(|passed, _| gate.is_among(passed))
     }
 
     /// Lets a transaction pass all of `gates` or none. `own` are the gates whose names it has locked itself.
-    fn enter(
+    fn try_pass_all(
         &self,
         marks: &GateMarks,
         listed: OpenTransactionEntry,
-        gates: &[Gate],
-        own: &[Gate],
-        plan: Option<StatementPlan<'_>>,
-    ) -> Option<Stop> {
-        self.open.passes(listed, |passed| {
+        gates: &[ObjectLockGate],
+        own: &[ObjectLockGate],
+        plan: Option<GatedStatement<'_>>,
+    ) -> Option<GateBlockReason> {
+        self.open.update_passed_gates(listed, |passed| {
             if !marks.marked.is_empty() {
-                let all = gates.iter().flat_map(|gate| gate.and_lower());
+                let all = gates.iter().flat_map(|gate| gate.with_lower_levels());
                 let mut new = all.filter(|gate| !gate.is_among(passed) && !own.contains(gate));
-                if let Some(mark) = new.find_map(|gate| Some(Stop::Lock(gate, *marks.marked.get(&gate)?))) {
+                if let Some(mark) = new.find_map(|gate| Some(GateBlockReason::Lock(gate, *marks.marked.get(&gate)?))) {
                     return Some(mark);
                 }
             }
             if let Some(plan) = plan
-                && let Some((gate, change)) = marks.changes.first_in_the_way(plan, gates, passed)
+                && let Some((gate, change)) = marks.changes.first_blocking_mark(plan, gates, passed)
             {
-                return Some(Stop::Change(gate, change));
+                return Some(GateBlockReason::Change(gate, change));
             }
             add_gates(passed, gates);
             None
@@ -146,10 +146,11 @@ impl ClosedGates {
 }
 
 /// A statement may have a gate for each of thousands of partitions, which must not be compared in pairs.
-fn add_gates(passed: &mut PassedGates, gates: &[Gate]) {
-    if gates.len() > FEW_GATES {
+fn add_gates(passed: &mut PassedGates, gates: &[ObjectLockGate]) {
+    if gates.len() > MAX_GATES_FOR_LINEAR_SEARCH {
         let known = BTreeSet::from_iter(passed.iter().copied());
-        let is_new = |gate: &&Gate| known.range(**gate..).next().is_none_or(|next| next.object != gate.object);
+        let is_new =
+            |gate: &&ObjectLockGate| known.range(**gate..).next().is_none_or(|next| next.object != gate.object);
         return passed.extend(gates.iter().filter(is_new).copied());
     }
     for gate in gates {
@@ -165,10 +166,13 @@ impl Transaction {
     }
 
     /// Passes the gates if that takes no request.
-    pub fn passes_at_once(&self, gates: &[Gate]) -> bool {
+    pub fn try_pass_gates(&self, gates: &[ObjectLockGate]) -> bool {
         let marks = self.gates().marks.lock();
         (marks.complete || !self.client.version().has(Feature::NamedLocks))
-            && self.gates().enter(&marks, self.listed, gates, &[], self.plan(self.catalog.id, &[])).is_none()
+            && self
+                .gates()
+                .try_pass_all(&marks, self.listed, gates, &[], self.gated_statement(self.catalog.id, &[]))
+                .is_none()
     }
 
     /// Passes the gates once they are open. Returns whether one was marked, in which case S may predate changes made
@@ -176,42 +180,42 @@ impl Transaction {
     ///
     /// # Errors
     /// [`Error::LockNotAvailable`] if `wait` says not to wait; [`Error::RestartStatement`] if a schema change has outdated the
-    /// statement, which must have declared its dependencies; otherwise as [`Transaction::claim`].
+    /// statement, which must have declared its dependencies; otherwise as [`Transaction::acquire_named_lock`].
     #[crate::boxed]
-    pub async fn pass(&self, gates: &[Gate], wait: LockWait) -> Result<bool> {
-        self.complete_marks(gates).await?;
+    pub async fn pass_gates(&self, gates: &[ObjectLockGate], wait: LockWait) -> Result<bool> {
+        self.recover_missed_marks(gates).await?;
         let (mut own, mut turn, mut was_marked) = (Vec::new(), None::<Arc<NamedLock>>, false);
         let (mut holds_in, mut changing) = (self.catalog.id, Vec::new());
         loop {
-            let plan = self.plan(holds_in, &changing);
-            let stopped = self.gates().enter(&self.gates().marks.lock(), self.listed, gates, &own, plan);
+            let plan = self.gated_statement(holds_in, &changing);
+            let stopped = self.gates().try_pass_all(&self.gates().marks.lock(), self.listed, gates, &own, plan);
             if let Some(turn) = turn.take() {
                 turn.release().await;
             }
             let (gate, marking) = match stopped {
                 None => return Ok(was_marked),
-                Some(Stop::Lock(gate, marking)) => (gate, marking),
-                Some(Stop::Change(gate, _)) if self.ignores_change(gate) => {
+                Some(GateBlockReason::Lock(gate, marking)) => (gate, marking),
+                Some(GateBlockReason::Change(gate, _)) if self.ignores_change(gate) => {
                     changing.push(gate);
                     continue;
                 }
-                Some(Stop::Change(gate, change)) => {
+                Some(GateBlockReason::Change(gate, change)) => {
                     (holds_in, turn) = self.await_change(gate, change, wait).await?;
                     continue;
                 }
             };
-            if self.keeper()?.barrier().is_some_and(|holds| holds.admits_owner(&gate.name())) {
+            if self.require_session()?.barrier().is_some_and(|holds| holds.can_owner_pass(&gate.name())) {
                 own.push(gate);
                 continue;
             }
-            self.keeper()?.needs_fresh_read();
+            self.require_session()?.require_fresh_read();
             was_marked = true;
-            if self.keeper()?.claims(&gate.name()) {
+            if self.require_session()?.has_claim_on(&gate.name()) {
                 self.lock_name(gate.name(), LockSharing::Exclusive, wait).await?;
                 own.push(gate);
                 continue;
             }
-            turn = Some(self.await_turn(gate.name(), wait).await?);
+            turn = Some(self.acquire_exclusive_name(gate.name(), wait).await?);
             let mut marks = self.gates().marks.lock();
             if marks.marked.get(&gate) == Some(&marking) {
                 marks.marked.remove(&gate);
@@ -220,40 +224,43 @@ impl Transaction {
     }
 
     /// The gates that the transaction has passed.
-    pub fn passed_gates(&self) -> Vec<Gate> {
-        self.gates().open.passes(self.listed, |passed| Some(passed.to_vec())).unwrap_or_default()
+    pub fn passed_gates(&self) -> Vec<ObjectLockGate> {
+        self.gates().open.update_passed_gates(self.listed, |passed| Some(passed.to_vec())).unwrap_or_default()
     }
 
     /// Waits until no other session holds a name.
     ///
     /// # Errors
-    /// As [`Transaction::claim`].
+    /// As [`Transaction::acquire_named_lock`].
     #[crate::boxed]
-    pub async fn await_name(&self, name: Vec<u8>) -> Result<()> {
-        if !self.keeper()?.claims(&name) {
-            self.await_turn(name, LockWait::Wait).await?.release().await;
+    pub async fn await_name_unlocked(&self, name: Vec<u8>) -> Result<()> {
+        if !self.require_session()?.has_claim_on(&name) {
+            self.acquire_exclusive_name(name, LockWait::Wait).await?.release().await;
         }
         Ok(())
     }
 
-    pub(super) async fn await_turn(&self, name: Vec<u8>, wait: LockWait) -> Result<Arc<NamedLock>> {
+    pub(super) async fn acquire_exclusive_name(&self, name: Vec<u8>, wait: LockWait) -> Result<Arc<NamedLock>> {
         let hold = NamedLock::new(&self.client, key(b'l', &name), self.read_id);
-        let _waiting = self.link_with(self.keeper()?.clone(), LockOwner { attempt: hold.attempt, start: self.start });
-        let granted = self.in_time(hold.lock(LockSharing::Exclusive, wait, self.start, self.read_id)).await?;
+        let _waiting = self.register_wait_for_session(
+            self.require_session()?.clone(),
+            LockOwner { attempt: hold.attempt, start: self.start },
+        );
+        let granted = self.with_lock_timeout(hold.lock(LockSharing::Exclusive, wait, self.start, self.read_id)).await?;
         if granted { Ok(hold) } else { Err(Error::LockNotAvailable { key: name }) }
     }
 
     /// Makes up for the marks that the node may have missed before it started.
-    async fn complete_marks(&self, gates: &[Gate]) -> Result<()> {
+    async fn recover_missed_marks(&self, gates: &[ObjectLockGate]) -> Result<()> {
         if self.gates().marks.lock().complete || !self.client.version().has(Feature::NamedLocks) {
             return Ok(());
         }
-        let any = NamedLock::new(&self.client, key(b'l', ANY), self.read_id);
+        let any = NamedLock::new(&self.client, key(b'l', ANY_GATE_LOCK_NAME), self.read_id);
         let none_closed = any.lock(LockSharing::Exclusive, LockWait::NoWait, self.start, self.read_id).await?;
         any.release().await;
         let mut marks = self.gates().marks.lock();
         marks.complete |= none_closed;
-        for gate in gates.iter().flat_map(|gate| gate.and_lower()) {
+        for gate in gates.iter().flat_map(|gate| gate.with_lower_levels()) {
             if !marks.complete && marks.suspected.insert(gate) {
                 marks.mark(gate);
             }
@@ -264,22 +271,26 @@ impl Transaction {
     /// Locks a name until the transaction ends.
     ///
     /// # Errors
-    /// As [`Transaction::pass`].
+    /// As [`Transaction::pass_gates`].
     pub async fn lock_name(&self, name: Vec<u8>, sharing: LockSharing, wait: LockWait) -> Result<()> {
         let claim = NamedLockRequest { name, sharing, scope: LockScope::Transaction };
-        if self.claim(&claim, wait).await? { Ok(()) } else { Err(Error::LockNotAvailable { key: claim.name }) }
+        if self.acquire_named_lock(&claim, wait).await? {
+            Ok(())
+        } else {
+            Err(Error::LockNotAvailable { key: claim.name })
+        }
     }
 
     /// Closes a gate to other transactions until this one ends, and waits for those inside. Returns whether all nodes have
     /// answered; the transactions of a silent one are neither waited for nor kept out.
     ///
     /// # Errors
-    /// As [`Transaction::pass`].
+    /// As [`Transaction::pass_gates`].
     #[crate::boxed]
-    pub async fn close_gate(&self, gate: Gate, sharing: LockSharing, wait: LockWait) -> Result<bool> {
-        self.lock_name(ANY.to_vec(), LockSharing::Shared, LockWait::Wait).await?;
+    pub async fn close_gate(&self, gate: ObjectLockGate, sharing: LockSharing, wait: LockWait) -> Result<bool> {
+        self.lock_name(ANY_GATE_LOCK_NAME.to_vec(), LockSharing::Shared, LockWait::Wait).await?;
         self.lock_name(gate.name(), sharing, wait).await?;
-        Ok(self.in_time(self.drain(gate, BroadcastMessage::Close, wait)).await?.all_answered)
+        Ok(self.with_lock_timeout(self.drain_gate(gate, BroadcastMessage::Close, wait)).await?.all_answered)
     }
 
     /// Lets the transaction close gates without waiting for the prepared transactions inside.
@@ -288,27 +299,31 @@ impl Transaction {
     }
 
     /// The prepared transactions inside a gate. They cannot fail any more, so schema changes wait for those of every level.
-    async fn detached_inside(&self, gate: Gate) -> Result<Vec<Attempt>> {
-        let records = self.client.all_detached(&Span::prefix(&PREPARED)).await?.into_iter().map(|(_, record)| record);
+    async fn prepared_txns_inside(&self, gate: ObjectLockGate) -> Result<Vec<Attempt>> {
+        let records =
+            self.client.all_detached(&Span::prefix(&PREPARED_TXN_PREFIX)).await?.into_iter().map(|(_, record)| record);
         let undecided = records.filter(|record| !matches!(record.stage, DetachedStage::Committing(_)));
         Ok(undecided.filter(|record| gate.is_among(&record.gates)).map(|record| record.attempt).collect())
     }
 
     /// Broadcasts a mark repeatedly until no other transaction is inside the gate.
-    pub(super) async fn drain(
+    pub(super) async fn drain_gate(
         &self,
-        gate: Gate,
-        post: fn(Gate) -> BroadcastMessage,
+        gate: ObjectLockGate,
+        post: fn(ObjectLockGate) -> BroadcastMessage,
         wait: LockWait,
     ) -> Result<DrainOutcome> {
-        let waiting = self.link_with(self.keeper()?.clone(), LockOwner { attempt: self.attempt, start: self.start });
-        let (mut pauses, mut has_waited) = (PAUSES, false);
+        let waiting = self.register_wait_for_session(
+            self.require_session()?.clone(),
+            LockOwner { attempt: self.attempt, start: self.start },
+        );
+        let (mut pauses, mut has_waited) = (DRAIN_POLL_BACKOFF, false);
         loop {
-            let (mut inside, all_answered) = self.client.post(&post(gate)).await;
+            let (mut inside, all_answered) = self.client.broadcast_message(&post(gate)).await;
             inside.retain(|other| *other != self.attempt);
             // A transaction writes its record before it leaves its node, so in this order none is missed.
-            if inside.is_empty() && self.has_lock_rules() && !self.named.ignores_prepared {
-                inside = self.detached_inside(gate).await?;
+            if inside.is_empty() && self.supports_lock_rules() && !self.named.ignores_prepared {
+                inside = self.prepared_txns_inside(gate).await?;
             }
             if inside.is_empty() {
                 return Ok(DrainOutcome { all_answered, has_waited });
@@ -316,7 +331,7 @@ impl Transaction {
             if wait != LockWait::Wait {
                 return Err(Error::LockNotAvailable { key: gate.name() });
             }
-            if let Some(circle) = waiting.waits_for(inside) {
+            if let Some(circle) = waiting.update_blockers(inside) {
                 return Err(Error::Retry(RetryReason::Deadlock { circle }));
             }
             has_waited = true;

@@ -2,13 +2,13 @@
 
 use super::LockSharing;
 use crate::api::{HeldLocks, LockMode, LockWait, Read, Reply, Request, TxnMeta};
-use crate::coordinator::unexpected;
+use crate::coordinator::unexpected_reply_error;
 use crate::error::{Error, Result, RetryReason};
 use crate::lock::GrantId;
 use crate::router::SendOutcome;
 use crate::transaction::Client;
 use crate::transaction::locks::release::unlock;
-use crate::{Attempt, StartId, TxnId};
+use crate::{Attempt, TxnAge, TxnId};
 use parking_lot::Mutex;
 use quorate_storage::Span;
 use std::sync::Arc;
@@ -44,12 +44,12 @@ impl NamedLock {
     }
 
     /// An age older than every transaction in a queue. It is for a holder, which the others wait for anyway.
-    pub fn foremost(&self) -> StartId {
-        StartId { read_id: TxnId(0), first: self.attempt }
+    pub fn highest_priority_age(&self) -> TxnAge {
+        TxnAge { read_id: TxnId(0), first: self.attempt }
     }
 
     /// Requests the lock; `false` if another holder blocks it and `wait` says not to wait.
-    pub async fn lock(&self, sharing: LockSharing, wait: LockWait, start: StartId, read_id: TxnId) -> Result<bool> {
+    pub async fn lock(&self, sharing: LockSharing, wait: LockWait, start: TxnAge, read_id: TxnId) -> Result<bool> {
         let (mode, order) = match sharing {
             LockSharing::Shared => (LockMode::Share, 0),
             LockSharing::Exclusive => {
@@ -75,7 +75,7 @@ impl NamedLock {
                 SendOutcome::Reply(Reply::Deadlock { circle }) => Err(Error::Retry(RetryReason::Deadlock { circle })),
                 SendOutcome::Reply(Reply::Aborted) => Err(Error::Retry(RetryReason::Aborted)),
                 SendOutcome::Reply(Reply::TooOld { floor }) => Err(Error::TooOld { read_id, floor }),
-                SendOutcome::Reply(other) => Err(unexpected(&other)),
+                SendOutcome::Reply(other) => Err(unexpected_reply_error(&other)),
                 SendOutcome::Moved => continue,
                 SendOutcome::Unavailable => Err(Error::Unavailable(Some(route.descriptor.id))),
             };
@@ -83,8 +83,8 @@ impl NamedLock {
     }
 
     /// Retakes a lost lock, ahead of a stronger request of this attempt that may be waiting in the queue.
-    pub async fn lock_again(&self, sharing: LockSharing, read_id: TxnId) -> Result<()> {
-        let asked = self.lock(sharing, LockWait::NoWait, StartId::default(), read_id).await;
+    pub async fn reacquire(&self, sharing: LockSharing, read_id: TxnId) -> Result<()> {
+        let asked = self.lock(sharing, LockWait::NoWait, TxnAge::default(), read_id).await;
         // A release may have overtaken the request.
         if self.state.lock().released {
             let attempt = self.attempt;
@@ -94,25 +94,25 @@ impl NamedLock {
     }
 
     /// Turns an exclusive lock into a shared one, without a moment in which the key is free.
-    pub async fn share(&self) -> Result<()> {
+    pub async fn downgrade_to_shared(&self) -> Result<()> {
         let read_id = self.client.oracle().read_id().await?.read_id;
-        self.lock(LockSharing::Shared, LockWait::NoWait, self.foremost(), read_id).await?;
+        self.lock(LockSharing::Shared, LockWait::NoWait, self.highest_priority_age(), read_id).await?;
         let (attempt, up_to) = (self.attempt, self.state.lock().order);
         let request = || Request::UnlockSince { attempt, after: 0, up_to };
         self.client.router().send_to_key(&self.key, request).await.map(drop)
     }
 
     /// The lock in the form that a commit checks, once it has been granted.
-    pub fn holding(&self) -> Option<(Span, HeldLocks)> {
+    pub fn held_lock(&self) -> Option<(Span, HeldLocks)> {
         let grant = self.state.lock().grant?;
         Some((Span::point(&self.key), HeldLocks { owner: self.attempt, grant }))
     }
 
     /// Whether its range says that the lock is gone.
     pub async fn is_lost(&self) -> bool {
-        let holdings = Vec::from_iter(self.holding());
+        let holdings = Vec::from_iter(self.held_lock());
         matches!(
-            self.client.coordinator().ask_for_locks(&holdings, None).await,
+            self.client.coordinator().verify_locks(&holdings, None).await,
             Err(Error::Retry(RetryReason::LocksLost))
         )
     }

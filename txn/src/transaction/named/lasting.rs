@@ -15,7 +15,7 @@ use super::{LockScope, LockSharing, NamedLockRequest, SessionLocks, key};
 use crate::Attempt;
 use crate::api::{LockMode, LockWait};
 use crate::error::{Error, Result};
-use crate::timing::{HOLDER_CHECK, HOLDER_SILENCE};
+use crate::timing::{NAMED_LOCK_CHECK_INTERVAL, NAMED_LOCK_TAKEOVER_TIMEOUT};
 use crate::transaction::{Client, Isolation, Scan, Transaction, TxnOptions};
 use quorate_storage::mutation::planted;
 use quorate_storage::{Span, codec};
@@ -27,7 +27,7 @@ pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The row of a session's lock.
 #[derive(Clone, Debug)]
-pub(super) struct LockRow {
+pub(super) struct SessionLockRow {
     /// Identifies the row: the attempt of the holder's first sign.
     holder: Attempt,
     pub sign: Arc<NamedLock>,
@@ -45,7 +45,7 @@ fn row_key(name: &[u8], holder: Attempt) -> Vec<u8> {
     [key(b'r', name), codec::encode(&holder)].concat()
 }
 
-fn sign_key(holder: Attempt) -> Vec<u8> {
+fn liveness_lock_key(holder: Attempt) -> Vec<u8> {
     key(b's', &codec::encode(&holder))
 }
 
@@ -55,38 +55,39 @@ async fn begin(client: &Client) -> Result<Transaction> {
 }
 
 /// Completes a claim whose volatile lock has been granted, unless another session's row conflicts with it.
-pub(super) async fn enter(
+pub(super) async fn persist_claim(
     keeper: &SessionLocks,
     claim: &NamedLockRequest,
     hold: &NamedLock,
 ) -> Result<Option<ConflictingRow>> {
     let client = &keeper.0.client;
-    let own = keeper.with(&claim.name, |kept| kept.lasting.clone()).flatten();
+    let own = keeper.with_claims(&claim.name, |kept| kept.lasting.clone()).flatten();
     let mut txn = begin(client).await?;
-    let rival = find_rival(&mut txn, claim, own.as_ref().map(|own| own.holder)).await?;
+    let rival = find_conflicting_row(&mut txn, claim, own.as_ref().map(|own| own.holder)).await?;
     if rival.is_some() || claim.scope == LockScope::Transaction {
         txn.rollback().await;
         return Ok(rival);
     }
     let lasting = match own {
-        Some(own) => LockRow { sharing: own.sharing.max(claim.sharing), ..own },
+        Some(own) => SessionLockRow { sharing: own.sharing.max(claim.sharing), ..own },
         None => {
             let holder = client.next_attempt(txn.read_id);
-            let sign = NamedLock::new(client, sign_key(holder), txn.read_id);
-            sign.lock(LockSharing::Exclusive, LockWait::Wait, sign.foremost(), txn.read_id).await?;
-            LockRow { holder, sign, sharing: claim.sharing }
+            let sign = NamedLock::new(client, liveness_lock_key(holder), txn.read_id);
+            sign.lock(LockSharing::Exclusive, LockWait::Wait, sign.highest_priority_age(), txn.read_id).await?;
+            SessionLockRow { holder, sign, sharing: claim.sharing }
         }
     };
-    keeper.with(&claim.name, |kept| kept.lasting.get_or_insert_with(|| lasting.clone()).sharing = lasting.sharing);
-    txn.named.holdings.extend(hold.holding());
+    keeper
+        .with_claims(&claim.name, |kept| kept.lasting.get_or_insert_with(|| lasting.clone()).sharing = lasting.sharing);
+    txn.named.holdings.extend(hold.held_lock());
     write(txn, &claim.name, &lasting).await?;
     if !std::mem::replace(&mut keeper.0.state.lock().tended, true) {
-        client.router().tasks().spawn(tend(client.clone(), Arc::downgrade(&keeper.0)));
+        client.router().tasks().spawn(run_lock_repair_loop(client.clone(), Arc::downgrade(&keeper.0)));
     }
     Ok(None)
 }
 
-async fn find_rival(
+async fn find_conflicting_row(
     txn: &mut Transaction,
     claim: &NamedLockRequest,
     own: Option<Attempt>,
@@ -106,17 +107,17 @@ async fn find_rival(
 }
 
 /// Writes the row. It commits only while the sign is held, so a row that was taken over does not come back.
-async fn write(mut txn: Transaction, name: &[u8], lasting: &LockRow) -> Result<()> {
-    txn.named.holdings.extend(lasting.sign.holding());
+async fn write(mut txn: Transaction, name: &[u8], lasting: &SessionLockRow) -> Result<()> {
+    txn.named.holdings.extend(lasting.sign.held_lock());
     txn.put(row_key(name, lasting.holder), codec::encode(&(lasting.holder, lasting.sharing)));
     txn.commit().await.map(drop)
 }
 
 /// Deletes the row. If that fails, the row stays without a sign, and the next contender deletes it.
-async fn erase(client: &Client, name: &[u8], lasting: LockRow) {
+async fn delete_lock_row(client: &Client, name: &[u8], lasting: SessionLockRow) {
     let erased = async {
         let mut txn = begin(client).await?;
-        txn.delete_any(row_key(name, lasting.holder));
+        txn.delete_blind(row_key(name, lasting.holder));
         txn.commit().await
     };
     if let Err(error) = erased.await {
@@ -126,19 +127,21 @@ async fn erase(client: &Client, name: &[u8], lasting: LockRow) {
 }
 
 /// Downgrades or deletes the row of a name to match the session's claims.
-pub(super) async fn weaken(keeper: &SessionLocks, name: &[u8]) -> Result<()> {
+pub(super) async fn downgrade_lock_row(keeper: &SessionLocks, name: &[u8]) -> Result<()> {
     let client = &keeper.0.client;
-    let Some((Some(lasting), claimed)) = keeper.with(name, |kept| (kept.lasting.clone(), kept.of_session())) else {
+    let Some((Some(lasting), claimed)) =
+        keeper.with_claims(name, |kept| (kept.lasting.clone(), kept.session_scope_mode()))
+    else {
         return Ok(());
     };
     match claimed {
         None => {
-            keeper.with(name, |kept| kept.lasting = None);
-            erase(client, name, lasting).await;
+            keeper.with_claims(name, |kept| kept.lasting = None);
+            delete_lock_row(client, name, lasting).await;
         }
         Some(sharing) if sharing < lasting.sharing => {
-            write(begin(client).await?, name, &LockRow { sharing, ..lasting }).await?;
-            keeper.with(name, |kept| kept.lasting.iter_mut().for_each(|lasting| lasting.sharing = sharing));
+            write(begin(client).await?, name, &SessionLockRow { sharing, ..lasting }).await?;
+            keeper.with_claims(name, |kept| kept.lasting.iter_mut().for_each(|lasting| lasting.sharing = sharing));
         }
         Some(_) => {}
     }
@@ -146,12 +149,12 @@ pub(super) async fn weaken(keeper: &SessionLocks, name: &[u8]) -> Result<()> {
 }
 
 /// Releases a lock whose session is gone.
-pub(super) fn leave_behind(client: &Client, name: Vec<u8>, kept: HeldClaims) {
+pub(super) fn release_orphaned_lock(client: &Client, name: Vec<u8>, kept: HeldClaims) {
     let HeldClaims { hold, lasting: Some(lasting), .. } = kept else { return };
     if tokio::runtime::Handle::try_current().is_ok() {
         let own = client.clone();
         client.router().tasks().spawn(async move {
-            erase(&own, &name, lasting).await;
+            delete_lock_row(&own, &name, lasting).await;
             drop(hold);
         });
     }
@@ -164,10 +167,10 @@ impl ConflictingRow {
         let runtime = client.router().runtime();
         let was_here =
             self.holder.gateway == client.router().node().0 && self.holder.incarnation != client.incarnation();
-        let due = runtime.now() + if was_here { Duration::ZERO } else { HOLDER_SILENCE };
+        let due = runtime.now() + if was_here { Duration::ZERO } else { NAMED_LOCK_TAKEOVER_TIMEOUT };
         loop {
             let mut txn = begin(client).await?;
-            let looked = self.look(&mut txn, runtime.now() >= due).await;
+            let looked = self.check_row_gone(&mut txn, runtime.now() >= due).await;
             txn.rollback().await;
             match looked {
                 Ok(true) => return Ok(false),
@@ -179,8 +182,8 @@ impl ConflictingRow {
     }
 
     /// Whether the row is gone. Contenders lock the sign in shared mode, so that none mistakes another for the holder.
-    async fn look(&self, txn: &mut Transaction, deletes: bool) -> Result<bool> {
-        txn.get(&sign_key(self.holder), Some((LockMode::Share, LockWait::NoWait))).await?;
+    async fn check_row_gone(&self, txn: &mut Transaction, deletes: bool) -> Result<bool> {
+        txn.get(&liveness_lock_key(self.holder), Some((LockMode::Share, LockWait::NoWait))).await?;
         if txn.get(&self.row, None).await?.is_none() {
             return Ok(true);
         }
@@ -194,9 +197,9 @@ impl ConflictingRow {
 }
 
 /// Retakes the locks that leaders have lost, for as long as the session has rows.
-async fn tend(client: Client, shared: Weak<SessionLocksShared>) {
+async fn run_lock_repair_loop(client: Client, shared: Weak<SessionLocksShared>) {
     loop {
-        client.router().runtime().sleep(HOLDER_CHECK).await;
+        client.router().runtime().sleep(NAMED_LOCK_CHECK_INTERVAL).await;
         let Some(keeper) = shared.upgrade().map(SessionLocks) else { return };
         let names: Vec<Vec<u8>> = {
             let mut state = keeper.0.state.lock();
@@ -209,31 +212,33 @@ async fn tend(client: Client, shared: Weak<SessionLocksShared>) {
             return;
         }
         for name in names {
-            if let Err(error) = mend(&keeper, &name).await {
+            if let Err(error) = repair_lost_lock(&keeper, &name).await {
                 tracing::debug!(%error, "a lock of a session cannot be checked now");
             }
         }
     }
 }
 
-async fn mend(keeper: &SessionLocks, name: &[u8]) -> Result<()> {
-    let claimed =
-        |kept: &mut HeldClaims| Some((kept.of_session()?, kept.asked, kept.lasting.clone()?, kept.hold.clone()));
-    let Some((sharing, asked, lasting, hold)) = keeper.with(name, claimed).flatten() else { return Ok(()) };
+async fn repair_lost_lock(keeper: &SessionLocks, name: &[u8]) -> Result<()> {
+    let claimed = |kept: &mut HeldClaims| {
+        Some((kept.session_scope_mode()?, kept.asked, kept.lasting.clone()?, kept.hold.clone()))
+    };
+    let Some((sharing, asked, lasting, hold)) = keeper.with_claims(name, claimed).flatten() else { return Ok(()) };
     if lasting.sign.is_lost().await {
-        mend_sign(keeper, name, lasting.holder).await?;
+        repair_liveness_lock(keeper, name, lasting.holder).await?;
     }
     // The row excludes others meanwhile; the volatile lock lets them queue, and shows deadlocks.
     if !keeper.is_lost() && hold.is_lost().await {
         let read_id = keeper.0.client.oracle().read_id().await?.read_id;
         // A pending upgrade keeps its attempt, since it would wait for the lock of a new one.
         if asked > sharing && !planted("upgrade-unmended") {
-            return hold.lock_again(sharing, read_id).await;
+            return hold.reacquire(sharing, read_id).await;
         }
         let again = NamedLock::new(&keeper.0.client, key(b'l', name), read_id);
-        if again.lock(sharing, LockWait::NoWait, again.foremost(), read_id).await? {
-            keeper.with(name, |kept| {
-                if Arc::ptr_eq(&kept.hold, &hold) && kept.asked == sharing && kept.of_session() == Some(sharing) {
+        if again.lock(sharing, LockWait::NoWait, again.highest_priority_age(), read_id).await? {
+            keeper.with_claims(name, |kept| {
+                if Arc::ptr_eq(&kept.hold, &hold) && kept.asked == sharing && kept.session_scope_mode() == Some(sharing)
+                {
                     kept.hold = again;
                 }
             });
@@ -242,17 +247,17 @@ async fn mend(keeper: &SessionLocks, name: &[u8]) -> Result<()> {
     Ok(())
 }
 
-async fn mend_sign(keeper: &SessionLocks, name: &[u8], holder: Attempt) -> Result<()> {
+async fn repair_liveness_lock(keeper: &SessionLocks, name: &[u8], holder: Attempt) -> Result<()> {
     let client = &keeper.0.client;
     let read_id = client.oracle().read_id().await?.read_id;
-    let sign = NamedLock::new(client, sign_key(holder), read_id);
-    sign.lock(LockSharing::Exclusive, LockWait::Wait, sign.foremost(), read_id).await?;
+    let sign = NamedLock::new(client, liveness_lock_key(holder), read_id);
+    sign.lock(LockSharing::Exclusive, LockWait::Wait, sign.highest_priority_age(), read_id).await?;
     let mut txn = begin(client).await?;
     let row = txn.get(&row_key(name, holder), None).await?;
     txn.rollback().await;
-    keeper.with(name, |kept| match kept.lasting.as_mut().filter(|lasting| lasting.holder == holder) {
+    keeper.with_claims(name, |kept| match kept.lasting.as_mut().filter(|lasting| lasting.holder == holder) {
         Some(lasting) if row.is_some() => lasting.sign = sign,
-        Some(_) => keeper.lose(),
+        Some(_) => keeper.mark_lost(),
         None => {}
     });
     Ok(())

@@ -6,28 +6,28 @@
 
 use super::SessionLocks;
 use crate::deadlock::{DeadlockVictim, WaitEdge};
-use crate::inspect::Contention;
+use crate::inspect::LockContentionReport;
 use crate::lock::{LockOwner, WaitTicket};
 use crate::transaction::Transaction;
-use crate::{Attempt, StartId};
+use crate::{Attempt, TxnAge};
 use parking_lot::Mutex;
 use quorate_storage::RangeId;
 use std::collections::BTreeMap;
 use tokio::sync::Notify;
 
 /// The range id under which these waits are reported; no range has it.
-const NO_RANGE: RangeId = RangeId(0);
+const GATEWAY_WAITS_RANGE_ID: RangeId = RangeId(0);
 
 /// The sessions of a node that hold named locks and wait.
 #[derive(Debug, Default)]
-pub(crate) struct WaitingHolders {
+pub(crate) struct WaitingLockHolders {
     /// The last ticket, and the waits by ticket. Held for moments, before the mutex of a keeper.
-    all: Mutex<(u64, BTreeMap<u64, Link>)>,
+    all: Mutex<(u64, BTreeMap<u64, SessionWait>)>,
     begins: Notify,
 }
 
 #[derive(Debug)]
-struct Link {
+struct SessionWait {
     waiter: LockOwner,
     transaction: Attempt,
     keeper: SessionLocks,
@@ -38,24 +38,29 @@ struct Link {
 
 /// A wait in progress; dropping this ends it.
 pub(in crate::transaction) struct WaitGuard<'a> {
-    links: &'a WaitingHolders,
+    links: &'a WaitingLockHolders,
     ticket: u64,
 }
 
-impl WaitingHolders {
+impl WaitingLockHolders {
     /// Returns when a wait has begun since the last call.
-    pub async fn wait_begins(&self) {
+    pub async fn await_new_wait(&self) {
         self.begins.notified().await;
     }
 
-    pub fn waits(&self) -> Vec<WaitEdge> {
+    pub fn wait_edges(&self) -> Vec<WaitEdge> {
         let mut waits = Vec::new();
         for (ticket, link) in &self.all.lock().1 {
-            let wait = |waiter, holder| WaitEdge { range: NO_RANGE, ticket: WaitTicket(*ticket), waiter, holder };
+            let wait = |waiter, holder| WaitEdge {
+                range: GATEWAY_WAITS_RANGE_ID,
+                ticket: WaitTicket(*ticket),
+                waiter,
+                holder,
+            };
             waits.extend(link.inside.iter().map(|holder| wait(link.waiter, *holder)));
             let others = link.keeper.attempts().into_iter().chain([link.transaction]);
             // The holding attempts have no request to refuse, so they count as the oldest, which is never the victim.
-            let oldest = |attempt| LockOwner { attempt, start: StartId::default() };
+            let oldest = |attempt| LockOwner { attempt, start: TxnAge::default() };
             let others = others.filter(|other| *other != link.waiter.attempt);
             waits.extend(others.map(|other| wait(oldest(other), link.waiter.attempt)));
         }
@@ -63,7 +68,7 @@ impl WaitingHolders {
     }
 
     /// Adds the waits at gates, and gives each waiting attempt the session of its transaction.
-    pub fn add_waits(&self, all: &mut Contention) {
+    pub fn add_waits(&self, all: &mut LockContentionReport) {
         for link in self.all.lock().1.values() {
             all.waits.extend(link.inside.iter().map(|holder| (link.waiter.attempt, *holder)));
             let session = all.sessions.iter().find(|(attempt, _)| *attempt == link.transaction).map(|known| known.1);
@@ -71,9 +76,9 @@ impl WaitingHolders {
         }
     }
 
-    pub fn refuse(&self, refusals: &[DeadlockVictim]) {
+    pub fn refuse_deadlock_victims(&self, refusals: &[DeadlockVictim]) {
         let mut all = self.all.lock();
-        for refusal in refusals.iter().filter(|refusal| refusal.range == NO_RANGE) {
+        for refusal in refusals.iter().filter(|refusal| refusal.range == GATEWAY_WAITS_RANGE_ID) {
             if let Some(link) = all.1.get_mut(&refusal.ticket.0) {
                 link.refused = Some(refusal.circle.clone());
             }
@@ -83,7 +88,7 @@ impl WaitingHolders {
 
 impl WaitGuard<'_> {
     /// Notes the transactions that are waited for now. Returns the deadlock that this wait is the victim of, if there is one.
-    pub fn waits_for(&self, inside: Vec<Attempt>) -> Option<Vec<Attempt>> {
+    pub fn update_blockers(&self, inside: Vec<Attempt>) -> Option<Vec<Attempt>> {
         let mut all = self.links.all.lock();
         let link = all.1.get_mut(&self.ticket)?;
         link.inside = inside;
@@ -99,17 +104,20 @@ impl Drop for WaitGuard<'_> {
 
 impl Transaction {
     /// Announces that its session may wait as `waiter`; `None` if the session holds no named lock.
-    pub(in crate::transaction) fn link(&self, waiter: LockOwner) -> Option<WaitGuard<'_>> {
+    pub(in crate::transaction) fn register_session_wait(&self, waiter: LockOwner) -> Option<WaitGuard<'_>> {
         let keeper = self.named.keeper.as_ref().filter(|keeper| keeper.holds_any())?.clone();
-        Some(self.link_with(keeper, waiter))
+        Some(self.register_wait_for_session(keeper, waiter))
     }
 
-    pub(super) fn link_with(&self, keeper: SessionLocks, waiter: LockOwner) -> WaitGuard<'_> {
+    pub(super) fn register_wait_for_session(&self, keeper: SessionLocks, waiter: LockOwner) -> WaitGuard<'_> {
         let links = &self.client.shared.links;
         let mut all = links.all.lock();
         all.0 += 1;
         let ticket = all.0;
-        all.1.insert(ticket, Link { waiter, transaction: self.attempt, keeper, inside: Vec::new(), refused: None });
+        all.1.insert(
+            ticket,
+            SessionWait { waiter, transaction: self.attempt, keeper, inside: Vec::new(), refused: None },
+        );
         links.begins.notify_one();
         WaitGuard { links, ticket }
     }

@@ -23,14 +23,14 @@ mod session_locks;
 
 use crate::api::HeldLocks;
 use quorate_storage::Span;
-use quorate_storage::keys::NAMED_PREFIX;
+use quorate_storage::keys::NAMED_LOCK_PREFIX;
 use quorate_storage::mutation::planted;
 use std::collections::BTreeMap;
 
-pub use barrier::Barrier;
-pub use gate::Gate;
+pub use barrier::GateBarrier;
+pub use gate::ObjectLockGate;
 pub(crate) use gate::{ClosedGates, PassedGates};
-pub(crate) use links::WaitingHolders;
+pub(crate) use links::WaitingLockHolders;
 pub use session_locks::{LockScope, LockSharing, NamedLockRequest, SessionLocks};
 
 /// The named locks that a transaction's commit depends on.
@@ -39,22 +39,22 @@ pub(super) struct NamedLockDependencies {
     keeper: Option<SessionLocks>,
     /// Locks that belong to no claim yet: those under which the row of a claim is written.
     holdings: Vec<(Span, HeldLocks)>,
-    /// See `Transaction::goes_before_changes`. Each has the number of the last request for a lock until then.
+    /// See `Transaction::note_definition_locked`. Each has the number of the last request for a lock until then.
     locked_objects: Option<BTreeMap<u32, u32>>,
     /// See `Transaction::ignore_prepared`.
     ignores_prepared: bool,
 }
 
 impl NamedLockDependencies {
-    pub(super) fn holdings(&self) -> Vec<(Span, HeldLocks)> {
+    pub(super) fn held_locks(&self) -> Vec<(Span, HeldLocks)> {
         let mut all = self.holdings.clone();
         if let Some(keeper) = self.keeper.as_ref().filter(|_| !planted("named-locks-unasked")) {
-            keeper.add_holdings(&mut all);
+            keeper.collect_held_locks(&mut all);
         }
         all
     }
 }
 
 fn key(kind: u8, rest: &[u8]) -> Vec<u8> {
-    [&[NAMED_PREFIX, kind], rest].concat()
+    [&[NAMED_LOCK_PREFIX, kind], rest].concat()
 }

@@ -1,21 +1,21 @@
 //! The claims of one session, and the locks that back them.
 //!
 //! A statement may be run again, so its claims can be undone, and the names that it releases stay locked until it ends
-//! ([`SessionLocks::settle`]).
+//! ([`SessionLocks::release_unneeded_locks`]).
 //!
 //! Invariant: the lock of a name is at least as strong as its claims.
 
-use super::barrier::BarrierHolds;
+use super::barrier::BarrierLocks;
 use super::hold::NamedLock;
 use super::key;
-use super::lasting::{self, LockRow};
+use super::lasting::{self, SessionLockRow};
 use crate::admission::{self, WaitReason};
 use crate::api::{HeldLocks, LockWait};
 use crate::error::{Error, Result};
 use crate::lock::LockOwner;
-use crate::oracle::DatedReading;
+use crate::oracle::DatedReadTimestamp;
 use crate::router::Route;
-use crate::transaction::locks::postponed::CallHistory;
+use crate::transaction::locks::postponed::RoutineCallHistory;
 use crate::transaction::{Client, Transaction};
 use crate::{Attempt, TxnId};
 use bincode::{Decode, Encode};
@@ -73,12 +73,12 @@ pub(super) struct SessionLocksShared {
     number: u64,
     /// The greatest S or commit ID of the session's ended transactions.
     seen: AtomicU64,
-    /// See [`SessionLocks::needs_fresh_read`].
+    /// See [`SessionLocks::require_fresh_read`].
     is_behind: AtomicBool,
     /// The S of its last stale transaction. Held for a copy.
-    stale: Mutex<Option<DatedReading>>,
+    stale: Mutex<Option<DatedReadTimestamp>>,
     /// Held for one look or change.
-    habit: Mutex<CallHistory>,
+    habit: Mutex<RoutineCallHistory>,
 }
 
 #[derive(Debug, Default)]
@@ -88,8 +88,8 @@ pub(super) struct SessionLocksState {
     serial: u64,
     /// Whether the task that retakes the session's lost locks is running.
     pub tended: bool,
-    /// The locks of the running statement's [`super::Barrier`].
-    pub barrier: Weak<BarrierHolds>,
+    /// The locks of the running statement's [`super::GateBarrier`].
+    pub barrier: Weak<BarrierLocks>,
 }
 
 /// The claims on one name, by [`LockSharing`].
@@ -98,14 +98,14 @@ pub(super) struct HeldClaims {
     pub hold: Arc<NamedLock>,
     /// The strongest mode that `hold` may have.
     pub asked: LockSharing,
-    pub lasting: Option<LockRow>,
-    session: [Count; 2],
+    pub lasting: Option<SessionLockRow>,
+    session: [ClaimCounter; 2],
     /// The serial number of the transaction's first claim.
     transaction: [Option<u64>; 2],
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-struct Count {
+struct ClaimCounter {
     held: u64,
     /// The part of the count that the running statement has claimed, and has released.
     made: u64,
@@ -113,20 +113,21 @@ struct Count {
 }
 
 impl HeldClaims {
-    fn strongest(claimed: impl Fn(usize) -> bool) -> Option<LockSharing> {
+    fn strongest_mode(claimed: impl Fn(usize) -> bool) -> Option<LockSharing> {
         [LockSharing::Exclusive, LockSharing::Shared].into_iter().find(|sharing| claimed(*sharing as usize))
     }
 
-    pub fn of_session(&self) -> Option<LockSharing> {
-        HeldClaims::strongest(|at| self.session[at].held > 0)
+    pub fn session_scope_mode(&self) -> Option<LockSharing> {
+        HeldClaims::strongest_mode(|at| self.session[at].held > 0)
     }
 
-    fn claimed(&self) -> Option<LockSharing> {
-        HeldClaims::strongest(|at| self.session[at].held > 0 || self.transaction[at].is_some())
+    fn claimed_mode(&self) -> Option<LockSharing> {
+        HeldClaims::strongest_mode(|at| self.session[at].held > 0 || self.transaction[at].is_some())
     }
 
-    fn is_too_strong(&self) -> bool {
-        Some(self.asked) > self.claimed() || self.lasting.as_ref().map(|lasting| lasting.sharing) > self.of_session()
+    fn needs_downgrade(&self) -> bool {
+        Some(self.asked) > self.claimed_mode()
+            || self.lasting.as_ref().map(|lasting| lasting.sharing) > self.session_scope_mode()
     }
 }
 
@@ -151,29 +152,29 @@ impl SessionLocks {
     }
 
     /// The ID below which the session must not read any more, and the S of its last stale transaction.
-    pub(in crate::transaction) fn seen(&self) -> (TxnId, Option<DatedReading>) {
+    pub(in crate::transaction) fn read_bounds(&self) -> (TxnId, Option<DatedReadTimestamp>) {
         let is_behind = self.0.is_behind.load(Ordering::Relaxed) && !planted("stale-after-lock");
         (TxnId(if is_behind { u64::MAX } else { self.0.seen.load(Ordering::Relaxed) }), *self.0.stale.lock())
     }
 
     /// Notes that the session comes after a commit whose ID it does not know, such as that of a lock's former holder. Its next stale
     /// transaction takes a fresh S.
-    pub fn needs_fresh_read(&self) {
+    pub fn require_fresh_read(&self) {
         self.0.is_behind.store(true, Ordering::Relaxed);
     }
 
     /// Notes that the session has learned of the state at `id`.
-    pub fn saw(&self, id: TxnId) {
+    pub fn record_seen_id(&self, id: TxnId) {
         self.0.seen.fetch_max(id.0, Ordering::Relaxed);
     }
 
-    pub(in crate::transaction) fn habit(&self) -> parking_lot::MutexGuard<'_, CallHistory> {
+    pub(in crate::transaction) fn call_history(&self) -> parking_lot::MutexGuard<'_, RoutineCallHistory> {
         self.0.habit.lock()
     }
 
-    pub(in crate::transaction) fn reads_stale(&self, dated: DatedReading) {
+    pub(in crate::transaction) fn record_stale_read(&self, dated: DatedReadTimestamp) {
         *self.0.stale.lock() = Some(dated);
-        self.saw(dated.reading.read_id);
+        self.record_seen_id(dated.reading.read_id);
         self.0.is_behind.store(false, Ordering::Relaxed);
     }
 
@@ -185,25 +186,25 @@ impl SessionLocks {
     }
 
     /// The number of names that it locks.
-    pub fn names(&self) -> usize {
+    pub fn locked_name_count(&self) -> usize {
         self.0.state.lock().names.len()
     }
 
     /// Whether it has a claim of this scope.
     pub fn has_claims(&self, scope: LockScope) -> bool {
         self.0.state.lock().names.values().any(|kept| match scope {
-            LockScope::Session => kept.of_session().is_some(),
+            LockScope::Session => kept.session_scope_mode().is_some(),
             LockScope::Transaction => kept.transaction != [None; 2],
         })
     }
 
     /// Whether it has any claim on a name.
-    pub fn claims(&self, name: &[u8]) -> bool {
-        self.0.state.lock().names.get(name).is_some_and(|kept| kept.claimed().is_some())
+    pub fn has_claim_on(&self, name: &[u8]) -> bool {
+        self.0.state.lock().names.get(name).is_some_and(|kept| kept.claimed_mode().is_some())
     }
 
     /// Releases one claim of session scope; `false` if there is none.
-    pub fn give_up(&self, name: &[u8], sharing: LockSharing) -> bool {
+    pub fn release_claim(&self, name: &[u8], sharing: LockSharing) -> bool {
         let mut state = self.0.state.lock();
         let count = state.names.get_mut(name).map(|kept| &mut kept.session[sharing as usize]);
         let Some(count) = count.filter(|count| count.given_up < count.held) else { return false };
@@ -213,14 +214,15 @@ impl SessionLocks {
     }
 
     /// Releases all claims of session scope.
-    pub fn give_up_all(&self) {
-        self.change(|kept| kept.session.iter_mut().for_each(|count| count.given_up = count.held));
+    pub fn release_session_claims(&self) {
+        self.update_all_claims(|kept| kept.session.iter_mut().for_each(|count| count.given_up = count.held));
     }
 
     /// Restores the claims from before the running statement, which is about to restart.
     pub fn undo_statement(&self) {
-        self.change(|kept| {
-            kept.session = kept.session.map(|count| Count { held: count.held - count.made, ..Count::default() });
+        self.update_all_claims(|kept| {
+            kept.session =
+                kept.session.map(|count| ClaimCounter { held: count.held - count.made, ..ClaimCounter::default() });
         });
     }
 
@@ -230,11 +232,13 @@ impl SessionLocks {
     }
 
     /// Releases the claims that the transaction has made since a mark; all of them if the mark is 0.
-    pub fn give_up_since(&self, mark: u64) {
-        self.change(|kept| kept.transaction = kept.transaction.map(|first| first.filter(|first| *first <= mark)));
+    pub fn release_claims_since(&self, mark: u64) {
+        self.update_all_claims(|kept| {
+            kept.transaction = kept.transaction.map(|first| first.filter(|first| *first <= mark))
+        });
     }
 
-    fn change(&self, change: impl FnMut(&mut HeldClaims)) {
+    fn update_all_claims(&self, change: impl FnMut(&mut HeldClaims)) {
         let mut state = self.0.state.lock();
         state.names.values_mut().for_each(change);
         if !state.names.is_empty() {
@@ -242,28 +246,29 @@ impl SessionLocks {
         }
     }
 
-    /// Whether [`SessionLocks::settle`] has nothing to do.
-    pub fn is_settled(&self) -> bool {
+    /// Whether [`SessionLocks::release_unneeded_locks`] has nothing to do.
+    pub fn has_no_unneeded_locks(&self) -> bool {
         !self.0.unsettled.load(Ordering::Relaxed)
     }
 
     /// Ends a statement: releases the locks that no claim needs any more.
-    pub async fn settle(&self) {
-        if !self.is_settled() {
-            self.settle_all().await;
+    pub async fn release_unneeded_locks(&self) {
+        if !self.has_no_unneeded_locks() {
+            self.release_all_unneeded().await;
         }
     }
 
     #[crate::boxed]
-    async fn settle_all(&self) {
-        self.change(|kept| {
-            kept.session = kept.session.map(|count| Count { held: count.held - count.given_up, ..Count::default() });
+    async fn release_all_unneeded(&self) {
+        self.update_all_claims(|kept| {
+            kept.session =
+                kept.session.map(|count| ClaimCounter { held: count.held - count.given_up, ..ClaimCounter::default() });
         });
-        let too_strong = |(name, kept): (&Vec<u8>, &HeldClaims)| kept.is_too_strong().then(|| name.clone());
+        let too_strong = |(name, kept): (&Vec<u8>, &HeldClaims)| kept.needs_downgrade().then(|| name.clone());
         let names: Vec<Vec<u8>> = self.0.state.lock().names.iter().filter_map(too_strong).collect();
         let mut failed = false;
         for name in names {
-            if let Err(error) = self.weaken(&name).await {
+            if let Err(error) = self.downgrade_lock(&name).await {
                 tracing::debug!(%error, "a named lock stays stronger than its claims for now");
                 failed = true;
             }
@@ -272,9 +277,10 @@ impl SessionLocks {
     }
 
     /// Downgrades the lock of a name to what its claims need. The row comes first, since waiting sessions check it.
-    async fn weaken(&self, name: &[u8]) -> Result<()> {
-        lasting::weaken(self, name).await?;
-        let Some((hold, asked, claimed)) = self.with(name, |kept| (kept.hold.clone(), kept.asked, kept.claimed()))
+    async fn downgrade_lock(&self, name: &[u8]) -> Result<()> {
+        lasting::downgrade_lock_row(self, name).await?;
+        let Some((hold, asked, claimed)) =
+            self.with_claims(name, |kept| (kept.hold.clone(), kept.asked, kept.claimed_mode()))
         else {
             return Ok(());
         };
@@ -284,8 +290,8 @@ impl SessionLocks {
                 hold.release().await;
             }
             Some(claimed) if claimed < asked => {
-                hold.share().await?;
-                self.with(name, |kept| kept.asked = claimed);
+                hold.downgrade_to_shared().await?;
+                self.with_claims(name, |kept| kept.asked = claimed);
             }
             Some(_) => {}
         }
@@ -299,7 +305,7 @@ impl SessionLocks {
     }
 
     /// Waits until [`SessionLocks::is_lost`] holds.
-    pub async fn lost(&self) {
+    pub async fn await_lost(&self) {
         loop {
             let loss = self.0.loss.notified();
             if self.is_lost() {
@@ -309,12 +315,12 @@ impl SessionLocks {
         }
     }
 
-    pub(super) fn lose(&self) {
+    pub(super) fn mark_lost(&self) {
         self.0.lost.store(true, Ordering::Release);
         self.0.loss.notify_waiters();
     }
 
-    pub(super) fn with<T>(&self, name: &[u8], look: impl FnOnce(&mut HeldClaims) -> T) -> Option<T> {
+    pub(super) fn with_claims<T>(&self, name: &[u8], look: impl FnOnce(&mut HeldClaims) -> T) -> Option<T> {
         self.0.state.lock().names.get_mut(name).map(look)
     }
 
@@ -331,28 +337,29 @@ impl SessionLocks {
         !state.names.is_empty() || state.barrier.strong_count() > 0
     }
 
-    pub(super) fn barrier(&self) -> Option<Arc<BarrierHolds>> {
+    pub(super) fn barrier(&self) -> Option<Arc<BarrierLocks>> {
         self.0.state.lock().barrier.upgrade()
     }
 
     /// Adds the locks that a commit must check. For a claim that a row backs, that is only the liveness lock.
-    pub(super) fn add_holdings(&self, all: &mut Vec<(Span, HeldLocks)>) {
+    pub(super) fn collect_held_locks(&self, all: &mut Vec<(Span, HeldLocks)>) {
         for kept in self.0.state.lock().names.values() {
-            let lasting = kept.lasting.as_ref().filter(|_| kept.of_session().is_some());
-            all.extend(lasting.and_then(|lasting| lasting.sign.holding()));
-            if kept.claimed() > kept.of_session() {
-                all.extend(kept.hold.holding());
+            let lasting = kept.lasting.as_ref().filter(|_| kept.session_scope_mode().is_some());
+            all.extend(lasting.and_then(|lasting| lasting.sign.held_lock()));
+            if kept.claimed_mode() > kept.session_scope_mode() {
+                all.extend(kept.hold.held_lock());
             }
         }
     }
 
     fn covers(&self, claim: &NamedLockRequest) -> bool {
-        let held =
-            |kept: &mut HeldClaims| if claim.scope == LockScope::Session { kept.of_session() } else { kept.claimed() };
-        self.with(&claim.name, held).flatten() >= Some(claim.sharing)
+        let held = |kept: &mut HeldClaims| {
+            if claim.scope == LockScope::Session { kept.session_scope_mode() } else { kept.claimed_mode() }
+        };
+        self.with_claims(&claim.name, held).flatten() >= Some(claim.sharing)
     }
 
-    fn count(&self, claim: &NamedLockRequest) {
+    fn record_claim(&self, claim: &NamedLockRequest) {
         let mut state = self.0.state.lock();
         state.serial += 1;
         let (serial, at) = (state.serial, claim.sharing as usize);
@@ -368,8 +375,8 @@ impl SessionLocks {
     }
 
     /// Returns the hold for a name that is about to be requested, and whether the session already has a claim on it. If
-    /// the request is cancelled, the next [`SessionLocks::settle`] cleans up after it.
-    fn prepare(&self, claim: &NamedLockRequest, birth: TxnId) -> (Arc<NamedLock>, bool) {
+    /// the request is cancelled, the next [`SessionLocks::release_unneeded_locks`] cleans up after it.
+    fn prepare_claim(&self, claim: &NamedLockRequest, birth: TxnId) -> (Arc<NamedLock>, bool) {
         self.0.unsettled.store(true, Ordering::Relaxed);
         let mut state = self.0.state.lock();
         let kept = state.names.entry(claim.name.clone()).or_insert_with(|| HeldClaims {
@@ -380,7 +387,7 @@ impl SessionLocks {
             transaction: [None; 2],
         });
         kept.asked = kept.asked.max(claim.sharing);
-        (kept.hold.clone(), kept.claimed().is_some())
+        (kept.hold.clone(), kept.claimed_mode().is_some())
     }
 
     async fn take(&self, txn: &Transaction, claim: &NamedLockRequest, wait: LockWait) -> Result<bool> {
@@ -388,17 +395,17 @@ impl SessionLocks {
             own.release().await;
         }
         loop {
-            let (hold, is_holder) = self.prepare(claim, txn.read_id);
-            let start = if is_holder { hold.foremost() } else { txn.start };
-            let waiting = txn.link(LockOwner { attempt: hold.attempt, start });
+            let (hold, is_holder) = self.prepare_claim(claim, txn.read_id);
+            let start = if is_holder { hold.highest_priority_age() } else { txn.start };
+            let waiting = txn.register_session_wait(LockOwner { attempt: hold.attempt, start });
             let granted = hold.lock(claim.sharing, wait, start, txn.read_id).await?;
             drop(waiting);
-            let rival = if granted { lasting::enter(self, claim, &hold).await? } else { None };
+            let rival = if granted { lasting::persist_claim(self, claim, &hold).await? } else { None };
             if granted && rival.is_none() {
                 return Ok(true);
             }
             // A rival has lost its volatile lock, and needs the key to lock it again.
-            self.weaken(&claim.name).await?;
+            self.downgrade_lock(&claim.name).await?;
             let Some(rival) = rival else { return Ok(false) };
             if rival.is_alive(&self.0.client).await? {
                 if wait != LockWait::Wait {
@@ -413,7 +420,7 @@ impl SessionLocks {
 impl Drop for SessionLocksShared {
     fn drop(&mut self) {
         for (name, kept) in std::mem::take(&mut self.state.get_mut().names) {
-            lasting::leave_behind(&self.client, name, kept);
+            lasting::release_orphaned_lock(&self.client, name, kept);
         }
     }
 }
@@ -433,7 +440,7 @@ impl Drop for LockTimer<'_> {
 
 impl Transaction {
     /// Attaches the transaction to a session's keeper: it commits only while the keeper's locks are held.
-    pub fn belongs_to(&mut self, keeper: &SessionLocks) {
+    pub fn attach_session(&mut self, keeper: &SessionLocks) {
         self.named.keeper = Some(keeper.clone());
     }
 
@@ -442,23 +449,23 @@ impl Transaction {
     }
 
     /// Counts the session among the users of a range.
-    pub(in crate::transaction) fn note_use(&self, route: &Route, writes: bool) {
+    pub(in crate::transaction) fn record_range_use(&self, route: &Route, writes: bool) {
         if let Some(keeper) = &self.named.keeper {
-            route.users.note(keeper.0.number, writes);
+            route.users.record_session(keeper.0.number, writes);
         }
     }
 
     /// Notes that the session has seen the state at S.
     pub(in crate::transaction) fn note_seen(&self) {
         if let Some(keeper) = &self.named.keeper {
-            keeper.saw(self.read_id);
+            keeper.record_seen_id(self.read_id);
             if self.keeps_out {
-                keeper.needs_fresh_read();
+                keeper.require_fresh_read();
             }
         }
     }
 
-    pub(super) fn keeper(&self) -> Result<&SessionLocks> {
+    pub(super) fn require_session(&self) -> Result<&SessionLocks> {
         self.named.keeper.as_ref().ok_or_else(|| Error::Stopped("a named lock needs a session".into()))
     }
 
@@ -467,12 +474,12 @@ impl Transaction {
     /// # Errors
     /// [`Error::LockTimeout`]; [`Error::Retry`] for a deadlock; [`Error::Unavailable`].
     #[crate::boxed]
-    pub async fn claim(&self, claim: &NamedLockRequest, wait: LockWait) -> Result<bool> {
-        let keeper = self.keeper()?;
-        let granted = keeper.covers(claim) || self.in_time(keeper.take(self, claim, wait)).await?;
+    pub async fn acquire_named_lock(&self, claim: &NamedLockRequest, wait: LockWait) -> Result<bool> {
+        let keeper = self.require_session()?;
+        let granted = keeper.covers(claim) || self.with_lock_timeout(keeper.take(self, claim, wait)).await?;
         if granted {
-            keeper.count(claim);
-            keeper.needs_fresh_read();
+            keeper.record_claim(claim);
+            keeper.require_fresh_read();
         }
         Ok(granted)
     }
@@ -484,10 +491,10 @@ impl Transaction {
     }
 
     /// The result of a wait, or an error if it exceeds the transaction's lock time-out.
-    pub(super) async fn in_time<T>(&self, waiting: impl Future<Output = Result<T>>) -> Result<T> {
+    pub(super) async fn with_lock_timeout<T>(&self, waiting: impl Future<Output = Result<T>>) -> Result<T> {
         let _timer = self.lock_timer();
         let waiting = std::pin::pin!(waiting);
-        let waiting = admission::waiting(waiting, || WaitReason::Lock);
+        let waiting = admission::with_wait_reason(waiting, || WaitReason::Lock);
         match self.lock_timeout {
             None => waiting.await,
             Some(limit) => {

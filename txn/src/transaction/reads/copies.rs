@@ -23,16 +23,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// Maximum number of ranges that a transaction refreshes in their copies.
-const MAX_RANGES: usize = 16;
+const MAX_COPY_REFRESH_RANGES: usize = 16;
 
 impl Transaction {
     /// Counts a read without locks, and returns whether the own replica should answer it.
     pub(in crate::transaction) fn prefers_copy(&self, route: &Route) -> bool {
-        self.client.router().prefers_copy(route, self.read_id, || self.closing_meta(self.read_id).read_id)
+        self.client.router().prefers_copy(route, self.read_id, || self.closed_timestamp_meta(self.read_id).read_id)
     }
 
     /// The terms of a closed timestamp that reaches `at`. At the node's newest S, it also serves the transactions that have begun since.
-    fn closing_meta(&self, at: TxnId) -> TxnMeta {
+    fn closed_timestamp_meta(&self, at: TxnId) -> TxnMeta {
         // That S may lie above a commit ID that this transaction has drawn already, and would push it.
         let latest = self.client.oracle().latest().filter(|_| self.drawn.is_none());
         TxnMeta { read_id: latest.map_or(at, |latest| at.max(latest.reading.read_id)), ..self.meta() }
@@ -47,18 +47,20 @@ impl Transaction {
         waited: &mut Duration,
     ) -> Result<Option<ReadReply>> {
         let (router, range, at) = (self.client.router(), route.descriptor.id, self.read_id);
-        if !router.is_closed(route, at) {
-            let Some(answer) = router.ask_to_close(route, at, self.closing_meta(at)) else { return Ok(None) };
+        if !router.has_closed_timestamp(route, at) {
+            let Some(answer) = router.request_closed_timestamp(route, at, self.closed_timestamp_meta(at)) else {
+                return Ok(None);
+            };
             self.count_request(range);
             let began = router.runtime().now();
-            self.awaiting(route, false, *waited, pin!(answer)).await?;
+            self.await_reply(route, false, *waited, pin!(answer)).await?;
             *waited += router.runtime().now() - began;
         }
-        let Some(results) = router.read_nearby(route, &make(), at).await else { return Ok(None) };
+        let Some(results) = router.read_local_replica(route, &make(), at).await else { return Ok(None) };
         router.note_copy_read(route, self.meta());
-        self.note_use(route, false);
+        self.record_range_use(route, false);
         let mut copies = self.copies.lock();
-        if copies.len() < MAX_RANGES && !copies.contains(&range) {
+        if copies.len() < MAX_COPY_REFRESH_RANGES && !copies.contains(&range) {
             copies.push(range);
         }
         Ok(Some(ReadReply::unlocked(results)))
@@ -77,7 +79,7 @@ impl Transaction {
     async fn refresh_with_copies(&self, reads: Vec<ReadSpan>, to: TxnId) -> Result<bool> {
         let mut copied: BTreeMap<RangeId, (Arc<Route>, Vec<ReadSpan>)> = BTreeMap::new();
         let mut others = Vec::new();
-        for (route, read) in self.client.router().cut(reads).await? {
+        for (route, read) in self.client.router().split_by_range(reads).await? {
             if self.copies.lock().contains(&route.descriptor.id) {
                 copied.entry(route.descriptor.id).or_insert_with(|| (route, Vec::new())).1.push(read);
             } else {
@@ -106,9 +108,9 @@ impl Transaction {
         if needs_locks || router.is_local(route.descriptor.id) {
             return None;
         }
-        if !router.is_closed(route, to) {
-            router.ask_to_close(route, to, self.closing_meta(to))?.await;
+        if !router.has_closed_timestamp(route, to) {
+            router.request_closed_timestamp(route, to, self.closed_timestamp_meta(to))?.await;
         }
-        router.refresh_nearby(route, reads, (self.read_id, to)).await
+        router.refresh_on_local_replica(route, reads, (self.read_id, to)).await
     }
 }

@@ -18,8 +18,8 @@
 
 use super::read_set::InlineKey;
 use crate::TxnId;
-use crate::api::{MAX_GAPS, Read, ReadResult};
-use crate::lock::is_of_table;
+use crate::api::{MAX_KEY_GAPS_PER_REQUEST, Read, ReadResult};
+use crate::lock::is_table_key;
 use crate::router::Route;
 use crate::transaction::handle::Transaction;
 use crate::transaction::request::ReadReply;
@@ -29,28 +29,28 @@ use quorate_storage::{Feature, Span};
 use std::collections::BTreeMap;
 
 /// The first bytes of a key, which name its index.
-const INDEX_BYTES: usize = 9;
+const INDEX_PREFIX_BYTES: usize = 9;
 /// The most last bytes in which the keys of a streak differ: those of an integer of 32 bits.
-const MAX_TAIL: usize = 5;
+const MAX_DIFFERING_SUFFIX_BYTES: usize = 5;
 /// The misses after which a gap pays at this node's own leader. A transaction with fewer writes is not tracked there.
-const LOCAL_STREAK: u64 = 16;
+const LOCAL_MISSES_BEFORE_GAP: u64 = 16;
 /// Each unused gap doubles the misses that the next one waits for, up to this many times.
-const MAX_DOUBLINGS: u32 = 8;
+const MAX_GAP_BACKOFF_DOUBLINGS: u32 = 8;
 /// The unused gaps in a row that end a habit.
-const CREDIT: u8 = 8;
+const MAX_UNUSED_GAPS_IN_A_ROW: u8 = 8;
 /// Maximum number of habits; one more clears them.
-const MAX_HABITS: usize = 4_096;
+const MAX_TRACKED_GAP_INDEXES: usize = 4_096;
 
 /// The streaks of a transaction, one for each of a few indexes.
 #[derive(Debug, Default)]
 pub(in crate::transaction) struct MissStreaks {
     read_id: TxnId,
-    streaks: Vec<Streak>,
+    streaks: Vec<MissStreak>,
 }
 
 /// The latest misses of a transaction in one index.
 #[derive(Debug, Default)]
-struct Streak {
+struct MissStreak {
     last: InlineKey,
     /// The misses in a row that have ascended, since the last gap.
     misses: u64,
@@ -63,83 +63,85 @@ struct Streak {
 
 /// The indexes whose gaps at other nodes have lately saved requests.
 #[derive(Debug, Default)]
-pub(in crate::transaction) struct UsefulGaps(BTreeMap<InlineKey, Habit>);
+pub(in crate::transaction) struct GapUsageByIndex(BTreeMap<InlineKey, IndexGapUsage>);
 
 #[derive(Clone, Copy, Debug)]
-struct Habit {
+struct IndexGapUsage {
     tail: usize,
     credit: u8,
 }
 
-fn index_of(key: &[u8]) -> &[u8] {
-    &key[..key.len().saturating_sub(1).min(INDEX_BYTES)]
+fn index_prefix(key: &[u8]) -> &[u8] {
+    &key[..key.len().saturating_sub(1).min(INDEX_PREFIX_BYTES)]
 }
 
-impl Streak {
-    fn is_of(&self, key: &[u8]) -> bool {
-        index_of(&self.last) == index_of(key)
+impl MissStreak {
+    fn is_in_same_index(&self, key: &[u8]) -> bool {
+        index_prefix(&self.last) == index_prefix(key)
     }
 
     /// The number of last bytes in which `key` differs from the last miss, if it continues the streak.
-    fn tail_of(&self, key: &[u8]) -> Option<usize> {
-        Some(key.len() - common_prefix(&self.last, key)).filter(|tail| *self.last < *key && *tail <= MAX_TAIL)
+    fn differing_suffix_len(&self, key: &[u8]) -> Option<usize> {
+        Some(key.len() - common_prefix(&self.last, key))
+            .filter(|tail| *self.last < *key && *tail <= MAX_DIFFERING_SUFFIX_BYTES)
     }
 
-    fn is_due(&self, is_remote: bool) -> bool {
-        self.used_tail > 0 || self.misses >= (if is_remote { 1 } else { LOCAL_STREAK }) << self.doublings
+    fn should_request_gap(&self, is_remote: bool) -> bool {
+        self.used_tail > 0 || self.misses >= (if is_remote { 1 } else { LOCAL_MISSES_BEFORE_GAP }) << self.doublings
     }
 
-    fn missed(&mut self, key: &[u8], gap: Option<Span>, is_remote: bool) {
-        self.misses = if self.tail_of(key).is_some() && gap.is_none() { self.misses + 1 } else { 1 };
+    fn record_miss(&mut self, key: &[u8], gap: Option<Span>, is_remote: bool) {
+        self.misses = if self.differing_suffix_len(key).is_some() && gap.is_none() { self.misses + 1 } else { 1 };
         self.last = InlineKey::from_slice(key);
         if gap.is_some() {
-            self.doublings = if self.used_tail > 0 { 1 } else { MAX_DOUBLINGS.min(self.doublings + 1) };
+            self.doublings = if self.used_tail > 0 { 1 } else { MAX_GAP_BACKOFF_DOUBLINGS.min(self.doublings + 1) };
             (self.gap, self.used_tail, self.is_remote) = (gap, 0, is_remote);
         }
     }
 }
 
 impl MissStreaks {
-    fn streak(&self, key: &[u8], read_id: TxnId) -> Option<&Streak> {
-        self.streaks.iter().find(|streak| self.read_id == read_id && streak.is_of(key))
+    fn streak(&self, key: &[u8], read_id: TxnId) -> Option<&MissStreak> {
+        self.streaks.iter().find(|streak| self.read_id == read_id && streak.is_in_same_index(key))
     }
 
     /// The streak of the index of `key`, which is begun if there is none.
-    fn streak_mut(&mut self, key: &[u8], read_id: TxnId) -> &mut Streak {
+    fn streak_mut(&mut self, key: &[u8], read_id: TxnId) -> &mut MissStreak {
         if std::mem::replace(&mut self.read_id, read_id) != read_id {
             self.streaks.clear();
         }
-        let at = self.streaks.iter().position(|streak| streak.is_of(key)).unwrap_or_else(|| {
-            if self.streaks.len() == MAX_GAPS {
+        let at = self.streaks.iter().position(|streak| streak.is_in_same_index(key)).unwrap_or_else(|| {
+            if self.streaks.len() == MAX_KEY_GAPS_PER_REQUEST {
                 // Evict a single scattered key if there is one, and a real streak only otherwise.
-                let is_single = |streak: &Streak| streak.misses == 1 && streak.gap.is_none();
+                let is_single = |streak: &MissStreak| streak.misses == 1 && streak.gap.is_none();
                 self.streaks.remove(self.streaks.iter().position(is_single).unwrap_or(0));
             }
-            self.streaks.push(Streak::default());
+            self.streaks.push(MissStreak::default());
             self.streaks.len() - 1
         });
         &mut self.streaks[at]
     }
 }
 
-impl UsefulGaps {
-    fn tail(&self, key: &[u8]) -> Option<usize> {
-        self.0.get(index_of(key)).map(|habit| habit.tail)
+impl GapUsageByIndex {
+    fn useful_suffix_len(&self, key: &[u8]) -> Option<usize> {
+        self.0.get(index_prefix(key)).map(|habit| habit.tail)
     }
 
-    fn got_gap(&mut self, key: &[u8]) {
-        match self.0.get_mut(index_of(key)) {
-            Some(Habit { credit: 1, .. }) => drop(self.0.remove(index_of(key))),
+    fn record_gap_fetched(&mut self, key: &[u8]) {
+        match self.0.get_mut(index_prefix(key)) {
+            Some(IndexGapUsage { credit: 1, .. }) => drop(self.0.remove(index_prefix(key))),
             Some(habit) => habit.credit -= 1,
             None => {}
         }
     }
 
-    fn used_gap(&mut self, key: &[u8], tail: usize) {
-        if self.0.len() == MAX_HABITS {
+    fn record_gap_used(&mut self, key: &[u8], tail: usize) {
+        if self.0.len() == MAX_TRACKED_GAP_INDEXES {
             self.0.clear();
         }
-        self.0.insert(InlineKey::from_slice(index_of(key)), Habit { tail, credit: CREDIT });
+        self.0
+            .insert(InlineKey::from_slice(index_prefix(key)), IndexGapUsage { tail, credit: MAX_UNUSED_GAPS_IN_A_ROW });
     }
 }
 
@@ -155,7 +157,7 @@ impl Transaction {
             if tail > streak.used_tail {
                 streak.used_tail = tail;
                 if streak.is_remote {
-                    self.client.shared.habits.lock().used_gap(key, tail);
+                    self.client.shared.habits.lock().record_gap_used(key, tail);
                 }
             }
             return true;
@@ -164,20 +166,24 @@ impl Transaction {
     }
 
     /// Whether another node leads the range; `None` if the transaction does not track its misses there.
-    pub(in crate::transaction) fn tracks_misses(&self, route: &Route) -> Option<bool> {
+    pub(in crate::transaction) fn is_remote_if_tracking(&self, route: &Route) -> Option<bool> {
         let writes = self.overlay.mark();
         let is_remote = writes > 0 && self.client.is_networked() && !self.client.router().is_local(route.descriptor.id);
-        ((is_remote || writes >= LOCAL_STREAK) && self.client.version().has(Feature::Gaps)).then_some(is_remote)
+        ((is_remote || writes >= LOCAL_MISSES_BEFORE_GAP) && self.client.version().has(Feature::Gaps))
+            .then_some(is_remote)
     }
 
     /// The gaps to ask for with these reads without locks: at most one for each index, behind its last key.
     pub(in crate::transaction) fn wanted_gaps(&self, route: &Route, reads: &[Read]) -> Vec<Span> {
         let mut wanted: Vec<Span> = Vec::new();
-        let Some(is_remote) = self.tracks_misses(route).filter(|_| reads.len() <= MAX_GAPS) else { return wanted };
+        let Some(is_remote) = self.is_remote_if_tracking(route).filter(|_| reads.len() <= MAX_KEY_GAPS_PER_REQUEST)
+        else {
+            return wanted;
+        };
         for read in reads {
             let Read::Get { key } = read else { continue };
             let Some(gap) = self.wanted_gap(route, key, is_remote) else { continue };
-            wanted.retain(|other| index_of(&other.start) != index_of(key));
+            wanted.retain(|other| index_prefix(&other.start) != index_prefix(key));
             wanted.push(gap);
         }
         wanted
@@ -185,10 +191,10 @@ impl Transaction {
 
     /// The gap to ask for with a read of `key`, in a range where the transaction tracks its misses.
     pub(in crate::transaction) fn wanted_gap(&self, route: &Route, key: &[u8], is_remote: bool) -> Option<Span> {
-        let streak = self.gaps.streak(key, self.read_id).filter(|streak| streak.is_due(is_remote));
-        let habit = if is_remote { self.client.shared.habits.lock().tail(key) } else { None };
-        let tail = streak.and_then(|streak| streak.tail_of(key)).max(habit)?;
-        let shared = key.len().saturating_sub(tail).max(index_of(key).len());
+        let streak = self.gaps.streak(key, self.read_id).filter(|streak| streak.should_request_gap(is_remote));
+        let habit = if is_remote { self.client.shared.habits.lock().useful_suffix_len(key) } else { None };
+        let tail = streak.and_then(|streak| streak.differing_suffix_len(key)).max(habit)?;
+        let shared = key.len().saturating_sub(tail).max(index_prefix(key).len());
         Span::new(key, Span::prefix(&key[..shared]).end).intersect(&route.descriptor.span)
     }
 
@@ -200,10 +206,10 @@ impl Transaction {
         rows: &mut ReadReply,
     ) {
         let is_miss = |result: &ReadResult| matches!(result, ReadResult::Value(None));
-        if rows.results.len() > MAX_GAPS || !rows.results.iter().any(is_miss) {
+        if rows.results.len() > MAX_KEY_GAPS_PER_REQUEST || !rows.results.iter().any(is_miss) {
             return;
         }
-        let Some(is_remote) = self.tracks_misses(route) else { return };
+        let Some(is_remote) = self.is_remote_if_tracking(route) else { return };
         for (key, _) in keys.zip(&rows.results).filter(|(_, result)| is_miss(result)) {
             let gap = rows.gaps.iter().position(|gap| gap.start == key).map(|at| rows.gaps.swap_remove(at));
             self.note_miss(key, gap, is_remote);
@@ -212,12 +218,12 @@ impl Transaction {
 
     /// Notes that `key` is absent, in a range where the transaction tracks its misses.
     pub(in crate::transaction) fn note_miss(&mut self, key: &[u8], gap: Option<Span>, is_remote: bool) {
-        if !is_of_table(key) {
+        if !is_table_key(key) {
             return;
         }
         if is_remote && gap.is_some() {
-            self.client.shared.habits.lock().got_gap(key);
+            self.client.shared.habits.lock().record_gap_fetched(key);
         }
-        self.gaps.streak_mut(key, self.read_id).missed(key, gap, is_remote);
+        self.gaps.streak_mut(key, self.read_id).record_miss(key, gap, is_remote);
     }
 }

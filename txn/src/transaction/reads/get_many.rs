@@ -10,12 +10,12 @@
 //!
 //! Invariant: a key that was not answered is asked for again, and never taken for absent.
 
-use super::large_values::is_wide;
-use super::read::{check_key, misfit};
+use super::large_values::has_large_values;
+use super::read::{check_key, unexpected_result_error};
 use crate::UsedColumns;
 use crate::api::{Read, ReadResult};
 use crate::error::{Error, Result, RetryReason};
-use crate::router::{Route, waves};
+use crate::router::{Route, split_into_waves};
 use crate::transaction::handle::Transaction;
 use crate::transaction::request::{ReadReply, RequestedLock};
 use bytes::Bytes;
@@ -29,27 +29,27 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
 /// Bytes after which a part of the values of many keys ends, and so does a page of a scan.
-pub const PART_BYTES: usize = 4 << 20;
+pub const MAX_READ_BATCH_BYTES: usize = 4 << 20;
 /// A round with fewer bytes has filled no reply, and does not limit the next one.
-const SMALL_ROUND_BYTES: usize = 1 << 20;
+const MIN_LIMITING_ROUND_BYTES: usize = 1 << 20;
 
 /// The values that a read of many keys returns.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::transaction) enum FetchedValues {
+pub(in crate::transaction) enum ValueFetchMode {
     All,
-    /// Those of the first keys, up to about [`PART_BYTES`].
+    /// Those of the first keys, up to about [`MAX_READ_BATCH_BYTES`].
     Part,
     /// Those of at most so many bytes. An empty value stands for each longer one.
     UpTo(usize),
 }
 
-impl FetchedValues {
+impl ValueFetchMode {
     /// Shows only which keys exist.
-    pub const PRESENCE: FetchedValues = FetchedValues::UpTo(0);
+    pub const PRESENCE_ONLY: ValueFetchMode = ValueFetchMode::UpTo(0);
 
-    pub fn of(self, value: Option<Bytes>) -> Option<Bytes> {
+    pub fn apply_to(self, value: Option<Bytes>) -> Option<Bytes> {
         match (self, &value) {
-            (FetchedValues::UpTo(longest), Some(whole)) if whole.len() > longest => Some(Bytes::new()),
+            (ValueFetchMode::UpTo(longest), Some(whole)) if whole.len() > longest => Some(Bytes::new()),
             _ => value,
         }
     }
@@ -57,7 +57,7 @@ impl FetchedValues {
 
 /// The outcome of a round, by the indexes of the keys.
 #[derive(Default)]
-pub(in crate::transaction) struct RoundOutcome {
+pub(in crate::transaction) struct MultiGetRoundOutcome {
     /// Each reply, with the keys of its results.
     pub found: Vec<(Vec<usize>, ReadReply)>,
     /// The keys to ask for again, ascending: their range has moved, or there was no room for them.
@@ -65,14 +65,14 @@ pub(in crate::transaction) struct RoundOutcome {
     bytes: usize,
 }
 
-impl RoundOutcome {
+impl MultiGetRoundOutcome {
     fn add(&mut self, mut asked: Vec<usize>, rows: Option<ReadReply>) -> Result<()> {
         let Some(rows) = rows else {
             self.missing.append(&mut asked);
             return Ok(());
         };
         if !(1..=asked.len()).contains(&rows.results.len()) {
-            return Err(misfit(None));
+            return Err(unexpected_result_error(None));
         }
         self.missing.extend(asked.drain(rows.results.len()..).filter(|_| !planted("unanswered-gets-absent")));
         self.bytes += rows.bytes();
@@ -81,18 +81,18 @@ impl RoundOutcome {
     }
 
     /// The number of keys for the next round: a few more than were answered, as long as they fit into half a part.
-    fn next_width(&self) -> usize {
-        if self.bytes < SMALL_ROUND_BYTES {
+    fn next_round_key_count(&self) -> usize {
+        if self.bytes < MIN_LIMITING_ROUND_BYTES {
             return usize::MAX;
         }
         let answered: usize = self.found.iter().map(|(keys, _)| keys.len()).sum();
-        (answered.saturating_mul(PART_BYTES / 2) / self.bytes).clamp(1, answered + answered.div_ceil(4))
+        (answered.saturating_mul(MAX_READ_BATCH_BYTES / 2) / self.bytes).clamp(1, answered + answered.div_ceil(4))
     }
 }
 
 impl Transaction {
     /// The values of `keys`, in their order. All are in memory at once, so rows of tables are read by
-    /// [`Transaction::get_part`]. With [`SkipLocked`](crate::LockWait::SkipLocked) a locked row shows as absent.
+    /// [`Transaction::get_many_partial`]. With [`SkipLocked`](crate::LockWait::SkipLocked) a locked row shows as absent.
     ///
     /// # Errors
     /// As [`Transaction::get`].
@@ -111,37 +111,41 @@ impl Transaction {
         lock: RequestedLock,
         columns: &UsedColumns,
     ) -> Result<Vec<Option<Bytes>>> {
-        self.read_many(keys, lock, columns, true, FetchedValues::All).await
+        self.read_many(keys, lock, columns, true, ValueFetchMode::All).await
     }
 
-    /// Like [`Transaction::get_many_columns`], for as many of the first keys as have about [`PART_BYTES`], and at least one.
+    /// Like [`Transaction::get_many_columns`], for as many of the first keys as have about [`MAX_READ_BATCH_BYTES`], and at least one.
     /// Later keys may get locked too.
     ///
     /// # Errors
     /// As [`Transaction::get`].
     #[crate::boxed]
-    pub async fn get_part(
+    pub async fn get_many_partial(
         &mut self,
         keys: &[Vec<u8>],
         lock: RequestedLock,
         columns: &UsedColumns,
     ) -> Result<Vec<Option<Bytes>>> {
-        self.read_many(keys, lock, columns, true, FetchedValues::Part).await
+        self.read_many(keys, lock, columns, true, ValueFetchMode::Part).await
     }
 
-    /// [`Transaction::get_part`] without locks as a plain call, which copies no key. It declines with `None` unless one range of this
+    /// [`Transaction::get_many_partial`] without locks as a plain call, which copies no key. It declines with `None` unless one range of this
     /// node has all keys, and the transaction has written none of them. The rows are not cached, since they are cheap to read again.
     ///
     /// # Errors
     /// As [`Transaction::get`].
-    pub fn get_part_now(&mut self, keys: &[&[u8]], columns: &UsedColumns) -> Result<Option<Vec<Option<Bytes>>>> {
+    pub fn get_many_partial_now(
+        &mut self,
+        keys: &[&[u8]],
+        columns: &UsedColumns,
+    ) -> Result<Option<Vec<Option<Bytes>>>> {
         self.check_open()?;
         let follows_wide_rows = self.get_width < usize::MAX || self.large_reads.next_keys.is_some();
-        if follows_wide_rows || self.is_deferred() || self.needs_room() {
+        if follows_wide_rows || self.is_deferred() || self.needs_spill() {
             return Ok(None);
         }
         let router = self.client.router();
-        let Some(route) = keys.first().and_then(|key| router.cached(key)) else { return Ok(None) };
+        let Some(route) = keys.first().and_then(|key| router.cached_route(key)) else { return Ok(None) };
         let Some(leader) = router.participants.get(route.descriptor.id) else { return Ok(None) };
         for key in keys {
             check_key(key)?;
@@ -149,12 +153,12 @@ impl Transaction {
                 return Ok(None);
             }
         }
-        let values = leader.get_part_now(route.descriptor.generation, &self.meta(), keys, PART_BYTES);
-        let is_whole = |row: &Bytes| !self.lacks_values(row, columns);
+        let values = leader.get_part_now(route.descriptor.generation, &self.meta(), keys, MAX_READ_BATCH_BYTES);
+        let is_whole = |row: &Bytes| !self.needs_large_values(row, columns);
         let Some(values) = values.filter(|values| values.iter().flatten().all(is_whole)) else { return Ok(None) };
         self.count_read(&route);
-        self.bound_reads();
-        keys.iter().zip(&values).for_each(|(key, value)| self.note_point(key, value.as_ref(), None, columns));
+        self.shrink_read_set();
+        keys.iter().zip(&values).for_each(|(key, value)| self.record_point_read(key, value.as_ref(), None, columns));
         Ok(Some(values))
     }
 
@@ -169,7 +173,7 @@ impl Transaction {
         lock: RequestedLock,
         columns: &UsedColumns,
     ) -> Result<Vec<Option<Bytes>>> {
-        self.read_many(keys, lock, columns, true, FetchedValues::PRESENCE).await
+        self.read_many(keys, lock, columns, true, ValueFetchMode::PRESENCE_ONLY).await
     }
 
     /// Like [`Transaction::get_many_columns`], but without locks and without validation at commit (see
@@ -178,17 +182,17 @@ impl Transaction {
     /// # Errors
     /// As [`Transaction::get`].
     #[crate::boxed]
-    pub async fn look_at_many(&mut self, keys: &[Vec<u8>], columns: &UsedColumns) -> Result<Vec<Option<Bytes>>> {
-        self.read_many(keys, None, columns, false, FetchedValues::All).await
+    pub async fn peek_many(&mut self, keys: &[Vec<u8>], columns: &UsedColumns) -> Result<Vec<Option<Bytes>>> {
+        self.read_many(keys, None, columns, false, ValueFetchMode::All).await
     }
 
-    /// Like [`Transaction::look_at_many`], for the keys that [`Transaction::get_part`] would answer.
+    /// Like [`Transaction::peek_many`], for the keys that [`Transaction::get_many_partial`] would answer.
     ///
     /// # Errors
     /// As [`Transaction::get`].
     #[crate::boxed]
-    pub async fn look_at_part(&mut self, keys: &[Vec<u8>], columns: &UsedColumns) -> Result<Vec<Option<Bytes>>> {
-        self.read_many(keys, None, columns, false, FetchedValues::Part).await
+    pub async fn peek_many_partial(&mut self, keys: &[Vec<u8>], columns: &UsedColumns) -> Result<Vec<Option<Bytes>>> {
+        self.read_many(keys, None, columns, false, ValueFetchMode::Part).await
     }
 
     /// Whether `key` can be read within `limit`. A prepared transaction that has written it keeps readers waiting until it ends.
@@ -198,7 +202,7 @@ impl Transaction {
     #[crate::boxed]
     pub async fn is_readable(&mut self, key: &[u8], limit: Duration) -> Result<bool> {
         let usual = self.lock_timeout.replace(limit);
-        let looked = self.look_at_part(&[key.to_vec()], &Some([].into())).await;
+        let looked = self.peek_many_partial(&[key.to_vec()], &Some([].into())).await;
         self.lock_timeout = usual;
         match looked {
             Err(Error::LockTimeout) => Ok(false),
@@ -213,25 +217,25 @@ impl Transaction {
         lock: RequestedLock,
         columns: &UsedColumns,
         is_noted: bool,
-        wanted: FetchedValues,
+        wanted: ValueFetchMode,
     ) -> Result<Vec<Option<Bytes>>> {
-        let most = self.large_reads.next_keys.take_if(|_| wanted == FetchedValues::Part);
+        let most = self.large_reads.next_keys.take_if(|_| wanted == ValueFetchMode::Part);
         let keys = most.and_then(|most| keys.get(..most)).unwrap_or(keys);
         let noted = is_noted.then_some(columns);
         self.check_open()?;
-        self.make_room().await?;
-        self.bound_reads();
+        self.spill_if_needed().await?;
+        self.shrink_read_set();
         let lock = if self.postponed.is_some() { self.postpone(keys, lock).await? } else { lock };
-        let mut room = if wanted == FetchedValues::Part { PART_BYTES } else { usize::MAX };
+        let mut room = if wanted == ValueFetchMode::Part { MAX_READ_BATCH_BYTES } else { usize::MAX };
         let (mut values, mut missing) = (Vec::with_capacity(keys.len()), Vec::with_capacity(keys.len()));
         for (at, key) in keys.iter().enumerate() {
-            let Some(value) = self.get_at_hand(key, lock, noted)? else {
+            let Some(value) = self.get_buffered_or_cached(key, lock, noted)? else {
                 missing.push(at);
                 values.push(None);
                 continue;
             };
             room = room.saturating_sub(value.as_ref().map_or(0, Bytes::len));
-            values.push(wanted.of(value));
+            values.push(wanted.apply_to(value));
             if room == 0 {
                 break;
             }
@@ -247,13 +251,14 @@ impl Transaction {
                 values.truncate(first);
                 break;
             }
-            let RoundOutcome { found, missing: later, bytes } = self.get_from_ranges(keys, &missing, lock).await?;
+            let MultiGetRoundOutcome { found, missing: later, bytes } =
+                self.get_from_ranges(keys, &missing, lock).await?;
             for (asked, rows) in &found {
-                self.granted(rows, lock, asked.iter().map(|at| keys[*at].as_slice()))?;
+                self.record_granted_locks(rows, lock, asked.iter().map(|at| keys[*at].as_slice()))?;
             }
             self.drawn = found.iter().find_map(|(_, rows)| rows.drawn).or(self.drawn);
             if let Some(newest) = found.iter().filter_map(|(_, rows)| rows.newest).max()
-                && !self.overtaken(newest, found.len() == 1).await?
+                && !self.advance_after_newer_lock(newest, found.len() == 1).await?
             {
                 continue;
             }
@@ -262,24 +267,24 @@ impl Transaction {
             for (asked, rows) in found {
                 self.count_locks(asked.iter().map(|at| keys[*at].as_slice()), lock);
                 for (at, result) in asked.into_iter().zip(rows.results) {
-                    let ReadResult::Value(value) = result else { return Err(misfit(Some(&result))) };
+                    let ReadResult::Value(value) = result else { return Err(unexpected_result_error(Some(&result))) };
                     let value = value.map(Bytes::from);
-                    self.keep(&keys[at], value.as_ref(), lock);
+                    self.cache_row(&keys[at], value.as_ref(), lock);
                     if let Some(columns) = noted {
-                        self.note_point(&keys[at], value.as_ref(), lock, columns);
+                        self.record_point_read(&keys[at], value.as_ref(), lock, columns);
                     }
-                    values[at] = wanted.of(value);
+                    values[at] = wanted.apply_to(value);
                 }
             }
         }
-        if values.iter().flatten().any(is_wide) {
+        if values.iter().flatten().any(has_large_values) {
             self.attach_to_rows(keys, &mut values, columns, wanted).await?;
         }
         Ok(values)
     }
 
     /// The value of a key among the own writes or the cached rows; `None` if its range must be asked.
-    fn get_at_hand(
+    fn get_buffered_or_cached(
         &mut self,
         key: &[u8],
         lock: RequestedLock,
@@ -289,9 +294,9 @@ impl Transaction {
         if let Some(value) = self.overlay.get_before(key, self.sees)? {
             return Ok(Some(value));
         }
-        let known = self.known(key, lock);
+        let known = self.cached_row(key, lock);
         if let (Some(value), Some(columns)) = (&known, noted) {
-            self.note_point(key, value.as_ref(), lock, columns);
+            self.record_point_read(key, value.as_ref(), lock, columns);
         }
         Ok(known)
     }
@@ -302,7 +307,7 @@ impl Transaction {
         keys: &[Vec<u8>],
         wanted: &[usize],
         lock: RequestedLock,
-    ) -> Result<RoundOutcome> {
+    ) -> Result<MultiGetRoundOutcome> {
         if self.get_width < usize::MAX {
             // A leaseholder on this node answers at once, so a long read could not be cancelled otherwise.
             tokio::task::yield_now().await;
@@ -323,7 +328,7 @@ impl Transaction {
             }
         }
         let gets = |asked: &[usize]| asked.iter().map(|&at| Read::Get { key: keys[at].clone() }).collect();
-        let mut round = RoundOutcome::default();
+        let mut round = MultiGetRoundOutcome::default();
         let mut add = |txn: &mut Transaction, route: &Route, asked: Vec<usize>, mut rows: Option<ReadReply>| {
             if let Some(rows) = rows.as_mut().filter(|_| lock.is_none()) {
                 txn.note_misses(route, asked.iter().map(|at| keys[*at].as_slice()), rows);
@@ -333,15 +338,15 @@ impl Transaction {
         if by_range.len() == 1
             && let Some((_, (route, asked))) = by_range.pop_first()
         {
-            let rows = self.send_only_read(&route, &|| gets(&asked), lock, false).await?;
+            let rows = self.send_sole_read(&route, &|| gets(&asked), lock, false).await?;
             add(self, &route, asked, rows)?;
         } else {
-            self.fix_start().await?;
+            self.resolve_deferred_start().await?;
             let received = &AtomicUsize::new(0);
-            for wave in waves(by_range.into_values().collect()) {
+            for wave in split_into_waves(by_range.into_values().collect()) {
                 let this = &*self;
                 let read = |(route, asked): (Arc<Route>, Vec<usize>)| async move {
-                    if received.load(Relaxed) >= PART_BYTES && asked.first() != wanted.first() {
+                    if received.load(Relaxed) >= MAX_READ_BATCH_BYTES && asked.first() != wanted.first() {
                         return Ok((route, asked, None));
                     }
                     let rows = this.send_read(&route, &|| gets(&asked), lock, false).await?;
@@ -351,7 +356,10 @@ impl Transaction {
                 let answers = try_join_all(wave.into_iter().map(read)).await;
                 if matches!(answers, Err(Error::Retry(RetryReason::LocksLost))) {
                     self.reclaim_locks().await?;
-                    return Ok(RoundOutcome { missing: [wanted, postponed].concat(), ..RoundOutcome::default() });
+                    return Ok(MultiGetRoundOutcome {
+                        missing: [wanted, postponed].concat(),
+                        ..MultiGetRoundOutcome::default()
+                    });
                 }
                 for (route, asked, rows) in answers? {
                     add(self, &route, asked, rows)?;
@@ -365,7 +373,7 @@ impl Transaction {
             "a key is neither answered nor asked again"
         );
         round.missing.extend_from_slice(postponed);
-        self.get_width = round.next_width();
+        self.get_width = round.next_round_key_count();
         Ok(round)
     }
 }

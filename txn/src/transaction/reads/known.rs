@@ -16,30 +16,30 @@ use std::collections::HashMap;
 use std::hash::BuildHasherDefault;
 
 /// Maximum number of cached rows; one more clears the cache. With the longest rows that is 4 MiB per open transaction.
-const MAX_ROWS: usize = 256;
+const MAX_CACHED_ROWS: usize = 256;
 /// The rows that the map has room for at first, so that it need not grow in a typical transaction.
-const FIRST_ROWS: usize = 28;
+const INITIAL_CACHE_CAPACITY: usize = 28;
 /// The longest row kept, in bytes.
-pub(super) const MAX_ROW_BYTES: usize = 16 << 10;
+pub(super) const MAX_CACHED_ROW_BYTES: usize = 16 << 10;
 
 /// Rows as of one S.
 #[derive(Debug, Default)]
-pub(in crate::transaction) struct KnownRows {
+pub(in crate::transaction) struct TxnRowCache {
     read_id: TxnId,
     /// The row that was read last: a transaction of one row needs no map.
-    last: Option<(InlineKey, Row)>,
-    rows: HashMap<InlineKey, Row, BuildHasherDefault<AHasher>>,
-    /// The number of rows allowed beyond [`MAX_ROWS`], until the cache is next cleared.
+    last: Option<(InlineKey, CachedRow)>,
+    rows: HashMap<InlineKey, CachedRow, BuildHasherDefault<AHasher>>,
+    /// The number of rows allowed beyond [`MAX_CACHED_ROWS`], until the cache is next cleared.
     extra: usize,
 }
 
 #[derive(Debug)]
-struct Row {
+struct CachedRow {
     value: Option<Bytes>,
     lock: Option<LockMode>,
 }
 
-impl KnownRows {
+impl TxnRowCache {
     /// The row of `key` at `read_id` (an inner `None`: there is none), if it is cached and locked at least as strongly
     /// as `lock`.
     pub fn get(&self, key: &[u8], read_id: TxnId, lock: Option<LockMode>) -> Option<Option<Bytes>> {
@@ -51,7 +51,7 @@ impl KnownRows {
     }
 
     /// Forgets all rows, and makes room for `extra` more than usual.
-    pub fn start_anew(&mut self, extra: usize) {
+    pub fn reset_with_capacity(&mut self, extra: usize) {
         self.rows.clear();
         self.last = None;
         self.extra = extra;
@@ -59,24 +59,24 @@ impl KnownRows {
 
     /// Reserves space for this many more rows, if they will be cached.
     pub fn reserve(&mut self, rows: usize) {
-        self.rows.reserve(rows.min(MAX_ROWS).saturating_sub(1));
+        self.rows.reserve(rows.min(MAX_CACHED_ROWS).saturating_sub(1));
     }
 
     /// Caches a row that a range returned.
     pub fn add(&mut self, key: &[u8], value: Option<&Bytes>, read_id: TxnId, lock: Option<LockMode>) {
-        if self.rows.len() + 1 >= MAX_ROWS + self.extra {
-            self.start_anew(0);
+        if self.rows.len() + 1 >= MAX_CACHED_ROWS + self.extra {
+            self.reset_with_capacity(0);
         }
         if self.read_id != read_id {
-            self.start_anew(self.extra);
+            self.reset_with_capacity(self.extra);
             self.read_id = read_id;
         }
-        if value.is_none_or(|value| value.len() <= MAX_ROW_BYTES)
+        if value.is_none_or(|value| value.len() <= MAX_CACHED_ROW_BYTES)
             && let Some((key, row)) =
-                self.last.replace((InlineKey::from_slice(key), Row { value: value.cloned(), lock }))
+                self.last.replace((InlineKey::from_slice(key), CachedRow { value: value.cloned(), lock }))
         {
             if self.rows.is_empty() {
-                self.rows.reserve(FIRST_ROWS);
+                self.rows.reserve(INITIAL_CACHE_CAPACITY);
             }
             self.rows.insert(key, row);
         }

@@ -8,12 +8,12 @@
 //!
 //! Invariant: a value that cannot be found stays unattached, which the decoder of the row reports as damage.
 
-use super::get_many::{FetchedValues, PART_BYTES};
-use super::read::{after_last, misfit};
+use super::get_many::{MAX_READ_BATCH_BYTES, ValueFetchMode};
+use super::read::{remaining_after_last, unexpected_result_error};
 use crate::api::{ReadResult, Reply, Request};
-use crate::coordinator::unexpected;
+use crate::coordinator::unexpected_reply_error;
 use crate::error::{Error, Result};
-use crate::router::{SendOutcome, waves};
+use crate::router::{SendOutcome, split_into_waves};
 use crate::transaction::client::Client;
 use crate::transaction::handle::Transaction;
 use crate::transaction::options::{Page, Scan};
@@ -28,17 +28,17 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 /// The default of [`Client::inline_row_size`].
-pub const INLINE_ROW_SIZE: u64 = 8 << 10;
+pub const DEFAULT_INLINE_ROW_BYTES: u64 = 8 << 10;
 /// Maximum values that one request asks for.
-const MAX_REQUESTED: usize = 1_024;
+const MAX_VALUES_PER_REQUEST: usize = 1_024;
 
 /// Selects the values to attach.
-type Filter<'a> = &'a (dyn Fn(LargeValueRef) -> bool + Sync);
+type LargeValueFilter<'a> = &'a (dyn Fn(LargeValueRef) -> bool + Sync);
 
 /// The state of a transaction's reads of large values.
 #[derive(Debug, Default)]
-pub(in crate::transaction) struct LargeReads {
-    /// See [`Transaction::loading`] and [`Transaction::loading_up_to`].
+pub(in crate::transaction) struct LargeValueReadState {
+    /// See [`Transaction::with_large_values_of`] and [`Transaction::with_large_values_up_to`].
     columns: UsedColumns,
     max_length: Option<usize>,
     /// After a cut, the number of rows to read next, so that few are read only to be cut off again. For a scan, with its rest.
@@ -46,7 +46,7 @@ pub(in crate::transaction) struct LargeReads {
     next_page: Option<Box<(Span, u64)>>,
 }
 
-impl LargeReads {
+impl LargeValueReadState {
     /// Lowers the limit of a scan that continues after a cut.
     #[inline]
     pub fn limit_page(&mut self, scan: &mut Scan) {
@@ -62,9 +62,9 @@ impl LargeReads {
 }
 
 /// A transaction that attaches fewer values until this is dropped.
-struct Loading<'t>(&'t mut Transaction);
+struct LargeValueFilterGuard<'t>(&'t mut Transaction);
 
-impl Deref for Loading<'_> {
+impl Deref for LargeValueFilterGuard<'_> {
     type Target = Transaction;
 
     fn deref(&self) -> &Transaction {
@@ -72,13 +72,13 @@ impl Deref for Loading<'_> {
     }
 }
 
-impl DerefMut for Loading<'_> {
+impl DerefMut for LargeValueFilterGuard<'_> {
     fn deref_mut(&mut self) -> &mut Transaction {
         self.0
     }
 }
 
-impl Drop for Loading<'_> {
+impl Drop for LargeValueFilterGuard<'_> {
     fn drop(&mut self) {
         self.0.large_reads.columns = None;
         self.0.large_reads.max_length = None;
@@ -87,69 +87,72 @@ impl Drop for Loading<'_> {
 
 /// Whether a row has large values.
 #[inline]
-pub(in crate::transaction) fn is_wide(row: &Bytes) -> bool {
+pub(in crate::transaction) fn has_large_values(row: &Bytes) -> bool {
     LargeRow::parse(row).is_some()
 }
 
-fn lacking(row: &[u8], filter: Filter<'_>) -> impl Iterator<Item = LargeValueRef> {
+fn missing_values(row: &[u8], filter: LargeValueFilter<'_>) -> impl Iterator<Item = LargeValueRef> {
     LargeRow::parse(row).into_iter().flat_map(LargeRow::unattached).filter(move |reference| filter(*reference))
 }
 
 /// The bytes by which a row grows when its values are attached.
-pub(crate) fn lacking_bytes(row: &[u8], filter: Filter<'_>) -> usize {
-    lacking(row, filter).map(|reference| reference.length as usize).sum()
+pub(crate) fn missing_value_bytes(row: &[u8], filter: LargeValueFilter<'_>) -> usize {
+    missing_values(row, filter).map(|reference| reference.length as usize).sum()
 }
 
 /// Takes sizes from `room` until it is used up, and returns their number.
-pub(crate) fn fitting(sizes: impl Iterator<Item = usize>, room: &mut usize) -> usize {
+pub(crate) fn count_within_budget(sizes: impl Iterator<Item = usize>, room: &mut usize) -> usize {
     sizes.take_while(|size| std::mem::replace(room, room.saturating_sub(*size)) > 0).count()
 }
 
 impl Transaction {
     /// The transaction, for reads that need the large values of no other columns than these. They are validated as usual.
-    pub fn loading(&mut self, columns: &UsedColumns) -> impl DerefMut<Target = Transaction> + Send + use<'_> {
+    pub fn with_large_values_of(
+        &mut self,
+        columns: &UsedColumns,
+    ) -> impl DerefMut<Target = Transaction> + Send + use<'_> {
         self.large_reads.columns.clone_from(columns);
-        Loading(self)
+        LargeValueFilterGuard(self)
     }
 
-    /// Like [`Transaction::loading`], for reads that need no large value of more than so many bytes.
-    pub fn loading_up_to(&mut self, bytes: usize) -> impl DerefMut<Target = Transaction> + Send {
+    /// Like [`Transaction::with_large_values_of`], for reads that need no large value of more than so many bytes.
+    pub fn with_large_values_up_to(&mut self, bytes: usize) -> impl DerefMut<Target = Transaction> + Send {
         self.large_reads.max_length = Some(bytes);
-        Loading(self)
+        LargeValueFilterGuard(self)
     }
 
-    /// Like [`Transaction::loading`], for reads that need no large value.
-    pub fn loading_nothing(&mut self) -> impl DerefMut<Target = Transaction> + Send {
-        self.loading_up_to(0)
+    /// Like [`Transaction::with_large_values_of`], for reads that need no large value.
+    pub fn without_large_values(&mut self) -> impl DerefMut<Target = Transaction> + Send {
+        self.with_large_values_up_to(0)
     }
 
     /// Attaches values to a page that was just read without them. It may become shorter.
     ///
     /// # Errors
     /// As a read.
-    pub async fn load_page(&mut self, page: &mut Page, reverse: bool, columns: &UsedColumns) -> Result<()> {
+    pub async fn load_page_values(&mut self, page: &mut Page, reverse: bool, columns: &UsedColumns) -> Result<()> {
         let (Some((first, _)), Some((last, _))) = (page.pairs.first(), page.pairs.last()) else { return Ok(()) };
         let (near, far) = (Span::point(first), page.resume.clone().unwrap_or_else(|| Span::point(last)));
         let span = if reverse { Span::new(far.start, near.end) } else { Span::new(near.start, far.end) };
         self.attach_to_pages(&[Scan { reverse, ..Scan::all(span) }], std::slice::from_mut(page), columns).await
     }
 
-    /// Like [`Transaction::load_page`], for the result of [`Transaction::get_part`].
+    /// Like [`Transaction::load_page_values`], for the result of [`Transaction::get_many_partial`].
     ///
     /// # Errors
     /// As a read.
-    pub async fn load_part(
+    pub async fn load_partial_get_values(
         &mut self,
         keys: &[Vec<u8>],
         rows: &mut Vec<Option<Bytes>>,
         columns: &UsedColumns,
     ) -> Result<()> {
-        self.attach_to_rows(keys, rows, columns, FetchedValues::Part).await
+        self.attach_to_rows(keys, rows, columns, ValueFetchMode::Part).await
     }
 
     /// Whether a read of these columns needs large values that are not attached to `row`.
-    pub(in crate::transaction) fn lacks_values(&self, row: &Bytes, columns: &UsedColumns) -> bool {
-        is_wide(row) && lacking(row, &self.large_reads.filter(columns)).next().is_some()
+    pub(in crate::transaction) fn needs_large_values(&self, row: &Bytes, columns: &UsedColumns) -> bool {
+        has_large_values(row) && missing_values(row, &self.large_reads.filter(columns)).next().is_some()
     }
 
     #[crate::boxed]
@@ -164,16 +167,18 @@ impl Transaction {
         keys: &[Vec<u8>],
         rows: &mut Vec<Option<Bytes>>,
         columns: &UsedColumns,
-        wanted: FetchedValues,
+        wanted: ValueFetchMode,
     ) -> Result<()> {
         let mut room = match wanted {
-            FetchedValues::All => usize::MAX,
-            FetchedValues::Part => PART_BYTES,
-            FetchedValues::UpTo(_) => return Ok(()),
+            ValueFetchMode::All => usize::MAX,
+            ValueFetchMode::Part => MAX_READ_BATCH_BYTES,
+            ValueFetchMode::UpTo(_) => return Ok(()),
         };
         let filter = self.large_reads.filter(columns);
-        let count =
-            fitting(rows.iter().map(|row| lacking_bytes(row.as_deref().unwrap_or_default(), &filter)), &mut room);
+        let count = count_within_budget(
+            rows.iter().map(|row| missing_value_bytes(row.as_deref().unwrap_or_default(), &filter)),
+            &mut room,
+        );
         self.large_reads.next_keys = (room == 0).then_some(2 * count);
         rows.truncate(count);
         let rows = Vec::from_iter(keys.iter().zip(rows).filter_map(|(key, row)| Some((key.as_slice(), row.as_mut()?))));
@@ -189,13 +194,14 @@ impl Transaction {
         columns: &UsedColumns,
     ) -> Result<()> {
         let filter = self.large_reads.filter(columns);
-        let mut room = PART_BYTES;
+        let mut room = MAX_READ_BATCH_BYTES;
         let mut rows = Vec::new();
         for (scan, page) in scans.iter().zip(pages) {
-            let count = fitting(page.pairs.iter().map(|(_, row)| lacking_bytes(row, &filter)), &mut room);
+            let count =
+                count_within_budget(page.pairs.iter().map(|(_, row)| missing_value_bytes(row, &filter)), &mut room);
             if count < page.pairs.len() {
                 page.pairs.truncate(count);
-                let rest = page.resume.insert(after_last(scan, &page.pairs));
+                let rest = page.resume.insert(remaining_after_last(scan, &page.pairs));
                 if count > 0 {
                     self.large_reads.next_page = Some(Box::new((rest.clone(), 2 * count as u64)));
                 }
@@ -209,9 +215,9 @@ impl Transaction {
         let filter = self.large_reads.filter(columns);
         // The values of a version that is only proposed may be in no engine yet.
         if let Some(speculated) = &self.speculated
-            && rows.iter().any(|(key, row)| *key == speculated.key && lacking_bytes(row, &filter) > 0)
+            && rows.iter().any(|(key, row)| *key == speculated.key && missing_value_bytes(row, &filter) > 0)
         {
-            self.confirm().await?;
+            self.confirm_speculation().await?;
         }
         self.client.attach(rows, &filter, self.read_id).await
     }
@@ -229,7 +235,7 @@ impl Client {
     }
 
     /// Whether the large values of a row of this size are to be stored apart.
-    pub fn is_too_wide(&self, bytes: usize) -> bool {
+    pub fn exceeds_inline_row_size(&self, bytes: usize) -> bool {
         bytes as u64 > self.inline_row_size() && self.version().has(Feature::LargeValues)
     }
 
@@ -237,12 +243,12 @@ impl Client {
     pub(crate) async fn attach(
         &self,
         rows: Vec<(&[u8], &mut Bytes)>,
-        filter: Filter<'_>,
+        filter: LargeValueFilter<'_>,
         read_id: TxnId,
     ) -> Result<()> {
         let mut wanted = Vec::new();
         for (key, row) in &rows {
-            wanted.extend(lacking(row, filter).map(|reference| (*key, reference)));
+            wanted.extend(missing_values(row, filter).map(|reference| (*key, reference)));
         }
         if wanted.is_empty() {
             return Ok(());
@@ -258,14 +264,14 @@ impl Client {
 
     async fn fetch_values(&self, wanted: &[(&[u8], LargeValueRef)], read_id: TxnId) -> Result<Vec<Option<Bytes>>> {
         let mut values = Vec::from_iter(wanted.iter().map(|(key, it)| self.shared.participants.local_value(key, *it)));
-        if values.iter().flatten().map(Bytes::len).sum::<usize>() >= PART_BYTES {
+        if values.iter().flatten().map(Bytes::len).sum::<usize>() >= MAX_READ_BATCH_BYTES {
             // Nothing waits for the own engine, so a long read could not be cancelled otherwise.
             tokio::task::yield_now().await;
         }
         let mut missing = Vec::from_iter((0..values.len()).filter(|at| values[*at].is_none()));
         while !missing.is_empty() {
             let mut by_range = BTreeMap::new();
-            for at in missing.split_off(missing.len().saturating_sub(MAX_REQUESTED)) {
+            for at in missing.split_off(missing.len().saturating_sub(MAX_VALUES_PER_REQUEST)) {
                 let route = self.router().locate(wanted[at].0).await?;
                 by_range.entry(route.descriptor.id).or_insert_with(|| (route, Vec::new())).1.push(at);
             }
@@ -274,18 +280,20 @@ impl Client {
                 let delivery = self.router().send(&route, || Request::LargeValues(read_id, named())).await;
                 (route, asked, delivery.answer)
             };
-            for wave in waves(by_range.into_values().collect()) {
+            for wave in split_into_waves(by_range.into_values().collect()) {
                 for (route, asked, answer) in join_all(wave.into_iter().map(ask)).await {
                     let results = match answer {
                         SendOutcome::Reply(Reply::Rows { results, .. }) if !results.is_empty() => results,
                         SendOutcome::Reply(Reply::TooOld { floor }) => return Err(Error::TooOld { read_id, floor }),
-                        SendOutcome::Reply(other) => return Err(unexpected(&other)),
+                        SendOutcome::Reply(other) => return Err(unexpected_reply_error(&other)),
                         SendOutcome::Moved => Vec::new(),
                         SendOutcome::Unavailable => return Err(Error::Unavailable(Some(route.descriptor.id))),
                     };
                     missing.extend(asked.iter().skip(results.len()));
                     for (at, result) in asked.into_iter().zip(results) {
-                        let ReadResult::Value(value) = result else { return Err(misfit(Some(&result))) };
+                        let ReadResult::Value(value) = result else {
+                            return Err(unexpected_result_error(Some(&result)));
+                        };
                         values[at] = value.map(Bytes::from);
                     }
                 }

@@ -10,14 +10,14 @@
 
 use crate::api::{RangeRequest, Read, Request, TxnMeta};
 use crate::error::{Error, Result, RetryReason};
-use crate::oracle::{DatedReading, OracleReading, TermWitness};
-use crate::router::{FollowerReadMode, PiggybackedRead, PiggybackedReply, Route, StartConditions};
+use crate::oracle::{DatedReadTimestamp, ReadTimestampInfo, TermWitness};
+use crate::router::{FollowerReadMode, PiggybackedRead, PiggybackedReply, ReadIdConditions, Route};
 use crate::transaction::client::Client;
 use crate::transaction::handle::Transaction;
 use crate::transaction::named::SessionLocks;
 use crate::transaction::options::TxnOptions;
 use crate::transaction::request::ReadReply;
-use crate::{StartId, TxnId};
+use crate::{TxnAge, TxnId};
 use futures::future::join_all;
 use quorate_net::runtime::Instant;
 use quorate_storage::mutation::planted;
@@ -28,19 +28,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// How often the S of stale reads is renewed, and how long its closed timestamps are waited for.
-const RENEWAL_TIMES: Duration = Duration::from_millis(500);
+const STALE_READ_RENEWAL_INTERVAL: Duration = Duration::from_millis(500);
 /// How long a node relies on its last news of the catalog, and so of rights.
-pub const CATALOG_TRUSTED: Duration = Duration::from_secs(1);
+pub const MAX_CATALOG_STALENESS: Duration = Duration::from_secs(1);
 /// How long after their last use closed timestamps are renewed.
-const IN_USE: Duration = Duration::from_secs(30);
+const RENEWAL_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum number of ranges whose closed timestamps are renewed.
-const MAX_RANGES: usize = 1_024;
+const MAX_RENEWED_RANGES: usize = 1_024;
 
 /// A node's state for stale reads.
 #[derive(Debug, Default)]
-pub(in crate::transaction) struct StaleReads {
+pub(in crate::transaction) struct StaleReadState {
     /// The newest S that leaders were asked to close.
-    closed: Option<DatedReading>,
+    closed: Option<DatedReadTimestamp>,
     /// The ranges that stale reads use, each with its first key and its last use.
     ranges: BTreeMap<RangeId, (Vec<u8>, Instant)>,
     /// When the last stale transaction began; `None` while no task renews S.
@@ -54,12 +54,12 @@ impl Client {
     }
 
     /// Whether any node is farther away than a local network.
-    pub fn is_spread(&self) -> bool {
+    pub fn is_geo_distributed(&self) -> bool {
         !self.router().longest_round_trip().is_zero()
     }
 
-    pub(in crate::transaction) fn reads_nearby(&self) -> bool {
-        self.is_spread() && self.version().has(Feature::Visits)
+    pub(in crate::transaction) fn can_use_follower_reads(&self) -> bool {
+        self.is_geo_distributed() && self.version().has(Feature::Visits)
     }
 
     /// Begins a transaction that [expects many reads](Transaction::expect_many_reads), the first of them in the range of `key`. Its S
@@ -68,36 +68,38 @@ impl Client {
     /// # Errors
     /// As [`Client::begin`].
     #[crate::boxed]
-    pub async fn begin_near(&self, options: TxnOptions, key: Option<&[u8]>) -> Result<Transaction> {
-        let watch = self.watch(options, false);
-        let (reading, drawn) = match self.closed_start(key).await {
+    pub async fn begin_for_follower_reads(&self, options: TxnOptions, key: Option<&[u8]>) -> Result<Transaction> {
+        let watch = self.begin_observations(options, false);
+        let (reading, drawn) = match self.fetch_closed_read_id(key).await {
             Some(reading) => (reading, None),
             None => self.first_ids(options.first).await?,
         };
-        let mut txn = self.begin_drawn(options, reading, drawn, watch);
+        let mut txn = self.begin_with_commit_id(options, reading, drawn, watch);
         txn.expect_many_reads();
         Ok(txn)
     }
 
-    async fn closed_start(&self, key: Option<&[u8]>) -> Option<OracleReading> {
+    async fn fetch_closed_read_id(&self, key: Option<&[u8]>) -> Option<ReadTimestampInfo> {
         let (router, oracle) = (self.router(), self.oracle());
-        let route = router.locate(key.filter(|_| self.reads_nearby())?).await.ok()?;
-        let leader = router.distant_leader(&route).filter(|leader| oracle.led_elsewhere() == Some(*leader))?;
-        let (request, asked) = (self.empty_read(&route, oracle.latest()?.reading.read_id), router.runtime().now());
-        let start = Some(StartConditions { witness: TermWitness::of(router.node(), router.store()), catalog_id: None });
+        let route = router.locate(key.filter(|_| self.can_use_follower_reads())?).await.ok()?;
+        let leader = router.distant_leader(&route).filter(|leader| oracle.remote_leader() == Some(*leader))?;
+        let (request, asked) =
+            (self.piggyback_carrier_request(&route, oracle.latest()?.reading.read_id), router.runtime().now());
+        let start =
+            Some(ReadIdConditions { witness: TermWitness::of(router.node(), router.store()), catalog_id: None });
         let reading = router
-            .visit(leader, &PiggybackedRead { request, start, closed: Some(FollowerReadMode::Modest) })
+            .send_piggybacked_read(leader, &PiggybackedRead { request, start, closed: Some(FollowerReadMode::Modest) })
             .await
             .reading?;
-        oracle.learn(DatedReading { reading, asked });
+        oracle.record_confirmed_read_id(DatedReadTimestamp { reading, asked });
         Some(reading)
     }
 
     /// A request that only carries a visit.
-    fn empty_read(&self, route: &Route, read_id: TxnId) -> RangeRequest {
+    fn piggyback_carrier_request(&self, route: &Route, read_id: TxnId) -> RangeRequest {
         let attempt = self.next_attempt(read_id);
-        let meta = TxnMeta { attempt, start: StartId { read_id, first: attempt }, read_id };
-        addressed(route, Request::Read { meta, reads: Vec::new(), lock: None, speculative: false })
+        let meta = TxnMeta { attempt, start: TxnAge { read_id, first: attempt }, read_id };
+        range_request_for(route, Request::Read { meta, reads: Vec::new(), lock: None, speculative: false })
     }
 
     /// Begins a transaction that may miss the commits of the last `staleness`, except those that its session has seen. If it writes
@@ -112,7 +114,7 @@ impl Client {
         options: TxnOptions,
         staleness: Duration,
     ) -> Result<Transaction> {
-        if !self.reads_nearby() {
+        if !self.can_use_follower_reads() {
             return self.begin(options).await;
         }
         let now = self.router().runtime().now();
@@ -124,9 +126,9 @@ impl Client {
             self.spawn(self.clone().renew_closed_timestamps());
         }
         // Rights are never stale: the catalog must be the newest that the node has heard of, and that lately.
-        let catalog_id = self.recent(CATALOG_TRUSTED).map(|latest| latest.reading.catalog_id);
-        let (floor, previous) = session.seen();
-        let serves = |dated: &DatedReading| {
+        let catalog_id = self.recent_read_id(MAX_CATALOG_STALENESS).map(|latest| latest.reading.catalog_id);
+        let (floor, previous) = session.read_bounds();
+        let serves = |dated: &DatedReadTimestamp| {
             now.saturating_duration_since(dated.asked) <= staleness
                 && (dated.reading.read_id >= floor || planted("stale-below-session"))
                 && Some(dated.reading.catalog_id) == catalog_id
@@ -134,10 +136,10 @@ impl Client {
         // A session that is ahead stays at its own S. A fresh one each time would keep it ahead for ever.
         let dated = match closed.filter(serves).or(previous.filter(serves)) {
             Some(dated) => dated,
-            None => DatedReading { reading: self.oracle().read_id().await?, asked: now },
+            None => DatedReadTimestamp { reading: self.oracle().read_id().await?, asked: now },
         };
-        session.reads_stale(dated);
-        let mut txn = self.begin_reading(options, dated.reading, self.watch(options, true));
+        session.record_stale_read(dated);
+        let mut txn = self.begin_with_read_id(options, dated.reading, self.begin_observations(options, true));
         txn.wish = Some(FollowerReadMode::Insistent);
         Ok(txn)
     }
@@ -149,36 +151,43 @@ impl Client {
             let asked = runtime.now();
             let keys: Vec<Vec<u8>> = {
                 let mut stale = self.shared.stale.lock();
-                if stale.used.is_none_or(|used| used + IN_USE < asked) {
-                    *stale = StaleReads::default();
+                if stale.used.is_none_or(|used| used + RENEWAL_IDLE_TIMEOUT < asked) {
+                    *stale = StaleReadState::default();
                     return;
                 }
-                stale.ranges.retain(|_, (_, used)| *used + IN_USE >= asked);
+                stale.ranges.retain(|_, (_, used)| *used + RENEWAL_IDLE_TIMEOUT >= asked);
                 stale.ranges.values().map(|(key, _)| key.clone()).collect()
             };
             if let Ok(reading) = self.oracle().read_id().await {
                 runtime
-                    .timeout(RENEWAL_TIMES, join_all(keys.iter().map(|key| self.ask_to_close(key, reading.read_id))))
+                    .timeout(
+                        STALE_READ_RENEWAL_INTERVAL,
+                        join_all(keys.iter().map(|key| self.request_closed_timestamp(key, reading.read_id))),
+                    )
                     .await;
-                self.shared.stale.lock().closed = Some(DatedReading { reading, asked });
+                self.shared.stale.lock().closed = Some(DatedReadTimestamp { reading, asked });
             }
-            runtime.sleep((asked + RENEWAL_TIMES).saturating_duration_since(runtime.now())).await;
+            runtime.sleep((asked + STALE_READ_RENEWAL_INTERVAL).saturating_duration_since(runtime.now())).await;
         }
     }
 
-    async fn ask_to_close(&self, key: &[u8], read_id: TxnId) -> Option<PiggybackedReply> {
+    async fn request_closed_timestamp(&self, key: &[u8], read_id: TxnId) -> Option<PiggybackedReply> {
         let route = self.router().locate(key).await.ok()?;
-        let (leader, request) = (self.router().distant_leader(&route)?, self.empty_read(&route, read_id));
+        let (leader, request) =
+            (self.router().distant_leader(&route)?, self.piggyback_carrier_request(&route, read_id));
         Some(
             self.router()
-                .visit(leader, &PiggybackedRead { request, start: None, closed: Some(FollowerReadMode::Insistent) })
+                .send_piggybacked_read(
+                    leader,
+                    &PiggybackedRead { request, start: None, closed: Some(FollowerReadMode::Insistent) },
+                )
                 .await,
         )
     }
 
     fn note_stale_use(&self, route: &Route) {
         let (now, ranges) = (self.router().runtime().now(), &mut self.shared.stale.lock().ranges);
-        if ranges.len() < MAX_RANGES || ranges.contains_key(&route.descriptor.id) {
+        if ranges.len() < MAX_RENEWED_RANGES || ranges.contains_key(&route.descriptor.id) {
             ranges.entry(route.descriptor.id).or_insert_with(|| (route.descriptor.span.start.clone(), now)).1 = now;
         }
     }
@@ -193,10 +202,10 @@ impl Transaction {
     /// Prepares for showing rows before the end, after which the transaction cannot be run again.
     ///
     /// # Errors
-    /// As [`Transaction::take_postponed`].
-    pub async fn before_streaming(&mut self) -> Result<()> {
+    /// As [`Transaction::acquire_postponed_locks`].
+    pub async fn prepare_for_streaming(&mut self) -> Result<()> {
         self.is_streaming = true;
-        self.take_postponed().await
+        self.acquire_postponed_locks().await
     }
 
     /// Fails a stale transaction that is about to do more than read, if another attempt can take its place.
@@ -210,14 +219,14 @@ impl Transaction {
 
     /// Says that several reads at one S are likely. The first one of each distant range then prepares the own replica for the others.
     pub fn expect_many_reads(&mut self) {
-        if self.client.reads_nearby() {
+        if self.client.can_use_follower_reads() {
             self.wish.get_or_insert(FollowerReadMode::Modest);
         }
     }
 
     /// Reads without locks from the own replica, or else from a distant leader, with a request for its closed timestamp. `None` if neither answers.
     #[crate::boxed]
-    pub(in crate::transaction) async fn read_nearby(
+    pub(in crate::transaction) async fn read_via_local_replica(
         &self,
         route: &Arc<Route>,
         reads: Vec<Read>,
@@ -230,34 +239,36 @@ impl Transaction {
         if self.is_stale() {
             self.client.note_stale_use(route);
         }
-        self.note_habit(route);
-        if let Some(results) = router.read_nearby(route, &reads, self.read_id).await {
+        self.remember_distant_range(route);
+        if let Some(results) = router.read_local_replica(route, &reads, self.read_id).await {
             // A transaction that reads much is better off beside the leader, also if it sends no request.
             if !self.is_stale() {
-                self.note_use(route, false);
+                self.record_range_use(route, false);
             }
             return Ok(Some(ReadReply::unlocked(results)));
         }
         let Some(leader) = router.distant_leader(route) else { return Ok(None) };
-        let visited = self.visit(leader, route, self.request_of(route, reads, None, false), None, waited).await?;
-        visited.reply.map(|reply| self.rows_of(route, reply)).transpose()
+        let visited =
+            self.send_piggybacked_read(leader, route, self.request_of(route, reads, None, false), None, waited).await?;
+        visited.reply.map(|reply| self.into_read_reply(route, reply)).transpose()
     }
 
     /// Sends a read or a lock to `leader`, and asks for a closed timestamp if that is of use. Adds the time to `waited` if nothing comes back.
-    pub(in crate::transaction) async fn visit(
+    pub(in crate::transaction) async fn send_piggybacked_read(
         &self,
         leader: NodeId,
         route: &Route,
         request: Request,
-        start: Option<StartConditions>,
+        start: Option<ReadIdConditions>,
         waited: &mut Duration,
     ) -> Result<PiggybackedReply> {
         let (router, locks) =
             (self.client.router(), !matches!(request, Request::Read { lock: None, .. } | Request::ReadWithGaps { .. }));
         let closed = self.wish.filter(|_| !locks && router.distant_leader(route).is_some());
-        let visit = PiggybackedRead { request: addressed(route, request), start, closed };
+        let visit = PiggybackedRead { request: range_request_for(route, request), start, closed };
         let began = router.runtime().now();
-        let visited = self.awaiting(route, locks, *waited, pin!(router.visit(leader, &visit))).await?;
+        let visited =
+            self.await_reply(route, locks, *waited, pin!(router.send_piggybacked_read(leader, &visit))).await?;
         if visited == PiggybackedReply::default() {
             *waited += router.runtime().now() - began;
         }
@@ -265,6 +276,6 @@ impl Transaction {
     }
 }
 
-fn addressed(route: &Route, request: Request) -> RangeRequest {
+fn range_request_for(route: &Route, request: Request) -> RangeRequest {
     RangeRequest { range: route.descriptor.id, generation: route.descriptor.generation, request }
 }

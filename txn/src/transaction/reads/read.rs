@@ -1,10 +1,10 @@
 //! Reads of a transaction: from the overlay, from its cache of rows, or from the leaseholders at S.
 
-use super::get_many::PART_BYTES;
-use super::large_values::is_wide;
-use super::read_set::MAX_SPANS;
+use super::get_many::MAX_READ_BATCH_BYTES;
+use super::large_values::has_large_values;
+use super::read_set::MAX_READ_SET_SPANS;
 use crate::UsedColumns;
-use crate::api::{Blob, KeepLocks, LockWait, Read, ReadResult};
+use crate::api::{Blob, LockRetention, LockWait, Read, ReadResult};
 use crate::error::{Error, Result};
 use crate::mvcc::piece;
 use crate::transaction::handle::Transaction;
@@ -41,7 +41,7 @@ impl Transaction {
             None => self.get_stored(key, lock, columns).await?,
         };
         if let Some(row) = &mut value
-            && is_wide(row)
+            && has_large_values(row)
         {
             self.attach_to_row(key, row, columns).await?;
         }
@@ -56,15 +56,15 @@ impl Transaction {
         }
         self.check_open()?;
         check_key(key)?;
-        self.make_room().await?;
-        self.bound_reads();
+        self.spill_if_needed().await?;
+        self.shrink_read_set();
         if let Some(value) = self.overlay.get_before(key, self.sees)? {
             let is_skipped = self.needs_upgrade(lock) && !self.upgrade_written(&[key.to_vec()], lock).await?.is_empty();
             return Ok(value.filter(|_| !is_skipped));
         }
         let lock = if self.postponed.is_some() { self.postpone(&[key.to_vec()], lock).await? } else { lock };
-        if let Some(value) = self.known(key, lock) {
-            self.note_point(key, value.as_ref(), lock, columns);
+        if let Some(value) = self.cached_row(key, lock) {
+            self.record_point_read(key, value.as_ref(), lock, columns);
             return Ok(value);
         }
         loop {
@@ -72,24 +72,26 @@ impl Transaction {
             let make = || vec![Read::Get { key: key.to_vec() }];
             self.note_key_lock(route.descriptor.id, key, lock);
             let speculative = self.may_speculate(lock);
-            let Some(mut rows) = self.send_only_read(&route, &make, lock, speculative).await? else { continue };
+            let Some(mut rows) = self.send_sole_read(&route, &make, lock, speculative).await? else { continue };
             if lock.is_none() {
                 self.note_misses(&route, std::iter::once(key), &mut rows);
             }
-            self.granted(&rows, lock, std::iter::once(key))?;
+            self.record_granted_locks(&rows, lock, std::iter::once(key))?;
             self.drawn = rows.drawn.or(self.drawn);
             if let Some(newest) = rows.newest
-                && !self.overtaken(newest, true).await?
+                && !self.advance_after_newer_lock(newest, true).await?
             {
                 continue;
             }
-            let Some(ReadResult::Value(value)) = rows.results.into_iter().next() else { return Err(misfit(None)) };
+            let Some(ReadResult::Value(value)) = rows.results.into_iter().next() else {
+                return Err(unexpected_result_error(None));
+            };
             let value = value.map(Bytes::from);
-            self.keep(key, value.as_ref(), lock);
+            self.cache_row(key, value.as_ref(), lock);
             if let Some(id) = rows.speculated {
-                self.speculate(key, id, value.clone(), columns);
+                self.record_speculative_read(key, id, value.clone(), columns);
             }
-            self.note_point(key, value.as_ref(), lock, columns);
+            self.record_point_read(key, value.as_ref(), lock, columns);
             return Ok(value);
         }
     }
@@ -101,11 +103,11 @@ impl Transaction {
     /// # Errors
     /// As [`Transaction::get`].
     #[crate::boxed]
-    pub async fn finds_gap(&mut self, keys: &[&[u8]]) -> Result<bool> {
+    pub async fn is_key_span_empty(&mut self, keys: &[&[u8]]) -> Result<bool> {
         let (Some(first), Some(last)) = (keys.first(), keys.last()) else { return Ok(true) };
         self.check_open()?;
         check_key(first).and(check_key(last))?;
-        self.bound_reads();
+        self.shrink_read_set();
         let span = Span::new(first.to_vec(), Span::point(last).end);
         let look = Scan { looks_only: true, ..Scan::all(span.clone()) };
         let stored = self.scan_range(&span, Some((1, 0)), &look, &None).await?;
@@ -120,13 +122,13 @@ impl Transaction {
             }
         }
         let (is_there, mark) = (Some([].into()), self.overlay.mark());
-        if mark + keys.len() as u64 <= MAX_SPANS as u64 {
-            keys.iter().for_each(|key| self.note_point(key, None, None, &is_there));
+        if mark + keys.len() as u64 <= MAX_READ_SET_SPANS as u64 {
+            keys.iter().for_each(|key| self.record_point_read(key, None, None, &is_there));
             return Ok(true);
         }
         // The read set would replace so many keys by a span anyway.
         keys.iter().for_each(|key| self.observe_point(key, None, None, &is_there));
-        if self.notes_reads() {
+        if self.tracks_reads() {
             self.reads.add_overwritten([span], mark + 1);
         }
         Ok(true)
@@ -152,8 +154,8 @@ impl Transaction {
             // A bound may be a key plus a zero byte.
             check_key(bound.strip_suffix(&[0]).unwrap_or(bound))?;
         }
-        self.make_room().await?;
-        self.bound_reads();
+        self.spill_if_needed().await?;
+        self.shrink_read_set();
         let mut rest = scan.span.clone();
         let mut pairs: Vec<(Bytes, Bytes)> = Vec::new();
         let limit = scan.limit.map(|limit| usize::try_from(limit).unwrap_or(usize::MAX));
@@ -176,13 +178,13 @@ impl Transaction {
             if !self.overlay.spilled.is_empty() {
                 hidden = 2 * count.saturating_sub(merged.len());
             }
-            rest = behind(rest, &covered, scan.reverse);
+            rest = remaining_part(rest, &covered, scan.reverse);
             if let Some(left) = left
                 && merged.len() >= left
             {
                 if merged.len() > left {
                     merged.truncate(left);
-                    rest = after_last(&scan, &merged);
+                    rest = remaining_after_last(&scan, &merged);
                 }
                 pairs.append(&mut merged);
                 break;
@@ -191,11 +193,11 @@ impl Transaction {
                 bytes += size_of_pairs(&merged);
             }
             pairs.append(&mut merged);
-            if limit.is_none() && !pairs.is_empty() || bytes >= PART_BYTES {
+            if limit.is_none() && !pairs.is_empty() || bytes >= MAX_READ_BATCH_BYTES {
                 break;
             }
         }
-        if !shows_all(scan.lock) && self.needs_upgrade(scan.lock) {
+        if !returns_all_rows(scan.lock) && self.needs_upgrade(scan.lock) {
             // Own writes have put back the rows that the range has skipped.
             let keys = Vec::from_iter(pairs.iter().map(|(key, _)| key.to_vec()));
             for skipped in self.upgrade_written(&keys, scan.lock).await?.into_iter().rev() {
@@ -203,7 +205,7 @@ impl Transaction {
             }
         }
         let mut page = Page { pairs, resume: (rest.start < rest.end).then_some(rest) };
-        if page.pairs.iter().any(|(_, row)| is_wide(row)) {
+        if page.pairs.iter().any(|(_, row)| has_large_values(row)) {
             self.attach_to_pages(std::slice::from_ref(&scan), std::slice::from_mut(&mut page), columns).await?;
         }
         Ok(page)
@@ -220,23 +222,24 @@ impl Transaction {
         columns: &UsedColumns,
     ) -> Result<Option<(Span, Vec<(Blob, Blob)>)>> {
         if scan.lock.is_some() {
-            self.take_postponed().await?;
+            self.acquire_postponed_locks().await?;
         }
         let router = self.client.router();
         let route =
             if scan.reverse { router.locate_below(&rest.end).await? } else { router.locate(&rest.start).await? };
         let Some(part) = rest.intersect(&route.descriptor.span) else { return Ok(None) };
         let limit = left.map_or(0, |(left, further)| {
-            let deletes = self.overlay.deletes_ahead(&part, scan.reverse, left.saturating_add(further), self.sees);
+            let deletes =
+                self.overlay.count_deletions_ahead(&part, scan.reverse, left.saturating_add(further), self.sees);
             left.saturating_add(deletes) as u64
         });
         let make = || vec![Read::Scan { span: part.clone(), limit, reverse: scan.reverse }];
         self.note_lock(route.descriptor.id, || part.clone(), scan.lock);
-        let Some(rows) = self.send_only_read(&route, &make, scan.lock, false).await? else { return Ok(None) };
-        self.granted(&rows, scan.lock, std::iter::empty())?;
+        let Some(rows) = self.send_sole_read(&route, &make, scan.lock, false).await? else { return Ok(None) };
+        self.record_granted_locks(&rows, scan.lock, std::iter::empty())?;
         self.drawn = rows.drawn.or(self.drawn);
         if let Some(newest) = rows.newest
-            && !self.overtaken(newest, true).await?
+            && !self.advance_after_newer_lock(newest, true).await?
         {
             return self.count_rescan().map(|()| None);
         }
@@ -247,17 +250,17 @@ impl Transaction {
                 if resume.is_some() && (pairs.len() as u64) < limit.max(1) {
                     tokio::task::yield_now().await;
                 }
-                let covered = resume.map_or_else(|| part.clone(), |resume| before(&part, &resume, scan.reverse));
+                let covered = resume.map_or_else(|| part.clone(), |resume| scanned_part(&part, &resume, scan.reverse));
                 self.count_locks(pairs.iter().map(|(key, _)| &**key), scan.lock);
-                self.note_span(&covered, &pairs, scan, columns);
+                self.record_span_read(&covered, &pairs, scan, columns);
                 Ok(Some((covered, pairs)))
             }
-            other => Err(misfit(other.as_ref())),
+            other => Err(unexpected_result_error(other.as_ref())),
         }
     }
 
     /// The row of `key`, if it was read at this S and is locked as wanted.
-    pub(in crate::transaction) fn known(&mut self, key: &[u8], lock: RequestedLock) -> Option<Option<Bytes>> {
+    pub(in crate::transaction) fn cached_row(&mut self, key: &[u8], lock: RequestedLock) -> Option<Option<Bytes>> {
         if self.is_deferred() {
             return None;
         }
@@ -267,10 +270,10 @@ impl Transaction {
         self.known.get(key, self.read_id, lock.map(|(mode, _)| mode))
     }
 
-    pub(in crate::transaction) fn keep(&mut self, key: &[u8], value: Option<&Bytes>, lock: RequestedLock) {
-        if shows_all(lock) {
+    pub(in crate::transaction) fn cache_row(&mut self, key: &[u8], value: Option<&Bytes>, lock: RequestedLock) {
+        if returns_all_rows(lock) {
             // A write must tell the range of itself, even under a lock that is strong enough.
-            let is_kept = !self.terms.is_lock_only && (value.is_none() || self.terms.keep == KeepLocks::All);
+            let is_kept = !self.terms.is_lock_only && (value.is_none() || self.terms.keep == LockRetention::All);
             self.known.add(key, value, self.read_id, lock.filter(|_| is_kept).map(|(mode, _)| mode));
         }
     }
@@ -305,30 +308,30 @@ impl Transaction {
         self.lock_requests += 1;
         let span = span();
         match self.locked.get_mut(&range) {
-            Some(locked) => locked.cover(span),
+            Some(locked) => locked.widen_span(span),
             None => drop(self.locked.insert(range, RangeLocks { span, grant: None })),
         }
     }
 
-    pub(in crate::transaction) fn note_point(
+    pub(in crate::transaction) fn record_point_read(
         &mut self,
         key: &[u8],
         value: Option<&Bytes>,
         lock: RequestedLock,
         columns: &UsedColumns,
     ) {
-        if value.is_none() && !shows_all(lock) {
+        if value.is_none() && !returns_all_rows(lock) {
             return;
         }
         self.observe_point(key, value, lock, columns);
-        if self.notes_reads() {
+        if self.tracks_reads() {
             self.reads.add_point(key, columns);
         }
     }
 
     fn observe_point(&mut self, key: &[u8], value: Option<&Bytes>, lock: RequestedLock, columns: &UsedColumns) {
         self.has_read = true;
-        let seen = shows_all(lock) && self.speculated.as_ref().is_none_or(|speculated| speculated.key != key);
+        let seen = returns_all_rows(lock) && self.speculated.as_ref().is_none_or(|speculated| speculated.key != key);
         if let Some(watch) = self.watch.as_mut().filter(|_| seen) {
             let pairs = value.map(|value| (key.to_vec(), value.clone()));
             watch.read(self.read_id, Span::point(key), pairs.into_iter().collect(), columns.clone());
@@ -336,7 +339,7 @@ impl Transaction {
     }
 
     /// Adds a scanned span to the read set. A scan that skips locked rows depends only on the rows that it returns.
-    pub(in crate::transaction) fn note_span<B: Deref<Target = [u8]>>(
+    pub(in crate::transaction) fn record_span_read<B: Deref<Target = [u8]>>(
         &mut self,
         span: &Span,
         pairs: &[(B, B)],
@@ -347,14 +350,14 @@ impl Transaction {
             return;
         }
         self.has_read = true;
-        if let Some(watch) = self.watch.as_mut().filter(|_| shows_all(scan.lock)) {
+        if let Some(watch) = self.watch.as_mut().filter(|_| returns_all_rows(scan.lock)) {
             let pairs = pairs.iter().map(|(key, value)| (key.to_vec(), Bytes::copy_from_slice(value)));
             watch.read(self.read_id, span.clone(), pairs.collect(), columns.clone());
         }
-        if !self.notes_reads() {
+        if !self.tracks_reads() {
             return;
         }
-        if shows_all(scan.lock) {
+        if returns_all_rows(scan.lock) {
             self.reads.add_span(span.clone(), columns);
         } else {
             pairs.iter().for_each(|(key, _)| self.reads.add_point(key, columns));
@@ -362,7 +365,7 @@ impl Transaction {
     }
 
     /// Whether reads are recorded. A transaction that cannot write never has to validate them at another ID.
-    pub(in crate::transaction) fn notes_reads(&self) -> bool {
+    pub(in crate::transaction) fn tracks_reads(&self) -> bool {
         self.options.isolation == Isolation::Serializable && !self.options.read_only
     }
 }
@@ -374,17 +377,17 @@ pub(super) fn size_of_pairs(pairs: &[(Bytes, Bytes)]) -> usize {
 /// Refuses a key that no range stores.
 pub(in crate::transaction) fn check_key(key: &[u8]) -> Result<()> {
     let (size, limit) = (key.len(), MAX_KEY_BYTES);
-    let fits = size <= limit || piece::neighbour(key).len() <= limit;
+    let fits = size <= limit || piece::base_key(key).len() <= limit;
     if fits { Ok(()) } else { Err(Error::TooLarge { what: "a key", size, limit }) }
 }
 
 /// Whether a read with this lock shows every row.
-pub(super) fn shows_all(lock: RequestedLock) -> bool {
+pub(super) fn returns_all_rows(lock: RequestedLock) -> bool {
     !matches!(lock, Some((_, LockWait::SkipLocked)))
 }
 
 /// The part of `span` that a scan has covered if it resumes at `resume`.
-pub(in crate::transaction) fn before(span: &Span, resume: &Span, reverse: bool) -> Span {
+pub(in crate::transaction) fn scanned_part(span: &Span, resume: &Span, reverse: bool) -> Span {
     if reverse {
         Span::new(resume.end.clone(), span.end.clone())
     } else {
@@ -393,12 +396,12 @@ pub(in crate::transaction) fn before(span: &Span, resume: &Span, reverse: bool) 
 }
 
 /// The remainder of `rest` after its first part is `done`.
-pub(in crate::transaction) fn behind(rest: Span, done: &Span, reverse: bool) -> Span {
+pub(in crate::transaction) fn remaining_part(rest: Span, done: &Span, reverse: bool) -> Span {
     if reverse { Span::new(rest.start, done.start.clone()) } else { Span::new(done.end.clone(), rest.end) }
 }
 
 /// The remainder of the scan after the last of `pairs`.
-pub(super) fn after_last(scan: &Scan, pairs: &[(Bytes, Bytes)]) -> Span {
+pub(super) fn remaining_after_last(scan: &Scan, pairs: &[(Bytes, Bytes)]) -> Span {
     match pairs.last() {
         Some((last, _)) if scan.reverse => Span::new(scan.span.start.clone(), last.to_vec()),
         Some((last, _)) => Span { start: Span::point(last).end, end: scan.span.end.clone() },
@@ -406,7 +409,7 @@ pub(super) fn after_last(scan: &Scan, pairs: &[(Bytes, Bytes)]) -> Span {
     }
 }
 
-pub(in crate::transaction) fn misfit(result: Option<&ReadResult>) -> Error {
+pub(in crate::transaction) fn unexpected_result_error(result: Option<&ReadResult>) -> Error {
     Error::Stopped(format!("a range answered a read with {result:?}"))
 }
 
@@ -417,14 +420,14 @@ mod tests {
     #[test]
     fn covers_and_goes_on_in_both_directions() {
         let span = Span::new(*b"b", *b"y");
-        assert_eq!(before(&span, &Span::new(*b"m", *b"y"), false), Span::new(*b"b", *b"m"));
-        assert_eq!(before(&span, &Span::new(*b"b", *b"m"), true), Span::new(*b"m", *b"y"));
-        assert_eq!(behind(span.clone(), &Span::new(*b"b", *b"m"), false), Span::new(*b"m", *b"y"));
-        assert_eq!(behind(span.clone(), &Span::new(*b"m", *b"y"), true), Span::new(*b"b", *b"m"));
+        assert_eq!(scanned_part(&span, &Span::new(*b"m", *b"y"), false), Span::new(*b"b", *b"m"));
+        assert_eq!(scanned_part(&span, &Span::new(*b"b", *b"m"), true), Span::new(*b"m", *b"y"));
+        assert_eq!(remaining_part(span.clone(), &Span::new(*b"b", *b"m"), false), Span::new(*b"m", *b"y"));
+        assert_eq!(remaining_part(span.clone(), &Span::new(*b"m", *b"y"), true), Span::new(*b"b", *b"m"));
         let pairs = [(Bytes::from_static(b"c"), Bytes::new()), (Bytes::from_static(b"d"), Bytes::new())];
         let mut scan = Scan::all(span);
-        assert_eq!(after_last(&scan, &pairs), Span::new(b"d\0".to_vec(), *b"y"));
+        assert_eq!(remaining_after_last(&scan, &pairs), Span::new(b"d\0".to_vec(), *b"y"));
         scan.reverse = true;
-        assert_eq!(after_last(&scan, &pairs), Span::new(*b"b", *b"d"));
+        assert_eq!(remaining_after_last(&scan, &pairs), Span::new(*b"b", *b"d"));
     }
 }

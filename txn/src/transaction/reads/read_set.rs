@@ -1,7 +1,7 @@
 //! A transaction's read set: spans that must be unchanged up to its commit ID, with the columns that it used.
 //!
 //! Point reads are kept separately, because most reads are points: `k` stands for `[k, k 00)`. Spans with the same
-//! columns are merged on demand. A set that has grown past [`MAX_SPANS`] or [`MAX_BYTES`] is shrunk in two steps:
+//! columns are merged on demand. A set that has grown past [`MAX_READ_SET_SPANS`] or [`MAX_READ_SET_BYTES`] is shrunk in two steps:
 //!
 //! ```text
 //!   read        a1  a3  a7       m2  m4  m9       w5
@@ -21,19 +21,19 @@ use smallvec::SmallVec;
 use std::cmp::Reverse;
 
 /// Maximum number of spans before neighbours are joined.
-pub const MAX_SPANS: usize = 16_384;
+pub const MAX_READ_SET_SPANS: usize = 16_384;
 /// Bytes of encoded spans before neighbours are joined: a vote has room for them beside the largest write.
-pub const MAX_BYTES: usize = (1 << 20) - (64 << 10);
+pub const MAX_READ_SET_BYTES: usize = (1 << 20) - (64 << 10);
 /// Maximum number of spans of overwritten keys; the commit searches them for each write.
-const MAX_OVERWRITTEN: usize = 256;
+const MAX_OVERWRITTEN_SPANS: usize = 256;
 /// The encoded bytes of a span besides its keys and columns: their lengths, and the ID of the read.
-const SPAN_OVERHEAD: usize = 34;
+const SPAN_OVERHEAD_BYTES: usize = 34;
 /// Maximum number of distinct sets of columns. Each filter and each extent of a constraint is one.
-const MAX_COLUMNS: usize = 1_024;
+const MAX_COLUMN_SETS: usize = 1_024;
 /// The points that the set makes room for with its second one, so that it seldom grows in a typical transaction.
-const FIRST_POINTS: usize = 16;
+const INITIAL_POINT_CAPACITY: usize = 16;
 /// The index that stands for all columns; the indexes of the sets in [`ReadSet::columns`] follow.
-const ALL_COLUMNS: usize = 0;
+const ALL_COLUMNS_INDEX: usize = 0;
 
 /// A key; most are short enough to need no allocation.
 pub(in crate::transaction) type InlineKey = SmallVec<[u8; 32]>;
@@ -53,7 +53,7 @@ pub struct ReadSet {
     overwritten: Vec<ReadSpan>,
     /// The earliest mark of the overlay at which an undo keeps all of these writes.
     overwritten_by: u64,
-    /// The spans read with only some columns, joined with `overwritten`. Set by [`ReadSet::settle`].
+    /// The spans read with only some columns, joined with `overwritten`. Set by [`ReadSet::sort_points`].
     guarded: Vec<Span>,
 }
 
@@ -75,10 +75,10 @@ impl ReadSet {
 
     /// Notes a read of one key.
     pub fn add_point(&mut self, key: &[u8], columns: &UsedColumns) {
-        let place = self.place(columns);
-        self.bytes += size(key, key, self.columns_at(place));
+        let place = self.intern_columns(columns);
+        self.bytes += encoded_span_bytes(key, key, self.columns_at(place));
         if self.points.len() == 1 {
-            self.points.reserve(FIRST_POINTS - 1);
+            self.points.reserve(INITIAL_POINT_CAPACITY - 1);
         }
         self.points.push((InlineKey::from_slice(key), place));
     }
@@ -86,8 +86,8 @@ impl ReadSet {
     /// Notes a read of a span.
     pub fn add_span(&mut self, span: Span, columns: &UsedColumns) {
         if span.start < span.end {
-            let place = self.place(columns);
-            self.bytes += size(&span.start, &span.end, self.columns_at(place));
+            let place = self.intern_columns(columns);
+            self.bytes += encoded_span_bytes(&span.start, &span.end, self.columns_at(place));
             self.spans.push((span, place));
         }
     }
@@ -96,9 +96,9 @@ impl ReadSet {
     pub fn add_overwritten(&mut self, spans: impl IntoIterator<Item = Span>, by: u64) {
         self.overwritten.extend(spans.into_iter().map(ReadSpan::from));
         self.overwritten_by = self.overwritten_by.max(by);
-        if !fits(&self.overwritten, MAX_OVERWRITTEN, MAX_BYTES / 2) {
+        if !fits(&self.overwritten, MAX_OVERWRITTEN_SPANS, MAX_READ_SET_BYTES / 2) {
             let spans = without_columns(std::mem::take(&mut self.overwritten));
-            self.overwritten = coarsen(spans, MAX_OVERWRITTEN / 2, MAX_BYTES / 4);
+            self.overwritten = coarsen(spans, MAX_OVERWRITTEN_SPANS / 2, MAX_READ_SET_BYTES / 4);
         }
     }
 
@@ -110,17 +110,17 @@ impl ReadSet {
         }
     }
 
-    /// Sets aside the points of the latest read that `batch` has written before `mark`. That saves [`ReadSet::bound`] a
+    /// Sets aside the points of the latest read that `batch` has written before `mark`. That saves [`ReadSet::enforce_limits`] a
     /// search of all writes for each.
-    pub fn written(&mut self, batch: &WriteBatch, mark: u64) {
+    pub fn set_aside_written(&mut self, batch: &WriteBatch, mark: u64) {
         if self.latest < self.points.len() {
             let keys: AHashSet<&[u8]> = batch.keys().collect();
             self.set_aside(self.latest, |key| keys.contains(key), mark);
         }
     }
 
-    /// Like [`ReadSet::written`], for all points, before their writes go to disk.
-    pub fn written_all(&mut self, is_written: impl Fn(&[u8]) -> bool, mark: u64) {
+    /// Like [`ReadSet::set_aside_written`], for all points, before their writes go to disk.
+    pub fn set_aside_all_written(&mut self, is_written: impl Fn(&[u8]) -> bool, mark: u64) {
         self.set_aside(0, is_written, mark);
         self.latest = 0;
     }
@@ -129,16 +129,17 @@ impl ReadSet {
         let (mut written, kept): (Vec<_>, Vec<_>) = self.points.drain(from..).partition(|(key, _)| is_written(key));
         self.points.extend(kept);
         if !written.is_empty() {
-            self.bytes -= written.iter().map(|(key, place)| size(key, key, self.columns_at(*place))).sum::<usize>();
+            self.bytes -=
+                written.iter().map(|(key, place)| encoded_span_bytes(key, key, self.columns_at(*place))).sum::<usize>();
             #[expect(clippy::disallowed_methods, reason = "a hot sort")]
             written.sort_unstable_by(|one, other| one.0[..].cmp(&other.0));
-            self.add_overwritten(around(&written, MAX_OVERWRITTEN / 2), mark);
+            self.add_overwritten(spans_covering_points(&written, MAX_OVERWRITTEN_SPANS / 2), mark);
         }
     }
 
     /// Brings the set within its limits, before another read. The keys for which `is_written` holds are written before `mark`.
-    pub fn bound(&mut self, is_written: impl Fn(&[u8]) -> bool, mark: u64) {
-        if self.len() > MAX_SPANS || self.bytes > MAX_BYTES {
+    pub fn enforce_limits(&mut self, is_written: impl Fn(&[u8]) -> bool, mark: u64) {
+        if self.len() > MAX_READ_SET_SPANS || self.bytes > MAX_READ_SET_BYTES {
             self.set_aside(0, is_written, mark);
             self.join_neighbours();
         }
@@ -146,7 +147,7 @@ impl ReadSet {
     }
 
     fn join_neighbours(&mut self) {
-        let reads = coarsen(self.spans(|_| false), MAX_SPANS / 2, MAX_BYTES / 2);
+        let reads = coarsen(self.spans(|_| false), MAX_READ_SET_SPANS / 2, MAX_READ_SET_BYTES / 2);
         let points = reads.iter().filter_map(|read| Some((read.span.single_key()?, &read.columns)));
         (self.points, self.spans, self.bytes) = Default::default();
         // They stay points, since they may yet be written.
@@ -155,15 +156,15 @@ impl ReadSet {
         spans.for_each(|read| self.add_span(read.span, &read.columns));
     }
 
-    fn place(&mut self, columns: &UsedColumns) -> usize {
+    fn intern_columns(&mut self, columns: &UsedColumns) -> usize {
         if columns.is_none() {
-            return ALL_COLUMNS;
+            return ALL_COLUMNS_INDEX;
         }
         if let Some(known) = self.columns.iter().rposition(|known| known == columns) {
             return known + 1;
         }
-        if self.columns.len() + 1 >= MAX_COLUMNS {
-            return ALL_COLUMNS;
+        if self.columns.len() + 1 >= MAX_COLUMN_SETS {
+            return ALL_COLUMNS_INDEX;
         }
         self.columns.push(columns.clone());
         self.columns.len()
@@ -174,22 +175,23 @@ impl ReadSet {
     }
 
     /// Drops the points for which `is_guarded` holds, because the base of a write checks them from now on. No undo may follow.
-    pub fn drop_guarded(&mut self, mut is_guarded: impl FnMut(&[u8]) -> bool) {
+    pub fn drop_points_checked_by_writes(&mut self, mut is_guarded: impl FnMut(&[u8]) -> bool) {
         self.points.retain(|(key, _)| !is_guarded(key));
         self.latest = self.points.len();
     }
 
     /// Sorts the points, for [`ReadSet::was_read`].
-    pub fn settle(&mut self) {
+    pub fn sort_points(&mut self) {
         #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         self.points.sort_unstable_by(|one, other| (&one.0[..], one.1).cmp(&(&other.0[..], other.1)));
         self.points.dedup();
-        let partial = self.spans.iter().filter(|(_, columns)| *columns != ALL_COLUMNS).map(|(span, _)| span.clone());
+        let partial =
+            self.spans.iter().filter(|(_, columns)| *columns != ALL_COLUMNS_INDEX).map(|(span, _)| span.clone());
         self.guarded = join(partial.chain(self.overwritten().map(|read| read.span.clone())).collect());
     }
 
     /// Whether `key` was noted as a point, as overwritten, or in a span of which only some columns were used. In these
-    /// cases only the write's base ensures that it replaces the version that was read. Call [`ReadSet::settle`] first.
+    /// cases only the write's base ensures that it replaces the version that was read. Call [`ReadSet::sort_points`] first.
     pub fn was_read(&self, key: &[u8]) -> bool {
         // Fast path for a bulk load, which has noted only its first keys.
         let is_behind = self.points.last().is_none_or(|(last, _)| last.as_slice() < key);
@@ -225,12 +227,12 @@ impl ReadSet {
 }
 
 /// Bytes of an encoded span from `start` to `end`.
-fn size(start: &[u8], end: &[u8], columns: &UsedColumns) -> usize {
-    start.len() + end.len() + columns.as_ref().map_or(0, |columns| size_of_val(&**columns)) + SPAN_OVERHEAD
+fn encoded_span_bytes(start: &[u8], end: &[u8], columns: &UsedColumns) -> usize {
+    start.len() + end.len() + columns.as_ref().map_or(0, |columns| size_of_val(&**columns)) + SPAN_OVERHEAD_BYTES
 }
 
 fn fits(reads: &[ReadSpan], most: usize, max_bytes: usize) -> bool {
-    let bytes = |read: &ReadSpan| size(&read.span.start, &read.span.end, &read.columns);
+    let bytes = |read: &ReadSpan| encoded_span_bytes(&read.span.start, &read.span.end, &read.columns);
     reads.len() <= most && reads.iter().map(bytes).sum::<usize>() <= max_bytes
 }
 
@@ -257,7 +259,7 @@ fn coarsen(mut reads: Vec<ReadSpan>, most: usize, max_bytes: usize) -> Vec<ReadS
 }
 
 /// At most `most` spans around ascending points, which leave the widest gaps out; see [`coarsen`].
-fn around(points: &[(InlineKey, usize)], most: usize) -> Vec<Span> {
+fn spans_covering_points(points: &[(InlineKey, usize)], most: usize) -> Vec<Span> {
     let mut gaps: Vec<_> = (1..points.len()).map(|at| (common_prefix(&points[at - 1].0, &points[at].0), at)).collect();
     if gaps.len() >= most {
         gaps.select_nth_unstable(most - 1);
@@ -310,7 +312,7 @@ mod tests {
         let expected = [Span::new(*b"a", *b"b"), Span::new(*b"d", *b"g"), Span::point(b"x")];
         assert_eq!(reads.spans(|_| false), plain(&expected));
         assert_eq!(reads.spans(|key| key == b"x" || key == b"e"), plain(&expected[..2]));
-        reads.settle();
+        reads.sort_points();
         assert_eq!([b"e", b"d", b"x"].map(|key| reads.was_read(key)), [true, false, true]);
     }
 
@@ -331,7 +333,7 @@ mod tests {
             of(Span::point(b"a"), &none),
         ];
         assert_eq!(reads.spans(|_| false), expected);
-        reads.settle();
+        reads.sort_points();
         assert_eq!([b"a", b"b", b"c", b"e", b"f"].map(|key| reads.was_read(key)), [true, false, true, true, false]);
     }
 
@@ -340,10 +342,10 @@ mod tests {
         let mut reads = ReadSet::default();
         for number in 0..40_000u32 {
             reads.add_point(&(number * 2).to_be_bytes(), &Some([number % 1_100].into()));
-            reads.bound(|_| false, 0);
+            reads.enforce_limits(|_| false, 0);
         }
         let spans = reads.spans(|_| false);
-        assert!(spans.len() <= MAX_SPANS);
+        assert!(spans.len() <= MAX_READ_SET_SPANS);
         for number in 0..40_000u32 {
             let key = (number * 2).to_be_bytes();
             let covers = |read: &ReadSpan| {
@@ -360,11 +362,15 @@ mod tests {
         let key = |number: u32| [vec![b'k'; 30_000], number.to_be_bytes().to_vec()].concat();
         for number in 0..1_000 {
             reads.add_point(&key(number * 2), &Some([number % 40].into()));
-            reads.bound(|_| false, 0);
+            reads.enforce_limits(|_| false, 0);
         }
         let spans = reads.spans(|_| false);
         let encoded = quorate_storage::codec::encode(&spans).len();
-        assert!(encoded <= reads.bytes() && reads.bytes() <= MAX_BYTES, "{encoded} bytes, {} counted", reads.bytes());
+        assert!(
+            encoded <= reads.bytes() && reads.bytes() <= MAX_READ_SET_BYTES,
+            "{encoded} bytes, {} counted",
+            reads.bytes()
+        );
         assert!((0..1_000).all(|number| spans.iter().any(|read| read.span.contains(&key(number * 2)))));
         assert!(spans.len() > 1, "more was joined than has to be");
     }
@@ -380,12 +386,12 @@ mod tests {
         let (mut reads, some): (_, UsedColumns) = (ReadSet::default(), Some([4].into()));
         for key in scattered(1).zip(scattered(3)).flat_map(<[_; 2]>::from) {
             reads.add_point(&key, &some);
-            reads.bound(|_| false, 0);
+            reads.enforce_limits(|_| false, 0);
         }
         let spans = reads.spans(|_| false);
-        assert!(spans.len() <= MAX_SPANS && spans.iter().all(|read| read.columns == some));
+        assert!(spans.len() <= MAX_READ_SET_SPANS && spans.iter().all(|read| read.columns == some));
         assert!(!spans.iter().any(|read| read.span.contains(&[2])));
-        reads.settle();
+        reads.sort_points();
         assert!(scattered(1).chain(scattered(3)).all(|key| reads.was_read(&key)));
     }
 
@@ -394,9 +400,12 @@ mod tests {
         let (mut reads, mut batch) = (ReadSet::default(), WriteBatch::default());
         [b"a", b"b"].iter().for_each(|key| reads.add_point(*key, &None));
         [b"b", b"c"].iter().for_each(|key| batch.push(*key, None));
-        reads.written(&batch, 2);
-        assert_eq!((reads.spans(|_| false), reads.bytes()), (plain(&[Span::point(b"a")]), size(b"a", b"a", &None)));
-        reads.settle();
+        reads.set_aside_written(&batch, 2);
+        assert_eq!(
+            (reads.spans(|_| false), reads.bytes()),
+            (plain(&[Span::point(b"a")]), encoded_span_bytes(b"a", b"a", &None))
+        );
+        reads.sort_points();
         assert_eq!([b"a", b"b", b"c"].map(|key| reads.was_read(key)), [true, true, false]);
     }
 
@@ -406,12 +415,12 @@ mod tests {
         reads.add_point(&[2], &None);
         for key in scattered(1) {
             reads.add_point(&key, &None);
-            reads.bound(|key| key[0] == 1, 7);
+            reads.enforce_limits(|key| key[0] == 1, 7);
         }
         reads.undo(7);
         assert_eq!(reads.spans(|key| key[0] == 1), plain(&[Span::point(&[2])]));
-        assert!(reads.overwritten().count() <= MAX_OVERWRITTEN);
-        reads.settle();
+        assert!(reads.overwritten().count() <= MAX_OVERWRITTEN_SPANS);
+        reads.sort_points();
         assert!(scattered(1).all(|key| reads.was_read(&key)));
         reads.undo(6);
         let spans = reads.spans(|_| false);

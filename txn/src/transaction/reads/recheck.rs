@@ -5,7 +5,7 @@
 //!
 //! Invariant: nothing that was computed from a forgotten read is shown, written or cached.
 
-use super::known::KnownRows;
+use super::known::TxnRowCache;
 use super::read_set::ReadSet;
 use crate::api::Request;
 use crate::error::Result;
@@ -15,7 +15,7 @@ use crate::transaction::options::WriteMark;
 use quorate_storage::Span;
 
 /// The most keys and spans of a read set that is copied.
-const MAX_SAVED: usize = 1_024;
+const MAX_SAVED_READS: usize = 1_024;
 
 /// The reads of a transaction up to some moment.
 #[derive(Debug)]
@@ -28,28 +28,28 @@ impl Transaction {
     /// The reads so far; `None` if the transaction validates none, or has too many to copy.
     pub fn save_reads(&self) -> Option<SavedReads> {
         let observed = self.watch.as_ref().map_or(0, |watch| watch.seen.reads.len());
-        (self.notes_reads() && self.reads.len() <= MAX_SAVED)
+        (self.tracks_reads() && self.reads.len() <= MAX_SAVED_READS)
             .then(|| SavedReads { reads: self.reads.clone(), observed })
     }
 
     /// Forgets the reads since `saved`, and moves S up to now. Nothing may have been written since.
     ///
     /// # Errors
-    /// As [`Transaction::advance`].
+    /// As [`Transaction::advance_read_id`].
     #[crate::boxed]
-    pub async fn advance_from(&mut self, saved: SavedReads) -> Result<()> {
-        self.check_owed_locks()?;
+    pub async fn restore_reads_and_advance(&mut self, saved: SavedReads) -> Result<()> {
+        self.check_no_failed_postponed()?;
         self.reads = saved.reads;
         if let Some(watch) = &mut self.watch {
             watch.seen.reads.truncate(saved.observed);
         }
-        self.advance().await
+        self.advance_read_id().await
     }
 
     /// Makes the next lock of each row a request, also where the transaction has it already. Its range then knows that the lock
     /// is wanted again, and keeps it in [`Transaction::unlock_key`].
     pub fn forget_locked_rows(&mut self) {
-        self.known = KnownRows::default();
+        self.known = TxnRowCache::default();
     }
 
     /// Releases the lock of `key`, which is the only one requested between two marks, unless it was requested again since. Waits for
@@ -57,7 +57,7 @@ impl Transaction {
     #[crate::boxed]
     pub async fn unlock_key(&mut self, key: &[u8], before: WriteMark, locked: WriteMark) {
         let (after, up_to) = (before.locks.max(self.kept_locks), locked.locks);
-        let Some(attempt) = self.locker.filter(|_| after < up_to && self.keeps_track()) else { return };
+        let Some(attempt) = self.locker.filter(|_| after < up_to && self.tracks_lock_grants()) else { return };
         self.forget_locked_rows();
         if up_to == self.lock_requests {
             self.memory.unlock_after(after);

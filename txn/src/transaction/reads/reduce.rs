@@ -3,7 +3,7 @@
 //! ```text
 //!   ranges     r1        r2        r3        r4        r5 ...
 //!              running   running   running   running   waiting     each a task, which asks for piece after piece
-//!              ▲ pieces are taken from the first; the others run ahead by `AHEAD_BYTES`, the second by more
+//!              ▲ pieces are taken from the first; the others run ahead by `MAX_BUFFERED_OUTPUT_BYTES`, the second by more
 //! ```
 //! A range of which this node has a replica is cut into parts by the engine's samples, so that one range keeps several
 //! processors busy. The parts begin small, since the statement may want only its first rows. Beside the first part, a scan runs
@@ -14,10 +14,10 @@
 //! A piece enters the read set when it is taken, so pieces that ran ahead and are dropped leave nothing but a read timestamp.
 
 use crate::UsedColumns;
-use crate::admission::{WaitReason, waiting};
+use crate::admission::{WaitReason, with_wait_reason};
 use crate::api::{Blob, Reply, Request, TxnMeta};
 use crate::error::{Error, Result};
-use crate::participant::SHORT_WORK;
+use crate::participant::LONG_WORK_THRESHOLD;
 use crate::router::{Router, SendOutcome};
 use crate::transaction::client::Client;
 use crate::transaction::handle::Transaction;
@@ -31,28 +31,28 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The number of ranges that work for a scan at a time, besides those that start early.
-const RANGES_AT_ONCE: usize = 4;
+const MAX_CONCURRENT_SCAN_RANGES: usize = 4;
 /// The number of waiting ranges among which some may start early.
-const LOOK_AHEAD: usize = 256;
+const EARLY_START_WINDOW_RANGES: usize = 256;
 /// An output of more bytes keeps the slot of its range until it is taken.
-const SMALL_OUTPUT: usize = 4 << 10;
+const SMALL_OUTPUT_BYTES: usize = 4 << 10;
 /// Maximum number of parts that run, or whose outputs wait to be taken.
-const MAX_PARTS_AT_ONCE: usize = 8;
+const MAX_CONCURRENT_PARTS: usize = 8;
 /// Maximum bytes of one range's outputs that wait to be taken; this bounds its channel.
-const AHEAD_BYTES: usize = 1 << 20;
+const MAX_BUFFERED_OUTPUT_BYTES: usize = 1 << 20;
 /// The second range may run further ahead by the bytes taken from the first, up to this, so a long scan keeps two CPUs
 /// busy.
-const MAX_EARNED_BYTES: usize = 16 << 20;
+const MAX_EXTRA_PREFETCH_BYTES: usize = 16 << 20;
 /// Stored bytes of the first part of a scan; each further part has twice as many, up to the second number.
-const PART_BYTES: (u64, u64) = (512 << 10, 4 << 20);
+const FIRST_AND_MAX_PART_BYTES: (u64, u64) = (512 << 10, 4 << 20);
 /// The parts of a scan that begin in place. All further ones are [long work](quorate_net::long_work) from their start.
-const SHORT_PARTS: usize = RANGES_AT_ONCE;
+const PARTS_BEFORE_LONG_WORK: usize = MAX_CONCURRENT_SCAN_RANGES;
 /// The minimum bytes that a piece is charged.
-const PIECE_BYTES: usize = 1 << 10;
+const MIN_CHARGED_OUTPUT_BYTES: usize = 1 << 10;
 
 /// A reduced scan in progress. Dropping it ends its tasks.
 #[derive(Debug)]
-pub struct ReducedScan {
+pub struct PushdownScan {
     meta: TxnMeta,
     program: Blob,
     /// The part of the span that the pieces taken so far do not cover.
@@ -81,17 +81,17 @@ struct WaitingRange {
 
 #[derive(Debug)]
 struct RunningRange {
-    pieces: UnboundedReceiver<Result<Piece>>,
-    /// Bytes that its outputs may still take, and how many of them were added to [`AHEAD_BYTES`].
+    pieces: UnboundedReceiver<Result<PushdownOutput>>,
+    /// Bytes that its outputs may still take, and how many of them were added to [`MAX_BUFFERED_OUTPUT_BYTES`].
     ahead: Arc<Semaphore>,
     earned: usize,
     /// Whether it is a whole range, or the last part of one.
     is_last_part: bool,
 }
 
-/// The next step of a [`ReducedScan`].
+/// The next step of a [`PushdownScan`].
 #[derive(Debug)]
-pub enum ReducedStep {
+pub enum PushdownScanStep {
     /// The next piece in key order.
     Piece {
         /// The program's output.
@@ -106,7 +106,7 @@ pub enum ReducedStep {
 }
 
 #[derive(Debug)]
-struct Piece {
+struct PushdownOutput {
     span: Span,
     output: Bytes,
     pairs: u64,
@@ -115,31 +115,31 @@ struct Piece {
     _slot: Option<Arc<OwnedSemaphorePermit>>,
 }
 
-impl ReducedScan {
+impl PushdownScan {
     /// The number of ranges whose pieces have all been taken, and the number that the span had at first.
-    pub fn ranges(&self) -> (u64, u64) {
+    pub fn range_progress(&self) -> (u64, u64) {
         self.ranges
     }
 
     /// Says that the scan will probably be read to its end, so that all nodes should work on it at once.
-    pub fn expect_all(&mut self, client: &Client) {
-        self.other_nodes = client.other_nodes();
+    pub fn expect_full_scan(&mut self, client: &Client) {
+        self.other_nodes = client.other_node_count();
     }
 
     fn start_ranges(&mut self, router: &Arc<Router>) {
         loop {
             let mut permit = None;
             if self.parts.is_empty() {
-                let has_room = self.running.len() < RANGES_AT_ONCE;
+                let has_room = self.running.len() < MAX_CONCURRENT_SCAN_RANGES;
                 let Some(range) = self.waiting.pop_front_if(|_| has_room) else { return };
                 if let Some(early) = range.early {
                     self.running.push_back(early);
                     continue;
                 }
-                self.cut(range.span, router);
+                self.split_into_parts(range.span, router);
             } else if !self.running.is_empty() {
                 permit = Arc::clone(&router.scan_permits).try_acquire_owned().ok();
-                if permit.is_none() || self.running.len() >= MAX_PARTS_AT_ONCE {
+                if permit.is_none() || self.running.len() >= MAX_CONCURRENT_PARTS {
                     return;
                 }
             }
@@ -150,8 +150,8 @@ impl ReducedScan {
     }
 
     /// Starts the waiting ranges whose leaders have a slot.
-    fn start_early(&mut self, router: &Arc<Router>) {
-        for at in 0..self.waiting.len().min(LOOK_AHEAD) {
+    fn prefetch_waiting_ranges(&mut self, router: &Arc<Router>) {
+        for at in 0..self.waiting.len().min(EARLY_START_WINDOW_RANGES) {
             if let WaitingRange { span, leader: Some(leader), early: None } = &self.waiting[at]
                 && let Some(slot) = router.scan_slots.take(*leader, self.other_nodes)
             {
@@ -169,30 +169,30 @@ impl ReducedScan {
     ) -> RunningRange {
         let (pieces, receiver) = unbounded_channel();
         let (program, slot) = (self.program.clone(), slot.map(Arc::new));
-        let task = RangeTask { router: Arc::clone(router), meta: self.meta, program, pieces, slot };
-        let ahead = Arc::new(Semaphore::new(AHEAD_BYTES));
-        let allowance = if self.started < SHORT_PARTS { SHORT_WORK } else { Duration::ZERO };
+        let task = RangePushdownTask { router: Arc::clone(router), meta: self.meta, program, pieces, slot };
+        let ahead = Arc::new(Semaphore::new(MAX_BUFFERED_OUTPUT_BYTES));
+        let allowance = if self.started < PARTS_BEFORE_LONG_WORK { LONG_WORK_THRESHOLD } else { Duration::ZERO };
         self.started += 1;
-        router.tasks().spawn(router.runtime().demote_after(allowance, task.run(span, Arc::clone(&ahead), permit)));
+        router.tasks().spawn(router.runtime().offload_after(allowance, task.run(span, Arc::clone(&ahead), permit)));
         RunningRange { pieces: receiver, ahead, earned: 0, is_last_part: true }
     }
 
-    fn cut(&mut self, mut range: Span, router: &Router) {
+    fn split_into_parts(&mut self, mut range: Span, router: &Router) {
         let mut bytes = 0;
-        for sample in router.participants.cheap_samples(&range) {
+        for sample in router.participants.key_samples_without_io(&range) {
             if bytes >= self.part_bytes && range.start[..] < sample.key[..] {
                 let start = std::mem::replace(&mut range.start, sample.key.to_vec());
                 self.parts.push_back(Span { start, end: sample.key.to_vec() });
-                (bytes, self.part_bytes) = (0, (2 * self.part_bytes).min(PART_BYTES.1));
+                (bytes, self.part_bytes) = (0, (2 * self.part_bytes).min(FIRST_AND_MAX_PART_BYTES.1));
             }
             bytes += sample.bytes;
         }
         self.parts.push_back(range);
     }
 
-    fn took(&mut self, bytes: usize) {
+    fn extend_prefetch_budget(&mut self, bytes: usize) {
         if let Some(second) = self.running.get_mut(1) {
-            let more = bytes.min(MAX_EARNED_BYTES - second.earned);
+            let more = bytes.min(MAX_EXTRA_PREFETCH_BYTES - second.earned);
             second.earned += more;
             second.ahead.add_permits(more);
         }
@@ -201,7 +201,7 @@ impl ReducedScan {
 
 impl Client {
     /// The number of other nodes that this one knows.
-    pub fn other_nodes(&self) -> usize {
+    pub fn other_node_count(&self) -> usize {
         self.router().transport().map_or(0, |transport| transport.reachable().len())
     }
 }
@@ -212,22 +212,22 @@ impl Transaction {
     /// # Errors
     /// [`Error::Unavailable`] when the ranges of the span cannot be found.
     #[crate::boxed]
-    pub async fn reduce(&mut self, span: Span, program: Bytes) -> Result<ReducedScan> {
-        self.fix_start().await?;
-        let parts = self.client.router().cut(vec![span.clone().into()]).await?;
-        parts.iter().for_each(|(route, _)| self.note_use(route, false));
+    pub async fn pushdown_scan(&mut self, span: Span, program: Bytes) -> Result<PushdownScan> {
+        self.resolve_deferred_start().await?;
+        let parts = self.client.router().split_by_range(vec![span.clone().into()]).await?;
+        parts.iter().for_each(|(route, _)| self.record_range_use(route, false));
         let waiting = VecDeque::from_iter(parts.into_iter().map(|(route, part)| WaitingRange {
             span: part.span,
-            leader: self.client.router().led_elsewhere(&route),
+            leader: self.client.router().remote_leader(&route),
             early: None,
         }));
-        Ok(ReducedScan {
+        Ok(PushdownScan {
             meta: self.meta(),
             program: Blob(program),
             rest: span,
             running: VecDeque::new(),
             parts: VecDeque::new(),
-            part_bytes: PART_BYTES.0,
+            part_bytes: FIRST_AND_MAX_PART_BYTES.0,
             started: 0,
             other_nodes: 0,
             ranges: (0, waiting.len() as u64),
@@ -241,55 +241,66 @@ impl Transaction {
     /// # Errors
     /// As [`Transaction::scan`].
     #[crate::boxed]
-    pub async fn next_reduced(&mut self, scan: &mut ReducedScan, columns: &UsedColumns) -> Result<ReducedStep> {
+    pub async fn next_pushdown_step(
+        &mut self,
+        scan: &mut PushdownScan,
+        columns: &UsedColumns,
+    ) -> Result<PushdownScanStep> {
         self.check_open()?;
         if scan.rest.start >= scan.rest.end {
-            return Ok(ReducedStep::Done);
+            return Ok(PushdownScanStep::Done);
         }
-        let Some(Piece { span, output, pairs, ends_range, .. }) = self.next_piece(scan).await.transpose()? else {
-            return Ok(ReducedStep::Declined(scan.rest.clone()));
+        let Some(PushdownOutput { span, output, pairs, ends_range, .. }) =
+            self.next_pushdown_output(scan).await.transpose()?
+        else {
+            return Ok(PushdownScanStep::Declined(scan.rest.clone()));
         };
-        scan.took(output.len());
+        scan.extend_prefetch_budget(output.len());
         self.count_request_at(&span.start).await?;
         if let Some(ended) = scan.running.pop_front_if(|_| ends_range) {
             scan.ranges.0 += u64::from(ended.is_last_part);
         }
         scan.rest.start.clone_from(&span.end);
-        self.bound_reads();
+        self.shrink_read_set();
         self.has_read = true;
         if let Some(watch) = &mut self.watch {
-            watch.reduced(self.read_id, span.clone(), (scan.program.0.clone(), output.clone()), columns.clone());
+            watch.record_reduced_scan(
+                self.read_id,
+                span.clone(),
+                (scan.program.0.clone(), output.clone()),
+                columns.clone(),
+            );
         }
-        if self.notes_reads() && !planted("reduction-unnoted") {
+        if self.tracks_reads() && !planted("reduction-unnoted") {
             self.reads.add_span(span, columns);
         }
-        Ok(ReducedStep::Piece { output, pairs })
+        Ok(PushdownScanStep::Piece { output, pairs })
     }
 
-    /// Lets other nodes begin with a scan that [is wanted whole](ReducedScan::expect_all), before its first piece is asked for.
-    pub fn start_reduced(&self, scan: &mut ReducedScan) {
-        if scan.other_nodes > 0 && self.may_reduce(scan) {
-            scan.start_early(self.client.router());
+    /// Lets other nodes begin with a scan that [is wanted whole](PushdownScan::expect_full_scan), before its first piece is asked for.
+    pub fn start_pushdown_scan(&self, scan: &mut PushdownScan) {
+        if scan.other_nodes > 0 && self.can_push_down(scan) {
+            scan.prefetch_waiting_ranges(self.client.router());
         }
     }
 
-    fn may_reduce(&self, scan: &ReducedScan) -> bool {
+    fn can_push_down(&self, scan: &PushdownScan) -> bool {
         self.client.version().has(Feature::Reductions)
             && self.read_id == scan.meta.read_id
             && self.overlay.iter_before(&scan.rest, false, self.sees).next().is_none()
     }
 
-    async fn next_piece(&self, scan: &mut ReducedScan) -> Option<Result<Piece>> {
-        if !self.may_reduce(scan) {
+    async fn next_pushdown_output(&self, scan: &mut PushdownScan) -> Option<Result<PushdownOutput>> {
+        if !self.can_push_down(scan) {
             return None;
         }
         let router = self.client.router();
         scan.start_ranges(router);
         if scan.other_nodes > 0 {
-            scan.start_early(router);
+            scan.prefetch_waiting_ranges(router);
         }
         let piece = std::pin::pin!(scan.running.front_mut()?.pieces.recv());
-        let piece = waiting(piece, || WaitReason::Idle);
+        let piece = with_wait_reason(piece, || WaitReason::Idle);
         match self.lock_timeout {
             // The piece may be slow without waiting for a lock: the plain scan finds out.
             Some(limit) => router.runtime().timeout(limit, piece).await?,
@@ -299,22 +310,22 @@ impl Transaction {
 }
 
 /// Asks for the pieces of one range, and of those that are split off it meanwhile. It declines by ending early.
-struct RangeTask {
+struct RangePushdownTask {
     router: Arc<Router>,
     meta: TxnMeta,
     program: Blob,
-    pieces: UnboundedSender<Result<Piece>>,
+    pieces: UnboundedSender<Result<PushdownOutput>>,
     /// The leader's slot, if the range has started early.
     slot: Option<Arc<OwnedSemaphorePermit>>,
 }
 
-impl RangeTask {
+impl RangePushdownTask {
     async fn run(self, mut rest: Span, ahead: Arc<Semaphore>, mut permit: Option<OwnedSemaphorePermit>) {
         while rest.start < rest.end {
             let piece = tokio::select! {
                 biased;
                 () = self.pieces.closed() => return,
-                piece = self.piece(&mut rest, &ahead) => piece,
+                piece = self.fetch_next_output(&mut rest, &ahead) => piece,
             };
             // From here on the task may wait for a cursor that is not being read.
             drop(permit.take());
@@ -327,7 +338,7 @@ impl RangeTask {
     }
 
     /// Takes the first piece off `rest`.
-    async fn piece(&self, rest: &mut Span, ahead: &Arc<Semaphore>) -> Result<Option<Piece>> {
+    async fn fetch_next_output(&self, rest: &mut Span, ahead: &Arc<Semaphore>) -> Result<Option<PushdownOutput>> {
         loop {
             let route = self.router.locate(&rest.start).await?;
             let Some(part) = rest.intersect(&route.descriptor.span) else { return Ok(None) };
@@ -340,11 +351,11 @@ impl RangeTask {
             };
             let span = Span { start: part.start, end: resume.unwrap_or(part.end) };
             rest.start.clone_from(&span.end);
-            let bytes = output.len().clamp(PIECE_BYTES, AHEAD_BYTES) as u32;
+            let bytes = output.len().clamp(MIN_CHARGED_OUTPUT_BYTES, MAX_BUFFERED_OUTPUT_BYTES) as u32;
             let Ok(room) = Arc::clone(ahead).acquire_many_owned(bytes).await else { return Ok(None) };
             let (ends_range, slot) =
-                (rest.start >= rest.end, self.slot.clone().filter(|_| output.len() > SMALL_OUTPUT));
-            return Ok(Some(Piece { span, output, pairs, ends_range, _room: room, _slot: slot }));
+                (rest.start >= rest.end, self.slot.clone().filter(|_| output.len() > SMALL_OUTPUT_BYTES));
+            return Ok(Some(PushdownOutput { span, output, pairs, ends_range, _room: room, _slot: slot }));
         }
     }
 }

@@ -11,15 +11,18 @@
 //! Invariant: the page of the first span has a pair unless that span is exhausted, so a caller that asks again makes
 //! progress.
 
-use super::get_many::{FetchedValues, PART_BYTES};
-use super::known::MAX_ROW_BYTES;
-use super::large_values::is_wide;
-use super::read::{after_last, before, behind, check_key, misfit, shows_all, size_of_pairs};
-use super::read_set::MAX_SPANS;
+use super::get_many::{MAX_READ_BATCH_BYTES, ValueFetchMode};
+use super::known::MAX_CACHED_ROW_BYTES;
+use super::large_values::has_large_values;
+use super::read::{
+    check_key, remaining_after_last, remaining_part, returns_all_rows, scanned_part, size_of_pairs,
+    unexpected_result_error,
+};
+use super::read_set::MAX_READ_SET_SPANS;
 use crate::UsedColumns;
 use crate::api::{Blob, Read, ReadResult};
 use crate::error::{Error, Result, RetryReason};
-use crate::router::{Route, waves};
+use crate::router::{Route, split_into_waves};
 use crate::transaction::handle::Transaction;
 use crate::transaction::options::{Page, Scan};
 use crate::transaction::request::{ReadReply, RequestedLock};
@@ -35,7 +38,7 @@ const SPANS_PER_REQUEST: usize = 1_024;
 /// Maximum ranges asked in one round; each may answer with a megabyte.
 const RANGES_PER_ROUND: usize = 32;
 /// Bytes after which the further pages of a batch stay unread.
-const MAX_BATCH_BYTES: usize = 2 * PART_BYTES;
+const MAX_BATCH_BYTES: usize = 2 * MAX_READ_BATCH_BYTES;
 
 /// Counts the read requests of a transaction.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -55,7 +58,7 @@ pub(in crate::transaction) struct RequestCounter {
 }
 
 /// The part of a scan that lies in one range.
-struct Part {
+struct RangeScanPart {
     /// The index of the scan.
     at: usize,
     span: Span,
@@ -74,16 +77,16 @@ impl Transaction {
         for bound in scans.iter().flat_map(|scan| [&scan.span.start, &scan.span.end]) {
             check_key(bound.strip_suffix(&[0]).unwrap_or(bound))?;
         }
-        self.make_room().await?;
-        self.bound_reads();
-        let unread = |scan: &Scan| Page { pairs: Vec::new(), resume: unless_empty(scan.span.clone()) };
+        self.spill_if_needed().await?;
+        self.shrink_read_set();
+        let unread = |scan: &Scan| Page { pairs: Vec::new(), resume: non_empty_span(scan.span.clone()) };
         let mut pages: Vec<Page> = scans.iter().map(unread).collect();
         let Some(first) = scans.first() else { return Ok(pages) };
         if first.lock.is_some() {
-            self.take_postponed().await?;
+            self.acquire_postponed_locks().await?;
         }
         // An older leaseholder would fill a whole reply for each span.
-        if scans.len() > 1 && shows_all(first.lock) && self.client.version().has(Feature::BatchedReads) {
+        if scans.len() > 1 && returns_all_rows(first.lock) && self.client.version().has(Feature::BatchedReads) {
             let is_wanted = |at: &usize| pages[*at].resume.is_some() && scans[*at].limit != Some(0);
             let mut open: Vec<usize> = (0..scans.len()).filter(is_wanted).collect();
             let mut room = MAX_BATCH_BYTES;
@@ -91,7 +94,7 @@ impl Transaction {
                 open = self.scan_round(scans, &open, &mut pages, &mut room, columns).await?;
             }
         }
-        if pages.iter().flat_map(|page| &page.pairs).any(|(_, row)| is_wide(row)) {
+        if pages.iter().flat_map(|page| &page.pairs).any(|(_, row)| has_large_values(row)) {
             self.attach_to_pages(scans, &mut pages, columns).await?;
         }
         if pages[0].pairs.is_empty()
@@ -122,20 +125,22 @@ impl Transaction {
             return self.reclaim_locks().await.map(|()| open.to_vec());
         }
         let (answered, mut again) = sent?;
-        answered.iter().try_for_each(|(_, rows)| self.granted(rows, lock, std::iter::empty()))?;
+        answered.iter().try_for_each(|(_, rows)| self.record_granted_locks(rows, lock, std::iter::empty()))?;
         self.drawn = answered.iter().find_map(|(_, rows)| rows.drawn).or(self.drawn);
         if let Some(newest) = answered.iter().filter_map(|(_, rows)| rows.newest).max()
-            && !self.overtaken(newest, answered.len() == 1).await?
+            && !self.advance_after_newer_lock(newest, answered.len() == 1).await?
         {
             return self.count_rescan().map(|()| open.to_vec());
         }
         self.rescans = 0;
         for (parts, rows) in answered {
             if parts.len() != rows.results.len() {
-                return Err(misfit(None));
+                return Err(unexpected_result_error(None));
             }
             for (part, result) in parts.into_iter().zip(rows.results) {
-                let ReadResult::Pairs { pairs, resume } = result else { return Err(misfit(Some(&result))) };
+                let ReadResult::Pairs { pairs, resume } = result else {
+                    return Err(unexpected_result_error(Some(&result)));
+                };
                 if *room == 0 && part.at > 0 {
                     break;
                 }
@@ -157,9 +162,9 @@ impl Transaction {
         scans: &[Scan],
         open: &[usize],
         pages: &[Page],
-    ) -> Result<Vec<(Arc<Route>, Vec<Part>)>> {
+    ) -> Result<Vec<(Arc<Route>, Vec<RangeScanPart>)>> {
         let router = self.client.router();
-        let mut by_range: BTreeMap<RangeId, (Arc<Route>, Vec<Part>)> = BTreeMap::new();
+        let mut by_range: BTreeMap<RangeId, (Arc<Route>, Vec<RangeScanPart>)> = BTreeMap::new();
         for &at in open {
             let (scan, Some(rest)) = (&scans[at], &pages[at].resume) else { continue };
             let route =
@@ -170,12 +175,17 @@ impl Transaction {
             }
             let left = scan.limit.map(|limit| limit - pages[at].pairs.len() as u64);
             let deletes = |left| {
-                self.overlay.deletes_ahead(&span, scan.reverse, usize::try_from(left).unwrap_or(usize::MAX), self.sees)
+                self.overlay.count_deletions_ahead(
+                    &span,
+                    scan.reverse,
+                    usize::try_from(left).unwrap_or(usize::MAX),
+                    self.sees,
+                )
             };
             let limit = left.map_or(0, |left| left.saturating_add(deletes(left) as u64));
             let (_, parts) = by_range.entry(route.descriptor.id).or_insert_with(|| (route, Vec::new()));
             if parts.len() < SPANS_PER_REQUEST {
-                parts.push(Part { at, span, limit });
+                parts.push(RangeScanPart { at, span, limit });
             }
         }
         Ok(by_range.into_values().collect())
@@ -185,23 +195,26 @@ impl Transaction {
     async fn send_parts(
         &mut self,
         scans: &[Scan],
-        mut requests: Vec<(Arc<Route>, Vec<Part>)>,
-    ) -> Result<(Vec<(Vec<Part>, ReadReply)>, Vec<usize>)> {
-        let read =
-            |part: &Part| Read::Scan { span: part.span.clone(), limit: part.limit, reverse: scans[part.at].reverse };
+        mut requests: Vec<(Arc<Route>, Vec<RangeScanPart>)>,
+    ) -> Result<(Vec<(Vec<RangeScanPart>, ReadReply)>, Vec<usize>)> {
+        let read = |part: &RangeScanPart| Read::Scan {
+            span: part.span.clone(),
+            limit: part.limit,
+            reverse: scans[part.at].reverse,
+        };
         let (mut answered, mut moved, lock) = (Vec::new(), Vec::new(), scans[0].lock);
-        let mut take = |(parts, rows): (Vec<Part>, Option<ReadReply>)| match rows {
+        let mut take = |(parts, rows): (Vec<RangeScanPart>, Option<ReadReply>)| match rows {
             Some(rows) => answered.push((parts, rows)),
             None => moved.extend(parts.into_iter().map(|part| part.at)),
         };
         let is_alone = requests.len() == 1;
         if let Some((route, parts)) = requests.pop_if(|_| is_alone) {
-            let rows = self.send_only_read(&route, &|| parts.iter().map(read).collect(), lock, false).await?;
+            let rows = self.send_sole_read(&route, &|| parts.iter().map(read).collect(), lock, false).await?;
             take((parts, rows));
         }
-        self.fix_start().await?;
+        self.resolve_deferred_start().await?;
         let (this, received) = (&*self, &AtomicUsize::new(0));
-        let send = |(route, parts): (Arc<Route>, Vec<Part>)| async move {
+        let send = |(route, parts): (Arc<Route>, Vec<RangeScanPart>)| async move {
             if received.load(Relaxed) >= MAX_BATCH_BYTES && parts[0].at > 0 {
                 return Ok((parts, None));
             }
@@ -209,7 +222,7 @@ impl Transaction {
             received.fetch_add(rows.as_ref().map_or(0, ReadReply::bytes), Relaxed);
             Ok::<_, Error>((parts, rows))
         };
-        for wave in waves(requests) {
+        for wave in split_into_waves(requests) {
             try_join_all(wave.into_iter().map(send)).await?.into_iter().for_each(&mut take);
         }
         Ok((answered, moved))
@@ -225,14 +238,15 @@ impl Transaction {
         at: usize,
         columns: &UsedColumns,
     ) -> Result<bool> {
-        let covered = resume.map_or_else(|| part.span.clone(), |resume| before(&part.span, &resume, part.reverse));
+        let covered =
+            resume.map_or_else(|| part.span.clone(), |resume| scanned_part(&part.span, &resume, part.reverse));
         if covered.start >= covered.end {
             return Ok(false);
         }
         let Some(rest) = page.resume.take() else { return Ok(false) };
         self.count_locks(stored.iter().map(|(key, _)| &**key), part.lock);
         if !(at > 0 && planted("batch-unnoted")) {
-            self.note_span(&covered, &stored, part, columns);
+            self.record_span_read(&covered, &stored, part, columns);
         }
         let limit = part.limit.map_or(usize::MAX, |limit| usize::try_from(limit).unwrap_or(usize::MAX));
         let (merged, covered) =
@@ -240,11 +254,11 @@ impl Transaction {
         page.pairs.extend(merged);
         if page.pairs.len() > limit {
             page.pairs.truncate(limit);
-            page.resume = unless_empty(after_last(&Scan { span: rest, ..*part }, &page.pairs));
+            page.resume = non_empty_span(remaining_after_last(&Scan { span: rest, ..*part }, &page.pairs));
             return Ok(false);
         }
         if !planted("batch-ends-at-border") || covered != part.span {
-            page.resume = unless_empty(behind(rest, &covered, part.reverse));
+            page.resume = non_empty_span(remaining_part(rest, &covered, part.reverse));
         }
         // If a span's first range fills the page, the caller decides whether to continue; otherwise a page could be a
         // whole table.
@@ -253,7 +267,7 @@ impl Transaction {
 
     /// Clears the row cache, and makes room in it for this many extra rows of [`Transaction::read_ahead`].
     pub fn expect_reads(&mut self, rows: usize) {
-        self.known.start_anew(rows);
+        self.known.reset_with_capacity(rows);
     }
 
     /// Reads and locks in one batch the keys that will be asked for one by one; they enter the read set only then. A value
@@ -263,17 +277,17 @@ impl Transaction {
     /// As [`Transaction::get`].
     #[crate::boxed]
     pub async fn read_ahead(&mut self, keys: &[Vec<u8>], lock: RequestedLock) -> Result<Vec<Option<bytes::Bytes>>> {
-        self.read_many(keys, lock, &None, false, FetchedValues::UpTo(MAX_ROW_BYTES)).await
+        self.read_many(keys, lock, &None, false, ValueFetchMode::UpTo(MAX_CACHED_ROW_BYTES)).await
     }
 
     /// Whether a table scan instead of `keys` lookups adds no conflicts: the transaction does not validate its reads,
     /// or its read set would merge that many keys anyway.
     pub fn may_widen_reads(&self, keys: usize) -> bool {
-        !self.notes_reads() || keys > MAX_SPANS
+        !self.tracks_reads() || keys > MAX_READ_SET_SPANS
     }
 
     /// The counts of read requests so far. Remote ones are counted from the first call on.
-    pub fn requests(&mut self) -> ReadRequestCount {
+    pub fn read_request_counts(&mut self) -> ReadRequestCount {
         self.requests.is_watched = true;
         ReadRequestCount { all: self.requests.all.load(Relaxed), remote: self.requests.remote.load(Relaxed) }
     }
@@ -294,6 +308,6 @@ impl Transaction {
     }
 }
 
-fn unless_empty(span: Span) -> Option<Span> {
+fn non_empty_span(span: Span) -> Option<Span> {
     (span.start < span.end).then_some(span)
 }

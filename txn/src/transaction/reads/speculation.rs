@@ -6,11 +6,11 @@
 //! ```
 //! So a contended row is locked only for the time between two log entries, instead of between two fsyncs. The version
 //! that was read may never be applied, and then the commit fails. So it must not be revealed before the commit or
-//! [`Transaction::confirm`] has succeeded; the caller agrees to that in [`TxnOptions::speculative`](crate::transaction::TxnOptions).
+//! [`Transaction::confirm_speculation`] has succeeded; the caller agrees to that in [`TxnOptions::speculative`](crate::transaction::TxnOptions).
 //!
 //! Invariant: at most one row is speculated on at a time.
 
-use super::read::shows_all;
+use super::read::returns_all_rows;
 use crate::api::{Blob, LockMode, Read, ReadResult};
 use crate::error::{Error, Result, RetryReason};
 use crate::transaction::handle::Transaction;
@@ -37,11 +37,17 @@ impl Transaction {
             && self.options.isolation == Isolation::Serializable
             && self.speculated.is_none()
             && lock.is_some_and(|(mode, _)| mode > LockMode::Share)
-            && shows_all(lock)
+            && returns_all_rows(lock)
     }
 
     /// Notes a row that is not applied yet, as it was read at S.
-    pub(super) fn speculate(&mut self, key: &[u8], id: TxnId, value: Option<Bytes>, columns: &UsedColumns) {
+    pub(super) fn record_speculative_read(
+        &mut self,
+        key: &[u8],
+        id: TxnId,
+        value: Option<Bytes>,
+        columns: &UsedColumns,
+    ) {
         self.speculated = Some(SpeculativeRow { key: key.to_vec(), id, value, columns: columns.clone() });
     }
 
@@ -50,8 +56,8 @@ impl Transaction {
     /// # Errors
     /// [`Error::Retry`] if it never will be; [`Error::Unavailable`].
     #[crate::boxed]
-    pub async fn confirm(&mut self) -> Result<()> {
-        self.fix_start().await?;
+    pub async fn confirm_speculation(&mut self) -> Result<()> {
+        self.resolve_deferred_start().await?;
         while let Some(speculated) = &self.speculated {
             let route = self.client.router().locate(&speculated.key).await?;
             let make = || vec![Read::Get { key: speculated.key.clone() }];
@@ -59,23 +65,23 @@ impl Transaction {
             if rows.results != [ReadResult::Value(speculated.value.clone().map(Blob))] {
                 return Err(Error::Retry(RetryReason::ReadConflict));
             }
-            self.speculation_confirmed();
+            self.mark_speculation_confirmed();
         }
         Ok(())
     }
 
     /// Confirms a speculative read of a row that is not written, which the commit would not check.
-    pub(in crate::transaction) async fn confirm_unwritten(&mut self) -> Result<()> {
+    pub(in crate::transaction) async fn confirm_unwritten_speculation(&mut self) -> Result<()> {
         match &self.speculated {
             Some(speculated) if self.overlay.get(&speculated.key)?.is_none() && !planted("speculation-unconfirmed") => {
-                self.confirm().await
+                self.confirm_speculation().await
             }
             _ => Ok(()),
         }
     }
 
     /// Notes that the speculatively read version has been applied.
-    pub(in crate::transaction) fn speculation_confirmed(&mut self) {
+    pub(in crate::transaction) fn mark_speculation_confirmed(&mut self) {
         if let Some(SpeculativeRow { key, value, columns, .. }) = self.speculated.take()
             && let Some(watch) = &mut self.watch
         {

@@ -1,7 +1,7 @@
 //! Money moves between accounts in several ranges; the sum never changes, for any reader and under any partition.
 
 use super::world::{World, key};
-use crate::{Client, Error, LockMode, LockWait, Scan, StartId, TxnOptions};
+use crate::{Client, Error, LockMode, LockWait, Scan, TxnAge, TxnOptions};
 use quorate_storage::Span;
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ fn amount(bytes: &[u8]) -> i64 {
 }
 
 /// Tries once to move `sum`. Also returns the transaction's age, for a retry.
-async fn transfer(client: &Client, move_it: Move, start: Option<StartId>) -> (Result<(), Error>, Option<StartId>) {
+async fn transfer(client: &Client, move_it: Move, start: Option<TxnAge>) -> (Result<(), Error>, Option<TxnAge>) {
     let mut txn = match client.begin(TxnOptions { start, ..TxnOptions::default() }).await {
         Ok(txn) => txn,
         Err(error) => return (Err(error), start),

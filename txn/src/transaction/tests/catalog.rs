@@ -19,14 +19,14 @@ async fn a_catalog_change_ends_those_who_rely_on_what_it_changes_and_nobody_else
                     let options = TxnOptions { isolation, ..TxnOptions::default() };
                     let mut txn = world.clients[0].begin(options).await.unwrap();
                     txn.set_commit_protocol(protocol);
-                    txn.rely_on(&relying_on(relied));
+                    txn.depend_on_catalog_spans(&relying_on(relied));
                     begun.push((txn, (isolation, protocol, keys.to_vec(), *relied == changed)));
                 }
             }
         }
     }
     let mut ddl = world.begin().await;
-    ddl.changes_catalog();
+    ddl.mark_catalog_change();
     ddl.put(changed.clone(), b"table".to_vec());
     let commit_id = ddl.commit().await.unwrap().commit_id.unwrap();
     for (place, (mut txn, (isolation, protocol, keys, fails))) in begun.into_iter().enumerate() {
@@ -53,19 +53,19 @@ async fn a_new_snapshot_shows_the_catalog_of_then() {
     let table = vec![0x03, 1];
     let change = async |value: &str| {
         let mut ddl = world.begin().await;
-        ddl.changes_catalog();
+        ddl.mark_catalog_change();
         ddl.put(table.clone(), value.into());
         ddl.commit().await.unwrap().commit_id.unwrap()
     };
     let options = TxnOptions { isolation: Isolation::ReadCommitted, ..TxnOptions::default() };
     let mut txn = world.clients[0].begin(options).await.unwrap();
-    txn.rely_on(&[Span::point(&table)]);
+    txn.depend_on_catalog_spans(&[Span::point(&table)]);
     let first = change("first").await;
-    assert_eq!(txn.reading_catalog().get(&table, None).await.unwrap(), None);
+    assert_eq!(txn.begin_catalog_reader().get(&table, None).await.unwrap(), None);
     txn.restart_statement().await.unwrap();
     assert_eq!(txn.catalog_id(), first, "nothing was written for the old one");
-    assert_eq!(txn.reading_catalog().get(&table, None).await.unwrap(), Some(Bytes::from_static(b"first")));
-    txn.rely_on(&[Span::point(&table)]);
+    assert_eq!(txn.begin_catalog_reader().get(&table, None).await.unwrap(), Some(Bytes::from_static(b"first")));
+    txn.depend_on_catalog_spans(&[Span::point(&table)]);
     txn.put(key(0, "a"), b"1".to_vec());
     txn.restart_statement().await.unwrap();
     change("second").await;
@@ -78,11 +78,11 @@ async fn changes_of_the_catalog_that_rely_on_each_other_exclude_each_other() {
     let world = World::new(8, 1).await;
     let (schema, table) = (vec![0x03, 1], vec![0x03, 2]);
     let (mut drops, mut creates) = (world.begin().await, world.begin().await);
-    drops.changes_catalog();
-    drops.rely_on(&[Span::point(&table)]);
+    drops.mark_catalog_change();
+    drops.depend_on_catalog_spans(&[Span::point(&table)]);
     drops.delete(schema.clone());
-    creates.changes_catalog();
-    creates.rely_on(&[Span::point(&schema)]);
+    creates.mark_catalog_change();
+    creates.depend_on_catalog_spans(&[Span::point(&schema)]);
     creates.put(table.clone(), b"table".to_vec());
     creates.commit().await.unwrap();
     assert_eq!(drops.commit().await, Err(Error::Retry(RetryReason::ReadConflict)));

@@ -45,7 +45,7 @@ async fn the_votes_for_one_node_share_a_call() {
         let mut nodes = std::collections::BTreeSet::new();
         for range in 0..3 {
             let route = client.router().locate(&key(range, "")).await.unwrap();
-            nodes.extend(client.router().led_elsewhere(&route));
+            nodes.extend(client.router().remote_leader(&route));
         }
         let mut txn = client.begin(TxnOptions::default()).await.unwrap();
         write_everywhere(&mut txn, "a");

@@ -107,7 +107,7 @@ async fn with_one_of_two_ranges_cut_off_the_arbiter_frees_the_other() {
     }
     let paused = tokio::select! {
         ended = txn.commit() => panic!("not paused: {ended:?}"),
-        paused = pause.paused() => paused,
+        paused = pause.wait_until_paused() => paused,
     };
     assert!(paused.is_some());
     drop(txn);
@@ -134,7 +134,7 @@ async fn a_client_is_answered_though_one_of_two_ranges_is_lost() {
         txn.put(key(range, "a"), b"new".to_vec());
     }
     let committing = tokio::spawn(async move { txn.commit().await.map(|committed| committed.commit_id.is_some()) });
-    assert!(world.clients[0].coordinator().commit_pause().paused().await.is_some());
+    assert!(world.clients[0].coordinator().commit_pause().wait_until_paused().await.is_some());
     world.cut_off(4);
     let began = world.runtime.now();
     world.clients[0].coordinator().commit_pause().release();

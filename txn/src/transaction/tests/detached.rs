@@ -21,7 +21,7 @@ fn value(text: &str) -> Option<Bytes> {
 async fn world(seed: u64, nodes: u64) -> World {
     let world = World::new(seed, nodes).await;
     for client in world.clients.clone() {
-        world.runtime.spawn(async move { client.look_after_detached(Span::new([0x03], [0x10])).await });
+        world.runtime.spawn(async move { client.sweep_abandoned_detached(Span::new([0x03], [0x10])).await });
     }
     world
 }
@@ -42,7 +42,7 @@ async fn prepared(world: &World, ranges: usize, text: &str) -> Attempt {
 }
 
 async fn record(world: &World) -> Option<DetachedRecord> {
-    world.clients[0].detached(NAME).await.unwrap()
+    world.clients[0].get_detached_record(NAME).await.unwrap()
 }
 
 /// The values of `k` in the first `ranges` ranges; `None` if undecided intents block the read for long.
@@ -162,7 +162,7 @@ async fn who_prepares_may_die_at_any_step() {
 async fn a_large_one_is_prepared_for_as_long_as_it_takes() {
     let world = World::with_all_ranges_apart(79).await;
     let looking = world.clients[0].clone();
-    world.runtime.spawn(async move { looking.look_after_detached(Span::new([0x03], [0x10])).await });
+    world.runtime.spawn(async move { looking.sweep_abandoned_detached(Span::new([0x03], [0x10])).await });
     world.runtime.sleep(Duration::from_secs(9)).await;
     let mut txn = world.writing_slowly("k").await;
     let began = world.runtime.now();

@@ -37,7 +37,7 @@ async fn pages_end_within_a_key_and_passes_within_a_transaction() {
     let wanted = interval(written[0].id, written[written.len() - 1].id);
     let mut expected = written[1..].to_vec();
     for max_bytes in [1, 700_000, 64 << 20] {
-        let (mut ordered, mut all) = (OrderedChanges::within(wanted.clone(), max_bytes), Vec::new());
+        let (mut ordered, mut all) = (OrderedChanges::with_memory_limit(wanted.clone(), max_bytes), Vec::new());
         while let Some(page) = ordered.next(client).await.unwrap() {
             all.extend(page);
         }
@@ -77,8 +77,8 @@ pub(super) async fn a_hold_keeps_changes_until_it_is_older_than_the_limit() {
     let world = World::new(2, 3).await;
     let (client, a) = (&world.clients[0], key(0, "a"));
     for client in &world.clients {
-        client.retain(Some(Duration::from_secs(2)));
-        client.limit_holds(Duration::from_secs(15));
+        client.set_retention(Some(Duration::from_secs(2)));
+        client.set_hold_age_limit(Duration::from_secs(15));
         client.oracle().service().keep_times_from(Some(TxnId(0)));
     }
     let first = world.write(&[(&a, "1")]).await.commit_id.unwrap();
@@ -103,14 +103,14 @@ async fn a_prepared_transaction_keeps_the_state_before_it_until_the_limit() {
     let world = World::new(2, 3).await;
     let (client, a) = (&world.clients[0], key(0, "a"));
     for client in &world.clients {
-        client.retain(Some(Duration::from_secs(2)));
-        client.limit_holds(Duration::from_secs(30));
+        client.set_retention(Some(Duration::from_secs(2)));
+        client.set_hold_age_limit(Duration::from_secs(30));
         client.oracle().service().keep_times_from(Some(TxnId(0)));
     }
     world.write(&[(&a, "1")]).await;
     let mut txn = world.begin().await;
     txn.put(key(1, "p"), Vec::new());
-    txn.detach(&[&holds::PREPARED[..], b"forgotten"].concat(), Vec::new()).await.unwrap();
+    txn.detach(&[&holds::PREPARED_TXN_PREFIX[..], b"forgotten"].concat(), Vec::new()).await.unwrap();
     drop(txn);
     let last = world.write(&[(&a, "2")]).await.commit_id.unwrap();
     let before = client.frontier(&[Span::point(&key(1, "p"))], last).await.unwrap().reached;
@@ -119,13 +119,13 @@ async fn a_prepared_transaction_keeps_the_state_before_it_until_the_limit() {
             world.runtime.sleep(Duration::from_secs(1)).await;
             world.write(&[(&a, "3")]).await;
             for client in &world.clients {
-                client.keep_held_times().await.unwrap();
+                client.retain_times_for_holds().await.unwrap();
             }
         }
         client.begin_as_of(before).await?.get(&a, None).await
     };
     assert_eq!(value_after(20).await, Ok(Some("1".into())));
-    assert_eq!(client.binding_holds().await.unwrap()[0].name, "prepared transaction:forgotten");
+    assert_eq!(client.limiting_holds().await.unwrap()[0].name, "prepared transaction:forgotten");
     assert!(matches!(value_after(20).await, Err(Error::TooOld { .. })));
-    assert_eq!(client.binding_holds().await, Ok(Vec::new()));
+    assert_eq!(client.limiting_holds().await, Ok(Vec::new()));
 }

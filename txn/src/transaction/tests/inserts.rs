@@ -2,7 +2,7 @@
 
 use super::world::{World, key};
 use crate::{DetachOutcome, Error, Transaction};
-use quorate_storage::mutation::assert_noticed;
+use quorate_storage::mutation::assert_bug_detected;
 use std::ops::Range;
 
 fn row(number: u8) -> Vec<u8> {
@@ -28,7 +28,7 @@ async fn ascending_keys_take_few_requests_and_meet_the_stored_ones() {
     let mut txn = world.begin().await;
     assert_eq!(insert(&mut txn, 0..255).await, [100, 101, 254]);
     // 33 keys, the last with a gap; two stored keys; a key with a gap; a stored key.
-    assert_eq!(txn.requests().all, 37);
+    assert_eq!(txn.read_request_counts().all, 37);
     txn.commit().await.unwrap();
 }
 
@@ -49,14 +49,14 @@ async fn a_gap_ends_with_its_read_id() {
     let mut txn = world.begin().await;
     insert(&mut txn, 0..50).await;
     world.write(&[(&row(60), "other")]).await;
-    txn.advance().await.unwrap();
+    txn.advance_read_id().await.unwrap();
     assert_eq!(insert(&mut txn, 50..70).await, [60]);
     txn.commit().await.unwrap();
 }
 
 #[test]
 fn a_gap_that_is_kept_is_noticed() {
-    assert_noticed("gap-kept-at-new-id", a_gap_ends_with_its_read_id);
+    assert_bug_detected("gap-kept-at-new-id", a_gap_ends_with_its_read_id);
 }
 
 #[tokio::test(start_paused = true)]
@@ -68,6 +68,6 @@ async fn a_prepared_neighbour_is_not_waited_for() {
     world.write(&[(&key(0, "later"), "")]).await;
     let mut txn = world.begin().await;
     insert(&mut txn, 0..100).await;
-    assert_eq!(txn.requests().all, 33, "the gap ends at the intent");
+    assert_eq!(txn.read_request_counts().all, 33, "the gap ends at the intent");
     txn.commit().await.unwrap();
 }

@@ -2,14 +2,14 @@
 
 use super::world::{World, key};
 use crate::history::{ChangeInterval, ChangeScan};
-use crate::transaction::PART_BYTES;
+use crate::transaction::MAX_READ_BATCH_BYTES;
 use crate::{Scan, TxnId};
 use quorate_storage::Span;
 use quorate_storage::large_value::{LargeRow, LargeValueRef, head};
 
 #[tokio::test(start_paused = true)]
 async fn values_are_attached_on_demand_and_in_bounded_parts() {
-    const LENGTH: usize = PART_BYTES / 8;
+    const LENGTH: usize = MAX_READ_BATCH_BYTES / 8;
     let world = World::with_all_ranges_apart(1).await;
     let keys = Vec::from_iter((0..10).map(|number| key(number / 4, &number.to_string())));
     let reference = LargeValueRef { column: 2, length: LENGTH as u32, token: 1 };
@@ -19,9 +19,9 @@ async fn values_are_attached_on_demand_and_in_bounded_parts() {
     let upto = writer.commit().await.unwrap().commit_id.unwrap();
 
     let mut txn = world.begin().await;
-    let heads = txn.get_part(&keys, None, &Some([1].into())).await.unwrap();
+    let heads = txn.get_many_partial(&keys, None, &Some([1].into())).await.unwrap();
     assert!(heads.iter().flatten().eq(rows.iter().map(|row| head(row))));
-    assert!(txn.get_part(&keys, None, &None).await.unwrap().iter().flatten().eq(&rows[..8]));
+    assert!(txn.get_many_partial(&keys, None, &None).await.unwrap().iter().flatten().eq(&rows[..8]));
 
     let all = Span::new([0x10], [0xff]);
     let backwards = |span| Scan { limit: Some(99), reverse: true, ..Scan::all(span) };

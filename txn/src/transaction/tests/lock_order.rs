@@ -8,7 +8,7 @@ use quorate_storage::mutation::plant;
 async fn commit_under_lock(mut txn: Transaction, name: &str, (ranges, protocol): (usize, CommitProtocol)) -> TxnId {
     let mutex = key(0, "mutex");
     txn.get(&mutex, Some((LockMode::Update, LockWait::Wait))).await.unwrap();
-    txn.must_be_held(&mutex, &None);
+    txn.require_locked_row_valid(&mutex, &None);
     (1..=ranges).for_each(|range| txn.put(key(range, name), Vec::new()));
     txn.set_commit_protocol(protocol);
     txn.commit().await.unwrap().commit_id.unwrap()

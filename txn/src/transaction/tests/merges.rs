@@ -4,16 +4,16 @@ use super::ranges::split;
 use super::world::{World, key, vote};
 use crate::api::{Reply, Request};
 use crate::history::{ChangeInterval, ChangeScan};
-use crate::participant::{MergeOutcome, MergeRule, Participant};
+use crate::participant::{MergeConditions, MergeOutcome, Participant};
 use crate::router::{DirectoryReply, DirectoryRequest};
 use crate::{CommitPath, Error, Isolation, LockMode, LockWait, RetryReason, TxnOptions};
 use bytes::Bytes;
-use quorate_storage::mutation::assert_noticed;
+use quorate_storage::mutation::assert_bug_detected;
 use quorate_storage::{RangeDescriptor, RangeId, ReplicaId, Span};
 use std::sync::Arc;
 use std::time::Duration;
 
-const RULE: MergeRule = MergeRule { range_size: 64 << 20, overrides_pin: false };
+const RULE: MergeConditions = MergeConditions { range_size: 64 << 20, overrides_pin: false };
 const LOCK: Option<(LockMode, LockWait)> = Some((LockMode::Update, LockWait::Wait));
 
 /// Three nodes, and a range that begins at `m`. Returns a key before it and a key in it.
@@ -125,7 +125,7 @@ async fn a_range_with_intents_or_much_data_or_a_pin_stays() {
     world.write(&[(&a, &"a".repeat(3000))]).await;
     world.write(&[(&x, &"x".repeat(1000))]).await;
     for range_size in [3000, 7000] {
-        assert_eq!(right.merge(MergeRule { range_size, ..RULE }).await, MergeOutcome::No, "{range_size}");
+        assert_eq!(right.merge(MergeConditions { range_size, ..RULE }).await, MergeOutcome::No, "{range_size}");
     }
     router.send_to_key(&start, || Request::Pin { key: start.clone(), right: RangeId(99) }).await.unwrap();
     split(&world, &key(0, "y")).await;
@@ -183,17 +183,17 @@ async fn the_directory_forgets_absorbed_ranges_and_keeps_them_out() {
     let pieces: Vec<_> = (0x10..0x90).map(|start| range(start.into(), start, start + 1, 3)).collect();
     let (merged, last) = (range(0x10, 0x10, 0x8f, 9), pieces[pieces.len() - 1].clone());
     for update in [pieces.clone(), vec![merged.clone()], pieces] {
-        router.ask_directory(&DirectoryRequest::Update(update)).await.unwrap();
+        router.query_directory(&DirectoryRequest::Update(update)).await.unwrap();
     }
-    let listed = router.ask_directory(&DirectoryRequest::List(vec![0x10])).await.unwrap();
+    let listed = router.query_directory(&DirectoryRequest::List(vec![0x10])).await.unwrap();
     assert_eq!(listed, DirectoryReply::Found(vec![merged, last]));
 }
 
 #[test]
 fn planted_bugs_of_merges_are_noticed() {
-    assert_noticed("merge-floor-low", a_read_of_the_absorbed_range_stays_valid);
-    assert_noticed("recent-kept", a_write_before_the_merge_invalidates_a_read_after_it);
-    assert_noticed("merge-history-kept", history_that_the_absorbed_range_has_collected_is_refused);
-    assert_noticed("merge-locks-kept", locks_that_the_absorbed_range_had_lost_stay_lost);
-    assert_noticed("range-id-reused", a_split_that_is_repeated_after_a_merge_keeps_the_rows);
+    assert_bug_detected("merge-floor-low", a_read_of_the_absorbed_range_stays_valid);
+    assert_bug_detected("recent-kept", a_write_before_the_merge_invalidates_a_read_after_it);
+    assert_bug_detected("merge-history-kept", history_that_the_absorbed_range_has_collected_is_refused);
+    assert_bug_detected("merge-locks-kept", locks_that_the_absorbed_range_had_lost_stay_lost);
+    assert_bug_detected("range-id-reused", a_split_that_is_repeated_after_a_merge_keeps_the_rows);
 }

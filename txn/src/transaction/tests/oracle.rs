@@ -10,7 +10,7 @@ use std::time::Duration;
 /// Whether a node says that its replica of r2 is this one, and in this term.
 async fn confirms(world: &World, node: u64, witness: TermWitness) -> bool {
     let server = world.clients[node as usize - 1].server();
-    let answer = server.serve(kind::TERM, &codec::encode(&witness)).await.unwrap();
+    let answer = server.serve(kind::MSG_CONFIRM_TERM, &codec::encode(&witness)).await.unwrap();
     codec::decode(&answer, answer.len() + 1).unwrap()
 }
 
@@ -84,7 +84,8 @@ async fn a_dead_node_delays_nobody_who_asks_the_oracle() {
 pub(super) async fn requests_share_a_round_that_begins_after_they_have_arrived() {
     const UNDER_WAY: Duration = Duration::from_millis(10);
     let world = World::new(34, 3).await;
-    let oracle = world.clients.iter().map(|client| client.oracle().service()).find(|oracle| oracle.leads()).unwrap();
+    let oracle =
+        world.clients.iter().map(|client| client.oracle().service()).find(|oracle| oracle.is_leader()).unwrap();
     let answered_after = async |pause| {
         world.runtime.sleep(pause).await;
         let arrived = world.runtime.now();
@@ -99,13 +100,13 @@ pub(super) async fn requests_share_a_round_that_begins_after_they_have_arrived()
     let pauses = std::iter::once(Duration::ZERO).chain([UNDER_WAY / 2; 20]);
     let waits = futures::future::join_all(pauses.map(answered_after)).await;
     assert!(waits.iter().all(|wait| *wait >= UNDER_WAY), "a voter answered before the request arrived: {waits:?}");
-    assert_eq!(world.count_calls([kind::TERM]), [2]);
+    assert_eq!(world.count_calls([kind::MSG_CONFIRM_TERM]), [2]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_caller_that_is_not_polled_holds_up_no_round() {
     let world = World::new(35, 3).await;
-    let oracle = world.clients.iter().map(crate::Client::oracle).find(|oracle| oracle.service().leads()).unwrap();
+    let oracle = world.clients.iter().map(crate::Client::oracle).find(|oracle| oracle.service().is_leader()).unwrap();
     world.delay_terms(Duration::from_millis(10));
     let mut paused = std::pin::pin!(oracle.read_id_at(0));
     assert!(world.runtime.timeout(Duration::from_millis(1), paused.as_mut()).await.is_none());

@@ -8,11 +8,11 @@ use std::time::Duration;
 async fn a_new_leader_shows_no_commit_before_its_time() {
     let world = World::new(1, 1).await;
     let oracle = world.clients[0].oracle();
-    world.clients[0].retain(Some(Duration::from_hours(1)));
+    world.clients[0].set_retention(Some(Duration::from_hours(1)));
     let mut written = Vec::new();
     for pause in [300, 2_000, 150, 7_000, 2_000, 0] {
         let id = world.write(&[(&key(0, "a"), "")]).await.commit_id.unwrap();
-        written.push((id, world.runtime.wall(), pause * 1_000));
+        written.push((id, world.runtime.wall_clock_micros(), pause * 1_000));
         world.runtime.sleep(Duration::from_millis(pause)).await;
     }
     // The last commit has no closing.
@@ -33,21 +33,25 @@ async fn a_time_within_an_outage_has_the_last_commits_before_it() {
     for (commits, pause, quiet) in [(1, 0, 10), (40, 17, 0), (25, 70, 20), (3, 30, 400)] {
         let world = World::new(1, 1).await;
         let (client, runtime) = (&world.clients[0], &world.runtime);
-        client.retain(Some(Duration::from_hours(1)));
+        client.set_retention(Some(Duration::from_hours(1)));
         let first = world.write(&[(&key(0, "a"), "")]).await.commit_id.unwrap();
         runtime.sleep(Duration::from_secs(1)).await;
-        let (start, mut written) = (runtime.wall(), Vec::new());
+        let (start, mut written) = (runtime.wall_clock_micros(), Vec::new());
         for _ in 0..commits {
             runtime.sleep(Duration::from_millis(pause)).await;
-            let begun = runtime.wall();
-            written.push((world.write(&[(&key(0, "a"), "")]).await.commit_id.unwrap(), begun, runtime.wall()));
+            let begun = runtime.wall_clock_micros();
+            written.push((
+                world.write(&[(&key(0, "a"), "")]).await.commit_id.unwrap(),
+                begun,
+                runtime.wall_clock_micros(),
+            ));
         }
         runtime.sleep(Duration::from_millis(quiet)).await;
         client.oracle().service().forget_term();
         runtime.sleep(Duration::from_secs(2)).await;
-        let begun = runtime.wall();
+        let begun = runtime.wall_clock_micros();
         let last = world.write(&[(&key(0, "a"), "")]).await.commit_id.unwrap();
-        written.push((last, begun, runtime.wall()));
+        written.push((last, begun, runtime.wall_clock_micros()));
 
         let marks = client.time_marks(first, last, Duration::from_millis(100)).await.unwrap();
         for time in (start - 5_000..begun).step_by(10_000) {
@@ -66,7 +70,7 @@ async fn a_time_within_an_outage_has_the_last_commits_before_it() {
 async fn the_oracle_writes_twice_for_a_lone_commit_and_then_rests() {
     let world = World::new(1, 1).await;
     let client = &world.clients[0];
-    client.oracle().service().retain(Some(Duration::from_hours(1)));
+    client.oracle().service().set_retention(Some(Duration::from_hours(1)));
     let applied_after_a_commit = async || {
         world.write(&[(&key(0, "a"), "")]).await;
         world.runtime.sleep(Duration::from_secs(60)).await;
@@ -81,7 +85,7 @@ async fn a_young_process_collects_what_is_older_than_the_retention() {
     let world = World::new(2, 3).await;
     let a = key(0, "a");
     // The oracle notes the times, and the participants take no samples: as if their processes had not run.
-    world.clients.iter().for_each(|client| client.oracle().service().retain(Some(Duration::from_hours(1))));
+    world.clients.iter().for_each(|client| client.oracle().service().set_retention(Some(Duration::from_hours(1))));
     let mut ids = Vec::new();
     for (value, pause) in [("1", 1), ("2", 50), ("3", 10)] {
         ids.push(world.write(&[(&a, value)]).await.commit_id.unwrap());
@@ -90,8 +94,8 @@ async fn a_young_process_collects_what_is_older_than_the_retention() {
     let value_at = async |id| world.clients[0].begin_as_of(id).await?.get(&a, None).await;
     let collect = async |seconds| {
         for client in &world.clients {
-            client.retain(Some(Duration::from_secs(seconds)));
-            client.collect_earlier().await.unwrap();
+            client.set_retention(Some(Duration::from_secs(seconds)));
+            client.collect_by_oracle_times().await.unwrap();
         }
     };
     collect(600).await;

@@ -2,15 +2,15 @@
 
 use super::ranges::split;
 use super::world::{World, key, poll_some};
-use crate::lock::BLOCK_KEYS;
-use crate::transaction::plain::TURN_READS;
+use crate::lock::MIN_BLOCK_LATCH_KEYS;
+use crate::transaction::plain::READS_PER_YIELD;
 use crate::transaction::request::RequestedLock;
 use crate::{
     Client, CommitPath, DetachOutcome, Error, FirstOperation, Isolation, LockMode, LockWait, RetryReason, Scan,
     Transaction, TxnId, TxnOptions,
 };
 use bytes::Bytes;
-use quorate_storage::mutation::assert_noticed;
+use quorate_storage::mutation::assert_bug_detected;
 use quorate_storage::{RangeId, Span};
 use std::pin::pin;
 use std::time::Duration;
@@ -71,7 +71,7 @@ async fn both_ways_give_the_same_values_and_count_alike() {
     for (lock, is_plain) in [(None, true), (None, false), (LOCK, true), (LOCK, false)] {
         let (mut txn, mut values) = (world.begin().await, Vec::new());
         txn.put(keys[3].clone(), b"3".to_vec());
-        let before = participant.usage().1.requests;
+        let before = participant.leadership_usage().1.requests;
         participant.begin_sample();
         for key in &keys {
             // A read that owes a yield takes the waiting way.
@@ -81,8 +81,11 @@ async fn both_ways_give_the_same_values_and_count_alike() {
         }
         assert_eq!(values, [some("1"), None, None, some("3"), some("1")]);
         let sampled = participant.end_sample()[0].reads.len();
-        assert_eq!((txn.requests().all, participant.usage().1.requests - before, sampled), (3, 3, 3));
-        assert_eq!((txn.reads.len(), txn.holdings().count()), (4, usize::from(lock.is_some())));
+        assert_eq!(
+            (txn.read_request_counts().all, participant.leadership_usage().1.requests - before, sampled),
+            (3, 3, 3)
+        );
+        assert_eq!((txn.reads.len(), txn.held_locks().count()), (4, usize::from(lock.is_some())));
         txn.rollback().await;
     }
 }
@@ -110,14 +113,14 @@ async fn an_intent_is_left_to_the_waiting_way() {
     assert_eq!(now(&mut earlier, &row, None), Some(None));
     let mut later = world.begin().await;
     assert_eq!([None, LOCK].map(|lock| now(&mut later, &row, lock)), [None, None]);
-    assert_eq!(later.requests().all, 0);
+    assert_eq!(later.read_request_counts().all, 0);
     later.set_lock_timeout(Some(Duration::from_millis(50)));
     assert_eq!(later.get(&row, None).await, Err(Error::LockTimeout));
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_commit_in_flight_is_waited_for_and_noted_however_it_is_latched() {
-    for count in [2, BLOCK_KEYS] {
+    for count in [2, MIN_BLOCK_LATCH_KEYS] {
         let world = World::new(4, 1).await;
         let row = |number: usize| key(0, &format!("{number:04}"));
         let (mut earlier, mut writer) = (world.begin().await, world.begin().await);
@@ -137,7 +140,7 @@ async fn a_commit_in_flight_is_waited_for_and_noted_however_it_is_latched() {
 
 #[test]
 fn a_block_that_is_not_noted_is_noticed() {
-    assert_noticed("block-unnoted", a_commit_in_flight_is_waited_for_and_noted_however_it_is_latched);
+    assert_bug_detected("block-unnoted", a_commit_in_flight_is_waited_for_and_noted_however_it_is_latched);
 }
 
 #[tokio::test(start_paused = true)]
@@ -167,7 +170,7 @@ async fn a_lock_on_a_newer_version_is_given_back() {
 
 #[test]
 fn a_plain_lock_on_a_newer_version_is_noticed() {
-    assert_noticed("plain-lock-overtaken", a_lock_on_a_newer_version_is_given_back);
+    assert_bug_detected("plain-lock-overtaken", a_lock_on_a_newer_version_is_given_back);
 }
 
 #[tokio::test(start_paused = true)]
@@ -175,8 +178,8 @@ async fn an_inserter_keeps_the_locks_of_free_keys_only() {
     let (world, taken, free) = (World::new(7, 1).await, key(0, "taken"), key(0, "free"));
     world.write(&[(&taken, "old")]).await;
     let mut txn = begin_now(&world, read_committed());
-    assert_eq!(now(&mut txn.inserter(), &taken, LOCK), Some(some("old")));
-    assert_eq!(now(&mut txn.inserter(), &free, LOCK), Some(None));
+    assert_eq!(now(&mut txn.for_insert(), &taken, LOCK), Some(some("old")));
+    assert_eq!(now(&mut txn.for_insert(), &free, LOCK), Some(None));
     assert_eq!(Vec::from_iter(world.clients[0].contention().locks.into_iter().map(|lock| lock.key)), [free]);
 }
 
@@ -200,7 +203,7 @@ async fn the_route_from_before_a_split_is_declined() {
     let (world, a, m, z) = (World::new(9, 1).await, key(0, "a"), key(0, "m"), key(0, "z"));
     world.write(&[(&a, "1"), (&m, "2"), (&z, "3")]).await;
     let (client, mut txn) = (&world.clients[0], world.begin().await);
-    let generation = client.router().cached(&m).unwrap().descriptor.generation;
+    let generation = client.router().cached_route(&m).unwrap().descriptor.generation;
     split(&world, &m).await;
     let left = client.participants().get(RANGE).unwrap();
     assert_eq!([&a, &m].map(|key| left.get_now(generation, &txn.meta(), key)), [None, None]);
@@ -257,7 +260,7 @@ async fn an_oracle_with_other_voters_is_waited_for() {
 async fn a_long_loop_of_reads_lets_other_tasks_run() {
     let world = World::new(13, 1).await;
     let (mut txn, other) = (world.begin().await, tokio::spawn(async {}));
-    for number in 1..=TURN_READS {
+    for number in 1..=READS_PER_YIELD {
         assert!(!other.is_finished());
         txn.get(&key(0, &number.to_string()), None).await.unwrap();
     }

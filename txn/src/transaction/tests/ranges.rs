@@ -78,7 +78,7 @@ pub(super) async fn an_attempt_that_was_pushed_too_often_is_ended_before_its_wri
     let mut txn = world.begin().await;
     assert_eq!(txn.get(&there, None).await.unwrap(), None);
     txn.put(there.clone(), b"1".to_vec());
-    world.push_commits(2, crate::transaction::commits::commit::MAX_IDS);
+    world.push_commits(2, crate::transaction::commits::commit::MAX_COMMIT_ID_TRIES);
     let told = txn.commit().await;
     assert_eq!(world.value(&there).await, Some(Bytes::from_static(b"1")), "the late copy was taken");
     assert!(told.is_ok(), "{told:?}");
@@ -112,10 +112,10 @@ async fn a_range_that_has_moved_to_other_nodes_is_found_again() {
     let known = router.locate(&there).await.unwrap().descriptor.clone();
     let here = ReplicaDescriptor { node: NodeId(1), ..known.replicas[0] };
     let stale = RangeDescriptor { replicas: vec![here], conf_ver: known.conf_ver + 1, ..known.clone() };
-    assert!(router.learn([stale]));
+    assert!(router.cache_descriptors([stale]));
     router.locate(&there).await.unwrap().set_leader(None);
     let current = RangeDescriptor { conf_ver: known.conf_ver + 2, ..known };
-    router.ask_directory(&DirectoryRequest::Update(vec![current.clone()])).await.unwrap();
+    router.query_directory(&DirectoryRequest::Update(vec![current.clone()])).await.unwrap();
     assert_eq!(world.value(&there).await, None);
     assert_eq!(router.locate(&there).await.unwrap().descriptor, current);
 }

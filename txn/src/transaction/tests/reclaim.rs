@@ -1,7 +1,7 @@
 //! Locks whose leader is cut off, and runs on.
 
 use super::world::{World, key, vote};
-use crate::api::{LockClass, LockExtent, LockTerms, PrepareRequest, Read, Reply, Request};
+use crate::api::{LockClass, LockExtent, LockOptions, PrepareRequest, Read, Reply, Request};
 use crate::{
     Client, CommitPath, CommitProtocol, DetachOutcome, Error, FallbackReason, FirstOperation, Isolation, LockMode,
     LockWait, RetryReason, Transaction, TxnOptions,
@@ -47,7 +47,7 @@ async fn holder(gateway: &Client, locked: &[u8]) -> Transaction {
     let options = TxnOptions { isolation: Isolation::ReadCommitted, ..TxnOptions::default() };
     let mut txn = gateway.begin(options).await.unwrap();
     txn.get(locked, LOCK).await.unwrap();
-    txn.must_be_held(locked, &None);
+    txn.require_locked_row_valid(locked, &None);
     txn
 }
 
@@ -190,7 +190,7 @@ async fn only_a_use_that_conflicts_is_a_rival() {
     let mut holders = Vec::new();
     for extent in [part(0, 9), part(10, 19), part(20, 29)] {
         let mut txn = holder(&gateway, &key(0, &format!("own {}", extent.low))).await;
-        txn.guard_entries(&guard, extent).await.unwrap();
+        txn.take_guard_locks(&guard, extent).await.unwrap();
         holders.push(txn);
     }
     depose(&world, leader).await;
@@ -199,7 +199,7 @@ async fn only_a_use_that_conflicts_is_a_rival() {
         meta: rival.meta(),
         reads: vec![Read::Get { key: guard[0].clone() }],
         lock: (LockMode::NoKeyUpdate, LockWait::Wait),
-        terms: LockTerms { class: LockClass::Firm, extent: part(15, 15), ..LockTerms::ORDINARY },
+        terms: LockOptions { class: LockClass::Firm, extent: part(15, 15), ..LockOptions::DEFAULT_OPTIONS },
         order: 1,
         held: None,
     };

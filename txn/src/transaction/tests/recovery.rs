@@ -105,7 +105,7 @@ async fn recovery_commits_after_a_change_of_the_catalog_what_does_not_rely_on_it
         for polls in 1.. {
             let mut planned = world.begin().await;
             planned.set_commit_protocol(CommitProtocol::ThreePhase);
-            planned.rely_on(&[Span::point(&relied)]);
+            planned.depend_on_catalog_spans(&[Span::point(&relied)]);
             for range in 0..2 {
                 planned.put(key(range, "k"), b"new".to_vec());
             }
@@ -113,7 +113,7 @@ async fn recovery_commits_after_a_change_of_the_catalog_what_does_not_rely_on_it
             let finished = poll_some(&mut pin!(planned.commit()), polls).await;
             drop(planned);
             let mut ddl = world.begin().await;
-            ddl.changes_catalog();
+            ddl.mark_catalog_change();
             // Writing the same value again is not a change.
             ddl.put(changes.clone(), format!("index {polls}").into_bytes());
             let changed = ddl.commit().await.unwrap().commit_id.unwrap();

@@ -26,7 +26,7 @@ async fn votes_refreshes_and_questions_for_locks_take_one_call_for_each_node() {
     world.count_calls([]);
     assert_eq!(writer.commit().await.unwrap().path, CommitPath::Fast { participants: 3 });
     world.runtime.sleep(Duration::from_millis(100)).await;
-    assert_eq!(world.count_calls([kind::RANGES]), [2], "the votes, and the outcome");
+    assert_eq!(world.count_calls([kind::MSG_RANGE_REQUEST_BATCH]), [2], "the votes, and the outcome");
 
     for (lock, calls) in [(None, 1), (Some((LockMode::Share, LockWait::Wait)), 2)] {
         let mut reader = world.begin().await;
@@ -37,7 +37,7 @@ async fn votes_refreshes_and_questions_for_locks_take_one_call_for_each_node() {
         world.write(&[(&key(2, "other"), "")]).await;
         world.count_calls([]);
         reader.commit().await.unwrap();
-        assert_eq!(world.count_calls([kind::RANGES]), [calls], "{lock:?}");
+        assert_eq!(world.count_calls([kind::MSG_RANGE_REQUEST_BATCH]), [calls], "{lock:?}");
     }
 }
 
@@ -58,7 +58,11 @@ async fn a_range_that_waits_holds_back_no_refusal() {
         world.count_calls([]);
         let ended = world.runtime.timeout(Duration::from_millis(100), txn.commit()).await;
         assert!(matches!(ended, Some(Err(Error::Retry(_)))), "{ended:?}");
-        assert_eq!(world.count_calls([kind::RANGES, kind::RANGE]), [1, 0], "the waiting range is not asked again");
+        assert_eq!(
+            world.count_calls([kind::MSG_RANGE_REQUEST_BATCH, kind::MSG_RANGE_REQUEST]),
+            [1, 0],
+            "the waiting range is not asked again"
+        );
     };
     futures::future::join(rival.commit(), refused).await.0.unwrap();
 }

@@ -144,7 +144,7 @@ async fn snapshot_lets_the_first_committer_win_and_allows_skew() {
     // A parent row that must stay.
     let mut child = begin(&world, Isolation::Snapshot).await;
     child.get(&a, None).await.unwrap();
-    child.must_stay_valid(Span::point(&a), &None);
+    child.require_valid_at_commit(Span::point(&a), &None);
     child.put(b.clone(), b"child".to_vec());
     let mut parent = world.begin().await;
     parent.delete(a.clone());
@@ -157,18 +157,18 @@ async fn snapshot_lets_the_first_committer_win_and_allows_skew() {
 async fn two_statements(world: &World, many: u32) -> Transaction {
     let (early, late) = (key(0, "early"), key(1, "late"));
     let mut txn = begin(world, Isolation::ReadCommitted).await;
-    txn.must_stay_valid(Span::point(&early), &None);
+    txn.require_valid_at_commit(Span::point(&early), &None);
     txn.put(key(2, "child"), b"new".to_vec());
     world.write(&[(&late, "1")]).await;
     for number in 0..many {
         if number % 9_000 == 0 {
             txn.restart_statement().await.unwrap();
         }
-        txn.must_stay_valid(Span::point(&key(2, &format!("{number:05}"))), &None);
+        txn.require_valid_at_commit(Span::point(&key(2, &format!("{number:05}"))), &None);
     }
     txn.restart_statement().await.unwrap();
     assert!(txn.get(&late, None).await.unwrap().is_some());
-    txn.must_stay_valid(Span::point(&late), &None);
+    txn.require_valid_at_commit(Span::point(&late), &None);
     txn
 }
 
@@ -192,12 +192,12 @@ async fn what_is_undone_depends_on_nothing() {
     let wait = Some((LockMode::Update, LockWait::Wait));
     let mut txn = begin(&world, Isolation::ReadCommitted).await;
     let statement = txn.mark();
-    txn.must_stay_valid(Span::point(&row), &None);
+    txn.require_valid_at_commit(Span::point(&row), &None);
     world.write(&[(&row, "1")]).await;
     assert_eq!(txn.get(&row, wait).await, Err(Error::RestartStatement));
     txn.rollback_to(statement);
     txn.restart_statement().await.unwrap();
-    txn.must_stay_valid(Span::point(&row), &None);
+    txn.require_valid_at_commit(Span::point(&row), &None);
     assert!(txn.get(&row, wait).await.unwrap().is_some());
     txn.put(child.clone(), b"new".to_vec());
     txn.commit().await.unwrap();
@@ -207,11 +207,11 @@ async fn what_is_undone_depends_on_nothing() {
         let mut txn = begin(&world, Isolation::ReadCommitted).await;
         txn.put(child.clone(), b"new".to_vec());
         let early = txn.mark();
-        txn.must_stay_valid(Span::point(&row), &None);
+        txn.require_valid_at_commit(Span::point(&row), &None);
         let late = txn.mark();
         for _ in 0..2 {
             txn.restart_statement().await.unwrap();
-            txn.must_stay_valid(Span::point(&row), &None);
+            txn.require_valid_at_commit(Span::point(&row), &None);
         }
         txn.rollback_to(if before { early } else { late });
         world.write(&[(&row, "2")]).await;
@@ -307,12 +307,12 @@ async fn a_first_lock_moves_s_to_what_it_was_granted_on() {
     assert_eq!(txn.commit().await, Err(conflict), "it was not the newest");
 
     let table = [Span::point(&key(2, "table"))];
-    before.rely_on(&table);
-    after.rely_on(&table);
+    before.depend_on_catalog_spans(&table);
+    after.depend_on_catalog_spans(&table);
     assert_eq!(before.get(&a, wait).await.unwrap(), Some(Bytes::from_static(b"1")));
     let mut ddl = world.begin().await;
     ddl.put(key(2, "table"), b"new".to_vec());
-    ddl.changes_catalog();
+    ddl.mark_catalog_change();
     ddl.commit().await.unwrap();
     before.commit().await.unwrap();
     world.write(&[(&a, "4")]).await;
@@ -438,16 +438,16 @@ async fn the_past_is_read_as_it_was_and_never_the_future() {
 async fn times_are_translated_by_this_leader_and_by_the_next() {
     let world = World::new(1, 1).await;
     let client = &world.clients[0];
-    client.retain(Some(std::time::Duration::from_secs(600)));
+    client.set_retention(Some(std::time::Duration::from_secs(600)));
     let a = key(0, "a");
     let mut written = Vec::new();
     for n in 0..4 {
         world.runtime.sleep(std::time::Duration::from_secs(7)).await;
         written.push(world.write(&[(&a, &n.to_string())]).await.commit_id.unwrap());
         world.runtime.sleep(std::time::Duration::from_secs(1)).await;
-        let at = client.oracle().read_id_at(world.runtime.wall()).await.unwrap().unwrap();
+        let at = client.oracle().read_id_at(world.runtime.wall_clock_micros()).await.unwrap().unwrap();
         assert!(at >= written[n], "what was told is there");
-        let before = client.oracle().read_id_at(world.runtime.wall() - 4_000_000).await.unwrap();
+        let before = client.oracle().read_id_at(world.runtime.wall_clock_micros() - 4_000_000).await.unwrap();
         assert!(before.is_none_or(|before| before < written[n]), "{before:?} {written:?}");
     }
     assert_eq!(client.oracle().read_id_at(1).await.unwrap(), None, "before all that is remembered");
@@ -460,7 +460,7 @@ async fn old_versions_are_collected_but_not_under_an_open_transaction() {
     let a = key(0, "a");
     world.write(&[(&a, "1")]).await;
     // The shortest retention that a node accepts: long enough for a gateway to announce an open transaction.
-    client.retain(Some(std::time::Duration::from_secs(20)));
+    client.set_retention(Some(std::time::Duration::from_secs(20)));
     let running = client.clone();
     let announcing = tokio::spawn(async move { running.run().await });
     let mut open = client.begin_as_of(world.begin().await.read_id()).await.unwrap();
@@ -489,7 +489,7 @@ async fn a_paused_commit_shows_and_goes_on() {
     txn.put(b.clone(), b"1".to_vec());
     let attempt = txn.attempt();
     let committing = tokio::spawn(async move { txn.commit().await.map(|committed| committed.commit_id) });
-    assert_eq!(client.coordinator().commit_pause().paused().await, Some(attempt));
+    assert_eq!(client.coordinator().commit_pause().wait_until_paused().await, Some(attempt));
     world.runtime.sleep(std::time::Duration::from_secs(10)).await;
     let shown = client.inspect().await.remove(0).1;
     let in_doubt: Vec<_> = shown.in_doubt.iter().map(|held| held.record.attempt).collect();
@@ -511,7 +511,7 @@ async fn a_paused_commit_shows_and_goes_on() {
 async fn writes_without_memory_are_refused_until_they_are_undone() {
     let world = World::new(1, 1).await;
     let limit = 2 << 20;
-    world.clients[0].limit_writes(limit);
+    world.clients[0].set_write_memory_limit(limit);
     let a = key(0, "a");
     let mut txn = world.begin().await;
     txn.put(a.clone(), b"1".to_vec());

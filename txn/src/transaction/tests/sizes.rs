@@ -3,9 +3,9 @@
 use super::single::names;
 use super::world::{World, key};
 use crate::trace::{RequestPhase, TraceEvent};
-use crate::transaction::PART_BYTES;
+use crate::transaction::MAX_READ_BATCH_BYTES;
 use crate::{
-    CommitPath, CommitProtocol, Committed, Error, FallbackReason, LockMode, LockWait, Scan, TxnOptions, WriteBatch,
+    CommitInfo, CommitPath, CommitProtocol, Error, FallbackReason, LockMode, LockWait, Scan, TxnOptions, WriteBatch,
 };
 use quorate_storage::Span;
 
@@ -104,7 +104,7 @@ async fn every_intent_has_room_for_the_least_key() {
 }
 
 /// The phases that a commit went through, and where it drew its commit ID (`None`).
-fn phases(committed: &Committed) -> Vec<Option<RequestPhase>> {
+fn phases(committed: &CommitInfo) -> Vec<Option<RequestPhase>> {
     let phase = |event: &TraceEvent| match event {
         TraceEvent::Answered { phase, .. } => Some(Some(*phase)),
         TraceEvent::CommitId(_) => Some(None),
@@ -119,7 +119,7 @@ fn phases(committed: &Committed) -> Vec<Option<RequestPhase>> {
 async fn a_change_of_the_catalog_writes_no_rows_after_its_commit_id() {
     let world = World::new(7, 1).await;
     let (mut txn, all) = (world.begin().await, Scan::all(Span::new([0x10], [0xff])));
-    txn.changes_catalog();
+    txn.mark_catalog_change();
     txn.mark_private(Span::prefix(&key(0, "new")));
     assert!(names(&mut txn, all.clone()).await.is_empty(), "its own rows must not invalidate this read");
     for name in ["known", "new", "old"].iter().flat_map(|table| (0..4).map(move |row| format!("{table}{row}"))) {
@@ -142,7 +142,7 @@ async fn a_block_that_replaces_much_goes_in_halves() {
     let mut txn = world.begin().await;
     txn.write_all(&mut deletions).await.unwrap();
     txn.commit().await.unwrap();
-    assert_eq!(txn.progress().committed(), Some((5, 5)));
+    assert_eq!(txn.progress().accepted_and_total(), Some((5, 5)));
     assert_eq!(names(&mut world.begin().await, Scan::all(Span::new([0x10], [0xff]))).await, ["last"]);
 }
 
@@ -173,13 +173,13 @@ pub(super) async fn wide_values_come_in_bounded_parts() {
     let read_all = async |txn: &mut crate::Transaction, lock| {
         let mut lengths = Vec::new();
         while lengths.len() < keys.len() {
-            let part = txn.get_part(&keys[lengths.len()..], lock, &None).await.unwrap();
-            assert!(!part.is_empty() && part.iter().flatten().count() * WIDE < 2 * PART_BYTES);
+            let part = txn.get_many_partial(&keys[lengths.len()..], lock, &None).await.unwrap();
+            assert!(!part.is_empty() && part.iter().flatten().count() * WIDE < 2 * MAX_READ_BATCH_BYTES);
             lengths.extend(part.into_iter().map(|value| Some(value?.len())));
         }
         assert_eq!(lengths, Vec::from_iter((0..keys.len()).map(length)));
         let page = txn.scan(Scan { limit: Some(99), ..Scan::all(Span::new([0x10], [0xff])) }).await.unwrap();
-        assert!(page.resume.is_some() && page.pairs.len() * WIDE < 2 * PART_BYTES);
+        assert!(page.resume.is_some() && page.pairs.len() * WIDE < 2 * MAX_READ_BATCH_BYTES);
     };
     read_all(&mut writer, None).await;
     writer.commit().await.unwrap();
@@ -201,7 +201,7 @@ async fn a_span_leaves_out_the_locked_rows_that_it_does_not_write() {
     let row = |number: u8| key(0, &format!("an index{number}"));
     for (locked, commits) in [([1, 5], true), ([1, 4], false)] {
         let world = World::new(7, 1).await;
-        world.clients[0].limit_exact_keys(0);
+        world.clients[0].set_exact_key_limit(0);
         let (mut locker, mut load) = (world.begin().await, world.begin().await);
         locker.get_many(locked.map(row).to_vec(), Some((LockMode::Update, LockWait::Wait))).await.unwrap();
         [0, 2, 4, 6].into_iter().for_each(|number| load.put(row(number), vec![0; 300_000]));

@@ -3,7 +3,7 @@
 use super::world::{World, key};
 use crate::{Error, Isolation, LockMode, LockWait, Scan, StatementSnapshot, Transaction, TxnOptions};
 use quorate_storage::Span;
-use quorate_storage::mutation::assert_noticed;
+use quorate_storage::mutation::assert_bug_detected;
 use std::sync::Arc;
 
 const LOCK: Option<(LockMode, LockWait)> = Some((LockMode::Update, LockWait::Wait));
@@ -28,11 +28,11 @@ async fn an_inner_statement_catches_up_while_the_outer_one_stays() {
     let outer = txn.snapshot();
     txn.put(key(0, "c"), b"4".to_vec());
     world.write(&[(&key(0, "b"), "5")]).await;
-    assert!(!txn.is_behind_locks());
+    assert!(!txn.needs_nested_advance());
     txn.get(&key(0, "a"), LOCK).await.unwrap();
-    assert!(txn.is_behind_locks());
-    txn.catch_up_inside().await.unwrap();
-    assert!(!txn.is_behind_locks());
+    assert!(txn.needs_nested_advance());
+    txn.advance_in_nested_statement().await.unwrap();
+    assert!(!txn.needs_nested_advance());
     let inner = txn.snapshot();
     txn.delete(key(0, "a"));
     assert_eq!(values(&mut txn, Some(outer)).await, "123");
@@ -48,7 +48,7 @@ async fn an_inner_statement_catches_up_while_the_outer_one_stays() {
 
 #[test]
 fn a_snapshot_that_follows_the_read_id_is_noticed() {
-    assert_noticed("snapshot-follows-read-id", an_inner_statement_catches_up_while_the_outer_one_stays);
+    assert_bug_detected("snapshot-follows-read-id", an_inner_statement_catches_up_while_the_outer_one_stays);
 }
 
 #[tokio::test(start_paused = true)]
@@ -56,16 +56,16 @@ async fn an_inner_statement_passes_only_changes_of_the_catalog_that_do_not_conce
     let world = World::new(2, 1).await;
     let (changed, other) = (vec![0x03, 1], vec![0x03, 2]);
     let mut txn = read_committed(&world).await;
-    txn.rely_on(&Arc::from([Span::point(&other)]));
+    txn.depend_on_catalog_spans(&Arc::from([Span::point(&other)]));
     let mut ddl = world.begin().await;
-    ddl.changes_catalog();
+    ddl.mark_catalog_change();
     ddl.put(changed.clone(), b"table".to_vec());
     ddl.commit().await.unwrap();
-    txn.catch_up_inside().await.unwrap();
-    assert!(txn.has_passed_catalog());
+    txn.advance_in_nested_statement().await.unwrap();
+    assert!(txn.has_skipped_catalog_change());
     assert_eq!(txn.check_definitions().await, Ok(()));
-    txn.rely_on(&Arc::from([Span::point(&changed)]));
+    txn.depend_on_catalog_spans(&Arc::from([Span::point(&changed)]));
     assert_eq!(txn.check_definitions().await, Err(Error::RestartStatement));
     txn.restart_statement().await.unwrap();
-    assert!(!txn.has_passed_catalog());
+    assert!(!txn.has_skipped_catalog_change());
 }

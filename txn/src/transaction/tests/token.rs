@@ -126,7 +126,7 @@ async fn nobody_guesses_while_those_who_know_are_away() {
 #[tokio::test(start_paused = true)]
 async fn a_token_expires_with_the_records_of_its_time() {
     let world = World::new(76, 1).await;
-    world.clients[0].retain(Some(Duration::from_secs(600)));
+    world.clients[0].set_retention(Some(Duration::from_secs(600)));
     let mut txn = writing(&world.clients[0], 1, CommitProtocol::Auto, "a").await;
     let token = txn.token().unwrap();
     txn.commit().await.unwrap();

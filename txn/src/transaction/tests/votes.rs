@@ -26,7 +26,7 @@ async fn relying_on_a_lock(world: &World, keys: &[Vec<u8>; 2]) -> Transaction {
     let options = TxnOptions { isolation: Isolation::ReadCommitted, ..TxnOptions::default() };
     let mut txn = world.clients[0].begin(options).await.unwrap();
     txn.get(&keys[0], LOCK).await.unwrap();
-    txn.must_be_held(&keys[0], &None);
+    txn.require_locked_row_valid(&keys[0], &None);
     keys.iter().for_each(|key| txn.put(key.clone(), b"new".to_vec()));
     txn
 }

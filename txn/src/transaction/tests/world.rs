@@ -4,7 +4,7 @@ use crate::api::{BaseVersion, PrepareRequest, RangeRequest, Reply, Request, Writ
 use crate::commit::choose_acceptors;
 use crate::participant::Participants;
 use crate::router::RpcServer;
-use crate::service::{MAX_BYTES, kind};
+use crate::service::{MAX_PAYLOAD_BYTES, kind};
 use crate::{Client, ClientSetup, Transaction, TxnId, TxnOptions};
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -15,7 +15,7 @@ use quorate_storage::engine::MemoryEngine;
 use quorate_storage::log::MemoryLog;
 use quorate_storage::store::driver::{self, StoreInbox};
 use quorate_storage::store::{Applier, OpenedStore, RaftMessage, Store, StoreEvent, StoreSettings};
-use quorate_storage::version::{ClusterVersion, NEWEST};
+use quorate_storage::version::{ClusterVersion, NEWEST_VERSION};
 use quorate_storage::{
     NodeId, RangeDescriptor, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole, Span, StoreHandle, codec,
 };
@@ -58,7 +58,7 @@ struct Pushing {
 
 impl Pushing {
     fn refuse(&mut self, payload: &Bytes) -> Option<Bytes> {
-        let asked: RangeRequest = quorate_net::codec::decode(payload, MAX_BYTES).unwrap();
+        let asked: RangeRequest = quorate_net::codec::decode(payload, MAX_PAYLOAD_BYTES).unwrap();
         let Request::CommitOne(prepare) = asked.request else { return None };
         self.refusals_left = self.refusals_left.checked_sub(1)?;
         self.copy = Some(payload.clone());
@@ -76,30 +76,30 @@ impl Handler for Receiver {
     async fn on_call(&self, _from: PeerId, message: Message) -> Bytes {
         self.calls.lock().push(message.kind);
         let delay = *self.vote_delay.lock();
-        if !delay.is_zero() && message.kind == kind::RANGE {
-            let asked: RangeRequest = quorate_net::codec::decode(&message.payload, MAX_BYTES).unwrap();
+        if !delay.is_zero() && message.kind == kind::MSG_RANGE_REQUEST {
+            let asked: RangeRequest = quorate_net::codec::decode(&message.payload, MAX_PAYLOAD_BYTES).unwrap();
             if matches!(asked.request, Request::CanCommit(_) | Request::PrepareFast(_)) {
                 tokio::time::sleep(delay).await;
             }
         }
         let server = self.server.get().unwrap();
-        if message.kind == kind::RANGE {
+        if message.kind == kind::MSG_RANGE_REQUEST {
             if let Some(refusal) = self.pushing.lock().refuse(&message.payload) {
                 return refusal;
             }
             let copy = self.pushing.lock().copy.take();
             if let Some(copy) = copy {
-                server.serve(kind::RANGE, &copy).await.unwrap();
+                server.serve(kind::MSG_RANGE_REQUEST, &copy).await.unwrap();
             }
-            let asked: RangeRequest = quorate_net::codec::decode(&message.payload, MAX_BYTES).unwrap();
+            let asked: RangeRequest = quorate_net::codec::decode(&message.payload, MAX_PAYLOAD_BYTES).unwrap();
             if matches!(asked.request, Request::Split { .. }) && std::mem::take(&mut *self.loses_split.lock()) {
-                server.serve(kind::RANGE, &message.payload).await.unwrap();
+                server.serve(kind::MSG_RANGE_REQUEST, &message.payload).await.unwrap();
                 return std::future::pending().await;
             }
         }
         let answer = server.serve(message.kind, &message.payload).await.unwrap();
         let delay = *self.term_delay.lock();
-        if message.kind == kind::TERM && !delay.is_zero() {
+        if message.kind == kind::MSG_CONFIRM_TERM && !delay.is_zero() {
             tokio::time::sleep(delay).await;
         }
         answer
@@ -135,17 +135,17 @@ fn ranges(nodes: u64, apart: u64) -> Vec<RangeDescriptor> {
 impl World {
     /// `nodes` nodes, all ranges on each, all of them led.
     pub async fn new(seed: u64, nodes: u64) -> World {
-        World::form(seed, nodes, 0, NEWEST).await
+        World::form(seed, nodes, 0, NEWEST_VERSION).await
     }
 
     /// `nodes` nodes that hold all ranges but the last, and one behind them that holds that one alone.
     pub async fn with_a_range_apart(seed: u64, nodes: u64) -> World {
-        World::form(seed, nodes, 1, NEWEST).await
+        World::form(seed, nodes, 1, NEWEST_VERSION).await
     }
 
     /// A node with the system ranges, and behind it one for each user range.
     pub async fn with_all_ranges_apart(seed: u64) -> World {
-        World::apart_at_version(seed, NEWEST).await
+        World::apart_at_version(seed, NEWEST_VERSION).await
     }
 
     /// With all ranges apart, at this cluster version.
@@ -214,7 +214,7 @@ impl World {
     /// Gives the leadership of a range, with its locks, to the next node.
     pub async fn hand_over(&self, range: RangeId) {
         let at = self.receivers.iter().position(|node| node.participants.get(range).is_some()).unwrap();
-        assert!(self.receivers[at].participants.hand_over(range).await);
+        assert!(self.receivers[at].participants.prepare_lock_transfer(range).await);
         let to = NodeId(((at + 1) % self.receivers.len() + 1) as u64);
         self.receivers[at].store.send(StoreEvent::TransferLeader { range, to });
     }
@@ -243,14 +243,14 @@ impl World {
         let all = 1..=nodes + apart;
         let ranges = ranges(nodes, apart);
         let settings = || {
-            let version = ClusterVersion::new(NEWEST, version, version);
+            let version = ClusterVersion::new(NEWEST_VERSION, version, version);
             StoreSettings { seed, heartbeat_ticks: 2, election_ticks: 20, version, ..StoreSettings::default() }
         };
         let (clients, receivers): (Vec<_>, _) =
             all.map(|node| start(&hub, &runtime, NodeId(node), &ranges, settings())).unzip();
         // There is no directory that knows them.
         for client in &clients {
-            client.router().learn(ranges.clone());
+            client.router().cache_descriptors(ranges.clone());
         }
         let world = World { hub, runtime, clients, receivers };
         for range in 0..3 {
@@ -283,7 +283,7 @@ impl World {
     }
 
     /// Commits these values in one transaction.
-    pub async fn write(&self, pairs: &[(&[u8], &str)]) -> crate::Committed {
+    pub async fn write(&self, pairs: &[(&[u8], &str)]) -> crate::CommitInfo {
         let mut txn = self.begin().await;
         for (key, value) in pairs {
             txn.put(key.to_vec(), value.as_bytes().to_vec());
@@ -332,7 +332,7 @@ fn start(
     runtime.spawn(drive(store, applier, inbox, transport, participants.clone()));
     runtime.spawn(async move { participants.run().await });
     let watching = client.clone();
-    runtime.spawn(async move { watching.watch_locks().await });
+    runtime.spawn(async move { watching.run_deadlock_reporting().await });
     let ticking = runtime.clone();
     runtime.spawn(async move {
         loop {
@@ -356,7 +356,7 @@ async fn drive(
             transport.send(PeerId(to.0), Message { kind: RAFT, payload: codec::encode(&messages).into() });
         }
         for change in effects.roles {
-            participants.on_role(change.range);
+            participants.on_role_change(change.range);
         }
         inbox.ready().await;
     }

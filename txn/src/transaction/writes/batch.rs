@@ -5,7 +5,7 @@ use crate::TxnId;
 use crate::api::BaseVersion;
 use crate::error::Result;
 use crate::transaction::handle::Transaction;
-use crate::transaction::reads::read_set::MAX_SPANS;
+use crate::transaction::reads::read_set::MAX_READ_SET_SPANS;
 use ahash::AHashSet;
 use quorate_storage::Span;
 use smallvec::SmallVec;
@@ -14,9 +14,9 @@ use std::ops::Range;
 /// Fewer writes than these are buffered one by one, where later reads find them faster.
 const MIN_BATCH_WRITES: usize = 256;
 /// Up to so many keys are sorted by comparing them whole.
-const FEW_KEYS: usize = 32;
+const MAX_KEYS_FOR_DIRECT_SORT: usize = 32;
 /// How often a sort abbreviates keys before it compares the remaining ties whole.
-const SORT_ROUNDS: u8 = 3;
+const MAX_ABBREVIATION_ROUNDS: u8 = 3;
 
 /// Writes in any order; of two for one key, the later one counts. Keys that lie close together, as those of one index,
 /// make the cheapest batch.
@@ -62,7 +62,7 @@ impl WriteBatch {
 
     /// The approximate bytes that the writes take, here or in a transaction.
     pub fn memory(&self) -> usize {
-        self.size() + self.count() * crate::transaction::commits::by_range::WRITE_OVERHEAD
+        self.size() + self.count() * crate::transaction::commits::by_range::WRITE_OVERHEAD_BYTES
     }
 
     /// Key and value of the write at an index, in arrival order.
@@ -76,25 +76,25 @@ impl WriteBatch {
     }
 
     /// The indexes of the writes in key order.
-    pub fn order(&self) -> Vec<usize> {
+    pub fn sorted_indexes(&self) -> Vec<usize> {
         if self.keys().is_sorted() {
             return (0..self.count()).collect();
         }
-        self.order_of(0..self.count()).collect()
+        self.sort_indexes_by_key(0..self.count()).collect()
     }
 
     /// The indexes `places` in the order of their keys.
-    pub(super) fn order_of(&self, places: impl Iterator<Item = usize>) -> impl Iterator<Item = usize> {
-        let mut order: SmallVec<[(u64, usize); FEW_KEYS]> = places.map(|place| (0, place)).collect();
-        self.sort_places(&mut order, SORT_ROUNDS);
+    pub(super) fn sort_indexes_by_key(&self, places: impl Iterator<Item = usize>) -> impl Iterator<Item = usize> {
+        let mut order: SmallVec<[(u64, usize); MAX_KEYS_FOR_DIRECT_SORT]> = places.map(|place| (0, place)).collect();
+        self.sort_by_abbreviated_key(&mut order, MAX_ABBREVIATION_ROUNDS);
         order.into_iter().map(|(_, place)| place)
     }
 
     /// Sorts by the eight bytes after the common prefix, which decide most comparisons without reading the keys. Ties take further
     /// rounds: in a batch for several indexes, the first one only tells those apart.
-    fn sort_places(&self, order: &mut [(u64, usize)], rounds: u8) {
+    fn sort_by_abbreviated_key(&self, order: &mut [(u64, usize)], rounds: u8) {
         let key = |place: usize| self.get(place).0;
-        if rounds == 0 || order.len() <= FEW_KEYS {
+        if rounds == 0 || order.len() <= MAX_KEYS_FOR_DIRECT_SORT {
             #[expect(clippy::disallowed_methods, reason = "a hot sort")]
             order.sort_unstable_by_key(|(_, place)| (key(*place), *place));
             return;
@@ -104,18 +104,18 @@ impl WriteBatch {
             key => &prefix[..common_prefix(key, prefix)],
         });
         for (short, place) in order.iter_mut() {
-            *short = abbreviated(&key(*place)[prefix.len()..]);
+            *short = abbreviate_key(&key(*place)[prefix.len()..]);
         }
         #[expect(clippy::disallowed_methods, reason = "a hot sort")]
         order.sort_unstable_by_key(|(short, _)| *short);
         for tied in order.chunk_by_mut(|one, other| one.0 == other.0).filter(|tied| tied.len() > 1) {
-            self.sort_places(tied, rounds - 1);
+            self.sort_by_abbreviated_key(tied, rounds - 1);
         }
     }
 }
 
 /// The first eight bytes, padded with zeros, as a number that sorts like them.
-fn abbreviated(bytes: &[u8]) -> u64 {
+fn abbreviate_key(bytes: &[u8]) -> u64 {
     let padded = || std::array::from_fn(|at| bytes.get(at).copied().unwrap_or(0));
     u64::from_be_bytes(bytes.first_chunk().copied().unwrap_or_else(padded))
 }
@@ -129,7 +129,7 @@ impl Transaction {
     /// Buffers the writes of `batch`, as [`Transaction::put`] and [`Transaction::delete`] do, and empties it.
     ///
     /// # Errors
-    /// As [`Transaction::make_room`].
+    /// As [`Transaction::spill_if_needed`].
     pub async fn write_all(&mut self, batch: &mut WriteBatch) -> Result<()> {
         if batch.count() < MIN_BATCH_WRITES {
             for place in 0..batch.count() {
@@ -137,13 +137,13 @@ impl Transaction {
                 self.write(key, value);
             }
         } else {
-            self.write_sorted(batch, self.base());
-            if self.overlay.mark() > MAX_SPANS as u64 {
-                self.reads.written(batch, self.overlay.mark());
+            self.write_sorted(batch, self.write_base());
+            if self.overlay.mark() > MAX_READ_SET_SPANS as u64 {
+                self.reads.set_aside_written(batch, self.overlay.mark());
             }
         }
         batch.truncate(0);
-        self.make_room().await
+        self.spill_if_needed().await
     }
 
     /// Buffers writes of keys that the caller knows were absent at `free_at`, without reading them. The commit fails
@@ -152,7 +152,7 @@ impl Transaction {
     ///
     /// # Errors
     /// As [`Transaction::write_all`].
-    pub async fn write_new(&mut self, batch: &WriteBatch, free_at: TxnId) -> Result<bool> {
+    pub async fn write_absent_keys(&mut self, batch: &WriteBatch, free_at: TxnId) -> Result<bool> {
         let mut seen = AHashSet::with_capacity(batch.count());
         for key in batch.keys() {
             if !seen.insert(key) || self.overlay.get(key)?.is_some() {
@@ -160,7 +160,7 @@ impl Transaction {
             }
         }
         self.write_sorted(batch, BaseVersion::NotAfter(free_at));
-        self.make_room().await.map(|()| true)
+        self.spill_if_needed().await.map(|()| true)
     }
 
     /// A copy of its first writes in `rest`, of about `bytes` of [memory](WriteBatch::memory). Moves `rest` behind them.
@@ -182,8 +182,8 @@ impl Transaction {
 
     fn write_sorted(&mut self, batch: &WriteBatch, base: BaseVersion) {
         self.overlay.write_all(batch, base);
-        self.memory.keys(batch.count(), batch.keys().map(<[u8]>::len).sum());
-        self.count_sorted();
+        self.memory.add_keys(batch.count(), batch.keys().map(<[u8]>::len).sum());
+        self.update_sorted_usage();
     }
 }
 
@@ -203,7 +203,7 @@ mod tests {
             keys.iter().for_each(|runs| batch.push(&expand(runs), None));
             let mut expected = Vec::from_iter(0..keys.len());
             expected.indirect_sort_by_key(|place| batch.get(*place).0);
-            prop_assert_eq!(batch.order(), expected);
+            prop_assert_eq!(batch.sorted_indexes(), expected);
         }
     }
 }

@@ -23,29 +23,29 @@ use std::ops::Range;
 use std::sync::Arc;
 
 /// Bytes for the writes of a small transaction, so that its buffer need not grow.
-const FIRST_BYTES: usize = 512;
+const INITIAL_BUFFER_BYTES: usize = 512;
 
 /// Writes that can be found by key and undone.
 #[derive(Debug, Default)]
 pub(in crate::transaction) struct WriteJournal {
     writes: WriteBatch,
     /// One for each write.
-    links: Vec<Link>,
-    slots: Vec<Slot>,
+    links: Vec<JournalWriteLink>,
+    slots: Vec<JournalKeySlot>,
     by_key: HashTable<u32>,
     /// The slots in key order. Locked while it is updated.
     order: Mutex<Option<Arc<Vec<u32>>>>,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Link {
+struct JournalWriteLink {
     slot: u32,
     /// The write of the same key before this one.
     replaced: Option<u32>,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Slot {
+struct JournalKeySlot {
     hash: u64,
     newest: u32,
     /// The base of the key's first write.
@@ -101,20 +101,20 @@ impl WriteJournal {
     pub fn write(&mut self, key: &[u8], value: Option<&[u8]>, base: BaseVersion) {
         let WriteJournal { writes, links, slots, by_key, .. } = self;
         if links.is_empty() {
-            writes.reserve(FIRST_BYTES);
+            writes.reserve(INITIAL_BUFFER_BYTES);
         }
         let (hash, place) = (hash(key), links.len() as u32);
         let is_key = |slot: &u32| writes.get(slots[*slot as usize].newest as usize).0 == key;
         links.push(match by_key.entry(hash, is_key, |slot| slots[*slot as usize].hash) {
             Entry::Occupied(known) => {
                 let slot = *known.get();
-                Link { slot, replaced: Some(std::mem::replace(&mut slots[slot as usize].newest, place)) }
+                JournalWriteLink { slot, replaced: Some(std::mem::replace(&mut slots[slot as usize].newest, place)) }
             }
             Entry::Vacant(free) => {
                 let slot = slots.len() as u32;
                 free.insert(slot);
-                slots.push(Slot { hash, newest: place, base });
-                Link { slot, replaced: None }
+                slots.push(JournalKeySlot { hash, newest: place, base });
+                JournalWriteLink { slot, replaced: None }
             }
         });
         writes.push(key, value);
@@ -129,10 +129,10 @@ impl WriteJournal {
 
     /// Undoes all but the first `kept` writes.
     pub fn truncate(&mut self, kept: usize) {
-        for Link { slot, replaced } in self.links.drain(kept.min(self.links.len())..).rev() {
+        for JournalWriteLink { slot, replaced } in self.links.drain(kept.min(self.links.len())..).rev() {
             if let Some(replaced) = replaced {
                 self.slots[slot as usize].newest = replaced;
-            } else if let Some(Slot { hash, .. }) = self.slots.pop()
+            } else if let Some(JournalKeySlot { hash, .. }) = self.slots.pop()
                 && let Ok(entry) = self.by_key.find_entry(hash, |other| *other == slot)
             {
                 entry.remove();
@@ -147,20 +147,20 @@ impl WriteJournal {
 
     /// The newest writes of the keys in `span` among the first `count`, ascending.
     pub fn range(&self, span: &Span, count: u64) -> JournalIter<'_> {
-        let order = (count > 0 && !self.is_empty()).then(|| self.order());
+        let order = (count > 0 && !self.is_empty()).then(|| self.sorted_slots());
         let slots = order.as_deref().map_or(&[][..], Vec::as_slice);
         let [start, end] = [&span.start, &span.end].map(|key| self.place_in(slots, key));
         JournalIter { journal: self, order, places: start..end, count }
     }
 
     /// Sorts the slots that are new since the last call, and merges them in from the back.
-    fn order(&self) -> Arc<Vec<u32>> {
+    fn sorted_slots(&self) -> Arc<Vec<u32>> {
         let mut order = self.order.lock();
         let order = order.get_or_insert_default();
         let mut older = order.len();
         if older < self.slots.len() {
             let order = Arc::make_mut(order);
-            let places = self.writes.order_of(self.slots[older..].iter().map(|slot| slot.newest as usize));
+            let places = self.writes.sort_indexes_by_key(self.slots[older..].iter().map(|slot| slot.newest as usize));
             order.extend(places.map(|place| self.links[place].slot));
             let new = if older == 0 { Vec::new() } else { order[older..].to_vec() };
             for (smaller, slot) in new.into_iter().enumerate().rev() {
@@ -182,7 +182,7 @@ impl WriteJournal {
     }
 
     fn newest(&self, slot: u32, count: u64) -> Option<WriteRef<'_>> {
-        let Slot { mut newest, base, .. } = self.slots[slot as usize];
+        let JournalKeySlot { mut newest, base, .. } = self.slots[slot as usize];
         while newest as u64 >= count {
             newest = self.links[newest as usize].replaced?;
         }
@@ -205,7 +205,7 @@ impl<'a> JournalIter<'a> {
     }
 
     /// Limits the iteration to this many keys at one end, counting also keys whose writes it does not show.
-    pub fn near(mut self, keys: usize, reverse: bool) -> JournalIter<'a> {
+    pub fn limit_keys(mut self, keys: usize, reverse: bool) -> JournalIter<'a> {
         let (Range { start, end }, keys) = (self.places.clone(), keys.min(self.places.len()));
         self.places = if reverse { end - keys..end } else { start..start + keys };
         self

@@ -23,11 +23,11 @@ use std::cmp::Ordering;
 
 /// Maximum bytes of own writes in one page of a scan. They need their own limit, since few stored pairs may lie among
 /// them.
-const PAGE_BYTES: usize = 1 << 20;
+const MAX_PAGE_OWN_WRITE_BYTES: usize = 1 << 20;
 /// How many own writes beyond its limit a scan examines when it counts deletions.
-const LOOK_AHEAD: usize = 32;
+const DELETION_LOOKAHEAD_WRITES: usize = 32;
 /// A position after all writes.
-pub const NEWEST: u64 = u64::MAX;
+pub const AFTER_ALL_WRITES: u64 = u64::MAX;
 
 /// The write of one key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -61,13 +61,13 @@ impl WriteOverlay {
 
     /// The writes in `span`, ascending by key or descending.
     pub fn iter(&self, span: &Span, reverse: bool) -> OverlayIter<'_> {
-        self.iter_before(span, reverse, NEWEST)
+        self.iter_before(span, reverse, AFTER_ALL_WRITES)
     }
 
     /// Like [`WriteOverlay::iter`], for the writes before a position.
     pub fn iter_before(&self, span: &Span, reverse: bool, before: u64) -> OverlayIter<'_> {
         let older = (!self.spilled.is_empty()).then(|| Box::new(self.spilled.cursor(span, reverse, before)));
-        let rest = self.journal.range(span, self.in_journal(before));
+        let rest = self.journal.range(span, self.journal_writes_before(before));
         OverlayIter { rest, newer: None, older, order: Ordering::Equal, reverse }
     }
 
@@ -76,12 +76,12 @@ impl WriteOverlay {
     /// # Errors
     /// A large transaction's spilled writes cannot be read from disk.
     pub fn get(&self, key: &[u8]) -> Result<Option<Option<Bytes>>> {
-        self.get_before(key, NEWEST)
+        self.get_before(key, AFTER_ALL_WRITES)
     }
 
     /// Like [`WriteOverlay::get`], for the writes before a position.
     pub fn get_before(&self, key: &[u8], before: u64) -> Result<Option<Option<Bytes>>> {
-        match self.journal.get(key, self.in_journal(before)) {
+        match self.journal.get(key, self.journal_writes_before(before)) {
             Some(write) => Ok(Some(write.value.map(Bytes::copy_from_slice))),
             None if self.spilled.is_empty() => Ok(None),
             None => Ok(self.spilled.get(key, before)?),
@@ -90,30 +90,30 @@ impl WriteOverlay {
 
     /// The position of the first write of `key` from a position on.
     pub fn first_write(&self, key: &[u8], from: u64) -> Result<Option<u64>> {
-        let end = self.spilled.end();
+        let end = self.spilled.end_position();
         let older = if from < end { self.spilled.first_write(key, from)? } else { None };
-        Ok(older.or_else(|| Some(end + self.journal.first_after(key, self.in_journal(from))?)))
+        Ok(older.or_else(|| Some(end + self.journal.first_after(key, self.journal_writes_before(from))?)))
     }
 
     /// The number of the journal's writes that may lie before a position.
-    fn in_journal(&self, position: u64) -> u64 {
-        position.saturating_sub(self.spilled.end())
+    fn journal_writes_before(&self, position: u64) -> u64 {
+        position.saturating_sub(self.spilled.end_position())
     }
 
     /// Whether `key` is written; also `false` if the disk cannot be read.
     pub fn has(&self, key: &[u8]) -> bool {
-        self.journal.get(key, NEWEST).is_some()
-            || !self.spilled.is_empty() && matches!(self.spilled.get(key, NEWEST), Ok(Some(_)))
+        self.journal.get(key, AFTER_ALL_WRITES).is_some()
+            || !self.spilled.is_empty() && matches!(self.spilled.get(key, AFTER_ALL_WRITES), Ok(Some(_)))
     }
 
     /// Whether `key` is among the newest writes, which are not sorted yet.
     pub fn has_in_journal(&self, key: &[u8]) -> bool {
-        self.journal.get(key, NEWEST).is_some()
+        self.journal.get(key, AFTER_ALL_WRITES).is_some()
     }
 
     /// Whether a key of `span` may be written. Reads nothing from disk.
     pub fn may_overlap(&self, span: &Span) -> bool {
-        self.spilled.may_overlap(span) || self.journal.range(span, NEWEST).next().is_some()
+        self.spilled.may_overlap(span) || self.journal.range(span, AFTER_ALL_WRITES).next().is_some()
     }
 
     /// Buffers a write; the base of an earlier write of the same key stays.
@@ -128,17 +128,17 @@ impl WriteOverlay {
 
     /// The journal's length: a mark.
     pub fn mark(&self) -> u64 {
-        self.spilled.end() + self.journal.len() as u64
+        self.spilled.end_position() + self.journal.len() as u64
     }
 
     /// How many writes are in the journal, and how many in blocks.
-    pub fn writes(&self) -> [u64; 2] {
-        [self.journal.len() as u64, self.spilled.writes()]
+    pub fn write_counts(&self) -> [u64; 2] {
+        [self.journal.len() as u64, self.spilled.live_write_count()]
     }
 
     /// Undoes the writes since `mark`.
     pub fn undo(&mut self, mark: u64) {
-        let older = self.spilled.end();
+        let older = self.spilled.end_position();
         self.journal.truncate(mark.saturating_sub(older) as usize);
         if mark < older {
             self.spilled.undo(mark);
@@ -146,21 +146,24 @@ impl WriteOverlay {
     }
 
     /// Moves all writes of the journal into sorted blocks.
-    pub fn spill(&mut self) {
+    pub fn sort_journal_into_blocks(&mut self) {
         let journal = std::mem::take(&mut self.journal);
         self.spilled.add(journal.writes(), |place| journal.base(place));
     }
 
     /// Buffers many writes.
     pub fn write_all(&mut self, batch: &WriteBatch, base: BaseVersion) {
-        self.spill();
+        self.sort_journal_into_blocks();
         self.spilled.add(batch, |_| base);
     }
 
     /// Counts the deletions in memory that a scan of `span` for `wanted` pairs meets first; the scan requests that many
     /// extra stored pairs. Later writes are ignored, so that a short scan stays cheap however much is written.
-    pub fn deletes_ahead(&self, span: &Span, reverse: bool, wanted: usize, before: u64) -> usize {
-        let near = self.journal.range(span, self.in_journal(before)).near(wanted.saturating_add(LOOK_AHEAD), reverse);
+    pub fn count_deletions_ahead(&self, span: &Span, reverse: bool, wanted: usize, before: u64) -> usize {
+        let near = self
+            .journal
+            .range(span, self.journal_writes_before(before))
+            .limit_keys(wanted.saturating_add(DELETION_LOOKAHEAD_WRITES), reverse);
         // No stored pair could take the place of the span's last key.
         let is_last = |key: &[u8]| if reverse { span.start == key } else { span.end.strip_suffix(&[0]) == Some(key) };
         near.filter(|write| write.value.is_none() && !is_last(write.key)).count()
@@ -202,7 +205,7 @@ impl WriteOverlay {
             if let Some(value) = value {
                 seen.push((Bytes::copy_from_slice(key), Bytes::copy_from_slice(value)));
             }
-            if bytes > PAGE_BYTES {
+            if bytes > MAX_PAGE_OWN_WRITE_BYTES {
                 let rest = Span::point(key);
                 let covered = if reverse { Span::new(rest.start, span.end) } else { Span::new(span.start, rest.end) };
                 return Ok((seen, covered));
@@ -345,7 +348,7 @@ mod tests {
                     model = then;
                 }
                 Step::Spill(to_disk) => {
-                    overlay.spill();
+                    overlay.sort_journal_into_blocks();
                     overlay.spilled.merge(&runtime).await.unwrap();
                     overlay.spilled.finish_flush().await.unwrap();
                     if to_disk {
@@ -363,7 +366,7 @@ mod tests {
                 }
             }
         }
-        marks.push((NEWEST, model));
+        marks.push((AFTER_ALL_WRITES, model));
         (overlay, marks, log)
     }
 
@@ -382,7 +385,7 @@ mod tests {
             let (before, model) = marks.swap_remove(which % marks.len());
             let span = Span::new(start, end);
             prop_assert_eq!(overlay.is_empty(), log.is_empty());
-            prop_assert_eq!(overlay.writes() == [0, 0], log.is_empty());
+            prop_assert_eq!(overlay.write_counts() == [0, 0], log.is_empty());
             for key in log.iter().map(|(_, key)| key).chain(stored.keys()) {
                 let written = model.get(key).map(|(value, _)| value.map(|value| Bytes::from(vec![value])));
                 let mut positions = log.iter().filter(|(_, other)| other == key).map(|(position, _)| *position);
@@ -434,15 +437,17 @@ mod tests {
         let mut overlay = WriteOverlay::default();
         let key = |number: u8| vec![number];
         for number in [1, 3, 5, 7] {
-            overlay.write(&key(number), Some(&vec![number; PAGE_BYTES / 2]), BaseVersion::Any);
+            overlay.write(&key(number), Some(&vec![number; MAX_PAGE_OWN_WRITE_BYTES / 2]), BaseVersion::Any);
         }
         let stored = |numbers: [u8; 4]| numbers.map(|number| (Blob::from(key(number)), Blob::from(vec![]))).to_vec();
         let keys = |(pairs, covered): (Vec<(Bytes, Bytes)>, Span)| -> (Vec<u8>, Span) {
             (pairs.iter().map(|(key, _)| key[0]).collect(), covered)
         };
-        let page = overlay.merge(Span::new([1], [9]), false, usize::MAX, stored([2, 3, 4, 8]), NEWEST).unwrap();
+        let page =
+            overlay.merge(Span::new([1], [9]), false, usize::MAX, stored([2, 3, 4, 8]), AFTER_ALL_WRITES).unwrap();
         assert_eq!(keys(page), (vec![1, 2, 3], Span::new([1], [3, 0])));
-        let page = overlay.merge(Span::new([1], [9]), true, usize::MAX, stored([8, 4, 3, 2]), NEWEST).unwrap();
+        let page =
+            overlay.merge(Span::new([1], [9]), true, usize::MAX, stored([8, 4, 3, 2]), AFTER_ALL_WRITES).unwrap();
         assert_eq!(keys(page), (vec![8, 7, 5], Span::new([5], [9])));
     }
 }

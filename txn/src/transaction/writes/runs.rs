@@ -4,11 +4,13 @@
 //! merged when there are many, so their number grows with the logarithm of the writes. A merge concatenates the values of a key.
 
 use super::batch::common_prefix;
-use super::overlay::NEWEST;
+use super::overlay::AFTER_ALL_WRITES;
 use crate::transaction::recording::buffered_keys;
 use bytes::Bytes;
 use quorate_storage::scratch::{KeyHash, Segment, SegmentFile};
-use quorate_storage::sorted::{BlockBuilder, BlockCursor, BlockIter, DisjointBlocks, KeyBounds, SortedBlock, directed};
+use quorate_storage::sorted::{
+    BlockBuilder, BlockCursor, BlockIter, DisjointBlocks, KeyBounds, SortedBlock, in_direction,
+};
 use quorate_storage::{Error, Span};
 use std::sync::{Arc, Weak};
 
@@ -17,15 +19,15 @@ pub(in crate::transaction) const BLOCK_BYTES: usize = 32 << 10;
 /// Size at which a segment is full. Each takes about 300 bytes of memory.
 const SEGMENT_BYTES: usize = 1 << 20;
 /// The memory of a piece beside its keys and its block.
-const PIECE_OVERHEAD: usize = 192;
+const PIECE_OVERHEAD_BYTES: usize = 192;
 /// The number of keys from which a piece ends before a wide gap, and the number of leading bytes by which that gap must
 /// be wider than the piece.
-const KEYS_BEFORE_GAP: usize = 64;
-const GAP_BYTES: usize = 3;
+const MIN_KEYS_BEFORE_GAP_SPLIT: usize = 64;
+const WIDE_GAP_PREFIX_BYTES: usize = 3;
 /// Maximum number of gaps at which a merge ends a piece. Some keys have a wide gap after every few.
-const MAX_GAPS: usize = 4;
+const MAX_GAP_SPLITS_PER_MERGE: usize = 4;
 /// The number of runs of one tier that are merged, and the factor between the sizes of two tiers.
-const FAN_OUT: usize = 16;
+const TIER_FAN_OUT: usize = 16;
 
 /// A block in memory or a segment on disk, with a summary that needs no read.
 #[derive(Debug)]
@@ -35,11 +37,11 @@ pub(in crate::transaction) struct RunPiece {
     pub bytes: usize,
     /// A lower bound of the positions of its writes.
     pub oldest: u64,
-    content: Content,
+    content: PieceStorage,
 }
 
 #[derive(Debug)]
-enum Content {
+enum PieceStorage {
     Memory(SortedBlock),
     Disk(Segment),
 }
@@ -67,7 +69,7 @@ pub(in crate::transaction) struct MergeTarget {
 
 impl WriteRuns {
     /// Bytes of the blocks in memory.
-    pub fn resident(&self) -> u64 {
+    pub fn resident_bytes(&self) -> u64 {
         self.0.iter().filter(|run| run.is_resident()).map(|run| run.bytes as u64).sum()
     }
 
@@ -79,17 +81,17 @@ impl WriteRuns {
     /// The blocks in memory.
     pub fn blocks(&self) -> impl Iterator<Item = &SortedBlock> {
         self.0.iter().flat_map(|run| run.pieces.iter()).filter_map(|piece| match &piece.content {
-            Content::Memory(block) => Some(block),
-            Content::Disk(_) => None,
+            PieceStorage::Memory(block) => Some(block),
+            PieceStorage::Disk(_) => None,
         })
     }
 
     pub fn add_block(&mut self, block: SortedBlock, oldest: u64) {
-        self.place(RunPiece::new(std::slice::from_ref(&block), oldest, Content::Memory(block.clone())));
+        self.insert_piece(RunPiece::new(std::slice::from_ref(&block), oldest, PieceStorage::Memory(block.clone())));
     }
 
-    fn place(&mut self, piece: Arc<RunPiece>) {
-        let at = self.0.iter().position(|run| run.pieces.has_room_for(&piece)).unwrap_or_else(|| {
+    fn insert_piece(&mut self, piece: Arc<RunPiece>) {
+        let at = self.0.iter().position(|run| run.pieces.is_disjoint_from(&piece)).unwrap_or_else(|| {
             self.0.push(WriteRun::default());
             self.0.len() - 1
         });
@@ -97,7 +99,7 @@ impl WriteRuns {
     }
 
     /// Drops the pieces that have no write before a position.
-    pub fn keep_before(&mut self, position: u64) {
+    pub fn retain_before(&mut self, position: u64) {
         for run in self.0.iter_mut().filter(|run| run.pieces.iter().any(|piece| piece.oldest >= position)) {
             for piece in std::mem::take(run).pieces.iter().filter(|piece| piece.oldest < position) {
                 run.insert(Arc::clone(piece));
@@ -107,9 +109,9 @@ impl WriteRuns {
     }
 
     /// A tier whose runs should be merged.
-    pub fn crowded(&self) -> Option<u32> {
-        let tiers = (self.0.len() >= FAN_OUT).then(|| self.0.iter().map(WriteRun::tier))?;
-        tiers.clone().find(|tier| tiers.clone().filter(|other| other == tier).count() >= FAN_OUT)
+    pub fn tier_to_merge(&self) -> Option<u32> {
+        let tiers = (self.0.len() >= TIER_FAN_OUT).then(|| self.0.iter().map(WriteRun::tier))?;
+        tiers.clone().find(|tier| tiers.clone().filter(|other| other == tier).count() >= TIER_FAN_OUT)
     }
 
     /// Returns the same writes with crowded tiers merged, and all on disk if the target is a file. Blocks the thread.
@@ -117,7 +119,7 @@ impl WriteRuns {
         if target.file.is_some() {
             self.merge(&WriteRun::is_resident, target)?;
         }
-        while let Some(tier) = self.crowded() {
+        while let Some(tier) = self.tier_to_merge() {
             self.merge(&|run| run.tier() == tier, target)?;
         }
         Ok(self)
@@ -128,7 +130,7 @@ impl WriteRuns {
         let oldest = runs.iter().flat_map(|run| run.pieces.iter()).map(|piece| piece.oldest).min().unwrap_or(0);
         let (block_bytes, piece_bytes) =
             if target.file.is_some() { (BLOCK_BYTES / 2, SEGMENT_BYTES) } else { (BLOCK_BYTES, BLOCK_BYTES) };
-        let mut pairs = cursor(runs.iter(), &buffered_keys(), false, NEWEST);
+        let mut pairs = cursor(runs.iter(), &buffered_keys(), false, AFTER_ALL_WRITES);
         let (mut builder, mut blocks) = (BlockBuilder::default(), Vec::new());
         let (mut first, mut last, mut values) = (Vec::new(), Vec::new(), Vec::new());
         let (mut keys, mut bytes, mut gaps) = (0, 0, 0);
@@ -143,7 +145,8 @@ impl WriteRuns {
             builder.push(&last, &[&values]);
             keys += 1;
             goes_on = pairs.advance()?;
-            let is_at_gap = !goes_on || gaps < MAX_GAPS && ends_before(&first, &last, keys, pairs.key());
+            let is_at_gap =
+                !goes_on || gaps < MAX_GAP_SPLITS_PER_MERGE && should_split_at_gap(&first, &last, keys, pairs.key());
             gaps += usize::from(is_at_gap);
             if builder.size() >= block_bytes || is_at_gap {
                 bytes += builder.size();
@@ -166,7 +169,7 @@ impl WriteRuns {
             return Ok(());
         };
         if let Some(segment) = file.write(&blocks)? {
-            self.place(RunPiece::new(&blocks, oldest, Content::Disk(segment)));
+            self.insert_piece(RunPiece::new(&blocks, oldest, PieceStorage::Disk(segment)));
         }
         Ok(())
     }
@@ -174,8 +177,9 @@ impl WriteRuns {
 
 /// Whether a piece of `count` keys from `first` to `last` ends before `next`, because the gap is wide.
 /// A piece that reached from one index into the next would be searched for every later key of an ascending load.
-pub(super) fn ends_before(first: &[u8], last: &[u8], count: usize, next: &[u8]) -> bool {
-    count >= KEYS_BEFORE_GAP && common_prefix(last, next) + GAP_BYTES <= common_prefix(first, last)
+pub(super) fn should_split_at_gap(first: &[u8], last: &[u8], count: usize, next: &[u8]) -> bool {
+    count >= MIN_KEYS_BEFORE_GAP_SPLIT
+        && common_prefix(last, next) + WIDE_GAP_PREFIX_BYTES <= common_prefix(first, last)
 }
 
 /// The keys of `span`, each with its values of all runs. Pieces with no write before a position are left out.
@@ -188,10 +192,10 @@ pub(super) fn cursor<'a>(
     let shared = Arc::new(span.clone());
     let blocks = |pieces: &'a [Arc<RunPiece>]| -> BlockIter<'a> {
         let span = Arc::clone(&shared);
-        let pieces = directed(pieces.iter(), reverse).filter(move |piece| piece.oldest < before);
+        let pieces = in_direction(pieces.iter(), reverse).filter(move |piece| piece.oldest < before);
         Box::new(pieces.flat_map(move |piece| match &piece.content {
-            Content::Memory(block) => either::Left(std::iter::once(Ok(block.clone()))),
-            Content::Disk(segment) => either::Right(segment.blocks(&span, reverse)),
+            PieceStorage::Memory(block) => either::Left(std::iter::once(Ok(block.clone()))),
+            PieceStorage::Disk(segment) => either::Right(segment.blocks(&span, reverse)),
         }))
     };
     let overlapping = runs.map(|run| run.pieces.overlapping(span)).filter(|pieces| !pieces.is_empty());
@@ -200,7 +204,7 @@ pub(super) fn cursor<'a>(
 
 impl WriteRun {
     fn tier(&self) -> u32 {
-        (self.bytes / (2 * BLOCK_BYTES)).max(1).ilog(FAN_OUT)
+        (self.bytes / (2 * BLOCK_BYTES)).max(1).ilog(TIER_FAN_OUT)
     }
 
     fn is_resident(&self) -> bool {
@@ -209,8 +213,8 @@ impl WriteRun {
 
     fn insert(&mut self, piece: Arc<RunPiece>) {
         self.bytes += piece.bytes;
-        if let Content::Disk(_) = piece.content {
-            self.summary_bytes += piece.first.len() + piece.last.len() + PIECE_OVERHEAD;
+        if let PieceStorage::Disk(_) = piece.content {
+            self.summary_bytes += piece.first.len() + piece.last.len() + PIECE_OVERHEAD_BYTES;
         }
         Arc::make_mut(&mut self.pieces).insert(piece);
     }
@@ -218,7 +222,7 @@ impl WriteRun {
 
 impl RunPiece {
     /// The piece of one or more blocks.
-    fn new(blocks: &[SortedBlock], oldest: u64, content: Content) -> Arc<RunPiece> {
+    fn new(blocks: &[SortedBlock], oldest: u64, content: PieceStorage) -> Arc<RunPiece> {
         let (first, last) = (blocks[0].first_key().to_vec(), blocks[blocks.len() - 1].last_key().to_vec());
         let bytes = blocks.iter().map(|block| block.bytes().len()).sum();
         Arc::new(RunPiece { first, last, bytes, oldest, content })
@@ -226,8 +230,8 @@ impl RunPiece {
 
     pub fn get(&self, key: &[u8], hash: KeyHash) -> Result<Option<Bytes>, Error> {
         match &self.content {
-            Content::Memory(block) => Ok(block.find(key).map(|place| block.pair(place).1)),
-            Content::Disk(segment) => segment.get(key, hash),
+            PieceStorage::Memory(block) => Ok(block.find(key).map(|place| block.pair(place).1)),
+            PieceStorage::Disk(segment) => segment.get(key, hash),
         }
     }
 }

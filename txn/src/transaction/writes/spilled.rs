@@ -14,8 +14,8 @@
 //! Invariant: merges and flushes work on a copy, so a statement that is cancelled meanwhile loses nothing.
 
 use super::batch::WriteBatch;
-use super::overlay::{NEWEST, WriteRef};
-use super::runs::{self, BLOCK_BYTES, MergeTarget, WriteRun, WriteRuns, ends_before};
+use super::overlay::{AFTER_ALL_WRITES, WriteRef};
+use super::runs::{self, BLOCK_BYTES, MergeTarget, WriteRun, WriteRuns, should_split_at_gap};
 use crate::api::BaseVersion;
 use crate::transaction::recording::buffered_keys;
 use bytes::Bytes;
@@ -28,16 +28,16 @@ use std::sync::Arc;
 use tokio::task::JoinHandle;
 
 /// Maximum number of vacant spans; every lookup checks them.
-const MAX_VACANT: usize = 4;
+const MAX_CACHED_EMPTY_SPANS: usize = 4;
 /// Stored instead of a value's length, for a deletion.
-const TOMBSTONE_LENGTH: u32 = u32::MAX;
+const TOMBSTONE_LENGTH_MARKER: u32 = u32::MAX;
 
 /// The runs of a transaction.
 #[derive(Debug, Default)]
 pub(in crate::transaction) struct SpilledWrites {
     /// The runs since the last flush began.
     runs: WriteRuns,
-    disk: Option<Box<Disk>>,
+    disk: Option<Box<DiskSpillState>>,
     /// The undone positions, ascending and disjoint.
     undone: Vec<Range<u64>>,
     end: u64,
@@ -47,17 +47,17 @@ pub(in crate::transaction) struct SpilledWrites {
 
 /// The state of a transaction that has outgrown memory.
 #[derive(Debug)]
-struct Disk {
+struct DiskSpillState {
     file: SegmentFile,
     /// The runs that are on disk, or on their way there.
     runs: WriteRuns,
     filter: KeyFilter,
-    flush: Option<Flush>,
+    flush: Option<RunningFlush>,
 }
 
-/// A running flush, whose result replaces [`Disk::runs`]. Dropping it cancels the work.
+/// A running flush, whose result replaces [`DiskSpillState::runs`]. Dropping it cancels the work.
 #[derive(Debug)]
-struct Flush {
+struct RunningFlush {
     task: JoinHandle<Option<Result<WriteRuns, Error>>>,
     _wanted: Arc<()>,
 }
@@ -87,34 +87,34 @@ impl SpilledWrites {
     }
 
     /// The position after its last write.
-    pub fn end(&self) -> u64 {
+    pub fn end_position(&self) -> u64 {
         self.end
     }
 
     /// The number of writes that are not undone.
-    pub fn writes(&self) -> u64 {
+    pub fn live_write_count(&self) -> u64 {
         self.end - self.undone.iter().map(|undone| undone.end - undone.start).sum::<u64>()
     }
 
     pub fn resident(&self) -> ResidentBytes {
-        let blocks = self.runs.resident();
+        let blocks = self.runs.resident_bytes();
         let Some(disk) = &self.disk else { return ResidentBytes { blocks, ..ResidentBytes::default() } };
         let filter = disk.filter.bytes() as u64;
-        ResidentBytes { blocks: blocks + disk.runs.resident(), filter, summaries: disk.runs.summary_bytes() }
+        ResidentBytes { blocks: blocks + disk.runs.resident_bytes(), filter, summaries: disk.runs.summary_bytes() }
     }
 
     /// First key and bytes of every piece, ascending.
-    pub fn sizes(&self) -> Vec<(&[u8], usize)> {
+    pub fn piece_sizes(&self) -> Vec<(&[u8], usize)> {
         let pieces = self.all_runs().flat_map(|run| run.pieces.iter());
         let mut sizes: Vec<_> = pieces.map(|piece| (piece.first_key(), piece.bytes)).collect();
         sizes.sort_unstable();
         sizes
     }
 
-    /// Adds writes at the positions from [`SpilledWrites::end`] on; `base` gives each write's base by its index in the batch.
+    /// Adds writes at the positions from [`SpilledWrites::end_position`] on; `base` gives each write's base by its index in the batch.
     pub fn add(&mut self, batch: &WriteBatch, base: impl Fn(usize) -> BaseVersion) {
         let (mut builder, mut versions) = (BlockBuilder::default(), Vec::new());
-        let order = batch.order();
+        let order = batch.sorted_indexes();
         let mut keys = order.chunk_by(|one, other| batch.get(*one).0 == batch.get(*other).0).peekable();
         let (mut first, mut count): (&[u8], usize) = (&[], 0);
         let mut ends = Vec::new();
@@ -127,8 +127,8 @@ impl SpilledWrites {
                     .encode(&mut versions);
             }
             builder.push(key, &[&versions]);
-            let is_at_gap = keys.peek().is_none_or(|next| ends_before(first, key, count, batch.get(next[0]).0));
-            if is_at_gap && ends.len() < MAX_VACANT {
+            let is_at_gap = keys.peek().is_none_or(|next| should_split_at_gap(first, key, count, batch.get(next[0]).0));
+            if is_at_gap && ends.len() < MAX_CACHED_EMPTY_SPANS {
                 ends.push(key);
             }
             if (builder.size() >= BLOCK_BYTES || is_at_gap)
@@ -142,27 +142,27 @@ impl SpilledWrites {
             batch.keys().for_each(|key| disk.filter.insert(key));
         }
         self.end += batch.count() as u64;
-        self.vacant = ends.into_iter().map(|key| self.vacancy_after(key)).filter(|it| it.start < it.end).collect();
+        self.vacant = ends.into_iter().map(|key| self.empty_span_after(key)).filter(|it| it.start < it.end).collect();
     }
 
     /// The span from after `key` to the next block; it is empty if a block covers its start.
-    fn vacancy_after(&self, key: &[u8]) -> Span {
+    fn empty_span_after(&self, key: &[u8]) -> Span {
         let rest = Span { start: Span::point(key).end, ..buffered_keys() };
         let next = self.all_runs().filter_map(|run| Some(run.pieces.overlapping(&rest).first()?.first_key())).min();
         Span { end: next.map_or(rest.end, <[u8]>::to_vec), start: rest.start }
     }
 
     /// Whether [`SpilledWrites::merge`] is due.
-    pub fn is_crowded(&self) -> bool {
-        self.runs.crowded().is_some()
+    pub fn needs_merge(&self) -> bool {
+        self.runs.tier_to_merge().is_some()
     }
 
     /// Merges runs in memory, if there are many.
     pub async fn merge(&mut self, runtime: &Runtime) -> crate::error::Result<()> {
-        if self.is_crowded() {
+        if self.needs_merge() {
             let (runs, wanted) = (self.runs.clone(), Arc::new(()));
             let target = MergeTarget { file: None, wanted: Arc::downgrade(&wanted) };
-            self.runs = outcome(runtime.blocking(move || runs.compacted(&target)).await)?;
+            self.runs = background_result(runtime.run_blocking(move || runs.compacted(&target)).await)?;
         }
         Ok(())
     }
@@ -179,15 +179,17 @@ impl SpilledWrites {
             Some(disk) => disk,
             none => {
                 let (runs, scratch) = (self.runs.clone(), Arc::clone(scratch));
-                none.insert(outcome(runtime.blocking(move || Disk::create(&scratch, &runs, filter_bytes)).await)?)
+                none.insert(background_result(
+                    runtime.run_blocking(move || DiskSpillState::create(&scratch, &runs, filter_bytes)).await,
+                )?)
             }
         };
         disk.filter.shrink_to(filter_bytes);
         disk.runs.0.append(&mut self.runs.0);
         let (runs, wanted, pool) = (disk.runs.clone(), Arc::new(()), runtime.clone());
         let target = MergeTarget { file: Some(disk.file.clone()), wanted: Arc::downgrade(&wanted) };
-        let task = runtime.spawn(async move { pool.blocking(move || runs.compacted(&target)).await });
-        disk.flush = Some(Flush { task, _wanted: wanted });
+        let task = runtime.spawn(async move { pool.run_blocking(move || runs.compacted(&target)).await });
+        disk.flush = Some(RunningFlush { task, _wanted: wanted });
         // A new task stays on this thread until the current one yields.
         tokio::task::yield_now().await;
         Ok(())
@@ -199,14 +201,14 @@ impl SpilledWrites {
         let Some(flush) = &mut disk.flush else { return Ok(()) };
         let flushed = (&mut flush.task).await;
         disk.flush = None;
-        disk.runs = outcome(flushed.ok().flatten())?;
+        disk.runs = background_result(flushed.ok().flatten())?;
         Ok(())
     }
 
     /// Whether it has outgrown memory, and has more than `bytes` for a flush that can begin at once.
     pub fn can_flush_ahead(&self, bytes: u64) -> bool {
-        let is_idle = |disk: &Disk| disk.flush.as_ref().is_none_or(|flush| flush.task.is_finished());
-        self.disk.as_deref().is_some_and(is_idle) && self.runs.resident() > bytes
+        let is_idle = |disk: &DiskSpillState| disk.flush.as_ref().is_none_or(|flush| flush.task.is_finished());
+        self.disk.as_deref().is_some_and(is_idle) && self.runs.resident_bytes() > bytes
     }
 
     /// Undoes the writes from position `mark` on.
@@ -216,30 +218,30 @@ impl SpilledWrites {
             start = start.min(last.start);
         }
         self.undone.push(start..self.end);
-        self.runs.keep_before(start);
+        self.runs.retain_before(start);
         if let Some(disk) = &mut self.disk {
             disk.flush = None;
-            disk.runs.keep_before(start);
+            disk.runs.retain_before(start);
         }
     }
 
     /// The last write of `key` before a position: a value, or that it is deleted.
     pub fn get(&self, key: &[u8], before: u64) -> Result<Option<Option<Bytes>>, Error> {
-        let lists = self.lists(key, before)?;
+        let lists = self.version_lists(key, before)?;
         let write = self.newest(key, lists.iter().map(Bytes::as_ref), before);
         Ok(write.map(|write| write.value.map(Bytes::copy_from_slice)))
     }
 
     /// The position of the first write of `key` from a position on.
     pub fn first_write(&self, key: &[u8], from: u64) -> Result<Option<u64>, Error> {
-        let lists = self.lists(key, NEWEST)?;
+        let lists = self.version_lists(key, AFTER_ALL_WRITES)?;
         let versions =
             lists.iter().map(Bytes::as_ref).flat_map(|mut list| std::iter::from_fn(move || Version::decode(&mut list)));
         Ok(versions.map(|version| version.position).filter(|at| *at >= from && !self.is_undone(*at)).min())
     }
 
     /// The lists of the versions of `key`, in the blocks that may have any before a position.
-    fn lists(&self, key: &[u8], before: u64) -> Result<Vec<Bytes>, Error> {
+    fn version_lists(&self, key: &[u8], before: u64) -> Result<Vec<Bytes>, Error> {
         let mut lists = Vec::new();
         if self.vacant.iter().any(|span| span.contains(key)) {
             return Ok(lists);
@@ -248,7 +250,9 @@ impl SpilledWrites {
         if self.disk.as_ref().is_some_and(|disk| !disk.filter.may_have(hash)) {
             return Ok(lists);
         }
-        for piece in self.all_runs().filter_map(|run| run.pieces.around(key)).filter(|piece| piece.oldest < before) {
+        for piece in
+            self.all_runs().filter_map(|run| run.pieces.block_covering(key)).filter(|piece| piece.oldest < before)
+        {
             lists.extend(piece.get(key, hash)?);
         }
         Ok(lists)
@@ -317,17 +321,17 @@ impl SpilledCursor<'_> {
     }
 }
 
-impl Disk {
+impl DiskSpillState {
     /// An empty file, and a filter with the keys of `runs`.
-    fn create(scratch: &ScratchDirectory, runs: &WriteRuns, filter_bytes: usize) -> Result<Box<Disk>, Error> {
+    fn create(scratch: &ScratchDirectory, runs: &WriteRuns, filter_bytes: usize) -> Result<Box<DiskSpillState>, Error> {
         let mut filter = KeyFilter::new(filter_bytes);
         runs.blocks().flat_map(SortedBlock::keys).for_each(|key| filter.insert(key));
-        Ok(Box::new(Disk { file: scratch.segment_file()?, runs: WriteRuns::default(), filter, flush: None }))
+        Ok(Box::new(DiskSpillState { file: scratch.segment_file()?, runs: WriteRuns::default(), filter, flush: None }))
     }
 }
 
 /// The result of work on another thread.
-fn outcome<T>(result: Option<Result<T, Error>>) -> crate::error::Result<T> {
+fn background_result<T>(result: Option<Result<T, Error>>) -> crate::error::Result<T> {
     Ok(result.ok_or_else(|| crate::Error::Stopped("sorting a transaction's writes panicked".into()))??)
 }
 
@@ -343,7 +347,7 @@ impl<'a> Version<'a> {
     fn encode(self, out: &mut Vec<u8>) {
         out.extend_from_slice(&self.position.to_le_bytes());
         out.extend_from_slice(&self.base.limit().to_le_bytes());
-        out.extend_from_slice(&self.value.map_or(TOMBSTONE_LENGTH, |value| value.len() as u32).to_le_bytes());
+        out.extend_from_slice(&self.value.map_or(TOMBSTONE_LENGTH_MARKER, |value| value.len() as u32).to_le_bytes());
         out.extend_from_slice(self.value.unwrap_or_default());
     }
 
@@ -355,7 +359,7 @@ impl<'a> Version<'a> {
         let (length, rest) = rest.split_first_chunk()?;
         *bytes = rest;
         let value = match u32::from_le_bytes(*length) {
-            TOMBSTONE_LENGTH => None,
+            TOMBSTONE_LENGTH_MARKER => None,
             length => Some(bytes.split_off(..length as usize)?),
         };
         Some(Version {
@@ -385,7 +389,7 @@ mod tests {
             spilled.merge(&Runtime::seeded(1)).await.unwrap();
             assert!(spilled.vacant.iter().any(|span| span.contains(&row(start + 100))), "{start}");
             for n in [0, start, start + 99, start + 100] {
-                let found = [&row(n)[..], &entry(n)].map(|key| spilled.get(key, NEWEST).unwrap().is_some());
+                let found = [&row(n)[..], &entry(n)].map(|key| spilled.get(key, AFTER_ALL_WRITES).unwrap().is_some());
                 assert_eq!(found, [n < start + 100; 2], "{start} {n}");
             }
         }
@@ -404,7 +408,7 @@ mod tests {
             assert_eq!(spilled.can_flush_ahead(0), start > 0);
             spilled.begin_flush(&runtime, &scratch, 20_000 - 2 * start as usize).await.unwrap();
             for n in (0..10_000).step_by(97) {
-                let found = spilled.get(&key(n), NEWEST).unwrap().flatten();
+                let found = spilled.get(&key(n), AFTER_ALL_WRITES).unwrap().flatten();
                 assert_eq!(found.map(|value| value[0]), (n < start + 500).then_some(n as u8));
             }
         }
@@ -413,7 +417,7 @@ mod tests {
         assert!(matches!(spilled.resident(), ResidentBytes { blocks: 0, filter: ..1_000, summaries: 1..2_500 }));
         let span = Span::new([0x31], [0xc7]);
         for reverse in [false, true] {
-            let mut cursor = spilled.cursor(&span, reverse, NEWEST);
+            let mut cursor = spilled.cursor(&span, reverse, AFTER_ALL_WRITES);
             let seen = std::iter::from_fn(|| cursor.advance().unwrap().then_some(())).count();
             assert_eq!(seen, (0..10_000).filter(|n| span.contains(&key(*n))).count());
         }

@@ -8,10 +8,10 @@ use quorate_types::interrupt;
 use quorate_types::like::LikePattern;
 use std::borrow::Cow;
 
-type Truths = Vec<Option<bool>>;
+type TruthValues = Vec<Option<bool>>;
 
 /// Up to this length, a linear scan of a list is faster than a binary search.
-const MAX_LINEAR_SEARCH: usize = 8;
+const MAX_LINEAR_SEARCH_LEN: usize = 8;
 
 impl Kernel {
     /// Filters `rows` by this kernel.
@@ -19,7 +19,7 @@ impl Kernel {
         if let Kernel::Connect(false, parts) = self {
             return parts.iter().try_fold(rows.to_vec(), |rows, part| part.select(columns, &rows));
         }
-        let (truths, mut selected, mut kept) = (self.truths(columns, rows)?, vec![0; rows.len()], 0);
+        let (truths, mut selected, mut kept) = (self.truth_values(columns, rows)?, vec![0; rows.len()], 0);
         // Without a branch, which the processor could not predict.
         for (row, truth) in rows.iter().zip(truths) {
             selected[kept] = *row;
@@ -29,15 +29,15 @@ impl Kernel {
         Some(selected)
     }
 
-    pub(super) fn truths(&self, columns: &dyn ColumnSource, rows: &[u32]) -> Option<Truths> {
+    pub(super) fn truth_values(&self, columns: &dyn ColumnSource, rows: &[u32]) -> Option<TruthValues> {
         let count = rows.len();
         Some(match self {
             _ if rows.is_empty() => Vec::new(),
             Kernel::Not(input) => {
-                input.truths(columns, rows)?.into_iter().map(|truth| truth.map(|truth| !truth)).collect()
+                input.truth_values(columns, rows)?.into_iter().map(|truth| truth.map(|truth| !truth)).collect()
             }
             Kernel::Connect(decides, parts) => {
-                connect(parts, *decides, rows, |part, open, _| part.truths(columns, open))?
+                connect(parts, *decides, rows, |part, open, _| part.truth_values(columns, open))?
             }
             Kernel::IsNull(input) => {
                 let values = input.values(columns, rows)?;
@@ -52,7 +52,9 @@ impl Kernel {
                     Some(compare(CompareOp::Eq, &input.gather(places), &*candidate.values(columns, open)?, open.len()))
                 })?
             }
-            Kernel::Member(input, members, has_null) => member(&*input.values(columns, rows)?, members, *has_null),
+            Kernel::Member(input, members, has_null) => {
+                test_membership(&*input.values(columns, rows)?, members, *has_null)
+            }
             Kernel::Like(input, pattern) => like(&*input.values(columns, rows)?, pattern)?,
             _ => {
                 let values = self.values(columns, rows)?;
@@ -68,8 +70,8 @@ fn connect(
     parts: &[Kernel],
     decides: bool,
     rows: &[u32],
-    truths_of: impl Fn(&Kernel, &[u32], &[u32]) -> Option<Truths>,
-) -> Option<Truths> {
+    truths_of: impl Fn(&Kernel, &[u32], &[u32]) -> Option<TruthValues>,
+) -> Option<TruthValues> {
     let (mut result, mut open, mut places) = (vec![Some(!decides); rows.len()], rows.to_vec(), all_rows(rows.len()));
     for part in parts {
         let mut kept = 0;
@@ -85,37 +87,37 @@ fn connect(
     Some(result)
 }
 
-fn compare(op: CompareOp, left: &ColumnVector, right: &ColumnVector, count: usize) -> Truths {
+fn compare(op: CompareOp, left: &ColumnVector, right: &ColumnVector, count: usize) -> TruthValues {
     if let Some(truths) = words::compare(op, left, right) {
         return truths;
     }
     // The vector and its stride. A constant is converted once to a typed vector, and all rows read its first element.
-    fn with_step(side: &ColumnVector) -> (Cow<'_, ColumnVector>, usize) {
+    fn with_stride(side: &ColumnVector) -> (Cow<'_, ColumnVector>, usize) {
         match side {
             ColumnVector::Repeated(value, _) => (Cow::Owned(ColumnVector::from_iter([value.clone()])), 0),
             other => (Cow::Borrowed(other), 1),
         }
     }
-    let ((left, left_step), (right, right_step)) = (with_step(left), with_step(right));
+    let ((left, left_step), (right, right_step)) = (with_stride(left), with_stride(right));
     let (left, right): (&ColumnVector, &ColumnVector) = (&left, &right);
     let truth = |row: usize| {
         let (one, other) = (row * left_step, row * right_step);
         (!left.is_null(one) && !right.is_null(other)).then(|| match op {
-            CompareOp::Eq | CompareOp::Ne => left.same(one, right, other) == (op == CompareOp::Eq),
+            CompareOp::Eq | CompareOp::Ne => left.is_not_distinct(one, right, other) == (op == CompareOp::Eq),
             _ => op.holds(left.compare(one, right, other)),
         })
     };
     (0..count).map(truth).collect()
 }
 
-fn member(input: &ColumnVector, members: &ColumnVector, has_null: bool) -> Truths {
+fn test_membership(input: &ColumnVector, members: &ColumnVector, has_null: bool) -> TruthValues {
     let contains = |row: usize| match (input, members) {
         (ColumnVector::Words(input), ColumnVector::Words(members))
             if input.kind == members.kind && input.kind != WordKind::Float8 =>
         {
             members.words.binary_search(&input.words[row]).is_ok()
         }
-        (ColumnVector::Texts(input), ColumnVector::Texts(members)) if members.count() <= MAX_LINEAR_SEARCH => {
+        (ColumnVector::Texts(input), ColumnVector::Texts(members)) if members.count() <= MAX_LINEAR_SEARCH_LEN => {
             (0..members.count()).any(|member| members.equals(member, input.bytes(row)))
         }
         _ => {
@@ -124,17 +126,17 @@ fn member(input: &ColumnVector, members: &ColumnVector, has_null: bool) -> Truth
                 let middle = usize::midpoint(low, high);
                 if members.compare(middle, input, row).is_lt() { low = middle + 1 } else { high = middle }
             }
-            low < members.count() && members.same(low, input, row)
+            low < members.count() && members.is_not_distinct(low, input, row)
         }
     };
     let truth = |row| if input.is_null(row) { None } else { Some(contains(row)).filter(|found| *found || !has_null) };
     (0..input.count()).map(truth).collect()
 }
 
-fn like(input: &ColumnVector, pattern: &LikePattern) -> Option<Truths> {
+fn like(input: &ColumnVector, pattern: &LikePattern) -> Option<TruthValues> {
     let truth = |row: usize| match input {
         ColumnVector::Texts(texts) => (!texts.nulls.contains(row)).then(|| pattern.matches(&texts.string(row))),
         _ => input.value(row).as_str().map(|text| pattern.matches(text)),
     };
-    interrupt::guarded(|| (0..input.count()).map(truth).collect()).ok()
+    interrupt::run_abortable(|| (0..input.count()).map(truth).collect()).ok()
 }

@@ -14,7 +14,7 @@ mod read;
 mod value;
 mod words;
 
-pub use read::{KernelReader, member, type_of};
+pub use read::{KernelDecoder, membership_kernel, type_of};
 
 use super::vector::ColumnVector;
 use quorate_function::Function;

@@ -3,10 +3,10 @@
 use super::super::batch::ColumnSource;
 use super::super::vector::{ColumnVector, WordColumn, WordKind};
 use super::{Kernel, words};
-use crate::eval::truth;
+use crate::eval::truth_to_value;
 use quorate_function::extension::vector::QueryVector;
 use quorate_function::regexes::RegexCache;
-use quorate_function::{Body, Call, Function, json};
+use quorate_function::{BuiltinBody, Call, Function, json};
 use quorate_types::error::Result;
 use quorate_types::{CastKind, Type, TypeContext, Value, arith, cast};
 use std::borrow::Cow;
@@ -22,16 +22,18 @@ impl Kernel {
                 let sides = [left.values(columns, rows)?, right.values(columns, rows)?];
                 match words::arithmetic(*op, &sides[0], &sides[1]) {
                     Some(result) => result,
-                    None => by_value(&sides, rows, true, |sides, types| arith::eval(*op, &sides[0], &sides[1], types))?,
+                    None => apply_row_by_row(&sides, rows, true, |sides, types| {
+                        arith::eval(*op, &sides[0], &sides[1], types)
+                    })?,
                 }
             }
             Kernel::Negate(input) => {
-                by_value(&[input.values(columns, rows)?], rows, true, |input, _| arith::neg(&input[0]))?
+                apply_row_by_row(&[input.values(columns, rows)?], rows, true, |input, _| arith::neg(&input[0]))?
             }
             Kernel::Cast(input, from, to) => cast_values(input.values(columns, rows)?, from, to, rows)?,
             Kernel::Case(branches, otherwise) => case(branches, otherwise, columns, rows)?,
             Kernel::Coalesce(args) => coalesce(args, columns, rows)?,
-            Kernel::Call(function, args, ty) => call(function, args, ty, columns, rows)?,
+            Kernel::Call(function, args, ty) => evaluate_call(function, args, ty, columns, rows)?,
             Kernel::Distance(input, query) => distances(input, query, columns, rows)?,
             Kernel::JsonText(document, step) => {
                 if let (Kernel::Column(slot), Kernel::Constant(Value::Text(key))) = (&**document, &**step)
@@ -40,7 +42,7 @@ impl Kernel {
                     return Some(Cow::Owned(members));
                 }
                 let sides = [document.values(columns, rows)?, step.values(columns, rows)?];
-                by_value(&sides, rows, true, |sides, _| json::get_one(&sides[0], &sides[1], true))?
+                apply_row_by_row(&sides, rows, true, |sides, _| json::get_by_key_or_index(&sides[0], &sides[1], true))?
             }
             Kernel::Not(_)
             | Kernel::Connect(..)
@@ -48,14 +50,14 @@ impl Kernel {
             | Kernel::Compare(..)
             | Kernel::In(..)
             | Kernel::Member(..)
-            | Kernel::Like(..) => self.truths(columns, rows)?.into_iter().map(truth).collect(),
+            | Kernel::Like(..) => self.truth_values(columns, rows)?.into_iter().map(truth_to_value).collect(),
         }))
     }
 }
 
 /// Applies a function that does not depend on the session to the values of each row. Gives up on numerics beyond 128 bits,
 /// whose arithmetic may take long.
-fn by_value(
+fn apply_row_by_row(
     inputs: &[Cow<'_, ColumnVector>],
     rows: &[u32],
     is_strict: bool,
@@ -79,21 +81,22 @@ fn cast_values(input: Cow<'_, ColumnVector>, from: &Type, to: &Type, rows: &[u32
     if let (ColumnVector::Texts(texts), Type::Text) = (&*input, to) {
         return Some(ColumnVector::Texts(texts.clone().unpadded()));
     }
-    words::cast(&input, to)
-        .or_else(|| by_value(&[input], rows, true, |input, types| cast(&input[0], from, to, CastKind::Explicit, types)))
+    words::cast(&input, to).or_else(|| {
+        apply_row_by_row(&[input], rows, true, |input, types| cast(&input[0], from, to, CastKind::Explicit, types))
+    })
 }
 
-fn call(
+fn evaluate_call(
     function: Function,
     args: &[Kernel],
     ty: &Type,
     columns: &dyn ColumnSource,
     rows: &[u32],
 ) -> Option<ColumnVector> {
-    let Body::Pure(body) = function.body() else { return None };
+    let BuiltinBody::Pure(body) = function.body() else { return None };
     let inputs: Vec<_> = args.iter().map(|arg| arg.values(columns, rows)).collect::<Option<_>>()?;
     let regexes = RegexCache::default();
-    by_value(&inputs, rows, function.is_strict(), |args, types| {
+    apply_row_by_row(&inputs, rows, function.is_strict(), |args, types| {
         body(&Call { args, arg_types: &|_| None, ty, types, regexes: &regexes })
     })
 }
@@ -122,15 +125,15 @@ fn distances(input: &Kernel, query: &QueryVector, columns: &dyn ColumnSource, ro
 }
 
 /// A result whose rows are computed in several sets.
-struct Assembly {
+struct PiecewiseResult {
     values: ColumnVector,
     /// For each row of the batch, its position in `values`.
     places: Vec<u32>,
 }
 
-impl Assembly {
-    fn new(columns: &dyn ColumnSource) -> Assembly {
-        Assembly { values: ColumnVector::default(), places: vec![0; columns.count()] }
+impl PiecewiseResult {
+    fn new(columns: &dyn ColumnSource) -> PiecewiseResult {
+        PiecewiseResult { values: ColumnVector::default(), places: vec![0; columns.count()] }
     }
 
     /// Sets `rows` to `values`, whatever they were set to before.
@@ -146,9 +149,9 @@ impl Assembly {
 }
 
 fn case(branches: &[Kernel], otherwise: &Kernel, columns: &dyn ColumnSource, rows: &[u32]) -> Option<ColumnVector> {
-    let (mut result, mut open) = (Assembly::new(columns), rows.to_vec());
+    let (mut result, mut open) = (PiecewiseResult::new(columns), rows.to_vec());
     for [condition, value] in branches.as_chunks::<2>().0 {
-        let truths = condition.truths(columns, &open)?;
+        let truths = condition.truth_values(columns, &open)?;
         let those = |is_chosen: bool| -> Vec<u32> {
             let rows = open.iter().zip(&truths).filter(|(_, truth)| (**truth == Some(true)) == is_chosen);
             rows.map(|(row, _)| *row).collect()
@@ -167,7 +170,7 @@ fn coalesce(args: &[Kernel], columns: &dyn ColumnSource, rows: &[u32]) -> Option
         [only] => return only.values(columns, rows).map(Cow::into_owned),
         _ => {}
     }
-    let (mut result, mut open) = (Assembly::new(columns), rows.to_vec());
+    let (mut result, mut open) = (PiecewiseResult::new(columns), rows.to_vec());
     for arg in args {
         let values = arg.values(columns, &open)?;
         result.set(&open, &values);

@@ -12,19 +12,19 @@ use std::cmp::Ordering;
 /// Products of a greater scale are left to `Numeric`, which rounds them at its limit.
 const MAX_SCALE: u16 = 1_000;
 /// Days from 2000 up to which every date is a timestamp.
-const MAX_DAYS: u64 = 100_000_000;
+const MAX_TIMESTAMP_DAYS: u64 = 100_000_000;
 
 /// The words times `factor`.
 fn scaled(words: &[i64], factor: i64) -> Option<Cow<'_, [i64]>> {
     if factor == 1 {
         return Some(Cow::Borrowed(words));
     }
-    combine(words, words, |word, _| word.overflowing_mul(factor)).map(Cow::Owned)
+    apply_pairwise(words, words, |word, _| word.overflowing_mul(factor)).map(Cow::Owned)
 }
 
 /// Applies `operate` pairwise. It returns the result and whether it failed, as on overflow.
 #[inline]
-fn combine(left: &[i64], right: &[i64], operate: impl Fn(i64, i64) -> (i64, bool)) -> Option<Vec<i64>> {
+fn apply_pairwise(left: &[i64], right: &[i64], operate: impl Fn(i64, i64) -> (i64, bool)) -> Option<Vec<i64>> {
     let (mut results, mut has_failed) = (vec![0; left.len()], false);
     for (result, (left, right)) in results.iter_mut().zip(left.iter().zip(right)) {
         let (word, failed) = operate(*left, *right);
@@ -35,7 +35,7 @@ fn combine(left: &[i64], right: &[i64], operate: impl Fn(i64, i64) -> (i64, bool
 }
 
 /// Brings both sides to the same unit.
-fn aligned<'w>(left: &'w WordColumn, right: &'w WordColumn) -> Option<[Cow<'w, [i64]>; 2]> {
+fn to_common_scale<'w>(left: &'w WordColumn, right: &'w WordColumn) -> Option<[Cow<'w, [i64]>; 2]> {
     let factors = match (left.kind, right.kind) {
         (WordKind::Float8, _) => return None,
         (one, other) if one == other => (1, 1),
@@ -52,7 +52,7 @@ fn aligned<'w>(left: &'w WordColumn, right: &'w WordColumn) -> Option<[Cow<'w, [
 
 pub(super) fn compare(op: CompareOp, left: &ColumnVector, right: &ColumnVector) -> Option<Vec<Option<bool>>> {
     let (left, right) = (left.words()?, right.words()?);
-    let [ones, others] = aligned(&left, &right)?;
+    let [ones, others] = to_common_scale(&left, &right)?;
     let [less, equal, greater] = [Ordering::Less, Ordering::Equal, Ordering::Greater].map(|order| op.holds(order));
     let truth = |(one, other): (&i64, &i64)| {
         Some(((one < other) & less) | ((one == other) & equal) | ((one > other) & greater))
@@ -66,20 +66,20 @@ pub(super) fn arithmetic(op: ArithOp, left: &ColumnVector, right: &ColumnVector)
     let (left, right) = (left.words()?, right.words()?);
     let kind = result_kind(op, left.kind, right.kind)?;
     let words = if op == ArithOp::Mul {
-        combine(&left.words, &right.words, i64::overflowing_mul)?
+        apply_pairwise(&left.words, &right.words, i64::overflowing_mul)?
     } else {
-        let [ones, others] = aligned(&left, &right)?;
+        let [ones, others] = to_common_scale(&left, &right)?;
         let checked = |result: Option<i64>| (result.unwrap_or(0), result.is_none());
         match op {
-            ArithOp::Add => combine(&ones, &others, i64::overflowing_add)?,
-            ArithOp::Sub => combine(&ones, &others, i64::overflowing_sub)?,
-            ArithOp::Div => combine(&ones, &others, |one, other| checked(one.checked_div(other)))?,
-            _ => combine(&ones, &others, |one, other| checked(one.checked_rem(other)))?,
+            ArithOp::Add => apply_pairwise(&ones, &others, i64::overflowing_add)?,
+            ArithOp::Sub => apply_pairwise(&ones, &others, i64::overflowing_sub)?,
+            ArithOp::Div => apply_pairwise(&ones, &others, |one, other| checked(one.checked_div(other)))?,
+            _ => apply_pairwise(&ones, &others, |one, other| checked(one.checked_rem(other)))?,
         }
     };
     let mut nulls = left.nulls.clone();
     right.nulls.rows().for_each(|row| nulls.insert(row));
-    kind.admits(&words).then_some(ColumnVector::Words(WordColumn { kind, words, nulls }))
+    kind.all_in_range(&words).then_some(ColumnVector::Words(WordColumn { kind, words, nulls }))
 }
 
 fn result_kind(op: ArithOp, left: WordKind, right: WordKind) -> Option<WordKind> {
@@ -103,11 +103,13 @@ pub(super) fn cast(input: &ColumnVector, to: &Type) -> Option<ColumnVector> {
         (from, Type::Int4) if from.is_integer() => (WordKind::Int4, 1),
         (from, Type::Int8) if from.is_integer() => (WordKind::Int8, 1),
         (from, Type::Numeric(None)) if from.is_integer() => (WordKind::Decimal(0), 1),
-        (WordKind::Date, Type::Timestamp(_)) if input.words.iter().all(|days| days.unsigned_abs() <= MAX_DAYS) => {
+        (WordKind::Date, Type::Timestamp(_))
+            if input.words.iter().all(|days| days.unsigned_abs() <= MAX_TIMESTAMP_DAYS) =>
+        {
             (WordKind::Timestamp, DAY)
         }
         _ => return None,
     };
     let words = scaled(&input.words, factor)?.into_owned();
-    kind.admits(&words).then(|| ColumnVector::Words(WordColumn { kind, words, nulls: input.nulls.clone() }))
+    kind.all_in_range(&words).then(|| ColumnVector::Words(WordColumn { kind, words, nulls: input.nulls.clone() }))
 }

@@ -7,19 +7,20 @@ use crate::notice::Notice;
 use crate::subscription::{self, Subscription};
 use quorate_planner::catalog::access::acl::{Acl, ObjectClass, Rights};
 use quorate_planner::catalog::{
-    ActingRole, CatalogView, DatabaseId, Descriptor, Object, Ownership, POSTGRES_ROLE, Relation, Role, RoleId, TableId,
+    ActingRole, CatalogView, DatabaseId, Descriptor, ObjectAddress, Ownership, POSTGRES_ROLE, Relation, Role, RoleId,
+    TableId,
 };
 use quorate_planner::parser::RoleSpec;
-use quorate_planner::plan::needs::{denied_object, must_be_member};
+use quorate_planner::plan::needs::{check_role_membership, fail_object_denied};
 use quorate_sort::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
 /// An object that can have an owner.
-type Owned = (ObjectClass, u32);
+type OwnableObject = (ObjectClass, u32);
 
 /// OWNER TO.
-pub async fn set(writer: &mut CatalogWriter<'_, '_>, (class, id): Owned, owner: &RoleSpec) -> Result<()> {
+pub async fn set(writer: &mut CatalogWriter<'_, '_>, (class, id): OwnableObject, owner: &RoleSpec) -> Result<()> {
     let new = role_of(writer, owner)?;
     let relation = if class == ObjectClass::Table { writer.view.relation(id) } else { None };
     if let Some(relation @ Relation::Index(..)) = relation {
@@ -32,22 +33,22 @@ pub async fn set(writer: &mut CatalogWriter<'_, '_>, (class, id): Owned, owner: 
     if writer.view.owner(class, id) == Some(new.id) {
         return Ok(());
     }
-    refuse_owned(writer, class, id)?;
-    let (view, actor) = (writer.view.clone(), writer.actor());
-    must_be_member(&view, &actor, new.id, writer.database())?;
+    refuse_column_sequence(writer, class, id)?;
+    let (view, actor) = (writer.view.clone(), writer.acting_role());
+    check_role_membership(&view, &actor, new.id, writer.database())?;
     let schema = view.descriptor(id).and_then(|descriptor| descriptor.schema());
     if let Some(schema) = schema.filter(|_| !actor.superuser) {
         let owner = ActingRole::new(&view, writer.database(), new.id);
         if !owner.rights_on(&view, ObjectClass::Schema, schema.0).has(Rights::CREATE) {
-            return denied_object(&view, ObjectClass::Schema, schema.0);
+            return fail_object_denied(&view, ObjectClass::Schema, schema.0);
         }
     }
     crate::ddl::publication::check_new_owner(writer, id, new.id)?;
-    give(writer, (class, id), new.id).await
+    transfer_ownership(writer, (class, id), new.id).await
 }
 
 /// The sequence of a column belongs to the owner of the table.
-fn refuse_owned(writer: &CatalogWriter<'_, '_>, class: ObjectClass, id: u32) -> Result<()> {
+fn refuse_column_sequence(writer: &CatalogWriter<'_, '_>, class: ObjectClass, id: u32) -> Result<()> {
     let Some(Relation::Sequence(sequence)) = writer.view.relation(id).filter(|_| class == ObjectClass::Sequence) else {
         return Ok(());
     };
@@ -59,7 +60,7 @@ fn refuse_owned(writer: &CatalogWriter<'_, '_>, class: ObjectClass, id: u32) -> 
 
 /// Gives an object to another owner, with the sequences of its columns; rights that the old one had granted count as
 /// granted by the new one.
-async fn give(writer: &mut CatalogWriter<'_, '_>, (class, id): Owned, new: RoleId) -> Result<()> {
+async fn transfer_ownership(writer: &mut CatalogWriter<'_, '_>, (class, id): OwnableObject, new: RoleId) -> Result<()> {
     let mut objects = vec![(class, id)];
     objects.extend(writer.view.sequences_owned_by(id).map(|it| (ObjectClass::Sequence, it.id.0)));
     for (class, id) in objects {
@@ -73,25 +74,32 @@ async fn give(writer: &mut CatalogWriter<'_, '_>, (class, id): Owned, new: RoleI
 }
 
 /// The schemas of a database, the objects in them, and its publications.
-fn objects_in(view: &CatalogView, database: DatabaseId) -> impl Iterator<Item = Owned> {
-    let all = view.contents(database.0).flat_map(|schema| std::iter::once(schema).chain(view.contents(schema.id())));
+fn objects_in(view: &CatalogView, database: DatabaseId) -> impl Iterator<Item = OwnableObject> {
+    let all = view
+        .child_objects(database.0)
+        .flat_map(|schema| std::iter::once(schema).chain(view.child_objects(schema.id())));
     let publications = view.publications(database).map(|it| (ObjectClass::Publication, it.id));
     all.filter_map(|it| Some((it.class()?, it.id()))).chain(publications)
 }
 
 /// All databases, and everything in the current one, by id.
-fn objects(writer: &CatalogWriter<'_, '_>) -> Vec<Owned> {
+fn ownable_objects(writer: &CatalogWriter<'_, '_>) -> Vec<OwnableObject> {
     let databases = writer.view.databases().map(|it| (ObjectClass::Database, it.id.0));
-    let mut objects: Vec<Owned> = databases.chain(objects_in(&writer.view, writer.database())).collect();
+    let mut objects: Vec<OwnableObject> = databases.chain(objects_in(&writer.view, writer.database())).collect();
     objects.indirect_sort_by_key(|(_, id)| *id);
     objects
 }
 
 /// The roles whose objects are changed; the current role must have their rights.
-fn affected(writer: &CatalogWriter<'_, '_>, specs: &[RoleSpec], verb: &str, what: &str) -> Result<Vec<Arc<Role>>> {
+fn affected_roles(
+    writer: &CatalogWriter<'_, '_>,
+    specs: &[RoleSpec],
+    verb: &str,
+    what: &str,
+) -> Result<Vec<Arc<Role>>> {
     let roles = roles_of(writer, specs)?;
-    let actor = writer.actor();
-    if roles.iter().any(|role| !actor.holds(role.id)) {
+    let actor = writer.acting_role();
+    if roles.iter().any(|role| !actor.has_privileges_of(role.id)) {
         let message = format!("permission denied to {verb} objects");
         return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message));
     }
@@ -104,20 +112,20 @@ fn affected(writer: &CatalogWriter<'_, '_>, specs: &[RoleSpec], verb: &str, what
 
 /// REASSIGN OWNED.
 pub async fn reassign(writer: &mut CatalogWriter<'_, '_>, from: &[RoleSpec], to: &RoleSpec) -> Result<()> {
-    let roles = affected(writer, from, "reassign", "reassign ownership of objects owned by")?;
+    let roles = affected_roles(writer, from, "reassign", "reassign ownership of objects owned by")?;
     let new = role_of(writer, to)?;
-    if !writer.actor().holds(new.id) {
+    if !writer.acting_role().has_privileges_of(new.id) {
         return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, "permission denied to reassign objects"));
     }
-    for owned in subscription::relied_on(writer.context.txn).await? {
+    for owned in subscription::read_all_validated(writer.context.txn).await? {
         if owned.database == writer.database() && roles.iter().any(|role| role.id == owned.owner) {
-            owned.may_belong_to(&new)?;
+            owned.check_eligible_owner(&new)?;
             Subscription { owner: new.id, ..owned }.put(writer.context.txn);
         }
     }
-    for (class, id) in objects(writer) {
+    for (class, id) in ownable_objects(writer) {
         if roles.iter().any(|role| Some(role.id) == writer.view.owner(class, id)) {
-            give(writer, (class, id), new.id).await?;
+            transfer_ownership(writer, (class, id), new.id).await?;
         }
     }
     Ok(())
@@ -125,35 +133,35 @@ pub async fn reassign(writer: &mut CatalogWriter<'_, '_>, from: &[RoleSpec], to:
 
 /// DROP OWNED: drops the roles' objects in this database, and revokes their rights on other objects.
 pub async fn drop_owned(writer: &mut CatalogWriter<'_, '_>, specs: &[RoleSpec], cascade: bool) -> Result<()> {
-    let roles = affected(writer, specs, "drop", "drop objects owned by")?;
+    let roles = affected_roles(writer, specs, "drop", "drop objects owned by")?;
     let ids: Vec<RoleId> = roles.iter().map(|role| role.id).collect();
     let mut owned = Vec::new();
-    for (class, id) in objects(writer) {
+    for (class, id) in ownable_objects(writer) {
         if writer.view.owner(class, id).is_some_and(|owner| ids.contains(&owner)) && class != ObjectClass::Database {
-            owned.push(Object::whole(id));
+            owned.push(ObjectAddress::whole(id));
             continue;
         }
         let mut ownership = writer.ownership(class, id);
-        if names_any(&ownership, &ids) {
+        if mentions_any_role(&ownership, &ids) {
             ownership.acl.iter_mut().chain(ownership.columns.iter_mut().map(|(_, acl)| acl)).for_each(|acl| {
-                acl.forget(&ids);
+                acl.remove_roles(&ids);
             });
             ownership.columns.retain(|(_, acl)| !acl.0.is_empty());
             writer.put_ownership(class, id, ownership).await?;
         }
     }
     drop::drop_objects(writer, &owned, cascade).await?;
-    super::policy::forget_roles(writer, &ids).await?;
-    forget_defaults(writer, &ids).await
+    super::policy::remove_roles_from_policies(writer, &ids).await?;
+    remove_default_privileges(writer, &ids).await
 }
 
-fn names_any(ownership: &Ownership, roles: &[RoleId]) -> bool {
-    let names = |acl: &Acl| roles.iter().any(|role| acl.names(*role));
+fn mentions_any_role(ownership: &Ownership, roles: &[RoleId]) -> bool {
+    let names = |acl: &Acl| roles.iter().any(|role| acl.mentions_role(*role));
     ownership.acl.as_ref().is_some_and(names) || ownership.columns.iter().any(|(_, acl)| names(acl))
 }
 
 /// Removes the default privileges of these roles, and the grants to them in those of other roles.
-async fn forget_defaults(writer: &mut CatalogWriter<'_, '_>, ids: &[RoleId]) -> Result<()> {
+async fn remove_default_privileges(writer: &mut CatalogWriter<'_, '_>, ids: &[RoleId]) -> Result<()> {
     let with_defaults: Vec<Arc<Role>> =
         writer.view.roles().filter(|role| !role.record.defaults.is_empty()).cloned().collect();
     for role in with_defaults {
@@ -161,7 +169,7 @@ async fn forget_defaults(writer: &mut CatalogWriter<'_, '_>, ids: &[RoleId]) -> 
         if ids.contains(&role.id) {
             changed.record.defaults.clear();
         }
-        changed.record.defaults.iter_mut().for_each(|default| default.acl.forget(ids));
+        changed.record.defaults.iter_mut().for_each(|default| default.acl.remove_roles(ids));
         changed.record.defaults.retain(|default| !default.acl.0.is_empty());
         if changed != *role {
             writer.put(Descriptor::Role(changed)).await?;
@@ -171,28 +179,32 @@ async fn forget_defaults(writer: &mut CatalogWriter<'_, '_>, ids: &[RoleId]) -> 
 }
 
 /// Fails if a role owns something, or has rights on something.
-pub fn refuse_needed(writer: &CatalogWriter<'_, '_>, role: &Role, subscriptions: &[Subscription]) -> Result<()> {
-    let mut lines = default_lines(writer, role);
+pub fn check_no_role_dependents(
+    writer: &CatalogWriter<'_, '_>,
+    role: &Role,
+    subscriptions: &[Subscription],
+) -> Result<()> {
+    let mut lines = default_acl_detail_lines(writer, role);
     let owned = subscriptions.iter().filter(|it| it.owner == role.id);
     lines.extend(owned.map(|it| (it.id, format!("owner of subscription {}", it.name))));
-    lines.extend(super::policy::naming(writer, role.id));
-    for (class, id) in objects(writer) {
+    lines.extend(super::policy::policies_naming_role(writer, role.id));
+    for (class, id) in ownable_objects(writer) {
         let Some(ownership) = writer.view.ownership(class, id) else { continue };
         let what = writer.describe(id);
         if ownership.owner == role.id {
             lines.push((id, format!("owner of {what}")));
-        } else if ownership.acl.as_ref().is_some_and(|acl| acl.names(role.id)) {
+        } else if ownership.acl.as_ref().is_some_and(|acl| acl.mentions_role(role.id)) {
             lines.push((id, format!("privileges for {what}")));
         }
         let table = writer.view.table(TableId(id));
-        for (column, _) in ownership.columns.iter().filter(|(_, acl)| acl.names(role.id)) {
+        for (column, _) in ownership.columns.iter().filter(|(_, acl)| acl.mentions_role(role.id)) {
             let column = table.and_then(|table| table.column(*column)).map_or("", |column| &column.name);
             lines.push((id, format!("privileges for column {column} of {what}")));
         }
     }
     lines.indirect_sort_by_key(|(id, _)| *id);
     let mut lines: Vec<String> = lines.into_iter().map(|(_, line)| line).collect();
-    lines.extend(elsewhere(writer, role));
+    lines.extend(other_database_dependents(writer, role));
     if lines.is_empty() {
         return Ok(());
     }
@@ -200,12 +212,12 @@ pub fn refuse_needed(writer: &CatalogWriter<'_, '_>, role: &Role, subscriptions:
     Err(Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, message).with_detail(lines.join("\n")))
 }
 
-fn default_lines(writer: &CatalogWriter<'_, '_>, role: &Role) -> Vec<(u32, String)> {
+fn default_acl_detail_lines(writer: &CatalogWriter<'_, '_>, role: &Role) -> Vec<(u32, String)> {
     let mut lines = Vec::new();
     for owner in writer.view.roles() {
         for default in &owner.record.defaults {
             let relation = if owner.id == role.id { "owner of" } else { "privileges for" };
-            if owner.id != role.id && !default.acl.names(role.id) {
+            if owner.id != role.id && !default.acl.mentions_role(role.id) {
                 continue;
             }
             let kind = match default.kind {
@@ -225,10 +237,10 @@ fn default_lines(writer: &CatalogWriter<'_, '_>, role: &Role) -> Vec<(u32, Strin
 }
 
 /// Counts the objects in other databases that depend on a role.
-fn elsewhere(writer: &CatalogWriter<'_, '_>, role: &Role) -> Vec<String> {
+fn other_database_dependents(writer: &CatalogWriter<'_, '_>, role: &Role) -> Vec<String> {
     let view = &writer.view;
     let needs = |class, id| {
-        view.ownership(class, id).is_some_and(|known| known.owner == role.id || names_any(known, &[role.id]))
+        view.ownership(class, id).is_some_and(|known| known.owner == role.id || mentions_any_role(known, &[role.id]))
     };
     let mut lines = Vec::new();
     for database in view.databases().filter(|database| database.id != writer.database()) {

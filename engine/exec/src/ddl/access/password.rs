@@ -12,7 +12,7 @@ use quorate_types::error::{Error, Result};
 /// Bytes of the two keys.
 const KEY_BYTES: usize = 32;
 /// The prefix and the length of an MD5 hash.
-const MD5: (&str, usize) = ("md5", 35);
+const MD5_PREFIX_AND_LENGTH: (&str, usize) = ("md5", 35);
 
 /// Bytes of a salt, as in PostgreSQL.
 pub const SALT_BYTES: usize = 16;
@@ -22,8 +22,8 @@ pub const SALT_BYTES: usize = 16;
 /// # Errors
 /// 0A000 for a hash of MD5.
 pub fn verifier_of(given: &str, salt: [u8; SALT_BYTES]) -> Result<String> {
-    if let Some(digits) = given.strip_prefix(MD5.0)
-        && given.len() == MD5.1
+    if let Some(digits) = given.strip_prefix(MD5_PREFIX_AND_LENGTH.0)
+        && given.len() == MD5_PREFIX_AND_LENGTH.1
         && digits.bytes().all(|digit| digit.is_ascii_hexdigit())
     {
         let hint = "Give the password itself, or a verifier that begins with SCRAM-SHA-256$.";
@@ -57,7 +57,7 @@ pub fn read(verifier: &str) -> Option<ScramSecret> {
 }
 
 /// Whether the verifier is that of this password.
-pub fn is_of(verifier: &str, password: &str) -> bool {
+pub fn matches_password(verifier: &str, password: &str) -> bool {
     let Some(ScramSecret::Verifier { salt, iterations, stored_key, .. }) = read(verifier) else { return false };
     let salted = gen_salted_password(password, &salt, iterations);
     let again = ScramSecret::verifier_from_salted_password(salt, salted, iterations);
@@ -75,7 +75,7 @@ mod tests {
     fn verifiers_are_those_of_postgresql() {
         let Some(ScramSecret::Verifier { salt, .. }) = read(OF_POSTGRESQL) else { panic!("it is not understood") };
         assert_eq!(verifier_of("secret", salt.try_into().unwrap()).unwrap(), OF_POSTGRESQL);
-        assert!(is_of(OF_POSTGRESQL, "secret") && !is_of(OF_POSTGRESQL, "Secret"));
+        assert!(matches_password(OF_POSTGRESQL, "secret") && !matches_password(OF_POSTGRESQL, "Secret"));
     }
 
     #[test]
@@ -83,7 +83,7 @@ mod tests {
         assert_eq!(verifier_of(OF_POSTGRESQL, [0; SALT_BYTES]).unwrap(), OF_POSTGRESQL);
         for cut in ["SCRAM-SHA-256$4096:", "SCRAM-SHA-256$0:AA==$AA==:AA==", "md5", "md5xyz"] {
             let verifier = verifier_of(cut, [0; SALT_BYTES]).unwrap();
-            assert!(verifier != cut && is_of(&verifier, cut), "{cut}");
+            assert!(verifier != cut && matches_password(&verifier, cut), "{cut}");
         }
     }
 

@@ -8,28 +8,28 @@
 
 use super::{owner, password};
 use crate::catalog::store::NameKind;
-use crate::ddl::writer::{CatalogWriter, name_taken};
+use crate::ddl::writer::{CatalogWriter, name_taken_error};
 use crate::notice::Notice;
-use crate::settings::{self, canonical, joined};
+use crate::settings::{self, canonical_name, join_list_value};
 use quorate_planner::catalog::access::acl::ObjectClass;
-use quorate_planner::catalog::access::rights::DATABASE_OWNER;
+use quorate_planner::catalog::access::rights::DATABASE_OWNER_ROLE;
 use quorate_planner::catalog::{
     CREATEROLE_NEEDS_ADMIN, DatabaseId, Descriptor, Membership, MembershipLimits, POSTGRES_ROLE, ROOT_ROLE, Role,
     RoleId, RoleRecord, RoleSettings,
 };
 use quorate_planner::parser::{GrantClauses, MembershipOptions, RoleOption, RoleSpec, SettingChange};
-use quorate_planner::plan::needs::denied_owner;
+use quorate_planner::plan::needs::fail_must_be_owner;
 use quorate_storage::Feature;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value};
 use std::sync::Arc;
 
-fn denied<T>(message: impl Into<std::borrow::Cow<'static, str>>) -> Result<T> {
+fn permission_denied_error<T>(message: impl Into<std::borrow::Cow<'static, str>>) -> Result<T> {
     Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message))
 }
 
-fn unless_denied(allowed: bool, message: &'static str) -> Result<()> {
-    if allowed { Ok(()) } else { denied(message) }
+fn require_permission(allowed: bool, message: &'static str) -> Result<()> {
+    if allowed { Ok(()) } else { permission_denied_error(message) }
 }
 
 /// The role that a statement names.
@@ -49,7 +49,7 @@ pub fn roles_of(writer: &CatalogWriter<'_, '_>, specs: &[RoleSpec]) -> Result<Ve
     specs.iter().map(|spec| role_of(writer, spec)).collect()
 }
 
-fn refuse_reserved(name: &str) -> Result<()> {
+fn refuse_reserved_name(name: &str) -> Result<()> {
     if !name.starts_with("pg_") {
         return Ok(());
     }
@@ -78,14 +78,14 @@ fn apply(writer: &CatalogWriter<'_, '_>, role: &mut Role, options: &[RoleOption]
             O::Superuser(on) => role.superuser = *on,
             O::Login(on) => role.login = *on,
             O::CreateDb(on) => {
-                let has_it = writer.view.role(writer.actor().role).is_some_and(|own| own.record.create_db);
-                let is_allowed = *on == role.record.create_db || has_it || !needs_admin(writer);
-                unless_denied(is_allowed, "must have CREATEDB to change the createdb attribute")?;
+                let has_it = writer.view.role(writer.acting_role().role).is_some_and(|own| own.record.create_db);
+                let is_allowed = *on == role.record.create_db || has_it || !has_pg16_createrole(writer);
+                require_permission(is_allowed, "must have CREATEDB to change the createdb attribute")?;
                 role.record.create_db = *on;
             }
             O::CreateRole(on) => {
                 role.record.create_role = *on;
-                if *on && needs_admin(writer) {
+                if *on && has_pg16_createrole(writer) {
                     limit_createrole(&mut role.record);
                 }
             }
@@ -122,11 +122,11 @@ fn limit_createrole(record: &mut RoleRecord) {
 }
 
 /// Nodes of earlier releases would neither read nor enforce the limits of PostgreSQL 16.
-fn need_newer_roles(writer: &CatalogWriter<'_, '_>, what: &str) -> Result<()> {
+fn require_pg16_role_support(writer: &CatalogWriter<'_, '_>, what: &str) -> Result<()> {
     if writer.context.client.version().has(Feature::NewerSchemas) {
         return Ok(());
     }
-    let message = format!("{what} needs cluster version {}", Feature::NewerSchemas.since());
+    let message = format!("{what} needs cluster version {}", Feature::NewerSchemas.min_version());
     Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
 }
 
@@ -138,21 +138,21 @@ pub async fn create(
     options: &[RoleOption],
 ) -> Result<()> {
     use RoleOption as O;
-    let actor = writer.actor();
+    let actor = writer.acting_role();
     let sets = |wanted: RoleOption| options.contains(&wanted);
     if sets(O::Superuser(true)) {
-        unless_denied(actor.superuser, "must be superuser to create superusers")?;
+        require_permission(actor.superuser, "must be superuser to create superusers")?;
     } else if sets(O::Replication(true)) {
-        unless_denied(actor.superuser, "must be superuser to create replication users")?;
+        require_permission(actor.superuser, "must be superuser to create replication users")?;
     } else if sets(O::BypassRls(true)) {
-        unless_denied(actor.superuser, "must be superuser to create bypassrls users")?;
+        require_permission(actor.superuser, "must be superuser to create bypassrls users")?;
     } else {
-        unless_denied(may_create_roles(writer), "permission denied to create role")?;
+        require_permission(may_create_roles(writer), "permission denied to create role")?;
     }
-    refuse_reserved(name)?;
+    refuse_reserved_name(name)?;
     if writer.view.role_named(name).is_some() {
         if !if_not_exists {
-            return Err(name_taken(NameKind::Role, name));
+            return Err(name_taken_error(NameKind::Role, name));
         }
         let notice = Notice::new(format!("role \"{name}\" already exists, skipping"));
         writer.context.env.notice(Notice { sqlstate: SqlState::DUPLICATE_OBJECT, ..notice });
@@ -163,9 +163,9 @@ pub async fn create(
     let mut role = Role { id, name: name.to_owned(), login: false, superuser: false, verifier: None, record };
     apply(writer, &mut role, options)?;
     writer.put(Descriptor::Role(role)).await?;
-    if needs_admin(writer) {
-        need_newer_roles(writer, CREATEROLE_NEEDS_ADMIN)?;
-        let mut creator = id_of(writer, actor.role)?.as_ref().clone();
+    if has_pg16_createrole(writer) {
+        require_pg16_role_support(writer, CREATEROLE_NEEDS_ADMIN)?;
+        let mut creator = role_by_id(writer, actor.role)?.as_ref().clone();
         let limits = MembershipLimits { inherit: Some(false), bars_set: true };
         creator.record.member_of.push(Membership { role: id, admin: true, grantor: POSTGRES_ROLE, limits });
         writer.put(Descriptor::Role(creator)).await?;
@@ -173,8 +173,8 @@ pub async fn create(
     for option in options {
         let (roles, members, admin) = match option {
             O::InRoles(roles) => (roles_of(writer, roles)?, vec![id], false),
-            O::Members(members) => (vec![id_of(writer, id)?], ids(writer, members)?, false),
-            O::Admins(members) => (vec![id_of(writer, id)?], ids(writer, members)?, true),
+            O::Members(members) => (vec![role_by_id(writer, id)?], role_ids(writer, members)?, false),
+            O::Admins(members) => (vec![role_by_id(writer, id)?], role_ids(writer, members)?, true),
             _ => continue,
         };
         for role in roles {
@@ -184,22 +184,22 @@ pub async fn create(
     Ok(())
 }
 
-fn id_of(writer: &CatalogWriter<'_, '_>, id: RoleId) -> Result<Arc<Role>> {
+fn role_by_id(writer: &CatalogWriter<'_, '_>, id: RoleId) -> Result<Arc<Role>> {
     writer.view.role(id).cloned().ok_or_else(|| Error::internal("a role is gone while it is changed"))
 }
 
-fn ids(writer: &CatalogWriter<'_, '_>, specs: &[RoleSpec]) -> Result<Vec<RoleId>> {
+fn role_ids(writer: &CatalogWriter<'_, '_>, specs: &[RoleSpec]) -> Result<Vec<RoleId>> {
     Ok(roles_of(writer, specs)?.iter().map(|role| role.id).collect())
 }
 
 fn may_create_roles(writer: &CatalogWriter<'_, '_>) -> bool {
-    let actor = writer.actor();
+    let actor = writer.acting_role();
     actor.superuser || writer.view.role(actor.role).is_some_and(|role| role.record.create_role)
 }
 
 /// Whether the current role's CREATEROLE is that of PostgreSQL 16.
-fn needs_admin(writer: &CatalogWriter<'_, '_>) -> bool {
-    let actor = writer.actor();
+fn has_pg16_createrole(writer: &CatalogWriter<'_, '_>) -> bool {
+    let actor = writer.acting_role();
     let of_role = writer.view.role(actor.role).is_some_and(|role| role.record.createrole_needs_admin());
     !actor.superuser && (of_role || writer.context.env.settings.get(CREATEROLE_NEEDS_ADMIN) == Some("on"))
 }
@@ -207,27 +207,27 @@ fn needs_admin(writer: &CatalogWriter<'_, '_>) -> bool {
 /// Whether the current role's CREATEROLE reaches a role.
 fn may_manage(writer: &CatalogWriter<'_, '_>, role: &Role) -> bool {
     may_create_roles(writer)
-        && (!needs_admin(writer) || writer.view.is_admin(writer.actor().role, role.id, writer.database()))
+        && (!has_pg16_createrole(writer) || writer.view.is_admin(writer.acting_role().role, role.id, writer.database()))
 }
 
 /// ALTER ROLE with options.
 pub async fn alter(writer: &mut CatalogWriter<'_, '_>, spec: &RoleSpec, options: &[RoleOption]) -> Result<()> {
     use RoleOption as O;
-    let actor = writer.actor();
+    let actor = writer.acting_role();
     let mut role = role_of(writer, spec)?.as_ref().clone();
     refuse_predefined(&role)?;
     let names = |kind: fn(&RoleOption) -> bool| options.iter().any(kind);
     if role.superuser || names(|it| matches!(it, O::Superuser(_))) {
         let message = "must be superuser to alter superuser roles or change superuser attribute";
-        unless_denied(actor.superuser, message)?;
+        require_permission(actor.superuser, message)?;
     } else if role.record.replication || names(|it| matches!(it, O::Replication(_))) {
         let message = "must be superuser to alter replication roles or change replication attribute";
-        unless_denied(actor.superuser, message)?;
+        require_permission(actor.superuser, message)?;
     } else if names(|it| matches!(it, O::BypassRls(_))) {
-        unless_denied(actor.superuser, "must be superuser to change bypassrls attribute")?;
+        require_permission(actor.superuser, "must be superuser to change bypassrls attribute")?;
     } else if !may_manage(writer, &role) {
         let is_own_password = actor.role == role.id && matches!(options, [O::Password(_)]);
-        unless_denied(is_own_password, "permission denied")?;
+        require_permission(is_own_password, "permission denied")?;
     }
     if let Some(O::InRoles(_) | O::Admins(_) | O::Members(_)) =
         options.iter().find(|option| matches!(option, O::InRoles(_) | O::Admins(_) | O::Members(_)))
@@ -249,7 +249,7 @@ fn refuse_predefined(role: &Role) -> Result<()> {
 
 /// ALTER ROLE ... RENAME TO.
 pub async fn rename(writer: &mut CatalogWriter<'_, '_>, spec: &RoleSpec, name: &str) -> Result<()> {
-    let actor = writer.actor();
+    let actor = writer.acting_role();
     let role = role_of(writer, spec)?;
     for (id, what) in [(writer.context.env.facts.session, "session"), (actor.role, "current")] {
         if role.id == id {
@@ -257,23 +257,23 @@ pub async fn rename(writer: &mut CatalogWriter<'_, '_>, spec: &RoleSpec, name: &
             return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message));
         }
     }
-    refuse_reserved(&role.name)?;
-    refuse_reserved(name)?;
+    refuse_reserved_name(&role.name)?;
+    refuse_reserved_name(name)?;
     if writer.view.role_named(name).is_some() {
-        return Err(name_taken(NameKind::Role, name));
+        return Err(name_taken_error(NameKind::Role, name));
     }
     if role.superuser {
-        unless_denied(actor.superuser, "must be superuser to rename superusers")?;
+        require_permission(actor.superuser, "must be superuser to rename superusers")?;
     } else {
-        unless_denied(may_manage(writer, &role), "permission denied to rename role")?;
+        require_permission(may_manage(writer, &role), "permission denied to rename role")?;
     }
     writer.put(Descriptor::Role(Role { name: name.to_owned(), ..role.as_ref().clone() })).await
 }
 
 /// DROP ROLE.
 pub async fn drop(writer: &mut CatalogWriter<'_, '_>, specs: &[RoleSpec], if_exists: bool) -> Result<()> {
-    unless_denied(may_create_roles(writer), "permission denied to drop role")?;
-    let actor = writer.actor();
+    require_permission(may_create_roles(writer), "permission denied to drop role")?;
+    let actor = writer.acting_role();
     let mut gone = Vec::new();
     for spec in specs {
         let RoleSpec::Named(name) = spec else {
@@ -292,17 +292,17 @@ pub async fn drop(writer: &mut CatalogWriter<'_, '_>, specs: &[RoleSpec], if_exi
                 return Err(Error::new(SqlState::OBJECT_IN_USE, format!("{what} user cannot be dropped")));
             }
         }
-        unless_denied(!role.superuser || actor.superuser, "must be superuser to drop superusers")?;
-        unless_denied(may_manage(writer, &role), "permission denied to drop role")?;
+        require_permission(!role.superuser || actor.superuser, "must be superuser to drop superusers")?;
+        require_permission(may_manage(writer, &role), "permission denied to drop role")?;
         if [ROOT_ROLE, POSTGRES_ROLE].contains(&role.id) || role.name.starts_with("pg_") {
             let message = format!("cannot drop role {name} because it is required by the database system");
             return Err(Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, message));
         }
         gone.push(role);
     }
-    let subscriptions = crate::subscription::relied_on(writer.context.txn).await?;
+    let subscriptions = crate::subscription::read_all_validated(writer.context.txn).await?;
     for role in gone {
-        owner::refuse_needed(writer, &role, &subscriptions)?;
+        owner::check_no_role_dependents(writer, &role, &subscriptions)?;
         let members = members_of(writer, role.id);
         for mut member in members {
             member.record.member_of.retain(|membership| membership.role != role.id);
@@ -319,15 +319,15 @@ fn members_of(writer: &CatalogWriter<'_, '_>, role: RoleId) -> Vec<Role> {
 }
 
 /// GRANT and REVOKE of roles.
-pub async fn membership(writer: &mut CatalogWriter<'_, '_>, grant: &GrantClauses) -> Result<()> {
-    let actor = writer.actor();
+pub async fn grant_or_revoke_roles(writer: &mut CatalogWriter<'_, '_>, grant: &GrantClauses) -> Result<()> {
+    let actor = writer.acting_role();
     let grantor = match &grant.by {
         Some(by) => role_of(writer, by)?.id,
         None => actor.role,
     };
-    let members = ids(writer, &grant.grantees)?;
+    let members = role_ids(writer, &grant.grantees)?;
     if grant.membership.inherit.is_some() || grant.membership.set == Some(false) {
-        need_newer_roles(writer, "a membership with the option INHERIT or SET")?;
+        require_pg16_role_support(writer, "a membership with the option INHERIT or SET")?;
     }
     for granted in &grant.granted {
         if !granted.columns.is_empty() {
@@ -344,15 +344,15 @@ pub async fn membership(writer: &mut CatalogWriter<'_, '_>, grant: &GrantClauses
     Ok(())
 }
 
-fn may_change_members(writer: &CatalogWriter<'_, '_>, role: &Role) -> Result<()> {
-    let actor = writer.actor();
+fn check_may_change_members(writer: &CatalogWriter<'_, '_>, role: &Role) -> Result<()> {
+    let actor = writer.acting_role();
     if role.superuser {
-        return unless_denied(actor.superuser, "must be superuser to alter superusers");
+        return require_permission(actor.superuser, "must be superuser to alter superusers");
     }
     if may_manage(writer, role) || writer.view.is_admin(actor.role, role.id, writer.database()) {
         return Ok(());
     }
-    denied(format!("must have admin option on role \"{}\"", role.name))
+    permission_denied_error(format!("must have admin option on role \"{}\"", role.name))
 }
 
 async fn add_members(
@@ -362,16 +362,16 @@ async fn add_members(
     (admin, options): (bool, MembershipOptions),
     grantor: RoleId,
 ) -> Result<()> {
-    may_change_members(writer, role)?;
-    if role.id == DATABASE_OWNER {
+    check_may_change_members(writer, role)?;
+    if role.id == DATABASE_OWNER_ROLE {
         let message = format!("role \"{}\" cannot have explicit members", role.name);
         return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message));
     }
-    let actor = writer.actor();
-    unless_denied(grantor == actor.role || actor.superuser, "must be superuser to set grantor")?;
+    let actor = writer.acting_role();
+    require_permission(grantor == actor.role || actor.superuser, "must be superuser to set grantor")?;
     for id in members {
-        let mut member = id_of(writer, *id)?.as_ref().clone();
-        if *id == DATABASE_OWNER {
+        let mut member = role_by_id(writer, *id)?.as_ref().clone();
+        if *id == DATABASE_OWNER_ROLE {
             let message = format!("role \"{}\" cannot be a member of any role", member.name);
             return Err(Error::new(SqlState::FEATURE_NOT_SUPPORTED, message));
         }
@@ -414,10 +414,11 @@ async fn remove_members(
     members: &[RoleId],
     revoke: &GrantClauses,
 ) -> Result<()> {
-    may_change_members(writer, role)?;
-    let (actor, options) = (writer.actor().role, MembershipOptions { ends_admin: revoke.option, ..revoke.membership });
+    check_may_change_members(writer, role)?;
+    let (actor, options) =
+        (writer.acting_role().role, MembershipOptions { ends_admin: revoke.option, ..revoke.membership });
     for id in members {
-        let mut member = id_of(writer, *id)?.as_ref().clone();
+        let mut member = role_by_id(writer, *id)?.as_ref().clone();
         let memberships = &mut member.record.member_of;
         let is_own = |it: &Membership| it.role == role.id && it.grantor == actor && *id == actor;
         let has_own = memberships.iter().any(is_own);
@@ -444,13 +445,13 @@ pub async fn set(
     database: Option<&str>,
     change: &SettingChange,
 ) -> Result<()> {
-    let actor = writer.actor();
+    let actor = writer.acting_role();
     let role = role.map(|spec| role_of(writer, spec)).transpose()?;
     if let Some(role) = &role {
         if role.superuser {
-            unless_denied(actor.superuser, "must be superuser to alter superusers")?;
+            require_permission(actor.superuser, "must be superuser to alter superusers")?;
         } else {
-            unless_denied(may_manage(writer, role) || role.id == actor.role, "permission denied")?;
+            require_permission(may_manage(writer, role) || role.id == actor.role, "permission denied")?;
         }
     }
     let database: Option<DatabaseId> = match database {
@@ -476,14 +477,14 @@ pub async fn set(
         (None, Some(database)) => {
             let class = ObjectClass::Database;
             if !actor.owns(&writer.view, class, database.0) {
-                return denied_owner(&writer.view, class, database.0);
+                return fail_must_be_owner(&writer.view, class, database.0);
             }
             let mut ownership = writer.ownership(class, database.0);
             change_settings(writer, &mut ownership.settings, change)?;
             writer.put_ownership(class, database.0, ownership).await
         }
         (None, None) => {
-            unless_denied(actor.superuser, "must be superuser to alter settings globally")?;
+            require_permission(actor.superuser, "must be superuser to alter settings globally")?;
             // Settings for all roles and databases are stored like those of a database, under id 0.
             let mut ownership = writer.ownership(ObjectClass::Parameter, 0);
             change_settings(writer, &mut ownership.settings, change)?;
@@ -495,23 +496,23 @@ pub async fn set(
 fn change_settings(writer: &CatalogWriter<'_, '_>, settings: &mut RoleSettings, change: &SettingChange) -> Result<()> {
     let (name, mut value) = match change {
         SettingChange::Reset(None) => {
-            settings.retain(|(name, _)| settings::may_set(&writer.actor(), name).is_err());
+            settings.retain(|(name, _)| settings::check_may_set(&writer.acting_role(), name).is_err());
             return Ok(());
         }
         SettingChange::Reset(Some(name)) | SettingChange::Set(name, None) => (name, None),
-        SettingChange::Set(name, Some(values)) => (name, Some(joined(&name.to_lowercase(), values)?)),
+        SettingChange::Set(name, Some(values)) => (name, Some(join_list_value(&name.to_lowercase(), values)?)),
         SettingChange::FromCurrent(name) => {
-            (name, Some(writer.context.env.setting(name).ok_or_else(|| settings::unknown_setting(name))?))
+            (name, Some(writer.context.env.setting(name).ok_or_else(|| settings::unknown_setting_error(name))?))
         }
     };
-    let name = canonical(name);
-    settings::may_set(&writer.actor(), &name)?;
+    let name = canonical_name(name);
+    settings::check_may_set(&writer.acting_role(), &name)?;
     if let Some(value) = &mut value {
         // Roles are looked up when a session begins.
         let mut checked = settings::Settings::new();
         checked.set(&name, value, false, false)?;
         if name == CREATEROLE_NEEDS_ADMIN {
-            need_newer_roles(writer, CREATEROLE_NEEDS_ADMIN)?;
+            require_pg16_role_support(writer, CREATEROLE_NEEDS_ADMIN)?;
             checked.get(&name).unwrap_or("on").clone_into(value);
         }
     }
@@ -521,7 +522,7 @@ fn change_settings(writer: &CatalogWriter<'_, '_>, settings: &mut RoleSettings, 
 }
 
 /// Removes the roles' settings and default privileges for databases and schemas that no longer exist.
-pub async fn forget_places(writer: &mut CatalogWriter<'_, '_>) -> Result<()> {
+pub async fn remove_orphaned_role_defaults(writer: &mut CatalogWriter<'_, '_>) -> Result<()> {
     let view = writer.view.clone();
     let has = |database: DatabaseId| view.database(database).is_some();
     for role in view.roles() {

@@ -2,9 +2,11 @@
 
 use super::bulk::BulkWriter;
 use crate::Row;
-use crate::authority::Authority;
+use crate::authority::RoleSource;
 use crate::ddl::writer::CatalogWriter;
-use crate::dml::{ExclusionConstraint, are_new, clashing_keys, duplicated_key, find_keys, refuse_newer_values};
+use crate::dml::{
+    ExclusionConstraint, are_row_keys_free, conflicting_keys_detail, find_keys, index_key_detail, refuse_newer_values,
+};
 use crate::eval::{Env, as_owner};
 use crate::keys::{IndexLayout, UniqueKey};
 use crate::layout::TableLayout;
@@ -38,7 +40,7 @@ impl<'t> TablePager<'t> {
     pub fn new(writer: &mut CatalogWriter<'_, '_>, layout: &'t TableLayout) -> TablePager<'t> {
         let span = Span::prefix(&layout.primary.prefix);
         if writer.context.txn.isolation() != Isolation::Serializable {
-            writer.context.txn.must_stay_valid(span.clone(), &None);
+            writer.context.txn.require_valid_at_commit(span.clone(), &None);
         }
         TablePager { layout, next: Some(span), looks_only: false }
     }
@@ -50,20 +52,20 @@ impl<'t> TablePager<'t> {
 
     /// The next rows; `None` at the end.
     pub async fn next(&mut self, writer: &mut CatalogWriter<'_, '_>) -> Result<Option<Vec<Row>>> {
-        let rows = self.next_in(writer.context.txn).await?;
+        let rows = self.next_in_txn(writer.context.txn).await?;
         writer.context.env.facts.job.read(rows.as_ref().map_or(0, Vec::len));
         Ok(rows)
     }
 
     /// Like [`TablePager::next`], in another transaction than the statement's.
-    pub async fn next_in(&mut self, txn: &mut Transaction) -> Result<Option<Vec<Row>>> {
+    pub async fn next_in_txn(&mut self, txn: &mut Transaction) -> Result<Option<Vec<Row>>> {
         let (mut rows, mut bytes) = (Vec::new(), 0);
         while let Some(span) = self.next.take_if(|_| bytes < PAGE_BYTES) {
             let scan = Scan { looks_only: self.looks_only, ..Scan::all(span) };
-            let page = txn.loading(&self.layout.loaded).scan(scan).await?;
+            let page = txn.with_large_values_of(&self.layout.loaded).scan(scan).await?;
             self.next = page.resume;
             for (_, value) in &page.pairs {
-                interrupt::turn(8).await?;
+                interrupt::spend_and_yield(8).await?;
                 let row = self.layout.decode(value)?;
                 bytes += value.len() + size_of_val(row.as_slice());
                 rows.push(row);
@@ -78,11 +80,11 @@ pub async fn build_index(writer: &mut CatalogWriter<'_, '_>, table: &Table, inde
     let layout = TableLayout::of_index(table, index);
     let bound = bind_indexes(&writer.view, &layout.table)?;
     let (mut rows, mut bulk) = (TablePager::new(writer, &layout), BulkWriter::new(&layout));
-    let tracker = writer.context.env.facts.state.activity.track(ProgressCommand::CreateIndex, table.id.0);
+    let tracker = writer.context.env.facts.state.activity.track_progress(ProgressCommand::CreateIndex, table.id.0);
     tracker.update(|progress| progress.index = index.id.0);
     while let Some(mut page) = rows.next(writer).await? {
-        writer.context.env.facts.job.wrote(page.len());
-        compute(writer.context.env, &writer.view, &layout, &bound, &mut page).await?;
+        writer.context.env.facts.job.add_rows_written(page.len());
+        append_index_values(writer.context.env, &writer.view, &layout, &bound, &mut page).await?;
         bulk.write(writer, Some(0), &page).await?;
         tracker.update(|progress| progress.rows += page.len() as u64);
     }
@@ -90,7 +92,7 @@ pub async fn build_index(writer: &mut CatalogWriter<'_, '_>, table: &Table, inde
 }
 
 /// Appends to rows the values that the indexes of `layout` compute, as the owner that `catalog` gives the table.
-pub async fn compute(
+pub async fn append_index_values(
     env: &mut Env,
     catalog: &CatalogView,
     layout: &TableLayout,
@@ -100,26 +102,31 @@ pub async fn compute(
     if bound.is_empty() || rows.is_empty() {
         return Ok(());
     }
-    let env = &mut *as_owner(env, catalog.owner(ObjectClass::Table, layout.table.id.0), Authority::Restricted)?;
-    for used in layout.table.indexes.iter().flat_map(Index::texts).flat_map(|text| text.uses()) {
+    let env = &mut *as_owner(env, catalog.owner(ObjectClass::Table, layout.table.id.0), RoleSource::Restricted)?;
+    for used in layout.table.indexes.iter().flat_map(Index::stored_sql).flat_map(|text| text.uses()) {
         if let UsedObject::Routine(id) = used {
-            env.may_call(id)?;
+            env.check_execute_privilege(id)?;
         }
     }
-    compute_again(env, layout, bound, rows).await
+    recompute_index_values(env, layout, bound, rows).await
 }
 
 /// Recomputes the index values of rows that have had them before. The caller already acts as the owner.
-pub async fn compute_again(env: &mut Env, layout: &TableLayout, bound: &[BoundIndex], rows: &mut [Row]) -> Result<()> {
+pub async fn recompute_index_values(
+    env: &mut Env,
+    layout: &TableLayout,
+    bound: &[BoundIndex],
+    rows: &mut [Row],
+) -> Result<()> {
     for row in rows.iter_mut().filter(|_| !bound.is_empty()) {
-        interrupt::turn(8).await?;
-        layout.compute(env, bound, row)?;
+        interrupt::spend_and_yield(8).await?;
+        layout.compute_index_values(env, bound, row)?;
     }
     Ok(())
 }
 
 /// Writes all rows of `old` as rows of `new`, whose indexes have ids of their own; `convert` makes the new row.
-pub async fn rebuild(
+pub async fn rewrite_table(
     writer: &mut CatalogWriter<'_, '_>,
     old: &Table,
     new: &Table,
@@ -143,9 +150,9 @@ pub async fn write_rows(
 ) -> Result<()> {
     let layout = bulk.layout;
     refuse_newer_values(writer.context.client, &layout.table, rows.iter().map(Vec::as_slice))?;
-    writer.context.env.facts.job.wrote(rows.len());
+    writer.context.env.facts.job.add_rows_written(rows.len());
     let bound = bind_indexes(&writer.view, &layout.table)?;
-    compute(writer.context.env, &writer.view, layout, &bound, &mut rows).await?;
+    append_index_values(writer.context.env, &writer.view, layout, &bound, &mut rows).await?;
     for place in layout.indexes() {
         bulk.write(writer, place, &rows).await?;
     }
@@ -160,7 +167,7 @@ pub async fn write_secondary(
 ) -> Result<()> {
     let layout = bulk.layout;
     let bound = bind_indexes(&writer.view, &layout.table)?;
-    compute_again(writer.context.env, layout, &bound, &mut rows).await?;
+    recompute_index_values(writer.context.env, layout, &bound, &mut rows).await?;
     for place in 0..layout.secondary.len() {
         bulk.write(writer, Some(place), &rows).await?;
     }
@@ -176,14 +183,14 @@ pub async fn renew_index_ids(writer: &mut CatalogWriter<'_, '_>, table: &mut Tab
     let has_shapes = writer.context.client.version().has(Feature::ExactKeys);
     for index in std::iter::once(&mut table.primary).chain(&mut table.indexes) {
         let id = IndexId(writer.id().await?);
-        writer.context.env.facts.deferred.renew(index.id, id);
+        writer.context.env.facts.deferred.transfer_constraint_mode(index.id, id);
         (index.id, index.has_shapes) = (id, index.has_shapes || has_shapes);
     }
     Ok(())
 }
 
 /// Fails if one of the rows, whose entries have just been written, clashes with another that has its entry by now.
-pub async fn must_not_clash(
+pub async fn check_exclusion_conflicts(
     txn: &mut Transaction,
     env: &mut Env,
     catalog: &CatalogView,
@@ -192,9 +199,9 @@ pub async fn must_not_clash(
 ) -> Result<()> {
     let (table, index) = (&layout.table, &layout.table.indexes[place]);
     let Some(exclusion) = ExclusionConstraint::of(layout, place, &bind_indexes(catalog, table)?) else { return Ok(()) };
-    let breaches = exclusion.breaches(txn, rows, false).await?;
+    let breaches = exclusion.find_violations(txn, rows, false).await?;
     let Some(breach) = breaches.first() else { return Ok(()) };
-    let detail = clashing_keys(env, table, index, breach, "key");
+    let detail = conflicting_keys_detail(env, table, index, breach, "key");
     let message = format!("could not create exclusion constraint \"{}\"", index.name);
     Err(Error::new(SqlState::EXCLUSION_VIOLATION, message)
         .with_detail(detail.unwrap_or_else(|| "Key conflicts exist.".to_owned()))
@@ -204,18 +211,18 @@ pub async fn must_not_clash(
 }
 
 /// Buffers the entries of `rows` and empties `batch`, or returns the position of a row whose key is taken.
-pub async fn write_unless_taken(
+pub async fn write_unless_duplicate(
     txn: &mut Transaction,
     index: &IndexLayout,
     rows: &[Row],
     batch: &mut WriteBatch,
 ) -> Result<Option<usize>> {
-    if index.unique && !are_new(txn, index, rows).await? {
+    if index.unique && !are_row_keys_free(txn, index, rows).await? {
         let unique = rows.iter().enumerate().filter_map(|(place, row)| Some((place, index.unique_key(row)?)));
         let (places, keys): (Vec<usize>, Vec<UniqueKey>) = unique.unzip();
         let mut seen = BTreeSet::new();
         for (places, keys) in places.chunks(KEYS_PER_REQUEST).zip(keys.chunks(KEYS_PER_REQUEST)) {
-            interrupt::turn(keys.len()).await?;
+            interrupt::spend_and_yield(keys.len()).await?;
             let present = find_keys(txn, keys, None).await?;
             if let Some(at) = keys.iter().zip(present).position(|(key, present)| present.is_some() || !seen.insert(key))
             {
@@ -228,9 +235,9 @@ pub async fn write_unless_taken(
 }
 
 /// The error for a row that keeps the index from being unique.
-pub fn not_unique(env: &Env, layout: &TableLayout, place: Option<usize>, row: &Row) -> Error {
+pub fn duplicate_key_error(env: &Env, layout: &TableLayout, place: Option<usize>, row: &Row) -> Error {
     let (table, index) = (&layout.table, layout.descriptor(place));
-    let key = duplicated_key(env, table, index, &layout.index(place).values(row));
+    let key = index_key_detail(env, table, index, &layout.index(place).values(row));
     let detail = key.map_or_else(|| "Duplicate keys exist.".to_owned(), |key| format!("{key} is duplicated."));
     Error::new(SqlState::UNIQUE_VIOLATION, format!("could not create unique index \"{}\"", index.name))
         .with_detail(detail)

@@ -11,10 +11,10 @@
 //!
 //! Invariant: chunks go only into indexes that no other transaction can name yet.
 
-use super::build::{must_not_clash, not_unique, write_unless_taken};
+use super::build::{check_exclusion_conflicts, duplicate_key_error, write_unless_duplicate};
 use crate::Row;
 use crate::ddl::writer::CatalogWriter;
-use crate::dml::detached;
+use crate::dml::envelope_if_too_wide;
 use crate::layout::TableLayout;
 use quorate_storage::Span;
 use quorate_txn::{Client, Isolation, Transaction, TxnOptions, WriteBatch};
@@ -31,7 +31,7 @@ const MAX_BATCH_BYTES: usize = 3 << 20;
 const MAX_STAGED_CHUNKS: usize = 1024;
 /// Maximum attempts at a chunk, and of those the ones with an unknown outcome.
 const MAX_ATTEMPTS: u32 = 64;
-const MAX_AMBIGUOUS: u32 = 8;
+const MAX_AMBIGUOUS_ATTEMPTS: u32 = 8;
 
 /// The [memory](WriteBatch::memory) of the entries that one transaction commits. The next chunk is prepared meanwhile.
 pub fn chunk_bytes(client: &Client) -> usize {
@@ -69,13 +69,13 @@ impl<'l> IndexEntryBatch<'l> {
     pub async fn add(&mut self, row: &Row) -> Result<()> {
         let (index, before) = (self.layout.index(self.place), self.batch.count());
         if !index.is_ordered() {
-            self.layout.each_entry(self.place, row, &mut |key, value| self.batch.push(key, Some(value)))?;
-        } else if self.layout.set_pair(&mut self.pair, self.place, row) {
+            self.layout.for_each_entry(self.place, row, &mut |key, value| self.batch.push(key, Some(value)))?;
+        } else if self.layout.encode_pair_into(&mut self.pair, self.place, row) {
             let (key, value) = &self.pair;
-            let envelope = if self.place.is_none() { detached(&self.client, key, value)? } else { None };
+            let envelope = if self.place.is_none() { envelope_if_too_wide(&self.client, key, value)? } else { None };
             self.batch.push(key, Some(envelope.as_ref().unwrap_or(value)));
         }
-        interrupt::turn(index.steps(row) + self.batch.count() - before).await
+        interrupt::spend_and_yield(index.interrupt_steps(row) + self.batch.count() - before).await
     }
 }
 
@@ -118,7 +118,7 @@ impl<'l> BulkWriter<'l> {
     ) -> Result<()> {
         let (client, index) = (writer.context.client, self.layout.index(place));
         if let Some(space) = &index.space {
-            writer.context.env.facts.state.notes.wrote(space, batch.count());
+            writer.context.env.facts.state.notes.record_written_notes(space, batch.count());
         }
         self.staged_bytes += batch.memory();
         let txn: &mut Transaction = match &mut self.staging {
@@ -126,24 +126,24 @@ impl<'l> BulkWriter<'l> {
             Some(txn) => txn,
             none => {
                 let txn = none.insert(Box::new(begin(client).await?));
-                txn.only_stages();
+                txn.mark_never_commits();
                 txn
             }
         };
-        if let Some(at) = write_unless_taken(txn, index, rows, batch).await? {
-            return Err(not_unique(writer.context.env, self.layout, place, &rows[at]));
+        if let Some(at) = write_unless_duplicate(txn, index, rows, batch).await? {
+            return Err(duplicate_key_error(writer.context.env, self.layout, place, &rows[at]));
         }
         if let Some(place) = place.filter(|_| !index.exclusion.is_empty()) {
-            must_not_clash(txn, writer.context.env, &writer.view, (self.layout, place), rows).await?;
+            check_exclusion_conflicts(txn, writer.context.env, &writer.view, (self.layout, place), rows).await?;
         }
-        if self.staged_bytes / chunk_bytes(client) >= self.staged_chunks(client) {
+        if self.staged_bytes / chunk_bytes(client) >= self.staged_chunk_count(client) {
             self.finish(client).await?;
         }
         Ok(())
     }
 
     /// The number of chunks that are sorted together.
-    fn staged_chunks(&self, client: &Client) -> usize {
+    fn staged_chunk_count(&self, client: &Client) -> usize {
         // These constraints scan for each row, which would read every run on disk.
         let scans = self
             .layout
@@ -158,14 +158,14 @@ impl<'l> BulkWriter<'l> {
     pub async fn finish(&mut self, client: &Client) -> Result<()> {
         let Some(mut staging) = self.staging.take() else { return Ok(()) };
         let (mut chunks, mut rest) = (ChunkCommitter::new(client), Span::all());
-        staging.vacate().await?;
+        staging.release_memory().await?;
         loop {
             let chunk = staging.copy_writes(&mut rest, chunk_bytes(client))?;
             if chunk.count() == 0 {
                 break;
             }
-            interrupt::turn(chunk.count()).await?;
-            chunks.begin(chunk).await?;
+            interrupt::spend_and_yield(chunk.count()).await?;
+            chunks.begin_commit(chunk).await?;
         }
         self.staged_bytes = 0;
         staging.rollback().await;
@@ -186,10 +186,10 @@ impl<'c> ChunkCommitter<'c> {
     }
 
     /// Begins the commit of a chunk, after the end of the previous one.
-    pub async fn begin(&mut self, chunk: WriteBatch) -> Result<()> {
+    pub async fn begin_commit(&mut self, chunk: WriteBatch) -> Result<()> {
         self.finish().await?;
         let runtime = self.client.router().runtime();
-        let task = runtime.spawn(runtime.demote(commit(self.client.clone(), chunk)));
+        let task = runtime.spawn(runtime.offload(commit(self.client.clone(), chunk)));
         self.running = Some(AbortOnDropHandle::new(task));
         // A new task stays on this thread until the current one yields.
         tokio::task::yield_now().await;
@@ -217,7 +217,7 @@ async fn commit(client: Client, chunk: WriteBatch) -> Result<()> {
         txn.write_all(&mut chunk.clone()).await?;
         match txn.commit().await.map_err(Error::from) {
             Err(error) if error.is_retryable() && attempts < MAX_ATTEMPTS => {}
-            Err(error) if error.is_ambiguous() && attempts < MAX_AMBIGUOUS => {}
+            Err(error) if error.is_ambiguous() && attempts < MAX_AMBIGUOUS_ATTEMPTS => {}
             other => return other.map(drop),
         }
     }

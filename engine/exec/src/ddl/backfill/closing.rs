@@ -11,7 +11,7 @@
 //! tables, because it cannot restart. When a foreign key is checked, the parent is closed with the child: a new key
 //! among many that were read would be a conflict.
 //!
-//! A change that fails reopens the table. If its node is gone, a waiting statement does so ([`open_abandoned`]).
+//! A change that fails reopens the table. If its node is gone, a waiting statement does so ([`reopen_abandoned_table`]).
 
 use super::separate_txn::change_table;
 use super::writer_wait;
@@ -43,27 +43,27 @@ pub fn only_validates(ddl: &Ddl) -> bool {
 }
 
 /// The table that a statement must scan in full without writers, followed by the parents in which it looks those rows up.
-pub fn looks_through(ddl: &Ddl, catalog: &CatalogView, client: &Client) -> Vec<Arc<Table>> {
+pub fn tables_to_scan(ddl: &Ddl, catalog: &CatalogView, client: &Client) -> Vec<Arc<Table>> {
     if only_validates(ddl) {
         return Vec::new();
     }
     if let Ddl::Partition(change) = ddl {
-        return crate::ddl::partition::scanned(change, catalog, client);
+        return crate::ddl::partition::tables_to_scan(change, catalog, client);
     }
     let (table, actions) = match ddl {
         Ddl::AlterTable { table, actions } => (table, actions),
         Ddl::CreateIndex { table, .. } => return vec![table.clone()],
         _ => return Vec::new(),
     };
-    if !actions.iter().any(|action| needs_rows(action, table, client)) {
+    if !actions.iter().any(|action| needs_full_scan(action, table, client)) {
         return Vec::new();
     }
-    let parents: BTreeSet<TableId> = actions.iter().filter_map(|action| checked_parent(action, table)).collect();
+    let parents: BTreeSet<TableId> = actions.iter().filter_map(|action| checked_parent_table(action, table)).collect();
     let parents = parents.into_iter().filter(|id| *id != table.id).filter_map(|id| catalog.table(id));
     [table].into_iter().chain(parents).cloned().collect()
 }
 
-fn checked_parent(action: &AlterAction, table: &Table) -> Option<TableId> {
+fn checked_parent_table(action: &AlterAction, table: &Table) -> Option<TableId> {
     match action {
         AlterAction::AddForeignKey { key, not_valid: false } => key.parent.as_ref().map(|parent| parent.id),
         AlterAction::Validate { name, condition: None } => {
@@ -74,20 +74,20 @@ fn checked_parent(action: &AlterAction, table: &Table) -> Option<TableId> {
 }
 
 /// Whether a new column has the same value in all rows, so that the descriptor can store it instead of the rows.
-pub fn is_constant(column: &Column, fill: &Expr, client: &Client) -> bool {
+pub fn has_constant_fill(column: &Column, fill: &Expr, client: &Client) -> bool {
     !column.generated && !fill.has_effects() && client.version().has(Feature::TaggedDescriptors)
 }
 
 /// Whether an action looks at all rows of its table.
-pub fn needs_rows(action: &AlterAction, table: &Table, client: &Client) -> bool {
+pub fn needs_full_scan(action: &AlterAction, table: &Table, client: &Client) -> bool {
     match action {
         // Dropping a column of the primary key rewrites the table.
         AlterAction::DropColumn { column, .. } => table.primary.used_columns().contains(column),
         AlterAction::DropConstraint { name, .. } => table.has_primary_key() && table.primary.name == *name,
-        AlterAction::AddColumn { column, serial: None, fill: Some(fill) } => !is_constant(column, fill, client),
+        AlterAction::AddColumn { column, serial: None, fill: Some(fill) } => !has_constant_fill(column, fill, client),
         AlterAction::AddColumn { column, serial, .. } => serial.is_some() || !column.nullable,
         AlterAction::AddCheck { not_valid, .. } | AlterAction::AddForeignKey { not_valid, .. } => !not_valid,
-        AlterAction::Keys(change) => change.builds(),
+        AlterAction::Keys(change) => change.rebuilds_index(),
         AlterAction::SetTypes { convert, .. } => convert.is_some(),
         AlterAction::SetNullable { column, nullable, .. } => {
             !nullable && table.column(*column).is_none_or(|before| before.nullable)
@@ -104,13 +104,13 @@ pub fn needs_rows(action: &AlterAction, table: &Table, client: &Client) -> bool 
 ///
 /// # Errors
 /// 40001 once they are closed: the statement must restart, to see the last rows written.
-pub async fn keep_out(context: &mut Context<'_>, tables: &[Arc<Table>], ddl: &Ddl) -> Result<()> {
+pub async fn close_tables_to_writers(context: &mut Context<'_>, tables: &[Arc<Table>], ddl: &Ddl) -> Result<()> {
     let Some(first) = tables.first() else { return Ok(()) };
     // CREATE INDEX gets here only if the table was already found small and idle; otherwise it is built online.
-    if matches!(ddl, Ddl::CreateIndex { .. }) || !first.closed && is_quick(context, first).await? {
-        return writer_wait::before_scan(context, tables, ddl).await;
+    if matches!(ddl, Ddl::CreateIndex { .. }) || !first.closed && is_small_and_idle(context, first).await? {
+        return writer_wait::close_gates_for_scan(context, tables, ddl).await;
     }
-    writer_wait::close_all(context, tables, ddl).await?;
+    writer_wait::close_table_gates(context, tables, ddl).await?;
     if tables.iter().any(|table| !table.closed) {
         for table in tables.iter().filter(|table| !table.closed) {
             close(context.client, table.id, LockWait::Wait, true).await?;
@@ -120,7 +120,7 @@ pub async fn keep_out(context: &mut Context<'_>, tables: &[Arc<Table>], ddl: &Dd
     for table in tables {
         let now = context.txn.get(&descriptor_key(table.id.0), Some((LockMode::Update, LockWait::Wait))).await?;
         match now.map(|bytes| Descriptor::from_bytes(&bytes)).transpose()? {
-            Some(Descriptor::Table(now)) if now == table.without_lists() => {}
+            Some(Descriptor::Table(now)) if now == table.without_derived_lists() => {}
             // Another change closed it and has finished.
             _ => return Err(TxnError::Retry(RetryReason::Aborted).into()),
         }
@@ -129,8 +129,8 @@ pub async fn keep_out(context: &mut Context<'_>, tables: &[Arc<Table>], ddl: &Dd
 }
 
 /// Whether the table is small and idle enough to stay open.
-pub async fn is_quick(context: &mut Context<'_>, table: &Table) -> Result<bool> {
-    Ok(!context.txn.is_again() && has_few_rows(context, table).await?)
+pub async fn is_small_and_idle(context: &mut Context<'_>, table: &Table) -> Result<bool> {
+    Ok(!context.txn.is_retry() && has_few_rows(context, table).await?)
 }
 
 async fn has_few_rows(context: &mut Context<'_>, table: &Table) -> Result<bool> {
@@ -141,7 +141,7 @@ async fn has_few_rows(context: &mut Context<'_>, table: &Table) -> Result<bool> 
 }
 
 /// Reopens a table in the background, after the statement that closed it has failed.
-pub fn open_again(context: &Context<'_>, table: TableId) {
+pub fn reopen_in_background(context: &Context<'_>, table: TableId) {
     let client = context.client.clone();
     let opening = async move {
         if let Err(error) = close(&client, table, LockWait::Wait, false).await {
@@ -152,7 +152,7 @@ pub fn open_again(context: &Context<'_>, table: TableId) {
 }
 
 /// Opens a closed table that no transaction is changing.
-pub async fn open_abandoned(client: &Client, table: TableId) -> Result<()> {
+pub async fn reopen_abandoned_table(client: &Client, table: TableId) -> Result<()> {
     match close(client, table, LockWait::NoWait, false).await {
         Err(error) if error.is(SqlState::LOCK_NOT_AVAILABLE) => Ok(()),
         other => other,

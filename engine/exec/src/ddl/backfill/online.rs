@@ -18,19 +18,19 @@
 //!
 //! REINDEX builds a second index in the same way, which takes the place of the first in step 3.
 
-use super::build::{KEYS_PER_REQUEST, compute, not_unique};
+use super::build::{KEYS_PER_REQUEST, append_index_values, duplicate_key_error};
 use super::bulk::{IndexEntryBatch, chunk_bytes};
 use super::separate_txn::{MovedComments, change_table, change_with_comments};
 use crate::Row;
-use crate::catalog::{GATE_OF_WRITES, store};
-use crate::dml::are_new;
+use crate::catalog::{ROW_EXCLUSIVE_LEVEL, store};
+use crate::dml::are_row_keys_free;
 use crate::eval::{Context, Env};
 use crate::keys::IndexLayout;
 use crate::layout::TableLayout;
 use crate::monitor::{ProgressCommand, ProgressPhase, ProgressTracker};
 use quorate_net::runtime::Runtime;
 use quorate_planner::binder::bind_indexes;
-use quorate_planner::catalog::definition::for_all;
+use quorate_planner::catalog::definition::session_neutral_context;
 use quorate_planner::catalog::{Index, IndexId, Table, TableId};
 use quorate_planner::plan::BoundIndex;
 use quorate_planner::plan::changes::ddl::NewIndex;
@@ -41,21 +41,21 @@ use quorate_txn::{
     UsedColumns, WriteBatch,
 };
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::identifier::MAX_NAME;
+use quorate_types::identifier::MAX_NAME_BYTES;
 use quorate_types::interrupt;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use tokio_util::task::AbortOnDropHandle;
 
 /// Maximum rows of a batch on a quiet table; it also ends at [`chunk_bytes`]. Writers of its rows wait while it commits.
-const LARGE_BATCH: u64 = 160 << 10;
+const MAX_BATCH_ROWS: u64 = 160 << 10;
 /// Up to this many rows, a batch validates only its rows and not the gaps between them, so inserts do not conflict with
 /// it.
-const SMALL_BATCH: u64 = 4_000;
+const SMALL_BATCH_ROWS: u64 = 4_000;
 /// Maximum bytes of rows that wait for the check of their unique keys.
-const UNCHECKED_BYTES: usize = 4 << 20;
+const MAX_PENDING_UNIQUE_CHECK_BYTES: usize = 4 << 20;
 /// The number of rows whose index values are computed at a time. A batch may end before the last of them.
-const COMPUTED_ROWS: usize = 64;
+const ROWS_PER_COMPUTE_STEP: usize = 64;
 
 /// Builds an index. `table` is the descriptor that the statement was planned with.
 ///
@@ -78,10 +78,10 @@ pub async fn reindex(context: &mut Context<'_>, indexes: &[(Arc<Table>, NewIndex
     let mut changed: Option<Arc<Table>> = None;
     for (planned, index) in indexes {
         let table = changed.take().filter(|table| table.id == planned.id).unwrap_or_else(|| planned.clone());
-        let (mut new, mut unfinished) = (crate::ddl::table::create::for_cluster(client, index), None);
+        let (mut new, mut unfinished) = (crate::ddl::table::create::adapt_to_cluster_version(client, index), None);
         // A partitioned index has no entries, and the partitions refer to it by id.
         if table.partitioning.is_none() {
-            let stem = &index.name[..index.name.floor_char_boundary(MAX_NAME - "_ccnew999".len())];
+            let stem = &index.name[..index.name.floor_char_boundary(MAX_NAME_BYTES - "_ccnew999".len())];
             let mut names = std::iter::once(String::new())
                 .chain((1..).map(|number: u32| number.to_string()))
                 .map(|end| format!("{stem}_ccnew{end}"));
@@ -122,40 +122,42 @@ async fn build(
     table: &Arc<Table>,
     index: &NewIndex,
     command: ProgressCommand,
-) -> Result<(Unfinished, Index)> {
+) -> Result<(IndexBuildGuard, Index)> {
     let (client, facts) = (context.client, context.env.facts.clone());
     let is_new = table.index(index.id).is_none();
-    let index = if is_new { unready(context, index).await? } else { index.clone() };
+    let index = if is_new { new_unready_index(context, index).await? } else { index.clone() };
     let layout = TableLayout::of_index(table, &index);
     let bound = bind_indexes(&facts.catalog, &layout.table)?;
     let runtime = facts.runtime.clone();
-    let unfinished = Unfinished { client: client.clone(), runtime, table: table.id, index: index.id, ready: false };
-    let tracker = facts.state.activity.track(command, table.id.0);
+    let unfinished =
+        IndexBuildGuard { client: client.clone(), runtime, table: table.id, index: index.id, ready: false };
+    let tracker = facts.state.activity.track_progress(command, table.id.0);
     tracker.update(|progress| (progress.index, progress.phase) = (index.id.0, ProgressPhase::Waiting));
     if is_new && command != ProgressCommand::CreateIndex {
-        super::writer_wait::without_writers(context, table.id, announce(client, table, &index)).await?;
+        super::writer_wait::without_writers(context, table.id, add_unready_index(client, table, &index)).await?;
     } else if is_new {
         let mark = facts.state.keeper.mark();
-        super::writer_wait::close(context, table.id.0, GATE_OF_WRITES).await?;
-        announce(client, table, &index).await?;
-        facts.state.keeper.give_up_since(mark);
-        facts.state.keeper.settle().await;
+        super::writer_wait::close(context, table.id.0, ROW_EXCLUSIVE_LEVEL).await?;
+        add_unready_index(client, table, &index).await?;
+        facts.state.keeper.release_claims_since(mark);
+        facts.state.keeper.release_unneeded_locks().await;
     }
     let columns = Some(index.used_columns().into_iter().map(|column| column.0).collect());
     let empty_at = is_new.then(|| context.txn.read_id());
     tracker.update(|progress| progress.phase = ProgressPhase::Scanning);
     let (job, tracker) = (&*facts.job, &tracker);
-    let filler = Filler { layout: &layout, index: &layout.secondary[0], bound, columns, job, tracker, empty_at };
-    let held = match fill(client, &facts.runtime, context.env, filler).await {
+    let filler =
+        IndexBackfiller { layout: &layout, index: &layout.secondary[0], bound, columns, job, tracker, empty_at };
+    let held = match backfill_index(client, &facts.runtime, context.env, filler).await {
         Ok(held) => held,
-        Err(Failed { error, row }) => {
+        Err(BackfillFailure { error, row }) => {
             unfinished.remove().await?;
-            return Err(row.map_or(error, |row| not_unique(context.env, &layout, Some(0), &row)));
+            return Err(row.map_or(error, |row| duplicate_key_error(context.env, &layout, Some(0), &row)));
         }
     };
     tracker.update(|progress| progress.phase = ProgressPhase::Finishing);
     if let Some(space) = &layout.secondary[0].space
-        && let Err(error) = crate::cells::drain(client, &facts.state.notes.node, space, &facts.job, held).await
+        && let Err(error) = crate::cells::drain_notes(client, &facts.state.notes.node, space, &facts.job, held).await
     {
         unfinished.remove().await?;
         return Err(error);
@@ -164,20 +166,24 @@ async fn build(
 }
 
 /// The descriptor of an index whose build begins.
-async fn unready(context: &mut Context<'_>, index: &NewIndex) -> Result<Index> {
+async fn new_unready_index(context: &mut Context<'_>, index: &NewIndex) -> Result<Index> {
     let id = IndexId(store::allocate_ids(context.client, 1).await?);
-    let mut index = Index { id, ready: false, ..crate::ddl::table::create::for_cluster(context.client, index) };
-    let for_all = for_all(&context.env.facts.catalog, context.env.facts.database_id);
-    for text in index.texts_mut() {
-        *text = crate::ddl::definition::for_cluster(context.client, text.settled(&context.env.types, &for_all)?);
+    let mut index =
+        Index { id, ready: false, ..crate::ddl::table::create::adapt_to_cluster_version(context.client, index) };
+    let for_all = session_neutral_context(&context.env.facts.catalog, context.env.facts.database_id);
+    for text in index.stored_sql_mut() {
+        *text = crate::ddl::definition::downgrade_for_cluster_version(
+            context.client,
+            text.normalize_constants(&context.env.types, &for_all)?,
+        );
     }
     Ok(index)
 }
 
 /// Step 1: adds the index to the table as not ready.
-async fn announce(client: &Client, table: &Table, index: &Index) -> Result<()> {
+async fn add_unready_index(client: &Client, table: &Table, index: &Index) -> Result<()> {
     change_table(client, table.id, LockWait::Wait, |now| {
-        if *now != table.without_lists() {
+        if *now != table.without_derived_lists() {
             return Err(TxnError::Retry(RetryReason::CatalogChanged).into());
         }
         now.indexes.push(index.clone());
@@ -187,7 +193,7 @@ async fn announce(client: &Client, table: &Table, index: &Index) -> Result<()> {
 }
 
 /// A guard for an index that is being built. Dropping it before the build ends removes the index.
-struct Unfinished {
+struct IndexBuildGuard {
     client: Client,
     runtime: Runtime,
     table: TableId,
@@ -195,7 +201,7 @@ struct Unfinished {
     ready: bool,
 }
 
-impl Unfinished {
+impl IndexBuildGuard {
     async fn finish(mut self, name: &str) -> Result<()> {
         let (index, mut found) = (self.index, false);
         change_table(&self.client, self.table, LockWait::Wait, |table| {
@@ -219,7 +225,7 @@ impl Unfinished {
     }
 }
 
-impl Drop for Unfinished {
+impl Drop for IndexBuildGuard {
     fn drop(&mut self) {
         if self.ready {
             return;
@@ -242,45 +248,50 @@ async fn remove(client: &Client, table: TableId, index: IndexId) -> Result<()> {
 }
 
 /// Why an index was not filled.
-struct Failed {
+struct BackfillFailure {
     error: Error,
     /// A row with a duplicate key.
     row: Option<Row>,
 }
 
-impl<E: Into<Error>> From<E> for Failed {
-    fn from(error: E) -> Failed {
-        Failed { error: error.into(), row: None }
+impl<E: Into<Error>> From<E> for BackfillFailure {
+    fn from(error: E) -> BackfillFailure {
+        BackfillFailure { error: error.into(), row: None }
     }
 }
 
 /// Writes the entries of all rows. Returns the number of rows that the index holds.
-async fn fill(client: &Client, runtime: &Runtime, env: &mut Env, mut filler: Filler<'_>) -> Result<u64, Failed> {
+async fn backfill_index(
+    client: &Client,
+    runtime: &Runtime,
+    env: &mut Env,
+    mut filler: IndexBackfiller<'_>,
+) -> Result<u64, BackfillFailure> {
     // Of two batches, one is read while a task commits the other, on another processor if there is one.
-    let mut todo = vec![(Span::prefix(&filler.layout.primary.prefix), LARGE_BATCH)];
+    let mut todo = vec![(Span::prefix(&filler.layout.primary.prefix), MAX_BATCH_ROWS)];
     // Adapts to the traffic on the table, so that few large batches are wasted.
-    let mut most = LARGE_BATCH;
+    let mut most = MAX_BATCH_ROWS;
     let mut held = 0;
     let mut committing: Option<(BackfillBatch, AbortOnDropHandle<Result<(), TxnError>>)> = None;
     while !todo.is_empty() || committing.is_some() {
-        interrupt::turn(1).await?;
+        interrupt::spend_and_yield(1).await?;
         let next = todo.pop().map(|(span, size)| (span, size.min(most)));
         let read = match &next {
-            Some((span, size)) => filler.batch(client, env, span.clone(), *size).await.map(Some),
+            Some((span, size)) => filler.prepare_batch(client, env, span.clone(), *size).await.map(Some),
             None => Ok(None),
         };
         let disturbed = |(span, size): (Span, u64)| (span, (size / 8).max(1));
         if let Some((batch, commit)) = committing.take() {
             match commit.await.map_err(|error| Error::internal(format!("a commit of index entries ended: {error}")))? {
                 Ok(()) => {
-                    filler.job.wrote(batch.rows);
+                    filler.job.add_rows_written(batch.rows);
                     filler.tracker.update(|progress| progress.rows += batch.rows as u64);
                     held += batch.held;
                     most += batch.size / 4;
                 }
                 Err(TxnError::Retry(_) | TxnError::TooOld { .. }) => {
                     filler.empty_at = None;
-                    most = (most / 16).max(SMALL_BATCH);
+                    most = (most / 16).max(SMALL_BATCH_ROWS);
                     todo.push(disturbed((batch.span, batch.size)));
                 }
                 Err(error) => return Err(error.into()),
@@ -288,13 +299,15 @@ async fn fill(client: &Client, runtime: &Runtime, env: &mut Env, mut filler: Fil
         }
         match (read, next) {
             (Ok(Some((mut txn, batch, rest))), _) => {
-                todo.extend(rest.map(|rest| (rest, (batch.size * 2).min(LARGE_BATCH))));
+                todo.extend(rest.map(|rest| (rest, (batch.size * 2).min(MAX_BATCH_ROWS))));
                 let commit = runtime.spawn(async move { txn.commit().await.map(drop) });
                 committing = Some((batch, AbortOnDropHandle::new(commit)));
                 // A new task stays on this thread until the current one yields.
                 tokio::task::yield_now().await;
             }
-            (Err(Failed { error, row: None }), Some(next)) if error.is_retryable() => todo.push(disturbed(next)),
+            (Err(BackfillFailure { error, row: None }), Some(next)) if error.is_retryable() => {
+                todo.push(disturbed(next))
+            }
             (Err(failed), _) => return Err(failed),
             (Ok(None), _) => {}
         }
@@ -311,7 +324,7 @@ struct BackfillBatch {
     held: u64,
 }
 
-struct Filler<'j> {
+struct IndexBackfiller<'j> {
     job: &'j Job,
     tracker: &'j ProgressTracker,
     layout: &'j TableLayout,
@@ -323,15 +336,15 @@ struct Filler<'j> {
     empty_at: Option<TxnId>,
 }
 
-impl Filler<'_> {
+impl IndexBackfiller<'_> {
     /// Prepares a batch of the first rows of `span`, and returns the rest of the span too.
-    async fn batch(
+    async fn prepare_batch(
         &self,
         client: &Client,
         env: &mut Env,
         span: Span,
         size: u64,
-    ) -> Result<(Transaction, BackfillBatch, Option<Span>), Failed> {
+    ) -> Result<(Transaction, BackfillBatch, Option<Span>), BackfillFailure> {
         let options = TxnOptions { isolation: Isolation::Snapshot, ..TxnOptions::default() };
         let mut txn = client.begin(options).await?;
         let catalog = env.facts.catalog.clone();
@@ -340,9 +353,9 @@ impl Filler<'_> {
         let (mut keys, mut rows) = (Vec::new(), Vec::new());
         let (mut count, mut unchecked, mut held) = (0, 0, 0);
         'pages: while let Some(next) = rest.take_if(|_| count < size) {
-            let limit = (size <= SMALL_BATCH).then_some(size - count);
+            let limit = (size <= SMALL_BATCH_ROWS).then_some(size - count);
             let scan = Scan { limit, looks_only: true, ..Scan::all(next) };
-            let Page { mut pairs, resume } = txn.loading(&self.layout.loaded).scan(scan).await?;
+            let Page { mut pairs, resume } = txn.with_large_values_of(&self.layout.loaded).scan(scan).await?;
             rest = resume;
             if let ([(key, value)], 1) = (pairs.as_mut_slice(), size) {
                 // The lock keeps the row unchanged. It is the transaction's first read, so it sees the newest state.
@@ -351,24 +364,24 @@ impl Filler<'_> {
                     None => break,
                 }
             }
-            for pairs in pairs.chunks(COMPUTED_ROWS) {
+            for pairs in pairs.chunks(ROWS_PER_COMPUTE_STEP) {
                 let mut decoded =
                     pairs.iter().map(|(_, value)| self.layout.decode(value)).collect::<Result<Vec<Row>>>()?;
-                compute(env, &catalog, self.layout, &self.bound, &mut decoded).await?;
+                append_index_values(env, &catalog, self.layout, &self.bound, &mut decoded).await?;
                 for ((key, value), row) in pairs.iter().zip(decoded) {
                     if entries.batch.memory() >= room {
                         rest = Some(Span::new(key.to_vec(), span.end.clone()));
                         break 'pages;
                     }
                     count += 1;
-                    keys.extend((count <= SMALL_BATCH).then(|| Span::point(key)));
+                    keys.extend((count <= SMALL_BATCH_ROWS).then(|| Span::point(key)));
                     entries.add(&row).await?;
-                    held += u64::from(self.index.holds(&row));
-                    if self.index.unique && self.index.holds(&row) {
+                    held += u64::from(self.index.has_entry_for(&row));
+                    if self.index.unique && self.index.has_entry_for(&row) {
                         unchecked += value.len() + size_of_val(row.as_slice());
                         rows.push(row);
                     }
-                    if entries.is_full() || unchecked >= UNCHECKED_BYTES {
+                    if entries.is_full() || unchecked >= MAX_PENDING_UNIQUE_CHECK_BYTES {
                         room = room.saturating_sub(entries.batch.memory());
                         unchecked = 0;
                         self.write(&mut txn, std::mem::take(&mut rows), std::mem::take(&mut entries.batch)).await?;
@@ -379,24 +392,29 @@ impl Filler<'_> {
         self.job.read(count as usize);
         self.write(&mut txn, rows, entries.batch).await?;
         let span = Span::new(span.start, rest.as_ref().map_or(span.end, |rest| rest.start.clone()));
-        for relied in if count <= SMALL_BATCH { keys } else { vec![span.clone()] } {
-            txn.must_stay_valid(relied, &self.columns);
+        for relied in if count <= SMALL_BATCH_ROWS { keys } else { vec![span.clone()] } {
+            txn.require_valid_at_commit(relied, &self.columns);
         }
-        Ok((txn, BackfillBatch { rows: count as usize, held, span, size: size.min(count.max(SMALL_BATCH)) }, rest))
+        Ok((txn, BackfillBatch { rows: count as usize, held, span, size: size.min(count.max(SMALL_BATCH_ROWS)) }, rest))
     }
 
     /// Buffers entries. For a unique index, `rows` has the row of each.
-    async fn write(&self, txn: &mut Transaction, rows: Vec<Row>, mut entries: WriteBatch) -> Result<(), Failed> {
+    async fn write(
+        &self,
+        txn: &mut Transaction,
+        rows: Vec<Row>,
+        mut entries: WriteBatch,
+    ) -> Result<(), BackfillFailure> {
         if let Some(empty_at) = self.empty_at
-            && write_unread(txn, self.index, &entries, empty_at).await?
+            && try_blind_write(txn, self.index, &entries, empty_at).await?
         {
             return Ok(());
         }
         if self.index.unique
-            && !are_new(txn, self.index, &rows).await?
-            && let Some(place) = self.first_taken(txn, &rows, &entries).await?
+            && !are_row_keys_free(txn, self.index, &rows).await?
+            && let Some(place) = self.first_duplicate_row(txn, &rows, &entries).await?
         {
-            return Err(Failed { error: Error::internal("a key is taken"), row: rows.into_iter().nth(place) });
+            return Err(BackfillFailure { error: Error::internal("a key is taken"), row: rows.into_iter().nth(place) });
         }
         txn.write_all(&mut entries).await?;
         Ok(())
@@ -404,10 +422,15 @@ impl Filler<'_> {
 
     /// The first row whose key belongs to another row. A concurrent writer may already have written the row's own
     /// entry.
-    async fn first_taken(&self, txn: &mut Transaction, rows: &[Row], entries: &WriteBatch) -> Result<Option<usize>> {
+    async fn first_duplicate_row(
+        &self,
+        txn: &mut Transaction,
+        rows: &[Row],
+        entries: &WriteBatch,
+    ) -> Result<Option<usize>> {
         let (mut seen, mut stored) = (BTreeSet::new(), Vec::new());
         for (place, row) in rows.iter().enumerate() {
-            interrupt::turn(16).await?;
+            interrupt::spend_and_yield(16).await?;
             if place % KEYS_PER_REQUEST == 0 {
                 // Each key read here is written too, so the commit validates it.
                 let keys = entries.keys().skip(place).take(KEYS_PER_REQUEST).map(<[u8]>::to_vec).collect();
@@ -417,7 +440,7 @@ impl Filler<'_> {
             let mut owners = Vec::from_iter(stored[place % KEYS_PER_REQUEST].take());
             if unique.is_prefix {
                 let span = Span::prefix(&unique.key);
-                txn.must_stay_valid(span.clone(), &None);
+                txn.require_valid_at_commit(span.clone(), &None);
                 let found = txn.scan(Scan { limit: Some(2), ..Scan::all(span) }).await?;
                 owners.extend(found.pairs.into_iter().map(|(_, owner)| owner));
             }
@@ -431,8 +454,13 @@ impl Filler<'_> {
 
 /// Buffers entries of a unique index that was empty at `empty_at`, unless their keys must be looked up. Returns whether
 /// it did.
-async fn write_unread(txn: &mut Transaction, index: &IndexLayout, batch: &WriteBatch, empty_at: TxnId) -> Result<bool> {
-    interrupt::turn(batch.count()).await?;
+async fn try_blind_write(
+    txn: &mut Transaction,
+    index: &IndexLayout,
+    batch: &WriteBatch,
+    empty_at: TxnId,
+) -> Result<bool> {
+    interrupt::spend_and_yield(batch.count()).await?;
     // Entries with a NULL have different keys, also where they count as equal.
-    Ok(index.unique && !index.nulls_equal && !index.deferrable && txn.write_new(batch, empty_at).await?)
+    Ok(index.unique && !index.nulls_equal && !index.deferrable && txn.write_absent_keys(batch, empty_at).await?)
 }

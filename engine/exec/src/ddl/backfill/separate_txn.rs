@@ -2,8 +2,8 @@
 //! statement continues.
 
 use crate::catalog::store::{NameKind, comment_key, descriptor_key, encode, name_key, names_of};
-use crate::catalog::{await_turn_to_stamp, stamp};
-use crate::ddl::writer::name_taken;
+use crate::catalog::{acquire_stamp_lock, write_change_stamp};
+use crate::ddl::writer::name_taken_error;
 use quorate_planner::catalog::{Descriptor, Table, TableId};
 use quorate_txn::{Client, Error as TxnError, LockMode, LockWait, RetryReason, Transaction, TxnOptions};
 use quorate_types::error::wants_restart;
@@ -48,7 +48,7 @@ pub async fn change_with_comments(
         for (part, text) in moved.comments {
             txn.delete(comment_key(moved.from, *part));
             txn.put(comment_key(moved.to, *part), text.as_bytes().to_vec());
-            [moved.from, moved.to].into_iter().for_each(|id| stamp(client, &mut txn, id));
+            [moved.from, moved.to].into_iter().for_each(|id| write_change_stamp(client, &mut txn, id));
         }
         let done = match write(client, &mut txn, id, wait, &mut change).await {
             Ok(()) => txn.commit().await.map(drop).map_err(Error::from),
@@ -67,7 +67,7 @@ pub async fn change_with_comments(
 
 /// Turns the restart of a statement at READ COMMITTED into a new transaction. The old one would keep its locks, and a step of the
 /// same statement would wait for them for ever.
-pub fn without_locks(error: Error) -> Error {
+pub fn escalate_to_txn_retry(error: Error) -> Error {
     if wants_restart(&error) { TxnError::Retry(RetryReason::Aborted).into() } else { error }
 }
 
@@ -94,11 +94,11 @@ async fn write(
     for (kind, parent, name) in has.iter().filter(|name| !had.contains(name)) {
         let key = name_key(*kind, *parent, name);
         if txn.get(&key, None).await?.is_some() {
-            return Err(name_taken(NameKind::Relation, name));
+            return Err(name_taken_error(NameKind::Relation, name));
         }
         txn.put(key, id.0.to_be_bytes().to_vec());
     }
     txn.put(key, encode(client, &after)?);
-    stamp(client, txn, id.0);
-    await_turn_to_stamp(txn).await
+    write_change_stamp(client, txn, id.0);
+    acquire_stamp_lock(txn).await
 }

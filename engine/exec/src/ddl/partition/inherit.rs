@@ -3,7 +3,7 @@
 use super::super::writer::CatalogWriter;
 use super::indexes_mut;
 use crate::ddl::table::{constraint, create, key_change};
-use crate::function::{shown_check, shown_stored};
+use crate::function::{check_condition_text, stored_sql_text};
 use crate::system::named_indexes;
 use quorate_planner::binder::{bind_condition, index_name};
 use quorate_planner::catalog::{CheckConstraint, ColumnId, ForeignKey, Index, IndexId, Table, TableId};
@@ -13,9 +13,9 @@ use std::sync::Arc;
 
 /// Propagates the indexes and constraints that a partitioned table has gained since `before`. With `only`, its new
 /// indexes are invalid instead, until each partition has attached one.
-pub async fn after_change(writer: &mut CatalogWriter<'_, '_>, before: &Table, only: bool) -> Result<()> {
+pub async fn propagate_to_partitions(writer: &mut CatalogWriter<'_, '_>, before: &Table, only: bool) -> Result<()> {
     let table = writer.table(before.id)?;
-    refuse_keys(&table)?;
+    check_keys_cover_partition_key(&table)?;
     let partitions = writer.view.partitions_of(&table);
     if only && !partitions.is_empty() {
         let mut table = table.as_ref().clone();
@@ -23,13 +23,13 @@ pub async fn after_change(writer: &mut CatalogWriter<'_, '_>, before: &Table, on
         return writer.put_table(table).await;
     }
     for partition in partitions {
-        Box::pin(into_tree(writer, partition.id, false)).await?;
+        Box::pin(inherit_recursively(writer, partition.id, false)).await?;
     }
     Ok(())
 }
 
 /// A unique index of a partitioned table must contain the partition key, so that equal values land in one partition.
-pub fn refuse_keys(table: &Table) -> Result<()> {
+pub fn check_keys_cover_partition_key(table: &Table) -> Result<()> {
     let Some(partitioning) = &table.partitioning else { return Ok(()) };
     if table.indexes.iter().any(|index| !index.exclusion.is_empty()) {
         let message = "exclusion constraints are not supported on partitioned tables";
@@ -49,7 +49,11 @@ pub fn refuse_keys(table: &Table) -> Result<()> {
 
 /// A row trigger fires in all tables below its own, so they cannot have another of its name. Earlier releases allowed
 /// that, so only the names for which `is_new` holds are tested.
-pub fn refuse_equal_triggers(writer: &CatalogWriter<'_, '_>, id: TableId, is_new: impl Fn(&str) -> bool) -> Result<()> {
+pub fn refuse_duplicate_trigger_names(
+    writer: &CatalogWriter<'_, '_>,
+    id: TableId,
+    is_new: impl Fn(&str) -> bool,
+) -> Result<()> {
     for table in writer.view.partition_tree(&writer.table(id)?) {
         let mut names = table.triggers.iter().map(|trigger| trigger.name.as_str());
         let inherited = writer.view.inherited_triggers(&table);
@@ -63,7 +67,7 @@ pub fn refuse_equal_triggers(writer: &CatalogWriter<'_, '_>, id: TableId, is_new
 
 /// Gives a partition and all tables below it the indexes and constraints of their parents. Only a new partition
 /// inherits invalid indexes.
-pub async fn into_tree(writer: &mut CatalogWriter<'_, '_>, id: TableId, is_new: bool) -> Result<()> {
+pub async fn inherit_recursively(writer: &mut CatalogWriter<'_, '_>, id: TableId, is_new: bool) -> Result<()> {
     let tree = writer.view.partition_tree(&writer.table(id)?);
     for table in &tree {
         let Some(parent) = writer.view.parent_of(table).cloned() else { continue };
@@ -71,7 +75,7 @@ pub async fn into_tree(writer: &mut CatalogWriter<'_, '_>, id: TableId, is_new: 
         for index in indexes {
             Box::pin(inherit_index(writer, &parent, index, table.id)).await?;
         }
-        refuse_keys(&*writer.table(table.id)?)?;
+        check_keys_cover_partition_key(&*writer.table(table.id)?)?;
         for check in &parent.checks {
             Box::pin(inherit_check(writer, &parent, check, table.id)).await?;
         }
@@ -88,13 +92,18 @@ pub async fn into_tree(writer: &mut CatalogWriter<'_, '_>, id: TableId, is_new: 
 
 /// Whether an index of a partition has the definition of one of its parent's. As in PostgreSQL, the directions of the keys may
 /// differ: a partition is read and written by its own indexes alone.
-fn fits(writer: &CatalogWriter<'_, '_>, (parent, above): (&Table, &Index), (table, own): (&Table, &Index)) -> bool {
-    let mut wanted = table.same_index(parent, above);
+fn matches_parent_index(
+    writer: &CatalogWriter<'_, '_>,
+    (parent, above): (&Table, &Index),
+    (table, own): (&Table, &Index),
+) -> bool {
+    let mut wanted = table.corresponding_index(parent, above);
     for (key, known) in wanted.columns.iter_mut().zip(&own.columns) {
         (key.descending, key.nulls_flipped) = (known.descending, known.nulls_flipped);
     }
-    let texts =
-        |index: &Index| Vec::from_iter(index.texts().map(|it| shown_stored(writer.context.env, table, it, false)));
+    let texts = |index: &Index| {
+        Vec::from_iter(index.stored_sql().map(|it| stored_sql_text(writer.context.env, table, it, false)))
+    };
     (&own.columns, &own.include, own.unique, own.nulls_equal, own.method, own.deferral)
         == (&wanted.columns, &wanted.include, wanted.unique, wanted.nulls_equal, wanted.method, wanted.deferral)
         && own.exclusion.is_empty()
@@ -116,13 +125,14 @@ async fn inherit_index(writer: &mut CatalogWriter<'_, '_>, parent: &Table, above
     }
     // See `attach_index` for parents that do not exist.
     let is_free = |own: &Index| own.parent.and_then(|id| parent.index(id)).is_none();
-    let is_equal = |own: &&Index| is_free(own) && own.ready && fits(writer, (parent, above), (&*table, *own));
+    let is_equal =
+        |own: &&Index| is_free(own) && own.ready && matches_parent_index(writer, (parent, above), (&*table, *own));
     let equal = named_indexes(&table).find(is_equal).map(|index| index.id);
     if let Some(own) = equal {
         return set_parent(writer, &table, own, above.id).await;
     }
     let is_primary = parent.is_primary_key(above);
-    let mut index = Index { id: IndexId(0), parent: Some(above.id), ..table.same_index(parent, above) };
+    let mut index = Index { id: IndexId(0), parent: Some(above.id), ..table.corresponding_index(parent, above) };
     index.name = index_name(&writer.view, &table, &index, is_primary);
     match is_primary {
         true => Box::pin(key_change::add_primary_key(writer, id, &index)).await,
@@ -130,7 +140,7 @@ async fn inherit_index(writer: &mut CatalogWriter<'_, '_>, parent: &Table, above
     }
 }
 
-fn differs(table: &Table, name: &str) -> Error {
+fn constraint_mismatch_error(table: &Table, name: &str) -> Error {
     let message = format!("child table \"{}\" has different definition for constraint \"{name}\"", table.name);
     Error::new(SqlState::DATATYPE_MISMATCH, message)
 }
@@ -150,17 +160,18 @@ async fn inherit_check(
     if not_null.is_some_and(|column| table.refuses_nulls_in(&column.name)) {
         return Ok(());
     }
-    let (name, expression) = (above.name.clone(), above.expression.with_columns(&|id| table.same_column(parent, id)));
+    let (name, expression) =
+        (above.name.clone(), above.expression.remap_columns(&|id| table.corresponding_column(parent, id)));
     if !has_name(&table, &name) {
         let condition = bind_condition(&writer.view, &table, &expression)?;
         let check = NewCheck { name, expression, condition, is_not_null: above.is_not_null };
         return constraint::add_check(writer, id, &check, !above.validated).await;
     }
-    let shown = |table: &Table, check: &CheckConstraint| shown_check(writer.context.env, table, check, false);
+    let shown = |table: &Table, check: &CheckConstraint| check_condition_text(writer.context.env, table, check, false);
     let is_same = |own: &CheckConstraint| {
         own.name == name && own.validated >= above.validated && shown(&table, own) == shown(parent, above)
     };
-    if table.checks.iter().any(is_same) { Ok(()) } else { Err(differs(&table, &name)) }
+    if table.checks.iter().any(is_same) { Ok(()) } else { Err(constraint_mismatch_error(&table, &name)) }
 }
 
 async fn inherit_foreign_key(
@@ -170,8 +181,8 @@ async fn inherit_foreign_key(
     id: TableId,
 ) -> Result<()> {
     let table = writer.table(id)?;
-    match table.inherited_keys(parent).into_iter().find(|(known, _)| known.id == above.id) {
-        Some((_, own)) if own.deferral != above.deferral => return Err(differs(&table, &own.name)),
+    match table.inherited_foreign_keys(parent).into_iter().find(|(known, _)| known.id == above.id) {
+        Some((_, own)) if own.deferral != above.deferral => return Err(constraint_mismatch_error(&table, &own.name)),
         Some((_, own)) if above.validated && !own.validated => {
             return constraint::validate(writer, id, &own.name, None).await;
         }
@@ -180,9 +191,10 @@ async fn inherit_foreign_key(
         Some(_) => return Ok(()),
         None => {}
     }
-    let own = |columns: &[ColumnId]| Vec::from_iter(columns.iter().map(|column| table.same_column(parent, *column)));
+    let own =
+        |columns: &[ColumnId]| Vec::from_iter(columns.iter().map(|column| table.corresponding_column(parent, *column)));
     let key = NewForeignKey {
-        name: free_name(parent, above, &table),
+        name: unused_foreign_key_name(parent, above, &table),
         columns: own(&above.columns),
         parent: Some(writer.table(above.parent)?),
         parent_columns: above.parent_columns.clone(),
@@ -196,7 +208,7 @@ async fn inherit_foreign_key(
 }
 
 /// The name of the parent's key, unless the partition uses it for another.
-fn free_name(parent: &Table, above: &ForeignKey, table: &Table) -> String {
+fn unused_foreign_key_name(parent: &Table, above: &ForeignKey, table: &Table) -> String {
     let columns = Vec::from_iter(above.columns.iter().filter_map(|id| Some(parent.column(*id)?.name.as_str())));
     let own = format!("{}_{}", table.name, columns.join("_"));
     // Leaves room for the suffix in the 63 bytes of a name.
@@ -223,7 +235,7 @@ pub async fn attach_index(
         _ if attached.is_some() || table.all_indexes().any(|other| other.parent == Some(above.id)) => {
             Some((SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, "Another index is already attached."))
         }
-        _ if !fits(writer, (&**parent, above), (&**table, own)) => {
+        _ if !matches_parent_index(writer, (&**parent, above), (&**table, own)) => {
             Some((SqlState::INVALID_OBJECT_DEFINITION, "The index definitions do not match."))
         }
         _ => None,

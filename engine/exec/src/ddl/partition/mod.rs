@@ -24,18 +24,18 @@ use quorate_types::error::{Error, Result};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-pub use attach::{leave_parent, refuse_inherited};
-pub use inherit::{after_change, refuse_equal_triggers};
+pub use attach::{refuse_inherited_index_drop, remove_from_parent};
+pub use inherit::{propagate_to_partitions, refuse_duplicate_trigger_names};
 
 /// Carries out a statement.
 pub async fn run(writer: &mut CatalogWriter<'_, '_>, ddl: &PartitionDdl) -> Result<()> {
-    let scanned = scanned(ddl, &writer.view, writer.context.client);
+    let scanned = tables_to_scan(ddl, &writer.view, writer.context.client);
     // Later steps read the rows that earlier ones wrote.
     writer.in_block |= !matches!(ddl, PartitionDdl::Index { .. });
     match ddl {
         PartitionDdl::Create { table, of, partitions } => {
             let id = Box::pin(create::make_table(writer, table)).await?;
-            inherit::refuse_keys(&*writer.table(id)?)?;
+            inherit::check_keys_cover_partition_key(&*writer.table(id)?)?;
             if let Some((parent, bound)) = of {
                 Box::pin(attach::attach(writer, parent.id, id, bound, true)).await?;
             }
@@ -51,7 +51,7 @@ pub async fn run(writer: &mut CatalogWriter<'_, '_>, ddl: &PartitionDdl) -> Resu
         PartitionDdl::AttachIndex { parent, child } => inherit::attach_index(writer, parent, child).await?,
         PartitionDdl::Index { table, index, only } => {
             Box::pin(create::create_index(writer, table.id, index)).await?;
-            Box::pin(inherit::after_change(writer, table, *only)).await?;
+            Box::pin(inherit::propagate_to_partitions(writer, table, *only)).await?;
         }
         PartitionDdl::Alter { steps, only } => {
             let before = writer.view.clone();
@@ -59,21 +59,21 @@ pub async fn run(writer: &mut CatalogWriter<'_, '_>, ddl: &PartitionDdl) -> Resu
                 Box::pin(alter::alter_table(writer, table, actions)).await?;
             }
             if let Some((table, actions)) = steps.first() {
-                Box::pin(inherit::after_change(writer, table, *only)).await?;
+                Box::pin(inherit::propagate_to_partitions(writer, table, *only)).await?;
                 for action in actions {
                     if let AlterAction::Keys(change) = action {
-                        Box::pin(switch_below(writer, table.id, change, only.then_some(&before))).await?;
+                        Box::pin(propagate_trigger_switch(writer, table.id, change, only.then_some(&before))).await?;
                     }
                 }
             }
         }
     }
     if let PartitionDdl::Create { of: Some((parent, _)), .. } | PartitionDdl::Attach { parent, .. } = ddl {
-        narrow_default(writer, parent).await?;
+        invalidate_default_writers(writer, parent).await?;
     }
     for table in scanned.iter().filter(|table| table.closed) {
         // Writing the descriptor reopens the table.
-        writer.change(table.id.0, |_| ()).await?;
+        writer.update_descriptor(table.id.0, |_| ()).await?;
     }
     Ok(())
 }
@@ -104,7 +104,7 @@ fn hash_partition(
 
 /// Invalidates concurrent writes to a default partition that has lost keys to a new one. The change of the parent alone
 /// does not.
-async fn narrow_default(writer: &mut CatalogWriter<'_, '_>, parent: &Table) -> Result<()> {
+async fn invalidate_default_writers(writer: &mut CatalogWriter<'_, '_>, parent: &Table) -> Result<()> {
     let default = parent.partitioning.as_ref().and_then(|partitioning| partitioning.default_partition());
     let Some(default) = default.filter(|_| !planted("default-partition-untold")) else { return Ok(()) };
     if writer.table(parent.id)?.links.partition_changes == parent.links.partition_changes {
@@ -116,16 +116,16 @@ async fn narrow_default(writer: &mut CatalogWriter<'_, '_>, parent: &Table) -> R
 }
 
 /// The tables that a statement scans in full.
-pub fn scanned(ddl: &PartitionDdl, catalog: &CatalogView, client: &quorate_txn::Client) -> Vec<Arc<Table>> {
+pub fn tables_to_scan(ddl: &PartitionDdl, catalog: &CatalogView, client: &quorate_txn::Client) -> Vec<Arc<Table>> {
     let default = |parent: &Table| catalog.table(parent.partitioning.as_ref()?.default_partition()?);
     let needs_rows = |table: &Table, actions: &[AlterAction]| {
-        actions.iter().any(|it| super::backfill::closing::needs_rows(it, table, client))
+        actions.iter().any(|it| super::backfill::closing::needs_full_scan(it, table, client))
     };
     let tables: Vec<&Arc<Table>> = match ddl {
         PartitionDdl::Create { of, .. } => of.iter().filter_map(|(parent, _)| default(parent)).collect(),
         PartitionDdl::Attach { parent, child, .. } => [child].into_iter().chain(default(parent)).collect(),
         PartitionDdl::Detach { child } => {
-            let referring: BTreeSet<_> = catalog.references_above(child).iter().map(|it| it.child).collect();
+            let referring: BTreeSet<_> = catalog.foreign_keys_to_ancestors(child).iter().map(|it| it.child).collect();
             // The partitions of a table that refers to it have references of their own.
             let tables = referring.into_iter().filter_map(|id| catalog.table(id));
             tables.filter(|table| table.partitioning.is_none()).collect()
@@ -147,18 +147,18 @@ fn indexes_mut(table: &mut Table) -> impl Iterator<Item = &mut Index> {
 }
 
 /// Passes ENABLE or DISABLE TRIGGER on to the partitions. After ONLY, they keep the states that they had in the given catalog.
-async fn switch_below(
+async fn propagate_trigger_switch(
     writer: &mut CatalogWriter<'_, '_>,
     id: TableId,
     change: &KeyChange,
     only: Option<&CatalogView>,
 ) -> Result<()> {
-    let Some((trigger, firing)) = change.switched() else { return Ok(()) };
+    let Some((trigger, firing)) = change.trigger_firing_change() else { return Ok(()) };
     if let Some(before) = only {
-        return trigger_switch::keep_below(writer, id, before).await;
+        return trigger_switch::preserve_partition_states(writer, id, before).await;
     }
     if let KeyChange::Suspend(suspended) = change {
-        key_change::suspend_below(writer, id, *suspended).await?;
+        key_change::suspend_partition_foreign_keys(writer, id, *suspended).await?;
     }
-    trigger_switch::set_below(writer, id, trigger, firing).await
+    trigger_switch::set_in_partitions(writer, id, trigger, firing).await
 }

@@ -1,27 +1,27 @@
 //! ALTER TABLE and ALTER INDEX.
 
-use super::constraint::{self, contains_null};
+use super::constraint::{self, contains_nulls_error};
 use super::create;
 use crate::Row;
 use crate::ddl::access::owner;
 use crate::ddl::backfill::build::{self, TablePager};
 use crate::ddl::backfill::bulk::BulkWriter;
-use crate::ddl::backfill::closing::is_constant;
+use crate::ddl::backfill::closing::has_constant_fill;
 use crate::ddl::writer::CatalogWriter;
 use crate::ddl::{definition, drop, object, publication};
-use crate::dml::{check_children, check_parents, refuse_newer_values, stamp_of};
+use crate::dml::{check_children, check_parents, refuse_newer_values, xmin_stamp};
 use crate::eval::Context;
 use crate::layout::TableLayout;
 use crate::state::sequences::SequenceState;
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{
-    CatalogObject, Column, ColumnId, MissingValue, Object, ObjectPart, Relation, Sequence, SequenceOptions, Table,
-    TableId,
+    CatalogObject, Column, ColumnId, MissingValue, ObjectAddress, ObjectPart, Relation, Sequence, SequenceOptions,
+    Table, TableId,
 };
 use quorate_planner::plan::Expr;
 use quorate_planner::plan::changes::ddl::{AlterAction, ColumnConversion, NewIndex};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::row::is_readable_as;
+use quorate_types::row::round_trips_as;
 use quorate_types::{CastKind, Type, Value, cast};
 use std::sync::Arc;
 
@@ -34,10 +34,10 @@ pub async fn alter_table(
     let id = table.id;
     // Later actions read the rows that earlier ones wrote.
     writer.in_block |= actions.len() > 1;
-    Box::pin(crate::ddl::resolve::before_actions(writer, id, actions)).await?;
+    Box::pin(crate::ddl::resolve::resolve_before_alter_table(writer, id, actions)).await?;
     for action in actions {
         if let AlterAction::SetTypes { types, .. } = action {
-            refuse_viewed(writer, id, types)?;
+            refuse_columns_used_by_views(writer, id, types)?;
         }
         match action {
             AlterAction::AddColumn { column, serial, fill } => {
@@ -51,7 +51,7 @@ pub async fn alter_table(
             AlterAction::Reindex(index) if table.partitioning.is_some() => {
                 // A partitioned index has no entries, and the partitions refer to it by id.
                 let mut table = Table::clone(&*writer.table(id)?);
-                let renewed = create::for_cluster(writer.context.client, index);
+                let renewed = create::adapt_to_cluster_version(writer.context.client, index);
                 table.indexes.iter_mut().filter(|own| own.id == index.id).for_each(|own| own.clone_from(&renewed));
                 writer.put_table(table).await?;
             }
@@ -94,13 +94,13 @@ pub async fn alter_table(
                 }
             }
             AlterAction::SetDefault { column, default: Some(default) } => {
-                let default = definition::settled(writer, default).await?;
+                let default = definition::to_stored_form(writer, default).await?;
                 let mut table = writer.table(id)?.as_ref().clone();
                 column_mut(&mut table, *column)?.default = Some(default);
                 writer.put_table(table).await?;
             }
             AlterAction::SetView(view) => {
-                let view = Some(definition::settled_view(writer, view).await?);
+                let view = Some(definition::view_with_stored_query(writer, view).await?);
                 writer.put_table(Table { view, ..writer.table(id)?.as_ref().clone() }).await?;
             }
             AlterAction::SetStamps(is_wanted) => Box::pin(super::row_stamp::set(writer, id, *is_wanted)).await?,
@@ -108,17 +108,17 @@ pub async fn alter_table(
             AlterAction::Validate { name, condition } => {
                 constraint::validate(writer, id, name, condition.as_ref()).await?;
             }
-            simple => change(writer, id, simple).await?,
+            simple => apply_descriptor_action(writer, id, simple).await?,
         }
         if matches!(action, AlterAction::SetTypes { .. }) {
-            Box::pin(crate::ddl::resolve::after_new_types(writer, id)).await?;
+            Box::pin(crate::ddl::resolve::resolve_after_type_change(writer, id)).await?;
         }
     }
     Ok(())
 }
 
 /// Actions that only change the descriptor.
-async fn change(writer: &mut CatalogWriter<'_, '_>, id: TableId, action: &AlterAction) -> Result<()> {
+async fn apply_descriptor_action(writer: &mut CatalogWriter<'_, '_>, id: TableId, action: &AlterAction) -> Result<()> {
     let mut table = writer.table(id)?.as_ref().clone();
     match action {
         AlterAction::SetDefault { column, default } => column_mut(&mut table, *column)?.set_default(default.clone()),
@@ -145,7 +145,7 @@ async fn change(writer: &mut CatalogWriter<'_, '_>, id: TableId, action: &AlterA
 }
 
 fn column_mut(table: &mut Table, id: ColumnId) -> Result<&mut Column> {
-    let place = table.place(id).ok_or_else(|| Error::internal("a plan names a column that is gone"))?;
+    let place = table.column_position(id).ok_or_else(|| Error::internal("a plan names a column that is gone"))?;
     Ok(&mut table.columns[place])
 }
 
@@ -161,10 +161,10 @@ fn rename_constraint(table: &mut Table, from: &str, to: &str) -> Result<()> {
             return Ok(());
         }
     }
-    Err(no_constraint(table, from))
+    Err(undefined_constraint_error(table, from))
 }
 
-fn no_constraint(table: &Table, name: &str) -> Error {
+fn undefined_constraint_error(table: &Table, name: &str) -> Error {
     Error::new(
         SqlState::UNDEFINED_OBJECT,
         format!("constraint \"{name}\" of relation \"{}\" does not exist", table.name),
@@ -207,7 +207,7 @@ async fn add_column(
 ) -> Result<()> {
     let mut table = writer.table(id)?.as_ref().clone();
     let before = TableLayout::new(Arc::new(table.clone()));
-    let place = table.add_column(definition::settled_column(writer, column).await?);
+    let place = table.add_column(definition::column_with_stored_default(writer, column).await?);
     let mut numbers = None;
     if let Some((name, options)) = serial {
         let owner = (id, table.columns[place].id);
@@ -215,7 +215,7 @@ async fn add_column(
         table.columns[place].default = Some(default);
         numbers = Some((SequenceState::start(options), sequence));
     }
-    if let Some(fill) = fill.filter(|fill| serial.is_none() && is_constant(column, fill, writer.context.client)) {
+    if let Some(fill) = fill.filter(|fill| serial.is_none() && has_constant_fill(column, fill, writer.context.client)) {
         // An error in the data, like a NULL that is not allowed, counts only if the table has a row.
         let value = match writer.context.evaluate(std::slice::from_ref(fill), &[]).await {
             Ok(mut values) => values.pop(),
@@ -223,13 +223,14 @@ async fn add_column(
             Err(error) => return Err(error),
         };
         if let Some(value) =
-            value.filter(|value| (column.nullable || !value.is_null()) && is_readable_as(value, &column.ty))
+            value.filter(|value| (column.nullable || !value.is_null()) && round_trips_as(value, &column.ty))
         {
             table.columns[place].missing = MissingValue::new(&value);
             return writer.put_table(table).await;
         }
     }
-    table.columns[place].is_backfilled = (serial.is_some() || fill.is_some()) && writer.context.txn.has_lock_rules();
+    table.columns[place].is_backfilled =
+        (serial.is_some() || fill.is_some()) && writer.context.txn.supports_lock_rules();
     writer.put_table(table.clone()).await?;
     if column.is_virtual {
         return if column.nullable { Ok(()) } else { constraint::validate_not_null(writer, id, place).await };
@@ -248,14 +249,14 @@ async fn add_column(
     while let Some(page) = rows.next(writer).await? {
         for mut row in page {
             let value = match (&mut numbers, fill) {
-                (Some((state, sequence)), _) => Some(number(writer, state, sequence, &column.ty)?),
+                (Some((state, sequence)), _) => Some(next_sequence_value(writer, state, sequence, &column.ty)?),
                 (None, Some(fill)) => writer.context.evaluate(std::slice::from_ref(fill), &row).await?.pop(),
                 (None, None) => None,
             };
             let value = value.unwrap_or(Value::Null);
             if value.is_null() {
                 if !column.nullable {
-                    return Err(contains_null(&table, &column.name));
+                    return Err(contains_nulls_error(&table, &column.name));
                 }
                 // Rows carry column ids: a missing column is NULL.
                 if fill.is_none() {
@@ -270,9 +271,9 @@ async fn add_column(
                 conversion.add(writer.context.txn, &writer.context.env.types, &old, &row).await?;
             }
             let (key, value) = after.row_pair(&row);
-            let value = crate::dml::detached(writer.context.client, &key, &value)?.unwrap_or(value);
+            let value = crate::dml::envelope_if_too_wide(writer.context.client, &key, &value)?.unwrap_or(value);
             writer.context.txn.put(key, value);
-            writer.context.txn.make_room().await?;
+            writer.context.txn.spill_if_needed().await?;
         }
     }
     writer.finish_conversion(conversion, &after.table).await?;
@@ -283,7 +284,12 @@ async fn add_column(
 }
 
 /// The next value of a sequence that no other transaction sees yet.
-fn number(writer: &CatalogWriter<'_, '_>, state: &mut SequenceState, sequence: &Sequence, ty: &Type) -> Result<Value> {
+fn next_sequence_value(
+    writer: &CatalogWriter<'_, '_>,
+    state: &mut SequenceState,
+    sequence: &Sequence,
+    ty: &Type,
+) -> Result<Value> {
     let next = state.next(sequence)?;
     *state = SequenceState { last: next, called: true };
     cast(&Value::Int8(next), &Type::Int8, ty, CastKind::Assignment, &writer.context.env.types)
@@ -296,23 +302,24 @@ async fn drop_column(
     checks: &[String],
     cascade: bool,
 ) -> Result<()> {
-    let (table, column) = (writer.table(id)?, Object::column(id.0, column));
-    let checks = table.checks.iter().filter(|check| checks.contains(&check.name)).map(|check| Object::whole(check.id));
-    let objects: Vec<Object> = checks.chain([column]).collect();
-    drop::drop_as(writer, Some(column), &objects, cascade).await
+    let (table, column) = (writer.table(id)?, ObjectAddress::column(id.0, column));
+    let checks =
+        table.checks.iter().filter(|check| checks.contains(&check.name)).map(|check| ObjectAddress::whole(check.id));
+    let objects: Vec<ObjectAddress> = checks.chain([column]).collect();
+    drop::drop_reported_as(writer, Some(column), &objects, cascade).await
 }
 
 /// The query of a view is bound to the types of the columns that it reads.
-fn refuse_viewed(writer: &CatalogWriter<'_, '_>, id: TableId, types: &[(ColumnId, Type)]) -> Result<()> {
-    let mut edges = types.iter().flat_map(|(column, _)| writer.view.users_of(Object::column(id.0, *column)));
-    let is_policy = |user: Object| crate::ddl::access::policy::describe(writer, user.id).is_some();
-    let is_routine = |user: Object| writer.view.routine(user.id).is_some();
-    let is_view = |user: Object| {
+fn refuse_columns_used_by_views(writer: &CatalogWriter<'_, '_>, id: TableId, types: &[(ColumnId, Type)]) -> Result<()> {
+    let mut edges = types.iter().flat_map(|(column, _)| writer.view.users_of(ObjectAddress::column(id.0, *column)));
+    let is_policy = |user: ObjectAddress| crate::ddl::access::policy::describe(writer, user.id).is_some();
+    let is_routine = |user: ObjectAddress| writer.view.routine(user.id).is_some();
+    let is_view = |user: ObjectAddress| {
         user.part == ObjectPart::Whole && (writer.view.table(TableId(user.id)).is_some() || is_routine(user))
     };
-    let is_trigger = |user: Object| writer.view.trigger(user.id).is_some();
-    let is_entry = |user: Object| writer.view.publication_of_entry(user.id).is_some();
-    let needs_type = |user: Object| is_view(user) || is_policy(user) || is_trigger(user) || is_entry(user);
+    let is_trigger = |user: ObjectAddress| writer.view.trigger(user.id).is_some();
+    let is_entry = |user: ObjectAddress| writer.view.publication_of_entry(user.id).is_some();
+    let needs_type = |user: ObjectAddress| is_view(user) || is_policy(user) || is_trigger(user) || is_entry(user);
     let Some(edge) = edges.find(|edge| needs_type(edge.user)) else { return Ok(()) };
     let detail = format!("{} depends on {}", writer.describe_object(edge.user), writer.describe_object(edge.used));
     if is_entry(edge.user) {
@@ -351,9 +358,9 @@ pub async fn add_primary_key(writer: &mut CatalogWriter<'_, '_>, id: TableId, in
     }
     let mut table = before.as_ref().clone();
     table.primary = create::new_index(writer, index).await?;
-    publication::before_rewrite(writer, &before).await?;
+    publication::record_table_rewrite(writer, &before).await?;
     build::renew_index_ids(writer, &mut table).await?;
-    let hidden = table.rowid_place();
+    let hidden = table.rowid_position();
     if let Some(hidden) = hidden {
         table.columns.remove(hidden);
     }
@@ -362,12 +369,12 @@ pub async fn add_primary_key(writer: &mut CatalogWriter<'_, '_>, id: TableId, in
         column.nullable = false;
     }
     let new = table.clone();
-    build::rebuild(writer, &before, &table, |_, mut row| {
+    build::rewrite_table(writer, &before, &table, |_, mut row| {
         if let Some(hidden) = hidden {
             row.remove(hidden);
         }
         match new.columns.iter().zip(&row).find(|(column, value)| keys.contains(&column.id) && value.is_null()) {
-            Some((column, _)) => Err(contains_null(&new, &column.name)),
+            Some((column, _)) => Err(contains_nulls_error(&new, &column.name)),
             None => Ok(row),
         }
     })
@@ -380,10 +387,10 @@ pub async fn drop_primary_key(writer: &mut CatalogWriter<'_, '_>, id: TableId) -
     let before = writer.table(id)?;
     let mut table = before.as_ref().clone();
     table.primary = create::add_rowid(writer, &mut table).await?;
-    publication::before_rewrite(writer, &before).await?;
+    publication::record_table_rewrite(writer, &before).await?;
     build::renew_index_ids(writer, &mut table).await?;
-    build::rebuild(writer, &before, &table, |env, mut row| {
-        row.push(Value::Int8(env.facts.sequences.rowid(&env.facts.runtime)));
+    build::rewrite_table(writer, &before, &table, |env, mut row| {
+        row.push(Value::Int8(env.facts.sequences.next_rowid(&env.facts.runtime)));
         Ok(row)
     })
     .await?;
@@ -394,8 +401,8 @@ async fn drop_constraint(writer: &mut CatalogWriter<'_, '_>, id: TableId, name: 
     let table = writer.table(id)?;
     let keys = table.all_indexes().filter(|index| index.constraint).map(|index| (index.id.0, index.name.as_str()));
     let found = keys.chain(table.constraints()).find(|(_, known)| *known == name);
-    let (constraint, _) = found.ok_or_else(|| no_constraint(&table, name))?;
-    drop::drop_objects(writer, &[Object::whole(constraint)], cascade).await
+    let (constraint, _) = found.ok_or_else(|| undefined_constraint_error(&table, name))?;
+    drop::drop_objects(writer, &[ObjectAddress::whole(constraint)], cascade).await
 }
 
 /// SET NOT NULL, which checks the rows that exist.
@@ -406,7 +413,7 @@ pub async fn set_not_null(
     name: Option<&str>,
 ) -> Result<()> {
     let mut table = writer.table(id)?.as_ref().clone();
-    let place = table.place(column).ok_or_else(|| Error::internal("a plan names a column that is gone"))?;
+    let place = table.column_position(column).ok_or_else(|| Error::internal("a plan names a column that is gone"))?;
     if table.columns[place].nullable {
         constraint::validate_not_null(writer, id, place).await?;
     }
@@ -428,16 +435,16 @@ async fn convert_rows(
     }
     let mut texts = convert.texts.clone();
     for text in Vec::from_iter(texts.iter_mut().flat_map(|(_, texts)| texts)) {
-        *text = definition::settled(writer, text).await?;
+        *text = definition::to_stored_form(writer, text).await?;
     }
-    table.replace_texts(&texts);
+    table.replace_stored_sql(&texts);
     // Every row is rewritten with all its values.
     table.columns.iter_mut().for_each(|column| column.missing = MissingValue::default());
-    quorate_planner::binder::fit_indexes(&writer.view, &mut table)?;
-    let place = |(column, value)| before.place(column).map(|place| (place, value));
+    quorate_planner::binder::adapt_indexes_to_new_types(&writer.view, &mut table)?;
+    let place = |(column, value)| before.column_position(column).map(|place| (place, value));
     let values = convert.values.iter().filter_map(|(id, value)| place((*id, value)));
     let (generated, given): (Vec<(usize, &Expr)>, Vec<_>) = values.partition(|(at, _)| table.columns[*at].generated);
-    publication::before_rewrite(writer, &before).await?;
+    publication::record_table_rewrite(writer, &before).await?;
     build::renew_index_ids(writer, &mut table).await?;
     let (old, new) = (TableLayout::new(before.clone()), TableLayout::new(Arc::new(table.clone())));
     let (mut rows, mut bulk) = (TablePager::new(writer, &old), BulkWriter::new(&new));
@@ -445,7 +452,7 @@ async fn convert_rows(
     while let Some(page) = rows.next(writer).await? {
         let mut changes: Vec<(Row, Row)> = page.into_iter().map(|row| (row.clone(), row)).collect();
         if let Some(stamp) = new.stamp {
-            changes.iter_mut().for_each(|(_, converted)| converted[stamp] = stamp_of(writer.context.txn));
+            changes.iter_mut().for_each(|(_, converted)| converted[stamp] = xmin_stamp(writer.context.txn));
         }
         // USING is the statement's own expression; generated columns and checks are the owner's.
         convert_columns(writer.context, &table, &given, &mut changes).await?;
@@ -453,7 +460,8 @@ async fn convert_rows(
         convert_columns(owner.context, &table, &generated, &mut changes).await?;
         for (_, converted) in &changes {
             for check in &convert.checks {
-                constraint::must_hold(owner.context, &table, &check.name, &check.condition, converted).await?;
+                constraint::check_row_satisfies(owner.context, &table, &check.name, &check.condition, converted)
+                    .await?;
             }
         }
         std::mem::drop(owner);
@@ -488,7 +496,7 @@ async fn convert_columns(
             new[*place] = context.value(value, old).await?;
             let column = &table.columns[*place];
             if new[*place].is_null() && !column.nullable && !column.is_virtual {
-                return Err(contains_null(table, &column.name));
+                return Err(contains_nulls_error(table, &column.name));
             }
         }
     }

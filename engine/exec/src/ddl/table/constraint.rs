@@ -1,7 +1,7 @@
 //! Foreign keys, CHECK and NOT NULL constraints of existing tables.
 
 use crate::Row;
-use crate::catalog::gate_of_change;
+use crate::catalog::lowest_invalidated_gate;
 use crate::catalog::store::descriptor_key;
 use crate::ddl::backfill::build::TablePager;
 use crate::ddl::definition;
@@ -9,7 +9,7 @@ use crate::ddl::writer::CatalogWriter;
 use crate::dml::check_children_in;
 use crate::eval::Context;
 use crate::layout::TableLayout;
-use quorate_planner::binder::bind_value;
+use quorate_planner::binder::bind_column_value;
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{Descriptor, ForeignKey, IncomingForeignKey, Table, TableId};
 use quorate_planner::plan::changes::ddl::{NewCheck, NewForeignKey};
@@ -48,14 +48,14 @@ pub async fn validate_foreign_key(writer: &mut CatalogWriter<'_, '_>, child: Tab
     let child = writer.table(child)?;
     let catalog = writer.view.clone();
     let link = ForeignKeyLink::of_child(&catalog, &child, key)?;
-    let layout = TableLayout::new(child.clone()).loading(|place, _| link.child_columns.contains(&place));
+    let layout = TableLayout::new(child.clone()).with_large_values_of(|place, _| link.child_columns.contains(&place));
     let is_suspended = key.suspended || link.parent.referenced_by.iter().any(|it| it.suspended);
-    let is_enforced = !is_suspended && is_enforced(writer, &child).await?;
+    let is_enforced = !is_suspended && validates_committed_constraints(writer, &child).await?;
     let mut rows = if is_enforced { TablePager::unvalidated(&layout) } else { TablePager::new(writer, &layout) };
     while let Some(page) = rows.next(writer).await? {
         if is_enforced {
             let Context { txn, client, env, ctes, program } = &mut *writer.context;
-            let reader = txn.unvalidated();
+            let reader = txn.without_read_validation();
             let mut context = Context { txn: &mut *reader.txn, client, env, ctes, program };
             check_children_in(&mut context, (&catalog, &link), &page).await?;
         } else {
@@ -67,13 +67,13 @@ pub async fn validate_foreign_key(writer: &mut CatalogWriter<'_, '_>, child: Tab
 
 /// Whether the statement validates constraints that were committed before its snapshot. Every later commit has checked them, so the
 /// rows of the snapshot decide, and need neither locks nor a second look at the commit.
-async fn is_enforced(writer: &mut CatalogWriter<'_, '_>, table: &Table) -> Result<bool> {
+async fn validates_committed_constraints(writer: &mut CatalogWriter<'_, '_>, table: &Table) -> Result<bool> {
     if !writer.only_validates {
         return Ok(false);
     }
-    let stored = writer.context.txn.reading_catalog().get(&descriptor_key(table.id.0), None).await?;
+    let stored = writer.context.txn.begin_catalog_reader().get(&descriptor_key(table.id.0), None).await?;
     let committed = stored.map(|bytes| Descriptor::from_bytes(&bytes)).transpose()?;
-    Ok(matches!(committed, Some(Descriptor::Table(before)) if gate_of_change(&before, table).is_none())
+    Ok(matches!(committed, Some(Descriptor::Table(before)) if lowest_invalidated_gate(&before, table).is_none())
         || planted("own-constraint-trusted"))
 }
 
@@ -87,7 +87,7 @@ pub async fn add_check(
     if !not_valid {
         validate_check(writer, table, &check.name, &check.condition).await?;
     }
-    let check = definition::settled_check(writer, check, !not_valid).await?;
+    let check = definition::stored_check_constraint(writer, check, !not_valid).await?;
     let mut table = writer.table(table)?.as_ref().clone();
     table.checks.push(check);
     writer.put_table(table).await
@@ -101,16 +101,16 @@ async fn validate_check(
 ) -> Result<()> {
     let table = writer.table(table)?;
     let read = quorate_planner::plan::logical::columns_of(condition);
-    let layout = TableLayout::new(table.clone()).loading(|place, _| read.contains(&place));
+    let layout = TableLayout::new(table.clone()).with_large_values_of(|place, _| read.contains(&place));
     let writer = &mut *writer.as_owner(ObjectClass::Table, table.id.0)?;
-    let mut rows = if is_enforced(writer, &table).await? {
+    let mut rows = if validates_committed_constraints(writer, &table).await? {
         TablePager::unvalidated(&layout)
     } else {
         TablePager::new(writer, &layout)
     };
     while let Some(page) = rows.next(writer).await? {
         for row in &page {
-            must_hold(writer.context, &table, name, condition, row).await?;
+            check_row_satisfies(writer.context, &table, name, condition, row).await?;
         }
     }
     Ok(())
@@ -143,14 +143,18 @@ pub async fn validate(
 }
 
 /// Fails if a row that exists does not satisfy the condition of a CHECK constraint.
-pub async fn must_hold(
+pub async fn check_row_satisfies(
     context: &mut Context<'_>,
     table: &Table,
     name: &str,
     condition: &Expr,
     row: &Row,
 ) -> Result<()> {
-    if context.value(condition, row).await?.as_bool() == Some(false) { Err(violated(table, name)) } else { Ok(()) }
+    if context.value(condition, row).await?.as_bool() == Some(false) {
+        Err(check_violation_error(table, name))
+    } else {
+        Ok(())
+    }
 }
 
 /// Fails if a row of the table has NULL in the column at position `place`.
@@ -159,8 +163,8 @@ pub async fn validate_not_null(writer: &mut CatalogWriter<'_, '_>, id: TableId, 
     let column = &table.columns[place];
     // A large value is not NULL, so only the inputs of a virtual column are loaded.
     let inputs = column.default.iter().filter(|_| column.is_virtual).flat_map(|expression| expression.columns());
-    let inputs: Vec<usize> = inputs.filter_map(|input| table.place(input)).collect();
-    let layout = TableLayout::new(table.clone()).loading(|place, _| inputs.contains(&place));
+    let inputs: Vec<usize> = inputs.filter_map(|input| table.column_position(input)).collect();
+    let layout = TableLayout::new(table.clone()).with_large_values_of(|place, _| inputs.contains(&place));
     let mut rows = TablePager::new(writer, &layout);
     while let Some(page) = rows.next(writer).await? {
         refuse_nulls(writer, &table, place, &page)?;
@@ -170,20 +174,20 @@ pub async fn validate_not_null(writer: &mut CatalogWriter<'_, '_>, id: TableId, 
 
 /// Fails if one of these rows has NULL in the column at position `place`.
 pub fn refuse_nulls(writer: &CatalogWriter<'_, '_>, table: &Table, place: usize, rows: &[Row]) -> Result<()> {
-    let value = bind_value(&writer.view, table, place)?;
+    let value = bind_column_value(&writer.view, table, place)?;
     for row in rows {
         let is_null = match table.columns[place].is_virtual {
             true => writer.context.env.eval(&value, row)?.is_null(),
             false => row[place].is_null(),
         };
         if is_null {
-            return Err(contains_null(table, &table.columns[place].name));
+            return Err(contains_nulls_error(table, &table.columns[place].name));
         }
     }
     Ok(())
 }
 
-pub fn contains_null(table: &Table, column: &str) -> Error {
+pub fn contains_nulls_error(table: &Table, column: &str) -> Error {
     Error::new(
         SqlState::NOT_NULL_VIOLATION,
         format!("column \"{column}\" of relation \"{}\" contains null values", table.name),
@@ -192,9 +196,9 @@ pub fn contains_null(table: &Table, column: &str) -> Error {
     .with_column(column)
 }
 
-fn violated(table: &Table, name: &str) -> Error {
+fn check_violation_error(table: &Table, name: &str) -> Error {
     if let Some(column) = table.not_null_named(name) {
-        return contains_null(table, &column.name);
+        return contains_nulls_error(table, &column.name);
     }
     let message = format!("check constraint \"{name}\" of relation \"{}\" is violated by some row", table.name);
     Error::new(SqlState::CHECK_VIOLATION, message).with_table(table.name.clone()).with_constraint(name)

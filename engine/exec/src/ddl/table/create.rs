@@ -10,13 +10,13 @@ use crate::layout::TableLayout;
 use crate::operator::Operator;
 use crate::state::sequences::SequenceState;
 use quorate_planner::binder::bind_indexes;
-use quorate_planner::catalog::definition::for_all;
+use quorate_planner::catalog::definition::session_neutral_context;
 use quorate_planner::catalog::{
-    ColumnId, Index, IndexColumn, IndexId, ROWID, SchemaId, Sequence, SequenceId, SequenceOptions, StoredSql, Table,
-    TableId, quote_ident,
+    ColumnId, Index, IndexColumn, IndexId, ROWID_NAME, SchemaId, Sequence, SequenceId, SequenceOptions, StoredSql,
+    Table, TableId, quote_ident,
 };
 use quorate_planner::plan::WriteRules;
-use quorate_planner::plan::changes::ddl::{CommentOn, CreateTable, LikeParts, NewIndex, sequence_default};
+use quorate_planner::plan::changes::ddl::{CommentOn, CreateTable, LikeClauseParts, NewIndex, sequence_default};
 use quorate_storage::Feature;
 use quorate_txn::Client;
 use quorate_types::error::{Error, Result};
@@ -26,18 +26,18 @@ use std::sync::Arc;
 pub async fn create_table(writer: &mut CatalogWriter<'_, '_>, create: &CreateTable) -> Result<Option<u64>> {
     let id = make_table(writer, create).await?;
     match &create.source {
-        Some(_) => fill(writer, id).await.map(Some),
+        Some(_) => fill_from_query(writer, id).await.map(Some),
         None => Ok(None),
     }
 }
 
 /// Makes an empty table.
 pub async fn make_table(writer: &mut CatalogWriter<'_, '_>, create: &CreateTable) -> Result<TableId> {
-    let schema = writer.schema(create.schema).await?;
+    let schema = writer.resolve_or_create_schema(create.schema).await?;
     let id = TableId(writer.id().await?);
     let mut columns = Vec::with_capacity(create.columns.len());
     for column in &create.columns {
-        columns.push(definition::settled_column(writer, column).await?);
+        columns.push(definition::column_with_stored_default(writer, column).await?);
     }
     let mut table = Table {
         id,
@@ -46,7 +46,7 @@ pub async fn make_table(writer: &mut CatalogWriter<'_, '_>, create: &CreateTable
         name: create.name.clone(),
         next_column: create.columns.len() as u32 + 1,
         columns,
-        primary: empty_index(),
+        primary: placeholder_index(),
         indexes: Vec::new(),
         checks: Vec::new(),
         foreign_keys: Vec::new(),
@@ -57,10 +57,10 @@ pub async fn make_table(writer: &mut CatalogWriter<'_, '_>, create: &CreateTable
         ..Table::default()
     };
     if let Some(partitioning) = &create.partitioning {
-        table.partitioning = Some(definition::settled_key(writer, partitioning).await?);
+        table.partitioning = Some(definition::stored_partition_key(writer, partitioning).await?);
     }
     if let Some(view) = &create.view {
-        table.view = Some(definition::settled_view(writer, view).await?);
+        table.view = Some(definition::view_with_stored_query(writer, view).await?);
     }
     table.primary = match &create.primary_key {
         Some(key) => new_index(writer, key).await?,
@@ -71,7 +71,7 @@ pub async fn make_table(writer: &mut CatalogWriter<'_, '_>, create: &CreateTable
         table.indexes.push(index);
     }
     for check in &create.checks {
-        let check = definition::settled_check(writer, check, true).await?;
+        let check = definition::stored_check_constraint(writer, check, true).await?;
         table.checks.push(check);
     }
     for (place, name, options) in &create.serials {
@@ -79,13 +79,13 @@ pub async fn make_table(writer: &mut CatalogWriter<'_, '_>, create: &CreateTable
         let (_, default) = create_serial(writer, schema, name, options, (id, column)).await?;
         table.columns[*place].default = Some(default);
     }
-    add_copied(writer, &mut table, &create.copied).await?;
+    add_like_parts(writer, &mut table, &create.copied).await?;
     let is_default = || create.view.is_none() && writer.context.env.settings.get("default_with_xmin") == Some("on");
     if create.has_stamps.unwrap_or_else(is_default) {
         super::row_stamp::add(writer, &mut table)?;
     }
     writer.put_table(table).await?;
-    Box::pin(crate::ddl::statistics_object::add_copied(writer, id, &create.copied)).await?;
+    Box::pin(crate::ddl::statistics_object::add_like_statistics(writer, id, &create.copied)).await?;
     for key in &create.foreign_keys {
         constraint::add_foreign_key(writer, id, key, true).await?;
     }
@@ -93,13 +93,15 @@ pub async fn make_table(writer: &mut CatalogWriter<'_, '_>, create: &CreateTable
 }
 
 /// Gives a new table the indexes and comments that LIKE has copied.
-async fn add_copied(writer: &mut CatalogWriter<'_, '_>, table: &mut Table, copied: &LikeParts) -> Result<()> {
+async fn add_like_parts(writer: &mut CatalogWriter<'_, '_>, table: &mut Table, copied: &LikeClauseParts) -> Result<()> {
     if let Some(primary) = &copied.primary {
         table.columns.retain(|column| !column.is_rowid());
-        table.primary = Index { id: table.primary.id, ..for_cluster(writer.context.client, primary) };
+        table.primary = Index { id: table.primary.id, ..adapt_to_cluster_version(writer.context.client, primary) };
     }
     for index in &copied.indexes {
-        table.indexes.push(Index { id: IndexId(writer.id().await?), ..for_cluster(writer.context.client, index) });
+        table
+            .indexes
+            .push(Index { id: IndexId(writer.id().await?), ..adapt_to_cluster_version(writer.context.client, index) });
     }
     for (on, comment) in &copied.comments {
         let place = match on {
@@ -133,26 +135,30 @@ pub async fn create_serial(
     // The inserting session may have another search path.
     let default = sequence_default(&format!("{}.{}", quote_ident(schema), quote_ident(name)));
     // The session's name resolver does not know the sequence yet.
-    let names = for_all(&writer.view, writer.database());
-    let default = default.settled(&names, &names)?;
-    Ok((sequence, definition::for_cluster(writer.context.client, default)))
+    let names = session_neutral_context(&writer.view, writer.database());
+    let default = default.normalize_constants(&names, &names)?;
+    Ok((sequence, definition::downgrade_for_cluster_version(writer.context.client, default)))
 }
 
 /// An index with a new id.
 pub async fn new_index(writer: &mut CatalogWriter<'_, '_>, index: &NewIndex) -> Result<Index> {
-    let mut index = Index { id: IndexId(writer.id().await?), ready: true, ..for_cluster(writer.context.client, index) };
-    for text in Vec::from_iter(index.texts_mut()) {
-        *text = definition::settled(writer, text).await?;
+    let mut index = Index {
+        id: IndexId(writer.id().await?),
+        ready: true,
+        ..adapt_to_cluster_version(writer.context.client, index)
+    };
+    for text in Vec::from_iter(index.stored_sql_mut()) {
+        *text = definition::to_stored_form(writer, text).await?;
     }
     Ok(index)
 }
 
 /// Adapts a new index to the cluster version: it gets the newest key format that all nodes write. It loses its operator
 /// classes and bytewise collations if the cluster has nodes of 0.2.0, which accept them but cannot store them.
-pub fn for_cluster(client: &Client, index: &NewIndex) -> NewIndex {
+pub fn adapt_to_cluster_version(client: &Client, index: &NewIndex) -> NewIndex {
     let mut index = Index { has_shapes: client.version().has(Feature::ExactKeys), ..index.clone() };
     if !client.version().has(Feature::TaggedDescriptors) {
-        for key in index.columns.iter_mut().filter(|key| key.language().is_none()) {
+        for key in index.columns.iter_mut().filter(|key| key.sort_key_collation().is_none()) {
             (key.class, key.collation, key.collate) = (0, 0, false);
         }
     }
@@ -162,7 +168,7 @@ pub fn for_cluster(client: &Client, index: &NewIndex) -> NewIndex {
 /// Adds the hidden row id and returns the index over it.
 pub async fn add_rowid(writer: &mut CatalogWriter<'_, '_>, table: &mut Table) -> Result<Index> {
     let column = table.add_rowid();
-    let name = format!("{}_{ROWID}", table.name);
+    let name = format!("{}_{ROWID_NAME}", table.name);
     let columns = vec![IndexColumn::ascending(column)];
     new_index(writer, &NewIndex { name, columns, unique: true, ..NewIndex::default() }).await
 }
@@ -172,18 +178,19 @@ pub async fn create_index(writer: &mut CatalogWriter<'_, '_>, table: TableId, in
     let (interrupted, index) = (index.id, new_index(writer, index).await?);
     let mut table = writer.table(table)?.as_ref().clone();
     table.indexes.retain(|known| known.id != interrupted);
-    writer.context.env.facts.deferred.renew(interrupted, index.id);
+    writer.context.env.facts.deferred.transfer_constraint_mode(interrupted, index.id);
     table.indexes.push(index.clone());
     build::build_index(writer, &table, &index).await?;
     writer.put_table(table).await
 }
 
 /// Fills a new table with the rows of a query.
-pub async fn fill(writer: &mut CatalogWriter<'_, '_>, id: TableId) -> Result<u64> {
+pub async fn fill_from_query(writer: &mut CatalogWriter<'_, '_>, id: TableId) -> Result<u64> {
     let table = writer.table(id)?;
     let tree = writer.context.program.source.clone();
     let tree = tree.ok_or_else(|| Error::internal("CREATE TABLE AS without a query"))?;
-    let rules = WriteRules { indexes: bind_indexes(&writer.view, &table)?, ..WriteRules::of_plain(table.clone()) };
+    let rules =
+        WriteRules { indexes: bind_indexes(&writer.view, &table)?, ..WriteRules::without_constraints(table.clone()) };
     let (mut table_writer, mut count) = (TableWriter::new(Arc::new(TableLayout::new(table.clone())), &rules), 0);
     let mut operator = Operator::new(&tree);
     writer.context.env.snapshot = Some(writer.context.txn.snapshot());
@@ -200,6 +207,6 @@ pub async fn fill(writer: &mut CatalogWriter<'_, '_>, id: TableId) -> Result<u64
 }
 
 /// An index without columns, until the real one is known.
-fn empty_index() -> Index {
+fn placeholder_index() -> Index {
     Index { unique: true, ready: true, ..Index::default() }
 }

@@ -20,7 +20,7 @@ impl CatalogWriter<'_, '_> {
         let is_tenant = || match self.context.env.settings.get("group_by_schema") {
             Some("on") => true,
             Some("off") => false,
-            _ => self.view.repeats_in_schemas(self.database(), name),
+            _ => self.view.is_name_in_several_schemas(self.database(), name),
         };
         let is_public = self.view.schema_name(schema) == Some("public");
         (self.has_groups(schema) && !is_public && is_tenant()).then(|| TableGroup::of_schema(schema))
@@ -31,7 +31,7 @@ impl CatalogWriter<'_, '_> {
     /// meanwhile.
     pub(in crate::ddl) async fn join_group(&mut self, leaf: &Arc<Table>, is_new: bool) -> Result<()> {
         let of_root = self.view.ancestors(leaf).last().and_then(|root| root.group);
-        let group = of_root.or_else(|| self.view.group_by_bounds(leaf, self.database()));
+        let group = of_root.or_else(|| self.view.group_from_partition_bounds(leaf, self.database()));
         if group.is_none() || group == leaf.group || !self.has_groups(leaf.schema) {
             return Ok(());
         }
@@ -47,7 +47,7 @@ impl CatalogWriter<'_, '_> {
     async fn has_rows(&mut self, table: &Table) -> Result<bool> {
         let mut rest = Some(rows_span(table));
         while let Some(span) = rest {
-            let page = self.context.txn.loading_nothing().scan(Scan { limit: Some(1), ..Scan::all(span) }).await?;
+            let page = self.context.txn.without_large_values().scan(Scan { limit: Some(1), ..Scan::all(span) }).await?;
             if !page.pairs.is_empty() {
                 return Ok(true);
             }
@@ -59,7 +59,7 @@ impl CatalogWriter<'_, '_> {
     /// Whether this transaction, or one in the history that is kept, has written a row of the table.
     async fn was_written(&mut self, table: &Table) -> Result<bool> {
         let span = rows_span(table);
-        if self.context.txn.first_written(&span, false)?.is_some() {
+        if self.context.txn.first_written_key(&span, false)?.is_some() {
             return Ok(true);
         }
         let (client, mut after, upto) = (self.context.client, TxnId(0), self.context.txn.read_id());

@@ -11,7 +11,7 @@ use quorate_types::error::{Error, Result, SqlState};
 
 /// Carries out one action.
 pub async fn apply(writer: &mut CatalogWriter<'_, '_>, id: TableId, change: &KeyChange) -> Result<()> {
-    if let Some((trigger, firing)) = change.switched() {
+    if let Some((trigger, firing)) = change.trigger_firing_change() {
         trigger_switch::set(writer, id, trigger, firing).await?;
     }
     let mut table = writer.table(id)?.as_ref().clone();
@@ -21,7 +21,7 @@ pub async fn apply(writer: &mut CatalogWriter<'_, '_>, id: TableId, change: &Key
             table.foreign_keys.iter_mut().filter(|key| key.name == *name).for_each(|key| key.deferral = *deferral);
         }
         KeyChange::Suspend(_) if table.foreign_keys.is_empty() && table.referenced_by.is_empty() => {}
-        KeyChange::Suspend(_) if !writer.actor().superuser => {
+        KeyChange::Suspend(_) if !writer.acting_role().superuser => {
             let message = format!("permission denied: the foreign keys of \"{}\" are system triggers", table.name);
             return Err(Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message)
                 .with_hint("Only superusers suspend foreign keys. Make them DEFERRABLE, and defer them."));
@@ -30,7 +30,7 @@ pub async fn apply(writer: &mut CatalogWriter<'_, '_>, id: TableId, change: &Key
             table.foreign_keys.iter_mut().for_each(|key| key.suspended = *suspended);
             table.referenced_by.iter_mut().for_each(|reference| reference.suspended = *suspended);
         }
-        KeyChange::Adopt(name, key) if !change.builds() => {
+        KeyChange::Adopt(name, key) if !change.rebuilds_index() => {
             for index in table.indexes.iter_mut().filter(|index| index.name == *name) {
                 *index = Index { id: index.id, ..Index::clone(key) };
             }
@@ -49,12 +49,16 @@ pub async fn apply(writer: &mut CatalogWriter<'_, '_>, id: TableId, change: &Key
 }
 
 /// Passes DISABLE or ENABLE TRIGGER ALL of a partitioned table on to the foreign keys that its partitions have from it.
-pub async fn suspend_below(writer: &mut CatalogWriter<'_, '_>, id: TableId, suspended: bool) -> Result<()> {
+pub async fn suspend_partition_foreign_keys(
+    writer: &mut CatalogWriter<'_, '_>,
+    id: TableId,
+    suspended: bool,
+) -> Result<()> {
     let (view, table) = (writer.view.clone(), writer.table(id)?);
     for below in view.partition_tree(&table).iter().skip(1) {
         let mut changed = Table::clone(below);
         for (key, own) in below.foreign_keys.iter().zip(&mut changed.foreign_keys) {
-            if table.foreign_keys.iter().any(|whole| view.is_part_of_key((below, key), &table, &whole.name)) {
+            if table.foreign_keys.iter().any(|whole| view.is_inherited_foreign_key((below, key), &table, &whole.name)) {
                 own.suspended = suspended;
             }
         }
@@ -67,7 +71,7 @@ pub async fn suspend_below(writer: &mut CatalogWriter<'_, '_>, id: TableId, susp
 
 /// ADD PRIMARY KEY. One that cannot hold the rows becomes a secondary index.
 pub async fn add_primary_key(writer: &mut CatalogWriter<'_, '_>, id: TableId, key: &Index) -> Result<()> {
-    if key.can_hold_rows() {
+    if key.can_be_primary_index() {
         return alter::add_primary_key(writer, id, &Index { primary_key: false, ..key.clone() }).await;
     }
     let key = &Index { primary_key: true, ..key.clone() };
@@ -78,11 +82,11 @@ pub async fn add_primary_key(writer: &mut CatalogWriter<'_, '_>, id: TableId, ke
 }
 
 /// Fails if a statement would change a table that has pending deferred checks.
-pub fn refuse_with_open_checks(env: &Env, ddl: &Ddl) -> Result<()> {
+pub fn refuse_with_pending_checks(env: &Env, ddl: &Ddl) -> Result<()> {
     // REINDEX of a deferrable key checks all rows itself.
     let is_harmless = |it: &AlterAction| matches!(it, AlterAction::Reindex(_) | AlterAction::RenameConstraint { .. });
     // The rows of a partitioned table are in its partitions, which these leave as they are.
-    let spares_partitions = |action: &AlterAction| is_harmless(action) || action.spares_partitions();
+    let spares_partitions = |action: &AlterAction| is_harmless(action) || action.leaves_partitions_unchanged();
     let (statement, tables) = match ddl {
         Ddl::AlterTable { actions, .. } if actions.iter().all(is_harmless) => return Ok(()),
         Ddl::AlterTable { table, .. } => ("ALTER TABLE", std::slice::from_ref(table)),
@@ -101,9 +105,11 @@ pub fn refuse_with_open_checks(env: &Env, ddl: &Ddl) -> Result<()> {
             return catalog
                 .partition_tree(table)
                 .iter()
-                .try_for_each(|it| deferred.refuse_change(catalog, it, statement));
+                .try_for_each(|it| deferred.refuse_with_pending_checks(catalog, it, statement));
         }
         _ => return Ok(()),
     };
-    tables.iter().try_for_each(|table| env.facts.deferred.refuse_change(&env.facts.catalog, table, statement))
+    tables
+        .iter()
+        .try_for_each(|table| env.facts.deferred.refuse_with_pending_checks(&env.facts.catalog, table, statement))
 }

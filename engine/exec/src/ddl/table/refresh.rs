@@ -20,7 +20,7 @@ use std::sync::Arc;
 pub async fn refresh(writer: &mut CatalogWriter<'_, '_>, id: TableId, in_place: bool, with_data: bool) -> Result<()> {
     let before = writer.table(id)?;
     if in_place {
-        writer.occupy(id).await?;
+        writer.lock_table_descriptor(id).await?;
         delete_rows(writer, before).await?;
     } else {
         let mut table = Table::clone(&before);
@@ -31,7 +31,7 @@ pub async fn refresh(writer: &mut CatalogWriter<'_, '_>, id: TableId, in_place: 
         writer.put_table(table).await?;
     }
     if with_data {
-        create::fill(writer, id).await?;
+        create::fill_from_query(writer, id).await?;
     }
     Ok(())
 }
@@ -39,7 +39,8 @@ pub async fn refresh(writer: &mut CatalogWriter<'_, '_>, id: TableId, in_place: 
 /// Reads all rows, so of two refreshes that have not waited for each other only one commits.
 async fn delete_rows(writer: &mut CatalogWriter<'_, '_>, table: Arc<Table>) -> Result<()> {
     let layout = Arc::new(TableLayout::new(table.clone()));
-    let rules = WriteRules { indexes: bind_indexes(&writer.view, &table)?, ..WriteRules::of_plain(table.clone()) };
+    let rules =
+        WriteRules { indexes: bind_indexes(&writer.view, &table)?, ..WriteRules::without_constraints(table.clone()) };
     let (mut rows, mut table_writer) = (TablePager::new(writer, &layout), TableWriter::new(layout.clone(), &rules));
     while let Some(page) = rows.next(writer).await? {
         let mut changes: Vec<RowChange> = page.into_iter().map(RowChange::Delete).collect();

@@ -2,23 +2,23 @@
 
 use crate::ddl::drop;
 use crate::ddl::writer::CatalogWriter;
-use crate::dml::stamp_of;
-use quorate_planner::catalog::table::row_stamp::STAMP_COLUMN;
-use quorate_planner::catalog::{Object, Table, TableId};
+use crate::dml::xmin_stamp;
+use quorate_planner::catalog::table::row_stamp::XMIN_COLUMN_ID;
+use quorate_planner::catalog::{ObjectAddress, Table, TableId};
 use quorate_storage::Feature;
 use quorate_types::error::{Error, Result, SqlState};
 
 /// Gives a table stamps or takes them away, and writes no row.
 pub async fn set(writer: &mut CatalogWriter<'_, '_>, id: TableId, is_wanted: bool) -> Result<()> {
     let table = writer.table(id)?;
-    match (table.has_stamps(), is_wanted) {
+    match (table.has_xmin_stamps(), is_wanted) {
         (false, true) => {
             let mut table = Table::clone(&table);
             add(writer, &mut table)?;
             writer.put_table(table).await
         }
         (true, false) => {
-            let dropped = drop::drop_objects(writer, &[Object::column(id.0, STAMP_COLUMN)], false).await;
+            let dropped = drop::drop_objects(writer, &[ObjectAddress::column(id.0, XMIN_COLUMN_ID)], false).await;
             // The usual hint names CASCADE, which an option does not have.
             dropped.map_err(|error| match error.sqlstate() {
                 Some(SqlState::DEPENDENT_OBJECTS_STILL_EXIST) => error.with_hint("Drop those objects first."),
@@ -33,15 +33,15 @@ pub async fn set(writer: &mut CatalogWriter<'_, '_>, id: TableId, is_wanted: boo
 /// off would have the `xmin` that it had before.
 pub fn add(writer: &CatalogWriter<'_, '_>, table: &mut Table) -> Result<()> {
     if !writer.context.client.version().has(Feature::RowStamps) {
-        let message = format!("the option xmin needs cluster version {}", Feature::RowStamps.since());
+        let message = format!("the option xmin needs cluster version {}", Feature::RowStamps.min_version());
         let error = Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message);
         return Err(error.with_hint("Upgrade all nodes first."));
     }
     // An earlier release may have given the id to another column.
-    if table.next_column >= STAMP_COLUMN.0 {
+    if table.next_column >= XMIN_COLUMN_ID.0 {
         let message = format!("table \"{}\" has had too many columns for the option xmin", table.name);
         return Err(Error::new(SqlState::TOO_MANY_COLUMNS, message));
     }
-    table.add_stamps(&stamp_of(writer.context.txn));
+    table.add_xmin_stamps(&xmin_stamp(writer.context.txn));
     Ok(())
 }

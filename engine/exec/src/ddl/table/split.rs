@@ -10,7 +10,7 @@ use quorate_storage::Span;
 use quorate_types::error::{Error, Result};
 
 /// The boundaries to pin or unpin in an index, or else in the table: its rows, or for UNSPLIT ALL each of its indexes.
-pub fn boundaries(
+pub fn split_boundaries(
     context: &Context<'_>,
     table: &Table,
     index: Option<IndexId>,

@@ -7,9 +7,9 @@ use crate::ddl::drop;
 use crate::ddl::writer::CatalogWriter;
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::{
-    Descriptor, Index, Object, POSTGRES_ROLE, Persistence, Schema, SchemaId, TEMPORARY_SCHEMA, Table,
+    Descriptor, Index, ObjectAddress, POSTGRES_ROLE, Persistence, Schema, SchemaId, TEMPORARY_SCHEMA, Table,
 };
-use quorate_planner::plan::needs::denied_object;
+use quorate_planner::plan::needs::fail_object_denied;
 use quorate_storage::Feature;
 use quorate_txn::Scan;
 use quorate_types::error::{Error, Result, SqlState};
@@ -17,7 +17,7 @@ use std::sync::Arc;
 
 impl CatalogWriter<'_, '_> {
     /// The schema that a plan means; the session's temporary one is made when it is first asked for.
-    pub async fn schema(&mut self, planned: SchemaId) -> Result<SchemaId> {
+    pub async fn resolve_or_create_schema(&mut self, planned: SchemaId) -> Result<SchemaId> {
         if planned != SchemaId::TEMPORARY {
             return Ok(planned);
         }
@@ -35,7 +35,7 @@ impl CatalogWriter<'_, '_> {
         if let Some(schema) = to.filter(|schema| self.view.is_temporary(*schema)) {
             let env = &*self.context.env;
             if ![self.temporary, env.facts.search_path.temporary].contains(&Some(schema)) {
-                let denied = denied_object(&self.view, ObjectClass::Schema, schema.0);
+                let denied = fail_object_denied(&self.view, ObjectClass::Schema, schema.0);
                 return denied.map_err(|error| error.with_detail("It is the temporary schema of another session."));
             }
             env.nesting.authority.refuse_restricted("create temporary objects")?;
@@ -55,7 +55,11 @@ impl CatalogWriter<'_, '_> {
     }
 
     /// Deletes the entries of those indexes of a temporary table that it no longer has.
-    pub(in crate::ddl) async fn free_rows(&mut self, before: &Table, after: Option<&Table>) -> Result<()> {
+    pub(in crate::ddl) async fn delete_dropped_index_entries(
+        &mut self,
+        before: &Table,
+        after: Option<&Table>,
+    ) -> Result<()> {
         if !self.view.is_temporary(before.schema) {
             return Ok(());
         }
@@ -63,9 +67,9 @@ impl CatalogWriter<'_, '_> {
         for index in before.all_indexes().filter(is_gone) {
             let mut next = Some(crate::catalog::index_span(before, index.id));
             while let Some(span) = next {
-                let page = self.context.txn.loading_nothing().scan(Scan::all(span)).await?;
+                let page = self.context.txn.without_large_values().scan(Scan::all(span)).await?;
                 page.pairs.into_iter().for_each(|(key, _)| self.context.txn.delete(key.to_vec()));
-                self.context.txn.make_room().await?;
+                self.context.txn.spill_if_needed().await?;
                 next = page.resume;
             }
         }
@@ -94,28 +98,32 @@ pub fn set_logged(writer: &CatalogWriter<'_, '_>, table: &mut Table, logged: boo
         return Err(Error::new(SqlState::INVALID_TABLE_DEFINITION, message));
     }
     if !logged {
-        crate::ddl::publication::refuse_listed(writer, table)?;
+        crate::ddl::publication::refuse_published_table(writer, table)?;
     }
     table.persistence = writer.persistence(if logged { Persistence::Plain } else { Persistence::Unlogged });
     Ok(())
 }
 
 /// Carries out ON COMMIT for the tables of a temporary schema.
-pub async fn before_commit(writer: &mut CatalogWriter<'_, '_>, schema: SchemaId) -> Result<()> {
-    let tables: Vec<Arc<Table>> = writer.view.ending_with_commit(schema).cloned().collect();
+pub async fn run_on_commit_actions(writer: &mut CatalogWriter<'_, '_>, schema: SchemaId) -> Result<()> {
+    let tables: Vec<Arc<Table>> = writer.view.tables_with_on_commit_action(schema).cloned().collect();
     let mut dropped = Vec::new();
     for table in &tables {
         match table.persistence {
-            Persistence::Drop => dropped.push(Object::whole(table.id.0)),
-            _ => writer.free_rows(table, None).await?,
+            Persistence::Drop => dropped.push(ObjectAddress::whole(table.id.0)),
+            _ => writer.delete_dropped_index_entries(table, None).await?,
         }
     }
     drop::drop_silently(writer, &dropped).await
 }
 
 /// Drops all that is in a temporary schema, and with `whole` the schema too.
-pub async fn discard(writer: &mut CatalogWriter<'_, '_>, schema: SchemaId, whole: bool) -> Result<()> {
-    let ids = writer.view.contents(schema.0).map(|it| it.id()).chain(whole.then_some(schema.0));
-    let objects: Vec<Object> = ids.map(Object::whole).collect();
+pub async fn discard_temporary_objects(
+    writer: &mut CatalogWriter<'_, '_>,
+    schema: SchemaId,
+    whole: bool,
+) -> Result<()> {
+    let ids = writer.view.child_objects(schema.0).map(|it| it.id()).chain(whole.then_some(schema.0));
+    let objects: Vec<ObjectAddress> = ids.map(ObjectAddress::whole).collect();
     drop::drop_silently(writer, &objects).await
 }

@@ -21,11 +21,11 @@ pub async fn set(
     let mut table = Table::clone(&*writer.table(id)?);
     table.triggers.iter_mut().filter(|it| is_chosen(it.id)).for_each(|it| it.firing = firing);
     writer.put_table(table).await?;
-    set_inherited(writer, id, |it| if is_chosen(it.trigger.id) { firing } else { it.firing() }).await
+    set_inherited_trigger_states(writer, id, |it| if is_chosen(it.trigger.id) { firing } else { it.firing() }).await
 }
 
 /// Passes [`set`] on to the tables below. The triggers that they have of their own stay as they are.
-pub async fn set_below(
+pub async fn set_in_partitions(
     writer: &mut CatalogWriter<'_, '_>,
     id: TableId,
     chosen: Option<u32>,
@@ -36,25 +36,29 @@ pub async fn set_below(
     let is_chosen =
         |it: &InheritedTrigger<'_>| is_above(it.owner) && chosen.is_none_or(|chosen| chosen == it.trigger.id);
     for below in view.partition_tree(&table).iter().skip(1) {
-        set_inherited(writer, below.id, |it| if is_chosen(it) { firing } else { it.firing() }).await?;
+        set_inherited_trigger_states(writer, below.id, |it| if is_chosen(it) { firing } else { it.firing() }).await?;
     }
     Ok(())
 }
 
 /// Gives the tables below the states that they had `before` their parent alone was changed, or was detached.
-pub async fn keep_below(writer: &mut CatalogWriter<'_, '_>, id: TableId, before: &CatalogView) -> Result<()> {
+pub async fn preserve_partition_states(
+    writer: &mut CatalogWriter<'_, '_>,
+    id: TableId,
+    before: &CatalogView,
+) -> Result<()> {
     for below in before.partition_tree(&writer.table(id)?).iter().skip(1) {
         let earlier = before.inherited_triggers(below);
         let kept = |now: &InheritedTrigger<'_>| {
             earlier.iter().find(|it| it.trigger.id == now.trigger.id).map(InheritedTrigger::firing)
         };
-        set_inherited(writer, below.id, |now| kept(now).unwrap_or(now.firing())).await?;
+        set_inherited_trigger_states(writer, below.id, |now| kept(now).unwrap_or(now.firing())).await?;
     }
     Ok(())
 }
 
 /// Stores the switches that give each inherited trigger its `wanted` state, and no others.
-async fn set_inherited(
+async fn set_inherited_trigger_states(
     writer: &mut CatalogWriter<'_, '_>,
     id: TableId,
     wanted: impl Fn(&InheritedTrigger<'_>) -> FiringMode,
@@ -75,7 +79,7 @@ async fn set_inherited(
     }
     // Version 5 accepts these statements, and cannot read a switch.
     if !writer.context.client.version().has(Feature::NewerSchemas) {
-        let (name, version) = (&table.name, Feature::NewerSchemas.since());
+        let (name, version) = (&table.name, Feature::NewerSchemas.min_version());
         let message =
             format!("the inherited triggers of \"{name}\" follow those of its parent until cluster version {version}");
         writer.context.env.notice(Notice::warning(SqlState::WARNING, message));

@@ -5,7 +5,7 @@
 //! Invariant: all members were dropped in one commit and have been gone since, so the catalog before that commit has
 //! their last definitions.
 
-use super::Dropped;
+use super::DroppedTable;
 use quorate_planner::catalog::{DependencyKind, Descriptor, SharedDescriptor, Table, TableId};
 use quorate_sort::IndirectSort;
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,12 +19,13 @@ pub(super) struct UndroppedObject {
 }
 
 impl UndroppedObject {
-    fn of(dropped: &Dropped, id: u32) -> Option<UndroppedObject> {
+    fn of(dropped: &DroppedTable, id: u32) -> Option<UndroppedObject> {
         let mut head = dropped.then.descriptor(id)?.to_descriptor();
         let Descriptor::Table(root) = &mut head else { return Some(UndroppedObject { head, partitions: Vec::new() }) };
-        root.leave_parent();
+        root.detach_from_parent();
         let below = |table: &mut Table| -> Vec<Table> {
-            let retained = table.partitioning.as_ref().map(|it| it.retained(|id| dropped.went.contains(&id.0)));
+            let retained =
+                table.partitioning.as_ref().map(|it| it.filter_partitions(|id| dropped.went.contains(&id.0)));
             table.partitioning = retained.map(Arc::new);
             dropped.then.partitions_of(table).iter().map(|partition| Table::clone(partition)).collect()
         };
@@ -51,16 +52,16 @@ impl UndroppedObject {
     }
 
     /// The heads of the dropped objects that must return with this member. Foreign keys and the parent of a partition do not count.
-    fn needs(&self, dropped: &Dropped) -> BTreeSet<u32> {
+    fn required_object_ids(&self, dropped: &DroppedTable) -> BTreeSet<u32> {
         let keys: BTreeSet<u32> = self.tables().flat_map(|table| &table.foreign_keys).map(|key| key.id).collect();
         let edges = self.ids().flat_map(|id| dropped.then.uses_of(id));
         let needed = edges.filter(|edge| edge.tie == DependencyKind::Normal && !keys.contains(&edge.user.id));
-        needed.filter_map(|edge| head_of(dropped, edge.used.id)).collect()
+        needed.filter_map(|edge| root_object_id(dropped, edge.used.id)).collect()
     }
 }
 
 /// The id of the table, view or routine whose return brings an object back.
-pub(super) fn carrier(object: &SharedDescriptor) -> Option<u32> {
+pub(super) fn containing_object_id(object: &SharedDescriptor) -> Option<u32> {
     match object {
         SharedDescriptor::Table(_) | SharedDescriptor::Routine(_) => Some(object.id()),
         SharedDescriptor::Sequence(sequence) => sequence.owned_by.map(|(table, _)| table.0),
@@ -69,9 +70,10 @@ pub(super) fn carrier(object: &SharedDescriptor) -> Option<u32> {
 }
 
 /// The head of the member that an object would return with.
-fn head_of(dropped: &Dropped, object: u32) -> Option<u32> {
+fn root_object_id(dropped: &DroppedTable, object: u32) -> Option<u32> {
     let (then, named) = (&dropped.then, &dropped.table);
-    let id = then.holder(object).and_then(carrier).filter(|id| dropped.went.contains(id))?;
+    let id =
+        then.containing_descriptor(object).and_then(containing_object_id).filter(|id| dropped.went.contains(id))?;
     let above = then.table(TableId(id)).into_iter().flat_map(|table| then.ancestors(table)).map(|table| table.id.0);
     let chain: Vec<u32> = std::iter::once(id).chain(above.take_while(|id| dropped.went.contains(id))).collect();
     if chain.contains(&named.id.0) {
@@ -82,15 +84,15 @@ fn head_of(dropped: &Dropped, object: u32) -> Option<u32> {
 }
 
 /// The partitions that the `returning` tables had before the drop, and that do not return with them.
-pub(super) fn left_out(dropped: &Dropped, returning: &BTreeSet<u32>) -> Vec<Arc<Table>> {
+pub(super) fn omitted_partitions(dropped: &DroppedTable, returning: &BTreeSet<u32>) -> Vec<Arc<Table>> {
     let tables = returning.iter().filter_map(|id| dropped.then.table(TableId(*id)));
     tables.flat_map(|table| dropped.then.partitions_of(table)).filter(|it| !returning.contains(&it.id.0)).collect()
 }
 
-/// Marks foreign keys NOT VALID if their rows may refer to a partition that is `left_out`. Returns their tables and
+/// Marks foreign keys NOT VALID if their rows may refer to a partition that is `omitted_partitions`. Returns their tables and
 /// names.
-pub(super) fn doubt_keys(
-    dropped: &Dropped,
+pub(super) fn mark_foreign_keys_not_valid(
+    dropped: &DroppedTable,
     members: &mut [UndroppedObject],
     left_out: &[Arc<Table>],
 ) -> Vec<(TableId, String)> {
@@ -106,13 +108,13 @@ pub(super) fn doubt_keys(
 }
 
 /// The named table first, and then the others of its circle. They keep only the foreign keys among themselves.
-pub(super) fn members(dropped: &Dropped) -> Vec<UndroppedObject> {
+pub(super) fn dependency_cycle_members(dropped: &DroppedTable) -> Vec<UndroppedObject> {
     let named = dropped.table.id.0;
     let (mut needed, mut users) = (BTreeMap::new(), BTreeMap::<u32, Vec<u32>>::new());
     let (mut waiting, mut seen) = (vec![named], BTreeSet::from([named]));
     while let Some(id) = waiting.pop() {
         let Some(member) = UndroppedObject::of(dropped, id) else { continue };
-        for used in member.needs(dropped) {
+        for used in member.required_object_ids(dropped) {
             users.entry(used).or_default().push(id);
             waiting.extend(seen.insert(used).then_some(used));
         }

@@ -3,9 +3,9 @@
 
 use super::super::user_type::refreshed_table;
 use super::super::writer::CatalogWriter;
-use super::{Dropped, describe_then};
+use super::{DroppedTable, describe_in_old_catalog};
 use quorate_planner::catalog::{
-    CatalogObject, CatalogView, Dependency, Extension, Object, ObjectPart, SharedDescriptor, Table,
+    CatalogObject, CatalogView, Dependency, Extension, ObjectAddress, ObjectPart, SharedDescriptor, Table,
 };
 use quorate_txn::history::{ChangeInterval, ChangeScan};
 use quorate_types::error::Result;
@@ -14,28 +14,29 @@ use std::sync::Arc;
 
 /// The reason why a definition cannot be restored, as a sentence. `comes_back` is true for the objects restored with
 /// it.
-pub(super) async fn unmet(
+pub(super) async fn unmet_dependency_reason(
     writer: &mut CatalogWriter<'_, '_>,
-    dropped: &Dropped,
+    dropped: &DroppedTable,
     table: &Table,
     comes_back: &(dyn Fn(&SharedDescriptor) -> bool + Sync),
 ) -> Result<Option<String>> {
     let (then, now) = (&dropped.then, writer.view.clone());
     let comparison = dropped.comparison(&now);
-    if let Some(reason) = missed(writer, dropped, &table.uses(then), table.view.is_some(), comes_back) {
+    if let Some(reason) = first_broken_dependency(writer, dropped, &table.uses(then), table.view.is_some(), comes_back)
+    {
         return Ok(Some(reason));
     }
     let is_missed = |it: &&Arc<Extension>| now.extension(it.database, &it.name).is_none() && it.is_used_by(table);
     if let Some(extension) = then.extensions(writer.database()).find(is_missed) {
         return Ok(Some(format!("It needs extension {}, which is gone.", extension.name)));
     }
-    if let Some(name) = lost_key(table, then, &now) {
+    if let Some(name) = table_with_changed_primary_key(table, then, &now) {
         return Ok(Some(format!("It groups by the primary key of table {name}, which is gone.")));
     }
     // The dropping transaction may have written rows under a definition that was never committed.
     let (spans, after) = (crate::catalog::table_spans(table), dropped.txn.read_id());
     let mut written = ChangeScan::new(ChangeInterval { spans, after, upto: dropped.by, old_values: false });
-    if table.plain_view().is_none() && written.next(writer.context.client).await?.is_some() {
+    if table.non_materialized_view().is_none() && written.next(writer.context.client).await?.is_some() {
         return Ok(Some(format!("Transaction {} changed its rows before it dropped it.", dropped.by)));
     }
     let refreshed = refreshed_table(&now, table)?;
@@ -47,9 +48,9 @@ pub(super) async fn unmet(
 
 /// Describes the first dependency of a definition that is gone or has changed. With `is_exact`, the columns that it
 /// reads must have exactly their former types.
-pub(super) fn missed(
+pub(super) fn first_broken_dependency(
     writer: &mut CatalogWriter<'_, '_>,
-    dropped: &Dropped,
+    dropped: &DroppedTable,
     edges: &[Dependency],
     is_exact: bool,
     comes_back: &(dyn Fn(&SharedDescriptor) -> bool + Sync),
@@ -57,18 +58,18 @@ pub(super) fn missed(
     let (then, now) = (&dropped.then, writer.view.clone());
     let comparison = dropped.comparison(&now);
     for used in edges.iter().map(|edge| edge.used) {
-        let Some(before) = then.holder(used.id).filter(|before| !comes_back(before)) else { continue };
-        let (object, fate) = match (before, now.holder(used.id), used.part) {
-            (_, None, _) => (Object::whole(used.id), "is gone"),
+        let Some(before) = then.containing_descriptor(used.id).filter(|before| !comes_back(before)) else { continue };
+        let (object, fate) = match (before, now.containing_descriptor(used.id), used.part) {
+            (_, None, _) => (ObjectAddress::whole(used.id), "is gone"),
             (SharedDescriptor::Type(old), Some(SharedDescriptor::Type(new)), _)
-                if !comparison.holds_values(&new.ty, &old.ty, true) =>
+                if !comparison.is_storage_compatible(&new.ty, &old.ty, true) =>
             {
-                (Object::whole(used.id), "has other attributes now")
+                (ObjectAddress::whole(used.id), "has other attributes now")
             }
             (SharedDescriptor::Table(old), Some(SharedDescriptor::Table(new)), ObjectPart::Column(id)) => {
                 match old.column(id).zip(new.column(id)) {
                     None => (used, "is gone"),
-                    Some((old, new)) if !still_fits(&now.current_type(&old.ty), &new.ty, is_exact) => {
+                    Some((old, new)) if !is_type_still_compatible(&now.current_type(&old.ty), &new.ty, is_exact) => {
                         (used, "has another type now")
                     }
                     Some(_) => continue,
@@ -76,7 +77,7 @@ pub(super) fn missed(
             }
             _ => continue,
         };
-        return Some(format!("It needs {}, which {fate}.", describe_then(writer, then, object)));
+        return Some(format!("It needs {}, which {fate}.", describe_in_old_catalog(writer, then, object)));
     }
     None
 }
@@ -84,13 +85,13 @@ pub(super) fn missed(
 /// Whether stored SQL still fits a column of another table whose type has changed. The columns of a view and the result
 /// of a routine need exactly the types that their queries produced. A policy accepts any numeric type for a number, and
 /// any string type for a string.
-fn still_fits(old: &Type, new: &Type, is_exact: bool) -> bool {
+fn is_type_still_compatible(old: &Type, new: &Type, is_exact: bool) -> bool {
     let is_plain = matches!(old.category(), Category::Numeric | Category::String);
     old == new || !is_exact && (old.same_base(new) || is_plain && old.category() == new.category())
 }
 
 /// The name of a table whose primary key a view relies on, if that key has changed.
-fn lost_key<'c>(table: &Table, then: &CatalogView, now: &'c CatalogView) -> Option<&'c str> {
+fn table_with_changed_primary_key<'c>(table: &Table, then: &CatalogView, now: &'c CatalogView) -> Option<&'c str> {
     let sources = table.view.iter().flat_map(|view| view.query.sources()).filter(|source| source.by_key);
     let mut pairs =
         sources.filter_map(|source| then.get::<Table>(source.relation).zip(now.get::<Table>(source.relation)));

@@ -7,15 +7,15 @@
 use super::super::partition;
 use super::super::user_type::refreshed_table;
 use super::super::writer::CatalogWriter;
-use super::{Dropped, NameAssigner, describe_then, needs, schema_now};
+use super::{DroppedTable, NameAssigner, current_schema_for, describe_in_old_catalog, needs};
 use crate::notice::Notice;
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{
-    CatalogObject, CatalogView, Dependency, DependencyKind, ForeignKey, IncomingForeignKey, NameKind, Object,
+    CatalogObject, CatalogView, Dependency, DependencyKind, ForeignKey, IncomingForeignKey, NameKind, ObjectAddress,
     ObjectPart, SharedDescriptor, Table, TableId, quote_ident,
 };
 use quorate_planner::plan::ForeignKeyLink;
-use quorate_planner::plan::changes::rules::may_refer;
+use quorate_planner::plan::changes::rules::can_reference_type;
 use quorate_sort::IndirectSort;
 use quorate_types::error::Result;
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,16 +24,16 @@ use std::sync::Arc;
 /// Restores the foreign keys and dependents of the restored objects, and reports those that stay lost. Under another
 /// name (`is_aside`), a table and its circle are not the objects that the dependents referred to, and no cascade may
 /// delete their rows.
-pub(super) async fn restore(
+pub(super) async fn restore_dependents(
     writer: &mut CatalogWriter<'_, '_>,
-    dropped: &mut Dropped,
+    dropped: &mut DroppedTable,
     restored: &BTreeSet<u32>,
     is_aside: bool,
 ) -> Result<()> {
     let then = dropped.then.clone();
     for child in restored.iter().filter_map(|id| then.get::<Table>(*id)) {
         for key in child.foreign_keys.iter().filter(|key| !restored.contains(&key.parent.0)) {
-            if is_aside || !restore_key(writer, child.id, key).await? {
+            if is_aside || !restore_foreign_key(writer, child.id, key).await? {
                 let reason = if is_aside {
                     "the table has another name"
                 } else {
@@ -44,7 +44,7 @@ pub(super) async fn restore(
             }
         }
     }
-    let (lost, mut reasons) = (lost_users(&then, &writer.view, restored), BTreeMap::new());
+    let (lost, mut reasons) = (cascade_dropped_dependents(&then, &writer.view, restored), BTreeMap::new());
     if !is_aside {
         restore_references(writer, dropped, restored).await?;
         reasons = restore_views(writer, dropped, &lost).await?;
@@ -52,42 +52,48 @@ pub(super) async fn restore(
     for object in lost {
         // The parts of another dropped table return with that one.
         let is_part_of_gone = then.table_of_constraint(object.id).is_some_and(|it| writer.view.table(it.id).is_none());
-        if is_lost(&writer.view, object) && !is_part_of_gone && !is_replaced_key(&then, &writer.view, object) {
-            let message =
-                format!("{} was dropped with the table and is not restored", describe_then(writer, &then, object));
+        if is_lost(&writer.view, object) && !is_part_of_gone && !is_recreated_foreign_key(&then, &writer.view, object) {
+            let message = format!(
+                "{} was dropped with the table and is not restored",
+                describe_in_old_catalog(writer, &then, object)
+            );
             writer.context.env.notice(Notice { detail: reasons.remove(&object.id), ..Notice::new(message) });
         }
     }
     Ok(())
 }
 
-fn is_lost(now: &CatalogView, object: Object) -> bool {
+fn is_lost(now: &CatalogView, object: ObjectAddress) -> bool {
     let column = |id| now.get::<Table>(object.id).map(|table| table.column(id));
     match object.part {
-        ObjectPart::Whole => now.holder(object.id).is_none(),
+        ObjectPart::Whole => now.containing_descriptor(object.id).is_none(),
         ObjectPart::Column(id) => column(id).is_some_and(|column| column.is_none()),
         ObjectPart::Default(id) => column(id).flatten().is_some_and(|column| column.default.is_none()),
     }
 }
 
 /// Whether an object is a foreign key that its table has got again under another id, as a partition does.
-fn is_replaced_key(then: &CatalogView, now: &CatalogView, object: Object) -> bool {
+fn is_recreated_foreign_key(then: &CatalogView, now: &CatalogView, object: ObjectAddress) -> bool {
     then.table_of_constraint(object.id).is_some_and(|old| {
         let key = old.foreign_keys.iter().find(|key| key.id == object.id);
-        key.zip(now.table(old.id)).is_some_and(|(key, table)| has_key_like(table, key))
+        key.zip(now.table(old.id)).is_some_and(|(key, table)| has_equivalent_foreign_key(table, key))
     })
 }
 
-fn has_key_like(table: &Table, key: &ForeignKey) -> bool {
+fn has_equivalent_foreign_key(table: &Table, key: &ForeignKey) -> bool {
     let ends = |key: &ForeignKey| (key.columns.clone(), key.parent, key.parent_columns.clone());
     table.foreign_keys.iter().any(|own| own.name == key.name && ends(own) == ends(key))
 }
 
 /// The objects that CASCADE dropped with these tables, views and routines or their sequences, at any depth, and that
 /// are still gone.
-fn lost_users(then: &CatalogView, now: &CatalogView, restored: &BTreeSet<u32>) -> BTreeSet<Object> {
+fn cascade_dropped_dependents(
+    then: &CatalogView,
+    now: &CatalogView,
+    restored: &BTreeSet<u32>,
+) -> BTreeSet<ObjectAddress> {
     let sequences = restored.iter().flat_map(|id| then.sequences_owned_by(*id)).map(|sequence| sequence.id.0);
-    let mut waiting: Vec<Object> = restored.iter().copied().chain(sequences).map(Object::whole).collect();
+    let mut waiting: Vec<ObjectAddress> = restored.iter().copied().chain(sequences).map(ObjectAddress::whole).collect();
     let mut lost = BTreeSet::new();
     while let Some(used) = waiting.pop() {
         // Subscribers have kept the rows, so a table does not return to its publications.
@@ -97,7 +103,7 @@ fn lost_users(then: &CatalogView, now: &CatalogView, restored: &BTreeSet<u32>) -
                 || matches!(then.descriptor(edge.user.id), Some(SharedDescriptor::Statistics(_)))
         };
         for user in then.users_of(used).filter(stays_lost).map(|edge| edge.user) {
-            let is_own = then.holder(user.id).is_some_and(|holder| restored.contains(&holder.id()));
+            let is_own = then.containing_descriptor(user.id).is_some_and(|holder| restored.contains(&holder.id()));
             if !is_own && is_lost(now, user) && lost.insert(user) {
                 waiting.push(user);
             }
@@ -107,11 +113,12 @@ fn lost_users(then: &CatalogView, now: &CatalogView, restored: &BTreeSet<u32>) -
 }
 
 /// Adds a foreign key as NOT VALID, since rows may have changed on either side. Returns whether it could.
-async fn restore_key(writer: &mut CatalogWriter<'_, '_>, child: TableId, key: &ForeignKey) -> Result<bool> {
+async fn restore_foreign_key(writer: &mut CatalogWriter<'_, '_>, child: TableId, key: &ForeignKey) -> Result<bool> {
     let child = writer.table(child)?;
-    let is_allowed = writer.actor().rights_on(&writer.view, ObjectClass::Table, key.parent.0).has(Rights::REFERENCES);
+    let is_allowed =
+        writer.acting_role().rights_on(&writer.view, ObjectClass::Table, key.parent.0).has(Rights::REFERENCES);
     let is_whole = |link: &ForeignKeyLink| {
-        link.child_columns.len() == key.columns.len() && link.types().all(|(own, other)| may_refer(own, other))
+        link.child_columns.len() == key.columns.len() && link.types().all(|(own, other)| can_reference_type(own, other))
     };
     let link = ForeignKeyLink::of_child(&writer.view, &child, key).ok();
     let Some(link) = link.filter(|link| is_allowed && is_whole(link)) else { return Ok(false) };
@@ -120,12 +127,12 @@ async fn restore_key(writer: &mut CatalogWriter<'_, '_>, child: TableId, key: &F
     parent.referenced_by.push(IncomingForeignKey { child: child.id, foreign_key: key.id, suspended: false });
     writer.put_table(table).await?;
     writer.put_table(parent).await?;
-    writer.context.env.notice(not_valid(&child.name, &key.name));
+    writer.context.env.notice(not_valid_notice(&child.name, &key.name));
     Ok(true)
 }
 
 /// The notice for a foreign key of `table` that returns as NOT VALID.
-pub(super) fn not_valid(table: &str, key: &str) -> Notice {
+pub(super) fn not_valid_notice(table: &str, key: &str) -> Notice {
     let hint = format!("ALTER TABLE {} VALIDATE CONSTRAINT {} checks its rows.", quote_ident(table), quote_ident(key));
     Notice { hint: Some(hint), ..Notice::new(format!("foreign key \"{key}\" is restored as NOT VALID")) }
 }
@@ -133,7 +140,7 @@ pub(super) fn not_valid(table: &str, key: &str) -> Notice {
 /// Restores the foreign keys from other tables to the restored ones.
 async fn restore_references(
     writer: &mut CatalogWriter<'_, '_>,
-    dropped: &Dropped,
+    dropped: &DroppedTable,
     parents: &BTreeSet<u32>,
 ) -> Result<()> {
     let references =
@@ -148,10 +155,10 @@ async fn restore_references(
             let Some(child) = writer.view.table(old.id).cloned() else { continue };
             let is_free = child.constraints().iter().all(|(id, name)| *id != key.id && *name != key.name);
             if is_free
-                && writer.actor().owns(&writer.view, ObjectClass::Table, child.id.0)
-                && restore_key(writer, child.id, key).await?
+                && writer.acting_role().owns(&writer.view, ObjectClass::Table, child.id.0)
+                && restore_foreign_key(writer, child.id, key).await?
             {
-                Box::pin(partition::after_change(writer, &child, false)).await?;
+                Box::pin(partition::propagate_to_partitions(writer, &child, false)).await?;
             }
         }
     }
@@ -161,21 +168,23 @@ async fn restore_references(
 /// Brings views back, each after those that it reads. Returns the reason for each that stays lost.
 async fn restore_views(
     writer: &mut CatalogWriter<'_, '_>,
-    dropped: &mut Dropped,
-    lost: &BTreeSet<Object>,
+    dropped: &mut DroppedTable,
+    lost: &BTreeSet<ObjectAddress>,
 ) -> Result<BTreeMap<u32, String>> {
     let then = dropped.then.clone();
     let (mut waiting, mut reasons): (Vec<u32>, _) = (lost.iter().rev().map(|it| it.id).collect(), BTreeMap::new());
     while let Some(id) = waiting.pop() {
         let is_gone = |table: &&Arc<Table>| table.view.is_some() && writer.view.table(table.id).is_none();
         let Some(view) = then.get::<Table>(id).filter(is_gone) else { continue };
-        match admit_view(writer, dropped, view).await? {
+        match prepare_view_for_restore(writer, dropped, view).await? {
             Ok(placed) => {
                 super::restore(writer, dropped, placed, &mut NameAssigner::default()).await?;
                 let message = format!("{} is restored too", writer.describe(id));
                 writer.context.env.notice(Notice::new(message));
                 waiting.extend(
-                    then.users_of(Object::whole(id)).map(|edge| edge.user.id).filter(|user| reasons.contains_key(user)),
+                    then.users_of(ObjectAddress::whole(id))
+                        .map(|edge| edge.user.id)
+                        .filter(|user| reasons.contains_key(user)),
                 );
             }
             Err(reason) => drop(reasons.insert(id, reason)),
@@ -185,13 +194,15 @@ async fn restore_views(
 }
 
 /// The view with today's schema and types, or the reason why it cannot come back.
-async fn admit_view(
+async fn prepare_view_for_restore(
     writer: &mut CatalogWriter<'_, '_>,
-    dropped: &Dropped,
+    dropped: &DroppedTable,
     view: &Table,
 ) -> Result<Result<Table, String>> {
-    let (actor, then, now) = (writer.actor(), &dropped.then, writer.view.clone());
-    let Some(schema) = schema_now(writer, then, view.schema) else { return Ok(Err("Its schema is gone.".to_owned())) };
+    let (actor, then, now) = (writer.acting_role(), &dropped.then, writer.view.clone());
+    let Some(schema) = current_schema_for(writer, then, view.schema) else {
+        return Ok(Err("Its schema is gone.".to_owned()));
+    };
     let is_taken = |kind| now.id_named(kind, schema.0, &view.name).is_some();
     let stored = refreshed_table(&now, view)?;
     let reason = if then.owner(ObjectClass::Table, view.id.0).and_then(|owner| now.role(owner)).is_none() {
@@ -202,11 +213,15 @@ async fn admit_view(
         "That needs its owner, and CREATE on its schema."
     } else if is_taken(NameKind::Relation) || is_taken(NameKind::Type) {
         "Its name is taken."
-    } else if !dropped.comparison(&now).recheck(stored.as_ref().unwrap_or(view), view, |_| false).is_empty() {
+    } else if !dropped
+        .comparison(&now)
+        .constraints_to_recheck(stored.as_ref().unwrap_or(view), view, |_| false)
+        .is_empty()
+    {
         "A domain of its rows has got a constraint."
     } else {
         let is_own = |used: &SharedDescriptor| used.id() == view.id.0;
-        return Ok(needs::unmet(writer, dropped, view, &is_own)
+        return Ok(needs::unmet_dependency_reason(writer, dropped, view, &is_own)
             .await?
             .map_or_else(|| Ok(Table { schema, ..stored.unwrap_or_else(|| view.clone()) }), Err));
     };

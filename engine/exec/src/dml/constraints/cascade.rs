@@ -7,20 +7,20 @@
 //! The children of many keys are found in one search, before any is changed: a row may take over the key that another one had.
 //! The search finds only their keys. The rows are read with their locks, and changed part by part.
 
-use super::children::{compared_key, find_child_keys, refers_to};
+use super::children::{comparable_parent_key, find_child_keys, refers_to};
 use super::foreign_key::key_at;
 use super::violation;
 use crate::Row;
-use crate::authority::Authority;
+use crate::authority::RoleSource;
 use crate::change::RowChange;
-use crate::dml::events::queue;
+use crate::dml::events::queue_event;
 use crate::dml::writer::TableWriter;
 use crate::dml::{partition, trigger};
 use crate::eval::{Context, Env, as_owner};
 use crate::layout::{CarriedColumns, ColumnUsage, TableLayout};
 use crate::memory::LIST_ROW_OVERHEAD;
-use crate::state::cascade::{Cascade, ChildRow, FoundChildren, LostKey};
-use crate::state::events::{CheckCause, EventOrder, EventWork, KeyCheck};
+use crate::state::cascade::{Cascade, ChildRow, FoundChildren, RemovedParentKey};
+use crate::state::events::{CheckCause, EventAction, EventOrder, KeyCheck};
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::table::trigger::Events;
 use quorate_planner::catalog::{ForeignKeyRule, TableId};
@@ -32,10 +32,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Children that are locked with one request for each range.
-const LOCKED_AT_ONCE: usize = 4_096;
+const CHILD_LOCK_BATCH_ROWS: usize = 4_096;
 
 /// Queues the events for the keys that rows of a table have lost; with a list of foreign keys, only for those.
-pub(in crate::dml) fn parents_written(
+pub(in crate::dml) fn queue_referential_actions(
     env: &mut Env,
     actions: &Arc<[ForeignKeyAction]>,
     (table, only): (TableId, Option<&[u32]>),
@@ -47,16 +47,16 @@ pub(in crate::dml) fn parents_written(
     let applies = |link: &ForeignKeyLink| link.parent.id == table && only.is_none_or(|ids| ids.contains(&link.key.id));
     for (place, action) in actions.iter().enumerate().filter(|(_, action)| applies(&action.link)) {
         let link = &action.link;
-        for (row, change) in changes.iter().enumerate().filter(|(_, change)| loses_key(link, change)) {
+        for (row, change) in changes.iter().enumerate().filter(|(_, change)| removes_referenced_key(link, change)) {
             let Some(old) = change.before().and_then(|old| key_at(old, &link.parent_columns)) else { continue };
             let new = change.after().map(|new| link.parent_columns.iter().map(|place| new[*place].clone()).collect());
-            let key = LostKey { old, new };
+            let key = RemovedParentKey { old, new };
             if key.rule(link) == ForeignKeyRule::NoAction {
-                check_key(env, row, link, key.old)?;
+                queue_key_check(env, row, link, key.old)?;
             } else if action.whole == link.key.id {
                 let (actions, source) = (actions.clone(), env.events.source);
                 let cascade = Cascade { actions, action: place, source, key, family: None };
-                queue(env, row, EventOrder::Parent, EventWork::Cascade(cascade))?;
+                queue_event(env, row, EventOrder::Parent, EventAction::Cascade(cascade))?;
             }
         }
     }
@@ -64,27 +64,30 @@ pub(in crate::dml) fn parents_written(
 }
 
 /// An action also follows a key that only changes its form, as from 1.0 to 1.00.
-fn loses_key(link: &ForeignKeyLink, change: &RowChange) -> bool {
+fn removes_referenced_key(link: &ForeignKeyLink, change: &RowChange) -> bool {
     match change {
         RowChange::Update { old, new } if link.key.on_update != ForeignKeyRule::NoAction => {
             !link.parent_columns.iter().all(|at| is_identical(&old[*at], &new[*at], &link.parent.columns[*at].ty))
         }
-        _ => !change.keeps(&link.parent_columns),
+        _ => !change.leaves_unchanged(&link.parent_columns),
     }
 }
 
 /// A partitioned table has no rows to check; each of its partitions has the foreign key too.
-fn check_key(env: &mut Env, row: usize, link: &ForeignKeyLink, values: Row) -> Result<()> {
+fn queue_key_check(env: &mut Env, row: usize, link: &ForeignKeyLink, values: Row) -> Result<()> {
     match link.child.partitioning {
-        None => {
-            queue(env, row, EventOrder::Parent, EventWork::Check(KeyCheck::of_link(link, values, CheckCause::Parent)))
-        }
+        None => queue_event(
+            env,
+            row,
+            EventOrder::Parent,
+            EventAction::Check(KeyCheck::of_link(link, values, CheckCause::Parent)),
+        ),
         Some(_) => Ok(()),
     }
 }
 
 /// The links of an action to the tables that store its children.
-fn parts<'a>(actions: &'a [ForeignKeyAction], whole: &ForeignKeyLink) -> Vec<&'a ForeignKeyLink> {
+fn child_table_links<'a>(actions: &'a [ForeignKeyAction], whole: &ForeignKeyLink) -> Vec<&'a ForeignKeyLink> {
     let of_key = actions.iter().filter(|it| it.whole == whole.key.id && it.link.parent.id == whole.parent.id);
     of_key.map(|it| &it.link).filter(|link| link.child.partitioning.is_none()).collect()
 }
@@ -92,14 +95,14 @@ fn parts<'a>(actions: &'a [ForeignKeyAction], whole: &ForeignKeyLink) -> Vec<&'a
 /// Runs a cascade taken from the queue, together with the later ones that can be batched without a trigger noticing.
 pub(in crate::dml) async fn run(context: &mut Context<'_>, mut first: Cascade) -> Result<()> {
     if first.family.is_none() {
-        search_ahead(context, &mut first).await?;
+        prefetch_children(context, &mut first).await?;
     }
     let (actions, place) = (first.actions.clone(), first.action);
-    context.env.events.source = first.search().unwrap_or_default();
+    context.env.events.source = first.search_id().unwrap_or_default();
     let (action, mut batch) = (&actions[place], take_batch(context.env, first));
-    search_again(context, &mut batch).await?;
+    refresh_stale_children(context, &mut batch).await?;
     if let Some(cascade) = batch.iter().find(|it| it.restricts() && !it.children().is_empty()) {
-        return Err(violation::still_referenced(context.env, &action.link, &cascade.key.old));
+        return Err(violation::still_referenced_error(context.env, &action.link, &cascade.key.old));
     }
     batch.retain(|it| !it.restricts());
     let has_work = |rules: &&WriteRules| batch.iter().any(|it| rules.triggers.is_some() || !it.children().is_empty());
@@ -107,7 +110,7 @@ pub(in crate::dml) async fn run(context: &mut Context<'_>, mut first: Cascade) -
     let mut as_child_owner;
     let context = if evaluates_expressions(action, rules) {
         let owner = context.env.facts.catalog.owner(ObjectClass::Table, action.link.child.id.0);
-        as_child_owner = as_owner(context, owner, Authority::Definer)?;
+        as_child_owner = as_owner(context, owner, RoleSource::Definer)?;
         &mut *as_child_owner
     } else {
         context
@@ -128,13 +131,13 @@ fn take_batch(env: &mut Env, first: Cascade) -> Vec<Cascade> {
     let (events, mut batch, mut passed) = (&mut env.events, vec![first], Vec::new());
     while !is_alone && let Some(event) = events.queue.pop_front() {
         let may_pass = match event.work {
-            EventWork::Cascade(next) if next.search() == batch[0].search() => {
+            EventAction::Cascade(next) if next.search_id() == batch[0].search_id() => {
                 batch.push(next);
                 continue;
             }
-            EventWork::Cascade(ref next) => batch[0].may_pass(next),
-            EventWork::Check(_) => true,
-            EventWork::Trigger(ref queued) => events.statements.is_replaced(queued),
+            EventAction::Cascade(ref next) => batch[0].may_overtake(next),
+            EventAction::Check(_) => true,
+            EventAction::Trigger(ref queued) => events.statements.is_replaced(queued),
         };
         passed.push(event);
         if !may_pass {
@@ -147,23 +150,23 @@ fn take_batch(env: &mut Env, first: Cascade) -> Vec<Cascade> {
 
 /// Finds the children of a cascade, and of those in the queue that have its action and source. One from another source may have
 /// lost a key that an earlier one gives its children, so the search ends there.
-async fn search_ahead(context: &mut Context<'_>, first: &mut Cascade) -> Result<()> {
+async fn prefetch_children(context: &mut Context<'_>, first: &mut Cascade) -> Result<()> {
     let (mut queue, mut later) = (std::mem::take(&mut context.env.events.queue), Vec::new());
     for event in &mut queue {
         match &mut event.work {
-            EventWork::Cascade(next) if next.has_action_of(first) && next.source != first.source => break,
-            EventWork::Cascade(next) if next.has_action_of(first) => later.push(next),
+            EventAction::Cascade(next) if next.has_action_of(first) && next.source != first.source => break,
+            EventAction::Cascade(next) if next.has_action_of(first) => later.push(next),
             _ => {}
         }
     }
     later.push(first);
-    let found = search(context, &mut later).await;
+    let found = find_cascade_children(context, &mut later).await;
     context.env.events.queue = queue;
     found
 }
 
 /// Repeats the search for each family in which a child has been written since it was found.
-async fn search_again(context: &mut Context<'_>, batch: &mut [Cascade]) -> Result<()> {
+async fn refresh_stale_children(context: &mut Context<'_>, batch: &mut [Cascade]) -> Result<()> {
     let (now, mut stale) = (context.txn.snapshot(), Vec::new());
     for cascade in batch {
         let Some(family) = cascade.family.as_ref().filter(|family| family.found_at != now) else { continue };
@@ -171,25 +174,25 @@ async fn search_again(context: &mut Context<'_>, batch: &mut [Cascade]) -> Resul
         let mut is_stale = family.found_at.read_id() != now.read_id() && !family.children.is_empty();
         // While its key is deferred, a child may join a family whose parent is gone.
         let key = &cascade.action().link.key;
-        is_stale |= context.env.facts.deferred.defers(key.id, key.deferral);
+        is_stale |= context.env.facts.deferred.is_deferred(key.id, key.deferral);
         for child in &family.children {
-            interrupt::turn(1).await?;
+            interrupt::spend_and_yield(1).await?;
             is_stale = is_stale || context.txn.written_since(&child.row_key, family.found_at)?.is_some();
         }
         stale.extend(is_stale.then_some(cascade));
     }
-    search(context, &mut stale).await
+    find_cascade_children(context, &mut stale).await
 }
 
 /// Finds the families of cascades that share one action.
-async fn search(context: &mut Context<'_>, cascades: &mut [&mut Cascade]) -> Result<()> {
+async fn find_cascade_children(context: &mut Context<'_>, cascades: &mut [&mut Cascade]) -> Result<()> {
     let Some((actions, place)) = cascades.first().map(|it| (it.actions.clone(), it.action)) else { return Ok(()) };
     context.env.events.searches += 1;
     let (whole, search, found_at) = (&actions[place].link, context.env.events.searches, context.txn.snapshot());
     let most = if cascades.iter().all(|it| it.restricts()) { 1 } else { usize::MAX };
     let lost: Vec<Row> = cascades.iter().map(|it| it.key.old.clone()).collect();
     let mut families = Vec::from_iter(lost.iter().map(|_| Vec::new()));
-    for (part, link) in parts(&actions, whole).into_iter().enumerate() {
+    for (part, link) in child_table_links(&actions, whole).into_iter().enumerate() {
         let found = find_child_keys(context.txn, context.env, link, &lost, most).await?;
         for (family, keys) in families.iter_mut().zip(found) {
             family.extend(keys.into_iter().map(|row_key| ChildRow { part, row_key }));
@@ -210,8 +213,8 @@ async fn change_children(
     let link = &action.link;
     let events = Events(batch.iter().fold(0, |events, cascade| events | cascade.key.event(link).0));
     if let Some(triggers) = &rules.triggers {
-        trigger::begin(context, triggers, events).await?;
-        search_again(context, &mut batch).await?;
+        trigger::begin_events(context, triggers, events).await?;
+        refresh_stale_children(context, &mut batch).await?;
     }
     let kept = write_children(context, (actions, action, rules), &batch).await?;
     let queued = context.env.events.len();
@@ -221,12 +224,14 @@ async fn change_children(
         let is_gone = key.new.as_ref() != Some(&key.old);
         // The default may be the very key that is gone, and rounding or a trigger may leave a child with it.
         if is_gone && (is_kept || key.rule(link) == ForeignKeyRule::SetDefault) {
-            parts(actions, link).into_iter().try_for_each(|part| check_key(context.env, 0, part, key.old.clone()))?;
+            child_table_links(actions, link)
+                .into_iter()
+                .try_for_each(|part| queue_key_check(context.env, 0, part, key.old.clone()))?;
         }
     }
-    context.env.events.put_in_order(queued, &context.env.facts.deferred);
+    context.env.events.sort_batch_events(queued, &context.env.facts.deferred);
     match &rules.triggers {
-        Some(triggers) => trigger::end(context, triggers, events).await,
+        Some(triggers) => trigger::end_events(context, triggers, events).await,
         None => Ok(()),
     }
 }
@@ -242,36 +247,42 @@ async fn write_children(
     // Children may take over each other's unique keys, and a trigger that changes a later child must be noticed.
     let moves_keys = batch.iter().zip(&modes).any(|(it, mode)| it.key.new.is_some() && *mode == LockMode::Update);
     let is_one_batch = moves_keys || rules.has_triggers_before();
-    let lost = Vec::from_iter(batch.iter().map(|cascade| compared_key(context.env, link, &cascade.key.old)));
+    let lost = Vec::from_iter(batch.iter().map(|cascade| comparable_parent_key(context.env, link, &cascade.key.old)));
     let mut children = Vec::new();
     for (family, cascade) in batch.iter().enumerate() {
         children.extend(cascade.children().iter().map(|child| (family, child)));
     }
-    let carried = carried_by(link, rules, batch);
-    let mut tables = ChildTables { whole: link, carried, parts: parts(actions, link), layouts: BTreeMap::new() };
-    let loaded = tables.loaded();
-    let mut writer = TableWriter::new(Arc::new(TableLayout::new(link.child.clone())), rules).within(actions);
-    let (mut changes, mut families, mut memory) = (Vec::new(), Vec::new(), context.reserve("a cascade"));
+    let carried = carried_columns(link, rules, batch);
+    let mut tables =
+        ChildTables { whole: link, carried, parts: child_table_links(actions, link), layouts: BTreeMap::new() };
+    let loaded = tables.columns_to_load();
+    let mut writer =
+        TableWriter::new(Arc::new(TableLayout::new(link.child.clone())), rules).with_foreign_key_actions(actions);
+    let (mut changes, mut families, mut memory) = (Vec::new(), Vec::new(), context.new_memory_charge("a cascade"));
     let (mut kept, mut rest) = (vec![false; batch.len()], children.as_slice());
     while let Some(mode) = rest.first().map(|(family, _)| modes[*family]) {
-        let alike = rest.iter().take(LOCKED_AT_ONCE).take_while(|(family, _)| modes[*family] == mode);
+        let alike = rest.iter().take(CHILD_LOCK_BATCH_ROWS).take_while(|(family, _)| modes[*family] == mode);
         let keys = Vec::from_iter(alike.map(|(_, child)| child.row_key.clone()));
-        let values = context.txn.loading(&loaded).get_part(&keys, Some((mode, LockWait::Wait)), &None).await?;
+        let values = context
+            .txn
+            .with_large_values_of(&loaded)
+            .get_many_partial(&keys, Some((mode, LockWait::Wait)), &None)
+            .await?;
         let read;
         (read, rest) = rest.split_at(values.len());
         for (&(family, child), value) in read.iter().zip(values) {
-            interrupt::turn(8).await?;
+            interrupt::spend_and_yield(8).await?;
             let Some(row) = tables.row_of(child, lost[family].as_deref(), value.as_deref())? else { continue };
             if is_one_batch {
                 memory.charge(&row, LIST_ROW_OVERHEAD)?;
             }
-            changes.push(follow(context, action, &batch[family].key, row).await?);
+            changes.push(cascaded_change(context, action, &batch[family].key, row).await?);
             families.push(family);
         }
         if rest.is_empty() || !is_one_batch {
             writer.apply(context, &mut changes).await?;
             for (family, change) in families.drain(..).zip(changes.drain(..)) {
-                kept[family] |= change.keeps(&link.child_columns);
+                kept[family] |= change.leaves_unchanged(&link.child_columns);
             }
         }
     }
@@ -279,7 +290,7 @@ async fn write_children(
 }
 
 /// The columns of the children that these cascades only carry.
-fn carried_by<'r>(link: &ForeignKeyLink, rules: &'r WriteRules, batch: &[Cascade]) -> CarriedColumns<'r> {
+fn carried_columns<'r>(link: &ForeignKeyLink, rules: &'r WriteRules, batch: &[Cascade]) -> CarriedColumns<'r> {
     let has = |event| batch.iter().any(|cascade| cascade.key.event(link) == event);
     let read = BTreeSet::from_iter(link.child_columns.iter().copied());
     let set = if has(Events::UPDATE) { read.clone() } else { BTreeSet::new() };
@@ -297,8 +308,8 @@ struct ChildTables<'a> {
 
 impl ChildTables<'_> {
     /// The columns whose large values are needed in any of the tables.
-    fn loaded(&self) -> UsedColumns {
-        let needed = self.parts.iter().flat_map(|link| &link.child.columns).filter(|it| !self.carried.has(it));
+    fn columns_to_load(&self) -> UsedColumns {
+        let needed = self.parts.iter().flat_map(|link| &link.child.columns).filter(|it| !self.carried.is_carried(it));
         (!self.carried.is_empty()).then(|| BTreeSet::from_iter(needed.map(|it| it.id.0)).into_iter().collect())
     }
 
@@ -307,14 +318,17 @@ impl ChildTables<'_> {
         let (Some(lost), Some(stored)) = (lost, stored) else { return Ok(None) };
         let (whole, link) = (&self.whole.child, self.parts[child.part]);
         let describe = || {
-            (TableLayout::new(link.child.clone()).loading(|_, it| !self.carried.has(it)), link.child.places_in(whole))
+            (
+                TableLayout::new(link.child.clone()).with_large_values_of(|_, it| !self.carried.is_carried(it)),
+                link.child.column_positions_in(whole),
+            )
         };
         let (layout, places) = self.layouts.entry(child.part).or_insert_with(describe);
         let row = layout.decode(stored)?;
         if !refers_to(link, &row, lost) {
             return Ok(None);
         }
-        Ok(Some(if link.child.id == whole.id { row } else { partition::row_above(whole, places, row) }))
+        Ok(Some(if link.child.id == whole.id { row } else { partition::to_ancestor_row(whole, places, row) }))
     }
 }
 
@@ -326,14 +340,19 @@ fn evaluates_expressions(action: &ForeignKeyAction, rules: &WriteRules) -> bool 
 }
 
 /// The lock that a statement would take for the same change of a child.
-fn lock_mode(link: &ForeignKeyLink, key: &LostKey) -> LockMode {
+fn lock_mode(link: &ForeignKeyLink, key: &RemovedParentKey) -> LockMode {
     let may_move = link.child.partitioning.is_some();
     let is_strong = key.event(link) == Events::DELETE || may_move || link.child.has_key_among(&link.child_columns);
     if is_strong { LockMode::Update } else { LockMode::NoKeyUpdate }
 }
 
 /// The change of one child.
-async fn follow(context: &mut Context<'_>, action: &ForeignKeyAction, key: &LostKey, old: Row) -> Result<RowChange> {
+async fn cascaded_change(
+    context: &mut Context<'_>,
+    action: &ForeignKeyAction,
+    key: &RemovedParentKey,
+    old: Row,
+) -> Result<RowChange> {
     let (link, rule) = (&action.link, key.rule(&action.link));
     if rule == ForeignKeyRule::Cascade && key.new.is_none() {
         return Ok(RowChange::Delete(old));
@@ -342,7 +361,7 @@ async fn follow(context: &mut Context<'_>, action: &ForeignKeyAction, key: &Lost
     for (at, place) in link.child_columns.iter().enumerate() {
         let (column, parent) = (&link.child.columns[*place], &link.parent.columns[link.parent_columns[at]]);
         new[*place] = match (rule, &key.new, action.defaults.get(at)) {
-            _ if !link.key.sets(column.id, key.new.is_none()) => continue,
+            _ if !link.key.action_sets_column(column.id, key.new.is_none()) => continue,
             (ForeignKeyRule::Cascade, Some(values), _) if parent.ty == column.ty => values[at].clone(),
             (ForeignKeyRule::Cascade, Some(values), _) if !values[at].is_null() => {
                 cast(&values[at], &parent.ty, &column.ty, CastKind::Assignment, &context.env.types)?

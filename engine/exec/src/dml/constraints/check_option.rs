@@ -22,7 +22,7 @@ pub(in crate::dml) struct CheckOptionEvaluator {
 
 impl CheckOptionEvaluator {
     /// Fails with 44000 at the first new row that a view would not show.
-    pub async fn must_show(
+    pub async fn enforce_check_options(
         &mut self,
         context: &mut Context<'_>,
         rules: &WriteRules,
@@ -32,7 +32,7 @@ impl CheckOptionEvaluator {
             let Some(row) = change.after() else { continue };
             for check in &rules.check_options {
                 if !self.holds(context, &check.condition, row).await? {
-                    return Err(violation::check_option(context.env, &rules.table, &check.view, row));
+                    return Err(violation::check_option_error(context.env, &rules.table, &check.view, row));
                 }
             }
         }
@@ -40,7 +40,7 @@ impl CheckOptionEvaluator {
     }
 
     /// Fails with 42501 unless the policies for an event allow a row.
-    pub async fn must_pass(
+    pub async fn enforce_policies(
         &mut self,
         context: &mut Context<'_>,
         rules: &WriteRules,
@@ -49,7 +49,7 @@ impl CheckOptionEvaluator {
     ) -> Result<()> {
         for check in &rules.policies {
             if check.event == event && !self.holds(context, &check.condition, row).await? {
-                return Err(refused(&rules.table, check));
+                return Err(policy_violation_error(&rules.table, check));
             }
         }
         Ok(())
@@ -73,7 +73,7 @@ impl CheckOptionEvaluator {
     }
 }
 
-fn refused(table: &Table, check: &PolicyCheck) -> Error {
+fn policy_violation_error(table: &Table, check: &PolicyCheck) -> Error {
     let row = if matches!(check.event, PolicyEvent::MergeUpdate | PolicyEvent::MergeDelete) { "target" } else { "new" };
     let name = check.policy.as_ref().map(|name| format!(" \"{name}\"")).unwrap_or_default();
     let using = if check.event.is_about_new_row() { "" } else { " (USING expression)" };

@@ -4,11 +4,11 @@
 //! Two transactions that insert the same key therefore write different entries, and only the check makes them conflict:
 //! it reads all entries of the key, and the commit validates that read.
 
-use super::unique::{first_entries, waits};
+use super::unique::{first_entries, waits_for_other_writers};
 use super::{presence, violation};
 use crate::change::RowChange;
 use crate::dml::Row;
-use crate::dml::events::{can_all_wait, queue_entry};
+use crate::dml::events::{can_defer_all_checks, queue_entry_check};
 use crate::eval::{Context, Env};
 use crate::keys::{IndexLayout, UniqueKey};
 use crate::layout::TableLayout;
@@ -22,7 +22,7 @@ use quorate_types::error::Result;
 
 /// Queues a check for each new key of the index at position `place`. With many keys, queues only those that are
 /// duplicates now.
-pub(in crate::dml) async fn entries_written(
+pub(in crate::dml) async fn queue_uniqueness_checks(
     context: &mut Context<'_>,
     layout: &TableLayout,
     place: usize,
@@ -30,10 +30,10 @@ pub(in crate::dml) async fn entries_written(
 ) -> Result<()> {
     let (index, entries) = (&layout.table.indexes[place], &layout.secondary[place]);
     let places: Vec<usize> = entries.columns.iter().map(|column| column.place).collect();
-    let all_wait = can_all_wait(context.env, changes.len());
+    let all_wait = can_defer_all_checks(context.env, changes.len());
     let mut keys = Vec::new();
     for (at, change) in changes.iter().enumerate() {
-        let Some(row) = change.after().filter(|_| !change.keeps(&places)) else { continue };
+        let Some(row) = change.after().filter(|_| !change.leaves_unchanged(&places)) else { continue };
         let values: Row = places.iter().map(|place| row[*place].clone()).collect();
         if index.nulls_equal || !values.iter().any(Value::is_null) {
             keys.push((at, values));
@@ -43,16 +43,16 @@ pub(in crate::dml) async fn entries_written(
         vec![true; keys.len()]
     } else {
         let prefixes = keys.iter().map(|(_, values)| entries.prefix_key(values)).collect();
-        are_duplicates(context.txn, prefixes).await?
+        find_duplicate_flags(context.txn, prefixes).await?
     };
     for ((at, values), _) in keys.into_iter().zip(queued).filter(|(_, is_queued)| *is_queued) {
-        queue_entry(context.env, at, (&layout.table, index), values, CheckCause::Entry)?;
+        queue_entry_check(context.env, at, (&layout.table, index), values, CheckCause::Entry)?;
     }
     Ok(())
 }
 
 /// Fails if two rows have one of the keys.
-pub(in crate::dml) async fn verify(
+pub(in crate::dml) async fn verify_unique(
     txn: &mut Transaction,
     env: &mut Env,
     (table, index): (&Table, &Index),
@@ -60,7 +60,7 @@ pub(in crate::dml) async fn verify(
 ) -> Result<()> {
     let entries = IndexLayout::new(table, index);
     let prefixes = checks.iter().map(|check| entries.prefix_key(&check.values)).collect();
-    let Some(at) = are_duplicates(txn, prefixes).await?.into_iter().position(|is_duplicate| is_duplicate) else {
+    let Some(at) = find_duplicate_flags(txn, prefixes).await?.into_iter().position(|is_duplicate| is_duplicate) else {
         return Ok(());
     };
     if txn.has_firm_locks() {
@@ -74,19 +74,19 @@ pub(in crate::dml) async fn verify(
             .collect::<Result<Vec<_>>>()?;
         presence::await_writers(txn, &rows, &[&unique]).await?;
     }
-    Err(violation::unique(env, table, index, &checks[at].values))
+    Err(violation::unique_error(env, table, index, &checks[at].values))
 }
 
 /// Whether several entries begin with each of the keys.
-async fn are_duplicates(txn: &mut Transaction, keys: Vec<Vec<u8>>) -> Result<Vec<bool>> {
-    let (waits, looks_only) = (waits(txn), planted("deferred-key-unread"));
+async fn find_duplicate_flags(txn: &mut Transaction, keys: Vec<Vec<u8>>) -> Result<Vec<bool>> {
+    let (waits, looks_only) = (waits_for_other_writers(txn), planted("deferred-key-unread"));
     // The later of two writers waits here, and then sees the other's entry.
-    txn.guard_entries(&keys, LockExtent::WHOLE).await?;
+    txn.take_guard_locks(&keys, LockExtent::WHOLE).await?;
     let lock = waits.then_some((LockMode::KeyShare, LockWait::Wait));
     let mut scans = Vec::with_capacity(keys.len());
     for key in keys {
         if !looks_only {
-            txn.must_stay_valid(Span::prefix(&key), &None);
+            txn.require_valid_at_commit(Span::prefix(&key), &None);
         }
         scans.push(Scan { limit: Some(2), lock, looks_only, ..Scan::all(Span::prefix(&key)) });
     }

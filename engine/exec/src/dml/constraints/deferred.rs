@@ -5,27 +5,27 @@
 //!
 //! Invariant: a statement adds its events as its last step, or after a checkpoint that it returns to if it fails.
 
-use crate::dml::events::{all_hold, verify};
+use crate::dml::events::{all_checks_pass, verify};
 use crate::eval::Env;
 use crate::memory::{LIST_ROW_OVERHEAD, MemoryCharge};
 use crate::state::deferred::{ConstraintMode, DeferredLog, DeferredWork};
-use crate::state::events::{CheckCause, EventWork, KeyCheck};
+use crate::state::events::{CheckCause, EventAction, KeyCheck};
 use quorate_planner::catalog::{CatalogView, Deferrability, SchemaId, SearchPath, Table};
 use quorate_txn::Transaction;
 use quorate_types::error::{Error, Result, SqlState};
 use std::sync::Arc;
 
 /// The progress of one commit or SET CONSTRAINTS ... IMMEDIATE through the log.
-struct Round {
+struct DeferredCheckRound {
     deferred: Arc<DeferredWork>,
     /// The number of entries that it has looked at.
     done: usize,
     taken: Vec<usize>,
 }
 
-impl Round {
+impl DeferredCheckRound {
     /// The open entries of some constraints, or of all, that were added since the last call, the newest first.
-    fn next(&mut self, constraints: Option<&[u32]>) -> Vec<Arc<EventWork>> {
+    fn next(&mut self, constraints: Option<&[u32]>) -> Vec<Arc<EventAction>> {
         let (mut log, known) = (self.deferred.log.lock(), self.taken.len());
         let (done, mut found) = (std::mem::replace(&mut self.done, log.checks.len()), Vec::new());
         for (at, work) in log.open(done).filter(|(at, _)| !log.taken.contains(at)) {
@@ -39,7 +39,7 @@ impl Round {
     }
 }
 
-impl Drop for Round {
+impl Drop for DeferredCheckRound {
     fn drop(&mut self) {
         let mut log = self.deferred.log.lock();
         for at in &self.taken {
@@ -62,15 +62,19 @@ impl DeferredLog {
 
 impl DeferredWork {
     /// The constraints that SET CONSTRAINTS names, each with its schema if that is given; `None` is ALL.
-    pub fn named(env: &Env, names: &[(Option<String>, String)], deferred: bool) -> Result<Option<Vec<u32>>> {
+    pub fn resolve_constraint_names(
+        env: &Env,
+        names: &[(Option<String>, String)],
+        deferred: bool,
+    ) -> Result<Option<Vec<u32>>> {
         let mut ids = Vec::new();
         for name in names {
-            ids.extend(deferrable_named(&env.facts.catalog, &env.facts.search_path, name, deferred)?);
+            ids.extend(find_deferrable_constraints(&env.facts.catalog, &env.facts.search_path, name, deferred)?);
         }
         Ok((!names.is_empty()).then_some(ids))
     }
 
-    /// SET CONSTRAINTS; `None` is ALL. For IMMEDIATE, [`DeferredWork::verify`] and [`DeferredWork::settle`] follow: the triggers that
+    /// SET CONSTRAINTS; `None` is ALL. For IMMEDIATE, [`DeferredWork::verify`] and [`DeferredWork::mark_checks_passed`] follow: the triggers that
     /// fire there run under the new setting.
     pub fn set(env: &Env, constraints: Option<&[u32]>, deferred: bool) -> Result<()> {
         let mut log = env.facts.deferred.log.lock();
@@ -78,7 +82,7 @@ impl DeferredWork {
     }
 
     /// Notes that the checks of these constraints have passed.
-    pub fn settle(env: &Env, constraints: Option<Vec<u32>>) -> Result<()> {
+    pub fn mark_checks_passed(env: &Env, constraints: Option<Vec<u32>>) -> Result<()> {
         let mut log = env.facts.deferred.log.lock();
         let settled = Some(log.checks.len());
         log.push(env, ConstraintMode { constraints, deferred: false, settled })
@@ -88,13 +92,13 @@ impl DeferredWork {
     #[crate::boxed]
     pub async fn verify(txn: &mut Transaction, env: &mut Env, constraints: Option<&[u32]>) -> Result<()> {
         let verified = DeferredWork::verify_in_rounds(txn, env, constraints).await;
-        verified.inspect_err(|_| crate::eval::abandon(env))
+        verified.inspect_err(|_| crate::eval::undo_call_effects(env))
     }
 
     /// Deferred triggers may leave more checks, which the next round takes.
     async fn verify_in_rounds(txn: &mut Transaction, env: &mut Env, constraints: Option<&[u32]>) -> Result<()> {
         let state = env.facts.state.clone();
-        let mut round = Round { deferred: env.facts.deferred.clone(), done: 0, taken: Vec::new() };
+        let mut round = DeferredCheckRound { deferred: env.facts.deferred.clone(), done: 0, taken: Vec::new() };
         loop {
             let checks = round.next(constraints);
             if checks.is_empty() {
@@ -102,11 +106,11 @@ impl DeferredWork {
             }
             // The order of triggers and checks matters only if a constraint is violated now.
             let all = Vec::from_iter(checks.iter().rev().filter_map(|work| work.as_check()));
-            let (are_held, mut due) = (all_hold(txn, env, &all).await?, Vec::new());
+            let (are_held, mut due) = (all_checks_pass(txn, env, &all).await?, Vec::new());
             for work in checks.iter().rev() {
                 match &**work {
-                    EventWork::Check(check) if !are_held => due.push(check),
-                    EventWork::Trigger(queued) => {
+                    EventAction::Check(check) if !are_held => due.push(check),
+                    EventAction::Trigger(queued) => {
                         verify(txn, env, &std::mem::take(&mut due)).await?;
                         queued.fire_deferred((&mut *txn, &state.client), env).await?;
                     }
@@ -117,30 +121,35 @@ impl DeferredWork {
         }
     }
 
-    pub(in crate::dml) fn add(env: &Env, checks: Vec<EventWork>) -> Result<()> {
+    pub(in crate::dml) fn add(env: &Env, checks: Vec<EventAction>) -> Result<()> {
         let mut log = env.facts.deferred.log.lock();
         checks
             .iter()
-            .map(EventWork::size)
+            .map(EventAction::size)
             .try_for_each(|(values, overhead)| log.memory(env).charge(values, overhead))?;
         log.checks.extend(checks.into_iter().map(Arc::new));
         Ok(())
     }
 
     /// Fails if writes to the table have left checks of foreign keys: their values are in its present types.
-    pub(crate) fn refuse_change(&self, catalog: &CatalogView, table: &Table, statement: &str) -> Result<()> {
-        let is_of_table = |work: &Arc<EventWork>| match &**work {
-            EventWork::Trigger(queued) => queued.table() == table.id,
-            EventWork::Check(check @ KeyCheck { cause: CheckCause::Child(_), .. }) => check.table == table.id,
-            EventWork::Check(check @ KeyCheck { cause: CheckCause::Parent, .. }) => {
+    pub(crate) fn refuse_with_pending_checks(
+        &self,
+        catalog: &CatalogView,
+        table: &Table,
+        statement: &str,
+    ) -> Result<()> {
+        let is_of_table = |work: &Arc<EventAction>| match &**work {
+            EventAction::Trigger(queued) => queued.table() == table.id,
+            EventAction::Check(check @ KeyCheck { cause: CheckCause::Child(_), .. }) => check.table == table.id,
+            EventAction::Check(check @ KeyCheck { cause: CheckCause::Parent, .. }) => {
                 catalog.table(check.table).is_some_and(|child| {
                     let is_parent = |id| id == table.id || catalog.ancestors(table).any(|above| above.id == id);
                     child.foreign_keys.iter().any(|key| key.id == check.constraint && is_parent(key.parent))
                 })
             }
             // A statement that rewrites the index checks all its keys.
-            EventWork::Check(KeyCheck { cause: CheckCause::Entry | CheckCause::Exclusion(_), .. })
-            | EventWork::Cascade(_) => false,
+            EventAction::Check(KeyCheck { cause: CheckCause::Entry | CheckCause::Exclusion(_), .. })
+            | EventAction::Cascade(_) => false,
         };
         if !self.log.lock().open(0).any(|(_, work)| is_of_table(work)) {
             return Ok(());
@@ -151,7 +160,7 @@ impl DeferredWork {
 }
 
 /// The ids of the deferrable constraints of a name, in the first schema that has any constraint of it.
-fn deferrable_named(
+fn find_deferrable_constraints(
     catalog: &CatalogView,
     path: &SearchPath,
     (schema, name): &(Option<String>, String),
@@ -188,7 +197,8 @@ fn constraints_named(catalog: &CatalogView, schema: SchemaId, name: &str) -> Vec
             let parts = Vec::from_iter(parts);
             whole.extend(parts.iter().map(|it| it.id));
             found.extend(parts.iter().map(|it| (it.id.0, it.deferral)));
-            let inherited = below.foreign_keys.iter().filter(|it| catalog.is_part_of_key((below, it), table, name));
+            let inherited =
+                below.foreign_keys.iter().filter(|it| catalog.is_inherited_foreign_key((below, it), table, name));
             found.extend(inherited.map(|it| (it.id, it.deferral)));
         }
         let triggers = table.triggers.iter().filter_map(|it| Some((&it.name, it.id, it.deferral?)));

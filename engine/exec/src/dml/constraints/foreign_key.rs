@@ -16,11 +16,11 @@ use super::children::{find_children, search_layout};
 use super::{presence, violation};
 use crate::change::RowChange;
 use crate::dml::Row;
-use crate::dml::events::queue;
+use crate::dml::events::queue_event;
 use crate::eval::{Context, Env};
 use crate::keys::IndexLayout;
 use crate::layout::TableLayout;
-use crate::state::events::{CheckCause, EventOrder, EventWork, KeyCheck};
+use crate::state::events::{CheckCause, EventAction, EventOrder, KeyCheck};
 use bytes::Bytes;
 use quorate_planner::catalog::CatalogView;
 use quorate_planner::plan::ForeignKeyLink;
@@ -45,34 +45,34 @@ fn key_of_child(link: &ForeignKeyLink, row: &[Value]) -> Option<Row> {
 }
 
 /// Looks for the parents of rows that were written, and queues a check for each key that has none so far.
-pub(in crate::dml) async fn children_written(
+pub(in crate::dml) async fn check_written_children(
     context: &mut Context<'_>,
     layout: &TableLayout,
     link: &ForeignKeyLink,
     changes: &[RowChange],
 ) -> Result<()> {
     let new_key = |(at, change): (usize, &RowChange)| {
-        Some((at, key_of_child(link, change.after().filter(|_| !change.keeps(&link.child_columns))?)?))
+        Some((at, key_of_child(link, change.after().filter(|_| !change.leaves_unchanged(&link.child_columns))?)?))
     };
     let (rows, mut keys): (Vec<usize>, Vec<Row>) = changes.iter().enumerate().filter_map(new_key).unzip();
     let deferred = &context.env.facts.deferred;
-    let waiting = if deferred.defers(link.key.id, link.key.deferral)
-        && deferred.has_room(keys.len())
-        && context.env.events.has_room(keys.len())
+    let waiting = if deferred.is_deferred(link.key.id, link.key.deferral)
+        && deferred.can_defer_keys(keys.len())
+        && context.env.events.can_queue_keys(keys.len())
     {
         (0..keys.len()).collect()
     } else {
-        without_parent(context.txn, context.env, link, &keys).await?
+        find_orphans(context.txn, context.env, link, &keys).await?
     };
     for at in waiting {
         let cause = CheckCause::Child(layout.primary.row_key(changes[rows[at]].row()));
         let check = KeyCheck::of_link(link, std::mem::take(&mut keys[at]), cause);
-        queue(context.env, rows[at], EventOrder::Child, EventWork::Check(check))?;
+        queue_event(context.env, rows[at], EventOrder::Child, EventAction::Check(check))?;
     }
     Ok(())
 }
 
-/// [`children_written`] as a plain call, for one change and a key into the parent's primary index, `index`. Returns whether the change is
+/// [`check_written_children`] as a plain call, for one change and a key into the parent's primary index, `index`. Returns whether the change is
 /// seen to need no check, without waiting.
 pub(in crate::dml) fn has_parent_now(
     txn: &mut Transaction,
@@ -80,14 +80,17 @@ pub(in crate::dml) fn has_parent_now(
     index: &IndexLayout,
     change: &RowChange,
 ) -> bool {
-    let new = change.after().filter(|_| !change.keeps(&link.child_columns));
+    let new = change.after().filter(|_| !change.leaves_unchanged(&link.child_columns));
     let Some(values) = new.and_then(|row| key_of_child(link, row)) else { return true };
-    let lock = lock_of_rows(txn).filter(|_| txn.has_room_for_locks());
+    let lock = parent_row_lock(txn).filter(|_| txn.has_lock_memory_left());
     // A transaction that runs again takes the lock that its read implies.
-    if lock.is_none() && txn.is_again() {
+    if lock.is_none() && txn.is_retry() {
         return false;
     }
-    let (key, implied) = (index.key_from(&link.parent_columns, &values), txn.implying(ImpliedLock::Parent));
+    let (key, implied) = (
+        index.key_prefix_from_positions(&link.parent_columns, &values),
+        txn.columns_implying_lock(ImpliedLock::Parent),
+    );
     let is_found = matches!(txn.get_now(&key, lock, &implied), Ok(Some(Some(_))));
     if is_found && txn.isolation() != Isolation::Serializable {
         txn.depend_on(&key, &implied);
@@ -95,27 +98,32 @@ pub(in crate::dml) fn has_parent_now(
     is_found
 }
 
-/// The index keys that [`children_written`] will look up, where it needs neither a conversion nor a partition for them.
+/// The index keys that [`check_written_children`] will look up, where it needs neither a conversion nor a partition for them.
 pub(in crate::dml) fn parent_keys(env: &Env, link: &ForeignKeyLink, changes: &[RowChange]) -> Vec<Vec<u8>> {
-    if link.converts || link.parent.partitioning.is_some() || env.facts.deferred.defers(link.key.id, link.key.deferral)
+    if link.converts
+        || link.parent.partitioning.is_some()
+        || env.facts.deferred.is_deferred(link.key.id, link.key.deferral)
     {
         return Vec::new();
     }
     let index = IndexLayout::new(&link.parent, &link.parent_index);
-    let rows = changes.iter().filter(|change| !change.keeps(&link.child_columns)).filter_map(RowChange::after);
-    rows.filter_map(|row| key_of_child(link, row)).map(|key| index.key_from(&link.parent_columns, &key)).collect()
+    let rows =
+        changes.iter().filter(|change| !change.leaves_unchanged(&link.child_columns)).filter_map(RowChange::after);
+    rows.filter_map(|row| key_of_child(link, row))
+        .map(|key| index.key_prefix_from_positions(&link.parent_columns, &key))
+        .collect()
 }
 
 /// Prefetches the parents of rows that are about to be written one by one.
-pub(in crate::dml) async fn read_parents_ahead(
+pub(in crate::dml) async fn prefetch_parents(
     context: &mut Context<'_>,
     link: &ForeignKeyLink,
     rows: &[&Row],
 ) -> Result<()> {
     // A conversion may fail, which must not happen for a row that is never written.
-    if !link.converts && !context.env.facts.deferred.defers(link.key.id, link.key.deferral) {
+    if !link.converts && !context.env.facts.deferred.is_deferred(link.key.id, link.key.deferral) {
         let keys: Vec<Row> = rows.iter().filter_map(|row| key_of_child(link, row)).collect();
-        without_parent(context.txn, context.env, link, &keys).await?;
+        find_orphans(context.txn, context.env, link, &keys).await?;
     }
     Ok(())
 }
@@ -129,28 +137,30 @@ pub async fn check_children(context: &mut Context<'_>, link: &ForeignKeyLink, ro
 /// Like [`check_children`], but takes the parent's partitions from the given catalog.
 pub async fn check_children_in(context: &mut Context<'_>, parent: ForeignKeyParent<'_>, rows: &[Row]) -> Result<()> {
     let keys: Vec<Row> = rows.iter().filter_map(|row| key_of_child(parent.1, row)).collect();
-    match without_parent_in(context.txn, context.env, parent, &keys).await?.first() {
-        Some(at) => Err(violation::no_parent(context.env, parent.1, &keys[*at])),
+    match find_orphans_by_partition(context.txn, context.env, parent, &keys).await?.first() {
+        Some(at) => Err(violation::missing_parent_error(context.env, parent.1, &keys[*at])),
         None => Ok(()),
     }
 }
 
 /// Fails if one of these rows has a parent before a partition is taken away, and none after. A key that is NOT VALID may have others
 /// without one.
-pub async fn check_parents_stay(
+pub async fn check_parents_survive_detach(
     context: &mut Context<'_>,
     [before, after]: [ForeignKeyParent<'_>; 2],
     rows: &[Row],
 ) -> Result<()> {
     let keys: Vec<Row> = rows.iter().filter_map(|row| key_at(row, &after.1.child_columns)).collect();
-    let missing = without_parent_in(context.txn, context.env, after, &keys).await?;
+    let missing = find_orphans_by_partition(context.txn, context.env, after, &keys).await?;
     let mut seen = BTreeSet::new();
     let keys: Vec<Row> = missing.into_iter().map(|at| &keys[at]).filter(|key| seen.insert(*key)).cloned().collect();
-    let earlier = without_parent_in(context.txn, context.env, before, &keys).await?;
+    let earlier = find_orphans_by_partition(context.txn, context.env, before, &keys).await?;
     match (0..keys.len()).find(|at| earlier.binary_search(at).is_err()) {
-        Some(at) => {
-            Err(violation::still_referenced(context.env, before.1, &as_parent(context.env, before.1, &keys[at])?))
-        }
+        Some(at) => Err(violation::still_referenced_error(
+            context.env,
+            before.1,
+            &cast_key_to_parent_types(context.env, before.1, &keys[at])?,
+        )),
         None => Ok(()),
     }
 }
@@ -162,13 +172,13 @@ pub async fn check_parents(context: &mut Context<'_>, link: &ForeignKeyLink, cha
     let keys: Vec<Row> = changed.filter_map(|(old, _)| key_at(old, places)).collect();
     let children = find_children(context.txn, context.env, &layout, link, &keys, 1).await?;
     match children.iter().position(|rows| !rows.is_empty()) {
-        Some(at) => Err(violation::still_referenced(context.env, link, &keys[at])),
+        Some(at) => Err(violation::still_referenced_error(context.env, link, &keys[at])),
         None => Ok(()),
     }
 }
 
 /// Fails if one of the keys has a child and no parent.
-pub(in crate::dml) async fn verify(
+pub(in crate::dml) async fn verify_foreign_key(
     txn: &mut Transaction,
     env: &mut Env,
     link: &ForeignKeyLink,
@@ -191,76 +201,73 @@ pub(in crate::dml) async fn verify(
             referred.push(key);
         }
     }
-    if let Some(at) = without_parent(txn, env, link, &referred).await?.first() {
-        return Err(violation::still_referenced(env, link, &lost[places[*at]]));
+    if let Some(at) = find_orphans(txn, env, link, &referred).await?.first() {
+        return Err(violation::still_referenced_error(env, link, &lost[places[*at]]));
     }
     // Reading the written row avoids a search of the table, unless the row has changed again.
     let (mut changed, mut wanted, mut unchanged) = (Vec::new(), Vec::new(), None);
-    for at in without_parent(txn, env, link, &keys).await? {
+    for at in find_orphans(txn, env, link, &keys).await? {
         let row = txn.get(children[at], None).await?.map(|value| layout.decode(&value)).transpose()?;
         if row.is_some_and(|row| key_of_child(link, &row).as_ref() == Some(&keys[at])) {
             unchanged = Some(at);
             break;
         }
         changed.push(at);
-        wanted.push(as_parent(env, link, &keys[at])?);
+        wanted.push(cast_key_to_parent_types(env, link, &keys[at])?);
     }
     let found = find_children(txn, env, &layout, link, &wanted, 1).await?;
     match found.iter().position(|rows| !rows.is_empty()).map(|first| changed[first]).or(unchanged) {
-        Some(at) => Err(violation::no_parent(env, link, &keys[at])),
+        Some(at) => Err(violation::missing_parent_error(env, link, &keys[at])),
         None => Ok(()),
     }
 }
 
 /// The ascending positions of the child keys that have no parent. Of equal keys, only the first is listed.
-async fn without_parent(
-    txn: &mut Transaction,
-    env: &mut Env,
-    link: &ForeignKeyLink,
-    keys: &[Row],
-) -> Result<Vec<usize>> {
+async fn find_orphans(txn: &mut Transaction, env: &mut Env, link: &ForeignKeyLink, keys: &[Row]) -> Result<Vec<usize>> {
     if keys.is_empty() {
         return Ok(Vec::new());
     }
     if link.parent.partitioning.is_none() {
-        return without_parent_here(txn, env, link, keys).await;
+        return find_orphans_in_table(txn, env, link, keys).await;
     }
     let catalog = env.facts.catalog.clone();
-    Box::pin(without_parent_in(txn, env, (&catalog, link), keys)).await
+    Box::pin(find_orphans_by_partition(txn, env, (&catalog, link), keys)).await
 }
 
-/// Like [`without_parent`], partition by partition.
-async fn without_parent_in(
+/// Like [`find_orphans`], partition by partition.
+async fn find_orphans_by_partition(
     txn: &mut Transaction,
     env: &mut Env,
     (catalog, link): ForeignKeyParent<'_>,
     keys: &[Row],
 ) -> Result<Vec<usize>> {
     if link.parent.partitioning.is_none() && !keys.is_empty() {
-        return without_parent_here(txn, env, link, keys).await;
+        return find_orphans_in_table(txn, env, link, keys).await;
     }
     // For each key, the number of partitions that may still have it.
     let (mut chances, mut partitions) = (Vec::with_capacity(keys.len()), BTreeMap::new());
     for (at, key) in keys.iter().enumerate() {
-        let tables = crate::dml::partition::parents_of_key(catalog, link, &as_parent(env, link, key)?);
+        let tables =
+            crate::dml::partition::parent_partitions_for_key(catalog, link, &cast_key_to_parent_types(env, link, key)?);
         chances.push(tables.len());
         for table in tables {
             partitions.entry(table.id).or_insert_with(|| (table.clone(), Vec::new())).1.push(at);
         }
     }
     for (table, places) in partitions.into_values() {
-        crate::catalog::enter_partition(txn, &env.facts.catalog, &table, quorate_txn::CatalogUse::Lock).await?;
+        crate::catalog::add_partition_dependency(txn, &env.facts.catalog, &table, quorate_txn::CatalogUseKind::Lock)
+            .await?;
         let (link, own): (_, Vec<Row>) =
             (link.to_partition(&table)?, places.iter().map(|at| keys[*at].clone()).collect());
-        for at in Box::pin(without_parent_here(txn, env, &link, &own)).await? {
+        for at in Box::pin(find_orphans_in_table(txn, env, &link, &own)).await? {
             chances[places[at]] -= 1;
         }
     }
     Ok((0..keys.len()).filter(|at| chances[*at] == 0).collect())
 }
 
-/// Like [`without_parent`], for a parent that stores rows itself.
-async fn without_parent_here(
+/// Like [`find_orphans`], for a parent that stores rows itself.
+async fn find_orphans_in_table(
     txn: &mut Transaction,
     env: &mut Env,
     link: &ForeignKeyLink,
@@ -269,8 +276,8 @@ async fn without_parent_here(
     let index = IndexLayout::new(&link.parent, &link.parent_index);
     let mut wanted = Vec::with_capacity(keys.len());
     for (at, key) in keys.iter().enumerate() {
-        let converted = link.converts.then(|| as_parent(env, link, key)).transpose()?;
-        wanted.push((index.key_from(&link.parent_columns, converted.as_ref().unwrap_or(key)), at));
+        let converted = link.converts.then(|| cast_key_to_parent_types(env, link, key)).transpose()?;
+        wanted.push((index.key_prefix_from_positions(&link.parent_columns, converted.as_ref().unwrap_or(key)), at));
     }
     wanted.sort_unstable();
     wanted.dedup_by(|later, first| later.0 == first.0);
@@ -290,9 +297,9 @@ async fn find_parents(
     index: &IndexLayout,
     keys: &[Vec<u8>],
 ) -> Result<Vec<Option<Bytes>>> {
-    let locks = lock_of_rows(txn).is_some() && txn.has_room_for_locks();
+    let locks = parent_row_lock(txn).is_some() && txn.has_lock_memory_left();
     let is_primary = link.parent_index.id == link.parent.primary.id;
-    let implied = txn.implying(ImpliedLock::Parent);
+    let implied = txn.columns_implying_lock(ImpliedLock::Parent);
     let found = match keys {
         _ if locks && is_primary => Box::pin(presence::lock_rows(txn, keys)).await?.0,
         [key] => vec![txn.get_columns(key, None, &implied).await?],
@@ -312,19 +319,19 @@ async fn find_parents(
             Box::pin(presence::lock_rows_of_entries(txn, &rows, keys, &found)).await?;
         }
     }
-    if !locks && txn.is_again() {
+    if !locks && txn.is_retry() {
         txn.lock_implied_parents(if is_primary { keys } else { &rows }).await?;
     }
     Ok(found)
 }
 
 /// The lock that keeps a referenced row from being deleted; `None` if the commit validates that instead.
-pub(super) fn lock_of_rows(txn: &Transaction) -> Option<(LockMode, LockWait)> {
+pub(super) fn parent_row_lock(txn: &Transaction) -> Option<(LockMode, LockWait)> {
     (txn.isolation() == Isolation::ReadCommitted).then_some((LockMode::KeyShare, LockWait::Wait))
 }
 
 /// A child's key in the types of the parent.
-pub(super) fn as_parent(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Result<Row> {
+pub(super) fn cast_key_to_parent_types(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Result<Row> {
     if !link.converts {
         return Ok(key.to_vec());
     }

@@ -8,7 +8,7 @@ use crate::dml::Row;
 use crate::keys::UniqueKey;
 use crate::layout::TableLayout;
 use bytes::Bytes;
-use quorate_txn::{Error as TxnError, KeepLocks, LockMode, LockWait, Transaction};
+use quorate_txn::{Error as TxnError, LockMode, LockRetention, LockWait, Transaction};
 use quorate_types::error::Result;
 
 fn restart_if(has_changed: bool) -> Result<()> {
@@ -21,7 +21,7 @@ pub(in crate::dml) async fn newest_values(txn: &mut Transaction, keys: &[Vec<u8>
 }
 
 /// The key of the row that has a unique key, from the value of that key.
-pub(in crate::dml) fn row_with(
+pub(in crate::dml) fn row_key_of_unique_entry(
     layout: &TableLayout,
     index: Option<usize>,
     unique: &UniqueKey,
@@ -35,16 +35,16 @@ pub(in crate::dml) fn row_with(
 
 /// Waits for the writers of the rows that have these unique keys, and starts the statement again if a key may be free then.
 pub(in crate::dml) async fn await_writers(txn: &mut Transaction, rows: &[Vec<u8>], keys: &[&UniqueKey]) -> Result<()> {
-    if !txn.lock_newest(rows, LockMode::Share, KeepLocks::Nothing).await?.is_newer {
+    if !txn.lock_newest(rows, LockMode::Share, LockRetention::Nothing).await?.is_newer {
         return Ok(());
     }
     restart_if(keys.iter().any(|unique| unique.is_prefix))?;
     let keys = Vec::from_iter(keys.iter().map(|unique| unique.key.clone()));
-    restart_if(txn.lock_newest(&keys, LockMode::KeyShare, KeepLocks::Nothing).await?.values.contains(&None))
+    restart_if(txn.lock_newest(&keys, LockMode::KeyShare, LockRetention::Nothing).await?.values.contains(&None))
 }
 
 /// Like [`await_writers`], for a key of a secondary index that is about to be reported as a duplicate.
-pub(in crate::dml) async fn await_duplicate(
+pub(in crate::dml) async fn await_duplicate_writer(
     txn: &mut Transaction,
     layout: &TableLayout,
     index: usize,
@@ -59,7 +59,7 @@ pub(in crate::dml) async fn await_duplicate(
     };
     // Without an entry, the duplicate is another row of the same batch.
     let Some(entry) = entries.pop().flatten() else { return Ok(()) };
-    await_writers(txn, &[row_with(layout, Some(index), &unique, &entry)?], &[&unique]).await
+    await_writers(txn, &[row_key_of_unique_entry(layout, Some(index), &unique, &entry)?], &[&unique]).await
 }
 
 /// Locks rows against their deletion. Returns an empty value for each that exists at S, and whether one has been updated since.
@@ -69,7 +69,7 @@ pub(super) async fn lock_rows(txn: &mut Transaction, rows: &[Vec<u8>]) -> Result
         Err(TxnError::RestartStatement) if txn.has_firm_locks() => {}
         found => return Ok((found?, false)),
     }
-    let newest = txn.lock_newest(rows, LockMode::KeyShare, KeepLocks::All).await?.values;
+    let newest = txn.lock_newest(rows, LockMode::KeyShare, LockRetention::All).await?.values;
     let found = txn.get_presence(rows, None, &no_columns).await?;
     restart_if(found.iter().zip(&newest).any(|(found, newest)| found.is_some() != newest.is_some()))?;
     Ok((found, true))

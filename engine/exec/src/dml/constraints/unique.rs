@@ -3,48 +3,48 @@
 use crate::dml::Row;
 use crate::keys::{IndexLayout, UniqueKey};
 use quorate_storage::Span;
-use quorate_txn::{Isolation, KeepLocks, LockExtent, LockMode, LockWait, Scan, Transaction};
+use quorate_txn::{Isolation, LockExtent, LockMode, LockRetention, LockWait, Scan, Transaction};
 use quorate_types::error::{Result, wants_restart};
 use quorate_types::interrupt;
 
 /// From this many keys on, it pays to check first whether the span that they cover is empty.
 pub const MIN_KEYS_FOR_SPAN_CHECK: usize = 64;
 /// Spans that are read at a time.
-const AT_ONCE: usize = 1_024;
+const SPANS_PER_READ: usize = 1_024;
 
 /// Makes the commit validate a read that a constraint depends on. Below SERIALIZABLE, reads are not validated by
 /// default.
-pub fn depend_on(txn: &mut Transaction, key: &[u8]) {
+pub fn add_read_dependency(txn: &mut Transaction, key: &[u8]) {
     if txn.isolation() != Isolation::Serializable {
-        txn.must_stay_valid(Span::point(key), &Some([].into()));
+        txn.require_valid_at_commit(Span::point(key), &Some([].into()));
     }
 }
 
 /// Whether a write waits for other writers of its key instead of conflicting at commit. It does at READ COMMITTED,
 /// whose clients do not expect to retry, and in a transaction that has been retried once.
-pub fn waits(txn: &Transaction) -> bool {
-    txn.isolation() == Isolation::ReadCommitted || txn.is_again()
+pub fn waits_for_other_writers(txn: &Transaction) -> bool {
+    txn.isolation() == Isolation::ReadCommitted || txn.is_retry()
 }
 
-/// Like [`waits`], for a write that fails if its key is taken. A load stops locking, since its locks would fill the memory.
+/// Like [`waits_for_other_writers`], for a write that fails if its key is taken. A load stops locking, since its locks would fill the memory.
 pub fn locks_new_keys(txn: &Transaction) -> bool {
-    waits(txn) && txn.has_room_for_locks()
+    waits_for_other_writers(txn) && txn.has_lock_memory_left()
 }
 
 /// This mode keeps other writers of the key out, and does not wait for the children of a row that has it.
-fn lock_of(txn: &Transaction) -> Option<(LockMode, LockWait)> {
-    waits(txn).then_some((LockMode::NoKeyUpdate, LockWait::Wait))
+fn unique_key_lock(txn: &Transaction) -> Option<(LockMode, LockWait)> {
+    waits_for_other_writers(txn).then_some((LockMode::NoKeyUpdate, LockWait::Wait))
 }
 
 /// The lock on a key that a row is to get.
-fn lock_of_new_key(txn: &Transaction) -> Option<(LockMode, LockWait)> {
-    lock_of(txn).filter(|_| txn.has_room_for_locks())
+fn new_key_lock(txn: &Transaction) -> Option<(LockMode, LockWait)> {
+    unique_key_lock(txn).filter(|_| txn.has_lock_memory_left())
 }
 
 /// [`is_taken`] as a plain call: whether the key is seen to be free without waiting.
 pub fn is_free_now(txn: &mut Transaction, key: &[u8]) -> bool {
-    let found = match lock_of_new_key(txn) {
-        Some(lock) => txn.inserter().get_now(key, Some(lock), &None),
+    let found = match new_key_lock(txn) {
+        Some(lock) => txn.for_insert().get_now(key, Some(lock), &None),
         None => txn.get_now(key, None, &None),
     };
     matches!(found, Ok(Some(None)))
@@ -52,14 +52,14 @@ pub fn is_free_now(txn: &mut Transaction, key: &[u8]) -> bool {
 
 /// Whether one whole key is taken; see [`read_keys`].
 pub async fn is_taken(txn: &mut Transaction, key: &[u8]) -> Result<bool> {
-    let Some(lock) = lock_of_new_key(txn) else {
+    let Some(lock) = new_key_lock(txn) else {
         return Ok(txn.get(key, None).await?.is_some());
     };
-    let found = txn.inserter().get(key, Some(lock)).await;
+    let found = txn.for_insert().get(key, Some(lock)).await;
     // The statement fails if the key is still taken, so it need not start again.
     if matches!(found, Err(quorate_txn::Error::RestartStatement))
         && txn.has_firm_locks()
-        && txn.lock_newest(&[key.to_vec()], lock.0, KeepLocks::Absent).await?.values != [None]
+        && txn.lock_newest(&[key.to_vec()], lock.0, LockRetention::Absent).await?.values != [None]
     {
         return Ok(true);
     }
@@ -68,11 +68,11 @@ pub async fn is_taken(txn: &mut Transaction, key: &[u8]) -> Result<bool> {
 
 /// Like [`read_keys`], for a statement that fails if one of the keys is taken. It need not start again to do so.
 pub async fn read_new_keys(txn: &mut Transaction, keys: &[UniqueKey]) -> Result<Vec<Option<bytes::Bytes>>> {
-    let lock = lock_of_new_key(txn);
-    let found = read_keys_with(txn, keys, lock).await;
+    let lock = new_key_lock(txn);
+    let found = read_keys_with_lock(txn, keys, lock).await;
     if txn.has_firm_locks() && found.as_ref().is_err_and(wants_restart) {
         let keys = Vec::from_iter(keys.iter().map(|unique| unique.key.clone()));
-        let newest = txn.lock_newest(&keys, LockMode::NoKeyUpdate, KeepLocks::Absent).await?.values;
+        let newest = txn.lock_newest(&keys, LockMode::NoKeyUpdate, LockRetention::Absent).await?.values;
         if newest.iter().any(Option::is_some) {
             return Ok(newest);
         }
@@ -83,41 +83,41 @@ pub async fn read_new_keys(txn: &mut Transaction, keys: &[UniqueKey]) -> Result<
 /// Reads keys that are expected to be free, and returns their values. The write of a free key validates that it stayed
 /// free.
 pub async fn read_keys(txn: &mut Transaction, keys: &[UniqueKey]) -> Result<Vec<Option<bytes::Bytes>>> {
-    read_keys_with(txn, keys, lock_of(txn)).await
+    read_keys_with_lock(txn, keys, unique_key_lock(txn)).await
 }
 
-async fn read_keys_with(
+async fn read_keys_with_lock(
     txn: &mut Transaction,
     keys: &[UniqueKey],
     lock: Option<(LockMode, LockWait)>,
 ) -> Result<Vec<Option<bytes::Bytes>>> {
     let prefixes = Vec::from_iter(keys.iter().filter(|unique| unique.is_prefix).map(|unique| unique.key.clone()));
     if !prefixes.is_empty() {
-        txn.guard_entries(&prefixes, LockExtent::WHOLE).await?;
+        txn.take_guard_locks(&prefixes, LockExtent::WHOLE).await?;
     }
-    let found = find_keys(&mut txn.inserter(), keys, lock).await?;
+    let found = find_keys(&mut txn.for_insert(), keys, lock).await?;
     for (unique, _) in keys.iter().zip(&found).filter(|(unique, found)| !unique.is_prefix && found.is_some()) {
-        depend_on(txn, &unique.key);
+        add_read_dependency(txn, &unique.key);
     }
     Ok(found)
 }
 
 /// Whether a single scan shows that the keys of these rows in a unique index are distinct and free, as when a table is
 /// empty or loaded in order. If not, they must be read one by one.
-pub async fn are_new(txn: &mut Transaction, index: &IndexLayout, rows: &[Row]) -> Result<bool> {
+pub async fn are_row_keys_free(txn: &mut Transaction, index: &IndexLayout, rows: &[Row]) -> Result<bool> {
     if rows.len() < MIN_KEYS_FOR_SPAN_CHECK {
         return Ok(false);
     }
     let unique: Vec<UniqueKey> = rows.iter().filter_map(|row| index.unique_key(row)).collect();
-    are_free(txn, &Vec::from_iter(&unique)).await
+    are_keys_free(txn, &Vec::from_iter(&unique)).await
 }
 
-/// Like [`are_new`], for keys that are already encoded.
-pub async fn are_free(txn: &mut Transaction, unique: &[&UniqueKey]) -> Result<bool> {
+/// Like [`are_row_keys_free`], for keys that are already encoded.
+pub async fn are_keys_free(txn: &mut Transaction, unique: &[&UniqueKey]) -> Result<bool> {
     let mut keys: Vec<&[u8]> = unique.iter().map(|unique| unique.key.as_slice()).collect();
     keys.sort_unstable();
     let differ = unique.iter().all(|unique| !unique.is_prefix) && keys.is_sorted_by(|key, next| key < next);
-    Ok(differ && txn.finds_gap(&keys).await?)
+    Ok(differ && txn.is_key_span_empty(&keys).await?)
 }
 
 /// The value of each key that exists. That of a row may come back empty.
@@ -132,7 +132,7 @@ pub async fn find_keys(
             let (prefixes, whole): (Vec<&UniqueKey>, Vec<&UniqueKey>) =
                 keys.iter().partition(|unique| unique.is_prefix);
             let spans: Vec<Span> = prefixes.iter().map(|unique| Span::prefix(&unique.key)).collect();
-            spans.iter().for_each(|span| txn.must_stay_valid(span.clone(), &None));
+            spans.iter().for_each(|span| txn.require_valid_at_commit(span.clone(), &None));
             let scans = spans.into_iter().map(|span| Scan { limit: Some(1), lock, ..Scan::all(span) }).collect();
             let mut entries = first_entries(txn, scans).await?.into_iter();
             let mut values = find_whole_keys(txn, &whole, lock).await?.into_iter();
@@ -141,7 +141,7 @@ pub async fn find_keys(
                 .map(|unique| if unique.is_prefix { entries.next()?.pop() } else { values.next()? })
                 .collect())
         }
-        [unique] => Ok(vec![txn.loading_nothing().get(&unique.key, lock).await?]),
+        [unique] => Ok(vec![txn.without_large_values().get(&unique.key, lock).await?]),
         keys => find_whole_keys(txn, &Vec::from_iter(keys), lock).await,
     }
 }
@@ -155,7 +155,7 @@ async fn find_whole_keys(
     let keys = Vec::from_iter(unique.iter().map(|unique| unique.key.clone()));
     let mut found = Vec::with_capacity(keys.len());
     while found.len() < keys.len() {
-        for value in txn.loading_nothing().get_part(&keys[found.len()..], lock, &None).await? {
+        for value in txn.without_large_values().get_many_partial(&keys[found.len()..], lock, &None).await? {
             found.push(if unique[found.len()].is_of_row { value.map(|_| bytes::Bytes::new()) } else { value });
         }
     }
@@ -167,8 +167,9 @@ pub async fn first_entries(txn: &mut Transaction, scans: Vec<Scan>) -> Result<Ve
     let mut found = vec![Vec::new(); scans.len()];
     let mut open: Vec<(usize, Scan)> = scans.into_iter().enumerate().rev().collect();
     while !open.is_empty() {
-        let (places, scans): (Vec<usize>, Vec<Scan>) = open.drain(open.len().saturating_sub(AT_ONCE)..).rev().unzip();
-        interrupt::turn(32 * scans.len()).await?;
+        let (places, scans): (Vec<usize>, Vec<Scan>) =
+            open.drain(open.len().saturating_sub(SPANS_PER_READ)..).rev().unzip();
+        interrupt::spend_and_yield(32 * scans.len()).await?;
         let pages = txn.scan_many(&scans, &None).await?;
         for ((place, scan), page) in places.into_iter().zip(scans).zip(pages).rev() {
             let limit = scan.limit.map(|limit| limit.saturating_sub(page.pairs.len() as u64));

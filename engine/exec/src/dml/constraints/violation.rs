@@ -13,40 +13,40 @@ use quorate_types::error::{Error, SqlState};
 use quorate_types::{Type, Value};
 
 /// Longest text of one value in a DETAIL; PostgreSQL cuts at 64 bytes.
-const MAX_SHOWN: usize = 64;
+const MAX_DETAIL_VALUE_BYTES: usize = 64;
 
 /// `null value in column ...`
-pub fn not_null(env: &Env, table: &Table, column: &str, row: &[Value]) -> Error {
+pub fn not_null_error(env: &Env, table: &Table, column: &str, row: &[Value]) -> Error {
     let message =
         format!("null value in column \"{column}\" of relation \"{}\" violates not-null constraint", table.name);
-    let error = named(env, table, Error::new(SqlState::NOT_NULL_VIOLATION, message)).with_column(column);
+    let error = with_table_name(env, table, Error::new(SqlState::NOT_NULL_VIOLATION, message)).with_column(column);
     with_failing_row(env, table, row, error)
 }
 
 /// `new row ... violates check constraint ...`
 pub fn check(env: &Env, table: &Table, name: &str, row: &[Value]) -> Error {
     if let Some(column) = table.not_null_named(name) {
-        return not_null(env, table, &column.name, row);
+        return not_null_error(env, table, &column.name, row);
     }
     let message = format!("new row for relation \"{}\" violates check constraint \"{name}\"", table.name);
-    let error = named(env, table, Error::new(SqlState::CHECK_VIOLATION, message)).with_constraint(name);
+    let error = with_table_name(env, table, Error::new(SqlState::CHECK_VIOLATION, message)).with_constraint(name);
     with_failing_row(env, table, row, error)
 }
 
 /// `new row ... violates partition constraint`
-pub fn partition(env: &Env, table: &Table, row: &[Value]) -> Error {
+pub fn partition_constraint_error(env: &Env, table: &Table, row: &[Value]) -> Error {
     let message = format!("new row for relation \"{}\" violates partition constraint", table.name);
-    with_failing_row(env, table, row, named(env, table, Error::new(SqlState::CHECK_VIOLATION, message)))
+    with_failing_row(env, table, row, with_table_name(env, table, Error::new(SqlState::CHECK_VIOLATION, message)))
 }
 
 /// `no partition of relation ... found for row`, which has this key.
-pub fn no_partition(env: &Env, table: &Table, key: &[Value]) -> Error {
+pub fn no_partition_error(env: &Env, table: &Table, key: &[Value]) -> Error {
     let message = format!("no partition of relation \"{}\" found for row", table.name);
-    let error = named(env, table, Error::new(SqlState::CHECK_VIOLATION, message));
-    let Some(partitioning) = table.partitioning.as_ref().filter(|_| reads_table(env, table)) else { return error };
+    let error = with_table_name(env, table, Error::new(SqlState::CHECK_VIOLATION, message));
+    let Some(partitioning) = table.partitioning.as_ref().filter(|_| may_read_table(env, table)) else { return error };
     let names: Vec<String> = partitioning.keys.iter().map(|key| key_text(env, table, key)).collect();
     let values: Vec<String> =
-        key.iter().zip(&partitioning.keys).map(|(value, key)| shown(env, value, &key.ty)).collect();
+        key.iter().zip(&partitioning.keys).map(|(value, key)| detail_value_text(env, value, &key.ty)).collect();
     error.with_detail(format!(
         "Partition key of the failing row contains ({}) = ({}).",
         names.join(", "),
@@ -55,78 +55,80 @@ pub fn no_partition(env: &Env, table: &Table, key: &[Value]) -> Error {
 }
 
 /// `new row violates check option for view ...`
-pub fn check_option(env: &Env, table: &Table, view: &str, row: &[Value]) -> Error {
+pub fn check_option_error(env: &Env, table: &Table, view: &str, row: &[Value]) -> Error {
     let message = format!("new row violates check option for view \"{view}\"");
     with_failing_row(env, table, row, Error::new(SqlState::WITH_CHECK_OPTION_VIOLATION, message))
 }
 
 /// A value that could not be read again as one of its column's type.
-pub fn wrong_type(env: &Env, table: &Table, column: &Column, value: &Value) -> Error {
+pub fn wrong_type_error(env: &Env, table: &Table, column: &Column, value: &Value) -> Error {
     let (wanted, found) = (column.ty.sql_name(), Type::of(value).sql_name());
     let message = format!("column \"{}\" is of type {wanted} but its value is of type {found}", column.name);
-    named(env, table, Error::new(SqlState::DATATYPE_MISMATCH, message)).with_column(column.name.clone())
+    with_table_name(env, table, Error::new(SqlState::DATATYPE_MISMATCH, message)).with_column(column.name.clone())
 }
 
 /// `duplicate key value violates unique constraint ...`
-pub fn unique(env: &Env, table: &Table, index: &Index, key: &[Value]) -> Error {
+pub fn unique_error(env: &Env, table: &Table, index: &Index, key: &[Value]) -> Error {
     let message = format!("duplicate key value violates unique constraint \"{}\"", index.name);
-    let error = named(env, table, Error::new(SqlState::UNIQUE_VIOLATION, message)).with_constraint(index.name.clone());
-    match duplicated_key(env, table, index, key) {
+    let error = with_table_name(env, table, Error::new(SqlState::UNIQUE_VIOLATION, message))
+        .with_constraint(index.name.clone());
+    match index_key_detail(env, table, index, key) {
         Some(key) => error.with_detail(format!("{key} already exists.")),
         None => error,
     }
 }
 
 /// `conflicting key value violates exclusion constraint ...`
-pub fn exclusion(env: &Env, table: &Table, index: &Index, breach: &ExclusionViolation) -> Error {
+pub fn exclusion_error(env: &Env, table: &Table, index: &Index, breach: &ExclusionViolation) -> Error {
     let message = format!("conflicting key value violates exclusion constraint \"{}\"", index.name);
-    let detail = clashing_keys(env, table, index, breach, "existing key");
-    named(env, table, Error::new(SqlState::EXCLUSION_VIOLATION, message))
+    let detail = conflicting_keys_detail(env, table, index, breach, "existing key");
+    with_table_name(env, table, Error::new(SqlState::EXCLUSION_VIOLATION, message))
         .with_constraint(index.name.clone())
         .with_detail(detail.unwrap_or_else(|| "Key conflicts with existing key.".to_owned()))
 }
 
 /// `Key (a)=(1) conflicts with key (a)=(1).`, if the role may read the keys. `noun` names the other key.
-pub fn clashing_keys(
+pub fn conflicting_keys_detail(
     env: &Env,
     table: &Table,
     index: &Index,
     breach: &ExclusionViolation,
     noun: &str,
 ) -> Option<String> {
-    let [own, other] = [&breach.own, &breach.other].map(|key| duplicated_key(env, table, index, key));
+    let [own, other] = [&breach.own, &breach.other].map(|key| index_key_detail(env, table, index, key));
     Some(format!("{} conflicts with {}.", own?, other?.replacen("Key", noun, 1)))
 }
 
 /// `Key (a, b)=(1, 2)` for a key of an index, if the role may read it. An expression key may reveal any column.
-pub fn duplicated_key(env: &Env, table: &Table, index: &Index, key: &[Value]) -> Option<String> {
+pub fn index_key_detail(env: &Env, table: &Table, index: &Index, key: &[Value]) -> Option<String> {
     if index.expressions.is_empty() {
-        return key_detail(env, table, table.key_places(index).into_iter().zip(key));
+        return key_detail(env, table, table.key_positions(index).into_iter().zip(key));
     }
     let types = key_types(&env.facts.catalog, table, index);
-    let values: Vec<String> = key.iter().zip(&types).map(|(value, ty)| shown(env, value, ty)).collect();
+    let values: Vec<String> = key.iter().zip(&types).map(|(value, ty)| detail_value_text(env, value, ty)).collect();
     let names = key_texts(env, table, index, true).join(", ");
-    reads_table(env, table).then(|| format!("Key ({names})=({})", values.join(", ")))
+    may_read_table(env, table).then(|| format!("Key ({names})=({})", values.join(", ")))
 }
 
 /// `insert or update on table ... violates foreign key constraint ...`
-pub fn no_parent(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Error {
+pub fn missing_parent_error(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Error {
     if key.iter().any(Value::is_null) {
-        return bad_child(env, link).with_detail("MATCH FULL does not allow mixing of null and nonnull key values.");
+        return child_violation_error(env, link)
+            .with_detail("MATCH FULL does not allow mixing of null and nonnull key values.");
     }
     let key = key_detail(env, &link.child, link.child_columns.iter().copied().zip(key));
     let detail = format!("{} is not present in table \"{}\".", key.as_deref().unwrap_or("Key"), link.parent.name);
-    bad_child(env, link).with_detail(detail)
+    child_violation_error(env, link).with_detail(detail)
 }
 
-fn bad_child(env: &Env, link: &ForeignKeyLink) -> Error {
+fn child_violation_error(env: &Env, link: &ForeignKeyLink) -> Error {
     let (child, name) = (&link.child, &link.key.name);
     let message = format!("insert or update on table \"{}\" violates foreign key constraint \"{name}\"", child.name);
-    named(env, child, Error::new(SqlState::FOREIGN_KEY_VIOLATION, message)).with_constraint(name.clone())
+    with_table_name(env, child, Error::new(SqlState::FOREIGN_KEY_VIOLATION, message)).with_constraint(name.clone())
 }
 
 /// `update or delete on table ... violates foreign key constraint ... on table ...`
-pub fn still_referenced(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Error {
+pub fn still_referenced_error(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Error {
     let (child, name) = (&link.child, &link.key.name);
     let message = format!(
         "update or delete on table \"{}\" violates foreign key constraint \"{name}\" on table \"{}\"",
@@ -134,7 +136,7 @@ pub fn still_referenced(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Erro
     );
     let key = key_detail(env, &link.parent, link.parent_columns.iter().copied().zip(key));
     let detail = format!("{} is still referenced from table \"{}\".", key.as_deref().unwrap_or("Key"), child.name);
-    named(env, child, Error::new(SqlState::FOREIGN_KEY_VIOLATION, message))
+    with_table_name(env, child, Error::new(SqlState::FOREIGN_KEY_VIOLATION, message))
         .with_constraint(name.clone())
         .with_detail(detail)
 }
@@ -143,26 +145,27 @@ pub fn still_referenced(env: &Env, link: &ForeignKeyLink, key: &[Value]) -> Erro
 fn key_detail<'a>(env: &Env, table: &Table, key: impl Iterator<Item = (usize, &'a Value)>) -> Option<String> {
     let (mut names, mut values) = (Vec::new(), Vec::new());
     for (place, value) in key {
-        let column = table.columns.get(place).filter(|column| reads_column(env, table, column))?;
+        let column = table.columns.get(place).filter(|column| may_read_column(env, table, column))?;
         names.push(column.name.as_str());
-        values.push(shown(env, value, &column.ty));
+        values.push(detail_value_text(env, value, &column.ty));
     }
     Some(format!("Key ({})=({})", names.join(", "), values.join(", ")))
 }
 
 fn with_failing_row(env: &Env, table: &Table, row: &[Value], error: Error) -> Error {
     let (mut names, mut values) = (Vec::new(), Vec::new());
-    for (place, column) in table.visible_columns().filter(|(_, column)| reads_column(env, table, column)) {
-        let mut text = if column.is_virtual { "virtual".to_owned() } else { shown(env, &row[place], &column.ty) };
-        if text.len() > MAX_SHOWN {
-            text.truncate(text.floor_char_boundary(MAX_SHOWN));
+    for (place, column) in table.visible_columns().filter(|(_, column)| may_read_column(env, table, column)) {
+        let mut text =
+            if column.is_virtual { "virtual".to_owned() } else { detail_value_text(env, &row[place], &column.ty) };
+        if text.len() > MAX_DETAIL_VALUE_BYTES {
+            text.truncate(text.floor_char_boundary(MAX_DETAIL_VALUE_BYTES));
             text.push_str("...");
         }
         names.push(column.name.as_str());
         values.push(text);
     }
     let (names, values) = (names.join(", "), values.join(", "));
-    if reads_table(env, table) {
+    if may_read_table(env, table) {
         error.with_detail(format!("Failing row contains ({values})."))
     } else if names.is_empty() {
         error
@@ -171,26 +174,31 @@ fn with_failing_row(env: &Env, table: &Table, row: &[Value], error: Error) -> Er
     }
 }
 
-fn reads_table(env: &Env, table: &Table) -> bool {
-    let ((_, actor), catalog) = (env.issuer(), &env.facts.rights);
+fn may_read_table(env: &Env, table: &Table) -> bool {
+    let ((_, actor), catalog) = (env.statement_authority(), &env.facts.rights);
     let reads = |table: &Table| {
-        !hides_rows(env, table) && actor.rights_on(catalog, ObjectClass::Table, table.id.0).has(Rights::SELECT)
+        !is_row_security_active(env, table)
+            && actor.rights_on(catalog, ObjectClass::Table, table.id.0).has(Rights::SELECT)
     };
     reads(table) || catalog.ancestors(table).any(|above| reads(above))
 }
 
-fn reads_column(env: &Env, table: &Table, column: &Column) -> bool {
-    reads_table(env, table)
-        || !hides_rows(env, table)
-            && env.issuer().1.rights_on_column(&env.facts.rights, table.id.0, column.id).has(Rights::SELECT)
+fn may_read_column(env: &Env, table: &Table, column: &Column) -> bool {
+    may_read_table(env, table)
+        || !is_row_security_active(env, table)
+            && env
+                .statement_authority()
+                .1
+                .rights_on_column(&env.facts.rights, table.id.0, column.id)
+                .has(Rights::SELECT)
 }
 
-fn hides_rows(env: &Env, table: &Table) -> bool {
+fn is_row_security_active(env: &Env, table: &Table) -> bool {
     let newest = env.facts.rights.table(table.id);
-    env.facts.rights.hides_rows(env.issuer().1, newest.map_or(table, |newest| newest))
+    env.facts.rights.hides_rows(env.statement_authority().1, newest.map_or(table, |newest| newest))
 }
 
-fn shown(env: &Env, value: &Value, ty: &Type) -> String {
+fn detail_value_text(env: &Env, value: &Value, ty: &Type) -> String {
     if quorate_types::row::is_unread(value) {
         return "...".to_owned();
     }
@@ -199,7 +207,7 @@ fn shown(env: &Env, value: &Value, ty: &Type) -> String {
     text
 }
 
-fn named(env: &Env, table: &Table, error: Error) -> Error {
+fn with_table_name(env: &Env, table: &Table, error: Error) -> Error {
     let schema = env.facts.catalog.schema_name(table.schema).unwrap_or_default();
     error.with_schema(schema).with_table(table.name.clone())
 }

@@ -9,12 +9,12 @@ use quorate_types::{Value, row};
 
 impl TableLayout {
     /// Appends to a row the values of the predicates and expressions of the indexes. All keys are made of such rows.
-    pub fn compute(&self, env: &mut Env, indexes: &[BoundIndex], row: &mut Row) -> Result<()> {
+    pub fn compute_index_values(&self, env: &mut Env, indexes: &[BoundIndex], row: &mut Row) -> Result<()> {
         self.append_computed(env, indexes, row, false)
     }
 
-    /// Like [`TableLayout::compute`], for a row that is being written. Keys that may be new need EXECUTE.
-    pub(crate) fn compute_new(&self, env: &mut Env, rules: &WriteRules, row: &mut Row) -> Result<()> {
+    /// Like [`TableLayout::compute_index_values`], for a row that is being written. Keys that may be new need EXECUTE.
+    pub(crate) fn compute_new_index_values(&self, env: &mut Env, rules: &WriteRules, row: &mut Row) -> Result<()> {
         self.append_computed(env, &rules.indexes, row, rules.has_new_keys)
     }
 
@@ -24,7 +24,8 @@ impl TableLayout {
         }
         // An entry is located by recomputing it, possibly in a session with other output settings.
         let style = std::mem::take(&mut env.types.style);
-        let done = env.execute_if(is_new, || indexes.iter().try_for_each(|index| append_values(env, index, row)));
+        let done = env
+            .with_execute_check_if_new(is_new, || indexes.iter().try_for_each(|index| append_values(env, index, row)));
         env.types.style = style;
         done?;
         let is_whole = row.len() == self.table.columns.len() + self.computed;

@@ -8,10 +8,10 @@
 //! conflict. A row has one entry of the second form if the index has a grouping, and no key of that is NULL.
 
 use crate::change::RowChange;
-use crate::keys::{IndexLayout, key_prefix};
+use crate::keys::{IndexLayout, inverted_key_prefix};
 use crate::layout::{PairBuffer, TableLayout};
+use quorate_function::inverted::extract_terms;
 use quorate_function::inverted::intervals::CoveredInterval;
-use quorate_function::inverted::terms;
 use quorate_planner::catalog::ExclusionOperator;
 use quorate_storage::mutation::planted;
 use quorate_txn::{Transaction, WriteBatch};
@@ -20,12 +20,17 @@ use quorate_types::{Value, interrupt, row};
 
 impl TableLayout {
     /// Visits key and value of each entry that a row has in an index of any kind; for a vector index, the note of a build.
-    pub fn each_entry(&self, index: Option<usize>, row: &[Value], visit: &mut dyn FnMut(&[u8], &[u8])) -> Result<()> {
+    pub fn for_each_entry(
+        &self,
+        index: Option<usize>,
+        row: &[Value],
+        visit: &mut dyn FnMut(&[u8], &[u8]),
+    ) -> Result<()> {
         let (layout, mut pair) = (self.index(index), Default::default());
         if layout.is_inverted() {
-            return each_pair(layout, &self.primary, row, visit);
+            return for_each_inverted_entry(layout, &self.primary, row, visit);
         }
-        if layout.set_built_note(&mut pair, &self.primary, row) || self.set_pair(&mut pair, index, row) {
+        if layout.encode_build_note(&mut pair, &self.primary, row) || self.encode_pair_into(&mut pair, index, row) {
             visit(&pair.0, &pair.1);
         }
         Ok(())
@@ -34,21 +39,21 @@ impl TableLayout {
 
 impl IndexLayout {
     /// The key of the row that an entry of this inverted index belongs to.
-    pub fn row_key_in(&self, primary: &[u8], key: &[u8]) -> Result<Vec<u8>> {
+    pub fn row_key_of_entry(&self, primary: &[u8], key: &[u8]) -> Result<Vec<u8>> {
         let mut rest = key.get(self.prefix.len()..).unwrap_or_default();
-        let is_grouped = rest.starts_with(&key_prefix(Vec::new(), self.columns.len()));
+        let is_grouped = rest.starts_with(&inverted_key_prefix(Vec::new(), self.columns.len()));
         (0..2 + usize::from(is_grouped)).try_for_each(|_| row::skip_key(&mut rest, false))?;
         Ok([primary, rest].concat())
     }
 
     /// Sets the pair to the entry of a row in its group. Returns whether the row has one.
-    pub(in crate::dml) fn set_grouped(
+    pub(in crate::dml) fn encode_grouped_entry(
         &self,
         (key, value): &mut PairBuffer,
         primary: &IndexLayout,
         row: &[Value],
     ) -> bool {
-        let Some(grouping) = self.grouping.as_ref().filter(|_| self.holds(row)) else { return false };
+        let Some(grouping) = self.grouping.as_ref().filter(|_| self.has_entry_for(row)) else { return false };
         let of = |at: &usize| &row[self.columns[*at].place];
         if grouping.equal.iter().chain(&grouping.ordering).any(|at| of(at).is_null()) {
             return false;
@@ -69,21 +74,21 @@ impl IndexLayout {
     }
 }
 
-fn each_pair(
+fn for_each_inverted_entry(
     index: &IndexLayout,
     primary: &IndexLayout,
     row: &[Value],
     visit: &mut dyn FnMut(&[u8], &[u8]),
 ) -> Result<()> {
-    if !index.holds(row) {
+    if !index.has_entry_for(row) {
         return Ok(());
     }
     let mut suffix = Vec::new();
     primary.append_columns(row, &mut suffix);
     for (place, (column, class)) in index.columns.iter().zip(&index.classes).enumerate() {
-        let mut key = key_prefix(index.prefix.clone(), place);
+        let mut key = inverted_key_prefix(index.prefix.clone(), place);
         let length = key.len();
-        for term in terms(*class, &row[column.place])? {
+        for term in extract_terms(*class, &row[column.place])? {
             key.truncate(length);
             row::encode_key(&mut key, &term, false);
             key.extend_from_slice(&suffix);
@@ -91,7 +96,7 @@ fn each_pair(
         }
     }
     let mut pair = PairBuffer::default();
-    if index.set_grouped(&mut pair, primary, row) {
+    if index.encode_grouped_entry(&mut pair, primary, row) {
         visit(&pair.0, &pair.1);
     }
     Ok(())
@@ -108,11 +113,11 @@ pub(crate) async fn write(
         return Ok(());
     }
     let (index, mut batch) = (&layout.secondary[place], WriteBatch::default());
-    let places: Vec<usize> = index.places().chain(layout.primary.places()).collect();
+    let places: Vec<usize> = index.key_positions().chain(layout.primary.key_positions()).collect();
     // The value of an entry shows the difference between equal keys, such as 1.0 and 1.00.
     let is_unchanged = |change: &RowChange| match (change.before(), change.after()) {
         (Some(old), Some(new)) if !index.exclusion.is_empty() => layout.has_same_keys(Some(place), old, new),
-        _ => change.keeps(&places),
+        _ => change.leaves_unchanged(&places),
     };
     for deletes in [true, false] {
         for change in changes.iter().filter(|change| !is_unchanged(change)) {
@@ -120,17 +125,17 @@ pub(crate) async fn write(
             let (Some(own), other) = (if deletes { (old, new) } else { (new, old) }) else { continue };
             let (mut kept, before) = (std::collections::BTreeMap::new(), batch.count());
             if let Some(other) = other {
-                each_pair(index, &layout.primary, other, &mut |key, value| {
+                for_each_inverted_entry(index, &layout.primary, other, &mut |key, value| {
                     kept.extend([(key.to_vec(), value.to_vec())])
                 })?;
             }
-            each_pair(index, &layout.primary, own, &mut |key, value| {
+            for_each_inverted_entry(index, &layout.primary, own, &mut |key, value| {
                 if kept.get(key).is_none_or(|kept| !deletes && kept != value) {
                     batch.push(key, (!deletes).then_some(value));
                 }
             })?;
-            interrupt::turn(8 + batch.count() - before).await?;
-            crate::dml::store::flush(txn, &mut batch, crate::dml::store::BATCH_BYTES).await?;
+            interrupt::spend_and_yield(8 + batch.count() - before).await?;
+            crate::dml::store::flush(txn, &mut batch, crate::dml::store::WRITE_BATCH_FLUSH_BYTES).await?;
         }
         crate::dml::store::flush(txn, &mut batch, 0).await?;
     }

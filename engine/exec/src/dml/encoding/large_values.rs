@@ -9,7 +9,7 @@
 //! Nothing here deletes a value: it is collected with the last version that refers to it.
 //!
 //! Invariant: references come from a read of the same key right before the write, so the commit fails if they are outdated.
-//! Invariant: [`row::UNREAD`] is never stored.
+//! Invariant: [`row::UNREAD_LARGE_VALUE`] is never stored.
 
 use crate::change::RowChange;
 use crate::dml::Row;
@@ -24,29 +24,32 @@ use quorate_types::row::{self, InlineLimits, is_unread};
 use quorate_types::{Value, interrupt};
 
 /// A value stays in its row if it is shorter than `inline_row_size` divided by this: a lookup would cost more than it saves.
-const MIN_VALUE_DIVISOR: usize = 8;
+const MIN_LARGE_VALUE_SIZE_DIVISOR: usize = 8;
 /// Each value is stored under a copy of its row's key. The copies of one row have at most so many bytes.
 const MAX_KEY_COPY_BYTES: usize = 128 << 10;
 /// Beyond this length of a key, a value must be long enough to be worth that copy.
 const SHORT_KEY_BYTES: usize = 24;
 
 /// The envelope to write for a row, if it is too wide to be written as it is.
-pub fn detached(client: &Client, key: &[u8], row: &[u8]) -> Result<Option<Vec<u8>>> {
-    if client.is_too_wide(row.len()) && LargeRow::parse(row).is_none() {
-        envelope(client, key, row, &[])
+pub fn envelope_if_too_wide(client: &Client, key: &[u8], row: &[u8]) -> Result<Option<Vec<u8>>> {
+    if client.exceeds_inline_row_size(row.len()) && LargeRow::parse(row).is_none() {
+        build_envelope(client, key, row, &[])
     } else {
         Ok(None)
     }
 }
 
-fn envelope(client: &Client, key: &[u8], row: &[u8], kept: &[LargeValue<'_>]) -> Result<Option<Vec<u8>>> {
+fn build_envelope(client: &Client, key: &[u8], row: &[u8], kept: &[LargeValue<'_>]) -> Result<Option<Vec<u8>>> {
     let max_row_bytes = client.inline_row_size() as usize;
     let limits = InlineLimits {
         max_row_bytes,
-        min_value_bytes: (max_row_bytes / MIN_VALUE_DIVISOR).max(key.len().saturating_sub(SHORT_KEY_BYTES)).max(1),
+        min_value_bytes: (max_row_bytes / MIN_LARGE_VALUE_SIZE_DIVISOR)
+            .max(key.len().saturating_sub(SHORT_KEY_BYTES))
+            .max(1),
         max_values: MAX_KEY_COPY_BYTES / key.len(),
     };
-    let Some(envelope) = row::detach_values(row, kept, limits, &|| client.router().runtime().random_u64())? else {
+    let Some(envelope) = row::move_values_out_of_line(row, kept, limits, &|| client.router().runtime().random_u64())?
+    else {
         return Ok(None);
     };
     // A restore or a rewrite must be able to write the row with all its values attached.
@@ -62,13 +65,13 @@ fn envelope(client: &Client, key: &[u8], row: &[u8], kept: &[LargeValue<'_>]) ->
 
 /// New rows that may need an envelope, and wait to be written together.
 #[derive(Default)]
-pub(in crate::dml) struct WideRows<'c> {
+pub(in crate::dml) struct PendingWideRows<'c> {
     rows: Vec<(&'c RowChange, PairBuffer)>,
     /// The size of their plain forms.
     pub bytes: usize,
 }
 
-impl<'c> WideRows<'c> {
+impl<'c> PendingWideRows<'c> {
     /// Adds a change with the key and the plain form of its new row.
     pub fn push(&mut self, change: &'c RowChange, pair: PairBuffer) {
         self.bytes += pair.0.len() + pair.1.len();
@@ -85,21 +88,21 @@ impl<'c> WideRows<'c> {
         let mut part = Vec::new().into_iter();
         let mut batch = WriteBatch::default();
         for (at, (change, (key, row))) in updates.into_iter().chain(others).enumerate() {
-            interrupt::turn(8).await?;
+            interrupt::spend_and_yield(8).await?;
             if part.len() == 0 && at < keys.len() {
-                part = txn.loading_nothing().get_part(&keys[at..], None, &None).await?.into_iter();
+                part = txn.without_large_values().get_many_partial(&keys[at..], None, &None).await?.into_iter();
             }
             let stored = part.next().flatten().unwrap_or_default();
-            let kept = kept_values(layout, change, &row, &stored)?;
-            batch.push(&key, Some(&envelope(client, &key, &row, &kept)?.unwrap_or(row)));
-            crate::dml::store::flush(txn, &mut batch, crate::dml::store::BATCH_BYTES).await?;
+            let kept = unchanged_large_values(layout, change, &row, &stored)?;
+            batch.push(&key, Some(&build_envelope(client, &key, &row, &kept)?.unwrap_or(row)));
+            crate::dml::store::flush(txn, &mut batch, crate::dml::store::WRITE_BATCH_FLUSH_BYTES).await?;
         }
         crate::dml::store::flush(txn, &mut batch, 0).await
     }
 }
 
 /// The large values of the `stored` row that a change leaves as they are. `plain` is the plain form of its new row.
-fn kept_values<'s>(
+fn unchanged_large_values<'s>(
     layout: &TableLayout,
     change: &RowChange,
     plain: &[u8],
@@ -114,7 +117,7 @@ fn kept_values<'s>(
             let (id, place, _) = layout.all_columns[at];
             let mut before = Vec::new();
             row::encode_row([(id, &old[place])], &mut before);
-            if row::same_columns(&before, plain, &[id])? {
+            if row::have_equal_columns(&before, plain, &[id])? {
                 kept.push((reference, value));
                 unread -= usize::from(is_unread(&new[place]));
             }
@@ -124,7 +127,7 @@ fn kept_values<'s>(
 }
 
 /// Makes the error of a refused row again with the values that were not read or not decoded, since its DETAIL shows them.
-pub(in crate::dml) async fn refusal(
+pub(in crate::dml) async fn rebuild_error_with_full_row(
     context: &mut Context<'_>,
     store: TableStore<'_>,
     row: &[Value],
@@ -132,7 +135,7 @@ pub(in crate::dml) async fn refusal(
     refuse: impl FnOnce(&Env, &Row) -> Result<()>,
 ) -> Result<()> {
     if let Some(partial) = PartialRow::of(store.layout, row) {
-        refuse(context.env, &partial.whole()?)?;
+        refuse(context.env, &partial.decode_whole_row()?)?;
     } else if row.iter().any(is_unread)
         && let Some(stored) = context.txn.get(&store.layout.primary.row_key(row), None).await?
     {

@@ -8,12 +8,14 @@ use quorate_types::{Value, newer};
 
 /// Fails with 55000 if one of the rows that are to be written has such a value too early.
 pub fn refuse_newer_values<'r>(client: &Client, table: &Table, rows: impl Iterator<Item = &'r [Value]>) -> Result<()> {
-    let since = Feature::NewerSchemas.since();
+    let since = Feature::NewerSchemas.min_version();
     if client.version().required() >= since {
         return Ok(());
     }
     let mut values = rows.flat_map(|row| table.columns.iter().zip(row));
-    let Some((column, _)) = values.find(|(column, value)| newer::is_value(value, &column.ty)) else { return Ok(()) };
+    let Some((column, _)) = values.find(|(column, value)| newer::contains_newer_value(value, &column.ty)) else {
+        return Ok(());
+    };
     let message = format!("this value of column \"{}\" needs cluster version {since}", column.name);
     Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint("Upgrade all nodes first."))
 }

@@ -6,11 +6,11 @@ use quorate_txn::Transaction;
 use quorate_types::Value;
 
 /// The lowest `xid` of a transaction in PostgreSQL. Those below mean "none" and "frozen".
-const FIRST_NORMAL: u32 = 3;
+const FIRST_NORMAL_XID: u32 = 3;
 
 /// Stamps of one gateway repeat after 2³² attempts. Each gateway begins at a random one, so two of different gateways are equal with a
 /// chance of 2⁻³².
-pub fn stamp_of(txn: &Transaction) -> Value {
-    let (attempt, count) = (txn.attempt(), u64::from(u32::MAX - FIRST_NORMAL) + 1);
-    Value::Oid(FIRST_NORMAL + ((attempt.incarnation % count + attempt.counter) % count) as u32)
+pub fn xmin_stamp(txn: &Transaction) -> Value {
+    let (attempt, count) = (txn.attempt(), u64::from(u32::MAX - FIRST_NORMAL_XID) + 1);
+    Value::Oid(FIRST_NORMAL_XID + ((attempt.incarnation % count + attempt.counter) % count) as u32)
 }

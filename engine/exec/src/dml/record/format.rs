@@ -13,7 +13,7 @@ const MAX_DECODED_BYTES: usize = 1 << 28;
 /// One step of a transaction.
 #[derive(Debug, Encode, Decode)]
 pub enum RecordedEntry {
-    Rows(RowEntry),
+    Rows(RowOperationsEntry),
     /// A descriptor is written or removed.
     Edit {
         time: u64,
@@ -27,7 +27,7 @@ pub enum RecordedEntry {
 
 /// Operations on one table. Those of one batch have one time, and may fill several entries.
 #[derive(Debug, Encode, Decode)]
-pub struct RowEntry {
+pub struct RowOperationsEntry {
     pub time: u64,
     pub table: u32,
     /// The primary index.
@@ -86,7 +86,7 @@ pub struct TruncateOptions {
 }
 
 /// The time of the transaction's next entry.
-pub fn now(txn: &Transaction) -> u64 {
+pub fn next_entry_time(txn: &Transaction) -> u64 {
     txn.snapshot().position() + 1
 }
 
@@ -97,7 +97,7 @@ impl BatchPosition {
     }
 
     /// The place of the same operation before all that may wait for it.
-    pub fn early(self) -> BatchPosition {
+    pub fn before_dependents(self) -> BatchPosition {
         BatchPosition { slot: 0, depth: 0, ..self }
     }
 }
@@ -105,7 +105,7 @@ impl BatchPosition {
 impl RecordedEntry {
     pub fn time(&self) -> u64 {
         match self {
-            RecordedEntry::Rows(RowEntry { time, .. })
+            RecordedEntry::Rows(RowOperationsEntry { time, .. })
             | RecordedEntry::Edit { time, .. }
             | RecordedEntry::Statement(RecordedStatement { time, .. }) => *time,
         }
@@ -116,11 +116,11 @@ impl RecordedEntry {
     }
 
     /// The entries of a piece.
-    pub fn all(mut bytes: &[u8]) -> Result<Vec<RecordedEntry>> {
+    pub fn decode_all(mut bytes: &[u8]) -> Result<Vec<RecordedEntry>> {
         let mut entries = Vec::new();
         while !bytes.is_empty() {
             let decoded = bincode::decode_from_slice(bytes, standard().with_limit::<MAX_DECODED_BYTES>());
-            let (entry, length) = decoded.map_err(|_| damaged())?;
+            let (entry, length) = decoded.map_err(|_| corrupt_record_error())?;
             entries.push(entry);
             bytes = &bytes[length..];
         }
@@ -128,6 +128,6 @@ impl RecordedEntry {
     }
 }
 
-pub fn damaged() -> Error {
+pub fn corrupt_record_error() -> Error {
     Error::new(SqlState::DATA_CORRUPTED, "the record of a transaction's operations is damaged")
 }

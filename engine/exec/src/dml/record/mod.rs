@@ -9,7 +9,7 @@
 //! ```
 //! An entry names keys. It has a row only if the transaction overwrites its own, so the sender (`publish/replay.rs`) finds each new
 //! row in the next entry of its key, or else in the version. The entries are part of the transaction's writes
-//! ([`Transaction::record`]), and so are undone with them.
+//! ([`Transaction::record_operation`]), and so are undone with them.
 //!
 //! | file | what it does |
 //! |---|---|
@@ -24,25 +24,25 @@ mod conversion;
 pub mod format;
 mod order;
 
-pub use conversion::{TableConversion, is_converted, recast};
+pub use conversion::{TableConversion, cast_row_to_version, is_converted};
 
 use super::store::TableStore;
 use crate::change::RowChange;
 use crate::eval::Context;
 use crate::layout::TableLayout;
-use format::{BatchPosition, KeyEffect, RecordedEntry, RowEntry, RowSide};
+use format::{BatchPosition, KeyEffect, RecordedEntry, RowOperationsEntry, RowSide};
 use quorate_storage::Feature;
 use quorate_txn::Transaction;
-use quorate_txn::transaction::RecordEntry;
+use quorate_txn::transaction::OperationRecordEntry;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
-use quorate_types::row::TableKey;
+use quorate_types::row::TableKeyPrefix;
 use std::sync::atomic::Ordering;
 
 /// Maximum bytes of the keys and rows in an entry, unless it has a single touch.
-const ENTRY_BYTES: usize = 32 << 10;
+const MAX_ENTRY_BYTES: usize = 32 << 10;
 /// The approximate bytes of a touch beside these.
-const TOUCH_BYTES: usize = 12;
+const KEY_EFFECT_OVERHEAD_BYTES: usize = 12;
 
 /// Whether the statement's writes to a table that stores rows are recorded.
 #[inline]
@@ -64,7 +64,7 @@ pub(super) fn is_recorded(context: &Context<'_>, layout: &TableLayout) -> bool {
 }
 
 /// Records a table's part of the batch that began at `time`. `numbers` orders its changes among those of other partitions.
-pub(super) async fn batch(
+pub(super) async fn record_batch(
     context: &mut Context<'_>,
     store: TableStore<'_>,
     time: u64,
@@ -72,21 +72,21 @@ pub(super) async fn batch(
     numbers: &[u64],
 ) -> Result<()> {
     let (layout, indexes) = (store.layout, &store.rules.indexes);
-    let places = if order::may_wait(layout, changes) {
+    let places = if order::may_need_reordering(layout, changes) {
         let mut computed = Vec::from(if indexes.is_empty() { &[] } else { changes });
         for change in &mut computed {
             if let RowChange::Update { old, .. } | RowChange::Delete(old) = change {
-                interrupt::turn(8).await?;
-                layout.compute(context.env, indexes, old)?;
+                interrupt::spend_and_yield(8).await?;
+                layout.compute_index_values(context.env, indexes, old)?;
             }
         }
-        order::places(layout, indexes, if indexes.is_empty() { changes } else { &computed }, numbers).await?
+        order::order_changes(layout, indexes, if indexes.is_empty() { changes } else { &computed }, numbers).await?
     } else {
         numbers.iter().copied().map(BatchPosition::of).collect()
     };
-    let mut recorder = Recorder::new(layout, time, None);
+    let mut recorder = RowChangeRecorder::new(layout, time, None);
     for (change, place) in changes.iter().zip(places) {
-        interrupt::turn(8).await?;
+        interrupt::spend_and_yield(8).await?;
         let [old, new] = [change.before(), change.after()].map(|row| row.map(|row| layout.primary.row_key(row)));
         recorder.add(context.txn, old, new, place).await?;
     }
@@ -94,18 +94,18 @@ pub(super) async fn batch(
 }
 
 /// Fills the entries of one table and one time.
-struct Recorder {
-    entry: RowEntry,
+struct RowChangeRecorder {
+    entry: RowOperationsEntry,
     bytes: usize,
     /// A key of the last operation, which the transaction writes.
     neighbour: Vec<u8>,
 }
 
-impl Recorder {
-    fn new(layout: &TableLayout, time: u64, converted_from: Option<u32>) -> Recorder {
+impl RowChangeRecorder {
+    fn new(layout: &TableLayout, time: u64, converted_from: Option<u32>) -> RowChangeRecorder {
         let (table, index) = (layout.table.id.0, layout.table.primary.id.0);
-        let entry = RowEntry { time, table, index, converted_from, touches: Vec::new() };
-        Recorder { entry, bytes: 0, neighbour: Vec::new() }
+        let entry = RowOperationsEntry { time, table, index, converted_from, touches: Vec::new() };
+        RowChangeRecorder { entry, bytes: 0, neighbour: Vec::new() }
     }
 
     /// Adds an operation by the keys of its old and new row.
@@ -123,14 +123,14 @@ impl Recorder {
         };
         for (side, key) in sides {
             let Some(key) = key else { continue };
-            let overwritten = if side == RowSide::New { None } else { txn.own_value(key)?.map(Vec::from) };
-            let bytes = TOUCH_BYTES + key.len() + overwritten.as_ref().map_or(0, Vec::len);
-            if self.bytes + bytes > ENTRY_BYTES {
+            let overwritten = if side == RowSide::New { None } else { txn.own_written_value(key)?.map(Vec::from) };
+            let bytes = KEY_EFFECT_OVERHEAD_BYTES + key.len() + overwritten.as_ref().map_or(0, Vec::len);
+            if self.bytes + bytes > MAX_ENTRY_BYTES {
                 self.flush(txn).await?;
             }
             // A rewrite writes no old key.
             self.neighbour.clone_from(new.as_ref().unwrap_or(key));
-            let key = TableKey::parse(key).map(|(.., columns)| columns.to_vec()).unwrap_or_default();
+            let key = TableKeyPrefix::parse(key).map(|(.., columns)| columns.to_vec()).unwrap_or_default();
             self.entry.touches.push(KeyEffect { side, place, key, overwritten });
             self.bytes += bytes;
         }
@@ -141,12 +141,12 @@ impl Recorder {
         if self.entry.touches.is_empty() {
             return Ok(());
         }
-        let entry = RowEntry { touches: std::mem::take(&mut self.entry.touches), ..self.entry };
+        let entry = RowOperationsEntry { touches: std::mem::take(&mut self.entry.touches), ..self.entry };
         let (subject, is_whole) = (entry.table, entry.converted_from.is_none());
         let is_evident = is_whole && matches!(entry.touches[..], [KeyEffect { overwritten: None, .. }]);
         let bytes = RecordedEntry::Rows(entry).to_bytes()?;
-        txn.record(RecordEntry { subject, neighbour: &self.neighbour, bytes: &bytes, is_evident });
+        txn.record_operation(OperationRecordEntry { subject, neighbour: &self.neighbour, bytes: &bytes, is_evident });
         self.bytes = 0;
-        Ok(txn.make_room().await?)
+        Ok(txn.spill_if_needed().await?)
     }
 }

@@ -3,10 +3,10 @@
 //! Keys that the index cannot tell apart share one scan, so a table without such an index is read once for a slice.
 
 use super::rows::ReplicatedRows;
-use super::{Row, Target};
+use super::{ApplyTarget, Row};
 use crate::dml::partition;
 use crate::dml::store::TableStore;
-use crate::dml::stored_rows::StoredRows;
+use crate::dml::stored_rows::StoredRowCursor;
 use crate::eval::{Context, Env};
 use quorate_planner::plan::Expr;
 use quorate_planner::plan::partition::RouteStep;
@@ -20,29 +20,29 @@ use std::collections::{BTreeMap, BTreeSet};
 const PAGE_SIZE: usize = 1_024;
 
 /// Offers `rows` all stored rows that have a wanted key, and perhaps others.
-pub(super) async fn stored_rows(
+pub(super) async fn load_stored_rows(
     context: &mut Context<'_>,
-    target: &Target<'_>,
+    target: &ApplyTarget<'_>,
     rows: &mut ReplicatedRows<'_>,
 ) -> Result<()> {
     let (rules, mut leaves) = (&target.plan.insert.rules, BTreeMap::<usize, Vec<Row>>::new());
-    for key in rows.wanted() {
+    for key in rows.wanted_keys() {
         let mut add = |leaf| leaves.entry(leaf).or_default().push(key.clone());
         match &rules.routing {
-            Some(routing) => possible_leaves(context.env, target, &routing.root, key, &mut add)?,
+            Some(routing) => visit_candidate_partitions(context.env, target, &routing.root, key, &mut add)?,
             None => add(0),
         }
     }
     for (leaf, keys) in leaves {
-        read(context.txn, target, partition::store(target.layout, rules, leaf), &keys, rows).await?;
+        read(context.txn, target, partition::partition_store(target.layout, rules, leaf), &keys, rows).await?;
     }
     Ok(())
 }
 
 /// Visits the partitions that may have a row with this key: all below a table whose own key is not part of it.
-fn possible_leaves(
+fn visit_candidate_partitions(
     env: &Env,
-    target: &Target<'_>,
+    target: &ApplyTarget<'_>,
     root: &RouteStep,
     key: &[Value],
     visit: &mut dyn FnMut(usize),
@@ -69,7 +69,7 @@ fn possible_leaves(
 
 async fn read(
     txn: &mut Transaction,
-    target: &Target<'_>,
+    target: &ApplyTarget<'_>,
     store: TableStore<'_>,
     keys: &[Row],
     rows: &mut ReplicatedRows<'_>,
@@ -81,9 +81,10 @@ async fn read(
     let (layout, places) = (store.layout, Vec::from_iter(target.key_places.iter().filter_map(own)));
     let (chosen, is_whole) = best_index(store, &places);
     let index = layout.index(chosen);
-    let prefixes = BTreeSet::from_iter(keys.iter().map(|key| index.key_from(&places, key)));
+    let prefixes = BTreeSet::from_iter(keys.iter().map(|key| index.key_prefix_from_positions(&places, key)));
     if chosen.is_none() && is_whole {
-        return offer(txn, target, store, StoredRows::of_keys(prefixes.into_iter().collect()), rows).await;
+        return offer_stored_rows(txn, target, store, StoredRowCursor::of_keys(prefixes.into_iter().collect()), rows)
+            .await;
     }
     let mut open: Vec<Span> = prefixes.iter().rev().map(|prefix| Span::prefix(prefix)).collect();
     while !open.is_empty() && !rows.is_complete() {
@@ -94,7 +95,7 @@ async fn read(
             values.extend(page.pairs.into_iter().map(|(_, value)| value));
             open.extend(page.resume);
         }
-        offer(txn, target, store, StoredRows::of_entries(layout, chosen, values)?, rows).await?;
+        offer_stored_rows(txn, target, store, StoredRowCursor::of_entries(layout, chosen, values)?, rows).await?;
     }
     Ok(())
 }
@@ -117,18 +118,18 @@ fn best_index(store: TableStore<'_>, places: &[usize]) -> (Option<usize>, bool) 
     best.map_or((None, false), |(is_whole, _, index)| (index.0, is_whole))
 }
 
-async fn offer(
+async fn offer_stored_rows(
     txn: &mut Transaction,
-    target: &Target<'_>,
+    target: &ApplyTarget<'_>,
     store: TableStore<'_>,
-    mut values: StoredRows,
+    mut values: StoredRowCursor,
     rows: &mut ReplicatedRows<'_>,
 ) -> Result<()> {
     while let Some(value) = values.next(txn).await? {
-        interrupt::turn(8).await?;
+        interrupt::spend_and_yield(8).await?;
         let row = store.layout.decode(&value)?;
-        rows.offer(match store.leaf {
-            Some(leaf) => partition::row_above(&target.layout.table, &leaf.places, row),
+        rows.keep_if_wanted(match store.leaf {
+            Some(leaf) => partition::to_ancestor_row(&target.layout.table, &leaf.places, row),
             None => row,
         })?;
     }

@@ -29,11 +29,11 @@ use rows::ReplicatedRows;
 
 /// The changes in a table's first slice, and the most in any. A change says nothing about the size of its stored row, so
 /// slices grow only while the rows are small.
-const SLICE_CHANGES: (usize, usize) = (16, 4_096);
+const FIRST_AND_MAX_SLICE_CHANGES: (usize, usize) = (16, 4_096);
 /// The bytes of stored rows that a slice aims at.
-const SLICE_BYTES: usize = 8 << 20;
+const TARGET_SLICE_BYTES: usize = 8 << 20;
 /// Characters of a value that an error shows.
-const MAX_SHOWN: usize = 64;
+const MAX_ERROR_VALUE_CHARS: usize = 64;
 
 /// A change with the position of its commit at the source.
 #[derive(Clone, Debug)]
@@ -55,7 +55,7 @@ pub struct ReplicatedTable {
 }
 
 /// The local table, and how the columns that are sent relate to it.
-struct Target<'t> {
+struct ApplyTarget<'t> {
     relation: &'t Relation,
     unsent_key: &'t [String],
     plan: &'t CopyFrom,
@@ -74,7 +74,7 @@ struct Target<'t> {
 impl ReplicatedTable {
     /// A table of which nothing has been applied yet.
     pub fn new(relation: Relation, unsent_key: Vec<String>) -> ReplicatedTable {
-        ReplicatedTable { relation, unsent_key, slice: SLICE_CHANGES.0 }
+        ReplicatedTable { relation, unsent_key, slice: FIRST_AND_MAX_SLICE_CHANGES.0 }
     }
 
     /// Applies inserts, updates and deletes as one statement, whose plan is the context's.
@@ -86,7 +86,7 @@ impl ReplicatedTable {
         else {
             return Err(Error::internal("changes are applied without their plan"));
         };
-        let target = Target::new(&self.relation, &self.unsent_key, plan, &layout, &values[0]);
+        let target = ApplyTarget::new(&self.relation, &self.unsent_key, plan, &layout, &values[0]);
         while let Some(slice) = changes.split_off(..self.slice.min(changes.len())).filter(|slice| !slice.is_empty()) {
             let mut blamed = None;
             let written = async {
@@ -96,15 +96,15 @@ impl ReplicatedTable {
                 blamed = origins.get(writer.place).copied();
                 written.and(Ok(bytes))
             };
-            let bytes = written.await.map_err(|error| target.located(error, blamed.map(|at| slice[at])))?;
-            let fitting = SLICE_BYTES.saturating_mul(slice.len()) / bytes.max(1);
-            self.slice = fitting.clamp(1, self.slice.max(4 * slice.len()).min(SLICE_CHANGES.1));
+            let bytes = written.await.map_err(|error| target.add_error_context(error, blamed.map(|at| slice[at])))?;
+            let fitting = TARGET_SLICE_BYTES.saturating_mul(slice.len()) / bytes.max(1);
+            self.slice = fitting.clamp(1, self.slice.max(4 * slice.len()).min(FIRST_AND_MAX_SLICE_CHANGES.1));
         }
-        finish_statement(context).await.map_err(|error| target.located(error, None))
+        finish_statement(context).await.map_err(|error| target.add_error_context(error, None))
     }
 }
 
-impl<'t> Target<'t> {
+impl<'t> ApplyTarget<'t> {
     /// A row is found by a unique key among the columns of the source's identity, or else by all of these.
     fn new(
         relation: &'t Relation,
@@ -112,27 +112,27 @@ impl<'t> Target<'t> {
         plan: &'t CopyFrom,
         layout: &'t TableLayout,
         values: &'t [Expr],
-    ) -> Target<'t> {
+    ) -> ApplyTarget<'t> {
         let table = &layout.table;
         let place = |name: &String| table.visible_columns().find(|(_, column)| column.name == *name);
         let places: Vec<usize> = plan.names.iter().filter_map(place).map(|(place, _)| place).collect();
         let identity = places.iter().zip(&relation.columns).filter(|(_, column)| column.is_key);
         let identity: Vec<usize> = identity.map(|(place, _)| *place).collect();
-        let unique = unique_within(table, &identity);
+        let unique = unique_key_within(table, &identity);
         let (has_twins, key_places) = (unique.is_none(), unique.unwrap_or(identity));
         let key_fields = key_places.iter().filter_map(|key| places.iter().position(|place| place == key)).collect();
-        Target { relation, unsent_key, plan, layout, values, places, key_fields, key_places, has_twins }
+        ApplyTarget { relation, unsent_key, plan, layout, values, places, key_fields, key_places, has_twins }
     }
 
     /// Whether several rows may have a key that names one row at the source.
-    fn may_confuse(&self) -> bool {
+    fn is_key_ambiguous(&self) -> bool {
         self.has_twins && self.relation.identity != ReplicaIdentity::Full
     }
 
     /// The error for a key that does not name one row.
-    fn partial_key(&self) -> Error {
+    fn ambiguous_key_error(&self) -> Error {
         let table = &self.layout.table;
-        let keys = table.all_indexes().filter(|index| index.identifies_rows()).map(|index| table.key_places(index));
+        let keys = table.all_indexes().filter(|index| index.identifies_rows()).map(|index| table.key_positions(index));
         let lacking =
             keys.min_by_key(|key| !self.key_places.iter().all(|place| key.contains(place))).unwrap_or_default();
         let lacking = lacking.into_iter().filter(|place| !self.key_places.contains(place)).map(|at| &table.columns[at]);
@@ -162,20 +162,20 @@ impl<'t> Target<'t> {
         blamed: &mut Option<usize>,
     ) -> Result<(Vec<RowChange>, Vec<usize>, usize)> {
         let (mut rows, mut keys) =
-            (ReplicatedRows::new(self, context.reserve("the rows of a subscription")), Vec::new());
+            (ReplicatedRows::new(self, context.new_memory_charge("the rows of a subscription")), Vec::new());
         for (at, streamed) in slice.iter().enumerate() {
             *blamed = Some(at);
-            interrupt::turn(8).await?;
+            interrupt::spend_and_yield(8).await?;
             let key = old_tuple(&streamed.change).map(|old| self.key(context.env, old)).transpose()?;
-            key.iter().for_each(|key| rows.want(key));
+            key.iter().for_each(|key| rows.add_wanted_key(key));
             keys.push(key);
         }
         *blamed = None;
-        find::stored_rows(context, self, &mut rows).await?;
+        find::load_stored_rows(context, self, &mut rows).await?;
         let bytes = rows.bytes();
         for (at, (streamed, key)) in slice.iter().zip(keys).enumerate() {
             *blamed = Some(at);
-            interrupt::turn(16).await?;
+            interrupt::spend_and_yield(16).await?;
             let (origin, old) = key.map(|key| self.take(&mut rows, &key)).transpose()?.unzip();
             let new = match &streamed.change {
                 stream::Change::Insert { new, .. } | stream::Change::Update { new, .. } => {
@@ -191,17 +191,20 @@ impl<'t> Target<'t> {
     }
 
     fn take(&self, rows: &mut ReplicatedRows<'_>, key: &Row) -> Result<(usize, Row)> {
-        let taken = rows.take(key).ok_or_else(missing_row)?;
-        if self.may_confuse() && rows.has(key) { Err(self.partial_key()) } else { Ok(taken) }
+        let taken = rows.take(key).ok_or_else(missing_row_error)?;
+        if self.is_key_ambiguous() && rows.has_row_with_key(key) { Err(self.ambiguous_key_error()) } else { Ok(taken) }
     }
 
     /// The values by which the row of an update or delete is found.
     fn key(&self, env: &Env, old: &Tuple) -> Result<Row> {
         self.check_width(old)?;
-        if self.may_confuse() && (self.key_fields.is_empty() || !self.unsent_key.is_empty()) {
-            return Err(self.partial_key());
+        if self.is_key_ambiguous() && (self.key_fields.is_empty() || !self.unsent_key.is_empty()) {
+            return Err(self.ambiguous_key_error());
         }
-        self.key_fields.iter().map(|field| self.value(env, *field, &old[*field])?.ok_or_else(unsent)).collect()
+        self.key_fields
+            .iter()
+            .map(|field| self.value(env, *field, &old[*field])?.ok_or_else(unsent_value_error))
+            .collect()
     }
 
     /// Columns that are not sent keep their value in an update, and get their default in an insert.
@@ -210,7 +213,7 @@ impl<'t> Target<'t> {
         let mut fields = Vec::with_capacity(new.len());
         for (field, (datum, place)) in new.iter().zip(&self.places).enumerate() {
             let kept = || old.as_ref().map(|old| old[*place].clone());
-            fields.push(self.value(context.env, field, datum)?.or_else(kept).ok_or_else(unsent)?);
+            fields.push(self.value(context.env, field, datum)?.or_else(kept).ok_or_else(unsent_value_error)?);
         }
         context.env.set_params(fields);
         let Some(mut row) = old else { return context.evaluate(self.values, &[]).await };
@@ -254,7 +257,7 @@ impl<'t> Target<'t> {
     }
 
     /// Adds the table, the key and the position to an error that another attempt would meet again.
-    fn located(&self, error: Error, streamed: Option<&StreamedChange>) -> Error {
+    fn add_error_context(&self, error: Error, streamed: Option<&StreamedChange>) -> Error {
         if error.is_retryable() {
             return error;
         }
@@ -280,7 +283,7 @@ impl<'t> Target<'t> {
         let is_shown = |field: &usize| self.key_fields.is_empty() || self.key_fields.contains(field);
         let shown = |datum: &Datum| match datum {
             Datum::Null => "null".to_owned(),
-            Datum::Text(text) => String::from_utf8_lossy(text).chars().take(MAX_SHOWN).collect(),
+            Datum::Text(text) => String::from_utf8_lossy(text).chars().take(MAX_ERROR_VALUE_CHARS).collect(),
             Datum::Unchanged | Datum::Binary(_) => "?".to_owned(),
         };
         let fields = self.plan.names.iter().zip(tuple).enumerate().filter(|(field, _)| is_shown(field));
@@ -291,10 +294,10 @@ impl<'t> Target<'t> {
 }
 
 /// The positions of the columns of a key that no two rows share, if one lies within these.
-fn unique_within(table: &Table, places: &[usize]) -> Option<Vec<usize>> {
+fn unique_key_within(table: &Table, places: &[usize]) -> Option<Vec<usize>> {
     let keys = table.all_indexes().filter(|index| index.ready && index.identifies_rows());
     let is_within = |place: &usize| places.contains(place) && !table.columns[*place].nullable;
-    keys.map(|index| table.key_places(index)).find(|key| key.iter().all(is_within))
+    keys.map(|index| table.key_positions(index)).find(|key| key.iter().all(is_within))
 }
 
 /// The values that name the row of an update or a delete.
@@ -306,12 +309,12 @@ fn old_tuple(change: &stream::Change) -> Option<&Tuple> {
     }
 }
 
-fn missing_row() -> Error {
+fn missing_row_error() -> Error {
     Error::new(SqlState::NO_DATA_FOUND, "a row that the source has changed does not exist here")
         .with_hint("Insert the row as it was before the change.")
 }
 
-fn unsent() -> Error {
+fn unsent_value_error() -> Error {
     Error::new(SqlState::PROTOCOL_VIOLATION, "the source has left out a large value that is needed here")
         .with_hint("Give the table REPLICA IDENTITY FULL at the source, and copy it again.")
 }

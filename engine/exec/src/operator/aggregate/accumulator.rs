@@ -8,7 +8,7 @@
 
 use crate::eval::{Context, Env};
 use crate::memory::{HASH_ROW_OVERHEAD, MemoryCharge};
-use crate::operator::{SORT_ROW_OVERHEAD, sorted};
+use crate::operator::{SORT_ROW_OVERHEAD, sort_by_keys};
 use ahash::RandomState;
 use quorate_function::aggregate::{AggregateState, CallTypes};
 use quorate_planner::plan::{AggregateCall, AggregateTransition, Expr};
@@ -27,11 +27,11 @@ pub fn start(call: &AggregateCall) -> AggregateState {
 pub fn advance(state: &mut AggregateState, call: &AggregateCall, args: &[Value], env: &Env) -> Result<usize> {
     match &call.transition {
         None => state.step(args, &env.types),
-        Some(transition) => advance_defined(state, transition, args, env),
+        Some(transition) => advance_user_defined(state, transition, args, env),
     }
 }
 
-fn advance_defined(
+fn advance_user_defined(
     state: &mut AggregateState,
     transition: &AggregateTransition,
     args: &[Value],
@@ -40,7 +40,7 @@ fn advance_defined(
     if transition.is_strict && args.iter().any(Value::is_null) {
         return Ok(0);
     }
-    let known = match state.latest() {
+    let known = match state.user_state_value() {
         Some(known) => known.clone(),
         None if transition.takes_first => return state.step(args, &env.types),
         None => env.eval(&transition.initial, &[])?,
@@ -55,7 +55,7 @@ fn advance_defined(
 /// The value of a call for the rows that its state has taken.
 pub fn result(state: &AggregateState, call: &AggregateCall, env: &Env) -> Result<Value> {
     match &call.transition {
-        Some(transition) if state.latest().is_none() => env.eval(&transition.initial, &[]),
+        Some(transition) if state.user_state_value().is_none() => env.eval(&transition.initial, &[]),
         _ => state.finish(&env.types),
     }
 }
@@ -81,7 +81,7 @@ impl Accumulator {
     /// Takes the argument of a row, when there is one argument and no order.
     pub fn add_one(&mut self, value: &Value, call: &AggregateCall, env: &Env, memory: &mut MemoryCharge) -> Result<()> {
         let args = std::slice::from_ref(value);
-        if self.admits(args, call, memory)? { self.step(args, call, env, memory) } else { Ok(()) }
+        if self.record_if_distinct(args, call, memory)? { self.step(args, call, env, memory) } else { Ok(()) }
     }
 
     /// Takes the arguments of a row with its sort keys.
@@ -93,7 +93,7 @@ impl Accumulator {
         env: &Env,
         memory: &mut MemoryCharge,
     ) -> Result<()> {
-        if !self.admits(&args, call, memory)? {
+        if !self.record_if_distinct(&args, call, memory)? {
             return Ok(());
         }
         if call.order_by.is_empty() {
@@ -115,21 +115,21 @@ impl Accumulator {
 
     /// The value for the rows taken.
     pub async fn finish(mut self, call: &AggregateCall, context: &mut Context<'_>) -> Result<Value> {
-        for (_, args) in sorted(self.ordered, &call.order_by).await? {
-            interrupt::turn(1).await?;
+        for (_, args) in sort_by_keys(self.ordered, &call.order_by).await? {
+            interrupt::spend_and_yield(1).await?;
             advance(&mut self.state, call, &args, context.env)?;
         }
         result(&self.state, call, context.env)
     }
 
     /// Whether a call with DISTINCT would take these arguments.
-    pub fn is_unseen(&self, args: &[Value], call: &AggregateCall) -> bool {
+    pub fn is_new_distinct_value(&self, args: &[Value], call: &AggregateCall) -> bool {
         let is_left_out = args.first().is_some_and(Value::is_null) && !call.function.keeps_nulls();
         !is_left_out && !self.distinct.as_ref().is_some_and(|seen| seen.contains(args))
     }
 
     #[inline]
-    fn admits(&mut self, args: &[Value], call: &AggregateCall, memory: &mut MemoryCharge) -> Result<bool> {
+    fn record_if_distinct(&mut self, args: &[Value], call: &AggregateCall, memory: &mut MemoryCharge) -> Result<bool> {
         if args.first().is_some_and(Value::is_null) && !call.function.keeps_nulls() {
             return Ok(false);
         }

@@ -17,8 +17,8 @@ use crate::eval::Context;
 use crate::memory::MemoryCharge;
 use crate::program::{ProgramNode, ProgramOp};
 use crate::spill::{RowSorter, SortedRows};
-use groups::{AggregationShape, GroupInput, GroupMap, GroupState};
-use quorate_net::runtime::boxed;
+use groups::{AggregationSpec, GroupInput, GroupMap, GroupState};
+use quorate_net::runtime::box_in_place;
 use quorate_planner::plan::Expr;
 use quorate_planner::plan::fragment::FragmentGrouping;
 use quorate_types::Value;
@@ -54,9 +54,9 @@ impl AggregateOperator {
     /// The next groups.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let ProgramOp::Aggregate { groups: keys, aggregates, sets } = &self.tree.step else { return Ok(None) };
-        let shape = AggregationShape { calls: aggregates, sets, width: keys.len() };
+        let shape = AggregationSpec { calls: aggregates, sets, width: keys.len() };
         if !std::mem::replace(&mut self.is_begun, true) {
-            let found = gather(&self.tree.inputs[0], keys, shape, context).await?;
+            let found = build_groups(&self.tree.inputs[0], keys, shape, context).await?;
             self.overflow = found.overflow.map(|(sorter, _)| sorter);
             (self.groups, self.memory) = (found.list.into_iter(), Some(found.memory));
         }
@@ -71,7 +71,7 @@ impl AggregateOperator {
         }
         (self.groups, self.memory) = (Vec::new().into_iter(), None);
         if let Some(overflow) = self.overflow.take() {
-            self.spilled = Some(boxed(|| groups::fold(shape, *overflow, context)).await?);
+            self.spilled = Some(box_in_place(|| groups::aggregate_spilled_input(shape, *overflow, context)).await?);
         }
         match &mut self.spilled {
             Some(spilled) => spilled.next_batch().await,
@@ -81,25 +81,29 @@ impl AggregateOperator {
 }
 
 /// Reads all rows of `input` into their groups.
-async fn gather(
+async fn build_groups(
     input: &Arc<ProgramNode>,
     keys: &[Expr],
-    shape: AggregationShape<'_>,
+    shape: AggregationSpec<'_>,
     context: &mut Context<'_>,
 ) -> Result<GroupMap> {
-    let (mut source, mut found) = (Source::new(input, shape.sets), GroupMap::new(shape, context.env));
+    let (mut source, mut found) = (GroupSource::new(input, shape.sets), GroupMap::new(shape, context.env));
     let all: Vec<usize> = (0..keys.len()).collect();
     let sets = if shape.sets.is_empty() { std::slice::from_ref(&all) } else { shape.sets };
     // A set without keys has one group, even if there are no rows.
     let mut only = Vec::with_capacity(sets.len());
     for (at, set) in sets.iter().enumerate() {
-        only.push(if set.is_empty() { Some(found.begin(shape, vec![Value::Null; keys.len()], at)?) } else { None });
+        only.push(if set.is_empty() {
+            Some(found.create_group(shape, vec![Value::Null; keys.len()], at)?)
+        } else {
+            None
+        });
     }
     while let Some(batch) = source.next((keys, shape.calls), context).await? {
         let is_partial = matches!(batch, ScanOutput::Groups(_));
         let (ScanOutput::Rows(rows) | ScanOutput::Groups(rows)) = batch;
         for row in &rows {
-            interrupt::turn(1).await?;
+            interrupt::spend_and_yield(1).await?;
             let (key, input) = if is_partial {
                 (row[..keys.len()].to_vec(), GroupInput::Partial(&row[keys.len()..]))
             } else {
@@ -109,54 +113,54 @@ async fn gather(
                 match only[at] {
                     Some(place) => found.feed(shape, place, input, context.env)?,
                     None if set.len() == key.len() => found.add(shape, &key, at, input, context.env)?,
-                    None => found.add(shape, &masked(&key, set), at, input, context.env)?,
+                    None => found.add(shape, &keys_in_grouping_set(&key, set), at, input, context.env)?,
                 }
             }
-            if found.spills() {
-                found.make_room().await?;
+            if found.may_spill() {
+                found.spill_if_needed().await?;
             }
         }
     }
-    if found.spills() {
-        boxed(|| found.settle(shape.calls, context)).await?;
+    if found.may_spill() {
+        box_in_place(|| found.fold_spilled_distinct(shape.calls, context)).await?;
     }
     Ok(found)
 }
 
 /// Where the rows come from.
-enum Source {
+enum GroupSource {
     /// A table, whose leaseholders may aggregate; with the origin of its node, and whether it has yet to begin.
     Scan(Box<ScanOperator>, usize, bool),
     Other(Operator),
 }
 
-impl Source {
-    fn new(tree: &Arc<ProgramNode>, sets: &[Vec<usize>]) -> Source {
+impl GroupSource {
+    fn new(tree: &Arc<ProgramNode>, sets: &[Vec<usize>]) -> GroupSource {
         match tree.step {
             ProgramOp::Scan(..) if sets.is_empty() => {
-                Source::Scan(Box::new(ScanOperator::new(tree.clone())), tree.origin, true)
+                GroupSource::Scan(Box::new(ScanOperator::new(tree.clone())), tree.origin, true)
             }
-            _ => Source::Other(Operator::new(tree)),
+            _ => GroupSource::Other(Operator::new(tree)),
         }
     }
 
     async fn next(&mut self, grouping: FragmentGrouping<'_>, context: &mut Context<'_>) -> Result<Option<ScanOutput>> {
         match self {
-            Source::Scan(scan, origin, is_first) => {
-                let entered = context.enter(*origin, std::mem::take(is_first));
-                let batch = boxed(|| scan.next_batch(Some(grouping), context)).await;
+            GroupSource::Scan(scan, origin, is_first) => {
+                let entered = context.begin_operator_call(*origin, std::mem::take(is_first));
+                let batch = box_in_place(|| scan.next_batch(Some(grouping), context)).await;
                 let rows =
                     batch.iter().flatten().map(|(ScanOutput::Rows(rows) | ScanOutput::Groups(rows))| rows.len()).sum();
-                context.leave(entered, rows);
+                context.end_operator_call(entered, rows);
                 batch
             }
-            Source::Other(operator) => Ok(operator.next(context).await?.map(ScanOutput::Rows)),
+            GroupSource::Other(operator) => Ok(operator.next(context).await?.map(ScanOutput::Rows)),
         }
     }
 }
 
 /// The keys of a row in one grouping set: those that it does not group by are NULL.
-fn masked(key: &[Value], set: &[usize]) -> Row {
+fn keys_in_grouping_set(key: &[Value], set: &[usize]) -> Row {
     let value = |place: usize| if set.contains(&place) { key[place].clone() } else { Value::Null };
     (0..key.len()).map(value).collect()
 }

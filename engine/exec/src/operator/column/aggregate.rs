@@ -1,7 +1,7 @@
 //! GROUP BY, aggregates and DISTINCT over batches. Groups come out in order of first appearance.
 
-use super::{Chunk, ColumnOperator, batch_rows, fits};
-use crate::column::formula::{CompiledExpr, formulas_of, mark_slots, values_of};
+use super::{Chunk, ColumnOperator, batch_rows, try_charge_rows};
+use crate::column::formula::{CompiledExpr, compile_all, evaluate_all, mark_slots};
 use crate::column::vector::WordKind;
 use crate::column::{ColumnBatch, ColumnVector, GroupTable, PartialAggregates, WordColumn, all_rows};
 use crate::eval::Context;
@@ -10,7 +10,7 @@ use crate::operator::aggregate::accumulator::start;
 use crate::program::{ProgramNode, ProgramOp};
 use crate::pushdown::ColumnDemand;
 use quorate_function::aggregate::AggregateState;
-use quorate_planner::plan::fragment::FoldKind;
+use quorate_planner::plan::fragment::PartialAggregateKind;
 use quorate_planner::plan::{AggregateCall, AggregateFunction, Expr};
 use quorate_types::error::{Error, Result};
 use quorate_types::numeric::View;
@@ -22,29 +22,29 @@ use std::ops::Range;
 pub(super) struct ColumnarAggregate {
     pub(super) input: ColumnOperator,
     table: GroupTable,
-    calls: Vec<Call>,
+    calls: Vec<ColumnarAggregateCall>,
     /// The groups that have not been given yet.
     rest: Range<usize>,
     _memory: Option<MemoryCharge>,
 }
 
 /// One aggregate call over all groups.
-struct Call {
+struct ColumnarAggregateCall {
     args: Vec<CompiledExpr>,
     filter: Option<CompiledExpr>,
     /// DISTINCT: the groups with the arguments that they have had.
     seen: Option<GroupTable>,
-    states: States,
+    states: AggregateCallStates,
 }
 
-enum States {
+enum AggregateCallStates {
     Partial(PartialAggregates),
     /// A state for each group, and their bytes.
     General(Vec<AggregateState>, usize),
 }
 
 /// The keys and the calls of a node. DISTINCT groups by all columns.
-fn grouping(tree: &ProgramNode) -> (Cow<'_, [Expr]>, &[AggregateCall]) {
+fn keys_and_calls(tree: &ProgramNode) -> (Cow<'_, [Expr]>, &[AggregateCall]) {
     match &tree.step {
         ProgramOp::Aggregate { groups, aggregates, .. } => (Cow::Borrowed(&groups[..]), &aggregates[..]),
         _ => (tree.types.iter().enumerate().map(|(slot, ty)| Expr::column(slot, ty.clone())).collect(), &[]),
@@ -53,7 +53,7 @@ fn grouping(tree: &ProgramNode) -> (Cow<'_, [Expr]>, &[AggregateCall]) {
 
 impl ColumnarAggregate {
     pub(super) fn new(tree: &ProgramNode) -> ColumnarAggregate {
-        let (keys, calls) = grouping(tree);
+        let (keys, calls) = keys_and_calls(tree);
         let mut needed = vec![false; tree.inputs[0].types.len()];
         let read = calls.iter().flat_map(|call| call.args.iter().chain(&call.filter));
         keys.iter().chain(read).for_each(|expr| mark_slots(expr, &mut needed));
@@ -63,9 +63,9 @@ impl ColumnarAggregate {
 
     /// Makes all groups; `false` if they do not fit into memory.
     pub(super) async fn build(&mut self, tree: &ProgramNode, context: &mut Context<'_>) -> Result<bool> {
-        let (keys, calls) = grouping(tree);
-        let (formulas, mut memory) = (formulas_of(&keys, context), context.reserve("an aggregation"));
-        self.calls = calls.iter().map(|call| Call::new(call, context)).collect();
+        let (keys, calls) = keys_and_calls(tree);
+        let (formulas, mut memory) = (compile_all(&keys, context), context.new_memory_charge("an aggregation"));
+        self.calls = calls.iter().map(|call| ColumnarAggregateCall::new(call, context)).collect();
         if keys.is_empty() && matches!(tree.step, ProgramOp::Aggregate { .. }) {
             // Without keys there is one group, even if there are no rows.
             self.groups_of(&[], 1, calls);
@@ -76,7 +76,7 @@ impl ColumnarAggregate {
             } else {
                 let batch = self.input.batch_of(chunk);
                 let rows = all_rows(batch.count);
-                let values = values_of(&formulas, &keys, &batch, &rows, context).await?;
+                let values = evaluate_all(&formulas, &keys, &batch, &rows, context).await?;
                 let groups = self.groups_of(
                     &values.iter().map(AsRef::as_ref).collect::<Vec<&ColumnVector>>(),
                     batch.count,
@@ -88,9 +88,9 @@ impl ColumnarAggregate {
                     }
                 }
             }
-            let bytes = self.table.size() + self.calls.iter().map(Call::size).sum::<usize>();
+            let bytes = self.table.size() + self.calls.iter().map(ColumnarAggregateCall::size).sum::<usize>();
             let seen = self.calls.iter().filter_map(|call| call.seen.as_ref().map(GroupTable::count));
-            if !fits(&mut memory, bytes, seen.fold(self.table.count(), usize::max)) {
+            if !try_charge_rows(&mut memory, bytes, seen.fold(self.table.count(), usize::max)) {
                 return Ok(false);
             }
         }
@@ -109,7 +109,7 @@ impl ColumnarAggregate {
         let (keys, partials) = partial.columns.split_at(width);
         let groups = self.groups_of(&keys.iter().collect::<Vec<_>>(), partial.count, calls);
         for (call, [counts, values]) in self.calls.iter_mut().zip(partials.as_chunks::<2>().0) {
-            let States::Partial(states) = &mut call.states else {
+            let AggregateCallStates::Partial(states) = &mut call.states else {
                 return Err(Error::internal("a leaseholder has computed an aggregate that has no parts"));
             };
             states.merge(&groups, counts, values)?;
@@ -132,7 +132,7 @@ impl ColumnarAggregate {
             false => ColumnVector::nulls(groups.len()),
         };
         let mut columns: Vec<ColumnVector> = self.table.keys().iter().zip(needed).map(key).collect();
-        for (state, call) in self.calls.iter().zip(grouping(tree).1) {
+        for (state, call) in self.calls.iter().zip(keys_and_calls(tree).1) {
             let values = groups.iter().map(|group| state.states.finish(*group as usize, call, &context.env.types));
             columns.push(values.collect::<Result<ColumnVector>>()?);
         }
@@ -140,14 +140,15 @@ impl ColumnarAggregate {
     }
 }
 
-impl Call {
-    fn new(call: &AggregateCall, context: &Context<'_>) -> Call {
-        Call {
-            args: formulas_of(&call.args, context),
+impl ColumnarAggregateCall {
+    fn new(call: &AggregateCall, context: &Context<'_>) -> ColumnarAggregateCall {
+        ColumnarAggregateCall {
+            args: compile_all(&call.args, context),
             filter: call.filter.as_ref().map(|filter| CompiledExpr::new(filter, context)),
             seen: call.distinct.then(|| GroupTable::new(1 + call.args.len())),
-            states: FoldKind::of(call)
-                .map_or(States::General(Vec::new(), 0), |fold| States::Partial(PartialAggregates::new(fold))),
+            states: PartialAggregateKind::of(call).map_or(AggregateCallStates::General(Vec::new(), 0), |fold| {
+                AggregateCallStates::Partial(PartialAggregates::new(fold))
+            }),
         }
     }
 
@@ -162,20 +163,20 @@ impl Call {
         let (mut rows, mut groups) = (all_rows(batch.count), Cow::Borrowed(groups));
         if let (Some(formula), Some(filter)) = (&self.filter, &call.filter) {
             rows = formula.select(filter, batch, &rows, context).await?;
-            groups = picked(&groups, &rows);
+            groups = groups_of_selected_rows(&groups, &rows);
         }
-        let mut args = values_of(&self.args, &call.args, batch, &rows, context).await?;
+        let mut args = evaluate_all(&self.args, &call.args, batch, &rows, context).await?;
         if let Some(seen) = &mut self.seen {
-            let new = unseen(seen, &groups, &args);
-            groups = picked(&groups, &new);
+            let new = new_distinct_rows(seen, &groups, &args);
+            groups = groups_of_selected_rows(&groups, &new);
             args = args.iter().map(|arg| Cow::Owned(arg.gather(&new))).collect();
         }
         match &mut self.states {
-            States::Partial(states) => states.add(&groups, args.first().map(AsRef::as_ref))?,
-            States::General(states, bytes) => {
+            AggregateCallStates::Partial(states) => states.add(&groups, args.first().map(AsRef::as_ref))?,
+            AggregateCallStates::General(states, bytes) => {
                 let (mut values, keeps_nulls) = (Vec::with_capacity(args.len()), call.function.keeps_nulls());
                 // One batch may repeat a large value in all its rows.
-                let mut growth = context.reserve("an aggregation");
+                let mut growth = context.new_memory_charge("an aggregation");
                 for (row, group) in groups.iter().enumerate() {
                     values.clear();
                     values.extend(args.iter().map(|arg| arg.value(row).into_owned()));
@@ -189,24 +190,24 @@ impl Call {
                 }
             }
         }
-        interrupt::turn(rows.len()).await.map(|()| true)
+        interrupt::spend_and_yield(rows.len()).await.map(|()| true)
     }
 
     fn size(&self) -> usize {
         let states = match &self.states {
-            States::Partial(states) => states.size(),
-            States::General(_, bytes) => *bytes,
+            AggregateCallStates::Partial(states) => states.size(),
+            AggregateCallStates::General(_, bytes) => *bytes,
         };
         states + self.seen.as_ref().map_or(0, GroupTable::size)
     }
 }
 
-fn picked(groups: &[u32], rows: &[u32]) -> Cow<'static, [u32]> {
+fn groups_of_selected_rows(groups: &[u32], rows: &[u32]) -> Cow<'static, [u32]> {
     rows.iter().map(|row| groups[*row as usize]).collect()
 }
 
 /// The rows whose arguments their group has not had before.
-fn unseen(seen: &mut GroupTable, groups: &[u32], args: &[Cow<'_, ColumnVector>]) -> Vec<u32> {
+fn new_distinct_rows(seen: &mut GroupTable, groups: &[u32], args: &[Cow<'_, ColumnVector>]) -> Vec<u32> {
     let group =
         ColumnVector::Words(WordColumn::new(WordKind::Int8, groups.iter().map(|group| i64::from(*group)).collect()));
     let keys: Vec<&ColumnVector> = std::iter::once(&group).chain(args.iter().map(|arg| &**arg)).collect();
@@ -220,11 +221,11 @@ fn unseen(seen: &mut GroupTable, groups: &[u32], args: &[Cow<'_, ColumnVector>])
     rows
 }
 
-impl States {
+impl AggregateCallStates {
     fn resize(&mut self, groups: usize, call: &AggregateCall) {
         match self {
-            States::Partial(states) => states.resize(groups),
-            States::General(states, bytes) => {
+            AggregateCallStates::Partial(states) => states.resize(groups),
+            AggregateCallStates::General(states, bytes) => {
                 for _ in states.len()..groups {
                     let state = start(call);
                     *bytes += state.size() + 2 * size_of::<AggregateState>();
@@ -236,8 +237,8 @@ impl States {
 
     fn finish(&self, group: usize, call: &AggregateCall, types: &TypeContext) -> Result<Value> {
         let states = match self {
-            States::General(states, _) => return states[group].finish(types),
-            States::Partial(states) => states,
+            AggregateCallStates::General(states, _) => return states[group].finish(types),
+            AggregateCallStates::Partial(states) => states,
         };
         let (count, value) = (states.count(group), states.value(group)?);
         match (call.function, &value) {

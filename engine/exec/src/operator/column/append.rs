@@ -3,7 +3,7 @@
 //!
 //! In a cluster, other nodes begin with the scans of the next inputs while the first is read. The order of the chunks stays the same.
 
-use super::rowwise::is_about_data;
+use super::rowwise::is_data_error;
 use super::{Chunk, ColumnOperator};
 use crate::column::KeyFilter;
 use crate::eval::Context;
@@ -14,8 +14,8 @@ use std::collections::VecDeque;
 use std::ops::Range;
 
 /// The inputs that start early, for each other node and at most.
-const EARLY_PER_NODE: usize = 4;
-const MAX_EARLY: usize = 128;
+const PREFETCHED_INPUTS_PER_NODE: usize = 4;
+const MAX_PREFETCHED_INPUTS: usize = 128;
 
 /// State of an append or a gate. An input's operator is made when its turn comes, or when it starts early.
 #[derive(Default)]
@@ -29,7 +29,7 @@ pub(super) struct ColumnarAppend {
     /// The error of a gate that was opened early. It waits for its turn, which a LIMIT or a cursor may never reach.
     failed: Option<Error>,
     pub(super) key_filters: Vec<(usize, KeyFilter)>,
-    /// See `Operator::expect`.
+    /// See `Operator::set_limit_hint`.
     pub(super) expected: Option<usize>,
 }
 
@@ -46,8 +46,8 @@ impl ColumnarAppend {
         }
         loop {
             if !std::mem::replace(&mut self.is_reading, true) {
-                let early = self.early_inputs(tree, context);
-                self.start_early(early, (tree, needed), demand, context).await?;
+                let early = self.prefetched_input_count(tree, context);
+                self.start_prefetch(early, (tree, needed), demand, context).await?;
                 self.open(1, (tree, needed), context).await?;
             }
             let Some(current) = self.open.front_mut() else { return Ok(None) };
@@ -60,18 +60,18 @@ impl ColumnarAppend {
     }
 
     /// The number of inputs that should be at work.
-    fn early_inputs(&self, tree: &ProgramNode, context: &Context<'_>) -> usize {
+    fn prefetched_input_count(&self, tree: &ProgramNode, context: &Context<'_>) -> usize {
         // The runs of a subquery share their reads in another way.
         let is_read_once = context.env.outer.is_empty() && context.env.batching.is_none();
         if tree.inputs.len() > 1 && self.expected.is_none() && is_read_once {
-            (EARLY_PER_NODE * context.client.other_nodes()).min(MAX_EARLY)
+            (PREFETCHED_INPUTS_PER_NODE * context.client.other_node_count()).min(MAX_PREFETCHED_INPUTS)
         } else {
             0
         }
     }
 
     /// Opens the next `count` inputs, and lets other nodes begin with them.
-    pub(super) async fn start_early(
+    pub(super) async fn start_prefetch(
         &mut self,
         count: usize,
         node: (&ProgramNode, &[bool]),
@@ -79,11 +79,11 @@ impl ColumnarAppend {
         context: &mut Context<'_>,
     ) -> Result<()> {
         match self.open(count, node, context).await {
-            Err(error) if is_about_data(&error) => self.failed = Some(error),
+            Err(error) if is_data_error(&error) => self.failed = Some(error),
             opened => opened?,
         }
         for input in self.open.iter_mut().take(count) {
-            input.start_early(demand, context).await?;
+            input.start_prefetch(demand, context).await?;
         }
         Ok(())
     }
@@ -111,9 +111,9 @@ impl ColumnarAppend {
                 continue;
             }
             let mut input = ColumnOperator::for_columns(input, needed.to_vec());
-            self.key_filters.iter().for_each(|(slot, filter)| input.restrict(*slot, filter.clone()));
+            self.key_filters.iter().for_each(|(slot, filter)| input.push_key_filter(*slot, filter.clone()));
             if let Some(rows) = self.expected {
-                input.expect(rows);
+                input.set_limit_hint(rows);
             }
             self.open.push_back(input);
         }

@@ -8,8 +8,8 @@
 //! The keys of the side that is read first filter the scan of the other. That is the right side, unless the left one is expected
 //! to be far shorter: semi, anti and outer joins cannot choose which side is hashed.
 
-use super::{ColumnOperator, batch_rows, fits, key_slot};
-use crate::column::formula::{CompiledExpr, formulas_of, mark_slots, values_of};
+use super::{ColumnOperator, batch_rows, key_slot, try_charge_rows};
+use crate::column::formula::{CompiledExpr, compile_all, evaluate_all, mark_slots};
 use crate::column::vector::NO_ROW;
 use crate::column::{ColumnBatch, ColumnVector, GroupTable, KeyFilter, all_rows};
 use crate::eval::Context;
@@ -23,9 +23,9 @@ use std::collections::VecDeque;
 /// Overhead of a right row in bytes: its links in the chains, and whether it has a match.
 const BUILD_ROW_OVERHEAD: usize = 2 * size_of::<u32>() + 1;
 /// The left side is read first if the right one is expected to have this many times its rows.
-const FAR_LONGER: f64 = 4.0;
+const LEFT_FIRST_SIZE_RATIO: f64 = 4.0;
 /// Left rows that are read ahead at most.
-const MAX_AHEAD: usize = 1 << 17;
+const MAX_READ_AHEAD_ROWS: usize = 1 << 17;
 
 /// State of a hash join.
 pub(super) struct ColumnarHashJoin {
@@ -37,15 +37,15 @@ pub(super) struct ColumnarHashJoin {
     filter: Option<CompiledExpr>,
     /// The slots of a pair that the filter reads.
     filter_reads: Vec<bool>,
-    hashed: Hashed,
-    probe: Probe,
+    hashed: ColumnarBuildSide,
+    probe: ProbeBatch,
     /// Once the left side has ended: the unmatched right rows that are still to be returned.
     lonely: Option<std::vec::IntoIter<u32>>,
     _memory: Option<MemoryCharge>,
 }
 
 /// The right side.
-struct Hashed {
+struct ColumnarBuildSide {
     rows: ColumnBatch,
     table: GroupTable,
     first: Vec<u32>,
@@ -56,7 +56,7 @@ struct Hashed {
 
 /// The current left batch.
 #[derive(Default)]
-struct Probe {
+struct ProbeBatch {
     rows: ColumnBatch,
     /// For each row, the right row to be tried next.
     candidates: Vec<u32>,
@@ -66,7 +66,7 @@ struct Probe {
 }
 
 /// The fields of the node.
-struct Plan<'t> {
+struct HashJoinSpec<'t> {
     kind: JoinKind,
     left_keys: &'t [Expr],
     right_keys: &'t [Expr],
@@ -74,31 +74,31 @@ struct Plan<'t> {
     left_width: usize,
 }
 
-impl Plan<'_> {
-    fn of(tree: &ProgramNode) -> Plan<'_> {
+impl HashJoinSpec<'_> {
+    fn of(tree: &ProgramNode) -> HashJoinSpec<'_> {
         let left_width = tree.inputs[0].types.len();
         match &tree.step {
             ProgramOp::HashJoin { kind, left_keys, right_keys, filter, .. } => {
-                Plan { kind: *kind, left_keys, right_keys, filter: filter.as_ref(), left_width }
+                HashJoinSpec { kind: *kind, left_keys, right_keys, filter: filter.as_ref(), left_width }
             }
-            _ => Plan { kind: JoinKind::Inner, left_keys: &[], right_keys: &[], filter: None, left_width },
+            _ => HashJoinSpec { kind: JoinKind::Inner, left_keys: &[], right_keys: &[], filter: None, left_width },
         }
     }
 
     /// Whether left rows without partner come out.
-    fn keeps_left(&self) -> bool {
+    fn emits_unmatched_left(&self) -> bool {
         matches!(self.kind, JoinKind::Left | JoinKind::Full | JoinKind::Anti)
     }
 
     /// Whether right rows without partner come out.
-    fn keeps_right(&self) -> bool {
+    fn emits_unmatched_right(&self) -> bool {
         matches!(self.kind, JoinKind::Right | JoinKind::Full)
     }
 }
 
 impl ColumnarHashJoin {
     pub(super) fn new(tree: &ProgramNode, needed: &[bool]) -> ColumnarHashJoin {
-        let plan = Plan::of(tree);
+        let plan = HashJoinSpec::of(tree);
         let mut filter_reads = vec![false; plan.left_width + tree.inputs[1].types.len()];
         plan.filter.iter().for_each(|filter| mark_slots(filter, &mut filter_reads));
         let mut left = filter_reads.clone();
@@ -114,8 +114,8 @@ impl ColumnarHashJoin {
             left_keys: Vec::new(),
             filter: None,
             filter_reads,
-            hashed: Hashed { rows, table, first: Vec::new(), following: Vec::new(), matched: Vec::new() },
-            probe: Probe::default(),
+            hashed: ColumnarBuildSide { rows, table, first: Vec::new(), following: Vec::new(), matched: Vec::new() },
+            probe: ProbeBatch::default(),
             lonely: None,
             _memory: None,
         }
@@ -123,38 +123,41 @@ impl ColumnarHashJoin {
 
     /// The input and slot that an output slot comes from, if dropping that input's rows only drops their pairs.
     pub(super) fn side_of(&mut self, tree: &ProgramNode, slot: usize) -> Option<(&mut ColumnOperator, usize)> {
-        let plan = Plan::of(tree);
+        let plan = HashJoinSpec::of(tree);
         match slot.checked_sub(plan.left_width) {
-            None => (!plan.keeps_right()).then_some((&mut self.left, slot)),
-            Some(slot) => (!plan.keeps_left()).then_some((&mut self.right, slot)),
+            None => (!plan.emits_unmatched_right()).then_some((&mut self.left, slot)),
+            Some(slot) => (!plan.emits_unmatched_left()).then_some((&mut self.right, slot)),
         }
     }
 
     /// Hashes the right side; `false` if it does not fit into memory.
     pub(super) async fn build(&mut self, tree: &ProgramNode, context: &mut Context<'_>) -> Result<bool> {
-        let plan = Plan::of(tree);
-        let (formulas, mut memory) = (formulas_of(plan.right_keys, context), context.reserve("a hash join"));
-        self.left_keys = formulas_of(plan.left_keys, context);
+        let plan = HashJoinSpec::of(tree);
+        let (formulas, mut memory) = (compile_all(plan.right_keys, context), context.new_memory_charge("a hash join"));
+        self.left_keys = compile_all(plan.left_keys, context);
         let [left, right] = [0, 1].map(|side| tree.inputs[side].suitability);
-        if !plan.keeps_right() && right.runs_in_columns() && right.rows() > FAR_LONGER * left.rows() {
+        if !plan.emits_unmatched_right()
+            && right.runs_in_columns()
+            && right.rows() > LEFT_FIRST_SIZE_RATIO * left.rows()
+        {
             self.read_ahead(&plan, &mut memory, context).await?;
         }
         let (hashed, mut bytes) = (&mut self.hashed, memory.bytes());
         while let Some(batch) = self.right.next_batch(context).await? {
             let rows = all_rows(batch.count);
-            let keys = values_of(&formulas, plan.right_keys, &batch, &rows, context).await?;
+            let keys = evaluate_all(&formulas, plan.right_keys, &batch, &rows, context).await?;
             let keys: Vec<&ColumnVector> = keys.iter().map(AsRef::as_ref).collect();
             hashed.following.extend(hashed.table.insert(&keys, batch.count));
             hashed.rows.extend_from(&batch, &rows);
             bytes += batch.size() + BUILD_ROW_OVERHEAD * batch.count;
-            if !fits(&mut memory, bytes + hashed.table.size(), hashed.rows.count) {
+            if !try_charge_rows(&mut memory, bytes + hashed.table.size(), hashed.rows.count) {
                 return Ok(false);
             }
         }
-        hashed.link();
-        hashed.matched.resize(if plan.keeps_right() { hashed.rows.count } else { 0 }, false);
-        if !plan.keeps_left() {
-            restrict_by(&mut self.left, plan.left_keys, hashed.table.keys());
+        hashed.build_chains();
+        hashed.matched.resize(if plan.emits_unmatched_right() { hashed.rows.count } else { 0 }, false);
+        if !plan.emits_unmatched_left() {
+            push_key_filters(&mut self.left, plan.left_keys, hashed.table.keys());
         }
         self.filter = plan.filter.map(|filter| CompiledExpr::new(filter, context));
         self._memory = Some(memory);
@@ -167,7 +170,7 @@ impl ColumnarHashJoin {
         needed: &[bool],
         context: &mut Context<'_>,
     ) -> Result<Option<ColumnBatch>> {
-        let (plan, most) = (Plan::of(tree), batch_rows(context));
+        let (plan, most) = (HashJoinSpec::of(tree), batch_rows(context));
         loop {
             if let Some(lonely) = &mut self.lonely {
                 let rights: Vec<u32> = lonely.take(most).collect();
@@ -177,12 +180,12 @@ impl ColumnarHashJoin {
             if self.probe.at == self.probe.rows.count {
                 self.take_left(&plan, context).await?;
             } else if matches!(plan.kind, JoinKind::Semi | JoinKind::Anti) {
-                let rows = self.passing_left(&plan, context).await?;
+                let rows = self.semi_or_anti_join_rows(&plan, context).await?;
                 if let Some(batch) = std::mem::take(&mut self.probe).rows.select(needed, &rows) {
                     return Ok(Some(batch));
                 }
             } else {
-                let (lefts, rights) = self.pairs(&plan, most, context).await?;
+                let (lefts, rights) = self.next_matching_pairs(&plan, most, context).await?;
                 if !lefts.is_empty() {
                     return Ok(Some(self.gather(needed, &lefts, &rights)));
                 }
@@ -193,26 +196,29 @@ impl ColumnarHashJoin {
     /// Reads the left side, and if that is short, has the right one filtered by its keys.
     async fn read_ahead(
         &mut self,
-        plan: &Plan<'_>,
+        plan: &HashJoinSpec<'_>,
         memory: &mut MemoryCharge,
         context: &mut Context<'_>,
     ) -> Result<()> {
         let (mut keys, mut count, mut bytes) = (vec![ColumnVector::default(); plan.left_keys.len()], 0, 0);
         while let Some(batch) = self.left.next_batch(context).await? {
             let rows = all_rows(batch.count);
-            let values = values_of(&self.left_keys, plan.left_keys, &batch, &rows, context).await?;
+            let values = evaluate_all(&self.left_keys, plan.left_keys, &batch, &rows, context).await?;
             keys.iter_mut().zip(values).for_each(|(all, values)| all.extend_from(&values, &rows));
             (count, bytes) = (count + batch.count, bytes + 2 * batch.size());
             self.ahead.push_back(batch);
-            if !fits(memory, bytes, count) || count > MAX_AHEAD || bytes > memory.share() / 4 {
+            if !try_charge_rows(memory, bytes, count)
+                || count > MAX_READ_AHEAD_ROWS
+                || bytes > memory.spill_threshold() / 4
+            {
                 return Ok(());
             }
         }
-        restrict_by(&mut self.right, plan.right_keys, &keys);
+        push_key_filters(&mut self.right, plan.right_keys, &keys);
         Ok(())
     }
 
-    async fn take_left(&mut self, plan: &Plan<'_>, context: &mut Context<'_>) -> Result<()> {
+    async fn take_left(&mut self, plan: &HashJoinSpec<'_>, context: &mut Context<'_>) -> Result<()> {
         let rows = match self.ahead.pop_front() {
             None => self.left.next_batch(context).await?,
             ahead => ahead,
@@ -222,25 +228,30 @@ impl ColumnarHashJoin {
             self.lonely = Some(lonely.collect::<Vec<u32>>().into_iter());
             return Ok(());
         };
-        let keys = values_of(&self.left_keys, plan.left_keys, &rows, &all_rows(rows.count), context).await?;
+        let keys = evaluate_all(&self.left_keys, plan.left_keys, &rows, &all_rows(rows.count), context).await?;
         let mut candidates =
             self.hashed.table.find(&keys.iter().map(AsRef::as_ref).collect::<Vec<&ColumnVector>>(), rows.count);
         for candidate in &mut candidates {
             *candidate = self.hashed.first.get(*candidate as usize).copied().unwrap_or(NO_ROW);
         }
         drop(keys);
-        self.probe = Probe { rows, candidates, at: 0, has_partner: false };
+        self.probe = ProbeBatch { rows, candidates, at: 0, has_partner: false };
         Ok(())
     }
 
     /// Tries about `most` pairs, and returns those that pass.
-    async fn pairs(&mut self, plan: &Plan<'_>, most: usize, context: &mut Context<'_>) -> Result<(Vec<u32>, Vec<u32>)> {
-        let (mut lefts, mut rights) = self.probe.candidates(&self.hashed.following, most, plan.keeps_left());
-        interrupt::turn(lefts.len()).await?;
+    async fn next_matching_pairs(
+        &mut self,
+        plan: &HashJoinSpec<'_>,
+        most: usize,
+        context: &mut Context<'_>,
+    ) -> Result<(Vec<u32>, Vec<u32>)> {
+        let (mut lefts, mut rights) = self.probe.candidates(&self.hashed.following, most, plan.emits_unmatched_left());
+        interrupt::spend_and_yield(lefts.len()).await?;
         if plan.kind == JoinKind::Inner && plan.filter.is_none() {
             return Ok((lefts, rights));
         }
-        let passes = self.passes(plan, &lefts, &rights, context).await?;
+        let passes = self.filter_pairs(plan, &lefts, &rights, context).await?;
         let mut kept = 0;
         for (at, passes) in passes.into_iter().enumerate() {
             let right = rights[at];
@@ -259,7 +270,7 @@ impl ColumnarHashJoin {
 
     /// The rows of the left batch that a semi or anti join gives. Each round tries one more candidate of the rows that have no
     /// partner yet.
-    async fn passing_left(&mut self, plan: &Plan<'_>, context: &mut Context<'_>) -> Result<Vec<u32>> {
+    async fn semi_or_anti_join_rows(&mut self, plan: &HashJoinSpec<'_>, context: &mut Context<'_>) -> Result<Vec<u32>> {
         let (mut has_partner, mut lefts) = (vec![false; self.probe.rows.count], all_rows(self.probe.rows.count));
         loop {
             lefts.retain(|left| !has_partner[*left as usize] && self.probe.candidates[*left as usize] != NO_ROW);
@@ -269,19 +280,19 @@ impl ColumnarHashJoin {
                 return Ok(rows);
             }
             let rights: Vec<u32> = lefts.iter().map(|left| self.probe.candidates[*left as usize]).collect();
-            let passes = self.passes(plan, &lefts, &rights, context).await?;
+            let passes = self.filter_pairs(plan, &lefts, &rights, context).await?;
             for ((left, right), passes) in lefts.iter().zip(rights).zip(passes) {
                 has_partner[*left as usize] = passes;
                 self.probe.candidates[*left as usize] = self.hashed.following[right as usize];
             }
-            interrupt::turn(lefts.len()).await?;
+            interrupt::spend_and_yield(lefts.len()).await?;
         }
     }
 
     /// For each pair, whether it has a right row and satisfies the filter.
-    async fn passes(
+    async fn filter_pairs(
         &mut self,
-        plan: &Plan<'_>,
+        plan: &HashJoinSpec<'_>,
         lefts: &[u32],
         rights: &[u32],
         context: &mut Context<'_>,
@@ -305,19 +316,19 @@ impl ColumnarHashJoin {
 }
 
 /// Lets `side` leave out rows whose `keys` are not among the `values` of the other side.
-fn restrict_by(side: &mut ColumnOperator, keys: &[Expr], values: &[ColumnVector]) {
+fn push_key_filters(side: &mut ColumnOperator, keys: &[Expr], values: &[ColumnVector]) {
     for (key, values) in keys.iter().zip(values) {
         if let Some(slot) = key_slot(key)
             && let Some(filter) = KeyFilter::of(values)
         {
-            side.restrict(slot, filter);
+            side.push_key_filter(slot, filter);
         }
     }
 }
 
-impl Hashed {
+impl ColumnarBuildSide {
     /// Makes the chains, while `following` holds the number of each row's key.
-    fn link(&mut self) {
+    fn build_chains(&mut self) {
         self.first = vec![NO_ROW; self.table.count()];
         for (row, following) in self.following.iter_mut().enumerate().rev() {
             *following = std::mem::replace(&mut self.first[*following as usize], row as u32);
@@ -325,7 +336,7 @@ impl Hashed {
     }
 }
 
-impl Probe {
+impl ProbeBatch {
     /// The next pairs of equal keys. With `marks_ends`, those of each left row are followed by one without a right row.
     fn candidates(&mut self, following: &[u32], most: usize, marks_ends: bool) -> (Vec<u32>, Vec<u32>) {
         let (mut lefts, mut rights) = (Vec::with_capacity(most + 1), Vec::with_capacity(most + 1));

@@ -27,7 +27,7 @@ use crate::operator::Operator;
 use crate::program::{ProgramNode, ProgramOp};
 use crate::pushdown::ColumnDemand;
 use futures::future::BoxFuture;
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_planner::plan::Expr;
 use quorate_storage::Feature;
 use quorate_types::error::Result;
@@ -37,7 +37,7 @@ use std::sync::Arc;
 use std::task::Poll;
 
 /// Rows that one operator may keep, since it numbers them in 32 bits.
-const MAX_KEPT_ROWS: usize = 1 << 30;
+const MAX_BUFFERED_ROWS: usize = 1 << 30;
 
 /// A non-empty batch of an operator's output.
 enum Chunk {
@@ -61,13 +61,13 @@ impl Chunk {
 pub struct ColumnOperator {
     tree: Arc<ProgramNode>,
     needed: Vec<bool>,
-    state: State,
+    state: ColumnOperatorState,
     is_prepared: bool,
     /// Whether the operator has been pulled, for EXPLAIN ANALYZE.
     is_begun: bool,
 }
 
-enum State {
+enum ColumnOperatorState {
     Scan(Box<scan::ColumnScan>),
     Rowwise(Box<rowwise::ColumnarProjection>),
     Append(Box<append::ColumnarAppend>),
@@ -82,8 +82,8 @@ enum State {
 /// Operators own those below them.
 impl Drop for ColumnOperator {
     fn drop(&mut self) {
-        let state = std::mem::replace(&mut self.state, State::Done);
-        stack::deeper(|| drop(state));
+        let state = std::mem::replace(&mut self.state, ColumnOperatorState::Done);
+        stack::with_enough_stack(|| drop(state));
     }
 }
 
@@ -94,37 +94,40 @@ impl ColumnOperator {
     }
 
     fn for_columns(tree: &Arc<ProgramNode>, needed: Vec<bool>) -> ColumnOperator {
-        let state = stack::deeper(|| match &tree.step {
-            _ if !tree.suitability.runs_in_columns() => State::Rows(Operator::by_rows(tree)),
-            ProgramOp::Scan(..) => State::Scan(Box::new(scan::ColumnScan::new(tree))),
+        let state = stack::with_enough_stack(|| match &tree.step {
+            _ if !tree.suitability.runs_in_columns() => ColumnOperatorState::Rows(Operator::new_row_operator(tree)),
+            ProgramOp::Scan(..) => ColumnOperatorState::Scan(Box::new(scan::ColumnScan::new(tree))),
             ProgramOp::Filter(_) | ProgramOp::Project(_) => {
-                State::Rowwise(Box::new(rowwise::ColumnarProjection::new(tree, &needed)))
+                ColumnOperatorState::Rowwise(Box::new(rowwise::ColumnarProjection::new(tree, &needed)))
             }
-            ProgramOp::Append(_) | ProgramOp::Gate(_) => State::Append(Box::default()),
-            ProgramOp::HashJoin { .. } => State::Join(Box::new(join::ColumnarHashJoin::new(tree, &needed))),
-            ProgramOp::Sort(..) => State::Sort(Box::new(sort::ColumnarSort::new(tree, &needed))),
+            ProgramOp::Append(_) | ProgramOp::Gate(_) => ColumnOperatorState::Append(Box::default()),
+            ProgramOp::HashJoin { .. } => {
+                ColumnOperatorState::Join(Box::new(join::ColumnarHashJoin::new(tree, &needed)))
+            }
+            ProgramOp::Sort(..) => ColumnOperatorState::Sort(Box::new(sort::ColumnarSort::new(tree, &needed))),
             ProgramOp::Aggregate { .. } | ProgramOp::Distinct(_) => {
-                State::Aggregate(Box::new(aggregate::ColumnarAggregate::new(tree)))
+                ColumnOperatorState::Aggregate(Box::new(aggregate::ColumnarAggregate::new(tree)))
             }
-            _ => State::Rows(Operator::by_rows(tree)),
+            _ => ColumnOperatorState::Rows(Operator::new_row_operator(tree)),
         });
-        let is_prepared = matches!(state, State::Rows(_));
+        let is_prepared = matches!(state, ColumnOperatorState::Rows(_));
         ColumnOperator { tree: tree.clone(), needed, state, is_prepared, is_begun: false }
     }
 
-    /// See `Operator::expect`.
-    pub fn expect(&mut self, rows: usize) {
-        stack::deeper(|| match &mut self.state {
-            State::Scan(scan) => scan.expect(rows),
-            State::Rowwise(rowwise) => rowwise.input.expect(rows),
-            State::Append(append) => append.expected = Some(rows),
-            State::Join(join) => join.left.expect(rows),
-            State::Rows(operator) => operator.expect(rows),
+    /// See `Operator::set_limit_hint`.
+    pub fn set_limit_hint(&mut self, rows: usize) {
+        stack::with_enough_stack(|| match &mut self.state {
+            ColumnOperatorState::Scan(scan) => scan.set_limit_hint(rows),
+            ColumnOperatorState::Rowwise(rowwise) => rowwise.input.set_limit_hint(rows),
+            ColumnOperatorState::Append(append) => append.expected = Some(rows),
+            ColumnOperatorState::Join(join) => join.left.set_limit_hint(rows),
+            ColumnOperatorState::Rows(operator) => operator.set_limit_hint(rows),
             // The row operator returns each distinct row as soon as it sees it.
-            State::Aggregate(_) if matches!(self.tree.step, ProgramOp::Distinct(_)) => {
-                (self.state, self.is_prepared) = (State::Rows(Operator::by_rows(&self.tree)), true);
+            ColumnOperatorState::Aggregate(_) if matches!(self.tree.step, ProgramOp::Distinct(_)) => {
+                (self.state, self.is_prepared) =
+                    (ColumnOperatorState::Rows(Operator::new_row_operator(&self.tree)), true);
             }
-            State::Aggregate(_) | State::Sort(_) | State::Done => {}
+            ColumnOperatorState::Aggregate(_) | ColumnOperatorState::Sort(_) | ColumnOperatorState::Done => {}
         });
     }
 
@@ -138,25 +141,27 @@ impl ColumnOperator {
 
     /// The next chunk for another column operator, which passes the same `demand` each time. The demand is meant for a
     /// scan.
-    fn next<'s>(&'s mut self, demand: ColumnDemand<'s>, context: &'s mut Context<'_>) -> Deeper<'s> {
-        Deeper(Some(boxed(|| async move {
-            let entered = context.enter(self.tree.origin, !std::mem::replace(&mut self.is_begun, true));
+    fn next<'s>(&'s mut self, demand: ColumnDemand<'s>, context: &'s mut Context<'_>) -> NextChunkFuture<'s> {
+        NextChunkFuture(Some(box_in_place(|| async move {
+            let entered = context.begin_operator_call(self.tree.origin, !std::mem::replace(&mut self.is_begun, true));
             let chunk = self.advance(demand, context).await;
             let count = chunk.iter().flatten().map(Chunk::count).sum::<usize>();
-            context.leave(entered, count);
-            interrupt::turn(1 + count).await?;
+            context.end_operator_call(entered, count);
+            interrupt::spend_and_yield(1 + count).await?;
             chunk
         })))
     }
 
     /// Lets other nodes begin with the first scan below this operator, which will be read to its end with this `demand`. Gives no chunk.
-    fn start_early<'s>(&'s mut self, demand: ColumnDemand<'s>, context: &'s mut Context<'_>) -> Deeper<'s> {
-        Deeper(Some(boxed(|| async move {
+    fn start_prefetch<'s>(&'s mut self, demand: ColumnDemand<'s>, context: &'s mut Context<'_>) -> NextChunkFuture<'s> {
+        NextChunkFuture(Some(box_in_place(|| async move {
             let (tree, needed) = (&*self.tree, &self.needed[..]);
             match &mut self.state {
-                State::Scan(scan) => scan.start_early(tree, needed, demand, context).await?,
-                State::Rowwise(rowwise) => rowwise.start_early(tree, demand, context).await?,
-                State::Append(append) => append.start_early(1, (tree, needed), demand, context).await?,
+                ColumnOperatorState::Scan(scan) => scan.start_prefetch(tree, needed, demand, context).await?,
+                ColumnOperatorState::Rowwise(rowwise) => rowwise.start_prefetch(tree, demand, context).await?,
+                ColumnOperatorState::Append(append) => {
+                    append.start_prefetch(1, (tree, needed), demand, context).await?
+                }
                 _ => {}
             }
             Ok(None)
@@ -177,22 +182,26 @@ impl ColumnOperator {
     }
 
     async fn advance(&mut self, demand: ColumnDemand<'_>, context: &mut Context<'_>) -> Result<Option<Chunk>> {
-        if !std::mem::replace(&mut self.is_prepared, true) && !boxed(|| self.prepare(context)).await? {
-            self.state = State::Rows(Operator::by_rows(&self.tree));
+        if !std::mem::replace(&mut self.is_prepared, true) && !box_in_place(|| self.prepare(context)).await? {
+            self.state = ColumnOperatorState::Rows(Operator::new_row_operator(&self.tree));
         }
         let (tree, needed) = (&*self.tree, &self.needed[..]);
         let chunk = match &mut self.state {
-            State::Scan(scan) => boxed(|| scan.next(tree, needed, demand, context)).await?,
-            State::Rowwise(rowwise) => boxed(|| rowwise.next(tree, needed, demand, context)).await?,
-            State::Append(append) => boxed(|| append.next(tree, needed, demand, context)).await?,
-            State::Join(join) => boxed(|| join.next(tree, needed, context)).await?.map(Chunk::Columns),
-            State::Aggregate(aggregate) => aggregate.next(tree, needed, context)?.map(Chunk::Columns),
-            State::Sort(sort) => sort.next(needed, context).map(Chunk::Columns),
-            State::Rows(operator) => return Ok(operator.pull(context).await?.map(Chunk::Rows)),
-            State::Done => None,
+            ColumnOperatorState::Scan(scan) => box_in_place(|| scan.next(tree, needed, demand, context)).await?,
+            ColumnOperatorState::Rowwise(rowwise) => {
+                box_in_place(|| rowwise.next(tree, needed, demand, context)).await?
+            }
+            ColumnOperatorState::Append(append) => box_in_place(|| append.next(tree, needed, demand, context)).await?,
+            ColumnOperatorState::Join(join) => {
+                box_in_place(|| join.next(tree, needed, context)).await?.map(Chunk::Columns)
+            }
+            ColumnOperatorState::Aggregate(aggregate) => aggregate.next(tree, needed, context)?.map(Chunk::Columns),
+            ColumnOperatorState::Sort(sort) => sort.next(needed, context).map(Chunk::Columns),
+            ColumnOperatorState::Rows(operator) => return Ok(operator.pull(context).await?.map(Chunk::Rows)),
+            ColumnOperatorState::Done => None,
         };
         if chunk.is_none() {
-            self.state = State::Done;
+            self.state = ColumnOperatorState::Done;
         }
         Ok(chunk)
     }
@@ -210,44 +219,48 @@ impl ColumnOperator {
         }
         let counts = context.env.profile.as_ref().map(|profile| profile.counts());
         let fits = match &mut self.state {
-            State::Join(join) => join.build(tree, context).await?,
-            State::Aggregate(aggregate) => aggregate.build(tree, context).await?,
-            State::Sort(sort) => sort.build(tree, context).await?,
+            ColumnOperatorState::Join(join) => join.build(tree, context).await?,
+            ColumnOperatorState::Aggregate(aggregate) => aggregate.build(tree, context).await?,
+            ColumnOperatorState::Sort(sort) => sort.build(tree, context).await?,
             _ => true,
         };
         if !fits {
             // An operator above may restart too, and each level would double the wasted work.
             context.env.kept.too_large_for_columns.insert(address);
             if let (Some(profile), Some(counts)) = (&mut context.env.profile, counts) {
-                profile.return_to(&counts);
+                profile.restore_counts(&counts);
             }
         }
-        context.remark(tree, "Execution", if fits { "columns" } else { "rows, after columns ran out of memory" });
+        context.set_explain_detail(
+            tree,
+            "Execution",
+            if fits { "columns" } else { "rows, after columns ran out of memory" },
+        );
         Ok(fits)
     }
 
     /// Allows the operator to omit rows whose value in `slot` does not pass `filter`. Scans that have started ignore
     /// it.
-    fn restrict(&mut self, slot: usize, filter: KeyFilter) {
+    fn push_key_filter(&mut self, slot: usize, filter: KeyFilter) {
         let tree = &*self.tree;
         let below = match (&mut self.state, &tree.step) {
-            (State::Scan(scan), _) => return scan.restrict(slot, filter),
-            (State::Append(append), _) => return append.key_filters.push((slot, filter)),
-            (State::Rowwise(rowwise), ProgramOp::Project(exprs)) => {
+            (ColumnOperatorState::Scan(scan), _) => return scan.push_key_filter(slot, filter),
+            (ColumnOperatorState::Append(append), _) => return append.key_filters.push((slot, filter)),
+            (ColumnOperatorState::Rowwise(rowwise), ProgramOp::Project(exprs)) => {
                 (&mut rowwise.input, exprs.get(slot).and_then(key_slot))
             }
-            (State::Rowwise(rowwise), _) => (&mut rowwise.input, Some(slot)),
-            (State::Aggregate(aggregate), ProgramOp::Aggregate { groups, .. }) => {
+            (ColumnOperatorState::Rowwise(rowwise), _) => (&mut rowwise.input, Some(slot)),
+            (ColumnOperatorState::Aggregate(aggregate), ProgramOp::Aggregate { groups, .. }) => {
                 (&mut aggregate.input, groups.get(slot).and_then(key_slot))
             }
-            (State::Join(join), _) => match join.side_of(tree, slot) {
+            (ColumnOperatorState::Join(join), _) => match join.side_of(tree, slot) {
                 Some((side, slot)) => (side, Some(slot)),
                 None => return,
             },
             _ => return,
         };
         if let (input, Some(slot)) = below {
-            stack::deeper(|| input.restrict(slot, filter));
+            stack::with_enough_stack(|| input.push_key_filter(slot, filter));
         }
     }
 }
@@ -267,29 +280,29 @@ fn batch_rows(context: &Context<'_>) -> usize {
 }
 
 /// Raises a charge to `bytes` of vectors, which grow by doubling, for `rows` rows. `false` if they may not be kept.
-fn fits(memory: &mut MemoryCharge, bytes: usize, rows: usize) -> bool {
-    rows <= MAX_KEPT_ROWS
+fn try_charge_rows(memory: &mut MemoryCharge, bytes: usize, rows: usize) -> bool {
+    rows <= MAX_BUFFERED_ROWS
         && memory.grow((bytes + bytes / 4).saturating_sub(memory.bytes())).is_ok()
         && !memory.must_spill()
 }
 
 /// The future of an input's next chunk, polled with enough stack for one more operator, like `NextRows` for rows.
-struct Deeper<'s>(Option<BoxFuture<'s, Result<Option<Chunk>>>>);
+struct NextChunkFuture<'s>(Option<BoxFuture<'s, Result<Option<Chunk>>>>);
 
-impl Future for Deeper<'_> {
+impl Future for NextChunkFuture<'_> {
     type Output = Result<Option<Chunk>>;
 
     fn poll(mut self: Pin<&mut Self>, task: &mut std::task::Context<'_>) -> Poll<Self::Output> {
         match &mut self.0 {
-            Some(call) => stack::deeper(|| call.as_mut().poll(task)),
+            Some(call) => stack::with_enough_stack(|| call.as_mut().poll(task)),
             None => Poll::Ready(Ok(None)),
         }
     }
 }
 
-impl Drop for Deeper<'_> {
+impl Drop for NextChunkFuture<'_> {
     fn drop(&mut self) {
         let call = self.0.take();
-        stack::deeper(|| drop(call));
+        stack::with_enough_stack(|| drop(call));
     }
 }

@@ -4,7 +4,7 @@
 
 use super::{Chunk, ColumnOperator};
 use crate::Row;
-use crate::column::formula::{CompiledExpr, formulas_of, mark_slots};
+use crate::column::formula::{CompiledExpr, compile_all, mark_slots};
 use crate::column::{ColumnBatch, ColumnVector, all_rows};
 use crate::eval::Context;
 use crate::program::{ProgramNode, ProgramOp};
@@ -22,7 +22,7 @@ pub(super) struct ColumnarProjection {
 }
 
 /// The expressions of a node, and whether it is a filter.
-fn parts(tree: &ProgramNode) -> (&[Expr], bool) {
+fn exprs_and_is_filter(tree: &ProgramNode) -> (&[Expr], bool) {
     match &tree.step {
         ProgramOp::Filter(condition) => (std::slice::from_ref(condition), true),
         ProgramOp::Project(exprs) => (&exprs[..], false),
@@ -31,12 +31,12 @@ fn parts(tree: &ProgramNode) -> (&[Expr], bool) {
 }
 
 /// A computed value is made even if it is not needed, since it may fail.
-fn is_skipped(expr: &Expr, is_needed: bool) -> bool {
+fn can_skip_expr(expr: &Expr, is_needed: bool) -> bool {
     !is_needed && matches!(expr, Expr::Column { .. })
 }
 
 /// The first rows of a projection are made of as many rows of its input, and its distinct rows are the groups of that by its expressions.
-fn demand_below<'t>(tree: &'t ProgramNode, demand: ColumnDemand<'t>) -> ColumnDemand<'t> {
+fn input_demand<'t>(tree: &'t ProgramNode, demand: ColumnDemand<'t>) -> ColumnDemand<'t> {
     if let (ProgramOp::Project(exprs), ColumnDemand::First(keys, limit, None)) = (&tree.step, demand) {
         return ColumnDemand::First(keys, limit, Some(exprs));
     }
@@ -48,30 +48,30 @@ fn demand_below<'t>(tree: &'t ProgramNode, demand: ColumnDemand<'t>) -> ColumnDe
     if is_distinct { ColumnDemand::Groups((&exprs[..], &[])) } else { ColumnDemand::Rows }
 }
 
-pub(super) fn is_about_data(error: &Error) -> bool {
+pub(super) fn is_data_error(error: &Error) -> bool {
     error.sqlstate().is_some_and(|state| state.as_str().starts_with("22"))
 }
 
 impl ColumnarProjection {
     pub(super) fn new(tree: &ProgramNode, needed: &[bool]) -> ColumnarProjection {
-        let (exprs, is_filter) = parts(tree);
+        let (exprs, is_filter) = exprs_and_is_filter(tree);
         let mut below = if is_filter { needed.to_vec() } else { vec![false; tree.inputs[0].types.len()] };
         for (slot, expr) in exprs.iter().enumerate() {
-            if is_filter || !is_skipped(expr, needed[slot]) {
+            if is_filter || !can_skip_expr(expr, needed[slot]) {
                 mark_slots(expr, &mut below);
             }
         }
         ColumnarProjection { input: ColumnOperator::for_columns(&tree.inputs[0], below), formulas: None, failed: None }
     }
 
-    /// See `ColumnOperator::start_early`.
-    pub(super) async fn start_early(
+    /// See `ColumnOperator::start_prefetch`.
+    pub(super) async fn start_prefetch(
         &mut self,
         tree: &ProgramNode,
         demand: ColumnDemand<'_>,
         context: &mut Context<'_>,
     ) -> Result<()> {
-        self.input.start_early(demand_below(tree, demand), context).await.map(drop)
+        self.input.start_prefetch(input_demand(tree, demand), context).await.map(drop)
     }
 
     pub(super) async fn next(
@@ -81,7 +81,7 @@ impl ColumnarProjection {
         demand: ColumnDemand<'_>,
         context: &mut Context<'_>,
     ) -> Result<Option<Chunk>> {
-        let below = demand_below(tree, demand);
+        let below = input_demand(tree, demand);
         loop {
             if let Some(error) = self.failed.take() {
                 return Err(error);
@@ -90,16 +90,16 @@ impl ColumnarProjection {
                 None => return Ok(None),
                 Some(Chunk::Rows(rows)) => rows,
                 Some(Chunk::Groups(distinct)) => return Ok(Some(Chunk::Groups(distinct))),
-                Some(Chunk::Columns(batch)) => match self.of_batch(tree, &batch, needed, context).await {
+                Some(Chunk::Columns(batch)) => match self.process_batch(tree, &batch, needed, context).await {
                     Ok(made) if made.count == 0 => continue,
                     Ok(made) => return Ok(Some(Chunk::Columns(made))),
-                    Err(error) if is_about_data(&error) => batch.to_rows(),
+                    Err(error) if is_data_error(&error) => batch.to_rows(),
                     Err(error) => return Err(error),
                 },
             };
             let mut out = Vec::with_capacity(rows.len());
-            match of_rows(tree, rows, &mut out, context).await {
-                Err(error) if is_about_data(&error) => self.failed = Some(error),
+            match process_rows(tree, rows, &mut out, context).await {
+                Err(error) if is_data_error(&error) => self.failed = Some(error),
                 worked => worked?,
             }
             if !out.is_empty() {
@@ -108,22 +108,22 @@ impl ColumnarProjection {
         }
     }
 
-    async fn of_batch(
+    async fn process_batch(
         &mut self,
         tree: &ProgramNode,
         batch: &ColumnBatch,
         needed: &[bool],
         context: &mut Context<'_>,
     ) -> Result<ColumnBatch> {
-        let (exprs, is_filter) = parts(tree);
-        let formulas = &*self.formulas.get_or_insert_with(|| formulas_of(exprs, context));
+        let (exprs, is_filter) = exprs_and_is_filter(tree);
+        let formulas = &*self.formulas.get_or_insert_with(|| compile_all(exprs, context));
         let rows = all_rows(batch.count);
         if is_filter {
             return Ok(batch.gather(needed, &formulas[0].select(&exprs[0], batch, &rows, context).await?));
         }
         let mut columns = Vec::with_capacity(exprs.len());
         for (slot, expr) in exprs.iter().enumerate() {
-            columns.push(match is_skipped(expr, needed[slot]) {
+            columns.push(match can_skip_expr(expr, needed[slot]) {
                 true => ColumnVector::nulls(batch.count),
                 false => formulas[slot].values(expr, batch, &rows, context).await?.into_owned(),
             });
@@ -132,9 +132,9 @@ impl ColumnarProjection {
     }
 }
 
-async fn of_rows(tree: &ProgramNode, rows: Vec<Row>, out: &mut Vec<Row>, context: &mut Context<'_>) -> Result<()> {
-    let (exprs, is_filter) = parts(tree);
-    let mut memory = context.reserve("computed values");
+async fn process_rows(tree: &ProgramNode, rows: Vec<Row>, out: &mut Vec<Row>, context: &mut Context<'_>) -> Result<()> {
+    let (exprs, is_filter) = exprs_and_is_filter(tree);
+    let mut memory = context.new_memory_charge("computed values");
     for row in rows {
         if !is_filter {
             let row = context.evaluate(exprs, &row).await?;

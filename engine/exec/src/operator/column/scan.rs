@@ -8,12 +8,12 @@ use crate::eval::Context;
 use crate::keys::ScanLayout;
 use crate::operator::{EvaluationSite, ScanOperator, next_piece};
 use crate::program::{ProgramNode, ProgramOp};
-use crate::pushdown::{ColumnDemand, ColumnProgram, ScanUsage, conjuncts};
-use crate::settings::BATCH_ROWS;
-use quorate_net::runtime::boxed;
+use crate::pushdown::{ColumnDemand, ColumnProgram, ScanOutputUsage, conjuncts};
+use crate::settings::DEFAULT_BATCH_ROWS;
+use quorate_net::runtime::box_in_place;
 use quorate_planner::plan::Scan;
 use quorate_storage::Span;
-use quorate_txn::transaction::{ReducedScan, ReducedStep};
+use quorate_txn::transaction::{PushdownScan, PushdownScanStep};
 use quorate_types::error::Result;
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -31,7 +31,7 @@ pub(super) struct ColumnScan {
     program: Option<ColumnProgram>,
     /// The conditions that the program leaves to the gateway, by their positions in the filter.
     residual: Vec<(usize, CompiledExpr)>,
-    pieces: Option<ReducedScan>,
+    pieces: Option<PushdownScan>,
     /// The batches of the last piece.
     ready: VecDeque<ColumnBatch>,
 }
@@ -52,17 +52,17 @@ impl ColumnScan {
     }
 
     /// Only the first rows may be wanted, so the span goes to the leaseholders only once they prove hard to find.
-    pub(super) fn expect(&mut self, rows: usize) {
-        self.rows.expect(rows);
-        (self.first_entries, self.is_wanted_whole) = (BATCH_ROWS, false);
+    pub(super) fn set_limit_hint(&mut self, rows: usize) {
+        self.rows.set_limit_hint(rows);
+        (self.first_entries, self.is_wanted_whole) = (DEFAULT_BATCH_ROWS, false);
     }
 
-    pub(super) fn restrict(&mut self, slot: usize, filter: KeyFilter) {
+    pub(super) fn push_key_filter(&mut self, slot: usize, filter: KeyFilter) {
         self.key_filters.push((slot, filter));
     }
 
     /// Sends a scan of a whole index to its leaseholders before its turn has come. Each further call starts more ranges, if it can.
-    pub(super) async fn start_early(
+    pub(super) async fn start_prefetch(
         &mut self,
         tree: &ProgramNode,
         needed: &[bool],
@@ -71,18 +71,18 @@ impl ColumnScan {
     ) -> Result<()> {
         let ProgramOp::Scan(scan, _) = &tree.step else { return Ok(()) };
         // Between regions, the first page of rows may come from a replica nearby.
-        let is_for_leaders = matches!(demand, ColumnDemand::Groups(_)) || !context.client.is_spread();
-        if scan.is_whole() && is_for_leaders && !std::mem::replace(&mut self.is_started, true) {
+        let is_for_leaders = matches!(demand, ColumnDemand::Groups(_)) || !context.client.is_geo_distributed();
+        if scan.is_full_scan() && is_for_leaders && !std::mem::replace(&mut self.is_started, true) {
             self.first_entries = 0;
-            self.rows.evaluate_by(EvaluationSite::Offering { read: 0, after: 0 }, None);
-            let rows = boxed(|| self.rows.next(context)).await?;
+            self.rows.set_evaluation_site(EvaluationSite::Offering { read: 0, after: 0 }, None);
+            let rows = box_in_place(|| self.rows.next(context)).await?;
             assert!(rows.is_none(), "a whole index is offered before any row is read");
-            if let Some(span) = self.rows.take_offered() {
+            if let Some(span) = self.rows.take_paused_span() {
                 self.send(tree, needed, demand, span, context).await?;
             }
         }
         if let Some(pieces) = &mut self.pieces {
-            context.reader().start_reduced(pieces);
+            context.reader().start_pushdown_scan(pieces);
         }
         Ok(())
     }
@@ -97,27 +97,27 @@ impl ColumnScan {
         let ProgramOp::Scan(scan, layout) = &tree.step else { return Ok(None) };
         if !std::mem::replace(&mut self.is_started, true) {
             let is_reduced_whole =
-                matches!(demand, ColumnDemand::Groups(_)) && scan.is_whole() && context.env.outer.is_empty();
+                matches!(demand, ColumnDemand::Groups(_)) && scan.is_full_scan() && context.env.outer.is_empty();
             // Small batches are set to try columns on small tables.
-            if is_reduced_whole || batch_rows(context) < BATCH_ROWS {
+            if is_reduced_whole || batch_rows(context) < DEFAULT_BATCH_ROWS {
                 self.first_entries = 0;
             }
-            self.rows.evaluate_by(EvaluationSite::Offering { read: 0, after: self.first_entries }, None);
+            self.rows.set_evaluation_site(EvaluationSite::Offering { read: 0, after: self.first_entries }, None);
         }
         loop {
             if let Some(batch) = self.ready.pop_front() {
                 if self.program.as_ref().is_some_and(|program| program.is_grouped) {
                     return Ok(Some(Chunk::Groups(batch)));
                 }
-                let rows = self.passing(scan, &batch, context).await?;
+                let rows = self.filter_batch(scan, &batch, context).await?;
                 if let Some(batch) = batch.select(needed, &rows) {
                     return Ok(Some(Chunk::Columns(batch)));
                 }
             } else if self.pieces.is_some() {
                 self.take_piece(scan, layout, context).await?;
-            } else if let Some(rows) = boxed(|| self.rows.next(context)).await? {
+            } else if let Some(rows) = box_in_place(|| self.rows.next(context)).await? {
                 return Ok(Some(Chunk::Rows(rows)));
-            } else if let Some(span) = self.rows.take_offered() {
+            } else if let Some(span) = self.rows.take_paused_span() {
                 self.send(tree, needed, demand, span, context).await?;
             } else {
                 return Ok(None);
@@ -138,7 +138,7 @@ impl ColumnScan {
         if self.program.is_none() {
             let key_filters = std::mem::take(&mut self.key_filters);
             let (batch_rows, version) = (batch_rows(context), context.client.version());
-            let wanted = ScanUsage { types: &tree.types, needed, demand, key_filters, batch_rows, version };
+            let wanted = ScanOutputUsage { types: &tree.types, needed, demand, key_filters, batch_rows, version };
             self.program = context.program.plan.room.provide(|| ColumnProgram::new(scan, layout, wanted, context.env));
             let places = self.program.iter().flat_map(|program| &program.residual);
             self.residual =
@@ -146,13 +146,13 @@ impl ColumnScan {
         }
         match &self.program {
             Some(program) => {
-                context.remark(tree, "Leaseholders Ran", &program.summary);
-                let pieces = self.pieces.insert(context.reader().reduce(span, program.bytes.clone()).await?);
+                context.set_explain_detail(tree, "Leaseholders Ran", &program.summary);
+                let pieces = self.pieces.insert(context.reader().pushdown_scan(span, program.bytes.clone()).await?);
                 if self.is_wanted_whole {
-                    pieces.expect_all(context.client);
+                    pieces.expect_full_scan(context.client);
                 }
             }
-            None => self.rows.evaluate_by(EvaluationSite::Gateway(0), Some(span)),
+            None => self.rows.set_evaluation_site(EvaluationSite::Gateway(0), Some(span)),
         }
         Ok(())
     }
@@ -160,20 +160,20 @@ impl ColumnScan {
     async fn take_piece(&mut self, scan: &Scan, layout: &ScanLayout, context: &mut Context<'_>) -> Result<()> {
         let (Some(pieces), Some(program)) = (&mut self.pieces, &self.program) else { return Ok(()) };
         match next_piece(pieces, scan, layout, context).await? {
-            ReducedStep::Piece { output, .. } => {
-                self.ready = program.batches(&output)?.into();
+            PushdownScanStep::Piece { output, .. } => {
+                self.ready = program.decode_batches(&output)?.into();
                 return Ok(());
             }
-            ReducedStep::Declined(rest) => self.rows.evaluate_by(EvaluationSite::Declined, Some(rest)),
-            ReducedStep::Done => {
-                self.rows.evaluate_by(EvaluationSite::Offering { read: 0, after: self.first_entries }, None)
+            PushdownScanStep::Declined(rest) => self.rows.set_evaluation_site(EvaluationSite::Declined, Some(rest)),
+            PushdownScanStep::Done => {
+                self.rows.set_evaluation_site(EvaluationSite::Offering { read: 0, after: self.first_entries }, None)
             }
         }
         self.pieces = None;
         Ok(())
     }
 
-    async fn passing(&mut self, scan: &Scan, batch: &ColumnBatch, context: &mut Context<'_>) -> Result<Vec<u32>> {
+    async fn filter_batch(&mut self, scan: &Scan, batch: &ColumnBatch, context: &mut Context<'_>) -> Result<Vec<u32>> {
         let mut rows = all_rows(batch.count);
         for (place, formula) in &self.residual {
             rows = formula.select(&conjuncts(scan)[*place], batch, &rows, context).await?;

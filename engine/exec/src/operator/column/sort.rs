@@ -1,8 +1,8 @@
 //! ORDER BY over batches. With a limit, the leaseholders of a scan send only the first rows of each piece.
 
-use super::{ColumnOperator, batch_rows, fits};
+use super::{ColumnOperator, batch_rows, try_charge_rows};
 use crate::column::formula::{CompiledExpr, mark_slots};
-use crate::column::{ColumnBatch, ColumnSorter, MAX_RANKED, SortDirection, all_rows};
+use crate::column::{ColumnBatch, ColumnSorter, MAX_TOP_N_LIMIT, SortDirection, all_rows};
 use crate::eval::Context;
 use crate::memory::MemoryCharge;
 use crate::program::{ProgramNode, ProgramOp};
@@ -48,16 +48,18 @@ impl ColumnarSort {
     pub(super) async fn build(&mut self, tree: &ProgramNode, context: &mut Context<'_>) -> Result<bool> {
         let ProgramOp::Sort(keys, limit) = &tree.step else { return Ok(false) };
         let limit = match limit {
-            Some(limit) => context.env.look(limit, &[])?.as_i64().and_then(|limit| usize::try_from(limit).ok()),
+            Some(limit) => {
+                context.env.eval_borrowed(limit, &[])?.as_i64().and_then(|limit| usize::try_from(limit).ok())
+            }
             None => None,
         };
         let demand = limit
-            .filter(|limit| *limit <= MAX_RANKED)
+            .filter(|limit| *limit <= MAX_TOP_N_LIMIT)
             .map_or(ColumnDemand::Rows, |limit| ColumnDemand::First(keys, limit, None));
         let computed = keys.iter().map(|key| &key.expr).filter(|expr| !matches!(expr, Expr::Column { .. }));
         let computed: Vec<(&Expr, CompiledExpr)> =
             computed.map(|expr| (expr, CompiledExpr::new(expr, context))).collect();
-        let mut memory = context.reserve("a sort");
+        let mut memory = context.new_memory_charge("a sort");
         self.ranking = ColumnSorter::new(key_columns(keys, tree.types.len()), limit);
         while let Some(chunk) = self.input.next(demand, context).await? {
             let mut batch = self.input.batch_of(chunk);
@@ -67,7 +69,7 @@ impl ColumnarSort {
                 batch.columns.push(key);
             }
             self.ranking.add(&batch);
-            if !fits(&mut memory, self.ranking.size(), self.ranking.rows().count) {
+            if !try_charge_rows(&mut memory, self.ranking.size(), self.ranking.rows().count) {
                 return Ok(false);
             }
         }

@@ -7,7 +7,7 @@
 //! Invariant: a join that locks never switches. Nor does one whose transaction may have to validate the whole table
 //! instead of a few keys.
 
-use super::lookup::PartnersByKey;
+use super::lookup::MatchesByKey;
 use crate::eval::Context;
 use crate::keys::ScanLayout;
 use crate::memory::{HASH_ROW_OVERHEAD, LIST_ROW_OVERHEAD, MemoryCharge};
@@ -19,26 +19,26 @@ use quorate_types::error::Result;
 use quorate_types::{Value, interrupt};
 
 /// Rows that are scanned and hashed in the time of one look-up.
-const ROWS_PER_KEY: f64 = 3.0;
+const HASHED_ROWS_PER_LOOKUP_COST: f64 = 3.0;
 /// No join switches before this many left rows.
-const MIN_ROWS: usize = 2 * BATCH_ROWS;
+const MIN_LEFT_ROWS_BEFORE_SWITCH: usize = 2 * BATCH_ROWS;
 /// A table with this many times the expected rows is not read to its end.
-const MAX_GROWTH: f64 = 4.0;
+const MAX_ROWS_OVER_ESTIMATE_FACTOR: f64 = 4.0;
 
 /// The work of a join's look-ups so far.
 #[derive(Default)]
-pub struct LookupWork {
+pub struct LookupCost {
     pub left_rows: usize,
     /// Keys that were asked for, and rows that were fetched for their entries.
     pub keys: usize,
     pub has_tried: bool,
 }
 
-impl LookupWork {
+impl LookupCost {
     /// Whether the join should try to hash its table now.
-    pub fn is_enough(&self, scan: &Scan, context: &Context<'_>) -> bool {
-        let is_due = scan.table_rows.is_some_and(|rows| self.keys as f64 * ROWS_PER_KEY >= rows);
-        if !is_due || self.has_tried || self.left_rows < MIN_ROWS || context.env.batching.is_some() {
+    pub fn should_switch_to_hash(&self, scan: &Scan, context: &Context<'_>) -> bool {
+        let is_due = scan.table_rows.is_some_and(|rows| self.keys as f64 * HASHED_ROWS_PER_LOOKUP_COST >= rows);
+        if !is_due || self.has_tried || self.left_rows < MIN_LEFT_ROWS_BEFORE_SWITCH || context.env.batching.is_some() {
             return false;
         }
         let only_reads =
@@ -56,15 +56,16 @@ impl LookupWork {
 
 /// Adds all rows of the table to `found`, under the keys that the join looks up. Returns their memory, or `None` if it
 /// gives up.
-pub async fn hash_table(
+pub async fn build_hash_table(
     scan: &Scan,
     layout: &ScanLayout,
-    found: &mut PartnersByKey,
+    found: &mut MatchesByKey,
     context: &mut Context<'_>,
 ) -> Result<Option<MemoryCharge>> {
-    let (node, slots) = whole_table(scan, layout);
+    let (node, slots) = full_scan_node(scan, layout);
     let mut rows = ScanOperator::new(context.program.plan.room.provide(|| ProgramNode::new(&node))?);
-    let (mut memory, mut left) = (context.reserve("a join"), node.rows * MAX_GROWTH + BATCH_ROWS as f64);
+    let (mut memory, mut left) =
+        (context.new_memory_charge("a join"), node.rows * MAX_ROWS_OVER_ESTIMATE_FACTOR + BATCH_ROWS as f64);
     loop {
         let batch = match rows.next(context).await {
             Ok(Some(batch)) => batch,
@@ -76,7 +77,7 @@ pub async fn hash_table(
         };
         left -= batch.len() as f64;
         for mut row in batch {
-            interrupt::turn(1).await?;
+            interrupt::spend_and_yield(1).await?;
             let values: Vec<Value> = slots.iter().map(|slot| row[*slot].clone()).collect();
             let key = layout.index.prefix_key(&values);
             row.truncate(layout.width);
@@ -92,7 +93,7 @@ pub async fn hash_table(
 }
 
 /// A scan of the whole table with the join's columns and filter, and the slots of the key columns in its rows.
-fn whole_table(scan: &Scan, layout: &ScanLayout) -> (Node, Vec<usize>) {
+fn full_scan_node(scan: &Scan, layout: &ScanLayout) -> (Node, Vec<usize>) {
     let (mut whole, mut slots) = (scan.clone(), Vec::new());
     for column in layout.index.columns.iter().take(scan.spans.first().map_or(0, |span| span.equal.len())) {
         let slot = whole.columns.iter().take_while(|place| **place != column.place).count();

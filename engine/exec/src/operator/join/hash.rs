@@ -5,12 +5,12 @@ use super::sorted::{self, MergeJoinSide};
 use super::{JoinMatcher, MatchState};
 use crate::Row;
 use crate::eval::Context;
-use crate::hashed::{BuildSide, table};
+use crate::hashed::{BuildSide, new_join_table};
 use crate::memory::{HASH_ROW_OVERHEAD, LIST_ROW_OVERHEAD};
 use crate::operator::{BATCH_ROWS, Operator};
 use crate::program::{ProgramNode, ProgramOp};
 use crate::spill::SortedRows;
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_planner::plan::{Expr, JoinKind};
 use quorate_types::Value;
 use quorate_types::error::Result;
@@ -50,16 +50,16 @@ impl HashJoin {
         }
     }
 
-    /// See `Operator::expect`.
-    pub fn expect(&mut self, rows: usize) {
-        self.left.expect(rows);
+    /// See `Operator::set_limit_hint`.
+    pub fn set_limit_hint(&mut self, rows: usize) {
+        self.left.set_limit_hint(rows);
     }
 
-    /// Passes on which values of the left rows matter; see `Operator::ask_for`.
-    pub fn ask_for(&mut self, slot: usize, values: &[Value]) {
+    /// Passes on which values of the left rows matter; see `Operator::set_wanted_values`.
+    pub fn set_wanted_values(&mut self, slot: usize, values: &[Value]) {
         let ProgramOp::HashJoin { kind, .. } = &self.tree.step else { return };
         if slot < self.tree.inputs[0].types.len() && !matches!(kind, JoinKind::Right | JoinKind::Full) {
-            self.left.ask_for(slot, values);
+            self.left.set_wanted_values(slot, values);
         }
     }
 
@@ -73,7 +73,7 @@ impl HashJoin {
             let part = (*reuse && !reads_system_table(&tree.inputs[1])).then(|| Arc::as_ptr(&tree).addr());
             self.hashed = part.and_then(|part| context.env.kept.hashed.get(&part).cloned());
             if self.hashed.is_none() {
-                boxed(|| self.build(&pairing, (left_keys, right_keys), part, context)).await?;
+                box_in_place(|| self.build(&pairing, (left_keys, right_keys), part, context)).await?;
             }
         }
         if let Some(spilled) = &mut self.spilled {
@@ -84,7 +84,7 @@ impl HashJoin {
         while out.len() < BATCH_ROWS {
             if let Some(row) = self.rows.next() {
                 let key = context.evaluate(left_keys, &row).await?;
-                let any = hashed.pair_all(&pairing, (&row, &key), &mut self.marks, &mut out, context).await?;
+                let any = hashed.probe_row(&pairing, (&row, &key), &mut self.marks, &mut out, context).await?;
                 pairing.finish(row, &any, &mut out);
             } else if !out.is_empty() {
                 break;
@@ -92,13 +92,13 @@ impl HashJoin {
                 self.rows = batch.into_iter();
             } else {
                 for (row, _) in hashed.rows.iter().zip(&self.marks).filter(|(_, matched)| !**matched) {
-                    pairing.lonely_right(tree.inputs[0].types.len(), row, &mut out);
+                    pairing.emit_unmatched_right(tree.inputs[0].types.len(), row, &mut out);
                 }
                 (self.hashed, self.left_done) = (None, true);
                 break;
             }
         }
-        Ok(crate::operator::some_rows(out))
+        Ok(crate::operator::non_empty_batch(out))
     }
 
     async fn next_left(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
@@ -119,20 +119,20 @@ impl HashJoin {
         let mut right = Operator::new(&self.tree.inputs[1]);
         // The schemas that a query names narrow the other system tables more than those narrow the schemas.
         let narrows_left =
-            matches!(pairing.kind, JoinKind::Inner | JoinKind::Semi) && names_schemas(&self.tree.inputs[1]);
-        if reads_system_table(&self.tree.inputs[1]) && !pairing.keeps_right() && !narrows_left {
-            self.ask_for_partners(&mut right, left_keys, right_keys, context).await?;
+            matches!(pairing.kind, JoinKind::Inner | JoinKind::Semi) && reads_schemas_by_key(&self.tree.inputs[1]);
+        if reads_system_table(&self.tree.inputs[1]) && !pairing.emits_unmatched_right() && !narrows_left {
+            self.push_left_keys_to_right(&mut right, left_keys, right_keys, context).await?;
         }
         // A side that serves all runs of a subquery must not wait for the batch of one.
         let batching = context.env.batching.take_if(|_| part.is_some());
-        let hashed = hash(&mut right, right_keys, part.is_some(), context).await;
+        let hashed = read_build_side(&mut right, right_keys, part.is_some(), context).await;
         context.env.batching = context.env.batching.take().or(batching);
         let (hashed, is_whole) = hashed?;
         if is_whole {
             if narrows_left {
-                ask_for_keys(&mut self.left, left_keys, &Vec::from_iter(&hashed.rows), right_keys, context).await?;
+                push_wanted_keys(&mut self.left, left_keys, &Vec::from_iter(&hashed.rows), right_keys, context).await?;
             }
-            self.marks = vec![false; if pairing.keeps_right() { hashed.rows.len() } else { 0 }];
+            self.marks = vec![false; if pairing.emits_unmatched_right() { hashed.rows.len() } else { 0 }];
             let hashed = self.hashed.insert(Arc::new(hashed));
             context.env.kept.hashed.extend(part.map(|part| (part, hashed.clone())));
             return Ok(());
@@ -147,13 +147,13 @@ impl HashJoin {
             lefts.push(batch, left_keys, context).await?;
         }
         let (sides, left_width) = ((lefts.finish().await?, rights), self.tree.inputs[0].types.len());
-        self.spilled = Some(boxed(|| sorted::merge(pairing, left_width, sides, context)).await?);
+        self.spilled = Some(box_in_place(|| sorted::merge(pairing, left_width, sides, context)).await?);
         self.left_done = true;
         Ok(())
     }
 
     /// Reads the left side first, if it is short: a system table then makes only the rows that have partners there.
-    async fn ask_for_partners(
+    async fn push_left_keys_to_right(
         &mut self,
         right: &mut Operator,
         left_keys: &[Expr],
@@ -164,16 +164,16 @@ impl HashJoin {
         while let Some(batch) = self.left.next(context).await? {
             count += batch.len();
             self.ahead.push_back(batch);
-            if count > MAX_PARTNERS {
+            if count > MAX_KEY_PUSHDOWN_ROWS {
                 return Ok(());
             }
         }
-        ask_for_keys(right, right_keys, &Vec::from_iter(self.ahead.iter().flatten()), left_keys, context).await
+        push_wanted_keys(right, right_keys, &Vec::from_iter(self.ahead.iter().flatten()), left_keys, context).await
     }
 }
 
 /// Tells one side of a join which keys the `rows` of the other side have.
-async fn ask_for_keys(
+async fn push_wanted_keys(
     side: &mut Operator,
     own_keys: &[Expr],
     rows: &[&Row],
@@ -186,22 +186,22 @@ async fn ask_for_keys(
         for row in rows {
             values.push(context.value(key, row).await?);
         }
-        side.ask_for(*slot, &values);
+        side.set_wanted_values(*slot, &values);
     }
     Ok(())
 }
 
 /// Whether the tree reads some schemas by their keys.
-fn names_schemas(tree: &ProgramNode) -> bool {
+fn reads_schemas_by_key(tree: &ProgramNode) -> bool {
     match &tree.step {
         ProgramOp::VirtualScan { table, keys, .. } => table.name == "pg_namespace" && !keys.is_empty(),
-        ProgramOp::Filter(_) | ProgramOp::Project(_) => names_schemas(&tree.inputs[0]),
+        ProgramOp::Filter(_) | ProgramOp::Project(_) => reads_schemas_by_key(&tree.inputs[0]),
         _ => false,
     }
 }
 
 /// Up to this many left rows, it pays to generate only the matching rows of a system table.
-const MAX_PARTNERS: usize = 512;
+const MAX_KEY_PUSHDOWN_ROWS: usize = 512;
 
 fn reads_system_table(tree: &ProgramNode) -> bool {
     match &tree.step {
@@ -219,7 +219,7 @@ impl BuildSide {
     }
 
     /// Tries the left row with all right rows of its key; NULL keys match nothing.
-    async fn pair_all(
+    async fn probe_row(
         &self,
         pairing: &JoinMatcher<'_>,
         (left, key): (&Row, &Row),
@@ -233,7 +233,7 @@ impl BuildSide {
         }
         for &place in self.places.get(key).map_or(&[][..], Vec::as_slice) {
             let (right, mark) = (&self.rows[place..=place], marks.get_mut(place..).unwrap_or_default());
-            if pairing.pair_each(left, right, mark, &mut any, out, context).await? {
+            if pairing.try_pairs(left, right, mark, &mut any, out, context).await? {
                 break;
             }
         }
@@ -243,13 +243,14 @@ impl BuildSide {
 
 /// Reads the rows of `right`, and returns whether that is all of them: reading stops when they would have to spill. A
 /// side that `is_reused` would spill once for each run, so it may exceed its share.
-async fn hash(
+async fn read_build_side(
     right: &mut Operator,
     keys: &[Expr],
     is_reused: bool,
     context: &mut Context<'_>,
 ) -> Result<(BuildSide, bool)> {
-    let (mut memory, mut rows, mut places) = (context.reserve("a hash join"), Vec::new(), table::<Vec<usize>>());
+    let (mut memory, mut rows, mut places) =
+        (context.new_memory_charge("a hash join"), Vec::new(), new_join_table::<Vec<usize>>());
     let mut fits = true;
     while fits && let Some(batch) = right.next(context).await? {
         for row in batch {
@@ -259,7 +260,7 @@ async fn hash(
                 if !key.iter().any(Value::is_null) {
                     places.entry(key).or_default().push(rows.len());
                 }
-                fits = !(if is_reused { memory.is_node_short() } else { memory.must_spill() });
+                fits = !(if is_reused { memory.is_node_memory_low() } else { memory.must_spill() });
             }
             rows.push(row);
         }

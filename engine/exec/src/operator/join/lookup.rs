@@ -10,7 +10,7 @@
 //!
 //! Invariant: rows come out in the order of the left ones.
 
-use super::adaptive::{LookupWork, hash_table};
+use super::adaptive::{LookupCost, build_hash_table};
 use super::{JoinMatcher, MatchState};
 use crate::Row;
 use crate::eval::Context;
@@ -22,7 +22,7 @@ use crate::program::{ProgramNode, ProgramOp};
 use crate::state::batching::is_unanswered;
 use ahash::RandomState;
 use bytes::Bytes;
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_planner::plan::{JoinKind, Scan};
 use quorate_storage::Span;
 use quorate_txn::Page;
@@ -32,16 +32,16 @@ use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
 /// Minimum keys in the first batch: fewer would cost the same request.
-const MIN_KEYS: usize = 16;
+const MIN_FIRST_BATCH_KEYS: usize = 16;
 /// Index entries whose rows are held at a time.
-const PAGE_ENTRIES: usize = 4 * BATCH_ROWS;
+const INDEX_ENTRIES_PER_PAGE: usize = 4 * BATCH_ROWS;
 
 /// Partners by their key; the order of iteration is never used.
-pub(super) type PartnersByKey = HashMap<Vec<u8>, KeyPartners, RandomState>;
+pub(super) type MatchesByKey = HashMap<Vec<u8>, KeyMatches, RandomState>;
 
 /// The first partners of a key.
 #[derive(Default)]
-pub(super) struct KeyPartners {
+pub(super) struct KeyMatches {
     pub rows: Vec<Row>,
     /// The span of the entries that are not read yet.
     rest: Option<Span>,
@@ -54,11 +54,11 @@ pub struct LookupJoinOperator {
     /// Left rows that are not joined yet, each with its key unless that has a NULL.
     pending: VecDeque<(Row, Option<Vec<u8>>)>,
     size: BatchSize,
-    found: PartnersByKey,
+    found: MatchesByKey,
     memory: Option<MemoryCharge>,
     /// The entries that the first pending row has yet to be joined with, if it is partly joined.
     begun: Option<(Span, MatchState)>,
-    spent: LookupWork,
+    spent: LookupCost,
     /// `found` holds the whole table.
     is_hashed: bool,
 }
@@ -67,15 +67,15 @@ impl LookupJoinOperator {
     /// A join that has not started.
     pub fn new(tree: Arc<ProgramNode>) -> LookupJoinOperator {
         let (left, found) =
-            (Operator::new(&tree.inputs[0]), PartnersByKey::with_hasher(RandomState::with_seeds(1, 2, 3, 4)));
+            (Operator::new(&tree.inputs[0]), MatchesByKey::with_hasher(RandomState::with_seeds(1, 2, 3, 4)));
         let (pending, size, spent) = Default::default();
         LookupJoinOperator { tree, left, pending, size, found, memory: None, begun: None, spent, is_hashed: false }
     }
 
-    /// See `Operator::expect`.
-    pub fn expect(&mut self, rows: usize) {
-        self.size = BatchSize::beginning_at(rows.max(MIN_KEYS));
-        self.left.expect(rows);
+    /// See `Operator::set_limit_hint`.
+    pub fn set_limit_hint(&mut self, rows: usize) {
+        self.size = BatchSize::beginning_at(rows.max(MIN_FIRST_BATCH_KEYS));
+        self.left.set_limit_hint(rows);
     }
 
     /// The next rows.
@@ -84,20 +84,22 @@ impl LookupJoinOperator {
         let ProgramOp::LookupJoin { scan, layout, kind, filter, .. } = &tree.step else { return Ok(None) };
         let pairing = JoinMatcher { kind: *kind, filter: filter.as_ref(), right_width: layout.width };
         let one_suffices = matches!(kind, JoinKind::Semi | JoinKind::Anti) && filter.is_none() && scan.filter.is_none();
-        let table = TableSide { scan, layout, one_suffices };
+        let table = LookupSide { scan, layout, one_suffices };
         let mut out = Vec::new();
         loop {
             if let Some((span, matched)) = self.begun.take() {
                 let partners = table.read_spans(vec![span], context).await?.pop().unwrap_or_default();
-                self.begun = join_first(&mut self.pending, &pairing, &partners, matched, &mut out, context).await?;
+                self.begun =
+                    join_first_pending_row(&mut self.pending, &pairing, &partners, matched, &mut out, context).await?;
             }
-            let none = KeyPartners::default();
+            let none = KeyMatches::default();
             while self.begun.is_none() && out.len() < BATCH_ROWS {
                 let Some((_, key)) = self.pending.front() else { break };
                 let absent = (self.is_hashed || key.is_none()).then_some(&none);
                 let Some(partners) = key.as_ref().and_then(|key| self.found.get(key)).or(absent) else { break };
                 let matched = MatchState::default();
-                self.begun = join_first(&mut self.pending, &pairing, partners, matched, &mut out, context).await?;
+                self.begun =
+                    join_first_pending_row(&mut self.pending, &pairing, partners, matched, &mut out, context).await?;
             }
             if !out.is_empty() {
                 return Ok(Some(out));
@@ -120,15 +122,15 @@ impl LookupJoinOperator {
     }
 
     /// Finds the partners of the next pending rows, at least of the first.
-    async fn look_up(&mut self, table: &TableSide<'_>, context: &mut Context<'_>) -> Result<()> {
+    async fn look_up(&mut self, table: &LookupSide<'_>, context: &mut Context<'_>) -> Result<()> {
         self.found.clear();
         self.memory = None;
-        if self.spent.is_enough(table.scan, context) {
+        if self.spent.should_switch_to_hash(table.scan, context) {
             self.spent.has_tried = true;
-            self.memory = boxed(|| hash_table(table.scan, table.layout, &mut self.found, context)).await?;
+            self.memory = box_in_place(|| build_hash_table(table.scan, table.layout, &mut self.found, context)).await?;
             if self.memory.is_some() {
                 self.is_hashed = true;
-                context.remark(&self.tree, "Table Hashed", format!("after {} look-ups", self.spent.keys));
+                context.set_explain_detail(&self.tree, "Table Hashed", format!("after {} look-ups", self.spent.keys));
                 return Ok(());
             }
             self.found.clear();
@@ -137,7 +139,7 @@ impl LookupJoinOperator {
         let mut keys = Vec::new();
         for key in self.pending.iter().take(self.size.take()).filter_map(|(_, key)| key.as_ref()) {
             if !self.found.contains_key(key) {
-                self.found.insert(key.clone(), KeyPartners::default());
+                self.found.insert(key.clone(), KeyMatches::default());
                 keys.push(key.clone());
             }
         }
@@ -147,12 +149,12 @@ impl LookupJoinOperator {
             table.read_spans(keys.iter().map(|key| Span::prefix(key)).collect(), context).await?
         };
         let rows: usize = partners.iter().map(|partners| partners.rows.len()).sum();
-        context.env.facts.state.activity.scanned(table.scan, partners.len(), rows);
+        context.env.facts.state.activity.count_scans(table.scan, partners.len(), rows);
         self.spent.keys += partners.len() + if table.scan.fetch { rows } else { 0 };
         if partners.len() < keys.len() {
             self.size = BatchSize::beginning_at(partners.len());
         }
-        let memory = self.memory.insert(context.reserve("a join"));
+        let memory = self.memory.insert(context.new_memory_charge("a join"));
         let mut partners = partners.into_iter();
         for key in keys {
             if let Some(partners) = partners.next() {
@@ -168,16 +170,16 @@ impl LookupJoinOperator {
 }
 
 /// Joins the first pending row with `partners`, and removes it unless it has more matches to come.
-async fn join_first(
+async fn join_first_pending_row(
     pending: &mut VecDeque<(Row, Option<Vec<u8>>)>,
     pairing: &JoinMatcher<'_>,
-    partners: &KeyPartners,
+    partners: &KeyMatches,
     mut matched: MatchState,
     out: &mut Vec<Row>,
     context: &mut Context<'_>,
 ) -> Result<Option<(Span, MatchState)>> {
     let Some((row, key)) = pending.pop_front() else { return Ok(None) };
-    let enough = pairing.pair_each(&row, &partners.rows, &mut [], &mut matched, out, context).await?;
+    let enough = pairing.try_pairs(&row, &partners.rows, &mut [], &mut matched, out, context).await?;
     if let Some(rest) = partners.rest.as_ref().filter(|_| !enough) {
         pending.push_front((row, key));
         return Ok(Some((rest.clone(), matched)));
@@ -199,14 +201,14 @@ async fn lookup_key(
 }
 
 /// The table of a lookup join.
-struct TableSide<'p> {
+struct LookupSide<'p> {
     scan: &'p Scan,
     layout: &'p ScanLayout,
     /// Only the existence of an entry matters.
     one_suffices: bool,
 }
 
-impl TableSide<'_> {
+impl LookupSide<'_> {
     /// Whether a key of the join is the whole key of an entry.
     fn is_unique(&self) -> bool {
         let (index, spans) = (&self.layout.index, &self.scan.spans);
@@ -215,7 +217,7 @@ impl TableSide<'_> {
     }
 
     /// The partner of each of the leading keys; at least one key is read.
-    async fn read_points(&self, keys: &[Vec<u8>], context: &mut Context<'_>) -> Result<Vec<KeyPartners>> {
+    async fn read_points(&self, keys: &[Vec<u8>], context: &mut Context<'_>) -> Result<Vec<KeyMatches>> {
         let (scan, layout) = (self.scan, self.layout);
         if !layout.is_primary {
             let values = points::read_unlocked(scan, keys, &None, context).await?;
@@ -227,24 +229,25 @@ impl TableSide<'_> {
             return self.rows_of(pages, &[], context).await;
         }
         let mut partners = Vec::new();
-        partners.resize_with(keys.len(), KeyPartners::default);
-        let part = points::read_part(scan, layout, keys, &mut |at, row| partners[at].rows = vec![row], context).await?;
+        partners.resize_with(keys.len(), KeyMatches::default);
+        let part =
+            points::read_next_keys(scan, layout, keys, &mut |at, row| partners[at].rows = vec![row], context).await?;
         partners.truncate(part.keys);
         Ok(partners)
     }
 
     /// The first matches in each of the leading spans; at least one span is read.
-    async fn read_spans(&self, spans: Vec<Span>, context: &mut Context<'_>) -> Result<Vec<KeyPartners>> {
+    async fn read_spans(&self, spans: Vec<Span>, context: &mut Context<'_>) -> Result<Vec<KeyMatches>> {
         let (scan, layout) = (self.scan, self.layout);
         let lock = if layout.is_primary && scan.filter.is_none() { lock_request(scan.lock) } else { None };
-        let limit = Some(if self.one_suffices { 1 } else { PAGE_ENTRIES as u64 });
+        let limit = Some(if self.one_suffices { 1 } else { INDEX_ENTRIES_PER_PAGE as u64 });
         let looks_only = scan.skips_locked();
         let request = |span| quorate_txn::Scan { span, limit, reverse: scan.reverse, lock, looks_only };
         let requests: Vec<quorate_txn::Scan> = spans.into_iter().map(request).collect();
         let used = if layout.is_primary { &layout.used } else { &None };
         let (mut pages, mut entries) = (Vec::new(), 0);
         for page in context.scan_pages(&requests, used).await? {
-            if entries >= PAGE_ENTRIES || is_unanswered(&page) {
+            if entries >= INDEX_ENTRIES_PER_PAGE || is_unanswered(&page) {
                 break;
             }
             entries += page.pairs.len();
@@ -260,7 +263,7 @@ impl TableSide<'_> {
         pages: Vec<Page>,
         requests: &[quorate_txn::Scan],
         context: &mut Context<'_>,
-    ) -> Result<Vec<KeyPartners>> {
+    ) -> Result<Vec<KeyMatches>> {
         let (mut pairs, mut ends) = (Vec::new(), Vec::with_capacity(pages.len()));
         for page in pages {
             ends.push((page.pairs.len(), page.resume));
@@ -273,19 +276,19 @@ impl TableSide<'_> {
         for (at, (count, rest)) in ends.into_iter().enumerate() {
             if count > rows.len() {
                 if rows.len() > 0 {
-                    let rest = pairs.next().map(|(key, _)| rest_from(&requests[at], &key));
-                    all.push(KeyPartners { rows: rows.flatten().collect(), rest });
+                    let rest = pairs.next().map(|(key, _)| remaining_span_from(&requests[at], &key));
+                    all.push(KeyMatches { rows: rows.flatten().collect(), rest });
                 }
                 break;
             }
-            all.push(KeyPartners { rows: rows.by_ref().take(count).flatten().collect(), rest });
+            all.push(KeyMatches { rows: rows.by_ref().take(count).flatten().collect(), rest });
         }
         Ok(all)
     }
 }
 
 /// The rest of a scan, beginning with `key`.
-fn rest_from(scan: &quorate_txn::Scan, key: &[u8]) -> Span {
+fn remaining_span_from(scan: &quorate_txn::Scan, key: &[u8]) -> Span {
     match scan.reverse {
         true => Span::new(scan.span.start.clone(), Span::point(key).end),
         false => Span::new(key.to_vec(), scan.span.end.clone()),

@@ -17,7 +17,7 @@ use crate::eval::Context;
 use crate::program::{ProgramNode, ProgramOp};
 use crate::spill::RowBuffer;
 use quorate_planner::plan::{Expr, JoinKind};
-use quorate_txn::transaction::PART_BYTES;
+use quorate_txn::transaction::MAX_READ_BATCH_BYTES;
 use quorate_types::Value;
 use quorate_types::error::Result;
 use quorate_types::interrupt;
@@ -41,7 +41,7 @@ pub struct MatchState(bool);
 impl JoinMatcher<'_> {
     /// Tries a pair. Returns `true` if no further partner of this left row matters. [`MatchState`] records whether it
     /// matched.
-    pub async fn pair(
+    pub async fn try_pair(
         &self,
         left: &[Value],
         right: &[Value],
@@ -49,7 +49,7 @@ impl JoinMatcher<'_> {
         out: &mut Vec<Row>,
         context: &mut Context<'_>,
     ) -> Result<bool> {
-        interrupt::turn(1).await?;
+        interrupt::spend_and_yield(1).await?;
         if self.filter.is_none() && matches!(self.kind, JoinKind::Semi | JoinKind::Anti) {
             matched.0 = true;
             return Ok(true);
@@ -72,7 +72,7 @@ impl JoinMatcher<'_> {
 
     /// Tries a left row with each of `rights`, and sets the `marks` of those that match, if marks are kept. Returns
     /// `true` if no further partner matters.
-    pub async fn pair_each(
+    pub async fn try_pairs(
         &self,
         left: &[Value],
         rights: &[Row],
@@ -83,7 +83,7 @@ impl JoinMatcher<'_> {
     ) -> Result<bool> {
         for (place, right) in rights.iter().enumerate() {
             let mut matched = MatchState::default();
-            let enough = self.pair(left, right, &mut matched, out, context).await?;
+            let enough = self.try_pair(left, right, &mut matched, out, context).await?;
             any.0 |= matched.0;
             if let Some(mark) = marks.get_mut(place) {
                 *mark |= matched.0;
@@ -96,7 +96,7 @@ impl JoinMatcher<'_> {
     }
 
     /// Whether right rows without a partner come out.
-    pub fn keeps_right(&self) -> bool {
+    pub fn emits_unmatched_right(&self) -> bool {
         matches!(self.kind, JoinKind::Right | JoinKind::Full)
     }
 
@@ -113,8 +113,8 @@ impl JoinMatcher<'_> {
     }
 
     /// Emits an unmatched right row, if the kind of join keeps those.
-    pub fn lonely_right(&self, left_width: usize, right: &[Value], out: &mut Vec<Row>) {
-        if self.keeps_right() {
+    pub fn emit_unmatched_right(&self, left_width: usize, right: &[Value], out: &mut Vec<Row>) {
+        if self.emits_unmatched_right() {
             let mut row = vec![Value::Null; left_width];
             row.extend_from_slice(right);
             out.push(row);
@@ -146,11 +146,11 @@ impl NestedLoop {
         NestedLoop { tree, left, rows, right: None, met, left_done: false, lateral, size }
     }
 
-    /// See `Operator::expect`.
-    pub fn expect(&mut self, rows: usize) {
+    /// See `Operator::set_limit_hint`.
+    pub fn set_limit_hint(&mut self, rows: usize) {
         self.size = BatchSize::beginning_at(rows);
-        self.lateral.expect(rows);
-        self.left.expect(rows);
+        self.lateral.set_limit_hint(rows);
+        self.left.set_limit_hint(rows);
     }
 
     /// The next rows.
@@ -166,15 +166,15 @@ impl NestedLoop {
                     rows.push(row).await?;
                 }
             }
-            let marks = vec![false; if pairing.keeps_right() { rows.count() } else { 0 }];
+            let marks = vec![false; if pairing.emits_unmatched_right() { rows.count() } else { 0 }];
             self.right = Some((rows, marks));
         }
         let mut out = Vec::new();
         let (mut bytes, mut is_full) = (0, false);
         while out.is_empty() || (out.len() < self.size.0 && !is_full && !self.rows.is_empty()) {
-            super::give_way().await;
+            super::yield_in_simulation().await;
             if self.left_done {
-                if !self.lonely_rights(&pairing, &mut out).await? {
+                if !self.emit_next_unmatched_rights(&pairing, &mut out).await? {
                     break;
                 }
             } else if self.rows.is_empty() {
@@ -183,19 +183,19 @@ impl NestedLoop {
                 self.rows = batch.unwrap_or_default().into();
             } else if *lateral {
                 bytes += self.join_lateral(&pairing, &mut out, context).await?;
-                is_full = bytes >= PART_BYTES;
+                is_full = bytes >= MAX_READ_BATCH_BYTES;
             } else {
-                self.join_first(&pairing, &mut out, context).await?;
+                self.join_first_left_row(&pairing, &mut out, context).await?;
                 // The right rows come in several parts, each perhaps a new copy from the disk.
                 is_full = self.met.0 > 0;
             }
         }
         self.size.take();
-        Ok(super::some_rows(out))
+        Ok(super::non_empty_batch(out))
     }
 
     /// Tries the first left row with the next right rows.
-    async fn join_first(
+    async fn join_first_left_row(
         &mut self,
         pairing: &JoinMatcher<'_>,
         out: &mut Vec<Row>,
@@ -204,7 +204,7 @@ impl NestedLoop {
         let (Some((right, marks)), Some(left)) = (&mut self.right, self.rows.front()) else { return Ok(()) };
         let (at, matched) = &mut self.met;
         let (rows, marks) = (right.read(*at).await?, marks.get_mut(*at..).unwrap_or_default());
-        let enough = pairing.pair_each(left, &rows, marks, matched, out, context).await?;
+        let enough = pairing.try_pairs(left, &rows, marks, matched, out, context).await?;
         *at += rows.len();
         if enough || *at == right.count() {
             let (_, matched) = std::mem::take(&mut self.met);
@@ -214,12 +214,12 @@ impl NestedLoop {
     }
 
     /// Looks among the next right rows for those without a partner; `false` if there are no more.
-    async fn lonely_rights(&mut self, pairing: &JoinMatcher<'_>, out: &mut Vec<Row>) -> Result<bool> {
+    async fn emit_next_unmatched_rights(&mut self, pairing: &JoinMatcher<'_>, out: &mut Vec<Row>) -> Result<bool> {
         let at = &mut self.met.0;
         let Some((right, marks)) = self.right.as_ref().filter(|(_, marks)| *at < marks.len()) else { return Ok(false) };
         let rows = right.read(*at).await?;
         for (row, _) in rows.iter().zip(&marks[*at..]).filter(|(_, matched)| !**matched) {
-            pairing.lonely_right(self.tree.inputs[0].types.len(), row, out);
+            pairing.emit_unmatched_right(self.tree.inputs[0].types.len(), row, out);
         }
         *at += rows.len();
         Ok(true)
@@ -232,12 +232,12 @@ impl NestedLoop {
         out: &mut Vec<Row>,
         context: &mut Context<'_>,
     ) -> Result<usize> {
-        let outer: Vec<&Row> = self.rows.iter().take(self.lateral.at_once(self.size.0)).collect();
+        let outer: Vec<&Row> = self.rows.iter().take(self.lateral.outer_batch_size(self.size.0)).collect();
         let results = self.lateral.run(&outer, context).await?;
         let bytes = results.iter().flatten().flatten().map(Value::heap_size).sum();
         for rights in results {
             let (left, mut matched) = (self.rows.pop_front().unwrap_or_default(), MatchState::default());
-            pairing.pair_each(&left, &rights, &mut [], &mut matched, out, context).await?;
+            pairing.try_pairs(&left, &rights, &mut [], &mut matched, out, context).await?;
             pairing.finish(left, &matched, out);
         }
         Ok(bytes)

@@ -9,9 +9,9 @@ use quorate_planner::plan::{Expr, JoinKind};
 use quorate_types::Value;
 use quorate_types::error::Result;
 
-const PURPOSE: &str = "a hash join";
+const MEMORY_CHARGE_LABEL: &str = "a hash join";
 /// The output position of the first right row, after all left ones, so that unmatched right rows come out last.
-const RIGHT_PLACES: u64 = 1 << 62;
+const FIRST_RIGHT_ROW_POSITION: u64 = 1 << 62;
 
 /// The rows of one side so far.
 pub struct MergeJoinSide {
@@ -21,21 +21,21 @@ pub struct MergeJoinSide {
 
 impl MergeJoinSide {
     pub fn left(context: &Context<'_>) -> MergeJoinSide {
-        MergeJoinSide { sorter: RowSorter::new(context.env, PURPOSE), next_place: 0 }
+        MergeJoinSide { sorter: RowSorter::new(context.env, MEMORY_CHARGE_LABEL), next_place: 0 }
     }
 
     pub fn right(context: &Context<'_>) -> MergeJoinSide {
-        MergeJoinSide { next_place: RIGHT_PLACES, ..MergeJoinSide::left(context) }
+        MergeJoinSide { next_place: FIRST_RIGHT_ROW_POSITION, ..MergeJoinSide::left(context) }
     }
 
     /// Adds rows under their `keys`. A NULL equals nothing, so such a row gets a key that the other side cannot have.
     pub async fn push(&mut self, rows: Vec<Row>, keys: &[Expr], context: &mut Context<'_>) -> Result<()> {
-        let apart = [Value::Null, Value::Bool(self.next_place >= RIGHT_PLACES)];
+        let apart = [Value::Null, Value::Bool(self.next_place >= FIRST_RIGHT_ROW_POSITION)];
         for row in rows {
             let values = context.evaluate(keys, &row).await?;
             let key = if values.iter().any(Value::is_null) { &apart[..] } else { &values[..] };
             self.sorter.push(&[key], self.next_place, &[&row[..]])?;
-            self.sorter.make_room().await?;
+            self.sorter.spill_if_needed().await?;
             self.next_place += 1;
         }
         Ok(())
@@ -54,14 +54,15 @@ pub async fn merge(
     context: &mut Context<'_>,
 ) -> Result<SortedRows> {
     let keeps_left = matches!(pairing.kind, JoinKind::Left | JoinKind::Full | JoinKind::Anti);
-    let keeps_right = pairing.keeps_right();
-    let (mut joined, mut group) = (RowSorter::new(context.env, PURPOSE), RowBuffer::new(context.env, PURPOSE));
+    let keeps_right = pairing.emits_unmatched_right();
+    let (mut joined, mut group) =
+        (RowSorter::new(context.env, MEMORY_CHARGE_LABEL), RowBuffer::new(context.env, MEMORY_CHARGE_LABEL));
     let (mut key, mut made) = (Vec::new(), Vec::new());
     while let Some(least) = [lefts.key(), rights.key()].into_iter().flatten().min() {
         least.clone_into(&mut key);
         if lefts.key() != Some(&key[..]) {
             while keeps_right && let Some((place, row)) = rights.take(&key).await? {
-                pairing.lonely_right(left_width, &row, &mut made);
+                pairing.emit_unmatched_right(left_width, &row, &mut made);
                 emit(&mut made, place, &mut joined).await?;
             }
             rights.skip(&key).await?;
@@ -82,7 +83,7 @@ pub async fn merge(
             let (mut matched, mut at, mut enough) = (MatchState::default(), 0, false);
             while at < group.count() && !enough {
                 let (rows, marks) = (group.read(at).await?, marks.get_mut(at..).unwrap_or_default());
-                enough = pairing.pair_each(&left, &rows, marks, &mut matched, &mut made, context).await?;
+                enough = pairing.try_pairs(&left, &rows, marks, &mut matched, &mut made, context).await?;
                 at += rows.len();
                 emit(&mut made, place, &mut joined).await?;
             }
@@ -91,8 +92,8 @@ pub async fn merge(
         }
         for (at, place) in places.into_iter().enumerate() {
             if !marks[at] {
-                group.look(at, |row| {
-                    pairing.lonely_right(left_width, row, &mut made);
+                group.with_row_at(at, |row| {
+                    pairing.emit_unmatched_right(left_width, row, &mut made);
                     Ok(())
                 })?;
                 emit(&mut made, place, &mut joined).await?;

@@ -9,7 +9,7 @@ use quorate_planner::plan::Scan;
 use quorate_types::error::{Error, Result, SqlState};
 
 /// Takes the next part of the entries of a secondary index, and returns their stored rows. `None` if that needs a request.
-pub fn rows_now(
+pub fn fetch_rows_now(
     scan: &Scan,
     layout: &ScanLayout,
     entries: &mut PageEntries,
@@ -31,12 +31,12 @@ pub fn rows_now(
     for key in &mut keys {
         (*key, rest) = rest.split_at(prefix.len() + key.len());
     }
-    let rows = context.reader().get_part_now(&keys, &layout.used)?;
+    let rows = context.reader().get_many_partial_now(&keys, &layout.used)?;
     entries.take(rows.as_ref().map_or(0, Vec::len)).for_each(drop);
     Ok(rows)
 }
 
-/// Like [`rows_now`], for the entries of any index.
+/// Like [`fetch_rows_now`], for the entries of any index.
 pub fn stored_rows(
     scan: &Scan,
     layout: &ScanLayout,
@@ -46,10 +46,10 @@ pub fn stored_rows(
     if layout.is_primary {
         return Ok(Some(entries.map(|(_, row)| row).collect()));
     }
-    let rows = rows_now(scan, layout, entries, context)?;
-    rows.map(|rows| rows.into_iter().map(|row| row.ok_or_else(entry_without_row)).collect()).transpose()
+    let rows = fetch_rows_now(scan, layout, entries, context)?;
+    rows.map(|rows| rows.into_iter().map(|row| row.ok_or_else(dangling_entry_error)).collect()).transpose()
 }
 
-pub fn entry_without_row() -> Error {
+pub fn dangling_entry_error() -> Error {
     Error::new(SqlState::DATA_CORRUPTED, "an index entry has no row")
 }

@@ -10,10 +10,10 @@
 //! transaction puts there is a conflict.
 
 use crate::eval::{Context, Env};
-use crate::keys::{ScanLayout, group_prefix, key_prefix};
+use crate::keys::{ScanLayout, group_prefix, inverted_key_prefix};
 use crate::memory::MemoryCharge;
 use bytes::Bytes;
-use quorate_function::inverted::{TermQuery, terms_decide, wanted};
+use quorate_function::inverted::{TermQuery, can_skip_recheck, required_terms};
 use quorate_planner::catalog::Table;
 use quorate_planner::plan::Scan;
 use quorate_planner::plan::search::IndexSearch;
@@ -26,18 +26,18 @@ use quorate_types::{Value, interrupt};
 use std::collections::VecDeque;
 
 /// Entries that one read of a list asks for: initial, minimum and maximum.
-const FIRST_PAGE: u64 = 128;
-const MIN_PAGE: u64 = 4;
-const MAX_PAGE: u64 = 4_096;
+const FIRST_PAGE_ENTRIES: u64 = 128;
+const MIN_PAGE_ENTRIES: u64 = 4;
+const MAX_PAGE_ENTRIES: u64 = 4_096;
 /// A range of terms with more entries is left to the filter.
-const MAX_RANGE: usize = 1 << 18;
+const MAX_TERM_RANGE_ENTRIES: usize = 1 << 18;
 /// Ranges of terms whose first pages are read in one request.
-const RANGES_AT_ONCE: usize = 256;
+const TERM_RANGES_PER_REQUEST: usize = 256;
 /// The memory of an entry that is kept, beside its key.
-const ENTRY_BYTES: usize = 2 * size_of::<Bytes>();
+const ENTRY_OVERHEAD_BYTES: usize = 2 * size_of::<Bytes>();
 
 /// Rows by their primary keys without the prefix, ascending.
-struct List {
+struct PostingList {
     /// The length of the bytes before the row in an entry; for a range of terms, before the term.
     prefix: usize,
     is_range: bool,
@@ -49,33 +49,34 @@ struct List {
     skipped: u64,
 }
 
-enum Condition {
+enum PostingCondition {
     List(usize),
-    AtLeast(usize, Vec<Condition>),
+    AtLeast(usize, Vec<PostingCondition>),
 }
 
 /// The index of a list that must be read further before there is an answer.
-struct Unread(usize);
+struct ListNeedsRead(usize);
 
-impl Condition {
+impl PostingCondition {
     /// The condition without the lists that `is_dropped`; `None` if every row may meet it.
-    fn narrowing(self, is_dropped: &dyn Fn(usize) -> bool) -> Option<Condition> {
+    fn without_dropped_lists(self, is_dropped: &dyn Fn(usize) -> bool) -> Option<PostingCondition> {
         match self {
-            Condition::List(list) => (!is_dropped(list)).then_some(self),
-            Condition::AtLeast(needed, parts) => {
+            PostingCondition::List(list) => (!is_dropped(list)).then_some(self),
+            PostingCondition::AtLeast(needed, parts) => {
                 let count = parts.len();
-                let parts: Vec<Condition> = parts.into_iter().filter_map(|part| part.narrowing(is_dropped)).collect();
+                let parts: Vec<PostingCondition> =
+                    parts.into_iter().filter_map(|part| part.without_dropped_lists(is_dropped)).collect();
                 let needed = needed.saturating_sub(count - parts.len());
-                (needed > 0).then_some(Condition::AtLeast(needed, parts))
+                (needed > 0).then_some(PostingCondition::AtLeast(needed, parts))
             }
         }
     }
 
     /// A lower bound, from `target` on, for the next row that meets the condition. It is `target` itself only if that
     /// row does.
-    fn bound(&self, lists: &mut [List], target: &[u8]) -> Result<Option<Bytes>, Unread> {
+    fn next_match_lower_bound(&self, lists: &mut [PostingList], target: &[u8]) -> Result<Option<Bytes>, ListNeedsRead> {
         match self {
-            Condition::List(place) => {
+            PostingCondition::List(place) => {
                 let list = &mut lists[*place];
                 let mut passed = 0;
                 while list.rows.pop_front_if(|first| **first < *target).is_some() {
@@ -83,25 +84,25 @@ impl Condition {
                 }
                 list.skipped = list.skipped.max(passed);
                 if list.rows.is_empty() && list.unread.is_some() {
-                    Err(Unread(*place))
+                    Err(ListNeedsRead(*place))
                 } else {
                     Ok(list.rows.front().cloned())
                 }
             }
-            Condition::AtLeast(needed, parts) if *needed == parts.len() => {
+            PostingCondition::AtLeast(needed, parts) if *needed == parts.len() => {
                 let mut found = None;
                 for part in parts {
-                    found = part.bound(lists, target)?;
+                    found = part.next_match_lower_bound(lists, target)?;
                     if found.as_deref() != Some(target) {
                         break;
                     }
                 }
                 Ok(found)
             }
-            Condition::AtLeast(needed, parts) => {
+            PostingCondition::AtLeast(needed, parts) => {
                 let mut bounds = Vec::with_capacity(parts.len());
                 for part in parts {
-                    bounds.extend(part.bound(lists, target)?);
+                    bounds.extend(part.next_match_lower_bound(lists, target)?);
                 }
                 Ok((*needed <= bounds.len()).then(|| bounds.select_nth_unstable(needed - 1).1.clone()))
             }
@@ -111,8 +112,8 @@ impl Condition {
 
 /// The state of a search.
 pub struct InvertedSearch {
-    condition: Condition,
-    lists: Vec<List>,
+    condition: PostingCondition,
+    lists: Vec<PostingList>,
     /// The prefix of the primary index.
     primary: Vec<u8>,
     /// All matching rows, once a scan has asked for them backwards.
@@ -125,33 +126,44 @@ pub struct InvertedSearch {
     memory: MemoryCharge,
 }
 
-fn of_search(search: &IndexSearch, table: &Table, env: &Env, lists: &mut Vec<List>) -> Result<Condition> {
+fn condition_of_search(
+    search: &IndexSearch,
+    table: &Table,
+    env: &Env,
+    lists: &mut Vec<PostingList>,
+) -> Result<PostingCondition> {
     let (parts, needed) = match search {
         IndexSearch::Key(key) => {
-            let wanted = wanted(key.class, key.test, &env.eval_all(&key.operands, &[])?)?;
+            let wanted = required_terms(key.class, key.test, &env.eval_all(&key.operands, &[])?)?;
             let (index, group) = (table.key_prefix(key.index), env.eval_all(&key.group, &[])?);
             let prefix = match table.index(key.index).filter(|_| !group.is_empty()) {
                 Some(grouped) => group_prefix(index, grouped.columns.len(), group.iter()),
-                None => key_prefix(index, key.key),
+                None => inverted_key_prefix(index, key.key),
             };
-            return Ok(of_terms(wanted, &prefix, lists));
+            return Ok(condition_of_terms(wanted, &prefix, lists));
         }
         IndexSearch::All(parts) => (parts, parts.len()),
         IndexSearch::Any(parts) => (parts, 1),
     };
-    Ok(Condition::AtLeast(needed, parts.iter().map(|part| of_search(part, table, env, lists)).collect::<Result<_>>()?))
+    Ok(PostingCondition::AtLeast(
+        needed,
+        parts.iter().map(|part| condition_of_search(part, table, env, lists)).collect::<Result<_>>()?,
+    ))
 }
 
-fn of_terms(wanted: TermQuery, prefix: &[u8], lists: &mut Vec<List>) -> Condition {
+fn condition_of_terms(wanted: TermQuery, prefix: &[u8], lists: &mut Vec<PostingList>) -> PostingCondition {
     let key = |term: &Value| {
         let mut key = prefix.to_vec();
         row::encode_key(&mut key, term, false);
         key
     };
     let (span, length, is_range) = match wanted {
-        TermQuery::Anything => return Condition::AtLeast(0, Vec::new()),
+        TermQuery::Anything => return PostingCondition::AtLeast(0, Vec::new()),
         TermQuery::AtLeast(needed, parts) => {
-            return Condition::AtLeast(needed, parts.into_iter().map(|part| of_terms(part, prefix, lists)).collect());
+            return PostingCondition::AtLeast(
+                needed,
+                parts.into_iter().map(|part| condition_of_terms(part, prefix, lists)).collect(),
+            );
         }
         TermQuery::Term(term) => {
             let key = key(&term);
@@ -167,15 +179,15 @@ fn of_terms(wanted: TermQuery, prefix: &[u8], lists: &mut Vec<List>) -> Conditio
             (Span { start, end: prefix_end(&end) }, prefix.len(), true)
         }
     };
-    lists.push(List {
+    lists.push(PostingList {
         prefix: length,
         is_range,
         unread: Some(span),
         rows: VecDeque::new(),
-        page: FIRST_PAGE / 2,
+        page: FIRST_PAGE_ENTRIES / 2,
         skipped: 0,
     });
-    Condition::List(lists.len() - 1)
+    PostingCondition::List(lists.len() - 1)
 }
 
 impl InvertedSearch {
@@ -187,15 +199,15 @@ impl InvertedSearch {
         context: &mut Context<'_>,
     ) -> Result<Option<Box<InvertedSearch>>> {
         let (Some(search), mut lists) = (&scan.search, Vec::new()) else { return Ok(None) };
-        let condition = of_search(search, &scan.table, context.env, &mut lists)?;
-        let Some(condition) = condition.narrowing(&|_| false) else { return Ok(None) };
+        let condition = condition_of_search(search, &scan.table, context.env, &mut lists)?;
+        let Some(condition) = condition.without_dropped_lists(&|_| false) else { return Ok(None) };
         let primary = scan.table.key_prefix(scan.table.primary.id);
-        let memory = context.reserve("a search of an inverted index");
+        let memory = context.new_memory_charge("a search of an inverted index");
         let mut reads_no_rows = layout.key_only.is_some();
         for key in search.keys() {
             reads_no_rows = reads_no_rows
                 && key.group.is_empty()
-                && terms_decide(key.class, key.test, &context.env.eval_all(&key.operands, &[])?)?;
+                && can_skip_recheck(key.class, key.test, &context.env.eval_all(&key.operands, &[])?)?;
         }
         let mut matches = InvertedSearch {
             condition,
@@ -207,14 +219,15 @@ impl InvertedSearch {
             reads_no_rows,
             memory,
         };
-        matches.begin_ranges(context).await?;
+        matches.read_first_range_pages(context).await?;
         for place in 0..matches.lists.len() {
             if matches.lists[place].is_range {
                 matches.read_range(place, context).await?;
             }
         }
         let lists = &matches.lists;
-        let narrowed = matches.condition.narrowing(&|list| lists[list].is_range && lists[list].unread.is_some());
+        let narrowed =
+            matches.condition.without_dropped_lists(&|list| lists[list].is_range && lists[list].unread.is_some());
         Ok(narrowed.map(|condition| Box::new(InvertedSearch { condition, ..matches })))
     }
 
@@ -223,14 +236,14 @@ impl InvertedSearch {
     }
 
     /// Reads the first pages of all ranges of terms together. An interval has one on each level, and most are empty.
-    async fn begin_ranges(&mut self, context: &mut Context<'_>) -> Result<()> {
+    async fn read_first_range_pages(&mut self, context: &mut Context<'_>) -> Result<()> {
         let ranges = self.lists.iter().enumerate().filter(|(_, list)| list.is_range);
         let spans = ranges.filter_map(|(place, list)| Some((place, list.unread.clone()?)));
         let requests =
-            spans.filter(|(_, span)| span.start < span.end).map(|(at, it)| (at, self.request(it, FIRST_PAGE)));
+            spans.filter(|(_, span)| span.start < span.end).map(|(at, it)| (at, self.request(it, FIRST_PAGE_ENTRIES)));
         let (places, requests): (Vec<usize>, Vec<quorate_txn::Scan>) = requests.unzip();
-        for (places, requests) in places.chunks(RANGES_AT_ONCE).zip(requests.chunks(RANGES_AT_ONCE)) {
-            interrupt::turn(32 * places.len()).await?;
+        for (places, requests) in places.chunks(TERM_RANGES_PER_REQUEST).zip(requests.chunks(TERM_RANGES_PER_REQUEST)) {
+            interrupt::spend_and_yield(32 * places.len()).await?;
             let pages = context.reader().scan_many(requests, &None).await?;
             for (place, page) in places.iter().zip(pages) {
                 self.take(*place, page, context)?;
@@ -252,7 +265,7 @@ impl InvertedSearch {
             let mut rest = key.get(list.prefix..).unwrap_or_default();
             if list.is_range {
                 row::skip_key(&mut rest, false)?;
-                self.memory.grow(key.len() + ENTRY_BYTES)?;
+                self.memory.grow(key.len() + ENTRY_OVERHEAD_BYTES)?;
             }
             list.rows.push_back(key.slice(key.len() - rest.len()..));
         }
@@ -261,31 +274,31 @@ impl InvertedSearch {
 
     /// Reads a range of terms whole, unless it is too long.
     async fn read_range(&mut self, place: usize, context: &mut Context<'_>) -> Result<()> {
-        while self.lists[place].rows.len() < MAX_RANGE || self.lists[place].unread.is_none() {
+        while self.lists[place].rows.len() < MAX_TERM_RANGE_ENTRIES || self.lists[place].unread.is_none() {
             let Some(span) = self.lists[place].unread.take().filter(|span| span.start < span.end) else {
                 self.lists[place].rows.make_contiguous().sort_unstable();
                 return Ok(());
             };
-            self.read(place, span, MAX_PAGE, context).await?;
+            self.read(place, span, MAX_PAGE_ENTRIES, context).await?;
         }
         self.lists[place].rows = VecDeque::new();
         Ok(())
     }
 
     /// Reads the next page of a term from `target` on. Pages grow while their rows are used one by one.
-    async fn read_on(&mut self, place: usize, target: &[u8], context: &mut Context<'_>) -> Result<()> {
-        let most = (16 * MAX_PAGE / self.lists.len() as u64).clamp(MIN_PAGE, MAX_PAGE);
+    async fn read_next_term_page(&mut self, place: usize, target: &[u8], context: &mut Context<'_>) -> Result<()> {
+        let most = (16 * MAX_PAGE_ENTRIES / self.lists.len() as u64).clamp(MIN_PAGE_ENTRIES, MAX_PAGE_ENTRIES);
         let list = &mut self.lists[place];
         let Some(mut span) = list.unread.take() else { return Ok(()) };
         span.start = [&span.start[..list.prefix], target].concat().max(span.start);
         let is_wasted = std::mem::take(&mut list.skipped) > list.page / 2;
-        list.page = if is_wasted { list.page / 4 } else { list.page * 2 }.clamp(MIN_PAGE, most);
+        list.page = if is_wasted { list.page / 4 } else { list.page * 2 }.clamp(MIN_PAGE_ENTRIES, most);
         let limit = list.page;
         self.read(place, span, limit, context).await
     }
 
     /// The first matching rows from `target` on and before `end`.
-    async fn rows(
+    async fn first_matching_rows(
         &mut self,
         mut target: Vec<u8>,
         end: Option<&[u8]>,
@@ -294,9 +307,9 @@ impl InvertedSearch {
     ) -> Result<Vec<Bytes>> {
         let mut rows = Vec::new();
         while rows.len() < limit {
-            interrupt::turn(self.lists.len()).await?;
-            match self.condition.bound(&mut self.lists, &target) {
-                Err(Unread(list)) => self.read_on(list, &target, context).await?,
+            interrupt::spend_and_yield(self.lists.len()).await?;
+            match self.condition.next_match_lower_bound(&mut self.lists, &target) {
+                Err(ListNeedsRead(list)) => self.read_next_term_page(list, &target, context).await?,
                 Ok(Some(row)) if end.is_some_and(|end| *row >= *end) => break,
                 Ok(Some(row)) if *row == *target => {
                     target.push(0);
@@ -310,7 +323,7 @@ impl InvertedSearch {
     }
 
     /// The last matching rows between two others, backwards. Lists are only read forwards, so all matches are found first.
-    async fn last_rows(
+    async fn last_matching_rows(
         &mut self,
         start: &[u8],
         end: Option<&[u8]>,
@@ -321,11 +334,11 @@ impl InvertedSearch {
             let mut all: Vec<Bytes> = Vec::new();
             loop {
                 let target = all.last().map_or_else(Vec::new, |last| [&last[..], &[0]].concat());
-                let more = self.rows(target, None, MAX_PAGE as usize, context).await?;
+                let more = self.first_matching_rows(target, None, MAX_PAGE_ENTRIES as usize, context).await?;
                 if more.is_empty() {
                     break;
                 }
-                self.memory.grow(more.iter().map(|row| row.len() + ENTRY_BYTES).sum())?;
+                self.memory.grow(more.iter().map(|row| row.len() + ENTRY_OVERHEAD_BYTES).sum())?;
                 all.extend(more);
             }
             self.all = Some(all);
@@ -336,24 +349,24 @@ impl InvertedSearch {
     }
 
     /// Answers a request for a page of the primary index with the matching rows alone. Spans must come in the order of the scan.
-    pub async fn page(
+    pub async fn read_matching_page(
         &mut self,
         request: quorate_txn::Scan,
         used: &UsedColumns,
         context: &mut Context<'_>,
     ) -> Result<Page> {
-        let (span, limit) = (request.span, request.limit.unwrap_or(MAX_PAGE).max(1) as usize);
+        let (span, limit) = (request.span, request.limit.unwrap_or(MAX_PAGE_ENTRIES).max(1) as usize);
         let [start, end] = [&span.start, &span.end].map(|key| key.strip_prefix(self.primary.as_slice()));
         let is_resumed = !self.unfetched.is_empty();
         let mut rows = match request.reverse {
             _ if is_resumed => std::mem::take(&mut self.unfetched),
-            true => self.last_rows(start.unwrap_or_default(), end, limit, context).await?,
-            false => self.rows(start.unwrap_or_default().to_vec(), end, limit, context).await?,
+            true => self.last_matching_rows(start.unwrap_or_default(), end, limit, context).await?,
+            false => self.first_matching_rows(start.unwrap_or_default().to_vec(), end, limit, context).await?,
         };
         let keys: Vec<Vec<u8>> = rows.iter().take(limit).map(|row| [&self.primary[..], &row[..]].concat()).collect();
         let values = match request.looks_only {
             _ if self.reads_no_rows => vec![Some(Bytes::new()); keys.len()],
-            true => context.reader().look_at_part(&keys, used).await?,
+            true => context.reader().peek_many_partial(&keys, used).await?,
             false => context.get_rows(&keys, request.lock, used).await?,
         };
         self.unfetched = rows.split_off(values.len());

@@ -8,26 +8,26 @@
 //! SERIALIZABLE validates its reads. So it waits for a single row whatever that holds, and locks a missing key: either spares
 //! it a conflict.
 
-use super::{hold, lock_request, passes, take_row};
+use super::{decode_and_filter_row, hold_row_lock, lock_request, passes_filter};
 use crate::Row;
 use crate::eval::Context;
 use crate::keys::ScanLayout;
 use crate::program::CalledRoutines;
 use bytes::Bytes;
-use quorate_net::runtime::boxed;
+use quorate_net::runtime::box_in_place;
 use quorate_planner::plan::Scan;
 use quorate_txn::{Error as TxnError, Isolation, LockWait, UsedColumns};
 use quorate_types::error::Result;
 use std::time::Duration;
 
 /// How long NOWAIT tries to read a row whose lock was refused, since the row may be absent or fail the filter.
-const NOWAIT_LOOK: Duration = Duration::from_millis(250);
+const NOWAIT_READ_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// Takes a row, with the position of its key.
-type Sink<'s> = &'s mut (dyn FnMut(usize, Row) + Send);
+type KeyedRowSink<'s> = &'s mut (dyn FnMut(usize, Row) + Send);
 
 /// Whether one read with the scan's lock is all that its keys need.
-pub fn is_plain(scan: &Scan, context: &Context<'_>) -> bool {
+pub fn needs_only_one_read(scan: &Scan, context: &Context<'_>) -> bool {
     match scan.lock {
         Some(_) => scan.filter.is_none() && matches!(context.txn.isolation(), Isolation::Serializable),
         None => scan.lock_above.is_none() || !scan.skips_locked(),
@@ -42,7 +42,7 @@ pub async fn read_unlocked(
     context: &mut Context<'_>,
 ) -> Result<Vec<Option<Bytes>>> {
     match scan.skips_locked() {
-        true => Ok(context.reader().look_at_part(keys, columns).await?),
+        true => Ok(context.reader().peek_many_partial(keys, columns).await?),
         false => context.get_rows(keys, None, columns).await,
     }
 }
@@ -50,17 +50,17 @@ pub async fn read_unlocked(
 /// The row of `key`, if it passes the filter.
 pub async fn read_one(scan: &Scan, layout: &ScanLayout, key: Vec<u8>, context: &mut Context<'_>) -> Result<Vec<Row>> {
     let mut rows = Vec::new();
-    let found = match lock_first(scan, layout, &key, &mut rows, context).await? {
+    let found = match lock_then_filter(scan, layout, &key, &mut rows, context).await? {
         Some(found) => found,
-        None => Box::pin(read_part(scan, layout, &[key], &mut |_, row| rows.push(row), context)).await?.stored,
+        None => Box::pin(read_next_keys(scan, layout, &[key], &mut |_, row| rows.push(row), context)).await?.stored,
     };
-    context.env.facts.state.activity.scanned(scan, 1, found);
+    context.env.facts.state.activity.count_scans(scan, 1, found);
     Ok(rows)
 }
 
 /// Locks a row before it is known to pass, and adds it to `rows` if it does. Returns the number of stored rows, or `None` if
 /// the row must be looked at first.
-async fn lock_first(
+async fn lock_then_filter(
     scan: &Scan,
     layout: &ScanLayout,
     key: &[u8],
@@ -76,7 +76,7 @@ async fn lock_first(
     let read = context.reader().get_columns(key, Some((lock.mode, wait)), &layout.used).await;
     let value = match read {
         Err(refusal @ TxnError::LockNotAvailable { .. }) => {
-            let is_final = lock.wait == LockWait::NoWait && !context.txn.is_readable(key, NOWAIT_LOOK).await?;
+            let is_final = lock.wait == LockWait::NoWait && !context.txn.is_readable(key, NOWAIT_READ_TIMEOUT).await?;
             return if is_final { Err(refusal.into()) } else { Ok(None) };
         }
         value => value?,
@@ -93,16 +93,16 @@ async fn lock_first(
         // A routine in the filter may lock this very row.
         context.txn.forget_locked_rows();
     }
-    match take_row(scan, layout, (key, &value), context).await? {
+    match decode_and_filter_row(scan, layout, (key, &value), context).await? {
         Some(row) => rows.push(row),
-        None if is_last_read(context) => {}
+        None if is_only_read_of_txn(context) => {}
         None => context.txn.unlock_key(key, mark, locked).await,
     }
     Ok(Some(1))
 }
 
 /// Whether the transaction consists of one scan, so that its end releases the locks at once.
-pub fn is_last_read(context: &Context<'_>) -> bool {
+pub fn is_only_read_of_txn(context: &Context<'_>) -> bool {
     let (env, program) = (&*context.env, context.program);
     let is_one_scan = program.init.is_empty()
         && program.ctes.is_empty()
@@ -118,27 +118,27 @@ pub struct ReadExtent {
 }
 
 /// Reads the first of `keys`, as many as a part holds, and gives the rows that pass the filter to `sink`, in order.
-pub async fn read_part(
+pub async fn read_next_keys(
     scan: &Scan,
     layout: &ScanLayout,
     keys: &[Vec<u8>],
-    sink: Sink<'_>,
+    sink: KeyedRowSink<'_>,
     context: &mut Context<'_>,
 ) -> Result<ReadExtent> {
-    let is_plain = is_plain(scan, context);
+    let is_plain = needs_only_one_read(scan, context);
     let values = match is_plain {
         true => context.get_rows(keys, lock_request(scan.lock), &layout.used).await?,
-        false => context.reader().look_at_part(keys, &layout.used).await?,
+        false => context.reader().peek_many_partial(keys, &layout.used).await?,
     };
     let keys = &keys[..values.len()];
     let part = ReadExtent { keys: keys.len(), stored: values.iter().flatten().count() };
     context.count_entries(part.stored);
     if !is_plain && scan.lock.is_some() {
-        return boxed(|| lock_passing(scan, layout, (keys, values), sink, context)).await.map(|()| part);
+        return box_in_place(|| lock_passing_rows(scan, layout, (keys, values), sink, context)).await.map(|()| part);
     }
     for (at, value) in values.into_iter().enumerate() {
         if let Some(value) = value
-            && let Some(row) = take_row(scan, layout, (&keys[at], &value), context).await?
+            && let Some(row) = decode_and_filter_row(scan, layout, (&keys[at], &value), context).await?
         {
             sink(at, row);
         }
@@ -147,11 +147,11 @@ pub async fn read_part(
 }
 
 /// Locks those of the rows that were looked at which pass the filter, and gives `sink` the ones that still do.
-async fn lock_passing(
+async fn lock_passing_rows(
     scan: &Scan,
     layout: &ScanLayout,
     (keys, seen): (&[Vec<u8>], Vec<Option<Bytes>>),
-    sink: Sink<'_>,
+    sink: KeyedRowSink<'_>,
     context: &mut Context<'_>,
 ) -> Result<()> {
     let is_validated = !scan.skips_locked() && context.txn.isolation() != Isolation::ReadCommitted;
@@ -162,7 +162,7 @@ async fn lock_passing(
     let (mut places, mut passing, mut dropped) = (Vec::new(), Vec::new(), Vec::new());
     for (at, value) in seen.iter().enumerate() {
         if let Some(value) = value
-            && (scan.filter.is_none() || passes(scan, &layout.decode_row(value)?, context).await?)
+            && (scan.filter.is_none() || passes_filter(scan, &layout.decode_row(value)?, context).await?)
         {
             places.push(at);
             passing.push(keys[at].clone());
@@ -176,7 +176,8 @@ async fn lock_passing(
     for (at, value) in places.into_iter().zip(locked) {
         let Some(stored) = &value else { continue };
         let row = layout.decode_row(stored)?;
-        if (value == seen[at] || passes(scan, &row, context).await?) && hold(scan, &keys[at], context)? {
+        if (value == seen[at] || passes_filter(scan, &row, context).await?) && hold_row_lock(scan, &keys[at], context)?
+        {
             sink(at, row);
         }
     }

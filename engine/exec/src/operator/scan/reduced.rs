@@ -17,7 +17,7 @@ use crate::pushdown;
 use quorate_planner::plan::Scan;
 use quorate_planner::plan::fragment::FragmentGrouping;
 use quorate_storage::Span;
-use quorate_txn::transaction::{ReducedScan, ReducedStep};
+use quorate_txn::transaction::{PushdownScan, PushdownScanStep};
 use quorate_types::error::Result;
 use quorate_types::interrupt;
 use std::collections::VecDeque;
@@ -39,7 +39,7 @@ pub enum EvaluationSite {
     /// The leaseholders.
     Leaseholders {
         /// The rest of the span.
-        pieces: Box<ReducedScan>,
+        pieces: Box<PushdownScan>,
         /// Whether they aggregate, too.
         aggregates: bool,
     },
@@ -53,17 +53,17 @@ pub enum EvaluationSite {
 
 impl EvaluationSite {
     /// Counts a page that the gateway has read.
-    pub fn count(&mut self, entries: usize, span_goes_on: bool) {
+    pub fn count_gateway_page(&mut self, entries: usize, span_goes_on: bool) {
         if let EvaluationSite::Gateway(read) | EvaluationSite::Offering { read, .. } = self {
             *read = if span_goes_on { *read + entries } else { 0 };
         }
     }
 
     /// Whether the leaseholders are at work, or should be asked now.
-    pub fn is_due(&self, scan: &Scan, is_grouped: bool, context: &Context<'_>) -> bool {
+    pub fn should_push_down(&self, scan: &Scan, is_grouped: bool, context: &Context<'_>) -> bool {
         match self {
             EvaluationSite::Gateway(read) if is_grouped => {
-                *read > 0 || (scan.is_whole() && context.env.outer.is_empty())
+                *read > 0 || (scan.is_full_scan() && context.env.outer.is_empty())
             }
             EvaluationSite::Gateway(read) => *read >= PUSHDOWN_THRESHOLD,
             EvaluationSite::Leaseholders { .. } => true,
@@ -86,13 +86,15 @@ impl EvaluationSite {
         }
         if let (EvaluationSite::Gateway(read), Some(span)) = (&*self, spans.front()) {
             let program = context.program.plan.room.provide(|| {
-                let of = |grouping| Some((pushdown::program(scan, layout, grouping, context.env)?, grouping.is_some()));
+                let of = |grouping| {
+                    Some((pushdown::build_pushdown_program(scan, layout, grouping, context.env)?, grouping.is_some()))
+                };
                 of(grouping).or_else(|| if grouping.is_some() && *read >= PUSHDOWN_THRESHOLD { of(None) } else { None })
             });
             if let Some((program, aggregates)) = program {
-                let mut pieces = Box::new(context.reader().reduce(span.clone(), program).await?);
+                let mut pieces = Box::new(context.reader().pushdown_scan(span.clone(), program).await?);
                 if aggregates {
-                    pieces.expect_all(context.client);
+                    pieces.expect_full_scan(context.client);
                 }
                 spans.pop_front();
                 *self = EvaluationSite::Leaseholders { pieces, aggregates };
@@ -102,17 +104,17 @@ impl EvaluationSite {
         }
         let EvaluationSite::Leaseholders { pieces, aggregates } = self else { return Ok(None) };
         match next_piece(pieces, scan, layout, context).await? {
-            ReducedStep::Piece { output, .. } => {
+            PushdownScanStep::Piece { output, .. } => {
                 return Ok(Some(match grouping.filter(|_| *aggregates) {
-                    Some(grouping) => ScanOutput::Groups(pushdown::groups(&output, grouping)?),
-                    None => ScanOutput::Rows(passed_rows(scan, layout, &output, context).await?),
+                    Some(grouping) => ScanOutput::Groups(pushdown::decode_groups(&output, grouping)?),
+                    None => ScanOutput::Rows(decode_pushdown_rows(scan, layout, &output, context).await?),
                 }));
             }
-            ReducedStep::Declined(rest) => {
+            PushdownScanStep::Declined(rest) => {
                 spans.push_front(rest);
                 *self = EvaluationSite::Declined;
             }
-            ReducedStep::Done => *self = EvaluationSite::Gateway(0),
+            PushdownScanStep::Done => *self = EvaluationSite::Gateway(0),
         }
         Ok(None)
     }
@@ -120,7 +122,7 @@ impl EvaluationSite {
 
 impl ScanOperator {
     /// Sets where the spans are evaluated from now on. `first` is read before those that are left.
-    pub fn evaluate_by(&mut self, evaluation: EvaluationSite, first: Option<Span>) {
+    pub fn set_evaluation_site(&mut self, evaluation: EvaluationSite, first: Option<Span>) {
         if let EvaluationSite::Offered(spans) = std::mem::replace(&mut self.evaluation, evaluation) {
             self.spans = spans;
         }
@@ -128,7 +130,7 @@ impl ScanOperator {
     }
 
     /// The long span at which the scan has paused as if it had ended.
-    pub fn take_offered(&mut self) -> Option<Span> {
+    pub fn take_paused_span(&mut self) -> Option<Span> {
         let EvaluationSite::Offered(spans) = &mut self.evaluation else { return None };
         spans.pop_front()
     }
@@ -136,17 +138,21 @@ impl ScanOperator {
 
 /// Takes the next piece of a scan, and counts its entries.
 pub async fn next_piece(
-    pieces: &mut ReducedScan,
+    pieces: &mut PushdownScan,
     scan: &Scan,
     layout: &ScanLayout,
     context: &mut Context<'_>,
-) -> Result<ReducedStep> {
+) -> Result<PushdownScanStep> {
     let used = if layout.is_primary { &layout.used } else { &None };
-    let next = context.reader().next_reduced(pieces, used).await?;
-    context.env.facts.job.scans(matches!(next, ReducedStep::Piece { .. }).then(|| pieces.ranges()));
-    if let ReducedStep::Piece { pairs, .. } = next {
+    let next = context.reader().next_pushdown_step(pieces, used).await?;
+    context
+        .env
+        .facts
+        .job
+        .set_scan_progress(matches!(next, PushdownScanStep::Piece { .. }).then(|| pieces.range_progress()));
+    if let PushdownScanStep::Piece { pairs, .. } = next {
         context.env.facts.job.read(pairs as usize);
-        context.env.facts.state.activity.scanned(scan, 0, pairs as usize);
+        context.env.facts.state.activity.count_scans(scan, 0, pairs as usize);
         context.count_entries(pairs as usize);
     }
     Ok(next)
@@ -154,8 +160,13 @@ pub async fn next_piece(
 
 /// The rows that have passed the filter at a leaseholder. The filter is reapplied only to rows that are reread under a
 /// lock.
-async fn passed_rows(scan: &Scan, layout: &ScanLayout, output: &[u8], context: &mut Context<'_>) -> Result<Vec<Row>> {
-    let pairs = pushdown::pairs(output)?;
+async fn decode_pushdown_rows(
+    scan: &Scan,
+    layout: &ScanLayout,
+    output: &[u8],
+    context: &mut Context<'_>,
+) -> Result<Vec<Row>> {
+    let pairs = pushdown::decode_pairs(output)?;
     if locks_rows(scan, context) {
         let keys: Vec<_> = pairs.iter().map(|(key, _)| key.to_vec()).collect();
         let (mut keys, mut rows) = (keys.into_iter(), Vec::new());
@@ -164,10 +175,10 @@ async fn passed_rows(scan: &Scan, layout: &ScanLayout, output: &[u8], context: &
         }
         return Ok(rows);
     }
-    interrupt::turn(pairs.len()).await?;
+    interrupt::spend_and_yield(pairs.len()).await?;
     let decode = |(key, value)| match &layout.covering {
         Some(parts) => layout.decode_entry(parts, key, value),
-        None => layout.complete(layout.decode_lazily(value)?),
+        None => layout.parse_lazy_documents(layout.decode_lazily(value)?),
     };
     pairs.into_iter().map(decode).collect()
 }

@@ -17,26 +17,26 @@ use quorate_types::row::is_unread;
 use std::collections::BTreeSet;
 
 /// Whether the scan is to read its rows without large values, and leave those to [`load_page`] or [`load_part`].
-pub fn applies(scan: &Scan, context: &Context<'_>) -> bool {
+pub fn should_prefilter(scan: &Scan, context: &Context<'_>) -> bool {
     scan.filter.is_some() && context.env.batching.is_none() && !filters_row_by_row(scan, context)
 }
 
 /// Whether the scan uses a large value of this row.
-pub fn needs_values(layout: &ScanLayout, row: &[u8]) -> bool {
+pub fn needs_large_values(layout: &ScanLayout, row: &[u8]) -> bool {
     references(row).any(|reference| needs_column(&layout.used, reference.column))
 }
 
 /// Drops rows from a page and loads the others. Returns the number of dropped rows before the page's new end.
 pub async fn load_page(scan: &Scan, layout: &ScanLayout, page: &mut Page, context: &mut Context<'_>) -> Result<usize> {
-    let sieve = Sieve::new(scan, layout);
+    let sieve = WideRowPrefilter::new(scan, layout);
     let mut dropped = BTreeSet::new();
     for (key, row) in &mut page.pairs {
-        if needs_values(layout, row) && sieve.rejects(row, context).await? {
+        if needs_large_values(layout, row) && sieve.rejects(row, context).await? {
             row.clear();
             dropped.insert(key.clone());
         }
     }
-    context.reader().load_page(page, scan.reverse, &layout.used).await?;
+    context.reader().load_page_values(page, scan.reverse, &layout.used).await?;
     Ok(page.pairs.extract_if(.., |(key, _)| dropped.contains(key)).count())
 }
 
@@ -48,27 +48,27 @@ pub async fn load_part(
     rows: &mut Vec<Option<Bytes>>,
     context: &mut Context<'_>,
 ) -> Result<()> {
-    let sieve = Sieve::new(scan, layout);
+    let sieve = WideRowPrefilter::new(scan, layout);
     for slot in rows.iter_mut() {
         if let Some(row) = slot
-            && needs_values(layout, row)
+            && needs_large_values(layout, row)
             && sieve.rejects(row, context).await?
         {
             *slot = None;
         }
     }
-    Ok(context.reader().load_part(keys, rows, &layout.used).await?)
+    Ok(context.reader().load_partial_get_values(keys, rows, &layout.used).await?)
 }
 
-struct Sieve<'s> {
+struct WideRowPrefilter<'s> {
     /// Each with the slots that it reads.
     conditions: Vec<(&'s Expr, BTreeSet<usize>)>,
     /// Decodes those slots, and leaves every large value unread.
     layout: ScanLayout,
 }
 
-impl<'s> Sieve<'s> {
-    fn new(scan: &'s Scan, layout: &ScanLayout) -> Sieve<'s> {
+impl<'s> WideRowPrefilter<'s> {
+    fn new(scan: &'s Scan, layout: &ScanLayout) -> WideRowPrefilter<'s> {
         let all = match &scan.filter {
             Some(Expr::And(conditions)) => conditions.as_slice(),
             other => other.as_slice(),
@@ -81,7 +81,7 @@ impl<'s> Sieve<'s> {
         let mut layout = layout.unparsed.as_ref().map_or(layout, |unparsed| &unparsed.layout).clone();
         layout.row_columns.retain(|(_, slot, _)| conditions.iter().any(|(_, slots)| slots.contains(slot)));
         layout.used = Some([].into());
-        Sieve { conditions, layout }
+        WideRowPrefilter { conditions, layout }
     }
 
     async fn rejects(&self, row: &[u8], context: &mut Context<'_>) -> Result<bool> {

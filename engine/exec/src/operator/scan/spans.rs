@@ -4,7 +4,7 @@
 //! next batch is sized by how many this one used.
 
 use crate::eval::Context;
-use crate::key_spans::{elementwise, scan_spans};
+use crate::key_spans::{expand_array_spans, scan_spans};
 use crate::keys::ScanLayout;
 use crate::operator::BATCH_ROWS;
 use crate::state::batching::is_unanswered;
@@ -44,24 +44,24 @@ pub async fn read_spans(
 
 /// Whether the spans of a scan have fewer than so many `entries`. The answer only chooses between two ways to the same rows, so
 /// the commit does not validate it.
-pub async fn has_fewer(
+pub async fn has_fewer_entries_than(
     entries: usize,
     spans: &[IndexSpan],
     layout: &ScanLayout,
     context: &mut Context<'_>,
 ) -> Result<bool> {
-    let called = with_calls_made(spans, context).await?;
-    let spans = elementwise(called.as_deref().unwrap_or(spans), context.env)?;
+    let called = evaluate_routine_bounds(spans, context).await?;
+    let spans = expand_array_spans(called.as_deref().unwrap_or(spans), context.env)?;
     let mut open: VecDeque<Span> = scan_spans(&layout.index, &spans, false, context.env)?.into();
     let mut missing = entries;
     while missing > 0 && !open.is_empty() {
         let width = open.len().min(BATCH_ROWS);
         let limit = Some(missing.div_ceil(width) as u64);
         let scans = Vec::from_iter(open.drain(..width).map(|span| Scan { limit, looks_only: true, ..Scan::all(span) }));
-        let pages = context.reader().loading_nothing().scan_many(&scans, &None).await?;
+        let pages = context.reader().without_large_values().scan_many(&scans, &None).await?;
         for page in pages {
             context.count_entries(page.pairs.len());
-            interrupt::turn(1 + page.pairs.len()).await?;
+            interrupt::spend_and_yield(1 + page.pairs.len()).await?;
             missing = missing.saturating_sub(page.pairs.len());
             open.extend(page.resume);
         }
@@ -70,7 +70,7 @@ pub async fn has_fewer(
 }
 
 /// The spans with the values of those bounds that call routines; `None` if none does.
-pub async fn with_calls_made(spans: &[IndexSpan], context: &mut Context<'_>) -> Result<Option<Vec<IndexSpan>>> {
+pub async fn evaluate_routine_bounds(spans: &[IndexSpan], context: &mut Context<'_>) -> Result<Option<Vec<IndexSpan>>> {
     let calls = |span: &IndexSpan| {
         span.equal.iter().chain(span.lower.value()).chain(span.upper.value()).any(Expr::calls_routine)
     };

@@ -17,18 +17,18 @@ use smallvec::{SmallVec, smallvec};
 use std::sync::Arc;
 
 /// The number of columns up to which a reader allocates nothing.
-const INLINE_COLUMNS: usize = 16;
+const MAX_INLINE_COLUMNS: usize = 16;
 
 /// Whether the values of a scan's rows come out as they are stored.
-fn applies(scan: &Scan, layout: &ScanLayout) -> bool {
+fn can_return_undecoded(scan: &Scan, layout: &ScanLayout) -> bool {
     let is_plain = scan.filter.is_none() && scan.lock.is_none() && scan.search.is_none() && !scan.skips_locked();
     is_plain && layout.covering.is_none() && layout.unparsed.is_none() && layout.partial.is_none()
 }
 
 impl ScanOperator {
-    /// See `Operator::spare_decoding`.
-    pub fn spare_decoding(&mut self) {
-        if matches!(&self.tree.step, ProgramOp::Scan(scan, layout) if applies(scan, layout)) {
+    /// See `Operator::allow_undecoded_result`.
+    pub fn allow_undecoded_result(&mut self) {
+        if matches!(&self.tree.step, ProgramOp::Scan(scan, layout) if can_return_undecoded(scan, layout)) {
             self.undecoded = Some(Vec::new());
         }
     }
@@ -43,7 +43,7 @@ impl ScanOperator {
     pub(super) fn keep_or_decode(&mut self, layout: &ScanLayout, mut stored: Vec<Bytes>) -> Result<Vec<Row>> {
         let left = self.left.map_or(usize::MAX, |left| left as usize);
         let is_whole = stored.len() >= left || self.spans.is_empty() && self.entries.len() == 0;
-        if !is_whole || !stored.iter().all(|it| row::is_plain(it)) {
+        if !is_whole || !stored.iter().all(|it| row::is_fully_inline(it)) {
             return stored.iter().map(|it| layout.decode_row(it)).collect();
         }
         stored.truncate(left);
@@ -119,9 +119,9 @@ pub struct RowReader<'r> {
     rest: std::slice::Iter<'r, Bytes>,
     row: &'r [u8],
     /// The places of the columns in `row`, in the order of their ids.
-    fields: SmallVec<[FieldLocation; INLINE_COLUMNS]>,
+    fields: SmallVec<[FieldLocation; MAX_INLINE_COLUMNS]>,
     /// For each column of the result, its position in `fields`.
-    ranks: SmallVec<[usize; INLINE_COLUMNS]>,
+    ranks: SmallVec<[usize; MAX_INLINE_COLUMNS]>,
 }
 
 impl<'r> RowReader<'r> {
@@ -130,7 +130,8 @@ impl<'r> RowReader<'r> {
         let Some(row) = self.rest.next() else { return Ok(false) };
         self.row = row;
         self.fields.fill(FieldLocation::ABSENT);
-        locate_fields(row, 0, self.layout.used.as_deref().unwrap_or_default(), &mut self.fields).ok_or_else(damaged)?;
+        locate_fields(row, 0, self.layout.used.as_deref().unwrap_or_default(), &mut self.fields)
+            .ok_or_else(corrupt_row_error)?;
         Ok(true)
     }
 
@@ -145,13 +146,13 @@ impl<'r> RowReader<'r> {
         }
         match field.bytes(self.row) {
             Some(bytes) if matches!(ty, Type::Text | Type::Varchar(_)) => {
-                std::str::from_utf8(bytes).map(UndecodedCell::Text).map_err(|_| damaged())
+                std::str::from_utf8(bytes).map(UndecodedCell::Text).map_err(|_| corrupt_row_error())
             }
             _ => field.value(self.row, ty).map(UndecodedCell::Value),
         }
     }
 }
 
-fn damaged() -> Error {
+fn corrupt_row_error() -> Error {
     Error::new(SqlState::DATA_CORRUPTED, "a stored row is damaged")
 }

@@ -1,6 +1,6 @@
 //! The rows of a partition that a call sees from each row.
 
-use super::partition::first_not;
+use super::partition::gallop_partition_point;
 use super::{Env, WindowPartition};
 use quorate_function::is_finite;
 use quorate_planner::plan::window::{FrameBound, FrameExclusion, FrameSpec, FrameUnits};
@@ -14,8 +14,8 @@ use std::ops::Range;
 /// A frame with the values of its offsets.
 pub struct FrameBounds<'p> {
     units: FrameUnits,
-    start: Edge,
-    end: Edge,
+    start: FrameEdge,
+    end: FrameEdge,
     /// For RANGE with an offset: the ordering key of a row.
     key: Option<&'p Expr>,
     /// The last start and the last end that were found by that key.
@@ -26,7 +26,7 @@ pub struct FrameBounds<'p> {
     exclusion: Option<FrameExclusion>,
 }
 
-enum Edge {
+enum FrameEdge {
     Unbounded,
     Current,
     Offset { distance: Value, is_preceding: bool },
@@ -44,13 +44,13 @@ impl<'p> FrameBounds<'p> {
             // NULLs sort at one end.
             let is_null = |place: usize| partition.eval(key, place, env).map(|value| value.is_null());
             let (begins_null, count) = (is_null(0)?, partition.count());
-            let border = first_not(0..count, count, |place| Ok(is_null(place)? == begins_null))?;
+            let border = gallop_partition_point(0..count, count, |place| Ok(is_null(place)? == begins_null))?;
             known = if begins_null { border..count } else { 0..border };
         }
         Ok(FrameBounds {
             units: frame.units,
-            start: partition.rows.look(0, |row| Edge::new(&frame.start, "starting", row, env))?,
-            end: partition.rows.look(0, |row| Edge::new(&frame.end, "ending", row, env))?,
+            start: partition.rows.with_row_at(0, |row| FrameEdge::new(&frame.start, "starting", row, env))?,
+            end: partition.rows.with_row_at(0, |row| FrameEdge::new(&frame.end, "ending", row, env))?,
             key: frame.key.as_ref(),
             found: Default::default(),
             known,
@@ -61,8 +61,8 @@ impl<'p> FrameBounds<'p> {
 
     /// The frame of a row in order: the rows before those that EXCLUDE takes out, the row itself if it stays among them, and the
     /// rows after them. Each part moves forward with the row, and may be empty.
-    pub fn parts(&self, place: usize, partition: &WindowPartition<'_>, env: &Env) -> Result<[Range<usize>; 3]> {
-        let frame = self.of(place, partition, env)?;
+    pub fn frame_ranges(&self, place: usize, partition: &WindowPartition<'_>, env: &Env) -> Result<[Range<usize>; 3]> {
+        let frame = self.frame_before_exclusion(place, partition, env)?;
         let left_out = match self.exclusion {
             None => frame.end..frame.end,
             Some(FrameExclusion::CurrentRow) => place..place + 1,
@@ -74,30 +74,35 @@ impl<'p> FrameBounds<'p> {
     }
 
     /// The frame of a row before EXCLUDE; it may be empty.
-    pub fn of(&self, place: usize, partition: &WindowPartition<'_>, env: &Env) -> Result<Range<usize>> {
-        let start = self.edge(&self.start, false, place, partition, env)?;
-        Ok(start..self.edge(&self.end, true, place, partition, env)?.max(start))
+    pub fn frame_before_exclusion(
+        &self,
+        place: usize,
+        partition: &WindowPartition<'_>,
+        env: &Env,
+    ) -> Result<Range<usize>> {
+        let start = self.edge_position(&self.start, false, place, partition, env)?;
+        Ok(start..self.edge_position(&self.end, true, place, partition, env)?.max(start))
     }
 
     /// The first row of the frame, or with `is_end` the first row after it.
-    fn edge(
+    fn edge_position(
         &self,
-        edge: &Edge,
+        edge: &FrameEdge,
         is_end: bool,
         place: usize,
         partition: &WindowPartition<'_>,
         env: &Env,
     ) -> Result<usize> {
         let steps = match edge {
-            Edge::Unbounded => return Ok(if is_end { partition.count() } else { 0 }),
-            Edge::Offset { distance, is_preceding } if self.units != FrameUnits::Range => {
+            FrameEdge::Unbounded => return Ok(if is_end { partition.count() } else { 0 }),
+            FrameEdge::Offset { distance, is_preceding } if self.units != FrameUnits::Range => {
                 i128::from(distance.as_i64().unwrap_or(0)) * if *is_preceding { -1 } else { 1 }
             }
-            Edge::Offset { distance, is_preceding } if self.known.contains(&place) => {
-                return self.by_value(place, (distance, *is_preceding), is_end, partition, env);
+            FrameEdge::Offset { distance, is_preceding } if self.known.contains(&place) => {
+                return self.range_offset_position(place, (distance, *is_preceding), is_end, partition, env);
             }
             // No other key is within any distance of NULL.
-            Edge::Current | Edge::Offset { .. } => 0,
+            FrameEdge::Current | FrameEdge::Offset { .. } => 0,
         };
         let moved =
             |from: usize, most: usize| (from as i128 + steps + i128::from(is_end)).clamp(0, most as i128) as usize;
@@ -105,11 +110,11 @@ impl<'p> FrameBounds<'p> {
             FrameUnits::Rows => moved(place, partition.count()),
             _ if steps == 0 && is_end => partition.peers(place).end,
             _ if steps == 0 => partition.peers(place).start,
-            _ => partition.start(moved(partition.group(place), partition.groups)),
+            _ => partition.start(moved(partition.peer_group_number(place), partition.groups)),
         })
     }
 
-    fn by_value(
+    fn range_offset_position(
         &self,
         place: usize,
         (distance, is_preceding): (&Value, bool),
@@ -146,16 +151,16 @@ impl<'p> FrameBounds<'p> {
             if is_end { order.is_le() } else { order.is_lt() }
         };
         let found = &self.found[usize::from(is_end)];
-        found.set(first_not(self.known.clone(), found.get(), |place| Ok(comes_before(&key_at(place)?)))?);
+        found.set(gallop_partition_point(self.known.clone(), found.get(), |place| Ok(comes_before(&key_at(place)?)))?);
         Ok(found.get())
     }
 }
 
-impl Edge {
-    fn new(bound: &FrameBound, which: &str, row: &[Value], env: &Env) -> Result<Edge> {
+impl FrameEdge {
+    fn new(bound: &FrameBound, which: &str, row: &[Value], env: &Env) -> Result<FrameEdge> {
         let (offset, is_preceding) = match bound {
-            FrameBound::Unbounded => return Ok(Edge::Unbounded),
-            FrameBound::Current => return Ok(Edge::Current),
+            FrameBound::Unbounded => return Ok(FrameEdge::Unbounded),
+            FrameBound::Current => return Ok(FrameEdge::Current),
             FrameBound::Preceding(offset) => (offset, true),
             FrameBound::Following(offset) => (offset, false),
         };
@@ -175,7 +180,7 @@ impl Edge {
             let message = format!("frame {which} offset must not be negative or NaN");
             return Err(Error::new(SqlState::INVALID_PRECEDING_OR_FOLLOWING_SIZE, message));
         }
-        Ok(Edge::Offset { distance, is_preceding })
+        Ok(FrameEdge::Offset { distance, is_preceding })
     }
 }
 

@@ -41,16 +41,16 @@ impl<'p> WindowCallState<'p> {
             call.args.get(number).map_or(Ok(Value::Null), |arg| partition.eval(arg, place, env))
         };
         let first_arg = |place: Option<usize>| place.map_or(Ok(Value::Null), |place| arg(0, place));
-        let in_frame = || self.frames.parts(place, partition, env).map(|[a, b, c]| a.chain(b).chain(c));
+        let in_frame = || self.frames.frame_ranges(place, partition, env).map(|[a, b, c]| a.chain(b).chain(c));
         let from_one = |count: usize| Value::Int8(count as i64 + 1);
         Ok(match &call.function {
             W::RowNumber => from_one(place),
             W::Rank => from_one(partition.peers(place).start),
-            W::DenseRank => from_one(partition.group(place)),
+            W::DenseRank => from_one(partition.peer_group_number(place)),
             W::PercentRank => Value::Float8(partition.peers(place).start as f64 / (rows - 1).max(1) as f64),
             W::CumeDist => Value::Float8(partition.peers(place).end as f64 / rows as f64),
-            W::Ntile => match positive(&arg(0, 0)?, "ntile", SqlState::INVALID_ARGUMENT_FOR_NTILE_FUNCTION)? {
-                Some(buckets) => Value::Int4(bucket(place, rows, buckets) as i32 + 1),
+            W::Ntile => match positive_argument(&arg(0, 0)?, "ntile", SqlState::INVALID_ARGUMENT_FOR_NTILE_FUNCTION)? {
+                Some(buckets) => Value::Int4(ntile_bucket(place, rows, buckets) as i32 + 1),
                 None => Value::Null,
             },
             W::Lag | W::Lead => {
@@ -65,22 +65,26 @@ impl<'p> WindowCallState<'p> {
             W::FirstValue => first_arg(in_frame()?.next())?,
             W::LastValue => first_arg(in_frame()?.next_back())?,
             W::NthValue => {
-                match positive(&arg(1, place)?, "nth_value", SqlState::INVALID_ARGUMENT_FOR_NTH_VALUE_FUNCTION)? {
+                match positive_argument(
+                    &arg(1, place)?,
+                    "nth_value",
+                    SqlState::INVALID_ARGUMENT_FOR_NTH_VALUE_FUNCTION,
+                )? {
                     Some(number) => first_arg(in_frame()?.nth(number - 1))?,
                     None => Value::Null,
                 }
             }
             W::Aggregate(aggregate) if call.frame.exclusion.is_some() => {
-                let frame = self.frames.parts(place, partition, env)?;
+                let frame = self.frames.frame_ranges(place, partition, env)?;
                 self.parts.resize_with(frame.len(), || SlidingAggregate::new(aggregate, env));
                 let mut whole = start(aggregate);
                 for (sliding, part) in self.parts.iter_mut().zip(frame) {
-                    sliding.add_to(&mut whole, part, partition.rows, env)?;
+                    sliding.merge_frame_into(&mut whole, part, partition.rows, env)?;
                 }
                 result(&whole, aggregate, env)?
             }
             W::Aggregate(aggregate) => {
-                let frame = self.frames.of(place, partition, env)?;
+                let frame = self.frames.frame_before_exclusion(place, partition, env)?;
                 self.sliding.get_or_insert_with(|| SlidingAggregate::new(aggregate, env)).value(
                     frame,
                     partition.rows,
@@ -92,7 +96,7 @@ impl<'p> WindowCallState<'p> {
 }
 
 /// An argument that counts from one; `None` if it is NULL.
-fn positive(value: &Value, function: &str, state: SqlState) -> Result<Option<usize>> {
+fn positive_argument(value: &Value, function: &str, state: SqlState) -> Result<Option<usize>> {
     match value.as_i64() {
         Some(..=0) => Err(Error::new(state, format!("argument of {function} must be greater than zero"))),
         number => Ok(number.map(|number| number as usize)),
@@ -100,7 +104,7 @@ fn positive(value: &Value, function: &str, state: SqlState) -> Result<Option<usi
 }
 
 /// The bucket of a row, from 0. The first buckets take the rows that are left over.
-fn bucket(place: usize, rows: usize, buckets: usize) -> usize {
+fn ntile_bucket(place: usize, rows: usize, buckets: usize) -> usize {
     let (size, larger) = (rows / buckets, rows % buckets);
     match place.checked_sub(larger * (size + 1)) {
         Some(behind) => larger + behind / size,

@@ -13,9 +13,9 @@ mod functions;
 mod partition;
 mod sliding;
 
-use super::{Operator, some_rows};
+use super::{Operator, non_empty_batch};
 use crate::Row;
-use crate::eval::{Context, Env, same};
+use crate::eval::{Context, Env, is_not_distinct};
 use crate::memory::MemoryCharge;
 use crate::program::{ProgramNode, ProgramOp};
 use crate::spill::RowBuffer;
@@ -27,7 +27,7 @@ use quorate_types::error::Result;
 use quorate_types::interrupt;
 use std::sync::Arc;
 
-const PURPOSE: &str = "a window";
+const MEMORY_CHARGE_LABEL: &str = "a window";
 
 /// State of a window.
 pub struct WindowOperator {
@@ -53,49 +53,50 @@ impl WindowOperator {
     /// The rows of the next partitions.
     pub async fn next(&mut self, context: &mut Context<'_>) -> Result<Option<Vec<Row>>> {
         let ProgramOp::Window(window) = &self.tree.step else { return Ok(None) };
-        if let Some(rows) = replay(&mut self.spilled).await? {
+        if let Some(rows) = next_spilled_rows(&mut self.spilled).await? {
             return Ok(Some(rows));
         }
-        let memory = self.memory.insert(context.reserve(PURPOSE));
+        let memory = self.memory.insert(context.new_memory_charge(MEMORY_CHARGE_LABEL));
         let width = window.partition.len();
-        let (open, key) =
-            self.open.get_or_insert_with(|| (RowBuffer::new(context.env, PURPOSE), vec![Value::Null; width]));
+        let (open, key) = self
+            .open
+            .get_or_insert_with(|| (RowBuffer::new(context.env, MEMORY_CHARGE_LABEL), vec![Value::Null; width]));
         let mut out = Vec::new();
         while out.len() < super::BATCH_ROWS && self.spilled.is_none() {
-            interrupt::turn(1).await?;
+            interrupt::spend_and_yield(1).await?;
             let Some(row) = self.ahead.next() else {
                 if !out.is_empty() {
                     break;
                 }
                 let Some(batch) = self.input.next(context).await? else {
-                    self.spilled = compute(window, open, &mut out, memory, context.env).await?;
+                    self.spilled = compute_partition(window, open, &mut out, memory, context.env).await?;
                     break;
                 };
                 self.ahead = batch.into_iter();
                 continue;
             };
             if replace_keys(window.partition.iter(), &row, key, context.env)? {
-                self.spilled = compute(window, open, &mut out, memory, context.env).await?;
+                self.spilled = compute_partition(window, open, &mut out, memory, context.env).await?;
             }
             open.push(row).await?;
         }
-        if out.is_empty() { replay(&mut self.spilled).await } else { Ok(Some(out)) }
+        if out.is_empty() { next_spilled_rows(&mut self.spilled).await } else { Ok(Some(out)) }
     }
 }
 
 /// The next rows of a finished partition; after the last ones it is dropped.
-async fn replay(spilled: &mut Option<(RowBuffer, usize)>) -> Result<Option<Vec<Row>>> {
+async fn next_spilled_rows(spilled: &mut Option<(RowBuffer, usize)>) -> Result<Option<Vec<Row>>> {
     let Some((rows, given)) = spilled else { return Ok(None) };
     let batch = rows.read(*given).await?.into_owned();
     *given += batch.len();
     if batch.is_empty() {
         *spilled = None;
     }
-    Ok(some_rows(batch))
+    Ok(non_empty_batch(batch))
 }
 
 /// Empties a partition. Its rows, with the values of all calls, are appended to `out`, or returned if it has spilled.
-async fn compute(
+async fn compute_partition(
     window: &Window,
     rows: &mut RowBuffer,
     out: &mut Vec<Row>,
@@ -110,17 +111,17 @@ async fn compute(
     for call in &window.calls {
         functions.push(WindowCallState::new(call, window, &partition, env)?);
     }
-    let mut spilled = rows.has_spilled().then(|| RowBuffer::new(env, PURPOSE));
+    let mut spilled = rows.has_spilled().then(|| RowBuffer::new(env, MEMORY_CHARGE_LABEL));
     let mut values = Vec::new();
     for place in 0..partition.count() {
-        interrupt::turn(functions.len()).await?;
+        interrupt::spend_and_yield(functions.len()).await?;
         let first = values.len();
         for function in &mut functions {
             values.push(function.value(place, &partition, env)?);
         }
         match &mut spilled {
             Some(spilled) => {
-                let row = rows.look(place, |row| Ok(row.iter().cloned().chain(values.drain(..)).collect()))?;
+                let row = rows.with_row_at(place, |row| Ok(row.iter().cloned().chain(values.drain(..)).collect()))?;
                 spilled.push(row).await?;
             }
             None => memory.charge(&values[first..], 0)?,

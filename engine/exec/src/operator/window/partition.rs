@@ -1,13 +1,13 @@
 //! The rows of one partition by position, and its groups of peers, stored in two bits per row.
 
-use super::{Env, same};
+use super::{Env, is_not_distinct};
 use crate::spill::RowBuffer;
 use quorate_planner::plan::{Expr, Window};
 use quorate_types::error::Result;
 use quorate_types::{Value, interrupt};
 use std::ops::Range;
 
-const WORD: usize = u64::BITS as usize;
+const BITS_PER_WORD: usize = u64::BITS as usize;
 
 /// The rows of a partition in their order.
 pub struct WindowPartition<'r> {
@@ -20,16 +20,17 @@ pub struct WindowPartition<'r> {
 
 impl<'r> WindowPartition<'r> {
     pub async fn new(window: &Window, rows: &'r RowBuffer, env: &mut Env) -> Result<WindowPartition<'r>> {
-        let mut partition = WindowPartition { rows, words: Vec::with_capacity(rows.count().div_ceil(WORD)), groups: 0 };
+        let mut partition =
+            WindowPartition { rows, words: Vec::with_capacity(rows.count().div_ceil(BITS_PER_WORD)), groups: 0 };
         let mut last = vec![Value::Null; window.order.len()];
         for place in 0..rows.count() {
-            interrupt::turn(1).await?;
-            if place % WORD == 0 {
+            interrupt::spend_and_yield(1).await?;
+            if place % BITS_PER_WORD == 0 {
                 partition.words.push((0, partition.groups));
             }
             let keys = window.order.iter().map(|key| &key.expr);
-            if rows.look(place, |row| replace_keys(keys, row, &mut last, env))? || place == 0 {
-                partition.words[place / WORD].0 |= 1 << (place % WORD);
+            if rows.with_row_at(place, |row| replace_keys(keys, row, &mut last, env))? || place == 0 {
+                partition.words[place / BITS_PER_WORD].0 |= 1 << (place % BITS_PER_WORD);
                 partition.groups += 1;
             }
         }
@@ -43,13 +44,13 @@ impl<'r> WindowPartition<'r> {
 
     /// The value of `expr` over the row at `place`.
     pub fn eval(&self, expr: &Expr, place: usize, env: &Env) -> Result<Value> {
-        self.rows.look(place, |row| env.eval(expr, row))
+        self.rows.with_row_at(place, |row| env.eval(expr, row))
     }
 
     /// The number of a row's group, from 0.
-    pub fn group(&self, place: usize) -> usize {
-        let (bits, before) = self.words[place / WORD];
-        before + (bits << (WORD - 1 - place % WORD)).count_ones() as usize - 1
+    pub fn peer_group_number(&self, place: usize) -> usize {
+        let (bits, before) = self.words[place / BITS_PER_WORD];
+        before + (bits << (BITS_PER_WORD - 1 - place % BITS_PER_WORD)).count_ones() as usize - 1
     }
 
     /// The first row of a group; past the last group, the number of rows.
@@ -59,18 +60,18 @@ impl<'r> WindowPartition<'r> {
         }
         let word = self.words.partition_point(|(_, before)| *before <= group) - 1;
         let (bits, before) = self.words[word];
-        word * WORD + (before..group).fold(bits, |bits, _| bits & (bits - 1)).trailing_zeros() as usize
+        word * BITS_PER_WORD + (before..group).fold(bits, |bits, _| bits & (bits - 1)).trailing_zeros() as usize
     }
 
     /// The peers of a row, itself among them.
     pub fn peers(&self, place: usize) -> Range<usize> {
-        let (bits, bit) = (self.words[place / WORD].0, place % WORD);
-        let start = match bits << (WORD - 1 - bit) {
-            0 => self.start(self.group(place)),
+        let (bits, bit) = (self.words[place / BITS_PER_WORD].0, place % BITS_PER_WORD);
+        let start = match bits << (BITS_PER_WORD - 1 - bit) {
+            0 => self.start(self.peer_group_number(place)),
             up_to => place - up_to.leading_zeros() as usize,
         };
         let end = match bits >> bit >> 1 {
-            0 => self.start(self.group(place) + 1),
+            0 => self.start(self.peer_group_number(place) + 1),
             behind => place + 1 + behind.trailing_zeros() as usize,
         };
         start..end
@@ -86,8 +87,8 @@ pub fn replace_keys<'e>(
 ) -> Result<bool> {
     let mut has_changed = false;
     for (key, last) in keys.zip(last) {
-        let value = env.look(key, row)?;
-        if !same(&value, last) {
+        let value = env.eval_borrowed(key, row)?;
+        if !is_not_distinct(&value, last) {
             (*last, has_changed) = (value.into_owned(), true);
         }
     }
@@ -96,7 +97,11 @@ pub fn replace_keys<'e>(
 
 /// The first of `places` for which `comes_before` fails. The search widens from `near`, so that it reads few blocks if the rows
 /// are on disk.
-pub fn first_not(places: Range<usize>, near: usize, comes_before: impl Fn(usize) -> Result<bool>) -> Result<usize> {
+pub fn gallop_partition_point(
+    places: Range<usize>,
+    near: usize,
+    comes_before: impl Fn(usize) -> Result<bool>,
+) -> Result<usize> {
     let Range { start: mut low, end: mut high } = places;
     let (mut probe, mut step) = (near, 1);
     while low < high {

@@ -34,7 +34,7 @@ pub struct SlidingAggregate<'p> {
 
 impl<'p> SlidingAggregate<'p> {
     pub fn new(call: &'p AggregateCall, env: &Env) -> SlidingAggregate<'p> {
-        let memory = env.reserve(super::PURPOSE);
+        let memory = env.new_memory_charge(super::MEMORY_CHARGE_LABEL);
         SlidingAggregate { call, frame: 0..0, front: Vec::new(), back: start(call), value: None, memory }
     }
 
@@ -56,7 +56,7 @@ impl<'p> SlidingAggregate<'p> {
     }
 
     /// Merges the state of these rows into that of earlier ones.
-    pub fn add_to(
+    pub fn merge_frame_into(
         &mut self,
         whole: &mut AggregateState,
         frame: Range<usize>,
@@ -66,7 +66,7 @@ impl<'p> SlidingAggregate<'p> {
         if self.call.transition.is_some() {
             return frame
                 .into_iter()
-                .try_for_each(|at| rows.look(at, |row| step(whole, self.call, row, env)).map(drop));
+                .try_for_each(|at| rows.with_row_at(at, |row| step(whole, self.call, row, env)).map(drop));
         }
         self.move_to(frame, rows, env)?;
         self.front.last().into_iter().chain([&self.back]).try_for_each(|state| whole.merge(state).map(drop))
@@ -79,7 +79,7 @@ impl<'p> SlidingAggregate<'p> {
             _ => self.restart(&frame, rows, env)?,
         }
         for place in self.frame.end..frame.end {
-            let grown = rows.look(place, |row| step(&mut self.back, self.call, row, env))?;
+            let grown = rows.with_row_at(place, |row| step(&mut self.back, self.call, row, env))?;
             self.memory.grow(grown)?;
         }
         self.frame = frame;
@@ -98,7 +98,7 @@ impl<'p> SlidingAggregate<'p> {
         };
         for place in self.frame.clone().rev() {
             let mut state = start(self.call);
-            rows.look(place, |row| step(&mut state, self.call, row, env))?;
+            rows.with_row_at(place, |row| step(&mut state, self.call, row, env))?;
             if let Some(later) = self.front.last() {
                 state.merge(later)?;
             }

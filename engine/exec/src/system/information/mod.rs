@@ -20,8 +20,8 @@ mod usage;
 use super::rights::owner_name;
 use super::{SystemRows, schema_name, text, yes_no};
 use crate::settings::table::SERVER_VERSION;
-use columns::numeric_facts;
-pub use columns::type_fact;
+use columns::numeric_precision_and_scale;
+pub use columns::type_attribute_value;
 use quorate_planner::catalog::access::acl::ObjectClass;
 use quorate_planner::catalog::system;
 use quorate_types::Value;
@@ -29,15 +29,15 @@ use quorate_types::Value;
 /// Fills the view if this file provides it. Others stay empty.
 pub fn fill(rows: &mut SystemRows<'_>) {
     match rows.name() {
-        "tables" => tables(rows),
-        "domains" | "user_defined_types" => columns::user_types(rows),
+        "tables" => fill_tables(rows),
+        "domains" | "user_defined_types" => columns::fill_user_types(rows),
         "routines" | "parameters" | "triggers" => routines::fill(rows),
-        "schemata" => schemata(rows),
-        "sequences" => sequences(rows),
+        "schemata" => fill_schemata(rows),
+        "sequences" => fill_sequences(rows),
         "information_schema_catalog_name" => rows.push([("catalog_name", text(&rows.env.facts.database))]),
-        "character_sets" => character_sets(rows),
-        "collations" | "collation_character_set_applicability" => collations(rows),
-        "sql_implementation_info" => implementation(rows),
+        "character_sets" => fill_character_sets(rows),
+        "collations" | "collation_character_set_applicability" => fill_collations(rows),
+        "sql_implementation_info" => fill_implementation_info(rows),
         _ if columns::fill(rows) || privileges::fill(rows) || types::fill(rows) || usage::fill(rows) => {}
         _ => constraints::fill(rows),
     }
@@ -45,16 +45,16 @@ pub fn fill(rows: &mut SystemRows<'_>) {
 
 /// The tables and views that the current role may know of.
 pub fn visible_tables(rows: &SystemRows<'_>) -> Vec<std::sync::Arc<quorate_planner::catalog::Table>> {
-    privileges::relations(rows, false).tables
+    privileges::visible_relations(rows, false).tables
 }
 
 /// The database, in which everything is.
-fn catalog(rows: &SystemRows<'_>) -> Value {
+fn catalog_name(rows: &SystemRows<'_>) -> Value {
     text(&rows.env.facts.database)
 }
 
-fn tables(rows: &mut SystemRows<'_>) {
-    let relations = privileges::relations(rows, false);
+fn fill_tables(rows: &mut SystemRows<'_>) {
+    let relations = privileges::visible_relations(rows, false);
     for table in relations.system {
         let kind = if table.is_view { "VIEW" } else { "BASE TABLE" };
         let schema = system::schema_name(table.schema).unwrap_or_default();
@@ -67,14 +67,14 @@ fn tables(rows: &mut SystemRows<'_>) {
             false if table.view.is_some() => "VIEW",
             false => "BASE TABLE",
         };
-        let writable = rows.wants("is_insertable_into") && super::user_views::is_insertable(rows.env, &table);
+        let writable = rows.reads_column("is_insertable_into") && super::user_views::is_insertable(rows.env, &table);
         table_row(rows, [schema_name(rows.env, table.schema), &table.name, kind], writable);
     }
 }
 
 fn table_row(rows: &mut SystemRows<'_>, [schema, name, kind]: [&str; 3], writable: bool) {
     rows.push([
-        ("table_catalog", catalog(rows)),
+        ("table_catalog", catalog_name(rows)),
         ("table_schema", text(schema)),
         ("table_name", text(name)),
         ("table_type", text(kind)),
@@ -83,7 +83,7 @@ fn table_row(rows: &mut SystemRows<'_>, [schema, name, kind]: [&str; 3], writabl
     ]);
 }
 
-fn schemata(rows: &mut SystemRows<'_>) {
+fn fill_schemata(rows: &mut SystemRows<'_>) {
     let (view, actor) = (rows.env.facts.catalog.clone(), rows.env.facts.actor.clone());
     let own = view.schemas(rows.env.facts.database_id).map(|schema| (schema.id, schema.name.as_str()));
     for (id, name) in system::schemas().iter().copied().chain(own) {
@@ -92,21 +92,21 @@ fn schemata(rows: &mut SystemRows<'_>) {
             continue;
         }
         let owner = owner_name(rows, ObjectClass::Schema, id.0);
-        rows.push([("catalog_name", catalog(rows)), ("schema_name", text(name)), ("schema_owner", owner)]);
+        rows.push([("catalog_name", catalog_name(rows)), ("schema_name", text(name)), ("schema_owner", owner)]);
     }
 }
 
 /// Sequences without those that belong to identity columns.
-fn sequences(rows: &mut SystemRows<'_>) {
-    for sequence in privileges::relations(rows, false).sequences {
+fn fill_sequences(rows: &mut SystemRows<'_>) {
+    for sequence in privileges::visible_relations(rows, false).sequences {
         let owner = sequence.owned_by.and_then(|(table, column)| rows.env.facts.catalog.table(table)?.column(column));
         if owner.is_some_and(|column| column.identity.is_some()) {
             continue;
         }
         let options = &sequence.options;
-        let [precision, radix, scale] = numeric_facts(&options.ty);
+        let [precision, radix, scale] = numeric_precision_and_scale(&options.ty);
         rows.push([
-            ("sequence_catalog", catalog(rows)),
+            ("sequence_catalog", catalog_name(rows)),
             ("sequence_schema", text(schema_name(rows.env, sequence.schema))),
             ("sequence_name", text(&sequence.name)),
             ("data_type", text(options.ty.sql_name())),
@@ -122,22 +122,22 @@ fn sequences(rows: &mut SystemRows<'_>) {
     }
 }
 
-fn character_sets(rows: &mut SystemRows<'_>) {
+fn fill_character_sets(rows: &mut SystemRows<'_>) {
     rows.push([
         ("character_set_name", text("UTF8")),
         ("character_repertoire", text("UCS")),
         ("form_of_use", text("UTF8")),
-        ("default_collate_catalog", catalog(rows)),
+        ("default_collate_catalog", catalog_name(rows)),
     ]);
 }
 
-fn collations(rows: &mut SystemRows<'_>) {
+fn fill_collations(rows: &mut SystemRows<'_>) {
     let facts = &rows.env.facts;
     let own = facts.catalog.user_collations(facts.database_id);
     let own = own.filter_map(|known| Some((facts.catalog.schema_name(known.schema)?, known.name.as_str())));
     for (schema, name) in own.chain(system::collations().map(|(_, name)| (system::PG_CATALOG, name))) {
-        rows.push_all(&[
-            ("collation_catalog", catalog(rows)),
+        rows.push_variable_columns(&[
+            ("collation_catalog", catalog_name(rows)),
             ("collation_schema", text(schema)),
             ("collation_name", text(name)),
             ("pad_attribute", text("NO PAD")),
@@ -147,7 +147,7 @@ fn collations(rows: &mut SystemRows<'_>) {
 }
 
 /// The standard's numbers and names of the items, with PostgreSQL's codes for their values.
-fn implementation(rows: &mut SystemRows<'_>) {
+fn fill_implementation_info(rows: &mut SystemRows<'_>) {
     let isolation = match rows.env.settings.get("default_transaction_isolation") {
         Some("serializable") => 8,
         Some("repeatable read") => 4,

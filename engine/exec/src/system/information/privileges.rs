@@ -5,8 +5,8 @@
 use super::super::asked::RelationList;
 use super::super::rights::{owner, role_name};
 use super::super::{SystemRows, schema_name, text, yes_no};
-use super::catalog;
-use quorate_planner::catalog::access::acl::{Acl, AclItem, ObjectClass, PUBLIC, Rights};
+use super::catalog_name;
+use quorate_planner::catalog::access::acl::{Acl, AclItem, ObjectClass, PUBLIC_ROLE, Rights};
 use quorate_planner::catalog::{Role, RoleId, system};
 use quorate_types::Value;
 use std::sync::Arc;
@@ -24,10 +24,10 @@ pub fn fill(rows: &mut SystemRows<'_>) -> bool {
             let roles: Vec<Arc<Role>> = rows.env.facts.catalog.roles().cloned().collect();
             roles
                 .iter()
-                .filter(|role| actor.holds(role.id))
+                .filter(|role| actor.has_privileges_of(role.id))
                 .for_each(|role| rows.push([("role_name", text(&role.name))]));
         }
-        "applicable_roles" | "administrable_role_authorizations" => memberships(rows),
+        "applicable_roles" | "administrable_role_authorizations" => fill_memberships(rows),
         _ => return false,
     }
     true
@@ -35,7 +35,7 @@ pub fn fill(rows: &mut SystemRows<'_>) -> bool {
 
 /// The relations that the views about tables and columns show; `of_constraints`: those about constraints, for which SELECT is
 /// not enough.
-pub fn relations(rows: &SystemRows<'_>, of_constraints: bool) -> RelationList {
+pub fn visible_relations(rows: &SystemRows<'_>, of_constraints: bool) -> RelationList {
     let mut relations = rows.asked.relations(rows.env);
     // The standard has no materialized views.
     relations.tables.retain(|table| table.view.as_ref().is_none_or(|view| !view.materialized));
@@ -45,8 +45,8 @@ pub fn relations(rows: &SystemRows<'_>, of_constraints: bool) -> RelationList {
     }
     let without = if of_constraints { Rights::SELECT } else { Rights::NONE };
     let any = |class, id| {
-        let rights = actor.rights_on(view, class, id).and(actor.rights_on_any_column(view, id));
-        actor.owns(view, class, id) || !rights.without(without.and(Rights::MAINTAIN)).is_none()
+        let rights = actor.rights_on(view, class, id).union_with(actor.rights_on_any_column(view, id));
+        actor.owns(view, class, id) || !rights.without(without.union_with(Rights::MAINTAIN)).is_none()
     };
     relations.tables.retain(|table| any(ObjectClass::Table, table.id.0));
     relations.sequences.retain(|sequence| any(ObjectClass::Sequence, sequence.id.0));
@@ -55,25 +55,27 @@ pub fn relations(rows: &SystemRows<'_>, of_constraints: bool) -> RelationList {
 }
 
 /// A right is shown to its grantor and its grantee, and to all roles if it is granted to PUBLIC.
-fn is_shown(rows: &SystemRows<'_>, item: &AclItem) -> bool {
+fn is_visible_to_role(rows: &SystemRows<'_>, item: &AclItem) -> bool {
     let actor = &rows.env.facts.actor;
-    let is_own = actor.holds(item.grantor) || item.grantee != PUBLIC && actor.holds(item.grantee);
-    is_own || item.grantee == PUBLIC && !rows.name().starts_with("role_")
+    let is_own =
+        actor.has_privileges_of(item.grantor) || item.grantee != PUBLIC_ROLE && actor.has_privileges_of(item.grantee);
+    is_own || item.grantee == PUBLIC_ROLE && !rows.name().starts_with("role_")
 }
 
 fn grantee(rows: &SystemRows<'_>, role: RoleId) -> Value {
-    if role == PUBLIC { text("PUBLIC") } else { role_name(rows, role) }
+    if role == PUBLIC_ROLE { text("PUBLIC") } else { role_name(rows, role) }
 }
 
 /// Whether a right can be passed on: by the owner always.
 fn is_grantable(rows: &SystemRows<'_>, item: &AclItem, right: Rights, owner: RoleId) -> Value {
     let facts = &rows.env.facts;
-    let is_owner = item.grantee != PUBLIC && facts.catalog.holds(item.grantee, owner, facts.database_id);
+    let is_owner =
+        item.grantee != PUBLIC_ROLE && facts.catalog.role_has_privileges_of(item.grantee, owner, facts.database_id);
     yes_no(is_owner || item.grantable.has(right))
 }
 
-fn shown_items(rows: &SystemRows<'_>, acl: &Acl) -> Vec<AclItem> {
-    acl.0.iter().filter(|item| is_shown(rows, item)).copied().collect()
+fn visible_acl_items(rows: &SystemRows<'_>, acl: &Acl) -> Vec<AclItem> {
+    acl.0.iter().filter(|item| is_visible_to_role(rows, item)).copied().collect()
 }
 
 fn table_privileges(rows: &mut SystemRows<'_>) {
@@ -81,12 +83,12 @@ fn table_privileges(rows: &mut SystemRows<'_>) {
         let id = table.id.0;
         let (acl, owner) =
             (rows.env.facts.catalog.acl(ObjectClass::Table, id).into_owned(), owner(rows, ObjectClass::Table, id));
-        for item in shown_items(rows, &acl) {
-            for (right, name) in item.rights.common(ObjectClass::Table.all()).each() {
+        for item in visible_acl_items(rows, &acl) {
+            for (right, name) in item.rights.intersect_with(ObjectClass::Table.grant_all_rights()).iter_named() {
                 rows.push([
                     ("grantor", role_name(rows, item.grantor)),
                     ("grantee", grantee(rows, item.grantee)),
-                    ("table_catalog", catalog(rows)),
+                    ("table_catalog", catalog_name(rows)),
                     ("table_schema", text(schema_name(rows.env, table.schema))),
                     ("table_name", text(&table.name)),
                     ("privilege_type", text(name)),
@@ -109,12 +111,12 @@ fn column_privileges(rows: &mut SystemRows<'_>) {
             if let Some(own) = view.ownership(ObjectClass::Table, id).and_then(|known| known.column_acl(column.id)) {
                 acl.merge(own);
             }
-            for item in shown_items(rows, &acl) {
-                for (right, name) in item.rights.common(ObjectClass::Column.all()).each() {
+            for item in visible_acl_items(rows, &acl) {
+                for (right, name) in item.rights.intersect_with(ObjectClass::Column.grant_all_rights()).iter_named() {
                     rows.push([
                         ("grantor", role_name(rows, item.grantor)),
                         ("grantee", grantee(rows, item.grantee)),
-                        ("table_catalog", catalog(rows)),
+                        ("table_catalog", catalog_name(rows)),
                         ("table_schema", text(schema_name(rows.env, table.schema))),
                         ("table_name", text(&table.name)),
                         ("column_name", text(&column.name)),
@@ -128,21 +130,26 @@ fn column_privileges(rows: &mut SystemRows<'_>) {
 }
 
 /// A row for each shown grant of the only right that an object of its class has. `names` are the columns that name the object.
-fn grants(rows: &mut SystemRows<'_>, (class, id): (ObjectClass, u32), names: &[(&str, Value)]) {
+fn add_object_grants(rows: &mut SystemRows<'_>, (class, id): (ObjectClass, u32), names: &[(&str, Value)]) {
     let (acl, owner) = (rows.env.facts.catalog.acl(class, id).into_owned(), owner(rows, class, id));
-    list_grants(rows, &acl, (class, owner), names);
+    add_acl_grants(rows, &acl, (class, owner), names);
 }
 
-fn list_grants(rows: &mut SystemRows<'_>, acl: &Acl, (class, owner): (ObjectClass, RoleId), names: &[(&str, Value)]) {
-    for item in shown_items(rows, acl) {
-        for (right, name) in item.rights.common(class.all()).each() {
+fn add_acl_grants(
+    rows: &mut SystemRows<'_>,
+    acl: &Acl,
+    (class, owner): (ObjectClass, RoleId),
+    names: &[(&str, Value)],
+) {
+    for item in visible_acl_items(rows, acl) {
+        for (right, name) in item.rights.intersect_with(class.grant_all_rights()).iter_named() {
             let grant = [
                 ("grantor", role_name(rows, item.grantor)),
                 ("grantee", grantee(rows, item.grantee)),
                 ("privilege_type", text(if rows.name().contains("udt") { "TYPE USAGE" } else { name })),
                 ("is_grantable", is_grantable(rows, &item, right, owner)),
             ];
-            rows.push_all(&[names, &grant].concat());
+            rows.push_variable_columns(&[names, &grant].concat());
         }
     }
 }
@@ -150,8 +157,8 @@ fn list_grants(rows: &mut SystemRows<'_>, acl: &Acl, (class, owner): (ObjectClas
 fn routine_privileges(rows: &mut SystemRows<'_>) {
     let facts = &rows.env.facts;
     for routine in facts.catalog.routines(facts.database_id) {
-        let names = super::routines::names(rows, routine);
-        grants(rows, (ObjectClass::Function, routine.id), &names);
+        let names = super::routines::routine_name_columns(rows, routine);
+        add_object_grants(rows, (ObjectClass::Function, routine.id), &names);
     }
 }
 
@@ -159,15 +166,19 @@ fn routine_privileges(rows: &mut SystemRows<'_>) {
 fn type_privileges(rows: &mut SystemRows<'_>) {
     let facts = &rows.env.facts;
     let named = |rows: &SystemRows<'_>, schema, name: &str| {
-        [("udt_catalog", catalog(rows)), ("udt_schema", text(schema_name(rows.env, schema))), ("udt_name", text(name))]
+        [
+            ("udt_catalog", catalog_name(rows)),
+            ("udt_schema", text(schema_name(rows.env, schema))),
+            ("udt_name", text(name)),
+        ]
     };
     for known in facts.catalog.user_types(facts.database_id).filter(|known| known.attributes().is_some()) {
         let names = named(rows, known.schema, &known.name);
-        grants(rows, (ObjectClass::Type, known.id), &names);
+        add_object_grants(rows, (ObjectClass::Type, known.id), &names);
     }
     for table in facts.catalog.tables_of(facts.database_id) {
         let (names, owner) = (named(rows, table.schema, &table.name), owner(rows, ObjectClass::Table, table.id.0));
-        list_grants(rows, &Acl::default_of(ObjectClass::Type, owner), (ObjectClass::Type, owner), &names);
+        add_acl_grants(rows, &Acl::default_of(ObjectClass::Type, owner), (ObjectClass::Type, owner), &names);
     }
 }
 
@@ -176,13 +187,13 @@ fn usage_privileges(rows: &mut SystemRows<'_>) {
     for sequence in rows.asked.relations(rows.env).sequences {
         let id = sequence.id.0;
         // PostgreSQL's view takes a table's default rights for those of a sequence, and they lack USAGE.
-        let Some(acl) = rows.env.facts.catalog.written_acl(ObjectClass::Sequence, id) else { continue };
+        let Some(acl) = rows.env.facts.catalog.stored_acl(ObjectClass::Sequence, id) else { continue };
         let owner = owner(rows, ObjectClass::Sequence, id);
-        for item in shown_items(rows, &acl).into_iter().filter(|item| item.rights.has(Rights::USAGE)) {
+        for item in visible_acl_items(rows, &acl).into_iter().filter(|item| item.rights.has(Rights::USAGE)) {
             rows.push([
                 ("grantor", role_name(rows, item.grantor)),
                 ("grantee", grantee(rows, item.grantee)),
-                ("object_catalog", catalog(rows)),
+                ("object_catalog", catalog_name(rows)),
                 ("object_schema", text(schema_name(rows.env, sequence.schema))),
                 ("object_name", text(&sequence.name)),
                 ("object_type", text("SEQUENCE")),
@@ -194,12 +205,12 @@ fn usage_privileges(rows: &mut SystemRows<'_>) {
     let facts = &rows.env.facts;
     for domain in facts.catalog.user_types(facts.database_id).filter(|known| known.domain_base().is_some()) {
         let names = [
-            ("object_catalog", catalog(rows)),
+            ("object_catalog", catalog_name(rows)),
             ("object_schema", text(schema_name(rows.env, domain.schema))),
             ("object_name", text(&domain.name)),
             ("object_type", text("DOMAIN")),
         ];
-        grants(rows, (ObjectClass::Type, domain.id), &names);
+        add_object_grants(rows, (ObjectClass::Type, domain.id), &names);
     }
     if rows.name() == "role_usage_grants" {
         return;
@@ -208,7 +219,7 @@ fn usage_privileges(rows: &mut SystemRows<'_>) {
         rows.push([
             ("grantor", text("postgres")),
             ("grantee", text("PUBLIC")),
-            ("object_catalog", catalog(rows)),
+            ("object_catalog", catalog_name(rows)),
             ("object_schema", text(system::PG_CATALOG)),
             ("object_name", text(name)),
             ("object_type", text("COLLATION")),
@@ -219,11 +230,11 @@ fn usage_privileges(rows: &mut SystemRows<'_>) {
 }
 
 /// The direct and indirect memberships of the current role.
-fn memberships(rows: &mut SystemRows<'_>) {
+fn fill_memberships(rows: &mut SystemRows<'_>) {
     let actor = rows.env.facts.actor.clone();
     let admins_only = rows.name() == "administrable_role_authorizations";
     let roles: Vec<Arc<Role>> = rows.env.facts.catalog.roles().cloned().collect();
-    for role in roles.iter().filter(|role| actor.holds(role.id)) {
+    for role in roles.iter().filter(|role| actor.has_privileges_of(role.id)) {
         for membership in role.record.member_of.iter().filter(|membership| membership.admin || !admins_only) {
             rows.push([
                 ("grantee", text(&role.name)),

@@ -1,16 +1,17 @@
 //! The rows of the system tables that show the recent history of the nodes.
 
-use super::{HIDDEN, may_see, milliseconds, number};
+use super::{INSUFFICIENT_PRIVILEGE_TEXT, may_see_role_activity, milliseconds, number_value};
 use crate::clock::wall_to_pg;
 use crate::cluster::RangeStatus;
 use crate::monitor::{
-    CommitSample, HeatBucket, MemoryPart, MetricSample, MonitorEvent, NodeCounters, SERIES, ScrubStatus, SlowStatement,
+    CommitSample, HeatBucket, METRIC_COLUMNS, MemoryComponent, MetricSample, MonitorEvent, NodeCounters, ScrubStatus,
+    SlowStatement,
 };
 use crate::system::{SystemRows, oid};
 use quorate_types::{Array, Type, Value};
 use std::sync::Arc;
 
-pub fn event(rows: &mut SystemRows<'_>, node: Value, event: MonitorEvent) {
+pub fn add_event_row(rows: &mut SystemRows<'_>, node: Value, event: MonitorEvent) {
     rows.push([
         ("node_id", node),
         ("time", Value::Timestamptz(event.time)),
@@ -19,50 +20,54 @@ pub fn event(rows: &mut SystemRows<'_>, node: Value, event: MonitorEvent) {
     ]);
 }
 
-pub fn scrubs(rows: &mut SystemRows<'_>, all: Vec<(u64, ScrubStatus)>) {
+pub fn fill_scrubs(rows: &mut SystemRows<'_>, all: Vec<(u64, ScrubStatus)>) {
     let array = |of: Type, values: Vec<Value>| Value::Array(Arc::new(Array::new(of, values)));
     for (node, scrub) in all {
         rows.push([
-            ("node_id", number(node)),
+            ("node_id", number_value(node)),
             ("began", scrub.began.map(|began| Value::Timestamptz(wall_to_pg(began))).into()),
-            ("checked_bytes", number(scrub.checked_bytes)),
-            ("left_bytes", number(scrub.left_bytes)),
+            ("checked_bytes", number_value(scrub.checked_bytes)),
+            ("left_bytes", number_value(scrub.left_bytes)),
             ("damaged_files", array(Type::Text, scrub.files.into_iter().map(Value::from).collect())),
-            ("damaged_ranges", array(Type::Int8, scrub.replicas.iter().map(|(range, _)| number(*range)).collect())),
+            (
+                "damaged_ranges",
+                array(Type::Int8, scrub.replicas.iter().map(|(range, _)| number_value(*range)).collect()),
+            ),
         ]);
     }
 }
 
-pub fn memory(rows: &mut SystemRows<'_>, all: Vec<(u64, Vec<MemoryPart>)>) {
+pub fn fill_memory_usage(rows: &mut SystemRows<'_>, all: Vec<(u64, Vec<MemoryComponent>)>) {
     for (node, parts) in all {
-        for MemoryPart { name, bytes, share } in parts {
-            let share = ("share_bytes", share.map(number).into());
-            rows.push([("node_id", number(node)), ("part", name.into()), ("bytes", number(bytes)), share]);
+        for MemoryComponent { name, bytes, share } in parts {
+            let share = ("share_bytes", share.map(number_value).into());
+            rows.push([("node_id", number_value(node)), ("part", name.into()), ("bytes", number_value(bytes)), share]);
         }
     }
 }
 
-pub fn work(rows: &mut SystemRows<'_>, all: Vec<(u64, NodeCounters)>) {
+pub fn fill_node_counters(rows: &mut SystemRows<'_>, all: Vec<(u64, NodeCounters)>) {
     for (node, work) in all {
         rows.push([
-            ("node_id", number(node)),
+            ("node_id", number_value(node)),
             ("cpu_seconds", work.cpu_seconds.into()),
-            ("range_requests", number(work.range_requests)),
-            ("remote_requests", number(work.remote_requests)),
-            ("oracle_requests", number(work.oracle_requests)),
-            ("written_ranges", number(work.written_ranges)),
-            ("raft_entries", number(work.raft_entries)),
-            ("fsyncs", number(work.fsyncs)),
-            ("calls", number(work.calls[0])),
-            ("messages", number(work.messages[0])),
+            ("range_requests", number_value(work.range_requests)),
+            ("remote_requests", number_value(work.remote_requests)),
+            ("oracle_requests", number_value(work.oracle_requests)),
+            ("written_ranges", number_value(work.written_ranges)),
+            ("raft_entries", number_value(work.raft_entries)),
+            ("fsyncs", number_value(work.fsyncs)),
+            ("calls", number_value(work.calls[0])),
+            ("messages", number_value(work.messages[0])),
         ]);
     }
 }
 
-pub fn slow_statement(rows: &mut SystemRows<'_>, node: Value, slow: SlowStatement) {
+pub fn add_slow_statement_row(rows: &mut SystemRows<'_>, node: Value, slow: SlowStatement) {
     let (commit_id, trace) = slow.commit.unzip();
-    let (env, is_monitor) = (rows.env, rows.env.facts.actor.sees_others());
-    let is_shown = is_monitor || env.facts.rights.role_named(&slow.user).is_some_and(|role| may_see(env, role.id.0));
+    let (env, is_monitor) = (rows.env, rows.env.facts.actor.can_see_other_sessions());
+    let is_shown =
+        is_monitor || env.facts.rights.role_named(&slow.user).is_some_and(|role| may_see_role_activity(env, role.id.0));
     rows.push([
         ("node_id", node),
         ("time", Value::Timestamptz(slow.time)),
@@ -70,13 +75,13 @@ pub fn slow_statement(rows: &mut SystemRows<'_>, node: Value, slow: SlowStatemen
         ("user_name", slow.user.into()),
         ("database", slow.database.into()),
         ("duration_ms", milliseconds(slow.took)),
-        ("rows", number(slow.rows)),
-        ("retries", number(slow.retries)),
+        ("rows", number_value(slow.rows)),
+        ("retries", number_value(slow.retries)),
         ("lock_wait_ms", milliseconds(slow.lock_wait)),
         ("sqlstate", slow.sqlstate.into()),
         ("queryid", is_shown.then_some(slow.query_id).into()),
-        ("query", if is_shown { slow.query.into() } else { HIDDEN.into() }),
-        ("commit_id", commit_id.map(number).into()),
+        ("query", if is_shown { slow.query.into() } else { INSUFFICIENT_PRIVILEGE_TEXT.into() }),
+        ("commit_id", commit_id.map(number_value).into()),
         ("trace", trace.filter(|_| is_monitor).into()),
     ]);
 }
@@ -85,43 +90,43 @@ pub fn commit(rows: &mut SystemRows<'_>, node: Value, commit: CommitSample) {
     rows.push([
         ("node_id", node),
         ("time", Value::Timestamptz(commit.time)),
-        ("commit_id", number(commit.commit_id)),
+        ("commit_id", number_value(commit.commit_id)),
         ("path", commit.path.into()),
-        ("ranges", number(commit.ranges)),
-        ("rounds", number(commit.rounds)),
+        ("ranges", number_value(commit.ranges)),
+        ("rounds", number_value(commit.rounds)),
         ("duration_ms", milliseconds(commit.took)),
         ("pid", commit.pid.into()),
         ("description", commit.description.into()),
     ]);
 }
 
-pub fn commit_steps(rows: &mut SystemRows<'_>, _node: Value, commit: CommitSample) {
-    let is_monitor = rows.env.facts.actor.sees_others();
+pub fn add_commit_step_rows(rows: &mut SystemRows<'_>, _node: Value, commit: CommitSample) {
+    let is_monitor = rows.env.facts.actor.can_see_other_sessions();
     for step in commit.steps {
         let (range, key) = step.place.unzip();
         rows.push([
-            ("commit_id", number(commit.commit_id)),
+            ("commit_id", number_value(commit.commit_id)),
             ("at_ms", milliseconds(step.at)),
             ("took_ms", milliseconds(step.took)),
             ("event", step.event.into()),
-            ("range_id", range.map(number).into()),
+            ("range_id", range.map(number_value).into()),
             ("key", key.filter(|_| is_monitor).into()),
         ]);
     }
 }
 
 /// A bucket counts for the range that holds its first key now. The `ranges` are in the order of their keys.
-pub fn heat(rows: &mut SystemRows<'_>, (buckets, ranges): (Vec<(u64, HeatBucket)>, Vec<RangeStatus>)) {
+pub fn fill_heat_map(rows: &mut SystemRows<'_>, (buckets, ranges): (Vec<(u64, HeatBucket)>, Vec<RangeStatus>)) {
     for (node, bucket) in buckets {
         let range = ranges.get(ranges.partition_point(|range| range.span.end <= bucket.first));
         let range = range.filter(|range| range.id != 0 && range.span.contains(&bucket.first));
-        heat_bucket(rows, number(node), range.map(|range| number(range.id)).into(), &bucket);
+        add_heat_bucket_row(rows, number_value(node), range.map(|range| number_value(range.id)).into(), &bucket);
     }
 }
 
-fn heat_bucket(rows: &mut SystemRows<'_>, node: Value, range: Value, bucket: &HeatBucket) {
-    let (view, viewer) = (&rows.env.facts.catalog, rows.env.facts.key_viewer());
-    let bytes = |key: &[u8]| viewer.sees_values(key).then(|| Value::bytea(key)).into();
+fn add_heat_bucket_row(rows: &mut SystemRows<'_>, node: Value, range: Value, bucket: &HeatBucket) {
+    let (view, viewer) = (&rows.env.facts.catalog, rows.env.facts.key_redactor());
+    let bytes = |key: &[u8]| viewer.may_see_values(key).then(|| Value::bytea(key)).into();
     let Some(table) = crate::catalog::table_of_key(view, &bucket.first) else { return };
     rows.push([
         ("node_id", node),
@@ -130,19 +135,19 @@ fn heat_bucket(rows: &mut SystemRows<'_>, node: Value, range: Value, bucket: &He
         ("table_name", table.name.as_str().into()),
         ("start_key", rows.if_wanted("start_key", || viewer.key_text(&bucket.first).into())),
         ("end_key", rows.if_wanted("end_key", || viewer.key_text(&bucket.last).into())),
-        ("reads", number(bucket.reads)),
-        ("writes", number(bucket.writes)),
+        ("reads", number_value(bucket.reads)),
+        ("writes", number_value(bucket.writes)),
         ("start_bytes", bytes(&bucket.first)),
         ("end_bytes", bytes(&bucket.last)),
         ("range_id", range),
     ]);
 }
 
-pub fn sample(rows: &mut SystemRows<'_>, node: Value, sample: MetricSample) {
-    let values: [_; SERIES.len() + 2] = std::array::from_fn(|at| match at {
+pub fn add_metric_sample_row(rows: &mut SystemRows<'_>, node: Value, sample: MetricSample) {
+    let values: [_; METRIC_COLUMNS.len() + 2] = std::array::from_fn(|at| match at {
         0 => ("node_id", node.clone()),
         1 => ("time", Value::Timestamptz(sample.time)),
-        _ => (SERIES[at - 2], Some(sample.values[at - 2]).filter(|value| !value.is_nan()).into()),
+        _ => (METRIC_COLUMNS[at - 2], Some(sample.values[at - 2]).filter(|value| !value.is_nan()).into()),
     });
     rows.push(values);
 }

@@ -15,12 +15,12 @@ mod history;
 pub(super) mod progress;
 mod sessions;
 
-use super::{SystemQuery, SystemRows};
+use super::{SystemRows, SystemTableQuery};
 use crate::Row;
 use crate::eval::{Context, Env};
-use crate::monitor::{HIDDEN, MonitorRequest};
+use crate::monitor::{INSUFFICIENT_PRIVILEGE_TEXT, MonitorRequest};
 use crate::monitor_call::waits::ClusterWaits;
-use crate::monitor_call::{ask, ask_all, tallies};
+use crate::monitor_call::{collect_node_lists, database_counters, query_all_nodes};
 use futures::future::BoxFuture;
 use quorate_planner::catalog::{RoleId, system};
 use quorate_types::Value;
@@ -29,128 +29,150 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The rows of the table, if it is one of these.
-pub fn rows<'a>(asked: &'a SystemQuery<'_>, context: &'a mut Context<'_>) -> BoxFuture<'a, Result<Option<Vec<Row>>>> {
+pub fn rows<'a>(
+    asked: &'a SystemTableQuery<'_>,
+    context: &'a mut Context<'_>,
+) -> BoxFuture<'a, Result<Option<Vec<Row>>>> {
     Box::pin(async move {
         Ok(match (asked.table.schema, asked.table.name) {
             (system::PG_CATALOG_ID, "pg_stat_user_functions" | "pg_stat_xact_user_functions") => {
-                Some(absent::functions(context.env)?)
+                Some(absent::function_stats_rows(context.env)?)
             }
-            (system::PG_CATALOG_ID, _) => of_postgresql(asked, context.env).await,
-            (system::QUORATE_ID, _) => of_quorate(asked, context.env).await,
+            (system::PG_CATALOG_ID, _) => pg_catalog_rows(asked, context.env).await,
+            (system::QUORATE_SCHEMA_ID, _) => quorate_schema_rows(asked, context.env).await,
             _ => None,
         })
     })
 }
 
-async fn of_postgresql(asked: &SystemQuery<'_>, env: &mut Env) -> Option<Vec<Row>> {
+async fn pg_catalog_rows(asked: &SystemTableQuery<'_>, env: &mut Env) -> Option<Vec<Row>> {
     Some(match asked.table.name {
         "pg_stat_activity" => {
-            let wants_waits = asked.wants("wait_event") || asked.wants("wait_event_type");
-            let waits = if wants_waits { Some(ClusterWaits::ask(env).await) } else { None };
+            let wants_waits = asked.reads_column("wait_event") || asked.reads_column("wait_event_type");
+            let waits = if wants_waits { Some(ClusterWaits::collect_from_nodes(env).await) } else { None };
             let asks_delays = wants_waits && env.facts.state.client.version().has(quorate_storage::Feature::Health);
-            let delayed = if asks_delays { ask_all(env, MonitorRequest::Delayed).await } else { Vec::new() };
-            let all = ask_all(env, MonitorRequest::Sessions).await;
-            filled(asked, env, (all, waits, delayed.into_iter().collect()), sessions::activity)
+            let delayed = if asks_delays { collect_node_lists(env, MonitorRequest::Delayed).await } else { Vec::new() };
+            let all = collect_node_lists(env, MonitorRequest::Sessions).await;
+            rows_from_replies(asked, env, (all, waits, delayed.into_iter().collect()), sessions::fill_activity)
         }
         "pg_stat_ssl" => {
-            let all = ask_all(env, MonitorRequest::Sessions).await;
-            filled(asked, env, all, sessions::ssl)
+            let all = collect_node_lists(env, MonitorRequest::Sessions).await;
+            rows_from_replies(asked, env, all, sessions::fill_ssl)
         }
         "pg_stat_gssapi" => {
-            let all = ask_all(env, MonitorRequest::Sessions).await;
-            filled(asked, env, all, sessions::gssapi)
+            let all = collect_node_lists(env, MonitorRequest::Sessions).await;
+            rows_from_replies(asked, env, all, sessions::fill_gssapi)
         }
         "pg_stat_progress_create_index" | "pg_stat_progress_copy" | "pg_stat_progress_analyze" => {
-            listed(asked, env, MonitorRequest::Progress, progress::command).await
+            rows_from_node_lists(asked, env, MonitorRequest::Progress, progress::add_progress_row).await
         }
         "pg_stat_wal" => {
-            let all = ask(env, MonitorRequest::Work).await;
-            filled(asked, env, all, counters::log)
+            let all = query_all_nodes(env, MonitorRequest::Work).await;
+            rows_from_replies(asked, env, all, counters::fill_wal_stats)
         }
-        "pg_stat_archiver" => filled(asked, env, (), absent::archiver),
-        "pg_stat_bgwriter" | "pg_stat_recovery_prefetch" => filled(asked, env, (), absent::zeros),
-        "pg_stat_database_conflicts" => filled(asked, env, (), absent::conflicts),
+        "pg_stat_archiver" => rows_from_replies(asked, env, (), absent::fill_archiver_stats),
+        "pg_stat_bgwriter" | "pg_stat_recovery_prefetch" => {
+            rows_from_replies(asked, env, (), absent::fill_zero_counters)
+        }
+        "pg_stat_database_conflicts" => rows_from_replies(asked, env, (), absent::fill_recovery_conflicts),
         "pg_stat_replication" if env.facts.state.client.version().has(quorate_storage::Feature::Replication) => {
-            let all = (ask_all(env, MonitorRequest::Slots).await, ask_all(env, MonitorRequest::Sessions).await);
-            filled(asked, env, all, sessions::replication)
+            let all = (
+                collect_node_lists(env, MonitorRequest::Slots).await,
+                collect_node_lists(env, MonitorRequest::Sessions).await,
+            );
+            rows_from_replies(asked, env, all, sessions::fill_replication)
         }
         "pg_locks" => {
-            let waits = ClusterWaits::ask(env).await;
-            filled(asked, env, waits, sessions::locks)
+            let waits = ClusterWaits::collect_from_nodes(env).await;
+            rows_from_replies(asked, env, waits, sessions::fill_locks)
         }
         "pg_stat_statements" => {
-            let all = ask_all(env, MonitorRequest::Shapes).await;
-            filled(asked, env, all, counters::statements)
+            let all = collect_node_lists(env, MonitorRequest::Shapes).await;
+            rows_from_replies(asked, env, all, counters::fill_statement_stats)
         }
         "pg_stat_database" => {
-            let wants_blocks = asked.wants("blks_read") || asked.wants("blks_hit");
-            let work = if wants_blocks { ask(env, MonitorRequest::Work).await } else { Vec::new() };
-            let all = (tallies(env).await, ask_all(env, MonitorRequest::Sessions).await, work);
-            filled(asked, env, all, counters::databases)
+            let wants_blocks = asked.reads_column("blks_read") || asked.reads_column("blks_hit");
+            let work = if wants_blocks { query_all_nodes(env, MonitorRequest::Work).await } else { Vec::new() };
+            let all = (database_counters(env).await, collect_node_lists(env, MonitorRequest::Sessions).await, work);
+            rows_from_replies(asked, env, all, counters::fill_database_stats)
         }
         name @ ("pg_stat_user_tables" | "pg_stat_all_tables" | "pg_stat_user_indexes" | "pg_stat_all_indexes") => {
-            let tally = tallies(env).await.remove(&env.facts.database_id.0).unwrap_or_default();
-            filled(asked, env, tally, if name.ends_with("tables") { counters::tables } else { counters::indexes })
+            let tally = database_counters(env).await.remove(&env.facts.database_id.0).unwrap_or_default();
+            rows_from_replies(
+                asked,
+                env,
+                tally,
+                if name.ends_with("tables") { counters::fill_table_stats } else { counters::fill_index_stats },
+            )
         }
         _ => return None,
     })
 }
 
-async fn of_quorate(asked: &SystemQuery<'_>, env: &mut Env) -> Option<Vec<Row>> {
+async fn quorate_schema_rows(asked: &SystemTableQuery<'_>, env: &mut Env) -> Option<Vec<Row>> {
     Some(match asked.table.name {
-        "events" => listed(asked, env, MonitorRequest::Events, history::event).await,
-        "slow_statements" => listed(asked, env, MonitorRequest::Slow, history::slow_statement).await,
-        "recent_commits" => listed(asked, env, MonitorRequest::Commits, history::commit).await,
-        "commit_steps" => listed(asked, env, MonitorRequest::Commits, history::commit_steps).await,
+        "events" => rows_from_node_lists(asked, env, MonitorRequest::Events, history::add_event_row).await,
+        "slow_statements" => {
+            rows_from_node_lists(asked, env, MonitorRequest::Slow, history::add_slow_statement_row).await
+        }
+        "recent_commits" => rows_from_node_lists(asked, env, MonitorRequest::Commits, history::commit).await,
+        "commit_steps" => {
+            rows_from_node_lists(asked, env, MonitorRequest::Commits, history::add_commit_step_rows).await
+        }
         "memory" => {
-            let all = ask(env, MonitorRequest::Memory).await;
-            filled(asked, env, all, history::memory)
+            let all = query_all_nodes(env, MonitorRequest::Memory).await;
+            rows_from_replies(asked, env, all, history::fill_memory_usage)
         }
         "scrubs" => {
-            let all = ask(env, MonitorRequest::Scrubs).await;
-            filled(asked, env, all, history::scrubs)
+            let all = query_all_nodes(env, MonitorRequest::Scrubs).await;
+            rows_from_replies(asked, env, all, history::fill_scrubs)
         }
         "work" => {
-            let all = ask(env, MonitorRequest::Work).await;
-            filled(asked, env, all, history::work)
+            let all = query_all_nodes(env, MonitorRequest::Work).await;
+            rows_from_replies(asked, env, all, history::fill_node_counters)
         }
         "heat" => {
-            let (cluster, every_key) = (env.facts.cluster.clone(), crate::cluster::every_key());
+            let (cluster, every_key) = (env.facts.cluster.clone(), crate::cluster::full_key_span());
             // The view needs no quorum, so without one it lacks only the ranges.
-            let ranges = if asked.wants("range_id") { cluster.ranges(&every_key).await.ok() } else { None };
-            let all = ask_all(env, MonitorRequest::Heat).await;
-            filled(asked, env, (all, ranges.unwrap_or_default()), history::heat)
+            let ranges = if asked.reads_column("range_id") { cluster.ranges(&every_key).await.ok() } else { None };
+            let all = collect_node_lists(env, MonitorRequest::Heat).await;
+            rows_from_replies(asked, env, (all, ranges.unwrap_or_default()), history::fill_heat_map)
         }
-        "metrics" => listed(asked, env, MonitorRequest::Samples, history::sample).await,
+        "metrics" => rows_from_node_lists(asked, env, MonitorRequest::Samples, history::add_metric_sample_row).await,
         _ => return None,
     })
 }
 
-fn filled<T>(asked: &SystemQuery<'_>, env: &Env, answers: T, fill: fn(&mut SystemRows<'_>, T)) -> Vec<Row> {
+fn rows_from_replies<T>(
+    asked: &SystemTableQuery<'_>,
+    env: &Env,
+    answers: T,
+    fill: fn(&mut SystemRows<'_>, T),
+) -> Vec<Row> {
     let mut rows = SystemRows::new(asked, env, BTreeMap::new());
     fill(&mut rows, answers);
     rows.rows
 }
 
 /// The rows that `add` makes of each entry of the nodes' lists.
-async fn listed<T: bincode::Decode<()>>(
-    asked: &SystemQuery<'_>,
+async fn rows_from_node_lists<T: bincode::Decode<()>>(
+    asked: &SystemTableQuery<'_>,
     env: &mut Env,
     question: MonitorRequest,
     add: fn(&mut SystemRows<'_>, Value, T),
 ) -> Vec<Row> {
-    let entries = ask_all::<T>(env, question).await;
+    let entries = collect_node_lists::<T>(env, question).await;
     let mut rows = SystemRows::new(asked, env, BTreeMap::new());
-    entries.into_iter().for_each(|(node, entry)| add(&mut rows, number(node), entry));
+    entries.into_iter().for_each(|(node, entry)| add(&mut rows, number_value(node), entry));
     rows.rows
 }
 
 /// Whether the current role may see what `role` runs.
-fn may_see(env: &Env, role: u32) -> bool {
-    env.facts.actor.sees_others() || env.facts.actor.holds(RoleId(role))
+fn may_see_role_activity(env: &Env, role: u32) -> bool {
+    env.facts.actor.can_see_other_sessions() || env.facts.actor.has_privileges_of(RoleId(role))
 }
 
-fn number(number: u64) -> Value {
+fn number_value(number: u64) -> Value {
     Value::Int8(i64::try_from(number).unwrap_or(i64::MAX))
 }
 

@@ -1,18 +1,18 @@
 //! Lawrence Philips's Metaphone, in the variant whose codes PostgreSQL gives. `X` is the sound of "sh", and `0` that of "th".
 
-use super::Letters;
+use super::UppercaseWord;
 
 const VOWEL: &str = "A|E|I|O|U";
 const FRONT_VOWEL: &str = "E|I|Y";
 
-pub(super) fn code(word: &Letters) -> String {
+pub(super) fn code(word: &UppercaseWord) -> String {
     let Some(first) = (0..word.length).find(|at| word.at(*at).is_ascii_alphabetic()) else { return String::new() };
     let letter = |at: isize| char::from(word.at(at)).to_string();
     let (mut code, taken) = match word.at(first) {
-        _ if word.has(first, "AE|GN|KN|PN|WH|WR") => (letter(first + 1), 2),
-        b'W' if word.has(first + 1, VOWEL) => (letter(first), 2),
+        _ if word.matches_at(first, "AE|GN|KN|PN|WH|WR") => (letter(first + 1), 2),
+        b'W' if word.matches_at(first + 1, VOWEL) => (letter(first), 2),
         b'X' => ("S".to_owned(), 1),
-        _ if word.has(first, VOWEL) => (letter(first), 1),
+        _ if word.matches_at(first, VOWEL) => (letter(first), 1),
         _ => (String::new(), 0),
     };
     let mut at = first + taken;
@@ -25,8 +25,8 @@ pub(super) fn code(word: &Letters) -> String {
 }
 
 /// The sound that begins at a place, and the number of its letters.
-fn sound(word: &Letters, at: isize) -> (&'static str, isize) {
-    let has = |offset: isize, spellings: &str| word.has(at + offset, spellings);
+fn sound(word: &UppercaseWord, at: isize) -> (&'static str, isize) {
+    let has = |offset: isize, spellings: &str| word.matches_at(at + offset, spellings);
     match word.at(at) {
         letter if letter == word.at(at - 1) && letter != b'C' => ("", 1),
         b'B' if has(-1, "M") => ("", 1),

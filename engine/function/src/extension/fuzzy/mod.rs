@@ -12,7 +12,7 @@ use quorate_types::{Value, interrupt};
 /// The most characters of an argument of `levenshtein`, and the most bytes of an argument or result of `metaphone`.
 const MAX_LENGTH: usize = 255;
 /// Some spellings end with a blank, which the end of a word counts as.
-const BLANKS: &[u8] = b"     ";
+const WORD_END_PADDING: &[u8] = b"     ";
 
 pub(crate) static BUILTINS: &[Builtin] = &[
     builtin("fuzzystrmatch.soundex(text) -> text; fuzzystrmatch.text_soundex(text) -> text", Immutable, |c| {
@@ -35,16 +35,16 @@ pub(crate) static BUILTINS: &[Builtin] = &[
     ),
     builtin("fuzzystrmatch.metaphone(text, int4) -> text", Immutable, |c| match c.int(1) {
         _ if c.text(0).is_empty() => Ok("".into()),
-        _ if c.text(0).len() > MAX_LENGTH => Err(too_long("argument", "bytes")),
+        _ if c.text(0).len() > MAX_LENGTH => Err(too_long_error("argument", "bytes")),
         ..=0 => Err(Error::new(SqlState::ZERO_LENGTH_CHARACTER_STRING, "output cannot be empty string")),
-        length if length as usize > MAX_LENGTH => Err(too_long("output", "bytes")),
-        length => Ok(ascii(metaphone::code(&Letters::of(c.text(0))?).bytes().take(length as usize))),
+        length if length as usize > MAX_LENGTH => Err(too_long_error("output", "bytes")),
+        length => Ok(ascii(metaphone::code(&UppercaseWord::of(c.text(0))?).bytes().take(length as usize))),
     }),
     builtin("fuzzystrmatch.dmetaphone(text) -> text", Immutable, |c| {
-        Ok(double_metaphone::codes(&Letters::of(c.text(0))?)?.0.into())
+        Ok(double_metaphone::codes(&UppercaseWord::of(c.text(0))?)?.0.into())
     }),
     builtin("fuzzystrmatch.dmetaphone_alt(text) -> text", Immutable, |c| {
-        Ok(double_metaphone::codes(&Letters::of(c.text(0))?)?.1.into())
+        Ok(double_metaphone::codes(&UppercaseWord::of(c.text(0))?)?.1.into())
     }),
 ];
 
@@ -52,27 +52,27 @@ fn ascii(bytes: impl Iterator<Item = u8>) -> Value {
     bytes.map(char::from).collect::<String>().into()
 }
 
-fn too_long(what: &str, unit: &str) -> Error {
+fn too_long_error(what: &str, unit: &str) -> Error {
     Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("{what} exceeds the maximum length of {MAX_LENGTH} {unit}"))
 }
 
 /// A word in capitals, followed by blanks.
-struct Letters {
+struct UppercaseWord {
     bytes: Vec<u8>,
     /// Without the blanks.
     length: isize,
     _budget: ValueBudget,
 }
 
-impl Letters {
-    fn of(text: &str) -> Result<Letters> {
+impl UppercaseWord {
+    fn of(text: &str) -> Result<UppercaseWord> {
         let budget = ValueBudget::of(text.len())?;
-        let mut bytes = Vec::with_capacity(text.len() + BLANKS.len());
-        for piece in text.as_bytes().chunks(4 << 10).chain([BLANKS]) {
+        let mut bytes = Vec::with_capacity(text.len() + WORD_END_PADDING.len());
+        for piece in text.as_bytes().chunks(4 << 10).chain([WORD_END_PADDING]) {
             interrupt::spend(piece.len() / 4)?;
             bytes.extend(piece.iter().map(u8::to_ascii_uppercase));
         }
-        Ok(Letters { bytes, length: text.len() as isize, _budget: budget })
+        Ok(UppercaseWord { bytes, length: text.len() as isize, _budget: budget })
     }
 
     fn rest(&self, at: isize) -> &[u8] {
@@ -85,16 +85,16 @@ impl Letters {
     }
 
     /// Whether one of some spellings, which `|` separates, stands at a place.
-    fn has(&self, at: isize, spellings: &str) -> bool {
+    fn matches_at(&self, at: isize, spellings: &str) -> bool {
         spellings.split('|').any(|spelling| self.rest(at).starts_with(spelling.as_bytes()))
     }
 }
 
 /// The first letter and three digits; zero bytes for a text without letters.
 fn soundex(text: &str) -> Result<[u8; 4]> {
-    const DIGITS: &[u8; 26] = b"01230120022455012623010202";
+    const SOUNDEX_DIGITS: &[u8; 26] = b"01230120022455012623010202";
     let digit = |byte: u8| match byte.to_ascii_uppercase() {
-        letter @ b'A'..=b'Z' => DIGITS[usize::from(letter - b'A')],
+        letter @ b'A'..=b'Z' => SOUNDEX_DIGITS[usize::from(letter - b'A')],
         other => other,
     };
     interrupt::spend(text.len() / 4)?;
@@ -114,7 +114,7 @@ fn levenshtein(call: &Call<'_>, limit: i64) -> Result<Value> {
     let distance = if from == 0 || to == 0 {
         to as i64 * insert + from as i64 * delete
     } else if from.max(to) > MAX_LENGTH {
-        return Err(too_long("levenshtein argument", "characters"));
+        return Err(too_long_error("levenshtein argument", "characters"));
     } else {
         interrupt::spend(from * to)?;
         let mut costs: Vec<i64> = (0..=from as i64).map(|count| count * delete).collect();

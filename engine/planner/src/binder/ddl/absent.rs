@@ -3,7 +3,7 @@
 use crate::binder::Binder;
 use crate::binder::scope::{name_parts, name_span};
 use crate::catalog::{FIRST_USER_OID, OperatorClass, system};
-use crate::parser::{AbsentObject, DropAbsent};
+use crate::parser::{DropUnsupportedKind, UnsupportedDropTarget};
 use crate::plan::Ddl;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type, Value, can_cast};
@@ -11,7 +11,10 @@ use sqlparser::ast::BinaryOperator;
 use sqlparser::tokenizer::Span;
 
 impl Binder<'_> {
-    pub(super) fn drop_absent(&mut self, DropAbsent { tag, objects }: &DropAbsent) -> Result<Ddl> {
+    pub(super) fn drop_uncreatable_object(
+        &mut self,
+        DropUnsupportedKind { tag, objects }: &DropUnsupportedKind,
+    ) -> Result<Ddl> {
         self.tag = tag;
         let kind = tag.trim_start_matches("DROP ").to_lowercase();
         for object in objects {
@@ -26,12 +29,12 @@ impl Binder<'_> {
             }
             let name = object.name.as_ref().map(name_parts).transpose()?;
             let name = name.map_or_else(|| object.text.clone(), |parts| format!("\"{}\"", parts.join(".")));
-            self.skip(SqlState::SUCCESSFUL_COMPLETION, format!("{kind} {name} does not exist"));
+            self.skip_with_notice(SqlState::SUCCESSFUL_COMPLETION, format!("{kind} {name} does not exist"));
         }
         Ok(Ddl::Nothing)
     }
 
-    fn may_be_built_in(&mut self, kind: &str, object: &AbsentObject) -> Result<bool> {
+    fn may_be_built_in(&mut self, kind: &str, object: &UnsupportedDropTarget) -> Result<bool> {
         let mut parts = object.name.as_ref().map(name_parts).transpose()?.unwrap_or_default();
         let name = parts.pop().unwrap_or_default();
         // Only an extension puts a built-in object into another schema.
@@ -42,7 +45,8 @@ impl Binder<'_> {
         };
         let is_class = |table, column| {
             OperatorClass::all().iter().any(|class| class.name == name)
-                || in_catalog && values_of(table, [column]).any(|[known]| known.as_str() == Some(name.as_str()))
+                || in_catalog
+                    && system_table_values(table, [column]).any(|[known]| known.as_str() == Some(name.as_str()))
         };
         Ok(match kind {
             "access method" => is_among("heap btree hash brin gin gist spgist bloom hnsw ivfflat"),
@@ -59,7 +63,7 @@ impl Binder<'_> {
                 Some([from, to]) if kind == "cast" => is_built_in_cast(from, to),
                 Some([left, right]) => self.is_built_in_operator(&object.symbol, left, right),
                 Some([operand]) => {
-                    let mut all = values_of("pg_operator", ["oprname", "oprleft"]);
+                    let mut all = system_table_values("pg_operator", ["oprname", "oprleft"]);
                     operand.extension().is_some()
                         || all.any(|[symbol, left]| {
                             symbol.as_str() == Some(object.symbol.as_str()) && left.as_i64() == Some(0)
@@ -76,11 +80,11 @@ impl Binder<'_> {
             return system::has_operator(symbol, left, right);
         }
         let op = BinaryOperator::PGCustomBinaryOperator(vec![symbol.to_owned()]);
-        self.operator_over(&op, left, right, Span::empty()).is_ok()
+        self.operator_for_column_types(&op, left, right, Span::empty()).is_ok()
     }
 
     /// The types of a cast or an operator; `None` if one of them is missing, or is a user's.
-    fn built_in_types(&self, object: &AbsentObject) -> Result<Option<Vec<Type>>> {
+    fn built_in_types(&self, object: &UnsupportedDropTarget) -> Result<Option<Vec<Type>>> {
         match object.types.iter().map(|ty| self.data_type(ty)).collect::<Result<Vec<_>>>() {
             Ok(types) => Ok(Some(types).filter(|all| all.iter().all(|ty| ty.oid() < FIRST_USER_OID))),
             Err(error) if error.is(SqlState::UNDEFINED_OBJECT) => Ok(None),
@@ -95,11 +99,11 @@ fn is_built_in_cast(from: &Type, to: &Type) -> bool {
         return can_cast(from, to, CastKind::Explicit);
     }
     let wanted = [from, to].map(|ty| Some(i64::from(ty.oid())));
-    values_of("pg_cast", ["castsource", "casttarget"]).any(|row| row.map(Value::as_i64) == wanted)
+    system_table_values("pg_cast", ["castsource", "casttarget"]).any(|row| row.map(Value::as_i64) == wanted)
 }
 
 /// Some columns of the built-in rows of a system table.
-fn values_of<const N: usize>(table: &str, columns: [&str; N]) -> impl Iterator<Item = [&'static Value; N]> {
+fn system_table_values<const N: usize>(table: &str, columns: [&str; N]) -> impl Iterator<Item = [&'static Value; N]> {
     static NULL: Value = Value::Null;
     let oids = system::fixed_rows(table).iter().filter_map(|row| u32::try_from(row.first()?.as_i64()?).ok());
     oids.map(move |oid| columns.map(|column| system::fixed_value(table, oid, column).unwrap_or(&NULL)))

@@ -1,7 +1,7 @@
 //! CREATE, ALTER and DROP COLLATION.
 
 use crate::binder::Binder;
-use crate::binder::expr::collation::{builtin_locale, usable};
+use crate::binder::expr::collation::{builtin_locale, check_collation_usable};
 use crate::binder::scope::{ident, name_span};
 use crate::catalog::access::acl::{ObjectClass, Rights};
 use crate::catalog::{SchemaId, UserCollation};
@@ -24,12 +24,12 @@ impl Binder<'_> {
                     (None, [(option, Some(from))]) if option == "from" => {
                         self.copied_collation(&ast::ObjectName::from(vec![ast::Ident::with_quote('"', from)]))?
                     }
-                    (None, _) => with_options(options)?,
+                    (None, _) => collation_from_options(options)?,
                 };
-                usable(new.collation())?;
-                match self.refuse_taken_collation(schema, &name) {
+                check_collation_usable(new.collation())?;
+                match self.check_collation_name_free(schema, &name) {
                     Err(taken) if *if_not_exists => {
-                        Ok(self.skip(SqlState::DUPLICATE_OBJECT, taken.message().to_owned()))
+                        Ok(self.skip_with_notice(SqlState::DUPLICATE_OBJECT, taken.message().to_owned()))
                     }
                     free => free.map(|()| Ddl::CreateCollation(UserCollation { id: 0, schema, name, ..new })),
                 }
@@ -47,7 +47,7 @@ impl Binder<'_> {
                         Ok(known) => ids.push(known.id),
                         Err(error) => match error.sqlstate() {
                             Some(SqlState::UNDEFINED_OBJECT | SqlState::INVALID_SCHEMA_NAME) if *if_exists => {
-                                self.skip(
+                                self.skip_with_notice(
                                     SqlState::SUCCESSFUL_COMPLETION,
                                     error.message().replace(" for encoding \"UTF8\"", ""),
                                 );
@@ -56,8 +56,8 @@ impl Binder<'_> {
                         },
                     }
                 }
-                ids.iter().for_each(|id| self.need(RequiredPrivilege::DropType(*id)));
-                Ok(super::drop::dropping(ids, *cascade))
+                ids.iter().for_each(|id| self.require_privilege(RequiredPrivilege::DropType(*id)));
+                Ok(super::drop::drop_objects_ddl(ids, *cascade))
             }
         }
     }
@@ -73,10 +73,11 @@ impl Binder<'_> {
 
     /// The collation of this name, which the current role must own.
     pub(super) fn owned_collation(&self, name: &ast::ObjectName) -> Result<Arc<UserCollation>> {
-        self.user_collation(name).inspect(|known| self.need(RequiredPrivilege::Owner(ObjectClass::Collation, known.id)))
+        self.user_collation(name)
+            .inspect(|known| self.require_privilege(RequiredPrivilege::Owner(ObjectClass::Collation, known.id)))
     }
 
-    fn refuse_taken_collation(&self, schema: SchemaId, name: &str) -> Result<()> {
+    fn check_collation_name_free(&self, schema: SchemaId, name: &str) -> Result<()> {
         match self.context.catalog.collation_in(schema, name) {
             Some(_) => Err(Error::new(SqlState::DUPLICATE_OBJECT, format!("collation \"{name}\" already exists"))),
             None => Ok(()),
@@ -90,7 +91,7 @@ impl Binder<'_> {
         }
         let icu = source.locale().filter(|_| source.name().ends_with("-x-icu")).map(str::to_owned);
         let locale = match source.name() {
-            "default" => return Err(invalid_definition("collation \"default\" cannot be copied")),
+            "default" => return Err(invalid_definition_error("collation \"default\" cannot be copied")),
             "ucs_basic" => "C",
             "pg_c_utf8" => "C.UTF-8",
             other => other,
@@ -108,8 +109,8 @@ impl Binder<'_> {
             }
             Some(ObjectChange::Owner(owner)) => Ok(self.set_owner(ObjectClass::Collation, known.id, owner)),
             Some(ObjectChange::Rename(new)) => {
-                self.need_on_schema(known.schema, Rights::CREATE);
-                self.refuse_taken_collation(known.schema, &ident(new))?;
+                self.require_schema_rights(known.schema, Rights::CREATE);
+                self.check_collation_name_free(known.schema, &ident(new))?;
                 Ok(Ddl::Rename { id: known.id, name: ident(new) })
             }
             Some(ObjectChange::SetSchema(new)) => {
@@ -117,15 +118,15 @@ impl Binder<'_> {
                 if schema == known.schema {
                     return Ok(Ddl::Nothing);
                 }
-                self.need_on_schema(schema, Rights::CREATE);
-                self.refuse_taken_collation(schema, &known.name)?;
+                self.require_schema_rights(schema, Rights::CREATE);
+                self.check_collation_name_free(schema, &known.name)?;
                 Ok(Ddl::SetSchema { id: known.id, schema })
             }
         }
     }
 }
 
-fn invalid_definition(message: impl Into<String>) -> Error {
+fn invalid_definition_error(message: impl Into<String>) -> Error {
     Error::new(SqlState::INVALID_OBJECT_DEFINITION, message.into())
 }
 
@@ -157,7 +158,7 @@ fn named_options<const N: usize>(options: &ViewOptions, names: [&str; N]) -> Res
 }
 
 /// A collation without a name.
-fn with_options(options: &ViewOptions) -> Result<UserCollation> {
+fn collation_from_options(options: &ViewOptions) -> Result<UserCollation> {
     let [provider, locale, collate, ctype, deterministic, from] =
         named_options(options, ["provider", "locale", "lc_collate", "lc_ctype", "deterministic", "from"])?;
     if from.is_some() || locale.is_some() && (collate.is_some() || ctype.is_some()) {
@@ -169,7 +170,9 @@ fn with_options(options: &ViewOptions) -> Result<UserCollation> {
         Some(_) => return Err(Error::new(SqlState::SYNTAX_ERROR, "deterministic requires a Boolean value")),
     };
     let given = |value: Option<String>, name: &str| {
-        value.or(locale.clone()).ok_or_else(|| invalid_definition(format!("parameter \"{name}\" must be specified")))
+        value
+            .or(locale.clone())
+            .ok_or_else(|| invalid_definition_error(format!("parameter \"{name}\" must be specified")))
     };
     match provider.map(|value| value.to_lowercase()).as_deref() {
         Some("icu") => {
@@ -182,7 +185,7 @@ fn with_options(options: &ViewOptions) -> Result<UserCollation> {
             if !is_deterministic {
                 return Err(Error::unsupported("a collation of libc must be deterministic", "Use provider = icu."));
             }
-            let rules = of_libc(&ctype).and(of_libc(&collate))?.rules().0;
+            let rules = collation_of_libc_locale(&ctype).and(collation_of_libc_locale(&collate))?.rules().0;
             Ok(UserCollation { libc: Some((collate, ctype)), rules, ..UserCollation::default() })
         }
         Some("builtin") => {
@@ -192,12 +195,12 @@ fn with_options(options: &ViewOptions) -> Result<UserCollation> {
             }
             Ok(UserCollation { libc: Some((locale.clone(), locale)), ..UserCollation::default() })
         }
-        Some(other) => Err(invalid_definition(format!("unrecognized collation provider: {other}"))),
+        Some(other) => Err(invalid_definition_error(format!("unrecognized collation provider: {other}"))),
     }
 }
 
 /// The built-in collation for a locale of the operating system, such as `en_US.UTF-8`.
-fn of_libc(locale: &str) -> Result<Collation> {
+fn collation_of_libc_locale(locale: &str) -> Result<Collation> {
     let is_locale = |found: &Collation| {
         !found.name().ends_with("-x-icu") && !matches!(locale, "default" | "ucs_basic" | "pg_c_utf8")
     };

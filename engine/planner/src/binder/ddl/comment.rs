@@ -3,7 +3,7 @@
 use crate::binder::Binder;
 use crate::binder::scope::{ident, name_span};
 use crate::catalog::access::acl::ObjectClass;
-use crate::catalog::{OF_CONSTRAINT, Relation, Table};
+use crate::catalog::{CONSTRAINT_COMMENT_COLUMN, Relation, Table};
 use crate::parser::CommentTarget;
 use crate::plan::{Ddl, RequiredPrivilege};
 use quorate_types::error::{Result, SqlState};
@@ -16,7 +16,7 @@ impl Binder<'_> {
         let (object, column) = match object {
             CommentTarget::Relation(kind, name) => {
                 let relation = self.relation(name)?;
-                self.need_relation(&relation, false);
+                self.require_relation_ddl(&relation, false);
                 if relation.kind() != *kind {
                     let article = if *kind == "index" { "an" } else { "a" };
                     let message = format!("\"{}\" is not {article} {kind}", relation.name());
@@ -31,25 +31,25 @@ impl Binder<'_> {
                     return self.fail(SqlState::SYNTAX_ERROR, message, name_span(name));
                 };
                 let table = self.table_or_view(&ast::ObjectName(parts))?;
-                self.need(RequiredPrivilege::Column(table.id.0));
+                self.require_privilege(RequiredPrivilege::Column(table.id.0));
                 let place = self.target_column(&table, &ident(&column), column.span)?;
                 (table.id.0, table.columns[place].id.0)
             }
             CommentTarget::Constraint(name, table) => {
                 let table = self.table_named(table)?;
-                self.need_relation(&Relation::Table(table.clone()), false);
+                self.require_relation_ddl(&Relation::Table(table.clone()), false);
                 self.constraint_id(&table, name)?
             }
-            CommentTarget::Policy(name, table) => (self.commented_policy(name, table)?, 0),
+            CommentTarget::Policy(name, table) => (self.policy_id_for_comment(name, table)?, 0),
             CommentTarget::Type(name, is_domain) => {
                 let known = self.user_type(name, *is_domain)?;
-                self.need(RequiredPrivilege::Owner(ObjectClass::Type, known.id));
+                self.require_privilege(RequiredPrivilege::Owner(ObjectClass::Type, known.id));
                 (known.id, 0)
             }
             CommentTarget::DomainConstraint(name, domain) => {
                 let domain = self.user_type(domain, true)?;
-                self.need(RequiredPrivilege::Owner(ObjectClass::Type, domain.id));
-                (domain.checks[super::domain::place_of(&domain, name)?].id, 0)
+                self.require_privilege(RequiredPrivilege::Owner(ObjectClass::Type, domain.id));
+                (domain.checks[super::domain::constraint_position(&domain, name)?].id, 0)
             }
             CommentTarget::Collation(name) => (self.owned_collation(name)?.id, 0),
             CommentTarget::Statistics(name) => (self.owned_statistics(name)?.id, 0),
@@ -63,7 +63,7 @@ impl Binder<'_> {
                 let wanted = ident(name);
                 match catalog.schema_named(self.context.path.database, &wanted) {
                     Some(schema) => {
-                        self.need(RequiredPrivilege::Owner(ObjectClass::Schema, schema.0));
+                        self.require_privilege(RequiredPrivilege::Owner(ObjectClass::Schema, schema.0));
                         (schema.0, 0)
                     }
                     None => {
@@ -76,7 +76,7 @@ impl Binder<'_> {
                 let wanted = ident(name);
                 match catalog.database_named(&wanted) {
                     Some(database) => {
-                        self.need(RequiredPrivilege::Owner(ObjectClass::Database, database.id.0));
+                        self.require_privilege(RequiredPrivilege::Owner(ObjectClass::Database, database.id.0));
                         (database.id.0, 0)
                     }
                     None => {
@@ -95,7 +95,7 @@ impl Binder<'_> {
                         name.span,
                     );
                 };
-                self.need(RequiredPrivilege::Comment(role.id));
+                self.require_privilege(RequiredPrivilege::Comment(role.id));
                 (role.id.0, 0)
             }
         };
@@ -105,14 +105,17 @@ impl Binder<'_> {
     fn constraint_id(&self, table: &Table, name: &ast::Ident) -> Result<(u32, u32)> {
         let wanted = ident(name);
         let index = table.all_indexes().find(|index| index.constraint && index.name == wanted);
-        let index = index.map(|index| (index.id.0, OF_CONSTRAINT));
+        let index = index.map(|index| (index.id.0, CONSTRAINT_COMMENT_COLUMN));
         let check = || table.checks.iter().find(|check| check.name == wanted).map(|check| (check.id, 0));
         let key = || table.foreign_keys.iter().find(|key| key.name == wanted).map(|key| (key.id, 0));
         match index.or_else(check).or_else(key) {
             Some(found) => Ok(found),
             None if table.not_null_named(&wanted).is_some() => {
                 let message = "a comment on a NOT NULL constraint is not supported";
-                Err(self.at(quorate_types::error::Error::unsupported(message, "Comment on the column."), name.span))
+                Err(self.locate_error(
+                    quorate_types::error::Error::unsupported(message, "Comment on the column."),
+                    name.span,
+                ))
             }
             None => {
                 let message = format!("constraint \"{wanted}\" for table \"{}\" does not exist", table.name);

@@ -6,7 +6,7 @@ use crate::binder::expr::collation::database_locale;
 use crate::binder::scope::ident;
 use crate::catalog::access::acl::ObjectClass;
 use crate::catalog::{DEFAULT_TEMPLATE, Database};
-use crate::parser::{AccessStatement, CommentTarget, DdlStatement, GrantedOn, ObjectChange, StatementKind};
+use crate::parser::{AccessStatement, CommentTarget, DdlStatement, GrantTarget, ObjectChange, StatementKind};
 use crate::plan::changes::ddl::NewDatabase;
 use crate::plan::{Ddl, RequiredPrivilege};
 use quorate_types::error::{Error, Result, SqlState};
@@ -15,7 +15,7 @@ use sqlparser::ast;
 use std::sync::Arc;
 
 /// The names of the empty database that a new one starts from, unless a database has that name.
-const EMPTY_TEMPLATES: [&str; 2] = ["template0", DEFAULT_TEMPLATE];
+const EMPTY_TEMPLATE_NAMES: [&str; 2] = ["template0", DEFAULT_TEMPLATE];
 
 /// Whether a statement changes the definition, rights, settings or comment of `template1`, which must be stored for that.
 pub fn changes_default_template(kind: &StatementKind) -> bool {
@@ -25,7 +25,7 @@ pub fn changes_default_template(kind: &StatementKind) -> bool {
         | DdlStatement::DatabaseOptions { name, .. }
         | DdlStatement::Comment { object: CommentTarget::Database(name), .. } => ident(name) == DEFAULT_TEMPLATE,
         DdlStatement::Access(AccessStatement::Settings { database: Some(name), .. }) => name == DEFAULT_TEMPLATE,
-        DdlStatement::Rights(_, GrantedOn::Databases(names)) => names.iter().any(|name| name == DEFAULT_TEMPLATE),
+        DdlStatement::Rights(_, GrantTarget::Databases(names)) => names.iter().any(|name| name == DEFAULT_TEMPLATE),
         _ => false,
     }
 }
@@ -38,7 +38,7 @@ impl Binder<'_> {
         options: &[(String, Option<String>)],
     ) -> Result<Ddl> {
         self.tag = "CREATE DATABASE";
-        self.need(RequiredPrivilege::CreateDatabases("permission denied to create database"));
+        self.require_privilege(RequiredPrivilege::CreateDatabases("permission denied to create database"));
         let catalog = self.context.catalog;
         let mut template = catalog.database_named(DEFAULT_TEMPLATE).filter(|it| it.is_template).cloned();
         let (mut owner, mut is_template) = (None, false);
@@ -49,20 +49,20 @@ impl Binder<'_> {
                 }
                 Some(value) if option == "template" => {
                     template = self.context.catalog.database_named(value).cloned();
-                    if template.is_none() && !EMPTY_TEMPLATES.contains(&value.as_str()) {
+                    if template.is_none() && !EMPTY_TEMPLATE_NAMES.contains(&value.as_str()) {
                         let message = format!("template database \"{value}\" does not exist");
                         return self.fail(SqlState::INVALID_CATALOG_NAME, message, name.span);
                     }
                 }
-                value if option == "is_template" => is_template = is_on(value.as_deref())?,
-                value => self.database_option(name, option, value.as_deref())?,
+                value if option == "is_template" => is_template = parse_boolean_option(value.as_deref())?,
+                value => self.check_database_option(name, option, value.as_deref())?,
             }
         }
         let bare = ident(name);
         if self.context.catalog.database_named(&bare).is_some() {
             let message = format!("database \"{bare}\" already exists");
             if if_not_exists {
-                return Ok(self.skip(SqlState::DUPLICATE_DATABASE, message));
+                return Ok(self.skip_with_notice(SqlState::DUPLICATE_DATABASE, message));
             }
             return self.fail(SqlState::DUPLICATE_DATABASE, message, name.span);
         }
@@ -73,7 +73,7 @@ impl Binder<'_> {
     }
 
     /// An option of CREATE DATABASE must ask for what a database is anyway, or for a locale.
-    fn database_option(&self, name: &ast::Ident, option: &str, value: Option<&str>) -> Result<()> {
+    fn check_database_option(&self, name: &ast::Ident, option: &str, value: Option<&str>) -> Result<()> {
         let Some(value) = value else { return Ok(()) };
         let lower = value.to_lowercase();
         let (fits, hint) = match option {
@@ -85,11 +85,11 @@ impl Binder<'_> {
             "connection_limit" => (value == "-1", "Leave it out."),
             _ => (false, "Leave it out."),
         };
-        self.refuse(!fits, &format!("{} {value} of a database", option.to_uppercase()), hint, name.span)
+        self.refuse_if(!fits, &format!("{} {value} of a database", option.to_uppercase()), hint, name.span)
     }
 
     /// The database that an ALTER names, which the role must own.
-    fn altered_database(&mut self, name: &ast::Ident) -> Result<Arc<Database>> {
+    fn database_to_alter(&mut self, name: &ast::Ident) -> Result<Arc<Database>> {
         self.tag = "ALTER DATABASE";
         let wanted = ident(name);
         let Some(database) = self.context.catalog.database_named(&wanted).cloned() else {
@@ -99,7 +99,7 @@ impl Binder<'_> {
                 name.span,
             );
         };
-        self.need(RequiredPrivilege::Owner(ObjectClass::Database, database.id.0));
+        self.require_privilege(RequiredPrivilege::Owner(ObjectClass::Database, database.id.0));
         Ok(database)
     }
 
@@ -108,11 +108,13 @@ impl Binder<'_> {
         name: &ast::Ident,
         options: &[(String, Option<String>)],
     ) -> Result<Ddl> {
-        let (database, mut is_template) = (self.altered_database(name)?, None);
+        let (database, mut is_template) = (self.database_to_alter(name)?, None);
         for (option, value) in options {
             match option.as_str() {
-                "is_template" => is_template = Some(is_on(value.as_deref())?),
-                "allow_connections" | "connection_limit" => self.database_option(name, option, value.as_deref())?,
+                "is_template" => is_template = Some(parse_boolean_option(value.as_deref())?),
+                "allow_connections" | "connection_limit" => {
+                    self.check_database_option(name, option, value.as_deref())?
+                }
                 _ => {
                     return self.fail(SqlState::SYNTAX_ERROR, format!("option \"{option}\" not recognized"), name.span);
                 }
@@ -122,10 +124,12 @@ impl Binder<'_> {
     }
 
     pub(super) fn alter_database(&mut self, name: &ast::Ident, change: &ObjectChange) -> Result<Ddl> {
-        let database = self.altered_database(name)?;
+        let database = self.database_to_alter(name)?;
         match change {
             ObjectChange::Owner(owner) => {
-                self.need(RequiredPrivilege::CreateDatabases("permission denied to change owner of database"));
+                self.require_privilege(RequiredPrivilege::CreateDatabases(
+                    "permission denied to change owner of database",
+                ));
                 Ok(self.set_owner(ObjectClass::Database, database.id.0, owner))
             }
             ObjectChange::Rename(_) if database.id == self.context.path.database => {
@@ -133,7 +137,7 @@ impl Binder<'_> {
             }
             ObjectChange::Rename(new) => {
                 let new_name = ident(new);
-                self.need(RequiredPrivilege::CreateDatabases("permission denied to rename database"));
+                self.require_privilege(RequiredPrivilege::CreateDatabases("permission denied to rename database"));
                 if self.context.catalog.database_named(&new_name).is_some() {
                     let message = format!("database \"{new_name}\" already exists");
                     return self.fail(SqlState::DUPLICATE_DATABASE, message, new.span);
@@ -148,7 +152,7 @@ impl Binder<'_> {
 }
 
 /// The value of IS_TEMPLATE; DEFAULT is false.
-fn is_on(value: Option<&str>) -> Result<bool> {
+fn parse_boolean_option(value: Option<&str>) -> Result<bool> {
     let parsed = value.map(|value| Value::parse(value, &Type::Bool, &TypeContext::default())).transpose();
     let parsed = parsed.map_err(|_| Error::new(SqlState::SYNTAX_ERROR, "is_template requires a Boolean value"))?;
     Ok(parsed.is_some_and(|value| value.is_true()))

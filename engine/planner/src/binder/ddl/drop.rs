@@ -3,7 +3,7 @@
 use crate::binder::Binder;
 use crate::binder::scope::{name_parts, name_span};
 use crate::catalog::access::acl::{ObjectClass, Rights};
-use crate::catalog::{IndexId, Object, Relation, Table, system};
+use crate::catalog::{IndexId, ObjectAddress, Relation, Table, system};
 use crate::plan::{Ddl, RequiredPrivilege};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
@@ -19,11 +19,11 @@ pub(in crate::binder) struct DropRequest<'d> {
 }
 
 /// The DROP of the objects with these ids.
-pub(in crate::binder) fn dropping(ids: Vec<u32>, cascade: bool) -> Ddl {
+pub(in crate::binder) fn drop_objects_ddl(ids: Vec<u32>, cascade: bool) -> Ddl {
     if ids.is_empty() {
         Ddl::Nothing
     } else {
-        Ddl::Drop { objects: ids.into_iter().map(Object::whole).collect(), cascade }
+        Ddl::Drop { objects: ids.into_iter().map(ObjectAddress::whole).collect(), cascade }
     }
 }
 
@@ -45,8 +45,9 @@ impl Binder<'_> {
                 ));
             }
         };
-        let ids = self.each(names, if_exists, noun, |binder, name| binder.relation_to_drop(noun, name))?;
-        Ok(dropping(ids, cascade))
+        let ids =
+            self.resolve_names_to_drop(names, if_exists, noun, |binder, name| binder.relation_to_drop(noun, name))?;
+        Ok(drop_objects_ddl(ids, cascade))
     }
 
     fn relation_to_drop(&self, kind: &str, name: &ast::ObjectName) -> Result<Option<u32>> {
@@ -56,25 +57,25 @@ impl Binder<'_> {
             return self.fail(SqlState::INSUFFICIENT_PRIVILEGE, message, name_span(name));
         }
         if relation.kind() != kind {
-            return self.not_a(kind, &relation, name);
+            return self.fail_wrong_relation_kind(kind, &relation, name);
         }
-        self.need_relation(&relation, true);
+        self.require_relation_ddl(&relation, true);
         if let Relation::Index(table, index) = &relation {
             self.refuse_constraint_index(table, *index)?;
         }
         Ok(Some(relation.oid()))
     }
 
-    fn not_a<T>(&self, kind: &str, found: &Relation, name: &ast::ObjectName) -> Result<T> {
+    fn fail_wrong_relation_kind<T>(&self, kind: &str, found: &Relation, name: &ast::ObjectName) -> Result<T> {
         let article = if kind == "index" { "an" } else { "a" };
         let message = format!("\"{}\" is not {article} {kind}", found.name());
         let article = if found.kind() == "index" { "an" } else { "a" };
         let hint = format!("Use DROP {} to remove {article} {}.", found.kind().to_uppercase(), found.kind());
-        Err(self.at(Error::new(SqlState::WRONG_OBJECT_TYPE, message).with_hint(hint), name_span(name)))
+        Err(self.locate_error(Error::new(SqlState::WRONG_OBJECT_TYPE, message).with_hint(hint), name_span(name)))
     }
 
     /// Resolves each name. A missing object is an error, or a notice with IF EXISTS.
-    pub(in crate::binder) fn each<T>(
+    pub(in crate::binder) fn resolve_names_to_drop<T>(
         &mut self,
         names: &[ast::ObjectName],
         if_exists: bool,
@@ -89,7 +90,7 @@ impl Binder<'_> {
             }
             let message = format!("{kind} \"{}\" does not exist", name_parts(name)?.join("."));
             if if_exists {
-                self.skip(SqlState::SUCCESSFUL_COMPLETION, message);
+                self.skip_with_notice(SqlState::SUCCESSFUL_COMPLETION, message);
                 continue;
             }
             let state = match kind {
@@ -114,7 +115,7 @@ impl Binder<'_> {
     fn drop_schemas(&mut self, if_exists: bool, names: &[ast::ObjectName], cascade: bool) -> Result<Ddl> {
         self.tag = "DROP SCHEMA";
         let database = self.context.path.database;
-        let schemas = self.each(names, if_exists, "schema", |binder, name| {
+        let schemas = self.resolve_names_to_drop(names, if_exists, "schema", |binder, name| {
             let bare = binder.bare_name(name)?;
             if system::schema_id(&bare).is_some() {
                 let message = format!("cannot drop schema {bare} because it is required by the database system");
@@ -122,21 +123,22 @@ impl Binder<'_> {
             }
             let id = binder.context.catalog.schema_named(database, &bare);
             if let Some(id) = id {
-                binder.need(RequiredPrivilege::Owner(ObjectClass::Schema, id.0));
+                binder.require_privilege(RequiredPrivilege::Owner(ObjectClass::Schema, id.0));
             }
             Ok(id.map(|id| id.0))
         })?;
-        Ok(dropping(schemas, cascade))
+        Ok(drop_objects_ddl(schemas, cascade))
     }
 
     pub(super) fn drop_database(&mut self, name: &ast::ObjectName, if_exists: bool, force: bool) -> Result<Ddl> {
         self.tag = "DROP DATABASE";
-        let mut found = self.each(std::slice::from_ref(name), if_exists, "database", |binder, name| {
-            let bare = binder.bare_name(name)?;
-            Ok(binder.context.catalog.database_named(&bare).cloned())
-        })?;
+        let mut found =
+            self.resolve_names_to_drop(std::slice::from_ref(name), if_exists, "database", |binder, name| {
+                let bare = binder.bare_name(name)?;
+                Ok(binder.context.catalog.database_named(&bare).cloned())
+            })?;
         let Some(database) = found.pop() else { return Ok(Ddl::Nothing) };
-        self.need(RequiredPrivilege::Owner(ObjectClass::Database, database.id.0));
+        self.require_privilege(RequiredPrivilege::Owner(ObjectClass::Database, database.id.0));
         if database.id == self.context.path.database {
             return Err(Error::new(SqlState::OBJECT_IN_USE, "cannot drop the currently open database"));
         }
@@ -150,7 +152,7 @@ impl Binder<'_> {
         for ast::TruncateTableTarget { name, only, has_asterisk: _ } in table_names {
             let table = self.table_named(name)?;
             let (class, id) = (ObjectClass::Table, table.id.0);
-            self.need(RequiredPrivilege::Object { class, id, rights: Rights::TRUNCATE, any: false });
+            self.require_privilege(RequiredPrivilege::Object { class, id, rights: Rights::TRUNCATE, any: false });
             if *only && table.partitioning.is_some() {
                 return self.fail(
                     SqlState::WRONG_OBJECT_TYPE,
@@ -167,7 +169,7 @@ impl Binder<'_> {
         let span = table_names.first().map_or(Span::empty(), |target| name_span(&target.name));
         let foreign =
             [(partitions.is_some(), "PARTITION"), (*if_exists, "IF EXISTS"), (on_cluster.is_some(), "ON CLUSTER")];
-        self.refuse_foreign("TRUNCATE", &foreign, span)?;
+        self.refuse_non_postgres_clauses("TRUNCATE", &foreign, span)?;
         let cascade = matches!(cascade, Some(ast::CascadeOption::Cascade));
         if !cascade {
             self.refuse_referenced(&tables)?;
@@ -178,7 +180,7 @@ impl Binder<'_> {
 
     fn refuse_referenced(&self, tables: &[Arc<Table>]) -> Result<()> {
         for table in tables {
-            let above = self.context.catalog.references_above(table);
+            let above = self.context.catalog.foreign_keys_to_ancestors(table);
             let outside = table
                 .referenced_by
                 .iter()

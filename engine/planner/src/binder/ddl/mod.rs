@@ -45,7 +45,7 @@ impl Binder<'_> {
     pub(super) fn ddl(&mut self, statement: &ast::Statement) -> Result<BoundPlan> {
         let ddl = match statement {
             S::CreateTable(create) => return self.create_any_table(create, &[]),
-            S::CreateIndex(create) => super::partition::index_of_all(self.create_index(create)?)?,
+            S::CreateIndex(create) => super::partition::extend_index_to_partitions(self.create_index(create)?)?,
             S::CreateSchema { schema_name, or_replace, if_not_exists, with, options, default_collate_spec, clone } => {
                 let foreign = [
                     (*or_replace, "OR REPLACE"),
@@ -53,7 +53,7 @@ impl Binder<'_> {
                     (default_collate_spec.is_some(), "DEFAULT COLLATE"),
                     (clone.is_some(), "CLONE"),
                 ];
-                self.refuse_foreign("CREATE SCHEMA", &foreign, Span::empty())?;
+                self.refuse_non_postgres_clauses("CREATE SCHEMA", &foreign, Span::empty())?;
                 self.create_schema(schema_name, *if_not_exists)?
             }
             S::AlterSchema(alter) => self.alter_schema(alter)?,
@@ -62,8 +62,8 @@ impl Binder<'_> {
             }
             S::Drop { object_type, if_exists, names, cascade, restrict: _, purge, temporary, table } => {
                 let span = names.first().map_or(Span::empty(), name_span);
-                self.refuse(*temporary, "DROP TEMPORARY", "Leave TEMPORARY out.", span)?;
-                self.refuse_foreign("DROP", &[(*purge, "PURGE"), (table.is_some(), "ON")], span)?;
+                self.refuse_if(*temporary, "DROP TEMPORARY", "Leave TEMPORARY out.", span)?;
+                self.refuse_non_postgres_clauses("DROP", &[(*purge, "PURGE"), (table.is_some(), "ON")], span)?;
                 self.drop(&DropRequest { kind: *object_type, if_exists: *if_exists, names, cascade: *cascade })?
             }
             S::Truncate(truncate) => self.truncate(truncate)?,
@@ -78,7 +78,7 @@ impl Binder<'_> {
     }
 
     /// DDL that our own parser has read.
-    pub(super) fn definition(&mut self, definition: &DdlStatement) -> Result<BoundPlan> {
+    pub(super) fn bind_ddl_statement(&mut self, definition: &DdlStatement) -> Result<BoundPlan> {
         let ddl = match definition {
             DdlStatement::CreateTable { create, likes } => return self.create_any_table(create, likes),
             DdlStatement::CreateSchema { schema, elements } => match self.ddl(schema)? {
@@ -119,14 +119,14 @@ impl Binder<'_> {
             DdlStatement::Publication(statement) => self.publication_statement(statement)?,
             DdlStatement::Reindex { name, of_table, concurrently } => {
                 let ddl = self.reindex(name, *of_table)?;
-                if *concurrently { self.beside_writers(ddl, *of_table)? } else { ddl }
+                if *concurrently { self.make_reindex_concurrent(ddl, *of_table)? } else { ddl }
             }
             DdlStatement::ReindexAll(scope) => self.reindex_all(scope)?,
             DdlStatement::Statistics(statement) => self.statistics_statement(statement)?,
             DdlStatement::Cluster { table, index } => return self.cluster(table.as_ref(), index.as_deref()),
             DdlStatement::Checkpoint => return Ok(self.checkpoint()),
-            DdlStatement::DropAbsent(statement) => self.drop_absent(statement)?,
-            DdlStatement::Access(statement) => self.access(statement),
+            DdlStatement::DropAbsent(statement) => self.drop_uncreatable_object(statement)?,
+            DdlStatement::Access(statement) => self.bind_access_statement(statement),
             DdlStatement::Rights(grant, on) => self.grant_rights(grant, on)?,
             DdlStatement::Comment { object, text } => self.comment(object, text.as_deref())?,
         };
@@ -134,14 +134,14 @@ impl Binder<'_> {
     }
 
     /// Skips the statement with a notice to the client.
-    pub(super) fn skip(&mut self, state: SqlState, message: String) -> Ddl {
+    pub(super) fn skip_with_notice(&mut self, state: SqlState, message: String) -> Ddl {
         self.notices.push((state, format!("{message}, skipping")));
         Ddl::Nothing
     }
 
     /// The schema and bare name of an object to be made.
-    pub(super) fn new_name(&self, name: &ast::ObjectName) -> Result<(SchemaId, String)> {
-        let (schema, bare) = self.qualified(name)?;
+    pub(super) fn resolve_new_object_name(&self, name: &ast::ObjectName) -> Result<(SchemaId, String)> {
+        let (schema, bare) = self.split_qualified_name(name)?;
         let span = name_span(name);
         let id = match &schema {
             Some(schema) => self.context.catalog.schema_named(self.context.path.database, schema),
@@ -157,9 +157,11 @@ impl Binder<'_> {
         if let Some(system) = system::schema_name(id) {
             let message = format!("permission denied to create \"{system}.{bare}\"");
             let error = Error::new(SqlState::INSUFFICIENT_PRIVILEGE, message);
-            return Err(self.at(error.with_detail("System catalog modifications are currently disallowed."), span));
+            return Err(
+                self.locate_error(error.with_detail("System catalog modifications are currently disallowed."), span)
+            );
         }
-        self.need_on_schema(id, Rights::CREATE);
+        self.require_schema_rights(id, Rights::CREATE);
         Ok((id, bare))
     }
 
@@ -171,7 +173,7 @@ impl Binder<'_> {
         if_exists: bool,
         change: &ObjectChange,
     ) -> Result<Ddl> {
-        self.tag = table::alter::tag_of(kind);
+        self.tag = table::alter::alter_command_tag(kind);
         let Some(relation) = self.relation_to_alter(name, if_exists)? else { return Ok(Ddl::Nothing) };
         // ALTER TABLE accepts every kind of relation.
         let fits = match &relation {
@@ -191,11 +193,11 @@ impl Binder<'_> {
             }
             ObjectChange::Rename(new) => {
                 let bare = ident(new);
-                self.need_on_schema(relation.schema(), Rights::CREATE);
-                self.refuse_taken(relation.schema(), &bare, new.span)?;
+                self.require_schema_rights(relation.schema(), Rights::CREATE);
+                self.check_relation_name_free(relation.schema(), &bare, new.span)?;
                 let checks = match &relation {
                     // Conditions may name columns with the table's name in front: only the bare names stay.
-                    Relation::Table(table) => self.renamed_checks(table, table)?,
+                    Relation::Table(table) => self.checks_after_rename(table, table)?,
                     _ => Vec::new(),
                 };
                 Ok(Ddl::RenameRelation { relation, name: bare, checks })
@@ -206,7 +208,7 @@ impl Binder<'_> {
                     return Err(Error::unsupported("SET SCHEMA of an index is not supported", hint));
                 }
                 let wanted = ident(new);
-                let schema = self.context.catalog.schema_on(self.context.path, &wanted);
+                let schema = self.context.catalog.schema_on_path(self.context.path, &wanted);
                 if schema.into_iter().chain([relation.schema()]).any(|it| self.context.catalog.is_temporary(it)) {
                     let message = "cannot move objects into or out of temporary schemas";
                     return Err(Error::unsupported(message, "Use CREATE TABLE ... AS."));
@@ -218,9 +220,9 @@ impl Binder<'_> {
                 if schema == relation.schema() {
                     return Ok(Ddl::Nothing);
                 }
-                self.need_on_schema(schema, Rights::CREATE);
-                self.refuse_taken(schema, relation.name(), name_span(name))?;
-                self.refuse_moving_owned(&relation)?;
+                self.require_schema_rights(schema, Rights::CREATE);
+                self.check_relation_name_free(schema, relation.name(), name_span(name))?;
+                self.refuse_moving_owned_sequence(&relation)?;
                 Ok(Ddl::SetSchema { id: relation.oid(), schema })
             }
         }
@@ -237,7 +239,7 @@ impl Binder<'_> {
     }
 
     /// The sequence of a column stays in the schema of its table.
-    fn refuse_moving_owned(&self, relation: &Relation) -> Result<()> {
+    fn refuse_moving_owned_sequence(&self, relation: &Relation) -> Result<()> {
         let Relation::Sequence(sequence) = relation else { return Ok(()) };
         let Some(owner) = sequence.owned_by.and_then(|(table, _)| self.context.catalog.table(table)) else {
             return Ok(());
@@ -249,7 +251,7 @@ impl Binder<'_> {
 
     fn create_schema(&mut self, name: &ast::SchemaName, if_not_exists: bool) -> Result<Ddl> {
         self.tag = "CREATE SCHEMA";
-        self.need_to_create();
+        self.require_create_in_database();
         let database = self.context.path.database;
         let (bare, owner) = match name {
             ast::SchemaName::Simple(name) => (self.bare_name(name)?, None),
@@ -263,18 +265,18 @@ impl Binder<'_> {
         if self.context.catalog.schema_named(self.context.path.database, &bare).is_some() {
             let message = format!("schema \"{bare}\" already exists");
             if if_not_exists {
-                return Ok(self.skip(SqlState::DUPLICATE_SCHEMA, message));
+                return Ok(self.skip_with_notice(SqlState::DUPLICATE_SCHEMA, message));
             }
             return Err(Error::new(SqlState::DUPLICATE_SCHEMA, message));
         }
-        refuse_reserved(&bare)?;
+        refuse_reserved_schema_name(&bare)?;
         Ok(Ddl::CreateSchema { database, name: Some(bare), owner })
     }
 
     fn alter_schema(&mut self, alter: &ast::AlterSchema) -> Result<Ddl> {
         self.tag = "ALTER SCHEMA";
         let ast::AlterSchema { name, if_exists, operations } = alter;
-        self.refuse_foreign("ALTER SCHEMA", &[(*if_exists, "IF EXISTS")], name_span(name))?;
+        self.refuse_non_postgres_clauses("ALTER SCHEMA", &[(*if_exists, "IF EXISTS")], name_span(name))?;
         let wanted = self.bare_name(name)?;
         let database = self.context.path.database;
         let found = self.context.catalog.schema_named(database, &wanted);
@@ -282,8 +284,8 @@ impl Binder<'_> {
             let message = format!("schema \"{wanted}\" does not exist");
             return self.fail(SqlState::INVALID_SCHEMA_NAME, message, name_span(name));
         };
-        self.need(RequiredPrivilege::Owner(ObjectClass::Schema, schema.id.0));
-        self.need_to_create();
+        self.require_privilege(RequiredPrivilege::Owner(ObjectClass::Schema, schema.id.0));
+        self.require_create_in_database();
         match operations.as_slice() {
             [ast::AlterSchemaOperation::OwnerTo { owner }] => {
                 Ok(self.set_owner(ObjectClass::Schema, schema.id.0, owner))
@@ -294,7 +296,7 @@ impl Binder<'_> {
                     let message = format!("schema \"{bare}\" already exists");
                     return self.fail(SqlState::DUPLICATE_SCHEMA, message, name_span(new));
                 }
-                refuse_reserved(&bare)?;
+                refuse_reserved_schema_name(&bare)?;
                 Ok(Ddl::Rename { id: schema.id.0, name: bare })
             }
             _ => Err(Error::unsupported("this form of ALTER SCHEMA is not supported", "Use RENAME TO.")),
@@ -302,7 +304,7 @@ impl Binder<'_> {
     }
 }
 
-fn refuse_reserved(schema: &str) -> Result<()> {
+fn refuse_reserved_schema_name(schema: &str) -> Result<()> {
     if !schema.starts_with("pg_") {
         return Ok(());
     }

@@ -12,18 +12,20 @@ use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, TypeContext, Value};
 use std::sync::Arc;
 
-const VIA_ROOT: &str = "publish_via_partition_root";
+const VIA_ROOT_OPTION: &str = "publish_via_partition_root";
 
 impl Binder<'_> {
     pub(super) fn publication_statement(&mut self, statement: &PublicationStatement) -> Result<Ddl> {
         match statement {
             PublicationStatement::Create { name, all_tables, objects, options } => {
                 self.tag = "CREATE PUBLICATION";
-                self.need_to_create();
+                self.require_create_in_database();
                 if *all_tables {
-                    self.need(RequiredPrivilege::Superuser("must be superuser to create FOR ALL TABLES publication"));
+                    self.require_privilege(RequiredPrivilege::Superuser(
+                        "must be superuser to create FOR ALL TABLES publication",
+                    ));
                 }
-                self.refuse_taken_publication(name)?;
+                self.check_publication_name_free(name)?;
                 let mut publication = Publication {
                     database: self.context.path.database,
                     name: name.clone(),
@@ -32,10 +34,13 @@ impl Binder<'_> {
                     ..Publication::default()
                 };
                 set_options(&mut publication, options)?;
-                self.need_for_schemas(objects, "must be superuser to create FOR TABLES IN SCHEMA publication");
+                self.require_superuser_for_schemas(
+                    objects,
+                    "must be superuser to create FOR TABLES IN SCHEMA publication",
+                );
                 let entries = self.publication_entries(objects)?;
                 self.add_entries(&mut publication, entries)?;
-                self.checked_publication(publication)
+                self.validate_publication(publication)
             }
             PublicationStatement::Alter { name, action } => {
                 self.tag = "ALTER PUBLICATION";
@@ -49,12 +54,12 @@ impl Binder<'_> {
                     match self.owned_publication(name) {
                         Ok(known) => ids.push(known.id),
                         Err(error) if *if_exists => {
-                            self.skip(SqlState::SUCCESSFUL_COMPLETION, error.message().to_owned());
+                            self.skip_with_notice(SqlState::SUCCESSFUL_COMPLETION, error.message().to_owned());
                         }
                         Err(error) => return Err(error),
                     }
                 }
-                Ok(super::drop::dropping(ids, false))
+                Ok(super::drop::drop_objects_ddl(ids, false))
             }
         }
     }
@@ -66,10 +71,10 @@ impl Binder<'_> {
         known
             .cloned()
             .ok_or_else(missing)
-            .inspect(|known| self.need(RequiredPrivilege::Owner(ObjectClass::Publication, known.id)))
+            .inspect(|known| self.require_privilege(RequiredPrivilege::Owner(ObjectClass::Publication, known.id)))
     }
 
-    fn refuse_taken_publication(&self, name: &str) -> Result<()> {
+    fn check_publication_name_free(&self, name: &str) -> Result<()> {
         match self.context.catalog.publication(self.context.path.database, name) {
             Some(_) => Err(Error::new(SqlState::DUPLICATE_OBJECT, format!("publication \"{name}\" already exists"))),
             None => Ok(()),
@@ -77,9 +82,9 @@ impl Binder<'_> {
     }
 
     /// A schema brings the tables of all roles with it, future ones too.
-    fn need_for_schemas(&self, objects: &[PublishedObject], refusal: &'static str) {
+    fn require_superuser_for_schemas(&self, objects: &[PublishedObject], refusal: &'static str) {
         if objects.iter().any(|object| matches!(object, PublishedObject::Schema(_))) {
-            self.need(RequiredPrivilege::Superuser(refusal));
+            self.require_privilege(RequiredPrivilege::Superuser(refusal));
         }
     }
 
@@ -91,7 +96,7 @@ impl Binder<'_> {
             }
             PublicationAction::Change(ObjectChange::Rename(new)) => {
                 return self
-                    .refuse_taken_publication(&ident(new))
+                    .check_publication_name_free(&ident(new))
                     .map(|()| Ddl::Rename { id: known.id, name: ident(new) });
             }
             PublicationAction::Change(ObjectChange::SetSchema(_)) => {
@@ -99,7 +104,7 @@ impl Binder<'_> {
             }
             PublicationAction::Options(options) => set_options(&mut changed, options)?,
             PublicationAction::Add(objects) | PublicationAction::Set(objects) => {
-                self.need_for_schemas(objects, "must be superuser to add or set schemas");
+                self.require_superuser_for_schemas(objects, "must be superuser to add or set schemas");
                 refuse_all_tables(known)?;
                 if matches!(action, PublicationAction::Set(_)) {
                     (changed.tables, changed.schemas) = Default::default();
@@ -112,7 +117,7 @@ impl Binder<'_> {
                 objects.iter().try_for_each(|object| self.drop_entry(known, &mut changed, object))?;
             }
         }
-        self.checked_publication(changed)
+        self.validate_publication(changed)
     }
 
     fn add_entries(
@@ -157,14 +162,14 @@ impl Binder<'_> {
     }
 
     /// Refuses column lists and filters that would have no effect.
-    fn checked_publication(&self, publication: Publication) -> Result<Ddl> {
+    fn validate_publication(&self, publication: Publication) -> Result<Ddl> {
         for entry in &publication.tables {
             let has_columns = !entry.columns.is_empty();
             let is_partitioned = self.context.catalog.table(entry.table).is_some_and(|it| it.partitioning.is_some());
             let reason = if has_columns && !publication.schemas.is_empty() {
                 "A publication with FOR TABLES IN SCHEMA can have no column lists.".to_owned()
             } else if is_partitioned && !publication.via_root && (has_columns || entry.filter.is_some()) {
-                format!("The table is partitioned, and {VIA_ROOT} is false.")
+                format!("The table is partitioned, and {VIA_ROOT_OPTION} is false.")
             } else {
                 continue;
             };
@@ -202,9 +207,9 @@ fn set_options(publication: &mut Publication, options: &ViewOptions) -> Result<(
             return Err(invalid("conflicting or redundant options".to_owned()));
         }
         match (name.as_str(), value.as_deref()) {
-            ("publish", Some(list)) => publication.operations = operations(list).map_err(invalid)?,
+            ("publish", Some(list)) => publication.operations = parse_publish_operations(list).map_err(invalid)?,
             ("publish", None) => return Err(invalid("publish requires a parameter".to_owned())),
-            (VIA_ROOT, value) => {
+            (VIA_ROOT_OPTION, value) => {
                 let flag = Value::parse(value.unwrap_or("true"), &Type::Bool, &TypeContext::default());
                 publication.via_root = flag.map_err(|_| invalid(format!("{name} requires a Boolean value")))?.is_true();
             }
@@ -219,7 +224,7 @@ fn set_options(publication: &mut Publication, options: &ViewOptions) -> Result<(
 }
 
 /// The operations in the value of `publish`, or a message.
-fn operations(list: &str) -> Result<Vec<PublishedOperation>, String> {
+fn parse_publish_operations(list: &str) -> Result<Vec<PublishedOperation>, String> {
     let mut named = Vec::new();
     for word in list.split(',').filter(|_| !list.trim().is_empty()) {
         let name = parse_qualified(word).unwrap_or_default();

@@ -2,10 +2,10 @@
 
 use crate::binder::Binder;
 use crate::binder::scope::{ident, name_span};
-use crate::catalog::definition::names_object;
+use crate::catalog::definition::is_object_name_type;
 use crate::catalog::publication::{ListedSchema, ListedTable};
 use crate::catalog::{ColumnId, FIRST_USER_OID, Relation, SchemaId, StoredSql, Table, system};
-use crate::parser::{Outline, PublishedObject, PublishedTable};
+use crate::parser::{PublishedObject, PublishedTable, TokenOutline};
 use crate::plan::Expr;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, meter};
@@ -23,9 +23,9 @@ impl Binder<'_> {
     pub(super) fn publication_entries(&mut self, objects: &[PublishedObject]) -> Result<PublicationEntries> {
         let mut entries = PublicationEntries::default();
         for object in objects {
-            meter::step(1 + entries.tables.len() / 16);
+            meter::spend_or_unwind(1 + entries.tables.len() / 16);
             match object {
-                PublishedObject::Table(written) => self.list_table(&mut entries.tables, written)?,
+                PublishedObject::Table(written) => self.add_table_entry(&mut entries.tables, written)?,
                 PublishedObject::Schema(name) => {
                     let schema = self.published_schema(name.as_deref())?;
                     if system::schema_name(schema).is_some() || self.context.catalog.is_temporary(schema) {
@@ -52,8 +52,8 @@ impl Binder<'_> {
         found.ok_or_else(|| Error::new(SqlState::INVALID_SCHEMA_NAME, message))
     }
 
-    fn list_table(&mut self, entries: &mut Vec<ListedTable>, written: &PublishedTable) -> Result<()> {
-        let table = self.publishable(&written.name)?;
+    fn add_table_entry(&mut self, entries: &mut Vec<ListedTable>, written: &PublishedTable) -> Result<()> {
+        let table = self.publishable_table(&written.name)?;
         let filter = written.filter.as_deref().map(|tree| self.row_filter(&table, tree)).transpose()?;
         let entry =
             ListedTable { id: 0, table: table.id, columns: self.column_list(&table, &written.columns)?, filter };
@@ -71,9 +71,9 @@ impl Binder<'_> {
     }
 
     /// The table of this name, which the current role must own.
-    fn publishable(&self, name: &ast::ObjectName) -> Result<Arc<Table>> {
+    fn publishable_table(&self, name: &ast::ObjectName) -> Result<Arc<Table>> {
         let (catalog, relation) = (self.context.catalog, self.relation(name)?);
-        self.need_relation(&relation, false);
+        self.require_relation_ddl(&relation, false);
         let kind = match &relation {
             Relation::Table(table) if catalog.is_publishable(table) => return Ok(table.clone()),
             Relation::Index(..) => {
@@ -87,13 +87,14 @@ impl Binder<'_> {
         };
         let message = format!("cannot add relation \"{}\" to publication", relation.name());
         let error = Error::new(SqlState::INVALID_PARAMETER_VALUE, message);
-        Err(self.at(error.with_detail(format!("This operation is not supported for {kind}s.")), name_span(name)))
+        Err(self
+            .locate_error(error.with_detail(format!("This operation is not supported for {kind}s.")), name_span(name)))
     }
 
     fn column_list(&self, table: &Table, names: &[ast::Ident]) -> Result<Vec<ColumnId>> {
         let mut columns = Vec::new();
         for name in names {
-            let column = &table.columns[self.altered(table, name)?];
+            let column = &table.columns[self.altered_column_position(table, name)?];
             let (state, wrong) = if column.generated {
                 (SqlState::INVALID_COLUMN_REFERENCE, "cannot use generated")
             } else if columns.contains(&column.id) {
@@ -117,7 +118,7 @@ impl Binder<'_> {
     fn row_filter(&mut self, table: &Table, tree: &ast::Expr) -> Result<StoredSql> {
         let (stored, bound) = self.store_condition(table, tree, "publication WHERE expressions")?;
         let is_foreign = |ty: &Type| {
-            ty.oid() >= FIRST_USER_OID || ty.extension().is_some() || names_object(ty.element().unwrap_or(ty))
+            ty.oid() >= FIRST_USER_OID || ty.extension().is_some() || is_object_name_type(ty.element().unwrap_or(ty))
         };
         let mut is_of_user = |part: &Expr| match part {
             Expr::Routine { .. } => true,
@@ -138,13 +139,13 @@ impl Binder<'_> {
         };
         let error =
             Error::unsupported("invalid publication WHERE expression", "Filter on a column that holds the answer.");
-        Err(self.at(error.with_detail(reason), tree.span()))
+        Err(self.locate_error(error.with_detail(reason), tree.span()))
     }
 }
 
 /// `tableoid` is bound as a constant, so only the text shows it.
 fn names_table_oid(table: &Table, filter: &StoredSql) -> bool {
-    let outline = Outline::of(filter.written());
+    let outline = TokenOutline::of(filter.original_text());
     let mut names = (0..outline.pieces.len()).filter_map(|at| outline.name(at));
-    table.place_of_name("tableoid").is_none() && names.any(|name| name == "tableoid")
+    table.position_of_name("tableoid").is_none() && names.any(|name| name == "tableoid")
 }

@@ -12,7 +12,7 @@ use sqlparser::ast::{self, Spanned};
 use std::sync::Arc;
 
 /// The OWNED BY clause, if there is one. The inner `None` is NONE.
-type Owner = Option<Option<ast::ObjectName>>;
+type OwnedByClause = Option<Option<ast::ObjectName>>;
 
 impl Binder<'_> {
     pub(super) fn create_sequence(
@@ -27,7 +27,7 @@ impl Binder<'_> {
         if self.context.catalog.relation_in(schema, &bare).is_some() {
             let message = format!("relation \"{bare}\" already exists");
             if if_not_exists {
-                return Ok(self.skip(SqlState::DUPLICATE_TABLE, message));
+                return Ok(self.skip_with_notice(SqlState::DUPLICATE_TABLE, message));
             }
             return self.fail(SqlState::DUPLICATE_TABLE, message, name_span(name));
         }
@@ -54,7 +54,7 @@ impl Binder<'_> {
                 return self.fail(SqlState::WRONG_OBJECT_TYPE, message, name_span(name));
             }
         };
-        self.refuse(clauses.name.is_some(), "SEQUENCE NAME", "Use RENAME TO.", name_span(name))?;
+        self.refuse_if(clauses.name.is_some(), "SEQUENCE NAME", "Use RENAME TO.", name_span(name))?;
         Ok(Ddl::AlterSequence(self.sequence_change(&sequence, clauses)?))
     }
 
@@ -73,7 +73,7 @@ impl Binder<'_> {
         let restart = match restart {
             None => None,
             Some(None) => Some(options.start),
-            Some(Some(value)) => Some(self.integer(value)?),
+            Some(Some(value)) => Some(self.bind_integer_option(value)?),
         };
         Ok(SequenceChange { sequence: sequence.id, options, restart, owned_by })
     }
@@ -103,7 +103,7 @@ impl Binder<'_> {
                 .default
                 .as_ref()
                 .map(|default| default.sql(self.context.catalog, self.context.path.database, None));
-            default.as_deref() == Some(sequence_default(&name).written())
+            default.as_deref() == Some(sequence_default(&name).original_text())
         };
         owned.find(named).cloned()
     }
@@ -112,7 +112,9 @@ impl Binder<'_> {
         let mut parts = name.0.clone();
         let (Some(ast::ObjectNamePart::Identifier(column)), false) = (parts.pop(), parts.is_empty()) else {
             let error = Error::new(SqlState::SYNTAX_ERROR, "invalid OWNED BY option");
-            return Err(self.at(error.with_hint("Specify OWNED BY table.column or OWNED BY NONE."), name_span(name)));
+            return Err(
+                self.locate_error(error.with_hint("Specify OWNED BY table.column or OWNED BY NONE."), name_span(name))
+            );
         };
         let table = self.table_named(&ast::ObjectName(parts))?;
         if table.schema != schema {
@@ -129,7 +131,7 @@ impl Binder<'_> {
         list: &[ast::SequenceOptions],
         base: &SequenceOptions,
         is_new: bool,
-    ) -> Result<(SequenceOptions, Owner)> {
+    ) -> Result<(SequenceOptions, OwnedByClause)> {
         use ast::SequenceOptions as O;
         let mut options = base.clone();
         // `Some(None)` means the default bound.
@@ -137,23 +139,27 @@ impl Binder<'_> {
         for option in list {
             match option {
                 O::DataType(data_type) => options.ty = self.data_type(data_type)?,
-                O::IncrementBy(value, _) => options.increment = self.integer(value)?,
-                O::MinValue(value) => min = Some(value.as_ref().map(|value| self.integer(value)).transpose()?),
-                O::MaxValue(value) => max = Some(value.as_ref().map(|value| self.integer(value)).transpose()?),
-                O::StartWith(value, _) => start = Some(self.integer(value)?),
-                O::Cache(value) => options.cache = self.integer(value)?,
+                O::IncrementBy(value, _) => options.increment = self.bind_integer_option(value)?,
+                O::MinValue(value) => {
+                    min = Some(value.as_ref().map(|value| self.bind_integer_option(value)).transpose()?)
+                }
+                O::MaxValue(value) => {
+                    max = Some(value.as_ref().map(|value| self.bind_integer_option(value)).transpose()?)
+                }
+                O::StartWith(value, _) => start = Some(self.bind_integer_option(value)?),
+                O::Cache(value) => options.cache = self.bind_integer_option(value)?,
                 O::Cycle(no) => options.cycle = !no,
                 O::OwnedBy(name) => owner = Some(name.clone()),
             }
         }
         if !options.ty.is_integer() {
-            return wrong("sequence type must be smallint, integer, or bigint".into());
+            return fail_invalid_option("sequence type must be smallint, integer, or bigint".into());
         }
         if options.increment == 0 {
-            return wrong("INCREMENT must not be zero".into());
+            return fail_invalid_option("INCREMENT must not be zero".into());
         }
-        let (lowest, highest) = range(&options.ty);
-        let (old_lowest, old_highest) = range(&base.ty);
+        let (lowest, highest) = integer_type_bounds(&options.ty);
+        let (old_lowest, old_highest) = integer_type_bounds(&base.ty);
         let (least, most) = if options.increment > 0 { (1, highest) } else { (lowest, -1) };
         let changes_type = options.ty != base.ty;
         let max = max.or((is_new || changes_type && base.max == old_highest).then_some(None));
@@ -166,7 +172,7 @@ impl Binder<'_> {
         Ok((options, owner))
     }
 
-    pub(in crate::binder) fn integer(&mut self, expr: &ast::Expr) -> Result<i64> {
+    pub(in crate::binder) fn bind_integer_option(&mut self, expr: &ast::Expr) -> Result<i64> {
         let bound = self.expr_without_columns(expr, "sequence options")?;
         let bound = self.coerce(bound, &Type::Int8, CastKind::Assignment, expr.span())?;
         match bound.as_literal().and_then(|value| value.as_i64()) {
@@ -176,11 +182,11 @@ impl Binder<'_> {
     }
 }
 
-fn wrong<T>(message: String) -> Result<T> {
+fn fail_invalid_option<T>(message: String) -> Result<T> {
     Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, message))
 }
 
-fn range(ty: &Type) -> (i64, i64) {
+fn integer_type_bounds(ty: &Type) -> (i64, i64) {
     match ty {
         Type::Int2 => (i64::from(i16::MIN), i64::from(i16::MAX)),
         Type::Int4 => (i64::from(i32::MIN), i64::from(i32::MAX)),
@@ -192,20 +198,23 @@ fn check(options: &SequenceOptions, (lowest, highest): (i64, i64)) -> Result<()>
     let SequenceOptions { ty, start, increment: _, min, max, cache, cycle: _ } = options;
     for (name, value) in [("MAXVALUE", max), ("MINVALUE", min)] {
         if !(lowest..=highest).contains(value) {
-            return wrong(format!("{name} ({value}) is out of range for sequence data type {}", ty.sql_name()));
+            return fail_invalid_option(format!(
+                "{name} ({value}) is out of range for sequence data type {}",
+                ty.sql_name()
+            ));
         }
     }
     if min >= max {
-        return wrong(format!("MINVALUE ({min}) must be less than MAXVALUE ({max})"));
+        return fail_invalid_option(format!("MINVALUE ({min}) must be less than MAXVALUE ({max})"));
     }
     if start < min {
-        return wrong(format!("START value ({start}) cannot be less than MINVALUE ({min})"));
+        return fail_invalid_option(format!("START value ({start}) cannot be less than MINVALUE ({min})"));
     }
     if start > max {
-        return wrong(format!("START value ({start}) cannot be greater than MAXVALUE ({max})"));
+        return fail_invalid_option(format!("START value ({start}) cannot be greater than MAXVALUE ({max})"));
     }
     if *cache <= 0 {
-        return wrong(format!("CACHE ({cache}) must be greater than zero"));
+        return fail_invalid_option(format!("CACHE ({cache}) must be greater than zero"));
     }
     Ok(())
 }

@@ -4,21 +4,21 @@
 
 use crate::binder::scope::name_span;
 use crate::binder::{Binder, BoundPlan};
-use crate::catalog::access::rights::CHECKPOINTER;
+use crate::catalog::access::rights::CHECKPOINT_ROLE;
 use crate::catalog::{Index, IndexMethod, Relation, Table};
 use crate::plan::changes::ddl::AlterAction;
 use crate::plan::{Ddl, PlanBody, RequiredPrivilege};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
 
-const NOT_CLUSTERED: &str = "no rows are moved: a table is always stored in the order of its primary key";
+const CLUSTER_NO_OP_NOTICE: &str = "no rows are moved: a table is always stored in the order of its primary key";
 
 impl Binder<'_> {
     pub(super) fn checkpoint(&mut self) -> BoundPlan {
         self.tag = "CHECKPOINT";
         let refusal = "must be superuser or have privileges of pg_checkpoint to do CHECKPOINT";
-        self.need(RequiredPrivilege::Member(CHECKPOINTER, refusal));
-        self.left_undone(
+        self.require_privilege(RequiredPrivilege::Member(CHECKPOINT_ROLE, refusal));
+        self.emit_no_op_notice(
             "no checkpoint is taken: commits are already durable, and each node shortens its log by itself",
         );
         BoundPlan::Body(PlanBody::Nothing)
@@ -32,7 +32,7 @@ impl Binder<'_> {
                 Relation::Table(table) => tables.push(table),
                 // vacuumdb names each system table. They store no rows, and have no statistics.
                 Relation::Virtual(_) => {}
-                other => self.left_undone(&format!("skipping \"{}\", which is not a table", other.name())),
+                other => self.emit_no_op_notice(&format!("skipping \"{}\", which is not a table", other.name())),
             }
         }
         let has_work = collects && (names.is_empty() || !tables.is_empty());
@@ -44,11 +44,11 @@ impl Binder<'_> {
         let mut body = PlanBody::Nothing;
         if let Some(name) = name {
             let relation = self.relation(name)?;
-            self.need(RequiredPrivilege::Maintain(relation.oid()));
+            self.require_privilege(RequiredPrivilege::Maintain(relation.oid()));
             match &relation {
-                Relation::Table(table) if table.plain_view().is_none() => {
+                Relation::Table(table) if table.non_materialized_view().is_none() => {
                     index.map_or(Ok(()), |index| self.check_clusterable(table, index))?;
-                    if let Some(action) = index.and_then(|index| new_mark(table, Some(index))) {
+                    if let Some(action) = index.and_then(|index| cluster_mark_action(table, Some(index))) {
                         body = PlanBody::Ddl(Box::new(Ddl::AlterTable { table: table.clone(), actions: vec![action] }));
                     }
                 }
@@ -58,14 +58,14 @@ impl Binder<'_> {
                 }
             }
         }
-        self.left_undone(NOT_CLUSTERED);
+        self.emit_no_op_notice(CLUSTER_NO_OP_NOTICE);
         Ok(BoundPlan::Body(body))
     }
 
     /// ALTER TABLE ... CLUSTER ON, or SET WITHOUT CLUSTER.
     pub(super) fn cluster_on(&mut self, table: &Table, index: Option<&str>) -> Result<Option<AlterAction>> {
         index.map_or(Ok(()), |index| self.check_clusterable(table, index))?;
-        Ok(new_mark(table, index))
+        Ok(cluster_mark_action(table, index))
     }
 
     /// An index is looked for in `table` first, since an earlier action of the statement may have made it.
@@ -89,14 +89,14 @@ impl Binder<'_> {
     }
 
     /// ALTER INDEX ... SET STATISTICS of the key with this number.
-    pub(super) fn key_statistics(&mut self, index: Option<&Index>, number: i64) -> Result<()> {
+    pub(super) fn check_index_set_statistics(&mut self, index: Option<&Index>, number: i64) -> Result<()> {
         let Some(index) = index else {
             return Err(Error::unsupported("cannot refer to non-index column by number", "Name the column."));
         };
         let place = usize::try_from(number).ok().and_then(|number| number.checked_sub(1));
         match place.and_then(|place| index.keys().nth(place)) {
             Some((_, Some(_))) => {
-                self.left_undone("the statistics target is not kept: ANALYZE chooses the size of its sample");
+                self.emit_no_op_notice("the statistics target is not kept: ANALYZE chooses the size of its sample");
                 Ok(())
             }
             Some((_, None)) => {
@@ -111,13 +111,13 @@ impl Binder<'_> {
     }
 
     /// Tells the client what the statement does not do.
-    pub(super) fn left_undone(&mut self, message: &str) {
+    pub(super) fn emit_no_op_notice(&mut self, message: &str) {
         self.notices.push((SqlState::SUCCESSFUL_COMPLETION, message.to_owned()));
     }
 }
 
 /// The action that moves the mark of CLUSTER to an index, unless it is there. As in PostgreSQL, a partitioned table has none.
-fn new_mark(table: &Table, index: Option<&str>) -> Option<AlterAction> {
+fn cluster_mark_action(table: &Table, index: Option<&str>) -> Option<AlterAction> {
     let marked = table.all_indexes().find(|it| it.is_clustered).map(|it| it.name.as_str());
     (marked != index && table.partitioning.is_none()).then(|| AlterAction::SetClustered(index.map(str::to_owned)))
 }

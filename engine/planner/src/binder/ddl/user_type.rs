@@ -3,7 +3,7 @@
 use crate::binder::Binder;
 use crate::binder::scope::{ident, name_span};
 use crate::catalog::access::acl::{ObjectClass, Rights};
-use crate::catalog::{Object, SchemaId, Table, UserType};
+use crate::catalog::{ObjectAddress, SchemaId, Table, UserType};
 use crate::parser::{Attribute, AttributeAction, ObjectChange, TypeAction, TypeStatement};
 use crate::plan::{Ddl, RequiredPrivilege, TypeChange};
 use quorate_types::Type;
@@ -14,7 +14,7 @@ use sqlparser::tokenizer::Span;
 use std::sync::Arc;
 
 /// Maximum bytes of a label, as for a name.
-const LABEL_BYTES: usize = 63;
+const MAX_ENUM_LABEL_BYTES: usize = 63;
 /// Maximum attributes of a composite type: PostgreSQL's limit for the columns of a table.
 const MAX_ATTRIBUTES: usize = 1_600;
 
@@ -26,13 +26,13 @@ impl Binder<'_> {
             TypeStatement::CreateComposite { name, attributes } => {
                 let mut fields = Vec::new();
                 attributes.iter().try_for_each(|attribute| self.add_attribute(&mut fields, attribute))?;
-                Ok(changed(self.new_type(name, UserType::composite(fields))?))
+                Ok(type_change_ddl(self.new_type(name, UserType::composite(fields))?))
             }
             TypeStatement::CreateDomain { name, base, clauses } => self.create_domain(name, base, clauses),
             TypeStatement::Alter { is_domain, name, action } => {
                 self.tag = if *is_domain { "ALTER DOMAIN" } else { "ALTER TYPE" };
                 let known = self.user_type(name, *is_domain)?;
-                self.need(RequiredPrivilege::Owner(ObjectClass::Type, known.id));
+                self.require_privilege(RequiredPrivilege::Owner(ObjectClass::Type, known.id));
                 self.alter_user_type(known.as_ref().clone(), action)
             }
             TypeStatement::Drop { is_domain, if_exists, names, cascade } => {
@@ -64,11 +64,11 @@ impl Binder<'_> {
     /// A type under a name that is free.
     pub(super) fn new_type(&self, name: &ast::ObjectName, ty: Type) -> Result<UserType> {
         let (schema, bare) = self.new_relation_name(name, false)?;
-        self.refuse_taken_type(schema, &bare)?;
+        self.check_type_name_free(schema, &bare)?;
         Ok(UserType::new(schema, bare, ty))
     }
 
-    fn refuse_taken_type(&self, schema: SchemaId, name: &str) -> Result<()> {
+    fn check_type_name_free(&self, schema: SchemaId, name: &str) -> Result<()> {
         match self.context.catalog.type_in(schema, name) {
             Some(_) => Err(Error::new(SqlState::DUPLICATE_OBJECT, format!("type \"{name}\" already exists"))),
             None => Ok(()),
@@ -86,12 +86,12 @@ impl Binder<'_> {
         for name in names {
             match self.user_type(name, is_domain) {
                 Ok(known) => {
-                    self.need(RequiredPrivilege::DropType(known.id));
-                    objects.push(Object::whole(known.id));
+                    self.require_privilege(RequiredPrivilege::DropType(known.id));
+                    objects.push(ObjectAddress::whole(known.id));
                 }
                 Err(error) => match error.sqlstate() {
                     Some(SqlState::UNDEFINED_OBJECT | SqlState::INVALID_SCHEMA_NAME) if if_exists => {
-                        self.skip(SqlState::SUCCESSFUL_COMPLETION, error.message().to_owned());
+                        self.skip_with_notice(SqlState::SUCCESSFUL_COMPLETION, error.message().to_owned());
                     }
                     _ => return Err(error),
                 },
@@ -108,10 +108,10 @@ impl Binder<'_> {
             }
             TypeAction::RenameValue { label, to } => {
                 let mut labels = labels_of(&known)?;
-                let at = place_of(&labels, label)?;
+                let at = label_position(&labels, label)?;
                 check_label(&labels, to)?;
                 labels.rename(at, to.clone());
-                Ok(redefined(known, UserType::unnamed(NamedKind::Enum(labels))))
+                Ok(redefine_type_ddl(known, UserType::unnamed(NamedKind::Enum(labels))))
             }
             TypeAction::Attributes(actions) => self.alter_attributes(known, actions),
             TypeAction::Domain(clause) => self.alter_domain(known, clause),
@@ -126,8 +126,8 @@ impl Binder<'_> {
         match change {
             ObjectChange::Owner(owner) => Ok(self.set_owner(ObjectClass::Type, known.id, owner)),
             ObjectChange::Rename(new) => {
-                self.need_on_schema(known.schema, Rights::CREATE);
-                self.refuse_taken_type(known.schema, &ident(new))?;
+                self.require_schema_rights(known.schema, Rights::CREATE);
+                self.check_type_name_free(known.schema, &ident(new))?;
                 Ok(Ddl::Rename { id: known.id, name: ident(new) })
             }
             ObjectChange::SetSchema(new) => {
@@ -135,8 +135,8 @@ impl Binder<'_> {
                 if schema == known.schema {
                     return Ok(Ddl::Nothing);
                 }
-                self.need_on_schema(schema, Rights::CREATE);
-                self.refuse_taken_type(schema, &known.name)?;
+                self.require_schema_rights(schema, Rights::CREATE);
+                self.check_type_name_free(schema, &known.name)?;
                 Ok(Ddl::SetSchema { id: known.id, schema })
             }
         }
@@ -148,7 +148,7 @@ impl Binder<'_> {
             check_label(&labels, text)?;
             labels.insert(labels.all().len(), 0, text.clone());
         }
-        Ok(changed(self.new_type(name, UserType::unnamed(NamedKind::Enum(labels)))?))
+        Ok(type_change_ddl(self.new_type(name, UserType::unnamed(NamedKind::Enum(labels)))?))
     }
 
     fn add_value(
@@ -160,15 +160,17 @@ impl Binder<'_> {
     ) -> Result<Ddl> {
         let mut labels = labels_of(&known)?;
         if if_not_exists && labels.find(label).is_some() {
-            return Ok(self.skip(SqlState::DUPLICATE_OBJECT, format!("enum label \"{label}\" already exists")));
+            return Ok(
+                self.skip_with_notice(SqlState::DUPLICATE_OBJECT, format!("enum label \"{label}\" already exists"))
+            );
         }
         check_label(&labels, label)?;
         let at = match neighbour {
-            Some((neighbour, after)) => place_of(&labels, neighbour)? + usize::from(*after),
+            Some((neighbour, after)) => label_position(&labels, neighbour)? + usize::from(*after),
             None => labels.all().len(),
         };
         labels.insert(at, 0, label.to_owned());
-        Ok(redefined(known, UserType::unnamed(NamedKind::Enum(labels))))
+        Ok(redefine_type_ddl(known, UserType::unnamed(NamedKind::Enum(labels))))
     }
 
     /// The type of an attribute, or the base type of a domain.
@@ -177,7 +179,7 @@ impl Binder<'_> {
         if let Some(collation) = &attribute.collation {
             ty = self.collated_type(ty, collation)?;
         }
-        self.need_type(&ty);
+        self.require_type_use(&ty);
         self.refuse_unstorable(&ident(&attribute.name), &ty, attribute.name.span)?;
         Ok(ty)
     }
@@ -194,7 +196,7 @@ impl Binder<'_> {
 
     fn add_attribute(&self, fields: &mut Vec<(String, Type)>, attribute: &Attribute) -> Result<()> {
         let name = ident(&attribute.name);
-        refuse_attribute(fields, &name)?;
+        refuse_duplicate_attribute(fields, &name)?;
         if fields.len() >= MAX_ATTRIBUTES {
             let message = format!("composite types can have at most {MAX_ATTRIBUTES} attributes");
             return Err(Error::new(SqlState::TOO_MANY_COLUMNS, message));
@@ -218,22 +220,22 @@ impl Binder<'_> {
                 AttributeAction::Add(attribute) => self.add_attribute(&mut fields, attribute)?,
                 AttributeAction::Drop { name, if_exists } => match place(&fields, name) {
                     Ok(at) => {
-                        self.refuse_stored(&known)?;
+                        self.refuse_type_used_by_columns(&known)?;
                         fields.remove(at);
                     }
                     Err(error) if *if_exists => {
-                        self.skip(SqlState::SUCCESSFUL_COMPLETION, error.message().to_owned());
+                        self.skip_with_notice(SqlState::SUCCESSFUL_COMPLETION, error.message().to_owned());
                     }
                     Err(error) => return Err(error),
                 },
                 AttributeAction::SetType(attribute) => {
                     let at = place(&fields, &attribute.name)?;
-                    self.refuse_stored(&known)?;
+                    self.refuse_type_used_by_columns(&known)?;
                     fields[at].1 = self.attribute_type(attribute)?;
                 }
                 AttributeAction::Rename { name, to } => {
                     let at = place(&fields, name)?;
-                    refuse_attribute(&fields, &ident(to))?;
+                    refuse_duplicate_attribute(&fields, &ident(to))?;
                     fields[at].0 = ident(to);
                 }
             }
@@ -245,8 +247,8 @@ impl Binder<'_> {
 
     /// Stored composite values are positional, so attributes keep their positions and types while a column uses the
     /// type.
-    fn refuse_stored(&self, known: &UserType) -> Result<()> {
-        let Some((table, place)) = self.columns_holding(known.id).into_iter().next() else { return Ok(()) };
+    fn refuse_type_used_by_columns(&self, known: &UserType) -> Result<()> {
+        let Some((table, place)) = self.columns_using_type(known.id).into_iter().next() else { return Ok(()) };
         let column = format!("{}.{}", table.name, table.columns[place].name);
         let message = format!("cannot alter type \"{}\" because column \"{column}\" uses it", known.name);
         Err(Error::unsupported(
@@ -256,7 +258,7 @@ impl Binder<'_> {
     }
 
     /// The columns whose values are or contain those of a type, as tables and column positions.
-    pub(super) fn columns_holding(&self, oid: u32) -> Vec<(Arc<Table>, usize)> {
+    pub(super) fn columns_using_type(&self, oid: u32) -> Vec<(Arc<Table>, usize)> {
         let mut found = Vec::new();
         for table in self.context.catalog.tables_of(self.context.path.database) {
             let holding = table.visible_columns().filter(|(_, column)| column.ty.contains(oid));
@@ -267,16 +269,16 @@ impl Binder<'_> {
 }
 
 /// The statement that stores a type whose values need no check.
-pub(in crate::binder) fn changed(after: UserType) -> Ddl {
+pub(in crate::binder) fn type_change_ddl(after: UserType) -> Ddl {
     Ddl::Type(Box::new(TypeChange { after, validate: Vec::new(), is_rename: false }))
 }
 
-fn redefined(mut known: UserType, ty: Type) -> Ddl {
+fn redefine_type_ddl(mut known: UserType, ty: Type) -> Ddl {
     known.redefine(ty);
-    changed(known)
+    type_change_ddl(known)
 }
 
-fn refuse_attribute(fields: &[(String, Type)], name: &str) -> Result<()> {
+fn refuse_duplicate_attribute(fields: &[(String, Type)], name: &str) -> Result<()> {
     if fields.iter().any(|(field, _)| field == name) {
         return Err(Error::new(SqlState::DUPLICATE_COLUMN, format!("column \"{name}\" specified more than once")));
     }
@@ -290,7 +292,7 @@ fn labels_of(known: &UserType) -> Result<EnumLabels> {
     }
 }
 
-fn place_of(labels: &EnumLabels, text: &str) -> Result<usize> {
+fn label_position(labels: &EnumLabels, text: &str) -> Result<usize> {
     labels.all().iter().position(|label| label.text == text).ok_or_else(|| {
         Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("\"{text}\" is not an existing enum label"))
     })
@@ -298,9 +300,9 @@ fn place_of(labels: &EnumLabels, text: &str) -> Result<usize> {
 
 /// Fails unless the enum can get this label.
 fn check_label(labels: &EnumLabels, text: &str) -> Result<()> {
-    if text.len() > LABEL_BYTES {
+    if text.len() > MAX_ENUM_LABEL_BYTES {
         let error = Error::new(SqlState::INVALID_NAME, format!("invalid enum label \"{text}\""));
-        return Err(error.with_detail(format!("Labels must be {LABEL_BYTES} bytes or less.")));
+        return Err(error.with_detail(format!("Labels must be {MAX_ENUM_LABEL_BYTES} bytes or less.")));
     }
     if labels.find(text).is_some() {
         return Err(Error::new(SqlState::DUPLICATE_OBJECT, format!("enum label \"{text}\" already exists")));

@@ -3,7 +3,7 @@
 use super::tree::DeparseTree;
 
 /// The indentation step of a query.
-const STEP: i32 = 8;
+const INDENT_STEP: i32 = 8;
 
 /// A part of a query, or of an expression that has clauses.
 #[derive(Clone, Debug)]
@@ -44,29 +44,29 @@ impl LayoutBuilder {
     }
 
     /// Begins a clause on a new line, `plus` spaces in from its SELECT.
-    pub fn clause(&mut self, words: &str, plus: i32) {
-        self.push(LayoutPart::Line(plus - STEP));
+    pub fn begin_clause(&mut self, words: &str, plus: i32) {
+        self.push(LayoutPart::Line(plus - INDENT_STEP));
         self.text(words);
     }
 
     pub fn indent(&mut self) {
-        self.push(LayoutPart::Indent(STEP));
+        self.push(LayoutPart::Indent(INDENT_STEP));
     }
 
     pub fn outdent(&mut self) {
-        self.push(LayoutPart::Indent(-STEP));
+        self.push(LayoutPart::Indent(-INDENT_STEP));
     }
 
     /// Appends the separator before each element but the first.
-    pub fn separate(&mut self, place: usize, separator: &str) {
+    pub fn push_separator(&mut self, place: usize, separator: &str) {
         if place > 0 {
             self.text(separator);
         }
     }
 
     /// Appends an item of a select list or of FROM.
-    pub fn item(&mut self, place: usize, item: LayoutBuilder) {
-        self.separate(place, ", ");
+    pub fn push_item(&mut self, place: usize, item: LayoutBuilder) {
+        self.push_separator(place, ", ");
         self.push(LayoutPart::Item { parts: item.0, first: place == 0 });
     }
 
@@ -77,12 +77,16 @@ impl LayoutBuilder {
 }
 
 /// The offset of an item on its own line from the current indent.
-pub const ITEM: i32 = 4 - STEP;
+pub const ITEM_INDENT_OFFSET: i32 = 4 - INDENT_STEP;
 
 /// The indentation of a line. Deep nesting continues in smaller steps, and then wraps to the left margin.
-pub fn spaces(indent: i32, plus: i32) -> usize {
-    const LIMIT: i32 = 40;
-    let (indent, plus) = if plus < 0 { (indent - STEP, plus + STEP) } else { (indent, plus) };
-    let indent = if indent < LIMIT { indent.max(0) } else { (LIMIT + (indent - LIMIT) / (STEP / 2)) % LIMIT };
+pub fn indent_width(indent: i32, plus: i32) -> usize {
+    const INDENT_WRAP_LIMIT: i32 = 40;
+    let (indent, plus) = if plus < 0 { (indent - INDENT_STEP, plus + INDENT_STEP) } else { (indent, plus) };
+    let indent = if indent < INDENT_WRAP_LIMIT {
+        indent.max(0)
+    } else {
+        (INDENT_WRAP_LIMIT + (indent - INDENT_WRAP_LIMIT) / (INDENT_STEP / 2)) % INDENT_WRAP_LIMIT
+    };
     usize::try_from(indent + plus).unwrap_or_default()
 }

@@ -32,7 +32,7 @@ mod query;
 mod tree;
 pub(super) mod view;
 
-pub(super) use tree::strip;
+pub(super) use tree::strip_parentheses;
 
 use super::ddl::table::constraint;
 use super::scope::{QueryLevel, Scope};
@@ -42,15 +42,15 @@ use quorate_types::error::{Error, Result};
 use quorate_types::{Type, TypeContext, meter};
 
 /// The clause in which columns are shown with the name of their row.
-const TRIGGER_CONDITION: &str = "trigger WHEN conditions";
+const TRIGGER_WHEN_CLAUSE: &str = "trigger WHEN conditions";
 
-fn without_form() -> Error {
+fn not_deparsable_error() -> Error {
     Error::unsupported("this expression has no other form", "It is shown as it was written.")
 }
 
 /// An expression to be shown.
 #[derive(Clone, Copy, Debug)]
-pub struct ShownExpression<'a> {
+pub struct ExpressionToDeparse<'a> {
     /// The text as the catalog stores it.
     pub text: &'a str,
     /// The table whose columns it may name.
@@ -61,12 +61,12 @@ pub struct ShownExpression<'a> {
     pub pretty: bool,
 }
 
-impl ShownExpression<'_> {
+impl ExpressionToDeparse<'_> {
     /// The text for tools. Falls back to the stored text if it contains something that cannot be deparsed.
     pub fn write(&self, catalog: &CatalogView, path: &SearchPath, types: &TypeContext) -> String {
         self.deparsed(catalog, path, types).unwrap_or_else(|text| {
-            let own = ShownExpression { text: &text, ..*self };
-            own.with_room(|| own.as_written(catalog, path, |binder| own.enter(binder)))
+            let own = ExpressionToDeparse { text: &text, ..*self };
+            own.with_enough_stack(|| own.qualified_source_text(catalog, path, |binder| own.enter_table_scope(binder)))
         })
     }
 
@@ -77,43 +77,45 @@ impl ShownExpression<'_> {
         path: &SearchPath,
         types: &TypeContext,
     ) -> Result<String, String> {
-        let own = ShownExpression { text: &catalog.with_built_in_calls(path, self.text), ..*self };
+        let own = ExpressionToDeparse { text: &catalog.qualify_built_in_calls(path, self.text), ..*self };
         let mut binder = own.binder(catalog, path);
         binder.types = types.clone();
-        self.with_room(|| {
-            let tree = meter::run(|| own.tree(&mut binder));
+        self.with_enough_stack(|| {
+            let tree = meter::run(|| own.deparse_tree(&mut binder));
             tree.map(|tree| print::write(&tree, self.pretty)).map_err(|_| own.text.to_owned())
         })
     }
 
     /// Whether a stored text keeps its meaning when it is deparsed twice, as `pg_get_expr` does with the columns of the
     /// catalog. Deparsing drops the marker that lets patterns see the padding of a `char(n)`.
-    pub fn can_be_shown_twice(text: &str) -> bool {
+    pub fn can_deparse_twice(text: &str) -> bool {
         !text.contains("::bpchar::bpchar")
     }
 
-    /// Like [`ShownExpression::write`], for the WHEN of a trigger, which names the rows `old` and `new` of the table.
+    /// Like [`ExpressionToDeparse::write`], for the WHEN of a trigger, which names the rows `old` and `new` of the table.
     pub fn write_for_trigger(&self, catalog: &CatalogView, path: &SearchPath, types: &TypeContext) -> String {
         let mut binder = self.binder(catalog, path);
         binder.types = types.clone();
         let enter = |binder: &mut Binder<'_>| {
             let scope = self.table.map(|table| binder.trigger_scope(table)).unwrap_or_default();
-            binder.levels.push(QueryLevel::with_scope(TRIGGER_CONDITION, scope));
+            binder.levels.push(QueryLevel::with_scope(TRIGGER_WHEN_CLAUSE, scope));
         };
         enter(&mut binder);
-        let text = catalog.with_built_in_calls(path, self.text);
-        self.with_room(|| match meter::run(|| binder.shown(&constraint::parse_expr(&text)?)) {
-            Ok(shown) => print::write(&binder.as_type(shown, &Type::Bool), self.pretty),
-            Err(_) => ShownExpression { text: &text, ..*self }.as_written(catalog, path, enter),
+        let text = catalog.qualify_built_in_calls(path, self.text);
+        self.with_enough_stack(|| match meter::run(|| binder.deparse_expr(&constraint::parse_expr(&text)?)) {
+            Ok(shown) => print::write(&binder.coerce_tree(shown, &Type::Bool), self.pretty),
+            Err(_) => ExpressionToDeparse { text: &text, ..*self }.qualified_source_text(catalog, path, enter),
         })
     }
 
     /// The columns of the table that it names, in order, each once.
     pub fn columns(&self, catalog: &CatalogView, path: &SearchPath) -> Vec<ColumnId> {
         let mut binder = self.binder(catalog, path);
-        let text = catalog.with_built_in_calls(path, self.text);
-        let named =
-            self.table.and_then(|table| self.with_room(|| binder.named_in(table, &text).ok())).unwrap_or_default();
+        let text = catalog.qualify_built_in_calls(path, self.text);
+        let named = self
+            .table
+            .and_then(|table| self.with_enough_stack(|| binder.columns_named_in(table, &text).ok()))
+            .unwrap_or_default();
         let mut columns: Vec<ColumnId> = Vec::new();
         for (column, _) in named {
             if !columns.contains(&column) {
@@ -124,8 +126,8 @@ impl ShownExpression<'_> {
     }
 
     /// The executor shows expressions on its own stack, and `pg_get_expr` takes any text.
-    fn with_room<T>(&self, work: impl FnOnce() -> T) -> T {
-        crate::parser::room_of(self.text).provide(work)
+    fn with_enough_stack<T>(&self, work: impl FnOnce() -> T) -> T {
+        crate::parser::stack_allowance_for(self.text).provide(work)
     }
 
     fn binder<'c>(&'c self, catalog: &'c CatalogView, path: &'c SearchPath) -> Binder<'c> {
@@ -134,15 +136,20 @@ impl ShownExpression<'_> {
     }
 
     /// The text with the schemas of extensions that `path` lacks. `enter` brings its columns into scope.
-    fn as_written(&self, catalog: &CatalogView, path: &SearchPath, enter: impl Fn(&mut Binder<'_>)) -> String {
-        members::with_schemas(self.binder(catalog, path).context, &|binder| {
+    fn qualified_source_text(
+        &self,
+        catalog: &CatalogView,
+        path: &SearchPath,
+        enter: impl Fn(&mut Binder<'_>),
+    ) -> String {
+        members::qualify_extension_members(self.binder(catalog, path).context, &|binder| {
             enter(binder);
             binder.expr(&constraint::parse_expr(self.text)?).map(drop)
         })
     }
 
     /// Brings the columns of the table into scope.
-    fn enter(&self, binder: &mut Binder<'_>) {
+    fn enter_table_scope(&self, binder: &mut Binder<'_>) {
         let scope = match self.table {
             Some(table) => Scope::of_table(binder.row_scope(table, &table.name, None).table),
             None => Scope::default(),
@@ -150,14 +157,14 @@ impl ShownExpression<'_> {
         binder.levels.push(QueryLevel::with_scope("expressions of the catalog", scope));
     }
 
-    fn tree(&self, binder: &mut Binder<'_>) -> Result<tree::DeparseTree> {
+    fn deparse_tree(&self, binder: &mut Binder<'_>) -> Result<tree::DeparseTree> {
         let parsed = constraint::parse_expr(self.text)?;
-        self.enter(binder);
-        let shown = binder.shown(&parsed)?;
+        self.enter_table_scope(binder);
+        let shown = binder.deparse_expr(&parsed)?;
         // A cast to the column's type is implicit, but a literal takes its type from the column.
         match self.target.filter(|_| shown.1 == Type::Unknown) {
-            Some(target) => Ok(binder.as_type(shown, target.base())),
-            None => Ok(binder.as_type(shown, &Type::Unknown)),
+            Some(target) => Ok(binder.coerce_tree(shown, target.base())),
+            None => Ok(binder.coerce_tree(shown, &Type::Unknown)),
         }
     }
 }

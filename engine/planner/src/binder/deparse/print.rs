@@ -1,6 +1,6 @@
 //! Writes a tree as PostgreSQL does, with all parentheses or only with those that are needed.
 
-use super::layout::{ITEM, LayoutPart, spaces};
+use super::layout::{ITEM_INDENT_OFFSET, LayoutPart, indent_width};
 use super::tree::DeparseTree;
 
 /// The indentation of the branches of CASE.
@@ -9,7 +9,7 @@ const INDENT: i32 = 4;
 /// The tree as text.
 pub fn write(tree: &DeparseTree, pretty: bool) -> String {
     let mut printer = Printer { out: String::new(), pretty, indent: 0 };
-    printer.tree(tree);
+    printer.print_tree(tree);
     printer.out
 }
 
@@ -20,11 +20,11 @@ struct Printer {
 }
 
 impl Printer {
-    fn tree(&mut self, tree: &DeparseTree) {
+    fn print_tree(&mut self, tree: &DeparseTree) {
         match tree {
             DeparseTree::Word(word) => self.out.push_str(word),
             DeparseTree::Null => self.out.push_str("NULL"),
-            DeparseTree::Clauses { parts, .. } => self.parts(parts),
+            DeparseTree::Clauses { parts, .. } => self.print_layout_parts(parts),
             DeparseTree::Constant { text, label, .. } => {
                 self.out.push_str(text);
                 if let Some(label) = label {
@@ -34,65 +34,67 @@ impl Printer {
             }
             DeparseTree::Call { name, args } => {
                 self.out.push_str(name);
-                self.list("(", args, ")");
+                self.print_list("(", args, ")");
             }
-            DeparseTree::Array(elements) => self.list("ARRAY[", elements, "]"),
+            DeparseTree::Array(elements) => self.print_list("ARRAY[", elements, "]"),
             DeparseTree::Spelled { name, parts } => {
                 self.out.push_str(name);
                 self.out.push('(');
                 for (word, part) in parts {
                     self.out.push_str(word);
-                    self.part(part, tree);
+                    self.print_operand(part, tree);
                 }
                 self.out.push(')');
             }
             DeparseTree::Cast { input, ty, .. } => {
                 self.out.push_str(if self.pretty { "" } else { "(" });
-                self.part(input, tree);
+                self.print_operand(input, tree);
                 self.out.push_str(if self.pretty { "::" } else { ")::" });
                 self.out.push_str(ty);
             }
             DeparseTree::Subscript { array, indexes } => {
                 match **array {
-                    DeparseTree::Word(_) | DeparseTree::Field { .. } => self.tree(array),
-                    _ => self.list("(", std::slice::from_ref(array), ")"),
+                    DeparseTree::Word(_) | DeparseTree::Field { .. } => self.print_tree(array),
+                    _ => self.print_list("(", std::slice::from_ref(array), ")"),
                 }
                 for index in indexes {
-                    self.list("[", std::slice::from_ref(index), "]");
+                    self.print_list("[", std::slice::from_ref(index), "]");
                 }
             }
             DeparseTree::Slice([lower, upper]) => {
-                lower.iter().for_each(|bound| self.tree(bound));
+                lower.iter().for_each(|bound| self.print_tree(bound));
                 self.out.push(':');
-                upper.iter().for_each(|bound| self.tree(bound));
+                upper.iter().for_each(|bound| self.print_tree(bound));
             }
             DeparseTree::Field { row, name } => {
                 match **row {
-                    DeparseTree::Subscript { .. } | DeparseTree::Field { .. } => self.tree(row),
-                    _ => self.list("(", std::slice::from_ref(row), ")"),
+                    DeparseTree::Subscript { .. } | DeparseTree::Field { .. } => self.print_tree(row),
+                    _ => self.print_list("(", std::slice::from_ref(row), ")"),
                 }
                 self.out.push('.');
                 self.out.push_str(name);
             }
-            DeparseTree::Case { operand, branches, otherwise } => self.case(operand.as_deref(), branches, otherwise),
+            DeparseTree::Case { operand, branches, otherwise } => {
+                self.print_case(operand.as_deref(), branches, otherwise)
+            }
             _ => {
                 self.out.push_str(if self.pretty { "" } else { "(" });
-                self.operation(tree);
+                self.print_operation(tree);
                 self.out.push_str(if self.pretty { "" } else { ")" });
             }
         }
     }
 
-    fn operation(&mut self, tree: &DeparseTree) {
+    fn print_operation(&mut self, tree: &DeparseTree) {
         match tree {
             DeparseTree::Operator { left, symbol, right } => {
                 if let Some(left) = left {
-                    self.part(left, tree);
+                    self.print_operand(left, tree);
                     self.out.push(' ');
                 }
                 self.out.push_str(symbol);
                 self.out.push(' ');
-                self.part(right, tree);
+                self.print_operand(right, tree);
             }
             DeparseTree::Chain { word, parts } => {
                 for (at, part) in parts.iter().enumerate() {
@@ -101,46 +103,46 @@ impl Printer {
                         self.out.push_str(word);
                         self.out.push(' ');
                     }
-                    self.part(part, tree);
+                    self.print_operand(part, tree);
                 }
             }
             DeparseTree::Not(input) => {
                 self.out.push_str("NOT ");
-                self.part(input, tree);
+                self.print_operand(input, tree);
             }
             DeparseTree::Test { input, test } => {
-                self.part(input, tree);
+                self.print_operand(input, tree);
                 self.out.push(' ');
                 self.out.push_str(test);
             }
             DeparseTree::Quantified { left, symbol, word, array } => {
-                self.part(left, tree);
+                self.print_operand(left, tree);
                 self.out.push_str(&format!(" {symbol} {word} ("));
-                self.part(array, tree);
+                self.print_operand(array, tree);
                 self.out.push(')');
             }
-            other => self.tree(other),
+            other => self.print_tree(other),
         }
     }
 
-    fn list(&mut self, open: &str, parts: &[DeparseTree], close: &str) {
+    fn print_list(&mut self, open: &str, parts: &[DeparseTree], close: &str) {
         self.out.push_str(open);
         for (at, part) in parts.iter().enumerate() {
             self.out.push_str(if at > 0 { ", " } else { "" });
-            self.tree(part);
+            self.print_tree(part);
         }
         self.out.push_str(close);
     }
 
     /// A part in parentheses if the reader needs them.
-    fn part(&mut self, part: &DeparseTree, whole: &DeparseTree) {
-        let bare = !self.pretty || stands_alone(part, whole);
+    fn print_operand(&mut self, part: &DeparseTree, whole: &DeparseTree) {
+        let bare = !self.pretty || needs_no_parentheses(part, whole);
         self.out.push_str(if bare { "" } else { "(" });
-        self.tree(part);
+        self.print_tree(part);
         self.out.push_str(if bare { "" } else { ")" });
     }
 
-    fn line(&mut self, word: &str) {
+    fn print_keyword_line(&mut self, word: &str) {
         self.new_line(0);
         self.out.push_str(word);
     }
@@ -148,40 +150,40 @@ impl Printer {
     fn new_line(&mut self, plus: i32) {
         self.out.truncate(self.out.trim_end_matches(' ').len());
         self.out.push('\n');
-        self.out.push_str(&" ".repeat(spaces(self.indent, plus)));
+        self.out.push_str(&" ".repeat(indent_width(self.indent, plus)));
     }
 
-    fn parts(&mut self, parts: &[LayoutPart]) {
+    fn print_layout_parts(&mut self, parts: &[LayoutPart]) {
         for part in parts {
             match part {
                 LayoutPart::Text(text) => self.out.push_str(text),
                 LayoutPart::Styled { text, pretty } => {
                     self.out.push_str(if *pretty == self.pretty { text } else { "" })
                 }
-                LayoutPart::Expr(tree) => self.tree(tree),
-                LayoutPart::Key(tree) if self.is_bare_key(tree) => self.tree(tree),
-                LayoutPart::Key(tree) => self.list("(", std::slice::from_ref(tree), ")"),
+                LayoutPart::Expr(tree) => self.print_tree(tree),
+                LayoutPart::Key(tree) if self.is_bare_key(tree) => self.print_tree(tree),
+                LayoutPart::Key(tree) => self.print_list("(", std::slice::from_ref(tree), ")"),
                 LayoutPart::Line(plus) => self.new_line(*plus),
                 LayoutPart::Indent(step) => self.indent += step,
                 LayoutPart::Nested(parts) => {
                     let indent = self.indent;
-                    self.parts(parts);
+                    self.print_layout_parts(parts);
                     self.indent = indent;
                 }
-                LayoutPart::Item { parts, first } => self.item(parts, *first),
+                LayoutPart::Item { parts, first } => self.print_item(parts, *first),
             }
         }
     }
 
     /// An item begins a line, unless it is the first or begins one itself.
-    fn item(&mut self, parts: &[LayoutPart], first: bool) {
+    fn print_item(&mut self, parts: &[LayoutPart], first: bool) {
         let before = std::mem::take(&mut self.out);
-        self.parts(parts);
+        self.print_layout_parts(parts);
         let item = std::mem::replace(&mut self.out, before);
         if item.starts_with('\n') {
             self.out.truncate(self.out.trim_end_matches(' ').len());
         } else if !first {
-            self.new_line(ITEM);
+            self.new_line(ITEM_INDENT_OFFSET);
         }
         self.out.push_str(&item);
     }
@@ -199,57 +201,57 @@ impl Printer {
         }
     }
 
-    fn case(
+    fn print_case(
         &mut self,
         operand: Option<&DeparseTree>,
         branches: &[(DeparseTree, DeparseTree)],
         otherwise: &DeparseTree,
     ) {
-        self.line("CASE");
+        self.print_keyword_line("CASE");
         self.indent += INDENT;
         if let Some(operand) = operand {
             self.out.push(' ');
-            self.tree(operand);
+            self.print_tree(operand);
         }
         for (condition, result) in branches {
-            self.line("WHEN ");
-            self.tree(condition);
+            self.print_keyword_line("WHEN ");
+            self.print_tree(condition);
             self.out.push_str(" THEN ");
-            self.tree(result);
+            self.print_tree(result);
         }
-        self.line("ELSE ");
-        self.tree(otherwise);
+        self.print_keyword_line("ELSE ");
+        self.print_tree(otherwise);
         self.indent -= INDENT;
-        self.line("END");
+        self.print_keyword_line("END");
     }
 }
 
 /// Whether `part` needs no parentheses inside `whole`: the rules of PostgreSQL's `isSimpleNode`.
-fn stands_alone(part: &DeparseTree, whole: &DeparseTree) -> bool {
+fn needs_no_parentheses(part: &DeparseTree, whole: &DeparseTree) -> bool {
     match part {
         DeparseTree::Operator { left, symbol, .. } => match whole {
             DeparseTree::Operator { left: first, symbol: outer, .. } => {
                 left.is_some()
                     && binds_tighter(symbol, outer, first.as_deref().is_some_and(|it| std::ptr::eq(it, part)))
             }
-            _ => is_separated(whole),
+            _ => has_delimited_parts(whole),
         },
         DeparseTree::Test { .. } | DeparseTree::Quantified { .. } | DeparseTree::Clauses { is_subquery: true, .. } => {
-            is_separated(whole)
+            has_delimited_parts(whole)
         }
         DeparseTree::Chain { word, .. } => match whole {
             DeparseTree::Chain { word: outer, .. } => *word == "AND" || word == outer,
             DeparseTree::Not(_) => false,
-            _ => is_separated(whole),
+            _ => has_delimited_parts(whole),
         },
-        DeparseTree::Not(_) => is_separated(whole) && !matches!(whole, DeparseTree::Not(_)),
-        DeparseTree::Cast { input, relabels: true, .. } => stands_alone(input, part),
+        DeparseTree::Not(_) => has_delimited_parts(whole) && !matches!(whole, DeparseTree::Not(_)),
+        DeparseTree::Cast { input, relabels: true, .. } => needs_no_parentheses(input, part),
         _ => true,
     }
 }
 
 /// Whether the parts of a tree are set apart by commas, brackets or keywords.
-fn is_separated(whole: &DeparseTree) -> bool {
+fn has_delimited_parts(whole: &DeparseTree) -> bool {
     matches!(
         whole,
         DeparseTree::Call { .. }

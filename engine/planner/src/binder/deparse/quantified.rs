@@ -1,10 +1,10 @@
 //! IN, ANY and ALL over lists and arrays.
 
-use super::tree::{DeparseTree, TypedTree, like_symbol, operand_types, strip, symbol_of};
+use super::tree::{DeparseTree, TypedTree, like_symbol, operand_types, strip_parentheses, symbol_of};
 use crate::binder::Binder;
-use crate::binder::expr::operator_schema::{comparison_extension, is_of_citext, is_pattern};
+use crate::binder::expr::operator_schema::{comparison_extension, is_citext_operator, is_pattern_operator};
 use crate::binder::expr::quantified_pattern;
-use crate::binder::expr::row_ops::{compares_unlike_text, keeps_padding};
+use crate::binder::expr::row_ops::{has_non_bytewise_equality, keeps_padding};
 use crate::plan::Expr;
 use crate::plan::logical::columns_of;
 use quorate_types::error::Result;
@@ -39,14 +39,14 @@ impl QuantifiedComparison<'_> {
 }
 
 /// Whether an operator before ANY or ALL is neither a comparison nor the match of a text with a pattern.
-pub(super) fn is_other(symbol: &str, left: &Type) -> bool {
+pub(super) fn is_general_operator(symbol: &str, left: &Type) -> bool {
     let is_comparison = ["=", "<>", "!=", "<", "<=", ">", ">="].contains(&symbol);
-    !(is_comparison || is_pattern(symbol) && left.is_string())
+    !(is_comparison || is_pattern_operator(symbol) && left.is_string())
 }
 
 impl Binder<'_> {
     /// `x IN (a, b)` is `x = ANY (ARRAY[a, b])`, with the type that all of them have in common.
-    pub(super) fn shown_in(
+    pub(super) fn deparse_in(
         &mut self,
         input: &ast::Expr,
         list: &[ast::Expr],
@@ -55,20 +55,20 @@ impl Binder<'_> {
     ) -> Result<TypedTree> {
         let symbol = if negated { "<>" } else { "=" };
         if let [only] = list {
-            return self.shown_operator(input, symbol.to_owned(), only, whole);
+            return self.deparse_operator(input, symbol.to_owned(), only, whole);
         }
         self.expr(whole)?;
-        let left = self.shown(input)?;
-        let elements = list.iter().map(|expr| self.shown(expr)).collect::<Result<Vec<_>>>()?;
+        let left = self.deparse_expr(input)?;
+        let elements = list.iter().map(|expr| self.deparse_expr(expr)).collect::<Result<Vec<_>>>()?;
         let types: Vec<Type> = std::iter::once(&left).chain(&elements).map(|(_, ty)| ty.clone()).collect();
         let element = common_type(&types, "IN")?.without_modifiers();
         if left.1.is_citext()
             && !element.is_citext()
-            && let Some(tree) = self.shown_one_by_one(input, list, negated, whole)?
+            && let Some(tree) = self.deparse_in_as_comparisons(input, list, negated, whole)?
         {
             return Ok((tree, Type::Bool));
         }
-        let elements = elements.into_iter().map(|shown| self.as_type(shown, &element)).collect();
+        let elements = elements.into_iter().map(|shown| self.coerce_tree(shown, &element)).collect();
         let array = (DeparseTree::Array(elements), Type::array_of(element));
         let word = if negated { "ALL" } else { "ANY" };
         Ok((self.quantified_tree((input, left), symbol.to_owned(), word, array), Type::Bool))
@@ -76,7 +76,7 @@ impl Binder<'_> {
 
     /// IN as a chain of comparisons, of which only some ignore case. Two or more constants share their type; `None` if the list
     /// has nothing else.
-    fn shown_one_by_one(
+    fn deparse_in_as_comparisons(
         &mut self,
         input: &ast::Expr,
         list: &[ast::Expr],
@@ -90,39 +90,41 @@ impl Binder<'_> {
         match constants.len() {
             _ if others.is_empty() => return Ok(None),
             0 | 1 => others = list.iter().collect(),
-            _ => parts.push(self.shown_in(input, &constants, negated, whole)?.0),
+            _ => parts.push(self.deparse_in(input, &constants, negated, whole)?.0),
         }
         let op = if negated { B::NotEq } else { B::Eq };
         for item in others {
             let test =
                 ast::Expr::BinaryOp { left: Box::new(input.clone()), op: op.clone(), right: Box::new(item.clone()) };
-            parts.push(self.shown(&test)?.0);
+            parts.push(self.deparse_expr(&test)?.0);
         }
         Ok(Some(DeparseTree::Chain { word: if negated { "AND" } else { "OR" }, parts }))
     }
 
-    pub(super) fn shown_quantified(
+    pub(super) fn deparse_quantified(
         &mut self,
         QuantifiedComparison { left: written, symbol, word, right }: QuantifiedComparison<'_>,
     ) -> Result<TypedTree> {
-        let left = self.shown_left(written, &symbol)?;
-        let array = match strip(right) {
+        let left = self.deparse_left_operand(written, &symbol)?;
+        let array = match strip_parentheses(right) {
             // In a stored text, these strings have the type of the left side.
             ast::Expr::Array(array)
                 if (symbol.as_str(), word) == ("=", "ANY")
-                    && compares_unlike_text(&left.1)
+                    && has_non_bytewise_equality(&left.1)
                     && self.exprs(&array.elem)?.iter().all(|element| *element.ty() == Type::Unknown) =>
             {
                 let ty = Type::array_of(left.1.base().without_modifiers());
-                (self.shown_array(&array.elem, &ty)?, ty)
+                (self.deparse_array(&array.elem, &ty)?, ty)
             }
-            _ => self.shown(right)?,
+            _ => self.deparse_expr(right)?,
         };
-        if is_other(&symbol, &left.1) {
+        if is_general_operator(&symbol, &left.1) {
             let element = array.1.element().cloned().unwrap_or(Type::Unknown);
-            let (symbol, left_type, element) = self.shown_other(symbol, &left.1, &element)?;
-            let (left, array) =
-                (self.as_operand(written, left, &left_type), self.as_type(array, &Type::array_of(element)));
+            let (symbol, left_type, element) = self.deparse_general_operator(symbol, &left.1, &element)?;
+            let (left, array) = (
+                self.coerce_operand_tree(written, left, &left_type),
+                self.coerce_tree(array, &Type::array_of(element)),
+            );
             return Ok((
                 DeparseTree::Quantified { left: Box::new(left), symbol, word, array: Box::new(array) },
                 Type::Bool,
@@ -131,20 +133,29 @@ impl Binder<'_> {
         Ok((self.quantified_tree((written, left), symbol, word, array), Type::Bool))
     }
 
-    /// The symbol and the operand types of an operator for which [`is_other`] holds.
-    pub(super) fn shown_other(&mut self, symbol: String, left: &Type, right: &Type) -> Result<(String, Type, Type)> {
-        let (bound, right) =
-            self.operator_over(&B::PGCustomBinaryOperator(vec![symbol.clone()]), left, right, Span::empty())?;
+    /// The symbol and the operand types of an operator for which [`is_general_operator`] holds.
+    pub(super) fn deparse_general_operator(
+        &mut self,
+        symbol: String,
+        left: &Type,
+        right: &Type,
+    ) -> Result<(String, Type, Type)> {
+        let (bound, right) = self.operator_for_column_types(
+            &B::PGCustomBinaryOperator(vec![symbol.clone()]),
+            left,
+            right,
+            Span::empty(),
+        )?;
         let (left, right) = operand_types(&symbol, left, &right, &bound);
         let Expr::Call { function, args: _, ty: _ } = bound else { return Ok((symbol, left, right)) };
-        Ok((self.shown_symbol(symbol, function.name().split_once('.').map(|(extension, _)| extension)), left, right))
+        Ok((self.deparse_symbol(symbol, function.name().split_once('.').map(|(extension, _)| extension)), left, right))
     }
 
     /// The operand before ANY or ALL. In a stored text, patterns see a `char(n)` as `text` unless it is marked.
-    pub(super) fn shown_left(&mut self, left: &ast::Expr, symbol: &str) -> Result<TypedTree> {
-        let shown = self.shown(left)?;
-        let is_cut = is_pattern(symbol) && matches!(shown.1.base(), Type::Char(_)) && !keeps_padding(left);
-        Ok(if is_cut { (self.as_type(shown, &Type::Text), Type::Text) } else { shown })
+    pub(super) fn deparse_left_operand(&mut self, left: &ast::Expr, symbol: &str) -> Result<TypedTree> {
+        let shown = self.deparse_expr(left)?;
+        let is_cut = is_pattern_operator(symbol) && matches!(shown.1.base(), Type::Char(_)) && !keeps_padding(left);
+        Ok(if is_cut { (self.coerce_tree(shown, &Type::Text), Type::Text) } else { shown })
     }
 
     fn quantified_tree(
@@ -155,9 +166,9 @@ impl Binder<'_> {
         array: TypedTree,
     ) -> DeparseTree {
         let element = array.1.element().cloned().unwrap_or(Type::Unknown);
-        let (left_type, element) = if !is_pattern(&symbol) {
+        let (left_type, element) = if !is_pattern_operator(&symbol) {
             operand_types(&symbol, &left.1, &element, &Expr::null(Type::Bool))
-        } else if !is_of_citext(&symbol, &left.1, &element) {
+        } else if !is_citext_operator(&symbol, &left.1, &element) {
             (
                 if matches!(left.1.base(), Type::Name | Type::Char(_)) { left.1.base().clone() } else { Type::Text },
                 Type::Text,
@@ -167,9 +178,9 @@ impl Binder<'_> {
         } else {
             (left.1.clone(), Type::Text)
         };
-        let symbol = self.shown_symbol(symbol, comparison_extension(&left_type));
-        let left = Box::new(self.as_operand(written, left, &left_type));
-        let array = Box::new(self.as_type(array, &Type::array_of(element)));
+        let symbol = self.deparse_symbol(symbol, comparison_extension(&left_type));
+        let left = Box::new(self.coerce_operand_tree(written, left, &left_type));
+        let array = Box::new(self.coerce_tree(array, &Type::array_of(element)));
         DeparseTree::Quantified { left, symbol, word, array }
     }
 }

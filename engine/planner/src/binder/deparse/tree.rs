@@ -1,8 +1,8 @@
 //! Converts the parser's tree to one with explicit types of literals, and the casts that operators and functions need.
 
-use super::cast::constant;
+use super::cast::constant_tree;
+use super::not_deparsable_error;
 use super::quantified::QuantifiedComparison;
-use super::without_form;
 use crate::binder::Binder;
 use crate::binder::expr::newer::JsonTest;
 use crate::binder::expr::operator_schema::comparison_extension;
@@ -94,93 +94,95 @@ pub type TypedTree = (DeparseTree, Type);
 
 impl Binder<'_> {
     /// The tree of an expression in the current level.
-    pub(super) fn shown(&mut self, expr: &ast::Expr) -> Result<TypedTree> {
+    pub(super) fn deparse_expr(&mut self, expr: &ast::Expr) -> Result<TypedTree> {
         use ast::Expr as E;
-        if let Some(shown) = self.shown_in_query(expr)? {
+        if let Some(shown) = self.deparse_in_query(expr)? {
             return Ok(shown);
         }
         if let Some(quantified) = QuantifiedComparison::of(expr) {
-            return self.shown_quantified(quantified);
+            return self.deparse_quantified(quantified);
         }
         match expr {
-            E::Nested(inner) => self.shown(inner),
-            E::Identifier(_) | E::QualifiedWildcard(_, _) if self.clause() == super::TRIGGER_CONDITION => {
+            E::Nested(inner) => self.deparse_expr(inner),
+            E::Identifier(_) | E::QualifiedWildcard(_, _)
+                if self.current_clause_name() == super::TRIGGER_WHEN_CLAUSE =>
+            {
                 let row = expr.to_string().trim_end_matches(".*").replace('"', "").to_lowercase();
                 let ty = self.expr(expr)?.ty().clone();
                 if matches!(row.as_str(), "old" | "new") {
                     Ok((DeparseTree::Word(row + ".*"), ty))
                 } else {
-                    Err(without_form())
+                    Err(not_deparsable_error())
                 }
             }
-            E::Identifier(name) => self.shown_name(expr, name),
+            E::Identifier(name) => self.deparse_name(expr, name),
             E::CompoundIdentifier(names) => match names.last() {
-                Some(name) => self.shown_name(expr, name),
-                None => Err(without_form()),
+                Some(name) => self.deparse_name(expr, name),
+                None => Err(not_deparsable_error()),
             },
-            E::Value(_) | E::Interval(_) => self.shown_literal(expr),
+            E::Value(_) | E::Interval(_) => self.deparse_literal(expr),
             E::TypedString(typed) => {
                 let ty = self.data_type(&typed.data_type)?;
                 let text = ast::Expr::Value(typed.value.clone());
-                let literal = self.shown_literal(&text)?;
+                let literal = self.deparse_literal(&text)?;
                 Ok((self.cast_to(literal, &ty), ty))
             }
-            E::Cast { kind: _, expr: input, data_type, format: _ } => self.shown_cast(input, data_type),
-            E::BinaryOp { left: _, op: B::And, right: _ } => self.shown_chain(expr, &B::And, "AND"),
-            E::BinaryOp { left: _, op: B::Or, right: _ } => self.shown_chain(expr, &B::Or, "OR"),
-            E::BinaryOp { left, op, right } => self.shown_operator(left, symbol_of(op), right, expr),
-            E::UnaryOp { op, expr: input } => self.shown_unary(*op, input, expr),
-            E::IsNull(input) => self.shown_test(input, "IS NULL"),
-            E::IsNotNull(input) => self.shown_test(input, "IS NOT NULL"),
-            E::IsTrue(input) => self.shown_test(input, "IS TRUE"),
-            E::IsNotTrue(input) => self.shown_test(input, "IS NOT TRUE"),
-            E::IsFalse(input) => self.shown_test(input, "IS FALSE"),
-            E::IsNotFalse(input) => self.shown_test(input, "IS NOT FALSE"),
-            E::IsUnknown(input) => self.shown_test(input, "IS UNKNOWN"),
-            E::IsNotUnknown(input) => self.shown_test(input, "IS NOT UNKNOWN"),
+            E::Cast { kind: _, expr: input, data_type, format: _ } => self.deparse_cast(input, data_type),
+            E::BinaryOp { left: _, op: B::And, right: _ } => self.deparse_and_or_chain(expr, &B::And, "AND"),
+            E::BinaryOp { left: _, op: B::Or, right: _ } => self.deparse_and_or_chain(expr, &B::Or, "OR"),
+            E::BinaryOp { left, op, right } => self.deparse_operator(left, symbol_of(op), right, expr),
+            E::UnaryOp { op, expr: input } => self.deparse_unary(*op, input, expr),
+            E::IsNull(input) => self.deparse_is_test(input, "IS NULL"),
+            E::IsNotNull(input) => self.deparse_is_test(input, "IS NOT NULL"),
+            E::IsTrue(input) => self.deparse_is_test(input, "IS TRUE"),
+            E::IsNotTrue(input) => self.deparse_is_test(input, "IS NOT TRUE"),
+            E::IsFalse(input) => self.deparse_is_test(input, "IS FALSE"),
+            E::IsNotFalse(input) => self.deparse_is_test(input, "IS NOT FALSE"),
+            E::IsUnknown(input) => self.deparse_is_test(input, "IS UNKNOWN"),
+            E::IsNotUnknown(input) => self.deparse_is_test(input, "IS NOT UNKNOWN"),
             E::IsJson { expr: input, kind, unique_keys, negated: not } => {
-                Ok(negated(self.shown_json_test(input, JsonTest::new(*kind, *unique_keys))?, *not))
+                Ok(negated(self.deparse_json_test(input, JsonTest::new(*kind, *unique_keys))?, *not))
             }
-            E::IsDistinctFrom(left, right) => self.shown_distinct(left, right),
-            E::IsNotDistinctFrom(left, right) => Ok(negated(self.shown_distinct(left, right)?, true)),
-            E::Between { expr: input, negated: not, low, high } => self.shown_between(input, *not, low, high),
+            E::IsDistinctFrom(left, right) => self.deparse_distinct(left, right),
+            E::IsNotDistinctFrom(left, right) => Ok(negated(self.deparse_distinct(left, right)?, true)),
+            E::Between { expr: input, negated: not, low, high } => self.deparse_between(input, *not, low, high),
             E::Like { negated, any: false, expr: input, pattern, escape_char: None } => {
-                self.shown_operator(input, like_symbol(*negated, false), pattern, expr)
+                self.deparse_operator(input, like_symbol(*negated, false), pattern, expr)
             }
             E::ILike { negated, any: false, expr: input, pattern, escape_char: None } => {
-                self.shown_operator(input, like_symbol(*negated, true), pattern, expr)
+                self.deparse_operator(input, like_symbol(*negated, true), pattern, expr)
             }
             E::In { expr: input, target: ast::InTarget::List(list), negated, global: _ } => {
-                self.shown_in(input, list, *negated, expr)
+                self.deparse_in(input, list, *negated, expr)
             }
             E::Case { case_token: _, end_token: _, operand, conditions, else_result } => {
-                self.shown_case(operand.as_deref(), conditions, else_result.as_deref(), expr)
+                self.deparse_case(operand.as_deref(), conditions, else_result.as_deref(), expr)
             }
             E::Array(array) => {
                 let ty = self.expr(expr)?.ty().clone();
                 // A cast to their own domain would check the elements again, and refuse the NULLs of an outer join.
                 let target = if ty.element().is_some_and(Type::is_domain) { &Type::Unknown } else { &ty };
-                Ok((self.shown_array(&array.elem, target)?, ty))
+                Ok((self.deparse_array(&array.elem, target)?, ty))
             }
-            E::CompoundFieldAccess { root, access_chain } => self.shown_parts(root, access_chain),
-            E::Function(function) if let Some(plain) = self.with_sorted_argument(function)? => {
-                self.shown(&E::Function(plain))
+            E::CompoundFieldAccess { root, access_chain } => self.deparse_access_chain(root, access_chain),
+            E::Function(function) if let Some(plain) = self.with_order_by_in_argument(function)? => {
+                self.deparse_expr(&E::Function(plain))
             }
-            E::Function(function) => self.shown_call(function, expr),
+            E::Function(function) => self.deparse_call(function, expr),
             E::Prefixed { prefix, value } if let Some(mut name) = crate::parser::prefix_operator_name(prefix) => {
-                let Expr::Call { function, args, ty } = self.expr(expr)? else { return Err(without_form()) };
+                let Expr::Call { function, args, ty } = self.expr(expr)? else { return Err(not_deparsable_error()) };
                 let extension = function.name().split_once('.').map(|(extension, _)| extension);
                 let (symbol, input) =
-                    (self.shown_symbol(name.pop().unwrap_or_default(), extension), self.shown(value)?);
-                let right = Box::new(self.as_type(input, args.first().map_or(&Type::Unknown, Expr::ty)));
+                    (self.deparse_symbol(name.pop().unwrap_or_default(), extension), self.deparse_expr(value)?);
+                let right = Box::new(self.coerce_tree(input, args.first().map_or(&Type::Unknown, Expr::ty)));
                 Ok((DeparseTree::Operator { left: None, symbol, right }, ty))
             }
             E::Collate { expr: input, collation } => {
                 let name =
-                    self.context.catalog.spelled_collation(Some(self.context.path), self.collation(collation)?.oid());
-                let (input, name) = (self.shown(input)?, name.ok_or_else(without_form)?);
+                    self.context.catalog.collation_sql_name(Some(self.context.path), self.collation(collation)?.oid());
+                let (input, name) = (self.deparse_expr(input)?, name.ok_or_else(not_deparsable_error)?);
                 let ty = if input.1 == Type::Unknown { Type::Text } else { input.1.clone() };
-                let left = Some(Box::new(self.as_type(input, &ty)));
+                let left = Some(Box::new(self.coerce_tree(input, &ty)));
                 Ok((
                     DeparseTree::Operator {
                         left,
@@ -190,19 +192,19 @@ impl Binder<'_> {
                     ty,
                 ))
             }
-            other => self.shown_spelled(other),
+            other => self.deparse_keyword_function(other),
         }
     }
 
-    fn shown_name(&mut self, expr: &ast::Expr, name: &ast::Ident) -> Result<TypedTree> {
+    fn deparse_name(&mut self, expr: &ast::Expr, name: &ast::Ident) -> Result<TypedTree> {
         let bound = self.expr(expr)?;
         let ty = bound.ty().clone();
         match bound {
-            Expr::Column { .. } if self.clause() == super::TRIGGER_CONDITION => {
+            Expr::Column { .. } if self.current_clause_name() == super::TRIGGER_WHEN_CLAUSE => {
                 let row = if let ast::Expr::CompoundIdentifier(names) = expr {
                     ident(&names[0])
                 } else {
-                    return Err(without_form());
+                    return Err(not_deparsable_error());
                 };
                 Ok((DeparseTree::Word(format!("{row}.{}", quote_ident(&ident(name)))), ty))
             }
@@ -216,8 +218,8 @@ impl Binder<'_> {
         }
     }
 
-    fn shown_literal(&mut self, expr: &ast::Expr) -> Result<TypedTree> {
-        let Expr::Literal { value, ty } = self.expr(expr)? else { return Err(without_form()) };
+    fn deparse_literal(&mut self, expr: &ast::Expr) -> Result<TypedTree> {
+        let Expr::Literal { value, ty } = self.expr(expr)? else { return Err(not_deparsable_error()) };
         if value.is_null() {
             return Ok((DeparseTree::Null, Type::Unknown));
         }
@@ -225,14 +227,14 @@ impl Binder<'_> {
         value.write_text(&ty, &self.types, &mut text);
         match ty {
             Type::Unknown => Ok((DeparseTree::Constant { text, label: None, ty: Type::Unknown }, Type::Unknown)),
-            ty => Ok((constant(&text, &ty, self.spelled(&ty)), ty)),
+            ty => Ok((constant_tree(&text, &ty, self.type_sql_name(&ty)), ty)),
         }
     }
 
-    fn shown_chain(&mut self, whole: &ast::Expr, own: &B, word: &'static str) -> Result<TypedTree> {
+    fn deparse_and_or_chain(&mut self, whole: &ast::Expr, own: &B, word: &'static str) -> Result<TypedTree> {
         let mut parts = Vec::new();
         let mut rest = whole;
-        while let ast::Expr::BinaryOp { left, op, right } = strip(rest)
+        while let ast::Expr::BinaryOp { left, op, right } = strip_parentheses(rest)
             && op == own
         {
             parts.push(&**right);
@@ -241,17 +243,17 @@ impl Binder<'_> {
         parts.push(rest);
         let mut trees = Vec::with_capacity(parts.len());
         for part in parts.into_iter().rev() {
-            trees.push(self.shown_condition(part)?);
+            trees.push(self.deparse_condition(part)?);
         }
         Ok((DeparseTree::Chain { word, parts: trees }, Type::Bool))
     }
 
-    pub(super) fn shown_condition(&mut self, expr: &ast::Expr) -> Result<DeparseTree> {
-        let shown = self.shown(expr)?;
-        Ok(self.as_type(shown, &Type::Bool))
+    pub(super) fn deparse_condition(&mut self, expr: &ast::Expr) -> Result<DeparseTree> {
+        let shown = self.deparse_expr(expr)?;
+        Ok(self.coerce_tree(shown, &Type::Bool))
     }
 
-    pub(super) fn shown_operator(
+    pub(super) fn deparse_operator(
         &mut self,
         left: &ast::Expr,
         symbol: String,
@@ -259,56 +261,60 @@ impl Binder<'_> {
         whole: &ast::Expr,
     ) -> Result<TypedTree> {
         let bound = self.expr(whole)?;
-        let (first, second) = (self.shown(left)?, self.shown(right)?);
+        let (first, second) = (self.deparse_expr(left)?, self.deparse_expr(right)?);
         let (left_type, right_type) = operand_types(&symbol, &first.1, &second.1, &bound);
         let extension = match &bound {
             Expr::Call { function, args: _, ty: _ } => function.name().split_once('.').map(|(extension, _)| extension),
             _ => comparison_extension(&left_type)
                 .filter(|_| left_type.is_citext() || matches!(bound, Expr::Compare { .. })),
         };
-        let symbol = self.shown_symbol(symbol, extension);
-        let (left, right) = (self.as_operand(left, first, &left_type), self.as_operand(right, second, &right_type));
+        let symbol = self.deparse_symbol(symbol, extension);
+        let (left, right) =
+            (self.coerce_operand_tree(left, first, &left_type), self.coerce_operand_tree(right, second, &right_type));
         Ok((DeparseTree::Operator { left: Some(Box::new(left)), symbol, right: Box::new(right) }, bound.ty().clone()))
     }
 
     /// Without its schema, PostgreSQL would take a built-in operator for that of an extension outside of the search path.
-    pub(super) fn shown_symbol(&self, symbol: String, extension: Option<&str>) -> String {
-        match extension.map(|extension| self.context.catalog.qualifier(self.context.path, extension)) {
+    pub(super) fn deparse_symbol(&self, symbol: String, extension: Option<&str>) -> String {
+        match extension.map(|extension| self.context.catalog.extension_qualifier(self.context.path, extension)) {
             Some(schema) if !schema.is_empty() => format!("OPERATOR({schema}{symbol})"),
             _ => symbol,
         }
     }
 
-    fn shown_unary(&mut self, op: ast::UnaryOperator, input: &ast::Expr, whole: &ast::Expr) -> Result<TypedTree> {
+    fn deparse_unary(&mut self, op: ast::UnaryOperator, input: &ast::Expr, whole: &ast::Expr) -> Result<TypedTree> {
         if op == ast::UnaryOperator::Not {
-            let input = self.shown_condition(input)?;
+            let input = self.deparse_condition(input)?;
             return Ok((DeparseTree::Not(Box::new(input)), Type::Bool));
         }
         // The sign of a number is part of it.
         if matches!(self.expr(whole)?, Expr::Literal { .. }) {
-            return self.shown_literal(whole);
+            return self.deparse_literal(whole);
         }
-        let shown = self.shown(input)?;
+        let shown = self.deparse_expr(input)?;
         let ty = shown.1.base().clone();
-        let right = Box::new(self.as_operand(input, shown, &ty));
+        let right = Box::new(self.coerce_operand_tree(input, shown, &ty));
         Ok((DeparseTree::Operator { left: None, symbol: op.to_string(), right }, ty))
     }
 
-    fn shown_test(&mut self, input: &ast::Expr, test: &'static str) -> Result<TypedTree> {
+    fn deparse_is_test(&mut self, input: &ast::Expr, test: &'static str) -> Result<TypedTree> {
         let asked = if test.ends_with("NULL") { Type::Unknown } else { Type::Bool };
-        let shown = self.shown(input)?;
-        Ok((DeparseTree::Test { input: Box::new(self.as_type(shown, &asked)), test }, Type::Bool))
+        let shown = self.deparse_expr(input)?;
+        Ok((DeparseTree::Test { input: Box::new(self.coerce_tree(shown, &asked)), test }, Type::Bool))
     }
 
-    fn shown_json_test(&mut self, input: &ast::Expr, test: JsonTest) -> Result<TypedTree> {
-        let shown = self.shown(input)?;
+    fn deparse_json_test(&mut self, input: &ast::Expr, test: JsonTest) -> Result<TypedTree> {
+        let shown = self.deparse_expr(input)?;
         let asked = if shown.1.is_string() { Type::Text } else { Type::Unknown };
-        Ok((DeparseTree::Test { input: Box::new(self.as_type(shown, &asked)), test: test.words() }, Type::Bool))
+        Ok((
+            DeparseTree::Test { input: Box::new(self.coerce_tree(shown, &asked)), test: test.sql_keywords() },
+            Type::Bool,
+        ))
     }
 
-    fn shown_distinct(&mut self, left: &ast::Expr, right: &ast::Expr) -> Result<TypedTree> {
+    fn deparse_distinct(&mut self, left: &ast::Expr, right: &ast::Expr) -> Result<TypedTree> {
         let equal = ast::Expr::BinaryOp { left: Box::new(left.clone()), op: B::Eq, right: Box::new(right.clone()) };
-        match self.shown_operator(left, "=".to_owned(), right, &equal)? {
+        match self.deparse_operator(left, "=".to_owned(), right, &equal)? {
             (DeparseTree::Operator { left, right, .. }, ty) => {
                 Ok((DeparseTree::Operator { left, symbol: "IS DISTINCT FROM".to_owned(), right }, ty))
             }
@@ -316,10 +322,16 @@ impl Binder<'_> {
         }
     }
 
-    fn shown_between(&mut self, input: &ast::Expr, not: bool, low: &ast::Expr, high: &ast::Expr) -> Result<TypedTree> {
+    fn deparse_between(
+        &mut self,
+        input: &ast::Expr,
+        not: bool,
+        low: &ast::Expr,
+        high: &ast::Expr,
+    ) -> Result<TypedTree> {
         if let Some(low) = symmetric_bound(low) {
-            let (one, ty) = self.shown_between(input, not, low, high)?;
-            let (other, _) = self.shown_between(input, not, high, low)?;
+            let (one, ty) = self.deparse_between(input, not, low, high)?;
+            let (other, _) = self.deparse_between(input, not, high, low)?;
             return Ok((DeparseTree::Chain { word: if not { "AND" } else { "OR" }, parts: vec![one, other] }, ty));
         }
         let (below, above, word) = if not { (B::Lt, B::Gt, "OR") } else { (B::GtEq, B::LtEq, "AND") };
@@ -327,12 +339,12 @@ impl Binder<'_> {
         for (op, bound) in [(below, low), (above, high)] {
             let symbol = symbol_of(&op);
             let whole = ast::Expr::BinaryOp { left: Box::new(input.clone()), op, right: Box::new(bound.clone()) };
-            parts.push(self.shown_operator(input, symbol, bound, &whole)?.0);
+            parts.push(self.deparse_operator(input, symbol, bound, &whole)?.0);
         }
         Ok((DeparseTree::Chain { word, parts }, Type::Bool))
     }
 
-    fn shown_case(
+    fn deparse_case(
         &mut self,
         operand: Option<&ast::Expr>,
         conditions: &[ast::CaseWhen],
@@ -340,37 +352,41 @@ impl Binder<'_> {
         whole: &ast::Expr,
     ) -> Result<TypedTree> {
         let ty = self.expr(whole)?.ty().clone();
-        let operand = operand.map(|operand| self.shown(operand)).transpose()?;
+        let operand = operand.map(|operand| self.deparse_expr(operand)).transpose()?;
         let tested = operand.as_ref().map_or(Type::Bool, |(_, ty)| ty.clone());
         let mut branches = Vec::with_capacity(conditions.len());
         for when in conditions {
-            let (condition, result) = (self.shown(&when.condition)?, self.shown(&when.result)?);
-            branches.push((self.as_type(condition, &tested), self.as_type(result, &ty)));
+            let (condition, result) = (self.deparse_expr(&when.condition)?, self.deparse_expr(&when.result)?);
+            branches.push((self.coerce_tree(condition, &tested), self.coerce_tree(result, &ty)));
         }
         let otherwise = match otherwise {
-            Some(otherwise) => self.shown(otherwise)?,
+            Some(otherwise) => self.deparse_expr(otherwise)?,
             None => (DeparseTree::Null, Type::Unknown),
         };
-        let otherwise = Box::new(self.as_type(otherwise, &ty));
+        let otherwise = Box::new(self.coerce_tree(otherwise, &ty));
         Ok((DeparseTree::Case { operand: operand.map(|(tree, _)| Box::new(tree)), branches, otherwise }, ty))
     }
 
-    fn shown_call(&mut self, function: &ast::Function, whole: &ast::Expr) -> Result<TypedTree> {
+    fn deparse_call(&mut self, function: &ast::Function, whole: &ast::Expr) -> Result<TypedTree> {
         let bound = self.expr(whole)?;
         let (ty, is_of_domain) = (bound.ty().clone(), bound.declared_ty().is_domain());
         let name = crate::binder::scope::name_parts(&function.name)?.pop().unwrap_or_default();
         let ast::FunctionArguments::List(list) = &function.args else {
             let is_word = function.args == ast::FunctionArguments::None;
-            return if is_word { Ok((DeparseTree::Word(name.to_uppercase()), ty)) } else { Err(without_form()) };
+            return if is_word {
+                Ok((DeparseTree::Word(name.to_uppercase()), ty))
+            } else {
+                Err(not_deparsable_error())
+            };
         };
-        let args = list.args.iter().map(|arg| self.shown_argument(arg)).collect::<Result<Vec<_>>>()?;
+        let args = list.args.iter().map(|arg| self.deparse_argument(arg)).collect::<Result<Vec<_>>>()?;
         let types: Vec<Type> = args.iter().map(|(_, ty)| ty.clone()).collect();
         let args = list.args.iter().zip(args);
-        if let Some((name, wanted)) = self.routine_to_show(&function.name, &types)? {
+        if let Some((name, wanted)) = self.routine_for_deparse(&function.name, &types)? {
             // A polymorphic parameter takes a domain as it is.
             let cast = |((written, shown), (to, is_polymorphic)): ((_, TypedTree), (Type, bool))| match is_polymorphic {
-                true => self.as_type(shown, &to),
-                false => self.as_argument(written, shown, &to),
+                true => self.coerce_tree(shown, &to),
+                false => self.coerce_argument_tree(written, shown, &to),
             };
             let args = args.zip(wanted).map(cast).collect();
             return Ok((DeparseTree::Call { name, args }, ty));
@@ -379,25 +395,26 @@ impl Binder<'_> {
             let common = common_type(&types, "COALESCE")?;
             // Arguments that are all of one domain keep it.
             let common = if is_of_domain { Type::Unknown } else { common };
-            let args = args.map(|(written, shown)| self.as_argument(written, shown, &common)).collect();
+            let args = args.map(|(written, shown)| self.coerce_argument_tree(written, shown, &common)).collect();
             return Ok((DeparseTree::Call { name: name.to_uppercase(), args }, ty));
         }
         if types.first().is_some_and(Type::is_citext) && crate::binder::ddl::extension::has_citext_form(&name) {
-            return Err(without_form());
+            return Err(not_deparsable_error());
         }
         let declared = self.extension_function(None, &name).unwrap_or(&name);
         let schema = declared
             .split_once('.')
             .map(|(extension, _)| self.context.catalog.call_qualifier(self.context.path, extension, &name));
-        let schema = schema.or_else(|| self.has_rival(&name, list).then(|| format!("{}.", system::PG_CATALOG)));
-        let choice = functions::scalar(declared).and_then(|found| functions::choose(found, &types));
-        let choice = choice.filter(|choice| choice.args.len() >= args.len()).ok_or_else(without_form)?;
+        let schema =
+            schema.or_else(|| self.has_shadowing_function(&name, list).then(|| format!("{}.", system::PG_CATALOG)));
+        let choice = functions::scalar_signatures(declared).and_then(|found| functions::choose(found, &types));
+        let choice = choice.filter(|choice| choice.args.len() >= args.len()).ok_or_else(not_deparsable_error)?;
         let cast = |((written, shown), to): ((_, TypedTree), &Option<Type>)| match (shown, to) {
             // A parameter that takes any type gives a string none.
             ((DeparseTree::Constant { text, ty: Type::Unknown, .. }, _), None) => {
                 DeparseTree::Word(format!("'{}'", text.replace('\'', "''")))
             }
-            (shown, to) => self.as_argument(written, shown, to.as_ref().unwrap_or(&Type::Unknown)),
+            (shown, to) => self.coerce_argument_tree(written, shown, to.as_ref().unwrap_or(&Type::Unknown)),
         };
         let args = args.zip(&choice.args).map(cast).collect();
         Ok((DeparseTree::Call { name: schema.unwrap_or_default() + &quote_ident(&name), args }, ty))
@@ -405,7 +422,7 @@ impl Binder<'_> {
 
     /// Whether a function on the search path might capture a built-in call if the text were parsed again: one that comes
     /// before `pg_catalog`, or any if an argument is of a domain.
-    fn has_rival(&mut self, name: &str, list: &ast::FunctionArgumentList) -> bool {
+    fn has_shadowing_function(&mut self, name: &str, list: &ast::FunctionArgumentList) -> bool {
         let (catalog, path) = (self.context.catalog, self.context.path);
         let rivals = catalog.routines_named(path, None, name);
         rivals.iter().any(|rival| catalog.precedes_built_ins(path, rival))
@@ -419,14 +436,14 @@ impl Binder<'_> {
     }
 
     /// Functions that the standard spells with words between their arguments.
-    fn shown_spelled(&mut self, expr: &ast::Expr) -> Result<TypedTree> {
+    fn deparse_keyword_function(&mut self, expr: &ast::Expr) -> Result<TypedTree> {
         use ast::Expr as E;
         let ty = self.expr(expr)?.ty().clone();
         let mut text = |expr: &ast::Expr| {
-            let shown = self.shown(expr)?;
+            let shown = self.deparse_expr(expr)?;
             // PostgreSQL does not show the cast from a domain here.
             let to = if shown.1.is_string() { Type::Text } else { Type::Unknown };
-            Ok::<DeparseTree, Error>(self.as_type(shown, &to))
+            Ok::<DeparseTree, Error>(self.coerce_tree(shown, &to))
         };
         let (name, parts) = match expr {
             E::Extract { field, syntax: _, expr: input } => {
@@ -455,24 +472,25 @@ impl Binder<'_> {
                     None => ("TRIM", vec![(format!("{side} FROM "), text(input)?)]),
                 }
             }
-            E::Ceil { expr: input, field: _ } => return self.shown_function_word("ceil", input, ty),
-            E::Floor { expr: input, field: _ } => return self.shown_function_word("floor", input, ty),
-            _ => return Err(without_form()),
+            E::Ceil { expr: input, field: _ } => return self.deparse_keyword_call("ceil", input, ty),
+            E::Floor { expr: input, field: _ } => return self.deparse_keyword_call("floor", input, ty),
+            _ => return Err(not_deparsable_error()),
         };
         Ok((DeparseTree::Spelled { name, parts }, ty))
     }
 
-    fn shown_function_word(&mut self, name: &str, input: &ast::Expr, ty: Type) -> Result<TypedTree> {
-        let shown = self.shown(input)?;
-        let choice = functions::scalar(name).and_then(|found| functions::choose(found, std::slice::from_ref(&shown.1)));
+    fn deparse_keyword_call(&mut self, name: &str, input: &ast::Expr, ty: Type) -> Result<TypedTree> {
+        let shown = self.deparse_expr(input)?;
+        let choice = functions::scalar_signatures(name)
+            .and_then(|found| functions::choose(found, std::slice::from_ref(&shown.1)));
         let to = choice.and_then(|choice| choice.args.into_iter().next().flatten()).unwrap_or(Type::Unknown);
-        Ok((DeparseTree::Call { name: name.to_owned(), args: vec![self.as_operand(input, shown, &to)] }, ty))
+        Ok((DeparseTree::Call { name: name.to_owned(), args: vec![self.coerce_operand_tree(input, shown, &to)] }, ty))
     }
 }
 
-pub fn strip(expr: &ast::Expr) -> &ast::Expr {
+pub fn strip_parentheses(expr: &ast::Expr) -> &ast::Expr {
     match expr {
-        ast::Expr::Nested(inner) => strip(inner),
+        ast::Expr::Nested(inner) => strip_parentheses(inner),
         other => other,
     }
 }

@@ -11,16 +11,16 @@
 //! Invariant: CREATE VIEW on the text, without a list of columns, makes the same view, and that view shows the same
 //! text.
 
-use super::members::with_schemas;
+use super::members::qualify_extension_members;
 use crate::binder::query::column_name::name_of;
 use crate::binder::scope::ident;
-use crate::binder::view::{with_query, with_room};
+use crate::binder::view::{with_parsed_query, with_view_stack};
 use crate::binder::{BindContext, Binder};
-use crate::catalog::names::{parse_qualified, spelled_name};
+use crate::catalog::names::{object_sql_name, parse_qualified};
 use crate::catalog::routine::Routine;
 use crate::catalog::stored::{FromRelation, NameRef, NameTarget};
 use crate::catalog::{CatalogView, ColumnId, Relation, SearchPath, StoredSql, Table, View, quote_ident};
-use crate::parser::{Outline, room_of};
+use crate::parser::{TokenOutline, stack_allowance_for};
 use quorate_sort::IndirectSort;
 use quorate_types::error::{Error, Result};
 use quorate_types::{ObjectKind, TypeContext};
@@ -36,37 +36,43 @@ pub fn view_text(
     table: &Table,
     pretty: bool,
 ) -> Option<String> {
-    let sql = with_names(catalog, path, table)?;
+    let sql = text_with_current_names(catalog, path, table)?;
     let context = BindContext { catalog, path, sql: &sql, parameters: &[], literals: false, actor: None };
     let laid_out = quorate_types::meter::run(|| {
-        with_room(context, room_of(&sql), |mut binder| {
+        with_view_stack(context, stack_allowance_for(&sql), |mut binder| {
             (binder.types, binder.views.only_defines, binder.reads_as_stored) = (types.clone(), true, true);
-            (binder.laid_out(&sql, pretty), binder.views.max_room)
+            (binder.layout_if_round_trips(&sql, pretty), binder.views.max_room)
         })
     });
-    let as_written = || with_schemas(context, &|binder| with_query(&sql, |tree, _| binder.subquery(tree).map(drop)));
+    let as_written = || {
+        qualify_extension_members(context, &|binder| with_parsed_query(&sql, |tree, _| binder.subquery(tree).map(drop)))
+    };
     Some(format!("{};", laid_out.ok().flatten().unwrap_or_else(|| format!(" {}", as_written()))))
 }
 
 impl Binder<'_> {
     /// The query in PostgreSQL's layout, if that is read again as a query with the same columns.
-    fn laid_out(&mut self, sql: &str, pretty: bool) -> Result<Option<String>> {
+    fn layout_if_round_trips(&mut self, sql: &str, pretty: bool) -> Result<Option<String>> {
         let columns = |binder: &mut Self, sql: &str| {
-            let (query, names) = with_query(sql, |tree, _| binder.subquery(tree))?;
+            let (query, names) = with_parsed_query(sql, |tree, _| binder.subquery(tree))?;
             Ok::<_, Error>((names, query.columns.into_iter().map(|col| col.ty).collect::<Vec<_>>()))
         };
         let before = columns(self, sql)?;
-        let text = with_query(sql, |tree, _| self.query_text(tree, &before.0, pretty))?;
+        let text = with_parsed_query(sql, |tree, _| self.query_text(tree, &before.0, pretty))?;
         Ok((columns(self, &text)? == before).then_some(text))
     }
 }
 
 /// The original text, with the current names.
-pub(in crate::binder) fn with_names(catalog: &CatalogView, path: &SearchPath, table: &Table) -> Option<String> {
+pub(in crate::binder) fn text_with_current_names(
+    catalog: &CatalogView,
+    path: &SearchPath,
+    table: &Table,
+) -> Option<String> {
     let view = table.view.as_deref()?;
-    let mut text = Text::new(catalog, path, view);
+    let mut text = ViewTextEditor::new(catalog, path, view);
     let wanted: Vec<&str> = table.visible_columns().map(|(_, column)| column.name.as_str()).collect();
-    let is_named = text.labels(&wanted, 0);
+    let is_named = text.preserve_output_labels(&wanted, 0);
     let query = text.finish();
     if is_named {
         return Some(query);
@@ -85,17 +91,17 @@ pub(in crate::binder) fn statement_text(
     is_return: bool,
 ) -> String {
     let view = View { query: statement.clone(), ..View::default() };
-    let mut text = Text::new(catalog, path, &view);
-    text.variables(routine);
-    text.labels(&[], usize::from(is_return));
+    let mut text = ViewTextEditor::new(catalog, path, &view);
+    text.number_ambiguous_parameters(routine);
+    text.preserve_output_labels(&[], usize::from(is_return));
     text.finish()
 }
 
-struct Text<'t> {
+struct ViewTextEditor<'t> {
     catalog: &'t CatalogView,
     path: &'t SearchPath,
     view: &'t View,
-    outline: Outline<'t>,
+    outline: TokenOutline<'t>,
     /// The words that may name a column, other than as a field of a relation in FROM.
     bare: BTreeSet<String>,
     edits: Vec<(Range<usize>, String)>,
@@ -103,34 +109,36 @@ struct Text<'t> {
     renamed: BTreeMap<usize, String>,
 }
 
-impl<'t> Text<'t> {
-    fn new(catalog: &'t CatalogView, path: &'t SearchPath, view: &'t View) -> Text<'t> {
-        let outline = Outline::of(view.query.written());
-        let fields = view.query.places().iter().filter(|place| matches!(place.name, NameTarget::Field(..)));
+impl<'t> ViewTextEditor<'t> {
+    fn new(catalog: &'t CatalogView, path: &'t SearchPath, view: &'t View) -> ViewTextEditor<'t> {
+        let outline = TokenOutline::of(view.query.original_text());
+        let fields = view.query.name_refs().iter().filter(|place| matches!(place.name, NameTarget::Field(..)));
         let fields: BTreeSet<usize> = fields.map(|place| place.bytes.end).collect();
         let is_bare = |at: &usize| {
-            !fields.contains(&outline.pieces[*at].bytes.end) && !outline.follows(*at, "as") && !outline.is(at + 1, ".")
+            !fields.contains(&outline.pieces[*at].bytes.end)
+                && !outline.is_preceded_by(*at, "as")
+                && !outline.is_word_at(at + 1, ".")
         };
         let bare = (0..outline.pieces.len()).filter(is_bare).filter_map(|at| outline.name(at)).collect();
-        let edits = view.query.respelling(catalog, path.database, Some(path));
-        let mut text = Text { catalog, path, view, outline, bare, edits, renamed: BTreeMap::new() };
-        text.names();
+        let edits = view.query.respelling_edits(catalog, path.database, Some(path));
+        let mut text = ViewTextEditor { catalog, path, view, outline, bare, edits, renamed: BTreeMap::new() };
+        text.update_names();
         text
     }
 
     fn finish(mut self) -> String {
         self.edits.indirect_sort_by_key(|(bytes, _)| (bytes.start, bytes.end));
-        let text = self.catalog.with_stars_listed(&self.view.query.edited(self.edits));
-        self.catalog.with_built_in_calls(self.path, &text).into_owned()
+        let text = self.catalog.with_stars_expanded(&self.view.query.edited(self.edits));
+        self.catalog.qualify_built_in_calls(self.path, &text).into_owned()
     }
 
     /// Calls a parameter by its number if its name would now mean something else.
-    fn variables(&mut self, routine: &Routine) {
+    fn number_ambiguous_parameters(&mut self, routine: &Routine) {
         let relation = |place: &NameRef| match &place.name {
             NameTarget::Source(FromRelation { relation: id, .. }) | NameTarget::Target(id, _) => Some(*id),
             _ => None,
         };
-        let places = self.view.query.places();
+        let places = self.view.query.name_refs();
         let columns = places.iter().filter_map(relation).flat_map(|id| self.catalog.attributes_of(id));
         let columns: BTreeSet<&str> = columns.map(|(_, name)| name).collect();
         for NameRef { bytes, name } in places {
@@ -144,18 +152,20 @@ impl<'t> Text<'t> {
     }
 
     /// Gives relations and their columns their current names, and records the names that differ from those in the text.
-    fn names(&mut self) {
+    fn update_names(&mut self) {
         let (view, mut columns) = (self.view, Vec::new());
         let last_part = |text: &str| parse_qualified(text).and_then(|mut parts| parts.pop());
         for (bytes, new) in self.edits.iter().filter(|(bytes, _)| !bytes.is_empty()) {
             let old = last_part(&self.outline.text[bytes.clone()]).filter(|old| last_part(new).as_ref() != Some(old));
             self.renamed.extend(old.map(|old| (bytes.start, old)));
         }
-        for place in view.query.places() {
+        for place in view.query.name_refs() {
             match &place.name {
-                NameTarget::Source(source) => columns.push((source, self.source(&place.bytes, source, columns.len()))),
+                NameTarget::Source(source) => {
+                    columns.push((source, self.rename_from_item(&place.bytes, source, columns.len())))
+                }
                 NameTarget::Target(id, alias) => {
-                    let Some(name) = spelled_name(self.catalog, Some(self.path), ObjectKind::Relation, *id) else {
+                    let Some(name) = object_sql_name(self.catalog, Some(self.path), ObjectKind::Relation, *id) else {
                         continue;
                     };
                     let alias = alias.as_ref().filter(|alias| last_part(&name).as_ref() != Some(alias));
@@ -165,7 +175,7 @@ impl<'t> Text<'t> {
                 _ => {}
             }
         }
-        for place in view.query.places() {
+        for place in view.query.name_refs() {
             if let NameTarget::Field(number, id) = &place.name
                 && let Some((source, now)) = columns.get(*number)
                 && let (Some(old), Some(new)) = (name_in(&source.columns, *id), name_in(now, *id))
@@ -178,7 +188,12 @@ impl<'t> Text<'t> {
     }
 
     /// Names a relation in FROM; returns the names under which the text then has its columns.
-    fn source(&mut self, bytes: &Range<usize>, source: &FromRelation, number: usize) -> Vec<(ColumnId, String)> {
+    fn rename_from_item(
+        &mut self,
+        bytes: &Range<usize>,
+        source: &FromRelation,
+        number: usize,
+    ) -> Vec<(ColumnId, String)> {
         let Some(relation) = self.catalog.relation(source.relation) else { return Vec::new() };
         let now: Vec<(ColumnId, String)> = match &relation {
             Relation::Table(table) => table.visible_columns().map(|(_, it)| (it.id, it.name.clone())).collect(),
@@ -186,17 +201,21 @@ impl<'t> Text<'t> {
         };
         // A WITH query of the same name would hide it.
         let is_hidden = (0..self.outline.pieces.len()).any(|at| {
-            let next = if self.outline.is(at + 1, "(") { self.outline.closing(at + 1) + 1 } else { at + 1 };
-            let opens = self.outline.is(next, "as")
-                && ["(", "materialized", "not"].iter().any(|it| self.outline.is(next + 1, it));
+            let next = if self.outline.is_word_at(at + 1, "(") {
+                self.outline.closing_paren_index(at + 1) + 1
+            } else {
+                at + 1
+            };
+            let opens = self.outline.is_word_at(next, "as")
+                && ["(", "materialized", "not"].iter().any(|it| self.outline.is_word_at(next + 1, it));
             opens && self.outline.name(at).as_deref() == Some(relation.name())
         });
         let path = Some(self.path).filter(|_| !is_hidden);
-        let name = spelled_name(self.catalog, path, ObjectKind::Relation, source.relation).unwrap_or_default();
+        let name = object_sql_name(self.catalog, path, ObjectKind::Relation, source.relation).unwrap_or_default();
         self.edits.push((bytes.clone(), name));
         let (alias, has_list) = self.alias_after(bytes, source);
         let own = quote_ident(&source.alias);
-        if now == source.columns || !has_list && !self.may_capture(source, &now) {
+        if now == source.columns || !has_list && !self.may_capture_bare_name(source, &now) {
             if source.schema.is_some() && relation.name() != source.alias {
                 self.edits.push((alias, format!(" {own}")));
             }
@@ -220,20 +239,20 @@ impl<'t> Text<'t> {
     /// The bytes of the alias after the name of a relation, and whether it names columns.
     fn alias_after(&self, name: &Range<usize>, source: &FromRelation) -> (Range<usize>, bool) {
         let outline = &self.outline;
-        let mut at = outline.at_byte(name.end);
-        at += usize::from(outline.is(at, "*"));
+        let mut at = outline.token_index_at_byte(name.end);
+        at += usize::from(outline.is_word_at(at, "*"));
         let start = outline.pieces[at - 1].bytes.end;
         if source.schema.is_some() {
             return (start..start, false);
         }
-        at += usize::from(outline.is(at, "as"));
-        let has_list = outline.is(at + 1, "(");
-        let last = if has_list { outline.closing(at + 1) } else { at };
+        at += usize::from(outline.is_word_at(at, "as"));
+        let has_list = outline.is_word_at(at + 1, "(");
+        let last = if has_list { outline.closing_paren_index(at + 1) } else { at };
         (start..outline.pieces.get(last).map_or(start, |piece| piece.bytes.end), has_list)
     }
 
     /// Whether a column that was added or renamed could change the meaning of a name without relation.
-    fn may_capture(&self, source: &FromRelation, now: &[(ColumnId, String)]) -> bool {
+    fn may_capture_bare_name(&self, source: &FromRelation, now: &[(ColumnId, String)]) -> bool {
         now.iter().any(|(id, name)| {
             let old = name_in(&source.columns, *id);
             let is_bare = self.bare.contains(name) || old.is_some_and(|old| self.bare.contains(old));
@@ -247,7 +266,7 @@ impl<'t> Text<'t> {
 
     /// Keeps the names of the items of all select lists, and gives those of the result the names of the view's columns.
     /// The first `skipped` lists are left alone. False if the result has no select list for that.
-    fn labels(&mut self, wanted: &[&str], skipped: usize) -> bool {
+    fn preserve_output_labels(&mut self, wanted: &[&str], skipped: usize) -> bool {
         let outline = self.outline.clone();
         let selects = (0..outline.pieces.len()).filter(|at| outline.is_keyword(*at, "select"));
         let first = ["select", "union", "intersect", "except"];
@@ -255,14 +274,14 @@ impl<'t> Text<'t> {
             .find(|at| outline.pieces[*at].depth == 0 && first.iter().any(|word| outline.is_keyword(*at, word)));
         let mut is_named = self.view.names == wanted;
         for select in selects.skip(skipped) {
-            let items = outline.items(select);
+            let items = outline.select_item_ranges(select);
             let is_result = Some(select) == result && items.len() == wanted.len();
             is_named |= is_result;
             for (place, item) in items.into_iter().enumerate() {
                 let own = self.view.names.get(place).filter(|own| is_result && *own != wanted[place]);
-                self.label(item, own.map(|_| wanted[place]));
+                self.set_item_label(item, own.map(|_| wanted[place]));
                 if let Some(own) = own {
-                    self.by_position(select, own, place + 1);
+                    self.replace_name_by_position(select, own, place + 1);
                 }
             }
         }
@@ -270,7 +289,7 @@ impl<'t> Text<'t> {
     }
 
     /// Gives an item the name `wanted`, or else the one that it had before its columns were renamed.
-    fn label(&mut self, item: Range<usize>, wanted: Option<&str>) {
+    fn set_item_label(&mut self, item: Range<usize>, wanted: Option<&str>) {
         let bytes = self.outline.bytes(item.clone());
         if wanted.is_none() && self.renamed.range(bytes.clone()).next().is_none() {
             return;
@@ -280,24 +299,25 @@ impl<'t> Text<'t> {
         let Some(name) = wanted.or(name.as_deref().filter(is_lost)).map(quote_ident) else { return };
         let last = item.end - 1;
         self.edits.push(match has_label {
-            true if self.outline.follows(last, "as") => (self.outline.bytes(last..item.end), name),
+            true if self.outline.is_preceded_by(last, "as") => (self.outline.bytes(last..item.end), name),
             true => (self.outline.bytes(last..item.end), format!("AS {name}")),
             false => (bytes.end..bytes.end, format!(" AS {name}")),
         });
     }
 
     /// Makes the keys of ORDER BY, GROUP BY and DISTINCT ON that name an item of the result give its position.
-    fn by_position(&mut self, select: usize, name: &str, position: usize) {
+    fn replace_name_by_position(&mut self, select: usize, name: &str, position: usize) {
         let outline = &self.outline;
-        let is_on = outline.is(select + 1, "distinct") && outline.is(select + 2, "on");
-        let on = if is_on { select + 4..outline.closing(select + 3) } else { 0..0 };
-        let by = (select..outline.pieces.len()).find(|at| outline.pieces[*at].depth == 0 && outline.is(*at, "by"));
+        let is_on = outline.is_word_at(select + 1, "distinct") && outline.is_word_at(select + 2, "on");
+        let on = if is_on { select + 4..outline.closing_paren_index(select + 3) } else { 0..0 };
+        let by =
+            (select..outline.pieces.len()).find(|at| outline.pieces[*at].depth == 0 && outline.is_word_at(*at, "by"));
         let keys = by.map_or(0..0, |by| by..outline.pieces.len());
         let keys =
             on.filter(|at| outline.pieces[*at].depth == 1).chain(keys.filter(|at| outline.pieces[*at].depth == 0));
         for at in keys.filter(|at| outline.name(*at).as_deref() == Some(name)) {
-            let begins = ["by", ",", "("].iter().any(|word| outline.follows(at, word));
-            let ends = matches!(outline.piece(at + 1), "" | "," | ")") || outline.name(at + 1).is_some();
+            let begins = ["by", ",", "("].iter().any(|word| outline.is_preceded_by(at, word));
+            let ends = matches!(outline.token_text(at + 1), "" | "," | ")") || outline.name(at + 1).is_some();
             if begins && ends {
                 self.edits.push((outline.bytes(at..at + 1), position.to_string()));
             }
@@ -311,7 +331,7 @@ fn name_in(columns: &[(ColumnId, String)], id: ColumnId) -> Option<&str> {
 
 /// The name of an item of a select list, and whether a label gives it.
 pub(in crate::binder) fn name_of_item(item: &str) -> (Option<String>, bool) {
-    let found = with_query(&format!("SELECT {item}"), |query, _| {
+    let found = with_parsed_query(&format!("SELECT {item}"), |query, _| {
         let SetExpr::Select(select) = &*query.body else { return Ok((None, false)) };
         Ok(match select.projection.first() {
             Some(SelectItem::ExprWithAlias { expr: _, alias }) => (Some(ident(alias)), true),

@@ -6,15 +6,15 @@ use crate::binder::stored::notes::ImpliedCasts;
 use crate::catalog::access::acl::Rights;
 use crate::catalog::{Index, IndexId, Table};
 use crate::parser;
-use crate::plan::analysis::implication::{ConstantOrigin, as_condition, comparable, implies};
-use crate::plan::{Expr, OpenTarget};
+use crate::plan::analysis::implication::{ConstantOrigin, implies, normalize_condition, normalize_value};
+use crate::plan::{Expr, ParameterizedConflictTarget};
 use quorate_types::Collation;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
 
 /// The constants of a target are read like those of the index that it repeats.
-const AS_WRITTEN: ConstantOrigin<'static> = ConstantOrigin::Stored;
+const TARGET_CONSTANT_ORIGIN: ConstantOrigin<'static> = ConstantOrigin::Stored;
 
 impl Binder<'_> {
     /// The indexes that a target names; without one, all that keep rows out. If parameters decide between them, they are
@@ -24,12 +24,12 @@ impl Binder<'_> {
         table: &Table,
         alias: &str,
         target: Option<&ast::ConflictTarget>,
-    ) -> Result<(Vec<IndexId>, Option<OpenTarget>)> {
+    ) -> Result<(Vec<IndexId>, Option<ParameterizedConflictTarget>)> {
         let mut open = None;
         let found = match target {
-            None => table.all_indexes().filter(|index| index.keeps_rows_out()).collect(),
+            None => table.all_indexes().filter(|index| index.is_unique_or_exclusion()).collect(),
             Some(ast::ConflictTarget::Columns { columns, predicate }) => {
-                self.inferred(table, alias, columns, predicate.as_ref(), &mut open)?
+                self.infer_arbiter_indexes(table, alias, columns, predicate.as_ref(), &mut open)?
             }
             Some(ast::ConflictTarget::OnConstraint(name)) => vec![self.named_arbiter(table, name)?],
         };
@@ -39,43 +39,46 @@ impl Binder<'_> {
             return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message));
         }
         for column in found.iter().filter(|_| target.is_some()).flat_map(|index| index.used_columns()) {
-            self.need_column(table.id.0, Rights::SELECT, column);
+            self.require_column_right(table.id.0, Rights::SELECT, column);
         }
         Ok((found.iter().map(|index| index.id).collect(), open))
     }
 
     /// The indexes that match a target. One that repeats an index of an earlier release is read as the text of that index is.
-    fn inferred<'t>(
+    fn infer_arbiter_indexes<'t>(
         &mut self,
         table: &'t Table,
         alias: &str,
         keys: &[ast::Ident],
         predicate: Option<&ast::Expr>,
-        open: &mut Option<OpenTarget>,
+        open: &mut Option<ParameterizedConflictTarget>,
     ) -> Result<Vec<&'t Index>> {
         let mut casts = ImpliedCasts::default();
-        self.note(|notes| casts = notes.casts.clone());
-        let mut found = self.matching(table, alias, keys, predicate, open)?;
+        self.record_note(|notes| casts = notes.casts.clone());
+        let mut found = self.matching_unique_indexes(table, alias, keys, predicate, open)?;
         if found.is_empty() && self.is_new_text() {
-            self.note(|notes| notes.casts = casts);
+            self.record_note(|notes| notes.casts = casts);
             self.reads_as_stored = true;
-            found = self.matching(table, alias, keys, predicate, open).unwrap_or_default();
+            found = self.matching_unique_indexes(table, alias, keys, predicate, open).unwrap_or_default();
             self.reads_as_stored = false;
         }
         if found.is_empty() {
-            return Err(self.at(OpenTarget::no_match(), keys.first().map_or(Span::empty(), |key| key.span)));
+            return Err(self.locate_error(
+                ParameterizedConflictTarget::no_matching_index_error(),
+                keys.first().map_or(Span::empty(), |key| key.span),
+            ));
         }
         Ok(found)
     }
 
     /// The unique indexes with exactly these keys, in any order, whose predicates follow from that of the target.
-    fn matching<'t>(
+    fn matching_unique_indexes<'t>(
         &mut self,
         table: &'t Table,
         alias: &str,
         keys: &[ast::Ident],
         predicate: Option<&ast::Expr>,
-        open: &mut Option<OpenTarget>,
+        open: &mut Option<ParameterizedConflictTarget>,
     ) -> Result<Vec<&'t Index>> {
         let wanted = keys.iter().map(|key| self.target_key(table, key)).collect::<Result<Vec<Expr>>>()?;
         let mut collated = Vec::new();
@@ -84,52 +87,53 @@ impl Binder<'_> {
         }
         let aliased = |table: &Table| Table { name: alias.to_owned(), ..table.clone() };
         let written = predicate.map_or(Ok(Expr::bool(true)), |tree| self.row_condition(&aliased(table), tree))?;
-        let fact = as_condition(&written, AS_WRITTEN);
+        let fact = normalize_condition(&written, TARGET_CONSTANT_ORIGIN);
         let (mut found, mut others) = (Vec::new(), Vec::new());
         for index in table.all_indexes().filter(|index| index.unique && index.ready) {
             let bound = self.bound_index(table, index)?;
-            let mut computed = bound.keys.iter().map(|key| comparable(key, AS_WRITTEN));
-            let columns = index.columns.iter().map(|key| table.place(key.column).map(|place| column_at(table, place)));
+            let mut computed = bound.keys.iter().map(|key| normalize_value(key, TARGET_CONSTANT_ORIGIN));
+            let columns =
+                index.columns.iter().map(|key| table.column_position(key.column).map(|place| column_at(table, place)));
             let own: Vec<Expr> = columns.filter_map(|column| column.or_else(|| computed.next())).collect();
             let has_equality = |(value, collation): &(&Expr, Collation)| {
                 let rules = (!collation.is_deterministic()).then(|| collation.rules().0);
                 let mut keys = own.iter().zip(&index.columns);
-                keys.any(|(own, key)| own == *value && key.is_inexact().then_some(key.rules) == rules)
+                keys.any(|(own, key)| own == *value && key.is_nondeterministic().then_some(key.rules) == rules)
             };
             let has_keys = own.iter().all(|key| wanted.contains(key)) && wanted.iter().all(|key| own.contains(key));
             if has_keys && collated.iter().all(has_equality) {
-                match bound.predicate.map(|predicate| as_condition(&predicate, AS_WRITTEN)) {
+                match bound.predicate.map(|predicate| normalize_condition(&predicate, TARGET_CONSTANT_ORIGIN)) {
                     Some(predicate) if !implies(&fact, &predicate) => others.push((index, predicate)),
                     _ => found.push(index),
                 }
             }
         }
         let is_open = !others.is_empty() && written.any(&mut |part| matches!(part, Expr::Parameter { .. }));
-        self.needs_literals(is_open)?;
+        self.refuse_if_auto_parameterized(is_open)?;
         // The statements of routines are not planned with their values.
         if is_open && self.variables.is_none() {
             let certain = found.iter().map(|index| index.id).collect();
             found.extend(others.iter().map(|(index, _)| *index));
             let candidates = others.into_iter().map(|(index, predicate)| (index.id, predicate)).collect();
-            *open = Some(OpenTarget { condition: written, certain, candidates });
+            *open = Some(ParameterizedConflictTarget { condition: written, certain, candidates });
         }
         Ok(found)
     }
 
     /// The COLLATE of a key. It chooses among indexes in which different strings are equal.
     fn target_collation(&self, key: &ast::Ident) -> Result<Option<Collation>> {
-        let Some(parsed) = parser::conflict_key(self.places, key)? else { return Ok(None) };
-        match crate::binder::deparse::strip(&parsed.column.expr) {
+        let Some(parsed) = parser::unpack_conflict_key(self.places, key)? else { return Ok(None) };
+        match crate::binder::deparse::strip_parentheses(&parsed.column.expr) {
             ast::Expr::Collate { expr: _, collation } => self.collation(collation).map(Some),
             _ => Ok(None),
         }
     }
 
     fn target_key(&mut self, table: &Table, key: &ast::Ident) -> Result<Expr> {
-        let Some(parsed) = parser::conflict_key(self.places, key)? else {
+        let Some(parsed) = parser::unpack_conflict_key(self.places, key)? else {
             return Ok(column_at(
                 table,
-                self.target_column(table, self.written_name(table, &ident(key), key.span), key.span)?,
+                self.target_column(table, self.current_target_column_name(table, &ident(key), key.span), key.span)?,
             ));
         };
         let ast::OrderByOptions { sort, nulls_first } = &parsed.column.options;
@@ -139,12 +143,14 @@ impl Binder<'_> {
             return self.fail(SqlState::INVALID_COLUMN_REFERENCE, message, key.span);
         }
         // Operator classes do not distinguish unique indexes here: all order alike.
-        let bound = self.key_tree(&parsed).and_then(|tree| self.row_expr(table, tree, "index expressions"));
-        let bound = bound.and_then(|bound| self.decided(bound)).map_err(|error| match self.places.span(key.span) {
-            Some((start, end)) => error.with_span(start, end),
-            None => error,
+        let bound = self.bare_key_expr(&parsed).and_then(|tree| self.row_expr(table, tree, "index expressions"));
+        let bound = bound.and_then(|bound| self.resolve_unknown_to_text(bound)).map_err(|error| {
+            match self.places.span(key.span) {
+                Some((start, end)) => error.with_span(start, end),
+                None => error,
+            }
         })?;
-        Ok(comparable(&bound, AS_WRITTEN))
+        Ok(normalize_value(&bound, TARGET_CONSTANT_ORIGIN))
     }
 
     fn named_arbiter<'t>(&self, table: &'t Table, name: &ast::ObjectName) -> Result<&'t Index> {
@@ -152,7 +158,7 @@ impl Binder<'_> {
         let [wanted] = name_parts(name)?
             .try_into()
             .or_else(|_| self.fail(SqlState::SYNTAX_ERROR, "a constraint has a name without schema".into(), span))?;
-        if let Some(index) = table.all_indexes().find(|index| index.name == wanted && index.keeps_rows_out()) {
+        if let Some(index) = table.all_indexes().find(|index| index.name == wanted && index.is_unique_or_exclusion()) {
             return Ok(index);
         }
         if crate::binder::ddl::table::key::has_constraint(table, &wanted) {

@@ -4,7 +4,7 @@
 //!   DELETE FROM t RETURNING (SELECT f(t.a))      WITH d AS (DELETE FROM t RETURNING a) SELECT (SELECT f(d.a)) FROM d
 //! ```
 
-use crate::binder::query::group::columns_in;
+use crate::binder::query::group::visit_columns_read;
 use crate::binder::{Binder, BoundPlan};
 use crate::plan::Expr;
 use crate::plan::logical::{Col, Query, Rel};
@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 
 /// The changes of rows that a statement makes beside its main part.
 #[derive(Default)]
-pub(in crate::binder) struct SideChanges {
+pub(in crate::binder) struct DataModifyingCtes {
     /// Whether the next WITH clause is the top-level one, the only one that may modify data.
     pub(in crate::binder) allowed: bool,
     /// The bound changes, each with its index among the WITH queries.
@@ -24,7 +24,7 @@ pub(in crate::binder) struct SideChanges {
 }
 
 /// The data-modifying statement under a WITH, as in `WITH ... INSERT`.
-pub(in crate::binder) fn data_changing(query: &ast::Query) -> Option<&ast::Statement> {
+pub(in crate::binder) fn data_modifying_statement(query: &ast::Query) -> Option<&ast::Statement> {
     match &*query.body {
         SetExpr::Insert(statement)
         | SetExpr::Update(statement)
@@ -36,7 +36,7 @@ pub(in crate::binder) fn data_changing(query: &ast::Query) -> Option<&ast::State
 
 impl Binder<'_> {
     /// Binds the change of rows that is the body of `query`.
-    pub(in crate::binder) fn change_under_with(
+    pub(in crate::binder) fn bind_dml_under_with(
         &mut self,
         query: &ast::Query,
         statement: &ast::Statement,
@@ -46,15 +46,15 @@ impl Binder<'_> {
             if with.recursive && matches!(statement, ast::Statement::Merge(_)) {
                 return Err(Error::new(SqlState::SYNTAX_ERROR, "WITH RECURSIVE is not supported for MERGE statement"));
             }
-            self.with(with)?;
+            self.bind_with_clause(with)?;
         }
-        let bound = self.sql(statement);
+        let bound = self.bind_sql_statement(statement);
         self.ctes.truncate(visible);
         bound
     }
 
     /// Binds a WITH query that changes rows. Returns the rows of its RETURNING and their names, if it has one.
-    pub(in crate::binder) fn changing_cte(
+    pub(in crate::binder) fn bind_data_modifying_cte(
         &mut self,
         query: &ast::Query,
         statement: &ast::Statement,
@@ -63,16 +63,16 @@ impl Binder<'_> {
             return Err(Error::unsupported("MERGE not supported in WITH query", "Run it as a statement of its own."));
         }
         let tag = self.tag;
-        let bound = self.change_under_with(query, statement);
+        let bound = self.bind_dml_under_with(query, statement);
         self.tag = tag;
         let result = self.result.take();
         let bound = bound.inspect_err(|_| self.changes.returning = None)?;
-        let rows = self.rows_of_change(bound, result.iter().flatten().map(|column| column.ty.clone()).collect());
+        let rows = self.add_dml_part(bound, result.iter().flatten().map(|column| column.ty.clone()).collect());
         Ok(result.map(|columns| (rows, columns.into_iter().map(|column| column.name).collect())))
     }
 
     /// Makes a change a part of the statement; returns its rows, which have these types.
-    fn rows_of_change(&mut self, change: BoundPlan, types: Vec<quorate_types::Type>) -> Query {
+    fn add_dml_part(&mut self, change: BoundPlan, types: Vec<quorate_types::Type>) -> Query {
         let (columns, exprs) = self.changes.returning.take().unwrap_or_else(|| {
             let columns: Vec<Col> = types.into_iter().map(|ty| self.new_col(ty)).collect();
             let exprs = columns.iter().map(Col::expr).collect();
@@ -89,13 +89,13 @@ impl Binder<'_> {
     }
 
     /// The expressions that the change itself computes for RETURNING: only the columns that they read, if they have subqueries.
-    pub(super) fn returned_by_change(&mut self, exprs: Vec<Expr>) -> Vec<Expr> {
+    pub(super) fn returning_exprs_of_dml(&mut self, exprs: Vec<Expr>) -> Vec<Expr> {
         if !exprs.iter().any(|expr| expr.any(&mut |part| matches!(part, Expr::Subquery(_)))) {
             return exprs;
         }
         let mut read = BTreeMap::new();
         for expr in &exprs {
-            columns_in(expr, &mut |id, ty| drop(read.insert(id, Col { id, ty: ty.clone() })));
+            visit_columns_read(expr, &mut |id, ty| drop(read.insert(id, Col { id, ty: ty.clone() })));
         }
         let columns: Vec<Col> = read.into_values().collect();
         let returned = columns.iter().map(Col::expr).collect();
@@ -104,9 +104,9 @@ impl Binder<'_> {
     }
 
     /// The whole statement of which `main` is the main part.
-    pub(in crate::binder) fn with_changes(&mut self, mut main: BoundPlan) -> BoundPlan {
+    pub(in crate::binder) fn attach_dml_parts(&mut self, mut main: BoundPlan) -> BoundPlan {
         if self.changes.returning.is_some() {
-            main = BoundPlan::Query(self.rows_of_change(main, Vec::new()));
+            main = BoundPlan::Query(self.add_dml_part(main, Vec::new()));
         }
         match std::mem::take(&mut self.changes.bound) {
             changes if changes.is_empty() => main,

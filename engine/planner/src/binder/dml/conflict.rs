@@ -2,7 +2,7 @@
 
 use super::row_assignment::RowValue;
 use crate::binder::expr::newer;
-use crate::binder::query::select::extended;
+use crate::binder::query::select::extend_with_columns;
 use crate::binder::scope::{QueryLevel, Scope, ScopeColumn, ScopeTable, name_span};
 use crate::binder::{Binder, OutputColumn};
 use crate::catalog::Table;
@@ -25,16 +25,21 @@ pub(in crate::binder) struct RowScope {
 impl Binder<'_> {
     /// The row of the table that a statement changes, as the statement sees it: through the view that it names, if any.
     pub(in crate::binder) fn row_scope(&mut self, table: &Table, alias: &str, schema: Option<String>) -> RowScope {
-        let row = match self.through(table) {
+        let row = match self.target_view_of(table) {
             Some(written) => self.view_scope(&written, alias, schema),
-            None => self.own_scope(table, alias, schema),
+            None => self.base_table_scope(table, alias, schema),
         };
-        self.watch_target(table, row.table.columns.iter().map(|column| column.col.id));
+        self.track_target_columns(table, row.table.columns.iter().map(|column| column.col.id));
         row
     }
 
     /// The row of a table under the names of its own columns.
-    pub(in crate::binder) fn own_scope(&mut self, table: &Table, alias: &str, schema: Option<String>) -> RowScope {
+    pub(in crate::binder) fn base_table_scope(
+        &mut self,
+        table: &Table,
+        alias: &str,
+        schema: Option<String>,
+    ) -> RowScope {
         let mut columns = Vec::with_capacity(table.columns.len());
         for column in &table.columns {
             let col = self.table_col(alias, &column.name, column.ty.clone(), Some((table.id, column.id)));
@@ -45,9 +50,12 @@ impl Binder<'_> {
     }
 
     /// The row of the table that a statement writes. Without an alias, its schema may stand before its name.
-    pub(super) fn written_row(&mut self, table: &Table, alias: &str) -> RowScope {
-        let schema =
-            self.context.catalog.schema_name(self.named(table).schema).filter(|_| alias == self.named(table).name);
+    pub(super) fn target_row_scope(&mut self, table: &Table, alias: &str) -> RowScope {
+        let schema = self
+            .context
+            .catalog
+            .schema_name(self.named_target_relation(table).schema)
+            .filter(|_| alias == self.named_target_relation(table).name);
         self.row_scope(table, alias, schema.map(str::to_string))
     }
 
@@ -72,18 +80,18 @@ impl Binder<'_> {
 
     fn conflict_update(&mut self, table: &Table, alias: &str, update: &ast::DoUpdate) -> Result<ConflictUpdate> {
         let ast::DoUpdate { assignments, selection } = update;
-        let old = self.written_row(table, alias);
+        let old = self.target_row_scope(table, alias);
         let excluded = self.row_scope(table, "excluded", None);
         // Bare names mean the row that exists.
         let columns = old.table.columns.clone();
         let scope = Scope { columns, tables: vec![old.table, excluded.table], ..Scope::default() };
-        let slots = slots(old.cols.iter().chain(&excluded.cols));
+        let slots = slots_by_column_id(old.cols.iter().chain(&excluded.cols));
         self.levels.push(QueryLevel::with_scope("ON CONFLICT", scope));
         let set = self.assignments(table, alias, assignments);
         let filter = match selection {
             Some(filter) => {
                 let bound = self.expr(filter);
-                bound.and_then(|bound| self.condition(bound, "WHERE", filter.span())).map(Some)
+                bound.and_then(|bound| self.coerce_to_boolean(bound, "WHERE", filter.span())).map(Some)
             }
             None => Ok(None),
         };
@@ -115,16 +123,16 @@ impl Binder<'_> {
         }
         let mut one_row = Rel::Values { rows: vec![Vec::new()], columns: Vec::new() };
         for row in &mut rows {
-            one_row = extended(one_row, self.take_virtual(table, row)?);
+            one_row = extend_with_columns(one_row, self.detach_virtual_columns(table, row)?);
         }
         let rel = Rel::Filter { input: Box::new(one_row), predicate: filter.take().unwrap_or(Expr::bool(true)) };
-        let (rel, mut values) = (extended(rel, self.shared_rows(set)), Vec::new());
+        let (rel, mut values) = (extend_with_columns(rel, self.hoist_shared_row_subqueries(set)), Vec::new());
         for (slot, (_, expr)) in set.iter_mut().enumerate() {
             let result = Expr::column(slot, expr.ty().clone());
-            self.computed(std::mem::replace(expr, result), &mut values);
+            self.add_computed_column(std::mem::replace(expr, result), &mut values);
         }
         let columns = values.iter().map(|(col, _)| col.clone()).collect();
-        self.cte_queries.push(Query { rel: extended(rel, values), columns });
+        self.cte_queries.push(Query { rel: extend_with_columns(rel, values), columns });
         Ok(Some((CteId(self.cte_queries.len() - 1), rows.iter().flatten().map(|col| col.id).collect())))
     }
 
@@ -139,15 +147,19 @@ impl Binder<'_> {
         // The columns of which only parts are assigned so far.
         let mut in_parts: BTreeSet<usize> = BTreeSet::new();
         for ast::Assignment { target, value } in list {
-            let subscripted = crate::binder::expr::subscript::take_target(value);
+            let subscripted = crate::binder::expr::subscript::split_subscript_assignment(value);
             let (subscripts, value) = subscripted.as_ref().map_or((&[][..], value), |(steps, value)| (steps, value));
             let (names, values) = match target {
                 ast::AssignmentTarget::ColumnName(name) => (std::slice::from_ref(name), vec![(value, None)]),
                 ast::AssignmentTarget::Tuple(names) => (names.as_slice(), self.assigned_row(value, names.len())?),
             };
             for (name, value) in names.iter().zip(values) {
-                let place = self.written_column(table, alias, name)?;
-                let steps = [&super::part::steps_of(self.named(table), alias, name)?[..], subscripts].concat();
+                let place = self.qualified_target_column(table, alias, name)?;
+                let steps = [
+                    &super::part::target_access_steps(self.named_target_relation(table), alias, name)?[..],
+                    subscripts,
+                ]
+                .concat();
                 let goes_on = !steps.is_empty() && in_parts.contains(&place);
                 if !goes_on && set.iter().any(|(known, _)| *known == place) {
                     let message = format!("multiple assignments to same column \"{}\"", table.columns[place].name);
@@ -158,9 +170,9 @@ impl Binder<'_> {
             }
         }
         for (place, value) in set.iter_mut().filter(|(place, _)| in_parts.contains(place)) {
-            *value = self.checked(value.clone(), &table.columns[*place].ty)?;
+            *value = self.add_domain_check(value.clone(), &table.columns[*place].ty)?;
         }
-        crate::binder::ddl::table::generated::add_changed(table, &mut set);
+        crate::binder::ddl::table::generated::add_dependent_generated_columns(table, &mut set);
         Ok(set)
     }
 
@@ -173,20 +185,20 @@ impl Binder<'_> {
         set: &mut Vec<(usize, Expr)>,
     ) -> Result<()> {
         let column = &table.columns[place];
-        self.need_column(table.id.0, Rights::UPDATE, column.id);
+        self.require_column_right(table.id.0, Rights::UPDATE, column.id);
         if column.generated && !super::insert::is_default(value) {
             let message = format!("column \"{}\" can only be updated to DEFAULT", column.name);
-            return Err(crate::binder::ddl::table::generated::not_writable(column, message));
+            return Err(crate::binder::ddl::table::generated::generated_column_write_error(column, message));
         }
         if !steps.is_empty() {
-            self.refuse(
+            self.refuse_if(
                 super::insert::is_default(value),
                 "DEFAULT for a part of a column",
                 "Give a value.",
                 value.span(),
             )?;
             let bound = bound.map_or_else(|| self.expr(value), Ok)?;
-            return self.assignment_of_part(table, place, steps, (bound, value.span()), set);
+            return self.bind_partial_assignment(table, place, steps, (bound, value.span()), set);
         }
         let value = if super::insert::is_default(value) {
             self.default_of(table, column)?
@@ -195,17 +207,17 @@ impl Binder<'_> {
                 let message = format!("column \"{}\" can only be updated to DEFAULT", column.name);
                 let detail = format!("Column \"{}\" is an identity column defined as GENERATED ALWAYS.", column.name);
                 let error = Error::new(SqlState::GENERATED_ALWAYS, message).with_detail(detail);
-                return Err(self.at(error, name_span(name)));
+                return Err(self.locate_error(error, name_span(name)));
             }
             let bound = bound.map_or_else(|| self.expr(value), Ok)?;
-            self.assign_named(bound, &column.ty, Some(&column.name), value.span())?
+            self.coerce_for_named_column(bound, &column.ty, Some(&column.name), value.span())?
         };
         set.push((place, value));
         Ok(())
     }
 
     /// `SET column[...] = value`: builds the column's new value from the old one, or from an earlier assignment to it.
-    fn assignment_of_part(
+    fn bind_partial_assignment(
         &mut self,
         table: &Table,
         place: usize,
@@ -218,17 +230,17 @@ impl Binder<'_> {
         let old = match known {
             Some(at) => set.remove(at).1,
             // The privilege to update a column covers updating a part of it.
-            None => self.written_value(table, place)?,
+            None => self.old_column_value(table, place)?,
         };
-        let value = self.with_part(old, steps, value, &column.name, span)?;
+        let value = self.assign_into_part(old, steps, value, &column.name, span)?;
         set.push((place, value));
         Ok(())
     }
 
     /// The old value of a column of the table that is written, which is the first of the current scope.
-    fn written_value(&self, table: &Table, place: usize) -> Result<Expr> {
-        let shown = match self.through(table) {
-            Some(written) => written.places().position(|below| below == Some(place)),
+    fn old_column_value(&self, table: &Table, place: usize) -> Result<Expr> {
+        let shown = match self.target_view_of(table) {
+            Some(written) => written.table_positions().position(|below| below == Some(place)),
             None => Some(place),
         };
         let column = self.levels.last().and_then(|level| level.scope.tables.first()?.columns.get(shown?));
@@ -243,10 +255,10 @@ impl Binder<'_> {
         list: Option<&[ast::SelectItem]>,
     ) -> Result<Option<Vec<Expr>>> {
         let Some(list) = list else { return Ok(None) };
-        let mut row = self.written_row(table, alias);
+        let mut row = self.target_row_scope(table, alias);
         let xmax = self.xmax_column();
-        let slots = slots(row.cols.iter().chain([&xmax.col]));
-        if self.named(table).view.is_none() {
+        let slots = slots_by_column_id(row.cols.iter().chain([&xmax.col]));
+        if self.named_target_relation(table).view.is_none() {
             row.table.columns.push(xmax);
         }
         self.levels.push(QueryLevel::with_scope("RETURNING", Scope::of_table(row.table)));
@@ -262,11 +274,11 @@ impl Binder<'_> {
 
     /// Binds RETURNING in the current level and notes the columns of the result.
     pub(super) fn returning_items(&mut self, list: &[ast::SelectItem]) -> Result<Vec<Expr>> {
-        let items = self.items(list).map_err(newer::in_returning)?;
+        let items = self.bind_select_list(list).map_err(newer::returning_old_new_error)?;
         let mut exprs = Vec::with_capacity(items.len());
         let mut columns = Vec::with_capacity(items.len());
         for item in items {
-            let mut expr = self.decided(item.expr)?;
+            let mut expr = self.resolve_unknown_to_text(item.expr)?;
             self.inline_computed(&mut expr);
             let origin = match &expr {
                 Expr::Column { slot, .. } => self.facts.get(slot).and_then(|facts| facts.origin),
@@ -276,7 +288,7 @@ impl Binder<'_> {
             exprs.push(expr);
         }
         self.result = Some(columns);
-        Ok(self.returned_by_change(exprs))
+        Ok(self.returning_exprs_of_dml(exprs))
     }
 
     /// Replaces column ids by slots. These expressions must not contain subqueries.
@@ -302,6 +314,6 @@ impl Binder<'_> {
 }
 
 /// Slots by column id, in order.
-pub(in crate::binder) fn slots<'c>(cols: impl Iterator<Item = &'c Col>) -> BTreeMap<ColId, usize> {
+pub(in crate::binder) fn slots_by_column_id<'c>(cols: impl Iterator<Item = &'c Col>) -> BTreeMap<ColId, usize> {
     cols.enumerate().map(|(slot, col)| (col.id, slot)).collect()
 }

@@ -20,35 +20,36 @@ impl Binder<'_> {
         copy: &CopyStatement,
     ) -> Result<BoundPlan> {
         self.tag = "COPY";
-        let table = self.copied_table(name)?;
+        let table = self.copy_target_table(name)?;
         let places =
             if copy.is_replica && columns.is_empty() { Vec::new() } else { self.copy_columns(&table, columns)? };
         self.secure_copy(&table)?;
-        self.need_columns(&table, Rights::INSERT, &places);
+        self.require_rights_on_columns(&table, Rights::INSERT, &places);
         let mut row = self.defaults(&table, |place| !places.contains(&place))?;
         let (mut types, mut names) = (Vec::new(), Vec::new());
         for (field, place) in places.iter().enumerate() {
             let column = &table.columns[*place];
-            row[*place] = self.checked(Expr::Parameter { index: field, ty: column.ty.clone() }, &column.ty)?;
+            row[*place] = self.add_domain_check(Expr::Parameter { index: field, ty: column.ty.clone() }, &column.ty)?;
             types.push(column.ty.clone());
             names.push(column.name.clone());
         }
-        self.check_forced(&table, &names, &copy.format)?;
+        self.check_force_option_columns(&table, &names, &copy.format)?;
         let scope = self.row_scope(&table, &table.name, None);
         let mut rel = Rel::Values { rows: vec![row], columns: scope.cols.clone() };
         if let Some(filter) = &copy.filter {
             self.levels.push(QueryLevel::with_scope("COPY FROM WHERE conditions", Scope::of_table(scope.table)));
-            let bound = self.expr(filter).and_then(|bound| self.condition(bound, "WHERE", filter.span()));
+            let bound = self.expr(filter).and_then(|bound| self.coerce_to_boolean(bound, "WHERE", filter.span()));
             self.levels.pop();
             rel = Rel::Filter { input: Box::new(rel), predicate: bound? };
         }
         let query = Query { rel, columns: scope.cols };
         let rules = if copy.is_replica {
-            self.replica_rules(&table, &places)?
+            self.subscription_write_rules(&table, &places)?
         } else {
             self.write_rules(&table, WriteKinds { inserts: true, updates: &[], deletes: false })?
         };
-        let insert = plan::Insert { source: insert::no_source(), on_conflict: None, rules, returning: None, table };
+        let insert =
+            plan::Insert { source: insert::placeholder_source(), on_conflict: None, rules, returning: None, table };
         Ok(BoundPlan::CopyFrom(Box::new(insert), query, types, names))
     }
 
@@ -78,7 +79,12 @@ impl Binder<'_> {
     }
 
     /// The columns of FORCE_QUOTE and its relatives must be among those that are copied.
-    fn check_forced(&self, table: &crate::catalog::Table, names: &[String], format: &CopyFormat) -> Result<()> {
+    fn check_force_option_columns(
+        &self,
+        table: &crate::catalog::Table,
+        names: &[String],
+        format: &CopyFormat,
+    ) -> Result<()> {
         let lists = [
             ("FORCE_QUOTE", &format.force_quote),
             ("FORCE_NOT_NULL", &format.force_not_null),
@@ -110,11 +116,11 @@ impl Binder<'_> {
             CopySource::Table { name, columns } => {
                 let table = self.table_named(name)?;
                 let places = self.copy_columns(&table, columns)?;
-                self.need_columns(&table, Rights::SELECT, &places);
+                self.require_rights_on_columns(&table, Rights::SELECT, &places);
                 let row = self.row_scope(&table, &table.name, None);
                 let shown = places.iter().map(|place| row.cols[*place].clone()).collect();
                 let names: Vec<String> = places.iter().map(|place| table.columns[*place].name.clone()).collect();
-                self.check_forced(&table, &names, format)?;
+                self.check_force_option_columns(&table, &names, format)?;
                 let alias = table.name.clone();
                 let rel = Rel::Table { table, columns: row.cols, alias, lock: None, view: None };
                 Ok(BoundPlan::CopyTo(Query { rel, columns: shown }, names))

@@ -11,7 +11,7 @@ use sqlparser::ast;
 
 /// Appends to the columns of a cursor's query the keys of the tables whose rows it shows one by one. Returns these tables, each with
 /// the number of its key columns, and whether the query locks their rows.
-pub fn add_keys(query: &mut Query) -> (Vec<(TableId, usize)>, bool) {
+pub fn append_cursor_keys(query: &mut Query) -> (Vec<(TableId, usize)>, bool) {
     let (mut tables, mut locks) = (Vec::new(), false);
     // For a join, only the locked tables count, as in PostgreSQL.
     let mut open = vec![(&query.rel, false)];

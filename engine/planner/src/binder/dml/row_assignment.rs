@@ -2,7 +2,7 @@
 
 use crate::binder::Binder;
 use crate::binder::expr::is_row;
-use crate::binder::expr::whole_row::anonymous;
+use crate::binder::expr::whole_row::anonymous_row_type;
 use crate::plan::Expr;
 use crate::plan::logical::{Col, ColId, Subquery, SubqueryKind, subqueries_of};
 use quorate_types::error::{Error, Result, SqlState};
@@ -36,7 +36,7 @@ impl Binder<'_> {
         if let ast::Expr::Subquery(query) = row {
             let (query, _) = self.subquery(query)?;
             let fields: Vec<Expr> = query.columns.iter().map(Col::expr).collect();
-            let ty = anonymous(&fields);
+            let ty = anonymous_row_type(&fields);
             let query = self.extend_query(query, vec![Expr::Row { fields, ty: ty.clone() }]);
             return Ok(Expr::Subquery(Box::new(Subquery { kind: SubqueryKind::Scalar, query, ty })));
         }
@@ -44,13 +44,13 @@ impl Binder<'_> {
             bound @ Expr::Row { .. } if matches!(row, ast::Expr::Function(_)) => Ok(bound),
             _ => {
                 let message = "source for a multiple-column UPDATE item must be a sub-SELECT or ROW() expression";
-                Err(self.at(Error::unsupported(message, "Write ROW(...)."), row.span()))
+                Err(self.locate_error(Error::unsupported(message, "Write ROW(...)."), row.span()))
             }
         }
     }
 
     /// Replaces each subquery that several assignments take a field of by a new column, so that it runs once.
-    pub(super) fn shared_rows(&mut self, set: &mut [(usize, Expr)]) -> Vec<(Col, Expr)> {
+    pub(super) fn hoist_shared_row_subqueries(&mut self, set: &mut [(usize, Expr)]) -> Vec<(Col, Expr)> {
         let own_id = |subquery: &Subquery| subquery.query.columns.first().map(|col| col.id);
         let mut users: BTreeMap<ColId, usize> = BTreeMap::new();
         for (_, value) in set.iter() {

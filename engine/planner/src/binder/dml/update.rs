@@ -1,8 +1,8 @@
 //! UPDATE and DELETE: a locking query for the old rows, and the changes to apply to them.
 
-use super::conflict::slots;
+use super::conflict::slots_by_column_id;
 use super::rules::WriteKinds;
-use crate::binder::query::group::columns_in;
+use crate::binder::query::group::visit_columns_read;
 use crate::binder::scope::{QueryLevel, ident};
 use crate::binder::{Binder, BoundPlan};
 use crate::catalog::access::acl::Rights;
@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The rows to change: the table's own columns, and the relation that finds them.
-struct Target {
+struct DmlTarget {
     table: Arc<Table>,
     /// The table's name or alias in the statement.
     alias: String,
@@ -50,35 +50,35 @@ impl Binder<'_> {
             (limit.is_some(), "LIMIT"),
             (settings.is_some(), "SETTINGS"),
         ];
-        self.refuse_foreign("UPDATE", &foreign, update_token.0.span)?;
+        self.refuse_non_postgres_clauses("UPDATE", &foreign, update_token.0.span)?;
         let from: &[ast::TableWithJoins] = match from {
             None => &[],
             Some(ast::UpdateTableFromKind::AfterSet(from) | ast::UpdateTableFromKind::BeforeSet(from)) => from,
         };
-        let target = self.target(table, Rights::UPDATE, from, selection.as_ref())?;
+        let target = self.bind_dml_target(table, Rights::UPDATE, from, selection.as_ref())?;
         let set = self.assignments(&target.table.clone(), &target.alias, assignments);
         let returning = set.and_then(|set| {
-            let returning = returning.as_deref().map(|list| self.in_returning(list)).transpose()?;
+            let returning = returning.as_deref().map(|list| self.bind_returning_clause(list)).transpose()?;
             Ok((set, returning))
         });
         self.levels.pop();
         let (set, returning) = returning?;
         let changed: Vec<usize> = set.iter().map(|(place, _)| *place).collect();
-        let Target { table, alias: _, cols, mut rel } = target;
-        if table.view.is_none() && !self.locks_keys_at_once(&table, &changed) {
+        let DmlTarget { table, alias: _, cols, mut rel } = target;
+        if table.view.is_none() && !self.needs_key_lock_on_read(&table, &changed) {
             weaken_lock(&mut rel);
         }
         let first = cols.first().map(|col| col.id);
-        let (query, set, returning) = self.change_query((&table, cols), rel, set, returning)?;
+        let (query, set, returning) = self.build_old_rows_query((&table, cols), rel, set, returning)?;
         let mut update = plan::Update {
-            source: super::insert::no_source(),
+            source: super::insert::placeholder_source(),
             passed: Vec::new(),
             set,
             rules: self.write_rules(&table, WriteKinds { inserts: false, updates: &changed, deletes: false })?,
             returning,
             table,
         };
-        self.secure_change(&mut update.rules, first, PolicyCommand::Update)?;
+        self.secure_update_or_delete(&mut update.rules, first, PolicyCommand::Update)?;
         Ok(BoundPlan::Update(Box::new(update), query))
     }
 
@@ -107,30 +107,30 @@ impl Binder<'_> {
             (limit.is_some(), "LIMIT"),
             (settings.is_some(), "SETTINGS"),
         ];
-        self.refuse_foreign("DELETE", &foreign, span)?;
+        self.refuse_non_postgres_clauses("DELETE", &foreign, span)?;
         let (ast::FromTable::WithFromKeyword(from) | ast::FromTable::WithoutKeyword(from)) = from;
         let [only] = from.as_slice() else {
             let error = Error::unsupported("DELETE from several tables is not supported", "Use USING for the others.");
-            return Err(self.at(error, span));
+            return Err(self.locate_error(error, span));
         };
-        let target = self.target(only, Rights::DELETE, using.as_deref().unwrap_or(&[]), selection.as_ref())?;
-        let returning = returning.as_deref().map(|list| self.in_returning(list)).transpose();
+        let target = self.bind_dml_target(only, Rights::DELETE, using.as_deref().unwrap_or(&[]), selection.as_ref())?;
+        let returning = returning.as_deref().map(|list| self.bind_returning_clause(list)).transpose();
         self.levels.pop();
-        let Target { table, alias: _, cols, rel } = target;
+        let DmlTarget { table, alias: _, cols, rel } = target;
         let first = cols.first().map(|col| col.id);
-        let (query, _, returning) = self.change_query((&table, cols), rel, Vec::new(), returning?)?;
+        let (query, _, returning) = self.build_old_rows_query((&table, cols), rel, Vec::new(), returning?)?;
         let mut delete = plan::Delete {
-            source: super::insert::no_source(),
+            source: super::insert::placeholder_source(),
             passed: Vec::new(),
             rules: self.write_rules(&table, WriteKinds { inserts: false, updates: &[], deletes: true })?,
             returning,
             table,
         };
-        self.secure_change(&mut delete.rules, first, PolicyCommand::Delete)?;
+        self.secure_update_or_delete(&mut delete.rules, first, PolicyCommand::Delete)?;
         Ok(BoundPlan::Delete(Box::new(delete), query))
     }
 
-    fn in_returning(&mut self, list: &[ast::SelectItem]) -> Result<Vec<Expr>> {
+    fn bind_returning_clause(&mut self, list: &[ast::SelectItem]) -> Result<Vec<Expr>> {
         if let Some(level) = self.levels.last_mut() {
             level.clause = "RETURNING";
         }
@@ -139,13 +139,13 @@ impl Binder<'_> {
 
     /// Binds the table, FROM or USING, and WHERE. Leaves the query level open for SET and RETURNING; the caller pops
     /// it.
-    fn target(
+    fn bind_dml_target(
         &mut self,
         item: &ast::TableWithJoins,
         right: Rights,
         from: &[ast::TableWithJoins],
         filter: Option<&ast::Expr>,
-    ) -> Result<Target> {
+    ) -> Result<DmlTarget> {
         let ast::TableWithJoins { relation, joins } = item;
         let ast::TableFactor::Table {
             name,
@@ -162,23 +162,23 @@ impl Binder<'_> {
         } = relation
         else {
             let error = Error::unsupported("only tables can be changed", "Name a table.");
-            return Err(self.at(error, item.span()));
+            return Err(self.locate_error(error, item.span()));
         };
-        self.refuse_factor(relation)?;
-        self.refuse(*with_ordinality, "WITH ORDINALITY", "Name a table.", item.span())?;
-        self.refuse(!joins.is_empty(), "a join after the table to change", "Use FROM or USING.", item.span())?;
+        self.refuse_table_modifiers(relation)?;
+        self.refuse_if(*with_ordinality, "WITH ORDINALITY", "Name a table.", item.span())?;
+        self.refuse_if(!joins.is_empty(), "a join after the table to change", "Use FROM or USING.", item.span())?;
         let alias = match alias {
             None => None,
             Some(ast::TableAlias { explicit: _, name, columns, at }) => {
                 let more = !columns.is_empty() || at.is_some();
-                self.refuse(more, "an alias with columns", "Use the names of the table's columns.", item.span())?;
+                self.refuse_if(more, "an alias with columns", "Use the names of the table's columns.", item.span())?;
                 Some(name)
             }
         };
-        let table = self.written_table(name, right)?;
-        let shown = alias.map_or(self.named(&table).name.clone(), ident);
+        let table = self.resolve_target_table(name, right)?;
+        let shown = alias.map_or(self.named_target_relation(&table).name.clone(), ident);
         let schema = match alias {
-            None => self.context.catalog.schema_name(self.named(&table).schema).map(str::to_string),
+            None => self.context.catalog.schema_name(self.named_target_relation(&table).schema).map(str::to_string),
             Some(_) => None,
         };
         let row = self.row_scope(&table, &shown, schema);
@@ -187,13 +187,16 @@ impl Binder<'_> {
             None => {
                 Rel::Table { table: table.clone(), columns: row.cols.clone(), alias: shown.clone(), lock, view: None }
             }
-            Some(_) => self.rows_instead(&table, &row.cols)?,
+            Some(_) => self.instead_of_view_rows(&table, &row.cols)?,
         };
-        let mut rel = crate::binder::partition::only(self.shown_rows(&table, &row.cols, rel), inheritance.as_ref());
+        let mut rel = crate::binder::partition::apply_only_keyword(
+            self.view_visible_rows(&table, &row.cols, rel),
+            inheritance.as_ref(),
+        );
         let mut scope = crate::binder::scope::Scope::of_table(row.table);
         if !from.is_empty() {
             let (other, names) = self.bind_from(from)?;
-            self.unique_aliases(&scope, &names, item.span())?;
+            self.check_unique_aliases(&scope, &names, item.span())?;
             scope = scope.join(names);
             rel = Rel::Join {
                 left: Box::new(rel),
@@ -211,7 +214,7 @@ impl Binder<'_> {
                     "Declare the cursor for a partition.",
                 )),
                 Some(is_current) => Ok(is_current),
-                None => self.expr(filter).and_then(|bound| self.condition(bound, "WHERE", filter.span())),
+                None => self.expr(filter).and_then(|bound| self.coerce_to_boolean(bound, "WHERE", filter.span())),
             };
             let predicate = match bound {
                 Ok(predicate) => predicate,
@@ -226,12 +229,12 @@ impl Binder<'_> {
             level.clause = "UPDATE";
         }
         let rel = Rel::Lock { input: Box::new(rel), condition: None };
-        Ok(Target { table, alias: shown, cols: row.cols, rel })
+        Ok(DmlTarget { table, alias: shown, cols: row.cols, rel })
     }
 
     /// The query that yields the old row, followed by the other values that SET and RETURNING read. Rewrites both over
     /// its slots.
-    fn change_query(
+    fn build_old_rows_query(
         &mut self,
         (table, cols): (&Table, Vec<Col>),
         mut rel: Rel,
@@ -240,7 +243,7 @@ impl Binder<'_> {
     ) -> Result<(Query, Vec<(usize, Expr)>, Option<Vec<Expr>>)> {
         self.drop_unread_markers(&mut rel, cols.first().map_or(0, |col| col.id));
         let mut columns = cols;
-        let rel = crate::binder::query::select::extended(rel, self.shared_rows(&mut set));
+        let rel = crate::binder::query::select::extend_with_columns(rel, self.hoist_shared_row_subqueries(&mut set));
         let mut computed = Vec::new();
         // Expressions with subqueries are computed by the query.
         let lifted = set.iter_mut().map(|(_, expr)| expr);
@@ -257,14 +260,14 @@ impl Binder<'_> {
         let all = set.iter().map(|(_, expr)| expr).chain(returning.iter().flatten());
         let mut others: BTreeMap<usize, Col> = BTreeMap::new();
         for expr in all {
-            columns_in(expr, &mut |id, ty| {
+            visit_columns_read(expr, &mut |id, ty| {
                 if columns.iter().all(|col| col.id != id) {
                     others.insert(id, Col { id, ty: ty.clone() });
                 }
             });
         }
         columns.extend(others.into_values());
-        let slots = slots(columns.iter());
+        let slots = slots_by_column_id(columns.iter());
         for expr in set.iter_mut().map(|(_, expr)| expr).chain(returning.iter_mut().flatten()) {
             self.to_slots(expr, &slots)?;
             self.inline_virtual(table, 0, expr)?;

@@ -22,14 +22,14 @@ use sqlparser::tokenizer::Span;
 use std::sync::Arc;
 
 /// The rows that are being bound, and their forms so far.
-struct List<'l> {
+struct ValueListBuilder<'l> {
     rows: &'l BulkRows,
     overriding: Option<&'l ast::InsertOverriding>,
     forms: Vec<Expr>,
 }
 
 /// A column of the table, and the kinds of values that it has got so far.
-struct Kinds<'l> {
+struct ColumnValueKinds<'l> {
     column: &'l Column,
     col: Col,
     default: &'l Expr,
@@ -60,9 +60,9 @@ struct ParameterKind {
     form: Option<u32>,
 }
 
-impl List<'_> {
+impl ValueListBuilder<'_> {
     /// Adds an expression to the forms, unless it is just the given value.
-    fn form_of(&mut self, expr: &Expr) -> Option<u32> {
+    fn register_form(&mut self, expr: &Expr) -> Option<u32> {
         if matches!(expr, Expr::Column { .. }) {
             return None;
         }
@@ -74,8 +74,8 @@ impl List<'_> {
 impl Binder<'_> {
     /// Whether values may be bound without their positions and their trees. A stored text needs both, and the parameters that stand
     /// for literals adapt their types.
-    pub(super) fn may_list_values(&self) -> bool {
-        !self.context.literals && self.notes.borrow().is_none() && !self.is_stored()
+    pub(super) fn can_use_value_list(&self) -> bool {
+        !self.context.literals && self.notes.borrow().is_none() && !self.is_binding_stored_sql()
     }
 
     /// The rows, with a value for each column of the table. `None` if they have to be bound as trees.
@@ -93,9 +93,9 @@ impl Binder<'_> {
                 ValueSource::Parts(_) => return None,
             };
             let (col, (expressions, literals, parameters)) = (self.new_col(column.ty.clone()), Default::default());
-            columns.push(Kinds { column, col, default, given_at, expressions, literals, parameters });
+            columns.push(ColumnValueKinds { column, col, default, given_at, expressions, literals, parameters });
         }
-        let mut list = List { rows, overriding: target.overriding, forms: Vec::new() };
+        let mut list = ValueListBuilder { rows, overriding: target.overriding, forms: Vec::new() };
         let parameters = self.parameters.clone();
         self.levels.push(QueryLevel::new("VALUES"));
         let cells = self.list_cells(&mut list, &mut columns);
@@ -109,11 +109,15 @@ impl Binder<'_> {
         Some(Query { rel: Rel::ValueList { list, columns: columns.clone() }, columns })
     }
 
-    fn list_cells(&mut self, list: &mut List<'_>, columns: &mut [Kinds<'_>]) -> Option<Vec<ListCell>> {
-        let count = list.rows.count() * columns.len();
-        meter::keep(count * size_of::<ListCell>());
+    fn list_cells(
+        &mut self,
+        list: &mut ValueListBuilder<'_>,
+        columns: &mut [ColumnValueKinds<'_>],
+    ) -> Option<Vec<ListCell>> {
+        let count = list.rows.row_count() * columns.len();
+        meter::count_bytes(count * size_of::<ListCell>());
         let mut cells = Vec::with_capacity(count);
-        for row in 0..list.rows.count() {
+        for row in 0..list.rows.row_count() {
             meter::spend(columns.len()).ok()?;
             for kinds in columns.iter_mut() {
                 cells.push(self.list_cell(list, kinds, row)?);
@@ -122,7 +126,12 @@ impl Binder<'_> {
         Some(cells)
     }
 
-    fn list_cell(&mut self, list: &mut List<'_>, kinds: &mut Kinds<'_>, row: usize) -> Option<ListCell> {
+    fn list_cell(
+        &mut self,
+        list: &mut ValueListBuilder<'_>,
+        kinds: &mut ColumnValueKinds<'_>,
+        row: usize,
+    ) -> Option<ListCell> {
         let (rows, Some(at)) = (list.rows, kinds.given_at) else { return self.expression_cell(list, kinds, None) };
         let (constant, written_cast) = rows.get(row, at).ok()?;
         let literal = match constant {
@@ -148,8 +157,8 @@ impl Binder<'_> {
 
     fn literal_cell(
         &mut self,
-        list: &mut List<'_>,
-        kinds: &mut Kinds<'_>,
+        list: &mut ValueListBuilder<'_>,
+        kinds: &mut ColumnValueKinds<'_>,
         (mut value, ty): (Value, Type),
         written_cast: Option<usize>,
     ) -> Option<ListCell> {
@@ -165,34 +174,35 @@ impl Binder<'_> {
             value = cast(&value, from, to, *kind, &self.types).ok()?;
             folded += 1;
         }
-        meter::keep(value.size() - size_of::<Value>());
+        meter::count_bytes(value.size() - size_of::<Value>());
         Some(ListCell { given: CellInput::Value(value), form: known.forms[folded] })
     }
 
     fn literal_kind(
         &mut self,
-        list: &mut List<'_>,
-        kinds: &Kinds<'_>,
+        list: &mut ValueListBuilder<'_>,
+        kinds: &ColumnValueKinds<'_>,
         ty: Type,
         written_cast: Option<usize>,
     ) -> Option<LiteralKind> {
-        let mut expr = self.assigned(list, kinds.column, Expr::column(kinds.col.id, ty.clone()), written_cast)?;
-        let (mut casts, mut forms) = (Vec::new(), vec![list.form_of(&expr)]);
+        let mut expr =
+            self.apply_assignment_casts(list, kinds.column, Expr::column(kinds.col.id, ty.clone()), written_cast)?;
+        let (mut casts, mut forms) = (Vec::new(), vec![list.register_form(&expr)]);
         while let Some(cast) = take_first_cast(&mut expr) {
             // The statement depends on the relation that each such literal names.
             if cast.1 == Type::Regclass {
                 return None;
             }
             casts.push(cast);
-            forms.push(list.form_of(&expr));
+            forms.push(list.register_form(&expr));
         }
         Some(LiteralKind { ty, written_cast, casts, forms })
     }
 
     fn parameter_cell(
         &mut self,
-        list: &mut List<'_>,
-        kinds: &mut Kinds<'_>,
+        list: &mut ValueListBuilder<'_>,
+        kinds: &mut ColumnValueKinds<'_>,
         name: &str,
         written_cast: Option<usize>,
     ) -> Option<ListCell> {
@@ -203,13 +213,13 @@ impl Binder<'_> {
             self.parameters[index].clone_from(&known.decided);
             return Some(ListCell { given, form: known.form });
         }
-        let mut expr = self.assigned(list, kinds.column, parameter, written_cast)?;
+        let mut expr = self.apply_assignment_casts(list, kinds.column, parameter, written_cast)?;
         expr.transform(&mut |part| {
             if let Expr::Parameter { ty, .. } = part {
                 *part = Expr::column(kinds.col.id, ty.clone());
             }
         });
-        let (decided, form) = (self.parameters[index].clone(), list.form_of(&expr));
+        let (decided, form) = (self.parameters[index].clone(), list.register_form(&expr));
         kinds.parameters.push(ParameterKind { ty, written_cast, decided, form });
         Some(ListCell { given, form })
     }
@@ -217,40 +227,46 @@ impl Binder<'_> {
     /// The cell of the keyword or call with this number, or else of the column's default.
     fn expression_cell(
         &mut self,
-        list: &mut List<'_>,
-        kinds: &mut Kinds<'_>,
+        list: &mut ValueListBuilder<'_>,
+        kinds: &mut ColumnValueKinds<'_>,
         number: Option<usize>,
     ) -> Option<ListCell> {
         if let Some((_, cell)) = kinds.expressions.iter().find(|(known, _)| *known == number) {
             return Some(cell.clone());
         }
         let expr = match number {
-            Some(number) => {
-                self.cell(kinds.column, list.rows.expression(number), kinds.default, list.overriding).ok()?
-            }
+            Some(number) => self
+                .bind_insert_value(kinds.column, list.rows.expression(number), kinds.default, list.overriding)
+                .ok()?,
             None => kinds.default.clone(),
         };
         let cell = match expr.as_literal() {
             Some(value) => ListCell { given: CellInput::Value(value.clone()), form: None },
-            None => ListCell { given: CellInput::Value(Value::Null), form: list.form_of(&expr) },
+            None => ListCell { given: CellInput::Value(Value::Null), form: list.register_form(&expr) },
         };
         kinds.expressions.push((number, cell.clone()));
         Some(cell)
     }
 
     /// A value after its written cast and its assignment to a column. `None` also if the column ignores or refuses given values.
-    fn assigned(&mut self, list: &List<'_>, column: &Column, value: Expr, written_cast: Option<usize>) -> Option<Expr> {
-        if !self.value_counts(column, list.overriding, Span::empty()).ok()? {
+    fn apply_assignment_casts(
+        &mut self,
+        list: &ValueListBuilder<'_>,
+        column: &Column,
+        value: Expr,
+        written_cast: Option<usize>,
+    ) -> Option<Expr> {
+        if !self.value_overrides_identity(column, list.overriding, Span::empty()).ok()? {
             return None;
         }
         let value = match written_cast {
             Some(number) => {
-                let ty = self.data_type(list.rows.cast(number)).ok()?;
+                let ty = self.data_type(list.rows.cast_type(number)).ok()?;
                 self.coerce(value, &ty, CastKind::Explicit, Span::empty()).ok()?
             }
             None => value,
         };
-        self.assign_named(value, &column.ty, None, Span::empty()).ok()
+        self.coerce_for_named_column(value, &column.ty, None, Span::empty()).ok()
     }
 }
 

@@ -11,7 +11,7 @@ use sqlparser::tokenizer::Span;
 use std::borrow::Cow;
 
 /// The name and value of `name => value`.
-pub(in crate::binder) fn named(arg: &ast::FunctionArg) -> Option<(String, &ast::Expr)> {
+pub(in crate::binder) fn as_named_argument(arg: &ast::FunctionArg) -> Option<(String, &ast::Expr)> {
     use ast::{FunctionArg, FunctionArgExpr};
     match arg {
         FunctionArg::Named { name, arg: FunctionArgExpr::Expr(expr), operator: _ }
@@ -23,7 +23,7 @@ pub(in crate::binder) fn named(arg: &ast::FunctionArg) -> Option<(String, &ast::
 }
 
 /// The value of an argument without a name; `t.*` is a row.
-pub(in crate::binder) fn positional(arg: &ast::FunctionArg) -> Option<Cow<'_, ast::Expr>> {
+pub(in crate::binder) fn as_positional_argument(arg: &ast::FunctionArg) -> Option<Cow<'_, ast::Expr>> {
     match arg {
         ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(expr)) => Some(Cow::Borrowed(expr)),
         ast::FunctionArg::Unnamed(ast::FunctionArgExpr::QualifiedWildcard(name)) => {
@@ -47,7 +47,7 @@ impl Binder<'_> {
         for (place, arg) in args.iter().enumerate() {
             bound.push(match arg {
                 ast::Expr::Prefixed { prefix, value } if prefix.value.eq_ignore_ascii_case("variadic") => {
-                    self.variadic(function, value, place + 1 == args.len())?
+                    self.bind_variadic_argument(function, value, place + 1 == args.len())?
                 }
                 // The standard writes the form as a bare word.
                 ast::Expr::Identifier(form) if (function, place) == ("normalize", 1) && is_normal_form(form) => {
@@ -57,14 +57,14 @@ impl Binder<'_> {
             });
         }
         if matches!(function, "pg_typeof" | "coalesce") {
-            self.leave_domain(args.iter().copied(), &mut bound)?;
+            self.make_base_casts_explicit(args.iter().copied(), &mut bound)?;
         } else if function == "grouping" || function.ends_with("populate_record") {
-            self.leave_each_domain(args.iter().copied(), &mut bound)?;
+            self.make_each_base_cast_explicit(args.iter().copied(), &mut bound)?;
         }
-        if names.is_empty() { Ok(bound) } else { self.by_name(function, bound, names, span) }
+        if names.is_empty() { Ok(bound) } else { self.reorder_named_arguments(function, bound, names, span) }
     }
 
-    fn variadic(&mut self, function: &str, array: &ast::Expr, is_last: bool) -> Result<Expr> {
+    fn bind_variadic_argument(&mut self, function: &str, array: &ast::Expr, is_last: bool) -> Result<Expr> {
         if !is_last {
             return self.fail(
                 SqlState::SYNTAX_ERROR,
@@ -81,7 +81,7 @@ impl Binder<'_> {
         let Some(element) = value.ty().element() else {
             return self.fail(SqlState::DATATYPE_MISMATCH, "VARIADIC argument must be an array".into(), array.span());
         };
-        if !functions::scalar(function).unwrap_or_default().iter().any(|signature| signature.variadic) {
+        if !functions::scalar_signatures(function).unwrap_or_default().iter().any(|signature| signature.variadic) {
             let message = format!("function {function} does not take VARIADIC");
             return self.fail(SqlState::UNDEFINED_FUNCTION, message, array.span());
         }
@@ -89,7 +89,13 @@ impl Binder<'_> {
     }
 
     /// Parameters that were left out before others have their defaults.
-    fn by_name(&mut self, function: &str, mut args: Vec<Expr>, names: &[String], span: Span) -> Result<Vec<Expr>> {
+    fn reorder_named_arguments(
+        &mut self,
+        function: &str,
+        mut args: Vec<Expr>,
+        names: &[String],
+        span: Span,
+    ) -> Result<Vec<Expr>> {
         let types: Vec<Type> = args.iter().map(|arg| arg.ty().clone()).collect();
         if let Some((_, twice)) = names.iter().enumerate().find(|(at, name)| names[..*at].contains(name)) {
             return self.fail(SqlState::SYNTAX_ERROR, format!("argument name \"{twice}\" used more than once"), span);
@@ -105,7 +111,7 @@ impl Binder<'_> {
                 (None, _) => break,
             }
         }
-        if named.is_empty() { Ok(args) } else { Err(self.no_function(function, &types, span)) }
+        if named.is_empty() { Ok(args) } else { Err(self.no_function_error(function, &types, span)) }
     }
 
     /// The signature for these arguments, and the arguments cast to it; `None` if no signature fits.
@@ -118,17 +124,17 @@ impl Binder<'_> {
         // JDBC sends the result of `{? = call f(?)}` as one more argument, of this type.
         args.retain(|arg| !matches!(arg, Expr::Parameter { ty: Type::Void, .. }));
         *args = self.address_arguments(std::mem::take(args), name);
-        let name = self.ignoring_case(name, args, span)?;
+        let name = self.case_insensitive_variant(name, args, span)?;
         let spread = |arg: &Expr| arg.ty().element().filter(|_| arg.is_variadic()).cloned();
         let types: Vec<Type> = args.iter().map(|arg| spread(arg).unwrap_or_else(|| arg.ty().clone())).collect();
-        let choice = functions::scalar(name).and_then(|found| functions::choose(found, &types));
+        let choice = functions::scalar_signatures(name).and_then(|found| functions::choose(found, &types));
         let is_spread = args.last().is_some_and(Expr::is_variadic);
-        let choice = choice.filter(|choice| (!is_spread || choice.takes_variadic) && self.admits_function(name));
+        let choice = choice.filter(|choice| (!is_spread || choice.takes_variadic) && self.allows_function_call(name));
         let Some(choice) = choice else { return Ok(None) };
-        self.need_function(name, &choice.args);
+        self.require_function_use(name, &choice.args);
         self.note_built_in(&choice);
-        self.note_member_call(name, span);
-        self.note_member_casts(name, &types, &choice.args, span);
+        self.note_extension_call(name, span);
+        self.note_extension_call_casts(name, &types, &choice.args, span);
         *args = self.cast_args(&choice, std::mem::take(args), span)?;
         self.collate_search(name, args, span)?;
         if let Some(setting) = choice.function.setting() {
@@ -138,18 +144,19 @@ impl Binder<'_> {
     }
 
     /// The error for a function that PostgreSQL has and Quorate has not.
-    pub(in crate::binder) fn missing_builtin(&self, name: &str, span: Span) -> Option<Error> {
-        if let Some((extension, _)) = quorate_function::extension::declaring(name) {
+    pub(in crate::binder) fn missing_builtin_error(&self, name: &str, span: Span) -> Option<Error> {
+        if let Some((extension, _)) = quorate_function::extension::extension_of_function(name) {
             let error = Error::new(SqlState::UNDEFINED_FUNCTION, format!("function {name} does not exist"));
             let hint = format!("It comes with CREATE EXTENSION {}.", crate::catalog::quote_ident(extension.name));
-            return Some(self.at(error.with_hint(hint), span));
+            return Some(self.locate_error(error.with_hint(hint), span));
         }
         if quorate_function::is_sql_json(name) {
-            return Some(self.at(super::newer::sql_json(name), span));
+            return Some(self.locate_error(super::newer::sql_json_unsupported_error(name), span));
         }
         // These are syntax in PostgreSQL, and so not among its functions.
         let is_of_xml = matches!(name, "xmlconcat" | "xmlforest" | "xmlparse");
-        (is_of_xml || quorate_function::is_in_postgres(name)).then(|| self.at(quorate_function::refusal(name), span))
+        (is_of_xml || quorate_function::is_in_postgres(name))
+            .then(|| self.locate_error(quorate_function::unsupported_function_error(name), span))
     }
 }
 

@@ -5,14 +5,14 @@ use super::functions::{self, OverloadChoice};
 use super::newer;
 use super::operator_schema::comparison_extension;
 use crate::binder::query::refuse::SortBy;
-use crate::binder::query::select::holds_constant;
-use crate::binder::stored::notes::RowPlace;
+use crate::binder::query::select::contains_source_literal;
+use crate::binder::stored::notes::RowParentheses;
 use crate::binder::{Binder, scope};
 use crate::catalog::access::acl::Rights;
-use crate::catalog::closest;
-use crate::catalog::extension::overloading;
+use crate::catalog::closest_name;
+use crate::catalog::extension::extension_overloading;
 use crate::catalog::stored::NameTarget;
-use crate::catalog::system::QUORATE;
+use crate::catalog::system::QUORATE_SCHEMA;
 use crate::plan::analysis::collation::CollationDerivation;
 use crate::plan::analysis::safety::has_effects;
 use crate::plan::{AggregateCall, AggregateFunction, Expr, SortKey};
@@ -50,18 +50,18 @@ impl Binder<'_> {
                 _ => Err(Error::new(SqlState::SYNTAX_ERROR, "a subquery cannot be an argument list")),
             };
         }
-        if let Some(plain) = self.with_sorted_argument(function)? {
+        if let Some(plain) = self.with_order_by_in_argument(function)? {
             return self.function(&plain);
         }
         let call = self.call_parts(function)?;
         if !call.bare
             && function.over.is_none()
             && function.within_group.is_empty()
-            && let Some((mut bound, finish)) = self.defined_aggregate(&call)?
+            && let Some((mut bound, finish)) = self.bind_user_aggregate(&call)?
         {
             self.collate_aggregate(&mut bound, call.span)?;
-            let state = self.gather_aggregate(bound, &call)?;
-            return self.finished(state, finish, call.span);
+            let state = self.register_aggregate(bound, &call)?;
+            return self.apply_final_function(state, finish, call.span);
         }
         if let Some(value) = self.routine_in_expression(function, &call)? {
             return Ok(value);
@@ -69,15 +69,15 @@ impl Binder<'_> {
         if let Some(value) = self.call_with_clause(function, &call)? {
             return Ok(value);
         }
-        if let Some(value) = self.time_or_name(&call)? {
+        if let Some(value) = self.bind_sql_value_function(&call)? {
             return Ok(value);
         }
         if let Some(aggregate) = functions::aggregate(&call.name) {
             return self.aggregate(aggregate, &call);
         }
         if call.distinct || call.star || call.filter.is_some() || !call.order_by.is_empty() {
-            if functions::scalar(&call.name).is_none()
-                && let Some(refusal) = self.missing_builtin(&call.name, call.span)
+            if functions::scalar_signatures(&call.name).is_none()
+                && let Some(refusal) = self.missing_builtin_error(&call.name, call.span)
             {
                 return Err(refusal);
             }
@@ -85,12 +85,12 @@ impl Binder<'_> {
             return self.fail(SqlState::WRONG_OBJECT_TYPE, message, call.span);
         }
         if functions::table_function(&call.name).is_some() {
-            return self.set_in_select(&call);
+            return self.bind_srf_in_select_list(&call);
         }
         match call.name.as_str() {
             "coalesce" => return self.coalesce(&call),
             "nullif" if call.args.len() == 2 && call.names.is_empty() => return self.nullif(&call),
-            "row" => return self.row_of(&call),
+            "row" => return self.bind_row_constructor(&call),
             _ => {}
         }
         let args = self.args(&call)?;
@@ -100,11 +100,11 @@ impl Binder<'_> {
     pub(in crate::binder) fn args(&mut self, call: &CallParts<'_>) -> Result<Vec<Expr>> {
         let args: Vec<&ast::Expr> = call.args.iter().map(|arg| &**arg).collect();
         let args = self.arguments(&call.name, &args, &call.names, call.span)?;
-        self.in_citext_schema(call.written, args)
+        self.cast_args_for_citext_schema(call.written, args)
     }
 
     /// Functions of the standard that are called without parentheses, or with a number of digits only.
-    fn time_or_name(&mut self, call: &CallParts<'_>) -> Result<Option<Expr>> {
+    fn bind_sql_value_function(&mut self, call: &CallParts<'_>) -> Result<Option<Expr>> {
         if call.bare {
             return self.call_without_parentheses(&call.name);
         }
@@ -115,18 +115,18 @@ impl Binder<'_> {
         let (true, ast::Value::Number(digits, _)) = (is_time, &digits.value) else { return Ok(None) };
         let Some(value) = self.call_without_parentheses(&call.name)? else { return Ok(None) };
         let ty = value.ty().clone().with_modifiers(&[digits.parse().unwrap_or(i64::MAX)]);
-        let ty = ty.map_err(|error| self.at(error, call.span))?;
+        let ty = ty.map_err(|error| self.locate_error(error, call.span))?;
         self.coerce(value, &ty, CastKind::Explicit, call.span).map(Some)
     }
 
-    fn row_of(&mut self, call: &CallParts<'_>) -> Result<Expr> {
+    fn bind_row_constructor(&mut self, call: &CallParts<'_>) -> Result<Expr> {
         let fields = self.value_fields(call.args.iter().map(Cow::as_ref))?;
-        self.row_of_values(fields, RowPlace::After(call.span))
+        self.row_of_values(fields, RowParentheses::After(call.span))
     }
 
     fn coalesce(&mut self, call: &CallParts<'_>) -> Result<Expr> {
         let args = self.args(call)?;
-        let (args, ty) = self.unify(args, "COALESCE", call.span)?;
+        let (args, ty) = self.coerce_to_common_type(args, "COALESCE", call.span)?;
         Ok(Expr::Coalesce { args, ty })
     }
 
@@ -134,11 +134,11 @@ impl Binder<'_> {
     fn nullif(&mut self, call: &CallParts<'_>) -> Result<Expr> {
         let [left, right] = [&call.args[0], &call.args[1]];
         let (left, right) = (self.expr(left)?, self.expr(right)?);
-        if self.compares_by_keys(&[&left, &right], call.span)? {
-            let (left, span) = (self.decided(left)?, call.span);
-            let ty = CollationDerivation::of([&left, &right]).carried_by(left.ty());
-            self.pin(&left);
-            return Expr::share(left, |left| {
+        if self.equality_uses_sort_keys(&[&left, &right], call.span)? {
+            let (left, span) = (self.resolve_unknown_to_text(left)?, call.span);
+            let ty = CollationDerivation::of([&left, &right]).apply_to_type(left.ty());
+            self.fix_parameter_types(&left);
+            return Expr::with_shared_value(left, |left| {
                 let is_equal = self.compare(crate::plan::CompareOp::Eq, left.clone(), right, span)?;
                 Ok(Expr::Case {
                     branches: vec![(is_equal, Expr::null(ty.base().clone()))],
@@ -149,9 +149,9 @@ impl Binder<'_> {
         }
         let given = left.ty().without_modifiers();
         let has_own_operator =
-            [Type::is_integer, is_float, is_moment].iter().any(|kind| kind(&given) && kind(right.ty()))
+            [Type::is_integer, is_float, is_datetime_type].iter().any(|kind| kind(&given) && kind(right.ty()))
                 || given == Type::Name && right.ty().is_string();
-        let (left, right) = self.comparable("=", left, right, call.span)?;
+        let (left, right) = self.coerce_for_comparison("=", left, right, call.span)?;
         let ty = match left.ty() {
             Type::Varchar(_) => Type::Text,
             ty => ty.clone(),
@@ -174,15 +174,17 @@ impl Binder<'_> {
             if let Some(cast) = self.cast_call(name, &args, span)? {
                 return Ok(cast);
             }
-            if let Some(value) = self.undeclared_in_extension(name, &args, span)? {
+            if let Some(value) = self.bind_undeclared_extension_call(name, &args, span)? {
                 return Ok(value);
             }
-            return self.refused_call(name, &args, span)?.ok_or_else(|| self.no_function(name, &types, span));
+            return self
+                .deferred_refusal_call(name, &args, span)?
+                .ok_or_else(|| self.no_function_error(name, &types, span));
         };
         let mut ty = populated.filter(|row| *row.base() == choice.result).unwrap_or(choice.result);
         let chooses = matches!(name, "greatest" | "least");
-        let of_strings = if chooses { self.collate_candidates(&mut args, &mut ty, span)? } else { None };
-        self.checked_call(from_sort_key(Expr::Call { function: choice.function, args, ty }, of_strings))
+        let of_strings = if chooses { self.collate_min_max_args(&mut args, &mut ty, span)? } else { None };
+        self.check_call_result_domains(from_sort_key(Expr::Call { function: choice.function, args, ty }, of_strings))
     }
 
     pub(super) fn cast_args(&mut self, choice: &OverloadChoice, args: Vec<Expr>, span: Span) -> Result<Vec<Expr>> {
@@ -191,11 +193,11 @@ impl Binder<'_> {
             cast.push(match ty {
                 _ if arg.is_variadic() => arg,
                 Some(ty) if super::functions::is_address_as_text(choice.name, arg.ty()) => {
-                    self.note_newer();
+                    self.note_needs_version_6();
                     self.coerce(arg, ty, CastKind::Explicit, span)?
                 }
                 Some(ty) => self.coerce(arg, &ty.without_modifiers(), CastKind::Implicit, span)?,
-                None => self.decided(arg)?,
+                None => self.resolve_unknown_to_text(arg)?,
             });
         }
         Ok(cast)
@@ -214,38 +216,38 @@ impl Binder<'_> {
     /// The user-defined type that is called like a function.
     fn called_type(&self, name: &str, span: Span) -> Option<Type> {
         let (schema, bare) = name.split_once('.').map_or((None, name), |(schema, bare)| (Some(schema), bare));
-        let found = match self.is_stored() {
+        let found = match self.is_binding_stored_sql() {
             true => self.stored_type(bare, span),
             false => self.context.catalog.resolve_type(self.context.path, schema, bare),
         };
         let ty = found.filter(|ty| !ty.is_composite())?;
-        if schema.is_some() && !self.is_stored() {
-            self.need_on_schema(self.context.catalog.schema_of_type(&ty), Rights::USAGE);
+        if schema.is_some() && !self.is_binding_stored_sql() {
+            self.require_schema_rights(self.context.catalog.schema_of_type(&ty), Rights::USAGE);
         }
-        self.need_extension(ty.extension());
+        self.require_extension_use(ty.extension());
         self.note_name(span, NameTarget::Cast(ty.oid()));
         Some(ty)
     }
 
-    pub(in crate::binder) fn no_function(&self, name: &str, types: &[Type], span: Span) -> Error {
+    pub(in crate::binder) fn no_function_error(&self, name: &str, types: &[Type], span: Span) -> Error {
         let shown: Vec<String> = types.iter().map(Type::sql_name).collect();
-        if newer::is_overload(name, types) {
+        if newer::is_newer_postgres_overload(name, types) {
             let message = format!("function {name}({}) is not supported", shown.join(", "));
             let hint = "The page \"Functions\" of the manual lists the arguments that it takes.";
-            return self.at(Error::unsupported(message, hint), span);
+            return self.locate_error(Error::unsupported(message, hint), span);
         }
         let message = format!("function {name}({}) does not exist", shown.join(", "));
-        let known = functions::scalar(name).is_some() || functions::aggregate(name).is_some();
-        if let Some(error) = self.missing_builtin(name, span).filter(|_| !known) {
+        let known = functions::scalar_signatures(name).is_some() || functions::aggregate(name).is_some();
+        if let Some(error) = self.missing_builtin_error(name, span).filter(|_| !known) {
             return error;
         }
-        let near = if known { None } else { closest(name, functions::names()) };
+        let near = if known { None } else { closest_name(name, functions::names()) };
         let hint = match near {
             Some(near) => format!("Did you mean \"{near}\"?"),
             None => "No function matches the given name and argument types. You might need to add explicit type casts."
                 .to_string(),
         };
-        self.at(Error::new(SqlState::UNDEFINED_FUNCTION, message).with_hint(hint), span)
+        self.locate_error(Error::new(SqlState::UNDEFINED_FUNCTION, message).with_hint(hint), span)
     }
 
     /// CURRENT_TIMESTAMP, CURRENT_USER and the like.
@@ -269,7 +271,7 @@ impl Binder<'_> {
     fn aggregate(&mut self, function: AggregateFunction, call: &CallParts<'_>) -> Result<Expr> {
         let mut bound = self.aggregate_call(function, call)?;
         let of_strings = self.collate_aggregate(&mut bound, call.span)?;
-        Ok(from_sort_key(self.gather_aggregate(bound, call)?, of_strings))
+        Ok(from_sort_key(self.register_aggregate(bound, call)?, of_strings))
     }
 
     /// Fails unless `*` stands for the arguments of `count` alone.
@@ -294,14 +296,14 @@ impl Binder<'_> {
         let mut order_by = Vec::with_capacity(call.order_by.len());
         for SortBy { expr, descending, nulls_first } in &call.order_by {
             let expr = self.expr(expr)?;
-            let expr = self.decided(expr)?;
-            self.needs_literals(has_effects(&expr) && holds_constant(&expr))?;
+            let expr = self.resolve_unknown_to_text(expr)?;
+            self.refuse_if_auto_parameterized(has_effects(&expr) && contains_source_literal(&expr))?;
             order_by.push(SortKey { expr, descending: *descending, nulls_first: *nulls_first });
         }
         let filter = match call.filter {
             Some(filter) => {
                 let bound = self.expr(filter)?;
-                Some(self.condition(bound, "FILTER", filter.span())?)
+                Some(self.coerce_to_boolean(bound, "FILTER", filter.span())?)
             }
             None => None,
         };
@@ -319,15 +321,15 @@ impl Binder<'_> {
         let function = if call.star { AggregateFunction::CountRows } else { function };
         let types: Vec<Type> = args.iter().map(|arg| arg.ty().clone()).collect();
         let Some((targets, ty)) = function.typing(&types) else {
-            return Err(self.no_function(function.name(), &types, call.span));
+            return Err(self.no_function_error(function.name(), &types, call.span));
         };
-        if let Some(extension) = overloading(&call.name) {
+        if let Some(extension) = extension_overloading(&call.name) {
             if comparison_extension(&ty) == Some(extension) {
-                self.note_member_call(&format!("{extension}.{}", call.name), call.span);
+                self.note_extension_call(&format!("{extension}.{}", call.name), call.span);
             }
             // Nodes of cluster version 4 find a built-in aggregate under no other schema.
             if matches!(scope::name_parts(call.written)?.as_slice(), [.., schema, _] if schema != "pg_catalog") {
-                self.note_addition();
+                self.note_needs_version_5();
             }
         }
         let mut cast = Vec::with_capacity(args.len());
@@ -336,11 +338,11 @@ impl Binder<'_> {
         }
         let distinct = call.distinct;
         let mut bound = AggregateCall { function, args: cast, distinct, order_by, filter, ty, transition: None };
-        self.order_distinct(&mut bound, call.span).map(|()| bound)
+        self.order_distinct_aggregate(&mut bound, call.span).map(|()| bound)
     }
 
     /// Checks the ORDER BY of a call with DISTINCT, or gives it one.
-    pub(in crate::binder) fn order_distinct(&self, call: &mut AggregateCall, span: Span) -> Result<()> {
+    pub(in crate::binder) fn order_distinct_aggregate(&self, call: &mut AggregateCall, span: Span) -> Result<()> {
         if call.distinct && call.order_by.iter().any(|key| !call.args.contains(&key.expr)) {
             let message =
                 "in an aggregate with DISTINCT, ORDER BY expressions must appear in argument list".to_string();
@@ -373,32 +375,32 @@ impl Binder<'_> {
     }
 
     /// A set-returning function in the select list becomes a column of `ExtendSet`.
-    fn set_in_select(&mut self, call: &CallParts<'_>) -> Result<Expr> {
-        self.refuse_set(call.span)?;
+    fn bind_srf_in_select_list(&mut self, call: &CallParts<'_>) -> Result<Expr> {
+        self.refuse_set_returning_call(call.span)?;
         let args = self.args(call)?;
         if call.name == "unnest" && args.len() > 1 {
             let error = Error::unsupported("unnest(...) returns several columns", "Call it in FROM.");
-            return Err(self.at(error, call.span));
+            return Err(self.locate_error(error, call.span));
         }
-        let rows = self.rows_of(&call.name, args, call.span)?;
-        self.set_column(rows, call.span)
+        let rows = self.bind_function_rows(&call.name, args, call.span)?;
+        self.add_srf_column(rows, call.span)
     }
 
-    fn refuse_set(&self, span: Span) -> Result<()> {
+    fn refuse_set_returning_call(&self, span: Span) -> Result<()> {
         if self.levels.last().is_none_or(|level| level.sets.is_none()) {
-            let message = format!("set-returning functions are not allowed in {}", self.clause());
+            let message = format!("set-returning functions are not allowed in {}", self.current_clause_name());
             return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, span);
         }
         Ok(())
     }
 
     /// The column for the rows of a call in the select list.
-    pub(in crate::binder) fn set_column(
+    pub(in crate::binder) fn add_srf_column(
         &mut self,
         rows: crate::binder::query::from_function::FunctionRows,
         span: Span,
     ) -> Result<Expr> {
-        self.refuse_set(span)?;
+        self.refuse_set_returning_call(span)?;
         let crate::binder::query::from_function::FunctionRows { function, args, ty, column: _ } = rows;
         let mut known = self.levels.last().into_iter().flat_map(|level| level.sets.iter().flatten());
         if let Some((col, ..)) = known.find(|known| known.1 == function && known.2 == args)
@@ -426,10 +428,11 @@ impl Binder<'_> {
         } = function;
         let span = scope::name_span(name);
         let name = self.function_name(name)?;
-        let refused = |what: &'static str, hint: &'static str| Err(self.at(Error::unsupported(what, hint), span));
-        const CLAUSE: &str = "this clause is not supported in a function call";
+        let refused =
+            |what: &'static str, hint: &'static str| Err(self.locate_error(Error::unsupported(what, hint), span));
+        const UNSUPPORTED_CLAUSE_MESSAGE: &str = "this clause is not supported in a function call";
         if null_treatment.is_some() || *parameters != ast::FunctionArguments::None {
-            return refused(CLAUSE, "Leave it out.");
+            return refused(UNSUPPORTED_CLAUSE_MESSAGE, "Leave it out.");
         }
         let mut call = CallParts {
             name,
@@ -449,25 +452,27 @@ impl Binder<'_> {
             return Ok(call);
         };
         if newer::has_json_clauses(&call.name, list) {
-            return Err(self.at(newer::sql_json(&call.name), span));
+            return Err(self.locate_error(newer::sql_json_unsupported_error(&call.name), span));
         }
         let ast::FunctionArgumentList { duplicate_treatment, args, clauses } = list;
         call.distinct = *duplicate_treatment == Some(ast::DuplicateTreatment::Distinct);
         for clause in clauses {
             match clause {
                 ast::FunctionArgumentClause::OrderBy(keys) => call.order_by = self.sort_by(keys)?,
-                _ => return refused(CLAUSE, "Leave it out."),
+                _ => return refused(UNSUPPORTED_CLAUSE_MESSAGE, "Leave it out."),
             }
         }
         use ast::{FunctionArg::Unnamed, FunctionArgExpr as A};
         for arg in args {
-            if let Some((name, expr)) = super::arguments::named(arg) {
+            if let Some((name, expr)) = super::arguments::as_named_argument(arg) {
                 call.names.push(name);
                 call.args.push(Cow::Borrowed(expr));
                 continue;
             }
             match arg {
-                _ if let Some(value) = super::arguments::positional(arg).filter(|_| call.names.is_empty()) => {
+                _ if let Some(value) =
+                    super::arguments::as_positional_argument(arg).filter(|_| call.names.is_empty()) =>
+                {
                     call.args.push(value);
                 }
                 Unnamed(A::Expr(_)) => {
@@ -492,10 +497,10 @@ impl Binder<'_> {
         let (mut parts, span) = (scope::name_parts(name)?, scope::name_span(name));
         let name = parts.pop().unwrap_or_default();
         match parts.pop().as_deref() {
-            schema if let Some(declared) = self.called_in_extension(schema, &name, span)? => Ok(declared.to_owned()),
+            schema if let Some(declared) = self.resolve_extension_call(schema, &name, span)? => Ok(declared.to_owned()),
             None | Some("pg_catalog" | "information_schema") => Ok(name),
             Some(schema) if self.has_extension_overload(schema, &name) => Ok(name),
-            Some(QUORATE) => Ok(format!("{QUORATE}.{name}")),
+            Some(QUORATE_SCHEMA) => Ok(format!("{QUORATE_SCHEMA}.{name}")),
             Some(schema) => Ok(format!("{schema}.{name}")),
         }
     }
@@ -505,6 +510,6 @@ fn is_float(ty: &Type) -> bool {
     matches!(ty, Type::Float4 | Type::Float8)
 }
 
-fn is_moment(ty: &Type) -> bool {
+fn is_datetime_type(ty: &Type) -> bool {
     matches!(ty, Type::Date | Type::Timestamp(_) | Type::Timestamptz(_))
 }

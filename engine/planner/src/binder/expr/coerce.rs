@@ -28,14 +28,14 @@ impl Binder<'_> {
             return self.coerce_unchecked(expr, to.base(), kind, span);
         }
         let value = self.coerce_unchecked(expr, to.base(), kind, span)?;
-        self.checked(value, to)
+        self.add_domain_check(value, to)
     }
 
     /// Like [`Self::coerce`], without checking the constraints of domains.
     pub(super) fn coerce_unchecked(&mut self, expr: Expr, to: &Type, kind: CastKind, span: Span) -> Result<Expr> {
         let expr = match expr {
             Expr::Parameter { index, ty } => {
-                self.needs_literals(ty == Type::Unknown && is_read_by_fields(to))?;
+                self.refuse_if_auto_parameterized(ty == Type::Unknown && parsing_depends_on_typmod(to))?;
                 self.coerce_parameter(index, ty, to)
             }
             Expr::Row { fields, ty }
@@ -43,9 +43,9 @@ impl Binder<'_> {
                     && to.is_composite()
                     && !ty.is_composite() =>
             {
-                return self.row_as(fields, row, kind, span);
+                return self.cast_row_to_composite(fields, row, kind, span);
             }
-            other if *other.ty() == Type::Unknown && *to != Type::Unknown => self.note_read_as(other, to, kind),
+            other if *other.ty() == Type::Unknown && *to != Type::Unknown => self.note_literal_type(other, to, kind),
             other => other,
         };
         if expr.ty() == to || *to == Type::Unknown {
@@ -63,12 +63,12 @@ impl Binder<'_> {
             return self.fail(SqlState::CANNOT_COERCE, message, span);
         }
         if let (Expr::Literal { value, .. }, Type::Regclass) = (&expr, to) {
-            self.need_named(value.as_str().unwrap_or_default());
+            self.require_named_relation(value.as_str().unwrap_or_default());
         }
         if let Expr::Literal { value, ty } = &expr
             && is_foldable(value, ty, to)
         {
-            let folded = cast(value, ty, to, kind, &self.types).map_err(|error| self.at(error, span))?;
+            let folded = cast(value, ty, to, kind, &self.types).map_err(|error| self.locate_error(error, span))?;
             return Ok(Expr::literal(folded, to.clone()));
         }
         // These casts have one meaning. A dump writes them out, and a query must still find the index that has one.
@@ -78,7 +78,7 @@ impl Binder<'_> {
 
     /// Whether a value of a domain is written as a cast to its base. That changes no value, so `bound` still has the domain.
     pub(in crate::binder) fn is_cast_to_base(&mut self, written: &ast::Expr, bound: &Expr) -> Result<bool> {
-        match crate::binder::deparse::strip(written) {
+        match crate::binder::deparse::strip_parentheses(written) {
             ast::Expr::Cast { kind: _, expr: _, data_type, format: _ } if bound.declared_ty().is_domain() => {
                 Ok(!self.data_type(data_type)?.is_domain())
             }
@@ -93,7 +93,7 @@ impl Binder<'_> {
 
     /// Makes the casts to base types among some operands explicit, if the operands would otherwise pass their domain on to a
     /// result. Elsewhere such a cast leaves no node, so that `lower(a::text)` and `lower(a)` are the same key of an index.
-    pub(in crate::binder) fn leave_domain<'e>(
+    pub(in crate::binder) fn make_base_casts_explicit<'e>(
         &mut self,
         written: impl IntoIterator<Item = &'e ast::Expr>,
         bound: &mut [Expr],
@@ -109,14 +109,14 @@ impl Binder<'_> {
         Ok(())
     }
 
-    /// Like [`Self::leave_domain`], for operands that do not share a type.
-    pub(in crate::binder) fn leave_each_domain<'e>(
+    /// Like [`Self::make_base_casts_explicit`], for operands that do not share a type.
+    pub(in crate::binder) fn make_each_base_cast_explicit<'e>(
         &mut self,
         written: impl IntoIterator<Item = &'e ast::Expr>,
         bound: &mut [Expr],
     ) -> Result<()> {
         let mut pairs = written.into_iter().zip(bound);
-        pairs.try_for_each(|(written, value)| self.leave_domain([written], std::slice::from_mut(value)))
+        pairs.try_for_each(|(written, value)| self.make_base_casts_explicit([written], std::slice::from_mut(value)))
     }
 
     /// An untyped parameter takes the wanted type, without modifiers. One that stands for a numeric literal is widened.
@@ -127,7 +127,9 @@ impl Binder<'_> {
         let takes = match (&current, &wanted) {
             (None, Type::Unknown) => false,
             (None, _) => true,
-            (Some(number), wanted) => self.context.literals && !self.pinned.contains(&index) && widens(number, wanted),
+            (Some(number), wanted) => {
+                self.context.literals && !self.pinned.contains(&index) && is_widening_cast(number, wanted)
+            }
         };
         if !takes {
             return Expr::Parameter { index, ty };
@@ -139,7 +141,7 @@ impl Binder<'_> {
     }
 
     /// Fixes the types of the parameters in an expression that is about to be used twice.
-    pub(in crate::binder) fn pin(&mut self, expr: &Expr) {
+    pub(in crate::binder) fn fix_parameter_types(&mut self, expr: &Expr) {
         let mut indexes = Vec::new();
         expr.walk(&mut |part| {
             if let Expr::Parameter { index, .. } = part {
@@ -150,19 +152,24 @@ impl Binder<'_> {
     }
 
     /// The value of a column of type `to`: assignment cast; 42804 without column name.
-    pub(in crate::binder) fn assign(&mut self, expr: Expr, to: &Type, source: &ast::Expr) -> Result<Expr> {
-        self.assign_named(expr, to, None, source.span())
+    pub(in crate::binder) fn coerce_for_assignment(
+        &mut self,
+        expr: Expr,
+        to: &Type,
+        source: &ast::Expr,
+    ) -> Result<Expr> {
+        self.coerce_for_named_column(expr, to, None, source.span())
     }
 
-    /// Like [`Binder::assign`], naming the column in the message.
-    pub(in crate::binder) fn assign_named(
+    /// Like [`Binder::coerce_for_assignment`], naming the column in the message.
+    pub(in crate::binder) fn coerce_for_named_column(
         &mut self,
         expr: Expr,
         to: &Type,
         column: Option<&str>,
         span: Span,
     ) -> Result<Expr> {
-        let expr = self.address_beside(expr, to);
+        let expr = self.coerce_address_for_type(expr, to);
         let from = expr.ty().clone();
         if from != Type::Unknown && !from.same_base(to) && !can_cast(&from, to, CastKind::Assignment) {
             let what = match column {
@@ -172,13 +179,13 @@ impl Binder<'_> {
             let message = format!("{what} but expression is of type {}", from.sql_name());
             let error = Error::new(SqlState::DATATYPE_MISMATCH, message)
                 .with_hint("You will need to rewrite or cast the expression.");
-            return Err(self.at(error, span));
+            return Err(self.locate_error(error, span));
         }
         self.coerce(expr, to, CastKind::Assignment, span)
     }
 
     /// A condition: boolean, or 42804 naming the clause.
-    pub(in crate::binder) fn condition(&mut self, expr: Expr, clause: &str, span: Span) -> Result<Expr> {
+    pub(in crate::binder) fn coerce_to_boolean(&mut self, expr: Expr, clause: &str, span: Span) -> Result<Expr> {
         if *expr.ty() != Type::Bool && *expr.ty() != Type::Unknown {
             let message = format!("argument of {clause} must be type boolean, not type {}", expr.ty().sql_name());
             return self.fail(SqlState::DATATYPE_MISMATCH, message, span);
@@ -187,7 +194,7 @@ impl Binder<'_> {
     }
 
     /// Casts all to the type they have in common.
-    pub(in crate::binder) fn unify(
+    pub(in crate::binder) fn coerce_to_common_type(
         &mut self,
         exprs: Vec<Expr>,
         context: &str,
@@ -200,16 +207,16 @@ impl Binder<'_> {
         {
             return Ok((exprs, domain));
         }
-        let exprs = self.addresses_among(exprs);
+        let exprs = self.coerce_addresses_in_list(exprs);
         let types: Vec<Type> = exprs.iter().map(|expr| expr.ty().clone()).collect();
-        let common = common_type(&types, context).map_err(|error| self.at(error, span))?;
+        let common = common_type(&types, context).map_err(|error| self.locate_error(error, span))?;
         let cast = |expr| self.coerce(expr, &common, CastKind::Implicit, span);
         let exprs = exprs.into_iter().map(cast).collect::<Result<Vec<_>>>()?;
         Ok((exprs, common))
     }
 
     /// A literal or parameter whose type is still unknown becomes text.
-    pub(in crate::binder) fn decided(&mut self, expr: Expr) -> Result<Expr> {
+    pub(in crate::binder) fn resolve_unknown_to_text(&mut self, expr: Expr) -> Result<Expr> {
         if *expr.ty() != Type::Unknown {
             return Ok(expr);
         }
@@ -217,7 +224,7 @@ impl Binder<'_> {
     }
 
     /// The clause being bound, for messages.
-    pub(in crate::binder) fn clause(&self) -> &'static str {
+    pub(in crate::binder) fn current_clause_name(&self) -> &'static str {
         self.levels.last().map_or("SELECT", |level: &QueryLevel| level.clause)
     }
 }
@@ -230,7 +237,7 @@ pub(in crate::binder) fn without_domain(value: Expr) -> Expr {
     Expr::Cast { to: value.ty().clone(), input: Box::new(value), kind: CastKind::Explicit }
 }
 
-fn widens(from: &Type, to: &Type) -> bool {
+fn is_widening_cast(from: &Type, to: &Type) -> bool {
     match from {
         Type::Int4 => matches!(to, Type::Int8 | Type::Numeric(_) | Type::Float8),
         Type::Int8 => matches!(to, Type::Numeric(_)),
@@ -257,21 +264,21 @@ pub(in crate::binder) fn is_foldable(value: &Value, from: &Type, to: &Type) -> b
         Type::Date | Type::Timestamp(_) => !matches!(from, Type::Timestamptz(_)),
         // A sign in front may count for all fields.
         Type::Interval(_) if from.is_string() => !value.as_str().is_some_and(|text| text.contains('-')),
-        _ if to.is_string() => !depends_on_style(from),
+        _ if to.is_string() => !text_depends_on_settings(from),
         _ => !(matches!(from, Type::Timestamptz(_) | Type::Json) || from.is_oid() && *from != Type::Oid),
     }
 }
 
 /// Whether the meaning of a text depends on the type's modifier, which a parameter lacks: as an `interval day`, `'5'`
 /// is five days.
-fn is_read_by_fields(ty: &Type) -> bool {
+fn parsing_depends_on_typmod(ty: &Type) -> bool {
     matches!(ty, Type::Interval(Some(fields)) if *fields != IntervalFields::digits_only(fields.digits()))
 }
 
 /// Whether the text of a value of the type depends on settings of the session.
-fn depends_on_style(ty: &Type) -> bool {
+fn text_depends_on_settings(ty: &Type) -> bool {
     match ty.base() {
-        Type::Array(element) => depends_on_style(element),
+        Type::Array(element) => text_depends_on_settings(element),
         Type::Bytea | Type::Float4 | Type::Float8 | Type::Interval(_) | Type::Record | Type::Row(_) => true,
         Type::Date | Type::Timestamp(_) | Type::Timestamptz(_) | Type::Json => true,
         ty => ty.is_oid() && *ty != Type::Oid,

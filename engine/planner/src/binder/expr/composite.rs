@@ -9,27 +9,27 @@ use std::sync::Arc;
 
 impl Binder<'_> {
     /// The fields of `ROW_COST(...)` as a value of a composite type.
-    pub(super) fn row_as(
+    pub(super) fn cast_row_to_composite(
         &mut self,
         mut fields: Vec<Expr>,
         to: &Arc<RowType>,
         kind: CastKind,
         span: Span,
     ) -> Result<Expr> {
-        self.note_row_as(&fields, &Type::Row(to.clone()));
-        if self.is_stored() {
+        self.note_row_cast(&fields, &Type::Row(to.clone()));
+        if self.is_binding_stored_sql() {
             // Attributes that were added since are NULL.
             fields.extend(to.fields.iter().skip(fields.len()).map(|(_, ty)| Expr::null(ty.base().clone())));
         }
         if fields.len() != to.fields.len() {
-            return Err(self.at(to.wrong_count(fields.len()), span));
+            return Err(self.locate_error(to.wrong_count(fields.len()), span));
         }
         let kind = kind.max(CastKind::Assignment);
         let mut cast = Vec::with_capacity(fields.len());
         for (at, (field, (_, ty))) in fields.into_iter().zip(&to.fields).enumerate() {
-            let field = self.undecided(field);
+            let field = self.restore_unknown_type(field);
             if !can_cast(field.ty(), ty, kind) {
-                return Err(self.at(to.wrong_field(at, field.ty()), span));
+                return Err(self.locate_error(to.wrong_field(at, field.ty()), span));
             }
             cast.push(self.coerce_unchecked(field, ty.base(), kind, span)?);
         }
@@ -37,7 +37,7 @@ impl Binder<'_> {
     }
 
     /// Undoes the default type `text` that ROW gave an untyped literal or parameter.
-    fn undecided(&mut self, field: Expr) -> Expr {
+    fn restore_unknown_type(&mut self, field: Expr) -> Expr {
         match field {
             Expr::Literal { value, ty: Type::Text } => Expr::literal(value, Type::Unknown),
             Expr::Parameter { index, ty: Type::Text }

@@ -17,7 +17,7 @@ impl Binder<'_> {
                 self.deciding[index] -= 1;
                 input
             }
-            input => self.decided(input)?,
+            input => self.resolve_unknown_to_text(input)?,
         };
         Ok(Expr::IsNull { input: Box::new(input), negated })
     }
@@ -30,17 +30,17 @@ impl Binder<'_> {
         clause: &str,
     ) -> Result<Expr> {
         let bound = self.expr(input)?;
-        let bound = self.condition(bound, clause, input.span())?;
+        let bound = self.coerce_to_boolean(bound, clause, input.span())?;
         Ok(Expr::IsTruth { input: Box::new(bound), value, negated })
     }
 
     pub(super) fn is_distinct(&mut self, left: &ast::Expr, right: &ast::Expr, negated: bool) -> Result<Expr> {
         let span = Span::union(&left.span(), &right.span());
         if is_row(left) && is_row(right) {
-            return self.distinct_rows(left, right, negated, span);
+            return self.bind_row_is_distinct(left, right, negated, span);
         }
         let (left, right) = (self.expr(left)?, self.expr(right)?);
-        let (left, right) = self.comparable("=", left, right, span)?;
+        let (left, right) = self.coerce_for_comparison("=", left, right, span)?;
         Ok(Expr::Distinct { left: Box::new(left), right: Box::new(right), negated })
     }
 
@@ -60,7 +60,7 @@ impl Binder<'_> {
         }
         let input = self.expr(input)?;
         let (low, high) = (self.expr(symmetric.unwrap_or(low))?, self.expr(high)?);
-        self.pin(&input);
+        self.fix_parameter_types(&input);
         let mut within = |input: &Expr, low: Expr, high: Expr| {
             let above = self.compare(CompareOp::Ge, input.clone(), low, span)?;
             let below = self.compare(CompareOp::Le, input.clone(), high, span)?;
@@ -75,7 +75,7 @@ impl Binder<'_> {
         };
         // PostgreSQL calls a function with effects twice.
         let is_volatile = matches!(&input, Expr::Call { function, .. } if function.is_volatile());
-        let both = if is_volatile { both(&input)? } else { Expr::share(input, both)? };
+        let both = if is_volatile { both(&input)? } else { Expr::with_shared_value(input, both)? };
         Ok(if negated { Expr::Not(Box::new(both)) } else { both })
     }
 
@@ -86,15 +86,15 @@ impl Binder<'_> {
         otherwise: Option<&ast::Expr>,
         span: Span,
     ) -> Result<Expr> {
-        let Some(operand) = operand else { return self.branches(None, conditions, otherwise, span) };
+        let Some(operand) = operand else { return self.bind_case_branches(None, conditions, otherwise, span) };
         let bound = self.expr(operand)?;
-        let bound = self.decided(bound)?;
-        self.pin(&bound);
-        Expr::share(bound, |operand| self.branches(Some(operand), conditions, otherwise, span))
+        let bound = self.resolve_unknown_to_text(bound)?;
+        self.fix_parameter_types(&bound);
+        Expr::with_shared_value(bound, |operand| self.bind_case_branches(Some(operand), conditions, otherwise, span))
     }
 
     /// CASE, whose conditions are compared with the operand if there is one.
-    fn branches(
+    fn bind_case_branches(
         &mut self,
         operand: Option<&Expr>,
         conditions: &[ast::CaseWhen],
@@ -107,7 +107,7 @@ impl Binder<'_> {
             let test = self.expr(condition)?;
             tests.push(match operand {
                 Some(operand) => self.compare(CompareOp::Eq, operand.clone(), test, condition.span())?,
-                None => self.condition(test, "CASE/WHEN", condition.span())?,
+                None => self.coerce_to_boolean(test, "CASE/WHEN", condition.span())?,
             });
             results.push(self.expr(result)?);
         }
@@ -116,7 +116,7 @@ impl Binder<'_> {
             // ELSE goes first: among types that convert to each other, the result has that of ELSE.
             results.insert(0, self.expr(otherwise)?);
         }
-        let (mut results, ty) = self.unify(results, "CASE", span)?;
+        let (mut results, ty) = self.coerce_to_common_type(results, "CASE", span)?;
         let otherwise = has_otherwise.then(|| Box::new(results.remove(0)));
         Ok(Expr::Case { branches: tests.into_iter().zip(results).collect(), otherwise, ty })
     }

@@ -17,19 +17,19 @@ impl Binder<'_> {
         match &value.value {
             V::Number(digits, _) => match self.number(digits) {
                 Ok((value, ty)) => Ok(Expr::literal(value, ty)),
-                Err(error) => Err(self.at(error, span)),
+                Err(error) => Err(self.locate_error(error, span)),
             },
             V::SingleQuotedString(text) | V::EscapedStringLiteral(text) | V::UnicodeStringLiteral(text) => {
-                Ok(self.string(text, span))
+                Ok(self.bind_string_constant(text, span))
             }
             V::NationalStringLiteral(text) => Ok(Expr::literal(Value::Bpchar(text.as_str().into()), Type::BPCHAR)),
-            V::DollarQuotedString(text) => Ok(self.string(&text.value, span)),
+            V::DollarQuotedString(text) => Ok(self.bind_string_constant(&text.value, span)),
             V::SingleQuotedByteStringLiteral(digits) => self.bit_string('b', digits, span),
             V::HexStringLiteral(digits) => self.bit_string('x', digits, span),
             V::Boolean(value) => Ok(Expr::bool(*value)),
             V::Null => Ok(Expr::null(Type::Unknown)),
             V::Placeholder(name) => self.parameter(name, span),
-            _ => Err(self.at(
+            _ => Err(self.locate_error(
                 Error::unsupported("this form of literal is not supported", "Use a quoted string with a cast."),
                 span,
             )),
@@ -56,7 +56,7 @@ impl Binder<'_> {
     pub(in crate::binder) fn parameter(&mut self, name: &str, span: Span) -> Result<Expr> {
         let number = name.strip_prefix('$').and_then(|digits| digits.parse::<usize>().ok());
         let Some(number) =
-            number.filter(|number| (1..=MAX_PARAMETERS).contains(number) && self.has_positional(*number))
+            number.filter(|number| (1..=MAX_PARAMETERS).contains(number) && self.use_positional_parameter(*number))
         else {
             return self.fail(SqlState::UNDEFINED_PARAMETER, format!("there is no parameter {name}"), span);
         };
@@ -89,7 +89,7 @@ impl Binder<'_> {
             || Error::unsupported("this form of interval literal is not supported", "Write INTERVAL '1 day 02:03:04'.");
         let text = self.expr(value)?;
         if !matches!(text, Expr::Literal { ty: Type::Unknown, .. } | Expr::Parameter { .. }) {
-            return Err(self.at(refused(), span));
+            return Err(self.locate_error(refused(), span));
         }
         // The parser puts the digits of `INTERVAL '...' SECOND(3)` into the leading precision.
         let digits = fractional_seconds_precision.or(*leading_precision);
@@ -120,7 +120,7 @@ impl Binder<'_> {
         // The type of `ARRAY[...]::t[]` reaches the elements, so that an empty array has a type.
         if let (ast::Expr::Array(array), Type::Array(element)) = (expr, ty.base()) {
             let array = self.array_of(array, Some(element))?;
-            return if *ty.base() == ty { Ok(array) } else { self.checked(array, &ty) };
+            return if *ty.base() == ty { Ok(array) } else { self.add_domain_check(array, &ty) };
         }
         // The vectors of the catalog count their elements from 0, as their text form does when it is read.
         if let (ast::Expr::Array(array), Type::Oidvector | Type::Int2vector) = (expr, &ty) {

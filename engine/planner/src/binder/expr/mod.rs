@@ -47,27 +47,27 @@ use super::scope::{self, ident};
 use crate::plan::Expr;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type, meter, stack};
-use row_ops::unnest;
+use row_ops::strip_parentheses;
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
 
 impl Binder<'_> {
     /// Binds an expression in the current level.
     pub(super) fn expr(&mut self, expr: &ast::Expr) -> Result<Expr> {
-        meter::keep(size_of::<Expr>());
+        meter::count_bytes(size_of::<Expr>());
         meter::spend(16)?;
-        let bound = stack::deeper(|| self.form(expr));
-        if bound.is_ok() && self.notes_members() {
+        let bound = stack::with_enough_stack(|| self.bind_expr_by_kind(expr));
+        if bound.is_ok() && self.is_noting_extension_members() {
             self.note_predicate(expr);
         }
         bound
     }
 
-    fn form(&mut self, expr: &ast::Expr) -> Result<Expr> {
+    fn bind_expr_by_kind(&mut self, expr: &ast::Expr) -> Result<Expr> {
         use ast::Expr as E;
         match expr {
             E::Identifier(name) => self.identifier(name),
-            E::CompoundIdentifier(parts) => self.compound(parts),
+            E::CompoundIdentifier(parts) => self.bind_compound_identifier(parts),
             E::CompoundFieldAccess { root, access_chain } => self.subscripts(root, access_chain),
             E::Nested(inner) => self.expr(inner),
             E::Value(value) => self.value(value),
@@ -122,18 +122,18 @@ impl Binder<'_> {
                 self.similar(input, pattern, escape_char.as_deref(), *negated)
             }
             E::Prefixed { prefix, value } if let Some(name) = crate::parser::prefix_operator_name(prefix) => {
-                self.named_prefix(name, value, prefix.span)
+                self.bind_named_prefix_operator(name, value, prefix.span)
             }
-            other => self.special(other),
+            other => self.bind_keyword_function(other),
         }
     }
 
     fn identifier(&mut self, name: &ast::Ident) -> Result<Expr> {
         let bound = self.bare_column(name).or_else(|error| {
             let goes_before_variables = self.variables.is_some() && error.is(SqlState::UNDEFINED_COLUMN);
-            goes_before_variables.then(|| self.named_relation(name)).flatten().ok_or(error)
+            goes_before_variables.then(|| self.bind_relation_as_value(name)).flatten().ok_or(error)
         });
-        let bound = self.or_variable(std::slice::from_ref(name), bound);
+        let bound = self.resolve_variable_or_column(std::slice::from_ref(name), bound);
         // A few functions of the standard are called without parentheses and arrive as names.
         match bound {
             Err(error) => {
@@ -141,10 +141,12 @@ impl Binder<'_> {
                     None => self.call_without_parentheses(&ident(name))?,
                     Some(_) => None,
                 };
-                call.or_else(|| self.named_relation(name)).ok_or_else(|| match ident(name).as_str() {
-                    "system_user" if name.quote_style.is_none() && error.is(SqlState::UNDEFINED_COLUMN) => {
-                        self.at(Error::unsupported("SYSTEM_USER is not supported", "Use SESSION_USER."), name.span)
-                    }
+                call.or_else(|| self.bind_relation_as_value(name)).ok_or_else(|| match ident(name).as_str() {
+                    "system_user" if name.quote_style.is_none() && error.is(SqlState::UNDEFINED_COLUMN) => self
+                        .locate_error(
+                            Error::unsupported("SYSTEM_USER is not supported", "Use SESSION_USER."),
+                            name.span,
+                        ),
                     _ => error,
                 })
             }
@@ -152,9 +154,9 @@ impl Binder<'_> {
         }
     }
 
-    pub(super) fn compound(&mut self, parts: &[ast::Ident]) -> Result<Expr> {
+    pub(super) fn bind_compound_identifier(&mut self, parts: &[ast::Ident]) -> Result<Expr> {
         let column = self.qualified_column(parts);
-        self.or_variable(parts, column)
+        self.resolve_variable_or_column(parts, column)
     }
 
     /// `table.*` as an argument: the row.
@@ -162,14 +164,15 @@ impl Binder<'_> {
         if let Some((ty, fields)) = self.variable_fields(name)? {
             return Ok(Expr::Row { fields: fields.into_iter().map(|(_, field)| field).collect(), ty });
         }
-        let (schema, table) = self.qualified(name)?;
+        let (schema, table) = self.split_qualified_name(name)?;
         let span = scope::name_span(name);
         if let Some(column) = self.function_value(&table).filter(|_| schema.is_none()) {
-            self.see_listed(std::slice::from_ref(&column), span);
-            self.reads(column.col.id);
+            self.note_row_star_columns(std::slice::from_ref(&column), span);
+            self.record_column_read(column.col.id);
             return Ok(column.col.expr());
         }
-        self.whole_row(schema.as_deref(), &table, span).ok_or_else(|| self.no_table(schema.as_deref(), &table, span))
+        self.whole_row(schema.as_deref(), &table, span)
+            .ok_or_else(|| self.no_table_error(schema.as_deref(), &table, span))
     }
 
     /// `ARRAY[...]`; an `element` type comes from a cast around it.
@@ -197,17 +200,17 @@ impl Binder<'_> {
         if elements.is_empty() {
             let error = Error::new(SqlState::INDETERMINATE_DATATYPE, "cannot determine type of empty array")
                 .with_hint("Explicitly cast to the desired type, for example ARRAY[]::integer[].");
-            return Err(self.at(error, span));
+            return Err(self.locate_error(error, span));
         }
-        self.leave_domain(given, &mut elements)?;
-        let (elements, ty) = self.unify(elements, "ARRAY", span)?;
+        self.make_base_casts_explicit(given, &mut elements)?;
+        let (elements, ty) = self.coerce_to_common_type(elements, "ARRAY", span)?;
         Ok(Expr::Array { elements, ty: Type::array_of(ty) })
     }
 }
 
 /// Whether it is `(a, b)` or `ROW_COST(a, b)`.
 pub(super) fn is_row(expr: &ast::Expr) -> bool {
-    match unnest(expr) {
+    match strip_parentheses(expr) {
         ast::Expr::Tuple(_) => true,
         ast::Expr::Function(function) => {
             let [ast::ObjectNamePart::Identifier(name)] = function.name.0.as_slice() else { return false };

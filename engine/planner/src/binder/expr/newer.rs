@@ -22,7 +22,7 @@ impl JsonTest {
     }
 
     /// The test as PostgreSQL prints it.
-    pub(in crate::binder) fn words(self) -> &'static str {
+    pub(in crate::binder) fn sql_keywords(self) -> &'static str {
         let all = match self.kind {
             JsonPredicateType::Value => "IS JSON WITH UNIQUE KEYS",
             JsonPredicateType::Scalar => "IS JSON SCALAR WITH UNIQUE KEYS",
@@ -44,7 +44,7 @@ impl Binder<'_> {
                 return self.fail(SqlState::DATATYPE_MISMATCH, message, input.span());
             }
         };
-        self.note_newer();
+        self.note_needs_version_6();
         let kind = Expr::literal(Value::text(test.kind.to_string().to_lowercase()), Type::Text);
         let args = vec![value, kind, Expr::bool(test.has_unique_keys)];
         let holds = Expr::Call { function: &syntax::IS_JSON, args, ty: Type::Bool };
@@ -53,7 +53,7 @@ impl Binder<'_> {
 }
 
 /// The refusal of a function of SQL/JSON.
-pub(in crate::binder) fn sql_json(name: &str) -> Error {
+pub(in crate::binder) fn sql_json_unsupported_error(name: &str) -> Error {
     let message = format!("{} of SQL/JSON is not supported", name.to_uppercase());
     Error::unsupported(message, "Use the functions json_build_*, json_agg and jsonb_path_*.")
 }
@@ -71,7 +71,7 @@ pub(super) fn has_json_clauses(name: &str, list: &ast::FunctionArgumentList) -> 
 }
 
 /// Whether a function that Quorate has takes these arguments only from PostgreSQL 16 on.
-pub(super) fn is_overload(name: &str, types: &[Type]) -> bool {
+pub(super) fn is_newer_postgres_overload(name: &str, types: &[Type]) -> bool {
     match (name, types) {
         ("random" | "json_strip_nulls" | "jsonb_strip_nulls", [_, _])
         | ("json_object", [])
@@ -84,7 +84,7 @@ pub(super) fn is_overload(name: &str, types: &[Type]) -> bool {
 }
 
 /// Turns the error about a missing `old` or `new` in RETURNING into a refusal.
-pub(in crate::binder) fn in_returning(error: Error) -> Error {
+pub(in crate::binder) fn returning_old_new_error(error: Error) -> Error {
     let is_missing = error.is(SqlState::UNDEFINED_TABLE) || error.is(SqlState::UNDEFINED_COLUMN);
     let names = |row: &str| {
         [format!("missing FROM-clause entry for table \"{row}\""), format!("column \"{row}\" does not exist")]

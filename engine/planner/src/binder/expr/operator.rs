@@ -7,7 +7,7 @@
 //!  unknown     takes the type of the other side where that makes an operator
 //! ```
 
-use super::whole_row::anonymous;
+use super::whole_row::anonymous_row_type;
 use crate::binder::Binder;
 use crate::plan::{CompareOp, Expr, Operator};
 use quorate_types::error::{Error, Result, SqlState};
@@ -15,32 +15,32 @@ use quorate_types::named::base::xid8::XID8;
 use quorate_types::{CastKind, Category, Type, Value, can_cast};
 use sqlparser::tokenizer::Span;
 
-const LONG_CHAIN: usize = 32;
+const LONG_CHAIN_OPERATORS: usize = 32;
 
 impl Binder<'_> {
     pub(in crate::binder) fn compare(&mut self, op: CompareOp, left: Expr, right: Expr, span: Span) -> Result<Expr> {
-        let (left, right) = self.comparable(op.symbol(), left, right, span)?;
+        let (left, right) = self.coerce_for_comparison(op.symbol(), left, right, span)?;
         Ok(Expr::compare(op, left, right))
     }
 
     /// Casts both sides to the type that they are compared in, or makes their sort keys; 42883 if there is no such type.
-    pub(in crate::binder) fn comparable(
+    pub(in crate::binder) fn coerce_for_comparison(
         &mut self,
         symbol: &str,
         left: Expr,
         right: Expr,
         span: Span,
     ) -> Result<(Expr, Expr)> {
-        let left = self.address_beside(left, right.ty());
-        let right = narrowed(self.address_beside(right, left.ty()), left.ty());
-        let left = self.row_id_beside(narrowed(left, right.ty()), right.ty());
+        let left = self.coerce_address_for_type(left, right.ty());
+        let right = narrow_integer_constant(self.coerce_address_for_type(right, left.ty()), left.ty());
+        let left = self.coerce_row_id_to_tid(narrow_integer_constant(left, right.ty()), right.ty());
         let Some(ty) = comparison_type(left.ty(), right.ty()) else {
-            return Err(self.no_operator(symbol, left.ty(), right.ty(), span));
+            return Err(self.no_operator_error(symbol, left.ty(), right.ty(), span));
         };
         // An hstore sorts, but its operators for that have other names, such as `#<#`.
         let is_misnamed = ty.is_hstore() && matches!(symbol, "<" | "<=" | ">" | ">=");
         if is_misnamed || !(ty.is_orderable() || ty == Type::Xid && matches!(symbol, "=" | "<>")) {
-            return Err(self.no_operator(symbol, left.ty(), right.ty(), span));
+            return Err(self.no_operator_error(symbol, left.ty(), right.ty(), span));
         }
         // No cast leads from an integer to `xid`, whose values are those of `oid`.
         let of = |side: &Expr| if ty == Type::Xid && side.ty().is_integer() { &Type::Oid } else { &ty };
@@ -49,30 +49,30 @@ impl Binder<'_> {
         let right = self.coerce(right, of_right, CastKind::Implicit, span)?;
         // The plain type `record` marks the comparison of rows that are written out, in which NULL is unknown.
         let left = match left.ty() {
-            Type::Record => Expr::Cast { input: Box::new(left), to: anonymous(&[]), kind: CastKind::Implicit },
+            Type::Record => Expr::Cast { input: Box::new(left), to: anonymous_row_type(&[]), kind: CastKind::Implicit },
             _ => left,
         };
-        self.compared(symbol, left, right, span)
+        self.collate_comparison_operands(symbol, left, right, span)
     }
 
-    pub(super) fn no_operator(&self, symbol: &str, left: &Type, right: &Type, span: Span) -> Error {
+    pub(super) fn no_operator_error(&self, symbol: &str, left: &Type, right: &Type, span: Span) -> Error {
         let message = format!("operator does not exist: {} {symbol} {}", left.sql_name(), right.sql_name());
         let error = Error::new(SqlState::UNDEFINED_FUNCTION, message).with_hint(
             "No operator matches the given name and argument types. You might need to add explicit type casts.",
         );
-        self.at(error, span)
+        self.locate_error(error, span)
     }
 
     pub(in crate::binder) fn binary(&mut self, op: Operator, left: Expr, right: Expr, span: Span) -> Result<Expr> {
         let found = match op {
             Operator::Add | Operator::Sub | Operator::Mul | Operator::Div | Operator::Rem | Operator::Pow => {
-                arithmetic(op, left.ty(), right.ty()).map(|(left, right, ty)| (op, left, right, ty))
+                arithmetic_signature(op, left.ty(), right.ty()).map(|(left, right, ty)| (op, left, right, ty))
             }
             Operator::BitAnd | Operator::BitOr | Operator::BitXor | Operator::ShiftLeft | Operator::ShiftRight => {
-                bits(op, left.ty(), right.ty()).map(|(left, right, ty)| (op, left, right, ty))
+                bitwise_signature(op, left.ty(), right.ty()).map(|(left, right, ty)| (op, left, right, ty))
             }
-            Operator::Concat => concat(left.ty(), right.ty()),
-            _ => containment(op, left.ty(), right.ty()).map(|(left, right, ty)| (op, left, right, ty)),
+            Operator::Concat => concat_signature(left.ty(), right.ty()),
+            _ => containment_signature(op, left.ty(), right.ty()).map(|(left, right, ty)| (op, left, right, ty)),
         };
         let Some((op, left_type, right_type, ty)) = found else {
             if *left.ty() == Type::Unknown && *right.ty() == Type::Unknown {
@@ -80,21 +80,27 @@ impl Binder<'_> {
                 let error = Error::new(SqlState::AMBIGUOUS_FUNCTION, message).with_hint(
                     "Could not choose a best candidate operator. You might need to add explicit type casts.",
                 );
-                return Err(self.at(error, span));
+                return Err(self.locate_error(error, span));
             }
-            return Err(self.no_operator(op.symbol(), left.ty(), right.ty(), span));
+            return Err(self.no_operator_error(op.symbol(), left.ty(), right.ty(), span));
         };
         // `text || anything` takes the other side's text form.
         let kind = if op == Operator::Concat { CastKind::Assignment } else { CastKind::Implicit };
         let left = self.coerce(left, &left_type, kind, span)?;
         let right = self.coerce(right, &right_type, kind, span)?;
         let is_search = matches!(op, Operator::Contains | Operator::ContainedBy | Operator::Overlaps);
-        let (left, right) = if is_search { self.compared("=", left, right, span)? } else { (left, right) };
+        let (left, right) =
+            if is_search { self.collate_comparison_operands("=", left, right, span)? } else { (left, right) };
         Ok(Expr::Binary { op, left: Box::new(left), right: Box::new(right), ty })
     }
 
     /// An operator of the types that have no variant of their own, if one fits.
-    pub(super) fn base_operator(&mut self, written: &str, operands: &[Expr], span: Span) -> Result<Option<Expr>> {
+    pub(super) fn bind_operator_via_function(
+        &mut self,
+        written: &str,
+        operands: &[Expr],
+        span: Span,
+    ) -> Result<Option<Expr>> {
         let qualified =
             written.strip_prefix("OPERATOR(").and_then(|name| name.trim_end_matches(')').rsplit('.').next());
         let types: Vec<Type> = operands.iter().map(|operand| operand.ty().clone()).collect();
@@ -110,7 +116,7 @@ impl Binder<'_> {
         self.call(choice.name, args, span).map(Some)
     }
 
-    /// The name of the function behind an operator that [`Binder::base_operator`] binds.
+    /// The name of the function behind an operator that [`Binder::bind_operator_via_function`] binds.
     pub(in crate::binder) fn operator_function(&self, symbol: &str, types: &[Type]) -> Option<&'static str> {
         self.chosen_operator(symbol, types).map(|choice| choice.name)
     }
@@ -136,7 +142,7 @@ impl Binder<'_> {
             .with_hint(
                 "No operator matches the given name and argument type. You might need to add an explicit type cast.",
             );
-            return Err(self.at(error, span));
+            return Err(self.locate_error(error, span));
         }
         if let Expr::Literal { value, .. } = &input
             && let Ok(negated) = quorate_types::arith::neg(value)
@@ -148,7 +154,7 @@ impl Binder<'_> {
 }
 
 /// An integer constant in the type of what it is compared with, if it fits: then the other side needs no cast.
-fn narrowed(expr: Expr, other: &Type) -> Expr {
+fn narrow_integer_constant(expr: Expr, other: &Type) -> Expr {
     let Expr::Literal { value, ty } = &expr else { return expr };
     if !ty.is_integer() || ty == other {
         return expr;
@@ -177,9 +183,9 @@ pub(in crate::binder) fn comparison_type(left: &Type, right: &Type) -> Option<Ty
         (composite @ T::Row(_), T::Row(_)) | (T::Row(_), composite @ T::Row(_)) if composite.is_composite() => {
             Some(composite.clone())
         }
-        (left, right) if left.is_number() && right.is_number() => Some(number_type(left, right)),
-        (left, right) if left.is_oid() && (right.is_oid() || right.is_integer()) => Some(plain_oid(left)),
-        (left, right) if right.is_oid() && left.is_integer() => Some(plain_oid(right)),
+        (left, right) if left.is_number() && right.is_number() => Some(common_numeric_type(left, right)),
+        (left, right) if left.is_oid() && (right.is_oid() || right.is_integer()) => Some(oid_comparison_type(left)),
+        (left, right) if right.is_oid() && left.is_integer() => Some(oid_comparison_type(right)),
         (T::Char(_), T::Varchar(_)) | (T::Varchar(_), T::Char(_)) => Some(T::BPCHAR),
         (left, right) if is_text(left) && is_text(right) => Some(T::Text),
         (T::Timestamptz(_), T::Date | T::Timestamp(_)) | (T::Date | T::Timestamp(_), T::Timestamptz(_)) => {
@@ -205,12 +211,12 @@ fn is_text(ty: &Type) -> bool {
 }
 
 /// The type in which a kind of OID is compared with another kind, or with an integer.
-fn plain_oid(ty: &Type) -> Type {
+fn oid_comparison_type(ty: &Type) -> Type {
     if *ty == Type::Xid { Type::Xid } else { Type::Oid }
 }
 
 /// The type in which two numbers are added.
-pub(super) fn number_type(left: &Type, right: &Type) -> Type {
+pub(super) fn common_numeric_type(left: &Type, right: &Type) -> Type {
     let rank = |ty: &Type| match ty {
         Type::Int2 => 0,
         Type::Int4 => 1,
@@ -227,15 +233,15 @@ pub(super) fn number_type(left: &Type, right: &Type) -> Type {
     }
 }
 
-type Signature = (Type, Type, Type);
+type OperatorSignature = (Type, Type, Type);
 
-fn arithmetic(op: Operator, left: &Type, right: &Type) -> Option<Signature> {
+fn arithmetic_signature(op: Operator, left: &Type, right: &Type) -> Option<OperatorSignature> {
     use Type as T;
     let same = |ty: Type| Some((ty.clone(), ty.clone(), ty));
     match (left, right) {
         (T::Unknown, T::Unknown) => None,
-        (T::Unknown, number) | (number, T::Unknown) if number.is_number() => numbers(op, number, number),
-        (left, right) if left.is_number() && right.is_number() => numbers(op, left, right),
+        (T::Unknown, number) | (number, T::Unknown) if number.is_number() => numeric_signature(op, number, number),
+        (left, right) if left.is_number() && right.is_number() => numeric_signature(op, left, right),
         (T::Interval(_), T::Interval(_) | T::Unknown) | (T::Unknown, T::Interval(_)) => match (op, left) {
             (Operator::Add | Operator::Sub, T::Interval(_)) => same(T::INTERVAL),
             (Operator::Mul | Operator::Div, T::Interval(_)) => Some((T::INTERVAL, T::Float8, T::INTERVAL)),
@@ -249,17 +255,17 @@ fn arithmetic(op: Operator, left: &Type, right: &Type) -> Option<Signature> {
         (number, T::Interval(_)) if number.is_number() && op == Operator::Mul => {
             Some((T::Float8, T::INTERVAL, T::INTERVAL))
         }
-        _ if op == Operator::Add => time_plus(left, right).or_else(|| {
-            let (right, left, ty) = time_plus(right, left)?;
+        _ if op == Operator::Add => time_plus_signature(left, right).or_else(|| {
+            let (right, left, ty) = time_plus_signature(right, left)?;
             Some((left, right, ty))
         }),
-        _ if op == Operator::Sub => time_minus(left, right),
+        _ if op == Operator::Sub => time_minus_signature(left, right),
         _ => None,
     }
 }
 
-fn numbers(op: Operator, left: &Type, right: &Type) -> Option<Signature> {
-    let mut ty = number_type(left, right);
+fn numeric_signature(op: Operator, left: &Type, right: &Type) -> Option<OperatorSignature> {
+    let mut ty = common_numeric_type(left, right);
     if op == Operator::Pow && !matches!(ty, Type::Numeric(_)) {
         ty = Type::Float8;
     }
@@ -269,7 +275,7 @@ fn numbers(op: Operator, left: &Type, right: &Type) -> Option<Signature> {
     Some((ty.clone(), ty.clone(), ty))
 }
 
-fn time_plus(left: &Type, right: &Type) -> Option<Signature> {
+fn time_plus_signature(left: &Type, right: &Type) -> Option<OperatorSignature> {
     use Type as T;
     let left_plain = left.without_modifiers();
     match (left, right) {
@@ -283,7 +289,7 @@ fn time_plus(left: &Type, right: &Type) -> Option<Signature> {
     }
 }
 
-fn time_minus(left: &Type, right: &Type) -> Option<Signature> {
+fn time_minus_signature(left: &Type, right: &Type) -> Option<OperatorSignature> {
     use Type as T;
     let left_plain = left.without_modifiers();
     match (left, right) {
@@ -305,7 +311,7 @@ fn time_minus(left: &Type, right: &Type) -> Option<Signature> {
     }
 }
 
-fn bits(op: Operator, left: &Type, right: &Type) -> Option<Signature> {
+fn bitwise_signature(op: Operator, left: &Type, right: &Type) -> Option<OperatorSignature> {
     let left = if *left == Type::Unknown { right } else { left };
     let right = if *right == Type::Unknown { left } else { right };
     if !left.is_integer() || !right.is_integer() {
@@ -314,11 +320,11 @@ fn bits(op: Operator, left: &Type, right: &Type) -> Option<Signature> {
     if matches!(op, Operator::ShiftLeft | Operator::ShiftRight) {
         return Some((left.clone(), Type::Int4, left.clone()));
     }
-    let ty = number_type(left, right);
+    let ty = common_numeric_type(left, right);
     Some((ty.clone(), ty.clone(), ty))
 }
 
-fn concat(left: &Type, right: &Type) -> Option<(Operator, Type, Type, Type)> {
+fn concat_signature(left: &Type, right: &Type) -> Option<(Operator, Type, Type, Type)> {
     use Type as T;
     match (left, right) {
         (T::Bytea, T::Bytea | T::Unknown) | (T::Unknown, T::Bytea) => {
@@ -349,7 +355,7 @@ fn concat(left: &Type, right: &Type) -> Option<(Operator, Type, Type, Type)> {
     }
 }
 
-fn containment(op: Operator, left: &Type, right: &Type) -> Option<Signature> {
+fn containment_signature(op: Operator, left: &Type, right: &Type) -> Option<OperatorSignature> {
     use Type as T;
     let json = |ty: &Type| matches!(ty, T::Json | T::Jsonb);
     match op {
@@ -385,5 +391,5 @@ pub(super) fn is_long_chain(operand: &sqlparser::ast::Expr) -> bool {
         sqlparser::ast::Expr::BinaryOp { left, op: _, right: _ } => Some(left),
         _ => None,
     });
-    lefts.take(LONG_CHAIN).count() == LONG_CHAIN
+    lefts.take(LONG_CHAIN_OPERATORS).count() == LONG_CHAIN_OPERATORS
 }

@@ -25,7 +25,7 @@ impl Binder<'_> {
         let Some(schema) = self.context.catalog.schema_named(self.context.path.database, &name) else {
             return self.fail(SqlState::INVALID_SCHEMA_NAME, format!("schema \"{name}\" does not exist"), span);
         };
-        self.need_on_schema(schema, Rights::USAGE);
+        self.require_schema_rights(schema, Rights::USAGE);
         Ok(Some(schema))
     }
 
@@ -41,17 +41,17 @@ impl Binder<'_> {
     ) -> Result<Expr> {
         let (Some(named), B::PGCustomBinaryOperator(parts)) = (self.operator_schema(op, span)?, op) else {
             let is_of_citext = right.is_citext() && array_match(op, false).is_some() && self.is_new_text();
-            return if is_of_citext { self.untyped_as(left, right.base(), span) } else { Ok(left) };
+            return if is_of_citext { self.coerce_untyped_to_citext(left, right.base(), span) } else { Ok(left) };
         };
         let symbol = parts.last().map_or("", String::as_str);
         let citext = CITEXT.ty();
         let of_citext = self.context.catalog.extension(self.context.path.database, "citext").map(|it| it.schema);
         let has_only_citext = of_citext == Some(named) && named != system::PG_CATALOG_ID;
-        let left = match has_only_citext && is_of_citext(symbol, &citext, right) {
-            true => self.untyped_as(left, &citext, span)?,
+        let left = match has_only_citext && is_citext_operator(symbol, &citext, right) {
+            true => self.coerce_untyped_to_citext(left, &citext, span)?,
             false => left,
         };
-        let is_of_citext = is_of_citext(symbol, left.ty(), right);
+        let is_of_citext = is_citext_operator(symbol, left.ty(), right);
         let function = self.operator_function(symbol, &[left.ty().clone(), right.clone()]);
         let extension = if is_of_citext { Some("citext") } else { function.and_then(|it| Some(it.split_once('.')?.0)) };
         let compared =
@@ -63,16 +63,21 @@ impl Binder<'_> {
             return Ok(left);
         }
         if !is_of_citext || named != system::PG_CATALOG_ID {
-            return Err(self.no_operator(&parts.join("."), left.ty(), right, span));
+            return Err(self.no_operator_error(&parts.join("."), left.ty(), right, span));
         }
         let what = "an operator of pg_catalog between rows with a citext in a definition";
-        self.refuse(tree.is_none() && self.notes.borrow().is_some(), what, "Cast the field to text.", span)?;
-        self.note(|notes| notes.casts.text_operators.extend(tree.map(Spanned::span)));
+        self.refuse_if(tree.is_none() && self.notes.borrow().is_some(), what, "Cast the field to text.", span)?;
+        self.record_note(|notes| notes.casts.text_operators.extend(tree.map(Spanned::span)));
         self.coerce(left, &Type::Text, CastKind::Implicit, span)
     }
 
     /// Gives an operand without a type that of the operator or function of `citext`.
-    pub(in crate::binder) fn untyped_as(&mut self, operand: Expr, citext: &Type, span: Span) -> Result<Expr> {
+    pub(in crate::binder) fn coerce_untyped_to_citext(
+        &mut self,
+        operand: Expr,
+        citext: &Type,
+        span: Span,
+    ) -> Result<Expr> {
         if *operand.ty() != Type::Unknown {
             return Ok(operand);
         }
@@ -95,13 +100,13 @@ pub(in crate::binder) fn comparison_extension(ty: &Type) -> Option<&'static str>
 }
 
 /// Whether an operator matches a text with a pattern.
-pub(in crate::binder) fn is_pattern(symbol: &str) -> bool {
+pub(in crate::binder) fn is_pattern_operator(symbol: &str) -> bool {
     named_operator(symbol).is_some_and(|op| array_match(&op, false).is_some())
 }
 
 /// Whether a bare operator between these types is that of `citext`, which ignores case.
-pub(in crate::binder) fn is_of_citext(symbol: &str, left: &Type, right: &Type) -> bool {
-    if is_pattern(symbol) {
+pub(in crate::binder) fn is_citext_operator(symbol: &str, left: &Type, right: &Type) -> bool {
+    if is_pattern_operator(symbol) {
         return left.is_citext() && right.is_string();
     }
     named_operator(symbol).is_some_and(|op| compare_op(&op).is_some())

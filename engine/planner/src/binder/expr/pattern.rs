@@ -1,7 +1,7 @@
 //! LIKE, SIMILAR TO and the operators of regular expressions.
 
 use crate::binder::Binder;
-use crate::plan::{ArrayMatch, Expr};
+use crate::plan::{Expr, PatternArrayMatch};
 use quorate_types::error::Result;
 use quorate_types::{CastKind, Type};
 use sqlparser::ast::{self, BinaryOperator as B, Spanned};
@@ -18,7 +18,7 @@ impl Binder<'_> {
     ) -> Result<Expr> {
         let span = Span::union(&input.span(), &pattern.span());
         if let Some((array, all)) = quantified_pattern(pattern) {
-            let matching = ArrayMatch { regex: false, fold: case_insensitive, negated, all };
+            let matching = PatternArrayMatch { regex: false, fold: case_insensitive, negated, all };
             return self.match_array(input, (&B::PGLikeMatch, matching), array, span);
         }
         let (mut input, pattern) = (self.expr(input)?, self.expr(pattern)?);
@@ -33,10 +33,10 @@ impl Binder<'_> {
             }
             None => None,
         };
-        self.like_of(input, pattern, escape, case_insensitive, negated, span)
+        self.build_like(input, pattern, escape, case_insensitive, negated, span)
     }
 
-    pub(super) fn like_of(
+    pub(super) fn build_like(
         &mut self,
         input: Expr,
         pattern: Expr,
@@ -47,7 +47,7 @@ impl Binder<'_> {
     ) -> Result<Expr> {
         let case_insensitive = case_insensitive || input.ty().is_citext();
         let symbol = if case_insensitive { "~~*" } else { "~~" };
-        let (input, pattern) = self.texts(symbol, input, pattern, span)?;
+        let (input, pattern) = self.coerce_pattern_operands(symbol, input, pattern, span)?;
         Ok(Expr::Like { input: Box::new(input), pattern: Box::new(pattern), escape, case_insensitive, negated })
     }
 
@@ -77,16 +77,26 @@ impl Binder<'_> {
         span: Span,
     ) -> Result<Expr> {
         let case_insensitive = case_insensitive || input.ty().is_citext();
-        let (input, pattern) = self.texts("~", input, pattern, span)?;
+        let (input, pattern) = self.coerce_pattern_operands("~", input, pattern, span)?;
         Ok(Expr::Regex { input: Box::new(input), pattern: Box::new(pattern), case_insensitive, negated })
     }
 
     /// Both sides of LIKE or `~` as text; char(n) keeps its padding as PostgreSQL's does for LIKE.
-    pub(super) fn texts(&mut self, symbol: &str, input: Expr, pattern: Expr, span: Span) -> Result<(Expr, Expr)> {
+    pub(super) fn coerce_pattern_operands(
+        &mut self,
+        symbol: &str,
+        input: Expr,
+        pattern: Expr,
+        span: Span,
+    ) -> Result<(Expr, Expr)> {
         if !input.ty().is_string() || !pattern.ty().is_string() {
-            return Err(self.no_operator(symbol, input.ty(), pattern.ty(), span));
+            return Err(self.no_operator_error(symbol, input.ty(), pattern.ty(), span));
         }
-        self.refuse_inexact(if symbol == "~" { "regular expressions" } else { "LIKE" }, &[&input, &pattern], span)?;
+        self.refuse_nondeterministic(
+            if symbol == "~" { "regular expressions" } else { "LIKE" },
+            &[&input, &pattern],
+            span,
+        )?;
         let input = match input.ty() {
             Type::Char(_) => input,
             _ => self.coerce(input, &Type::Text, CastKind::Implicit, span)?,

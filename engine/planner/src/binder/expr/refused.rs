@@ -22,13 +22,13 @@ impl Binder<'_> {
     }
 
     /// The failing call, as a source of rows. `None` if the name is to be refused at once, or is not PostgreSQL's.
-    pub(in crate::binder) fn refused_rows(
+    pub(in crate::binder) fn deferred_refusal_rows(
         &mut self,
         name: &str,
         args: &[Expr],
         span: Span,
     ) -> Result<Option<FunctionRows>> {
-        let signatures = quorate_function::refused_signatures(name);
+        let signatures = quorate_function::unsupported_signatures(name);
         let types: Vec<Type> = args.iter().map(|arg| arg.ty().clone()).collect();
         let Some(choice) = functions::choose(&signatures, &types).filter(|_| self.defers_refusals()) else {
             return Ok(None);
@@ -45,13 +45,13 @@ impl Binder<'_> {
         Ok(Some(FunctionRows { function, args: vec![call], ty: choice.result, column: choice.column }))
     }
 
-    /// Like [`Binder::refused_rows`], in an expression.
-    pub(super) fn refused_call(&mut self, name: &str, args: &[Expr], span: Span) -> Result<Option<Expr>> {
-        match self.refused_rows(name, args, span)? {
+    /// Like [`Binder::deferred_refusal_rows`], in an expression.
+    pub(super) fn deferred_refusal_call(&mut self, name: &str, args: &[Expr], span: Span) -> Result<Option<Expr>> {
+        match self.deferred_refusal_rows(name, args, span)? {
             Some(FunctionRows { function: TableFunction::Scalar { fields: _ }, mut args, ty: _, column: _ }) => {
                 Ok(args.pop())
             }
-            Some(rows) => self.set_column(rows, span).map(Some),
+            Some(rows) => self.add_srf_column(rows, span).map(Some),
             None => Ok(None),
         }
     }

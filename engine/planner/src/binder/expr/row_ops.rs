@@ -3,7 +3,7 @@
 use super::{compare_op, is_row, named_operator};
 use crate::binder::Binder;
 use crate::plan::logical::{Query, Subquery, SubqueryKind, columns_of};
-use crate::plan::{ArrayMatch, CompareOp, Expr};
+use crate::plan::{CompareOp, Expr, PatternArrayMatch};
 use quorate_function::syntax;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{CastKind, Type, common_type};
@@ -12,35 +12,38 @@ use sqlparser::tokenizer::Span;
 use std::borrow::Cow;
 
 /// A comparison of rows, and its operator if one was written, which may name a schema.
-type RowOp<'o> = (CompareOp, Option<&'o ast::BinaryOperator>);
+type RowComparisonOp<'o> = (CompareOp, Option<&'o ast::BinaryOperator>);
 
 impl Binder<'_> {
     /// `(a, b)` or `ROW_COST(a, b)` as a value.
     pub(in crate::binder) fn row(&mut self, row: &ast::Expr) -> Result<Expr> {
-        let ast::Expr::Tuple(written) = unnest(row) else { return self.expr(row) };
+        let ast::Expr::Tuple(written) = strip_parentheses(row) else { return self.expr(row) };
         let mut span = Span::empty();
-        self.note(|_| span = Span::union_iter(written.iter().map(Spanned::span)));
+        self.record_note(|_| span = Span::union_iter(written.iter().map(Spanned::span)));
         let fields = self.value_fields(written)?;
-        self.row_of_values(fields, crate::binder::stored::notes::RowPlace::Around(span))
+        self.row_of_values(fields, crate::binder::stored::notes::RowParentheses::Around(span))
     }
 
     /// The fields of a row that is made as a value, from which a field may be taken again with its type.
     pub(super) fn value_fields<'e>(&mut self, written: impl IntoIterator<Item = &'e ast::Expr>) -> Result<Vec<Expr>> {
         let mut fields = Vec::new();
         for field in written {
-            let mut spread = self.spread_fields([field])?;
-            self.leave_domain([field], &mut spread)?;
+            let mut spread = self.expand_row_fields([field])?;
+            self.make_base_casts_explicit([field], &mut spread)?;
             fields.append(&mut spread);
         }
         Ok(fields)
     }
 
     /// The fields of a row, where `t.*` stands for those of `t`.
-    pub(super) fn spread_fields<'e>(&mut self, written: impl IntoIterator<Item = &'e ast::Expr>) -> Result<Vec<Expr>> {
+    pub(super) fn expand_row_fields<'e>(
+        &mut self,
+        written: impl IntoIterator<Item = &'e ast::Expr>,
+    ) -> Result<Vec<Expr>> {
         let mut fields = Vec::new();
         for field in written {
             match field {
-                ast::Expr::QualifiedWildcard(name, _) => fields.extend(self.listed_fields(name, field)?),
+                ast::Expr::QualifiedWildcard(name, _) => fields.extend(self.expand_star_in_row(name, field)?),
                 other => fields.push(self.expr(other)?),
             }
         }
@@ -49,11 +52,11 @@ impl Binder<'_> {
 
     /// The fields of `(a, b)` or `ROW_COST(a, b)`. Any other expression is its only field.
     pub(super) fn row_parts(&mut self, row: &ast::Expr) -> Result<Vec<Expr>> {
-        match unnest(row) {
-            ast::Expr::Tuple(fields) => self.spread_fields(fields),
+        match strip_parentheses(row) {
+            ast::Expr::Tuple(fields) => self.expand_row_fields(fields),
             ast::Expr::Function(call) if is_row(row) => {
                 let call = self.call_parts(call)?;
-                self.spread_fields(call.args.iter().map(Cow::as_ref))
+                self.expand_row_fields(call.args.iter().map(Cow::as_ref))
             }
             other => Ok(vec![self.expr(other)?]),
         }
@@ -62,12 +65,12 @@ impl Binder<'_> {
     /// `(a, b) op (c, d)`: equality by parts; the others by the first part that differs.
     pub(super) fn compare_rows(
         &mut self,
-        (op, written): RowOp<'_>,
+        (op, written): RowComparisonOp<'_>,
         left: &ast::Expr,
         right: &ast::Expr,
         span: Span,
     ) -> Result<Expr> {
-        if let ast::Expr::Subquery(query) = unnest(right) {
+        if let ast::Expr::Subquery(query) = strip_parentheses(right) {
             return self.compare_row_with_query((op, written), left, query, span);
         }
         if !is_row(right) {
@@ -76,11 +79,17 @@ impl Binder<'_> {
             let left = self.field_in_schema(written, left, right.ty(), span)?;
             return self.compare(op, left, right, span);
         }
-        Ok(row_comparison(op, self.pairs((op, written), left, right, span)?))
+        Ok(row_comparison(op, self.bind_field_pairs((op, written), left, right, span)?))
     }
 
     /// The parts of two rows side by side, in the types that they are compared in.
-    fn pairs(&mut self, op: RowOp<'_>, left: &ast::Expr, right: &ast::Expr, span: Span) -> Result<Vec<(Expr, Expr)>> {
+    fn bind_field_pairs(
+        &mut self,
+        op: RowComparisonOp<'_>,
+        left: &ast::Expr,
+        right: &ast::Expr,
+        span: Span,
+    ) -> Result<Vec<(Expr, Expr)>> {
         let (left, right) = (self.row_parts(left)?, self.row_parts(right)?);
         if left.len() != right.len() {
             return self.fail(SqlState::SYNTAX_ERROR, "unequal number of entries in row expressions".into(), span);
@@ -88,25 +97,31 @@ impl Binder<'_> {
         if left.is_empty() {
             return self.fail(SqlState::FEATURE_NOT_SUPPORTED, "cannot compare rows of zero length".into(), span);
         }
-        left.into_iter().zip(right).map(|(left, right)| self.pair(op, left, right, span)).collect()
+        left.into_iter().zip(right).map(|(left, right)| self.coerce_field_pair(op, left, right, span)).collect()
     }
 
-    fn pair(&mut self, (op, written): RowOp<'_>, left: Expr, right: Expr, span: Span) -> Result<(Expr, Expr)> {
+    fn coerce_field_pair(
+        &mut self,
+        (op, written): RowComparisonOp<'_>,
+        left: Expr,
+        right: Expr,
+        span: Span,
+    ) -> Result<(Expr, Expr)> {
         let left = self.field_in_schema(written, left, right.ty(), span)?;
-        self.comparable(op.symbol(), left, right, span)
+        self.coerce_for_comparison(op.symbol(), left, right, span)
     }
 
     /// `(a, b) op (SELECT c, d ...)`: the subquery has one row at most; of none, the result is NULL.
     fn compare_row_with_query(
         &mut self,
-        (op, written): RowOp<'_>,
+        (op, written): RowComparisonOp<'_>,
         left: &ast::Expr,
         query: &ast::Query,
         span: Span,
     ) -> Result<Expr> {
         let (query, _) = self.subquery(query)?;
         let left = self.row_parts(left)?;
-        let (left, query) = self.beside_query(left, (op, written), query, span)?;
+        let (left, query) = self.coerce_with_subquery_columns(left, (op, written), query, span)?;
         let fields = query.columns.iter().map(|col| col.expr()).collect();
         let query = self.extend_query(query, vec![Expr::Row { fields, ty: Type::Record }]);
         let right = Subquery { kind: SubqueryKind::Scalar, query, ty: Type::Record };
@@ -131,14 +146,14 @@ impl Binder<'_> {
     }
 
     /// `(a, b) IS [NOT] DISTINCT FROM (c, d)`
-    pub(super) fn distinct_rows(
+    pub(super) fn bind_row_is_distinct(
         &mut self,
         left: &ast::Expr,
         right: &ast::Expr,
         negated: bool,
         span: Span,
     ) -> Result<Expr> {
-        let pairs = self.pairs((CompareOp::Eq, None), left, right, span)?;
+        let pairs = self.bind_field_pairs((CompareOp::Eq, None), left, right, span)?;
         let distinct = |(left, right)| Expr::Distinct { left: Box::new(left), right: Box::new(right), negated };
         let mut parts: Vec<Expr> = pairs.into_iter().map(distinct).collect();
         Ok(match parts.len() {
@@ -169,7 +184,7 @@ impl Binder<'_> {
             return self.in_rows(input, list, negated, span);
         }
         let (bound, candidates) = (self.expr(input)?, self.exprs(list)?);
-        self.among(bound, (candidates, list), negated, true, span)
+        self.bind_membership_test(bound, (candidates, list), negated, true, span)
     }
 
     /// `x = ANY (ARRAY[a, b])` is a list, too. `array` is the whole right side.
@@ -183,18 +198,21 @@ impl Binder<'_> {
         let span = input.span();
         let (bound, mut candidates) = (self.expr(input)?, self.exprs(list)?);
         let is_untyped = candidates.iter().all(|candidate| *candidate.ty() == Type::Unknown);
-        if is_untyped && compares_unlike_text(bound.ty()) && self.is_new_text() {
+        if is_untyped && has_non_bytewise_equality(bound.ty()) && self.is_new_text() {
             // An array of strings is a `text[]`, whatever it is compared with.
-            self.note(|notes| notes.casts.text_strings.extend(list.first().map(Spanned::span)));
-            candidates = candidates.into_iter().map(|candidate| self.decided(candidate)).collect::<Result<_>>()?;
+            self.record_note(|notes| notes.casts.text_strings.extend(list.first().map(Spanned::span)));
+            candidates = candidates
+                .into_iter()
+                .map(|candidate| self.resolve_unknown_to_text(candidate))
+                .collect::<Result<_>>()?;
         }
         let element = candidates.iter().map(Expr::ty).find(|ty| **ty != Type::Unknown).unwrap_or(&Type::Text);
         let bound = self.operand_in_schema(op, bound, (element, Some(array)), span)?;
-        self.among(bound, (candidates, list), false, false, span)
+        self.bind_membership_test(bound, (candidates, list), false, false, span)
     }
 
     /// Whether a value is among the candidates, which were bound from `list`. `is_in`: it was written as IN, and not as an array.
-    fn among(
+    fn bind_membership_test(
         &mut self,
         bound: Expr,
         (mut candidates, list): (Vec<Expr>, &[ast::Expr]),
@@ -208,7 +226,7 @@ impl Binder<'_> {
         }
         if is_in {
             self.unify_constants(&bound, &mut candidates, list)?;
-            if !has_one_comparison(bound.ty(), &candidates) {
+            if !has_common_comparison_type(bound.ty(), &candidates) {
                 return self.equals_any(bound, candidates, negated, span);
             }
         }
@@ -220,7 +238,7 @@ impl Binder<'_> {
         };
         let Some(ty) = ty else {
             let other = types.iter().find(|ty| super::operator::comparison_type(bound.ty(), ty).is_none());
-            return Err(self.no_operator("=", bound.ty(), other.unwrap_or(&Type::Unknown), span));
+            return Err(self.no_operator_error("=", bound.ty(), other.unwrap_or(&Type::Unknown), span));
         };
         let bound = self.coerce(bound, &ty, CastKind::Implicit, span)?;
         let mut values = Vec::with_capacity(candidates.len());
@@ -256,8 +274,8 @@ impl Binder<'_> {
 
     /// IN as one comparison for each candidate, each in a type of its own.
     fn equals_any(&mut self, left: Expr, candidates: Vec<Expr>, negated: bool, span: Span) -> Result<Expr> {
-        self.pin(&left);
-        let found = Expr::share(left, |left| {
+        self.fix_parameter_types(&left);
+        let found = Expr::with_shared_value(left, |left| {
             let tests =
                 candidates.into_iter().map(|candidate| self.compare(CompareOp::Eq, left.clone(), candidate, span));
             tests.collect::<Result<_>>().map(Expr::Or)
@@ -287,21 +305,21 @@ impl Binder<'_> {
         let Some(op) = compare_op(written) else {
             let Some(matching) = array_match(written, all) else {
                 let left = self.expr(left)?;
-                return self.against(left, written, right, all, span);
+                return self.bind_any_all(left, written, right, all, span);
             };
             return self.match_array(left, (written, matching), right, span);
         };
-        if let ast::Expr::Subquery(query) = unnest(right) {
+        if let ast::Expr::Subquery(query) = strip_parentheses(right) {
             return self.quantified_subquery(left, Some((written, right)), op, all, query);
         }
-        if let (ast::Expr::Array(list), CompareOp::Eq, false) = (unnest(right), op, all)
+        if let (ast::Expr::Array(list), CompareOp::Eq, false) = (strip_parentheses(right), op, all)
             && !list.elem.is_empty()
             && !list.elem.iter().any(|elem| matches!(elem, ast::Expr::Array(_)))
         {
             return self.in_array(left, written, right, &list.elem);
         }
         let left = self.expr(left)?;
-        let array = self.expr(unnest(right))?;
+        let array = self.expr(strip_parentheses(right))?;
         let left =
             self.operand_in_schema(written, left, (array.ty().element().unwrap_or(array.ty()), Some(right)), span)?;
         let element = match array.ty() {
@@ -315,11 +333,11 @@ impl Binder<'_> {
             },
         };
         let Some(ty) = super::operator::comparison_type(left.ty(), &element) else {
-            return Err(self.no_operator(op.symbol(), left.ty(), &element, span));
+            return Err(self.no_operator_error(op.symbol(), left.ty(), &element, span));
         };
         let left = self.coerce(left, &ty, CastKind::Implicit, span)?;
         let array = self.coerce(array, &Type::array_of(ty), CastKind::Implicit, right.span())?;
-        let (left, array) = self.compared(op.symbol(), left, array, span)?;
+        let (left, array) = self.collate_comparison_operands(op.symbol(), left, array, span)?;
         Ok(Expr::Quantified { op, left: Box::new(left), array: Box::new(array), all })
     }
 
@@ -332,9 +350,9 @@ impl Binder<'_> {
         fold: bool,
         negated: bool,
     ) -> Result<Expr> {
-        self.refuse(escape.is_some(), "ESCAPE beside ANY", "Write \\ before the character.", array.span())?;
+        self.refuse_if(escape.is_some(), "ESCAPE beside ANY", "Write \\ before the character.", array.span())?;
         let span = input.span();
-        let matching = ArrayMatch { regex: false, fold, negated, all: false };
+        let matching = PatternArrayMatch { regex: false, fold, negated, all: false };
         self.match_array(input, (&ast::BinaryOperator::PGLikeMatch, matching), array, span)
     }
 
@@ -342,7 +360,7 @@ impl Binder<'_> {
     pub(super) fn match_array(
         &mut self,
         left: &ast::Expr,
-        (op, matching): (&ast::BinaryOperator, ArrayMatch),
+        (op, matching): (&ast::BinaryOperator, PatternArrayMatch),
         array: &ast::Expr,
         span: Span,
     ) -> Result<Expr> {
@@ -351,14 +369,14 @@ impl Binder<'_> {
             && input.ty().base_type().is_some()
             && array_match(op, matching.all) == Some(matching)
         {
-            return self.against(input, op, array, matching.all, span);
+            return self.bind_any_all(input, op, array, matching.all, span);
         }
-        let patterns = match unnest(array) {
+        let patterns = match strip_parentheses(array) {
             ast::Expr::Subquery(query) => self.array_subquery(query)?,
             other => self.expr(other)?,
         };
         if !input.ty().is_string() || patterns.ty().element().is_some_and(|element| !element.is_string()) {
-            return Err(self.no_operator("~~", input.ty(), patterns.ty(), span));
+            return Err(self.no_operator_error("~~", input.ty(), patterns.ty(), span));
         }
         if *patterns.ty() != Type::Unknown && patterns.ty().element().is_none() {
             let message = "op ANY/ALL (array) requires array on right side".to_string();
@@ -366,19 +384,23 @@ impl Binder<'_> {
         }
         let input =
             self.operand_in_schema(op, input, (patterns.ty().element().unwrap_or(&Type::Unknown), Some(array)), span)?;
-        self.refuse_inexact(if matching.regex { "regular expressions" } else { "LIKE" }, &[&input, &patterns], span)?;
-        let matching = ArrayMatch { fold: matching.fold || input.ty().is_citext(), ..matching };
+        self.refuse_nondeterministic(
+            if matching.regex { "regular expressions" } else { "LIKE" },
+            &[&input, &patterns],
+            span,
+        )?;
+        let matching = PatternArrayMatch { fold: matching.fold || input.ty().is_citext(), ..matching };
         let input = match input.ty() {
-            Type::Char(_) if keeps_padding(left) => without_marks(input.uncollated()),
+            Type::Char(_) if keeps_padding(left) => strip_padding_casts(input.uncollated()),
             Type::Char(_) if self.is_new_text() => {
-                self.note(|notes| notes.casts.padded.push(unnest(array).span()));
-                without_marks(input.uncollated())
+                self.record_note(|notes| notes.casts.padded.push(strip_parentheses(array).span()));
+                strip_padding_casts(input.uncollated())
             }
             _ => self.coerce(input, &Type::Text, CastKind::Implicit, span)?,
         };
         let patterns = self.coerce(patterns, &Type::array_of(Type::Text), CastKind::Implicit, array.span())?;
         Ok(Expr::Call {
-            function: &syntax::MATCH_ARRAY,
+            function: &syntax::MATCH_PATTERN_ARRAY,
             args: [input, patterns]
                 .into_iter()
                 .chain([matching.regex, matching.fold, matching.negated, matching.all].map(Expr::bool))
@@ -406,20 +428,26 @@ impl Binder<'_> {
             }
             _ => (self.row_parts(left)?, written.map(|(written, _)| written)),
         };
-        let (left, query) = self.beside_query(left, (op, of_fields), query, span)?;
+        let (left, query) = self.coerce_with_subquery_columns(left, (op, of_fields), query, span)?;
         let kind = SubqueryKind::Quantified { left, op, all };
         Ok(Expr::Subquery(Box::new(Subquery { kind, query, ty: Type::Bool })))
     }
 
     /// Casts values and the columns of the subquery that they are compared with to common types.
-    fn beside_query(&mut self, left: Vec<Expr>, op: RowOp<'_>, query: Query, span: Span) -> Result<(Vec<Expr>, Query)> {
+    fn coerce_with_subquery_columns(
+        &mut self,
+        left: Vec<Expr>,
+        op: RowComparisonOp<'_>,
+        query: Query,
+        span: Span,
+    ) -> Result<(Vec<Expr>, Query)> {
         if query.columns.len() != left.len() {
             let what = if query.columns.len() > left.len() { "many" } else { "few" };
             return self.fail(SqlState::SYNTAX_ERROR, format!("subquery has too {what} columns"), span);
         }
         let mut casts = Vec::with_capacity(left.len());
         for (left, col) in left.into_iter().zip(query.columns.clone()) {
-            casts.push(self.pair(op, left, col.expr(), span)?);
+            casts.push(self.coerce_field_pair(op, left, col.expr(), span)?);
         }
         let (left, right): (Vec<Expr>, Vec<Expr>) = casts.into_iter().unzip();
         Ok((left, self.extend_query(query, right)))
@@ -427,7 +455,7 @@ impl Binder<'_> {
 }
 
 /// Whether all candidates can be compared with `left` in one type, which changes no result.
-fn has_one_comparison(left: &Type, candidates: &[Expr]) -> bool {
+fn has_common_comparison_type(left: &Type, candidates: &[Expr]) -> bool {
     if *left == Type::Unknown {
         return common_type(&Vec::from_iter(candidates.iter().map(|it| it.ty().clone())), "IN").is_ok();
     }
@@ -438,22 +466,22 @@ fn has_one_comparison(left: &Type, candidates: &[Expr]) -> bool {
 }
 
 /// Whether strings of this type can be equal although they differ as `text`.
-pub(in crate::binder) fn compares_unlike_text(ty: &Type) -> bool {
+pub(in crate::binder) fn has_non_bytewise_equality(ty: &Type) -> bool {
     ty.is_citext() || matches!(ty.base(), Type::Char(_))
 }
 
 /// Whether an operand ends in `::bpchar::bpchar`, the marker in a stored text for patterns that see the padding. A
 /// single cast cannot be the marker: texts of earlier releases use it for the value without the padding.
 pub(in crate::binder) fn keeps_padding(operand: &ast::Expr) -> bool {
-    fn uncast(expr: &ast::Expr) -> Option<&ast::Expr> {
+    fn strip_bpchar_cast(expr: &ast::Expr) -> Option<&ast::Expr> {
         let ast::Expr::Cast { kind: _, expr: input, data_type, format: _ } = expr else { return None };
         (data_type.to_string() == "bpchar").then_some(&**input)
     }
-    uncast(operand).and_then(uncast).is_some()
+    strip_bpchar_cast(operand).and_then(strip_bpchar_cast).is_some()
 }
 
 /// A `char(n)` without its casts to `bpchar`, so that a statement and the index that it repeats have equal expressions.
-fn without_marks(mut operand: Expr) -> Expr {
+fn strip_padding_casts(mut operand: Expr) -> Expr {
     while let Expr::Cast { input, to: Type::Char(None), .. } = &operand
         && matches!(input.ty(), Type::Char(_))
     {
@@ -463,7 +491,7 @@ fn without_marks(mut operand: Expr) -> Expr {
 }
 
 /// The matching that an operator of patterns means.
-pub(super) fn array_match(op: &ast::BinaryOperator, all: bool) -> Option<ArrayMatch> {
+pub(super) fn array_match(op: &ast::BinaryOperator, all: bool) -> Option<PatternArrayMatch> {
     use ast::BinaryOperator as B;
     let (regex, fold, negated) = match op {
         B::PGRegexMatch => (true, false, false),
@@ -477,7 +505,7 @@ pub(super) fn array_match(op: &ast::BinaryOperator, all: bool) -> Option<ArrayMa
         B::PGCustomBinaryOperator(name) => return array_match(&named_operator(name.last()?)?, all),
         _ => return None,
     };
-    Some(ArrayMatch { regex, fold, negated, all })
+    Some(PatternArrayMatch { regex, fold, negated, all })
 }
 
 fn row_comparison(op: CompareOp, pairs: Vec<(Expr, Expr)>) -> Expr {
@@ -491,7 +519,7 @@ fn row_comparison(op: CompareOp, pairs: Vec<(Expr, Expr)>) -> Expr {
         _ => {
             // The first parts alone follow from the whole, and an index can serve them: (a, b) > (1, 2) has a >= 1.
             let or_equal = if matches!(op, CompareOp::Lt | CompareOp::Le) { CompareOp::Le } else { CompareOp::Ge };
-            let first = pairs.first().filter(|(left, right)| is_plain(left) && is_plain(right));
+            let first = pairs.first().filter(|(left, right)| is_cheap_to_repeat(left) && is_cheap_to_repeat(right));
             let mut parts: Vec<Expr> =
                 first.map(|(left, right)| Expr::compare(or_equal, left.clone(), right.clone())).into_iter().collect();
             let (left, right) = pairs.into_iter().unzip();
@@ -503,13 +531,13 @@ fn row_comparison(op: CompareOp, pairs: Vec<(Expr, Expr)>) -> Expr {
 }
 
 /// Whether reading a value twice costs nothing and changes nothing.
-fn is_plain(expr: &Expr) -> bool {
+fn is_cheap_to_repeat(expr: &Expr) -> bool {
     matches!(expr, Expr::Column { .. } | Expr::Literal { .. } | Expr::Parameter { .. })
 }
 
-pub(in crate::binder) fn unnest(expr: &ast::Expr) -> &ast::Expr {
+pub(in crate::binder) fn strip_parentheses(expr: &ast::Expr) -> &ast::Expr {
     match expr {
-        ast::Expr::Nested(inner) => unnest(inner),
+        ast::Expr::Nested(inner) => strip_parentheses(inner),
         other => other,
     }
 }

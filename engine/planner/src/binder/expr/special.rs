@@ -8,7 +8,7 @@ use sqlparser::ast::{self, Spanned};
 
 impl Binder<'_> {
     /// The forms that `Binder::expr` does not know itself.
-    pub(in crate::binder) fn special(&mut self, expr: &ast::Expr) -> Result<Expr> {
+    pub(in crate::binder) fn bind_keyword_function(&mut self, expr: &ast::Expr) -> Result<Expr> {
         use ast::Expr as E;
         let span = expr.span();
         match expr {
@@ -23,12 +23,12 @@ impl Binder<'_> {
                 self.call("extract", vec![field, input], span)
             }
             E::Ceil { expr: input, field: ast::CeilFloorKind::DateTimeField(ast::DateTimeField::NoDateTime) } => {
-                self.call_of("ceil", &[input], span)
+                self.bind_call_by_name("ceil", &[input], span)
             }
             E::Floor { expr: input, field: ast::CeilFloorKind::DateTimeField(ast::DateTimeField::NoDateTime) } => {
-                self.call_of("floor", &[input], span)
+                self.bind_call_by_name("floor", &[input], span)
             }
-            E::Position { expr: part, r#in: whole } => self.call_of("position", &[whole, part], span),
+            E::Position { expr: part, r#in: whole } => self.bind_call_by_name("position", &[whole, part], span),
             // SUBSTR, and commas instead of FROM and FOR, mean the same.
             E::Substring { expr: input, substring_from, substring_for, special: _, shorthand: _ } => {
                 self.substring(input, substring_from.as_deref(), substring_for.as_deref(), span)
@@ -42,12 +42,12 @@ impl Binder<'_> {
                 let mut args: Vec<&ast::Expr> = vec![input];
                 args.extend(trim_what.as_deref());
                 args.extend(trim_characters.iter().flatten());
-                self.call_of(name, &args, span)
+                self.bind_call_by_name(name, &args, span)
             }
             E::Overlay { expr: input, overlay_what, overlay_from, overlay_for } => {
                 let mut args: Vec<&ast::Expr> = vec![input, overlay_what, overlay_from];
                 args.extend(overlay_for.as_deref());
-                self.call_of("overlay", &args, span)
+                self.bind_call_by_name("overlay", &args, span)
             }
             E::IsNormalized { expr: input, form, negated } => {
                 let form = form.iter().map(|form| Expr::literal(Value::text(form.to_string()), Type::Text));
@@ -55,15 +55,15 @@ impl Binder<'_> {
                 let holds = self.call("is_normalized", args, span)?;
                 Ok(if *negated { Expr::Not(Box::new(holds)) } else { holds })
             }
-            E::AtTimeZone { timestamp, time_zone } => self.call_of("timezone", &[time_zone, timestamp], span),
-            _ => Err(self.at(
+            E::AtTimeZone { timestamp, time_zone } => self.bind_call_by_name("timezone", &[time_zone, timestamp], span),
+            _ => Err(self.locate_error(
                 Error::unsupported("this form of expression is not supported", "Use plain functions and operators."),
                 span,
             )),
         }
     }
 
-    fn call_of(&mut self, name: &str, args: &[&ast::Expr], span: sqlparser::tokenizer::Span) -> Result<Expr> {
+    fn bind_call_by_name(&mut self, name: &str, args: &[&ast::Expr], span: sqlparser::tokenizer::Span) -> Result<Expr> {
         let mut bound = Vec::with_capacity(args.len());
         for arg in args {
             bound.push(self.expr(arg)?);

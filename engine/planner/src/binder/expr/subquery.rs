@@ -11,31 +11,31 @@ impl Binder<'_> {
     /// Binds a subquery one level further in; its columns have types.
     pub(in crate::binder) fn subquery(&mut self, query: &ast::Query) -> Result<(Query, Vec<String>)> {
         let (query, names) = self.query(query)?;
-        Ok((self.decide_unknown(query), names))
+        Ok((self.resolve_unknown_columns(query), names))
     }
 
     pub(super) fn scalar_subquery(&mut self, query: &ast::Query) -> Result<Expr> {
         let (query, _) = self.subquery(query)?;
-        let ty = self.only_column(&query, "subquery must return only one column")?;
+        let ty = self.single_column_type(&query, "subquery must return only one column")?;
         Ok(Expr::Subquery(Box::new(Subquery { kind: SubqueryKind::Scalar, query, ty })))
     }
 
     /// `ARRAY(SELECT ...)`.
     pub(super) fn array_subquery(&mut self, query: &ast::Query) -> Result<Expr> {
         let (query, _) = self.subquery(query)?;
-        let ty = Type::array_of(self.only_column(&query, "subquery must return only one column")?);
+        let ty = Type::array_of(self.single_column_type(&query, "subquery must return only one column")?);
         Ok(Expr::Subquery(Box::new(Subquery { kind: SubqueryKind::Array, query, ty })))
     }
 
     pub(in crate::binder) fn exists(&mut self, query: &ast::Query, negated: bool) -> Result<Expr> {
         let (query, _) = self.subquery(query)?;
         // Whether a row exists depends neither on the select list nor on the order.
-        let query = Query { rel: without_output(query.rel), columns: Vec::new() };
+        let query = Query { rel: strip_output_steps(query.rel), columns: Vec::new() };
         let exists = Expr::Subquery(Box::new(Subquery { kind: SubqueryKind::Exists, query, ty: Type::Bool }));
         Ok(if negated { Expr::Not(Box::new(exists)) } else { exists })
     }
 
-    fn only_column(&self, query: &Query, message: &str) -> Result<Type> {
+    fn single_column_type(&self, query: &Query, message: &str) -> Result<Type> {
         match query.columns.as_slice() {
             [only] => Ok(only.ty.clone()),
             _ => self.fail(SqlState::SYNTAX_ERROR, message.to_string(), sqlparser::tokenizer::Span::empty()),
@@ -64,7 +64,7 @@ impl Binder<'_> {
     }
 
     /// Columns of literals whose type is still unknown become text.
-    pub(in crate::binder) fn decide_unknown(&mut self, query: Query) -> Query {
+    pub(in crate::binder) fn resolve_unknown_columns(&mut self, query: Query) -> Query {
         if query.columns.iter().all(|col| col.ty != Type::Unknown) {
             return query;
         }
@@ -80,9 +80,9 @@ impl Binder<'_> {
 }
 
 /// The relation without the steps that only its output needs.
-fn without_output(rel: Rel) -> Rel {
+fn strip_output_steps(rel: Rel) -> Rel {
     match rel {
-        Rel::Extend { input, .. } | Rel::Sort { input, .. } => without_output(*input),
+        Rel::Extend { input, .. } | Rel::Sort { input, .. } => strip_output_steps(*input),
         other => other,
     }
 }

@@ -7,10 +7,10 @@
 //!  SET a[2] = 9, a[4] = 1       a becomes f(f(a, 2, 9), 4, 1)
 //! ```
 //! sqlparser knows no subscripts on the left of an assignment. The front parser writes `a[2] = 9` as `a = target[2] = 9`,
-//! where `target` is [`TARGET`], and [`take_target`] undoes it.
+//! where `target` is [`ASSIGNMENT_TARGET_MARKER`], and [`split_subscript_assignment`] undoes it.
 
 use crate::binder::Binder;
-use crate::parser::TARGET;
+use crate::parser::ASSIGNMENT_TARGET_MARKER;
 use crate::plan::{Expr, Operator};
 use quorate_function::extension::hstore;
 use quorate_function::syntax;
@@ -44,10 +44,10 @@ impl Binder<'_> {
             self.expr(root)?
         } else {
             names.extend(more);
-            self.compound(&names)?
+            self.bind_compound_identifier(&names)?
         };
         if *value.ty() == Type::Unknown {
-            value = self.decided(value)?;
+            value = self.resolve_unknown_to_text(value)?;
         }
         loop {
             let length = chain.iter().take_while(|access| matches!(access, AccessExpr::Subscript(_))).count();
@@ -56,14 +56,21 @@ impl Binder<'_> {
                 [AccessExpr::Dot(ast::Expr::Identifier(name)), rest @ ..] => (self.row_field(value, name)?, rest),
                 [AccessExpr::Dot(_), ..] => {
                     let error = Error::unsupported("this form of field is not supported", "Name the field.");
-                    return Err(self.at(error, span));
+                    return Err(self.locate_error(error, span));
                 }
-                [AccessExpr::Subscript(_), ..] => (self.element(value, &chain[..length], span)?, &chain[length..]),
+                [AccessExpr::Subscript(_), ..] => {
+                    (self.bind_element_access(value, &chain[..length], span)?, &chain[length..])
+                }
             };
         }
     }
 
-    pub(in crate::binder) fn element(&mut self, value: Expr, chain: &[AccessExpr], span: Span) -> Result<Expr> {
+    pub(in crate::binder) fn bind_element_access(
+        &mut self,
+        value: Expr,
+        chain: &[AccessExpr],
+        span: Span,
+    ) -> Result<Expr> {
         if *value.ty() == Type::Jsonb {
             let path = self.jsonb_path(chain, span)?;
             return Ok(Expr::Call {
@@ -74,7 +81,11 @@ impl Binder<'_> {
         }
         if value.ty().is_hstore() {
             let key = self.hstore_key(chain, span)?;
-            return Ok(Expr::Call { function: &hstore::FETCH, args: vec![value, key], ty: Type::Text });
+            return Ok(Expr::Call {
+                function: &hstore::HSTORE_SUBSCRIPT_FETCH,
+                args: vec![value, key],
+                ty: Type::Text,
+            });
         }
         if let (Type::Name, [AccessExpr::Subscript(Subscript::Index { index })]) = (value.ty(), chain) {
             // A name is an array of characters from 0.
@@ -88,17 +99,17 @@ impl Binder<'_> {
             let message = format!("cannot subscript type {ty} because it does not support subscripting");
             return self.fail(SqlState::DATATYPE_MISMATCH, message, span);
         };
-        let bounds = self.bounds(chain, span)?;
+        let bounds = self.bind_subscript_bounds(chain, span)?;
         if bounds.iter().all(|(lower, _)| lower.is_none()) {
             let indexes = bounds.into_iter().filter_map(|(_, index)| index).collect();
             return Ok(Expr::Subscript { array: Box::new(value), indexes, ty: element });
         }
         let ty = value.ty().clone();
-        Ok(Expr::Call { function: &syntax::ARRAY_SLICE, args: [vec![value], flat(bounds)].concat(), ty })
+        Ok(Expr::Call { function: &syntax::ARRAY_SLICE, args: [vec![value], flatten_bounds(bounds)].concat(), ty })
     }
 
     /// Lower and upper subscripts. A plain one has no lower; a bound left out of a slice is a literal NULL of unknown type.
-    fn bounds(&mut self, chain: &[AccessExpr], span: Span) -> Result<Vec<(Option<Expr>, Option<Expr>)>> {
+    fn bind_subscript_bounds(&mut self, chain: &[AccessExpr], span: Span) -> Result<Vec<(Option<Expr>, Option<Expr>)>> {
         let mut bounds = Vec::with_capacity(chain.len());
         for access in chain {
             bounds.push(match access {
@@ -112,7 +123,9 @@ impl Binder<'_> {
                 }
                 _ => {
                     let hint = "Use subscripts such as a[1] and a[1:2].";
-                    return Err(self.at(Error::unsupported("this form of subscript is not supported", hint), span));
+                    return Err(
+                        self.locate_error(Error::unsupported("this form of subscript is not supported", hint), span)
+                    );
                 }
             });
         }
@@ -126,7 +139,9 @@ impl Binder<'_> {
 
     fn hstore_key(&mut self, chain: &[AccessExpr], span: Span) -> Result<Expr> {
         let [AccessExpr::Subscript(Subscript::Index { index })] = chain else {
-            return Err(self.at(Error::unsupported("hstore allows only one subscript", "Write h['key']."), span));
+            return Err(
+                self.locate_error(Error::unsupported("hstore allows only one subscript", "Write h['key']."), span)
+            );
         };
         let key = self.expr(index)?;
         self.coerce(key, &Type::Text, CastKind::Assignment, index.span())
@@ -144,9 +159,10 @@ impl Binder<'_> {
             if !step.ty().is_string() && !step.ty().is_integer() {
                 let message = format!("subscript type {} is not supported", step.ty().sql_name());
                 let error = Error::new(SqlState::DATATYPE_MISMATCH, message);
-                return Err(
-                    self.at(error.with_hint("jsonb subscript must be coercible to either integer or text."), span)
-                );
+                return Err(self.locate_error(
+                    error.with_hint("jsonb subscript must be coercible to either integer or text."),
+                    span,
+                ));
             }
             path.push(self.coerce(step, &Type::Text, CastKind::Assignment, index.span())?);
         }
@@ -154,7 +170,7 @@ impl Binder<'_> {
     }
 
     /// The new value of a column of which a part is assigned; `old` is the value before.
-    pub(in crate::binder) fn assigned_part(
+    pub(in crate::binder) fn bind_subscript_assignment(
         &mut self,
         old: Expr,
         chain: &[AccessExpr],
@@ -166,24 +182,24 @@ impl Binder<'_> {
         if ty == Type::Jsonb {
             let path = self.jsonb_path(chain, span)?;
             let path = Expr::Array { elements: path, ty: Type::array_of(Type::Text) };
-            let part = self.assign_named(bound, &Type::Jsonb, Some(column), span)?;
+            let part = self.coerce_for_named_column(bound, &Type::Jsonb, Some(column), span)?;
             return Ok(Expr::Call { function: &syntax::JSONB_ASSIGN, args: vec![old, path, part], ty });
         }
         if ty.is_hstore() {
             let (key, part) =
-                (self.hstore_key(chain, span)?, self.assign_named(bound, &Type::Text, Some(column), span)?);
-            return Ok(Expr::Call { function: &hstore::ASSIGN, args: vec![old, key, part], ty });
+                (self.hstore_key(chain, span)?, self.coerce_for_named_column(bound, &Type::Text, Some(column), span)?);
+            return Ok(Expr::Call { function: &hstore::HSTORE_SUBSCRIPT_ASSIGN, args: vec![old, key, part], ty });
         }
         let Some(element) = ty.element().cloned() else {
             let message = format!("cannot subscript type {} because it does not support subscripting", ty.sql_name());
             return self.fail(SqlState::DATATYPE_MISMATCH, message, span);
         };
-        let bounds = self.bounds(chain, span)?;
+        let bounds = self.bind_subscript_bounds(chain, span)?;
         let is_slice = bounds.iter().any(|(lower, _)| lower.is_some());
-        let part = self.assign_named(bound, if is_slice { &ty } else { &element }, Some(column), span)?;
+        let part = self.coerce_for_named_column(bound, if is_slice { &ty } else { &element }, Some(column), span)?;
         let function = if is_slice { &syntax::ARRAY_ASSIGN_SLICE } else { &syntax::ARRAY_ASSIGN };
         let subscripts = match is_slice {
-            true => flat(bounds),
+            true => flatten_bounds(bounds),
             false => bounds.into_iter().filter_map(|(_, index)| index).collect(),
         };
         Ok(Expr::Call { function, args: [vec![old, part], subscripts].concat(), ty })
@@ -191,17 +207,18 @@ impl Binder<'_> {
 }
 
 /// Pairs of bounds one after the other; a plain subscript n among slices means 1:n.
-fn flat(bounds: Vec<(Option<Expr>, Option<Expr>)>) -> Vec<Expr> {
+fn flatten_bounds(bounds: Vec<(Option<Expr>, Option<Expr>)>) -> Vec<Expr> {
     let one = || Expr::literal(Value::Int4(1), Type::Int4);
     let pair = |(lower, upper): (Option<Expr>, Option<Expr>)| [lower.unwrap_or_else(one), upper.unwrap_or_else(one)];
     bounds.into_iter().flat_map(pair).collect()
 }
 
 /// Subscripts of the target and the value, if `value` is what the front parser made of `column[...] = value`.
-pub(in crate::binder) fn take_target(value: &ast::Expr) -> Option<(Vec<AccessExpr>, ast::Expr)> {
-    let is_target = |root: &ast::Expr| matches!(root, ast::Expr::Identifier(name) if name.value == TARGET);
+pub(in crate::binder) fn split_subscript_assignment(value: &ast::Expr) -> Option<(Vec<AccessExpr>, ast::Expr)> {
+    let is_target =
+        |root: &ast::Expr| matches!(root, ast::Expr::Identifier(name) if name.value == ASSIGNMENT_TARGET_MARKER);
     let within = |input: &ast::Expr, wrap: fn(Box<ast::Expr>) -> ast::Expr| {
-        take_target(input).map(|(chain, inner)| (chain, wrap(Box::new(inner))))
+        split_subscript_assignment(input).map(|(chain, inner)| (chain, wrap(Box::new(inner))))
     };
     match value {
         ast::Expr::BinaryOp { left, op, right } => match &**left {
@@ -209,7 +226,7 @@ pub(in crate::binder) fn take_target(value: &ast::Expr) -> Option<(Vec<AccessExp
                 Some((access_chain.clone(), (**right).clone()))
             }
             // The value goes on with operators that bind no stronger than `=`.
-            left => take_target(left).map(|(chain, inner)| {
+            left => split_subscript_assignment(left).map(|(chain, inner)| {
                 (chain, ast::Expr::BinaryOp { left: Box::new(inner), op: op.clone(), right: right.clone() })
             }),
         },

@@ -10,7 +10,7 @@
 use crate::binder::Binder;
 use crate::binder::scope::{ScopeColumn, ScopeTable};
 use crate::catalog::access::acl::Rights;
-use crate::catalog::table::row_stamp::{STAMP_COLUMN, XMIN};
+use crate::catalog::table::row_stamp::{XMIN_COLUMN_ID, XMIN_NAME};
 use crate::catalog::{CatalogView, ColumnId, Table, TableId, quote_ident, system};
 use crate::plan::Expr;
 use crate::plan::logical::Col;
@@ -22,7 +22,7 @@ use sqlparser::tokenizer::Span;
 use std::sync::Arc;
 
 /// The name of the hidden column that RETURNING of INSERT has in its scope.
-const XMAX: &str = "\0xmax";
+const HIDDEN_XMAX_NAME: &str = "\0xmax";
 
 impl Binder<'_> {
     /// The system column of this name, if it is one; for a table whose own columns have other names.
@@ -40,33 +40,33 @@ impl Binder<'_> {
                 Some(partitioned) => self.partition_oid(partitioned, table),
                 None => Ok(Expr::literal(Value::Oid(relation), Type::Oid)),
             };
-            return Some(oid.map(|oid| self.where_found(table, oid)));
+            return Some(oid.map(|oid| self.null_if_unmatched(table, oid)));
         }
         if name == "xmin" && system::by_oid(relation).is_some() {
             // Every catalog change counts as a new version of all catalog rows.
             let version = self.context.catalog.version() as u32;
-            return Some(Ok(self.where_found(table, Expr::literal(Value::Oid(version), Type::Xid))));
+            return Some(Ok(self.null_if_unmatched(table, Expr::literal(Value::Oid(version), Type::Xid))));
         }
-        if name == XMIN
+        if name == XMIN_NAME
             && !self.of_catalog
             && let Some(own) = self.context.catalog.table(TableId(relation))
         {
-            if own.plain_view().is_some() || table.row_type.is_some() {
+            if own.non_materialized_view().is_some() || table.row_type.is_some() {
                 return None;
             }
-            if !own.has_stamps() {
-                return Some(Err(self.at(no_stamps(self.context.catalog, own), span)));
+            if !own.has_xmin_stamps() {
+                return Some(Err(self.locate_error(xmin_unavailable_error(self.context.catalog, own), span)));
             }
             // As in PostgreSQL, rights on single columns do not show it.
-            let col = self.col_of(table, own, STAMP_COLUMN)?;
-            self.reads(col.id);
+            let col = self.col_of(table, own, XMIN_COLUMN_ID)?;
+            self.record_column_read(col.id);
             return Some(Ok(col.expr()));
         }
         if name == "xmax"
-            && let Some(column) = table.columns.iter().find(|column| column.name == XMAX)
+            && let Some(column) = table.columns.iter().find(|column| column.name == HIDDEN_XMAX_NAME)
         {
-            self.note_addition();
-            self.need_rows(relation, Rights::SELECT);
+            self.note_needs_version_5();
+            self.require_row_rights(relation, Rights::SELECT);
             // The policies of SELECT apply, as to any other column.
             table.columns.iter().for_each(|column| self.note_read(column.col.id));
             return Some(Ok(column.col.expr()));
@@ -76,7 +76,7 @@ impl Binder<'_> {
             && let Some(own) = self.context.catalog.table(TableId(relation))
         {
             // Views, subqueries and joins have no such column.
-            if own.plain_view().is_some() || table.row_type.is_some() {
+            if own.non_materialized_view().is_some() || table.row_type.is_some() {
                 return None;
             }
             let ctid = self.ctid(table, own)?;
@@ -84,21 +84,25 @@ impl Binder<'_> {
             let is_keyed = |leaf: &Arc<Table>| leaf.has_primary_key();
             if !own.has_primary_key() && self.context.catalog.leaves_of(own).iter().any(is_keyed) {
                 let message = "ctid is not supported where only the partitions of a table have a primary key";
-                return Some(Err(self.at(Error::unsupported(message, "Name the partition, or its key."), span)));
+                return Some(Err(
+                    self.locate_error(Error::unsupported(message, "Name the partition, or its key."), span)
+                ));
             }
             return Some(Ok(ctid));
         }
         let hint = match name {
             "xmax" => "It exists only in RETURNING of INSERT, where it is 0 unless the row was updated.",
-            XMIN => "Read it in the statement itself.",
+            XMIN_NAME => "Read it in the statement itself.",
             _ => "Name a row by its primary key; let the application count versions in a column of its own.",
         };
-        Some(Err(self.at(Error::unsupported(format!("the system column \"{name}\" is not supported"), hint), span)))
+        Some(Err(
+            self.locate_error(Error::unsupported(format!("the system column \"{name}\" is not supported"), hint), span)
+        ))
     }
 
     /// The column that a scope needs for `xmax` to be found in it.
     pub(in crate::binder) fn xmax_column(&mut self) -> ScopeColumn {
-        ScopeColumn { name: XMAX.to_owned(), col: self.new_col(Type::Xid), hidden: true }
+        ScopeColumn { name: HIDDEN_XMAX_NAME.to_owned(), col: self.new_col(Type::Xid), hidden: true }
     }
 
     /// The column of a scope that stands for a column of its table, even a hidden one.
@@ -111,20 +115,23 @@ impl Binder<'_> {
     fn ctid(&self, scope: &ScopeTable, table: &Table) -> Option<Expr> {
         let keys = table.primary.columns.iter().map(|key| self.col_of(scope, table, key.column));
         let cols: Vec<&Col> = keys.collect::<Option<_>>()?;
-        cols.iter().for_each(|col| self.reads(col.id));
+        cols.iter().for_each(|col| self.record_column_read(col.id));
         let mut key = Vec::from_iter(cols.iter().map(|col| col.expr()));
         if !table.has_primary_key() {
             return key.pop();
         }
-        self.note_addition();
-        self.note(|notes| notes.by_key.extend(cols.iter().map(|col| col.id)));
-        let function =
-            if matches!(&key[..], [only] if only.ty().is_integer()) { &tid::OF_INTEGER } else { &tid::OF_KEY };
+        self.note_needs_version_5();
+        self.record_note(|notes| notes.by_key.extend(cols.iter().map(|col| col.id)));
+        let function = if matches!(&key[..], [only] if only.ty().is_integer()) {
+            &tid::CTID_OF_INTEGER_KEY
+        } else {
+            &tid::CTID_OF_KEY
+        };
         Some(Expr::Call { function, args: key, ty: TID.ty() })
     }
 
     /// The `ctid` of a table without a primary key as a `tid`, if it is compared with one.
-    pub(super) fn row_id_beside(&self, expr: Expr, other: &Type) -> Expr {
+    pub(super) fn coerce_row_id_to_tid(&self, expr: Expr, other: &Type) -> Expr {
         let is_row_id = |slot| {
             let (table, column) = self.facts.get(slot)?.origin?;
             Some(self.context.catalog.table(table)?.column(column)?.is_rowid())
@@ -133,7 +140,7 @@ impl Binder<'_> {
             Expr::Column { slot, ty: Type::Int8 }
                 if other.base_type() == Some(&TID) && is_row_id(slot) == Some(true) =>
             {
-                Expr::Call { function: &tid::OF_INTEGER, args: vec![expr], ty: TID.ty() }
+                Expr::Call { function: &tid::CTID_OF_INTEGER_KEY, args: vec![expr], ty: TID.ty() }
             }
             _ => expr,
         }
@@ -141,7 +148,7 @@ impl Binder<'_> {
 }
 
 /// The refusal of `xmin` in a table without stamps.
-fn no_stamps(catalog: &CatalogView, table: &Table) -> Error {
+fn xmin_unavailable_error(catalog: &CatalogView, table: &Table) -> Error {
     let message = format!("{} \"{}\" does not keep the system column \"xmin\"", table.kind(), table.name);
     if table.view.is_some() {
         return Error::unsupported(message, "Read it in the tables that its query names.");

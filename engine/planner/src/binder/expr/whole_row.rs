@@ -23,7 +23,7 @@ use std::sync::Arc;
 
 /// The name of a hidden column that has the row type of a relation. The relation's current columns follow it, also
 /// hidden.
-const WHOLE: &str = "\0row";
+const HIDDEN_WHOLE_ROW_NAME: &str = "\0row";
 
 impl Binder<'_> {
     /// Gives the table of a stored query its whole row, which is made of these columns of its relation.
@@ -34,27 +34,27 @@ impl Binder<'_> {
         columns: impl Iterator<Item = Col>,
     ) {
         let Some(ty) = relation.row_type() else { return };
-        table.columns.push(ScopeColumn { name: WHOLE.to_owned(), col: self.new_col(ty), hidden: true });
+        table.columns.push(ScopeColumn { name: HIDDEN_WHOLE_ROW_NAME.to_owned(), col: self.new_col(ty), hidden: true });
         table.columns.extend(columns.map(|col| ScopeColumn { name: String::new(), col, hidden: true }));
     }
 
     /// The fields that `name.*` adds to a ROW.
-    pub(super) fn listed_fields(&mut self, name: &ast::ObjectName, star: &ast::Expr) -> Result<Vec<Expr>> {
-        let (schema, alias) = self.qualified(name)?;
+    pub(super) fn expand_star_in_row(&mut self, name: &ast::ObjectName, star: &ast::Expr) -> Result<Vec<Expr>> {
+        let (schema, alias) = self.split_qualified_name(name)?;
         let Some(table) = self.scope_table(schema.as_deref(), &alias) else {
             return self.expr(star).map(|row| if let Expr::Row { fields, .. } = row { fields } else { vec![row] });
         };
-        self.note(|notes| notes.rows.push(crate::binder::scope::name_span(name)));
-        self.see_listed(&table.columns, crate::binder::scope::name_span(name));
+        self.record_note(|notes| notes.rows.push(crate::binder::scope::name_span(name)));
+        self.note_row_star_columns(&table.columns, crate::binder::scope::name_span(name));
         let shown = table.columns.iter().filter(|column| !column.hidden);
-        Ok(shown.inspect(|column| self.reads(column.col.id)).map(|column| column.col.expr()).collect())
+        Ok(shown.inspect(|column| self.record_column_read(column.col.id)).map(|column| column.col.expr()).collect())
     }
 
     /// The name of a relation where a column is expected: its row, or the value of a function.
-    pub(super) fn named_relation(&mut self, name: &ast::Ident) -> Option<Expr> {
+    pub(super) fn bind_relation_as_value(&mut self, name: &ast::Ident) -> Option<Expr> {
         let alias = ident(name);
         let Some(column) = self.function_value(&alias) else {
-            self.note(|notes| {
+            self.record_note(|notes| {
                 let first = self.scope_table(None, &alias).and_then(|table| table.columns.first());
                 let mut values = self.levels.iter().flat_map(|level| &level.scope.values);
                 if first.is_some_and(|first| values.any(|value| value.is_field && value.col.id == first.col.id)) {
@@ -65,9 +65,9 @@ impl Binder<'_> {
             });
             return self.whole_row(None, &alias, name.span);
         };
-        self.reads(column.col.id);
-        self.see(column.col.id, &column.name, name.span);
-        self.note(|notes| notes.values.push((name.span, alias)));
+        self.record_column_read(column.col.id);
+        self.note_column_ref(column.col.id, &column.name, name.span);
+        self.record_note(|notes| notes.values.push((name.span, alias)));
         Some(column.col.expr())
     }
 
@@ -84,23 +84,23 @@ impl Binder<'_> {
     pub(in crate::binder) fn whole_row(&self, schema: Option<&str>, alias: &str, span: Span) -> Option<Expr> {
         let table = self.scope_table(schema, alias)?;
         let row = self.row_of_columns(table);
-        self.note(|notes| notes.rows.push(span));
+        self.record_note(|notes| notes.rows.push(span));
         // The row of a relation needs the right to read each column, but depends on none of them.
         let notes = if row.ty().is_composite() { self.notes.take() } else { None };
         row.walk(&mut |part| {
             if let Expr::Column { slot, .. } = part {
-                self.reads(*slot);
+                self.record_column_read(*slot);
             }
         });
         if notes.is_some() {
             self.notes.replace(notes);
         }
-        Some(self.where_found(table, row))
+        Some(self.null_if_unmatched(table, row))
     }
 
     /// The row has the type of its table or function if its columns are theirs.
     fn row_of_columns(&self, table: &ScopeTable) -> Expr {
-        if let Some(at) = table.columns.iter().position(|column| column.name == WHOLE) {
+        if let Some(at) = table.columns.iter().position(|column| column.name == HIDDEN_WHOLE_ROW_NAME) {
             let fields = table.columns[at + 1..].iter().map(|column| column.col.expr()).collect();
             return Expr::Row { fields, ty: table.columns[at].col.ty.clone() };
         }
@@ -130,9 +130,14 @@ impl Binder<'_> {
     }
 
     /// `(row).*`, whose star is at `star`.
-    pub(in crate::binder) fn all_fields(&mut self, row: Expr, star: Span, span: Span) -> Result<Vec<(String, Expr)>> {
+    pub(in crate::binder) fn expand_row_star(
+        &mut self,
+        row: Expr,
+        star: Span,
+        span: Span,
+    ) -> Result<Vec<(String, Expr)>> {
         let (noted, mut fields) = (self.attributes_to_note(row.ty()), self.row_fields_of(row, span)?);
-        let kept = match self.placed(star) {
+        let kept = match self.stored_target_at(star) {
             Some(NameTarget::Attributes(holder, kept)) => Some((*holder, kept.clone())),
             _ => {
                 noted.map(|(holder, ids)| (holder, ids.into_iter().zip(fields.iter().map(|it| it.0.clone())).collect()))
@@ -168,7 +173,7 @@ impl Binder<'_> {
         self.notes.replace(notes);
         let (row, wanted) = (row?, ident(name));
         let table = self.scope_table(None, &ident(alias));
-        let Some(table) = table.filter(|table| row == self.where_found(table, self.row_of_columns(table))) else {
+        let Some(table) = table.filter(|table| row == self.null_if_unmatched(table, self.row_of_columns(table))) else {
             return Ok(None);
         };
         let mut named = table.columns.iter().filter(|column| !column.hidden && column.name == wanted);
@@ -180,7 +185,7 @@ impl Binder<'_> {
                 name.span,
             );
         }
-        self.note(|notes| notes.columns_as_fields.push((alias.span, name.span)));
+        self.record_note(|notes| notes.columns_as_fields.push((alias.span, name.span)));
         Ok(Some(column.col.expr()))
     }
 
@@ -203,7 +208,7 @@ impl Binder<'_> {
                     "column notation .{wanted} applied to type {}, which is not a composite type",
                     other.sql_name()
                 );
-                return Err(self.at(Error::new(SqlState::WRONG_OBJECT_TYPE, message), name.span));
+                return Err(self.locate_error(Error::new(SqlState::WRONG_OBJECT_TYPE, message), name.span));
             }
         };
         match found {
@@ -231,13 +236,18 @@ pub(super) fn field_at(row: &Expr, at: usize, ty: Type) -> Expr {
 }
 
 /// The type for a column that holds a value, given as `ty` with the value's own collation. The fields of an anonymous row get their
-/// collations only here, in a query: the keys of indexes and the checks that were stored rely on the type that [`anonymous`] gives.
+/// collations only here, in a query: the keys of indexes and the checks that were stored rely on the type that [`anonymous_row_type`] gives.
 pub(in crate::binder) fn with_field_collations(value: &Expr, ty: Type) -> Type {
     let Type::Row(row) = &ty else { return ty };
     let first = match value {
         Expr::Row { fields, .. } if !ty.is_composite() && fields.len() == row.fields.len() => {
             let collated = row.fields.iter().zip(fields).map(|((name, ty), field)| {
-                (name.clone(), stack::descend(|| with_field_collations(field, field.derivation().carried_by(ty))))
+                (
+                    name.clone(),
+                    stack::recurse_metered(|| {
+                        with_field_collations(field, field.collation_derivation().apply_to_type(ty))
+                    }),
+                )
             });
             return Type::Row(Arc::new(RowType { table: row.table.clone(), oids: None, fields: collated.collect() }));
         }
@@ -246,13 +256,13 @@ pub(in crate::binder) fn with_field_collations(value: &Expr, ty: Type) -> Type {
         _ => None,
     };
     match first {
-        Some(first) => stack::descend(|| with_field_collations(first, ty)),
+        Some(first) => stack::recurse_metered(|| with_field_collations(first, ty)),
         None => ty,
     }
 }
 
 /// The type of `ROW_COST(...)`: fields are called `f1`, `f2` and so on.
-pub(in crate::binder) fn anonymous(fields: &[Expr]) -> Type {
+pub(in crate::binder) fn anonymous_row_type(fields: &[Expr]) -> Type {
     let named = fields.iter().enumerate().map(|(at, field)| (format!("f{}", at + 1), field.compared_ty()));
     Type::Row(Arc::new(RowType { table: None, oids: None, fields: named.collect() }))
 }

@@ -7,7 +7,7 @@
 
 use super::call::CallParts;
 use crate::binder::Binder;
-use crate::binder::query::select::extended;
+use crate::binder::query::select::extend_with_columns;
 use crate::binder::routine::AggregateFinalizer;
 use crate::binder::scope::ident;
 use crate::plan::logical::{Col, ColId, Rel};
@@ -23,21 +23,21 @@ use sqlparser::tokenizer::Span;
 pub(in crate::binder) struct QueryWindows {
     /// Whether the clause that is being bound may call window functions.
     pub(in crate::binder) allowed: bool,
-    named: Vec<(String, Specification)>,
+    named: Vec<(String, BoundWindowSpec)>,
     /// The calls so far, each window with the columns of its calls.
     pub(in crate::binder) used: Vec<(Window, Vec<Col>)>,
 }
 
 impl QueryWindows {
     /// Whether a column is the value of a call.
-    pub(in crate::binder) fn makes(&self, id: ColId) -> bool {
+    pub(in crate::binder) fn produces_column(&self, id: ColId) -> bool {
         self.used.iter().flat_map(|(_, columns)| columns).any(|col| col.id == id)
     }
 }
 
 /// The contents of the parentheses after OVER.
 #[derive(Clone, Debug, Default)]
-struct Specification {
+struct BoundWindowSpec {
     partition: Vec<Expr>,
     order: Vec<SortKey>,
     frame: Option<FrameSpec>,
@@ -47,7 +47,7 @@ impl Binder<'_> {
     /// Binds a call that has OVER or WITHIN GROUP, or needs one; `None` for all others.
     pub(super) fn call_with_clause(&mut self, function: &ast::Function, call: &CallParts<'_>) -> Result<Option<Expr>> {
         let name = &call.name;
-        let is_ordered_set = AggregateFunction::named(name).is_some_and(AggregateFunction::is_ordered_set);
+        let is_ordered_set = AggregateFunction::by_name(name).is_some_and(AggregateFunction::is_ordered_set);
         let message = match (&function.over, function.within_group.as_slice()) {
             (None, []) if is_ordered_set => format!("WITHIN GROUP is required for ordered-set aggregate {name}"),
             (None, []) if WindowFunction::named(name).is_some() => {
@@ -58,7 +58,9 @@ impl Binder<'_> {
             (Some(over), []) if !is_ordered_set => return self.window_call(call, over).map(Some),
             (Some(_), _) => {
                 let message = format!("OVER is not supported for ordered-set aggregate {name}");
-                return Err(self.at(Error::unsupported(message, "Compute it with GROUP BY, and join."), call.span));
+                return Err(
+                    self.locate_error(Error::unsupported(message, "Compute it with GROUP BY, and join."), call.span)
+                );
             }
         };
         self.fail(SqlState::WRONG_OBJECT_TYPE, message, call.span)
@@ -77,7 +79,7 @@ impl Binder<'_> {
             }
             let specification = match definition {
                 ast::NamedWindowExpr::NamedWindow(other) => self.named_window(other)?,
-                ast::NamedWindowExpr::WindowSpec(specification) => self.specification(specification)?,
+                ast::NamedWindowExpr::WindowSpec(specification) => self.bind_window_spec(specification)?,
             };
             if let Some(level) = self.levels.last_mut() {
                 level.windows.named.push((ident(name), specification));
@@ -86,7 +88,7 @@ impl Binder<'_> {
         Ok(())
     }
 
-    fn named_window(&self, name: &ast::Ident) -> Result<Specification> {
+    fn named_window(&self, name: &ast::Ident) -> Result<BoundWindowSpec> {
         let wanted = ident(name);
         match self.levels.last().and_then(|level| level.windows.named.iter().find(|(known, _)| *known == wanted)) {
             Some((_, specification)) => Ok(specification.clone()),
@@ -94,10 +96,10 @@ impl Binder<'_> {
         }
     }
 
-    fn specification(&mut self, specification: &ast::WindowSpec) -> Result<Specification> {
+    fn bind_window_spec(&mut self, specification: &ast::WindowSpec) -> Result<BoundWindowSpec> {
         let ast::WindowSpec { window_name, partition_by, order_by, window_frame } = specification;
         let (exclusion, partition_by) = super::window_frame::exclusion_and_keys(partition_by);
-        let mut bound = Specification::default();
+        let mut bound = BoundWindowSpec::default();
         if let Some(name) = window_name {
             bound = self.named_window(name)?;
             let conflicts = [
@@ -114,10 +116,10 @@ impl Binder<'_> {
             }
         }
         for key in partition_by {
-            bound.partition.push(self.ordered_value(key)?);
+            bound.partition.push(self.bind_sort_expr(key)?);
         }
         for key in self.sort_by(order_by)? {
-            let expr = self.ordered_value(key.expr)?;
+            let expr = self.bind_sort_expr(key.expr)?;
             bound.order.push(SortKey { expr, descending: key.descending, nulls_first: key.nulls_first });
         }
         bound.frame = window_frame.as_ref().map(|frame| self.frame(frame, &bound.order, exclusion)).transpose()?;
@@ -125,9 +127,9 @@ impl Binder<'_> {
     }
 
     /// Binds an expression that rows are sorted by.
-    pub(super) fn ordered_value(&mut self, expr: &ast::Expr) -> Result<Expr> {
+    pub(super) fn bind_sort_expr(&mut self, expr: &ast::Expr) -> Result<Expr> {
         let bound = self.expr(expr)?;
-        let bound = self.decided(bound)?;
+        let bound = self.resolve_unknown_to_text(bound)?;
         if !bound.ty().is_orderable() {
             let message = format!("could not identify an ordering operator for type {}", bound.ty().sql_name());
             return self.fail(SqlState::UNDEFINED_FUNCTION, message, expr.span());
@@ -136,7 +138,7 @@ impl Binder<'_> {
     }
 
     fn window_call(&mut self, call: &CallParts<'_>, over: &ast::WindowType) -> Result<Expr> {
-        let clause = self.clause();
+        let clause = self.current_clause_name();
         let Some(level) = self.levels.last_mut().filter(|level| level.windows.allowed) else {
             return self.fail(
                 SqlState::WINDOWING_ERROR,
@@ -148,12 +150,12 @@ impl Binder<'_> {
         let mut finish = AggregateFinalizer::default();
         let bound = self.window_function(call, &mut finish).and_then(|function| match over {
             ast::WindowType::NamedWindow(name) => Ok((function, self.named_window(name)?)),
-            ast::WindowType::WindowSpec(specification) => Ok((function, self.specification(specification)?)),
+            ast::WindowType::WindowSpec(specification) => Ok((function, self.bind_window_spec(specification)?)),
         });
         if let Some(level) = self.levels.last_mut() {
             (level.windows.allowed, level.clause) = (true, clause);
         }
-        let ((mut function, args, mut ty), Specification { partition, mut order, frame }) = bound?;
+        let ((mut function, args, mut ty), BoundWindowSpec { partition, mut order, frame }) = bound?;
         self.collate_keys(&mut order)?;
         let partition = partition.into_iter().map(|key| self.equality_key(key)).collect::<Result<_>>()?;
         let mut of_strings = None;
@@ -163,14 +165,14 @@ impl Binder<'_> {
         }
         let span = call.span;
         let call = WindowCall { function, args, frame: frame.unwrap_or_default(), ty };
-        let value = self.gather_window(Window { partition, order, calls: Vec::new() }, call)?;
-        self.finished(super::collation::from_sort_key(value, of_strings), finish, span)
+        let value = self.register_window_call(Window { partition, order, calls: Vec::new() }, call)?;
+        self.apply_final_function(super::collation::from_sort_key(value, of_strings), finish, span)
     }
 
     /// The column of a call, which joins those of the same window.
-    fn gather_window(&mut self, window: Window, call: WindowCall) -> Result<Expr> {
+    fn register_window_call(&mut self, window: Window, call: WindowCall) -> Result<Expr> {
         let col =
-            self.new_col(crate::plan::analysis::collation::CollationDerivation::of(&call.args).carried_by(&call.ty));
+            self.new_col(crate::plan::analysis::collation::CollationDerivation::of(&call.args).apply_to_type(&call.ty));
         let level = self.levels.last_mut().ok_or_else(|| Error::internal("a window function outside of a query"))?;
         let used = &mut level.windows.used;
         let is_same = |(known, _): &(Window, _)| known.partition == window.partition && known.order == window.order;
@@ -195,10 +197,10 @@ impl Binder<'_> {
         finish: &mut AggregateFinalizer,
     ) -> Result<(WindowFunction, Vec<Expr>, Type)> {
         let hint = "Aggregate in a subquery.";
-        self.refuse(call.distinct, "DISTINCT in a window function", hint, call.span)?;
-        self.refuse(!call.order_by.is_empty(), "aggregate ORDER BY in a window function", hint, call.span)?;
-        let built_in = AggregateFunction::named(&call.name).filter(|it| *it != AggregateFunction::Grouping);
-        let aggregate = match self.defined_aggregate(call)? {
+        self.refuse_if(call.distinct, "DISTINCT in a window function", hint, call.span)?;
+        self.refuse_if(!call.order_by.is_empty(), "aggregate ORDER BY in a window function", hint, call.span)?;
+        let built_in = AggregateFunction::by_name(&call.name).filter(|it| *it != AggregateFunction::Grouping);
+        let aggregate = match self.bind_user_aggregate(call)? {
             Some((bound, own)) => {
                 *finish = own;
                 Some(bound)
@@ -206,10 +208,10 @@ impl Binder<'_> {
             None => built_in.map(|function| self.aggregate_call(function, call)).transpose()?,
         };
         if let Some(mut bound) = aggregate {
-            self.refuse_sets_in_window(&bound.args, call.span)?;
+            self.refuse_srf_in_window(&bound.args, call.span)?;
             // Arguments are computed before the window, and must not fail for rows that FILTER leaves out.
             if let Some(filter) = bound.filter.as_ref().filter(|filter| !filter.is_volatile()) {
-                for arg in bound.args.iter_mut().filter(|arg| !is_plain(arg)) {
+                for arg in bound.args.iter_mut().filter(|arg| !is_leaf_expr(arg)) {
                     *arg = Expr::Case {
                         ty: arg.ty().clone(),
                         branches: vec![(filter.clone(), arg.clone())],
@@ -221,7 +223,7 @@ impl Binder<'_> {
             return Ok((WindowFunction::Aggregate(Box::new(bound)), Vec::new(), ty));
         }
         let args = self.args(call)?;
-        self.refuse_sets_in_window(&args, call.span)?;
+        self.refuse_srf_in_window(&args, call.span)?;
         let Some(function) = WindowFunction::named(&call.name) else {
             if super::functions::table_function(&call.name).is_none() {
                 self.call(&call.name, args, call.span)?;
@@ -230,7 +232,7 @@ impl Binder<'_> {
                 format!("OVER specified, but {} is not a window function nor an aggregate function", call.name);
             return self.fail(SqlState::WRONG_OBJECT_TYPE, message, call.span);
         };
-        self.refuse(
+        self.refuse_if(
             call.filter.is_some(),
             "FILTER for a window function that is no aggregate",
             "Leave it out.",
@@ -240,8 +242,13 @@ impl Binder<'_> {
         Ok((function, args, ty))
     }
 
-    fn refuse_sets_in_window(&self, args: &[Expr], span: Span) -> Result<()> {
-        self.refuse(self.any_reads_set(args), "a set-returning function in a window function", "Call it in FROM.", span)
+    fn refuse_srf_in_window(&self, args: &[Expr], span: Span) -> Result<()> {
+        self.refuse_if(
+            self.any_reads_srf(args),
+            "a set-returning function in a window function",
+            "Call it in FROM.",
+            span,
+        )
     }
 
     /// The arguments cast to the types that the function takes, and the type of its result.
@@ -270,23 +277,27 @@ impl Binder<'_> {
             {
                 (vec![own(&ty), Type::Int4, own(&ty)], own(&ty))
             }
-            _ => return Err(self.no_function(function.name(), &types, span)),
+            _ => return Err(self.no_function_error(function.name(), &types, span)),
         };
         let cast = args.into_iter().zip(&takes).map(|(arg, ty)| self.coerce(arg, ty, CastKind::Implicit, span));
         Ok((cast.collect::<Result<_>>()?, ty))
     }
 
     /// The rows with the values of all windows.
-    pub(in crate::binder) fn windowed(&mut self, rel: Rel, mut windows: Vec<(Window, Vec<Col>)>) -> Result<Rel> {
+    pub(in crate::binder) fn add_window_operators(
+        &mut self,
+        rel: Rel,
+        mut windows: Vec<(Window, Vec<Col>)>,
+    ) -> Result<Rel> {
         let mut computed: Vec<(Col, Expr)> = Vec::new();
-        for expr in windows.iter_mut().flat_map(|(window, _)| window.exprs_mut()).filter(|expr| !is_plain(expr)) {
+        for expr in windows.iter_mut().flat_map(|(window, _)| window.exprs_mut()).filter(|expr| !is_leaf_expr(expr)) {
             interrupt::spend(computed.len())?;
             *expr = match computed.iter().find(|(_, known)| known == expr) {
                 Some((col, _)) => col.expr(),
-                None => self.computed(expr.clone(), &mut computed).expr(),
+                None => self.add_computed_column(expr.clone(), &mut computed).expr(),
             };
         }
-        let mut rel = extended(rel, computed);
+        let mut rel = extend_with_columns(rel, computed);
         // Without ORDER BY, rows come in the order of the first window that has one, as they mostly do in PostgreSQL.
         for (window, columns) in windows.into_iter().rev() {
             let partition =
@@ -301,6 +312,6 @@ impl Binder<'_> {
     }
 }
 
-fn is_plain(expr: &Expr) -> bool {
+fn is_leaf_expr(expr: &Expr) -> bool {
     matches!(expr, Expr::Column { .. } | Expr::Literal { .. } | Expr::Parameter { .. })
 }

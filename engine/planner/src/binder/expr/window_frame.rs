@@ -1,7 +1,7 @@
 //! The frame of a window: ROWS, RANGE or GROUPS between two bounds.
 
 use crate::binder::Binder;
-use crate::parser::ClauseMark;
+use crate::parser::ClausePlaceholder;
 use crate::plan::logical::columns_of;
 use crate::plan::window::{FrameBound, FrameExclusion, FrameSpec, FrameUnits};
 use crate::plan::{Expr, SortKey};
@@ -18,7 +18,7 @@ impl Binder<'_> {
         exclusion: Option<FrameExclusion>,
     ) -> Result<FrameSpec> {
         if exclusion.is_some() {
-            self.note_addition();
+            self.note_needs_version_5();
         }
         let ast::WindowFrame { units, start_bound: start, end_bound } = frame;
         let end = end_bound.as_ref().unwrap_or(&B::CurrentRow);
@@ -48,7 +48,7 @@ impl Binder<'_> {
         }
         let (key, ty) = match order.first().filter(|_| by_value) {
             Some(key) => {
-                let (own, offset) = range_types(key.expr.ty())?;
+                let (own, offset) = range_frame_types(key.expr.ty())?;
                 (Some(self.coerce(key.expr.clone(), &own, CastKind::Explicit, Span::empty())?), offset)
             }
             None => (None, Type::Int8),
@@ -77,21 +77,23 @@ impl Binder<'_> {
             ast::Expr::Interval(interval) if *ty != Type::INTERVAL => (self.expr(&interval.value)?, offset.span()),
             _ => (self.expr(offset)?, offset.span()),
         };
-        if self.levels.last().is_some_and(|level| columns_of(&bound).into_iter().any(|id| level.makes(id))) {
+        if self.levels.last().is_some_and(|level| columns_of(&bound).into_iter().any(|id| level.produces_column(id))) {
             return self.fail(
                 SqlState::INVALID_COLUMN_REFERENCE,
                 "a frame offset must not contain variables".into(),
                 span,
             );
         }
-        let bound = if bound.has_effects() { self.subquery_of(bound) } else { bound };
+        let bound = if bound.has_effects() { self.wrap_in_subquery(bound) } else { bound };
         if !by_value {
-            return self.assign(bound, ty, offset);
+            return self.coerce_for_assignment(bound, ty, offset);
         }
         let given = bound.ty();
         if *given != Type::Unknown && !given.same_base(ty) && !can_cast(given, ty, CastKind::Implicit) {
             let message = format!("RANGE with an offset of type {} is not supported for this column", given.sql_name());
-            return Err(self.at(Error::unsupported(message, "Cast the offset value to an appropriate type."), span));
+            return Err(
+                self.locate_error(Error::unsupported(message, "Cast the offset value to an appropriate type."), span)
+            );
         }
         self.coerce(bound, ty, CastKind::Implicit, span)
     }
@@ -99,17 +101,17 @@ impl Binder<'_> {
 
 /// The EXCLUDE that the parser has put before the keys of PARTITION BY, and those keys.
 pub(super) fn exclusion_and_keys(keys: &[ast::Expr]) -> (Option<FrameExclusion>, &[ast::Expr]) {
-    let exclusion = match keys.first().and_then(ClauseMark::of) {
-        Some(ClauseMark::ExcludeRow) => FrameExclusion::CurrentRow,
-        Some(ClauseMark::ExcludeGroup) => FrameExclusion::Group,
-        Some(ClauseMark::ExcludeTies) => FrameExclusion::Ties,
+    let exclusion = match keys.first().and_then(ClausePlaceholder::from_expr) {
+        Some(ClausePlaceholder::ExcludeRow) => FrameExclusion::CurrentRow,
+        Some(ClausePlaceholder::ExcludeGroup) => FrameExclusion::Group,
+        Some(ClausePlaceholder::ExcludeTies) => FrameExclusion::Ties,
         _ => return (None, keys),
     };
     (Some(exclusion), &keys[1..])
 }
 
 /// The type in which RANGE computes with a key, and that of its offsets.
-fn range_types(key: &Type) -> Result<(Type, Type)> {
+fn range_frame_types(key: &Type) -> Result<(Type, Type)> {
     Ok(match key.base() {
         Type::Int2 | Type::Int4 | Type::Int8 => (Type::Int8, Type::Int8),
         Type::Numeric(_) => (Type::NUMERIC, Type::NUMERIC),

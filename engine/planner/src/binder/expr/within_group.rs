@@ -7,7 +7,7 @@
 
 use super::call::CallParts;
 use crate::binder::Binder;
-use crate::binder::query::aggregate_input::as_written;
+use crate::binder::query::aggregate_input::strip_implicit_casts;
 use crate::plan::analysis::safety::has_effects;
 use crate::plan::window::WindowFunction;
 use crate::plan::{AggregateCall, AggregateFunction, CompareOp, Expr, Operator, SortKey};
@@ -17,7 +17,7 @@ use sqlparser::ast;
 
 /// A call that asks for the rank of the row `direct`.
 #[derive(Clone, Debug, PartialEq)]
-pub(in crate::binder) struct HypotheticalCall {
+pub(in crate::binder) struct HypotheticalSetCall {
     rank: WindowFunction,
     direct: Vec<Expr>,
     keys: Vec<SortKey>,
@@ -42,26 +42,31 @@ impl Binder<'_> {
         let mut keys = Vec::with_capacity(order_by.len());
         for key in self.sort_by(order_by)? {
             keys.push(SortKey {
-                expr: self.ordered_value(key.expr)?,
+                expr: self.bind_sort_expr(key.expr)?,
                 descending: key.descending,
                 nulls_first: key.nulls_first,
             });
         }
         let filter = call
             .filter
-            .map(|it| self.expr(it).and_then(|bound| self.condition(bound, "FILTER", call.span)))
+            .map(|it| self.expr(it).and_then(|bound| self.coerce_to_boolean(bound, "FILTER", call.span)))
             .transpose()?;
-        let home = self.home_of(keys.iter().map(|key| &key.expr).chain(&filter), &direct, first_written, call.span)?;
+        let home = self.aggregate_query_level(
+            keys.iter().map(|key| &key.expr).chain(&filter),
+            &direct,
+            first_written,
+            call.span,
+        )?;
         if let Some(level) = self.levels.get_mut(home) {
             level.per_group.extend(direct.iter().cloned());
         }
         use WindowFunction::{CumeDist, DenseRank, PercentRank, Rank};
-        match (AggregateFunction::named(&call.name), WindowFunction::named(&call.name)) {
+        match (AggregateFunction::by_name(&call.name), WindowFunction::named(&call.name)) {
             (Some(function), _) if function.is_ordered_set() && keys.len() == 1 => {
-                self.ordered_set(function, direct, keys, filter, home, call)
+                self.bind_ordered_set_aggregate(function, direct, keys, filter, home, call)
             }
             (_, Some(rank @ (Rank | DenseRank | PercentRank | CumeDist))) if direct.len() == keys.len() => {
-                self.hypothetical(HypotheticalCall { rank, direct, keys, filter }, home, call)
+                self.bind_hypothetical_aggregate(HypotheticalSetCall { rank, direct, keys, filter }, home, call)
             }
             (Some(function), _) if !function.is_ordered_set() && direct.len() + keys.len() == 1 => {
                 let message = format!("{} is not an ordered-set aggregate, so it cannot have WITHIN GROUP", call.name);
@@ -70,13 +75,13 @@ impl Binder<'_> {
             _ => {
                 let types: Vec<Type> =
                     direct.iter().chain(keys.iter().map(|key| &key.expr)).map(|arg| arg.ty().clone()).collect();
-                Err(self.no_function(&call.name, &types, call.span))
+                Err(self.no_function_error(&call.name, &types, call.span))
             }
         }
     }
 
     /// The aggregate takes the key and then the fraction, in the order of the key.
-    fn ordered_set(
+    fn bind_ordered_set_aggregate(
         &mut self,
         function: AggregateFunction,
         direct: Vec<Expr>,
@@ -89,12 +94,12 @@ impl Binder<'_> {
         let mut types: Vec<Type> = args.iter().map(|arg| arg.ty().base().clone()).collect();
         let Some((takes, ty)) = function.typing(&types) else {
             types.rotate_left(1);
-            return Err(self.no_function(&call.name, &types, call.span));
+            return Err(self.no_function_error(&call.name, &types, call.span));
         };
         let args = args.into_iter().zip(&takes).map(|(arg, ty)| self.coerce(arg, ty, CastKind::Implicit, call.span));
         let args: Vec<Expr> = args.collect::<Result<_>>()?;
-        if function == AggregateFunction::Mode && self.compares_by_keys(&Vec::from_iter(&args), call.span)? {
-            return Err(self.at(super::collation::nondeterministic("mode"), call.span));
+        if function == AggregateFunction::Mode && self.equality_uses_sort_keys(&Vec::from_iter(&args), call.span)? {
+            return Err(self.locate_error(super::collation::nondeterministic_collation_error("mode"), call.span));
         }
         // A key shares its evaluation only with an equal argument. The cast to a float keeps the order.
         if function == AggregateFunction::PercentileCont && has_effects(&args[0]) {
@@ -102,40 +107,45 @@ impl Binder<'_> {
         }
         self.collate_keys(&mut order_by)?;
         let bound = AggregateCall { function, args, distinct: false, order_by, filter, ty, transition: None };
-        self.gather_at(home, bound, call.span)
+        self.register_aggregate_at(home, bound, call.span)
     }
 
     /// The counts read the keys and the filter several times, so volatile ones become columns first.
-    fn hypothetical(&mut self, written: HypotheticalCall, home: usize, call: &CallParts<'_>) -> Result<Expr> {
+    fn bind_hypothetical_aggregate(
+        &mut self,
+        written: HypotheticalSetCall,
+        home: usize,
+        call: &CallParts<'_>,
+    ) -> Result<Expr> {
         let is_volatile = written.keys.iter().map(|key| &key.expr).chain(&written.filter).any(has_effects);
         let Some(level) = self.levels.get(home).filter(|_| is_volatile) else {
-            return self.counted_rank(written, home, call);
+            return self.rank_from_counts(written, home, call);
         };
         if let Some((_, value)) =
-            level.volatile_ranks.iter().find(|(known, _)| !level.has_own_calls() && *known == written)
+            level.volatile_ranks.iter().find(|(known, _)| !level.has_unshared_volatile_args() && *known == written)
         {
             return Ok(value.clone());
         }
         let mut stable = written.clone();
-        stable.filter = stable.filter.map(|filter| self.once_per_row(home, filter, None));
-        for key in stable.keys.iter_mut().map(|key| as_written(&mut key.expr)) {
-            *key = self.once_per_row(home, key.clone(), stable.filter.as_ref());
+        stable.filter = stable.filter.map(|filter| self.compute_once_per_row(home, filter, None));
+        for key in stable.keys.iter_mut().map(|key| strip_implicit_casts(&mut key.expr)) {
+            *key = self.compute_once_per_row(home, key.clone(), stable.filter.as_ref());
         }
-        let value = self.counted_rank(stable, home, call)?;
+        let value = self.rank_from_counts(stable, home, call)?;
         self.levels[home].volatile_ranks.push((written, value.clone()));
         Ok(value)
     }
 
-    fn counted_rank(&mut self, stable: HypotheticalCall, home: usize, call: &CallParts<'_>) -> Result<Expr> {
-        let HypotheticalCall { rank, direct, keys, filter } = stable;
+    fn rank_from_counts(&mut self, stable: HypotheticalSetCall, home: usize, call: &CallParts<'_>) -> Result<Expr> {
+        let HypotheticalSetCall { rank, direct, keys, filter } = stable;
         let fields = keys.iter().map(|key| self.equality_key(key.expr.clone())).collect::<Result<_>>()?;
         let row = Expr::Row { fields, ty: Type::Record };
         let mut branches = Vec::with_capacity(keys.len());
         for (key, value) in keys.iter().zip(direct) {
-            let (both, _) = self.unify(vec![key.expr.clone(), value], "WITHIN GROUP", call.span)?;
+            let (both, _) = self.coerce_to_common_type(vec![key.expr.clone(), value], "WITHIN GROUP", call.span)?;
             if let Ok([own, value]) = <[Expr; 2]>::try_from(both) {
-                let (own, value) = self.compared("<", own, value, call.span)?;
-                branches.push(comes_first(key, &own, &value));
+                let (own, value) = self.collate_comparison_operands("<", own, value, call.span)?;
+                branches.push(sorts_first_case_branch(key, &own, &value));
             }
         }
         let otherwise = Some(Box::new(Expr::bool(rank == WindowFunction::CumeDist)));
@@ -153,7 +163,7 @@ impl Binder<'_> {
                 ty: Type::Int8,
                 transition: None,
             };
-            self.gather_at(home, count, call.span)
+            self.register_aggregate_at(home, count, call.span)
         };
         let before = count((rank == WindowFunction::DenseRank).then_some(row), is_before)?;
         Ok(match rank {
@@ -174,7 +184,7 @@ impl Binder<'_> {
 }
 
 /// A branch of CASE: whether `own` and `value` differ, and if so whether `own` comes first in the order of `key`.
-fn comes_first(key: &SortKey, own: &Expr, value: &Expr) -> (Expr, Expr) {
+fn sorts_first_case_branch(key: &SortKey, own: &Expr, value: &Expr) -> (Expr, Expr) {
     let differ = Expr::Distinct { left: Box::new(own.clone()), right: Box::new(value.clone()), negated: false };
     let by_value =
         Expr::compare(if key.descending { CompareOp::Gt } else { CompareOp::Lt }, own.clone(), value.clone());

@@ -12,8 +12,8 @@ use sqlparser::tokenizer::Span;
 impl Binder<'_> {
     pub(super) fn binary_op(&mut self, left: &ast::Expr, op: &B, right: &ast::Expr, whole: &ast::Expr) -> Result<Expr> {
         match op {
-            B::And => return self.chain(whole, true),
-            B::Or => return self.chain(whole, false),
+            B::And => return self.bind_and_or_chain(whole, true),
+            B::Or => return self.bind_and_or_chain(whole, false),
             _ => {}
         }
         if let Some(compare) = compare_op(op).filter(|_| is_row(left)) {
@@ -28,8 +28,8 @@ impl Binder<'_> {
         let trees = [left, right];
         let (left, bound) = (self.expr(left)?, self.expr(right)?);
         let left = self.operand_in_schema(op, left, (bound.ty(), Some(right)), span)?;
-        if self.notes_members() {
-            return self.noted_operator(op, trees, left, bound, span);
+        if self.is_noting_extension_members() {
+            return self.apply_and_note_operator(op, trees, left, bound, span);
         }
         self.apply_operator(op, left, bound, span)
     }
@@ -66,7 +66,7 @@ impl Binder<'_> {
     }
 
     /// AND or OR over all operands of a chain; the chain is as deep as it is long, so no recursion.
-    fn chain(&mut self, whole: &ast::Expr, and: bool) -> Result<Expr> {
+    fn bind_and_or_chain(&mut self, whole: &ast::Expr, and: bool) -> Result<Expr> {
         let mut operands = Vec::new();
         let mut rest = whole;
         let own = if and { B::And } else { B::Or };
@@ -81,7 +81,7 @@ impl Binder<'_> {
         let mut parts = Vec::with_capacity(operands.len());
         for operand in operands.into_iter().rev() {
             let bound = self.expr(operand)?;
-            parts.push(self.condition(bound, clause, operand.span())?);
+            parts.push(self.coerce_to_boolean(bound, clause, operand.span())?);
         }
         Ok(if and { Expr::And(parts) } else { Expr::Or(parts) })
     }
@@ -97,7 +97,7 @@ impl Binder<'_> {
         let is_special = |ty: &Type| ty.base_type().is_some() || ty.extension().is_some() || ty.is_row();
         if is_of_texts || is_special(left.ty()) || is_special(right.ty()) {
             let operands = [left.clone(), right.clone()];
-            if let Some(call) = self.base_operator(&op.to_string(), &operands, span)? {
+            if let Some(call) = self.bind_operator_via_function(&op.to_string(), &operands, span)? {
                 return Ok(call);
             }
         }
@@ -113,16 +113,16 @@ impl Binder<'_> {
             B::PGRegexIMatch => self.regex(left, right, true, false, span),
             B::PGRegexNotMatch => self.regex(left, right, false, true, span),
             B::PGRegexNotIMatch => self.regex(left, right, true, true, span),
-            B::PGLikeMatch => self.like_of(left, right, None, false, false, span),
-            B::PGILikeMatch => self.like_of(left, right, None, true, false, span),
-            B::PGNotLikeMatch => self.like_of(left, right, None, false, true, span),
-            B::PGNotILikeMatch => self.like_of(left, right, None, true, true, span),
+            B::PGLikeMatch => self.build_like(left, right, None, false, false, span),
+            B::PGILikeMatch => self.build_like(left, right, None, true, false, span),
+            B::PGNotLikeMatch => self.build_like(left, right, None, false, true, span),
+            B::PGNotILikeMatch => self.build_like(left, right, None, true, true, span),
             B::PGStartsWith => self.call("starts_with", vec![left, right], span),
             B::PGCustomBinaryOperator(name) => match name.last().and_then(|symbol| named_operator(symbol)) {
                 Some(op) => self.apply_operator(&op, left, right, span),
-                None => Err(self.no_operator(&name.join("."), left.ty(), right.ty(), span)),
+                None => Err(self.no_operator_error(&name.join("."), left.ty(), right.ty(), span)),
             },
-            other => Err(self.no_operator(&other.to_string(), left.ty(), right.ty(), span)),
+            other => Err(self.no_operator_error(&other.to_string(), left.ty(), right.ty(), span)),
         }
     }
 
@@ -134,14 +134,14 @@ impl Binder<'_> {
             return self.binary(Operator::Pow, base, exponent, span);
         }
         // A minus belongs to the digits, so that the smallest integer can be written.
-        match (op, signed_limit(input)) {
+        match (op, int4_boundary_literal(input)) {
             (U::Minus, Some(1..)) => return Ok(Expr::literal(Value::Int4(i32::MIN), Type::Int4)),
             (U::Minus, Some(negative)) => return Ok(Expr::literal(Value::Int8(-negative), Type::Int8)),
             _ => {}
         }
         let bound = self.expr(input)?;
         if bound.ty().base_type().is_some()
-            && let Some(call) = self.base_operator(&op.to_string(), std::slice::from_ref(&bound), span)?
+            && let Some(call) = self.bind_operator_via_function(&op.to_string(), std::slice::from_ref(&bound), span)?
         {
             return Ok(call);
         }
@@ -149,7 +149,7 @@ impl Binder<'_> {
             U::Minus => self.negate(bound, span),
             U::Plus if bound.ty().is_number() => Ok(super::coerce::without_domain(bound)),
             U::Not => {
-                let condition = self.condition(bound, "NOT", input.span())?;
+                let condition = self.coerce_to_boolean(bound, "NOT", input.span())?;
                 Ok(Expr::Not(Box::new(condition)))
             }
             U::BitwiseNot if bound.ty().is_integer() => {
@@ -164,7 +164,7 @@ impl Binder<'_> {
                 let error = Error::new(SqlState::UNDEFINED_FUNCTION, message).with_hint(
                     "No operator matches the given name and argument type. You might need to add an explicit type cast.",
                 );
-                Err(self.at(error, span))
+                Err(self.locate_error(error, span))
             }
         }
     }
@@ -260,13 +260,13 @@ pub(super) fn named_operator(symbol: &str) -> Option<B> {
 }
 
 /// The value of `2147483648` under minuses and parentheses: the one number whose sign decides between int4 and int8.
-fn signed_limit(expr: &ast::Expr) -> Option<i64> {
+fn int4_boundary_literal(expr: &ast::Expr) -> Option<i64> {
     match expr {
         ast::Expr::Value(literal) => {
             matches!(&literal.value, ast::Value::Number(digits, _) if digits == "2147483648").then_some(1 << 31)
         }
-        ast::Expr::Nested(inner) => signed_limit(inner),
-        ast::Expr::UnaryOp { op: ast::UnaryOperator::Minus, expr } => signed_limit(expr).map(|value| -value),
+        ast::Expr::Nested(inner) => int4_boundary_literal(inner),
+        ast::Expr::UnaryOp { op: ast::UnaryOperator::Minus, expr } => int4_boundary_literal(expr).map(|value| -value),
         _ => None,
     }
 }

@@ -7,7 +7,7 @@ use super::super::Binder;
 use super::super::scope::ident;
 use crate::binder::ddl::table::not_null;
 use crate::binder::expr::data_type;
-use crate::catalog::table::row_stamp::XMIN;
+use crate::catalog::table::row_stamp::XMIN_NAME;
 use crate::catalog::{CatalogView, ColumnId, Table};
 use crate::parser::TableAction;
 use crate::plan::Ddl;
@@ -17,7 +17,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, AlterTableOperation as Op, ColumnOption};
 
 /// A CREATE INDEX, for the partitions too if its table has any.
-pub(in crate::binder) fn index_of_all(ddl: Ddl) -> Result<Ddl> {
+pub(in crate::binder) fn extend_index_to_partitions(ddl: Ddl) -> Result<Ddl> {
     match ddl {
         Ddl::CreateIndex { table, concurrently: true, .. } if table.partitioning.is_some() => {
             let message = format!("cannot create index on partitioned table \"{}\" concurrently", table.name);
@@ -30,7 +30,7 @@ pub(in crate::binder) fn index_of_all(ddl: Ddl) -> Result<Ddl> {
     }
 }
 
-fn invalid(message: String) -> Result<()> {
+fn fail_invalid_definition(message: String) -> Result<()> {
     Err(Error::new(SqlState::INVALID_TABLE_DEFINITION, message))
 }
 
@@ -47,20 +47,22 @@ impl Binder<'_> {
         }
         let tree = catalog.partition_tree(&table);
         for action in &actions {
-            tree.iter().try_for_each(|below| refuse_in_key(&table, below, action))?;
+            tree.iter().try_for_each(|below| refuse_partition_key_change(&table, below, action))?;
             if only && tree.len() > 1 {
-                refuse_only(action)?;
+                refuse_alter_only(action)?;
             }
         }
         // A trigger is stored with the partitioned table alone, and only superusers suspend keys. Other changes need the owner
         // of each partition too.
         let stays_here = |it: &AlterAction| {
-            it.spares_partitions() || matches!(it, AlterAction::Keys(KeyChange::Triggers(..) | KeyChange::Suspend(_)))
+            it.leaves_partitions_unchanged()
+                || matches!(it, AlterAction::Keys(KeyChange::Triggers(..) | KeyChange::Suspend(_)))
         };
         let recurses = !only && !actions.iter().all(stays_here);
         let (mut steps, notices) = (vec![(table.clone(), actions)], self.notices.len());
         for below in tree.iter().skip(1).filter(|_| recurses) {
-            let own = written.iter().filter_map(|action| for_partition(catalog, (&table, below), action).transpose());
+            let own =
+                written.iter().filter_map(|action| action_for_partition(catalog, (&table, below), action).transpose());
             let own = own.collect::<Result<Vec<_>>>()?;
             let parts = [catalog.schema_name(below.schema).unwrap_or_default(), below.name.as_str()];
             let name = ast::ObjectName::from(parts.map(|part| ast::Ident::with_quote('"', part)).to_vec());
@@ -84,28 +86,29 @@ impl Binder<'_> {
                 Err(Error::new(SqlState::WRONG_OBJECT_TYPE, "cannot add column to a partition"))
             }
             AlterAction::DropColumn { column, .. } => {
-                invalid(format!("cannot drop inherited column \"{}\"", name(column)))
+                fail_invalid_definition(format!("cannot drop inherited column \"{}\"", name(column)))
             }
-            AlterAction::SetStamps(wanted) if *wanted != parent.has_stamps() => {
-                invalid(format!("partition \"{}\" has the option xmin of its parent", table.name))
+            AlterAction::SetStamps(wanted) if *wanted != parent.has_xmin_stamps() => {
+                fail_invalid_definition(format!("partition \"{}\" has the option xmin of its parent", table.name))
                     .map_err(|error| error.with_hint(format!("Change it in \"{}\".", parent.name)))
             }
             AlterAction::RenameColumn { column, .. } => {
-                invalid(format!("cannot rename inherited column \"{}\"", name(column)))
+                fail_invalid_definition(format!("cannot rename inherited column \"{}\"", name(column)))
             }
-            AlterAction::SetTypes { types, .. } => {
-                invalid(format!("cannot alter inherited column \"{}\"", types.first().map_or("", |(id, _)| name(id))))
-            }
+            AlterAction::SetTypes { types, .. } => fail_invalid_definition(format!(
+                "cannot alter inherited column \"{}\"",
+                types.first().map_or("", |(id, _)| name(id))
+            )),
             AlterAction::SetNullable { column, nullable: true, name: _ } if parent.refuses_nulls_in(name(column)) => {
-                invalid(format!("column \"{}\" is marked NOT NULL in parent table", name(column)))
+                fail_invalid_definition(format!("column \"{}\" is marked NOT NULL in parent table", name(column)))
             }
-            AlterAction::DropConstraint { name, .. } if is_inherited(name) || is_part(name) => {
-                invalid(format!("cannot drop inherited constraint \"{name}\" of relation \"{}\"", table.name))
-            }
+            AlterAction::DropConstraint { name, .. } if is_inherited(name) || is_part(name) => fail_invalid_definition(
+                format!("cannot drop inherited constraint \"{name}\" of relation \"{}\"", table.name),
+            ),
             AlterAction::RenameConstraint { from, .. }
                 if is_inherited(from) && table.checks.iter().any(|check| check.name == *from) =>
             {
-                invalid(format!("cannot rename inherited constraint \"{from}\""))
+                fail_invalid_definition(format!("cannot rename inherited constraint \"{from}\""))
             }
             _ => Ok(()),
         }
@@ -113,7 +116,7 @@ impl Binder<'_> {
 }
 
 /// Refuses changes to the columns of a partition key. `below` is the table itself, or one of its partitions.
-fn refuse_in_key(table: &Table, below: &Table, action: &AlterAction) -> Result<()> {
+fn refuse_partition_key_change(table: &Table, below: &Table, action: &AlterAction) -> Result<()> {
     let Some(partitioning) = &below.partitioning else { return Ok(()) };
     let (verb, columns) = match action {
         AlterAction::DropColumn { column, .. } => ("drop", vec![*column]),
@@ -121,8 +124,8 @@ fn refuse_in_key(table: &Table, below: &Table, action: &AlterAction) -> Result<(
         _ => return Ok(()),
     };
     let mut columns = columns.into_iter().filter_map(|id| table.column(id));
-    match columns.find(|column| partitioning.columns().contains(&below.same_column(table, column.id))) {
-        Some(column) => invalid(format!(
+    match columns.find(|column| partitioning.columns().contains(&below.corresponding_column(table, column.id))) {
+        Some(column) => fail_invalid_definition(format!(
             "cannot {verb} column \"{}\" because it is part of the partition key of relation \"{}\"",
             column.name, below.name
         )),
@@ -131,7 +134,7 @@ fn refuse_in_key(table: &Table, below: &Table, action: &AlterAction) -> Result<(
 }
 
 /// ONLY is for the changes in which partitions may differ from their parent.
-fn refuse_only(action: &AlterAction) -> Result<()> {
+fn refuse_alter_only(action: &AlterAction) -> Result<()> {
     let what = match action {
         AlterAction::AddColumn { .. }
         | AlterAction::DropColumn { .. }
@@ -146,31 +149,32 @@ fn refuse_only(action: &AlterAction) -> Result<()> {
         | AlterAction::Validate { .. } => "constraint",
         _ => return Ok(()),
     };
-    invalid(format!("{what} must be changed in the partitions too")).map_err(|it| it.with_hint("Leave ONLY out."))
+    fail_invalid_definition(format!("{what} must be changed in the partitions too"))
+        .map_err(|it| it.with_hint("Leave ONLY out."))
 }
 
 /// The form of an action on `table` for one of the tables below it, if that needs one.
-fn for_partition(
+fn action_for_partition(
     catalog: &CatalogView,
     (table, below): (&Table, &Table),
     action: &TableAction,
 ) -> Result<Option<TableAction>> {
     if let TableAction::Sql(operation) = action
-        && let Some(own) = for_not_null((table, below), operation)
+        && let Some(own) = not_null_action_for_partition((table, below), operation)
     {
         return Ok(own.map(|operation| TableAction::Sql(Box::new(operation))));
     }
     // The name that a check or foreign key has there.
     let own_name = |name: &ast::Ident| {
         let name = ident(name);
-        let key = below.foreign_keys.iter().find(|key| catalog.is_part_of_key((below, key), table, &name));
+        let key = below.foreign_keys.iter().find(|key| catalog.is_inherited_foreign_key((below, key), table, &name));
         let check = table.checks.iter().find(|check| check.name == name);
         key.map(|key| &key.name).or(check.map(|check| &check.name)).map(|name| ast::Ident::with_quote('"', name))
     };
     let recurses = match action {
         TableAction::DropExpression { column: _, if_exists: _ } => true,
         TableAction::Options { options, resets } => {
-            let options = Vec::from_iter(options.iter().filter(|(name, _)| name == XMIN).cloned());
+            let options = Vec::from_iter(options.iter().filter(|(name, _)| name == XMIN_NAME).cloned());
             return Ok((!options.is_empty()).then_some(TableAction::Options { options, resets: *resets }));
         }
         TableAction::AlterConstraint { name, characteristics } => {
@@ -201,21 +205,21 @@ fn for_partition(
     Ok(recurses.then(|| action.clone()))
 }
 
-/// Like [`for_partition`]; `None` if the action is not about a NOT NULL constraint. A partition may have that under another name,
+/// Like [`action_for_partition`]; `None` if the action is not about a NOT NULL constraint. A partition may have that under another name,
 /// or validated, so it is found by its column.
 #[expect(clippy::option_option, reason = "the inner one is that of `for_partition`")]
-fn for_not_null((table, below): (&Table, &Table), operation: &Op) -> Option<Option<Op>> {
+fn not_null_action_for_partition((table, below): (&Table, &Table), operation: &Op) -> Option<Option<Op>> {
     let quoted = |name: &str| ast::Ident::with_quote('"', name);
     let pending = |name: &ast::Ident| {
         let column = table.not_null_named(&ident(name))?;
-        Some(below.pending_not_null(below.same_column(table, column.id)).map(|check| quoted(&check.name)))
+        Some(below.pending_not_null(below.corresponding_column(table, column.id)).map(|check| quoted(&check.name)))
     };
     match operation {
         Op::AddConstraint { constraint, not_valid: false } => {
-            not_null::declared(constraint).map(|_| Some(operation.clone()))
+            not_null::as_not_null_constraint(constraint).map(|_| Some(operation.clone()))
         }
         Op::DropConstraint { if_exists, name, drop_behavior: _ } => {
-            let column_name = quoted(&not_null::dropped(table, name, *if_exists)?.name);
+            let column_name = quoted(&not_null::column_of_dropped_not_null(table, name, *if_exists)?.name);
             Some(Some(Op::AlterColumn { column_name, op: ast::AlterColumnOperation::DropNotNull }))
         }
         Op::ValidateConstraint { name } => Some(pending(name)?.map(|name| Op::ValidateConstraint { name })),
@@ -239,7 +243,7 @@ fn without_constraints(column: &ast::ColumnDef) -> Result<ast::ColumnDef> {
             }
         )
     };
-    if data_type::serial(&column.data_type).is_some() || column.options.iter().any(is_identity) {
+    if data_type::serial_base_type(&column.data_type).is_some() || column.options.iter().any(is_identity) {
         let message = "cannot add a serial or identity column to a table that has partitions";
         return Err(Error::unsupported(message, "Create a sequence, and add the column with DEFAULT nextval(...)."));
     }

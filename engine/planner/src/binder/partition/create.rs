@@ -1,9 +1,9 @@
 //! PARTITION BY, PARTITION OF, ATTACH and DETACH PARTITION.
 
-use super::super::expr::collation::nondeterministic;
+use super::super::expr::collation::nondeterministic_collation_error;
 use super::super::scope::{ident, name_span};
 use super::super::{Binder, BoundPlan};
-use crate::binder::ddl::table::key::numbered;
+use crate::binder::ddl::table::key::first_free_numbered_name;
 use crate::catalog::{
     ColumnId, IndexId, KeyOrder, MAX_PARTITIONS, PartitionKey, PartitionStrategy, Partitioning, Relation, Table,
 };
@@ -19,13 +19,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Maximum columns of a partition key, as in PostgreSQL.
-const MAX_KEYS: usize = 32;
+const MAX_PARTITION_KEY_COLUMNS: usize = 32;
 
-fn invalid<T>(message: impl Into<String>) -> Result<T> {
+fn fail_invalid_definition<T>(message: impl Into<String>) -> Result<T> {
     Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, message.into()))
 }
 
-fn invalid_bound<T>(message: impl Into<String>) -> Result<T> {
+fn fail_invalid_bound<T>(message: impl Into<String>) -> Result<T> {
     Err(Error::new(SqlState::INVALID_TABLE_DEFINITION, message.into()))
 }
 
@@ -45,12 +45,12 @@ impl Binder<'_> {
             }
             PartitionStatement::Attach { parent, if_exists, child, bound } => {
                 let Some(_) = self.relation_to_alter(parent, *if_exists)? else { return Ok(Ddl::Nothing) };
-                let parent = self.partitioned(parent)?;
+                let parent = self.find_partitioned_table(parent)?;
                 PartitionDdl::Attach { bound: self.new_bound(&parent, bound)?, child: self.owned_table(child)?, parent }
             }
             PartitionStatement::Detach { parent, if_exists, child } => {
                 let Some(_) = self.relation_to_alter(parent, *if_exists)? else { return Ok(Ddl::Nothing) };
-                let (parent, child) = (self.partitioned(parent)?, self.table_named(child)?);
+                let (parent, child) = (self.find_partitioned_table(parent)?, self.table_named(child)?);
                 if child.partition_of != Some(parent.id) {
                     let message =
                         format!("relation \"{}\" is not a partition of relation \"{}\"", child.name, parent.name);
@@ -68,22 +68,22 @@ impl Binder<'_> {
 
     fn owned_table(&mut self, name: &ObjectName) -> Result<Arc<Table>> {
         let table = self.table_named(name)?;
-        self.need_relation(&Relation::Table(table.clone()), false);
+        self.require_relation_ddl(&Relation::Table(table.clone()), false);
         Ok(table)
     }
 
-    fn partitioned(&mut self, name: &ObjectName) -> Result<Arc<Table>> {
+    fn find_partitioned_table(&mut self, name: &ObjectName) -> Result<Arc<Table>> {
         let table = self.owned_table(name)?;
         if table.partitioning.is_some() {
             Ok(table)
         } else {
-            invalid(format!("table \"{}\" is not partitioned", table.name))
+            fail_invalid_definition(format!("table \"{}\" is not partitioned", table.name))
         }
     }
 
     pub(in crate::binder) fn owned_index(&mut self, name: &ObjectName) -> Result<(Arc<Table>, IndexId)> {
         let relation = self.relation(name)?;
-        self.need_relation(&relation, false);
+        self.require_relation_ddl(&relation, false);
         match relation {
             Relation::Index(table, index) => Ok((table, index)),
             other => {
@@ -95,8 +95,8 @@ impl Binder<'_> {
     fn create_partitioned(&mut self, statement: &CreatePartitioned) -> Result<Ddl> {
         let CreatePartitioned { create, likes, by, count, of, options } = statement;
         let hint = "Create the table, and fill it with INSERT.";
-        self.refuse(create.query.is_some(), "PARTITION BY with AS", hint, name_span(&create.name))?;
-        let parent = of.as_ref().map(|(parent, _)| self.partitioned(parent)).transpose()?;
+        self.refuse_if(create.query.is_some(), "PARTITION BY with AS", hint, name_span(&create.name))?;
+        let parent = of.as_ref().map(|(parent, _)| self.find_partitioned_table(parent)).transpose()?;
         let BoundPlan::Ddl(ddl, _) = self.create_any_table(create, likes)? else { return Ok(Ddl::Nothing) };
         let Ddl::CreateTable(mut made) = *ddl else { return Ok(Ddl::Nothing) };
         let table =
@@ -118,7 +118,7 @@ impl Binder<'_> {
     /// The names of the partitions of PARTITIONS, by their remainders.
     fn partition_names(&self, table: &CreateTable, count: u64) -> Result<Vec<String>> {
         if table.partitioning.as_ref().is_none_or(|it| it.strategy != PartitionStrategy::Hash) {
-            return invalid("PARTITIONS needs PARTITION BY HASH");
+            return fail_invalid_definition("PARTITIONS needs PARTITION BY HASH");
         }
         if !(1..=MAX_PARTITIONS as u64).contains(&count) {
             let message = format!("the number of partitions must be between 1 and {MAX_PARTITIONS}");
@@ -132,7 +132,7 @@ impl Binder<'_> {
                     || catalog.relation_in(table.schema, name).is_some()
                     || catalog.type_in(table.schema, name).is_some()
             };
-            let name = numbered(&table.name, None, &format!("p{remainder}"), &is_taken);
+            let name = first_free_numbered_name(&table.name, None, &format!("p{remainder}"), &is_taken);
             taken.insert(name.clone());
             name
         };
@@ -147,7 +147,7 @@ impl Binder<'_> {
         options: &[ast::ColumnOptionDef],
         made: &mut CreateTable,
     ) -> Result<()> {
-        let place = self.altered(table, name)?;
+        let place = self.altered_column_position(table, name)?;
         for ast::ColumnOptionDef { name: given, option } in options {
             match option {
                 ast::ColumnOption::Null => {}
@@ -164,7 +164,7 @@ impl Binder<'_> {
                 }
                 other => {
                     let hint = "A partition has this from its parent.";
-                    self.refuse(true, &format!("{other} on a column of a partition"), hint, name.span)?;
+                    self.refuse_if(true, &format!("{other} on a column of a partition"), hint, name.span)?;
                 }
             }
         }
@@ -178,16 +178,16 @@ impl Binder<'_> {
         trees: &[ast::Expr],
     ) -> Result<Partitioning> {
         if strategy == PartitionStrategy::List && trees.len() > 1 {
-            return invalid("cannot use \"list\" partition strategy with more than one column");
+            return fail_invalid_definition("cannot use \"list\" partition strategy with more than one column");
         }
-        if trees.len() > MAX_KEYS {
-            let message = format!("cannot partition using more than {MAX_KEYS} columns");
+        if trees.len() > MAX_PARTITION_KEY_COLUMNS {
+            let message = format!("cannot partition using more than {MAX_PARTITION_KEY_COLUMNS} columns");
             return Err(Error::new(SqlState::TOO_MANY_COLUMNS, message));
         }
         let keys = trees.iter().map(|tree| self.partition_key(table, strategy, tree)).collect::<Result<_>>()?;
         let partitioning = Partitioning::new(strategy, keys);
         if partitioning.columns().iter().any(|id| table.column(*id).is_some_and(|column| column.generated)) {
-            return invalid("cannot use generated column in partition key");
+            return fail_invalid_definition("cannot use generated column in partition key");
         }
         Ok(partitioning)
     }
@@ -203,30 +203,30 @@ impl Binder<'_> {
         }
         let is_range = strategy == PartitionStrategy::Range;
         let key = if let ast::Expr::Identifier(name) = tree {
-            let Some(place) = table.place_of_name(&ident(name)) else {
+            let Some(place) = table.position_of_name(&ident(name)) else {
                 let message = format!("column \"{}\" named in partition key does not exist", ident(name));
                 return self.fail(SqlState::UNDEFINED_COLUMN, message, name.span);
             };
             let (column, ty) = (table.columns[place].id, table.columns[place].ty.clone());
-            let order = self.range_order(&Expr::column(place, ty.clone()), is_range, name.span)?;
+            let order = self.range_key_collation(&Expr::column(place, ty.clone()), is_range, name.span)?;
             PartitionKey { column, expression: None, ty, order }
         } else {
             let (sql, bound) = self.store_expr(Some(table), tree, "partition key expressions")?;
-            let bound = self.decided(bound)?;
+            let bound = self.resolve_unknown_to_text(bound)?;
             if !bound.is_immutable() {
-                return invalid("functions in partition key expression must be marked IMMUTABLE");
+                return fail_invalid_definition("functions in partition key expression must be marked IMMUTABLE");
             }
             if sql.columns().is_empty() {
-                return invalid("cannot use constant expression as partition key");
+                return fail_invalid_definition("cannot use constant expression as partition key");
             }
-            if self.compares_by_keys(&[&bound], tree.span())? {
-                return Err(self.at(nondeterministic("partition keys"), tree.span()));
+            if self.equality_uses_sort_keys(&[&bound], tree.span())? {
+                return Err(self.locate_error(nondeterministic_collation_error("partition keys"), tree.span()));
             }
-            let order = self.range_order(&bound, is_range, tree.span())?;
+            let order = self.range_key_collation(&bound, is_range, tree.span())?;
             match bound.as_collate() {
                 // A column in another order than its own stays a column, which a unique key can hold.
                 Some((own @ Expr::Column { slot, .. }, _))
-                    if self.range_order(own, is_range, tree.span())? != order =>
+                    if self.range_key_collation(own, is_range, tree.span())? != order =>
                 {
                     let column = &table.columns[*slot];
                     PartitionKey { column: column.id, expression: None, ty: column.ty.clone(), order }
@@ -235,7 +235,7 @@ impl Binder<'_> {
             }
         };
         if key.ty.any_part(&|part| part.inexact_collation().is_some()) {
-            return Err(self.at(nondeterministic("partition keys"), tree.span()));
+            return Err(self.locate_error(nondeterministic_collation_error("partition keys"), tree.span()));
         }
         if key.ty == Type::Json || key.ty.is_incomparable() {
             let name = key.ty.sql_name();
@@ -246,11 +246,11 @@ impl Binder<'_> {
     }
 
     /// Lists and hashes need only equality. Ranges of `citext` and of arrays go by bytes.
-    fn range_order(&self, key: &Expr, is_range: bool, span: Span) -> Result<Option<KeyOrder>> {
+    fn range_key_collation(&self, key: &Expr, is_range: bool, span: Span) -> Result<Option<KeyOrder>> {
         if !is_range || !key.ty().is_string() || key.ty().is_citext() {
             return Ok(None);
         }
-        Ok(self.language_of(&[key], span)?.map(KeyOrder::new))
+        Ok(self.linguistic_collation_of(&[key], span)?.map(KeyOrder::new))
     }
 
     fn new_bound(&mut self, parent: &Table, spec: &BoundSpec) -> Result<NewBound> {
@@ -258,26 +258,26 @@ impl Binder<'_> {
         let keys = &partitioning.keys;
         Ok(match (spec, partitioning.strategy) {
             (BoundSpec::Default, PartitionStrategy::Hash) => {
-                return invalid_bound("a hash-partitioned table may not have a default partition");
+                return fail_invalid_bound("a hash-partitioned table may not have a default partition");
             }
             (BoundSpec::Default, _) => NewBound::Default,
             (BoundSpec::List(values), PartitionStrategy::List) => {
                 NewBound::List(values.iter().map(|value| self.bound_value(value, &keys[0])).collect::<Result<_>>()?)
             }
             (BoundSpec::Range(from, to), PartitionStrategy::Range) => {
-                NewBound::Range(self.range_end("FROM", from, keys)?, self.range_end("TO", to, keys)?)
+                NewBound::Range(self.bind_range_bound("FROM", from, keys)?, self.bind_range_bound("TO", to, keys)?)
             }
             (&BoundSpec::Hash { modulus, remainder }, PartitionStrategy::Hash) => {
                 if modulus == 0 || modulus > i32::MAX as u64 {
-                    return invalid_bound("modulus for hash partition must be an integer value greater than zero");
+                    return fail_invalid_bound("modulus for hash partition must be an integer value greater than zero");
                 }
                 if remainder >= modulus {
-                    return invalid_bound("remainder for hash partition must be less than modulus");
+                    return fail_invalid_bound("remainder for hash partition must be less than modulus");
                 }
                 NewBound::Hash { modulus, remainder }
             }
             (_, strategy) => {
-                return invalid_bound(format!(
+                return fail_invalid_bound(format!(
                     "invalid bound specification for a {} partition",
                     strategy.name().to_lowercase()
                 ));
@@ -294,12 +294,12 @@ impl Binder<'_> {
                 tree.span(),
             );
         }
-        self.assign(value, &key.ty, tree)
+        self.coerce_for_assignment(value, &key.ty, tree)
     }
 
-    fn range_end(&mut self, word: &str, trees: &[ast::Expr], keys: &[PartitionKey]) -> Result<Vec<NewDatum>> {
+    fn bind_range_bound(&mut self, word: &str, trees: &[ast::Expr], keys: &[PartitionKey]) -> Result<Vec<NewDatum>> {
         if trees.len() != keys.len() {
-            return invalid_bound(format!("{word} must specify exactly one value per partitioning column"));
+            return fail_invalid_bound(format!("{word} must specify exactly one value per partitioning column"));
         }
         let (mut datums, mut open) = (Vec::with_capacity(keys.len()), None);
         for (tree, key) in trees.iter().zip(keys) {

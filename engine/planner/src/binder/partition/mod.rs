@@ -19,17 +19,17 @@ use crate::plan::changes::rules::ViewCondition;
 use crate::plan::logical::{Query, Rel};
 use crate::plan::partition::{LeafPartition, PartitionRouting, PartitionedTable, PartitionedTables, RouteStep};
 use crate::plan::{BoundIndex, CompareOp, Expr, RequiredPrivilege, WriteRules};
-use quorate_function::hosted::PARTITION_OF;
+use quorate_function::hosted::PARTITION_OF_BUILTIN;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::{Type, Value, interrupt};
 use sqlparser::ast::{TableFactor, TableInheritance};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-pub(super) use alter::index_of_all;
+pub(super) use alter::extend_index_to_partitions;
 
 /// Runs `bind` outside of any statement, for SQL that the catalog keeps with a table.
-pub(super) fn outside<T>(
+pub(super) fn with_standalone_binder<T>(
     catalog: &CatalogView,
     table: &Table,
     bind: impl FnOnce(&mut Binder<'_>) -> Result<T>,
@@ -37,21 +37,26 @@ pub(super) fn outside<T>(
     let database = catalog.schema(table.schema).map_or(DatabaseId::default(), |schema| schema.database);
     let path = SearchPath::new(database, Vec::new());
     let context = BindContext { catalog, path: &path, sql: "", parameters: &[], literals: false, actor: None };
-    catalog.room().provide(|| bind(&mut Binder::new(context)))
+    catalog.stored_expr_stack().provide(|| bind(&mut Binder::new(context)))
 }
 
 /// A condition that the catalog keeps, over a row of its table.
 pub fn bind_condition(catalog: &CatalogView, table: &Table, condition: &StoredSql) -> Result<Expr> {
-    outside(catalog, table, |binder| binder.stored_condition(table, condition))
+    with_standalone_binder(catalog, table, |binder| binder.stored_condition(table, condition))
 }
 
 /// The tables above a partition, its parent first, with their keys over its rows.
-pub fn splits_above(catalog: &CatalogView, table: &Table) -> Result<Vec<PartitionedTable>> {
-    catalog.ancestors(table).map(|above| split(catalog, above, table, true)).collect()
+pub fn partitioned_ancestors(catalog: &CatalogView, table: &Table) -> Result<Vec<PartitionedTable>> {
+    catalog.ancestors(table).map(|above| bind_partitioned_table(catalog, above, table, true)).collect()
 }
 
 /// A partitioned table with its key over a row of `over`, which is in the same tree. Only the key of a row that is written needs EXECUTE.
-fn split(catalog: &CatalogView, table: &Arc<Table>, over: &Table, is_written: bool) -> Result<PartitionedTable> {
+fn bind_partitioned_table(
+    catalog: &CatalogView,
+    table: &Arc<Table>,
+    over: &Table,
+    is_written: bool,
+) -> Result<PartitionedTable> {
     let broken = || Error::internal("a partition does not fit its parent");
     let partitioning = table.partitioning.clone().ok_or_else(broken)?;
     let mut keys = Vec::with_capacity(partitioning.keys.len());
@@ -62,12 +67,15 @@ fn split(catalog: &CatalogView, table: &Arc<Table>, over: &Table, is_written: bo
             return Err(Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message).with_hint(hint));
         }
         keys.push(match &key.expression {
-            None => Expr::column(over.place(over.same_column(table, key.column)).ok_or_else(broken)?, key.ty.clone()),
+            None => Expr::column(
+                over.column_position(over.corresponding_column(table, key.column)).ok_or_else(broken)?,
+                key.ty.clone(),
+            ),
             Some(text) => {
-                let text = text.with_columns(&|id| over.same_column(table, id));
-                outside(catalog, over, |binder| {
-                    let key = binder.evaluated_if(is_written, |binder| binder.stored_expr(Some(over), &text))?;
-                    binder.decided(key)
+                let text = text.remap_columns(&|id| over.corresponding_column(table, id));
+                with_standalone_binder(catalog, over, |binder| {
+                    let key = binder.bind_catalog_exprs(is_written, |binder| binder.stored_expr(Some(over), &text))?;
+                    binder.resolve_unknown_to_text(key)
                 })?
             }
         });
@@ -76,7 +84,7 @@ fn split(catalog: &CatalogView, table: &Arc<Table>, over: &Table, is_written: bo
 }
 
 /// `ONLY table`: a partitioned table has no rows of its own.
-pub(super) fn only(rel: Rel, inheritance: Option<&TableInheritance>) -> Rel {
+pub(super) fn apply_only_keyword(rel: Rel, inheritance: Option<&TableInheritance>) -> Rel {
     let is_only = matches!(inheritance, Some(TableInheritance::Only { parenthesized: _ }));
     match is_only && matches!(&rel, Rel::Table { table, .. } if table.partitioning.is_some()) {
         true => Rel::Filter { input: Box::new(rel), predicate: Expr::bool(false) },
@@ -107,7 +115,7 @@ pub(super) fn is_only(item: &TableFactor, table: &Table) -> bool {
 
 impl Binder<'_> {
     /// The partitioned tables that the statement reads. Adds the indexes of their partitions to `indexes`.
-    pub(super) fn splits_in_sight(
+    pub(super) fn partitioned_tables_read(
         &mut self,
         bound: &BoundPlan,
         indexes: &mut Vec<BoundIndex>,
@@ -122,17 +130,17 @@ impl Binder<'_> {
                 }
             });
         };
-        bound.queries(&mut find);
+        bound.visit_queries(&mut find);
         self.cte_queries.iter().for_each(&mut find);
-        checked_queries(bound, &mut find);
+        visit_check_queries(bound, &mut find);
         let (catalog, mut splits) = (self.context.catalog, PartitionedTables::new());
         for table in named.values().flat_map(|table| catalog.partition_tree(table)) {
             interrupt::spend(table.columns.len())?;
-            self.need(RequiredPrivilege::partition(table.id));
+            self.require_privilege(RequiredPrivilege::partition(table.id));
             if table.partitioning.is_some() {
                 splits.insert(
                     table.id,
-                    Arc::new((split(catalog, &table, &table, false)?, catalog.partitions_of(&table))),
+                    Arc::new((bind_partitioned_table(catalog, &table, &table, false)?, catalog.partitions_of(&table))),
                 );
             } else {
                 indexes.extend(self.bound_indexes(&table).unwrap_or_default());
@@ -163,8 +171,11 @@ impl Binder<'_> {
 
     fn leaf_oid(&self, table: &Arc<Table>, over: &Table) -> Result<Expr> {
         let oid = |table: &Table| Expr::literal(Value::Oid(table.id.0), Type::Oid);
-        let args = [oid(table)].into_iter().chain(split(self.context.catalog, table, over, false)?.keys).collect();
-        let own = Expr::Call { function: &PARTITION_OF, args, ty: Type::Oid };
+        let args = [oid(table)]
+            .into_iter()
+            .chain(bind_partitioned_table(self.context.catalog, table, over, false)?.keys)
+            .collect();
+        let own = Expr::Call { function: &PARTITION_OF_BUILTIN, args, ty: Type::Oid };
         let mut branches = Vec::new();
         for below in self.context.catalog.partitions_of(table).iter().filter(|below| below.partitioning.is_some()) {
             branches.push((Expr::compare(CompareOp::Eq, own.clone(), oid(below)), self.leaf_oid(below, over)?));
@@ -187,11 +198,11 @@ impl Binder<'_> {
         }
         let mut leaves = Vec::new();
         let indexes: Vec<_> = table.all_indexes().map(|index| (index.id, index.id)).collect();
-        let root = self.route(table, table, (writes, indexes), &mut leaves)?;
+        let root = self.build_route_step(table, table, (writes, indexes), &mut leaves)?;
         Ok(Some(Arc::new(PartitionRouting { root, leaves, is_direct: false })))
     }
 
-    fn route(
+    fn build_route_step(
         &mut self,
         target: &Arc<Table>,
         table: &Arc<Table>,
@@ -201,7 +212,7 @@ impl Binder<'_> {
         interrupt::spend(table.columns.len())?;
         let catalog = self.context.catalog;
         if table.partitioning.is_none() {
-            let places = table.places_in(target);
+            let places = table.column_positions_in(target);
             let between = catalog.ancestors(table).take_while(|above| above.id != target.id);
             let referring = between.chain([table]).flat_map(|it| &it.referenced_by).map(|it| it.foreign_key).collect();
             let rules = self.leaf_rules(target, table, writes, &places)?;
@@ -212,9 +223,9 @@ impl Binder<'_> {
         for below in catalog.partitions_of(table) {
             let part = |own| below.all_indexes().find(|index| index.parent == Some(own)).map(|index| index.id);
             let parts = indexes.iter().filter_map(|(top, own)| Some((*top, part(*own)?))).collect();
-            ways.push(self.route(target, &below, (writes, parts), leaves)?);
+            ways.push(self.build_route_step(target, &below, (writes, parts), leaves)?);
         }
-        Ok(RouteStep::Split(split(catalog, table, target, true)?, ways))
+        Ok(RouteStep::Split(bind_partitioned_table(catalog, table, target, true)?, ways))
     }
 
     fn leaf_rules(
@@ -235,19 +246,19 @@ impl Binder<'_> {
         let moves = !updates.is_empty();
         let writes =
             WriteKinds { inserts: writes.inserts || moves, updates: &updates, deletes: writes.deletes || moves };
-        self.own_rules(leaf, writes, false)
+        self.row_level_rules(leaf, writes, false)
     }
 }
 
 /// Visits the queries of the check options and policies of a statement.
-fn checked_queries(bound: &BoundPlan, visit: &mut dyn FnMut(&Query)) {
+fn visit_check_queries(bound: &BoundPlan, visit: &mut dyn FnMut(&Query)) {
     let rules = match bound {
         BoundPlan::Insert(insert, _) => &insert.rules,
         BoundPlan::Update(update, _) => &update.rules,
         BoundPlan::Merge(merge, _) => &merge.rules,
         BoundPlan::With(main, changes) => {
-            changes.iter().for_each(|(_, change)| checked_queries(change, visit));
-            return checked_queries(main, visit);
+            changes.iter().for_each(|(_, change)| visit_check_queries(change, visit));
+            return visit_check_queries(main, visit);
         }
         _ => return,
     };

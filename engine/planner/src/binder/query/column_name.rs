@@ -13,7 +13,9 @@ pub(in crate::binder) fn name_of(expr: &ast::Expr) -> Option<String> {
         E::CompoundFieldAccess { root, access_chain } => return field_of(access_chain).or_else(|| name_of(root)),
         E::Nested(inner) | E::Collate { expr: inner, collation: _ } => return name_of(inner),
         E::Function(function) => return name_parts(&function.name).ok()?.pop(),
-        E::Cast { kind: _, expr, data_type, format: _ } => return own_name(expr).or_else(|| type_name(data_type)),
+        E::Cast { kind: _, expr, data_type, format: _ } => {
+            return name_below_casts(expr).or_else(|| type_name(data_type));
+        }
         E::TypedString(typed) => return type_name(&typed.data_type),
         E::Case { case_token: _, end_token: _, operand: _, conditions: _, else_result } => {
             let name = else_result.as_deref().and_then(name_of);
@@ -50,14 +52,14 @@ pub(in crate::binder) fn name_of(expr: &ast::Expr) -> Option<String> {
 }
 
 /// The name of a value below casts, unless that is only the name of its type or form.
-fn own_name(expr: &ast::Expr) -> Option<String> {
+fn name_below_casts(expr: &ast::Expr) -> Option<String> {
     use ast::Expr as E;
     match expr {
         E::Nested(inner)
         | E::Collate { expr: inner, collation: _ }
-        | E::Cast { kind: _, expr: inner, data_type: _, format: _ } => own_name(inner),
+        | E::Cast { kind: _, expr: inner, data_type: _, format: _ } => name_below_casts(inner),
         E::Case { case_token: _, end_token: _, operand: _, conditions: _, else_result } => {
-            own_name(else_result.as_deref()?)
+            name_below_casts(else_result.as_deref()?)
         }
         E::TypedString(_) | E::Interval(_) | E::Value(_) => None,
         other => name_of(other),

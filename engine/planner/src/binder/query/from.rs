@@ -1,7 +1,7 @@
 //! FROM: tables, subqueries, functions and joins, as a relation and the names it brings.
 
 use super::refuse::FromAlias;
-use super::view_function::view_behind;
+use super::view_function::find_view_function;
 use crate::binder::Binder;
 use crate::binder::scope::{QueryLevel, Scope, ScopeColumn, ScopeTable, ident, name_parts, name_span};
 use crate::catalog::access::acl::Rights;
@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// The memory of a column of a relation: its id and type, and its names in scopes and facts.
-const COLUMN_BYTES: usize = 256;
+const COLUMN_MEMORY_ESTIMATE_BYTES: usize = 256;
 
 /// A relation and its names.
 pub(in crate::binder) type FromSource = (Rel, Scope);
@@ -28,14 +28,14 @@ impl Binder<'_> {
         let mut whole: Option<FromSource> = None;
         for item in from {
             whole = Some(match whole {
-                None => self.joined(item, None)?,
+                None => self.bind_table_with_joins(item, None)?,
                 Some(mut left) => {
-                    let right = self.joined(item, Some(&mut left.1))?;
-                    let may_reach =
-                        reaches_left(&item.relation) || item.joins.iter().any(|join| reaches_left(&join.relation));
-                    let lateral =
-                        is_lateral(&item.relation) && !is_one_value(&right) || may_reach && depends_on(&right, &left);
-                    self.distinct_aliases(&left.1, &right.1, &item.relation)?;
+                    let right = self.bind_table_with_joins(item, Some(&mut left.1))?;
+                    let may_reach = contains_lateral_item(&item.relation)
+                        || item.joins.iter().any(|join| contains_lateral_item(&join.relation));
+                    let lateral = is_lateral(&item.relation) && !is_scalar_function_item(&right)
+                        || may_reach && depends_on(&right, &left);
+                    self.check_aliases_at_item(&left.1, &right.1, &item.relation)?;
                     self.join_rels(left, right, JoinKind::Inner, Expr::bool(true), lateral)
                 }
             });
@@ -52,27 +52,27 @@ impl Binder<'_> {
         lateral: bool,
     ) -> FromSource {
         if !lateral && on.calls_routine() {
-            left.0 = self.routine_keys(left.0, &mut on);
-            right.0 = self.routine_keys(right.0, &mut on);
+            left.0 = self.precompute_routine_join_keys(left.0, &mut on);
+            right.0 = self.precompute_routine_join_keys(right.0, &mut on);
         }
         if matches!(kind, JoinKind::Right | JoinKind::Full) {
-            left = self.optional_side(left);
+            left = self.make_nullable_side(left);
         }
         if matches!(kind, JoinKind::Left | JoinKind::Full) {
-            right = self.optional_side(right);
+            right = self.make_nullable_side(right);
         }
         let rel = Rel::Join { left: Box::new(left.0), right: Box::new(right.0), kind, on, lateral };
         (rel, left.1.join(right.1))
     }
 
-    /// Like [`Binder::unique_aliases`], but gives the error the item's source position, which is costly to find.
-    fn distinct_aliases(&self, left: &Scope, right: &Scope, item: &TableFactor) -> Result<()> {
-        self.unique_aliases(left, right, Span::empty()).map_err(|error| self.at(error, item.span()))
+    /// Like [`Binder::check_unique_aliases`], but gives the error the item's source position, which is costly to find.
+    fn check_aliases_at_item(&self, left: &Scope, right: &Scope, item: &TableFactor) -> Result<()> {
+        self.check_unique_aliases(left, right, Span::empty()).map_err(|error| self.locate_error(error, item.span()))
     }
 
-    pub(in crate::binder) fn unique_aliases(&self, left: &Scope, right: &Scope, span: Span) -> Result<()> {
+    pub(in crate::binder) fn check_unique_aliases(&self, left: &Scope, right: &Scope, span: Span) -> Result<()> {
         for table in &right.tables {
-            meter::step(left.tables.len() / 16);
+            meter::spend_or_unwind(left.tables.len() / 16);
             // Tables of two schemas may share a name.
             let twice = |other: &ScopeTable| {
                 other.alias == table.alias
@@ -87,9 +87,13 @@ impl Binder<'_> {
     }
 
     /// A table with its joins. `outside` are the names to its left, which any lateral item in it may see.
-    fn joined(&mut self, item: &ast::TableWithJoins, mut outside: Option<&mut Scope>) -> Result<FromSource> {
+    fn bind_table_with_joins(
+        &mut self,
+        item: &ast::TableWithJoins,
+        mut outside: Option<&mut Scope>,
+    ) -> Result<FromSource> {
         let ast::TableWithJoins { relation, joins } = item;
-        let mut left = self.factor(relation, outside.as_deref_mut())?;
+        let mut left = self.bind_table_factor(relation, outside.as_deref_mut())?;
         for join in joins {
             left = self.join(left, join, outside.as_deref())?;
         }
@@ -97,13 +101,22 @@ impl Binder<'_> {
     }
 
     /// Runs `bind` with the names of `outside` in scope.
-    fn visible<T>(&mut self, outside: Option<&mut Scope>, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+    fn with_lateral_scope<T>(
+        &mut self,
+        outside: Option<&mut Scope>,
+        bind: impl FnOnce(&mut Self) -> Result<T>,
+    ) -> Result<T> {
         let Some(scope) = outside else { return bind(self) };
-        self.lending("FROM", scope, bind)
+        self.with_borrowed_scope("FROM", scope, bind)
     }
 
     /// Runs `bind` in a level that borrows a scope: a copy for each join would take quadratic time.
-    fn lending<T>(&mut self, clause: &'static str, scope: &mut Scope, bind: impl FnOnce(&mut Self) -> T) -> T {
+    fn with_borrowed_scope<T>(
+        &mut self,
+        clause: &'static str,
+        scope: &mut Scope,
+        bind: impl FnOnce(&mut Self) -> T,
+    ) -> T {
         let depth = self.levels.len();
         self.levels.push(QueryLevel::with_scope(clause, std::mem::take(scope)));
         let bound = bind(self);
@@ -114,8 +127,8 @@ impl Binder<'_> {
     /// Binds the condition of a join, which sees both sides.
     fn join_condition(&mut self, left: &mut Scope, right: &Scope, on: &ast::Expr) -> Result<Expr> {
         let own = (left.tables.len(), left.columns.len(), left.values.len(), left.optional.len());
-        *left = std::mem::take(left).join(copied(right));
-        let bound = self.lending("JOIN conditions", left, |binder| {
+        *left = std::mem::take(left).join(clone_scope_metered(right));
+        let bound = self.with_borrowed_scope("JOIN conditions", left, |binder| {
             binder.expr(on).and_then(|bound| binder.clause_condition(bound, "JOIN/ON", on))
         });
         left.tables.truncate(own.0);
@@ -128,8 +141,8 @@ impl Binder<'_> {
     fn join(&mut self, mut left: FromSource, join: &ast::Join, outside: Option<&Scope>) -> Result<FromSource> {
         use ast::JoinOperator as J;
         let ast::Join { relation, global, join_operator } = join;
-        self.refuse(*global, "GLOBAL JOIN", "Leave GLOBAL out.", Span::empty())
-            .map_err(|error| self.at(error, join.span()))?;
+        self.refuse_if(*global, "GLOBAL JOIN", "Leave GLOBAL out.", Span::empty())
+            .map_err(|error| self.locate_error(error, join.span()))?;
         let (kind, constraint) = match join_operator {
             J::Join(constraint) | J::Inner(constraint) | J::CrossJoin(constraint) => (JoinKind::Inner, constraint),
             J::Left(constraint) | J::LeftOuter(constraint) => (JoinKind::Left, constraint),
@@ -137,31 +150,35 @@ impl Binder<'_> {
             J::FullOuter(constraint) => (JoinKind::Full, constraint),
             _ => {
                 let hint = "Use INNER, LEFT, RIGHT, FULL or CROSS JOIN.";
-                return Err(self.at(Error::unsupported("this kind of join is not supported", hint), join.span()));
+                return Err(
+                    self.locate_error(Error::unsupported("this kind of join is not supported", hint), join.span())
+                );
             }
         };
-        let may_reach = reaches_left(relation);
-        let mut to_the_left = outside.filter(|_| may_reach).map(|outside| copied(outside).join(copied(&left.1)));
-        let right = self.factor(relation, Some(to_the_left.as_mut().unwrap_or(&mut left.1)))?;
+        let may_reach = contains_lateral_item(relation);
+        let mut to_the_left = outside
+            .filter(|_| may_reach)
+            .map(|outside| clone_scope_metered(outside).join(clone_scope_metered(&left.1)));
+        let right = self.bind_table_factor(relation, Some(to_the_left.as_mut().unwrap_or(&mut left.1)))?;
         let can_be_lateral = matches!(kind, JoinKind::Inner | JoinKind::Left);
         // A function reads the left side without the word LATERAL, but need not.
-        let lateral =
-            is_lateral(relation) && can_be_lateral && !is_one_value(&right) || may_reach && depends_on(&right, &left);
+        let lateral = is_lateral(relation) && can_be_lateral && !is_scalar_function_item(&right)
+            || may_reach && depends_on(&right, &left);
         if lateral && !can_be_lateral {
             let message = "The combining JOIN type must be INNER or LEFT for a LATERAL reference.";
             let error = Error::new(SqlState::INVALID_COLUMN_REFERENCE, "invalid reference to FROM-clause entry");
-            return Err(self.at(error.with_detail(message), relation.span()));
+            return Err(self.locate_error(error.with_detail(message), relation.span()));
         }
-        self.distinct_aliases(&left.1, &right.1, relation)?;
+        self.check_aliases_at_item(&left.1, &right.1, relation)?;
         match constraint {
             ast::JoinConstraint::None => Ok(self.join_rels(left, right, kind, Expr::bool(true), lateral)),
             ast::JoinConstraint::On(on) => {
                 let bound = self.join_condition(&mut left.1, &right.1, on)?;
                 Ok(self.join_rels(left, right, kind, bound, lateral))
             }
-            ast::JoinConstraint::Using(names) => self.using_names(left, right, kind, names, join.span(), lateral),
+            ast::JoinConstraint::Using(names) => self.join_using_names(left, right, kind, names, join.span(), lateral),
             ast::JoinConstraint::UsingAlias(names, alias) => {
-                let (rel, mut scope) = self.using_names(left, right, kind, names, join.span(), lateral)?;
+                let (rel, mut scope) = self.join_using_names(left, right, kind, names, join.span(), lateral)?;
                 // The alias means the merged columns, which come first.
                 let columns = scope.columns.iter().take(names.len()).cloned().collect();
                 let table = ScopeTable { schema: None, alias: ident(alias), columns, row_type: None };
@@ -177,12 +194,12 @@ impl Binder<'_> {
                 let common = |column: &&ScopeColumn| !column.hidden && right_names.contains(&column.name.as_str());
                 let columns: Vec<String> =
                     left.1.columns.iter().filter(common).map(|column| column.name.clone()).collect();
-                self.using(left, right, kind, &columns, join.span(), lateral)
+                self.bind_join_using(left, right, kind, &columns, join.span(), lateral)
             }
         }
     }
 
-    fn using_names(
+    fn join_using_names(
         &mut self,
         left: FromSource,
         right: FromSource,
@@ -195,11 +212,11 @@ impl Binder<'_> {
         for name in names {
             columns.push(name_parts(name)?.pop().unwrap_or_default());
         }
-        self.using(left, right, kind, &columns, span, lateral)
+        self.bind_join_using(left, right, kind, &columns, span, lateral)
     }
 
     /// JOIN ... USING: equality of columns of the same name, which are shown once.
-    fn using(
+    fn bind_join_using(
         &mut self,
         left: FromSource,
         right: FromSource,
@@ -214,23 +231,25 @@ impl Binder<'_> {
         for name in names {
             let a = self.using_column(&left.1, name, "left", span)?;
             let b = self.using_column(&right.1, name, "right", span)?;
-            self.reads(a.id);
-            self.reads(b.id);
+            self.record_column_read(a.id);
+            self.record_column_read(b.id);
             // The column has the type that both sides have in common, whichever it comes from.
-            let (args, ty) = self.unify(vec![a.expr(), b.expr()], "JOIN/USING", span)?;
+            let (args, ty) = self.coerce_to_common_type(vec![a.expr(), b.expr()], "JOIN/USING", span)?;
             sides.push((a.expr(), b.expr()));
             // Equal strings may differ in a nondeterministic collation, so the side matters.
-            let inexact = self.inexact_collation(&Vec::from_iter(&args), span)?;
+            let inexact = self.nondeterministic_collation(&Vec::from_iter(&args), span)?;
             let is_unconverted = |col: &Col| *col.ty.uncollated() == ty;
             let ty = match (inexact, kind) {
                 (None, _) if ty.base() != &ty => ty,
-                (None, JoinKind::Full) => CollationDerivation::of(&args).carried_by(&ty),
-                (None, JoinKind::Right) => args[1].derivation().carried_by(&ty),
+                (None, JoinKind::Full) => CollationDerivation::of(&args).apply_to_type(&ty),
+                (None, JoinKind::Right) => args[1].collation_derivation().apply_to_type(&ty),
                 // An inner join prefers the side that has the type already.
                 (None, JoinKind::Inner) if !is_unconverted(&a) && is_unconverted(&b) => b.ty.clone(),
-                (None, _) => args[0].derivation().carried_by(&ty),
+                (None, _) => args[0].collation_derivation().apply_to_type(&ty),
                 (Some(collation), JoinKind::Full) => ty.collated(collation),
-                (Some(_), _) => args[usize::from(kind == JoinKind::Right)].derivation().carried_by(ty.base()),
+                (Some(_), _) => {
+                    args[usize::from(kind == JoinKind::Right)].collation_derivation().apply_to_type(ty.base())
+                }
             };
             let shown: &[&Col] = match kind {
                 JoinKind::Right => &[&b],
@@ -261,7 +280,7 @@ impl Binder<'_> {
         if !computed.is_empty() {
             rel = Rel::Extend { input: Box::new(rel), columns: computed };
         }
-        meter::step(scope.columns.len() * (1 + names.len()) / 16);
+        meter::spend_or_unwind(scope.columns.len() * (1 + names.len()) / 16);
         let rest = scope.columns.into_iter().filter(|column| column.hidden || !names.contains(&column.name));
         scope.columns = merged.into_iter().chain(rest).collect();
         Ok((rel, scope))
@@ -282,36 +301,40 @@ impl Binder<'_> {
         }
     }
 
-    /// An item of FROM, or several in parentheses; `outside` as in [`Binder::joined`].
-    pub(in crate::binder) fn factor(
+    /// An item of FROM, or several in parentheses; `outside` as in [`Binder::bind_table_with_joins`].
+    pub(in crate::binder) fn bind_table_factor(
         &mut self,
         factor: &TableFactor,
         outside: Option<&mut Scope>,
     ) -> Result<FromSource> {
-        let source = stack::descend(|| self.unweighed_factor(factor, outside))?;
+        let source = stack::recurse_metered(|| self.bind_table_factor_unmetered(factor, outside))?;
         if !matches!(factor, TableFactor::NestedJoin { table_with_joins: _, alias: _ }) {
-            meter::keep(size_of::<Rel>() + source.1.columns.len() * COLUMN_BYTES);
+            meter::count_bytes(size_of::<Rel>() + source.1.columns.len() * COLUMN_MEMORY_ESTIMATE_BYTES);
         }
         Ok(source)
     }
 
-    fn unweighed_factor(&mut self, factor: &TableFactor, outside: Option<&mut Scope>) -> Result<FromSource> {
-        if let Some(sampled) = self.sampled(factor)? {
+    fn bind_table_factor_unmetered(&mut self, factor: &TableFactor, outside: Option<&mut Scope>) -> Result<FromSource> {
+        if let Some(sampled) = self.bind_tablesample(factor)? {
             return Ok(sampled);
         }
-        self.refuse_factor(factor)?;
+        self.refuse_table_modifiers(factor)?;
         let TableFactor::NestedJoin { table_with_joins, alias } = factor else {
-            return self.visible(outside.filter(|_| is_lateral(factor)), |binder| binder.single(factor));
+            return self.with_lateral_scope(outside.filter(|_| is_lateral(factor)), |binder| {
+                binder.bind_single_factor(factor)
+            });
         };
         let alias = alias.as_ref().map(|alias| self.alias(alias)).transpose()?;
-        let (rel, scope) = self.joined(table_with_joins, outside)?;
+        let (rel, scope) = self.bind_table_with_joins(table_with_joins, outside)?;
         match alias {
             None => Ok((rel, scope)),
-            Some(alias) => Ok((rel, self.aliased(None, "", scope.columns, Some(&alias))?.with_row_type(Type::Record))),
+            Some(alias) => {
+                Ok((rel, self.aliased_scope(None, "", scope.columns, Some(&alias))?.with_row_type(Type::Record)))
+            }
         }
     }
 
-    fn single(&mut self, factor: &TableFactor) -> Result<FromSource> {
+    fn bind_single_factor(&mut self, factor: &TableFactor) -> Result<FromSource> {
         let named = |alias: &Option<ast::TableAlias>| alias.as_ref().map(|alias| self.alias(alias)).transpose();
         match factor {
             TableFactor::Table {
@@ -335,10 +358,10 @@ impl Binder<'_> {
                         let (rel, scope) = self.named_table(name, alias.as_ref())?;
                         // The tables of a view go by its name.
                         self.from_subqueries.truncate(known);
-                        Ok((crate::binder::partition::only(rel, inheritance.as_ref()), scope))
+                        Ok((crate::binder::partition::apply_only_keyword(rel, inheritance.as_ref()), scope))
                     }
                     Some(ast::TableFunctionArgs { args, settings: _ })
-                        if let Some(view) = view_behind(&name_parts(name)?).filter(|_| args.is_empty()) =>
+                        if let Some(view) = find_view_function(&name_parts(name)?).filter(|_| args.is_empty()) =>
                     {
                         self.view_as_function(view, alias.as_ref(), name.span())
                     }
@@ -355,32 +378,34 @@ impl Binder<'_> {
             TableFactor::UNNEST { alias, array_exprs, with_offset, with_offset_alias, with_ordinality } => {
                 let foreign = *with_offset || with_offset_alias.is_some();
                 let alias = named(alias)?;
-                self.refuse(foreign, "WITH OFFSET", "Use WITH ORDINALITY.", factor.span())?;
-                let args = self.in_function(|binder| binder.exprs(array_exprs))?;
-                self.function_of("unnest", args, alias.as_ref(), *with_ordinality, factor.span())
+                self.refuse_if(foreign, "WITH OFFSET", "Use WITH ORDINALITY.", factor.span())?;
+                let args = self.in_from_function_args(|binder| binder.exprs(array_exprs))?;
+                self.function_source_from_args("unnest", args, alias.as_ref(), *with_ordinality, factor.span())
             }
             TableFactor::Derived { lateral: _, subquery, alias, sample } => {
                 let alias = named(alias)?;
                 let refused =
-                    self.refuse(sample.is_some(), "TABLESAMPLE", "Use WHERE random() < fraction.", Span::empty());
-                refused.map_err(|error| self.at(error, factor.span()))?;
+                    self.refuse_if(sample.is_some(), "TABLESAMPLE", "Use WHERE random() < fraction.", Span::empty());
+                refused.map_err(|error| self.locate_error(error, factor.span()))?;
                 let first = self.next_col;
                 let (query, names) = self.subquery(subquery)?;
                 self.from_subqueries.extend(alias.as_ref().map(|alias| (alias.name.clone(), first..self.next_col)));
-                self.derived(query, names, alias.as_ref())
+                self.bind_derived_table(query, names, alias.as_ref())
             }
-            TableFactor::JsonTable { json_expr, json_path: _, columns: _, alias: _ } => {
-                Err(self.at(crate::binder::expr::newer::sql_json("json_table"), json_expr.span()))
-            }
+            TableFactor::JsonTable { json_expr, json_path: _, columns: _, alias: _ } => Err(self
+                .locate_error(crate::binder::expr::newer::sql_json_unsupported_error("json_table"), json_expr.span())),
             other => {
                 let hint = "FROM takes tables, subqueries, functions and joins.";
-                Err(self.at(Error::unsupported("this item in FROM is not supported", hint), other.span()))
+                Err(self.locate_error(Error::unsupported("this item in FROM is not supported", hint), other.span()))
             }
         }
     }
 
     /// Binds arguments of a function in FROM, where aggregates of the query itself are not allowed.
-    pub(in crate::binder) fn in_function<T>(&mut self, bind: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
+    pub(in crate::binder) fn in_from_function_args<T>(
+        &mut self,
+        bind: impl FnOnce(&mut Self) -> Result<T>,
+    ) -> Result<T> {
         self.levels.push(QueryLevel::new("functions in FROM"));
         let bound = bind(self);
         self.levels.pop();
@@ -396,7 +421,7 @@ impl Binder<'_> {
         if let Some(source) = self.transition_table(name, alias)? {
             return Ok(source);
         }
-        if let Some(source) = self.kept_source(name)? {
+        if let Some(source) = self.stored_from_source(name)? {
             return Ok(source);
         }
         let relation = self.relation(name)?;
@@ -413,10 +438,12 @@ impl Binder<'_> {
         name: &ast::ObjectName,
         alias: Option<&FromAlias>,
     ) -> Result<FromSource> {
-        self.need_rows(relation.oid(), Rights::SELECT);
+        self.require_row_rights(relation.oid(), Rights::SELECT);
         match relation {
             Relation::Table(table)
-                if table.plain_view().is_some() && !self.views.only_defines && !self.takes_change(&table) =>
+                if table.non_materialized_view().is_some()
+                    && !self.views.only_defines
+                    && !self.is_instead_of_target(&table) =>
             {
                 self.view_source(&table, alias)
             }
@@ -431,8 +458,8 @@ impl Binder<'_> {
                 }
                 let cols = columns.iter().map(|column| column.col.clone()).collect();
                 let schema = self.context.catalog.schema_name(table.schema).map(str::to_string);
-                let scope = self.aliased(schema, &table.name, columns, alias)?;
-                let view = self.open_view().filter(|_| table.security.enabled);
+                let scope = self.aliased_scope(schema, &table.name, columns, alias)?;
+                let view = self.innermost_open_view().filter(|_| table.security.enabled);
                 Ok((Rel::Table { table, columns: cols, alias: shown, lock: None, view }, scope))
             }
             Relation::Virtual(table) => {
@@ -443,7 +470,8 @@ impl Binder<'_> {
             Relation::Index(..) => {
                 let message = format!("cannot open relation \"{name}\"");
                 let error = Error::new(SqlState::WRONG_OBJECT_TYPE, message);
-                Err(self.at(error.with_detail("This operation is not supported for indexes."), name_span(name)))
+                Err(self
+                    .locate_error(error.with_detail("This operation is not supported for indexes."), name_span(name)))
             }
             Relation::Sequence(sequence) => {
                 let table = Arc::new(system::sequence_table(&sequence));
@@ -464,12 +492,12 @@ impl Binder<'_> {
         }
         let cols = columns.iter().map(|column| column.col.clone()).collect();
         let schema = self.context.catalog.schema_name(table.schema).map(str::to_string);
-        let scope = self.aliased(schema, name, columns, alias)?;
+        let scope = self.aliased_scope(schema, name, columns, alias)?;
         Ok((Rel::Virtual { table, columns: cols }, scope))
     }
 
     /// The scope of one item of FROM under its alias, columns renamed by the alias's list.
-    pub(in crate::binder) fn aliased(
+    pub(in crate::binder) fn aliased_scope(
         &self,
         schema: Option<String>,
         name: &str,
@@ -479,7 +507,7 @@ impl Binder<'_> {
         let Some(alias) = alias else {
             return Ok(Scope::of_table(ScopeTable { schema, alias: name.to_string(), columns, row_type: None }));
         };
-        self.refuse_types(alias)?;
+        self.refuse_alias_types(alias)?;
         let shown = columns.iter().filter(|column| !column.hidden).count();
         if alias.columns.len() > shown {
             let message = format!(
@@ -496,7 +524,7 @@ impl Binder<'_> {
     }
 
     /// A subquery or CTE in FROM.
-    pub(in crate::binder) fn derived(
+    pub(in crate::binder) fn bind_derived_table(
         &mut self,
         mut query: Query,
         names: Vec<String>,
@@ -514,38 +542,38 @@ impl Binder<'_> {
             .map(|(name, col)| ScopeColumn { name, col: col.clone(), hidden: false })
             .collect();
         self.note_derived(&columns);
-        let scope = self.aliased(None, "", columns, alias)?.with_row_type(Type::Record);
+        let scope = self.aliased_scope(None, "", columns, alias)?.with_row_type(Type::Record);
         if let Some(table) = scope.tables.first() {
             for column in &table.columns {
-                self.facts.entry(column.col.id).or_insert_with(|| crate::binder::ColumnFacts {
+                self.facts.entry(column.col.id).or_insert_with(|| crate::binder::ColumnProvenance {
                     table: table.alias.clone(),
                     name: column.name.clone(),
                     origin: None,
                 });
             }
         }
-        Ok((super::select::extended(query.rel, copies), scope))
+        Ok((super::select::extend_with_columns(query.rel, copies), scope))
     }
 }
 
 /// Whether something in an item may see those to its left.
-fn reaches_left(factor: &TableFactor) -> bool {
+fn contains_lateral_item(factor: &TableFactor) -> bool {
     is_lateral(factor) || matches!(factor, TableFactor::NestedJoin { table_with_joins: _, alias: _ })
 }
 
 /// Whether an item is the call of a scalar function. It may be joined first, as in `FROM note, to_tsquery($1) q WHERE words @@ q`.
-fn is_one_value(item: &FromSource) -> bool {
+fn is_scalar_function_item(item: &FromSource) -> bool {
     use crate::plan::TableFunction::Scalar;
     matches!(item.0, Rel::Function { function: Scalar { fields: _ }, args: _, ordinality: _, columns: _ })
 }
 
 /// Whether an item reads columns of another one to its left.
 fn depends_on(right: &FromSource, left: &FromSource) -> bool {
-    right.0.free().into_iter().any(|id| left.0.shows(id))
+    right.0.free_columns().into_iter().any(|id| left.0.has_visible_column(id))
 }
 
-fn copied(scope: &Scope) -> Scope {
-    meter::step(4 * scope.columns.len());
+fn clone_scope_metered(scope: &Scope) -> Scope {
+    meter::spend_or_unwind(4 * scope.columns.len());
     scope.clone()
 }
 

@@ -5,12 +5,12 @@ use super::refuse::FromAlias;
 use crate::binder::Binder;
 use crate::binder::expr::{arguments, functions};
 use crate::binder::scope::{FunctionValue, ScopeColumn, name_parts, name_span};
-use crate::catalog::system::QUORATE;
+use crate::catalog::system::QUORATE_SCHEMA;
 use crate::plan::analysis::collation::CollationDerivation;
 use crate::plan::logical::Rel;
 use crate::plan::{Expr, TableFunction};
-use quorate_function::hosted::{HostedTag, SessionFn};
-use quorate_function::{Body, syntax};
+use quorate_function::hosted::{ExecutorFnTag, SessionFn};
+use quorate_function::{BuiltinBody, syntax};
 use quorate_types::error::{Result, SqlState};
 use quorate_types::{RowType, Type};
 use sqlparser::ast;
@@ -41,21 +41,21 @@ impl Binder<'_> {
         alias: Option<&FromAlias>,
         ordinality: bool,
     ) -> Result<FromSource> {
-        if name_parts(name)? == [crate::parser::ROWS_FROM] {
+        if name_parts(name)? == [crate::parser::ROWS_FROM_MARKER] {
             // The functions in the list can have no aliases.
             let mut known = 0;
-            self.note(|notes| known = notes.unaliased.len());
+            self.record_note(|notes| known = notes.unaliased.len());
             return self
                 .rows_from(args, alias, ordinality)
-                .inspect(|_| self.note(|notes| notes.unaliased.truncate(known)));
+                .inspect(|_| self.record_note(|notes| notes.unaliased.truncate(known)));
         }
         let span = name_span(name);
         let (mut given, mut names) = (Vec::with_capacity(args.len()), Vec::new());
         for arg in args {
             if let ast::FunctionArg::Unnamed(ast::FunctionArgExpr::QualifiedWildcard(row)) = arg {
-                self.note(|notes| notes.rows_in_from.push(name_span(row)));
+                self.record_note(|notes| notes.rows_in_from.push(name_span(row)));
             }
-            given.push(match (arguments::positional(arg), arguments::named(arg)) {
+            given.push(match (arguments::as_positional_argument(arg), arguments::as_named_argument(arg)) {
                 (_, Some((name, expr))) => {
                     names.push(name);
                     Cow::Borrowed(expr)
@@ -69,24 +69,25 @@ impl Binder<'_> {
         let given: Vec<&ast::Expr> = given.iter().map(Cow::as_ref).collect();
         if let Some((rows, column)) = self.routine_in_from(name, &given, &names)? {
             let bare = name_parts(name)?.pop().unwrap_or_default();
-            self.note(|notes| notes.unaliased.extend(alias.is_none().then_some(span)));
-            return self.source_of(&bare, (rows, column.as_deref()), alias, ordinality, span);
+            self.record_note(|notes| notes.unaliased.extend(alias.is_none().then_some(span)));
+            return self.source_from_function_rows(&bare, (rows, column.as_deref()), alias, ordinality, span);
         }
         let declared = match name_parts(name)?.as_slice() {
-            [schema, name] if schema == QUORATE => format!("{QUORATE}.{name}"),
+            [schema, name] if schema == QUORATE_SCHEMA => format!("{QUORATE_SCHEMA}.{name}"),
             [schema @ .., name]
-                if let Some(declared) = self.called_in_extension(schema.last().map(String::as_str), name, span)? =>
+                if let Some(declared) =
+                    self.resolve_extension_call(schema.last().map(String::as_str), name, span)? =>
             {
                 declared.to_owned()
             }
             parts => parts.last().cloned().unwrap_or_default(),
         };
-        let bound = self.in_function(|binder| binder.arguments(&declared, &given, &names, span))?;
-        let bound = self.in_citext_schema(name, bound)?;
-        self.function_of(&declared, bound, alias, ordinality, span)
+        let bound = self.in_from_function_args(|binder| binder.arguments(&declared, &given, &names, span))?;
+        let bound = self.cast_args_for_citext_schema(name, bound)?;
+        self.function_source_from_args(&declared, bound, alias, ordinality, span)
     }
 
-    pub(in crate::binder) fn function_of(
+    pub(in crate::binder) fn function_source_from_args(
         &mut self,
         name: &str,
         args: Vec<Expr>,
@@ -94,13 +95,13 @@ impl Binder<'_> {
         ordinality: bool,
         span: Span,
     ) -> Result<FromSource> {
-        let rows = self.rows_of(name, args, span)?;
+        let rows = self.bind_function_rows(name, args, span)?;
         let column = rows.column;
-        self.source_of(name, (rows, column), alias, ordinality, span)
+        self.source_from_function_rows(name, (rows, column), alias, ordinality, span)
     }
 
     /// The rows of a call as a relation; `column` is the function's own name for its only column.
-    fn source_of(
+    fn source_from_function_rows(
         &mut self,
         name: &str,
         (mut rows, column): (FunctionRows, Option<&str>),
@@ -138,7 +139,7 @@ impl Binder<'_> {
         });
         // Under a list of names the row has those names: stored texts of 0.3.0 mean them by `(alias).name`.
         let row_type = if alias.is_some_and(|it| !it.columns.is_empty()) { Type::Record } else { ty.base().clone() };
-        let mut scope = self.aliased(None, name, columns, untyped.as_ref())?.with_row_type(row_type);
+        let mut scope = self.aliased_scope(None, name, columns, untyped.as_ref())?.with_row_type(row_type);
         let (is_named, is_row) = (column.is_some() && alias.is_some(), matches!(ty.base(), Type::Row(_)));
         if let Some(value) = scope.columns.first().filter(|_| is_named || !is_row) {
             let is_field = is_row && self.is_new_text();
@@ -186,20 +187,29 @@ impl Binder<'_> {
                 return self.fail(SqlState::DATATYPE_MISMATCH, message.into(), span);
             }
         }
-        rows.args =
-            std::mem::take(&mut rows.args).into_iter().map(|call| self.checked_call(call)).collect::<Result<_>>()?;
+        rows.args = std::mem::take(&mut rows.args)
+            .into_iter()
+            .map(|call| self.check_call_result_domains(call))
+            .collect::<Result<_>>()?;
         rows.ty = defined;
         Ok(())
     }
 
     /// A call over bound arguments as a source of rows.
-    pub(in crate::binder) fn rows_of(&mut self, name: &str, mut args: Vec<Expr>, span: Span) -> Result<FunctionRows> {
+    pub(in crate::binder) fn bind_function_rows(
+        &mut self,
+        name: &str,
+        mut args: Vec<Expr>,
+        span: Span,
+    ) -> Result<FunctionRows> {
         let Some(name) = functions::table_function(name) else {
-            if let Some(rows) = self.refused_rows(name, &args, span)? {
+            if let Some(rows) = self.deferred_refusal_rows(name, &args, span)? {
                 return Ok(rows);
             }
             let value = match name {
-                "coalesce" => self.unify(args, "COALESCE", span).map(|(args, ty)| Expr::Coalesce { args, ty })?,
+                "coalesce" => {
+                    self.coerce_to_common_type(args, "COALESCE", span).map(|(args, ty)| Expr::Coalesce { args, ty })?
+                }
                 _ => self.call(name, args, span)?,
             };
             let ty = value.collated_ty();
@@ -211,21 +221,24 @@ impl Binder<'_> {
             });
         };
         let types: Vec<Type> = args.iter().map(|arg| arg.ty().clone()).collect();
-        let element = |arg: &Expr| Some((name.to_string(), arg.derivation().carried_by(arg.ty().element()?)));
+        let element =
+            |arg: &Expr| Some((name.to_string(), arg.collation_derivation().apply_to_type(arg.ty().element()?)));
         let elements = args.iter().map(element).collect::<Option<_>>();
         let (function, ty, column) = match (elements, self.resolve_call(name, &mut args, span)?) {
             (_, Some(choice)) => (choice.function, choice.result, choice.column),
-            (Some(fields), None) if name == "unnest" && args.len() > 1 => (&syntax::UNNEST_ALL, row_type(fields), None),
-            _ => return Err(self.no_function(name, &types, span)),
+            (Some(fields), None) if name == "unnest" && args.len() > 1 => {
+                (&syntax::UNNEST_MULTIPLE, row_type(fields), None)
+            }
+            _ => return Err(self.no_function_error(name, &types, span)),
         };
-        if matches!(function.body(), Body::Series) {
+        if matches!(function.body(), BuiltinBody::Series) {
             return Ok(FunctionRows { function: TableFunction::Series, args, ty, column });
         }
-        if matches!(function.body(), Body::Hosted(HostedTag::Session(SessionFn::Changes))) {
+        if matches!(function.body(), BuiltinBody::Hosted(ExecutorFnTag::Session(SessionFn::Changes))) {
             return Ok(FunctionRows { function: TableFunction::Changes, args, ty, column });
         }
-        let shown = CollationDerivation::of(&args).carried_by(&ty);
-        let call = self.checked_call(Expr::Call { function, args, ty: Type::array_of(ty) })?;
+        let shown = CollationDerivation::of(&args).apply_to_type(&ty);
+        let call = self.check_call_result_domains(Expr::Call { function, args, ty: Type::array_of(ty) })?;
         Ok(FunctionRows {
             function: TableFunction::Elements { name, fields: None },
             args: vec![call],

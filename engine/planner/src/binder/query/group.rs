@@ -5,7 +5,7 @@
 //! primary key is among the keys: then it is one more key.
 
 use super::grouping::GroupByClause;
-use super::select::extended;
+use super::select::extend_with_columns;
 use crate::binder::Binder;
 use crate::binder::expr::whole_row::with_field_collations;
 use crate::plan::logical::{Col, Rel, SubqueryKind, columns_of, renumber};
@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 impl Binder<'_> {
     /// Groups `rel`, and rewrites the expressions that come after, which begin with the select list. `per_group` has the
     /// arguments before WITHIN GROUP, which are only checked.
-    pub(super) fn grouped(
+    pub(super) fn apply_grouping(
         &mut self,
         rel: Rel,
         grouping: GroupByClause,
@@ -29,14 +29,14 @@ impl Binder<'_> {
         let mut groups: Vec<(Col, Expr)> = Vec::with_capacity(keys.len());
         let mut inexact = Vec::new();
         for (place, key) in keys.into_iter().enumerate() {
-            let is_inexact = self.compares_by_keys(&[&key], sqlparser::tokenizer::Span::empty())?;
+            let is_inexact = self.equality_uses_sort_keys(&[&key], sqlparser::tokenizer::Span::empty())?;
             inexact.extend(is_inexact.then_some(place));
             // Equal strings are equal in every deterministic collation.
             let key = if is_inexact || items.get(place).is_some_and(Option::is_some) { key } else { key.uncollated() };
             let col = match &key {
-                other if is_inexact => self.new_col(other.derivation().carried_by(other.declared_ty())),
+                other if is_inexact => self.new_col(other.collation_derivation().apply_to_type(other.declared_ty())),
                 Expr::Column { slot, ty }
-                    if !self.is_outside(*slot) && groups.iter().all(|(col, _)| col.id != *slot) =>
+                    if !self.is_outer_column(*slot) && groups.iter().all(|(col, _)| col.id != *slot) =>
                 {
                     Col { id: *slot, ty: ty.clone() }
                 }
@@ -44,11 +44,11 @@ impl Binder<'_> {
             };
             groups.push((col, key));
         }
-        self.place_grouping_args(&mut aggregates, &groups)?;
+        self.resolve_grouping_args(&mut aggregates, &groups)?;
         let inside: BTreeSet<usize> = self.scope_columns();
         // A key that is missing from some set determines no other columns.
         let in_all = groups.iter().enumerate().filter(|(place, _)| sets.iter().all(|set| set.contains(place)));
-        let determined = self.determined(&in_all.map(|(_, key)| key.clone()).collect::<Vec<_>>());
+        let determined = self.functionally_dependent_columns(&in_all.map(|(_, key)| key.clone()).collect::<Vec<_>>());
         for ((col, _), item) in groups.iter().zip(items) {
             if let Some(expr) = item.and_then(|place| over.get_mut(place)) {
                 **expr = col.expr();
@@ -65,7 +65,7 @@ impl Binder<'_> {
         let (mut extra, mut remerged): (Vec<(Col, Expr)>, _) = (Vec::new(), Vec::new());
         let mut remerged_ids = BTreeMap::new();
         for expr in over.into_iter().chain(&mut *per_group) {
-            replace(expr, &groups, &merged);
+            replace_group_keys(expr, &groups, &merged);
             // Subqueries still read the column of FROM.
             for (col, key) in inexact.iter().map(|place| &groups[*place]) {
                 if let Expr::Column { slot, .. } = key {
@@ -74,7 +74,7 @@ impl Binder<'_> {
             }
             // For them, a column of JOIN ... USING is computed again from the groups.
             let (first, mut hidden) = (remerged.len(), BTreeMap::new());
-            columns_in(expr, &mut |id, ty| {
+            visit_columns_read(expr, &mut |id, ty| {
                 if merged.contains_key(&id) && !fine(id) {
                     hidden.insert(id, ty.clone());
                 }
@@ -82,7 +82,7 @@ impl Binder<'_> {
             for (hidden, ty) in hidden {
                 let shown = *remerged_ids.entry(hidden).or_insert_with(|| {
                     let (mut value, col) = (merged[&hidden].clone(), self.new_col(ty));
-                    replace(&mut value, &groups, &merged);
+                    replace_group_keys(&mut value, &groups, &merged);
                     remerged.push((col.clone(), value));
                     col.id
                 });
@@ -90,7 +90,7 @@ impl Binder<'_> {
             }
             let mut wrong = None;
             for part in std::iter::once(&*expr).chain(remerged[first..].iter().map(|(_, value)| value)) {
-                columns_in(part, &mut |id, ty| match fine(id) {
+                visit_columns_read(part, &mut |id, ty| match fine(id) {
                     true => {}
                     false if determined.contains(&id) => {
                         extra.push((Col { id, ty: ty.clone() }, Expr::Column { slot: id, ty: ty.clone() }));
@@ -100,7 +100,7 @@ impl Binder<'_> {
             }
             if let Some(id) = wrong {
                 let is_own = expr.any(&mut |part| matches!(part, Expr::Column { slot, .. } if *slot == id));
-                return Err(self.ungrouped(id, is_own));
+                return Err(self.ungrouped_column_error(id, is_own));
             }
         }
         // The aggregates read these from the rows, where a key is not NULL for the sets that lack it.
@@ -109,7 +109,7 @@ impl Binder<'_> {
         let mut read_keys = (0..groups.len()).filter(|place| is_read(&groups[*place]));
         let is_optional = read_keys.any(|place| sets.iter().any(|set| !set.contains(&place)));
         let hint = "Write one query for each set, and UNION ALL.";
-        self.refuse(
+        self.refuse_if(
             is_optional,
             "a key of grouping sets before WITHIN GROUP",
             hint,
@@ -124,11 +124,11 @@ impl Binder<'_> {
                 groups.push((col, expr));
             }
         }
-        Ok(extended(self.aggregated(rel, (groups, &inexact), aggregates, sets)?, remerged))
+        Ok(extend_with_columns(self.aggregate_by_sort_keys(rel, (groups, &inexact), aggregates, sets)?, remerged))
     }
 
     /// Replaces the arguments of `grouping`, which are keys, by their positions.
-    fn place_grouping_args(&self, aggregates: &mut [(Col, AggregateCall)], groups: &[(Col, Expr)]) -> Result<()> {
+    fn resolve_grouping_args(&self, aggregates: &mut [(Col, AggregateCall)], groups: &[(Col, Expr)]) -> Result<()> {
         let calls = aggregates.iter_mut().map(|(_, call)| call);
         for call in calls.filter(|call| call.function == AggregateFunction::Grouping) {
             for arg in &mut call.args {
@@ -151,7 +151,7 @@ impl Binder<'_> {
     }
 
     /// The error for an ungrouped column. `is_own` is true if it was found outside of subqueries.
-    fn ungrouped(&self, id: usize, is_own: bool) -> Error {
+    fn ungrouped_column_error(&self, id: usize, is_own: bool) -> Error {
         let name = match self.facts.get(&id) {
             Some(facts) if facts.table.is_empty() => facts.name.clone(),
             Some(facts) => format!("{}.{}", facts.table, facts.name),
@@ -164,7 +164,7 @@ impl Binder<'_> {
         };
         let error = Error::new(SqlState::GROUPING_ERROR, message);
         match self.seen.iter().rfind(|(seen, _)| *seen == id) {
-            Some((_, span)) => self.at(error, *span),
+            Some((_, span)) => self.locate_error(error, *span),
             None => error,
         }
     }
@@ -178,7 +178,7 @@ impl Binder<'_> {
     }
 
     /// Columns of tables whose primary key is among the group keys.
-    fn determined(&self, groups: &[(Col, Expr)]) -> BTreeSet<usize> {
+    fn functionally_dependent_columns(&self, groups: &[(Col, Expr)]) -> BTreeSet<usize> {
         let mut found = BTreeSet::new();
         let Some(level) = self.levels.last() else { return found };
         for table in &level.scope.tables {
@@ -209,7 +209,7 @@ impl Binder<'_> {
 
 /// Replaces expressions that equal a key by the key's column. Subqueries are left alone: their references to a key that
 /// is a plain column stay valid.
-fn replace(expr: &mut Expr, groups: &[(Col, Expr)], merged: &BTreeMap<usize, Expr>) {
+fn replace_group_keys(expr: &mut Expr, groups: &[(Col, Expr)], merged: &BTreeMap<usize, Expr>) {
     if let Some((col, _)) = groups.iter().find(|(_, key)| key == expr) {
         *expr = col.expr();
         return;
@@ -219,19 +219,19 @@ fn replace(expr: &mut Expr, groups: &[(Col, Expr)], merged: &BTreeMap<usize, Exp
         && let Some(value) = merged.get(slot)
     {
         *expr = value.clone();
-        return replace(expr, groups, merged);
+        return replace_group_keys(expr, groups, merged);
     }
     // The left side of a comparison with a subquery is outside of the subquery.
     if let Expr::Subquery(subquery) = expr
         && let SubqueryKind::Quantified { left, .. } = &mut subquery.kind
     {
-        left.iter_mut().for_each(|left| replace(left, groups, merged));
+        left.iter_mut().for_each(|left| replace_group_keys(left, groups, merged));
     }
-    expr.children_mut(&mut |child| replace(child, groups, merged));
+    expr.children_mut(&mut |child| replace_group_keys(child, groups, merged));
 }
 
 /// Visits the columns that an expression reads, those of subqueries included.
-pub(in crate::binder) fn columns_in(expr: &Expr, visit: &mut dyn FnMut(usize, &quorate_types::Type)) {
+pub(in crate::binder) fn visit_columns_read(expr: &Expr, visit: &mut dyn FnMut(usize, &quorate_types::Type)) {
     expr.walk(&mut |part| match part {
         Expr::Column { slot, ty } => visit(*slot, ty),
         Expr::Subquery(subquery) => {

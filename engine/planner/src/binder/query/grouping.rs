@@ -5,11 +5,11 @@
 //!   GROUP BY CUBE (a, b)             a b      a      b      none
 //! ```
 
-use super::group::columns_in;
-use super::select::{OutputItem, holds_constant};
+use super::group::visit_columns_read;
+use super::select::{OutputItem, contains_source_literal};
 use crate::binder::Binder;
 use crate::binder::expr::coerce::without_domain;
-use crate::parser::ClauseMark;
+use crate::parser::ClausePlaceholder;
 use crate::plan::logical::{Col, columns_of};
 use crate::plan::{AggregateCall, Expr};
 use quorate_types::error::{Result, SqlState};
@@ -17,8 +17,8 @@ use sqlparser::ast::{self, Spanned};
 use std::collections::BTreeSet;
 
 /// PostgreSQL's limits on the elements of CUBE and on grouping sets.
-const MAX_CUBE: usize = 12;
-const MAX_SETS: usize = 4_096;
+const MAX_CUBE_ELEMENTS: usize = 12;
+const MAX_GROUPING_SETS: usize = 4_096;
 
 /// The bound GROUP BY clause.
 #[derive(Default)]
@@ -61,22 +61,24 @@ impl Binder<'_> {
         if exprs.is_empty() {
             return Ok(None);
         }
-        let is_distinct = ClauseMark::of(&exprs[0]) == Some(ClauseMark::Distinct);
+        let is_distinct = ClausePlaceholder::from_expr(&exprs[0]) == Some(ClausePlaceholder::Distinct);
         let mut grouping = GroupByClause::default();
         let (mut sets, mut is_plain) = (vec![Vec::new()], true);
         for expr in &exprs[usize::from(is_distinct)..] {
-            let choices = self.choices(expr, shown, &mut grouping)?;
+            let choices = self.expand_grouping_element(expr, shown, &mut grouping)?;
             is_plain &= !matches!(expr, ast::Expr::GroupingSets(_) | ast::Expr::Rollup(_) | ast::Expr::Cube(_));
-            if sets.len() * choices.len() > MAX_SETS {
-                let message = format!("too many grouping sets present (maximum {MAX_SETS})");
+            if sets.len() * choices.len() > MAX_GROUPING_SETS {
+                let message = format!("too many grouping sets present (maximum {MAX_GROUPING_SETS})");
                 return self.fail(SqlState::PROGRAM_LIMIT_EXCEEDED, message, expr.span());
             }
-            sets = sets.iter().flat_map(|set| choices.iter().map(|more| joined(set, more))).collect();
+            sets = sets.iter().flat_map(|set| choices.iter().map(|more| union_of_sets(set, more))).collect();
         }
         // Where a set may lack a key, it matters whether an expression is that key or merely has its value.
-        self.needs_literals(grouping.keys.iter().any(|key| (!is_plain || key.is_volatile()) && holds_constant(key)))?;
+        self.refuse_if_auto_parameterized(
+            grouping.keys.iter().any(|key| (!is_plain || key.is_volatile()) && contains_source_literal(key)),
+        )?;
         if is_distinct {
-            self.note_addition();
+            self.note_needs_version_5();
             let mut seen = BTreeSet::new();
             sets.retain(|set| seen.insert(set.clone()));
         }
@@ -88,7 +90,7 @@ impl Binder<'_> {
     }
 
     /// The sets of keys that one element of GROUP BY stands for.
-    fn choices(
+    fn expand_grouping_element(
         &mut self,
         expr: &ast::Expr,
         shown: &GroupingContext<'_>,
@@ -98,42 +100,42 @@ impl Binder<'_> {
             ast::Expr::GroupingSets(parts) => {
                 let mut sets = Vec::with_capacity(parts.len());
                 for part in parts {
-                    match nested(part) {
-                        Some(inner) => sets.extend(self.choices(&inner, shown, grouping)?),
-                        None => sets.push(self.places(part, shown, grouping)?),
+                    match nested_rollup_or_cube(part) {
+                        Some(inner) => sets.extend(self.expand_grouping_element(&inner, shown, grouping)?),
+                        None => sets.push(self.bind_key_positions(part, shown, grouping)?),
                     }
-                    if sets.len() > MAX_SETS {
+                    if sets.len() > MAX_GROUPING_SETS {
                         break;
                     }
                 }
                 sets
             }
             ast::Expr::Rollup(parts) => {
-                let parts = self.parts(parts, shown, grouping)?;
-                (0..=parts.len()).rev().take(MAX_SETS + 1).map(|count| parts[..count].concat()).collect()
+                let parts = self.bind_key_lists(parts, shown, grouping)?;
+                (0..=parts.len()).rev().take(MAX_GROUPING_SETS + 1).map(|count| parts[..count].concat()).collect()
             }
-            ast::Expr::Cube(parts) if parts.len() > MAX_CUBE => {
-                let message = format!("CUBE is limited to {MAX_CUBE} elements");
+            ast::Expr::Cube(parts) if parts.len() > MAX_CUBE_ELEMENTS => {
+                let message = format!("CUBE is limited to {MAX_CUBE_ELEMENTS} elements");
                 return self.fail(SqlState::TOO_MANY_COLUMNS, message, expr.span());
             }
-            ast::Expr::Cube(parts) => cube(&self.parts(parts, shown, grouping)?),
+            ast::Expr::Cube(parts) => cube(&self.bind_key_lists(parts, shown, grouping)?),
             // `(a, b)` are two keys, and `()` is none.
-            ast::Expr::Tuple(parts) => vec![self.places(parts, shown, grouping)?],
-            expr => vec![self.places(std::slice::from_ref(expr), shown, grouping)?],
+            ast::Expr::Tuple(parts) => vec![self.bind_key_positions(parts, shown, grouping)?],
+            expr => vec![self.bind_key_positions(std::slice::from_ref(expr), shown, grouping)?],
         })
     }
 
-    fn parts(
+    fn bind_key_lists(
         &mut self,
         parts: &[Vec<ast::Expr>],
         shown: &GroupingContext<'_>,
         grouping: &mut GroupByClause,
     ) -> Result<Vec<Vec<usize>>> {
-        parts.iter().map(|part| self.places(part, shown, grouping)).collect()
+        parts.iter().map(|part| self.bind_key_positions(part, shown, grouping)).collect()
     }
 
     /// Binds keys, and returns their positions among all keys.
-    fn places(
+    fn bind_key_positions(
         &mut self,
         exprs: &[ast::Expr],
         shown: &GroupingContext<'_>,
@@ -153,10 +155,16 @@ impl Binder<'_> {
             };
             let is_key = |item: &OutputItem| item.expr == key && item.leaves_domain == is_cast;
             let item = named.or_else(|| shown.items.iter().position(is_key));
-            let key = self.decided(key)?;
+            let key = self.resolve_unknown_to_text(key)?;
             let mut holds_aggregate = false;
-            columns_in(&key, &mut |id, _| holds_aggregate |= shown.aggregates.iter().any(|(col, _)| col.id == id));
-            if self.levels.last().is_some_and(|level| columns_of(&key).into_iter().any(|id| level.windows.makes(id))) {
+            visit_columns_read(&key, &mut |id, _| {
+                holds_aggregate |= shown.aggregates.iter().any(|(col, _)| col.id == id)
+            });
+            if self
+                .levels
+                .last()
+                .is_some_and(|level| columns_of(&key).into_iter().any(|id| level.windows.produces_column(id)))
+            {
                 return self.fail(
                     SqlState::WINDOWING_ERROR,
                     "window functions are not allowed in GROUP BY".into(),
@@ -191,7 +199,7 @@ impl Binder<'_> {
 }
 
 /// ROLLUP or CUBE inside of GROUPING SETS, which sqlparser reads as a call.
-fn nested(part: &[ast::Expr]) -> Option<ast::Expr> {
+fn nested_rollup_or_cube(part: &[ast::Expr]) -> Option<ast::Expr> {
     let [ast::Expr::Function(call)] = part else { return None };
     let ast::FunctionArguments::List(list) = &call.args else { return None };
     let keys = list.args.iter().map(|arg| match arg {
@@ -206,7 +214,7 @@ fn nested(part: &[ast::Expr]) -> Option<ast::Expr> {
     }
 }
 
-fn joined(set: &[usize], more: &[usize]) -> Vec<usize> {
+fn union_of_sets(set: &[usize], more: &[usize]) -> Vec<usize> {
     let mut all = [set, more].concat();
     all.sort_unstable();
     all.dedup();

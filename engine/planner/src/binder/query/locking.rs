@@ -5,13 +5,13 @@
 use super::refuse::QueryClauses;
 use crate::binder::Binder;
 use crate::binder::scope::{name_parts, name_span};
-use crate::parser::{ClauseMark, WEAK};
+use crate::parser::{ClausePlaceholder, WEAK_LOCK_MARKER};
 use crate::plan::LockSpec;
 use crate::plan::logical::{Col, Rel};
 use quorate_base::{LockMode, LockWait};
 use quorate_types::error::{Result, SqlState};
 use quorate_types::meter;
-use quorate_types::stack::descend;
+use quorate_types::stack::recurse_metered;
 use sqlparser::ast::{self, SetExpr};
 use sqlparser::tokenizer::Span;
 
@@ -29,9 +29,9 @@ impl Binder<'_> {
             SetExpr::Values(_) => Some("VALUES"),
             SetExpr::SetOperation { left: _, op: _, set_quantifier: _, right: _ } => Some("UNION/INTERSECT/EXCEPT"),
             _ if is_grouped => Some("GROUP BY clause"),
-            _ if is_below(rel, |rel| matches!(rel, Rel::Aggregate { .. })) => Some("aggregate functions"),
+            _ if rows_come_from(rel, |rel| matches!(rel, Rel::Aggregate { .. })) => Some("aggregate functions"),
             _ if is_distinct => Some("DISTINCT clause"),
-            _ if is_below(rel, |rel| matches!(rel, Rel::Window { .. })) => Some("window functions"),
+            _ if rows_come_from(rel, |rel| matches!(rel, Rel::Window { .. })) => Some("window functions"),
             _ => None,
         };
         if let Some(obstacle) = obstacle {
@@ -40,7 +40,7 @@ impl Binder<'_> {
         }
         for ast::LockClause { lock_type, of, nonblock } in &clauses.locks {
             let mut names = of.as_ref().map(name_parts).transpose()?.unwrap_or_default();
-            let weak = names.first().is_some_and(|name| name == WEAK);
+            let weak = names.first().is_some_and(|name| name == WEAK_LOCK_MARKER);
             if weak {
                 names.remove(0);
             }
@@ -61,26 +61,26 @@ impl Binder<'_> {
             if names.is_empty() {
                 mark_tables(rel, &|_, _| true, lock);
             }
-            let is_comma = |name: &String| ClauseMark::of_name(name) == Some(ClauseMark::Next);
+            let is_comma = |name: &String| ClausePlaceholder::from_name(name) == Some(ClausePlaceholder::Next);
             if names.iter().any(is_comma) {
-                self.note_addition();
+                self.note_needs_version_5();
             }
             for wanted in names.split(is_comma).filter_map(<[_]>::last) {
-                if !self.mark_named(rel, wanted, lock) {
+                if !self.mark_item_for_lock(rel, wanted, lock) {
                     let message = format!("relation \"{wanted}\" in FOR UPDATE clause not found in FROM clause");
                     return self.fail(SqlState::UNDEFINED_TABLE, message, of.as_ref().map_or(span, name_span));
                 }
             }
         }
         add_lock(rel);
-        self.need_locked(rel);
+        self.require_row_lock_rights(rel);
         Ok(())
     }
 
     /// Marks the tables of the item of FROM with this name; says whether there are any.
-    fn mark_named(&self, rel: &mut Rel, name: &str, lock: LockSpec) -> bool {
+    fn mark_item_for_lock(&self, rel: &mut Rel, name: &str, lock: LockSpec) -> bool {
         let is_meant = |alias: &str, columns: &[Col]| {
-            meter::step(self.from_subqueries.len() / 16);
+            meter::spend_or_unwind(self.from_subqueries.len() / 16);
             let around = self
                 .from_subqueries
                 .iter()
@@ -93,7 +93,7 @@ impl Binder<'_> {
 }
 
 /// Whether the rows come from a relation that passes `test`, and from no join.
-fn is_below(rel: &Rel, test: fn(&Rel) -> bool) -> bool {
+fn rows_come_from(rel: &Rel, test: fn(&Rel) -> bool) -> bool {
     match rel {
         _ if test(rel) => true,
         Rel::Filter { input, .. }
@@ -101,22 +101,22 @@ fn is_below(rel: &Rel, test: fn(&Rel) -> bool) -> bool {
         | Rel::ExtendSet { input, .. }
         | Rel::Sort { input, .. }
         | Rel::Lock { input, .. }
-        | Rel::Limit { input, .. } => is_below(input, test),
+        | Rel::Limit { input, .. } => rows_come_from(input, test),
         _ => false,
     }
 }
 
 /// The lock on a table that two clauses name: the stronger mode, and NOWAIT before SKIP LOCKED before waiting.
-fn strictest(one: LockSpec, other: LockSpec) -> LockSpec {
+fn strictest_lock(one: LockSpec, other: LockSpec) -> LockSpec {
     let wait = [LockWait::NoWait, LockWait::SkipLocked].into_iter().find(|it| [one.wait, other.wait].contains(it));
     LockSpec { mode: one.mode.max(other.mode), wait: wait.unwrap_or_default(), must_hold: true }
 }
 
 /// Marks the tables of FROM that `is_meant` accepts by alias and columns; says whether one was found.
 fn mark_tables(rel: &mut Rel, is_meant: &dyn Fn(&str, &[Col]) -> bool, wanted: LockSpec) -> bool {
-    descend(|| match rel {
+    recurse_metered(|| match rel {
         Rel::Table { alias, columns, lock, .. } if is_meant(alias, columns) => {
-            *lock = Some(lock.map_or(wanted, |known| strictest(known, wanted)));
+            *lock = Some(lock.map_or(wanted, |known| strictest_lock(known, wanted)));
             true
         }
         Rel::Filter { input, .. }
@@ -143,7 +143,7 @@ fn mark_tables(rel: &mut Rel, is_meant: &dyn Fn(&str, &[Col]) -> bool, wanted: L
 /// Locks the rows of `rel`, below its select list: that must have no effects for rows that are skipped.
 fn add_lock(rel: &mut Rel) {
     match rel {
-        Rel::Extend { input, .. } => descend(|| add_lock(input)),
+        Rel::Extend { input, .. } => recurse_metered(|| add_lock(input)),
         Rel::Lock { .. } | Rel::Limit { limit: Some(_), .. } | Rel::Limit { offset: Some(_), .. } => {}
         _ => {
             let input = std::mem::replace(rel, Rel::Values { rows: Vec::new(), columns: Vec::new() });

@@ -39,7 +39,7 @@ use sqlparser::ast::{self, SetExpr, Spanned};
 use sqlparser::tokenizer::Span;
 
 /// The memory of a query's relations, without their columns and expressions.
-const QUERY_BYTES: usize = 4 * size_of::<Rel>();
+const QUERY_MEMORY_ESTIMATE_BYTES: usize = 4 * size_of::<Rel>();
 
 impl Binder<'_> {
     /// Binds a query; columns may still be of unknown type.
@@ -47,10 +47,10 @@ impl Binder<'_> {
         let clauses = self.query_clauses(query)?;
         let visible = self.ctes.len();
         if let Some(with) = clauses.with {
-            self.with(with)?;
+            self.bind_with_clause(with)?;
         }
-        meter::keep(QUERY_BYTES);
-        let bound = stack::deeper(|| self.query_body(&clauses, query));
+        meter::count_bytes(QUERY_MEMORY_ESTIMATE_BYTES);
+        let bound = stack::with_enough_stack(|| self.query_body(&clauses, query));
         self.ctes.truncate(visible);
         bound
     }
@@ -60,7 +60,7 @@ impl Binder<'_> {
         let (bound, names) = match clauses.body {
             SetExpr::Select(select) => self.select(select, &clauses.order_by, is_limited)?,
             body => {
-                let (bound, names) = self.set_body(body)?;
+                let (bound, names) = self.bind_set_expr(body)?;
                 (self.sort_output(bound, &names, &clauses.order_by)?, names)
             }
         };
@@ -70,7 +70,7 @@ impl Binder<'_> {
     }
 
     pub(super) fn limit_and_lock(&mut self, mut query: Query, clauses: &QueryClauses<'_>, span: Span) -> Result<Query> {
-        query.rel = self.limited(query.rel, clauses, span)?;
+        query.rel = self.apply_limit_offset(query.rel, clauses, span)?;
         if !clauses.locks.is_empty() {
             self.lock(&mut query.rel, clauses, span)?;
         }
@@ -78,7 +78,7 @@ impl Binder<'_> {
     }
 
     /// Everything but SELECT: set operations, VALUES, parentheses, TABLE.
-    pub(super) fn set_body(&mut self, body: &SetExpr) -> Result<(Query, Vec<String>)> {
+    pub(super) fn bind_set_expr(&mut self, body: &SetExpr) -> Result<(Query, Vec<String>)> {
         match body {
             SetExpr::Select(select) => self.select(select, &[], false),
             SetExpr::Query(query) => self.query(query),
@@ -99,15 +99,18 @@ impl Binder<'_> {
                     ast::SetOperator::Except | ast::SetOperator::Minus => SetOperation::Except,
                     ast::SetOperator::Intersect => SetOperation::Intersect,
                 };
-                let (left, names) = self.set_body(left)?;
-                let (bound, _) = self.set_body(right)?;
+                let (left, names) = self.bind_set_expr(left)?;
+                let (bound, _) = self.bind_set_expr(right)?;
                 let query = self.set_operation(operation, all, left, bound, Span::empty());
-                Ok((query.map_err(|error| self.at(error, right.span()))?, names))
+                Ok((query.map_err(|error| self.locate_error(error, right.span()))?, names))
             }
             SetExpr::Table(table) => self.table_query(table),
             SetExpr::Insert(_) | SetExpr::Update(_) | SetExpr::Delete(_) | SetExpr::Merge(_) => {
                 let hint = "Put the change into a WITH query of the whole statement.";
-                Err(self.at(Error::unsupported("changing rows inside a query is not supported", hint), body.span()))
+                Err(self.locate_error(
+                    Error::unsupported("changing rows inside a query is not supported", hint),
+                    body.span(),
+                ))
             }
         }
     }
@@ -118,7 +121,7 @@ impl Binder<'_> {
         let parts: Vec<ast::Ident> = schema_name.iter().chain(table_name).cloned().collect();
         let (rel, scope) = self.named_table(&ast::ObjectName::from(parts), None)?;
         let shown = scope.columns.into_iter().filter(|column| !column.hidden);
-        let shown = shown.inspect(|column| self.reads(column.col.id));
+        let shown = shown.inspect(|column| self.record_column_read(column.col.id));
         let (columns, names) = shown.map(|column| (column.col, column.name)).unzip();
         Ok((Query { rel, columns }, names))
     }
@@ -136,9 +139,9 @@ impl Binder<'_> {
             SetOperation::Except => "EXCEPT",
             SetOperation::Intersect => "INTERSECT",
         };
-        let (left, right, columns) = self.in_common_types(name, left, right, span)?;
+        let (left, right, columns) = self.coerce_set_operands(name, left, right, span)?;
         if !all || operation != SetOperation::Union {
-            let inexact = self.inexact_places(&left.columns, &right.columns, span)?;
+            let inexact = self.nondeterministic_positions(&left.columns, &right.columns, span)?;
             if !inexact.is_empty() {
                 return self.set_operation_by_keys((operation, all), [left, right], (columns, &inexact));
             }
@@ -148,7 +151,7 @@ impl Binder<'_> {
     }
 
     /// Both sides of a set operation with their columns cast to common types, and new columns of those types.
-    pub(super) fn in_common_types(
+    pub(super) fn coerce_set_operands(
         &mut self,
         name: &str,
         left: Query,
@@ -163,8 +166,8 @@ impl Binder<'_> {
         let mut rights = Vec::with_capacity(left.columns.len());
         let mut columns = Vec::with_capacity(left.columns.len());
         for (a, b) in left.columns.iter().zip(&right.columns) {
-            let (mut both, ty) = self.unify(vec![a.expr(), b.expr()], name, span)?;
-            columns.push(self.new_col(CollationDerivation::of(&both).carried_by(&ty)));
+            let (mut both, ty) = self.coerce_to_common_type(vec![a.expr(), b.expr()], name, span)?;
+            columns.push(self.new_col(CollationDerivation::of(&both).apply_to_type(&ty)));
             rights.extend(both.pop());
             lefts.extend(both.pop());
         }
@@ -184,7 +187,7 @@ impl Binder<'_> {
         let mut rows: Vec<Vec<Expr>> = Vec::with_capacity(given.len());
         for ast::Parens { opening_token: _, content, closing_token: _ } in given {
             let mut bound = self.exprs(content)?;
-            self.leave_each_domain(content, &mut bound)?;
+            self.make_each_base_cast_explicit(content, &mut bound)?;
             if rows.first().is_some_and(|first| first.len() != bound.len()) {
                 let message = "VALUES lists must all be the same length".to_string();
                 let span = content.first().map_or(Span::empty(), |value| value.span());
@@ -197,8 +200,8 @@ impl Binder<'_> {
         let mut cast: Vec<Vec<Expr>> = rows.iter().map(|_| Vec::with_capacity(width)).collect();
         for place in 0..width {
             let column = rows.iter_mut().map(|row| std::mem::replace(&mut row[place], Expr::bool(true))).collect();
-            let (column, ty) = self.unify(column, "VALUES", Span::empty())?;
-            columns.push(self.new_col(CollationDerivation::of(&column).carried_by(&ty)));
+            let (column, ty) = self.coerce_to_common_type(column, "VALUES", Span::empty())?;
+            columns.push(self.new_col(CollationDerivation::of(&column).apply_to_type(&ty)));
             for (row, value) in cast.iter_mut().zip(column) {
                 row.push(value);
             }
@@ -262,13 +265,13 @@ impl Binder<'_> {
         }
     }
 
-    fn limited(&mut self, rel: Rel, clauses: &QueryClauses<'_>, span: Span) -> Result<Rel> {
+    fn apply_limit_offset(&mut self, rel: Rel, clauses: &QueryClauses<'_>, span: Span) -> Result<Rel> {
         let limit = match clauses.limit {
             RowLimit::All => None,
             RowLimit::One => Some(Expr::literal(Value::Int8(1), Type::Int8)),
-            RowLimit::Of(limit) => Some(self.count(limit, "LIMIT")?),
+            RowLimit::Of(limit) => Some(self.bind_row_count_expr(limit, "LIMIT")?),
         };
-        let offset = clauses.offset.map(|offset| self.count(offset, "OFFSET")).transpose()?;
+        let offset = clauses.offset.map(|offset| self.bind_row_count_expr(offset, "OFFSET")).transpose()?;
         if limit.is_none() && offset.is_none() {
             return Ok(rel);
         }
@@ -280,7 +283,7 @@ impl Binder<'_> {
         Ok(Rel::Limit { input: Box::new(rel), limit, offset, ties })
     }
 
-    fn count(&mut self, expr: &ast::Expr, clause: &'static str) -> Result<Expr> {
+    fn bind_row_count_expr(&mut self, expr: &ast::Expr, clause: &'static str) -> Result<Expr> {
         self.levels.push(QueryLevel::new(clause));
         let bound = self.expr(expr);
         self.levels.pop();

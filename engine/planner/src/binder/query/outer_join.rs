@@ -11,27 +11,27 @@ use crate::binder::Binder;
 use crate::binder::scope::{NullableTable, ScopeTable};
 use crate::plan::Expr;
 use crate::plan::logical::{Col, ColId, Rel};
-use crate::plan::walk::parts_mut;
+use crate::plan::walk::inputs_and_exprs_mut;
 use quorate_types::{Type, meter, stack};
 use std::collections::BTreeSet;
 
 impl Binder<'_> {
     /// Makes a source the optional side of an outer join.
-    pub(super) fn optional_side(&mut self, (rel, mut scope): FromSource) -> FromSource {
+    pub(super) fn make_nullable_side(&mut self, (rel, mut scope): FromSource) -> FromSource {
         // In a chain of joins, the first tables are listed already.
-        let known = scope.optional.iter().zip(&scope.tables).take_while(|(it, table)| it.is_of(table)).count();
-        let (rel, witness) = self.with_witness(rel);
+        let known = scope.optional.iter().zip(&scope.tables).take_while(|(it, table)| it.refers_to(table)).count();
+        let (rel, witness) = self.add_match_marker(rel);
         let inner = scope.optional.split_off(known);
         for table in &scope.tables[known..] {
-            meter::step(inner.len() / 16);
-            let own = inner.iter().find(|it| it.is_of(table)).cloned();
+            meter::spend_or_unwind(inner.len() / 16);
+            let own = inner.iter().find(|it| it.refers_to(table)).cloned();
             scope.optional.push(own.unwrap_or_else(|| NullableTable::new(table, witness.clone())));
         }
         (rel, scope)
     }
 
     /// The relation with a column that is never NULL.
-    fn with_witness(&mut self, rel: Rel) -> (Rel, Col) {
+    fn add_match_marker(&mut self, rel: Rel) -> (Rel, Col) {
         if let Rel::Table { table, columns, .. } = &rel
             && let Some(key) = table.primary.columns.first()
             && let Some(place) = table.columns.iter().position(|column| column.id == key.column)
@@ -46,10 +46,10 @@ impl Binder<'_> {
     }
 
     /// A value of the table's row as a whole: NULL where an outer join has found no such row.
-    pub(in crate::binder) fn where_found(&self, table: &ScopeTable, value: Expr) -> Expr {
+    pub(in crate::binder) fn null_if_unmatched(&self, table: &ScopeTable, value: Expr) -> Expr {
         let scopes = self.levels.iter().rev().map(|level| &level.scope);
         let mut own = scopes.filter(|scope| scope.tables.iter().any(|it| std::ptr::eq(it, table)));
-        let optional = own.next().and_then(|scope| scope.optional.iter().find(|it| it.is_of(table)));
+        let optional = own.next().and_then(|scope| scope.optional.iter().find(|it| it.refers_to(table)));
         let Some(NullableTable { witness, .. }) = optional else { return value };
         self.unread_markers.borrow_mut().remove(&witness.id);
         let (ty, is_missing) = (value.ty().clone(), Expr::IsNull { input: Box::new(witness.expr()), negated: false });
@@ -71,9 +71,9 @@ fn drop_markers(rel: &mut Rel, markers: &mut BTreeSet<ColId>) {
     {
         *rel = std::mem::replace(&mut **input, Rel::Values { rows: Vec::new(), columns: Vec::new() });
     }
-    for input in parts_mut(rel).0 {
+    for input in inputs_and_exprs_mut(rel).0 {
         if !markers.is_empty() {
-            stack::descend(|| drop_markers(input, markers));
+            stack::recurse_metered(|| drop_markers(input, markers));
         }
     }
 }

@@ -3,7 +3,7 @@
 //! Only `step` may do so, once, and where more rows of the last round cannot mean fewer rows of this one.
 
 use super::refuse::{QueryClauses, RowLimit};
-use super::with::{CteDefinition, CteMeaning};
+use super::with::{CteBinding, CteDefinition};
 use crate::binder::Binder;
 use crate::plan::logical::{Col, Query, Rel};
 use crate::plan::{JoinKind, SetOperation};
@@ -13,7 +13,7 @@ use sqlparser::ast::{SetExpr, SetOperator, SetQuantifier, Spanned};
 use sqlparser::tokenizer::Span;
 use std::collections::BTreeSet;
 
-const IN_SUBQUERY: &str = "must not appear within a subquery";
+const IN_SUBQUERY_MESSAGE: &str = "must not appear within a subquery";
 
 impl Binder<'_> {
     /// Binds a query of WITH RECURSIVE, whose name has the index `place` among those in scope. It need not refer to
@@ -33,70 +33,80 @@ impl Binder<'_> {
         } = clauses.body
         else {
             self.ctes[place].meaning =
-                CteMeaning::Forbidden("needs the form non-recursive-term UNION [ALL] recursive-term");
+                CteBinding::Forbidden("needs the form non-recursive-term UNION [ALL] recursive-term");
             return self.subquery(query);
         };
-        self.ctes[place].meaning = CteMeaning::Forbidden(IN_SUBQUERY);
+        self.ctes[place].meaning = CteBinding::Forbidden(IN_SUBQUERY_MESSAGE);
         if let Some(with) = clauses.with {
-            self.with(with)?;
+            self.bind_with_clause(with)?;
         }
-        self.ctes[place].meaning = CteMeaning::Forbidden("must not appear within its non-recursive term");
-        let (start, names) = self.set_body(left)?;
+        self.ctes[place].meaning = CteBinding::Forbidden("must not appear within its non-recursive term");
+        let (start, names) = self.bind_set_expr(left)?;
         let mut columns = self.cte_columns(alias, &start, names.clone())?;
         columns.iter_mut().filter(|(_, ty)| *ty == Type::Unknown).for_each(|(_, ty)| *ty = Type::Text);
         let work = self.new_col(Type::Record);
         self.ctes[place].columns = columns;
-        self.ctes[place].meaning = CteMeaning::WorkTable(work.clone(), 0);
-        let (step, _) = self.set_body(right)?;
+        self.ctes[place].meaning = CteBinding::WorkTable(work.clone(), 0);
+        let (step, _) = self.bind_set_expr(right)?;
         let (all, span) = (*quantifier == SetQuantifier::All, right.span());
-        match std::mem::replace(&mut self.ctes[place].meaning, CteMeaning::Forbidden(IN_SUBQUERY)) {
-            CteMeaning::WorkTable(_, 0) => {
+        match std::mem::replace(&mut self.ctes[place].meaning, CteBinding::Forbidden(IN_SUBQUERY_MESSAGE)) {
+            CteBinding::WorkTable(_, 0) => {
                 let union = self.set_operation(SetOperation::Union, all, start, step, span)?;
                 let union = self.sort_output(union, &names, &clauses.order_by)?;
                 Ok((self.limit_and_lock(union, &clauses, span)?, names))
             }
-            CteMeaning::WorkTable(_, 1) => {
+            CteBinding::WorkTable(_, 1) => {
                 self.refuse_in_recursion(&clauses, span)?;
-                let mut search = Search { work: &work, ctes: &self.cte_queries, seen: BTreeSet::new() };
-                if let Err(reason) = search.reference(&step.rel).unwrap_or(Err(IN_SUBQUERY)) {
-                    return self.bad_recursion(&alias.name, reason, span);
+                let mut search = SelfReferenceSearch { work: &work, ctes: &self.cte_queries, seen: BTreeSet::new() };
+                if let Err(reason) = search.find_self_reference(&step.rel).unwrap_or(Err(IN_SUBQUERY_MESSAGE)) {
+                    return self.fail_invalid_recursion(&alias.name, reason, span);
                 }
-                Ok((self.recursion(&alias.name, start, step, all, work, span)?, names))
+                Ok((self.build_recursive_union(&alias.name, start, step, all, work, span)?, names))
             }
-            _ => self.bad_recursion(&alias.name, "must not appear more than once", span),
+            _ => self.fail_invalid_recursion(&alias.name, "must not appear more than once", span),
         }
     }
 
-    pub(super) fn bad_recursion<T>(&self, name: &str, reason: &str, span: Span) -> Result<T> {
+    pub(super) fn fail_invalid_recursion<T>(&self, name: &str, reason: &str, span: Span) -> Result<T> {
         self.fail(SqlState::INVALID_RECURSION, format!("recursive reference to query \"{name}\" {reason}"), span)
     }
 
     fn refuse_in_recursion(&self, clauses: &QueryClauses<'_>, span: Span) -> Result<()> {
         let hint = "Put it into the query that reads the rows.";
-        self.refuse(!clauses.order_by.is_empty(), "ORDER BY in a recursive query", hint, span)?;
-        self.refuse(clauses.offset.is_some(), "OFFSET in a recursive query", hint, span)?;
-        self.refuse(!matches!(clauses.limit, RowLimit::All), "LIMIT in a recursive query", hint, span)?;
-        self.refuse(!clauses.locks.is_empty(), "FOR UPDATE/SHARE in a recursive query", hint, span)
+        self.refuse_if(!clauses.order_by.is_empty(), "ORDER BY in a recursive query", hint, span)?;
+        self.refuse_if(clauses.offset.is_some(), "OFFSET in a recursive query", hint, span)?;
+        self.refuse_if(!matches!(clauses.limit, RowLimit::All), "LIMIT in a recursive query", hint, span)?;
+        self.refuse_if(!clauses.locks.is_empty(), "FOR UPDATE/SHARE in a recursive query", hint, span)
     }
 
     /// The union of both terms, which must keep the types of the first: the second was bound for those.
-    fn recursion(&mut self, name: &str, start: Query, step: Query, all: bool, work: Col, span: Span) -> Result<Query> {
-        let start = self.decide_unknown(start);
+    fn build_recursive_union(
+        &mut self,
+        name: &str,
+        start: Query,
+        step: Query,
+        all: bool,
+        work: Col,
+        span: Span,
+    ) -> Result<Query> {
+        let start = self.resolve_unknown_columns(start);
         let types: Vec<Type> = start.columns.iter().map(|col| col.ty.clone()).collect();
-        let (start, step, columns) = self.in_common_types("UNION", start, step, span)?;
+        let (start, step, columns) = self.coerce_set_operands("UNION", start, step, span)?;
         if let Some(at) = types.iter().zip(&columns).position(|(ty, col)| *ty != col.ty) {
             let (number, own, common) = (at + 1, &types[at], &columns[at].ty);
             let message = format!(
                 "recursive query \"{name}\" column {number} has type {own} in non-recursive term but type {common} overall"
             );
             let error = Error::new(SqlState::DATATYPE_MISMATCH, message);
-            return Err(
-                self.at(error.with_hint("Cast the output of the non-recursive term to the correct type."), span)
-            );
+            return Err(self.locate_error(
+                error.with_hint("Cast the output of the non-recursive term to the correct type."),
+                span,
+            ));
         }
-        if !all && !self.inexact_places(&start.columns, &step.columns, span)?.is_empty() {
-            let error = crate::binder::expr::collation::nondeterministic("a recursive UNION without ALL");
-            return Err(self.at(error, span));
+        if !all && !self.nondeterministic_positions(&start.columns, &step.columns, span)?.is_empty() {
+            let error =
+                crate::binder::expr::collation::nondeterministic_collation_error("a recursive UNION without ALL");
+            return Err(self.locate_error(error, span));
         }
         let rel = Rel::Recursive { start: Box::new(start), step: Box::new(step), all, work, columns: columns.clone() };
         Ok(Query { rel, columns })
@@ -104,29 +114,30 @@ impl Binder<'_> {
 }
 
 /// A search for the reference of a recursion to itself, through FROM and the WITH queries named there.
-struct Search<'a> {
+struct SelfReferenceSearch<'a> {
     work: &'a Col,
     ctes: &'a [Query],
     seen: BTreeSet<usize>,
 }
 
-impl Search<'_> {
+impl SelfReferenceSearch<'_> {
     /// `None` if the reference is not in this subtree. Otherwise whether it is allowed there, or why not.
-    fn reference(&mut self, rel: &Rel) -> Option<Result<(), &'static str>> {
+    fn find_self_reference(&mut self, rel: &Rel) -> Option<Result<(), &'static str>> {
         match rel {
             Rel::WorkTable { work, .. } => return (work == self.work).then_some(Ok(())),
             Rel::Cte { index, .. } => {
                 let ctes = self.ctes;
                 let query = ctes.get(*index).filter(|_| self.seen.insert(*index))?;
-                return self.reference(&query.rel);
+                return self.find_self_reference(&query.rel);
             }
             _ => {}
         }
         let (mut found, mut side) = (None, 0);
-        rel.inputs(&mut |input| {
+        rel.visit_inputs(&mut |input| {
             if found.is_none() {
-                found =
-                    self.reference(input).map(|allowed| allowed.and(forbidden(rel, input, side).map_or(Ok(()), Err)));
+                found = self
+                    .find_self_reference(input)
+                    .map(|allowed| allowed.and(forbidden_reference_reason(rel, input, side).map_or(Ok(()), Err)));
             }
             side += 1;
         });
@@ -135,7 +146,7 @@ impl Search<'_> {
 }
 
 /// The reason why the reference is not allowed in `input`, which is side 0 or 1 of `rel`.
-fn forbidden(rel: &Rel, input: &Rel, side: usize) -> Option<&'static str> {
+fn forbidden_reference_reason(rel: &Rel, input: &Rel, side: usize) -> Option<&'static str> {
     match (rel, side) {
         (Rel::Join { kind: JoinKind::Full, .. }, _)
         | (Rel::Join { kind: JoinKind::Right, .. }, 0)

@@ -6,12 +6,12 @@
 
 use crate::binder::Binder;
 use crate::binder::scope::{ident, name_parts};
-use crate::parser::ClauseMark;
+use crate::parser::ClausePlaceholder;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
 
-const NOT_POSTGRES: &str = "This clause is not part of PostgreSQL's SELECT.";
+const NON_POSTGRES_CLAUSE_HINT: &str = "This clause is not part of PostgreSQL's SELECT.";
 
 /// SELECT without ORDER BY and the later clauses.
 pub(in crate::binder) struct SelectClauses<'a> {
@@ -63,15 +63,15 @@ pub(in crate::binder) struct FromAlias {
 
 impl Binder<'_> {
     /// Refuses if `present`.
-    pub(in crate::binder) fn refuse(&self, present: bool, what: &str, hint: &'static str, span: Span) -> Result<()> {
+    pub(in crate::binder) fn refuse_if(&self, present: bool, what: &str, hint: &'static str, span: Span) -> Result<()> {
         if !present {
             return Ok(());
         }
-        Err(self.at(Error::unsupported(format!("{what} is not supported"), hint), span))
+        Err(self.locate_error(Error::unsupported(format!("{what} is not supported"), hint), span))
     }
 
     /// Refuses the first clause present among those that only other databases have in `statement`.
-    pub(in crate::binder) fn refuse_foreign(
+    pub(in crate::binder) fn refuse_non_postgres_clauses(
         &self,
         statement: &str,
         clauses: &[(bool, &str)],
@@ -80,7 +80,7 @@ impl Binder<'_> {
         match clauses.iter().find(|(present, _)| *present) {
             None => Ok(()),
             Some((_, clause)) => {
-                self.refuse(true, &format!("{clause} in {statement}"), "PostgreSQL has no such clause either.", span)
+                self.refuse_if(true, &format!("{clause} in {statement}"), "PostgreSQL has no such clause either.", span)
             }
         }
     }
@@ -113,9 +113,9 @@ impl Binder<'_> {
             flavor,
         } = select;
         let span = select_token.0.span;
-        self.refuse(into.is_some(), "SELECT INTO", "Use CREATE TABLE ... AS SELECT.", span)?;
-        self.refuse(qualify.is_some(), "QUALIFY", NOT_POSTGRES, span)?;
-        self.refuse(top.is_some(), "TOP", "Use LIMIT.", span)?;
+        self.refuse_if(into.is_some(), "SELECT INTO", "Use CREATE TABLE ... AS SELECT.", span)?;
+        self.refuse_if(qualify.is_some(), "QUALIFY", NON_POSTGRES_CLAUSE_HINT, span)?;
+        self.refuse_if(top.is_some(), "TOP", "Use LIMIT.", span)?;
         let foreign = exclude.is_some()
             || select_modifiers.is_some()
             || !lateral_views.is_empty()
@@ -126,12 +126,14 @@ impl Binder<'_> {
             || !sort_by.is_empty()
             || value_table_mode.is_some()
             || *flavor != ast::SelectFlavor::Standard;
-        self.refuse(foreign, "this clause of SELECT", NOT_POSTGRES, span)?;
+        self.refuse_if(foreign, "this clause of SELECT", NON_POSTGRES_CLAUSE_HINT, span)?;
         let group_by = match group_by {
             ast::GroupByExpr::Expressions(keys, modifiers) if modifiers.is_empty() => keys,
             other => {
-                return Err(self
-                    .at(Error::unsupported("this form of GROUP BY is not supported", "Name the keys."), other.span()));
+                return Err(self.locate_error(
+                    Error::unsupported("this form of GROUP BY is not supported", "Name the keys."),
+                    other.span(),
+                ));
             }
         };
         Ok(SelectClauses {
@@ -148,9 +150,10 @@ impl Binder<'_> {
     /// The clauses of a query. Clauses outside the parentheses of a whole query are merged with those inside: `(SELECT
     /// ... LIMIT 3) ORDER BY a` sorts first.
     pub(in crate::binder) fn query_clauses<'a>(&self, query: &'a ast::Query) -> Result<QueryClauses<'a>> {
-        let mut all = self.own_clauses(query)?;
+        let mut all = self.unmerged_query_clauses(query)?;
         while let ast::SetExpr::Query(inner) = all.body {
-            let QueryClauses { with, body, order_by, limit, with_ties, offset, locks } = self.own_clauses(inner)?;
+            let QueryClauses { with, body, order_by, limit, with_ties, offset, locks } =
+                self.unmerged_query_clauses(inner)?;
             let has_limit = |limit| !matches!(limit, RowLimit::All);
             let twice = [
                 (all.with.is_some() && with.is_some(), "WITH"),
@@ -175,7 +178,7 @@ impl Binder<'_> {
         Ok(all)
     }
 
-    fn own_clauses<'a>(&self, query: &'a ast::Query) -> Result<QueryClauses<'a>> {
+    fn unmerged_query_clauses<'a>(&self, query: &'a ast::Query) -> Result<QueryClauses<'a>> {
         let ast::Query {
             with,
             body,
@@ -191,22 +194,22 @@ impl Binder<'_> {
         let foreign =
             for_clause.is_some() || settings.is_some() || format_clause.is_some() || !pipe_operators.is_empty();
         // Finding the source position walks the whole query.
-        self.refuse(
+        self.refuse_if(
             foreign,
             "this clause of a query",
-            NOT_POSTGRES,
+            NON_POSTGRES_CLAUSE_HINT,
             if foreign { query.span() } else { Span::empty() },
         )?;
         let (mut limit, offset) = self.limit_clause(limit_clause.as_ref())?;
         let mut with_ties = false;
         if let RowLimit::Of(ast::Expr::BinaryOp { left, op: _, right }) = limit
-            && ClauseMark::of(left) == Some(ClauseMark::Ties)
+            && ClausePlaceholder::from_expr(left) == Some(ClausePlaceholder::Ties)
         {
-            self.note_addition();
+            self.note_needs_version_5();
             (limit, with_ties) = (RowLimit::Of(right), true);
         }
         if let Some(ast::Fetch { with_ties: ties, percent, quantity }) = fetch {
-            self.refuse(*percent, "FETCH ... PERCENT", "Use a number of rows.", query.span())?;
+            self.refuse_if(*percent, "FETCH ... PERCENT", "Use a number of rows.", query.span())?;
             if !matches!(limit, RowLimit::All) {
                 return self.fail(SqlState::SYNTAX_ERROR, "multiple LIMIT clauses not allowed".into(), query.span());
             }
@@ -215,7 +218,8 @@ impl Binder<'_> {
         }
         let order_by = self.order_by(order_by.as_ref())?;
         let locks = locks.iter().collect();
-        let is_mark = |cte: &ast::Cte| ClauseMark::of_name(&cte.alias.name.value) == Some(ClauseMark::Source);
+        let is_mark =
+            |cte: &ast::Cte| ClausePlaceholder::from_name(&cte.alias.name.value) == Some(ClausePlaceholder::Source);
         let with = with.as_ref().filter(|with| !with.cte_tables.iter().any(is_mark));
         Ok(QueryClauses { with, body, order_by, limit, with_ties, offset, locks })
     }
@@ -228,8 +232,10 @@ impl Binder<'_> {
                 let offset = offset.as_ref().map(|ast::Offset { value, rows: _ }| value);
                 Ok((limit.as_ref().map_or(RowLimit::All, RowLimit::Of), offset))
             }
-            Some(other) => Err(self
-                .at(Error::unsupported("this form of LIMIT is not supported", "Use LIMIT n OFFSET m."), other.span())),
+            Some(other) => Err(self.locate_error(
+                Error::unsupported("this form of LIMIT is not supported", "Use LIMIT n OFFSET m."),
+                other.span(),
+            )),
         }
     }
 
@@ -237,9 +243,8 @@ impl Binder<'_> {
         match order_by {
             None => Ok(Vec::new()),
             Some(ast::OrderBy { kind: ast::OrderByKind::Expressions(keys), interpolate: None }) => self.sort_by(keys),
-            Some(other) => {
-                Err(self.at(Error::unsupported("ORDER BY ALL is not supported", "Name the columns."), other.span()))
-            }
+            Some(other) => Err(self
+                .locate_error(Error::unsupported("ORDER BY ALL is not supported", "Name the columns."), other.span())),
         }
     }
 
@@ -248,13 +253,15 @@ impl Binder<'_> {
         let mut sort = Vec::with_capacity(keys.len());
         for ast::OrderByExpr { expr, options: ast::OrderByOptions { sort: direction, nulls_first }, with_fill } in keys
         {
-            self.refuse(with_fill.is_some(), "WITH FILL", "Leave it out.", expr.span())?;
+            self.refuse_if(with_fill.is_some(), "WITH FILL", "Leave it out.", expr.span())?;
             let descending = match direction {
                 None | Some(ast::OrderBySort::Asc) => false,
                 Some(ast::OrderBySort::Desc) => true,
                 Some(ast::OrderBySort::Using(operator)) => self.is_descending(operator, expr.span())?,
             };
-            if matches!(direction, Some(ast::OrderBySort::Using(name)) if name.0.len() > 1) && self.notes_members() {
+            if matches!(direction, Some(ast::OrderBySort::Using(name)) if name.0.len() > 1)
+                && self.is_noting_extension_members()
+            {
                 self.note_sort_operator(expr, descending);
             }
             sort.push(SortBy { expr, descending, nulls_first: nulls_first.unwrap_or(descending) });
@@ -274,7 +281,7 @@ impl Binder<'_> {
                     SqlState::WRONG_OBJECT_TYPE,
                     format!("operator {symbol} is not a valid ordering operator"),
                 );
-                Err(self.at(error.with_hint("Use ASC, DESC, USING < or USING >."), span))
+                Err(self.locate_error(error.with_hint("Use ASC, DESC, USING < or USING >."), span))
             }
         }
     }
@@ -282,7 +289,7 @@ impl Binder<'_> {
     pub(in crate::binder) fn alias(&self, alias: &ast::TableAlias) -> Result<FromAlias> {
         // AS may be left out.
         let ast::TableAlias { explicit: _, name, columns, at } = alias;
-        self.refuse(at.is_some(), "AT in an alias", "Use WITH ORDINALITY.", name.span)?;
+        self.refuse_if(at.is_some(), "AT in an alias", "Use WITH ORDINALITY.", name.span)?;
         let mut renamed = Vec::with_capacity(columns.len());
         let mut types = Vec::new();
         for ast::TableAliasColumnDef { name, data_type } in columns {
@@ -290,17 +297,22 @@ impl Binder<'_> {
             types.extend(data_type.clone());
         }
         let is_mixed = !types.is_empty() && types.len() < renamed.len();
-        self.refuse(is_mixed, "a list of some column types", "Give the types of all columns, or of none.", name.span)?;
+        self.refuse_if(
+            is_mixed,
+            "a list of some column types",
+            "Give the types of all columns, or of none.",
+            name.span,
+        )?;
         Ok(FromAlias { name: ident(name), columns: renamed, types, span: name.span })
     }
 
     /// Refuses types in the alias of an item whose columns already have types.
-    pub(super) fn refuse_types(&self, alias: &FromAlias) -> Result<()> {
-        self.refuse(!alias.types.is_empty(), "a list of column types", "Cast the columns.", alias.span)
+    pub(super) fn refuse_alias_types(&self, alias: &FromAlias) -> Result<()> {
+        self.refuse_if(!alias.types.is_empty(), "a list of column types", "Cast the columns.", alias.span)
     }
 
     /// Refuses the clauses that other databases allow after the name of a table.
-    pub(in crate::binder) fn refuse_factor(&self, factor: &ast::TableFactor) -> Result<()> {
+    pub(in crate::binder) fn refuse_table_modifiers(&self, factor: &ast::TableFactor) -> Result<()> {
         let ast::TableFactor::Table {
             name: _,
             alias: _,
@@ -327,6 +339,6 @@ impl Binder<'_> {
             || !index_directives.is_empty()
             || settings
             || *with_ordinality && args.is_none();
-        self.refuse(foreign, "this clause after a table", "Use a plain table name with an alias.", span)
+        self.refuse_if(foreign, "this clause after a table", "Use a plain table name with an alias.", span)
     }
 }

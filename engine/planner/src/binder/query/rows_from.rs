@@ -3,9 +3,9 @@
 use super::from::FromSource;
 use super::refuse::FromAlias;
 use crate::binder::Binder;
-use crate::binder::routine::sorted_argument::sort_argument;
+use crate::binder::routine::sorted_argument::move_order_by_into_argument;
 use crate::binder::scope::ScopeColumn;
-use crate::parser::MAX_ROWS_FROM;
+use crate::parser::MAX_ROWS_FROM_FUNCTIONS;
 use crate::plan::logical::Rel;
 use crate::plan::{CompareOp, Expr, JoinKind};
 use quorate_types::Type;
@@ -19,22 +19,22 @@ impl Binder<'_> {
         alias: Option<&FromAlias>,
         ordinality: bool,
     ) -> Result<FromSource> {
-        let sorted: Vec<_> = calls.iter().map(sorted_call).collect();
-        let calls = calls.iter().zip(&sorted).map(|(call, sorted)| plain_call(sorted.as_ref().unwrap_or(call)));
+        let sorted: Vec<_> = calls.iter().map(move_order_into_argument).collect();
+        let calls = calls.iter().zip(&sorted).map(|(call, sorted)| call_name_and_args(sorted.as_ref().unwrap_or(call)));
         let calls = calls.collect::<Result<Vec<_>>>()?;
         let (name, rest) = match calls.as_slice() {
             [(name, args)] => return self.function_source(name, args, alias, ordinality),
-            [(name, _), rest @ ..] if rest.len() < MAX_ROWS_FROM => (*name, rest),
+            [(name, _), rest @ ..] if rest.len() < MAX_ROWS_FROM_FUNCTIONS => (*name, rest),
             _ => {
                 return Err(Error::new(
                     SqlState::STATEMENT_TOO_COMPLEX,
-                    format!("ROWS FROM takes at most {MAX_ROWS_FROM} functions"),
+                    format!("ROWS FROM takes at most {MAX_ROWS_FROM_FUNCTIONS} functions"),
                 ));
             }
         };
-        let (mut rel, mut columns, mut number) = self.numbered(name, calls[0].1)?;
+        let (mut rel, mut columns, mut number) = self.function_with_ordinality(name, calls[0].1)?;
         for (name, args) in rest {
-            let (right, more, own) = self.numbered(name, args)?;
+            let (right, more, own) = self.function_with_ordinality(name, args)?;
             let on = Expr::compare(CompareOp::Eq, number.col.expr(), own.col.expr());
             let input = Box::new(Rel::Join {
                 left: Box::new(rel),
@@ -49,11 +49,11 @@ impl Binder<'_> {
             columns.extend(more);
         }
         columns.extend(ordinality.then_some(number));
-        Ok((rel, self.aliased(None, &self.qualified(name)?.1, columns, alias)?))
+        Ok((rel, self.aliased_scope(None, &self.split_qualified_name(name)?.1, columns, alias)?))
     }
 
     /// The rows of one function, its columns, and its ordinality.
-    fn numbered(
+    fn function_with_ordinality(
         &mut self,
         name: &ast::ObjectName,
         args: &[ast::FunctionArg],
@@ -65,13 +65,13 @@ impl Binder<'_> {
 }
 
 /// An item of the form `f((SELECT a) ORDER BY b)`, with the order inside the argument.
-fn sorted_call(call: &ast::FunctionArg) -> Option<ast::FunctionArg> {
+fn move_order_into_argument(call: &ast::FunctionArg) -> Option<ast::FunctionArg> {
     let ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(ast::Expr::Function(call))) = call else { return None };
-    Some(ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(ast::Expr::Function(sort_argument(call)?))))
+    Some(ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(ast::Expr::Function(move_order_by_into_argument(call)?))))
 }
 
 /// The name and the arguments of a call without further clauses.
-fn plain_call(call: &ast::FunctionArg) -> Result<(&ast::ObjectName, &[ast::FunctionArg])> {
+fn call_name_and_args(call: &ast::FunctionArg) -> Result<(&ast::ObjectName, &[ast::FunctionArg])> {
     match call {
         ast::FunctionArg::Unnamed(ast::FunctionArgExpr::Expr(ast::Expr::Function(call)))
             if let ast::FunctionArguments::List(list) = &call.args

@@ -7,23 +7,23 @@ use quorate_types::error::{Error, Result};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A call with the column that it makes. In a list, calls in the arguments of another come before it.
-pub(super) type SetCall = (Col, TableFunction, Vec<Expr>);
+pub(super) type SetReturningCall = (Col, TableFunction, Vec<Expr>);
 
 impl Binder<'_> {
     /// Whether one of `exprs` reads the value of a call in the current query.
-    pub(in crate::binder) fn any_reads_set(&self, exprs: &[Expr]) -> bool {
+    pub(in crate::binder) fn any_reads_srf(&self, exprs: &[Expr]) -> bool {
         let sets = self.levels.last().and_then(|level| level.sets.as_deref()).unwrap_or_default();
-        exprs.iter().any(|expr| reads_set(expr, sets))
+        exprs.iter().any(|expr| reads_srf(expr, sets))
     }
 
     /// Refuses calls under CASE and COALESCE, which could not keep them from multiplying the rows.
-    pub(in crate::binder) fn refuse_guarded_sets<'e>(
+    pub(in crate::binder) fn refuse_conditional_srfs<'e>(
         &self,
-        sets: &[SetCall],
+        sets: &[SetReturningCall],
         mut exprs: impl Iterator<Item = &'e Expr>,
     ) -> Result<()> {
         let mut is_guarded =
-            |part: &Expr| matches!(part, Expr::Case { .. } | Expr::Coalesce { .. }) && reads_set(part, sets);
+            |part: &Expr| matches!(part, Expr::Case { .. } | Expr::Coalesce { .. }) && reads_srf(part, sets);
         if !sets.is_empty() && exprs.any(|expr| expr.any(&mut is_guarded)) {
             let hint = "You might be able to move the set-returning function into a LATERAL FROM item.";
             return Err(Error::unsupported("set-returning functions are not allowed in CASE or COALESCE", hint));
@@ -33,7 +33,7 @@ impl Binder<'_> {
 }
 
 /// Whether an expression reads the value of one of the calls.
-pub(super) fn reads_set(expr: &Expr, sets: &[SetCall]) -> bool {
+pub(super) fn reads_srf(expr: &Expr, sets: &[SetReturningCall]) -> bool {
     !sets.is_empty() && {
         let read = columns_of(expr);
         sets.iter().any(|(col, _, _)| read.contains(&col.id))
@@ -41,7 +41,10 @@ pub(super) fn reads_set(expr: &Expr, sets: &[SetCall]) -> bool {
 }
 
 /// Takes the calls that `exprs` need out of `sets`.
-pub(super) fn take_needed<'e>(sets: &mut Vec<SetCall>, exprs: impl Iterator<Item = &'e Expr>) -> Vec<SetCall> {
+pub(super) fn take_needed_srfs<'e>(
+    sets: &mut Vec<SetReturningCall>,
+    exprs: impl Iterator<Item = &'e Expr>,
+) -> Vec<SetReturningCall> {
     if sets.is_empty() {
         return Vec::new();
     }
@@ -55,9 +58,9 @@ pub(super) fn take_needed<'e>(sets: &mut Vec<SetCall>, exprs: impl Iterator<Item
 }
 
 /// The rows multiplied by the calls. Those of one depth of nesting run side by side.
-pub(in crate::binder) fn multiplied(rel: Rel, sets: Vec<SetCall>) -> Rel {
+pub(in crate::binder) fn apply_srfs(rel: Rel, sets: Vec<SetReturningCall>) -> Rel {
     let mut depths: BTreeMap<ColId, usize> = BTreeMap::new();
-    let mut layers: BTreeMap<usize, Vec<SetCall>> = BTreeMap::new();
+    let mut layers: BTreeMap<usize, Vec<SetReturningCall>> = BTreeMap::new();
     for call in sets {
         let inner = call.2.iter().flat_map(columns_of).filter_map(|id| depths.get(&id).copied()).max();
         let depth = inner.map_or(0, |depth| depth + 1);

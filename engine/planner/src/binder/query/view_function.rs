@@ -15,7 +15,7 @@ pub(super) struct ViewFunction {
     without: &'static [&'static str],
 }
 
-const ALL: [ViewFunction; 3] = [
+const VIEW_FUNCTIONS: [ViewFunction; 3] = [
     ViewFunction { function: "pg_show_all_settings", view: "pg_settings", without: &[] },
     ViewFunction {
         function: "pg_available_extensions",
@@ -29,8 +29,8 @@ const ALL: [ViewFunction; 3] = [
     },
 ];
 
-pub(super) fn view_behind(name: &[String]) -> Option<ViewFunction> {
-    ALL.into_iter().find(|known| name.last().is_some_and(|name| name == known.function))
+pub(super) fn find_view_function(name: &[String]) -> Option<ViewFunction> {
+    VIEW_FUNCTIONS.into_iter().find(|known| name.last().is_some_and(|name| name == known.function))
 }
 
 impl Binder<'_> {
@@ -44,6 +44,6 @@ impl Binder<'_> {
         let own = FromAlias { name: view.function.to_owned(), columns: Vec::new(), types: Vec::new(), span };
         let (rel, scope) = self.named_table(&ast::ObjectName::from(name.to_vec()), None)?;
         let columns = scope.columns.into_iter().filter(|column| !view.without.contains(&&*column.name)).collect();
-        Ok((rel, self.aliased(None, "", columns, Some(alias.unwrap_or(&own)))?))
+        Ok((rel, self.aliased_scope(None, "", columns, Some(alias.unwrap_or(&own)))?))
     }
 }

@@ -6,7 +6,7 @@
 use super::from::FromSource;
 use super::refuse::FromAlias;
 use crate::binder::Binder;
-use crate::binder::dml::changes::data_changing;
+use crate::binder::dml::changes::data_modifying_statement;
 use crate::binder::scope::ScopeColumn;
 use crate::plan::logical::{Col, ColId, Query, Rel};
 use quorate_types::error::{Error, Result, SqlState};
@@ -19,13 +19,13 @@ use std::collections::BTreeSet;
 #[derive(Clone, Debug)]
 pub(in crate::binder) struct CteName {
     pub(in crate::binder) name: String,
-    pub(super) meaning: CteMeaning,
+    pub(super) meaning: CteBinding,
     pub(in crate::binder) columns: Vec<(String, Type)>,
 }
 
 /// The meaning of a WITH query's name at the point that is being bound.
 #[derive(Clone, Debug)]
-pub(super) enum CteMeaning {
+pub(super) enum CteBinding {
     /// A query of the statement. The fields are those of [`Rel::Cte`].
     Query { index: usize, outer: Vec<Col>, shape: Option<usize> },
     /// A change of rows without RETURNING.
@@ -49,22 +49,24 @@ pub(in crate::binder) struct CteDefinition<'a> {
 
 impl Binder<'_> {
     /// Binds the queries of a WITH clause, and brings their names into scope.
-    pub(in crate::binder) fn with(&mut self, with: &ast::With) -> Result<()> {
+    pub(in crate::binder) fn bind_with_clause(&mut self, with: &ast::With) -> Result<()> {
         let ast::With { with_token: _, recursive, cte_tables } = with;
         let definitions = self.cte_definitions(cte_tables)?;
         let may_change = std::mem::take(&mut self.changes.allowed);
-        if let Some(change) = definitions.iter().find(|it| !may_change && data_changing(it.query).is_some()) {
+        if let Some(change) = definitions.iter().find(|it| !may_change && data_modifying_statement(it.query).is_some())
+        {
             let message = "WITH clause containing a data-modifying statement must be at the top level";
-            return Err(
-                self.at(Error::unsupported(message, "Move it to the start of the statement."), change.alias.span)
-            );
+            return Err(self.locate_error(
+                Error::unsupported(message, "Move it to the start of the statement."),
+                change.alias.span,
+            ));
         }
         if *recursive {
-            return self.in_order_of_use(&definitions);
+            return self.bind_in_dependency_order(&definitions);
         }
         for definition in &definitions {
-            let rows = match data_changing(definition.query) {
-                Some(statement) => self.changing_cte(definition.query, statement)?,
+            let rows = match data_modifying_statement(definition.query) {
+                Some(statement) => self.bind_data_modifying_cte(definition.query, statement)?,
                 None => Some(self.subquery(definition.query)?),
             };
             let cte = self.define_cte(definition, rows)?;
@@ -78,8 +80,8 @@ impl Binder<'_> {
         let mut names = BTreeSet::new();
         for ast::Cte { alias, query, from, materialized, closing_paren_token: _ } in ctes {
             let alias = self.alias(alias)?;
-            self.refuse_types(&alias)?;
-            self.refuse(from.is_some(), "FROM after a WITH query", "Leave it out.", alias.span)?;
+            self.refuse_alias_types(&alias)?;
+            self.refuse_if(from.is_some(), "FROM after a WITH query", "Leave it out.", alias.span)?;
             if !names.insert(alias.name.clone()) {
                 let message = format!("WITH query name \"{}\" specified more than once", alias.name);
                 return self.fail(SqlState::DUPLICATE_ALIAS, message, alias.span);
@@ -92,11 +94,11 @@ impl Binder<'_> {
     }
 
     /// Binds the queries of WITH RECURSIVE, each after those that it names.
-    fn in_order_of_use(&mut self, definitions: &[CteDefinition<'_>]) -> Result<()> {
+    fn bind_in_dependency_order(&mut self, definitions: &[CteDefinition<'_>]) -> Result<()> {
         let first = self.ctes.len();
         let later = |it: &CteDefinition<'_>| CteName {
             name: it.alias.name.clone(),
-            meaning: CteMeaning::Later,
+            meaning: CteBinding::Later,
             columns: Vec::new(),
         };
         self.ctes.extend(definitions.iter().map(later));
@@ -104,15 +106,15 @@ impl Binder<'_> {
         let mut pending: Vec<usize> = own.clone().rev().collect();
         while let Some(place) = pending.pop() {
             meter::spend(own.len() / 16)?;
-            if matches!(self.ctes[place].meaning, CteMeaning::Query { .. }) {
+            if matches!(self.ctes[place].meaning, CteBinding::Query { .. }) {
                 continue;
             }
             let (definition, levels, queries) =
                 (&definitions[place - first], self.levels.len(), self.cte_queries.len());
-            let bound = match data_changing(definition.query) {
+            let bound = match data_modifying_statement(definition.query) {
                 Some(statement) => {
-                    self.ctes[place].meaning = CteMeaning::Forbidden("must not appear in a data-modifying statement");
-                    self.changing_cte(definition.query, statement)
+                    self.ctes[place].meaning = CteBinding::Forbidden("must not appear in a data-modifying statement");
+                    self.bind_data_modifying_cte(definition.query, statement)
                 }
                 None => self.recursive_query(place, definition).map(Some),
             };
@@ -120,7 +122,7 @@ impl Binder<'_> {
             if let Some(needed) = self.named_early.take_if(|needed| own.contains(needed)) {
                 self.levels.truncate(levels);
                 self.cte_queries.truncate(queries);
-                self.ctes[place].meaning = CteMeaning::Waiting;
+                self.ctes[place].meaning = CteBinding::Waiting;
                 pending.extend([place, needed]);
                 continue;
             }
@@ -134,7 +136,7 @@ impl Binder<'_> {
         let Some((mut query, names)) = rows else {
             return Ok(CteName {
                 name: definition.alias.name.clone(),
-                meaning: CteMeaning::NoRows,
+                meaning: CteBinding::NoRows,
                 columns: Vec::new(),
             });
         };
@@ -143,13 +145,13 @@ impl Binder<'_> {
             query.rel = Rel::fence(query.rel);
         }
         let (index, outer) = (self.cte_queries.len(), query.outer_columns());
-        let shape = self.shape_of(&query, &outer)?;
+        let shape = self.cte_equivalence_class(&query, &outer)?;
         self.cte_queries.push(query);
-        Ok(CteName { name: definition.alias.name.clone(), meaning: CteMeaning::Query { index, outer, shape }, columns })
+        Ok(CteName { name: definition.alias.name.clone(), meaning: CteBinding::Query { index, outer, shape }, columns })
     }
 
     /// The number that equal WITH queries of subqueries have in common, unless each must run for its effects.
-    fn shape_of(&mut self, query: &Query, outer: &[Col]) -> Result<Option<usize>> {
+    fn cte_equivalence_class(&mut self, query: &Query, outer: &[Col]) -> Result<Option<usize>> {
         if self.levels.is_empty() || query.rel.has_effects() {
             return Ok(None);
         }
@@ -189,7 +191,7 @@ impl Binder<'_> {
         span: Span,
     ) -> Result<Option<FromSource>> {
         let Some(place) = self.ctes.iter().rposition(|cte| cte.name == name) else { return Ok(None) };
-        meter::step((self.ctes.len() - place) / 4);
+        meter::spend_or_unwind((self.ctes.len() - place) / 4);
         let CteName { name, meaning, columns: named } = self.ctes[place].clone();
         let shown = alias.map_or(&name, |alias| &alias.name);
         let mut columns = Vec::with_capacity(named.len());
@@ -199,35 +201,35 @@ impl Binder<'_> {
         }
         let cols = columns.iter().map(|column| column.col.clone()).collect();
         let rel = match meaning {
-            CteMeaning::Query { index, outer, shape } => {
-                meter::keep(2 * outer.len() * size_of::<(ColId, Col)>());
+            CteBinding::Query { index, outer, shape } => {
+                meter::count_bytes(2 * outer.len() * size_of::<(ColId, Col)>());
                 let outer = outer.into_iter().map(|col| (col.id, col)).collect();
                 Rel::Cte { index, name: name.clone(), columns: cols, outer, shape }
             }
-            CteMeaning::WorkTable(work, references) => {
-                self.ctes[place].meaning = CteMeaning::WorkTable(work.clone(), references + 1);
+            CteBinding::WorkTable(work, references) => {
+                self.ctes[place].meaning = CteBinding::WorkTable(work.clone(), references + 1);
                 Rel::WorkTable { name: name.clone(), work, columns: cols }
             }
-            CteMeaning::NoRows => {
+            CteBinding::NoRows => {
                 let message = format!("WITH query \"{name}\" does not have a RETURNING clause");
-                return Err(self.at(Error::unsupported(message, "Add RETURNING to it."), span));
+                return Err(self.locate_error(Error::unsupported(message, "Add RETURNING to it."), span));
             }
-            CteMeaning::Forbidden(reason) => return self.bad_recursion(&name, reason, span),
-            CteMeaning::Later | CteMeaning::Waiting => {
-                if matches!(meaning, CteMeaning::Later) {
+            CteBinding::Forbidden(reason) => return self.fail_invalid_recursion(&name, reason, span),
+            CteBinding::Later | CteBinding::Waiting => {
+                if matches!(meaning, CteBinding::Later) {
                     self.named_early.get_or_insert(place);
                 }
                 let message = "mutual recursion between WITH items is not implemented";
-                return Err(self.at(Error::unsupported(message, "Write one query that names itself."), span));
+                return Err(self.locate_error(Error::unsupported(message, "Write one query that names itself."), span));
             }
         };
-        Ok(Some((rel, self.aliased(None, &name, columns, alias)?)))
+        Ok(Some((rel, self.aliased_scope(None, &name, columns, alias)?)))
     }
 
     /// Whether a WITH query in scope reads this column from outside.
     pub(in crate::binder) fn is_read_by_cte(&self, id: ColId) -> bool {
-        meter::step(self.ctes.len() / 4);
+        meter::spend_or_unwind(self.ctes.len() / 4);
         let reads = |outer: &[Col]| outer.iter().any(|col| col.id == id);
-        self.ctes.iter().any(|cte| matches!(&cte.meaning, CteMeaning::Query { outer, .. } if reads(outer)))
+        self.ctes.iter().any(|cte| matches!(&cte.meaning, CteBinding::Query { outer, .. } if reads(outer)))
     }
 }

@@ -2,16 +2,16 @@
 
 use super::super::scope::{QueryLevel, name_parts, name_span};
 use super::super::{BindContext, Binder};
-use super::choose::{CallArguments, RoutineCandidate, choose, contest};
+use super::choose::{CallArguments, RoutineCandidate, best_candidates, best_with_extension_candidates};
 use crate::binder::expr::call::CallParts;
 use crate::binder::expr::functions;
 use crate::binder::query::from_function::FunctionRows;
 use crate::catalog::SchemaId;
 use crate::catalog::access::acl::{ObjectClass, Rights};
 use crate::catalog::codec::version4::knows_type;
-use crate::catalog::routine::{Language, Mode, Routine, TRIGGER, is_syntax, polymorphic};
+use crate::catalog::routine::{Language, Mode, Routine, TRIGGER_OID, is_call_like_keyword, polymorphic_type};
 use crate::catalog::stored::NameTarget;
-use crate::parser::Outline;
+use crate::parser::TokenOutline;
 use crate::plan::analysis::collation::CollationDerivation;
 use crate::plan::bound::BoundPlan;
 use crate::plan::logical::{Col, Query, Rel, Subquery, SubqueryKind, columns_of};
@@ -24,25 +24,25 @@ use sqlparser::tokenizer::Span;
 use std::sync::Arc;
 
 /// Maximum nesting of parameter defaults and inlined bodies.
-pub(super) const MAX_EXPANDED: usize = 16;
+pub(super) const MAX_EXPANSION_DEPTH: usize = 16;
 
 /// The type that an argument gets, and whether its parameter is polymorphic.
-type Passed = (Type, bool);
+type PassedArgumentType = (Type, bool);
 
 impl Binder<'_> {
     /// The routines that a call in an expression or in FROM may mean.
     pub(in crate::binder) fn routines_called(&self, name: &ast::ObjectName) -> Result<Vec<Arc<Routine>>> {
         let is_keyword = matches!(&name.0[..], [ast::ObjectNamePart::Identifier(word)]
-            if word.quote_style.is_none() && is_syntax(&word.value));
+            if word.quote_style.is_none() && is_call_like_keyword(&word.value));
         if is_keyword { Ok(Vec::new()) } else { self.routines_named(name) }
     }
 
     /// The routines that a name may mean.
     pub(in crate::binder) fn routines_named(&self, name: &ast::ObjectName) -> Result<Vec<Arc<Routine>>> {
-        let ((schema, bare), catalog) = (self.qualified(name)?, self.context.catalog);
-        if self.is_stored() {
-            let Some(NameTarget::Routine(id)) = self.placed(name_span(name)) else { return Ok(Vec::new()) };
-            let made_anew = || catalog.routines_named(&self.neutral_path(), schema.as_deref(), &bare);
+        let ((schema, bare), catalog) = (self.split_qualified_name(name)?, self.context.catalog);
+        if self.is_binding_stored_sql() {
+            let Some(NameTarget::Routine(id)) = self.stored_target_at(name_span(name)) else { return Ok(Vec::new()) };
+            let made_anew = || catalog.routines_named(&self.fallback_search_path(), schema.as_deref(), &bare);
             return Ok(catalog.routine(*id).map_or_else(made_anew, |routine| vec![routine.clone()]));
         }
         let found = catalog.routines_named(self.context.path, schema.as_deref(), &bare);
@@ -50,7 +50,7 @@ impl Binder<'_> {
             if catalog.is_temporary(routine.schema) && Some(routine.schema) != self.context.path.temporary {
                 return Ok(Vec::new());
             }
-            self.need_on_schema(routine.schema, Rights::USAGE);
+            self.require_schema_rights(routine.schema, Rights::USAGE);
         }
         Ok(found)
     }
@@ -73,19 +73,20 @@ impl Binder<'_> {
         let trees: Vec<&ast::Expr> = call.args.iter().map(|arg| &**arg).collect();
         let arguments = self.routine_arguments(&trees, &call.names, call.span)?;
         let Some(fit) = self.best_function(&candidates, &function.name, &arguments)? else {
-            let is_scalar = functions::scalar(&call.name).is_some() && functions::table_function(&call.name).is_none();
+            let is_scalar =
+                functions::scalar_signatures(&call.name).is_some() && functions::table_function(&call.name).is_none();
             let is_simple = is_scalar && arguments.names.is_empty() && !arguments.is_spread;
             if !is_simple {
                 return Ok(None);
             }
-            let args = self.in_citext_schema(call.written, arguments.values)?;
+            let args = self.cast_args_for_citext_schema(call.written, arguments.values)?;
             return self.call(&call.name, args, call.span).map(Some);
         };
         let rows = self.rows_of_routine(&fit, arguments, call.span)?;
         if fit.routine.returns_set {
-            return self.set_column(rows, call.span).map(Some);
+            return self.add_srf_column(rows, call.span).map(Some);
         }
-        Ok(rows.args.into_iter().next().map(|value| self.evaluated_once(value)))
+        Ok(rows.args.into_iter().next().map(|value| self.hoist_constant_call(value)))
     }
 
     /// The call of a user's function in FROM. Also returns the name of the only column, if a parameter gives it one.
@@ -99,7 +100,7 @@ impl Binder<'_> {
         if candidates.is_empty() {
             return Ok(None);
         }
-        let arguments = self.in_function(|binder| binder.routine_arguments(trees, names, span))?;
+        let arguments = self.in_from_function_args(|binder| binder.routine_arguments(trees, names, span))?;
         let Some(fit) = self.best_function(&candidates, name, &arguments)? else { return Ok(None) };
         let only = fit.routine.outputs().next().filter(|_| fit.routine.outputs().count() == 1);
         let column = only.map(|output| output.name.clone()).filter(|name| !name.is_empty());
@@ -107,11 +108,11 @@ impl Binder<'_> {
     }
 
     /// For a call with arguments of these types: the name of the user's function that it means, and the types that they get.
-    pub(in crate::binder) fn routine_to_show(
+    pub(in crate::binder) fn routine_for_deparse(
         &self,
         name: &ast::ObjectName,
         types: &[Type],
-    ) -> Result<Option<(String, Vec<Passed>)>> {
+    ) -> Result<Option<(String, Vec<PassedArgumentType>)>> {
         let (candidates, catalog) = (self.routines_called(name)?, self.context.catalog);
         if candidates.is_empty() {
             return Ok(None);
@@ -123,9 +124,12 @@ impl Binder<'_> {
         let wanted = |place: &usize| {
             let (declared, ty) = (&fit.routine.parameters[*place], &parameters[*place]);
             let is_element = fit.gathers && declared.mode == Mode::Variadic;
-            (ty.element().filter(|_| is_element).unwrap_or(ty).clone(), polymorphic(declared.ty).is_some())
+            (ty.element().filter(|_| is_element).unwrap_or(ty).clone(), polymorphic_type(declared.ty).is_some())
         };
-        Ok(Some((catalog.spelled_call(Some(self.context.path), &fit.routine), fit.places.iter().map(wanted).collect())))
+        Ok(Some((
+            catalog.call_sql_name(Some(self.context.path), &fit.routine),
+            fit.places.iter().map(wanted).collect(),
+        )))
     }
 
     pub(super) fn routine_arguments(
@@ -170,48 +174,50 @@ impl Binder<'_> {
         name: &ast::ObjectName,
         arguments: &CallArguments,
     ) -> Result<Option<RoutineCandidate>> {
-        if self.is_stored() {
-            return self.only_fit(self.stored_fits(candidates, arguments), name, arguments, false).map(Some);
+        if self.is_binding_stored_sql() {
+            return self
+                .require_single_candidate(self.stored_call_candidates(candidates, arguments), name, arguments, false)
+                .map(Some);
         }
         let parts = name_parts(name)?;
         let built_in = parts.first().filter(|_| parts.len() == 1).map_or("", String::as_str);
         let types: Vec<Type> = arguments.values.iter().map(|value| value.ty().clone()).collect();
-        let rival = functions::scalar(built_in).and_then(|found| functions::choose(found, &types));
+        let rival = functions::scalar_signatures(built_in).and_then(|found| functions::choose(found, &types));
         let aggregate = functions::aggregate(built_in).and_then(|function| function.typing(&types)).map(|_| true);
-        let fits = choose(self.context.catalog, candidates, arguments);
+        let fits = best_candidates(self.context.catalog, candidates, arguments);
         if arguments.names.is_empty() {
-            let best = self.beside_extension(candidates, &parts, arguments, fits.is_empty());
+            let best = self.best_among_extension_overloads(candidates, &parts, arguments, fits.is_empty());
             // A shown text has lost its name references. A tie in it comes from a routine that was made later.
             let is_tie = !self.is_new_text() && best.iter().any(RoutineCandidate::is_of_extension);
             if is_tie || !best.is_empty() && best.iter().all(RoutineCandidate::is_of_extension) {
                 return Ok(None);
             } else if !best.is_empty() && rival.is_none() {
-                return self.only_fit(best, name, arguments, false).map(Some);
-            } else if fits.is_empty() && self.extension_takes(&parts, &types) {
+                return self.require_single_candidate(best, name, arguments, false).map(Some);
+            } else if fits.is_empty() && self.extension_accepts_types(&parts, &types) {
                 return Ok(None);
             }
         }
         let hides = |fit: &RoutineCandidate, wanted: &[Option<Type>]| {
             self.context.catalog.precedes_built_ins(self.context.path, &fit.routine)
-                && (fit.is_exact() || fit.takes(wanted))
+                && (fit.is_exact() || fit.has_parameter_types(wanted))
         };
         // A built-in function matches only the base type of a domain exactly. Texts of earlier releases chose it
         // anyway.
         let is_beaten = |wanted: &[Option<Type>]| {
-            self.is_new_text() && fits.iter().any(|fit| fit.is_for_domains(arguments) || hides(fit, wanted))
+            self.is_new_text() && fits.iter().any(|fit| fit.is_exact_domain_match(arguments) || hides(fit, wanted))
         };
-        let rival = rival.filter(|choice| !self.keeps_name(&fits, choice, &types));
+        let rival = rival.filter(|choice| !self.user_function_shadows_builtin(&fits, choice, &types));
         let rival = rival.filter(|choice| arguments.names.is_empty() && !is_beaten(&choice.args)).map(|choice| {
             choice.args.iter().zip(&types).all(|(wanted, given)| wanted.as_ref().is_some_and(|it| it.same_base(given)))
         });
         match rival.or(aggregate) {
             Some(is_exact) if is_exact || !fits.iter().any(RoutineCandidate::is_exact) => Ok(None),
-            _ => self.only_fit(fits, name, arguments, false).map(Some),
+            _ => self.require_single_candidate(fits, name, arguments, false).map(Some),
         }
     }
 
     /// The best among the users' routines and an extension's functions of one name; empty if the latter do not compete for the call.
-    fn beside_extension(
+    fn best_among_extension_overloads(
         &self,
         candidates: &[Arc<Routine>],
         name: &[String],
@@ -224,14 +230,14 @@ impl Binder<'_> {
         let Some(home) = own.first().map(|routine| routine.schema) else { return Vec::new() };
         let (schemas, types) = (catalog.path_schemas(path, true), || arguments.values.iter().map(Expr::ty));
         let is_found = match schema.last() {
-            Some(schema) => catalog.schema_on(path, schema) == Some(home),
+            Some(schema) => catalog.schema_on_path(path, schema) == Some(home),
             None if functions::aggregate(bare).is_some() => false,
-            None if functions::scalar(bare).is_some() => types().next().is_some_and(Type::is_citext),
+            None if functions::scalar_signatures(bare).is_some() => types().next().is_some_and(Type::is_citext),
             // Off the path it is found too, but takes from a user's routine only the calls with its own types.
             None => schemas.contains(&home) || types().any(|ty| ty.extension().is_some()),
         };
         // In a body without name references, a user's routine hides the extension's as in 0.3.0: an index may hold its results.
-        let is_old = self.reads_as_stored && self.variables.is_some() && !self.notes_members();
+        let is_old = self.reads_as_stored && self.variables.is_some() && !self.is_noting_extension_members();
         if !is_found || is_old && !has_no_rival && types().all(knows_type) {
             return Vec::new();
         }
@@ -239,37 +245,42 @@ impl Binder<'_> {
         own.retain(|own| !candidates.iter().any(|it| it.schema == home && it.input_types() == own.input_types()));
         own.extend_from_slice(candidates);
         own.indirect_sort_by_key(|routine| schemas.iter().position(|it| *it == routine.schema).unwrap_or(usize::MAX));
-        contest(catalog, &own, arguments, !self.is_new_text())
+        best_with_extension_candidates(catalog, &own, arguments, !self.is_new_text())
     }
 
     /// Whether the declaration of an extension's function takes these types. It may take more than the function does in PostgreSQL.
-    fn extension_takes(&self, name: &[String], given: &[Type]) -> bool {
+    fn extension_accepts_types(&self, name: &[String], given: &[Type]) -> bool {
         let Some((bare, schema)) = name.split_last() else { return false };
         let declared = self.extension_function(schema.last().map(String::as_str), bare);
-        declared.and_then(functions::scalar).is_some_and(|found| functions::choose(found, given).is_some())
+        declared.and_then(functions::scalar_signatures).is_some_and(|found| functions::choose(found, given).is_some())
     }
 
     /// Whether a call still means a user's function, as it did in the releases without the built-in `rival`.
-    fn keeps_name(&self, fits: &[RoutineCandidate], rival: &functions::OverloadChoice, given: &[Type]) -> bool {
-        let schemas = || self.context.catalog.schemas_before_additions(self.context.path);
-        rival.is_addition()
+    fn user_function_shadows_builtin(
+        &self,
+        fits: &[RoutineCandidate],
+        rival: &functions::OverloadChoice,
+        given: &[Type],
+    ) -> bool {
+        let schemas = || self.context.catalog.schemas_shadowing_new_builtins(self.context.path);
+        rival.is_new_since_version_4()
             && given.iter().all(knows_type)
             && fits.first().is_some_and(|fit| schemas().contains(&fit.routine.schema))
     }
 
     /// The routine of a stored call. Other overloads in its schema are considered only if a column has got a type that
     /// it cannot take.
-    fn stored_fits(&self, bound_to: &[Arc<Routine>], arguments: &CallArguments) -> Vec<RoutineCandidate> {
-        let (catalog, fits) = (self.context.catalog, choose(self.context.catalog, bound_to, arguments));
+    fn stored_call_candidates(&self, bound_to: &[Arc<Routine>], arguments: &CallArguments) -> Vec<RoutineCandidate> {
+        let (catalog, fits) = (self.context.catalog, best_candidates(self.context.catalog, bound_to, arguments));
         let Some(routine) = bound_to.first().filter(|_| fits.is_empty()) else { return fits };
-        choose(
+        best_candidates(
             catalog,
-            &catalog.routines_named(&self.neutral_path(), catalog.schema_name(routine.schema), &routine.name),
+            &catalog.routines_named(&self.fallback_search_path(), catalog.schema_name(routine.schema), &routine.name),
             arguments,
         )
     }
 
-    fn only_fit(
+    fn require_single_candidate(
         &self,
         mut fits: Vec<RoutineCandidate>,
         name: &ast::ObjectName,
@@ -303,7 +314,7 @@ impl Binder<'_> {
             names.zip(&arguments.values).map(|(name, it)| name + &it.declared_ty().sql_name()).collect();
         let noun = if state == SqlState::WRONG_OBJECT_TYPE { String::new() } else { format!("{noun} ") };
         let message = format!("{noun}{}({}) {wrong}", name_parts(name)?.join("."), shown.join(", "));
-        Err(self.at(Error::new(state, message).with_hint(hint), name_span(name)))
+        Err(self.locate_error(Error::new(state, message).with_hint(hint), name_span(name)))
     }
 
     /// The call as a source of rows. Its one argument is the expression of the call.
@@ -314,7 +325,7 @@ impl Binder<'_> {
         span: Span,
     ) -> Result<FunctionRows> {
         let routine = &fit.routine;
-        if routine.result == TRIGGER {
+        if routine.result == TRIGGER_OID {
             return self.fail(
                 SqlState::FEATURE_NOT_SUPPORTED,
                 "trigger functions can only be called as triggers".into(),
@@ -324,7 +335,7 @@ impl Binder<'_> {
         if routine.aggregate.is_some() {
             return self.fail(SqlState::GROUPING_ERROR, "aggregate functions are not allowed here".into(), span);
         }
-        self.need(RequiredPrivilege::Object {
+        self.require_privilege(RequiredPrivilege::Object {
             class: ObjectClass::Function,
             id: routine.id,
             rights: Rights::EXECUTE,
@@ -342,26 +353,26 @@ impl Binder<'_> {
         span: Span,
     ) -> Result<FunctionRows> {
         let routine = &fit.routine;
-        let mut call = fit.call(self.context.catalog).map_err(|error| self.at(error, span))?;
-        let args = self.inputs(fit, &call, arguments.values, span)?;
+        let mut call = fit.call(self.context.catalog).map_err(|error| self.locate_error(error, span))?;
+        let args = self.bind_input_values(fit, &call, arguments.values, span)?;
         let collation = CollationDerivation::of(&args);
         // A standard body got its collations when it was made.
         if !routine.is_standard {
-            call.parameters.iter_mut().for_each(|ty| *ty = collation.carried_by(ty));
+            call.parameters.iter_mut().for_each(|ty| *ty = collation.apply_to_type(ty));
         }
-        let ty = collation.carried_by(&call.result);
+        let ty = collation.apply_to_type(&call.result);
         let (function, value) = match routine.returns_set {
-            true => (TableFunction::Elements { name: "function", fields: None }, self.calling(call, args)),
+            true => (TableFunction::Elements { name: "function", fields: None }, self.routine_call_expr(call, args)),
             false => {
-                let inlined = self.inlined(&call, &args).map(|body| body.with_equality_of(&ty));
-                (TableFunction::Scalar { fields: None }, inlined.unwrap_or_else(|| self.calling(call, args)))
+                let inlined = self.try_inline_call(&call, &args).map(|body| body.with_equality_of(&ty));
+                (TableFunction::Scalar { fields: None }, inlined.unwrap_or_else(|| self.routine_call_expr(call, args)))
             }
         };
         Ok(FunctionRows { function, args: vec![value], ty, column: None })
     }
 
     /// The expression of a call. A function that returns rows gives them as an array.
-    fn calling(&self, mut call: RoutineCall, args: Vec<Expr>) -> Expr {
+    fn routine_call_expr(&self, mut call: RoutineCall, args: Vec<Expr>) -> Expr {
         // A parameter of type `record` has the fields of its argument.
         let inputs = call.routine.parameters.iter().zip(&mut call.parameters).filter(|(it, _)| it.mode.is_input());
         for ((_, ty), arg) in inputs.zip(&args) {
@@ -369,7 +380,8 @@ impl Binder<'_> {
                 ty.clone_from(arg.ty());
             }
         }
-        call.names_table = call.routine.volatility == Volatility::Immutable && self.names_table(&call.routine);
+        call.names_table =
+            call.routine.volatility == Volatility::Immutable && self.body_mentions_relation(&call.routine);
         let is_volatile = call.routine.volatility == Volatility::Volatile;
         self.needs.borrow_mut().add(RequiredPrivilege::Call { is_volatile });
         let ty = if call.routine.returns_set { Type::array_of(call.result.clone()) } else { call.result.clone() };
@@ -377,19 +389,22 @@ impl Binder<'_> {
     }
 
     /// Whether a body has the name of a relation after FROM or JOIN.
-    fn names_table(&self, routine: &Routine) -> bool {
+    fn body_mentions_relation(&self, routine: &Routine) -> bool {
         if !routine.statements.is_empty() {
             return routine.statements.iter().any(|statement| statement.sources().next().is_some());
         }
-        let (outline, BindContext { catalog, path, .. }) = (Outline::of(&routine.body), self.context);
-        (0..outline.pieces.len()).filter(|at| outline.is(*at, "from") || outline.is(*at, "join")).any(|at| {
-            let (schema, name) = if outline.is(at + 2, ".") { (outline.name(at + 1), at + 3) } else { (None, at + 1) };
-            outline.name(name).is_some_and(|name| catalog.resolve(path, schema.as_deref(), &name).is_some())
-        })
+        let (outline, BindContext { catalog, path, .. }) = (TokenOutline::of(&routine.body), self.context);
+        (0..outline.pieces.len()).filter(|at| outline.is_word_at(*at, "from") || outline.is_word_at(*at, "join")).any(
+            |at| {
+                let (schema, name) =
+                    if outline.is_word_at(at + 2, ".") { (outline.name(at + 1), at + 3) } else { (None, at + 1) };
+                outline.name(name).is_some_and(|name| catalog.resolve(path, schema.as_deref(), &name).is_some())
+            },
+        )
     }
 
     /// One value for each input: given, gathered into an array, or the default.
-    pub(super) fn inputs(
+    pub(super) fn bind_input_values(
         &mut self,
         fit: &RoutineCandidate,
         call: &RoutineCall,
@@ -409,8 +424,8 @@ impl Binder<'_> {
                     true => value,
                     false => self.coerce(value, ty, CastKind::Implicit, span)?,
                 },
-                (Some(default), _) => self.expanding(|binder| {
-                    binder.with_stored(None, default, |binder, tree| binder.parameter_default(Some(ty), tree))
+                (Some(default), _) => self.with_expansion_limit(|binder| {
+                    binder.bind_stored_with(None, default, |binder, tree| binder.parameter_default(Some(ty), tree))
                 })?,
                 (None, _) => continue,
             };
@@ -420,32 +435,33 @@ impl Binder<'_> {
     }
 
     /// Binds a part of a routine's definition in place of its call, with a depth limit, since such parts may recurse.
-    fn expanding(&mut self, bind: impl FnOnce(&mut Self) -> Result<Expr>) -> Result<Expr> {
-        if self.expanded_routines >= MAX_EXPANDED {
+    fn with_expansion_limit(&mut self, bind: impl FnOnce(&mut Self) -> Result<Expr>) -> Result<Expr> {
+        if self.expanded_routines >= MAX_EXPANSION_DEPTH {
             return Err(Error::new(
                 SqlState::STATEMENT_TOO_COMPLEX,
                 "the defaults of parameters are nested too deeply",
             ));
         }
         self.expanded_routines += 1;
-        let bound = quorate_types::interrupt::spend(64).and_then(|()| quorate_types::stack::deeper(|| bind(self)));
+        let bound =
+            quorate_types::interrupt::spend(64).and_then(|()| quorate_types::stack::with_enough_stack(|| bind(self)));
         self.expanded_routines -= 1;
         bound
     }
 
     /// In a condition, a call that is the same for all rows becomes a subquery: it runs once, and an index can serve its value.
-    fn evaluated_once(&mut self, value: Expr) -> Expr {
+    fn hoist_constant_call(&mut self, value: Expr) -> Expr {
         let varies = &mut |part: &Expr| matches!(part, Expr::Column { .. } | Expr::Subquery(_) | Expr::Outer { .. });
         let is_condition =
-            matches!(self.clause(), "WHERE" | "JOIN conditions" | "LIMIT" | "OFFSET") && !self.of_catalog;
+            matches!(self.current_clause_name(), "WHERE" | "JOIN conditions" | "LIMIT" | "OFFSET") && !self.of_catalog;
         if !is_condition || !value.calls_routine() || value.volatility() == Volatility::Volatile || value.any(varies) {
             return value;
         }
-        self.subquery_of(value)
+        self.wrap_in_subquery(value)
     }
 
     /// `(SELECT value)`, which runs once if it reads no row.
-    pub(in crate::binder) fn subquery_of(&mut self, value: Expr) -> Expr {
+    pub(in crate::binder) fn wrap_in_subquery(&mut self, value: Expr) -> Expr {
         let (ty, col) = (value.declared_ty().clone(), self.new_col(value.declared_ty().clone()));
         let query =
             Query { rel: Rel::Values { rows: vec![vec![value]], columns: vec![col.clone()] }, columns: vec![col] };
@@ -454,8 +470,8 @@ impl Binder<'_> {
 
     /// Computes in one side of a join those of its keys that call stable routines. The join cannot wait for a key, and would
     /// otherwise make the call for each pair of rows.
-    pub(in crate::binder) fn routine_keys(&mut self, side: Rel, on: &mut Expr) -> Rel {
-        let (own, mut keys) = (side.visible(), Vec::new());
+    pub(in crate::binder) fn precompute_routine_join_keys(&mut self, side: Rel, on: &mut Expr) -> Rel {
+        let (own, mut keys) = (side.visible_columns(), Vec::new());
         let conjuncts = match on {
             Expr::And(parts) => parts.as_mut_slice(),
             other => std::slice::from_mut(other),
@@ -466,17 +482,17 @@ impl Binder<'_> {
             for (key, used, other) in [(left, &on_left, &on_right), (right, &on_right, &on_left)] {
                 let is_key = !used.is_empty() && used.is_subset(&own) && !other.is_empty() && other.is_disjoint(&own);
                 if is_key && key.is_volatile() && !key.has_effects() {
-                    **key = self.computed(Expr::clone(key), &mut keys).expr();
+                    **key = self.add_computed_column(Expr::clone(key), &mut keys).expr();
                 }
             }
         }
-        crate::binder::query::select::extended(side, keys)
+        crate::binder::query::select::extend_with_columns(side, keys)
     }
 
     /// CALL: a query of one row, whose columns are the outputs.
     pub(super) fn call_procedure(&mut self, function: &ast::Function) -> Result<BoundPlan> {
         self.tag = "CALL";
-        let plain = super::sorted_argument::sort_argument(function);
+        let plain = super::sorted_argument::move_order_by_into_argument(function);
         let function = plain.as_ref().unwrap_or(function);
         let (call, candidates) = (self.call_parts(function)?, self.routines_named(&function.name)?);
         if call.distinct || call.star || call.filter.is_some() || !call.order_by.is_empty() || function.over.is_some() {
@@ -491,8 +507,8 @@ impl Binder<'_> {
         let arguments = self.routine_arguments(&trees, &call.names, call.span);
         self.levels.pop();
         let arguments = arguments?;
-        let fits = choose(self.context.catalog, &candidates, &arguments);
-        let fit = self.only_fit(fits, &function.name, &arguments, true)?;
+        let fits = best_candidates(self.context.catalog, &candidates, &arguments);
+        let fit = self.require_single_candidate(fits, &function.name, &arguments, true)?;
         if let Some(variables) = self.variables {
             let outputs = fit.routine.parameters.iter().enumerate().filter(|(_, parameter)| parameter.mode.is_output());
             variables
@@ -519,7 +535,7 @@ impl Binder<'_> {
             names_table: false,
             of_aggregate: false,
         };
-        Ok(self.query_of_call(vec![self.calling(call, Vec::new())], &Type::Void))
+        Ok(self.query_of_call(vec![self.routine_call_expr(call, Vec::new())], &Type::Void))
     }
 
     fn query_of_call(&mut self, args: Vec<Expr>, result: &Type) -> BoundPlan {

@@ -2,7 +2,7 @@
 //! literals of unknown type.
 
 use crate::catalog::CatalogView;
-use crate::catalog::routine::{ANYENUM, Mode, PolymorphicShape, Routine, polymorphic};
+use crate::catalog::routine::{ANYENUM_OID, Mode, PolymorphicShape, Routine, polymorphic_type};
 use crate::plan::{Expr, RoutineCall};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::named::base::range::RangeType;
@@ -25,15 +25,15 @@ pub(super) struct CallArguments {
 
 impl CallArguments {
     /// The types that count for the choice.
-    fn declared(&self) -> impl Iterator<Item = &Type> {
+    fn declared_types(&self) -> impl Iterator<Item = &Type> {
         self.values
             .iter()
             .enumerate()
-            .map(|(at, value)| if self.is_stored { value.declared_ty() } else { self.passed(at) })
+            .map(|(at, value)| if self.is_stored { value.declared_ty() } else { self.passed_type(at) })
     }
 
     /// The type that an argument gives to a polymorphic parameter.
-    fn passed(&self, at: usize) -> &Type {
+    fn passed_type(&self, at: usize) -> &Type {
         if self.cast_to_base.contains(&at) { self.values[at].ty() } else { self.values[at].declared_ty() }
     }
 }
@@ -58,22 +58,25 @@ impl RoutineCandidate {
     }
 
     /// Whether the parameters of the arguments have these types.
-    pub fn takes(&self, types: &[Option<Type>]) -> bool {
+    pub fn has_parameter_types(&self, types: &[Option<Type>]) -> bool {
         let own = self.places.iter().map(|place| Some(self.routine.parameters[*place].ty));
         own.eq(types.iter().map(|ty| ty.as_ref().map(Type::oid)))
     }
 
     /// Whether some arguments are of domains, and each parameter has exactly the type of its argument.
-    pub fn is_for_domains(&self, arguments: &CallArguments) -> bool {
-        arguments.declared().any(Type::is_domain)
-            && arguments.declared().zip(&self.places).all(|(ty, place)| self.routine.parameters[*place].ty == ty.oid())
+    pub fn is_exact_domain_match(&self, arguments: &CallArguments) -> bool {
+        arguments.declared_types().any(Type::is_domain)
+            && arguments
+                .declared_types()
+                .zip(&self.places)
+                .all(|(ty, place)| self.routine.parameters[*place].ty == ty.oid())
     }
 
     /// For each argument, the type of its parameter; `None` if that is polymorphic.
-    fn wanted(&self, catalog: &CatalogView) -> Vec<Option<Type>> {
+    fn parameter_types(&self, catalog: &CatalogView) -> Vec<Option<Type>> {
         let of = |place: &usize| {
             let parameter = &self.routine.parameters[*place];
-            let ty = catalog.declared_type(parameter.ty).filter(|_| polymorphic(parameter.ty).is_none())?;
+            let ty = catalog.declared_type(parameter.ty).filter(|_| polymorphic_type(parameter.ty).is_none())?;
             if self.gathers && parameter.mode == Mode::Variadic { ty.element().cloned() } else { Some(ty) }
         };
         self.places.iter().map(of).collect()
@@ -85,33 +88,39 @@ impl RoutineCandidate {
     }
 
     /// The type that a declared one is in this call.
-    pub fn resolved(&self, catalog: &CatalogView, oid: u32) -> Result<Type> {
-        resolved(catalog, oid, &self.elements)
+    pub fn resolve_declared_type(&self, catalog: &CatalogView, oid: u32) -> Result<Type> {
+        substitute_polymorphic_type(catalog, oid, &self.elements)
     }
 
     /// The routine with the types that it has in this call.
     pub fn call(&self, catalog: &CatalogView) -> Result<RoutineCall> {
-        typed(catalog, &self.routine, &self.elements)
+        instantiate_routine(catalog, &self.routine, &self.elements)
     }
 }
 
 /// The type that a declared one is with `elements` for the polymorphic types.
-pub(super) fn resolved(catalog: &CatalogView, oid: u32, elements: &[Type; 2]) -> Result<Type> {
-    let Some(kind) = polymorphic(oid) else { return Ok(catalog.declared_type(oid).unwrap_or(Type::Record)) };
+pub(super) fn substitute_polymorphic_type(catalog: &CatalogView, oid: u32, elements: &[Type; 2]) -> Result<Type> {
+    let Some(kind) = polymorphic_type(oid) else { return Ok(catalog.declared_type(oid).unwrap_or(Type::Record)) };
     match (&elements[usize::from(kind.is_compatible)], kind.shape) {
-        (Type::Unknown, _) => Err(undetermined()),
+        (Type::Unknown, _) => Err(undetermined_polymorphic_error()),
         (element, PolymorphicShape::Array) => Ok(Type::array_of(element.clone())),
-        (element, PolymorphicShape::Range) => RangeType::over(element).map(|it| it.range.ty()).ok_or_else(undetermined),
+        (element, PolymorphicShape::Range) => {
+            RangeType::over(element).map(|it| it.range.ty()).ok_or_else(undetermined_polymorphic_error)
+        }
         (element, PolymorphicShape::Multirange) => {
-            RangeType::over(element).map(|it| it.multirange.ty()).ok_or_else(undetermined)
+            RangeType::over(element).map(|it| it.multirange.ty()).ok_or_else(undetermined_polymorphic_error)
         }
         (element, PolymorphicShape::Element | PolymorphicShape::NonArray) => Ok(element.clone()),
     }
 }
 
 /// A routine with `elements` for its polymorphic types.
-pub(super) fn typed(catalog: &CatalogView, routine: &Arc<Routine>, elements: &[Type; 2]) -> Result<RoutineCall> {
-    let resolve = |oid: u32| resolved(catalog, oid, elements);
+pub(super) fn instantiate_routine(
+    catalog: &CatalogView,
+    routine: &Arc<Routine>,
+    elements: &[Type; 2],
+) -> Result<RoutineCall> {
+    let resolve = |oid: u32| substitute_polymorphic_type(catalog, oid, elements);
     let parameters = routine.parameters.iter().map(|parameter| resolve(parameter.ty)).collect::<Result<Vec<_>>>()?;
     let mut fields = Vec::new();
     for (parameter, ty) in routine.parameters.iter().zip(&parameters).filter(|(it, _)| it.mode.is_output()) {
@@ -133,18 +142,18 @@ pub(super) fn typed(catalog: &CatalogView, routine: &Arc<Routine>, elements: &[T
     })
 }
 
-fn undetermined() -> Error {
+fn undetermined_polymorphic_error() -> Error {
     Error::new(SqlState::DATATYPE_MISMATCH, "could not determine polymorphic type because input has type unknown")
 }
 
 /// The routines that fit best; several if the call is ambiguous.
-pub(super) fn choose(
+pub(super) fn best_candidates(
     catalog: &CatalogView,
     candidates: &[Arc<Routine>],
     arguments: &CallArguments,
 ) -> Vec<RoutineCandidate> {
     let mut fits: Vec<RoutineCandidate> =
-        candidates.iter().filter_map(|routine| fit(catalog, routine, arguments)).collect();
+        candidates.iter().filter_map(|routine| match_candidate(catalog, routine, arguments)).collect();
     let best = fits.iter().map(|fit| fit.score).max();
     fits.retain(|fit| Some(fit.score) == best);
     // Among equally good routines, those in the first schema of the path win.
@@ -153,24 +162,24 @@ pub(super) fn choose(
     fits
 }
 
-/// Like [`choose`], where some candidates are an extension's; empty unless one of those fits. It takes PostgreSQL's steps one by one, since
+/// Like [`best_candidates`], where some candidates are an extension's; empty unless one of those fits. It takes PostgreSQL's steps one by one, since
 /// a user's routine must win no call that it would lose there. With `is_cast`, only those compete that need no cast of an argument.
-pub(super) fn contest(
+pub(super) fn best_with_extension_candidates(
     catalog: &CatalogView,
     candidates: &[Arc<Routine>],
     arguments: &CallArguments,
     is_cast: bool,
 ) -> Vec<RoutineCandidate> {
-    type Wanted = Vec<Option<Type>>;
+    type ParameterTypes = Vec<Option<Type>>;
     let given: Vec<&Type> = arguments.values.iter().map(|value| value.ty().base()).collect();
-    let count = |wanted: &Wanted, test: &dyn Fn(&Type, &Type) -> bool| {
+    let count = |wanted: &ParameterTypes, test: &dyn Fn(&Type, &Type) -> bool| {
         wanted.iter().zip(&given).filter(|(wanted, given)| wanted.as_ref().is_some_and(|it| test(it, given))).count()
     };
-    let (mut all, mut has_extension) = (Vec::<(RoutineCandidate, Wanted)>::new(), false);
-    for fit in candidates.iter().filter_map(|routine| fit(catalog, routine, arguments)) {
+    let (mut all, mut has_extension) = (Vec::<(RoutineCandidate, ParameterTypes)>::new(), false);
+    for fit in candidates.iter().filter_map(|routine| match_candidate(catalog, routine, arguments)) {
         has_extension |= fit.is_of_extension();
-        let wanted = fit.wanted(catalog);
-        let hides = |(earlier, types): &(RoutineCandidate, Wanted)| {
+        let wanted = fit.parameter_types(catalog);
+        let hides = |(earlier, types): &(RoutineCandidate, ParameterTypes)| {
             *types == wanted && (earlier.routine.schema != fit.routine.schema || fit.gathers && !earlier.gathers)
         };
         let needs_cast = count(&wanted, &|it, given| *it != Type::Record && !it.base().same_base(given)) > 0;
@@ -181,12 +190,13 @@ pub(super) fn contest(
     if !has_extension {
         return Vec::new();
     }
-    let keep_best = |all: &mut Vec<(RoutineCandidate, Wanted)>, score: &dyn Fn(&RoutineCandidate, &Wanted) -> usize| {
+    let keep_best = |all: &mut Vec<(RoutineCandidate, ParameterTypes)>,
+                     score: &dyn Fn(&RoutineCandidate, &ParameterTypes) -> usize| {
         let best = all.iter().map(|(fit, wanted)| score(fit, wanted)).max();
         all.retain(|(fit, wanted)| Some(score(fit, wanted)) == best);
     };
     let is_preferred = |it: &Type, given: &Type| it.is_preferred() && it.category() == given.category();
-    keep_best(&mut all, &|fit, _| usize::from(fit.is_for_domains(arguments)));
+    keep_best(&mut all, &|fit, _| usize::from(fit.is_exact_domain_match(arguments)));
     keep_best(&mut all, &|_, wanted| count(wanted, &Type::same_base));
     keep_best(&mut all, &|_, wanted| count(wanted, &|it, given| it.same_base(given) || is_preferred(it, given)));
     // A literal is taken for a string if any candidate wants one, or else for the category that all want.
@@ -204,14 +214,14 @@ pub(super) fn contest(
     // At last it is taken for the type of the other arguments, if they have only one.
     let mut typed = given.iter().filter(|ty| ***ty != Type::Unknown);
     if let Some(only) = typed.next().filter(|first| typed.all(|ty| ty.same_base(first))) {
-        let refuses = |wanted: &Wanted| count(wanted, &|it, _| !can_cast(only, it, CastKind::Implicit));
+        let refuses = |wanted: &ParameterTypes| count(wanted, &|it, _| !can_cast(only, it, CastKind::Implicit));
         keep_best(&mut all, &|_, wanted| usize::from(refuses(wanted) == 0));
     }
     all.into_iter().map(|(fit, _)| fit).collect()
 }
 
 /// For each argument the position of its parameter, and whether the variadic parameter collects arguments.
-fn places(routine: &Routine, arguments: &CallArguments) -> Option<(Vec<usize>, bool)> {
+fn map_arguments_to_parameters(routine: &Routine, arguments: &CallArguments) -> Option<(Vec<usize>, bool)> {
     let all = &routine.parameters;
     // CALL gives an argument for an OUT parameter too.
     let taking: Vec<usize> = (0..all.len()).filter(|at| all[*at].mode.is_input() || routine.is_procedure).collect();
@@ -229,14 +239,20 @@ fn places(routine: &Routine, arguments: &CallArguments) -> Option<(Vec<usize>, b
     taking.iter().all(|at| places.contains(at) || all[*at].default.is_some()).then_some((places, gathers))
 }
 
-fn fit(catalog: &CatalogView, routine: &Arc<Routine>, arguments: &CallArguments) -> Option<RoutineCandidate> {
-    let (places, gathers) = places(routine, arguments)?;
+fn match_candidate(
+    catalog: &CatalogView,
+    routine: &Arc<Routine>,
+    arguments: &CallArguments,
+) -> Option<RoutineCandidate> {
+    let (places, gathers) = map_arguments_to_parameters(routine, arguments)?;
     let (mut score, mut seen) = ([0, 0, 0, 0, usize::from(!gathers)], [Vec::new(), Vec::new()]);
     let mut bounds = Vec::new();
-    for (at, ((value, written), place)) in arguments.values.iter().zip(arguments.declared()).zip(&places).enumerate() {
+    for (at, ((value, written), place)) in
+        arguments.values.iter().zip(arguments.declared_types()).zip(&places).enumerate()
+    {
         let (parameter, given) = (&routine.parameters[*place], value.ty());
         let is_element = gathers && parameter.mode == Mode::Variadic;
-        if let Some(kind) = polymorphic(parameter.ty) {
+        if let Some(kind) = polymorphic_type(parameter.ty) {
             let element = match (if is_element { PolymorphicShape::Element } else { kind.shape }, given.element()) {
                 _ if *given == Type::Unknown => continue,
                 (PolymorphicShape::Array, element) => element?,
@@ -247,8 +263,8 @@ fn fit(catalog: &CatalogView, routine: &Arc<Routine>, arguments: &CallArguments)
                     bounds.extend(kind.is_compatible.then_some(&ranged.element));
                     &ranged.element
                 }
-                _ if kind.oid == ANYENUM && given.labels().is_none() => return None,
-                _ => arguments.passed(at),
+                _ if kind.oid == ANYENUM_OID && given.labels().is_none() => return None,
+                _ => arguments.passed_type(at),
             };
             seen[usize::from(kind.is_compatible)].push(element.without_modifiers());
             continue;

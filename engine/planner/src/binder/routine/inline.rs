@@ -2,8 +2,8 @@
 //! serve it.
 
 use super::super::{BindContext, Binder};
-use super::call::MAX_EXPANDED;
-use super::variables::{VisibleVariables, only_value};
+use super::call::MAX_EXPANSION_DEPTH;
+use super::variables::{VisibleVariables, as_single_expression};
 use crate::catalog::routine::Language;
 use crate::parser;
 use crate::plan::{Expr, RoutineCall};
@@ -12,25 +12,26 @@ use quorate_types::{Type, interrupt, stack};
 use sqlparser::tokenizer::Span;
 
 /// Maximum nodes of an expression that replaces a call.
-const MAX_NODES: usize = 200;
+const MAX_INLINED_EXPR_NODES: usize = 200;
 
 impl Binder<'_> {
     /// The expression that means the same as the call, if there is one.
-    pub(super) fn inlined(&mut self, call: &RoutineCall, args: &[Expr]) -> Option<Expr> {
+    pub(super) fn try_inline_call(&mut self, call: &RoutineCall, args: &[Expr]) -> Option<Expr> {
         let routine = &*call.routine;
         let is_plain = !routine.is_definer && routine.settings.is_empty() && !routine.is_procedure;
         let is_scalar = !matches!(call.result.base(), Type::Row(_) | Type::Record | Type::Void);
         // The limit ends recursion, and bounds the work for functions that call others many times.
-        let is_shallow = self.expanded_routines < MAX_EXPANDED / 4 && interrupt::spend(routine.body.len()).is_ok();
+        let is_shallow =
+            self.expanded_routines < MAX_EXPANSION_DEPTH / 4 && interrupt::spend(routine.body.len()).is_ok();
         if routine.language != Language::Sql || !is_plain || !is_scalar || !is_shallow {
             return None;
         }
         // The body, or the test of a strict function for NULL, could put the set under a CASE, where it is refused.
-        if self.any_reads_set(args) {
+        if self.any_reads_srf(args) {
             return None;
         }
-        let (mut body, needs) = stack::deeper(|| self.body_value(call))?;
-        if body.calls_routine() && self.names_closed_schema(&needs) {
+        let (mut body, needs) = stack::with_enough_stack(|| self.body_as_expression(call))?;
+        if body.calls_routine() && self.names_restricted_schema(&needs) {
             return None;
         }
         let (mut uses, mut nodes) = (vec![0; args.len()], 0);
@@ -43,18 +44,21 @@ impl Binder<'_> {
         let fits = |(arg, uses): (&Expr, &usize)| match uses {
             // GROUP BY, triggers and generated columns allow only some columns, and look for them in the result.
             0 if !routine.is_strict && arg.any(&mut |part| matches!(part, Expr::Column { .. })) => false,
-            _ => is_leaf(arg) || *uses == 1 && !routine.is_strict && is_quiet(arg),
+            _ => is_leaf(arg) || *uses == 1 && !routine.is_strict && can_skip_evaluation(arg),
         };
         let mut constant = body.clone();
         substitute(&mut constant, &|_, ty| Expr::null(ty.clone()));
-        if nodes > MAX_NODES || !args.iter().zip(&uses).all(fits) || constant.volatility() > routine.volatility {
+        if nodes > MAX_INLINED_EXPR_NODES
+            || !args.iter().zip(&uses).all(fits)
+            || constant.volatility() > routine.volatility
+        {
             return None;
         }
-        args.iter().for_each(|arg| self.pin(arg));
+        args.iter().for_each(|arg| self.fix_parameter_types(arg));
         substitute(&mut body, &|index, _| args[index].clone());
         needs.iter().for_each(|need| match need {
             crate::plan::RequiredPrivilege::Call { .. } => self.needs.borrow_mut().add(need.clone()),
-            _ => self.need(need.clone()),
+            _ => self.require_privilege(need.clone()),
         });
         let is_null = |arg: &Expr| {
             let (left, right) = (Box::new(arg.clone()), Box::new(Expr::null(arg.ty().clone())));
@@ -73,7 +77,7 @@ impl Binder<'_> {
     }
 
     /// The body as one expression over its parameters, with the rights that it needs.
-    fn body_value(&self, call: &RoutineCall) -> Option<(Expr, crate::plan::RequiredPrivileges)> {
+    fn body_as_expression(&self, call: &RoutineCall) -> Option<(Expr, crate::plan::RequiredPrivileges)> {
         let code = call.code(self.context.catalog).ok()?;
         let [sql] = code.sql.as_slice() else { return None };
         let statement = parser::parse(&sql.text).ok()?.pop().filter(|it| it.room <= StackAllowance::new(4, 16))?;
@@ -87,8 +91,8 @@ impl Binder<'_> {
             binder.security.execute = super::super::access::ExecuteCheck::Needed;
             binder.enter_body(&variables);
             binder.expanded_routines = self.expanded_routines + 1;
-            let value = only_value(&binder.statement(&statement).ok()?)?;
-            let value = binder.assign_named(value, &call.result, None, Span::empty()).ok()?;
+            let value = as_single_expression(&binder.statement(&statement).ok()?)?;
+            let value = binder.coerce_for_named_column(value, &call.result, None, Span::empty()).ok()?;
             Some((value, binder.needs.take()))
         })
     }
@@ -112,6 +116,6 @@ fn is_leaf(arg: &Expr) -> bool {
 }
 
 /// Whether it goes unnoticed if an argument is not evaluated.
-fn is_quiet(arg: &Expr) -> bool {
+fn can_skip_evaluation(arg: &Expr) -> bool {
     !arg.is_volatile() && !arg.any(&mut |part| matches!(part, Expr::Subquery(_) | Expr::Checked { .. }))
 }

@@ -14,7 +14,7 @@ use crate::catalog::routine::Language;
 use crate::parser::{self, Statement, StatementKind};
 use crate::plan::bound::BoundPlan;
 use crate::plan::logical::{Col, ColId, Query, Rel, Subquery, SubqueryKind};
-use crate::plan::walk::{parts_mut, queries_mut, rels_mut};
+use crate::plan::walk::{inputs_and_exprs_mut, queries_mut, rels_mut};
 use crate::plan::{Expr, RequiredPrivilege, RoutineCall, TableFunction, Volatility};
 use quorate_types::error::Result;
 use quorate_types::stack::StackAllowance;
@@ -24,14 +24,14 @@ use sqlparser::tokenizer::Span;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Limits on the calls that are tried in one statement, and on nested bodies. Further calls are not inlined.
-const MAX_CALLS: usize = 200;
-const MAX_LEVELS: usize = 8;
+const MAX_INLINE_ATTEMPTS: usize = 200;
+const MAX_INLINE_DEPTH: usize = 8;
 /// Maximum nodes of an argument, which is copied to each of its uses.
-const MAX_NODES: usize = 64;
+const MAX_ARGUMENT_NODES: usize = 64;
 
 /// The state of inlining in one statement.
 #[derive(Default)]
-struct Inlining {
+struct InliningState {
     /// The functions whose bodies are being bound.
     open: Vec<u32>,
     tried: usize,
@@ -41,11 +41,11 @@ struct Inlining {
 
 impl Binder<'_> {
     /// Replaces the calls of a statement. Returns the tables that their bodies have put behind policies.
-    pub(in crate::binder) fn inline_sets(&mut self, bound: &mut BoundPlan) -> Result<BTreeSet<ColId>> {
-        let mut inlining = Inlining::default();
+    pub(in crate::binder) fn inline_set_functions(&mut self, bound: &mut BoundPlan) -> Result<BTreeSet<ColId>> {
+        let mut inlining = InliningState::default();
         // The query of a definition may run with other rights than those that it is bound with.
         if self.calls_routines() && !matches!(bound, BoundPlan::Ddl(..)) {
-            self.inline_in(bound, 0, &mut inlining)?;
+            self.inline_in_statement(bound, 0, &mut inlining)?;
         }
         Ok(inlining.guarded)
     }
@@ -55,21 +55,26 @@ impl Binder<'_> {
     }
 
     /// Replaces the calls in a statement, and in the WITH queries from `first_cte` on.
-    fn inline_in(&mut self, bound: &mut BoundPlan, first_cte: usize, inlining: &mut Inlining) -> Result<()> {
+    fn inline_in_statement(
+        &mut self,
+        bound: &mut BoundPlan,
+        first_cte: usize,
+        inlining: &mut InliningState,
+    ) -> Result<()> {
         for place in first_cte..self.cte_queries.len() {
             let empty = Rel::Values { rows: Vec::new(), columns: Vec::new() };
             let mut rel = std::mem::replace(&mut self.cte_queries[place].rel, empty);
-            self.inline_below(&mut rel, inlining)?;
+            self.inline_in_subtree(&mut rel, inlining)?;
             self.cte_queries[place].rel = rel;
         }
-        queries_mut(bound, &mut |query| self.inline_below(&mut query.rel, inlining))
+        queries_mut(bound, &mut |query| self.inline_in_subtree(&mut query.rel, inlining))
     }
 
-    fn inline_below(&mut self, rel: &mut Rel, inlining: &mut Inlining) -> Result<()> {
+    fn inline_in_subtree(&mut self, rel: &mut Rel, inlining: &mut InliningState) -> Result<()> {
         // A function may always read the items to its left. If it does not, its query can be joined in any order.
         rels_mut(rel, &mut |rel| {
             if let Rel::Join { right, lateral: lateral @ true, .. } = rel
-                && let Some((_, args)) = plain_call(right)
+                && let Some((_, args)) = as_inlinable_call(right)
             {
                 *lateral = args.iter().any(reads_row);
             }
@@ -78,16 +83,20 @@ impl Binder<'_> {
         rels_mut(rel, &mut |rel| self.inline_call(rel, inlining))
     }
 
-    fn inline_call(&mut self, rel: &mut Rel, inlining: &mut Inlining) -> Result<()> {
-        let (Some((call, args)), Rel::Function { columns, .. }) = (plain_call(rel), &*rel) else { return Ok(()) };
-        if inlining.tried >= MAX_CALLS || inlining.open.len() >= MAX_LEVELS || inlining.open.contains(&call.routine.id)
+    fn inline_call(&mut self, rel: &mut Rel, inlining: &mut InliningState) -> Result<()> {
+        let (Some((call, args)), Rel::Function { columns, .. }) = (as_inlinable_call(rel), &*rel) else {
+            return Ok(());
+        };
+        if inlining.tried >= MAX_INLINE_ATTEMPTS
+            || inlining.open.len() >= MAX_INLINE_DEPTH
+            || inlining.open.contains(&call.routine.id)
         {
             return Ok(());
         }
         interrupt::spend(call.routine.body.len())?;
         inlining.tried += 1;
         inlining.open.push(call.routine.id);
-        let body = stack::deeper(|| self.body_in_place(call, args, columns, inlining));
+        let body = stack::with_enough_stack(|| self.instantiate_body(call, args, columns, inlining));
         inlining.open.pop();
         if let Some(body) = body {
             *rel = body;
@@ -97,12 +106,12 @@ impl Binder<'_> {
 
     /// The body applied to the arguments, under the ids of the call's columns. The statement changes only if this
     /// succeeds.
-    fn body_in_place(
+    fn instantiate_body(
         &mut self,
         call: &RoutineCall,
         args: &[Expr],
         columns: &[Col],
-        inlining: &mut Inlining,
+        inlining: &mut InliningState,
     ) -> Option<Rel> {
         let code = call.code(self.context.catalog).ok()?;
         let [sql] = code.sql.as_slice() else { return None };
@@ -117,18 +126,20 @@ impl Binder<'_> {
         let (first_col, first_cte, mut ctes) =
             (self.next_col, self.cte_queries.len(), std::mem::take(&mut self.cte_queries));
         let outer_guarded = std::mem::take(&mut inlining.guarded);
-        let (inner, rel) = view::with_room(context, statement.room.max(context.catalog.room()), |mut inner| {
-            ctes.truncate(first_cte);
-            inlining.guarded.clear();
-            inner.enter_body(&variables);
-            (inner.next_col, inner.cte_queries) = (first_col, std::mem::take(&mut ctes));
-            let query = inner.body_query(&statement, first_cte, inlining);
-            let rel = query.and_then(|query| inner.as_result(query, call, columns, &mut inlining.guarded));
-            let rel = rel.and_then(|rel| inner.with_arguments(rel, first_cte, args));
-            ctes = std::mem::take(&mut inner.cte_queries);
-            let room = inner.views.max_room;
-            ((inner, rel), room)
-        });
+        let (inner, rel) =
+            view::with_view_stack(context, statement.room.max(context.catalog.stored_expr_stack()), |mut inner| {
+                ctes.truncate(first_cte);
+                inlining.guarded.clear();
+                inner.enter_body(&variables);
+                (inner.next_col, inner.cte_queries) = (first_col, std::mem::take(&mut ctes));
+                let query = inner.body_query(&statement, first_cte, inlining);
+                let rel =
+                    query.and_then(|query| inner.coerce_to_call_result(query, call, columns, &mut inlining.guarded));
+                let rel = rel.and_then(|rel| inner.substitute_arguments(rel, first_cte, args));
+                ctes = std::mem::take(&mut inner.cte_queries);
+                let room = inner.views.max_room;
+                ((inner, rel), room)
+            });
         let guarded = std::mem::replace(&mut inlining.guarded, outer_guarded);
         ctes.truncate(if rel.is_some() { ctes.len() } else { first_cte });
         self.cte_queries = ctes;
@@ -139,29 +150,29 @@ impl Binder<'_> {
         self.views.max_room = self.views.max_room.max(own.plus(inner.views.max_room));
         self.next_col = inner.next_col;
         self.facts.extend(inner.facts);
-        self.needs.borrow_mut().add_of_body(inner.needs.into_inner());
+        self.needs.borrow_mut().add_inlined_body_privileges(inner.needs.into_inner());
         Some(rel)
     }
 
     /// The query of a body, behind its policies and with the bodies that it calls in turn.
-    fn body_query(&mut self, statement: &Statement, first_cte: usize, inlining: &mut Inlining) -> Option<Query> {
+    fn body_query(&mut self, statement: &Statement, first_cte: usize, inlining: &mut InliningState) -> Option<Query> {
         let mut bound = self.statement(statement).ok()?;
         // A call refuses to lock rows.
         let mut locks = false;
         let mut look =
             |query: &Query| query.rel.walk(&mut |rel| locks |= matches!(rel, Rel::Table { lock: Some(_), .. }));
-        bound.queries(&mut look);
+        bound.visit_queries(&mut look);
         self.cte_queries[first_cte..].iter().for_each(look);
         if locks || !matches!(bound, BoundPlan::Query(_)) {
             return None;
         }
-        inlining.guarded = self.guard(&mut bound, first_cte).ok()?;
-        self.inline_in(&mut bound, first_cte, inlining).ok()?;
+        inlining.guarded = self.guard_with_policies(&mut bound, first_cte).ok()?;
+        self.inline_in_statement(&mut bound, first_cte, inlining).ok()?;
         if let BoundPlan::Query(query) = bound { Some(query) } else { None }
     }
 
     /// The rows of a query as those of the call. A column that needs no cast takes the call's id, as if it were a view's.
-    fn as_result(
+    fn coerce_to_call_result(
         &mut self,
         query: Query,
         call: &RoutineCall,
@@ -179,7 +190,10 @@ impl Binder<'_> {
             if own.ty == wanted.ty && !ids.contains_key(&own.id) {
                 ids.insert(own.id, wanted.id);
             } else {
-                computed.push((wanted.clone(), self.assign_named(own.expr(), &wanted.ty, None, Span::empty()).ok()?));
+                computed.push((
+                    wanted.clone(),
+                    self.coerce_for_named_column(own.expr(), &wanted.ty, None, Span::empty()).ok()?,
+                ));
             }
         }
         if !computed.is_empty() {
@@ -192,7 +206,7 @@ impl Binder<'_> {
     }
 
     /// Substitutes the arguments for the parameters; `None` if an argument is not allowed where its parameter is.
-    fn with_arguments(&mut self, mut rel: Rel, first_cte: usize, args: &[Expr]) -> Option<Rel> {
+    fn substitute_arguments(&mut self, mut rel: Rel, first_cte: usize, args: &[Expr]) -> Option<Rel> {
         // The rows of a WITH query are kept for the whole statement.
         if self.cte_queries.len() > first_cte && args.iter().any(reads_row) {
             return None;
@@ -202,11 +216,11 @@ impl Binder<'_> {
             let mut substitute = |rel: &mut Rel| {
                 let takes_columns = !matches!(rel, Rel::Window { .. });
                 let takes_subqueries = matches!(rel, Rel::Filter { .. } | Rel::Extend { .. } | Rel::Limit { .. });
-                for expr in parts_mut(rel).1 {
+                for expr in inputs_and_exprs_mut(rel).1 {
                     replace_parameters(expr, &mut |index, ty| {
                         let arg = &args[index];
                         fits &= (takes_columns || !reads_row(arg)) && (takes_subqueries || !arg.calls_routine());
-                        self.argument(arg, ty)
+                        self.argument_for_use(arg, ty)
                     });
                 }
                 Ok(())
@@ -218,7 +232,7 @@ impl Binder<'_> {
     }
 
     /// An argument at one use. One that calls a routine becomes a subquery, which is not evaluated for each row of the body.
-    fn argument(&mut self, arg: &Expr, ty: &Type) -> Expr {
+    fn argument_for_use(&mut self, arg: &Expr, ty: &Type) -> Expr {
         let value = match arg.declared_ty() == ty {
             true => arg.clone(),
             false => Expr::Cast { input: Box::new(arg.clone()), to: ty.clone(), kind: CastKind::Explicit },
@@ -233,12 +247,12 @@ impl Binder<'_> {
 }
 
 /// The call that a relation is, with its arguments, if its query can stand for it.
-fn plain_call(rel: &Rel) -> Option<(&RoutineCall, &[Expr])> {
+fn as_inlinable_call(rel: &Rel) -> Option<(&RoutineCall, &[Expr])> {
     let Rel::Function { function: TableFunction::Elements { .. }, args, ordinality: false, .. } = rel else {
         return None;
     };
     let [Expr::Routine { call, args, .. }] = args.as_slice() else { return None };
-    (is_plain(call) && args.iter().all(may_be_copied)).then_some((&**call, args.as_slice()))
+    (is_inlinable(call) && args.iter().all(may_be_copied)).then_some((&**call, args.as_slice()))
 }
 
 fn reads_row(arg: &Expr) -> bool {
@@ -246,7 +260,7 @@ fn reads_row(arg: &Expr) -> bool {
 }
 
 /// Whether a call is nothing but the rows of its body.
-fn is_plain(call: &RoutineCall) -> bool {
+fn is_inlinable(call: &RoutineCall) -> bool {
     let routine = &*call.routine;
     let has_columns = match &call.result {
         Type::Row(_) => true,
@@ -273,7 +287,7 @@ fn may_be_copied(arg: &Expr) -> bool {
         nodes += 1;
         has_subquery |= matches!(part, Expr::Subquery(_));
     });
-    nodes <= MAX_NODES && !has_subquery && arg.volatility() != Volatility::Volatile
+    nodes <= MAX_ARGUMENT_NODES && !has_subquery && arg.volatility() != Volatility::Volatile
 }
 
 /// Replaces the parameters of an expression, but not those in the queries of its subqueries.

@@ -22,7 +22,7 @@ mod trigger;
 mod variables;
 
 pub(super) use aggregate::AggregateFinalizer;
-pub(super) use body::statements_at_home;
+pub(super) use body::resolve_on_home_path;
 pub use body::{body_text, resolve_body};
 pub use trigger::bind_triggers;
-pub use variables::{VisibleVariables, bind_in_routine, rules_of, variable_types};
+pub use variables::{VisibleVariables, bind_in_routine, domain_rules_of_type, variable_types};

@@ -10,17 +10,19 @@ use sqlparser::ast::{self, FunctionArg::Unnamed, FunctionArgExpr};
 
 impl Binder<'_> {
     /// The call with its ORDER BY inside its argument, if it has this form and calls no aggregate that could take the order.
-    pub(in crate::binder) fn with_sorted_argument(
+    pub(in crate::binder) fn with_order_by_in_argument(
         &mut self,
         function: &ast::Function,
     ) -> Result<Option<ast::Function>> {
-        if query_and_order(function).is_none() || function.within_group.is_empty() && self.means_aggregate(function)? {
+        if query_and_order(function).is_none()
+            || function.within_group.is_empty() && self.resolves_to_aggregate(function)?
+        {
             return Ok(None);
         }
-        Ok(sort_argument(function))
+        Ok(move_order_by_into_argument(function))
     }
 
-    fn means_aggregate(&mut self, function: &ast::Function) -> Result<bool> {
+    fn resolves_to_aggregate(&mut self, function: &ast::Function) -> Result<bool> {
         let (call, candidates) = (self.call_parts(function)?, self.routines_called(&function.name)?);
         let is_built_in = functions::aggregate(&call.name).is_some();
         let defined = candidates.iter().filter(|routine| routine.aggregate.is_some()).count();
@@ -36,7 +38,7 @@ impl Binder<'_> {
 }
 
 /// The call with its ORDER BY inside its argument, if it has this form.
-pub(in crate::binder) fn sort_argument(function: &ast::Function) -> Option<ast::Function> {
+pub(in crate::binder) fn move_order_by_into_argument(function: &ast::Function) -> Option<ast::Function> {
     let (query, keys) = query_and_order(function)?;
     let sorted = ast::Query {
         with: None,

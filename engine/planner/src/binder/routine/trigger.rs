@@ -2,10 +2,10 @@
 
 use super::super::scope::{QueryLevel, Scope, ident, name_parts, name_span};
 use super::super::{BindContext, Binder};
-use crate::binder::dml::conflict::slots;
+use crate::binder::dml::conflict::slots_by_column_id;
 use crate::binder::dml::rules::WriteKinds;
 use crate::catalog::access::acl::{ObjectClass, Rights};
-use crate::catalog::routine::TRIGGER;
+use crate::catalog::routine::TRIGGER_OID;
 use crate::catalog::table::trigger::{Events, FiringMode, Timing, Trigger};
 use crate::catalog::{CatalogView, ColumnId, Relation, SearchPath, StoredSql, Table};
 use crate::parser::CreateTrigger;
@@ -26,7 +26,7 @@ pub fn bind_triggers(
     event: Events,
 ) -> Result<Option<Arc<TableTriggers>>> {
     let context = BindContext { catalog, path, sql: "", parameters: &[], literals: false, actor: None };
-    catalog.room().provide(|| Binder::new(context).triggers_for(table, event, &[], true))
+    catalog.stored_expr_stack().provide(|| Binder::new(context).triggers_for(table, event, &[], true))
 }
 
 impl Binder<'_> {
@@ -66,7 +66,7 @@ impl Binder<'_> {
             if !known.columns.is_empty() && !known.columns.iter().filter_map(|id| owner.column(*id)).any(is_set) {
                 // A statement that has begun without this trigger does not begin again for its cascades.
                 must_begin |=
-                    trigger.events.has(Events::UPDATE) && !known.for_each_row && !table.foreign_keys.is_empty();
+                    trigger.events.intersects(Events::UPDATE) && !known.for_each_row && !table.foreign_keys.is_empty();
                 trigger.events.0 &= !Events::UPDATE.0;
             }
             if trigger.events != Events::default() {
@@ -90,7 +90,7 @@ impl Binder<'_> {
         let mut condition = None;
         if let Some(stored) = &trigger.condition {
             let mut bound =
-                self.with_stored(Some(owner), stored, |binder, tree| binder.trigger_condition(table, tree))?;
+                self.bind_stored_with(Some(owner), stored, |binder, tree| binder.trigger_condition(table, tree))?;
             self.inline_virtual(table, 0, &mut bound)?;
             self.inline_virtual(table, table.visible_columns().count(), &mut bound)?;
             condition = Some(bound);
@@ -100,18 +100,18 @@ impl Binder<'_> {
 
     /// The rows `old` and `new` of a table.
     pub(in crate::binder) fn trigger_scope(&mut self, table: &Table) -> Scope {
-        let [old, new] = ["old", "new"].map(|alias| Scope::of_table(self.own_scope(table, alias, None).table));
+        let [old, new] = ["old", "new"].map(|alias| Scope::of_table(self.base_table_scope(table, alias, None).table));
         old.join(new)
     }
 
     /// WHEN, over the visible columns of the old row and then of the new one.
     pub(in crate::binder) fn trigger_condition(&mut self, table: &Table, tree: &ast::Expr) -> Result<Expr> {
         let scope = self.trigger_scope(table);
-        self.note(|notes| notes.trigger_rows.extend(scope.columns.iter().map(|column| column.col.id)));
-        let slots = slots(scope.columns.iter().filter(|column| !column.hidden).map(|column| &column.col));
+        self.record_note(|notes| notes.trigger_rows.extend(scope.columns.iter().map(|column| column.col.id)));
+        let slots = slots_by_column_id(scope.columns.iter().filter(|column| !column.hidden).map(|column| &column.col));
         self.levels.push(QueryLevel::with_scope("trigger WHEN conditions", scope));
         let of_catalog = std::mem::replace(&mut self.of_catalog, true);
-        let bound = self.expr(tree).and_then(|bound| self.condition(bound, "WHEN", Span::empty()));
+        let bound = self.expr(tree).and_then(|bound| self.coerce_to_boolean(bound, "WHEN", Span::empty()));
         self.of_catalog = of_catalog;
         self.levels.pop();
         let mut bound = bound?;
@@ -125,7 +125,7 @@ impl Binder<'_> {
     }
 
     /// The rows of a view whose triggers change them, in the columns `cols`.
-    pub(in crate::binder) fn rows_instead(&mut self, view: &Arc<Table>, cols: &[Col]) -> Result<Rel> {
+    pub(in crate::binder) fn instead_of_view_rows(&mut self, view: &Arc<Table>, cols: &[Col]) -> Result<Rel> {
         let (rel, scope) = self.view_source(view, None)?;
         let shown = scope.columns.iter().map(|column| column.col.expr());
         let values = shown.chain(std::iter::repeat(Expr::null(Type::Int8)));
@@ -135,13 +135,13 @@ impl Binder<'_> {
     pub(super) fn create_trigger(&mut self, create: &CreateTrigger) -> Result<Ddl> {
         self.tag = "CREATE TRIGGER";
         let table = self.table_or_view(&create.table)?;
-        self.need(RequiredPrivilege::Object {
+        self.require_privilege(RequiredPrivilege::Object {
             class: ObjectClass::Table,
             id: table.id.0,
             rights: Rights::TRIGGER,
             any: false,
         });
-        check_kind(&table, create)?;
+        check_trigger_kind(&table, create)?;
         check_transition_tables(&table, create)?;
         let mut trigger = Trigger {
             id: 0,
@@ -159,13 +159,16 @@ impl Binder<'_> {
             arguments: create.arguments.clone(),
             old_table: create.old_table.clone(),
             new_table: create.new_table.clone(),
-            deferral: create.is_constraint.then(|| self.deferral(Some(&create.characteristics))).transpose()?,
+            deferral: create
+                .is_constraint
+                .then(|| self.bind_deferrability(Some(&create.characteristics)))
+                .transpose()?,
             firing: FiringMode::Origin,
         };
         let mut triggers = table.triggers.clone();
         if let Some(at) = triggers.iter().position(|known| known.name == trigger.name) {
             if !create.or_replace || create.is_constraint || triggers[at].deferral.is_some() {
-                return Err(taken(&table, &trigger.name));
+                return Err(duplicate_trigger_error(&table, &trigger.name));
             }
             trigger.id = triggers.remove(at).id;
         }
@@ -177,21 +180,21 @@ impl Binder<'_> {
     fn trigger_function(&self, name: &ast::ObjectName) -> Result<u32> {
         let (found, shown) = (self.routines_named(name)?, name_parts(name)?.join("."));
         let Some(routine) = found.iter().find(|routine| routine.inputs().next().is_none()) else {
-            if let Some(oid) = crate::catalog::table::search_trigger::named(&shown) {
+            if let Some(oid) = crate::catalog::table::search_trigger::trigger_function_oid(&shown) {
                 return Ok(oid);
             }
-            let missing = self.missing_builtin(&shown, name_span(name));
+            let missing = self.missing_builtin_error(&shown, name_span(name));
             return Err(missing.unwrap_or_else(|| {
                 Error::new(SqlState::UNDEFINED_FUNCTION, format!("function {shown}() does not exist"))
             }));
         };
-        if routine.result != TRIGGER {
+        if routine.result != TRIGGER_OID {
             return Err(Error::new(
                 SqlState::INVALID_OBJECT_DEFINITION,
                 format!("function {shown} must return type trigger"),
             ));
         }
-        self.need(RequiredPrivilege::Object {
+        self.require_privilege(RequiredPrivilege::Object {
             class: ObjectClass::Function,
             id: routine.id,
             rights: Rights::EXECUTE,
@@ -230,11 +233,11 @@ impl Binder<'_> {
                 "statement trigger's WHEN condition cannot reference column values",
             ),
             (
-                create.events.has(Events::INSERT) && reads(&|slot| slot < width),
+                create.events.intersects(Events::INSERT) && reads(&|slot| slot < width),
                 "INSERT trigger's WHEN condition cannot reference OLD values",
             ),
             (
-                create.events.has(Events::DELETE) && reads(&|slot| slot >= width),
+                create.events.intersects(Events::DELETE) && reads(&|slot| slot >= width),
                 "DELETE trigger's WHEN condition cannot reference NEW values",
             ),
             (
@@ -242,8 +245,8 @@ impl Binder<'_> {
                 "BEFORE trigger's WHEN condition cannot reference NEW generated columns",
             ),
         ];
-        refuse(SqlState::INVALID_OBJECT_DEFINITION, &refusals)?;
-        self.store(tree, &|binder, tree| binder.trigger_condition(table, tree))
+        refuse_first_violation(SqlState::INVALID_OBJECT_DEFINITION, &refusals)?;
+        self.to_stored_sql(tree, &|binder, tree| binder.trigger_condition(table, tree))
     }
 
     /// The table of this name, which the role must own, and the index of a trigger among its triggers.
@@ -253,15 +256,15 @@ impl Binder<'_> {
         table: &ast::ObjectName,
     ) -> Result<(Arc<Table>, usize)> {
         let table = self.table_or_view(table)?;
-        self.need_relation(&Relation::Table(table.clone()), false);
-        self.trigger_place(&table, name).map(|at| (table, at))
+        self.require_relation_ddl(&Relation::Table(table.clone()), false);
+        self.trigger_position(&table, name).map(|at| (table, at))
     }
 
     /// The index of a trigger among those of its table.
-    pub(in crate::binder) fn trigger_place(&self, table: &Table, name: &ast::Ident) -> Result<usize> {
+    pub(in crate::binder) fn trigger_position(&self, table: &Table, name: &ast::Ident) -> Result<usize> {
         table.triggers.iter().position(|trigger| trigger.name == ident(name)).ok_or_else(|| {
             let message = format!("trigger \"{}\" for table \"{}\" does not exist", ident(name), table.name);
-            self.at(Error::new(SqlState::UNDEFINED_OBJECT, message), name.span)
+            self.locate_error(Error::new(SqlState::UNDEFINED_OBJECT, message), name.span)
         })
     }
 
@@ -273,8 +276,8 @@ impl Binder<'_> {
     ) -> Result<Ddl> {
         self.tag = "ALTER TRIGGER";
         let (table, at) = self.owned_trigger(name, table)?;
-        if self.trigger_place(&table, to).is_ok_and(|other| other != at) {
-            return Err(taken(&table, &ident(to)));
+        if self.trigger_position(&table, to).is_ok_and(|other| other != at) {
+            return Err(duplicate_trigger_error(&table, &ident(to)));
         }
         let mut triggers = table.triggers.clone();
         triggers[at].name = ident(to);
@@ -284,7 +287,9 @@ impl Binder<'_> {
     pub(super) fn drop_trigger(&mut self, name: &ast::Ident, table: &ast::ObjectName, if_exists: bool) -> Result<Ddl> {
         self.tag = "DROP TRIGGER";
         let error = match self.owned_trigger(name, table) {
-            Ok((table, at)) => return Ok(crate::binder::ddl::drop::dropping(vec![table.triggers[at].id], false)),
+            Ok((table, at)) => {
+                return Ok(crate::binder::ddl::drop::drop_objects_ddl(vec![table.triggers[at].id], false));
+            }
             Err(error) => error,
         };
         let message = match error.sqlstate() {
@@ -294,22 +299,22 @@ impl Binder<'_> {
             }
             _ => return Err(error),
         };
-        Ok(self.skip(SqlState::SUCCESSFUL_COMPLETION, message))
+        Ok(self.skip_with_notice(SqlState::SUCCESSFUL_COMPLETION, message))
     }
 }
 
-fn taken(table: &Table, name: &str) -> Error {
+fn duplicate_trigger_error(table: &Table, name: &str) -> Error {
     Error::new(SqlState::DUPLICATE_OBJECT, format!("trigger \"{name}\" for relation \"{}\" already exists", table.name))
 }
 
 /// Fails with the first message whose condition holds.
-fn refuse(state: SqlState, refusals: &[(bool, &'static str)]) -> Result<()> {
+fn refuse_first_violation(state: SqlState, refusals: &[(bool, &'static str)]) -> Result<()> {
     refusals.iter().find(|(applies, _)| *applies).map_or(Ok(()), |(_, message)| Err(Error::new(state, *message)))
 }
 
-fn check_kind(table: &Table, create: &CreateTrigger) -> Result<()> {
-    let (is_instead, truncates) = (create.timing == Timing::Instead, create.events.has(Events::TRUNCATE));
-    let wrong = match (table.view.is_some(), table.plain_view().is_some()) {
+fn check_trigger_kind(table: &Table, create: &CreateTrigger) -> Result<()> {
+    let (is_instead, truncates) = (create.timing == Timing::Instead, create.events.intersects(Events::TRUNCATE));
+    let wrong = match (table.view.is_some(), table.non_materialized_view().is_some()) {
         (true, false) => Some("Materialized views cannot have triggers."),
         (true, true) if create.for_each_row && !is_instead => {
             Some("Views cannot have row-level BEFORE or AFTER triggers.")
@@ -328,7 +333,7 @@ fn check_kind(table: &Table, create: &CreateTrigger) -> Result<()> {
         (is_instead && create.condition.is_some(), "INSTEAD OF triggers cannot have WHEN conditions"),
         (is_instead && !create.columns.is_empty(), "INSTEAD OF triggers cannot have column lists"),
     ];
-    refuse(SqlState::FEATURE_NOT_SUPPORTED, &refusals)
+    refuse_first_violation(SqlState::FEATURE_NOT_SUPPORTED, &refusals)
 }
 
 fn check_transition_tables(table: &Table, create: &CreateTrigger) -> Result<()> {
@@ -336,18 +341,24 @@ fn check_transition_tables(table: &Table, create: &CreateTrigger) -> Result<()> 
     if !has_old && !has_new {
         return Ok(());
     }
-    refuse(SqlState::WRONG_OBJECT_TYPE, &[(table.view.is_some(), "triggers on views cannot have transition tables")])?;
+    refuse_first_violation(
+        SqlState::WRONG_OBJECT_TYPE,
+        &[(table.view.is_some(), "triggers on views cannot have transition tables")],
+    )?;
     let unsupported = [
-        (events.has(Events::TRUNCATE), "TRUNCATE triggers with transition tables are not supported"),
-        (events.each().count() > 1, "transition tables cannot be specified for triggers with more than one event"),
+        (events.intersects(Events::TRUNCATE), "TRUNCATE triggers with transition tables are not supported"),
+        (
+            events.iter_with_names().count() > 1,
+            "transition tables cannot be specified for triggers with more than one event",
+        ),
         (!create.columns.is_empty(), "transition tables cannot be specified for triggers with column lists"),
     ];
-    refuse(SqlState::FEATURE_NOT_SUPPORTED, &unsupported)?;
+    refuse_first_violation(SqlState::FEATURE_NOT_SUPPORTED, &unsupported)?;
     let invalid = [
         (create.timing != Timing::After, "transition table name can only be specified for an AFTER trigger"),
         (has_new && events == Events::DELETE, "NEW TABLE can only be specified for an INSERT or UPDATE trigger"),
         (has_old && events == Events::INSERT, "OLD TABLE can only be specified for a DELETE or UPDATE trigger"),
         (create.old_table == create.new_table, "OLD TABLE name and NEW TABLE name cannot be the same"),
     ];
-    refuse(SqlState::INVALID_OBJECT_DEFINITION, &invalid)
+    refuse_first_violation(SqlState::INVALID_OBJECT_DEFINITION, &invalid)
 }

@@ -8,12 +8,14 @@ use crate::binder::query::refuse::FromAlias;
 use crate::catalog::routine::{Language, Routine};
 use crate::catalog::stored::{NameRef, NameTarget};
 use crate::catalog::{CatalogView, SearchPath};
-use crate::parser::plpgsql::{RoutineCode, SqlId, SqlPurpose, VariableConflict, VariableScope, VariableType};
-use crate::parser::{DdlStatement, RoutineStatement, Statement, StatementKind, bytes_of};
+use crate::parser::plpgsql::{
+    EmbeddedSqlId, EmbeddedSqlKind, RoutineCode, VariableConflict, VariableScope, VariableType,
+};
+use crate::parser::{DdlStatement, RoutineStatement, Statement, StatementKind, byte_range_of};
 use crate::plan::analysis::collation::CollationDerivation;
 use crate::plan::bound::{BoundPlan, BoundStatement};
 use crate::plan::logical::{Query, Rel};
-use crate::plan::{Expr, RoutineCall, ValueRule};
+use crate::plan::{DomainValueRule, Expr, RoutineCall};
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
@@ -30,7 +32,7 @@ pub struct VisibleVariables<'a> {
     /// The names of transition tables. Their rows are the last parameters, each an array.
     tables: &'a [String],
     /// The routine, and the number of the statement in its body; `None` for dynamic SQL.
-    body: Option<(&'a Routine, SqlId)>,
+    body: Option<(&'a Routine, EmbeddedSqlId)>,
     used: RefCell<BTreeSet<usize>>,
     /// For a CALL: the position of the argument of each output.
     pub(super) outputs: RefCell<Vec<Option<usize>>>,
@@ -42,7 +44,7 @@ impl<'a> VisibleVariables<'a> {
     }
 
     /// The variables of the statement `id` in the body of a routine.
-    pub fn in_body(call: &'a RoutineCall, code: &'a RoutineCode, id: SqlId) -> VisibleVariables<'a> {
+    pub fn in_body(call: &'a RoutineCall, code: &'a RoutineCode, id: EmbeddedSqlId) -> VisibleVariables<'a> {
         VisibleVariables {
             body: Some((&call.routine, id)),
             ..VisibleVariables::new(code, code.sql[id].scope, &call.tables)
@@ -60,12 +62,12 @@ impl<'a> VisibleVariables<'a> {
     }
 
     /// For each output of a CALL, the position of its argument.
-    pub fn outputs(&self) -> Vec<Option<usize>> {
+    pub fn output_argument_positions(&self) -> Vec<Option<usize>> {
         self.outputs.take()
     }
 
     /// The slots that the statement reads.
-    pub fn used(&self) -> BTreeSet<usize> {
+    pub fn used_slots(&self) -> BTreeSet<usize> {
         self.used.borrow().clone()
     }
 }
@@ -73,7 +75,7 @@ impl<'a> VisibleVariables<'a> {
 /// Binds a statement of a body. If it only computes one value, also returns the expression of that.
 pub fn bind_in_routine<'a>(
     statement: &Statement,
-    purpose: SqlPurpose,
+    purpose: EmbeddedSqlKind,
     context: BindContext<'a>,
     variables: &'a VisibleVariables<'a>,
 ) -> Result<(BoundStatement, Option<Expr>)> {
@@ -93,20 +95,24 @@ pub fn bind_in_routine<'a>(
 
 fn bind_on_path<'a>(
     statement: &Statement,
-    purpose: SqlPurpose,
+    purpose: EmbeddedSqlKind,
     context: BindContext<'a>,
     variables: &'a VisibleVariables<'a>,
 ) -> Result<(BoundStatement, Option<Expr>)> {
-    view::with_room(context, statement.room.max(context.catalog.room()), |mut binder| {
+    view::with_view_stack(context, statement.room.max(context.catalog.stored_expr_stack()), |mut binder| {
         match takes_variables(&statement.kind) {
             true => binder.enter_body(variables),
             false => binder.parameters.clear(),
         }
-        let bound =
-            if purpose == SqlPurpose::Part { binder.part_assignment(statement) } else { binder.statement(statement) };
+        let bound = if purpose == EmbeddedSqlKind::Part {
+            binder.part_assignment(statement)
+        } else {
+            binder.statement(statement)
+        };
         let secured = bound.and_then(|bound| {
-            let value = only_value(&bound).filter(|_| binder.result.is_some() && binder.cte_queries.is_empty());
-            Ok((binder.secured(bound)?, value))
+            let value =
+                as_single_expression(&bound).filter(|_| binder.result.is_some() && binder.cte_queries.is_empty());
+            Ok((binder.apply_row_security(bound)?, value))
         });
         let room = binder.views.max_room;
         let done = secured.and_then(|(bound, value)| Ok((binder.finish(bound)?, value)));
@@ -127,7 +133,7 @@ pub(super) fn takes_variables(kind: &StatementKind) -> bool {
 }
 
 /// The expression of a query that is one value and reads no rows.
-pub(super) fn only_value(bound: &BoundPlan) -> Option<Expr> {
+pub(super) fn as_single_expression(bound: &BoundPlan) -> Option<Expr> {
     let BoundPlan::Query(Query { rel: Rel::Extend { input, columns: computed }, columns }) = bound else { return None };
     let is_one_row = matches!(&**input, Rel::Values { rows, columns } if rows.len() == 1 && columns.is_empty());
     match (computed.as_slice(), columns.as_slice()) {
@@ -153,29 +159,33 @@ pub fn variable_types(call: &RoutineCall, code: &RoutineCode, context: BindConte
             VariableType::Given | VariableType::Record | VariableType::Any => Type::Record,
             VariableType::Result => call.result.clone(),
             VariableType::Fixed(ty) => ty.clone(),
-            VariableType::Written(clause) => binder.clause_type(clause).map_err(Error::without_span)?,
+            VariableType::Written(clause) => binder.resolve_type_clause(clause).map_err(Error::without_span)?,
             VariableType::Like(slot, None) => types[*slot].clone(),
             VariableType::Like(slot, Some(field)) => {
                 let fields = if let Type::Row(row) = types[*slot].base() { row.fields.as_slice() } else { &[] };
                 let found = fields.iter().find(|(name, _)| name == field).map(|(_, ty)| ty.clone());
-                found.ok_or_else(|| no_field(&code.variables[*slot].name, field))?
+                found.ok_or_else(|| no_field_error(&code.variables[*slot].name, field))?
             }
         };
-        types.push(if variable.has_collation || ty.collation().is_some() { ty } else { of_call.carried_by(&ty) });
+        types.push(if variable.has_collation || ty.collation().is_some() { ty } else { of_call.apply_to_type(&ty) });
     }
     types.extend(call.tables.iter().map(|_| Type::array_of(call.result.clone())));
     Ok(types)
 }
 
 /// The constraints of the domains in a type.
-pub fn rules_of(ty: &Type, context: BindContext<'_>) -> Result<Arc<[ValueRule]>> {
-    match context.catalog.room().provide(|| Binder::new(context).checked(Expr::null(ty.base().clone()), ty))? {
+pub fn domain_rules_of_type(ty: &Type, context: BindContext<'_>) -> Result<Arc<[DomainValueRule]>> {
+    match context
+        .catalog
+        .stored_expr_stack()
+        .provide(|| Binder::new(context).add_domain_check(Expr::null(ty.base().clone()), ty))?
+    {
         Expr::Checked { rules, .. } => Ok(rules),
         _ => Ok(Arc::default()),
     }
 }
 
-fn no_field(record: &str, field: &str) -> Error {
+fn no_field_error(record: &str, field: &str) -> Error {
     Error::new(SqlState::UNDEFINED_COLUMN, format!("record \"{record}\" has no field \"{field}\""))
 }
 
@@ -192,7 +202,7 @@ impl<'a> Binder<'a> {
     }
 
     /// The variables, unless SQL of the catalog is being bound.
-    fn variables_in_sight(&self) -> Option<&'a VisibleVariables<'a>> {
+    fn visible_variables(&self) -> Option<&'a VisibleVariables<'a>> {
         self.variables.filter(|_| !self.of_catalog)
     }
 
@@ -202,7 +212,7 @@ impl<'a> Binder<'a> {
     }
 
     /// Notes the use of `$number` in a body; false if the body has no such parameter.
-    pub(in crate::binder) fn has_positional(&self, number: usize) -> bool {
+    pub(in crate::binder) fn use_positional_parameter(&self, number: usize) -> bool {
         self.variables.is_none_or(|variables| {
             let exists = number <= variables.code.positional;
             variables.used.borrow_mut().extend(exists.then_some(number - 1));
@@ -211,16 +221,21 @@ impl<'a> Binder<'a> {
     }
 
     /// The meaning of a name that may be a variable. `column` is its meaning otherwise.
-    pub(in crate::binder) fn or_variable(&mut self, parts: &[ast::Ident], column: Result<Expr>) -> Result<Expr> {
-        let Some(variables) = self.variables_in_sight() else { return column };
+    pub(in crate::binder) fn resolve_variable_or_column(
+        &mut self,
+        parts: &[ast::Ident],
+        column: Result<Expr>,
+    ) -> Result<Expr> {
+        let Some(variables) = self.visible_variables() else { return column };
         let names: Vec<String> = parts.iter().map(ident).collect();
         if let Some(NameRef { bytes, name: NameTarget::Variable(slot) }) =
-            parts.first().and_then(|first| self.place_at(first.span))
+            parts.first().and_then(|first| self.name_ref_at(first.span))
         {
-            let taken = parts.iter().filter(|part| bytes_of(part.span).is_some_and(|it| it.end <= bytes.end)).count();
+            let taken =
+                parts.iter().filter(|part| byte_range_of(part.span).is_some_and(|it| it.end <= bytes.end)).count();
             return self.fields_of(self.variable_at(variables, *slot), &names[taken - 1], &parts[taken..]);
         }
-        let Some((slot, taken)) = variables.code.find(variables.scope, &names) else { return column };
+        let Some((slot, taken)) = variables.code.resolve_variable(variables.scope, &names) else { return column };
         let ty = self.parameters.get(slot).cloned().flatten().unwrap_or(Type::Text);
         let is_found = column.as_ref().map_or_else(|error| error.is(SqlState::AMBIGUOUS_COLUMN), |_| true);
         let is_row = matches!(ty.base(), Type::Row(_) | Type::Record);
@@ -250,9 +265,9 @@ impl<'a> Binder<'a> {
     fn fields_of(&mut self, mut value: Expr, variable: &str, fields: &[ast::Ident]) -> Result<Expr> {
         for field in fields {
             if *value.ty() == Type::Record {
-                return Err(unassigned(variable));
+                return Err(unassigned_record_error(variable));
             }
-            value = self.row_field(value, field).map_err(|_| no_field(variable, &ident(field)))?;
+            value = self.row_field(value, field).map_err(|_| no_field_error(variable, &ident(field)))?;
         }
         Ok(value)
     }
@@ -262,20 +277,20 @@ impl<'a> Binder<'a> {
         &mut self,
         name: &ast::ObjectName,
     ) -> Result<Option<(Type, Vec<(String, Expr)>)>> {
-        let (Some(variables), names) = (self.variables_in_sight(), name_parts(name)?) else { return Ok(None) };
-        let found = variables.code.find(variables.scope, &names).filter(|(_, taken)| *taken == names.len());
+        let (Some(variables), names) = (self.visible_variables(), name_parts(name)?) else { return Ok(None) };
+        let found = variables.code.resolve_variable(variables.scope, &names).filter(|(_, taken)| *taken == names.len());
         let Some((slot, taken)) = found.filter(|(_, taken)| self.scope_table(None, &names[taken - 1]).is_none()) else {
             return Ok(None);
         };
         let row = self.variable_at(variables, slot);
         if *row.ty() == Type::Record {
-            return Err(unassigned(&names[taken - 1]));
+            return Err(unassigned_record_error(&names[taken - 1]));
         }
         Ok(Some((row.ty().clone(), self.row_fields_of(row, Span::empty())?)))
     }
 
     /// The rows of VALUES with the fields in place of each `variable.*`; `None` if there is none.
-    pub(in crate::binder) fn spread_variables(
+    pub(in crate::binder) fn expand_variable_stars(
         &mut self,
         rows: &[ast::Parens<Vec<ast::Expr>>],
     ) -> Result<Option<Vec<ast::Parens<Vec<ast::Expr>>>>> {
@@ -310,18 +325,18 @@ impl<'a> Binder<'a> {
         name: &ast::ObjectName,
         alias: Option<&FromAlias>,
     ) -> Result<Option<FromSource>> {
-        let Some(variables) = self.variables_in_sight() else { return Ok(None) };
+        let Some(variables) = self.visible_variables() else { return Ok(None) };
         let names = name_parts(name)?;
         let Some(at) = variables.tables.iter().position(|table| names == [table.as_str()]) else { return Ok(None) };
         let rows = self.variable_at(variables, self.context.parameters.len() - variables.tables.len() + at);
         let own = FromAlias { name: names.concat(), columns: Vec::new(), types: Vec::new(), span: Span::empty() };
-        self.function_of("unnest", vec![rows], alias.or(Some(&own)), false, Span::empty()).map(Some)
+        self.function_source_from_args("unnest", vec![rows], alias.or(Some(&own)), false, Span::empty()).map(Some)
     }
 
     /// `SELECT a[i], (value)` as the query for the variable `a` after `a[i] := value`.
     fn part_assignment(&mut self, statement: &Statement) -> Result<BoundPlan> {
         let wrong = || Error::new(SqlState::SYNTAX_ERROR, "this cannot be assigned to");
-        let (target, value) = assigned(statement).ok_or_else(wrong)?;
+        let (target, value) = assignment_target_and_value(statement).ok_or_else(wrong)?;
         let (root, chain) = match target {
             ast::Expr::CompoundFieldAccess { root, access_chain } => (&**root, access_chain.as_slice()),
             other => (other, &[][..]),
@@ -333,15 +348,15 @@ impl<'a> Binder<'a> {
         };
         let variables = self.variables.ok_or_else(wrong)?;
         let texts: Vec<String> = names.iter().map(ident).collect();
-        let (slot, taken) = variables.code.find(variables.scope, &texts).ok_or_else(wrong)?;
+        let (slot, taken) = variables.code.resolve_variable(variables.scope, &texts).ok_or_else(wrong)?;
         let fields = names.drain(taken..).map(|name| ast::AccessExpr::Dot(ast::Expr::Identifier(name)));
         let steps: Vec<ast::AccessExpr> = fields.chain(chain.iter().cloned()).collect();
         self.levels.push(super::super::scope::QueryLevel::new("assignments"));
         let (old, value) = (self.variable_at(variables, slot), self.expr(value)?);
-        let mut whole = self.with_part(old, &steps, value, &texts[taken - 1], Span::empty())?;
+        let mut whole = self.assign_into_part(old, &steps, value, &texts[taken - 1], Span::empty())?;
         // A variable with a declared type is checked as a whole when it is assigned.
         if !matches!(variables.code.variables[slot].ty, VariableType::Written(_)) {
-            self.check_fields(&mut whole, &steps)?;
+            self.check_field_domains(&mut whole, &steps)?;
         }
         let row = Query { rel: Rel::Values { rows: vec![Vec::new()], columns: Vec::new() }, columns: Vec::new() };
         let query = self.extend_query(row, vec![whole]);
@@ -351,7 +366,7 @@ impl<'a> Binder<'a> {
 }
 
 /// The two items of `SELECT target, (value)`.
-fn assigned(statement: &Statement) -> Option<(&ast::Expr, &ast::Expr)> {
+fn assignment_target_and_value(statement: &Statement) -> Option<(&ast::Expr, &ast::Expr)> {
     let StatementKind::Sql(tree) = &statement.kind else { return None };
     let ast::Statement::Query(query) = &**tree else { return None };
     match query.body.as_select()?.projection.as_slice() {
@@ -360,7 +375,7 @@ fn assigned(statement: &Statement) -> Option<(&ast::Expr, &ast::Expr)> {
     }
 }
 
-fn unassigned(variable: &str) -> Error {
+fn unassigned_record_error(variable: &str) -> Error {
     Error::new(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, format!("record \"{variable}\" is not assigned yet"))
         .with_detail("The tuple structure of a not-yet-assigned record is indeterminate.")
 }

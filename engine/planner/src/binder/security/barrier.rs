@@ -19,7 +19,11 @@ use quorate_types::error::Result;
 use std::collections::BTreeSet;
 
 /// Removes the fences of the `guarded` tables where that is safe, and copies leakproof conditions behind the others.
-pub(super) fn lower(bound: &mut BoundPlan, ctes: &mut [Query], guarded: &BTreeSet<ColId>) -> Result<()> {
+pub(super) fn lower_security_barriers(
+    bound: &mut BoundPlan,
+    ctes: &mut [Query],
+    guarded: &BTreeSet<ColId>,
+) -> Result<()> {
     let mut each = |visit: &mut dyn FnMut(&mut Rel)| {
         let mut of_query = |query: &mut Query| {
             rels_mut(&mut query.rel, &mut |rel| {
@@ -30,23 +34,23 @@ pub(super) fn lower(bound: &mut BoundPlan, ctes: &mut [Query], guarded: &BTreeSe
         ctes.iter_mut().try_for_each(&mut of_query)?;
         queries_mut(bound, &mut of_query)
     };
-    let mut exposure = Exposure::default();
+    let mut exposure = ExposedColumns::default();
     each(&mut |rel| exposure.add(rel, guarded))?;
     each(&mut |rel| {
-        if let Some((columns, policy)) = behind_fence(rel, guarded)
-            && !exposure.reaches(&columns)
+        if let Some((columns, policy)) = as_policy_fence(rel, guarded)
+            && !exposure.may_leak_any(&columns)
             && runs_in_scan(policy)
             && let Rel::Limit { input, .. } = rel
         {
             *rel = Rel::clone(input);
         }
     })?;
-    each(&mut |rel| copy_down(rel, guarded))
+    each(&mut |rel| push_down_leakproof(rel, guarded))
 }
 
 /// The columns that the conditions of a statement read.
 #[derive(Default)]
-struct Exposure {
+struct ExposedColumns {
     /// The columns of all tables.
     stored: BTreeSet<ColId>,
     read: BTreeSet<ColId>,
@@ -54,7 +58,7 @@ struct Exposure {
     leaked: BTreeSet<ColId>,
 }
 
-impl Exposure {
+impl ExposedColumns {
     fn add(&mut self, rel: &Rel, guarded: &BTreeSet<ColId>) {
         match rel {
             Rel::Table { columns, .. } => self.stored.extend(columns.iter().map(|col| col.id)),
@@ -72,7 +76,7 @@ impl Exposure {
     }
 
     /// Whether a condition could leak one of these columns. A computed column may stand for any expression over them.
-    fn reaches(&self, columns: &BTreeSet<ColId>) -> bool {
+    fn may_leak_any(&self, columns: &BTreeSet<ColId>) -> bool {
         !self.leaked.is_disjoint(columns) || !self.read.is_subset(&self.stored)
     }
 }
@@ -90,7 +94,7 @@ fn guarded_columns(rel: &Rel, guarded: &BTreeSet<ColId>) -> Option<BTreeSet<ColI
 }
 
 /// The columns and the policies of a guarded table, if this is its fence.
-fn behind_fence<'r>(rel: &'r Rel, guarded: &BTreeSet<ColId>) -> Option<(BTreeSet<ColId>, &'r Expr)> {
+fn as_policy_fence<'r>(rel: &'r Rel, guarded: &BTreeSet<ColId>) -> Option<(BTreeSet<ColId>, &'r Expr)> {
     let Rel::Limit { input, limit: None, offset: None, .. } = rel else { return None };
     let Rel::Filter { input, predicate } = &**input else { return None };
     Some((guarded_columns(input, guarded)?, predicate))
@@ -102,18 +106,18 @@ fn runs_in_scan(policy: &Expr) -> bool {
 }
 
 /// Copies the leakproof conditions of a filter or join behind the fences of the tables that they are about.
-fn copy_down(rel: &mut Rel, guarded: &BTreeSet<ColId>) {
+fn push_down_leakproof(rel: &mut Rel, guarded: &BTreeSet<ColId>) {
     let (predicate, inputs) = match rel {
         Rel::Filter { input, predicate } => (predicate, vec![&mut **input]),
         Rel::Join { left, right, on, kind: JoinKind::Inner, .. } => (on, vec![&mut **left, &mut **right]),
         _ => return,
     };
-    let made: BTreeSet<ColId> = inputs.iter().flat_map(|input| input.made()).collect();
+    let made: BTreeSet<ColId> = inputs.iter().flat_map(|input| input.produced_columns()).collect();
     let mut safe = conjuncts(predicate);
     safe.retain(|conjunct| conjunct.is_leakproof() && !has_subquery(conjunct));
     let mut open = inputs;
     while let Some(rel) = open.pop() {
-        let own = behind_fence(rel, guarded).map(|(columns, _)| columns);
+        let own = as_policy_fence(rel, guarded).map(|(columns, _)| columns);
         match (rel, own) {
             (Rel::Limit { input, .. }, Some(own)) => {
                 let Rel::Filter { predicate: policy, .. } = &mut **input else { continue };

@@ -4,7 +4,7 @@
 //! statement that reads the table's columns is subject to the policies for SELECT as well.
 
 use super::super::Binder;
-use crate::binder::dml::conflict::slots;
+use crate::binder::dml::conflict::slots_by_column_id;
 use crate::catalog::PolicyCommand::{self, Delete, Insert, Select, Update};
 use crate::catalog::Table;
 use crate::plan::changes::rules::ViewCondition;
@@ -16,14 +16,14 @@ use std::sync::Arc;
 
 impl Binder<'_> {
     /// UPDATE or DELETE, whose scan of the table begins with the column `first`.
-    pub(in crate::binder) fn secure_change(
+    pub(in crate::binder) fn secure_update_or_delete(
         &mut self,
         rules: &mut Arc<WriteRules>,
         first: Option<usize>,
         command: PolicyCommand,
     ) -> Result<()> {
         let Some(first) = first.filter(|_| rules.table.security.enabled) else { return Ok(()) };
-        let select = self.take_reads_target().then_some(Select);
+        let select = self.take_target_read_flag().then_some(Select);
         let commands: Vec<PolicyCommand> = [command].into_iter().chain(select).collect();
         self.security.targets.insert(first, commands.clone());
         if command == Update { self.add_policy_checks(rules, PolicyEvent::Update, &commands) } else { Ok(()) }
@@ -35,7 +35,7 @@ impl Binder<'_> {
         rules: &mut Arc<WriteRules>,
         conflict: Option<&OnConflict>,
     ) -> Result<()> {
-        let reads = self.take_reads_target() || conflict.is_some_and(|conflict| conflict.arbiters.is_some());
+        let reads = self.take_target_read_flag() || conflict.is_some_and(|conflict| conflict.arbiters.is_some());
         let with_select = |command| Vec::from_iter([command].into_iter().chain(reads.then_some(Select)));
         self.add_policy_checks(rules, PolicyEvent::Insert, &with_select(Insert))?;
         if conflict.is_some_and(|conflict| conflict.update.is_some()) {
@@ -52,7 +52,7 @@ impl Binder<'_> {
         first: Option<usize>,
         actions: &[MergeAction],
     ) -> Result<()> {
-        self.take_reads_target();
+        self.take_target_read_flag();
         self.security.targets.extend(first.map(|first| (first, vec![Select])));
         if actions.iter().any(|action| matches!(action, MergeAction::Insert(_))) {
             self.add_policy_checks(rules, PolicyEvent::Insert, &[Insert])?;
@@ -86,7 +86,7 @@ impl Binder<'_> {
         if !table.security.enabled {
             return Ok(());
         }
-        let reader = self.view_writing(&table);
+        let reader = self.view_writing_table(&table);
         let Some(policies) = self.policies_of(&table, reader) else { return Ok(()) };
         let columns: Vec<Col> = table.columns.iter().map(|column| self.new_col(column.ty.clone())).collect();
         for &command in commands {
@@ -98,7 +98,7 @@ impl Binder<'_> {
             }
             let restrictive = conditions.restrictive.into_iter().map(|(name, condition)| (Some(name), condition));
             for (policy, condition) in [(None, conditions.permissive)].into_iter().chain(restrictive) {
-                let mut condition = self.over_written_row(condition, &columns)?;
+                let mut condition = self.to_written_row_condition(condition, &columns)?;
                 self.inline_virtual_in(&table, &mut condition)?;
                 Arc::make_mut(rules).policies.push(PolicyCheck { event, policy, condition });
             }
@@ -107,9 +107,9 @@ impl Binder<'_> {
     }
 
     /// A condition over `columns` as one over the row that is written.
-    fn over_written_row(&self, mut predicate: Expr, columns: &[Col]) -> Result<ViewCondition> {
+    fn to_written_row_condition(&self, mut predicate: Expr, columns: &[Col]) -> Result<ViewCondition> {
         if !predicate.any(&mut |part| matches!(part, Expr::Subquery(_))) {
-            self.to_slots(&mut predicate, &slots(columns.iter()))?;
+            self.to_slots(&mut predicate, &slots_by_column_id(columns.iter()))?;
             return Ok(ViewCondition::Plain(predicate));
         }
         let value = |(slot, col): (usize, &Col)| Expr::Outer { depth: 1, slot, ty: col.ty.clone() };

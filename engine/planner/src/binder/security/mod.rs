@@ -27,7 +27,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The state of row security in the statement that is being bound.
 #[derive(Default)]
-pub(super) struct SecurityState {
+pub(super) struct RowSecurityState {
     /// The columns of the table that is being changed, if it has row security, and whether the statement reads each.
     target_columns: RefCell<BTreeMap<ColId, bool>>,
     /// The commands whose USING filters a table that is changed, by its first column.
@@ -56,7 +56,7 @@ impl SecuredStatement {
 }
 
 /// The conditions of the policies for one command.
-struct Conditions {
+struct PolicyConditions {
     /// The conditions of the permissive policies, joined by OR.
     permissive: Expr,
     /// The conditions of the restrictive policies, with their names.
@@ -65,24 +65,24 @@ struct Conditions {
 
 impl Binder<'_> {
     /// The statement with the policies of all tables that it reads.
-    pub(super) fn secured(&mut self, mut bound: BoundPlan) -> Result<SecuredStatement> {
+    pub(super) fn apply_row_security(&mut self, mut bound: BoundPlan) -> Result<SecuredStatement> {
         if let BoundPlan::Ddl(ddl, _) = &bound
             && let Ddl::Refresh { table, .. } = &**ddl
         {
             self.security.refreshed = Some(table.id);
         }
-        let mut guarded = self.guard(&mut bound, 0)?;
-        guarded.append(&mut self.inline_sets(&mut bound)?);
+        let mut guarded = self.guard_with_policies(&mut bound, 0)?;
+        guarded.append(&mut self.inline_set_functions(&mut bound)?);
         if !guarded.is_empty() {
-            barrier::lower(&mut bound, &mut self.cte_queries, &guarded)?;
+            barrier::lower_security_barriers(&mut bound, &mut self.cte_queries, &guarded)?;
         }
         self.expand_virtual(&mut bound)?;
-        self.end_needs(&bound);
+        self.stop_recording_privileges(&bound);
         Ok(SecuredStatement(bound))
     }
 
     /// Puts the tables of a statement, and of the WITH queries from `first_cte` on, behind their policies; returns their first columns.
-    pub(super) fn guard(&mut self, bound: &mut BoundPlan, first_cte: usize) -> Result<BTreeSet<ColId>> {
+    pub(super) fn guard_with_policies(&mut self, bound: &mut BoundPlan, first_cte: usize) -> Result<BTreeSet<ColId>> {
         // No variable of a routine may stand for a name in a policy.
         self.variables = None;
         queries_mut(bound, &mut |query| self.guard_tables(&mut query.rel))?;
@@ -91,7 +91,7 @@ impl Binder<'_> {
     }
 
     /// Notes the columns under which a statement names the table that it changes.
-    pub(super) fn watch_target(&self, table: &Table, columns: impl Iterator<Item = ColId>) {
+    pub(super) fn track_target_columns(&self, table: &Table, columns: impl Iterator<Item = ColId>) {
         if table.security.enabled {
             self.security.target_columns.borrow_mut().extend(columns.map(|id| (id, false)));
         }
@@ -103,7 +103,7 @@ impl Binder<'_> {
     }
 
     /// Whether the statement has read a column of the table that it changes. Resets the record for the next change.
-    fn take_reads_target(&self) -> bool {
+    fn take_target_read_flag(&self) -> bool {
         self.security.target_columns.take().into_values().any(|is_read| is_read)
     }
 
@@ -130,7 +130,7 @@ impl Binder<'_> {
         let Rel::Table { table, columns, lock, .. } = &*rel else { return Ok(()) };
         let Some(first) = columns.first().map(|col| col.id).filter(|_| table.security.enabled) else { return Ok(()) };
 
-        let reader = self.reader_of(first);
+        let reader = self.view_owning_read(first);
         let Some(policies) = self.policies_of(table, reader) else { return Ok(()) };
         let commands = match self.security.targets.get(&first) {
             Some(commands) => commands.clone(),
@@ -153,9 +153,9 @@ impl Binder<'_> {
     }
 
     /// The view whose owner reads the table with this column; `None` if the current role does.
-    fn reader_of(&self, column: ColId) -> Option<TableId> {
+    fn view_owning_read(&self, column: ColId) -> Option<TableId> {
         let of_policy = || self.security.open.last().and_then(|(_, reader)| *reader);
-        self.view_reading(column).unwrap_or_else(of_policy).or(self.security.refreshed)
+        self.view_reading_column(column).unwrap_or_else(of_policy).or(self.security.refreshed)
     }
 
     /// The policies that apply to the reader of a table, if any do. The plan is valid only for these.
@@ -167,7 +167,7 @@ impl Binder<'_> {
         };
         let policies = catalog.policies_for(&actor, table);
         let ids = policies.as_ref().map(|policies| policies.iter().map(|policy| policy.id).collect());
-        self.needs.borrow_mut().secure(SecuredTable { table: table.id, reader, policies: ids });
+        self.needs.borrow_mut().add_secured_table(SecuredTable { table: table.id, reader, policies: ids });
         policies.map(|policies| policies.into_iter().cloned().collect())
     }
 
@@ -179,7 +179,7 @@ impl Binder<'_> {
         policies: &[Policy],
         command: PolicyCommand,
         of_new: bool,
-    ) -> Result<Conditions> {
+    ) -> Result<PolicyConditions> {
         let (mut permissive, mut restrictive) = (Vec::new(), Vec::new());
         let of_command = policies.iter().filter(|policy| [command, PolicyCommand::All].contains(&policy.command));
         let texts = of_command.filter_map(|it| Some((it, it.check.as_ref().filter(|_| of_new).or(it.using.as_ref())?)));
@@ -192,13 +192,13 @@ impl Binder<'_> {
             }
             let (outer, ctes) = (self.needs.take(), self.cte_queries.len());
             self.security.open.push((table.id, reader));
-            let condition = self.kept_condition(table, columns, text, &mut |binder, condition| {
+            let condition = self.bind_policy_condition(table, columns, text, &mut |binder, condition| {
                 binder.guard_ctes(ctes)?;
                 crate::plan::walk::subquery_rels_mut(condition, &mut |rel| binder.guard_table(rel))
             });
             self.security.open.pop();
             let inner = self.needs.replace(outer);
-            self.needs.borrow_mut().add_of_view(inner, reader);
+            self.needs.borrow_mut().add_view_privileges(inner, reader);
             if policy.restrictive {
                 restrictive.push((policy.name.clone(), condition?));
             } else {
@@ -210,6 +210,6 @@ impl Binder<'_> {
             1 => permissive.remove(0),
             _ => Expr::Or(permissive),
         };
-        Ok(Conditions { permissive, restrictive })
+        Ok(PolicyConditions { permissive, restrictive })
     }
 }

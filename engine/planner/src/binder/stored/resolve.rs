@@ -4,7 +4,7 @@
 //! The old references decide what each name means, so no search path is involved. A text that cannot be bound stays as
 //! it is.
 
-use super::{BindTree, NameResolution};
+use super::{ExprBindFn, NameResolution};
 use crate::binder::{BindContext, Binder, routine, view};
 use crate::catalog::routine::Routine;
 use crate::catalog::{CatalogView, Column, DatabaseId, Descriptor, SearchPath, StoredSql, Table, UserType};
@@ -19,14 +19,14 @@ pub fn resolve_again(
     wants: fn(&StoredSql) -> bool,
 ) {
     let path = SearchPath::new(database, Vec::new());
-    let resolver = Resolver {
+    let resolver = StoredSqlResolver {
         context: BindContext { catalog, path: &path, sql: "", parameters: &[], literals: false, actor: None },
         wants,
     };
     match descriptor {
-        Descriptor::Table(table) => resolver.table(table),
-        Descriptor::Type(domain) => resolver.domain(domain),
-        Descriptor::Routine(routine) => resolver.routine(routine),
+        Descriptor::Table(table) => resolver.resolve_table(table),
+        Descriptor::Type(domain) => resolver.resolve_domain(domain),
+        Descriptor::Routine(routine) => resolver.resolve_routine(routine),
         Descriptor::Database(_)
         | Descriptor::Schema(_)
         | Descriptor::Sequence(_)
@@ -39,18 +39,22 @@ pub fn resolve_again(
     }
 }
 
-struct Resolver<'a> {
+struct StoredSqlResolver<'a> {
     context: BindContext<'a>,
     wants: fn(&StoredSql) -> bool,
 }
 
-impl<'a> Resolver<'a> {
-    fn replace(&self, text: &mut StoredSql, resolve: &dyn Fn(&mut Binder<'a>, &StoredSql) -> Option<StoredSql>) {
+impl<'a> StoredSqlResolver<'a> {
+    fn replace_resolved(
+        &self,
+        text: &mut StoredSql,
+        resolve: &dyn Fn(&mut Binder<'a>, &StoredSql) -> Option<StoredSql>,
+    ) {
         if text.is_bare() || !(self.wants)(text) {
             return;
         }
         let resolved = meter::run(|| {
-            Ok(view::with_room(self.context, self.context.catalog.room(), |mut binder| {
+            Ok(view::with_view_stack(self.context, self.context.catalog.stored_expr_stack(), |mut binder| {
                 binder.views.only_defines = true;
                 (resolve(&mut binder, text), binder.views.max_room)
             }))
@@ -60,58 +64,64 @@ impl<'a> Resolver<'a> {
         }
     }
 
-    fn expression(&self, table: Option<&Table>, text: &mut StoredSql, bind: BindTree<'_, 'a>) {
-        self.replace(text, &|binder, text| {
-            let text = text.current(self.context.catalog, table);
-            binder.resolved_expr(text.written(), NameResolution::of(&text), bind).ok()
+    fn resolve_expression(&self, table: Option<&Table>, text: &mut StoredSql, bind: ExprBindFn<'_, 'a>) {
+        self.replace_resolved(text, &|binder, text| {
+            let text = text.with_current_names(self.context.catalog, table);
+            binder.resolved_expr(text.original_text(), NameResolution::of(&text), bind).ok()
         });
     }
 
-    fn over_row(&self, table: &Table, text: &mut StoredSql) {
-        self.expression(Some(table), text, &|binder, tree| binder.row_expr(table, tree, "expressions of the catalog"));
+    fn resolve_row_expression(&self, table: &Table, text: &mut StoredSql) {
+        self.resolve_expression(Some(table), text, &|binder, tree| {
+            binder.row_expr(table, tree, "expressions of the catalog")
+        });
     }
 
     fn value(&self, table: Option<&Table>, column: &Column, text: &mut StoredSql) {
-        self.expression(table, text, &|binder, tree| binder.column_value(table, column, tree));
+        self.resolve_expression(table, text, &|binder, tree| binder.bind_column_value_expr(table, column, tree));
     }
 
-    fn query(&self, text: &mut StoredSql) {
-        self.replace(text, &|binder, text| binder.keep_query_again(text).ok());
+    fn resolve_query(&self, text: &mut StoredSql) {
+        self.replace_resolved(text, &|binder, text| binder.resolve_stored_query_again(text).ok());
     }
 
-    fn table(&self, changed: &mut Table) {
+    fn resolve_table(&self, changed: &mut Table) {
         let table = &changed.clone();
         for (column, own) in changed.columns.iter_mut().zip(&table.columns) {
             column.default.iter_mut().for_each(|text| self.value(Some(table).filter(|_| own.generated), own, text));
         }
-        changed.checks.iter_mut().for_each(|check| self.over_row(table, &mut check.expression));
-        changed.indexes.iter_mut().flat_map(|index| index.texts_mut()).for_each(|text| self.over_row(table, text));
+        changed.checks.iter_mut().for_each(|check| self.resolve_row_expression(table, &mut check.expression));
+        changed
+            .indexes
+            .iter_mut()
+            .flat_map(|index| index.stored_sql_mut())
+            .for_each(|text| self.resolve_row_expression(table, text));
         let keys = changed.partitioning.iter_mut().flat_map(|partitioning| &mut Arc::make_mut(partitioning).keys);
-        keys.flat_map(|key| &mut key.expression).for_each(|text| self.over_row(table, text));
+        keys.flat_map(|key| &mut key.expression).for_each(|text| self.resolve_row_expression(table, text));
         for text in changed.triggers.iter_mut().flat_map(|trigger| &mut trigger.condition) {
-            self.expression(Some(table), text, &|binder, tree| binder.trigger_condition(table, tree));
+            self.resolve_expression(Some(table), text, &|binder, tree| binder.trigger_condition(table, tree));
         }
         for policy in &mut changed.security.policies {
-            policy.using.iter_mut().chain(&mut policy.check).for_each(|text| self.query(text));
+            policy.using.iter_mut().chain(&mut policy.check).for_each(|text| self.resolve_query(text));
         }
-        changed.view.iter_mut().for_each(|view| self.query(&mut Arc::make_mut(view).query));
+        changed.view.iter_mut().for_each(|view| self.resolve_query(&mut Arc::make_mut(view).query));
     }
 
-    fn domain(&self, domain: &mut UserType) {
-        let (table, column) = (domain.value_table(), Column::new(&domain.name, domain.ty.base().clone()));
+    fn resolve_domain(&self, domain: &mut UserType) {
+        let (table, column) = (domain.domain_value_table(), Column::new(&domain.name, domain.ty.base().clone()));
         domain.default.iter_mut().for_each(|text| self.value(None, &column, text));
-        domain.checks.iter_mut().for_each(|check| self.over_row(&table, &mut check.condition));
+        domain.checks.iter_mut().for_each(|check| self.resolve_row_expression(&table, &mut check.condition));
     }
 
-    fn routine(&self, changed: &mut Routine) {
+    fn resolve_routine(&self, changed: &mut Routine) {
         for parameter in &mut changed.parameters {
             let ty = self.context.catalog.declared_type(parameter.ty);
             if let Some(text) = &mut parameter.default {
-                self.expression(None, text, &|binder, tree| binder.parameter_default(ty.as_ref(), tree));
+                self.resolve_expression(None, text, &|binder, tree| binder.parameter_default(ty.as_ref(), tree));
             }
         }
         if changed.statements.is_empty() {
-            changed.statements = routine::statements_at_home(self.context.catalog, changed).unwrap_or_default();
+            changed.statements = routine::resolve_on_home_path(self.context.catalog, changed).unwrap_or_default();
         }
     }
 }

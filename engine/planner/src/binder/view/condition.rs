@@ -4,11 +4,11 @@
 use super::super::Binder;
 use super::super::scope::{QueryLevel, Scope, ScopeColumn, ScopeTable};
 use super::super::stored::NameResolution;
-use super::{checked_as, with_query};
+use super::{view_for_rights_check, with_parsed_query};
 use crate::binder::deparse::view as text;
 use crate::catalog::stored::{NameRef, NameTarget};
 use crate::catalog::{CatalogView, Column, SearchPath, StoredSql, Table, TableId, View, quote_ident};
-use crate::parser::Outline;
+use crate::parser::TokenOutline;
 use crate::plan::Expr;
 use crate::plan::logical::{Col, ColId};
 use quorate_types::Type;
@@ -28,30 +28,30 @@ pub fn condition_text(catalog: &CatalogView, path: &SearchPath, table: &Table, k
         };
         Some((place.bytes.clone(), format!("{}.{}", quote_ident(&table.name), quote_ident(&table.column(id)?.name))))
     };
-    let kept = kept.edited(kept.places().iter().filter_map(own));
-    let mut places = kept.places().to_vec();
+    let kept = kept.edited(kept.name_refs().iter().filter_map(own));
+    let mut places = kept.name_refs().to_vec();
     if let Some(NameRef { name: NameTarget::Source(source), .. }) = places.first_mut() {
         source.alias.clone_from(&table.name);
         source.columns = table.visible_columns().map(|(_, column)| (column.id, column.name.clone())).collect();
     }
     let column = Column::new("?column?", Type::Int4);
-    let (query, names) = (StoredSql::new(kept.written().to_owned(), places), vec![column.name.clone()]);
+    let (query, names) = (StoredSql::new(kept.original_text().to_owned(), places), vec![column.name.clone()]);
     let view = Some(Arc::new(View { query, names, ..View::default() }));
-    let sql = text::with_names(catalog, path, &Table { view, columns: vec![column], ..Table::default() })?;
-    let outline = Outline::of(&sql);
-    let at = (0..outline.pieces.len()).find(|at| outline.is(*at, "("))?;
+    let sql = text::text_with_current_names(catalog, path, &Table { view, columns: vec![column], ..Table::default() })?;
+    let outline = TokenOutline::of(&sql);
+    let at = (0..outline.pieces.len()).find(|at| outline.is_word_at(*at, "("))?;
     Some(sql[outline.pieces[at].bytes.start..].to_owned())
 }
 
 impl Binder<'_> {
     /// A condition in parentheses as the catalog keeps it.
-    pub(in crate::binder) fn keep_condition(&mut self, table: &Table, condition: &str) -> Result<StoredSql> {
+    pub(in crate::binder) fn store_policy_condition(&mut self, table: &Table, condition: &str) -> Result<StoredSql> {
         let schema = quote_ident(self.context.catalog.schema_name(table.schema).unwrap_or_default());
         let outer = self.needs.take();
         self.views.only_defines = true;
-        let kept = self.keep_query(&format!("SELECT 1 FROM {schema}.{} WHERE {condition}", quote_ident(&table.name)));
+        let kept = self.store_query(&format!("SELECT 1 FROM {schema}.{} WHERE {condition}", quote_ident(&table.name)));
         let mut inner = self.needs.replace(outer);
-        inner.forget_rows();
+        inner.remove_row_privileges();
         self.needs.borrow_mut().add_all(&inner, false);
         if !self.parameters.is_empty() {
             return Err(Error::new(SqlState::UNDEFINED_PARAMETER, "there is no parameter $1"));
@@ -60,17 +60,21 @@ impl Binder<'_> {
     }
 
     /// Binds a kept condition over the columns of its table, which need no rights. `finish` runs with the stack that it takes.
-    pub(in crate::binder) fn kept_condition(
+    pub(in crate::binder) fn bind_policy_condition(
         &mut self,
         table: &Table,
         columns: &[Col],
         kept: &StoredSql,
         finish: &mut dyn FnMut(&mut Self, &mut Expr) -> Result<()>,
     ) -> Result<Expr> {
-        quorate_types::interrupt::spend(kept.written().len())?;
+        quorate_types::interrupt::spend(kept.original_text().len())?;
         let source = kept.sources().next().ok_or_else(|| Error::internal("a condition has lost its table"))?;
         let named = source.columns.iter().filter_map(|(id, name)| {
-            Some(ScopeColumn { name: name.clone(), col: columns.get(table.place(*id)?)?.clone(), hidden: false })
+            Some(ScopeColumn {
+                name: name.clone(),
+                col: columns.get(table.column_position(*id)?)?.clone(),
+                hidden: false,
+            })
         });
         let mut own = Scope::of_table(ScopeTable {
             schema: source.schema.clone(),
@@ -84,9 +88,10 @@ impl Binder<'_> {
         }
         let facts: Vec<_> = columns.iter().filter_map(|col| self.facts.remove_entry(&col.id)).collect();
         let outer_room = self.views.room;
-        let bound = with_query(kept.written(), |tree, room| {
-            self.take_room(room)?;
-            let mut bound = self.apart(NameResolution::of(kept), |binder| binder.selection(tree, own))?;
+        let bound = with_parsed_query(kept.original_text(), |tree, room| {
+            self.reserve_stack(room)?;
+            let mut bound =
+                self.bind_in_isolation(NameResolution::of(kept), |binder| binder.bind_where_of_query(tree, own))?;
             finish(self, &mut bound).map(|()| bound)
         });
         self.views.room = outer_room;
@@ -94,26 +99,29 @@ impl Binder<'_> {
         bound
     }
 
-    fn selection(&mut self, tree: &ast::Query, table: Scope) -> Result<Expr> {
+    fn bind_where_of_query(&mut self, tree: &ast::Query, table: Scope) -> Result<Expr> {
         let selection = if let SetExpr::Select(select) = &*tree.body { select.selection.as_ref() } else { None };
         let selection = selection.ok_or_else(|| Error::internal("a kept query has lost its condition"))?;
         self.levels.push(QueryLevel::with_scope("policy expressions", table));
         let bound = self.expr(selection)?;
-        self.condition(bound, "POLICY", Span::empty())
+        self.coerce_to_boolean(bound, "POLICY", Span::empty())
     }
 
     /// For a column that the query of a view makes, the view whose owner reads it: `Some(None)` if the current role does.
-    pub(in crate::binder) fn view_reading(&self, column: ColId) -> Option<Option<TableId>> {
+    pub(in crate::binder) fn view_reading_column(&self, column: ColId) -> Option<Option<TableId>> {
         let copy = self.views.copies.iter().find(|(copy, _)| copy.contains(&column));
         let column = copy.map_or(column, |(_, shift)| column - shift);
         let mut around = self.views.expanded.iter().filter(|it| it.made.contains(&column)).map(|it| &*it.view);
         let innermost = around.next()?;
         // A materialized view is filled as its owner.
-        Some(checked_as(innermost).or_else(|| around.find(|view| view.plain_view().is_none()).map(|view| view.id)))
+        Some(
+            view_for_rights_check(innermost)
+                .or_else(|| around.find(|view| view.non_materialized_view().is_none()).map(|view| view.id)),
+        )
     }
 
     /// The view whose owner changes the table of a statement; `None` if the current role does.
-    pub(in crate::binder) fn view_writing(&self, table: &Table) -> Option<TableId> {
-        self.through(table).and_then(|written| self.view_reading(written.first_column()?)?)
+    pub(in crate::binder) fn view_writing_table(&self, table: &Table) -> Option<TableId> {
+        self.target_view_of(table).and_then(|written| self.view_reading_column(written.first_column()?)?)
     }
 }

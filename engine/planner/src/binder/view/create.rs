@@ -2,8 +2,8 @@
 
 use super::super::scope::{ident, name_span};
 use super::super::{Binder, BoundPlan};
-use super::with_query;
-use crate::catalog::table::view_definition::truth;
+use super::with_parsed_query;
+use crate::catalog::table::view_definition::parse_boolean_option;
 use crate::catalog::{Column, Relation, Table, View};
 use crate::parser::{CreateView, RefreshView, TableAction, ViewOptions};
 use crate::plan::changes::ddl::{AlterAction, CreateTable};
@@ -25,14 +25,15 @@ impl Binder<'_> {
         let temporary = create.temporary || self.uses_temporary(&view.query);
         let (schema, name) = self.new_relation_name(&create.name, temporary)?;
         let is_refused = create.materialized && self.context.catalog.is_temporary(schema);
-        self.refuse(is_refused, "a temporary table in a materialized view", "Use a temporary table instead.", span)?;
+        self.refuse_if(is_refused, "a temporary table in a materialized view", "Use a temporary table instead.", span)?;
         if temporary && !create.temporary {
             self.notices.push((SqlState::SUCCESSFUL_COMPLETION, format!("view \"{name}\" will be a temporary view")));
         }
         let ddl = match self.context.catalog.relation_in(schema, &name) {
             None => {
                 self.tag = if fills { "SELECT" } else { self.tag };
-                let mut table = CreateTable { view: Some(Arc::new(view)), ..CreateTable::plain(schema, name, columns) };
+                let mut table =
+                    CreateTable { view: Some(Arc::new(view)), ..CreateTable::from_columns(schema, name, columns) };
                 if create.materialized {
                     table.options = self.table_options(Vec::new(), &create.options, false)?;
                 }
@@ -40,7 +41,7 @@ impl Binder<'_> {
             }
             Some(relation) if create.or_replace => self.replace_view(&relation, columns, view, span)?,
             Some(_) if create.if_not_exists => {
-                self.skip(SqlState::DUPLICATE_TABLE, format!("relation \"{name}\" already exists"))
+                self.skip_with_notice(SqlState::DUPLICATE_TABLE, format!("relation \"{name}\" already exists"))
             }
             Some(_) => {
                 return self.fail(SqlState::DUPLICATE_TABLE, format!("relation \"{name}\" already exists"), span);
@@ -54,36 +55,36 @@ impl Binder<'_> {
         self.views.only_defines = !fills;
         let ctes = self.cte_queries.len();
         let bind = |binder: &mut Self, tree: &ast::Query| {
-            binder.refuse_changes(tree)?;
+            binder.refuse_data_modifying_query(tree)?;
             let (query, names) = binder.subquery(tree)?;
-            let obstacle = binder.obstacle(tree, &query.rel)?;
+            let obstacle = binder.not_updatable_reason(tree, &query.rel)?;
             Ok((query, names, obstacle))
         };
         let (query, names, obstacle) = match &create.query {
             Some(tree) => bind(self, tree)?,
-            None => with_query(&create.sql, |tree, _| bind(self, tree))?,
+            None => with_parsed_query(&create.sql, |tree, _| bind(self, tree))?,
         };
         if !self.parameters.is_empty() {
             return Err(Error::new(SqlState::UNDEFINED_PARAMETER, "there is no parameter $1"));
         }
         let (materialized, unpopulated) = (create.materialized, create.materialized && !fills);
         let mut view =
-            View { query: self.keep_query(&create.sql)?, names, materialized, unpopulated, options: Vec::new() };
+            View { query: self.store_query(&create.sql)?, names, materialized, unpopulated, options: Vec::new() };
         Self::set_options(&mut view, &create.options)?;
         refuse_check_option(&view, obstacle)?;
         if !fills {
             self.cte_queries.truncate(ctes);
-            self.needs.borrow_mut().forget_rows();
+            self.needs.borrow_mut().remove_row_privileges();
         }
         Ok((query, view))
     }
 
-    fn refuse_changes(&self, tree: &ast::Query) -> Result<()> {
+    fn refuse_data_modifying_query(&self, tree: &ast::Query) -> Result<()> {
         let ctes = tree.with.iter().flat_map(|with| &with.cte_tables);
         if ctes
             .map(|cte| &*cte.query)
             .chain([tree])
-            .all(|query| crate::binder::dml::changes::data_changing(query).is_none())
+            .all(|query| crate::binder::dml::changes::data_modifying_statement(query).is_none())
         {
             return Ok(());
         }
@@ -106,12 +107,12 @@ impl Binder<'_> {
     /// CREATE OR REPLACE: the new query may only add columns.
     fn replace_view(&mut self, relation: &Relation, columns: Vec<Column>, view: View, span: Span) -> Result<Ddl> {
         let table = match relation {
-            Relation::Table(table) if table.plain_view().is_some() => table,
+            Relation::Table(table) if table.non_materialized_view().is_some() => table,
             other => {
                 return self.fail(SqlState::WRONG_OBJECT_TYPE, format!("\"{}\" is not a view", other.name()), span);
             }
         };
-        self.need_relation(relation, false);
+        self.require_relation_ddl(relation, false);
         let known = table.visible_columns().count();
         let invalid = |message: String| Error::new(SqlState::INVALID_TABLE_DEFINITION, message);
         if columns.len() < known {
@@ -124,7 +125,9 @@ impl Binder<'_> {
                 return Err(invalid(message).with_hint(hint));
             }
             let key = |ty: &Type| (ty.oid(), ty.typmod());
-            if key(&old.ty) != key(&new.ty) && self.type_today(table, place).is_none_or(|ty| key(&ty) != key(&new.ty)) {
+            if key(&old.ty) != key(&new.ty)
+                && self.current_column_type(table, place).is_none_or(|ty| key(&ty) != key(&new.ty))
+            {
                 let (name, old, new) = (&old.name, &old.ty, &new.ty);
                 return Err(invalid(format!("cannot change data type of view column \"{name}\" from {old} to {new}")));
             }
@@ -139,9 +142,9 @@ impl Binder<'_> {
     }
 
     /// The type that the query of a view gives a column. In 0.3.0, the cast of a domain to its base type kept the domain.
-    fn type_today(&mut self, view: &Arc<Table>, place: usize) -> Option<Type> {
+    fn current_column_type(&mut self, view: &Arc<Table>, place: usize) -> Option<Type> {
         let needs = self.needs.take();
-        let query = self.expand(view);
+        let query = self.expand_view(view);
         self.needs.replace(needs);
         Some(query.ok()?.columns.get(place)?.ty.clone())
     }
@@ -159,9 +162,9 @@ impl Binder<'_> {
                 }
                 View::CHECK_OPTION => (!["local", "cascaded"].iter().any(|level| value.eq_ignore_ascii_case(level)))
                     .then(|| format!("invalid value for enum option \"{name}\": {value}")),
-                View::SECURITY_BARRIER | View::SECURITY_INVOKER => {
-                    truth(value).is_none().then(|| format!("invalid value for boolean option \"{name}\": {value}"))
-                }
+                View::SECURITY_BARRIER | View::SECURITY_INVOKER => parse_boolean_option(value)
+                    .is_none()
+                    .then(|| format!("invalid value for boolean option \"{name}\": {value}")),
                 _ => Some(format!("unrecognized parameter \"{name}\"")),
             };
             if let Some(message) = wrong {
@@ -180,7 +183,7 @@ impl Binder<'_> {
         options: &ViewOptions,
         resets: bool,
     ) -> Result<Option<AlterAction>> {
-        let Some(mut view) = table.plain_view().cloned() else {
+        let Some(mut view) = table.non_materialized_view().cloned() else {
             return self.alter_storage((table, None), options, resets).map(Some);
         };
         if resets {
@@ -189,7 +192,7 @@ impl Binder<'_> {
             Self::set_options(&mut view, options)?;
             self.views.only_defines = true;
             let needs = self.needs.take();
-            let expanded = self.expand(&Arc::new(table.clone()));
+            let expanded = self.expand_view(&Arc::new(table.clone()));
             self.needs.replace(needs);
             self.cte_queries.clear();
             refuse_check_option(&view, expanded.map(|_| self.views.expanded.last().and_then(|own| own.obstacle))?)?;
@@ -218,14 +221,14 @@ impl Binder<'_> {
         }
         let message = format!("this ALTER action cannot be performed on relation \"{}\"", table.name);
         let detail = format!("This operation is not supported for {}s.", table.kind());
-        Err(self.at(Error::new(SqlState::WRONG_OBJECT_TYPE, message).with_detail(detail), span))
+        Err(self.locate_error(Error::new(SqlState::WRONG_OBJECT_TYPE, message).with_detail(detail), span))
     }
 
     pub(in crate::binder) fn refresh(&mut self, refresh: &RefreshView) -> Result<BoundPlan> {
         self.tag = "REFRESH MATERIALIZED VIEW";
         let RefreshView { name, concurrently, with_data } = refresh;
         let table = self.table_or_view(name)?;
-        self.need(RequiredPrivilege::Maintain(table.id.0));
+        self.require_privilege(RequiredPrivilege::Maintain(table.id.0));
         let Some(view) = table.view.as_deref().filter(|view| view.materialized) else {
             let message = format!("\"{}\" is not a materialized view", table.name);
             return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, name_span(name));
@@ -233,7 +236,7 @@ impl Binder<'_> {
         if *concurrently {
             self.refuse_concurrent(&table, view, *with_data)?;
         }
-        let query = with_data.then(|| self.expand(&table)).transpose()?;
+        let query = with_data.then(|| self.expand_view(&table)).transpose()?;
         Ok(BoundPlan::Ddl(Box::new(Ddl::Refresh { table, in_place: *concurrently, source: None }), query))
     }
 
@@ -248,7 +251,11 @@ impl Binder<'_> {
         }
         let columns = |index: &crate::catalog::Index| index.columns.iter().map(|key| key.column).collect::<Vec<_>>();
         let is_plain = |columns: &[_]| columns.iter().all(|column| table.column(*column).is_some());
-        if table.indexes.iter().map(columns).any(|columns| is_plain(&columns) && table.unique_over(&columns).is_some())
+        if table
+            .indexes
+            .iter()
+            .map(columns)
+            .any(|columns| is_plain(&columns) && table.unique_index_over(&columns).is_some())
         {
             return Ok(());
         }

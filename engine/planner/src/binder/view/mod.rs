@@ -19,7 +19,7 @@ use super::query::from::FromSource;
 use super::query::refuse::FromAlias;
 use super::scope::{Scope, ScopeColumn, ScopeTable, name_span};
 use super::stored::NameResolution;
-use super::{BindContext, Binder, ColumnFacts};
+use super::{BindContext, Binder, ColumnProvenance};
 use crate::catalog::access::acl::Rights;
 use crate::catalog::stored::NameTarget;
 use crate::catalog::{CatalogView, ColumnId, SearchPath, StoredSql, Table, TableId, View};
@@ -43,7 +43,7 @@ pub use written::updatable_columns;
 
 /// Maximum references to views in one statement, including those inside other views. Each is bound separately, so a
 /// chain of views that each name the previous one twice doubles the work with each link.
-const MAX_EXPANDED: usize = 10_000;
+const MAX_VIEW_EXPANSIONS: usize = 10_000;
 
 /// The views of the statement that is being bound.
 #[derive(Default)]
@@ -51,7 +51,7 @@ pub(super) struct BoundViews {
     /// The views whose queries are being bound, the innermost last.
     open: Vec<TableId>,
     /// The views that were bound, each after those inside it.
-    expanded: Vec<Expanded>,
+    expanded: Vec<ExpandedView>,
     /// Whether the query is only defined, not run. Its views then stand for their columns, and materialized ones need
     /// no rows.
     pub(super) only_defines: bool,
@@ -71,7 +71,7 @@ pub(super) struct BoundViews {
 
 /// A reference to a view that was bound.
 #[derive(Clone)]
-struct Expanded {
+struct ExpandedView {
     view: Arc<Table>,
     /// The ids of all columns that its query makes.
     made: Range<ColId>,
@@ -85,7 +85,7 @@ struct Expanded {
 
 /// Runs `bind` with enough stack for the views of a statement. Their depth is known only once they are found, so
 /// binding restarts when the stack runs out.
-pub(super) fn with_room<'a, T>(
+pub(super) fn with_view_stack<'a, T>(
     context: BindContext<'a>,
     own: StackAllowance,
     mut bind: impl FnMut(Binder<'a>) -> (T, StackAllowance),
@@ -105,16 +105,20 @@ pub(super) fn with_room<'a, T>(
 /// For each column of a view, the column of a table or another view that it shows unchanged, if any.
 pub fn view_origins(catalog: &CatalogView, path: &SearchPath, view: &View) -> Result<Vec<Option<(TableId, ColumnId)>>> {
     let context = BindContext { catalog, path, sql: "", parameters: &[], literals: false, actor: None };
-    with_room(context, StackAllowance::default(), |mut binder| {
+    with_view_stack(context, StackAllowance::default(), |mut binder| {
         binder.views.only_defines = true;
-        let bound = with_query(view.query.written(), |tree, room| binder.own_query(&view.query, tree, room));
+        let bound =
+            with_parsed_query(view.query.original_text(), |tree, room| binder.bind_view_query(&view.query, tree, room));
         let origin = |col: &Col| binder.facts.get(&col.id)?.origin;
         (bound.map(|(query, _)| query.columns.iter().map(origin).collect()), binder.views.max_room)
     })
 }
 
 /// Runs `bind` on the tree of a stored query, and passes it the stack that the tree takes.
-pub(super) fn with_query<T>(text: &str, bind: impl FnOnce(&ast::Query, StackAllowance) -> Result<T>) -> Result<T> {
+pub(super) fn with_parsed_query<T>(
+    text: &str,
+    bind: impl FnOnce(&ast::Query, StackAllowance) -> Result<T>,
+) -> Result<T> {
     let statements = parser::parse(text)?;
     if let [statement] = statements.as_slice()
         && let StatementKind::Sql(sql) = &statement.kind
@@ -129,72 +133,74 @@ impl Binder<'_> {
     /// A view in FROM.
     pub(super) fn view_source(&mut self, table: &Arc<Table>, alias: Option<&FromAlias>) -> Result<FromSource> {
         let shown = alias.map_or(table.name.as_str(), |alias| &alias.name);
-        let Query { mut rel, columns: cols } = self.expand(table)?;
+        let Query { mut rel, columns: cols } = self.expand_view(table)?;
         rename_tables(&mut rel, shown);
         let mut columns = Vec::with_capacity(cols.len());
         for ((_, column), col) in table.visible_columns().zip(cols) {
             let (name, origin) = (column.name.clone(), Some((table.id, column.id)));
-            self.facts.insert(col.id, ColumnFacts { table: shown.to_owned(), name: name.clone(), origin });
+            self.facts.insert(col.id, ColumnProvenance { table: shown.to_owned(), name: name.clone(), origin });
             columns.push(ScopeColumn { name, col, hidden: false });
         }
         let schema = self.context.catalog.schema_name(table.schema).map(str::to_owned);
-        Ok((rel, self.aliased(schema, &table.name, columns, alias)?))
+        Ok((rel, self.aliased_scope(schema, &table.name, columns, alias)?))
     }
 
     /// The innermost view whose query is being bound.
-    pub(super) fn open_view(&self) -> Option<TableId> {
+    pub(super) fn innermost_open_view(&self) -> Option<TableId> {
         self.views.open.last().copied()
     }
 
     /// The query of a view or materialized view. Each of its columns has an id of its own.
-    fn expand(&mut self, table: &Arc<Table>) -> Result<Query> {
+    fn expand_view(&mut self, table: &Arc<Table>) -> Result<Query> {
         let view = table.view.as_deref().ok_or_else(|| Error::internal("a table was taken for a view"))?;
         if self.views.open.contains(&table.id) {
             let message = format!("infinite recursion detected in rules for relation \"{}\"", table.name);
             return Err(Error::new(SqlState::INVALID_OBJECT_DEFINITION, message));
         }
-        if self.views.expanded.len() >= MAX_EXPANDED {
-            let message = format!("a statement is limited to {MAX_EXPANDED} references to views");
+        if self.views.expanded.len() >= MAX_VIEW_EXPANSIONS {
+            let message = format!("a statement is limited to {MAX_VIEW_EXPANSIONS} references to views");
             return Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, message));
         }
-        quorate_types::interrupt::spend(view.query.written().len())?;
+        quorate_types::interrupt::spend(view.query.original_text().len())?;
         let (first, outer_needs) = (self.next_col, self.needs.take());
         self.views.open.push(table.id);
-        let bound = with_query(view.query.written(), |tree, room| self.own_query(&view.query, tree, room));
+        let bound =
+            with_parsed_query(view.query.original_text(), |tree, room| self.bind_view_query(&view.query, tree, room));
         self.views.open.pop();
         let inner = self.needs.replace(outer_needs);
-        self.needs.borrow_mut().add_of_view(inner, checked_as(table));
+        self.needs.borrow_mut().add_view_privileges(inner, view_for_rights_check(table));
         let (query, obstacle) = bound?;
         refuse_new_tids(table, &query.columns)?;
-        let mut query = self.with_own_ids(query);
+        let mut query = self.with_distinct_column_ids(query);
         if view.is_on(View::SECURITY_BARRIER) {
             query.rel = Rel::fence(query.rel);
         }
-        let (made, columns, filters) = (first..self.next_col, query.columns.clone(), written::filters(&query.rel));
-        self.views.expanded.push(Expanded { view: table.clone(), made, columns, filters, obstacle });
+        let (made, columns, filters) =
+            (first..self.next_col, query.columns.clone(), written::count_filters(&query.rel));
+        self.views.expanded.push(ExpandedView { view: table.clone(), made, columns, filters, obstacle });
         Ok(query)
     }
 
     /// Binds the query of a view. Also returns the reason why rows cannot be changed through it, if there is one.
-    fn own_query(
+    fn bind_view_query(
         &mut self,
         text: &StoredSql,
         tree: &ast::Query,
         room: StackAllowance,
     ) -> Result<(Query, Option<&'static str>)> {
         let outer = self.views.room;
-        self.take_room(room)?;
-        let bound = self.apart(NameResolution::of(text), |binder| binder.subquery(tree));
+        self.reserve_stack(room)?;
+        let bound = self.bind_in_isolation(NameResolution::of(text), |binder| binder.subquery(tree));
         self.views.room = outer;
         let (query, _) = bound?;
-        let obstacle = self.obstacle(tree, &query.rel)?;
+        let obstacle = self.not_updatable_reason(tree, &query.rel)?;
         Ok((query, obstacle))
     }
 
     /// Adds the stack of a kept query to that of the open ones.
-    fn take_room(&mut self, room: StackAllowance) -> Result<()> {
+    fn reserve_stack(&mut self, room: StackAllowance) -> Result<()> {
         let room = self.views.room.plus(room);
-        if room > parser::max_room() {
+        if room > parser::max_stack_allowance() {
             return Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, "views are nested too deeply"));
         }
         self.views.max_room = self.views.max_room.max(room);
@@ -206,7 +212,7 @@ impl Binder<'_> {
     }
 
     /// The query with a copy of each column that it shows more than once.
-    fn with_own_ids(&mut self, query: Query) -> Query {
+    fn with_distinct_column_ids(&mut self, query: Query) -> Query {
         let Query { mut rel, mut columns } = query;
         let (mut seen, mut copies) = (std::collections::BTreeSet::new(), Vec::new());
         for col in columns.iter_mut().filter(|col| !seen.insert(col.id)) {
@@ -220,9 +226,9 @@ impl Binder<'_> {
     }
 
     /// The relation that a name in the query of a view meant, as the query saw it.
-    pub(super) fn kept_source(&mut self, name: &ast::ObjectName) -> Result<Option<FromSource>> {
+    pub(super) fn stored_from_source(&mut self, name: &ast::ObjectName) -> Result<Option<FromSource>> {
         let names = self.names.clone();
-        let Some(NameTarget::Source(source)) = names.place_at(name_span(name)).map(|place| &place.name) else {
+        let Some(NameTarget::Source(source)) = names.name_ref_at(name_span(name)).map(|place| &place.name) else {
             return Ok(None);
         };
         let relation = self.context.catalog.relation(source.relation);
@@ -256,14 +262,14 @@ impl Binder<'_> {
     }
 
     /// FOR UPDATE needs UPDATE on a table and on each view around it, each for the role that reads that relation.
-    pub(super) fn need_to_lock(&self, table: &Table, columns: &[Col]) {
-        let around = |it: &&Expanded| columns.first().is_some_and(|col| it.made.contains(&col.id));
+    pub(super) fn require_view_lock_rights(&self, table: &Table, columns: &[Col]) {
+        let around = |it: &&ExpandedView| columns.first().is_some_and(|col| it.made.contains(&col.id));
         let mut locked = table.id;
-        for Expanded { view, .. } in self.views.expanded.iter().filter(around) {
-            self.needs.borrow_mut().rows_in_view(checked_as(view), locked.0, Rights::UPDATE, None);
+        for ExpandedView { view, .. } in self.views.expanded.iter().filter(around) {
+            self.needs.borrow_mut().add_row_rights_in_view(view_for_rights_check(view), locked.0, Rights::UPDATE, None);
             locked = view.id;
         }
-        self.needs.borrow_mut().rows(locked.0, Rights::UPDATE);
+        self.needs.borrow_mut().add_row_rights(locked.0, Rights::UPDATE);
     }
 }
 
@@ -279,7 +285,7 @@ fn refuse_new_tids(view: &Table, now: &[Col]) -> Result<()> {
 }
 
 /// The view whose owner needs the rights on the relations of `view`; `None` if the current role does.
-fn checked_as(view: &Table) -> Option<TableId> {
+fn view_for_rights_check(view: &Table) -> Option<TableId> {
     (!view.view.as_ref().is_some_and(|it| it.is_on(View::SECURITY_INVOKER))).then_some(view.id)
 }
 

@@ -11,14 +11,14 @@ use bincode::{Decode, Encode};
 use quorate_types::error::{Error, Result, SqlState};
 
 /// The grantee that stands for all roles.
-pub const PUBLIC: RoleId = RoleId(0);
+pub const PUBLIC_ROLE: RoleId = RoleId(0);
 
 /// A set of rights.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct Rights(pub u16);
 
 /// Names and letters of the rights, in the order of their bits.
-const NAMES: [(&str, char); 15] = [
+const RIGHT_NAMES: [(&str, char); 15] = [
     ("INSERT", 'a'),
     ("SELECT", 'r'),
     ("UPDATE", 'w'),
@@ -58,12 +58,12 @@ impl Rights {
     pub const MAINTAIN: Rights = Rights(1 << 14);
 
     /// The union of both sets.
-    pub const fn and(self, other: Rights) -> Rights {
+    pub const fn union_with(self, other: Rights) -> Rights {
         Rights(self.0 | other.0)
     }
 
     /// The intersection of both sets.
-    pub const fn common(self, other: Rights) -> Rights {
+    pub const fn intersect_with(self, other: Rights) -> Rights {
         Rights(self.0 & other.0)
     }
 
@@ -85,13 +85,13 @@ impl Rights {
     /// The right of this name.
     pub fn named(name: &str) -> Option<Rights> {
         let name = if name.eq_ignore_ascii_case("temp") { "TEMPORARY" } else { name };
-        let place = NAMES.iter().position(|(known, _)| known.eq_ignore_ascii_case(name))?;
+        let place = RIGHT_NAMES.iter().position(|(known, _)| known.eq_ignore_ascii_case(name))?;
         Some(Rights(1 << place))
     }
 
     /// The single rights in it, with their names.
-    pub fn each(self) -> impl Iterator<Item = (Rights, &'static str)> {
-        let all = NAMES.iter().enumerate().map(|(place, (name, _))| (Rights(1 << place), *name));
+    pub fn iter_named(self) -> impl Iterator<Item = (Rights, &'static str)> {
+        let all = RIGHT_NAMES.iter().enumerate().map(|(place, (name, _))| (Rights(1 << place), *name));
         all.filter(move |(right, _)| self.has(*right))
     }
 }
@@ -149,31 +149,38 @@ impl ObjectClass {
 
     /// All rights that exist for this class. MAINTAIN is granted only by its name: under PostgreSQL 15's meaning of ALL, it
     /// would widen the grants of existing programs, and change the access lists that they parse.
-    pub const fn every(self) -> Rights {
-        if matches!(self, ObjectClass::Table) { self.all().and(Rights::MAINTAIN) } else { self.all() }
+    pub const fn all_existing_rights(self) -> Rights {
+        if matches!(self, ObjectClass::Table) {
+            self.grant_all_rights().union_with(Rights::MAINTAIN)
+        } else {
+            self.grant_all_rights()
+        }
     }
 
     /// The rights that GRANT ALL gives, and that an owner begins with.
-    pub const fn all(self) -> Rights {
-        let of_columns = Rights::INSERT.and(Rights::SELECT).and(Rights::UPDATE).and(Rights::REFERENCES);
+    pub const fn grant_all_rights(self) -> Rights {
+        let of_columns =
+            Rights::INSERT.union_with(Rights::SELECT).union_with(Rights::UPDATE).union_with(Rights::REFERENCES);
         match self {
-            ObjectClass::Table => of_columns.and(Rights::DELETE).and(Rights::TRUNCATE).and(Rights::TRIGGER),
+            ObjectClass::Table => {
+                of_columns.union_with(Rights::DELETE).union_with(Rights::TRUNCATE).union_with(Rights::TRIGGER)
+            }
             ObjectClass::Column => of_columns,
-            ObjectClass::Sequence => Rights::USAGE.and(Rights::SELECT).and(Rights::UPDATE),
-            ObjectClass::Database => Rights::CREATE.and(Rights::TEMPORARY).and(Rights::CONNECT),
-            ObjectClass::Schema => Rights::USAGE.and(Rights::CREATE),
+            ObjectClass::Sequence => Rights::USAGE.union_with(Rights::SELECT).union_with(Rights::UPDATE),
+            ObjectClass::Database => Rights::CREATE.union_with(Rights::TEMPORARY).union_with(Rights::CONNECT),
+            ObjectClass::Schema => Rights::USAGE.union_with(Rights::CREATE),
             ObjectClass::Function => Rights::EXECUTE,
             ObjectClass::Language | ObjectClass::Type => Rights::USAGE,
             ObjectClass::Collation | ObjectClass::Publication | ObjectClass::Statistics => Rights::NONE,
             ObjectClass::Tablespace => Rights::CREATE,
-            ObjectClass::Parameter => Rights::SET.and(Rights::ALTER_SYSTEM),
+            ObjectClass::Parameter => Rights::SET.union_with(Rights::ALTER_SYSTEM),
         }
     }
 
     /// The default privileges of PUBLIC.
-    fn public(self) -> Rights {
+    fn default_public_rights(self) -> Rights {
         match self {
-            ObjectClass::Database => Rights::TEMPORARY.and(Rights::CONNECT),
+            ObjectClass::Database => Rights::TEMPORARY.union_with(Rights::CONNECT),
             ObjectClass::Function => Rights::EXECUTE,
             ObjectClass::Language | ObjectClass::Type => Rights::USAGE,
             _ => Rights::NONE,
@@ -184,7 +191,7 @@ impl ObjectClass {
 /// The rights that one role has granted another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub struct AclItem {
-    /// A role, or [`PUBLIC`].
+    /// A role, or [`PUBLIC_ROLE`].
     pub grantee: RoleId,
     pub grantor: RoleId,
     pub rights: Rights,
@@ -220,15 +227,15 @@ impl Acl {
     /// The rights on an object before any GRANT or REVOKE.
     pub fn default_of(class: ObjectClass, owner: RoleId) -> Acl {
         let item = |grantee, rights| AclItem { grantee, grantor: owner, rights, grantable: Rights::NONE };
-        let of_owner = if class == ObjectClass::Column { Rights::NONE } else { class.all() };
-        let items = [item(PUBLIC, class.public()), item(owner, of_owner)];
+        let of_owner = if class == ObjectClass::Column { Rights::NONE } else { class.grant_all_rights() };
+        let items = [item(PUBLIC_ROLE, class.default_public_rights()), item(owner, of_owner)];
         Acl(items.into_iter().filter(|item| !item.rights.is_none()).collect())
     }
 
     /// The rights of the roles that `counts` selects, including those of PUBLIC.
     pub fn rights_of(&self, counts: impl Fn(RoleId) -> bool) -> Rights {
-        let items = self.0.iter().filter(|item| item.grantee == PUBLIC || counts(item.grantee));
-        items.fold(Rights::NONE, |rights, item| rights.and(item.rights))
+        let items = self.0.iter().filter(|item| item.grantee == PUBLIC_ROLE || counts(item.grantee));
+        items.fold(Rights::NONE, |rights, item| rights.union_with(item.rights))
     }
 
     /// The rights that the roles selected by `counts` may pass on. The owner may pass on everything.
@@ -237,14 +244,14 @@ impl Acl {
             return Rights(u16::MAX);
         }
         let items = self.0.iter().filter(|item| counts(item.grantee));
-        items.fold(Rights::NONE, |rights, item| rights.and(item.grantable))
+        items.fold(Rights::NONE, |rights, item| rights.union_with(item.grantable))
     }
 
     /// Applies a GRANT or REVOKE. `holds(a, b)` says whether `a` has the rights of `b`.
     ///
     /// # Errors
     /// 2BP01 when others have passed on what is revoked, 0LP01 when a grant option would go in a circle.
-    pub fn change(
+    pub fn apply_change(
         &mut self,
         change: AclChange,
         roles: GrantRoles,
@@ -253,7 +260,7 @@ impl Acl {
     ) -> Result<()> {
         let AclChange { grant, option, cascade } = change;
         let GrantRoles { grantee, grantor, owner } = roles;
-        if grant && option && grantee == PUBLIC {
+        if grant && option && grantee == PUBLIC_ROLE {
             let message = "grant options can only be granted to roles";
             return Err(Error::new(SqlState::INVALID_GRANT_OPERATION, message));
         }
@@ -263,14 +270,14 @@ impl Acl {
     }
 
     fn add(&mut self, item: AclItem, owner: RoleId, holds: &dyn Fn(RoleId, RoleId) -> bool) -> Result<()> {
-        if item.grantee != PUBLIC {
-            self.refuse_circle(item, owner, holds)?;
+        if item.grantee != PUBLIC_ROLE {
+            self.refuse_circular_grant(item, owner, holds)?;
         }
         let same = |known: &&mut AclItem| known.grantee == item.grantee && known.grantor == item.grantor;
         match self.0.iter_mut().find(same) {
             Some(known) => {
-                known.rights = known.rights.and(item.rights);
-                known.grantable = known.grantable.and(item.grantable);
+                known.rights = known.rights.union_with(item.rights);
+                known.grantable = known.grantable.union_with(item.grantable);
             }
             None => self.0.push(item),
         }
@@ -295,10 +302,10 @@ impl Acl {
         if known.rights.is_none() {
             self.0.remove(place);
         }
-        if lost.is_none() { Ok(()) } else { self.take_passed_on(item.grantee, lost, owner, cascade, holds) }
+        if lost.is_none() { Ok(()) } else { self.revoke_dependent_grants(item.grantee, lost, owner, cascade, holds) }
     }
 
-    fn take_passed_on(
+    fn revoke_dependent_grants(
         &mut self,
         by: RoleId,
         lost: Rights,
@@ -307,7 +314,7 @@ impl Acl {
         holds: &dyn Fn(RoleId, RoleId) -> bool,
     ) -> Result<()> {
         let lost = lost.without(self.grantable_by(owner, |role| holds(by, role)));
-        let passed = |item: &&AclItem| item.grantor == by && !item.rights.common(lost).is_none();
+        let passed = |item: &&AclItem| item.grantor == by && !item.rights.intersect_with(lost).is_none();
         while let Some(item) = self.0.iter().find(passed).copied() {
             if !cascade {
                 return Err(Error::new(SqlState::DEPENDENT_OBJECTS_STILL_EXIST, "dependent privileges exist")
@@ -319,7 +326,12 @@ impl Acl {
     }
 
     /// A grant option must not depend on itself.
-    fn refuse_circle(&self, item: AclItem, owner: RoleId, holds: &dyn Fn(RoleId, RoleId) -> bool) -> Result<()> {
+    fn refuse_circular_grant(
+        &self,
+        item: AclItem,
+        owner: RoleId,
+        holds: &dyn Fn(RoleId, RoleId) -> bool,
+    ) -> Result<()> {
         if item.grantor == owner || item.grantable.is_none() {
             return Ok(());
         }
@@ -349,8 +361,8 @@ impl Acl {
         for item in &other.0 {
             match self.0.iter_mut().find(|known| known.grantee == item.grantee && known.grantor == item.grantor) {
                 Some(known) => {
-                    known.rights = known.rights.and(item.rights);
-                    known.grantable = known.grantable.and(item.grantable);
+                    known.rights = known.rights.union_with(item.rights);
+                    known.grantable = known.grantable.union_with(item.grantable);
                 }
                 None => self.0.push(*item),
             }
@@ -363,12 +375,12 @@ impl Acl {
     }
 
     /// Removes roles, and the grants that they have made.
-    pub fn forget(&mut self, roles: &[RoleId]) {
+    pub fn remove_roles(&mut self, roles: &[RoleId]) {
         self.0.retain(|item| !roles.contains(&item.grantee) && !roles.contains(&item.grantor));
     }
 
     /// Whether a role is named in it.
-    pub fn names(&self, role: RoleId) -> bool {
+    pub fn mentions_role(&self, role: RoleId) -> bool {
         self.0.iter().any(|item| item.grantee == role || item.grantor == role)
     }
 }
@@ -376,9 +388,9 @@ impl Acl {
 impl AclItem {
     /// As PostgreSQL writes it: `app=arw*/root`.
     pub fn to_text(&self, name: impl Fn(RoleId) -> String) -> String {
-        let mut text = if self.grantee == PUBLIC { String::new() } else { name(self.grantee) };
+        let mut text = if self.grantee == PUBLIC_ROLE { String::new() } else { name(self.grantee) };
         text.push('=');
-        for (place, (_, letter)) in NAMES.iter().enumerate() {
+        for (place, (_, letter)) in RIGHT_NAMES.iter().enumerate() {
             let right = Rights(1 << place);
             if self.rights.has(right) {
                 text.push(*letter);
@@ -396,16 +408,16 @@ impl AclItem {
         let (grantee, rest) = split_name(text, '=')?;
         let (letters, grantor) = rest.split_once('/')?;
         let (grantor, _) = split_name(grantor, '\0').unwrap_or_else(|| (unquoted(grantor), ""));
-        let grantee = if grantee.is_empty() { PUBLIC } else { role(&grantee)? };
+        let grantee = if grantee.is_empty() { PUBLIC_ROLE } else { role(&grantee)? };
         let mut item = AclItem { grantee, grantor: role(&grantor)?, rights: Rights::NONE, grantable: Rights::NONE };
         let mut last = Rights::NONE;
         for letter in letters.chars() {
             if letter == '*' {
-                item.grantable = item.grantable.and(last);
+                item.grantable = item.grantable.union_with(last);
                 continue;
             }
-            last = Rights(1 << NAMES.iter().position(|(_, known)| *known == letter)?);
-            item.rights = item.rights.and(last);
+            last = Rights(1 << RIGHT_NAMES.iter().position(|(_, known)| *known == letter)?);
+            item.rights = item.rights.union_with(last);
         }
         Some(item)
     }
@@ -442,12 +454,12 @@ mod tests {
 
     fn give(acl: &mut Acl, option: bool, grantee: RoleId, grantor: RoleId) -> Result<()> {
         let change = AclChange { grant: true, option, cascade: false };
-        acl.change(change, GrantRoles { grantee, grantor, owner: OWNER }, Rights::SELECT, &is_same)
+        acl.apply_change(change, GrantRoles { grantee, grantor, owner: OWNER }, Rights::SELECT, &is_same)
     }
 
     fn revoke(acl: &mut Acl, cascade: bool, grantee: RoleId) -> Result<()> {
         let change = AclChange { grant: false, option: false, cascade };
-        acl.change(change, GrantRoles { grantee, grantor: OWNER, owner: OWNER }, Rights::SELECT, &is_same)
+        acl.apply_change(change, GrantRoles { grantee, grantor: OWNER, owner: OWNER }, Rights::SELECT, &is_same)
     }
 
     #[test]
@@ -468,7 +480,10 @@ mod tests {
         give(&mut acl, true, A, OWNER).unwrap();
         give(&mut acl, true, B, A).unwrap();
         assert_eq!(give(&mut acl, true, A, B).unwrap_err().sqlstate(), Some(SqlState::INVALID_GRANT_OPERATION));
-        assert_eq!(give(&mut acl, true, PUBLIC, A).unwrap_err().sqlstate(), Some(SqlState::INVALID_GRANT_OPERATION));
+        assert_eq!(
+            give(&mut acl, true, PUBLIC_ROLE, A).unwrap_err().sqlstate(),
+            Some(SqlState::INVALID_GRANT_OPERATION)
+        );
     }
 
     #[test]

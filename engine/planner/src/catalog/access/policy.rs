@@ -3,10 +3,10 @@
 //! A condition is kept as the query `SELECT 1 FROM table WHERE condition`, so that its subqueries keep their meaning as those
 //! of a view do.
 
-use super::acl::{ObjectClass, PUBLIC};
+use super::acl::{ObjectClass, PUBLIC_ROLE};
 use crate::catalog::codec::tagged;
 use crate::catalog::depend::uses_of_sql;
-use crate::catalog::{ActingRole, CatalogView, Dependency, Object, RoleId, StoredSql, Table};
+use crate::catalog::{ActingRole, CatalogView, Dependency, ObjectAddress, RoleId, StoredSql, Table};
 use crate::parser::PolicyCommand;
 
 /// The row security of one table.
@@ -39,7 +39,7 @@ tagged! { enum PolicyCommand { 0 All, 1 Select, 2 Insert, 3 Update, 4 Delete } }
 
 impl Policy {
     /// The USING and WITH CHECK conditions.
-    pub fn texts(&self) -> impl Iterator<Item = &StoredSql> {
+    pub fn condition_texts(&self) -> impl Iterator<Item = &StoredSql> {
         self.using.iter().chain(&self.check)
     }
 }
@@ -57,7 +57,9 @@ impl RowSecurity {
 
     /// The edges from the policies to the objects that their conditions name.
     pub(in crate::catalog) fn uses(&self) -> impl Iterator<Item = Dependency> {
-        self.policies.iter().flat_map(|it| it.texts().flat_map(|text| uses_of_sql(Object::whole(it.id), text)))
+        self.policies
+            .iter()
+            .flat_map(|it| it.condition_texts().flat_map(|text| uses_of_sql(ObjectAddress::whole(it.id), text)))
     }
 }
 
@@ -73,7 +75,8 @@ impl CatalogView {
 
     /// The policies that apply to a role; `None` if it bypasses row security. Without a policy it gets no rows.
     pub fn policies_for<'t>(&self, actor: &ActingRole, table: &'t Table) -> Option<Vec<&'t Policy>> {
-        let binds = |policy: &&Policy| policy.roles.iter().any(|role| *role == PUBLIC || actor.holds(*role));
+        let binds =
+            |policy: &&Policy| policy.roles.iter().any(|role| *role == PUBLIC_ROLE || actor.has_privileges_of(*role));
         self.hides_rows(actor, table).then(|| table.security.policies.iter().filter(binds).collect())
     }
 

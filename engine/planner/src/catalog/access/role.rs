@@ -95,7 +95,7 @@ impl RoleRecord {
     }
 
     /// The record of a role that an earlier release created.
-    pub fn unwritten(superuser: bool) -> RoleRecord {
+    pub fn legacy_default(superuser: bool) -> RoleRecord {
         if superuser {
             return RoleRecord::of_superuser();
         }

@@ -2,17 +2,17 @@
 //! objects stay reachable.
 
 use super::{CatalogLookup, CatalogView, SharedDescriptor};
-use crate::parser::cut_long_names;
+use crate::parser::truncate_long_names;
 use quorate_types::Type;
-use quorate_types::identifier::MAX_NAME;
+use quorate_types::identifier::MAX_NAME_BYTES;
 use std::borrow::Cow;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 impl CatalogView {
     /// A text with its long names cut, and those names.
-    pub fn cut_names<'t>(&self, sql: &'t str) -> (Cow<'t, str>, Vec<String>) {
-        cut_long_names(sql, |name| {
-            self.note(|| CatalogLookup::Everything);
+    pub fn truncate_long_names<'t>(&self, sql: &'t str) -> (Cow<'t, str>, Vec<String>) {
+        truncate_long_names(sql, |name| {
+            self.trace_lookup(|| CatalogLookup::Everything);
             let hash = hash_of(name);
             self.long_names.range((hash, 0)..=(hash, u32::MAX)).next().is_some()
         })
@@ -21,9 +21,10 @@ impl CatalogView {
 
 /// The entries for all long strings of a descriptor, so that no kind of name is missed. Some are no names, but bodies of routines;
 /// only their hashes are kept.
-pub(super) fn entries_of(descriptor: &SharedDescriptor) -> Vec<(u64, u32)> {
+pub(super) fn long_name_entries(descriptor: &SharedDescriptor) -> Vec<(u64, u32)> {
     let mut entries = Vec::new();
-    let mut add = |name: &String| entries.extend((name.len() > MAX_NAME).then(|| (hash_of(name), descriptor.id())));
+    let mut add =
+        |name: &String| entries.extend((name.len() > MAX_NAME_BYTES).then(|| (hash_of(name), descriptor.id())));
     descriptor.visit(&mut |part| match part.downcast_ref::<Type>() {
         Some(Type::Row(row)) => row.fields.iter().for_each(|(name, _)| add(name)),
         _ => part.downcast_ref::<String>().into_iter().for_each(&mut add),
@@ -45,14 +46,14 @@ mod tests {
 
     #[test]
     fn a_routine_of_cluster_version_4_keeps_its_long_names() {
-        let body = format!("SELECT 1 AS {}", "a".repeat(MAX_NAME + 1));
+        let body = format!("SELECT 1 AS {}", "a".repeat(MAX_NAME_BYTES + 1));
         let mut stored =
             Descriptor::Routine(Routine::new(SchemaId(2_200), "f".to_owned(), Language::Sql, body.clone()));
         let is_cut = |stored: &Descriptor| {
             let Descriptor::Routine(routine) = Descriptor::from_bytes(&stored.to_bytes().unwrap()).unwrap() else {
                 panic!()
             };
-            CatalogView::default().text_in(&routine, &body) != body
+            CatalogView::default().text_with_truncated_names(&routine, &body) != body
         };
         assert!(is_cut(&stored));
         assert!(stored.limit_to_version_4() && !is_cut(&stored));

@@ -12,14 +12,14 @@ use super::descriptor::{
     ColumnId, Database, DatabaseId, IndexId, RoleId, Schema, SchemaId, SequenceId, Table, TableId,
 };
 use super::kind::{CatalogObject, DescriptorKind, NameKind, SharedDescriptor};
-use super::object::{Dependency, Object, ObjectPart};
+use super::object::{Dependency, ObjectAddress, ObjectPart};
 use super::sequence::Sequence;
 use super::table::links;
 use super::{Descriptor, OwnershipRecord, SearchPath, VirtualTable, system};
 use crate::parser;
 use imbl::{OrdMap, OrdSet};
 use quorate_sort::IndirectSort;
-use quorate_types::identifier::{MAX_NAME, cut_name};
+use quorate_types::identifier::{MAX_NAME_BYTES, truncate_name};
 use quorate_types::stack::StackAllowance;
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -156,13 +156,13 @@ impl CatalogView {
         descriptors.into_values().for_each(|descriptor| view.put(descriptor));
         let read = ids.iter().filter_map(|id| view.table(TableId(*id))).map(Arc::as_ref);
         let was_read = |table: TableId| changed.iter().any(|ids| ids.contains(&table.0));
-        for (id, additions) in links::additions(gone.into_iter(), read) {
+        for (id, additions) in links::compute_link_additions(gone.into_iter(), read) {
             let before = self.table(id).map(Arc::as_ref);
-            if let Some(table) = view.table(id).and_then(|table| additions.complete(table, before, was_read)) {
+            if let Some(table) = view.table(id).and_then(|table| additions.apply_to_table(table, before, was_read)) {
                 view.descriptors.insert((Table::TAG, id.0), SharedDescriptor::Table(Arc::new(table)));
             }
         }
-        ids.into_iter().for_each(|id| view.link(id));
+        ids.into_iter().for_each(|id| view.add_dependency_edges(id));
         records.into_iter().for_each(|(id, record)| view.set_record(id, record));
         comments.iter().for_each(|(id, column, text)| view.set_comment(*id, *column, Some(text)));
         view
@@ -173,7 +173,7 @@ impl CatalogView {
         let (mut view, id) = (self.clone(), descriptor.id());
         view.remove(id);
         view.put(descriptor);
-        view.link(id);
+        view.add_dependency_edges(id);
         view
     }
 
@@ -190,7 +190,7 @@ impl CatalogView {
         CatalogView { trace: Some(trace), ..self.clone() }
     }
 
-    fn note(&self, lookup: impl FnOnce() -> CatalogLookup) {
+    fn trace_lookup(&self, lookup: impl FnOnce() -> CatalogLookup) {
         if let Some(trace) = &self.trace {
             trace.note(lookup());
         }
@@ -206,19 +206,19 @@ impl CatalogView {
 
     /// The comment on an object (`column` 0) or a column.
     pub fn comment(&self, id: u32, column: u32) -> Option<&str> {
-        self.note(|| CatalogLookup::Everything);
+        self.trace_lookup(|| CatalogLookup::Everything);
         self.comments.get(&(id, column)).map(|comment| &**comment)
     }
 
     /// The comments on an object and its columns, by column.
     pub fn comments_on(&self, id: u32) -> impl Iterator<Item = (u32, &str)> {
-        self.note(|| CatalogLookup::Everything);
+        self.trace_lookup(|| CatalogLookup::Everything);
         self.comments.range((id, 0)..=(id, u32::MAX)).map(|((_, column), comment)| (*column, &**comment))
     }
 
     /// All comments: object, column or 0, text.
     pub fn comments(&self) -> impl Iterator<Item = (u32, u32, &str)> {
-        self.note(|| CatalogLookup::Everything);
+        self.trace_lookup(|| CatalogLookup::Everything);
         self.comments.iter().map(|((id, column), comment)| (*id, *column, &**comment))
     }
 
@@ -238,13 +238,13 @@ impl CatalogView {
 
     /// The record of an object by its [`super::access::rights::record_id`].
     pub fn ownership_at(&self, id: u32) -> Option<&Arc<Ownership>> {
-        self.note(|| CatalogLookup::Records(id, id));
+        self.trace_lookup(|| CatalogLookup::Records(id, id));
         self.ownerships.get(&id)
     }
 
     /// The records of the objects whose record ids are in a range.
     pub(super) fn ownerships(&self, places: RangeInclusive<u32>) -> impl Iterator<Item = (u32, &Arc<Ownership>)> {
-        self.note(|| CatalogLookup::Records(*places.start(), *places.end()));
+        self.trace_lookup(|| CatalogLookup::Records(*places.start(), *places.end()));
         self.ownerships.range(places).map(|(id, ownership)| (*id, ownership))
     }
 
@@ -255,16 +255,17 @@ impl CatalogView {
 
     fn put(&mut self, descriptor: Descriptor) {
         let id = descriptor.id();
-        self.room = descriptor.texts().into_iter().map(parser::room_of).fold(self.room, StackAllowance::max);
+        self.room =
+            descriptor.texts().into_iter().map(parser::stack_allowance_for).fold(self.room, StackAllowance::max);
         for (name, oid) in descriptor.names() {
             self.names.entry((name.kind, name.parent)).or_default().insert(name.text, oid);
         }
-        self.holders.extend(descriptor.members().into_iter().map(|member| (member, id)));
+        self.holders.extend(descriptor.index_and_constraint_ids().into_iter().map(|member| (member, id)));
         self.constraint_names.extend(constraint_names(&*descriptor));
         let shared = SharedDescriptor::new(descriptor);
-        self.hidden_indexes.extend(hidden_index(&shared).map(|index| (index, id)));
+        self.hidden_indexes.extend(hidden_rowid_index(&shared).map(|index| (index, id)));
         self.owned_sequences.extend(owned_sequence(&shared));
-        self.long_names.extend(long_names::entries_of(&shared));
+        self.long_names.extend(long_names::long_name_entries(&shared));
         self.unresolved.extend(has_unresolved_sql(&shared).then_some(id));
         self.descriptors.insert((shared.tag(), id), shared);
     }
@@ -280,16 +281,16 @@ impl CatalogView {
                 self.names.remove(&set);
             }
         }
-        for member in descriptor.members() {
+        for member in descriptor.index_and_constraint_ids() {
             self.holders.remove(&member);
         }
-        if let Some(index) = hidden_index(&descriptor) {
+        if let Some(index) = hidden_rowid_index(&descriptor) {
             self.hidden_indexes.remove(&index);
         }
         for name in constraint_names(&*descriptor) {
             self.constraint_names.remove(&name);
         }
-        for entry in long_names::entries_of(&descriptor) {
+        for entry in long_names::long_name_entries(&descriptor) {
             self.long_names.remove(&entry);
         }
         if let Some(owned) = owned_sequence(&descriptor) {
@@ -300,7 +301,7 @@ impl CatalogView {
     }
 
     /// Enters the edges of a descriptor once all that it names is there, and those of its sequences, which depend on its columns.
-    fn link(&mut self, id: u32) {
+    fn add_dependency_edges(&mut self, id: u32) {
         let sequences: Vec<u32> = self.sequences_owned_by(id).map(|sequence| sequence.id.0).collect();
         for id in std::iter::once(id).chain(sequences) {
             let edges = self.descriptor(id).map(|descriptor| descriptor.uses(self)).unwrap_or_default();
@@ -310,38 +311,38 @@ impl CatalogView {
 
     /// The edges that the descriptor with this id states.
     pub fn uses_of(&self, id: u32) -> &[Dependency] {
-        self.note(|| CatalogLookup::Everything);
-        self.graph.stated_by(id)
+        self.trace_lookup(|| CatalogLookup::Everything);
+        self.graph.edges_of_descriptor(id)
     }
 
     /// The edges to an object; to a whole relation, also those to its columns.
-    pub fn users_of(&self, object: Object) -> impl Iterator<Item = Dependency> {
-        self.note(|| CatalogLookup::Everything);
-        self.graph.to(object.id).filter(move |edge| object.part == ObjectPart::Whole || edge.used == object)
+    pub fn users_of(&self, object: ObjectAddress) -> impl Iterator<Item = Dependency> {
+        self.trace_lookup(|| CatalogLookup::Everything);
+        self.graph.edges_to(object.id).filter(move |edge| object.part == ObjectPart::Whole || edge.used == object)
     }
 
     /// The ids that the names of one kind in a database or schema stand for.
     pub fn ids_in(&self, kind: NameKind, parent: u32) -> impl Iterator<Item = u32> {
-        self.note(|| CatalogLookup::Everything);
+        self.trace_lookup(|| CatalogLookup::Everything);
         self.names.get(&(kind, parent)).into_iter().flat_map(|names| names.values().copied())
     }
 
     /// The schemas of a database, or the objects of a schema.
-    pub fn contents(&self, parent: u32) -> impl Iterator<Item = &SharedDescriptor> {
-        let kinds = std::iter::once(NameKind::Schema).chain(NameKind::IN_SCHEMA);
+    pub fn child_objects(&self, parent: u32) -> impl Iterator<Item = &SharedDescriptor> {
+        let kinds = std::iter::once(NameKind::Schema).chain(NameKind::SCHEMA_SCOPED_KINDS);
         kinds.flat_map(move |kind| self.ids_in(kind, parent)).filter_map(|id| self.descriptor(id))
     }
 
     /// The descriptors of a database whose SQL lacks name references.
-    pub fn unresolved(&self, database: DatabaseId) -> impl Iterator<Item = &SharedDescriptor> {
-        self.note(|| CatalogLookup::Everything);
+    pub fn unresolved_descriptors(&self, database: DatabaseId) -> impl Iterator<Item = &SharedDescriptor> {
+        self.trace_lookup(|| CatalogLookup::Everything);
         let all = self.unresolved.iter().filter_map(|id| self.descriptor(*id));
-        all.filter(move |it| it.schema().is_some_and(|schema| self.is_in(schema, database)))
+        all.filter(move |it| it.schema().is_some_and(|schema| self.is_schema_in_database(schema, database)))
     }
 
     /// Whether a check or foreign key in the schema has this name.
     pub fn has_constraint(&self, schema: SchemaId, name: &str) -> bool {
-        self.note(|| CatalogLookup::Everything);
+        self.trace_lookup(|| CatalogLookup::Everything);
         self.constraint_names.range((schema, name.to_owned(), 0)..=(schema, name.to_owned(), u32::MAX)).next().is_some()
     }
 }
@@ -356,7 +357,7 @@ fn owned_sequence(descriptor: &SharedDescriptor) -> Option<(u32, u32)> {
     Some((sequence.owned_by?.0.0, sequence.id.0))
 }
 
-fn hidden_index(descriptor: &SharedDescriptor) -> Option<u32> {
+fn hidden_rowid_index(descriptor: &SharedDescriptor) -> Option<u32> {
     Table::within(descriptor).filter(|table| !table.has_primary_key()).map(|table| table.primary.id.0)
 }
 
@@ -368,19 +369,19 @@ fn constraint_names(descriptor: &dyn CatalogObject) -> Vec<(SchemaId, String, u3
 /// Objects by id, and all of them in id order.
 impl CatalogView {
     /// The stack that the expressions which tables keep may take.
-    pub fn room(&self) -> StackAllowance {
+    pub fn stored_expr_stack(&self) -> StackAllowance {
         self.room
     }
 
     /// The descriptor with this id, of whatever kind.
     pub fn descriptor(&self, id: u32) -> Option<&SharedDescriptor> {
-        self.note(|| CatalogLookup::Id(id));
+        self.trace_lookup(|| CatalogLookup::Id(id));
         SharedDescriptor::TAGS.iter().find_map(|tag| self.descriptors.get(&(*tag, id)))
     }
 
     /// The descriptor with this id, or the one that holds the index or constraint with this id.
-    pub fn holder(&self, id: u32) -> Option<&SharedDescriptor> {
-        self.note(|| CatalogLookup::Id(id));
+    pub fn containing_descriptor(&self, id: u32) -> Option<&SharedDescriptor> {
+        self.trace_lookup(|| CatalogLookup::Id(id));
         self.descriptor(self.holders.get(&id).copied().unwrap_or(id))
     }
 
@@ -394,19 +395,19 @@ impl CatalogView {
 
     /// The descriptor of one kind with this id.
     pub fn get<K: DescriptorKind>(&self, id: u32) -> Option<&Arc<K>> {
-        self.note(|| CatalogLookup::Id(id));
+        self.trace_lookup(|| CatalogLookup::Id(id));
         self.descriptors.get(&(K::TAG, id)).and_then(K::within)
     }
 
     /// The descriptors of one kind in all databases.
     pub fn all<K: DescriptorKind>(&self) -> impl Iterator<Item = &Arc<K>> {
-        self.note(|| CatalogLookup::Everything);
+        self.trace_lookup(|| CatalogLookup::Everything);
         self.descriptors.range((K::TAG, 0)..=(K::TAG, u32::MAX)).filter_map(|(_, shared)| K::within(shared))
     }
 
     /// The descriptors of all kinds.
     pub fn descriptors(&self) -> impl Iterator<Item = &SharedDescriptor> {
-        self.note(|| CatalogLookup::Everything);
+        self.trace_lookup(|| CatalogLookup::Everything);
         self.descriptors.values()
     }
 
@@ -432,7 +433,7 @@ impl CatalogView {
 
     /// The relation with this id in `pg_class`.
     pub fn relation(&self, oid: u32) -> Option<Relation> {
-        match self.holder(oid) {
+        match self.containing_descriptor(oid) {
             Some(SharedDescriptor::Table(table)) if table.id.0 == oid => Some(Relation::Table(table.clone())),
             Some(SharedDescriptor::Table(table)) => {
                 table.index(IndexId(oid)).map(|it| Relation::Index(table.clone(), it.id))
@@ -444,7 +445,7 @@ impl CatalogView {
 
     /// The table of the constraint with this id in `pg_constraint`.
     pub fn table_of_constraint(&self, oid: u32) -> Option<&Arc<Table>> {
-        self.note(|| CatalogLookup::Id(oid));
+        self.trace_lookup(|| CatalogLookup::Id(oid));
         self.get(*self.holders.get(&oid)?)
     }
 
@@ -455,7 +456,7 @@ impl CatalogView {
 
     /// The sequences that belong to the columns of a table, in the order of the columns' ids.
     pub fn sequences_owned_by(&self, table: u32) -> impl Iterator<Item = &Arc<Sequence>> {
-        self.note(|| CatalogLookup::Everything);
+        self.trace_lookup(|| CatalogLookup::Everything);
         let owned = self.owned_sequences.range((table, 0)..=(table, u32::MAX));
         let mut sequences: Vec<&Arc<Sequence>> = owned.filter_map(|(_, id)| self.get(*id)).collect();
         sequences.indirect_sort_by_key(|sequence| sequence.owned_by);
@@ -484,7 +485,7 @@ impl CatalogView {
 
     /// All tables of a database.
     pub fn tables_of(&self, database: DatabaseId) -> impl Iterator<Item = &Arc<Table>> {
-        self.tables().filter(move |table| self.is_in(table.schema, database))
+        self.tables().filter(move |table| self.is_schema_in_database(table.schema, database))
     }
 
     /// All sequences of all databases.
@@ -494,7 +495,7 @@ impl CatalogView {
 
     /// All sequences of a database.
     pub fn sequences_of(&self, database: DatabaseId) -> impl Iterator<Item = &Arc<Sequence>> {
-        self.sequences().filter(move |sequence| self.is_in(sequence.schema, database))
+        self.sequences().filter(move |sequence| self.is_schema_in_database(sequence.schema, database))
     }
 
     /// The role with this id.
@@ -508,7 +509,7 @@ impl CatalogView {
     }
 
     /// Whether a schema belongs to a database.
-    pub fn is_in(&self, schema: SchemaId, database: DatabaseId) -> bool {
+    pub fn is_schema_in_database(&self, schema: SchemaId, database: DatabaseId) -> bool {
         self.schema(schema).is_some_and(|schema| schema.database == database)
     }
 }
@@ -518,22 +519,26 @@ impl CatalogView {
     /// The id of the object with this name in a schema or database (or 0). A long name that was not cut, as in a string or at a
     /// login, also finds the object with its first 63 bytes.
     pub fn id_named(&self, kind: NameKind, parent: u32, name: &str) -> Option<u32> {
-        self.note(|| CatalogLookup::Name(kind, parent, name.to_owned()));
+        self.trace_lookup(|| CatalogLookup::Name(kind, parent, name.to_owned()));
         let found = self.names.get(&(kind, parent))?.get(name).copied();
         // The name of a routine ends with its argument types.
-        let is_long = name.len() > MAX_NAME && kind != NameKind::Routine;
-        found.or_else(|| is_long.then(|| self.id_named(kind, parent, cut_name(name)))?)
+        let is_long = name.len() > MAX_NAME_BYTES && kind != NameKind::Routine;
+        found.or_else(|| is_long.then(|| self.id_named(kind, parent, truncate_name(name)))?)
     }
 
     /// The ids of the routines with this name in a schema. A long name is cut as in [`CatalogView::id_named`].
     pub(super) fn overloads(&self, schema: u32, name: &str) -> Vec<u32> {
-        self.note(|| CatalogLookup::Overloads(schema, name.to_owned()));
+        self.trace_lookup(|| CatalogLookup::Overloads(schema, name.to_owned()));
         let names = self.names.get(&(NameKind::Routine, schema)).into_iter();
         let found: Vec<u32> = names
             .flat_map(|names| names.range(format!("{name}\0")..format!("{name}\u{1}")))
             .map(|(_, id)| *id)
             .collect();
-        if found.is_empty() && name.len() > MAX_NAME { self.overloads(schema, cut_name(name)) } else { found }
+        if found.is_empty() && name.len() > MAX_NAME_BYTES {
+            self.overloads(schema, truncate_name(name))
+        } else {
+            found
+        }
     }
 
     /// The database of this name.
@@ -578,6 +583,6 @@ impl CatalogView {
             let named = own.iter().filter(|(_, id)| !self.holders.contains_key(*id));
             candidates.extend(named.map(|(name, _)| name.as_str()));
         }
-        super::closest(name, candidates).map(str::to_string)
+        super::closest_name(name, candidates).map(str::to_string)
     }
 }

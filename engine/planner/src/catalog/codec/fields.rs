@@ -38,7 +38,7 @@ pub trait DescriptorField: Sized {
 }
 
 /// The types, or the stored texts, in a value.
-pub fn parts_of<T: Any>(value: &impl DescriptorField) -> Vec<&T> {
+pub fn collect_parts<T: Any>(value: &impl DescriptorField) -> Vec<&T> {
     let mut parts = Vec::new();
     value.visit(&mut |part| parts.extend(part.downcast_ref::<T>()));
     parts
@@ -67,7 +67,7 @@ macro_rules! tagged {
 
             fn read(bytes: &[u8]) -> std::result::Result<Self, $crate::catalog::codec::UnreadableField> {
                 const { assert!($crate::catalog::codec::fields::are_distinct(&[$($tag),*]), "a tag is used twice") };
-                let [$($field),*] = $crate::catalog::codec::fields::split(bytes, [$($tag),*])?;
+                let [$($field),*] = $crate::catalog::codec::fields::split_tagged_fields(bytes, [$($tag),*])?;
                 Ok($name {
                     $($field: $crate::catalog::codec::DescriptorField::read($field)?,)*
                     $($skipped: Default::default(),)?
@@ -103,7 +103,7 @@ macro_rules! tagged {
 
             fn read(bytes: &[u8]) -> std::result::Result<Self, $crate::catalog::codec::UnreadableField> {
                 const { assert!($crate::catalog::codec::fields::are_distinct(&[$($tag),+]), "a tag is used twice") };
-                match $crate::catalog::codec::fields::variant(bytes)? {
+                match $crate::catalog::codec::fields::split_variant(bytes)? {
                     $(($tag, values) => {
                         let [$($($value),+)? $($($field),+)?] = $crate::catalog::codec::fields::split_tuple(values)?;
                         Ok($name::$variant
@@ -194,7 +194,7 @@ pub fn bytes_of(value: &impl DescriptorField) -> Vec<u8> {
     bytes
 }
 
-fn write_number(mut number: u64, out: &mut Vec<u8>) {
+fn write_varint(mut number: u64, out: &mut Vec<u8>) {
     while number >= 0x80 {
         out.push(number as u8 | 0x80);
         number >>= 7;
@@ -202,7 +202,7 @@ fn write_number(mut number: u64, out: &mut Vec<u8>) {
     out.push(number as u8);
 }
 
-fn take_number(bytes: &mut &[u8]) -> Result<u64, UnreadableField> {
+fn take_varint(bytes: &mut &[u8]) -> Result<u64, UnreadableField> {
     let mut number = 0;
     for shift in (0..u64::BITS).step_by(7) {
         let byte = bytes.split_off_first().ok_or(UnreadableField)?;
@@ -214,13 +214,13 @@ fn take_number(bytes: &mut &[u8]) -> Result<u64, UnreadableField> {
     Err(UnreadableField)
 }
 
-fn write_sized(bytes: &[u8], out: &mut Vec<u8>) {
-    write_number(bytes.len() as u64, out);
+fn write_length_prefixed(bytes: &[u8], out: &mut Vec<u8>) {
+    write_varint(bytes.len() as u64, out);
     out.extend_from_slice(bytes);
 }
 
-fn take_sized<'b>(bytes: &mut &'b [u8]) -> Result<&'b [u8], UnreadableField> {
-    let length = usize::try_from(take_number(bytes)?).map_err(|_| UnreadableField)?;
+fn take_length_prefixed<'b>(bytes: &mut &'b [u8]) -> Result<&'b [u8], UnreadableField> {
+    let length = usize::try_from(take_varint(bytes)?).map_err(|_| UnreadableField)?;
     bytes.split_off(..length).ok_or(UnreadableField)
 }
 
@@ -228,30 +228,30 @@ fn take_sized<'b>(bytes: &mut &'b [u8]) -> Result<&'b [u8], UnreadableField> {
 pub fn write_field(tag: u64, value: &impl DescriptorField, out: &mut Vec<u8>) {
     let bytes = bytes_of(value);
     if !bytes.is_empty() {
-        write_number(tag, out);
-        write_sized(&bytes, out);
+        write_varint(tag, out);
+        write_length_prefixed(&bytes, out);
     }
 }
 
 /// The bytes of each field of a struct, in the order of `tags`; none for a field that is absent.
-pub fn split<const N: usize>(mut bytes: &[u8], tags: [u64; N]) -> Result<[&[u8]; N], UnreadableField> {
+pub fn split_tagged_fields<const N: usize>(mut bytes: &[u8], tags: [u64; N]) -> Result<[&[u8]; N], UnreadableField> {
     let mut fields = [&[][..]; N];
     while !bytes.is_empty() {
-        let tag = take_number(&mut bytes)?;
+        let tag = take_varint(&mut bytes)?;
         let place = tags.iter().position(|known| *known == tag).ok_or(UnreadableField)?;
-        fields[place] = take_sized(&mut bytes)?;
+        fields[place] = take_length_prefixed(&mut bytes)?;
     }
     Ok(fields)
 }
 
 /// The bytes of each value of a [`FieldTuple`].
 pub fn split_tuple<const N: usize>(bytes: &[u8]) -> Result<[&[u8]; N], UnreadableField> {
-    split(bytes, std::array::from_fn(|place| place as u64 + 1))
+    split_tagged_fields(bytes, std::array::from_fn(|place| place as u64 + 1))
 }
 
 /// The tag of an enum's variant, and the bytes of its values.
-pub fn variant(mut bytes: &[u8]) -> Result<(u64, &[u8]), UnreadableField> {
-    let tag = if bytes.is_empty() { 0 } else { take_number(&mut bytes)? };
+pub fn split_variant(mut bytes: &[u8]) -> Result<(u64, &[u8]), UnreadableField> {
+    let tag = if bytes.is_empty() { 0 } else { take_varint(&mut bytes)? };
     Ok((tag, bytes))
 }
 
@@ -287,7 +287,7 @@ impl FieldTuple {
     /// Appends the variant of an enum that holds these values.
     pub fn write_as_variant(self, tag: u64, out: &mut Vec<u8>) {
         if tag != 0 || !self.bytes.is_empty() {
-            write_number(tag, out);
+            write_varint(tag, out);
         }
         out.extend(self.bytes);
     }
@@ -296,12 +296,12 @@ impl FieldTuple {
 impl DescriptorField for u64 {
     fn write(&self, out: &mut Vec<u8>) {
         if *self != 0 {
-            write_number(*self, out);
+            write_varint(*self, out);
         }
     }
 
     fn read(bytes: &[u8]) -> Result<u64, UnreadableField> {
-        match variant(bytes)? {
+        match split_variant(bytes)? {
             (number, []) => Ok(number),
             _ => Err(UnreadableField),
         }
@@ -409,13 +409,13 @@ impl<T: DescriptorField> DescriptorField for Option<T> {
 
 impl<T: DescriptorField> DescriptorField for Vec<T> {
     fn write(&self, out: &mut Vec<u8>) {
-        self.iter().for_each(|element| write_sized(&bytes_of(element), out));
+        self.iter().for_each(|element| write_length_prefixed(&bytes_of(element), out));
     }
 
     fn read(mut bytes: &[u8]) -> Result<Vec<T>, UnreadableField> {
         let mut elements = Vec::new();
         while !bytes.is_empty() {
-            elements.push(T::read(take_sized(&mut bytes)?)?);
+            elements.push(T::read(take_length_prefixed(&mut bytes)?)?);
         }
         Ok(elements)
     }

@@ -17,36 +17,37 @@ use super::access::role::{MembershipLimits, Ownership, RoleRecord};
 use bincode::config::{self, Configuration, Limit, LittleEndian, Varint};
 use bincode::{Decode, Encode};
 pub(crate) use fields::tagged;
-pub use fields::{DescriptorField, UnreadableField, change_parts, parts_of};
+pub use fields::{DescriptorField, UnreadableField, change_parts, collect_parts};
 use quorate_types::Type;
 use quorate_types::error::{Error, Result, SqlState};
 use std::any::Any;
 use std::sync::Arc;
 
-const POSITIONAL: u8 = 1;
-const TAGGED: u8 = 2;
-const WITH_LIMITS: u8 = 2;
+const FORMAT_POSITIONAL: u8 = 1;
+const FORMAT_TAGGED: u8 = 2;
+const FORMAT_WITH_MEMBERSHIP_OPTIONS: u8 = 2;
 
 /// Maximum bytes of a descriptor or record.
-const MAX_BYTES: usize = 16 << 20;
+const MAX_DESCRIPTOR_BYTES: usize = 16 << 20;
 
-const BINCODE: Configuration<LittleEndian, Varint, Limit<MAX_BYTES>> = config::standard().with_limit::<MAX_BYTES>();
+const BINCODE_CONFIG: Configuration<LittleEndian, Varint, Limit<MAX_DESCRIPTOR_BYTES>> =
+    config::standard().with_limit::<MAX_DESCRIPTOR_BYTES>();
 
 fn encode(value: &impl Encode) -> Result<Vec<u8>> {
-    bincode::encode_to_vec(value, BINCODE)
+    bincode::encode_to_vec(value, BINCODE_CONFIG)
         .map_err(|error| Error::internal("a catalog entry cannot be encoded").with_source(error))
 }
 
 fn decode<T: Decode<()>>(bytes: &[u8]) -> Result<T, UnreadableField> {
-    match bincode::decode_from_slice(bytes, BINCODE) {
+    match bincode::decode_from_slice(bytes, BINCODE_CONFIG) {
         Ok((value, read)) if read == bytes.len() => Ok(value),
         _ => Err(UnreadableField),
     }
 }
 
-fn stored(format: u8, bytes: &[u8]) -> Result<Vec<u8>> {
-    if bytes.len() > MAX_BYTES {
-        let message = format!("a definition is limited to {} MiB", MAX_BYTES >> 20);
+fn with_format_byte(format: u8, bytes: &[u8]) -> Result<Vec<u8>> {
+    if bytes.len() > MAX_DESCRIPTOR_BYTES {
+        let message = format!("a definition is limited to {} MiB", MAX_DESCRIPTOR_BYTES >> 20);
         return Err(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message));
     }
     Ok([&[format], bytes].concat())
@@ -56,16 +57,16 @@ impl DescriptorField for Type {
     fn write(&self, out: &mut Vec<u8>) {
         (self.oid(), self.typmod()).write(out);
         if self.has_named() {
-            fields::write_field(DEFINITION_TAG, &Definition(self.clone()), out);
+            fields::write_field(TYPE_DEFINITION_TAG, &TypeDefinition(self.clone()), out);
         }
     }
 
     fn read(bytes: &[u8]) -> Result<Type, UnreadableField> {
-        match fields::split(bytes, [1, 2, DEFINITION_TAG])? {
+        match fields::split_tagged_fields(bytes, [1, 2, TYPE_DEFINITION_TAG])? {
             [oid, typmod, []] => {
                 Type::from_oid(DescriptorField::read(oid)?, DescriptorField::read(typmod)?).ok_or(UnreadableField)
             }
-            [_, _, definition] => Definition::read(definition).map(|Definition(ty)| ty),
+            [_, _, definition] => TypeDefinition::read(definition).map(|TypeDefinition(ty)| ty),
         }
     }
 
@@ -83,25 +84,25 @@ impl DescriptorField for Type {
 }
 
 /// The tag of the definition that follows the OID and modifier of a named or composite type.
-const DEFINITION_TAG: u64 = 3;
+const TYPE_DEFINITION_TAG: u64 = 3;
 
-struct Definition(Type);
+struct TypeDefinition(Type);
 
-impl DescriptorField for Definition {
+impl DescriptorField for TypeDefinition {
     fn write(&self, out: &mut Vec<u8>) {
         // Encoding a type into a vector cannot fail.
         out.extend(encode(&self.0).unwrap_or_default());
     }
 
-    fn read(bytes: &[u8]) -> Result<Definition, UnreadableField> {
-        decode(bytes).map(Definition)
+    fn read(bytes: &[u8]) -> Result<TypeDefinition, UnreadableField> {
+        decode(bytes).map(TypeDefinition)
     }
 }
 
 impl Descriptor {
     /// The stored bytes.
     pub fn to_bytes(&self) -> Result<Vec<u8>> {
-        stored(TAGGED, &fields::bytes_of(self))
+        with_format_byte(FORMAT_TAGGED, &fields::bytes_of(self))
     }
 
     /// Removes everything that nodes of cluster version 4 cannot read. Its SQL then misses the same renames as in that
@@ -110,7 +111,7 @@ impl Descriptor {
     #[must_use]
     pub fn limit_to_version_4(&mut self) -> bool {
         change_parts(self, &mut super::StoredSql::limit_to_version_4);
-        if !version4::knows_all_of(self) {
+        if !version4::can_read_descriptor(self) {
             return false;
         }
         match self {
@@ -126,33 +127,33 @@ impl Descriptor {
         std::iter::once(&mut table.primary).chain(&mut table.indexes).for_each(|index| index.options.clear());
         let (columns, mut is_possible) = (&table.columns, true);
         for index in std::iter::once(&mut table.primary).chain(&mut table.indexes).filter(|index| index.has_shapes) {
-            let is_plain = |id| columns.iter().any(|it| it.id == id && !quorate_types::row::has_shapes(&it.ty));
+            let is_plain = |id| columns.iter().any(|it| it.id == id && !quorate_types::row::may_contain_arrays(&it.ty));
             is_possible &= index.method.is_inverted() || index.columns.iter().all(|key| is_plain(key.column));
             index.has_shapes = false;
         }
         if let Some(partitioning) = table.partitioning.as_mut().filter(|it| it.is_exact).map(std::sync::Arc::make_mut) {
             partitioning.is_exact = false;
-            is_possible &= partitioning.follows_comparisons();
+            is_possible &= partitioning.can_prune_by_comparison();
         }
         is_possible
     }
 
     /// The bytes that 0.2.0 reads; `None` if the descriptor holds anything that 0.2.0 does not know.
     pub fn to_format1(&self) -> Option<Vec<u8>> {
-        stored(POSITIONAL, &format1::from_tagged(&fields::bytes_of(self))?).ok()
+        with_format_byte(FORMAT_POSITIONAL, &format1::from_tagged(&fields::bytes_of(self))?).ok()
     }
 
     /// Reads stored bytes of either format; XX001 if they are none of ours.
     pub fn from_bytes(bytes: &[u8]) -> Result<Descriptor> {
         let read = match bytes {
-            [TAGGED, rest @ ..] => Descriptor::read(rest),
-            [POSITIONAL, rest @ ..] => format1::to_tagged(rest).and_then(|tagged| Descriptor::read(&tagged)),
+            [FORMAT_TAGGED, rest @ ..] => Descriptor::read(rest),
+            [FORMAT_POSITIONAL, rest @ ..] => format1::to_tagged(rest).and_then(|tagged| Descriptor::read(&tagged)),
             _ => Err(UnreadableField),
         };
         let mut descriptor =
             read.map_err(|UnreadableField| Error::new(SqlState::DATA_CORRUPTED, "a catalog descriptor is damaged"))?;
         if let Descriptor::Role(role) = &mut descriptor {
-            role.record = RoleRecord::unwritten(role.superuser);
+            role.record = RoleRecord::legacy_default(role.superuser);
         }
         if let Descriptor::Table(table) = &mut descriptor
             && let Some(partitioning) = table.partitioning.as_mut().and_then(Arc::get_mut)
@@ -181,23 +182,25 @@ impl OwnershipRecord {
         if let OwnershipRecord::Role(record) = self {
             let limits = Vec::from_iter(record.member_of.iter().map(|membership| membership.limits));
             if limits.iter().any(|limits| *limits != MembershipLimits::default()) {
-                return stored(WITH_LIMITS, &encode(&(record, limits))?);
+                return with_format_byte(FORMAT_WITH_MEMBERSHIP_OPTIONS, &encode(&(record, limits))?);
             }
         }
-        stored(POSITIONAL, &encode(self)?)
+        with_format_byte(FORMAT_POSITIONAL, &encode(self)?)
     }
 
     /// Reads stored bytes; XX001 if they are none of ours.
     pub fn from_bytes(bytes: &[u8]) -> Result<OwnershipRecord> {
         let record = match bytes {
-            [POSITIONAL, rest @ ..] => decode(rest),
-            [WITH_LIMITS, rest @ ..] => decode(rest).and_then(OwnershipRecord::with_limits),
+            [FORMAT_POSITIONAL, rest @ ..] => decode(rest),
+            [FORMAT_WITH_MEMBERSHIP_OPTIONS, rest @ ..] => {
+                decode(rest).and_then(OwnershipRecord::with_membership_options)
+            }
             _ => Err(UnreadableField),
         };
         record.map_err(|UnreadableField| Error::new(SqlState::DATA_CORRUPTED, "a record of rights is damaged"))
     }
 
-    fn with_limits(
+    fn with_membership_options(
         (mut record, limits): (RoleRecord, Vec<MembershipLimits>),
     ) -> Result<OwnershipRecord, UnreadableField> {
         if limits.len() != record.member_of.len() {
@@ -275,7 +278,7 @@ mod tests {
         // As 0.1.0 has written it.
         assert_eq!(bytes, [1, 4, 251, 0x2a, 0x4e, 3, b'a', b'p', b'p', 1, 0, 0]);
         let Descriptor::Role(read) = Descriptor::from_bytes(&bytes).unwrap() else { panic!() };
-        assert_eq!(read, Role { record: RoleRecord::unwritten(false), ..role.clone() });
+        assert_eq!(read, Role { record: RoleRecord::legacy_default(false), ..role.clone() });
         let record = OwnershipRecord::Role(role.record);
         assert_eq!(OwnershipRecord::from_bytes(&record.to_bytes().unwrap()).unwrap(), record);
     }

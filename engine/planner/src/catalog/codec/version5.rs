@@ -1,13 +1,13 @@
 //! The parts of descriptors that nodes of cluster version 5 lack: those of PostgreSQL 16 to 18, and groups.
 
-use super::parts_of;
+use super::collect_parts;
 use crate::catalog::access::acl::Rights;
-use crate::catalog::access::rights::MAINTAINER;
+use crate::catalog::access::rights::MAINTAIN_ROLE;
 use crate::catalog::stored::SyntaxVersion;
 use crate::catalog::{Column, Descriptor, RoleRecord, StoredSql, Table};
 use quorate_types::{Collation, Type, newer};
 
-const LATER_FUNCTIONS: &[&str] = &[
+const FUNCTIONS_AFTER_VERSION5: &[&str] = &[
     "inet_client_port",
     "inet_server_addr",
     "mxid_age",
@@ -38,14 +38,16 @@ impl Descriptor {
         };
         let is_newer = |ty: &Type| ty.any_part(&|part| part.collation() == Some(Collation::C_UTF8));
         knows_own
-            && parts_of::<StoredSql>(self).into_iter().all(|text| text.addition() < SyntaxVersion::OfVersion6)
-            && !parts_of::<Type>(self).into_iter().any(is_newer)
+            && collect_parts::<StoredSql>(self)
+                .into_iter()
+                .all(|text| text.syntax_version() < SyntaxVersion::OfVersion6)
+            && !collect_parts::<Type>(self).into_iter().any(is_newer)
     }
 }
 
 /// Whether these nodes have the function that is declared under this name, provided that they have its types.
 pub(crate) fn knows_function(name: &str) -> bool {
-    !LATER_FUNCTIONS.contains(&name)
+    !FUNCTIONS_AFTER_VERSION5.contains(&name)
 }
 
 /// Whether these nodes have the system table with this OID.
@@ -55,11 +57,11 @@ pub(crate) fn knows_system_table(oid: u32) -> bool {
 
 fn knows_table(table: &Table) -> bool {
     let is_newer = |column: &Column| {
-        column.is_virtual || column.missing_value().is_ok_and(|value| newer::is_value(&value, &column.ty))
+        column.is_virtual || column.missing_value().is_ok_and(|value| newer::contains_newer_value(&value, &column.ty))
     };
     let mut keys = table.all_indexes().flat_map(|index| &index.columns);
     table.group.is_none()
-        && !table.has_stamps()
+        && !table.has_xmin_stamps()
         && table.switches.is_empty()
         && !table.columns.iter().any(is_newer)
         && !table.checks.iter().any(|check| check.is_not_null)
@@ -68,5 +70,5 @@ fn knows_table(table: &Table) -> bool {
 
 fn knows_role(role: &RoleRecord) -> bool {
     let mut granted = role.defaults.iter().flat_map(|default| &default.acl.0);
-    !granted.any(|item| item.rights.has(Rights::MAINTAIN)) && role.member_of.iter().all(|it| it.role != MAINTAINER)
+    !granted.any(|item| item.rights.has(Rights::MAINTAIN)) && role.member_of.iter().all(|it| it.role != MAINTAIN_ROLE)
 }

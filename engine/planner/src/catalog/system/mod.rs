@@ -16,11 +16,11 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
 pub use facts::{
-    StorageForm, argument_types, btree_class, collations, description, equal_operator, extension_of_member, fixed_rows,
-    fixed_value, form, function_name, functions_named, has_operator, io_function, member_rows, members_named,
-    operator_of, own_operator, pseudo_type, pseudo_type_name,
+    TypeStorageInfo, argument_types, btree_class, collations, description, equal_operator, extension_of_member,
+    fixed_rows, fixed_value, function_name, functions_named, has_operator, io_function, member_rows, members_named,
+    operator_of, pseudo_type, pseudo_type_name, same_type_operator, type_storage_info,
 };
-pub use refused::refusal;
+pub use refused::unsupported_relation_error;
 
 /// Name of the schema of PostgreSQL's own tables.
 pub const PG_CATALOG: &str = "pg_catalog";
@@ -31,20 +31,20 @@ pub const INFORMATION_SCHEMA: &str = "information_schema";
 /// The id of `information_schema`.
 pub const INFORMATION_SCHEMA_ID: SchemaId = SchemaId(12_499);
 /// Name of the schema of our own tables.
-pub const QUORATE: &str = "quorate";
+pub const QUORATE_SCHEMA: &str = "quorate";
 /// The id of the schema `quorate`.
-pub const QUORATE_ID: SchemaId = SchemaId(12_799);
+pub const QUORATE_SCHEMA_ID: SchemaId = SchemaId(12_799);
 
 /// OID of `pg_namespace`, by which others refer to schemas.
-pub const NAMESPACE_CLASS: u32 = 2_615;
+pub const PG_NAMESPACE_OID: u32 = 2_615;
 /// OID of `plpgsql`, the one extension that tools expect in every database. The schema `quorate` is listed as its member, so that
 /// pg_dump leaves it out.
 pub const PLPGSQL_OID: u32 = 12_798;
 /// The role that stands for the owner of the current database. It owns the schema `public`.
-pub const DATABASE_OWNER: u32 = 6_171;
+pub const DATABASE_OWNER_OID: u32 = 6_171;
 
 /// PostgreSQL's predefined roles, by id. `pg_monitor` is a member of those whose names say what it may read.
-const ROLES: [(u32, &str); 13] = [
+const PREDEFINED_ROLES: [(u32, &str); 13] = [
     (3_373, "pg_monitor"),
     (3_374, "pg_read_all_settings"),
     (3_375, "pg_read_all_stats"),
@@ -54,16 +54,16 @@ const ROLES: [(u32, &str); 13] = [
     (4_569, "pg_read_server_files"),
     (4_570, "pg_write_server_files"),
     (4_571, "pg_execute_server_program"),
-    (DATABASE_OWNER, "pg_database_owner"),
+    (DATABASE_OWNER_OID, "pg_database_owner"),
     (6_181, "pg_read_all_data"),
     (6_182, "pg_write_all_data"),
-    (super::access::rights::MAINTAINER.0, "pg_maintain"),
+    (super::access::rights::MAINTAIN_ROLE.0, "pg_maintain"),
 ];
 
 /// The roles that every cluster has.
 pub fn roles() -> impl Iterator<Item = Role> {
     let membership = |id| Membership::new(RoleId(id), POSTGRES_ROLE);
-    ROLES.iter().map(move |(id, name)| {
+    PREDEFINED_ROLES.iter().map(move |(id, name)| {
         let member_of = if *name == "pg_monitor" { [3_374, 3_375, 3_377].map(membership).to_vec() } else { Vec::new() };
         let record = RoleRecord { member_of, ..RoleRecord::default() };
         Role { id: RoleId(*id), name: (*name).to_owned(), login: false, superuser: false, verifier: None, record }
@@ -71,7 +71,7 @@ pub fn roles() -> impl Iterator<Item = Role> {
 }
 
 const SCHEMAS: [(SchemaId, &str); 3] =
-    [(PG_CATALOG_ID, PG_CATALOG), (INFORMATION_SCHEMA_ID, INFORMATION_SCHEMA), (QUORATE_ID, QUORATE)];
+    [(PG_CATALOG_ID, PG_CATALOG), (INFORMATION_SCHEMA_ID, INFORMATION_SCHEMA), (QUORATE_SCHEMA_ID, QUORATE_SCHEMA)];
 
 /// A system table.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -106,40 +106,40 @@ pub fn sequence_table(sequence: &Sequence) -> VirtualTable {
 }
 
 /// The id of a row type is derived from its relation's, and is above all ids that objects are given.
-const ROW_TYPE: u32 = 0x4000_0000;
-const ROW_ARRAY_TYPE: u32 = 0x6000_0000;
+const ROW_TYPE_OID_BITS: u32 = 0x4000_0000;
+const ROW_ARRAY_TYPE_OID_BITS: u32 = 0x6000_0000;
 
 /// The OID of the type of a relation's rows.
 pub fn row_type(relation: u32) -> u32 {
-    ROW_TYPE | relation
+    ROW_TYPE_OID_BITS | relation
 }
 
 /// The OID of the type of arrays of a relation's rows.
 pub fn row_array_type(relation: u32) -> u32 {
-    ROW_ARRAY_TYPE | relation
+    ROW_ARRAY_TYPE_OID_BITS | relation
 }
 
 /// The relation to whose rows a type belongs, and whether it is the type of arrays of them.
 pub fn relation_of_type(ty: u32) -> Option<(u32, bool)> {
     match ty & 0xe000_0000 {
-        ROW_TYPE => Some((ty & !ROW_TYPE, false)),
-        ROW_ARRAY_TYPE => Some((ty & !ROW_ARRAY_TYPE, true)),
+        ROW_TYPE_OID_BITS => Some((ty & !ROW_TYPE_OID_BITS, false)),
+        ROW_ARRAY_TYPE_OID_BITS => Some((ty & !ROW_ARRAY_TYPE_OID_BITS, true)),
         _ => None,
     }
 }
 
-struct Registry {
+struct SystemTableRegistry {
     by_name: BTreeMap<(SchemaId, &'static str), Arc<VirtualTable>>,
     by_oid: BTreeMap<u32, Arc<VirtualTable>>,
 }
 
-static REGISTRY: LazyLock<Registry> = LazyLock::new(|| {
+static REGISTRY: LazyLock<SystemTableRegistry> = LazyLock::new(|| {
     let lists = [
         (PG_CATALOG_ID, pg_catalog::TABLES),
         (INFORMATION_SCHEMA_ID, information_schema::TABLES),
-        (QUORATE_ID, cluster::TABLES),
+        (QUORATE_SCHEMA_ID, cluster::TABLES),
     ];
-    let mut registry = Registry { by_name: BTreeMap::new(), by_oid: BTreeMap::new() };
+    let mut registry = SystemTableRegistry { by_name: BTreeMap::new(), by_oid: BTreeMap::new() };
     for (schema, lines) in lists {
         for table in lines.iter().filter_map(|line| read(schema, line)).map(Arc::new) {
             registry.by_oid.insert(table.oid, table.clone());
@@ -211,7 +211,7 @@ mod tests {
         for (schema, lines) in [
             (PG_CATALOG_ID, pg_catalog::TABLES),
             (INFORMATION_SCHEMA_ID, information_schema::TABLES),
-            (QUORATE_ID, cluster::TABLES),
+            (QUORATE_SCHEMA_ID, cluster::TABLES),
         ] {
             for line in lines {
                 assert!(read(schema, line).is_some(), "{line}");

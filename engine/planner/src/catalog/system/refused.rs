@@ -3,28 +3,28 @@
 use super::{INFORMATION_SCHEMA, PG_CATALOG};
 use quorate_types::error::Error;
 
-const OF_MEMORY: &str = "Read quorate.memory.";
-const OF_TRANSACTION: &str = "Read pg_stat_user_tables, which counts the work of open transactions too.";
-const OF_FEATURES: &str = "The page \"SQL\" of the manual lists what is supported.";
+const MEMORY_HINT: &str = "Read quorate.memory.";
+const TRANSACTION_STATS_HINT: &str = "Read pg_stat_user_tables, which counts the work of open transactions too.";
+const FEATURES_HINT: &str = "The page \"SQL\" of the manual lists what is supported.";
 
 /// Schema, name and hint.
-const REFUSED: [(&str, &str, &str); 11] = [
-    (PG_CATALOG, "pg_backend_memory_contexts", OF_MEMORY),
+const UNSUPPORTED_RELATIONS: [(&str, &str, &str); 11] = [
+    (PG_CATALOG, "pg_backend_memory_contexts", MEMORY_HINT),
     (PG_CATALOG, "pg_config", "Call version(); Quorate is one program, and has no directories of an installation."),
     (PG_CATALOG, "pg_hba_file_rules", "There is no such file. Clients on other machines need a password and TLS."),
-    (PG_CATALOG, "pg_shmem_allocations", OF_MEMORY),
-    (PG_CATALOG, "pg_stat_xact_all_tables", OF_TRANSACTION),
-    (PG_CATALOG, "pg_stat_xact_sys_tables", OF_TRANSACTION),
-    (PG_CATALOG, "pg_stat_xact_user_tables", OF_TRANSACTION),
+    (PG_CATALOG, "pg_shmem_allocations", MEMORY_HINT),
+    (PG_CATALOG, "pg_stat_xact_all_tables", TRANSACTION_STATS_HINT),
+    (PG_CATALOG, "pg_stat_xact_sys_tables", TRANSACTION_STATS_HINT),
+    (PG_CATALOG, "pg_stat_xact_user_tables", TRANSACTION_STATS_HINT),
     (PG_CATALOG, "pg_statistic", "Read pg_stats."),
-    (INFORMATION_SCHEMA, "sql_features", OF_FEATURES),
-    (INFORMATION_SCHEMA, "sql_parts", OF_FEATURES),
+    (INFORMATION_SCHEMA, "sql_features", FEATURES_HINT),
+    (INFORMATION_SCHEMA, "sql_parts", FEATURES_HINT),
     (INFORMATION_SCHEMA, "sql_sizing", "The page \"Limits\" of the manual lists the maximum sizes."),
 ];
 
 /// The error for a relation that was not found, if it is one of these. A name without a schema is looked for in `pg_catalog`.
-pub fn refusal(schema: Option<&str>, name: &str) -> Option<Error> {
+pub fn unsupported_relation_error(schema: Option<&str>, name: &str) -> Option<Error> {
     let schema = schema.unwrap_or(PG_CATALOG);
-    let (.., hint) = REFUSED.iter().find(|known| (known.0, known.1) == (schema, name))?;
+    let (.., hint) = UNSUPPORTED_RELATIONS.iter().find(|known| (known.0, known.1) == (schema, name))?;
     Some(Error::unsupported(format!("the system relation \"{name}\" is not supported"), *hint))
 }

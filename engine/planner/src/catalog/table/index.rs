@@ -2,9 +2,9 @@
 
 use crate::catalog::codec::tagged;
 use crate::catalog::{ColumnId, Index, IndexColumn, StoredSql, Table};
-use quorate_function::inverted::TermClass;
+use quorate_function::inverted::TermOpClass;
 use quorate_types::{Collation, collation};
-use quorate_vector::{Metric, Precision};
+use quorate_vector::{DistanceMetric, Precision};
 
 /// When a constraint is checked.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -152,7 +152,7 @@ impl ExclusionOperator {
 /// The keys of the one more entry that a row has in some inverted indexes, by position. It lets a search for the
 /// bookings of one room at one time read neither other rooms nor other times.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct GroupingKeys {
+pub struct InvertedIndexGrouping {
     /// Rows with equal values in these keys form a group.
     pub equal: Vec<usize>,
     /// The key whose terms order a group.
@@ -164,7 +164,7 @@ pub struct GroupingKeys {
 pub struct VectorKey {
     pub precision: Precision,
     /// The measure of the class's operator: `L2`, `NegativeInnerProduct` or `Cosine`.
-    pub metric: Metric,
+    pub metric: DistanceMetric,
     pub dimensions: usize,
     /// The number of rows above which a cell is split.
     pub cell_size: usize,
@@ -172,9 +172,9 @@ pub struct VectorKey {
 
 impl VectorKey {
     /// The name of the option that sets [`VectorKey::cell_size`].
-    pub const CELL_SIZE: &str = "cell_size";
+    pub const CELL_SIZE_OPTION: &str = "cell_size";
     /// The least and the greatest value of that option.
-    pub const CELL_SIZES: (i32, i32) = (8, 1_024);
+    pub const CELL_SIZE_BOUNDS: (i32, i32) = (8, 1_024);
     const DEFAULT_CELL_SIZE: i32 = 256;
 }
 
@@ -196,10 +196,10 @@ tagged! { struct KeyExpression { 1 name, 2 sql } }
 
 impl IndexColumn {
     /// The column of a key that is an expression, as in `pg_index.indkey`.
-    pub const EXPRESSION: ColumnId = ColumnId(0);
+    pub const EXPRESSION_COLUMN_ID: ColumnId = ColumnId(0);
 
     /// The collation whose sort keys stand for the values in entries. The classes for LIKE order by bytes.
-    pub fn language(&self) -> Option<Collation> {
+    pub fn sort_key_collation(&self) -> Option<Collation> {
         let defined = || Collation::defined(self.collation, collation::CollationRules(self.rules));
         let collation = if self.rules == 0 { Collation::from_oid(self.collation)? } else { defined() };
         Some(collation).filter(|collation| collation.is_linguistic() && self.class == 0)
@@ -212,7 +212,7 @@ impl IndexColumn {
     }
 
     /// Whether strings that differ may have the same key.
-    pub fn is_inexact(&self) -> bool {
+    pub fn is_nondeterministic(&self) -> bool {
         !collation::CollationRules(self.rules).is_deterministic()
     }
 
@@ -226,46 +226,47 @@ impl Index {
     /// The keys, each with its expression unless it is a column.
     pub fn keys(&self) -> impl Iterator<Item = (&IndexColumn, Option<&KeyExpression>)> {
         let mut expressions = self.expressions.iter();
-        self.columns
-            .iter()
-            .map(move |key| (key, if key.column == IndexColumn::EXPRESSION { expressions.next() } else { None }))
+        self.columns.iter().map(move |key| {
+            (key, if key.column == IndexColumn::EXPRESSION_COLUMN_ID { expressions.next() } else { None })
+        })
     }
 
     /// The expressions and the predicate.
-    pub fn texts(&self) -> impl Iterator<Item = &StoredSql> {
+    pub fn stored_sql(&self) -> impl Iterator<Item = &StoredSql> {
         self.expressions.iter().map(|key| &key.sql).chain(&self.predicate)
     }
 
     /// Mutable access to the expressions and the predicate.
-    pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut StoredSql> {
+    pub fn stored_sql_mut(&mut self) -> impl Iterator<Item = &mut StoredSql> {
         self.expressions.iter_mut().map(|key| &mut key.sql).chain(&mut self.predicate)
     }
 
     /// The grouping of an inverted index that excludes rows, or that has both plain keys and intervals.
-    pub fn grouping(&self) -> Option<GroupingKeys> {
+    pub fn grouping(&self) -> Option<InvertedIndexGrouping> {
         if !self.method.is_inverted() {
             return None;
         }
-        let class = |at: usize| self.columns[at].terms();
+        let class = |at: usize| self.columns[at].term_class();
         let (all, clash) = (0..self.columns.len(), |at: usize| self.exclusion.get(at).copied());
         let is_equal =
-            |at: &usize| clash(*at).map_or(class(*at) == Some(TermClass::Plain), |it| it == ExclusionOperator::Equal);
+            |at: &usize| clash(*at).map_or(class(*at) == Some(TermOpClass::Plain), |it| it == ExclusionOperator::Equal);
         let (equal, others): (Vec<usize>, Vec<usize>) = all.partition(is_equal);
         let is_interval = |at: &&usize| {
-            matches!(class(**at), Some(TermClass::Range | TermClass::Network))
+            matches!(class(**at), Some(TermOpClass::Range | TermOpClass::Network))
                 && clash(**at) != Some(ExclusionOperator::Unequal)
         };
         let interval = others.iter().find(is_interval);
         let is_grouped = !self.exclusion.is_empty() || interval.is_some() && !equal.is_empty();
-        is_grouped.then(|| GroupingKeys { equal, ordering: interval.or(others.first()).copied() })
+        is_grouped.then(|| InvertedIndexGrouping { equal, ordering: interval.or(others.first()).copied() })
     }
 
     /// The only key of a vector index; `None` for other indexes.
     pub fn vector_key(&self) -> Option<VectorKey> {
         let key = self.columns.first().filter(|_| self.method.is_vector())?;
         let (precision, metric) = key.operator_class()?.distance()?;
-        let (least, most) = VectorKey::CELL_SIZES;
-        let cell_size = self.option(VectorKey::CELL_SIZE).unwrap_or(VectorKey::DEFAULT_CELL_SIZE).clamp(least, most);
+        let (least, most) = VectorKey::CELL_SIZE_BOUNDS;
+        let cell_size =
+            self.option(VectorKey::CELL_SIZE_OPTION).unwrap_or(VectorKey::DEFAULT_CELL_SIZE).clamp(least, most);
         Some(VectorKey { precision, metric, dimensions: self.dimensions as usize, cell_size: cell_size as usize })
     }
 
@@ -284,42 +285,43 @@ impl Index {
 
     /// Whether it can hold the rows as their primary key. Two rows may share a deferrable key for a while, and the keys of rows
     /// must not depend on the version of a collation. Otherwise the rows get a hidden id.
-    pub fn can_hold_rows(&self) -> bool {
-        !self.deferral.is_deferrable() && !self.columns.iter().any(IndexColumn::is_inexact)
+    pub fn can_be_primary_index(&self) -> bool {
+        !self.deferral.is_deferrable() && !self.columns.iter().any(IndexColumn::is_nondeterministic)
     }
 
     /// Whether entries hold sort keys.
     pub fn is_collated(&self) -> bool {
-        self.columns.iter().any(|key| key.collation != 0 && key.language().is_some())
+        self.columns.iter().any(|key| key.collation != 0 && key.sort_key_collation().is_some())
     }
 
     /// Whether this build would make other entries than the index has. It is then neither read nor written.
     pub fn is_stale(&self) -> bool {
         match self.key_version {
             0 => false,
-            version if self.method.is_inverted() => version != quorate_function::inverted::TERMS_VERSION,
+            version if self.method.is_inverted() => version != quorate_function::inverted::TERM_FORMAT_VERSION,
             version if self.method.is_vector() => version != quorate_vector::INDEX_VERSION,
-            version => version != collation::KEY_VERSION || !collation::HAS_LOCALES,
+            version => version != collation::SORT_KEY_VERSION || !collation::HAS_LOCALES,
         }
     }
 
     /// Whether SQL is evaluated to find the entry of a row.
     pub fn is_computed(&self) -> bool {
-        self.texts().next().is_some()
+        self.stored_sql().next().is_some()
     }
 
     /// The columns that the entry of a row depends on, besides those of the primary index; ascending.
     pub fn used_columns(&self) -> Vec<ColumnId> {
-        let keys = self.columns.iter().map(|key| key.column).filter(|column| *column != IndexColumn::EXPRESSION);
+        let keys =
+            self.columns.iter().map(|key| key.column).filter(|column| *column != IndexColumn::EXPRESSION_COLUMN_ID);
         let mut columns: Vec<ColumnId> =
-            keys.chain(self.include.iter().copied()).chain(self.texts().flat_map(StoredSql::columns)).collect();
+            keys.chain(self.include.iter().copied()).chain(self.stored_sql().flat_map(StoredSql::columns)).collect();
         columns.sort_unstable();
         columns.dedup();
         columns
     }
 
     /// Whether it refuses a row because of another one.
-    pub fn keeps_rows_out(&self) -> bool {
+    pub fn is_unique_or_exclusion(&self) -> bool {
         self.unique || !self.exclusion.is_empty()
     }
 
@@ -379,9 +381,9 @@ impl Table {
     }
 
     /// The positions of the INCLUDE columns that the entries of an index hold: those whose values decode exactly.
-    pub fn included_places(&self, index: &Index) -> Vec<usize> {
+    pub fn included_positions(&self, index: &Index) -> Vec<usize> {
         let held = index.include.iter().filter(|_| index.method.is_ordered());
-        let places = held.filter_map(|column| self.place(*column));
-        places.filter(|place| quorate_types::row::is_exact_in_key(&self.columns[*place].ty)).collect()
+        let places = held.filter_map(|column| self.column_position(*column));
+        places.filter(|place| quorate_types::row::round_trips_through_key(&self.columns[*place].ty)).collect()
     }
 }

@@ -37,7 +37,7 @@ tagged! { struct TableLinks { 1 revision, 2 has_bounds_below, 3 bound, 4 partiti
 
 impl Table {
     /// The table as it is stored.
-    pub fn without_lists(&self) -> Table {
+    pub fn without_derived_lists(&self) -> Table {
         let mut table = self.clone();
         if table.links.revision > 0 {
             table.referenced_by.retain(|reference| reference.suspended);
@@ -50,7 +50,7 @@ impl Table {
     }
 
     /// Sets the revision of a table that replaces `before`.
-    pub fn revise(&mut self, before: &Table) {
+    pub fn update_revision(&mut self, before: &Table) {
         fn partitions(table: &Table) -> Option<&[Arc<Partition>]> {
             table.partitioning.as_ref().map(|partitioning| partitioning.partitions())
         }
@@ -82,7 +82,7 @@ pub(in crate::catalog) struct LinkAdditions {
 }
 
 /// The tables whose lists change when the tables `gone` are replaced by those `read`.
-pub(in crate::catalog) fn additions<'t>(
+pub(in crate::catalog) fn compute_link_additions<'t>(
     gone: impl Iterator<Item = &'t Table>,
     read: impl Iterator<Item = &'t Table>,
 ) -> BTreeMap<TableId, LinkAdditions> {
@@ -108,7 +108,7 @@ pub(in crate::catalog) fn additions<'t>(
 impl LinkAdditions {
     /// The table with its lists: these entries, and those of its version `before` that come from tables which were not read again.
     /// `None` if it stores them itself.
-    pub(in crate::catalog) fn complete(
+    pub(in crate::catalog) fn apply_to_table(
         self,
         table: &Table,
         before: Option<&Table>,

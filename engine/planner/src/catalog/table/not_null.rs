@@ -24,7 +24,7 @@ impl Table {
 
     /// Whether new rows must have a value in the column of this name.
     pub fn refuses_nulls_in(&self, name: &str) -> bool {
-        let column = self.place_of_name(name).map(|place| &self.columns[place]);
+        let column = self.position_of_name(name).map(|place| &self.columns[place]);
         column.is_some_and(|column| !column.nullable || self.pending_not_null(column.id).is_some())
     }
 

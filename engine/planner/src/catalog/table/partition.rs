@@ -14,13 +14,13 @@
 use crate::catalog::codec::tagged;
 use crate::catalog::depend::uses_of_sql;
 use crate::catalog::{
-    CatalogView, ColumnId, Dependency, DependencyKind, ForeignKey, IncomingForeignKey, Index, Object, StoredSql, Table,
-    TableId,
+    CatalogView, ColumnId, Dependency, DependencyKind, ForeignKey, IncomingForeignKey, Index, ObjectAddress, StoredSql,
+    Table, TableId,
 };
 use crate::parser::PartitionStrategy;
-use quorate_function::partition::{hash_of_key, hash_of_spellings};
+use quorate_function::partition::{hash_of_key, legacy_hash_of_key};
 use quorate_sort::IndirectSort;
-use quorate_types::collation::{CollationRules, HAS_LOCALES, KEY_VERSION};
+use quorate_types::collation::{CollationRules, HAS_LOCALES, SORT_KEY_VERSION};
 use quorate_types::error::Result;
 use quorate_types::{Collation, Type, Value, row};
 use std::collections::BTreeSet;
@@ -41,34 +41,34 @@ pub struct Partitioning {
     pub is_exact: bool,
     /// Versions of a table share its partitions.
     partitions: Vec<Arc<Partition>>,
-    listed: Listed,
+    listed: SortedBounds,
 }
 tagged! { struct Partitioning { 1 strategy, 2 keys, 3 partitions, 4 is_exact } without listed }
 
 /// The bounds in order, each with the index of its partition. They are sorted on first use.
 #[derive(Clone, Debug, Default)]
-struct Listed {
+struct SortedBounds {
     /// The values of all lists.
     values: OnceLock<Vec<(Vec<u8>, usize)>>,
     /// For lists or ranges of one integer, which is then routed without being encoded.
-    integers: OnceLock<Option<Vec<Interval>>>,
+    integers: OnceLock<Option<Vec<PartitionInterval>>>,
 }
 
 /// The integers from `first` to `last`, which belong to the partition at `place`.
 #[derive(Clone, Debug)]
-struct Interval {
+struct PartitionInterval {
     first: i64,
     last: i64,
     place: usize,
 }
 
-impl PartialEq for Listed {
-    fn eq(&self, _: &Listed) -> bool {
+impl PartialEq for SortedBounds {
+    fn eq(&self, _: &SortedBounds) -> bool {
         true
     }
 }
 
-impl Eq for Listed {}
+impl Eq for SortedBounds {}
 
 /// One part of a partition key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -94,12 +94,12 @@ tagged! { struct KeyOrder { 1 oid, 2 rules, 3 version } }
 
 impl KeyOrder {
     pub fn new(collation: Collation) -> KeyOrder {
-        KeyOrder { oid: collation.oid(), rules: collation.rules().0, version: KEY_VERSION }
+        KeyOrder { oid: collation.oid(), rules: collation.rules().0, version: SORT_KEY_VERSION }
     }
 
     /// Whether this build would make other sort keys.
     pub fn is_stale(self) -> bool {
-        self.version != KEY_VERSION || !HAS_LOCALES
+        self.version != SORT_KEY_VERSION || !HAS_LOCALES
     }
 }
 
@@ -111,7 +111,7 @@ impl PartitionKey {
 
     fn encode(&self, value: &Value, is_exact: bool, out: &mut Vec<u8>) {
         let sort_key = self.collation().map(|collation| collation.key(value));
-        row::encode_key_with(out, sort_key.as_ref().unwrap_or(value), false, is_exact);
+        row::encode_key_with_shapes(out, sort_key.as_ref().unwrap_or(value), false, is_exact);
     }
 }
 
@@ -158,7 +158,7 @@ impl BoundDatum {
     }
 
     /// MAXVALUE, or MINVALUE. No value's key begins with either byte.
-    pub fn extreme(greatest: bool) -> BoundDatum {
+    pub fn min_or_max_value(greatest: bool) -> BoundDatum {
         BoundDatum { key: vec![if greatest { u8::MAX } else { 0 }], row: Vec::new() }
     }
 
@@ -168,7 +168,7 @@ impl BoundDatum {
     }
 
     /// Whether it is MAXVALUE.
-    pub fn is_greatest(&self) -> bool {
+    pub fn is_maxvalue(&self) -> bool {
         self.key == [u8::MAX]
     }
 
@@ -208,7 +208,7 @@ impl PartitionBound {
     }
 
     /// The bytes by which the partitions of a table are sorted.
-    fn rank(&self) -> (bool, Vec<u8>) {
+    fn sort_bytes(&self) -> (bool, Vec<u8>) {
         match self {
             PartitionBound::Default => (true, Vec::new()),
             PartitionBound::List(values) => (false, values.iter().map(|it| it.key.clone()).min().unwrap_or_default()),
@@ -223,7 +223,7 @@ impl PartitionBound {
 impl Partitioning {
     /// A key without partitions.
     pub fn new(strategy: PartitionStrategy, keys: Vec<PartitionKey>) -> Partitioning {
-        Partitioning { strategy, keys, is_exact: false, partitions: Vec::new(), listed: Listed::default() }
+        Partitioning { strategy, keys, is_exact: false, partitions: Vec::new(), listed: SortedBounds::default() }
     }
 
     /// A partitioning with this strategy and key over `partitions`, which must be sorted.
@@ -232,15 +232,15 @@ impl Partitioning {
     }
 
     /// A copy with the partitions for which `stays` holds.
-    pub fn retained(&self, stays: impl Fn(TableId) -> bool) -> Partitioning {
+    pub fn filter_partitions(&self, stays: impl Fn(TableId) -> bool) -> Partitioning {
         self.with_partitions(self.partitions.iter().filter(|partition| stays(partition.table)).cloned().collect())
     }
 
     /// Adds a partition whose bound overlaps no other.
     pub fn add(&mut self, partition: Arc<Partition>) {
-        let rank = partition.bound.rank();
-        self.partitions.insert(self.partitions.partition_point(|other| other.bound.rank() < rank), partition);
-        self.listed = Listed::default();
+        let rank = partition.bound.sort_bytes();
+        self.partitions.insert(self.partitions.partition_point(|other| other.bound.sort_bytes() < rank), partition);
+        self.listed = SortedBounds::default();
     }
 
     /// The partitions, in the order of their bounds.
@@ -249,7 +249,7 @@ impl Partitioning {
     }
 
     /// The first partition to which a key of `bound` could belong.
-    pub fn overlapping(&self, bound: &PartitionBound) -> Option<&Arc<Partition>> {
+    pub fn overlapping_partition(&self, bound: &PartitionBound) -> Option<&Arc<Partition>> {
         let PartitionBound::List(values) = bound else {
             // Ranges that end before this one begins come first.
             let is_before = |other: &Arc<Partition>| match (&other.bound, bound) {
@@ -283,12 +283,12 @@ impl Partitioning {
                 intervals.get(at).filter(|interval| interval.first <= number).map(|interval| interval.place)
             }
             PartitionStrategy::List => {
-                let (listed, wanted) = (self.listed.values.get_or_init(|| self.sorted_lists()), self.encoded(key));
+                let (listed, wanted) = (self.listed.values.get_or_init(|| self.sorted_lists()), self.encode_key(key));
                 listed.binary_search_by(|(value, _)| value.cmp(&wanted)).ok().map(|at| listed[at].1)
             }
             PartitionStrategy::Range if key.iter().any(Value::is_null) => None,
             PartitionStrategy::Range => {
-                let wanted = self.encoded(key);
+                let wanted = self.encode_key(key);
                 let reaches = |bound: &[BoundDatum]| bytes(bound).le(wanted.iter().copied());
                 let at = bounded.partition_point(|it| matches!(&it.bound, PartitionBound::Range(_, to) if reaches(to)));
                 bounded
@@ -296,13 +296,13 @@ impl Partitioning {
                     .filter(|it| matches!(&it.bound, PartitionBound::Range(from, _) if reaches(from)))
                     .map(|_| at)
             }
-            PartitionStrategy::Hash if self.is_exact => place_of_hash(bounded, hash_of_key(key)),
-            PartitionStrategy::Hash => place_of_hash(bounded, hash_of_spellings(key)),
+            PartitionStrategy::Hash if self.is_exact => hash_partition_position(bounded, hash_of_key(key)),
+            PartitionStrategy::Hash => hash_partition_position(bounded, legacy_hash_of_key(key)),
         };
         found.or((bounded.len() < self.partitions.len()).then_some(bounded.len()))
     }
 
-    fn encoded(&self, key: &[Value]) -> Vec<u8> {
+    fn encode_key(&self, key: &[Value]) -> Vec<u8> {
         let mut bytes = Vec::with_capacity(32);
         for (place, value) in key.iter().enumerate().take(self.keys.len()) {
             self.keys[place].encode(value, self.is_exact, &mut bytes);
@@ -311,10 +311,10 @@ impl Partitioning {
     }
 
     /// Whether a row's partition follows from comparisons of its key. If not, a query has to look in all.
-    pub fn follows_comparisons(&self) -> bool {
+    pub fn can_prune_by_comparison(&self) -> bool {
         let is_blurred = |key: &PartitionKey| match self.strategy {
             PartitionStrategy::Hash => key.ty.is_citext(),
-            PartitionStrategy::List | PartitionStrategy::Range => row::has_shapes(&key.ty),
+            PartitionStrategy::List | PartitionStrategy::Range => row::may_contain_arrays(&key.ty),
         };
         self.is_exact || !self.keys.iter().any(is_blurred)
     }
@@ -336,7 +336,7 @@ impl Partitioning {
     }
 
     /// `None` unless all bounds are lists or ranges of one integer.
-    fn sorted_intervals(&self) -> Option<Vec<Interval>> {
+    fn sorted_intervals(&self) -> Option<Vec<PartitionInterval>> {
         let [PartitionKey { ty: ty @ (Type::Int2 | Type::Int4 | Type::Int8), .. }] = &self.keys[..] else {
             return None;
         };
@@ -346,13 +346,17 @@ impl Partitioning {
             match &partition.bound {
                 PartitionBound::List(values) => {
                     for value in values {
-                        intervals.extend(number(value)?.map(|only| Interval { first: only, last: only, place }));
+                        intervals.extend(number(value)?.map(|only| PartitionInterval {
+                            first: only,
+                            last: only,
+                            place,
+                        }));
                     }
                 }
                 PartitionBound::Range(from, to) => {
                     let first = number(from.first()?)?.unwrap_or(i64::MIN);
                     let last = number(to.first()?)?.map_or(Some(i64::MAX), |end| end.checked_sub(1))?;
-                    intervals.push(Interval { first, last, place });
+                    intervals.push(PartitionInterval { first, last, place });
                 }
                 PartitionBound::Default => {}
                 PartitionBound::Hash { .. } => return None,
@@ -373,7 +377,7 @@ impl Partitioning {
 
 /// The index of the partition with this hash. Partitions are sorted by modulus and remainder, so each modulus takes one
 /// search.
-fn place_of_hash(partitions: &[Arc<Partition>], hash: u64) -> Option<usize> {
+fn hash_partition_position(partitions: &[Arc<Partition>], hash: u64) -> Option<usize> {
     let numbers = |partition: &Arc<Partition>| match partition.bound {
         PartitionBound::Hash { modulus, remainder } => (modulus, remainder),
         _ => (u64::MAX, u64::MAX),
@@ -390,34 +394,34 @@ fn place_of_hash(partitions: &[Arc<Partition>], hash: u64) -> Option<usize> {
 
 impl Table {
     /// Makes a partition a table by itself.
-    pub fn leave_parent(&mut self) {
+    pub fn detach_from_parent(&mut self) {
         self.partition_of = None;
         self.switches.clear();
         std::iter::once(&mut self.primary).chain(&mut self.indexes).for_each(|index| index.parent = None);
     }
 
     /// The id that a column of another table of the same tree has here.
-    pub fn same_column(&self, other: &Table, id: ColumnId) -> ColumnId {
-        let place = other.column(id).and_then(|column| self.place_of_name(&column.name));
+    pub fn corresponding_column(&self, other: &Table, id: ColumnId) -> ColumnId {
+        let place = other.column(id).and_then(|column| self.position_of_name(&column.name));
         place.map_or(id, |place| self.columns[place].id)
     }
 
     /// For each column, its position in another table of the same tree. Only a row id may have none.
-    pub fn places_in(&self, other: &Table) -> Vec<Option<usize>> {
-        let place = |column: &crate::catalog::Column| match (column.hidden, column.is_stamp()) {
-            (true, true) => other.stamp_place(),
-            (true, false) => other.rowid_place(),
-            (false, _) => other.place_of_name(&column.name),
+    pub fn column_positions_in(&self, other: &Table) -> Vec<Option<usize>> {
+        let place = |column: &crate::catalog::Column| match (column.hidden, column.is_xmin_stamp()) {
+            (true, true) => other.xmin_stamp_position(),
+            (true, false) => other.rowid_position(),
+            (false, _) => other.position_of_name(&column.name),
         };
         self.columns.iter().map(place).collect()
     }
 
     /// An index of another table of the same tree, over the columns of this one.
-    pub fn same_index(&self, other: &Table, index: &Index) -> Index {
+    pub fn corresponding_index(&self, other: &Table, index: &Index) -> Index {
         let mut index = Index { is_identity: false, is_clustered: false, ..index.clone() };
-        index.columns.iter_mut().for_each(|key| key.column = self.same_column(other, key.column));
-        index.include.iter_mut().for_each(|column| *column = self.same_column(other, *column));
-        index.texts_mut().for_each(|text| *text = text.with_columns(&|id| self.same_column(other, id)));
+        index.columns.iter_mut().for_each(|key| key.column = self.corresponding_column(other, key.column));
+        index.include.iter_mut().for_each(|column| *column = self.corresponding_column(other, *column));
+        index.stored_sql_mut().for_each(|text| *text = text.remap_columns(&|id| self.corresponding_column(other, id)));
         index
     }
 }
@@ -462,7 +466,7 @@ impl CatalogView {
     }
 
     /// The foreign keys that point to the tables above a partition, and so to its rows.
-    pub fn references_above(&self, table: &Table) -> Vec<IncomingForeignKey> {
+    pub fn foreign_keys_to_ancestors(&self, table: &Table) -> Vec<IncomingForeignKey> {
         self.ancestors(table).flat_map(|above| above.referenced_by.iter().cloned()).collect()
     }
 
@@ -470,38 +474,45 @@ impl CatalogView {
     pub fn inherited_constraint(&self, table: &Table, name: &str) -> Option<u32> {
         let parent = self.parent_of(table)?;
         match table.foreign_keys.iter().find(|key| key.name == name) {
-            Some(key) => self.key_above(table, key).map(|above| above.id),
+            Some(key) => self.parent_foreign_key(table, key).map(|above| above.id),
             None => parent.checks.iter().find(|check| check.name == name).map(|check| check.id),
         }
     }
 
     /// The foreign key of the parent of a partition that one of its own repeats.
-    fn key_above(&self, table: &Table, key: &ForeignKey) -> Option<&ForeignKey> {
-        let mut pairs = table.inherited_keys(self.parent_of(table)?).into_iter();
+    fn parent_foreign_key(&self, table: &Table, key: &ForeignKey) -> Option<&ForeignKey> {
+        let mut pairs = table.inherited_foreign_keys(self.parent_of(table)?).into_iter();
         pairs.find(|(_, own)| own.id == key.id).map(|(above, _)| above)
     }
 
     /// A foreign key of a table and those that it repeats, each with its table, upwards.
-    fn keys_above<'c>(&'c self, own: (&'c Table, &'c ForeignKey)) -> impl Iterator<Item = (&'c Table, &'c ForeignKey)> {
-        std::iter::successors(Some(own), |(table, key)| Some((&**self.parent_of(table)?, self.key_above(table, key)?)))
+    fn foreign_key_lineage<'c>(
+        &'c self,
+        own: (&'c Table, &'c ForeignKey),
+    ) -> impl Iterator<Item = (&'c Table, &'c ForeignKey)> {
+        std::iter::successors(Some(own), |(table, key)| {
+            Some((&**self.parent_of(table)?, self.parent_foreign_key(table, key)?))
+        })
     }
 
     /// The topmost foreign key that one of a partition repeats, or else that key itself.
-    pub fn whole_key<'c>(&'c self, table: &'c Table, key: &'c ForeignKey) -> &'c ForeignKey {
-        self.keys_above((table, key)).last().map_or(key, |(_, whole)| whole)
+    pub fn root_foreign_key<'c>(&'c self, table: &'c Table, key: &'c ForeignKey) -> &'c ForeignKey {
+        self.foreign_key_lineage((table, key)).last().map_or(key, |(_, whole)| whole)
     }
 
     /// Whether a foreign key of a partition repeats the one that has this name in a table above it.
-    pub fn is_part_of_key(&self, part: (&Table, &ForeignKey), table: &Table, name: &str) -> bool {
-        self.keys_above(part).any(|(above, key)| above.id == table.id && key.name == name)
+    pub fn is_inherited_foreign_key(&self, part: (&Table, &ForeignKey), table: &Table, name: &str) -> bool {
+        self.foreign_key_lineage(part).any(|(above, key)| above.id == table.id && key.name == name)
     }
 }
 
 impl Table {
     /// The foreign keys of `parent` that this partition has, each with its own. A key that it had before it was attached keeps its
     /// name, so pairs are found by their definitions, those with equal names first.
-    pub fn inherited_keys<'p, 'o>(&'o self, parent: &'p Table) -> Vec<(&'p ForeignKey, &'o ForeignKey)> {
-        let own = |columns: &[ColumnId]| Vec::from_iter(columns.iter().map(|column| self.same_column(parent, *column)));
+    pub fn inherited_foreign_keys<'p, 'o>(&'o self, parent: &'p Table) -> Vec<(&'p ForeignKey, &'o ForeignKey)> {
+        let own = |columns: &[ColumnId]| {
+            Vec::from_iter(columns.iter().map(|column| self.corresponding_column(parent, *column)))
+        };
         let is_alike = |above: &ForeignKey, key: &ForeignKey| {
             (key.parent, key.on_delete, key.on_update, key.match_full)
                 == (above.parent, above.on_delete, above.on_update, above.match_full)
@@ -528,27 +539,29 @@ impl Table {
 }
 
 /// The edges of a partitioned table to its key, and those of a partition to the parts of its parent that it repeats.
-pub(in crate::catalog) fn uses(table: &Table, catalog: &CatalogView) -> Vec<Dependency> {
-    let (whole, mut edges) = (Object::whole(table.id.0), Vec::new());
+pub(in crate::catalog) fn partition_dependencies(table: &Table, catalog: &CatalogView) -> Vec<Dependency> {
+    let (whole, mut edges) = (ObjectAddress::whole(table.id.0), Vec::new());
     if let Some(partitioning) = &table.partitioning {
-        let column = |id| whole.uses(Object::column(table.id.0, id), DependencyKind::Normal);
+        let column = |id| whole.uses(ObjectAddress::column(table.id.0, id), DependencyKind::Normal);
         edges.extend(partitioning.columns().into_iter().map(column));
         let texts = partitioning.keys.iter().filter_map(|key| key.expression.as_ref());
         edges.extend(texts.flat_map(|text| uses_of_sql(whole, text)));
         edges.extend(partitioning.keys.iter().filter_map(|key| whole.uses_collation(key.order?.oid)));
     }
     let Some(parent) = catalog.parent_of(table) else { return edges };
-    edges.push(whole.uses(Object::whole(parent.id.0), DependencyKind::Auto));
+    edges.push(whole.uses(ObjectAddress::whole(parent.id.0), DependencyKind::Auto));
     for (_, column) in table.visible_columns() {
-        let above = Object::column(parent.id.0, parent.same_column(table, column.id));
-        edges.push(Object::column(table.id.0, column.id).uses(above, DependencyKind::Auto));
+        let above = ObjectAddress::column(parent.id.0, parent.corresponding_column(table, column.id));
+        edges.push(ObjectAddress::column(table.id.0, column.id).uses(above, DependencyKind::Auto));
     }
     let indexes = table.all_indexes().filter_map(|index| Some((index.id.0, index.parent?.0)));
     let checks = table.checks.iter().map(|check| (check.id, &check.name));
     let named = checks.chain(table.foreign_keys.iter().map(|key| (key.id, &key.name)));
     let named = named.filter_map(|(id, name)| Some((id, catalog.inherited_constraint(table, name)?)));
     edges.extend(
-        indexes.chain(named).map(|(own, above)| Object::whole(own).uses(Object::whole(above), DependencyKind::Auto)),
+        indexes
+            .chain(named)
+            .map(|(own, above)| ObjectAddress::whole(own).uses(ObjectAddress::whole(above), DependencyKind::Auto)),
     );
     edges
 }
@@ -588,7 +601,7 @@ mod tests {
     fn integers_find_their_ranges() {
         let mut ranges = partitioning(PartitionStrategy::Range);
         let [zero, ten, twenty] = [0, 10, 20].map(|number| BoundDatum::new(&Value::Int8(number), &ranges, 0));
-        let (least, greatest) = (BoundDatum::extreme(false), BoundDatum::extreme(true));
+        let (least, greatest) = (BoundDatum::min_or_max_value(false), BoundDatum::min_or_max_value(true));
         for (table, from, to) in [(3, twenty, greatest), (1, least, zero.clone()), (2, zero, ten)] {
             add(&mut ranges, table, PartitionBound::Range(vec![from], vec![to]));
         }

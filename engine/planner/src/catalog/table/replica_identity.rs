@@ -6,7 +6,7 @@
 //! Invariant: no write is refused because of an identity or a publication, and none does more work because of an identity.
 
 use crate::catalog::codec::tagged;
-use crate::catalog::publication::PublishedAs;
+use crate::catalog::publication::PublishedTableRef;
 use crate::catalog::{CatalogView, Index, Table};
 use std::sync::Arc;
 
@@ -58,10 +58,10 @@ impl Table {
     }
 }
 
-impl PublishedAs<'_> {
+impl PublishedTableRef<'_> {
     /// Whether the table's declared identity is an index, all of whose keys are sent.
     pub(in crate::catalog) fn has_identity(&self) -> bool {
-        let is_sent = |id| self.table.column(id).is_some_and(|column| self.sends(column));
+        let is_sent = |id| self.table.column(id).is_some_and(|column| self.publishes_column(column));
         self.table.identity.index(self.table).is_some_and(|index| index.columns.iter().all(|key| is_sent(key.column)))
     }
 }
@@ -70,7 +70,8 @@ impl CatalogView {
     /// The identity in effect: the declared one, unless some publication could not name the table's rows by that.
     pub fn replica_identity(&self, table: &Arc<Table>) -> ReplicaIdentity {
         let publications = self.schema(table.schema).into_iter().flat_map(|it| self.publications(it.database));
-        let mut sources = publications.filter(|it| it.needs_identity()).filter_map(|it| it.own_source(self, table));
+        let mut sources =
+            publications.filter(|it| it.needs_replica_identity()).filter_map(|it| it.published_as_itself(self, table));
         if sources.all(|source| source.has_identity()) { table.identity } else { ReplicaIdentity::Full }
     }
 }

@@ -2,29 +2,29 @@
 //! gets a body of PL/pgSQL made of its arguments.
 
 use super::trigger::{Events, Timing, Trigger};
-use crate::catalog::routine::{Language, Routine, TRIGGER};
+use crate::catalog::routine::{Language, Routine, TRIGGER_OID};
 use crate::catalog::{Table, quote_ident, system};
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::search::TsConfiguration;
 
-const BY_NAME: u32 = 3_752;
-const SUPPRESS: u32 = 1_291;
-const FUNCTIONS: [(u32, &str); 3] = [
-    (SUPPRESS, "suppress_redundant_updates_trigger"),
-    (BY_NAME, "tsvector_update_trigger"),
+const TSVECTOR_UPDATE_TRIGGER_OID: u32 = 3_752;
+const SUPPRESS_REDUNDANT_UPDATES_OID: u32 = 1_291;
+const BUILT_IN_TRIGGER_FUNCTIONS: [(u32, &str); 3] = [
+    (SUPPRESS_REDUNDANT_UPDATES_OID, "suppress_redundant_updates_trigger"),
+    (TSVECTOR_UPDATE_TRIGGER_OID, "tsvector_update_trigger"),
     (3_753, "tsvector_update_trigger_column"),
 ];
 
 /// The OID of such a function.
-pub fn named(name: &str) -> Option<u32> {
+pub fn trigger_function_oid(name: &str) -> Option<u32> {
     let bare = name.strip_prefix("pg_catalog.").unwrap_or(name);
-    FUNCTIONS.into_iter().find(|(_, known)| *known == bare).map(|(oid, _)| oid)
+    BUILT_IN_TRIGGER_FUNCTIONS.into_iter().find(|(_, known)| *known == bare).map(|(oid, _)| oid)
 }
 
 impl Trigger {
     /// The name of its function, if that is built in.
     pub fn built_in_name(&self) -> Option<&'static str> {
-        FUNCTIONS.into_iter().find(|(oid, _)| *oid == self.function).map(|(_, name)| name)
+        BUILT_IN_TRIGGER_FUNCTIONS.into_iter().find(|(oid, _)| *oid == self.function).map(|(_, name)| name)
     }
 
     /// The routine that stands for a built-in function.
@@ -33,10 +33,10 @@ impl Trigger {
         let invalid = |message: &str| Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("{name}: {message}"));
         let with_body = |body: String| Routine {
             id: self.id,
-            result: TRIGGER,
+            result: TRIGGER_OID,
             ..Routine::new(system::PG_CATALOG_ID, name.to_owned(), Language::Plpgsql, body)
         };
-        if self.function == SUPPRESS {
+        if self.function == SUPPRESS_REDUNDANT_UPDATES_OID {
             if !self.for_each_row || self.timing != Timing::Before || self.events != Events::UPDATE {
                 return Err(invalid("must be fired BEFORE UPDATE, for each row"));
             }
@@ -47,18 +47,18 @@ impl Trigger {
                 ..with_body(body.to_owned())
             });
         }
-        if !self.for_each_row || self.timing != Timing::Before || self.events.has(Events::DELETE) {
+        if !self.for_each_row || self.timing != Timing::Before || self.events.intersects(Events::DELETE) {
             return Err(invalid("must be fired BEFORE INSERT or UPDATE, for each row"));
         }
         let [vector, configuration, texts @ ..] = self.arguments.as_slice() else {
             return Err(invalid("arguments must be tsvector_field, ts_config, text_field1, ..."));
         };
-        let field = |column: &String| match table.place_of_name(column) {
+        let field = |column: &String| match table.position_of_name(column) {
             Some(_) => Ok(format!("NEW.{}", quote_ident(column))),
             None => Err(Error::new(SqlState::UNDEFINED_COLUMN, format!("column \"{column}\" does not exist"))),
         };
         let configuration = match self.function {
-            BY_NAME => match TsConfiguration::named(configuration) {
+            TSVECTOR_UPDATE_TRIGGER_OID => match TsConfiguration::named(configuration) {
                 Some(known) => format!("'{}'", known.name()),
                 None => {
                     let message = format!("text search configuration \"{configuration}\" does not exist");

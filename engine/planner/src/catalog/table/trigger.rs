@@ -1,7 +1,9 @@
 //! Triggers. They are part of their table's descriptor, so a transaction that writes the table relies on them.
 
 use crate::catalog::codec::tagged;
-use crate::catalog::{CatalogView, ColumnId, Deferrability, Dependency, DependencyKind, Object, StoredSql, Table};
+use crate::catalog::{
+    CatalogView, ColumnId, Deferrability, Dependency, DependencyKind, ObjectAddress, StoredSql, Table,
+};
 pub use crate::parser::{TriggerEvents as Events, TriggerTiming as Timing};
 use std::sync::Arc;
 
@@ -93,11 +95,12 @@ impl InheritedTrigger<'_> {
 impl Trigger {
     /// The edges to its function, and to the objects that it names.
     pub(in crate::catalog) fn uses(&self, table: &Table) -> Vec<Dependency> {
-        let user = Object::whole(self.id);
+        let user = ObjectAddress::whole(self.id);
         let columns = self.columns.iter().copied().chain(self.condition.iter().flat_map(StoredSql::columns));
-        let mut uses: Vec<Dependency> =
-            columns.map(|column| user.uses(Object::column(table.id.0, column), DependencyKind::Normal)).collect();
-        uses.push(user.uses(Object::whole(self.function), DependencyKind::Normal));
+        let mut uses: Vec<Dependency> = columns
+            .map(|column| user.uses(ObjectAddress::column(table.id.0, column), DependencyKind::Normal))
+            .collect();
+        uses.push(user.uses(ObjectAddress::whole(self.function), DependencyKind::Normal));
         uses.extend(self.condition.iter().flat_map(|condition| crate::catalog::depend::uses_of_sql(user, condition)));
         uses.sort_unstable();
         uses.dedup();
@@ -107,11 +110,11 @@ impl Trigger {
 
 impl Table {
     /// Whether triggers carry out this kind of change in place of the statement.
-    pub fn has_instead(&self, event: Events) -> bool {
-        self.triggers.iter().any(|trigger| trigger.timing == Timing::Instead && trigger.events.has(event))
+    pub fn has_instead_of_trigger(&self, event: Events) -> bool {
+        self.triggers.iter().any(|trigger| trigger.timing == Timing::Instead && trigger.events.intersects(event))
     }
 
-    fn switch_of(&self, trigger: &Trigger) -> Option<TriggerSwitch> {
+    fn firing_override_of(&self, trigger: &Trigger) -> Option<TriggerSwitch> {
         self.switches.iter().find(|switch| switch.trigger == trigger.id).copied()
     }
 }
@@ -122,16 +125,17 @@ impl CatalogView {
         let mut all = Vec::new();
         for (distance, owner) in self.ancestors(table).enumerate() {
             for trigger in owner.triggers.iter().filter(|trigger| trigger.for_each_row) {
-                let nearest = self.ancestors(table).take(distance).find_map(|between| between.switch_of(trigger));
+                let nearest =
+                    self.ancestors(table).take(distance).find_map(|between| between.firing_override_of(trigger));
                 let above = nearest.map_or((trigger.id, trigger.firing), |switch| (switch.id, switch.firing));
-                all.push(InheritedTrigger { owner, trigger, above, switch: table.switch_of(trigger) });
+                all.push(InheritedTrigger { owner, trigger, above, switch: table.firing_override_of(trigger) });
             }
         }
         all
     }
 
     /// The partition whose switch has this OID, and the trigger of that switch.
-    pub fn switched_trigger(&self, id: u32) -> Option<(&Arc<Table>, InheritedTrigger<'_>)> {
+    pub fn trigger_by_override_oid(&self, id: u32) -> Option<(&Arc<Table>, InheritedTrigger<'_>)> {
         let table = self.table_of_constraint(id)?;
         let mut all = self.inherited_triggers(table).into_iter();
         Some((table, all.find(|it| it.switch.is_some_and(|switch| switch.id == id))?))

@@ -45,7 +45,7 @@ impl View {
 
     /// Whether a boolean option is set.
     pub fn is_on(&self, name: &str) -> bool {
-        self.option(name).and_then(truth) == Some(true)
+        self.option(name).and_then(parse_boolean_option) == Some(true)
     }
 
     /// WITH CHECK OPTION.
@@ -59,7 +59,7 @@ impl View {
 }
 
 /// The value of a boolean option.
-pub fn truth(value: &str) -> Option<bool> {
+pub fn parse_boolean_option(value: &str) -> Option<bool> {
     match value.to_ascii_lowercase().as_str() {
         "true" | "t" | "on" | "yes" | "y" | "1" => Some(true),
         "false" | "f" | "off" | "no" | "n" | "0" => Some(false),
@@ -69,7 +69,7 @@ pub fn truth(value: &str) -> Option<bool> {
 
 impl Table {
     /// Its definition, if it is a view that stores no rows.
-    pub fn plain_view(&self) -> Option<&View> {
+    pub fn non_materialized_view(&self) -> Option<&View> {
         self.view.as_deref().filter(|view| !view.materialized)
     }
 

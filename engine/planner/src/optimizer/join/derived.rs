@@ -6,10 +6,10 @@
 //!   (a.x = 1 AND b.y = 2) OR (a.x = 3 AND p)      a.x = 1 OR a.x = 3
 //! ```
 
-use super::graph::{JoinGraph, members, single};
+use super::graph::{JoinGraph, leaf_indexes, single_leaf};
 use crate::optimizer::build::Planner;
 use crate::optimizer::rewrite::conjuncts_of;
-use crate::plan::analysis::implication::keeps_values;
+use crate::plan::analysis::implication::cast_preserves_values;
 use crate::plan::choices::OptimizerRule;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
 use crate::plan::{CompareOp, Expr, JoinKind};
@@ -17,27 +17,27 @@ use quorate_types::{CastKind, Type};
 use std::collections::BTreeSet;
 
 /// Larger classes keep the edges of the text: those between all their members grow with the square.
-const MAX_MEMBERS: usize = 16;
+const MAX_EQUIVALENCE_CLASS_SIZE: usize = 16;
 /// Longer ORs are not taken apart.
-const MAX_ALTERNATIVES: usize = 64;
+const MAX_OR_ALTERNATIVES: usize = 64;
 
 /// A column and the index of its leaf.
-type Member = (usize, Col);
+type EquivalenceMember = (usize, Col);
 
 impl Planner {
     pub(super) fn derive_conditions(&mut self, graph: &mut JoinGraph) {
         if self.allows(OptimizerRule::DerivedEqualities) {
-            let classes = classes(graph);
+            let classes = equivalence_classes(graph);
             let mut derived = false;
             for (number, class) in (0..u64::BITS).zip(&classes) {
-                derived |= share_constant(graph, class) | connect_all(graph, class, number);
+                derived |= propagate_class_constant(graph, class) | add_transitive_edges(graph, class, number);
             }
-            if derived | pass_constants_on(graph) {
-                self.fire(OptimizerRule::DerivedEqualities);
+            if derived | propagate_to_dependent_leaves(graph) {
+                self.record_rule_fired(OptimizerRule::DerivedEqualities);
             }
         }
-        if self.allows(OptimizerRule::OrRestrictions) && restrict_leaves(graph) {
-            self.fire(OptimizerRule::OrRestrictions);
+        if self.allows(OptimizerRule::OrRestrictions) && add_implied_leaf_conditions(graph) {
+            self.record_rule_fired(OptimizerRule::OrRestrictions);
         }
     }
 }
@@ -46,33 +46,33 @@ impl Planner {
 pub(super) fn bare_column(expr: &Expr) -> Option<Col> {
     match expr {
         Expr::Column { slot, ty } => Some(Col { id: *slot, ty: ty.clone() }),
-        Expr::Cast { input, to, .. } if keeps_values(input.ty(), to) => bare_column(input),
+        Expr::Cast { input, to, .. } if cast_preserves_values(input.ty(), to) => bare_column(input),
         _ => None,
     }
 }
 
 /// The two columns of an edge that sets them equal.
-fn equal_columns(graph: &JoinGraph, at: usize) -> Option<[Member; 2]> {
+fn equal_columns(graph: &JoinGraph, at: usize) -> Option<[EquivalenceMember; 2]> {
     let edge = &graph.edges[at];
     let (Expr::Compare { left, right, .. }, Some(sides)) = (&edge.condition, edge.sides) else { return None };
-    let columns = [(single(sides.0)?, bare_column(left)?), (single(sides.1)?, bare_column(right)?)];
-    let is_scalar = |(_, col): &Member| !matches!(col.ty.base(), Type::Record | Type::Row(_));
+    let columns = [(single_leaf(sides.0)?, bare_column(left)?), (single_leaf(sides.1)?, bare_column(right)?)];
+    let is_scalar = |(_, col): &EquivalenceMember| !matches!(col.ty.base(), Type::Record | Type::Row(_));
     columns.iter().all(is_scalar).then_some(columns)
 }
 
 /// The two columns of an equality between inner leaves.
-fn inner_equality(graph: &JoinGraph, at: usize) -> Option<[Member; 2]> {
-    let is_inner = |(leaf, _): &Member| graph.leaves[*leaf].kind == JoinKind::Inner;
+fn inner_equality(graph: &JoinGraph, at: usize) -> Option<[EquivalenceMember; 2]> {
+    let is_inner = |(leaf, _): &EquivalenceMember| graph.leaves[*leaf].kind == JoinKind::Inner;
     equal_columns(graph, at).filter(|columns| graph.edges[at].owner.is_none() && columns.iter().all(is_inner))
 }
 
 /// The sets of columns that are equal in every row of the join.
-fn classes(graph: &JoinGraph) -> Vec<Vec<Member>> {
-    let mut classes: Vec<Vec<Member>> = Vec::new();
+fn equivalence_classes(graph: &JoinGraph) -> Vec<Vec<EquivalenceMember>> {
+    let mut classes: Vec<Vec<EquivalenceMember>> = Vec::new();
     for columns in (0..graph.edges.len()).filter_map(|at| inner_equality(graph, at)) {
         let mut merged = Vec::new();
         for member in columns {
-            let has = |class: &Vec<Member>| class.iter().any(|(_, col)| col.id == member.1.id);
+            let has = |class: &Vec<EquivalenceMember>| class.iter().any(|(_, col)| col.id == member.1.id);
             match classes.iter().position(has) {
                 Some(place) => merged.extend(classes.remove(place)),
                 None if has(&merged) => {}
@@ -85,12 +85,12 @@ fn classes(graph: &JoinGraph) -> Vec<Vec<Member>> {
 }
 
 /// `one = other`, in the wider type of the two.
-fn equal(one: Expr, other: Expr) -> Expr {
+fn equality_expr(one: Expr, other: Expr) -> Expr {
     if one.ty().same_base(other.ty()) {
         return Expr::compare(CompareOp::Eq, one, other);
     }
     let wide = if one.ty().is_integer() { Type::Int8 } else { Type::Text };
-    let widen = |expr: Expr| match keeps_values(expr.ty(), &wide) && *expr.ty() != wide {
+    let widen = |expr: Expr| match cast_preserves_values(expr.ty(), &wide) && *expr.ty() != wide {
         true => Expr::Cast { input: Box::new(expr), to: wide.clone(), kind: CastKind::Implicit },
         false => expr,
     };
@@ -109,43 +109,43 @@ pub(super) fn constant_of(graph: &JoinGraph, leaf: usize, id: ColId) -> Option<&
 }
 
 /// Restricts a leaf to a value, unless it locks: a look-up can lock as it reads, which saves a request.
-fn fix(graph: &mut JoinGraph, (leaf, col): &Member, value: &Expr) -> bool {
+fn restrict_leaf_to_value(graph: &mut JoinGraph, (leaf, col): &EquivalenceMember, value: &Expr) -> bool {
     let locks = graph.leaves[*leaf].table.as_ref().is_some_and(|source| source.lock.is_some());
     let is_new = !locks && constant_of(graph, *leaf, col.id).is_none();
     if is_new {
-        graph.leaves[*leaf].own.push(equal(col.expr(), value.clone()));
+        graph.leaves[*leaf].own.push(equality_expr(col.expr(), value.clone()));
     }
     is_new
 }
 
-fn share_constant(graph: &mut JoinGraph, class: &[Member]) -> bool {
+fn propagate_class_constant(graph: &mut JoinGraph, class: &[EquivalenceMember]) -> bool {
     let Some(value) = class.iter().find_map(|(leaf, col)| constant_of(graph, *leaf, col.id)).cloned() else {
         return false;
     };
     let mut derived = false;
     for member in class {
-        derived |= fix(graph, member, &value);
+        derived |= restrict_leaf_to_value(graph, member, &value);
     }
     derived
 }
 
 /// Gives the constants of the left side to the right side of LEFT, semi and anti joins.
-fn pass_constants_on(graph: &mut JoinGraph) -> bool {
+fn propagate_to_dependent_leaves(graph: &mut JoinGraph) -> bool {
     let mut derived = false;
     for at in 0..graph.edges.len() {
         let (Some(owner), Some([one, other])) = (graph.edges[at].owner, equal_columns(graph, at)) else { continue };
         let (own, partner) = if one.0 == owner { (one, other) } else { (other, one) };
         if let Some(value) = constant_of(graph, partner.0, partner.1.id).cloned().filter(|_| own.0 == owner) {
-            derived |= fix(graph, &own, &value);
+            derived |= restrict_leaf_to_value(graph, &own, &value);
         }
     }
     derived
 }
 
 /// Gives a class an edge between any two members. Two members in one leaf would need a condition on that leaf.
-fn connect_all(graph: &mut JoinGraph, class: &[Member], number: u32) -> bool {
+fn add_transitive_edges(graph: &mut JoinGraph, class: &[EquivalenceMember], number: u32) -> bool {
     let leaves: BTreeSet<usize> = class.iter().map(|(leaf, _)| *leaf).collect();
-    if leaves.len() < class.len() || !(3..=MAX_MEMBERS).contains(&class.len()) {
+    if leaves.len() < class.len() || !(3..=MAX_EQUIVALENCE_CLASS_SIZE).contains(&class.len()) {
         return false;
     }
     let mut connected = BTreeSet::new();
@@ -159,7 +159,7 @@ fn connect_all(graph: &mut JoinGraph, class: &[Member], number: u32) -> bool {
     for (at, (leaf, col)) in class.iter().enumerate() {
         for (other_leaf, other) in &class[at + 1..] {
             if connected.insert((1_u64 << *leaf) | (1_u64 << *other_leaf)) {
-                let mut edge = graph.edge(equal(col.expr(), other.expr()), None);
+                let mut edge = graph.make_edge(equality_expr(col.expr(), other.expr()), None);
                 edge.class = Some(number);
                 graph.edges.push(edge);
             }
@@ -169,9 +169,9 @@ fn connect_all(graph: &mut JoinGraph, class: &[Member], number: u32) -> bool {
 }
 
 /// The condition on one leaf that follows from an OR, if each alternative has terms on that leaf alone.
-pub(super) fn restriction(graph: &JoinGraph, condition: &Expr, leaf: usize) -> Option<Expr> {
+pub(super) fn implied_leaf_condition(graph: &JoinGraph, condition: &Expr, leaf: usize) -> Option<Expr> {
     let Expr::Or(alternatives) = condition else { return None };
-    if alternatives.len() > MAX_ALTERNATIVES || graph.leaves[leaf].kind != JoinKind::Inner {
+    if alternatives.len() > MAX_OR_ALTERNATIVES || graph.leaves[leaf].kind != JoinKind::Inner {
         return None;
     }
     let own_terms = |alternative: &Expr| {
@@ -182,10 +182,13 @@ pub(super) fn restriction(graph: &JoinGraph, condition: &Expr, leaf: usize) -> O
     alternatives.iter().map(own_terms).collect::<Option<_>>().map(Expr::Or)
 }
 
-fn restrict_leaves(graph: &mut JoinGraph) -> bool {
+fn add_implied_leaf_conditions(graph: &mut JoinGraph) -> bool {
     let mut found = Vec::new();
     for edge in graph.edges.iter().filter(|edge| edge.owner.is_none()) {
-        found.extend(members(edge.leaves).filter_map(|leaf| Some((leaf, restriction(graph, &edge.condition, leaf)?))));
+        found.extend(
+            leaf_indexes(edge.leaves)
+                .filter_map(|leaf| Some((leaf, implied_leaf_condition(graph, &edge.condition, leaf)?))),
+        );
     }
     let derived = !found.is_empty();
     found.into_iter().for_each(|(leaf, condition)| graph.leaves[leaf].own.push(condition));
@@ -193,7 +196,7 @@ fn restrict_leaves(graph: &mut JoinGraph) -> bool {
 }
 
 /// Whether the right side of a LEFT join is a table that has at most one partner for a row, and no column that is `read`.
-pub(super) fn is_unused(rel: &Rel, on: &[Expr], read: &BTreeSet<ColId>) -> bool {
+pub(super) fn is_removable_left_join(rel: &Rel, on: &[Expr], read: &BTreeSet<ColId>) -> bool {
     let Rel::Table { table, columns, lock: None, .. } = rel else { return false };
     let own: BTreeSet<ColId> = columns.iter().map(|col| col.id).collect();
     if !own.is_disjoint(read) || on.iter().any(Expr::is_volatile) {
@@ -209,5 +212,5 @@ pub(super) fn is_unused(rel: &Rel, on: &[Expr], read: &BTreeSet<ColId>) -> bool 
     };
     table
         .all_indexes()
-        .any(|index| index.ready && index.identifies_rows() && table.key_places(index).iter().all(is_fixed))
+        .any(|index| index.ready && index.identifies_rows() && table.key_positions(index).iter().all(is_fixed))
 }

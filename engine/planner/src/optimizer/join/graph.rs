@@ -3,7 +3,7 @@
 //! Invariant: an edge is applied by the one join that first has all its leaves. An edge that reads the right side of a LEFT join
 //! also names the leaves which that side needs, so that it sees the rows without partner.
 
-use super::{derived, drops_lonely_rows, shares};
+use super::{derived, rejects_unmatched_rows, shares};
 use crate::optimizer::build::{BuiltNode, Planner, Requirements};
 use crate::optimizer::rewrite::conjuncts_of;
 use crate::optimizer::scan::TableSource;
@@ -21,10 +21,10 @@ use std::collections::BTreeSet;
 pub(super) type LeafSet = u64;
 
 /// Runs that a subquery is taken to have while its own joins are chosen.
-const SUBQUERY_RUNS: f64 = 100.0;
+const ASSUMED_SUBQUERY_RUNS: f64 = 100.0;
 
 /// A relation as the text joins it.
-pub(super) struct JoinPart {
+pub(super) struct WrittenJoinItem {
     pub input: JoinInput,
     /// Inner, or the kind of the join whose right side it is.
     pub kind: JoinKind,
@@ -88,37 +88,37 @@ pub(super) struct JoinGraph {
 }
 
 /// The indexes of the leaves in a set.
-pub(super) fn members(set: LeafSet) -> impl Iterator<Item = usize> {
+pub(super) fn leaf_indexes(set: LeafSet) -> impl Iterator<Item = usize> {
     let rest = std::iter::successors(Some(set), |rest| Some(rest & rest.wrapping_sub(1)));
     rest.take_while(|rest| *rest != 0).map(|rest| rest.trailing_zeros() as usize)
 }
 
 /// The index of the only leaf in a set.
-pub(super) fn single(set: LeafSet) -> Option<usize> {
+pub(super) fn single_leaf(set: LeafSet) -> Option<usize> {
     set.is_power_of_two().then(|| set.trailing_zeros() as usize)
 }
 
 /// Whether a join can become part of a graph.
-pub(super) fn is_flat(rel: &Rel) -> bool {
+pub(super) fn can_flatten_join(rel: &Rel) -> bool {
     match rel {
         Rel::Join { kind, on, lateral: false, .. } => {
             *kind == JoinKind::Inner || *kind != JoinKind::Full && !has_subquery(on)
         }
-        Rel::Filter { input, .. } => is_flat(input),
+        Rel::Filter { input, .. } => can_flatten_join(input),
         _ => false,
     }
 }
 
 /// The relations of adjacent joins. Their filters and inner conditions are added to `conjuncts`.
-pub(super) fn flatten(rel: Rel, conjuncts: &mut Vec<Expr>) -> Vec<JoinPart> {
+pub(super) fn flatten(rel: Rel, conjuncts: &mut Vec<Expr>) -> Vec<WrittenJoinItem> {
     let (mut parts, mut joins) = (Vec::new(), LeafSet::BITS - 1);
     add_parts(rel, &mut parts, conjuncts, &mut joins);
     parts
 }
 
 /// Once `joins` are used up, the rest is one leaf, with a graph of its own.
-fn add_parts(rel: Rel, parts: &mut Vec<JoinPart>, conjuncts: &mut Vec<Expr>, joins: &mut u32) {
-    let goes_on = *joins > 0 && is_flat(&rel);
+fn add_parts(rel: Rel, parts: &mut Vec<WrittenJoinItem>, conjuncts: &mut Vec<Expr>, joins: &mut u32) {
+    let goes_on = *joins > 0 && can_flatten_join(&rel);
     match rel {
         Rel::Filter { input, predicate } if goes_on => {
             conjuncts.extend(conjuncts_of(predicate));
@@ -130,16 +130,16 @@ fn add_parts(rel: Rel, parts: &mut Vec<JoinPart>, conjuncts: &mut Vec<Expr>, joi
                 JoinKind::Right => (right, left, JoinKind::Left),
                 kind => (left, right, kind),
             };
-            if kind == JoinKind::Inner || kind == JoinKind::Left && drops_lonely_rows(conjuncts, &right) {
+            if kind == JoinKind::Inner || kind == JoinKind::Left && rejects_unmatched_rows(conjuncts, &right) {
                 conjuncts.extend(conjuncts_of(on));
                 add_parts(*left, parts, conjuncts, joins);
                 add_parts(*right, parts, conjuncts, joins);
             } else {
                 add_parts(*left, parts, conjuncts, joins);
-                parts.push(JoinPart { input: JoinInput::Rel(*right), kind, on: conjuncts_of(on) });
+                parts.push(WrittenJoinItem { input: JoinInput::Rel(*right), kind, on: conjuncts_of(on) });
             }
         }
-        other => parts.push(JoinPart { input: JoinInput::Rel(other), kind: JoinKind::Inner, on: Vec::new() }),
+        other => parts.push(WrittenJoinItem { input: JoinInput::Rel(other), kind: JoinKind::Inner, on: Vec::new() }),
     }
 }
 
@@ -151,9 +151,9 @@ impl JoinGraph {
         leaves.fold(0, |set, (at, _)| set | (1 << at))
     }
 
-    pub(super) fn edge(&self, condition: Expr, owner: Option<usize>) -> JoinEdge {
+    pub(super) fn make_edge(&self, condition: Expr, owner: Option<usize>) -> JoinEdge {
         let read = self.leaves_of(&condition) | owner.map_or(0, |owner| 1 << owner);
-        let leaves = members(read).fold(read, |set, at| set | self.leaves[at].needs);
+        let leaves = leaf_indexes(read).fold(read, |set, at| set | self.leaves[at].needs);
         let sides = match &condition {
             Expr::Compare { op: CompareOp::Eq, left, right } if !condition.is_volatile() => {
                 Some((self.leaves_of(left), self.leaves_of(right)))
@@ -165,7 +165,7 @@ impl JoinGraph {
     }
 
     /// The edges that the join of two sets applies, with their indexes.
-    pub(super) fn between(&self, left: LeafSet, right: LeafSet) -> impl Iterator<Item = (usize, &JoinEdge)> {
+    pub(super) fn edges_between(&self, left: LeafSet, right: LeafSet) -> impl Iterator<Item = (usize, &JoinEdge)> {
         let mut classes: u64 = 0;
         self.edges.iter().enumerate().filter(move |(_, edge)| {
             let is_due = edge.leaves & !(left | right) == 0 && edge.leaves & left != 0 && edge.leaves & right != 0;
@@ -177,18 +177,18 @@ impl JoinGraph {
     }
 
     /// The leaf of a set if it is the right side of a LEFT, semi or anti join that is not joined yet.
-    pub(super) fn dependent(&self, set: LeafSet) -> Option<&JoinLeaf> {
-        single(set).map(|at| &self.leaves[at]).filter(|leaf| leaf.kind != JoinKind::Inner)
+    pub(super) fn dependent_leaf(&self, set: LeafSet) -> Option<&JoinLeaf> {
+        single_leaf(set).map(|at| &self.leaves[at]).filter(|leaf| leaf.kind != JoinKind::Inner)
     }
 
     /// The rows of the join of two sets, which are given with their own rows.
     pub(super) fn joined_rows(&self, left: (LeafSet, f64), right: (LeafSet, f64)) -> f64 {
-        let pairs = match (self.dependent(left.0), self.dependent(right.0)) {
+        let pairs = match (self.dependent_leaf(left.0), self.dependent_leaf(right.0)) {
             (_, Some(leaf)) => left.1 * leaf.factor,
             (Some(leaf), None) => right.1 * leaf.factor,
             (None, None) => left.1 * right.1,
         };
-        let filters = self.between(left.0, right.0).filter(|(_, edge)| edge.owner.is_none());
+        let filters = self.edges_between(left.0, right.0).filter(|(_, edge)| edge.owner.is_none());
         (pairs * filters.map(|(_, edge)| edge.share).product::<f64>()).clamp(1e-6, 1e30)
     }
 
@@ -202,7 +202,7 @@ impl JoinGraph {
     }
 
     /// Adds the condition of a dependent leaf: its parts that read the leaf alone restrict it.
-    fn add_own_join(&mut self, at: usize, on: Vec<Expr>) {
+    fn add_dependent_join_condition(&mut self, at: usize, on: Vec<Expr>) {
         let bit: LeafSet = 1 << at;
         let (own, on): (Vec<Expr>, Vec<Expr>) = on.into_iter().partition(|conjunct| self.leaves_of(conjunct) == bit);
         let needs = on.iter().fold(0, |set, conjunct| set | self.leaves_of(conjunct)) & !bit;
@@ -210,7 +210,7 @@ impl JoinGraph {
         self.leaves[at].needs = if needs == 0 { 1 } else { needs };
         self.leaves[at].own.extend(own);
         for conjunct in on {
-            let edge = self.edge(conjunct, Some(at));
+            let edge = self.make_edge(conjunct, Some(at));
             self.edges.push(edge);
         }
     }
@@ -220,74 +220,81 @@ impl Planner {
     /// Joins relations under conditions that hold above all of them.
     pub(super) fn join_parts(
         &mut self,
-        parts: Vec<JoinPart>,
+        parts: Vec<WrittenJoinItem>,
         conjuncts: Vec<Expr>,
         want: &Requirements,
     ) -> Result<BuiltNode> {
-        let conjuncts = self.lift_constants(conjuncts)?;
-        let parts = self.without_unused(parts, &conjuncts, want);
+        let conjuncts = self.lift_uncorrelated(conjuncts)?;
+        let parts = self.remove_unused_left_joins(parts, &conjuncts, want);
         let (mut graph, mut inputs, mut last) = (JoinGraph::default(), Vec::with_capacity(parts.len()), Vec::new());
-        for (at, JoinPart { input, kind, on }) in parts.into_iter().enumerate() {
-            let (leaf, input) = self.leaf(input, kind)?;
+        for (at, WrittenJoinItem { input, kind, on }) in parts.into_iter().enumerate() {
+            let (leaf, input) = self.make_leaf(input, kind)?;
             graph.leaves.push(leaf);
             inputs.push(input);
             if kind != JoinKind::Inner {
-                graph.add_own_join(at, on);
+                graph.add_dependent_join_condition(at, on);
             }
         }
         for conjunct in conjuncts {
             meter::spend(graph.leaves.len())?;
             let read = graph.leaves_of(&conjunct);
             let is_last = read == 0 || has_subquery(&conjunct);
-            match single(read).filter(|at| graph.leaves[*at].kind == JoinKind::Inner) {
+            match single_leaf(read).filter(|at| graph.leaves[*at].kind == JoinKind::Inner) {
                 Some(at) if !is_last => graph.leaves[at].own.push(conjunct),
                 _ if is_last || conjunct.is_volatile() => last.push(conjunct),
                 _ => {
-                    let edge = graph.edge(conjunct, None);
+                    let edge = graph.make_edge(conjunct, None);
                     graph.edges.push(edge);
                 }
             }
         }
         self.derive_conditions(&mut graph);
         let read = graph.edges.iter().map(|edge| &edge.condition).chain(&last);
-        graph.needed = Requirements::columns(want.columns.clone()).and_exprs(read).columns;
+        graph.needed = Requirements::columns(want.columns.clone()).with_columns_of(read).columns;
         // If each row of the first leaf gives a row of the result, its first rows are enough.
         let keeps_rows = last.is_empty()
             && graph.edges.iter().all(|edge| edge.owner.is_some())
             && graph.leaves.iter().skip(1).all(|leaf| leaf.kind == JoinKind::Left);
         let limit = want.limit.clone().filter(|_| keeps_rows && self.allows(OptimizerRule::OrderedJoin));
         for (at, input) in inputs.into_iter().enumerate() {
-            self.read_leaf(&mut graph, at, input, want, &limit)?;
+            self.plan_leaf_access(&mut graph, at, input, want, &limit)?;
         }
-        shares::estimate(&mut graph, &self.estimator);
+        shares::estimate_selectivities(&mut graph, &self.estimator);
         let rows = graph.rows() * cost::DEFAULT_FILTER_SELECTIVITY.powi(last.len().min(4) as i32);
-        let fraction = self.rows_read(want).map_or(1.0, |first| (first / rows).min(1.0));
-        self.read_in_order(&mut graph, want, fraction, limit)?;
+        let fraction = self.expected_rows_read(want).map_or(1.0, |first| (first / rows).min(1.0));
+        self.plan_ordered_access(&mut graph, want, fraction, limit)?;
         let built = self.cheapest_join(&mut graph, want, fraction)?;
-        self.filter_for(built, last, want)
+        self.filter_with_requirements(built, last, want)
     }
 
     /// Leaves out the LEFT joins that neither add rows nor give a column that is read.
-    fn without_unused(&mut self, mut parts: Vec<JoinPart>, conjuncts: &[Expr], want: &Requirements) -> Vec<JoinPart> {
+    fn remove_unused_left_joins(
+        &mut self,
+        mut parts: Vec<WrittenJoinItem>,
+        conjuncts: &[Expr],
+        want: &Requirements,
+    ) -> Vec<WrittenJoinItem> {
         if !self.allows(OptimizerRule::UnusedJoin) || parts.iter().all(|part| part.kind != JoinKind::Left) {
             return parts;
         }
-        let mut read = Requirements::columns(want.columns.clone()).and_exprs(conjuncts);
+        let mut read = Requirements::columns(want.columns.clone()).with_columns_of(conjuncts);
         for at in (0..parts.len()).rev() {
-            let JoinPart { input, kind, on } = &parts[at];
+            let WrittenJoinItem { input, kind, on } = &parts[at];
             match input {
-                JoinInput::Rel(rel) if *kind == JoinKind::Left && derived::is_unused(rel, on, &read.columns) => {
-                    self.fire(OptimizerRule::UnusedJoin);
+                JoinInput::Rel(rel)
+                    if *kind == JoinKind::Left && derived::is_removable_left_join(rel, on, &read.columns) =>
+                {
+                    self.record_rule_fired(OptimizerRule::UnusedJoin);
                     parts.remove(at);
                 }
-                _ => read = read.and_exprs(on),
+                _ => read = read.with_columns_of(on),
             }
         }
         parts
     }
 
     /// A leaf without estimates, and its input unless that is a table.
-    fn leaf(&mut self, input: JoinInput, kind: JoinKind) -> Result<(JoinLeaf, Option<JoinInput>)> {
+    fn make_leaf(&mut self, input: JoinInput, kind: JoinKind) -> Result<(JoinLeaf, Option<JoinInput>)> {
         let mut leaf = JoinLeaf {
             kind,
             needs: 0,
@@ -307,15 +314,15 @@ impl Planner {
                 return Ok((leaf, Some(JoinInput::Built(built))));
             }
         };
-        leaf.columns = rel.visible();
+        leaf.columns = rel.visible_columns();
         while let Rel::Filter { input, predicate } = rel {
             leaf.own.extend(conjuncts_of(predicate));
             rel = *input;
         }
-        leaf.own = self.lift_constants(std::mem::take(&mut leaf.own))?;
+        leaf.own = self.lift_uncorrelated(std::mem::take(&mut leaf.own))?;
         match rel {
             Rel::Table { table, columns, alias, lock, .. } if !leaf.own.iter().any(has_subquery) => {
-                leaf.table = Some(self.source(table, columns, alias, lock));
+                leaf.table = Some(self.table_source(table, columns, alias, lock));
                 Ok((leaf, None))
             }
             other => Ok((leaf, Some(JoinInput::Rel(other)))),
@@ -323,7 +330,7 @@ impl Planner {
     }
 
     /// Plans the plain access of a leaf. Only a table can be planned twice, so any other leaf is asked for the order at once.
-    fn read_leaf(
+    fn plan_leaf_access(
         &mut self,
         graph: &mut JoinGraph,
         at: usize,
@@ -333,14 +340,16 @@ impl Planner {
     ) -> Result<()> {
         let leaf = &mut graph.leaves[at];
         let mut below = Requirements::columns(&graph.needed & &leaf.columns);
-        if input.is_some() && self.may_lead(leaf, &want.order) {
+        if input.is_some() && self.can_provide_order(leaf, &want.order) {
             (below.order, below.limit) = (want.order.clone(), limit.clone());
             below.expected = want.expected.filter(|_| self.nearest_sort(&want.order).is_some());
         }
         let access = match (input, &leaf.table) {
-            (Some(JoinInput::Built(built)), _) => self.access(|it| it.filter(*built, leaf.own.clone()))?,
-            (Some(JoinInput::Rel(rel)), _) => self.access(|it| it.build(rel, leaf.own.clone(), &below))?,
-            (None, Some(source)) => self.access(|it| it.table(source.clone(), leaf.own.clone(), &below))?,
+            (Some(JoinInput::Built(built)), _) => self.make_leaf_access(|it| it.filter(*built, leaf.own.clone()))?,
+            (Some(JoinInput::Rel(rel)), _) => self.make_leaf_access(|it| it.build(rel, leaf.own.clone(), &below))?,
+            (None, Some(source)) => {
+                self.make_leaf_access(|it| it.plan_table_scan(source.clone(), leaf.own.clone(), &below))?
+            }
             (None, None) => return Ok(()),
         };
         leaf.rows = access.built.node.rows.max(1.0);
@@ -349,15 +358,15 @@ impl Planner {
     }
 
     /// Whether the order of a leaf can become that of the join.
-    fn may_lead(&self, leaf: &JoinLeaf, order: &ScanOrder) -> bool {
+    fn can_provide_order(&self, leaf: &JoinLeaf, order: &ScanOrder) -> bool {
         self.allows(OptimizerRule::OrderedJoin)
             && leaf.kind == JoinKind::Inner
             && (order.iter().all(|(id, _)| leaf.columns.contains(id))
-                || self.is_nearest_of(order, |id| leaf.columns.contains(&id)))
+                || self.can_provide_nearest_order(order, |id| leaf.columns.contains(&id)))
     }
 
     /// Plans the access of the leaf that can give the wanted order, of which a `fraction` is read.
-    fn read_in_order(
+    fn plan_ordered_access(
         &mut self,
         graph: &mut JoinGraph,
         want: &Requirements,
@@ -367,29 +376,31 @@ impl Planner {
         if want.order.is_empty() && limit.is_none() {
             return Ok(());
         }
-        let Some(leaf) = graph.leaves.iter_mut().find(|leaf| self.may_lead(leaf, &want.order)) else { return Ok(()) };
+        let Some(leaf) = graph.leaves.iter_mut().find(|leaf| self.can_provide_order(leaf, &want.order)) else {
+            return Ok(());
+        };
         let Some(source) = &leaf.table else { return Ok(()) };
         let expected = (fraction < 1.0).then(|| (fraction * leaf.rows).max(1.0));
         let below =
             Requirements { order: want.order.clone(), limit, expected, ..Requirements::columns(graph.needed.clone()) };
-        let access = self.access(|planner| {
-            let built = planner.table(source.clone(), leaf.own.clone(), &below)?;
-            let is_done = access::satisfied(&built.order, &below.order);
-            Ok(if is_done || fraction >= 1.0 { built } else { sorted(built, &below) })
+        let access = self.make_leaf_access(|planner| {
+            let built = planner.plan_table_scan(source.clone(), leaf.own.clone(), &below)?;
+            let is_done = access::satisfies_order(&built.order, &below.order);
+            Ok(if is_done || fraction >= 1.0 { built } else { sort_if_possible(built, &below) })
         })?;
-        leaf.ordered = Some(access).filter(|access| access::satisfied(&access.built.order, &want.order));
+        leaf.ordered = Some(access).filter(|access| access::satisfies_order(&access.built.order, &want.order));
         Ok(())
     }
 
-    fn access(&mut self, plan: impl FnOnce(&mut Planner) -> Result<BuiltNode>) -> Result<LeafAccess> {
-        let (built, rules) = self.on_trial(plan)?;
-        let runs = if self.outer.is_empty() { 1.0 } else { SUBQUERY_RUNS };
-        Ok(LeafAccess { cost: cost::of(&built.node, runs), built, rules })
+    fn make_leaf_access(&mut self, plan: impl FnOnce(&mut Planner) -> Result<BuiltNode>) -> Result<LeafAccess> {
+        let (built, rules) = self.plan_tentatively(plan)?;
+        let runs = if self.outer.is_empty() { 1.0 } else { ASSUMED_SUBQUERY_RUNS };
+        Ok(LeafAccess { cost: cost::node_cost(&built.node, runs), built, rules })
     }
 }
 
 /// The rows in the wanted order, if they have its columns.
-fn sorted(built: BuiltNode, want: &Requirements) -> BuiltNode {
+fn sort_if_possible(built: BuiltNode, want: &Requirements) -> BuiltNode {
     let key = |(id, descending): &(ColId, bool)| {
         let slot = built.layout.iter().position(|known| known == id)?;
         let expr = Expr::column(slot, built.node.types[slot].clone());

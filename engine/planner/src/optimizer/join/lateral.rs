@@ -38,20 +38,20 @@ pub(super) enum LateralRewrite {
 
 impl LateralJoin {
     /// The next step, if `conjuncts` above the join or its own condition gain from one.
-    pub(super) fn change(&self, conjuncts: &[Expr]) -> Option<LateralRewrite> {
-        let on = terms(&self.on);
-        let equalities: Vec<BTreeSet<ColId>> = on.iter().chain(conjuncts).filter_map(equated).collect();
-        if equalities.is_empty() && !holds_lateral(&self.right) || !is_movable(&self.right) {
+    pub(super) fn next_rewrite(&self, conjuncts: &[Expr]) -> Option<LateralRewrite> {
+        let on = and_terms(&self.on);
+        let equalities: Vec<BTreeSet<ColId>> = on.iter().chain(conjuncts).filter_map(equality_columns).collect();
+        if equalities.is_empty() && !has_hidden_join_equality(&self.right) || !is_movable(&self.right) {
             return None;
         }
-        let made = self.right.visible();
+        let made = self.right.visible_columns();
         let mut keys = equalities.iter().filter(|read| !read.is_disjoint(&made)).peekable();
-        if keys.peek().is_none() && !holds_lateral(&self.right) {
+        if keys.peek().is_none() && !has_hidden_join_equality(&self.right) {
             return None;
         }
-        let free = self.right.free();
-        let reads = |rel: &Rel| free.iter().any(|id| rel.shows(*id));
-        let mut is_key_of = |rel: &Rel| keys.any(|read| read.difference(&made).any(|id| rel.shows(*id)));
+        let free = self.right.free_columns();
+        let reads = |rel: &Rel| free.iter().any(|id| rel.has_visible_column(*id));
+        let mut is_key_of = |rel: &Rel| keys.any(|read| read.difference(&made).any(|id| rel.has_visible_column(*id)));
         if !reads(&self.left) {
             return is_key_of(&self.left).then_some(LateralRewrite::Plain);
         }
@@ -63,58 +63,63 @@ impl LateralJoin {
             return None;
         }
         if let Rel::Join { left, right, kind: JoinKind::Inner, lateral, on: own } = &self.left {
-            let is_tied = *lateral && (!is_movable(right) || right.free().iter().any(|id| left.shows(*id)));
+            let is_tied =
+                *lateral && (!is_movable(right) || right.free_columns().iter().any(|id| left.has_visible_column(*id)));
             // Inputs that have a key of their own may leave few rows for the lateral side, and only those that it can take.
-            let joins_inputs =
-                |read: BTreeSet<ColId>| read.iter().any(|id| right.shows(*id)) && read.iter().any(|id| left.shows(*id));
-            let has_key = terms(own).iter().chain(on).chain(conjuncts).filter_map(equated).any(joins_inputs);
+            let joins_inputs = |read: BTreeSet<ColId>| {
+                read.iter().any(|id| right.has_visible_column(*id))
+                    && read.iter().any(|id| left.has_visible_column(*id))
+            };
+            let has_key =
+                and_terms(own).iter().chain(on).chain(conjuncts).filter_map(equality_columns).any(joins_inputs);
             let to_left = !reads(right);
             if !is_tied && !has_key && (to_left || !reads(left)) && is_key_of(&self.left) {
                 return Some(LateralRewrite::Sink { to_left });
             }
         }
-        can_open(&self.right).then_some(LateralRewrite::Open)
+        can_pull_up_top(&self.right).then_some(LateralRewrite::Open)
     }
 
     /// The equivalent relation after one rewrite step.
-    pub(super) fn changed(self, change: LateralRewrite) -> Rel {
+    pub(super) fn apply_rewrite(self, change: LateralRewrite) -> Rel {
         let LateralJoin { left, right, kind, on } = self;
         let lateral = !matches!(change, LateralRewrite::Plain);
         match (change, left, right) {
-            (LateralRewrite::Open, left, Rel::Values { mut rows, columns }) if rows.len() == 1 => filtered(
+            (LateralRewrite::Open, left, Rel::Values { mut rows, columns }) if rows.len() == 1 => make_filter(
                 Rel::Extend { input: Box::new(left), columns: columns.into_iter().zip(rows.remove(0)).collect() },
                 on,
             ),
             (LateralRewrite::Open, left, Rel::Extend { input, columns }) if is_one_row(&input) => {
                 let below =
-                    LateralJoin { left, right: *input, kind, on: Expr::bool(true) }.changed(LateralRewrite::Open);
-                filtered(Rel::Extend { input: Box::new(below), columns }, on)
+                    LateralJoin { left, right: *input, kind, on: Expr::bool(true) }.apply_rewrite(LateralRewrite::Open);
+                make_filter(Rel::Extend { input: Box::new(below), columns }, on)
             }
-            (LateralRewrite::Open, left, Rel::Extend { input, columns }) => {
-                filtered(Rel::Extend { input: Box::new(joined(left, *input, Expr::bool(true), true)), columns }, on)
-            }
+            (LateralRewrite::Open, left, Rel::Extend { input, columns }) => make_filter(
+                Rel::Extend { input: Box::new(make_inner_join(left, *input, Expr::bool(true), true)), columns },
+                on,
+            ),
             (LateralRewrite::Open, left, Rel::Filter { input, predicate }) => {
-                joined(left, *input, both(predicate, on), true)
+                make_inner_join(left, *input, and_of(predicate, on), true)
             }
             (LateralRewrite::Open, left, Rel::Join { left: first, right: second, on: own, .. }) => {
-                joined(joined(left, *first, Expr::bool(true), true), *second, both(own, on), true)
+                make_inner_join(make_inner_join(left, *first, Expr::bool(true), true), *second, and_of(own, on), true)
             }
             (LateralRewrite::Sink { to_left }, Rel::Join { left: first, right: second, on: own, .. }, right) => {
-                let beside = |input: Box<Rel>| joined(*input, right, Expr::bool(true), true);
+                let beside = |input: Box<Rel>| make_inner_join(*input, right, Expr::bool(true), true);
                 let (first, second) = if to_left { (beside(first), *second) } else { (*first, beside(second)) };
-                joined(first, second, both(own, on), false)
+                make_inner_join(first, second, and_of(own, on), false)
             }
             (_, left, right) => Rel::Join { left: Box::new(left), right: Box::new(right), kind, on, lateral },
         }
     }
 }
 
-fn terms(condition: &Expr) -> &[Expr] {
+fn and_terms(condition: &Expr) -> &[Expr] {
     if let Expr::And(parts) = condition { parts } else { std::slice::from_ref(condition) }
 }
 
 /// The columns of an equality that could be the key of a join.
-fn equated(conjunct: &Expr) -> Option<BTreeSet<ColId>> {
+fn equality_columns(conjunct: &Expr) -> Option<BTreeSet<ColId>> {
     let Expr::Compare { op: CompareOp::Eq, left, right } = conjunct else { return None };
     let (mut read, other) = (columns_of(left), columns_of(right));
     let is_key = !read.is_empty() && !other.is_empty() && !has_subquery(conjunct);
@@ -126,15 +131,15 @@ fn is_movable(rel: &Rel) -> bool {
     let mut movable = !rel.is_volatile();
     rel.walk(&mut |rel| {
         movable &= !matches!(rel, Rel::Table { lock: Some(_), .. } | Rel::WorkTable { .. } | Rel::OuterValues { .. });
-        rel.own_exprs(&mut |expr| movable &= !expr.calls_routine());
+        rel.visit_own_exprs(&mut |expr| movable &= !expr.calls_routine());
     });
     movable
 }
 
 /// Whether the top of a lateral side means the same outside of it.
-fn can_open(rel: &Rel) -> bool {
+fn can_pull_up_top(rel: &Rel) -> bool {
     let mut is_plain = true;
-    rel.own_exprs(&mut |expr| is_plain &= !has_subquery(expr));
+    rel.visit_own_exprs(&mut |expr| is_plain &= !has_subquery(expr));
     match rel {
         Rel::Values { rows, .. } => is_plain && rows.len() == 1,
         Rel::Filter { .. } | Rel::Extend { .. } | Rel::Join { kind: JoinKind::Inner, .. } => is_plain,
@@ -145,38 +150,42 @@ fn can_open(rel: &Rel) -> bool {
 /// Whether a relation is one row of computed values.
 fn is_one_row(rel: &Rel) -> bool {
     match rel {
-        Rel::Extend { input, .. } => can_open(rel) && is_one_row(input),
-        Rel::Values { .. } => can_open(rel),
+        Rel::Extend { input, .. } => can_pull_up_top(rel) && is_one_row(input),
+        Rel::Values { .. } => can_pull_up_top(rel),
         _ => false,
     }
 }
 
 /// Whether the inner joins at the top of a relation have an equality, and a side that is lateral or has no table.
-fn holds_lateral(rel: &Rel) -> bool {
-    fn look(rel: &Rel, has_key: &mut bool) -> bool {
-        rel.own_exprs(&mut |expr| {
+fn has_hidden_join_equality(rel: &Rel) -> bool {
+    fn search_joins(rel: &Rel, has_key: &mut bool) -> bool {
+        rel.visit_own_exprs(&mut |expr| {
             *has_key |= expr.any(&mut |part| matches!(part, Expr::Compare { op: CompareOp::Eq, .. }))
         });
         match rel {
-            Rel::Filter { input, .. } | Rel::Extend { input, .. } => look(input, has_key),
+            Rel::Filter { input, .. } | Rel::Extend { input, .. } => search_joins(input, has_key),
             Rel::Join { left, right, kind: JoinKind::Inner, lateral, .. } => {
-                *lateral || is_one_row(left) || is_one_row(right) || look(left, has_key) || look(right, has_key)
+                *lateral
+                    || is_one_row(left)
+                    || is_one_row(right)
+                    || search_joins(left, has_key)
+                    || search_joins(right, has_key)
             }
             _ => false,
         }
     }
     let mut has_key = false;
-    look(rel, &mut has_key) && has_key
+    search_joins(rel, &mut has_key) && has_key
 }
 
-fn joined(left: Rel, right: Rel, on: Expr, lateral: bool) -> Rel {
+fn make_inner_join(left: Rel, right: Rel, on: Expr, lateral: bool) -> Rel {
     Rel::Join { left: Box::new(left), right: Box::new(right), kind: JoinKind::Inner, on, lateral }
 }
 
-fn filtered(input: Rel, predicate: Expr) -> Rel {
+fn make_filter(input: Rel, predicate: Expr) -> Rel {
     Rel::Filter { input: Box::new(input), predicate }
 }
 
-fn both(one: Expr, other: Expr) -> Expr {
+fn and_of(one: Expr, other: Expr) -> Expr {
     Expr::and(conjuncts_of(Expr::And(vec![one, other])))
 }

@@ -31,7 +31,7 @@ use crate::plan::choices::OptimizerRule;
 use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of};
 use crate::plan::{CompareOp, Expr, JoinKind};
-use graph::{JoinInput, JoinPart};
+use graph::{JoinInput, WrittenJoinItem};
 use lateral::LateralJoin;
 use quorate_types::error::{Error, Result};
 use quorate_types::meter;
@@ -46,36 +46,43 @@ impl Planner {
                 self.join(swapped, conjuncts, want)
             }
             Rel::Join { left, right, kind: JoinKind::Left, on, lateral }
-                if optimizes && drops_lonely_rows(&conjuncts, &right) =>
+                if optimizes && rejects_unmatched_rows(&conjuncts, &right) =>
             {
                 let inner = Rel::Join { left, right, kind: JoinKind::Inner, on, lateral };
                 self.join(inner, conjuncts, want)
             }
             Rel::Join { left, right, kind, on, lateral: true } => {
                 let join = LateralJoin { left: *left, right: *right, kind, on };
-                match self.allows(OptimizerRule::PullUp).then(|| join.change(&conjuncts)).flatten() {
+                match self.allows(OptimizerRule::PullUp).then(|| join.next_rewrite(&conjuncts)).flatten() {
                     Some(change) => {
-                        self.fire(OptimizerRule::PullUp);
-                        self.build(join.changed(change), conjuncts, want)
+                        self.record_rule_fired(OptimizerRule::PullUp);
+                        self.build(join.apply_rewrite(change), conjuncts, want)
                     }
-                    None => self.lateral(join.left, join.right, kind, join.on, conjuncts, want),
+                    None => self.plan_lateral_join(join.left, join.right, kind, join.on, conjuncts, want),
                 }
             }
-            rel if optimizes && graph::is_flat(&rel) => self.together(rel, conjuncts, want),
+            rel if optimizes && graph::can_flatten_join(&rel) => self.plan_reordered_joins(rel, conjuncts, want),
             Rel::Join { left, right, kind: JoinKind::Inner, on, .. } => {
-                self.as_written(*left, *right, on, conjuncts, want)
+                self.plan_in_written_order(*left, *right, on, conjuncts, want)
             }
-            Rel::Join { left, right, kind, on, .. } => self.outer(*left, *right, kind, on, conjuncts, want),
+            Rel::Join { left, right, kind, on, .. } => {
+                self.plan_fixed_order_join(*left, *right, kind, on, conjuncts, want)
+            }
             other => self.build(other, conjuncts, want),
         }
     }
 
     /// Plans a group of adjacent joins in the cheapest order.
-    fn together(&mut self, mut rel: Rel, mut conjuncts: Vec<Expr>, want: &Requirements) -> Result<BuiltNode> {
+    fn plan_reordered_joins(
+        &mut self,
+        mut rel: Rel,
+        mut conjuncts: Vec<Expr>,
+        want: &Requirements,
+    ) -> Result<BuiltNode> {
         if self.allows(OptimizerRule::PullUp) {
-            let layers = pull_up::computed_columns(&mut rel, &mut conjuncts);
+            let layers = pull_up::pull_up_computed_columns(&mut rel, &mut conjuncts);
             if !layers.is_empty() {
-                self.fire(OptimizerRule::PullUp);
+                self.record_rule_fired(OptimizerRule::PullUp);
                 let joined = Rel::Filter { input: Box::new(rel), predicate: Expr::and(conjuncts) };
                 let rel = layers.into_iter().fold(joined, |rel, columns| Rel::Extend { input: Box::new(rel), columns });
                 return self.build(rel, Vec::new(), want);
@@ -86,7 +93,7 @@ impl Planner {
     }
 
     /// An inner join of the relations in their order. Conditions with subqueries in them see the joined rows.
-    fn as_written(
+    fn plan_in_written_order(
         &mut self,
         left: Rel,
         right: Rel,
@@ -96,13 +103,13 @@ impl Planner {
     ) -> Result<BuiltNode> {
         let (mut above, on): (Vec<Expr>, Vec<Expr>) = conjuncts_of(on).into_iter().partition(has_subquery);
         above.extend(conjuncts);
-        let below = Requirements::columns(want.columns.clone()).and_exprs(&above);
-        let built = self.outer(left, right, JoinKind::Inner, Expr::and(on), Vec::new(), &below)?;
+        let below = Requirements::columns(want.columns.clone()).with_columns_of(&above);
+        let built = self.plan_fixed_order_join(left, right, JoinKind::Inner, Expr::and(on), Vec::new(), &below)?;
         self.filter(built, above)
     }
 
     /// A join that is not reordered: FULL, one with subqueries in its condition, or any without the optimizer.
-    fn outer(
+    fn plan_fixed_order_join(
         &mut self,
         left: Rel,
         right: Rel,
@@ -111,7 +118,7 @@ impl Planner {
         conjuncts: Vec<Expr>,
         want: &Requirements,
     ) -> Result<BuiltNode> {
-        let right_set = right.visible();
+        let right_set = right.visible_columns();
         let moves = self.options.optimizer && kind != JoinKind::Full;
         // Conditions from above that read only the left side are pushed there, unless the join adds NULL left rows
         // (FULL).
@@ -120,7 +127,9 @@ impl Planner {
         // Parts of ON that read only the right side filter it, unless unmatched right rows must be kept (FULL).
         let (mut right_own, on): (Vec<Expr>, Vec<Expr>) = conjuncts_of(on).into_iter().partition(|conjunct| {
             let used = columns_of(conjunct);
-            moves && !used.is_disjoint(&right_set) && !used.difference(&right_set).any(|id| left.shows(*id))
+            moves
+                && !used.is_disjoint(&right_set)
+                && !used.difference(&right_set).any(|id| left.has_visible_column(*id))
         });
         let reads_right = |on: &Expr| has_subquery(on) && !columns_of(on).is_disjoint(&right_set);
         if kind != JoinKind::Full && on.iter().any(reads_right) {
@@ -128,12 +137,12 @@ impl Planner {
             right_own.extend(on);
             let right = Rel::Filter { input: Box::new(right), predicate: Expr::and(right_own) };
             let conjuncts = down.into_iter().chain(above).collect();
-            return self.lateral(left, right, kind, Expr::bool(true), conjuncts, want);
+            return self.plan_lateral_join(left, right, kind, Expr::bool(true), conjuncts, want);
         }
-        let needed = Requirements::columns(want.columns.clone()).and_exprs(on.iter().chain(&above)).columns;
+        let needed = Requirements::columns(want.columns.clone()).with_columns_of(on.iter().chain(&above)).columns;
         let order = if kind == JoinKind::Full { ScanOrder::new() } else { want.order.clone() };
         let (of_right, on): (Vec<Expr>, Vec<Expr>) = on.into_iter().partition(reads_right);
-        if of_right.iter().flat_map(columns_of).any(|id| left.shows(id)) {
+        if of_right.iter().flat_map(columns_of).any(|id| left.has_visible_column(id)) {
             let hint = "Compare columns of both sides, and put the subquery on one side.";
             return Err(Error::unsupported("FULL JOIN with a subquery that reads both sides is not supported", hint));
         }
@@ -141,13 +150,14 @@ impl Planner {
             self.build(left, down, &Requirements { order, ..Requirements::columns(&needed - &right_set) })?;
         let mut plain = Vec::with_capacity(on.len() + of_right.len());
         for conjunct in on {
-            plain.push(self.lift(conjunct, &mut left)?);
+            plain.push(self.lift_subqueries(conjunct, &mut left)?);
         }
         if moves {
             let right = Rel::Filter { input: Box::new(right), predicate: Expr::and(right_own) };
-            let left = JoinPart { input: JoinInput::Built(Box::new(left)), kind: JoinKind::Inner, on: Vec::new() };
+            let left =
+                WrittenJoinItem { input: JoinInput::Built(Box::new(left)), kind: JoinKind::Inner, on: Vec::new() };
             return self.join_parts(
-                vec![left, JoinPart { input: JoinInput::Rel(right), kind, on: plain }],
+                vec![left, WrittenJoinItem { input: JoinInput::Rel(right), kind, on: plain }],
                 above,
                 want,
             );
@@ -155,21 +165,21 @@ impl Planner {
         let mut right = self.build(right, right_own, &Requirements::columns(needed))?;
         // FULL keeps the right rows that fail the condition, so that its subqueries are values beside them.
         for conjunct in of_right {
-            plain.push(self.lift(conjunct, &mut right)?);
+            plain.push(self.lift_subqueries(conjunct, &mut right)?);
         }
         let rows = match kind {
             JoinKind::Semi | JoinKind::Anti => (left.node.rows * 0.5).max(1.0),
             _ => left.node.rows.max(right.node.rows),
         };
         let built = match self.options.hash_joins {
-            true => self.hash(left, right, kind, plain, rows)?,
-            false => self.nested(left, right, kind, plain, rows, false)?,
+            true => self.build_hash_join(left, right, kind, plain, rows)?,
+            false => self.build_nested_loop_join(left, right, kind, plain, rows, false)?,
         };
         self.filter(built, above)
     }
 
     /// The right side is run for each left row, unless these can share its runs.
-    fn lateral(
+    fn plan_lateral_join(
         &mut self,
         left: Rel,
         right: Rel,
@@ -178,7 +188,7 @@ impl Planner {
         conjuncts: Vec<Expr>,
         want: &Requirements,
     ) -> Result<BuiltNode> {
-        let right_set = right.visible();
+        let right_set = right.visible_columns();
         let (down, above): (Vec<Expr>, Vec<Expr>) =
             conjuncts.into_iter().partition(|conjunct| belongs_to_left(conjunct, &right_set));
         // A subquery in ON sees the row of the right side where that is made, as it sees the left row.
@@ -187,16 +197,16 @@ impl Planner {
             true => right,
             false => Rel::Filter { input: Box::new(right), predicate: Expr::and(inside) },
         };
-        let mut needed = Requirements::columns(want.columns.clone()).and_exprs(on.iter().chain(&above)).columns;
-        let free = right.free();
+        let mut needed = Requirements::columns(want.columns.clone()).with_columns_of(on.iter().chain(&above)).columns;
+        let free = right.free_columns();
         needed.extend(&free);
-        let (order, expected) = (want.order.clone(), self.rows_read(want));
+        let (order, expected) = (want.order.clone(), self.expected_rows_read(want));
         let mut left =
             self.build(left, down, &Requirements { order, expected, ..Requirements::columns(&needed - &right_set) })?;
         let depends = left.layout.iter().any(|id| free.contains(id));
-        let first = expected.filter(|_| access::satisfied(&left.order, &want.order));
+        let first = expected.filter(|_| access::satisfies_order(&left.order, &want.order));
         let runs = first.map_or(left.node.rows, |first| first.min(left.node.rows));
-        let copy = (depends && self.may_share(&right, runs)).then(|| right.clone());
+        let copy = (depends && self.can_share_runs(&right, runs)).then(|| right.clone());
         if depends {
             self.outer.push(left.layout.clone());
         }
@@ -209,13 +219,13 @@ impl Planner {
             let columns = right.layout.iter().zip(&right.node.types).map(|(id, ty)| Col { id: *id, ty: ty.clone() });
             let shareable =
                 ShareableSubquery { query: Query { rel, columns: columns.collect() }, runs, one_is_enough: false };
-            right.node = self.shared(shareable, right.node, &mut left, &[])?;
+            right.node = self.plan_shared_runs(shareable, right.node, &mut left, &[])?;
         }
         let rows = match kind {
             JoinKind::Semi | JoinKind::Anti => left.node.rows * 0.5,
             _ => left.node.rows * right.node.rows * if on.is_empty() { 1.0 } else { cost::DEFAULT_FILTER_SELECTIVITY },
         };
-        let built = self.nested(left, right, kind, on, rows.max(1.0), depends)?;
+        let built = self.build_nested_loop_join(left, right, kind, on, rows.max(1.0), depends)?;
         self.filter(built, above)
     }
 }
@@ -227,16 +237,20 @@ fn belongs_to_left(conjunct: &Expr, right: &BTreeSet<ColId>) -> bool {
 }
 
 /// Whether a condition above a LEFT join rejects the unmatched rows.
-fn drops_lonely_rows(conjuncts: &[Expr], right: &Rel) -> bool {
+fn rejects_unmatched_rows(conjuncts: &[Expr], right: &Rel) -> bool {
     !conjuncts.is_empty() && {
-        let nullable = right.visible();
-        meter::step(conjuncts.len());
+        let nullable = right.visible_columns();
+        meter::spend_or_unwind(conjuncts.len());
         conjuncts.iter().any(|conjunct| rejects_null(conjunct, &nullable))
     }
 }
 
 /// The sides of an equality between the rows so far and a relation.
-pub(super) fn equal_sides(conjunct: &Expr, lefts: &BTreeSet<ColId>, rights: &BTreeSet<ColId>) -> Option<(Expr, Expr)> {
+pub(super) fn equi_join_sides(
+    conjunct: &Expr,
+    lefts: &BTreeSet<ColId>,
+    rights: &BTreeSet<ColId>,
+) -> Option<(Expr, Expr)> {
     let Expr::Compare { op: CompareOp::Eq, left, right } = conjunct else { return None };
     let of = |expr: &Expr, own: &BTreeSet<ColId>, other: &BTreeSet<ColId>| {
         let used = columns_of(expr);

@@ -1,12 +1,12 @@
 //! The operators of a tree of joins.
 
-use super::equal_sides;
-use super::graph::{JoinGraph, LeafSet, single};
+use super::equi_join_sides;
+use super::graph::{JoinGraph, LeafSet, single_leaf};
 use super::search::{self, JoinMethod, JoinTree};
 use crate::optimizer::build::{BuiltNode, Planner, Requirements};
 use crate::optimizer::scan::access::{self, AccessPath, ScanOrder, ScanRequirements};
 use crate::optimizer::scan::{TableAccess, TableSource};
-use crate::optimizer::subquery::probe::{is_fixed, is_fixed_value};
+use crate::optimizer::subquery::probe::{is_invariant_across_runs, is_invariant_expr};
 use crate::plan::choices::OptimizerRule;
 use crate::plan::cost;
 use crate::plan::logical::{Col, ColId};
@@ -16,7 +16,7 @@ use quorate_types::meter;
 use std::collections::BTreeSet;
 
 /// The result that a join has to give, by whichever method.
-struct Joining<'a> {
+struct JoinRequirements<'a> {
     kind: JoinKind,
     on: Vec<Expr>,
     needed: &'a BTreeSet<ColId>,
@@ -24,10 +24,10 @@ struct Joining<'a> {
 }
 
 /// The conditions of the join of two sets, and those that filter its rows afterwards.
-fn conditions(graph: &JoinGraph, left: LeafSet, right: LeafSet) -> (Vec<Expr>, Vec<Expr>) {
-    let is_dependent = graph.dependent(left).or(graph.dependent(right)).is_some();
+fn join_and_filter_conditions(graph: &JoinGraph, left: LeafSet, right: LeafSet) -> (Vec<Expr>, Vec<Expr>) {
+    let is_dependent = graph.dependent_leaf(left).or(graph.dependent_leaf(right)).is_some();
     let (mut on, mut after) = (Vec::new(), Vec::new());
-    for (_, edge) in graph.between(left, right) {
+    for (_, edge) in graph.edges_between(left, right) {
         let list = if edge.owner.is_some() == is_dependent { &mut on } else { &mut after };
         list.push(edge.condition.clone());
     }
@@ -41,40 +41,60 @@ impl Planner {
         want: &Requirements,
         fraction: f64,
     ) -> Result<BuiltNode> {
-        let shape = search::cheapest(self, graph, want, fraction)?;
-        let built = self.shaped(graph, shape)?;
-        if !want.order.is_empty() && graph.leaves.len() > 1 && access::satisfied(&built.order, &want.order) {
-            self.fire(OptimizerRule::OrderedJoin);
+        let shape = search::cheapest_join_tree(self, graph, want, fraction)?;
+        let built = self.build_join_tree(graph, shape)?;
+        if !want.order.is_empty() && graph.leaves.len() > 1 && access::satisfies_order(&built.order, &want.order) {
+            self.record_rule_fired(OptimizerRule::OrderedJoin);
         }
         Ok(built)
     }
 
     /// The cheapest use of an index of a leaf for the rows of `left`, with its cost for one of them.
-    pub(super) fn indexed_method(&self, graph: &JoinGraph, left: LeafSet, place: usize) -> Option<(JoinMethod, f64)> {
+    pub(super) fn best_index_join_method(
+        &self,
+        graph: &JoinGraph,
+        left: LeafSet,
+        place: usize,
+    ) -> Option<(JoinMethod, f64)> {
         let leaf = &graph.leaves[place];
         let source = leaf.table.as_ref()?;
-        let all = [leaf.own.clone(), conditions(graph, left, 1 << place).0].concat();
+        let all = [leaf.own.clone(), join_and_filter_conditions(graph, left, 1 << place).0].concat();
         let cost = |equal_only| {
-            let path = self.keyed_path(source, &all, &graph.needed, equal_only);
+            let path = self.lookup_access_path(source, &all, &graph.needed, equal_only);
             path.used.iter().any(|used| *used >= leaf.own.len()).then_some(path.whole)
         };
         let lookup = cost(true).map(|cost| (JoinMethod::Lookup, cost));
         let may_rerun = source.profile.statistics.is_some();
         let ranges = may_rerun.then(|| cost(false)).flatten().map(|cost| (JoinMethod::Ranges, cost + cost::RERUN_COST));
         let (local, order) = (source.ids(), ScanOrder::new());
-        let searched = crate::optimizer::scan::search::choose(&self.wish(source, &all, &local, &graph.needed, &order))
-            .filter(|searched| searched.serves_from(leaf.own.len()))
-            .map(|searched| (JoinMethod::Ranges, searched.path.whole + cost::RERUN_COST));
+        let searched = crate::optimizer::scan::search::choose_inverted_path(&self.scan_requirements(
+            source,
+            &all,
+            &local,
+            &graph.needed,
+            &order,
+        ))
+        .filter(|searched| searched.serves_conjunct_from(leaf.own.len()))
+        .map(|searched| (JoinMethod::Ranges, searched.path.whole + cost::RERUN_COST));
         lookup.into_iter().chain(ranges).chain(searched).min_by(|one, other| one.1.total_cmp(&other.1))
     }
 
     /// The path to the rows of a table for one row of the other side.
-    fn keyed_path(&self, source: &TableSource, all: &[Expr], needed: &BTreeSet<ColId>, equal_only: bool) -> AccessPath {
+    fn lookup_access_path(
+        &self,
+        source: &TableSource,
+        all: &[Expr],
+        needed: &BTreeSet<ColId>,
+        equal_only: bool,
+    ) -> AccessPath {
         let (local, order) = (source.ids(), ScanOrder::new());
-        access::choose(&ScanRequirements { equal_only, ..self.wish(source, all, &local, needed, &order) })
+        access::choose_access_path(&ScanRequirements {
+            equal_only,
+            ..self.scan_requirements(source, all, &local, needed, &order)
+        })
     }
 
-    fn shaped(&mut self, graph: &mut JoinGraph, shape: JoinTree) -> Result<BuiltNode> {
+    fn build_join_tree(&mut self, graph: &mut JoinGraph, shape: JoinTree) -> Result<BuiltNode> {
         let ((left_set, left), (right_set, right), method, rows) = match shape {
             JoinTree::Join { left, right, method, rows } => (left, right, method, rows),
             JoinTree::Leaf { place, is_ordered } => {
@@ -86,11 +106,11 @@ impl Planner {
             }
         };
         if left_set > right_set {
-            self.fire(OptimizerRule::JoinOrder);
+            self.record_rule_fired(OptimizerRule::JoinOrder);
         }
-        let mut left = self.shaped(graph, *left)?;
-        let (on, after) = conditions(graph, left_set, right_set);
-        let kind = match (graph.dependent(left_set), graph.dependent(right_set)) {
+        let mut left = self.build_join_tree(graph, *left)?;
+        let (on, after) = join_and_filter_conditions(graph, left_set, right_set);
+        let kind = match (graph.dependent_leaf(left_set), graph.dependent_leaf(right_set)) {
             (Some(leaf), _) => match &leaf.keys {
                 Some((keys, distinct)) => {
                     left = self.distinct_keys(left, keys, *distinct)?;
@@ -102,20 +122,20 @@ impl Planner {
         };
         let built = match method {
             JoinMethod::Hash | JoinMethod::Loop => {
-                let right = self.shaped(graph, *right)?;
+                let right = self.build_join_tree(graph, *right)?;
                 match method {
-                    JoinMethod::Hash => self.hash(left, right, kind, on, rows)?,
-                    _ => self.nested(left, right, kind, on, rows, false)?,
+                    JoinMethod::Hash => self.build_hash_join(left, right, kind, on, rows)?,
+                    _ => self.build_nested_loop_join(left, right, kind, on, rows, false)?,
                 }
             }
             JoinMethod::Lookup | JoinMethod::Ranges => {
-                let leaf = single(right_set).map(|place| &graph.leaves[place]);
+                let leaf = single_leaf(right_set).map(|place| &graph.leaves[place]);
                 let table = leaf.and_then(|leaf| Some((leaf.table.clone()?, leaf.own.clone())));
                 let (source, own) = table.ok_or_else(|| Error::internal("rows are looked up in no table"))?;
-                let joining = Joining { kind, on, needed: &graph.needed, rows };
+                let joining = JoinRequirements { kind, on, needed: &graph.needed, rows };
                 match method {
-                    JoinMethod::Lookup => self.lookup(left, source, own, joining)?,
-                    _ => self.ranges(left, source, own, joining)?,
+                    JoinMethod::Lookup => self.build_lookup_join(left, source, own, joining)?,
+                    _ => self.build_range_join(left, source, own, joining)?,
                 }
             }
         };
@@ -126,7 +146,7 @@ impl Planner {
 
     /// The distinct keys of the right side of a semi join, so that an inner join finds each match once.
     fn distinct_keys(&mut self, built: BuiltNode, keys: &[Col], rows: f64) -> Result<BuiltNode> {
-        self.fire(OptimizerRule::UniqueKeys);
+        self.record_rule_fired(OptimizerRule::UniqueKeys);
         let BuiltNode { node, layout, .. } = self.project_to(built, keys)?;
         let types = node.types.clone();
         let node = Node { kind: NodeKind::Distinct { input: Box::new(node), on: None }, types, rows };
@@ -134,48 +154,48 @@ impl Planner {
     }
 
     /// Rows of a table found by keys from the left row.
-    fn lookup(
+    fn build_lookup_join(
         &mut self,
         left: BuiltNode,
         source: TableSource,
         own: Vec<Expr>,
-        joining: Joining<'_>,
+        joining: JoinRequirements<'_>,
     ) -> Result<BuiltNode> {
-        let Joining { kind, on, needed, rows } = joining;
+        let JoinRequirements { kind, on, needed, rows } = joining;
         if source.table.partitioning.is_some() {
             return self.look_up_partitions(left, (source, [own, on].concat()), needed, (kind, rows));
         }
-        let path = self.keyed_path(&source, &[own.as_slice(), on.as_slice()].concat(), needed, true);
+        let path = self.lookup_access_path(&source, &[own.as_slice(), on.as_slice()].concat(), needed, true);
         let unused = on.into_iter().enumerate().filter(|(at, _)| !path.used.contains(&(own.len() + at)));
         let mut filter: Vec<Expr> = unused.map(|(_, conjunct)| conjunct).collect();
-        let columns = Requirements::columns(needed.clone()).and_exprs(&filter).columns;
+        let columns = Requirements::columns(needed.clone()).with_columns_of(&filter).columns;
         let access = TableAccess { source, path, conjuncts: own };
         let right = self.scan(access, &columns, None, &Requirements::default(), &left.layout)?;
-        let (types, layout) = joined_row(&left, &right, kind);
+        let (types, layout) = joined_row_layout(&left, &right, kind);
         let NodeKind::Scan(scan) = right.node.kind else { return Err(Error::internal("a scan is expected")) };
-        cost::cheapest_first(&mut filter);
-        let filter = self.all_slots(filter, &[left.layout, right.layout].concat())?;
+        cost::sort_conditions_by_cost(&mut filter);
+        let filter = self.resolve_all_slots(filter, &[left.layout, right.layout].concat())?;
         let filter = (!filter.is_empty()).then(|| Expr::and(filter));
         let kind = NodeKind::LookupJoin { left: Box::new(left.node), scan, kind, filter };
         Ok(BuiltNode { node: Node { kind, types, rows }, layout, order: left.order })
     }
 
     /// Rows of a table between bounds from the left row: a lateral join with its scan.
-    fn ranges(
+    fn build_range_join(
         &mut self,
         left: BuiltNode,
         source: TableSource,
         own: Vec<Expr>,
-        joining: Joining<'_>,
+        joining: JoinRequirements<'_>,
     ) -> Result<BuiltNode> {
-        let Joining { kind, on, needed, rows } = joining;
+        let JoinRequirements { kind, on, needed, rows } = joining;
         self.outer.push(left.layout.clone());
-        let right = self.table(source, [own, on].concat(), &Requirements::columns(needed.clone()));
+        let right = self.plan_table_scan(source, [own, on].concat(), &Requirements::columns(needed.clone()));
         self.outer.pop();
-        self.nested(left, right?, kind, Vec::new(), rows, true)
+        self.build_nested_loop_join(left, right?, kind, Vec::new(), rows, true)
     }
 
-    pub(in crate::optimizer) fn hash(
+    pub(in crate::optimizer) fn build_hash_join(
         &mut self,
         left: BuiltNode,
         right: BuiltNode,
@@ -187,7 +207,7 @@ impl Planner {
         let rights: BTreeSet<ColId> = right.layout.iter().copied().collect();
         let (mut left_keys, mut right_keys, mut filter) = (Vec::new(), Vec::new(), Vec::new());
         for conjunct in on {
-            match equal_sides(&conjunct, &lefts, &rights) {
+            match equi_join_sides(&conjunct, &lefts, &rights) {
                 Some((left_key, right_key)) => {
                     left_keys.push(left_key);
                     right_keys.push(right_key);
@@ -196,20 +216,20 @@ impl Planner {
             }
         }
         if left_keys.is_empty() {
-            return self.nested(left, right, kind, filter, rows, false);
+            return self.build_nested_loop_join(left, right, kind, filter, rows, false);
         }
-        let left_keys = self.all_slots(left_keys, &left.layout)?;
-        let right_keys = self.all_slots(right_keys, &right.layout)?;
+        let left_keys = self.resolve_all_slots(left_keys, &left.layout)?;
+        let right_keys = self.resolve_all_slots(right_keys, &right.layout)?;
         let both: Vec<ColId> = left.layout.iter().chain(&right.layout).copied().collect();
-        cost::cheapest_first(&mut filter);
-        let filter = self.all_slots(filter, &both)?;
+        cost::sort_conditions_by_cost(&mut filter);
+        let filter = self.resolve_all_slots(filter, &both)?;
         let filter = (!filter.is_empty()).then(|| Expr::and(filter));
-        let (types, layout) = joined_row(&left, &right, kind);
+        let (types, layout) = joined_row_layout(&left, &right, kind);
         let order = if matches!(kind, JoinKind::Full | JoinKind::Right) { ScanOrder::new() } else { left.order };
         let reuse = !self.outer.is_empty()
             && !matches!(kind, JoinKind::Full | JoinKind::Right)
-            && is_fixed(&right.node)
-            && right_keys.iter().all(is_fixed_value);
+            && is_invariant_across_runs(&right.node)
+            && right_keys.iter().all(is_invariant_expr);
         let kind = NodeKind::HashJoin {
             reuse,
             left: Box::new(left.node),
@@ -222,7 +242,7 @@ impl Planner {
         Ok(BuiltNode { node: Node { kind, types, rows }, layout, order })
     }
 
-    pub(in crate::optimizer) fn nested(
+    pub(in crate::optimizer) fn build_nested_loop_join(
         &mut self,
         left: BuiltNode,
         right: BuiltNode,
@@ -232,10 +252,10 @@ impl Planner {
         lateral: bool,
     ) -> Result<BuiltNode> {
         let both: Vec<ColId> = left.layout.iter().chain(&right.layout).copied().collect();
-        cost::cheapest_first(&mut on);
-        let filter = self.all_slots(on, &both)?;
+        cost::sort_conditions_by_cost(&mut on);
+        let filter = self.resolve_all_slots(on, &both)?;
         let filter = (!filter.is_empty()).then(|| Expr::and(filter));
-        let (types, layout) = joined_row(&left, &right, kind);
+        let (types, layout) = joined_row_layout(&left, &right, kind);
         let order = if matches!(kind, JoinKind::Full | JoinKind::Right) { ScanOrder::new() } else { left.order };
         let kind =
             NodeKind::NestedLoop { left: Box::new(left.node), right: Box::new(right.node), kind, filter, lateral };
@@ -243,8 +263,8 @@ impl Planner {
     }
 }
 
-fn joined_row(left: &BuiltNode, right: &BuiltNode, kind: JoinKind) -> (Vec<quorate_types::Type>, Vec<ColId>) {
-    meter::keep((left.layout.len() + right.layout.len()) * size_of::<quorate_types::Type>());
+fn joined_row_layout(left: &BuiltNode, right: &BuiltNode, kind: JoinKind) -> (Vec<quorate_types::Type>, Vec<ColId>) {
+    meter::count_bytes((left.layout.len() + right.layout.len()) * size_of::<quorate_types::Type>());
     let mut types = left.node.types.clone();
     let mut layout = left.layout.clone();
     if !matches!(kind, JoinKind::Semi | JoinKind::Anti) {

@@ -4,14 +4,14 @@
 use crate::plan::analysis::safety::has_subquery;
 use crate::plan::logical::{Col, ColId, Rel, collect_columns, renumber};
 use crate::plan::{Expr, JoinKind};
-use quorate_types::stack::descend;
+use quorate_types::stack::recurse_metered;
 use std::collections::{BTreeMap, BTreeSet};
 
-type Layer = Vec<(Col, Expr)>;
+type ComputedColumnLayer = Vec<(Col, Expr)>;
 
 /// Pulls the computed columns out of the joins of `rel`, the lowest first. Conditions on copies then read the
 /// originals.
-pub(super) fn computed_columns(rel: &mut Rel, conjuncts: &mut [Expr]) -> Vec<Layer> {
+pub(super) fn pull_up_computed_columns(rel: &mut Rel, conjuncts: &mut [Expr]) -> Vec<ComputedColumnLayer> {
     let mut read = BTreeSet::new();
     conjuncts.iter().for_each(|conjunct| collect_columns(conjunct, &mut read));
     let mut layers = Vec::new();
@@ -31,8 +31,8 @@ pub(super) fn computed_columns(rel: &mut Rel, conjuncts: &mut [Expr]) -> Vec<Lay
 }
 
 /// `read` has the columns of the conditions above. Where an outer join may make them NULL, only copies stay the same.
-fn take(rel: &mut Rel, read: &mut BTreeSet<ColId>, is_nullable: bool, layers: &mut Vec<Layer>) {
-    descend(|| match rel {
+fn take(rel: &mut Rel, read: &mut BTreeSet<ColId>, is_nullable: bool, layers: &mut Vec<ComputedColumnLayer>) {
+    recurse_metered(|| match rel {
         Rel::Filter { input, predicate } => {
             collect_columns(predicate, read);
             take(input, read, is_nullable, layers);
@@ -44,9 +44,11 @@ fn take(rel: &mut Rel, read: &mut BTreeSet<ColId>, is_nullable: bool, layers: &m
                 take(right, read, *kind == JoinKind::Left, layers);
             }
         }
-        Rel::Extend { input, columns } if is_worth(input) => {
+        Rel::Extend { input, columns } if is_worth_pulling_up(input) => {
             let moves = |(col, expr): &(Col, Expr)| match expr {
-                Expr::Column { slot, ty } => (*ty == col.ty || !read.contains(&col.id)) && input.shows(*slot),
+                Expr::Column { slot, ty } => {
+                    (*ty == col.ty || !read.contains(&col.id)) && input.has_visible_column(*slot)
+                }
                 _ => !is_nullable && !read.contains(&col.id) && !expr.has_effects() && !has_subquery(expr),
             };
             if !columns.iter().all(moves) {
@@ -66,9 +68,9 @@ fn take(rel: &mut Rel, read: &mut BTreeSet<ColId>, is_nullable: bool, layers: &m
 }
 
 /// Whether the join gains from seeing the relation itself.
-fn is_worth(rel: &Rel) -> bool {
+fn is_worth_pulling_up(rel: &Rel) -> bool {
     match rel {
-        Rel::Filter { input, .. } | Rel::Extend { input, .. } => descend(|| is_worth(input)),
+        Rel::Filter { input, .. } | Rel::Extend { input, .. } => recurse_metered(|| is_worth_pulling_up(input)),
         other => matches!(other, Rel::Table { .. } | Rel::Join { lateral: false, .. }),
     }
 }

@@ -3,7 +3,7 @@
 //! Each set of leaves keeps two trees: the one that is cheapest to its last row, and the one that gives the wanted order and
 //! is cheapest for the fraction of rows that is read. Every method keeps the order of its left input.
 
-use super::graph::{JoinGraph, JoinLeaf, LeafAccess, LeafSet, members, single};
+use super::graph::{JoinGraph, JoinLeaf, LeafAccess, LeafSet, leaf_indexes, single_leaf};
 use super::pairs::{connected_pairs, neighbours};
 use crate::optimizer::build::{Planner, Requirements};
 use crate::optimizer::scan::access;
@@ -16,7 +16,7 @@ use std::collections::HashMap;
 
 /// The left side of a hash join filters the scan of the right one if it has at most this many rows, and at most a
 /// quarter of the right ones.
-const MAX_READ_AHEAD: f64 = 131_072.0;
+const MAX_KEY_FILTER_ROWS: f64 = 131_072.0;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum JoinMethod {
@@ -37,39 +37,45 @@ pub(super) enum JoinTree {
 }
 
 #[derive(Clone, Copy)]
-struct Step {
+struct JoinChoice {
     cost: Cost,
     /// The two sides and the method; `None` for a leaf.
     join: Option<(LeafSet, LeafSet, JoinMethod)>,
 }
 
 #[derive(Clone, Copy)]
-struct Entry {
+struct JoinMemoEntry {
     rows: f64,
-    cheapest: Option<Step>,
-    streaming: Option<Step>,
+    cheapest: Option<JoinChoice>,
+    streaming: Option<JoinChoice>,
 }
 
-struct Search<'a> {
+struct JoinOrderSearch<'a> {
     planner: &'a Planner,
     graph: &'a JoinGraph,
     fraction: f64,
     /// These maps are never iterated.
-    entries: HashMap<LeafSet, Entry>,
+    entries: HashMap<LeafSet, JoinMemoEntry>,
     /// The best use of an index of a leaf, by a hash of the available edges, with its cost for one left row.
     indexed: HashMap<(usize, u64), Option<(JoinMethod, f64)>>,
 }
 
 /// The cheapest tree, if a `fraction` of the rows is read in the wanted order.
-pub(super) fn cheapest(planner: &Planner, graph: &JoinGraph, want: &Requirements, fraction: f64) -> Result<JoinTree> {
-    let mut search = Search { planner, graph, fraction, entries: HashMap::new(), indexed: HashMap::new() };
+pub(super) fn cheapest_join_tree(
+    planner: &Planner,
+    graph: &JoinGraph,
+    want: &Requirements,
+    fraction: f64,
+) -> Result<JoinTree> {
+    let mut search = JoinOrderSearch { planner, graph, fraction, entries: HashMap::new(), indexed: HashMap::new() };
     for (at, leaf) in graph.leaves.iter().enumerate() {
-        let step = |access: &LeafAccess| Step { cost: access.cost, join: None };
-        let is_ordered = |access: &&LeafAccess| access::satisfied(&access.built.order, &want.order);
+        let step = |access: &LeafAccess| JoinChoice { cost: access.cost, join: None };
+        let is_ordered = |access: &&LeafAccess| access::satisfies_order(&access.built.order, &want.order);
         let streaming = leaf.ordered.as_ref().or(leaf.plain.as_ref().filter(is_ordered));
         let is_wanted = if want.order.is_empty() { fraction < 1.0 } else { planner.allows(OptimizerRule::OrderedJoin) };
         let streaming = streaming.filter(|_| is_wanted && (leaf.kind == JoinKind::Inner || want.order.is_empty()));
-        let entry = Entry { rows: leaf.rows, cheapest: leaf.plain.as_ref().map(step), streaming: streaming.map(step) };
+        let entry =
+            JoinMemoEntry { rows: leaf.rows, cheapest: leaf.plain.as_ref().map(step), streaming: streaming.map(step) };
         search.entries.insert(1 << at, entry);
     }
     let all = (0..graph.leaves.len()).fold(0, |set: LeafSet, at| set | (1 << at));
@@ -77,31 +83,32 @@ pub(super) fn cheapest(planner: &Planner, graph: &JoinGraph, want: &Requirements
         let adjacent = adjacency(graph);
         for (left, right) in connected_pairs(&adjacent).unwrap_or_default() {
             meter::spend(1 + graph.edges.len())?;
-            search.try_both(left, right);
+            search.try_both_directions(left, right);
         }
         if !search.entries.contains_key(&all) {
-            search.greedily(&adjacent)?;
+            search.search_greedily(&adjacent)?;
         }
     } else {
         (1..graph.leaves.len()).for_each(|at| search.try_join((1 << at) - 1, 1 << at));
     }
     let missing = || Error::internal("no order of joins is valid");
-    let Some(Entry { rows, cheapest: Some(cheapest), streaming }) = search.entries.get(&all).copied() else {
+    let Some(JoinMemoEntry { rows, cheapest: Some(cheapest), streaming }) = search.entries.get(&all).copied() else {
         return Err(missing());
     };
     let whole = match want.order.is_empty() {
         true => cheapest.cost.of_fraction(fraction),
-        false => cheapest.cost.all + cost::sort(rows, planner.rows_read(want)),
+        false => cheapest.cost.all + cost::sort_cost(rows, planner.expected_rows_read(want)),
     };
     let streams = streaming.is_some_and(|step| step.cost.of_fraction(fraction) <= whole);
-    search.shape(all, streams).ok_or_else(missing)
+    search.extract_join_tree(all, streams).ok_or_else(missing)
 }
 
 /// The neighbours of each leaf. Parts of the graph that no condition connects are connected by their smallest leaves.
 fn adjacency(graph: &JoinGraph) -> Vec<LeafSet> {
     let mut adjacent = vec![0; graph.leaves.len()];
-    let connect =
-        |adjacent: &mut [LeafSet], set: LeafSet| members(set).for_each(|leaf| adjacent[leaf] |= set & !(1 << leaf));
+    let connect = |adjacent: &mut [LeafSet], set: LeafSet| {
+        leaf_indexes(set).for_each(|leaf| adjacent[leaf] |= set & !(1 << leaf))
+    };
     graph.edges.iter().for_each(|edge| connect(&mut adjacent, edge.leaves));
     graph.leaves.iter().enumerate().for_each(|(at, leaf)| connect(&mut adjacent, leaf.needs | (1 << at)));
     let (mut seen, mut smallest): (LeafSet, LeafSet) = (0, 0);
@@ -113,7 +120,7 @@ fn adjacency(graph: &JoinGraph) -> Vec<LeafSet> {
         while neighbours(&adjacent, part) & !part != 0 {
             part |= neighbours(&adjacent, part);
         }
-        let inner = members(part).filter(|leaf| graph.leaves[*leaf].kind == JoinKind::Inner);
+        let inner = leaf_indexes(part).filter(|leaf| graph.leaves[*leaf].kind == JoinKind::Inner);
         let least = inner.min_by(|one, other| graph.leaves[*one].rows.total_cmp(&graph.leaves[*other].rows));
         (seen, smallest) = (seen | part, smallest | (1 << least.unwrap_or(first)));
     }
@@ -121,9 +128,9 @@ fn adjacency(graph: &JoinGraph) -> Vec<LeafSet> {
     adjacent
 }
 
-impl Search<'_> {
+impl JoinOrderSearch<'_> {
     /// Joins the two sets that give the least work and rows, until one is left.
-    fn greedily(&mut self, adjacent: &[LeafSet]) -> Result<()> {
+    fn search_greedily(&mut self, adjacent: &[LeafSet]) -> Result<()> {
         let mut sets: Vec<LeafSet> = (0..adjacent.len()).map(|at| 1 << at).collect();
         while let Some((left, right)) = match self.best_pair(&sets, Some(adjacent))? {
             None => self.best_pair(&sets, None)?,
@@ -142,12 +149,14 @@ impl Search<'_> {
             for right in sets[at + 1..].iter().filter(|right| near & **right != 0) {
                 meter::spend(1 + self.graph.edges.len() / 8)?;
                 if !self.entries.contains_key(&(left | right)) {
-                    self.try_both(*left, *right);
+                    self.try_both_directions(*left, *right);
                 }
-                let Some(Entry { rows, cheapest: Some(step), streaming }) = self.entries.get(&(left | right)) else {
+                let Some(JoinMemoEntry { rows, cheapest: Some(step), streaming }) = self.entries.get(&(left | right))
+                else {
                     continue;
                 };
-                let weight = |cost: Cost, fraction: f64| cost.along(rows * cost::RERUN_COST).of_fraction(fraction);
+                let weight =
+                    |cost: Cost, fraction: f64| cost.add_streaming_work(rows * cost::RERUN_COST).of_fraction(fraction);
                 let streamed = streaming.map_or(f64::MAX, |step| weight(step.cost, self.fraction));
                 let weight = weight(step.cost, 1.0).min(streamed);
                 if best.is_none_or(|(least, _)| weight < least) {
@@ -158,7 +167,7 @@ impl Search<'_> {
         Ok(best.map(|(_, pair)| pair))
     }
 
-    fn try_both(&mut self, one: LeafSet, other: LeafSet) {
+    fn try_both_directions(&mut self, one: LeafSet, other: LeafSet) {
         self.try_join(one, other);
         self.try_join(other, one);
     }
@@ -167,13 +176,14 @@ impl Search<'_> {
     fn try_join(&mut self, left: LeafSet, right: LeafSet) {
         let graph = self.graph;
         let (Some(&outer), Some(&inner)) = (self.entries.get(&left), self.entries.get(&right)) else { return };
-        let is_met = |leaf: &JoinLeaf, other: LeafSet| leaf.needs & !other == 0 && graph.dependent(other).is_none();
-        if graph.dependent(right).is_some_and(|leaf| !is_met(leaf, left)) {
+        let is_met =
+            |leaf: &JoinLeaf, other: LeafSet| leaf.needs & !other == 0 && graph.dependent_leaf(other).is_none();
+        if graph.dependent_leaf(right).is_some_and(|leaf| !is_met(leaf, left)) {
             return;
         }
         // The distinct keys of a semi join may lead. So may the right side of a LEFT join, with the other side hashed.
         let (mut left_rows, mut extra, mut only_hashes) = (outer.rows.max(1.0), 0.0, false);
-        match graph.dependent(left) {
+        match graph.dependent_leaf(left) {
             None => {}
             Some(leaf) if !is_met(leaf, right) => return,
             Some(JoinLeaf { keys: Some((_, distinct)), .. }) if self.planner.allows(OptimizerRule::UniqueKeys) => {
@@ -185,17 +195,19 @@ impl Search<'_> {
         let known = self.entries.get(&(left | right)).copied();
         let mut entry = known.unwrap_or_else(|| {
             let rows = graph.joined_rows((left, outer.rows), (right, inner.rows));
-            Entry { rows, cheapest: None, streaming: None }
+            JoinMemoEntry { rows, cheapest: None, streaming: None }
         });
-        let (whole, indexed) = self.methods((left, outer), (right, inner), left_rows, entry.rows);
+        let (whole, indexed) = self.candidate_methods((left, outer), (right, inner), left_rows, entry.rows);
         if only_hashes && whole.0 != JoinMethod::Hash {
             return;
         }
         for (method, work) in [Some(whole), indexed.filter(|_| !only_hashes)].into_iter().flatten() {
-            let after = |input: Step| {
-                let cost =
-                    input.cost.before(work.first).along(work.all - work.first + extra + entry.rows * cost::ROW_COST);
-                Step { cost, join: Some((left, right, method)) }
+            let after = |input: JoinChoice| {
+                let cost = input
+                    .cost
+                    .add_startup_work(work.first)
+                    .add_streaming_work(work.all - work.first + extra + entry.rows * cost::ROW_COST);
+                JoinChoice { cost, join: Some((left, right, method)) }
             };
             let (cheapest, streaming) =
                 (outer.cheapest.map(after), outer.streaming.filter(|_| !only_hashes).map(after));
@@ -212,24 +224,24 @@ impl Search<'_> {
     }
 
     /// The method that reads the whole right side, and the one that uses an index of it, each with its cost.
-    fn methods(
+    fn candidate_methods(
         &mut self,
-        (left, outer): (LeafSet, Entry),
-        (right, inner): (LeafSet, Entry),
+        (left, outer): (LeafSet, JoinMemoEntry),
+        (right, inner): (LeafSet, JoinMemoEntry),
         rows: f64,
         joined: f64,
     ) -> ((JoinMethod, Cost), Option<(JoinMethod, Cost)>) {
         let graph = self.graph;
-        let is_dependent = graph.dependent(left).or(graph.dependent(right)).is_some();
+        let is_dependent = graph.dependent_leaf(left).or(graph.dependent_leaf(right)).is_some();
         let (mut has_keys, mut has_integers, mut edges) = (false, false, 0_u64);
-        for (at, edge) in graph.between(left, right).filter(|(_, edge)| edge.owner.is_some() == is_dependent) {
+        for (at, edge) in graph.edges_between(left, right).filter(|(_, edge)| edge.owner.is_some() == is_dependent) {
             let is_within = |one: LeafSet, other: LeafSet| one & !left == 0 && other & !right == 0;
             let is_key = edge.sides.is_some_and(|(one, other)| is_within(one, other) || is_within(other, one));
             has_keys |= is_key;
             has_integers |= is_key && matches!(&edge.condition, Expr::Compare { left, .. } if left.ty().is_integer());
             edges = (edges ^ (at as u64 + 1)).wrapping_mul(0x100_0000_01b3);
         }
-        let node = single(right).and_then(|at| graph.leaves[at].plain.as_ref()).map(|access| &access.built.node);
+        let node = single_leaf(right).and_then(|at| graph.leaves[at].plain.as_ref()).map(|access| &access.built.node);
         let is_point = node.is_some_and(|node| matches!(&node.kind, NodeKind::Scan(scan) if scan.is_point));
         let (mut read, right_rows) = (inner.cheapest.map_or(0.0, |step| step.cost.all), inner.rows.max(1.0));
         let whole = if has_keys && self.planner.options.hash_joins && !is_point {
@@ -243,23 +255,32 @@ impl Search<'_> {
                 let is_plain = |scan: &Scan| scan.table_rows.is_some() && !scan.fetch;
                 has_integers && !self.planner.options.may_write && scan_of(graph, set).is_some_and(is_plain)
             };
-            if rows < MAX_READ_AHEAD.min(right_rows / 4.0) && is_filtered(right) && graph.dependent(left).is_none() {
-                let share = if is_dependent { self.partners(left, right, rows) } else { joined / right_rows };
-                build = read * cost::filtered_by_keys(share) + right_rows * share.min(1.0) * cost::HASH_BUILD_COST;
-            } else if is_filtered(left) && graph.dependent(right).is_none_or(|leaf| leaf.kind == JoinKind::Semi) {
+            if rows < MAX_KEY_FILTER_ROWS.min(right_rows / 4.0)
+                && is_filtered(right)
+                && graph.dependent_leaf(left).is_none()
+            {
+                let share = if is_dependent { self.matched_fraction(left, right, rows) } else { joined / right_rows };
+                build =
+                    read * cost::key_filter_cost_factor(share) + right_rows * share.min(1.0) * cost::HASH_BUILD_COST;
+            } else if is_filtered(left) && graph.dependent_leaf(right).is_none_or(|leaf| leaf.kind == JoinKind::Semi) {
                 let (share, scanned) = (joined / rows, outer.cheapest.map_or(0.0, |step| step.cost.all));
-                probe = probe * share.min(1.0) - scanned * (1.0 - cost::filtered_by_keys(share));
+                probe = probe * share.min(1.0) - scanned * (1.0 - cost::key_filter_cost_factor(share));
             }
-            (JoinMethod::Hash, Cost::default().before(build).along(probe))
+            (JoinMethod::Hash, Cost::default().add_startup_work(build).add_streaming_work(probe))
         } else {
-            (JoinMethod::Loop, Cost::default().before(read).along(rows * right_rows * cost::PAIR_COST))
+            (
+                JoinMethod::Loop,
+                Cost::default()
+                    .add_startup_work(read)
+                    .add_streaming_work(rows * right_rows * cost::NESTED_LOOP_PAIR_COST),
+            )
         };
-        let indexed = single(right).filter(|_| edges != 0).and_then(|at| {
+        let indexed = single_leaf(right).filter(|_| edges != 0).and_then(|at| {
             let planner = self.planner;
             *self
                 .indexed
                 .entry((at, edges))
-                .or_insert_with(|| meter::scratch(|| planner.indexed_method(graph, left, at)))
+                .or_insert_with(|| meter::with_temporary_memory(|| planner.best_index_join_method(graph, left, at)))
         });
         // Without statistics, the rows of a span that the keys of a shorter side find are unknown, but they are at most
         // all of them.
@@ -268,30 +289,32 @@ impl Search<'_> {
             each < read && rows <= right_rows && scan_of(graph, right).is_some_and(is_span)
         };
         let all = |each: f64| if is_narrowed(each) { read.min(rows * each) } else { rows * each };
-        (whole, indexed.map(|(method, each)| (method, Cost::default().along(all(each)))))
+        (whole, indexed.map(|(method, each)| (method, Cost::default().add_streaming_work(all(each)))))
     }
 
     /// The share of the right side's rows that have a partner among `rows` left ones.
-    fn partners(&self, left: LeafSet, right: LeafSet, rows: f64) -> f64 {
-        let keys = self.graph.between(left, right).filter(|(_, edge)| edge.sides.is_some());
+    fn matched_fraction(&self, left: LeafSet, right: LeafSet, rows: f64) -> f64 {
+        let keys = self.graph.edges_between(left, right).filter(|(_, edge)| edge.sides.is_some());
         rows * keys.map(|(_, edge)| edge.share).fold(1.0, f64::min)
     }
 
-    fn shape(&self, set: LeafSet, streams: bool) -> Option<JoinTree> {
+    fn extract_join_tree(&self, set: LeafSet, streams: bool) -> Option<JoinTree> {
         let entry = self.entries.get(&set)?;
         let step = if streams { entry.streaming } else { entry.cheapest }?;
         let Some((left, right, method)) = step.join else {
-            return Some(JoinTree::Leaf { place: single(set)?, is_ordered: streams });
+            return Some(JoinTree::Leaf { place: single_leaf(set)?, is_ordered: streams });
         };
-        let (left, right) =
-            ((left, Box::new(self.shape(left, streams)?)), (right, Box::new(self.shape(right, false)?)));
+        let (left, right) = (
+            (left, Box::new(self.extract_join_tree(left, streams)?)),
+            (right, Box::new(self.extract_join_tree(right, false)?)),
+        );
         Some(JoinTree::Join { left, right, method, rows: entry.rows.max(1.0) })
     }
 }
 
 /// For equal costs the first stays, which has the order of the text.
-fn keep_cheaper(best: &mut Option<Step>, new: Option<Step>, fraction: f64) {
-    let cost = |step: Step| step.cost.of_fraction(fraction);
+fn keep_cheaper(best: &mut Option<JoinChoice>, new: Option<JoinChoice>, fraction: f64) {
+    let cost = |step: JoinChoice| step.cost.of_fraction(fraction);
     if new.is_some_and(|new| best.is_none_or(|best| cost(new) < cost(best) * (1.0 - 1e-9))) {
         *best = new;
     }
@@ -299,7 +322,7 @@ fn keep_cheaper(best: &mut Option<Step>, new: Option<Step>, fraction: f64) {
 
 /// The scan that gives all rows of a set, if that is one table which is not locked.
 fn scan_of(graph: &JoinGraph, set: LeafSet) -> Option<&Scan> {
-    let mut node = &graph.leaves[single(set)?].plain.as_ref()?.built.node;
+    let mut node = &graph.leaves[single_leaf(set)?].plain.as_ref()?.built.node;
     while let NodeKind::Project { input, .. } = &node.kind {
         node = input;
     }

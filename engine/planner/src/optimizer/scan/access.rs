@@ -10,7 +10,7 @@ use super::computed::{TableExpressionIndexes, UsableIndex};
 use super::keyset::Disjuncts;
 use crate::catalog::{Index, IndexId, Table};
 use crate::optimizer::estimate::{Estimator, TableProfile};
-use crate::plan::analysis::implication::keeps_values;
+use crate::plan::analysis::implication::cast_preserves_values;
 use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::{OptimizerRule, RuleSet};
 use crate::plan::cost;
@@ -24,7 +24,7 @@ use std::collections::BTreeSet;
 pub(in crate::optimizer) const MAX_SPANS: usize = 1_000;
 
 /// Spans with fewer rows are not worth a look at the sample.
-const WORTH_SAMPLING: f64 = 2_000.0;
+const MIN_ROWS_FOR_SAMPLING: f64 = 2_000.0;
 
 /// A required or provided order: column and whether it is descending.
 pub(in crate::optimizer) type ScanOrder = Vec<(ColId, bool)>;
@@ -57,7 +57,7 @@ pub(in crate::optimizer) struct AccessPath {
 
 impl AccessPath {
     /// Whether it reads all of its index.
-    pub(in crate::optimizer) fn is_whole(&self) -> bool {
+    pub(in crate::optimizer) fn is_full_scan(&self) -> bool {
         self.spans.iter().any(|span| span.equal.is_empty() && span.lower.value().or(span.upper.value()).is_none())
     }
 }
@@ -92,7 +92,7 @@ pub(in crate::optimizer) struct ScanRequirements<'a> {
 }
 
 /// A condition that an index may serve.
-enum Serves {
+enum IndexableCondition {
     Compare(CompareOp, Expr),
     In(Vec<Expr>),
     /// Equal to an element of an array that is not known yet.
@@ -104,32 +104,36 @@ enum Serves {
 }
 
 /// The cheapest access path.
-pub(in crate::optimizer) fn choose(wish: &ScanRequirements<'_>) -> AccessPath {
-    let best = cheapest(wish);
-    let is_small = wish.profile.rows < WORTH_SAMPLING && wish.estimator.chooses.get() && best.is_whole();
-    if wish.equal_only || best.rows < WORTH_SAMPLING && !is_small {
+pub(in crate::optimizer) fn choose_access_path(wish: &ScanRequirements<'_>) -> AccessPath {
+    let best = cheapest_index_path(wish);
+    let is_small = wish.profile.rows < MIN_ROWS_FOR_SAMPLING && wish.estimator.chooses.get() && best.is_full_scan();
+    if wish.equal_only || best.rows < MIN_ROWS_FOR_SAMPLING && !is_small {
         return best;
     }
-    match wish.estimator.sampled_share(wish.table, wish.columns, wish.conjuncts) {
-        Some(share) => cheapest(&ScanRequirements { passing: Some(share * wish.profile.rows), ..*wish }),
+    match wish.estimator.sampled_selectivity(wish.table, wish.columns, wish.conjuncts) {
+        Some(share) => cheapest_index_path(&ScanRequirements { passing: Some(share * wish.profile.rows), ..*wish }),
         None => best,
     }
 }
 
 /// The access path through the primary index.
 pub(super) fn primary_path(wish: &ScanRequirements<'_>) -> AccessPath {
-    let served: Vec<Option<(usize, Serves)>> = wish.conjuncts.iter().map(|conjunct| serves(wish, conjunct)).collect();
-    let primary = UsableIndex { places: wish.table.key_places(&wish.table.primary), implied: Vec::new(), share: 1.0 };
-    path(wish, &wish.table.primary, &primary, &served)
+    let served: Vec<Option<(usize, IndexableCondition)>> =
+        wish.conjuncts.iter().map(|conjunct| as_indexable_condition(wish, conjunct)).collect();
+    let primary =
+        UsableIndex { places: wish.table.key_positions(&wish.table.primary), implied: Vec::new(), share: 1.0 };
+    index_access_path(wish, &wish.table.primary, &primary, &served)
 }
 
-pub(in crate::optimizer) fn cheapest(wish: &ScanRequirements<'_>) -> AccessPath {
-    let served: Vec<Option<(usize, Serves)>> = wish.conjuncts.iter().map(|conjunct| serves(wish, conjunct)).collect();
-    let facts = wish.computed.facts(wish.conjuncts);
-    let primary = UsableIndex { places: wish.table.key_places(&wish.table.primary), implied: Vec::new(), share: 1.0 };
+pub(in crate::optimizer) fn cheapest_index_path(wish: &ScanRequirements<'_>) -> AccessPath {
+    let served: Vec<Option<(usize, IndexableCondition)>> =
+        wish.conjuncts.iter().map(|conjunct| as_indexable_condition(wish, conjunct)).collect();
+    let facts = wish.computed.normalized_conditions(wish.conjuncts);
+    let primary =
+        UsableIndex { places: wish.table.key_positions(&wish.table.primary), implied: Vec::new(), share: 1.0 };
     let secondary = wish.table.indexes.iter().filter(|it| it.ready && it.method.is_ordered() && !it.is_stale());
-    let secondary = secondary.filter_map(|index| Some((index, wish.computed.usable(wish.table, index, &facts)?)));
-    let first = path(wish, &wish.table.primary, &primary, &served);
+    let secondary = secondary.filter_map(|index| Some((index, wish.computed.usable_index(wish.table, index, &facts)?)));
+    let first = index_access_path(wish, &wish.table.primary, &primary, &served);
     if first.is_point {
         return first;
     }
@@ -141,7 +145,7 @@ pub(in crate::optimizer) fn cheapest(wish: &ScanRequirements<'_>) -> AccessPath 
         }
     };
     for (index, usable) in secondary {
-        keep(path(wish, index, &usable, &served));
+        keep(index_access_path(wish, index, &usable, &served));
         indexes.push((index, usable));
     }
     if !wish.equal_only && !wish.rules_off.has(OptimizerRule::Keyset) {
@@ -159,67 +163,72 @@ pub(in crate::optimizer) fn cheapest(wish: &ScanRequirements<'_>) -> AccessPath 
 }
 
 /// Whether and how a condition serves a column: the column's position, and the comparison with the column on the left.
-fn serves(wish: &ScanRequirements<'_>, conjunct: &Expr) -> Option<(usize, Serves)> {
+fn as_indexable_condition(wish: &ScanRequirements<'_>, conjunct: &Expr) -> Option<(usize, IndexableCondition)> {
     match conjunct {
         Expr::Compare { op, left, right } if *op != CompareOp::Ne => {
             if let Some(place) = key_column(wish, left)
-                && is_known(wish, right)
+                && is_known_before_scan(wish, right)
             {
-                return Some((place, Serves::Compare(*op, Expr::clone(right))));
+                return Some((place, IndexableCondition::Compare(*op, Expr::clone(right))));
             }
             let place = key_column(wish, right)?;
-            is_known(wish, left).then(|| (place, Serves::Compare(op.flip(), Expr::clone(left))))
+            is_known_before_scan(wish, left).then(|| (place, IndexableCondition::Compare(op.flip(), Expr::clone(left))))
         }
         Expr::InList { input, list, negated: false } => {
             let place = key_column(wish, input)?;
-            list.iter().all(|value| is_known(wish, value)).then(|| (place, Serves::In(list.clone())))
+            list.iter()
+                .all(|value| is_known_before_scan(wish, value))
+                .then(|| (place, IndexableCondition::In(list.clone())))
         }
-        Expr::Or(parts) => serves_or(wish, parts),
+        Expr::Or(parts) => or_as_indexable_condition(wish, parts),
         Expr::Quantified { op: CompareOp::Eq, left, array, all: false } => {
             let place = key_column(wish, left)?;
-            is_known(wish, array).then(|| (place, elements(array)))
+            is_known_before_scan(wish, array).then(|| (place, array_as_indexable(array)))
         }
         Expr::Like { input, pattern, escape: None, case_insensitive: false, negated: false }
-            if keeps_values(input.ty(), &Type::Text) =>
+            if cast_preserves_values(input.ty(), &Type::Text) =>
         {
-            let (place, pattern) = (key_column(wish, input)?, wish.computed.constant(pattern)?);
+            let (place, pattern) = (key_column(wish, input)?, wish.computed.known_value(pattern)?);
             let prefix = pattern.as_str()?.split(['%', '_', '\\']).next().filter(|prefix| !prefix.is_empty())?;
-            Some((place, Serves::Prefix(prefix.to_owned())))
+            Some((place, IndexableCondition::Prefix(prefix.to_owned())))
         }
         // Often most rows are NULL, so this needs statistics. A row of NULLs is NULL too, but has another key.
         Expr::IsNull { input, negated: false }
             if wish.profile.statistics.is_some() && !matches!(input.ty().base(), Type::Record | Type::Row(_)) =>
         {
-            Some((plain_column(wish.columns, input)?, Serves::Null(input.ty().clone())))
+            Some((bare_column_position(wish.columns, input)?, IndexableCondition::Null(input.ty().clone())))
         }
         // A boolean column by itself.
         Expr::Column { ty: Type::Bool, .. } => {
-            Some((key_column(wish, conjunct)?, Serves::Compare(CompareOp::Eq, Expr::bool(true))))
+            Some((key_column(wish, conjunct)?, IndexableCondition::Compare(CompareOp::Eq, Expr::bool(true))))
         }
         _ => None,
     }
 }
 
 /// Alternatives serve a column together if each is a list of values of it.
-fn serves_or(wish: &ScanRequirements<'_>, parts: &[Expr]) -> Option<(usize, Serves)> {
+fn or_as_indexable_condition(wish: &ScanRequirements<'_>, parts: &[Expr]) -> Option<(usize, IndexableCondition)> {
     let mut column = None;
     let mut values = Vec::new();
     for part in parts {
-        let (place, serves) = serves(wish, part)?;
+        let (place, serves) = as_indexable_condition(wish, part)?;
         match serves {
-            Serves::Compare(CompareOp::Eq, value) => values.push(value),
-            Serves::In(list) => values.extend(list),
-            Serves::Compare(..) | Serves::Any(_) | Serves::Prefix(_) | Serves::Null(_) => return None,
+            IndexableCondition::Compare(CompareOp::Eq, value) => values.push(value),
+            IndexableCondition::In(list) => values.extend(list),
+            IndexableCondition::Compare(..)
+            | IndexableCondition::Any(_)
+            | IndexableCondition::Prefix(_)
+            | IndexableCondition::Null(_) => return None,
         }
         if *column.get_or_insert(place) != place {
             return None;
         }
     }
-    Some((column?, Serves::In(values)))
+    Some((column?, IndexableCondition::In(values)))
 }
 
 /// The elements of an array, if they are written out.
-fn elements(array: &Expr) -> Serves {
+fn array_as_indexable(array: &Expr) -> IndexableCondition {
     let list: Vec<Expr> = match array {
         Expr::Array { elements, .. } if elements.iter().all(|part| !matches!(part.ty(), Type::Array(_))) => {
             elements.clone()
@@ -230,35 +239,35 @@ fn elements(array: &Expr) -> Serves {
         }
         _ => Vec::new(),
     };
-    if list.is_empty() { Serves::Any(array.clone()) } else { Serves::In(list) }
+    if list.is_empty() { IndexableCondition::Any(array.clone()) } else { IndexableCondition::In(list) }
 }
 
 /// The position of a column of the table, or of an expression that an index has.
 pub(super) fn key_column(wish: &ScanRequirements<'_>, expr: &Expr) -> Option<usize> {
-    plain_column(wish.columns, expr).or_else(|| wish.computed.place_of(expr))
+    bare_column_position(wish.columns, expr).or_else(|| wish.computed.key_expr_position(expr))
 }
 
 /// The position of a column, also below a cast that keeps order and key bytes.
-pub(super) fn plain_column(columns: &[Col], expr: &Expr) -> Option<usize> {
+pub(super) fn bare_column_position(columns: &[Col], expr: &Expr) -> Option<usize> {
     match expr {
         Expr::Column { slot, .. } => columns.iter().position(|col| col.id == *slot),
-        Expr::Cast { input, to, .. } if keeps_values(input.ty(), to) => plain_column(columns, input),
+        Expr::Cast { input, to, .. } if cast_preserves_values(input.ty(), to) => bare_column_position(columns, input),
         _ => None,
     }
 }
 
 /// Whether the value is known before the scan starts.
-pub(in crate::optimizer) fn is_known(wish: &ScanRequirements<'_>, expr: &Expr) -> bool {
+pub(in crate::optimizer) fn is_known_before_scan(wish: &ScanRequirements<'_>, expr: &Expr) -> bool {
     !expr.is_volatile() && !has_subquery(expr) && columns_of(expr).is_disjoint(wish.local)
 }
 
-fn path(
+fn index_access_path(
     wish: &ScanRequirements<'_>,
     index: &Index,
     usable: &UsableIndex,
-    served: &[Option<(usize, Serves)>],
+    served: &[Option<(usize, IndexableCondition)>],
 ) -> AccessPath {
-    finish(wish, index, usable, parts(wish, index, usable, served))
+    finish(wish, index, usable, build_index_spans(wish, index, usable, served))
 }
 
 /// The spans of all alternatives in one index; `None` unless it serves a term of each.
@@ -269,11 +278,12 @@ fn keyset_path(
     alternatives: &Disjuncts,
 ) -> Option<AccessPath> {
     let usable = UsableIndex { places: usable.places.clone(), implied: Vec::new(), share: usable.share };
-    let mut all: Option<Parts> = None;
+    let mut all: Option<ConstrainedSpans> = None;
     for terms in &alternatives.terms {
         let conjuncts = [terms.as_slice(), wish.conjuncts].concat();
-        let served: Vec<Option<(usize, Serves)>> = conjuncts.iter().map(|conjunct| serves(wish, conjunct)).collect();
-        let mut own = parts(&ScanRequirements { conjuncts: &conjuncts, ..*wish }, index, &usable, &served);
+        let served: Vec<Option<(usize, IndexableCondition)>> =
+            conjuncts.iter().map(|conjunct| as_indexable_condition(wish, conjunct)).collect();
+        let mut own = build_index_spans(&ScanRequirements { conjuncts: &conjuncts, ..*wish }, index, &usable, &served);
         let served_terms = own.used.iter().filter(|at| **at < terms.len()).count();
         if served_terms == 0 {
             return None;
@@ -281,22 +291,22 @@ fn keyset_path(
         own.used = own.used.iter().filter_map(|at| at.checked_sub(terms.len())).collect();
         own.used.extend(alternatives.implied.iter().filter(|_| served_terms == terms.len()));
         all = Some(match all {
-            Some(all) => all.or(own),
+            Some(all) => all.union_with(own),
             None => own,
         });
     }
     let all = all.filter(|all| all.spans.len() <= MAX_SPANS)?;
     let rows = all.rows.min(wish.profile.rows);
-    Some(AccessPath { is_keyset: true, ..finish(wish, index, &usable, Parts { rows, ..all }) })
+    Some(AccessPath { is_keyset: true, ..finish(wish, index, &usable, ConstrainedSpans { rows, ..all }) })
 }
 
 /// The spans that the conditions make of an index.
-fn parts(
+fn build_index_spans(
     wish: &ScanRequirements<'_>,
     index: &Index,
     usable: &UsableIndex,
-    served: &[Option<(usize, Serves)>],
-) -> Parts {
+    served: &[Option<(usize, IndexableCondition)>],
+) -> ConstrainedSpans {
     let places = &usable.places;
     let mut spans = vec![IndexSpan::default()];
     let mut used = Vec::new();
@@ -312,7 +322,8 @@ fn parts(
             && let Some((at, list)) = find_in(served, *place)
             && spans.len() * list.len() <= MAX_SPANS
         {
-            spans = spans.iter().flat_map(|span| list.iter().map(|value| with_equal(span, value))).collect();
+            spans =
+                spans.iter().flat_map(|span| list.iter().map(|value| extend_span_with_equal(span, value))).collect();
             used.push(at);
         } else if !wish.equal_only
             && elements.is_none()
@@ -339,11 +350,12 @@ fn parts(
         }
         equal += 1;
     }
-    let (mut bounds, is_blurred) = (0, |place: &usize| wish.computed.is_blurred(wish.columns, index, *place));
+    let (mut bounds, is_blurred) =
+        (0, |place: &usize| wish.computed.has_lossy_key_encoding(wish.columns, index, *place));
     if !wish.equal_only
         && let Some((key, place)) = index.columns.get(equal).zip(places.get(equal).filter(|it| !is_blurred(it)))
     {
-        bounds = bound_spans(served, wish.computed.ordered_place(key, *place), &mut spans, &mut used);
+        bounds = add_span_bounds(served, wish.computed.ordered_value_position(key, *place), &mut spans, &mut used);
     }
     let implied: Vec<usize> = usable.implied.iter().copied().filter(|at| !used.contains(at)).collect();
     let seeks = spans.len() as f64 * elements.unwrap_or(1.0);
@@ -354,27 +366,28 @@ fn parts(
         None => cost::list_rows((cost::index_rows(all, index, equal, bounds) * usable.share).max(1.0), seeks),
         Some(_) => {
             let prefix = served.iter().position(|serves| {
-                matches!(serves, Some((place, Serves::Prefix(_))) if bounds > 0 && places.get(equal) == Some(place))
+                matches!(serves, Some((place, IndexableCondition::Prefix(_))) if bounds > 0 && places.get(equal) == Some(place))
             });
             let conjuncts = used.iter().chain(&implied).chain(&prefix).map(|at| &wish.conjuncts[*at]);
-            let share = wish.estimator.share(conjuncts, wish.local) * dependence(wish, index, &places[..equal]);
+            let share = wish.estimator.selectivity(conjuncts, wish.local)
+                * key_correlation_factor(wish, index, &places[..equal]);
             all * share.min(1.0) * if implied.is_empty() { usable.share } else { 1.0 }
         }
     };
     used.retain(|at| !served[*at].as_ref().is_some_and(|(place, _)| places.contains(place) && is_blurred(place)));
     used.extend(implied);
-    Parts { spans, used, equal, fixed, rows, seeks }
+    ConstrainedSpans { spans, used, equal, fixed, rows, seeks }
 }
 
 /// How many times more rows have one value of some key columns than if these were independent.
-fn dependence(wish: &ScanRequirements<'_>, index: &Index, places: &[usize]) -> f64 {
-    let distinct = |place: &usize| wish.estimator.distinct(&wish.columns.get(*place)?.expr());
-    let together = wish.profile.prefix_values(index, places.len()).filter(|_| places.len() > 1);
+fn key_correlation_factor(wish: &ScanRequirements<'_>, index: &Index, places: &[usize]) -> f64 {
+    let distinct = |place: &usize| wish.estimator.distinct_values(&wish.columns.get(*place)?.expr());
+    let together = wish.profile.distinct_prefix_values(index, places.len()).filter(|_| places.len() > 1);
     let apart = places.iter().map(distinct).product::<Option<f64>>();
     apart.zip(together).map_or(1.0, |(apart, together)| (apart.min(wish.profile.rows) / together.max(1.0)).max(1.0))
 }
 
-struct Parts {
+struct ConstrainedSpans {
     spans: Vec<IndexSpan>,
     used: Vec<usize>,
     /// The number of key columns that every span fixes.
@@ -386,8 +399,8 @@ struct Parts {
     seeks: f64,
 }
 
-impl Parts {
-    fn or(mut self, other: Parts) -> Parts {
+impl ConstrainedSpans {
+    fn union_with(mut self, other: ConstrainedSpans) -> ConstrainedSpans {
         let shared = match (self.spans.first(), other.spans.first()) {
             (Some(own), Some(other)) => own.equal.iter().zip(&other.equal).take_while(|(a, b)| a == b).count(),
             _ => 0,
@@ -395,16 +408,16 @@ impl Parts {
         self.used.retain(|at| other.used.contains(at));
         self.spans.extend(other.spans);
         let (equal, fixed) = (self.equal.min(other.equal), self.fixed.min(other.fixed).min(shared));
-        Parts { equal, fixed, rows: self.rows + other.rows, seeks: self.seeks + other.seeks, ..self }
+        ConstrainedSpans { equal, fixed, rows: self.rows + other.rows, seeks: self.seeks + other.seeks, ..self }
     }
 }
 
-fn finish(wish: &ScanRequirements<'_>, index: &Index, usable: &UsableIndex, parts: Parts) -> AccessPath {
+fn finish(wish: &ScanRequirements<'_>, index: &Index, usable: &UsableIndex, parts: ConstrainedSpans) -> AccessPath {
     let places = usable.places.as_slice();
-    let Parts { spans, used, equal, fixed, rows, seeks } = parts;
+    let ConstrainedSpans { spans, used, equal, fixed, rows, seeks } = parts;
     let is_primary = index.id == wish.table.primary.id;
-    let needed = needed_with(wish, &used);
-    let held = [places, &wish.table.key_places(&wish.table.primary), &wish.table.included_places(index)].concat();
+    let needed = needed_columns(wish, &used);
+    let held = [places, &wish.table.key_positions(&wish.table.primary), &wish.table.included_positions(index)].concat();
     let covers = |(place, col): (usize, &Col)| !needed.contains(&col.id) || held.contains(&place);
     let decodes = index.is_decodable() && decodes_exactly(wish, &needed, &held);
     let fetch = !(is_primary || decodes && wish.columns.iter().enumerate().all(covers));
@@ -412,10 +425,11 @@ fn finish(wish: &ScanRequirements<'_>, index: &Index, usable: &UsableIndex, part
     let (order, reverse) = provided_order(wish, index, places, fixed);
     let unused = wish.conjuncts.iter().enumerate().filter(|(at, _)| !used.contains(at)).map(|(_, conjunct)| conjunct);
     let unused: Vec<&Expr> = unused.collect();
-    let filtered = || if is_point { 1.0 } else { rows * wish.estimator.share(unused.iter().copied(), wish.local) };
+    let filtered =
+        || if is_point { 1.0 } else { rows * wish.estimator.selectivity(unused.iter().copied(), wish.local) };
     let passing = wish.passing.unwrap_or_else(filtered).max(1e-6);
     let (rows, filters) = (rows.max(passing), unused.len() as f64);
-    let (prices, is_measured) = (wish.profile.prices(), wish.profile.statistics.is_some());
+    let (prices, is_measured) = (wish.profile.scan_costs(), wish.profile.statistics.is_some());
     let each = if is_primary { prices.row } else { prices.entry } + if fetch { prices.key } else { 0.0 };
     let seeks = seeks * if is_primary && equal == places.len() { prices.key } else { prices.seek };
     let whole = seeks + rows * (each + filters * cost::CONDITION_COST);
@@ -435,9 +449,9 @@ fn finish(wish: &ScanRequirements<'_>, index: &Index, usable: &UsableIndex, part
         fetch,
     };
     if wish.keeps_keys && is_measured {
-        path.whole += prices.read_set(rows, path.is_whole());
+        path.whole += prices.read_set_surcharge(rows, path.is_full_scan());
     }
-    path.cost = match (satisfied(&path.order, wish.order), wish.first) {
+    path.cost = match (satisfies_order(&path.order, wish.order), wish.first) {
         // The scan ends with the last wanted row. The rows that pass a filter may all be at the far end.
         (true, Some(first)) => {
             let risk = if is_measured && filters > 0.0 { 2.0 } else { 1.0 };
@@ -445,7 +459,7 @@ fn finish(wish: &ScanRequirements<'_>, index: &Index, usable: &UsableIndex, part
             prices.seek + (path.whole - prices.seek) * (risk * first / passing).min(1.0) - unfetched
         }
         (true, None) => path.whole,
-        (false, first) => path.whole + cost::sort(if is_measured { passing } else { rows }, first),
+        (false, first) => path.whole + cost::sort_cost(if is_measured { passing } else { rows }, first),
     };
     // Of equal costs, the primary index and the one with more fixed columns win.
     path.cost += if is_primary { 0.0 } else { 1.0 } - 0.1 * equal as f64;
@@ -453,7 +467,7 @@ fn finish(wish: &ScanRequirements<'_>, index: &Index, usable: &UsableIndex, part
 }
 
 /// The columns that a scan must yield: those that others read, and those of the conditions that spans do not imply.
-pub(super) fn needed_with(wish: &ScanRequirements<'_>, used: &[usize]) -> BTreeSet<ColId> {
+pub(super) fn needed_columns(wish: &ScanRequirements<'_>, used: &[usize]) -> BTreeSet<ColId> {
     let mut needed = wish.needed.clone();
     for (at, conjunct) in wish.conjuncts.iter().enumerate() {
         if !used.contains(&at) {
@@ -474,22 +488,24 @@ fn decodes_exactly(wish: &ScanRequirements<'_>, needed: &BTreeSet<ColId>, places
     })
 }
 
-fn with_equal(span: &IndexSpan, value: &Expr) -> IndexSpan {
+fn extend_span_with_equal(span: &IndexSpan, value: &Expr) -> IndexSpan {
     let mut span = span.clone();
     span.equal.push(value.clone());
     span
 }
 
-fn find_equal(served: &[Option<(usize, Serves)>], place: usize) -> Option<(usize, Expr)> {
+fn find_equal(served: &[Option<(usize, IndexableCondition)>], place: usize) -> Option<(usize, Expr)> {
     served.iter().enumerate().find_map(|(at, serves)| match serves {
-        Some((column, Serves::Compare(CompareOp::Eq, value))) if *column == place => Some((at, value.clone())),
+        Some((column, IndexableCondition::Compare(CompareOp::Eq, value))) if *column == place => {
+            Some((at, value.clone()))
+        }
         _ => None,
     })
 }
 
-fn find_null(served: &[Option<(usize, Serves)>], place: usize) -> Option<(usize, &Type)> {
+fn find_null(served: &[Option<(usize, IndexableCondition)>], place: usize) -> Option<(usize, &Type)> {
     served.iter().enumerate().find_map(|(at, serves)| match serves {
-        Some((column, Serves::Null(ty))) if *column == place => Some((at, ty)),
+        Some((column, IndexableCondition::Null(ty))) if *column == place => Some((at, ty)),
         _ => None,
     })
 }
@@ -498,18 +514,20 @@ fn has_nulls(spans: &[IndexSpan]) -> bool {
     spans.iter().any(|span| !span.nulls.is_empty())
 }
 
-fn find_in(served: &[Option<(usize, Serves)>], place: usize) -> Option<(usize, &[Expr])> {
+fn find_in(served: &[Option<(usize, IndexableCondition)>], place: usize) -> Option<(usize, &[Expr])> {
     served.iter().enumerate().find_map(|(at, serves)| match serves {
-        Some((column, Serves::In(list))) if *column == place => Some((at, list.as_slice())),
+        Some((column, IndexableCondition::In(list))) if *column == place => Some((at, list.as_slice())),
         _ => None,
     })
 }
 
 /// An array that the column equals an element of, and how many it has; a list too long for spans of its own is one, too.
-fn find_any(served: &[Option<(usize, Serves)>], place: usize) -> Option<(usize, Cow<'_, Expr>, f64)> {
+fn find_any(served: &[Option<(usize, IndexableCondition)>], place: usize) -> Option<(usize, Cow<'_, Expr>, f64)> {
     served.iter().enumerate().find_map(|(at, serves)| match serves {
-        Some((column, Serves::Any(array))) if *column == place => Some((at, Cow::Borrowed(array), cost::ARRAY_VALUES)),
-        Some((column, Serves::In(list))) if *column == place => {
+        Some((column, IndexableCondition::Any(array))) if *column == place => {
+            Some((at, Cow::Borrowed(array), cost::DEFAULT_ARRAY_LENGTH))
+        }
+        Some((column, IndexableCondition::In(list))) if *column == place => {
             let ty = list.first().map(Expr::ty).filter(|ty| ty.element().is_none())?;
             let ty = Type::array_of(ty.clone());
             Some((at, Cow::Owned(Expr::Array { elements: list.clone(), ty }), list.len() as f64))
@@ -519,15 +537,15 @@ fn find_any(served: &[Option<(usize, Serves)>], place: usize) -> Option<(usize, 
 }
 
 /// Bounds of the column at position `place`: the first lower and the first upper one.
-fn bound_spans(
-    served: &[Option<(usize, Serves)>],
+fn add_span_bounds(
+    served: &[Option<(usize, IndexableCondition)>],
     place: usize,
     spans: &mut [IndexSpan],
     used: &mut Vec<usize>,
 ) -> usize {
     let (mut lower, mut upper) = (SpanBound::Unbounded, SpanBound::Unbounded);
     for (at, serves) in served.iter().enumerate() {
-        let Some((column, Serves::Compare(op, value))) = serves else { continue };
+        let Some((column, IndexableCondition::Compare(op, value))) = serves else { continue };
         if *column != place {
             continue;
         }
@@ -543,13 +561,13 @@ fn bound_spans(
         used.push(at);
     }
     let prefix = served.iter().flatten().find_map(|(column, serves)| match serves {
-        Serves::Prefix(prefix) if *column == place => Some(prefix),
+        IndexableCondition::Prefix(prefix) if *column == place => Some(prefix),
         _ => None,
     });
     if let (Some(prefix), None, None) = (prefix, lower.value(), upper.value()) {
         let text = |text: &str| Expr::literal(Value::text(text), Type::Text);
         lower = SpanBound::Inclusive(text(prefix));
-        upper = first_behind(prefix).map_or(SpanBound::Unbounded, |end| SpanBound::Exclusive(text(&end)));
+        upper = prefix_upper_bound(prefix).map_or(SpanBound::Unbounded, |end| SpanBound::Exclusive(text(&end)));
     }
     let bounds = usize::from(lower.value().is_some()) + usize::from(upper.value().is_some());
     for span in spans {
@@ -560,7 +578,7 @@ fn bound_spans(
 }
 
 /// A text above all that begin with `prefix`, and close to them.
-fn first_behind(prefix: &str) -> Option<String> {
+fn prefix_upper_bound(prefix: &str) -> Option<String> {
     let next = |(at, char): (usize, char)| Some(format!("{}{}", &prefix[..at], (char..=char::MAX).nth(1)?));
     prefix.char_indices().rev().find_map(next)
 }
@@ -573,10 +591,11 @@ fn provided_order(wish: &ScanRequirements<'_>, index: &Index, places: &[usize], 
     // Entries of equal keys of an index that is not unique are in the order of the primary key.
     if !index.is_always_unique() {
         let primary = &wish.table.primary;
-        keys.extend(primary.columns.iter().zip(wish.table.key_places(primary)).map(|key| (primary, key)));
+        keys.extend(primary.columns.iter().zip(wish.table.key_positions(primary)).map(|key| (primary, key)));
     }
-    let keys = keys.into_iter().take_while(|(of, (_, place))| !wish.computed.is_blurred(wish.columns, of, *place));
-    let keys = keys.map(|(_, (key, place))| (key, wish.computed.ordered_place(key, place)));
+    let keys =
+        keys.into_iter().take_while(|(of, (_, place))| !wish.computed.has_lossy_key_encoding(wish.columns, of, *place));
+    let keys = keys.map(|(_, (key, place))| (key, wish.computed.ordered_value_position(key, place)));
     let forward: ScanOrder =
         keys.map_while(|(key, place)| Some((id(place, key.nulls_flipped)?, key.descending))).collect();
     let fixed = places[..free_from].iter().flat_map(|place| [id(*place, false), id(*place, true)]).flatten();
@@ -584,13 +603,13 @@ fn provided_order(wish: &ScanRequirements<'_>, index: &Index, places: &[usize], 
     let wanted: ScanOrder = wish.order.iter().filter(|key| !fixed.contains(key)).copied().collect();
     let backward: ScanOrder = forward.iter().map(|(id, descending)| (*id, !descending)).collect();
     if !wanted.is_empty() && !forward.starts_with(&wanted) && backward.starts_with(&wanted) {
-        return (with_fixed(wish.order, &fixed, backward), true);
+        return (order_with_fixed_columns(wish.order, &fixed, backward), true);
     }
-    (with_fixed(wish.order, &fixed, forward), false)
+    (order_with_fixed_columns(wish.order, &fixed, forward), false)
 }
 
 /// The provided order, with fixed columns put where the wanted order has them.
-fn with_fixed(wanted: &ScanOrder, fixed: &ScanOrder, provided: ScanOrder) -> ScanOrder {
+fn order_with_fixed_columns(wanted: &ScanOrder, fixed: &ScanOrder, provided: ScanOrder) -> ScanOrder {
     let mut rest = provided.into_iter();
     let mut order = ScanOrder::new();
     for key in wanted {
@@ -605,6 +624,6 @@ fn with_fixed(wanted: &ScanOrder, fixed: &ScanOrder, provided: ScanOrder) -> Sca
 }
 
 /// Whether rows in the order `provided` are in the order `wanted`.
-pub(in crate::optimizer) fn satisfied(provided: &ScanOrder, wanted: &ScanOrder) -> bool {
+pub(in crate::optimizer) fn satisfies_order(provided: &ScanOrder, wanted: &ScanOrder) -> bool {
     provided.starts_with(wanted)
 }

@@ -15,9 +15,9 @@ use super::access::ScanOrder;
 use crate::catalog::{Index, IndexColumn, IndexId, Table};
 use crate::optimizer::build::Planner;
 use crate::optimizer::rewrite::conjuncts_of;
-use crate::plan::analysis::implication::{ConstantOrigin, as_condition, comparable, implies};
+use crate::plan::analysis::implication::{ConstantOrigin, implies, normalize_condition, normalize_value};
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
-use crate::plan::{BoundIndex, Expr, LockSpec, OnConflict, OpenTarget, SortKey};
+use crate::plan::{BoundIndex, Expr, LockSpec, OnConflict, ParameterizedConflictTarget, SortKey};
 use quorate_types::error::Result;
 use quorate_types::{Collation, Value};
 use std::sync::Arc;
@@ -28,7 +28,7 @@ pub(in crate::optimizer) struct ExpressionIndexes {
     bound: Vec<BoundIndex>,
     /// The values of the parameters, if the plan is for one execution.
     values: Arc<[Value]>,
-    orders: Vec<OrderKey>,
+    orders: Vec<ExpressionOrderKey>,
     pub(in crate::optimizer) wants_values: bool,
 }
 
@@ -39,7 +39,7 @@ impl ExpressionIndexes {
 
     /// Whether two expressions have the same value for each row. If that is up to their parameters, the plan asks for these.
     pub(in crate::optimizer) fn are_equal(&mut self, one: &Expr, other: &Expr) -> bool {
-        let [one, other] = [one, other].map(|expr| comparable(expr, ConstantOrigin::Given(&self.values)));
+        let [one, other] = [one, other].map(|expr| normalize_value(expr, ConstantOrigin::Given(&self.values)));
         self.wants_values |= one != other && has_parameter(&one) && has_parameter(&other);
         one == other && one.is_repeatable()
     }
@@ -49,13 +49,17 @@ impl ExpressionIndexes {
         let Some(open) = clause.open.take() else { return Ok(()) };
         let arbiters = clause.arbiters.insert(open.arbiters(&self.values));
         self.wants_values = true;
-        if arbiters.is_empty() && !self.values.is_empty() { Err(OpenTarget::no_match()) } else { Ok(()) }
+        if arbiters.is_empty() && !self.values.is_empty() {
+            Err(ParameterizedConflictTarget::no_matching_index_error())
+        } else {
+            Ok(())
+        }
     }
 }
 
 /// A sort key that is no column in its usual order.
 #[derive(Clone)]
-struct OrderKey {
+struct ExpressionOrderKey {
     expr: Expr,
     nulls_flipped: bool,
     id: ColId,
@@ -71,7 +75,7 @@ pub(in crate::optimizer) struct TableExpressionIndexes {
     collated: Vec<(usize, Collation, usize)>,
     indexes: Vec<ComputedIndex>,
     values: Arc<[Value]>,
-    orders: Vec<OrderKey>,
+    orders: Vec<ExpressionOrderKey>,
 }
 
 #[derive(Clone)]
@@ -95,7 +99,7 @@ pub(super) struct UsableIndex {
 
 impl Planner {
     /// A table of the query with its indexes.
-    pub(in crate::optimizer) fn source(
+    pub(in crate::optimizer) fn table_source(
         &self,
         table: Arc<Table>,
         columns: Vec<Col>,
@@ -131,11 +135,12 @@ impl Planner {
         let mut order = ScanOrder::new();
         for key in keys {
             let nulls_flipped = key.nulls_first != key.descending;
-            let definition = defined.iter().find(|(col, expr)| has_keys && col.expr() == key.expr && is_key(expr));
+            let definition =
+                defined.iter().find(|(col, expr)| has_keys && col.expr() == key.expr && can_be_index_key(expr));
             let id = match definition.map_or(&key.expr, |(_, expr)| expr) {
                 Expr::Column { slot, .. } if !nulls_flipped => *slot,
-                expr if matches!(expr, Expr::Column { .. }) || has_keys && is_key(expr) => {
-                    self.order_id(comparable(expr, ConstantOrigin::Given(&[])), nulls_flipped)
+                expr if matches!(expr, Expr::Column { .. }) || has_keys && can_be_index_key(expr) => {
+                    self.order_id(normalize_value(expr, ConstantOrigin::Given(&[])), nulls_flipped)
                 }
                 _ => return None,
             };
@@ -149,17 +154,17 @@ impl Planner {
             return id;
         }
         let id = self.new_col();
-        self.indexes.orders.push(OrderKey { expr, nulls_flipped, id });
+        self.indexes.orders.push(ExpressionOrderKey { expr, nulls_flipped, id });
         id
     }
 }
 
 /// Whether an index could have this expression as a key.
-fn is_key(expr: &Expr) -> bool {
+fn can_be_index_key(expr: &Expr) -> bool {
     !matches!(expr, Expr::Column { .. }) && expr.is_immutable()
 }
 
-fn find_order(orders: &[OrderKey], expr: &Expr, nulls_flipped: bool) -> Option<ColId> {
+fn find_order(orders: &[ExpressionOrderKey], expr: &Expr, nulls_flipped: bool) -> Option<ColId> {
     orders.iter().find(|key| key.nulls_flipped == nulls_flipped && key.expr == *expr).map(|key| key.id)
 }
 
@@ -179,13 +184,15 @@ impl TableExpressionIndexes {
             expr
         };
         let mut places = Vec::with_capacity(index.keys.len());
-        for key in index.keys.iter().map(|key| comparable(&with_ids(key), ConstantOrigin::Stored)) {
+        for key in index.keys.iter().map(|key| normalize_value(&with_ids(key), ConstantOrigin::Stored)) {
             let known = self.keys.iter().position(|known| *known == key);
             places.push(self.width + known.unwrap_or(self.keys.len()));
             self.keys.extend(known.is_none().then_some(key));
         }
-        let conjuncts =
-            index.predicate.iter().flat_map(|it| conjuncts_of(as_condition(&with_ids(it), ConstantOrigin::Stored)));
+        let conjuncts = index
+            .predicate
+            .iter()
+            .flat_map(|it| conjuncts_of(normalize_condition(&with_ids(it), ConstantOrigin::Stored)));
         let predicate = conjuncts.filter(|it| !super::is_known_not_null(it, table, columns)).collect();
         self.indexes.push(ComputedIndex { id: index.id, places, predicate });
     }
@@ -194,10 +201,10 @@ impl TableExpressionIndexes {
         let own = self.indexes.iter().find(|known| known.id == index.id);
         let mut places = own.map(|own| own.places.clone()).unwrap_or_default().into_iter();
         for key in &index.columns {
-            let place = table.place(key.column).or_else(|| places.next());
-            let Some((place, collation)) = place.zip(key.language()) else { continue };
+            let place = table.column_position(key.column).or_else(|| places.next());
+            let Some((place, collation)) = place.zip(key.sort_key_collation()) else { continue };
             let value = columns.get(place).map_or_else(|| self.keys[place - self.width].clone(), Col::expr);
-            let sort_key = comparable(&value.sort_key(collation), ConstantOrigin::Stored);
+            let sort_key = normalize_value(&value.sort_key(collation), ConstantOrigin::Stored);
             let known = self.keys.iter().position(|known| *known == sort_key);
             self.collated.push((place, collation, self.width + known.unwrap_or(self.keys.len())));
             self.keys.extend(known.is_none().then_some(sort_key));
@@ -205,53 +212,53 @@ impl TableExpressionIndexes {
     }
 
     /// The position of the values by which an index orders the key at position `place`.
-    pub(super) fn ordered_place(&self, key: &IndexColumn, place: usize) -> usize {
-        let is_own = |known: &&(usize, Collation, usize)| known.0 == place && Some(known.1) == key.language();
+    pub(super) fn ordered_value_position(&self, key: &IndexColumn, place: usize) -> usize {
+        let is_own = |known: &&(usize, Collation, usize)| known.0 == place && Some(known.1) == key.sort_key_collation();
         self.collated.iter().find(is_own).map_or(place, |known| known.2)
     }
 
     /// The positions of the values whose equality an index serves. In a nondeterministic collation these are the sort keys.
-    fn compared_places(&self, index: &Index, mut places: Vec<usize>) -> Vec<usize> {
-        for (key, place) in index.columns.iter().zip(&mut places).filter(|(key, _)| key.is_inexact()) {
-            *place = self.ordered_place(key, *place);
+    fn compared_value_positions(&self, index: &Index, mut places: Vec<usize>) -> Vec<usize> {
+        for (key, place) in index.columns.iter().zip(&mut places).filter(|(key, _)| key.is_nondeterministic()) {
+            *place = self.ordered_value_position(key, *place);
         }
         places
     }
 
     /// Whether different values of the key at position `place` may share their bytes in an index, as arrays do in an
     /// old one. The index then finds more rows than an equality asks for, and provides no order.
-    pub(super) fn is_blurred(&self, columns: &[Col], index: &Index, place: usize) -> bool {
+    pub(super) fn has_lossy_key_encoding(&self, columns: &[Col], index: &Index, place: usize) -> bool {
         let ty = columns.get(place).map(|col| &col.ty).or_else(|| self.keys.get(place - self.width).map(Expr::ty));
-        !index.has_shapes && ty.is_some_and(quorate_types::row::has_shapes)
+        !index.has_shapes && ty.is_some_and(quorate_types::row::may_contain_arrays)
     }
 
     /// The position of an expression that is the key of an index.
-    pub(super) fn place_of(&self, expr: &Expr) -> Option<usize> {
+    pub(super) fn key_expr_position(&self, expr: &Expr) -> Option<usize> {
         if self.keys.is_empty() {
             return None;
         }
-        let expr = comparable(expr, ConstantOrigin::Given(&self.values));
+        let expr = normalize_value(expr, ConstantOrigin::Given(&self.values));
         self.keys.iter().position(|key| *key == expr).map(|at| self.width + at)
     }
 
     /// The value of an expression, if it is known by now.
-    pub(in crate::optimizer) fn constant(&self, expr: &Expr) -> Option<Value> {
-        comparable(expr, ConstantOrigin::Given(&self.values)).as_literal().cloned()
+    pub(in crate::optimizer) fn known_value(&self, expr: &Expr) -> Option<Value> {
+        normalize_value(expr, ConstantOrigin::Given(&self.values)).as_literal().cloned()
     }
 
-    /// The conditions in the form that [`TableExpressionIndexes::usable`] takes; none if no index is partial.
-    pub(super) fn facts(&self, conjuncts: &[Expr]) -> Vec<Expr> {
+    /// The conditions in the form that [`TableExpressionIndexes::usable_index`] takes; none if no index is partial.
+    pub(super) fn normalized_conditions(&self, conjuncts: &[Expr]) -> Vec<Expr> {
         if self.indexes.iter().all(|index| index.predicate.is_empty()) {
             return Vec::new();
         }
-        conjuncts.iter().map(|conjunct| as_condition(conjunct, ConstantOrigin::Given(&self.values))).collect()
+        conjuncts.iter().map(|conjunct| normalize_condition(conjunct, ConstantOrigin::Given(&self.values))).collect()
     }
 
     /// `None` if the index may lack rows for which the facts hold.
-    pub(super) fn usable(&self, table: &Table, index: &Index, facts: &[Expr]) -> Option<UsableIndex> {
+    pub(super) fn usable_index(&self, table: &Table, index: &Index, facts: &[Expr]) -> Option<UsableIndex> {
         if !index.is_computed() {
             return Some(UsableIndex {
-                places: self.compared_places(index, table.key_places(index)),
+                places: self.compared_value_positions(index, table.key_positions(index)),
                 implied: Vec::new(),
                 share: 1.0,
             });
@@ -261,9 +268,9 @@ impl TableExpressionIndexes {
             return None;
         }
         let mut places = places.iter().copied();
-        let places = index.columns.iter().filter_map(|key| table.place(key.column).or_else(|| places.next()));
+        let places = index.columns.iter().filter_map(|key| table.column_position(key.column).or_else(|| places.next()));
         Some(UsableIndex {
-            places: self.compared_places(index, places.collect()),
+            places: self.compared_value_positions(index, places.collect()),
             implied: (0..facts.len()).filter(|at| predicate.contains(&facts[*at])).collect(),
             share: if predicate.is_empty() { 1.0 } else { crate::plan::cost::DEFAULT_FILTER_SELECTIVITY },
         })
@@ -281,17 +288,23 @@ impl TableExpressionIndexes {
     }
 
     /// Whether the values of the parameters might let an index serve conditions that it does not serve without them.
-    pub(in crate::optimizer) fn wants_values(&self, table: &Table, columns: &[Col], conjuncts: &[Expr]) -> bool {
+    pub(in crate::optimizer) fn needs_parameter_values(
+        &self,
+        table: &Table,
+        columns: &[Col],
+        conjuncts: &[Expr],
+    ) -> bool {
         let open = || conjuncts.iter().filter(|conjunct| has_parameter(conjunct));
         let is_key = |expr: &Expr| {
             let bytewise = || table.all_indexes().filter(|index| index.key_version == 0);
-            let indexed = |place| bytewise().any(|index| table.key_places(index).contains(&place));
-            self.place_of(expr).is_some() || super::access::plain_column(columns, expr).is_some_and(indexed)
+            let indexed = |place| bytewise().any(|index| table.key_positions(index).contains(&place));
+            self.key_expr_position(expr).is_some()
+                || super::access::bare_column_position(columns, expr).is_some_and(indexed)
         };
         let may_become_key = |side: &Expr| {
             let has_constant = |key: &Expr| key.any(&mut |part| part.as_literal().is_some());
             has_parameter(side)
-                && self.place_of(side).is_none()
+                && self.key_expr_position(side).is_none()
                 && self.keys.iter().any(|key| has_constant(key) && columns_of(key) == columns_of(side))
         };
         let may_serve = |conjunct: &Expr| match conjunct {
@@ -302,7 +315,7 @@ impl TableExpressionIndexes {
                 found
             }
         };
-        let facts = self.facts(conjuncts);
+        let facts = self.normalized_conditions(conjuncts);
         let may_follow = |index: &ComputedIndex| {
             let is_open = |wanted: &&Expr| !facts.iter().any(|fact| implies(fact, wanted));
             let is_met = |wanted: &Expr| {

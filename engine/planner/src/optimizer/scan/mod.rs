@@ -60,46 +60,49 @@ pub(super) struct TableAccess {
 }
 
 impl Planner {
-    pub(super) fn table(
+    pub(super) fn plan_table_scan(
         &mut self,
         source: TableSource,
         conjuncts: Vec<Expr>,
         want: &Requirements,
     ) -> Result<BuiltNode> {
         if source.table.partitioning.is_some() {
-            return self.partitions(source, conjuncts, want);
+            return self.plan_partitioned_scan(source, conjuncts, want);
         }
-        let conjuncts = self.lift_constants(conjuncts)?;
+        let conjuncts = self.lift_uncorrelated(conjuncts)?;
         let TableSource { table, columns, .. } = &source;
         let holds = |conjunct: &Expr| !is_known_not_null(conjunct, table, columns);
         let is_limited = want.limit.is_some() || source.lock.is_some() && want.expected.is_some();
         // A scan filters whole pages, but a call with effects must not reach the rows beyond a limit.
         let is_later = |conjunct: &Expr| has_subquery(conjunct) || is_limited && conjunct.is_volatile();
         let (later, own): (Vec<Expr>, Vec<Expr>) = conjuncts.into_iter().filter(holds).partition(is_later);
-        let needed = Requirements::columns(want.columns.clone()).and_exprs(&later).columns;
+        let needed = Requirements::columns(want.columns.clone()).with_columns_of(&later).columns;
         let local = source.ids();
         // Conditions that read no row are evaluated once, before the first row: `WHERE 1 = 0` reads nothing.
         let (mut own, once): (Vec<Expr>, Vec<Expr>) =
             own.into_iter().partition(|conjunct| !columns_of(conjunct).is_disjoint(&local) || conjunct.is_volatile());
-        self.indexes.wants_values |= self.nearest_wants_values(&source, &want.order);
-        let first = self.rows_read(want).map(|first| first / cost::DEFAULT_FILTER_SELECTIVITY.powi(later.len() as i32));
+        self.indexes.wants_values |= self.nearest_needs_parameter_values(&source, &want.order);
+        let first = self
+            .expected_rows_read(want)
+            .map(|first| first / cost::DEFAULT_FILTER_SELECTIVITY.powi(later.len() as i32));
         let skipped = if later.is_empty() && source.lock.is_none() { want.skipped } else { 0.0 };
-        let wish = ScanRequirements { first, skipped, ..self.wish(&source, &own, &local, &needed, &want.order) };
+        let wish =
+            ScanRequirements { first, skipped, ..self.scan_requirements(&source, &own, &local, &needed, &want.order) };
         if let Some(chosen) = self.choose_nearest(&wish) {
             let built = self.nearest_scan((source, own), chosen, &needed, &want.order)?;
-            let built = self.filter_for(built, later, want)?;
+            let built = self.filter_with_requirements(built, later, want)?;
             return self.filter(built, once);
         }
-        if let Some(searched) = search::choose(&wish) {
+        if let Some(searched) = search::choose_inverted_path(&wish) {
             let limit = want.limit.clone().filter(|_| later.is_empty());
-            let built = self.searching_scan((source, own), searched, &needed, limit, want)?;
-            let built = self.filter_for(built, later, want)?;
+            let built = self.build_inverted_scan((source, own), searched, &needed, limit, want)?;
+            let built = self.filter_with_requirements(built, later, want)?;
             return self.filter(built, once);
         }
-        let mut path = access::choose(&wish);
+        let mut path = access::choose_access_path(&wish);
         let below = Requirements { order: want.order.clone(), expected: first, ..Requirements::columns(needed) };
         if let Some(built) = self.index_union(&source, &own, &path, &below)? {
-            let built = self.filter_for(built, later, want)?;
+            let built = self.filter_with_requirements(built, later, want)?;
             return self.filter(built, once);
         }
         // For a single row, the scan's own filter is cheaper than a separate gate.
@@ -109,17 +112,17 @@ impl Planner {
         } else {
             once
         };
-        let (own, mut apart) = self.apart(&mut path, own);
+        let (own, mut apart) = self.split_correlated_conditions(&mut path, own);
         apart.extend(later);
-        let needed = Requirements::columns(want.columns.clone()).and_exprs(&apart).columns;
+        let needed = Requirements::columns(want.columns.clone()).with_columns_of(&apart).columns;
         let limit = if apart.is_empty() { want.limit.clone() } else { None };
         let built = self.scan(TableAccess { source, path, conjuncts: own }, &needed, limit, want, &[])?;
-        let built = self.filter_for(built, apart, want)?;
+        let built = self.filter_with_requirements(built, apart, want)?;
         self.filter(built, once)
     }
 
     /// The requirements for reading all rows of a table that satisfy the conjuncts.
-    pub(super) fn wish<'a>(
+    pub(super) fn scan_requirements<'a>(
         &'a self,
         source: &'a TableSource,
         conjuncts: &'a [Expr],
@@ -158,32 +161,32 @@ impl Planner {
         let TableAccess { source, path, conjuncts } = access;
         let TableSource { table, columns, alias, lock, computed, profile } = source;
         if path.is_keyset {
-            self.fire(OptimizerRule::Keyset);
+            self.record_rule_fired(OptimizerRule::Keyset);
         }
-        self.indexes.wants_values |= !path.is_point && computed.wants_values(&table, &columns, &conjuncts);
+        self.indexes.wants_values |= !path.is_point && computed.needs_parameter_values(&table, &columns, &conjuncts);
         let is_secondary = path.index != table.primary.id;
         // SKIP LOCKED depends on no index entry: the row that it locks may be newer than the entry that led there.
         let may_differ = is_secondary && lock.is_some_and(|lock| lock.wait == LockWait::SkipLocked);
         let implied = if may_differ { &[][..] } else { path.used.as_slice() };
         let unused = conjuncts.iter().enumerate().filter(|(at, _)| !implied.contains(at)).map(|(_, conjunct)| conjunct);
-        let needed = Requirements::columns(needed.clone()).and_exprs(unused).columns;
+        let needed = Requirements::columns(needed.clone()).with_columns_of(unused).columns;
         let places: Vec<usize> = (0..columns.len()).filter(|place| needed.contains(&columns[*place].id)).collect();
         let layout: Vec<ColId> = places.iter().map(|place| columns[*place].id).collect();
         let rest = conjuncts.into_iter().enumerate().filter(|(at, _)| !implied.contains(at));
         let mut filter: Vec<Expr> = rest.map(|(_, conjunct)| conjunct).collect();
-        cost::cheapest_first(&mut filter);
-        let filter = self.all_slots(filter, &layout)?;
+        cost::sort_conditions_by_cost(&mut filter);
+        let filter = self.resolve_all_slots(filter, &layout)?;
         let mut spans = Vec::with_capacity(path.spans.len());
         for span in path.spans {
             spans.push(IndexSpan {
                 any: span.any,
                 nulls: span.nulls,
-                equal: self.all_slots(span.equal, known)?,
-                lower: self.bound_slots(span.lower, known)?,
-                upper: self.bound_slots(span.upper, known)?,
+                equal: self.resolve_all_slots(span.equal, known)?,
+                lower: self.resolve_bound_slots(span.lower, known)?,
+                upper: self.resolve_bound_slots(span.upper, known)?,
             });
         }
-        let ordered = !want.order.is_empty() && access::satisfied(&path.order, &want.order);
+        let ordered = !want.order.is_empty() && access::satisfies_order(&path.order, &want.order);
         let limit = limit.filter(|_| want.order.is_empty() || ordered);
         let rows = path.passing.max(1.0);
         let types = places.iter().map(|place| columns[*place].ty.clone()).collect();
@@ -211,11 +214,11 @@ impl Planner {
         Ok(BuiltNode { node: Node { kind: NodeKind::Scan(Box::new(scan)), types, rows }, layout, order: path.order })
     }
 
-    fn bound_slots(&self, bound: SpanBound, known: &[ColId]) -> Result<SpanBound> {
+    fn resolve_bound_slots(&self, bound: SpanBound, known: &[ColId]) -> Result<SpanBound> {
         Ok(match bound {
             SpanBound::Unbounded => SpanBound::Unbounded,
-            SpanBound::Inclusive(expr) => SpanBound::Inclusive(self.slots(expr, known)?),
-            SpanBound::Exclusive(expr) => SpanBound::Exclusive(self.slots(expr, known)?),
+            SpanBound::Inclusive(expr) => SpanBound::Inclusive(self.resolve_slots(expr, known)?),
+            SpanBound::Exclusive(expr) => SpanBound::Exclusive(self.resolve_slots(expr, known)?),
         })
     }
 }
@@ -228,12 +231,12 @@ pub(super) fn is_known_not_null(conjunct: &Expr, table: &Table, columns: &[Col])
     !ty.is_row() && columns.iter().position(|col| col.id == *slot).is_some_and(|place| !table.columns[place].nullable)
 }
 
-/// The scan with its values in the wanted order, if it [can](crate::plan::Scan::relaid) lay them out so.
-pub(super) fn relaid(built: &BuiltNode, wanted: &[ColId]) -> Option<BuiltNode> {
+/// The scan with its values in the wanted order, if it [can](crate::plan::Scan::with_reordered_columns) lay them out so.
+pub(super) fn reorder_scan_columns(built: &BuiltNode, wanted: &[ColId]) -> Option<BuiltNode> {
     let NodeKind::Scan(scan) = &built.node.kind else { return None };
     let slots: Vec<usize> =
         wanted.iter().map(|id| built.layout.iter().position(|known| known == id)).collect::<Option<_>>()?;
-    let scan = scan.relaid(&slots)?;
+    let scan = scan.with_reordered_columns(&slots)?;
     let types = slots.iter().map(|slot| built.node.types[*slot].clone()).collect();
     let node = Node { kind: NodeKind::Scan(scan), types, rows: built.node.rows };
     Some(BuiltNode { node, layout: wanted.to_vec(), order: built.order.clone() })

@@ -16,25 +16,25 @@ use crate::plan::analysis::safety::has_subquery;
 use crate::plan::choices::OptimizerRule;
 use crate::plan::cost;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
-use crate::plan::nearest::{NearestSearch, VectorDistance, breadth};
+use crate::plan::nearest::{NearestSearch, VectorDistance, search_breadth_factor};
 use crate::plan::{Expr, Function, JoinKind, Node, NodeKind, SortKey};
 use quorate_types::error::Result;
 use quorate_types::{Type, meter};
-use quorate_vector::Metric;
+use quorate_vector::DistanceMetric;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Maximum nodes of a sort key with the definitions of its columns put in.
-const MAX_NODES: usize = 256;
+const MAX_SORT_KEY_NODES: usize = 256;
 /// Cells that a search for ten rows opens.
-const OPENED_CELLS: f64 = 50.0;
+const CELLS_PER_BASE_SEARCH: f64 = 50.0;
 /// The cost of reading a cell, and that of its estimates for each dimension.
 const CELL_COST: (f64, f64) = (8_000.0, 25.0);
 /// Rows that a search reads for each that it must look at.
-const ROWS_READ: f64 = 2.0;
+const ROWS_READ_PER_CANDIDATE: f64 = 2.0;
 /// The cost of a distance for each dimension.
-const DIMENSION_COST: f64 = 0.25;
+const DISTANCE_COST_PER_DIMENSION: f64 = 0.25;
 /// The ratio between the sizes of a scan at which both ways are priced, to find where they cost the same.
-const SIZE_RATIO: f64 = 1.25;
+const BREAK_EVEN_STEP_RATIO: f64 = 1.25;
 
 /// A sort that a vector index may serve. Its expressions are over column ids.
 #[derive(Clone)]
@@ -70,12 +70,12 @@ pub(super) struct VectorPath {
 }
 
 /// The metric of an operator that an index can serve.
-fn metric(function: Function) -> Option<Metric> {
+fn metric(function: Function) -> Option<DistanceMetric> {
     match function.name() {
-        "vector.l2_distance" => Some(Metric::L2),
-        "vector.cosine_distance" => Some(Metric::Cosine),
+        "vector.l2_distance" => Some(DistanceMetric::L2),
+        "vector.cosine_distance" => Some(DistanceMetric::Cosine),
         "vector.vector_negative_inner_product" | "vector.halfvec_negative_inner_product" => {
-            Some(Metric::NegativeInnerProduct)
+            Some(DistanceMetric::NegativeInnerProduct)
         }
         _ => None,
     }
@@ -88,17 +88,17 @@ pub(in crate::optimizer) fn is_distance(expr: &Expr) -> bool {
 
 /// The tables and computed columns below a sort whose order and values reach it unchanged.
 #[derive(Default)]
-struct Below<'r> {
+struct SortInputs<'r> {
     /// The columns of the tables that may have a vector index.
     tables: Vec<&'r [Col]>,
     definitions: BTreeMap<ColId, &'r mut Expr>,
 }
 
-impl<'r> Below<'r> {
-    fn of(input: &'r mut Rel) -> Below<'r> {
-        let (mut below, mut open) = (Below::default(), vec![input]);
+impl<'r> SortInputs<'r> {
+    fn of(input: &'r mut Rel) -> SortInputs<'r> {
+        let (mut below, mut open) = (SortInputs::default(), vec![input]);
         while let Some(rel) = open.pop() {
-            meter::step(1);
+            meter::spend_or_unwind(1);
             match rel {
                 Rel::Table { table, columns, lock: None, .. } if may_have_index(table) => below.tables.push(columns),
                 Rel::Extend { input, columns } => {
@@ -148,16 +148,17 @@ impl Planner {
         let Some(first) = first.filter(|_| self.allows(OptimizerRule::VectorIndex) && self.options.index_scans) else {
             return Ok(None);
         };
-        let Below { tables, mut definitions } = Below::of(input);
+        let SortInputs { tables, mut definitions } = SortInputs::of(input);
         let tables: Vec<BTreeSet<ColId>> = tables.iter().map(|it| it.iter().map(|col| col.id).collect()).collect();
         if tables.is_empty() {
             return Ok(None);
         }
-        let Some(Expr::Call { function, args, .. }) = self.resolved(first.expr.clone(), &mut definitions)? else {
+        let Some(Expr::Call { function, args, .. }) = self.inline_definitions(first.expr.clone(), &mut definitions)?
+        else {
             return Ok(None);
         };
         let ([one, other], Some(_)) = (args.as_slice(), metric(function)) else { return Ok(None) };
-        let made = input.made();
+        let made = input.produced_columns();
         let found = [(one, other), (other, one)].into_iter().find_map(|(key, query)| {
             let read = columns_of(key);
             let fits = tables.iter().any(|columns| read.is_subset(columns)) && columns_of(query).is_disjoint(&made);
@@ -173,17 +174,24 @@ impl Planner {
 
     /// The expression with definitions in the place of computed columns, and init plans in that of subqueries. `None` if it
     /// cannot be evaluated a second time.
-    fn resolved(&mut self, mut expr: Expr, definitions: &mut BTreeMap<ColId, &mut Expr>) -> Result<Option<Expr>> {
-        for _ in 0..MAX_NODES {
-            if expr.is_volatile() || has_subquery(&expr) || !expr.has_at_most(MAX_NODES) {
+    fn inline_definitions(
+        &mut self,
+        mut expr: Expr,
+        definitions: &mut BTreeMap<ColId, &mut Expr>,
+    ) -> Result<Option<Expr>> {
+        for _ in 0..MAX_SORT_KEY_NODES {
+            if expr.is_volatile() || has_subquery(&expr) || !expr.has_at_most_nodes(MAX_SORT_KEY_NODES) {
                 break;
             }
             let Some(id) = columns_of(&expr).into_iter().find(|id| definitions.contains_key(id)) else {
                 return Ok(Some(expr));
             };
-            let Some(definition) = definitions.get_mut(&id).filter(|it| it.has_at_most(MAX_NODES)) else { break };
+            let Some(definition) = definitions.get_mut(&id).filter(|it| it.has_at_most_nodes(MAX_SORT_KEY_NODES))
+            else {
+                break;
+            };
             if has_subquery(definition) {
-                **definition = self.lift_constants(vec![Expr::clone(definition)])?.remove(0);
+                **definition = self.lift_uncorrelated(vec![Expr::clone(definition)])?.remove(0);
             }
             expr.transform(&mut |part| {
                 if matches!(part, Expr::Column { slot, .. } if *slot == id) {
@@ -201,23 +209,27 @@ impl Planner {
     }
 
     /// Whether the rows of a relation with these columns can have the order of a vector index that `order` asks for.
-    pub(in crate::optimizer) fn is_nearest_of(&self, order: &ScanOrder, has: impl Fn(ColId) -> bool) -> bool {
+    pub(in crate::optimizer) fn can_provide_nearest_order(
+        &self,
+        order: &ScanOrder,
+        has: impl Fn(ColId) -> bool,
+    ) -> bool {
         self.nearest_sort(order).is_some_and(|sort| has(sort.column))
     }
 
     /// The first rows of `built`, if it has the order of a vector index. `distance` is the first key of the sort.
-    pub(in crate::optimizer) fn first_nearest(
+    pub(in crate::optimizer) fn limit_nearest_rows(
         &self,
         built: BuiltNode,
         order: &ScanOrder,
         distance: &Expr,
     ) -> Result<BuiltNode> {
-        let Some(sort) = self.nearest_sort(order).filter(|_| access::satisfied(&built.order, order)) else {
+        let Some(sort) = self.nearest_sort(order).filter(|_| access::satisfies_order(&built.order, order)) else {
             return Ok(built);
         };
         let mut ties = Vec::new();
         if sort.has_ties() {
-            let expr = self.slots(distance.clone(), &built.layout)?;
+            let expr = self.resolve_slots(distance.clone(), &built.layout)?;
             ties.push(SortKey { expr, descending: false, nulls_first: false });
         }
         let BuiltNode { node, layout, order } = built;
@@ -228,12 +240,17 @@ impl Planner {
 
     /// The key by which the searches of several partitions are merged, over the slots of `layout`.
     pub(super) fn distance_key(&self, sort: &NearestSort, layout: &[ColId]) -> Result<SortKey> {
-        Ok(SortKey { expr: self.slots(sort.distance.expr(), layout)?, descending: false, nulls_first: false })
+        Ok(SortKey { expr: self.resolve_slots(sort.distance.expr(), layout)?, descending: false, nulls_first: false })
     }
 
     /// Sorts the rows of a partition that is not searched, so that they can be merged with those of the others.
-    pub(super) fn nearest_first(&self, built: BuiltNode, sort: &NearestSort, order: &ScanOrder) -> Result<BuiltNode> {
-        if access::satisfied(&built.order, order) {
+    pub(super) fn sort_by_distance(
+        &self,
+        built: BuiltNode,
+        sort: &NearestSort,
+        order: &ScanOrder,
+    ) -> Result<BuiltNode> {
+        if access::satisfies_order(&built.order, order) {
             return Ok(built);
         }
         let BuiltNode { node, layout, .. } = built;
@@ -246,7 +263,7 @@ impl Planner {
         };
         let limit = sort.further.iter().all(is_known).then(|| sort.limit.clone());
         for key in sort.further.iter().filter(|_| limit.is_some()) {
-            keys.push(SortKey { expr: self.slots(key.expr.clone(), &layout)?, ..*key });
+            keys.push(SortKey { expr: self.resolve_slots(key.expr.clone(), &layout)?, ..*key });
         }
         let (types, rows) = (node.types.clone(), node.rows);
         let kind = NodeKind::Sort { input: Box::new(node), keys, limit };
@@ -260,15 +277,15 @@ impl Planner {
         if wish.conjuncts.iter().any(Expr::is_volatile) {
             return None;
         }
-        let (index, dimensions, indexed) = index_for(wish, &sort.distance)?;
+        let (index, dimensions, indexed) = best_vector_index(wish, &sort.distance)?;
         self.estimator.chooses.set(true);
         // A search of few rows stays exact in a transaction that may write, whatever its read set costs.
         let unordered = ScanOrder::new();
         let whole = ScanRequirements { order: &unordered, first: None, skipped: 0.0, keeps_keys: false, ..*wish };
-        let path = access::choose(&whole);
-        let searched = search::choose(&whole);
+        let path = access::choose_access_path(&whole);
+        let searched = search::choose_inverted_path(&whole);
         let exact = searched.as_ref().map_or(&path, |searched| &searched.path);
-        let is_narrowed = searched.is_some() || !path.is_whole();
+        let is_narrowed = searched.is_some() || !path.is_full_scan();
         // Without statistics, as elsewhere, an index that serves a condition wins.
         if path.is_point || is_narrowed && wish.profile.statistics.is_none() {
             return None;
@@ -276,17 +293,20 @@ impl Planner {
         let share_of = |passing: f64| (passing / (wish.profile.rows * indexed)).clamp(1e-9, 1.0);
         let price_of = |passing: f64| {
             let looked_at = first / share_of(passing);
-            let cells = OPENED_CELLS * breadth(looked_at) * (CELL_COST.0 + CELL_COST.1 * dimensions as f64);
-            cells + ROWS_READ * looked_at * wish.profile.prices().key
+            let cells = CELLS_PER_BASE_SEARCH
+                * search_breadth_factor(looked_at)
+                * (CELL_COST.0 + CELL_COST.1 * dimensions as f64);
+            cells + ROWS_READ_PER_CANDIDATE * looked_at * wish.profile.scan_costs().key
         };
         let price = if is_narrowed || self.options.sequential_scans { price_of(exact.passing) } else { 0.0 };
-        let measuring = exact.passing * DIMENSION_COST * dimensions as f64 + cost::sort(exact.passing, Some(first));
+        let measuring = exact.passing * DISTANCE_COST_PER_DIMENSION * dimensions as f64
+            + cost::sort_cost(exact.passing, Some(first));
         let exact_cost = exact.whole + measuring;
         let fetch = path.index != wish.table.primary.id;
         // Under row security every tenant is estimated as an average one, so the scan decides by a count. The entries of the
         // primary index are whole rows, which are not worth counting if the average tenant is already searched.
         let counts = self.estimator.hides_values() && searched.is_none() && (fetch || price >= exact_cost);
-        let exact_below = if counts { break_even(wish, &path, exact_cost, price_of) } else { None };
+        let exact_below = if counts { break_even_entries(wish, &path, exact_cost, price_of) } else { None };
         if price >= exact_cost && exact_below.is_none() {
             return None;
         }
@@ -307,9 +327,10 @@ impl Planner {
     }
 
     /// Whether the values of the parameters might make the key of the wanted distance that of a vector index.
-    pub(super) fn nearest_wants_values(&self, source: &TableSource, order: &ScanOrder) -> bool {
+    pub(super) fn nearest_needs_parameter_values(&self, source: &TableSource, order: &ScanOrder) -> bool {
         let is_open = |key: &Expr| {
-            key.any(&mut |part| matches!(part, Expr::Parameter { .. })) && source.computed.place_of(key).is_none()
+            key.any(&mut |part| matches!(part, Expr::Parameter { .. }))
+                && source.computed.key_expr_position(key).is_none()
         };
         self.nearest_sort(order).is_some_and(|sort| is_open(&sort.distance.key))
             && source.table.indexes.iter().any(|index| index.method.is_vector() && index.is_computed())
@@ -323,16 +344,19 @@ impl Planner {
         needed: &BTreeSet<ColId>,
         order: &ScanOrder,
     ) -> Result<BuiltNode> {
-        self.fire(OptimizerRule::VectorIndex);
-        let mut needed = Requirements::columns(needed.clone()).and_exprs([&nearest.distance.key]).columns;
+        self.record_rule_fired(OptimizerRule::VectorIndex);
+        let mut needed = Requirements::columns(needed.clone()).with_columns_of([&nearest.distance.key]).columns;
         // The exact scan knows the rows that the search has returned by their primary keys.
-        let key_places = source.table.key_places(&source.table.primary);
+        let key_places = source.table.key_positions(&source.table.primary);
         needed.extend(key_places.iter().map(|place| source.columns[*place].id));
         let mut built =
             self.scan(TableAccess { source, path, conjuncts }, &needed, None, &Requirements::default(), &[])?;
         let VectorDistance { function, key, query } = nearest.distance;
-        nearest.distance =
-            VectorDistance { function, key: self.slots(key, &built.layout)?, query: self.slots(query, &[])? };
+        nearest.distance = VectorDistance {
+            function,
+            key: self.resolve_slots(key, &built.layout)?,
+            query: self.resolve_slots(query, &[])?,
+        };
         if let NodeKind::Scan(scan) = &mut built.node.kind {
             scan.nearest = Some(Box::new(nearest));
         }
@@ -342,32 +366,32 @@ impl Planner {
 
 /// The entries in the spans of `path` from which a search is cheaper than the exact scan; `None` if the spans cannot have so many,
 /// or are the whole index. `price_of` gives the price of a search by the rows that pass.
-fn break_even(
+fn break_even_entries(
     wish: &ScanRequirements<'_>,
     path: &AccessPath,
     exact_cost: f64,
     price_of: impl Fn(f64) -> f64,
 ) -> Option<f64> {
     let index = wish.table.index(path.index)?;
-    if path.is_whole() || index.unique && path.spans.iter().all(|span| span.equal.len() == index.columns.len()) {
+    if path.is_full_scan() || index.unique && path.spans.iter().all(|span| span.equal.len() == index.columns.len()) {
         return None;
     }
-    let (each, passes) = ((exact_cost - wish.profile.prices().seek) / path.rows, path.passing / path.rows);
-    std::iter::successors(Some(1.0_f64), |entries| Some((entries * SIZE_RATIO).ceil()))
+    let (each, passes) = ((exact_cost - wish.profile.scan_costs().seek) / path.rows, path.passing / path.rows);
+    std::iter::successors(Some(1.0_f64), |entries| Some((entries * BREAK_EVEN_STEP_RATIO).ceil()))
         .take_while(|entries| *entries < wish.profile.rows)
         .find(|entries| price_of(entries * passes) < entries * each)
 }
 
 /// The index for a distance that holds the fewest rows besides those of the scan, its dimensions, and its share of the table.
-fn index_for(wish: &ScanRequirements<'_>, distance: &VectorDistance) -> Option<(IndexId, usize, f64)> {
+fn best_vector_index(wish: &ScanRequirements<'_>, distance: &VectorDistance) -> Option<(IndexId, usize, f64)> {
     let (place, metric) = (key_column(wish, &distance.key)?, metric(distance.function)?);
-    let facts = wish.computed.facts(wish.conjuncts);
+    let facts = wish.computed.normalized_conditions(wish.conjuncts);
     let fitting = wish.table.indexes.iter().filter(|index| index.ready && !index.is_stale()).filter_map(|index| {
         let key = index.vector_key().filter(|key| key.metric == metric)?;
-        let usable = wish.computed.usable(wish.table, index, &facts).filter(|usable| usable.places == [place])?;
+        let usable = wish.computed.usable_index(wish.table, index, &facts).filter(|usable| usable.places == [place])?;
         let share = match usable.implied.as_slice() {
             [] => usable.share,
-            implied => wish.estimator.share(implied.iter().map(|at| &wish.conjuncts[*at]), wish.local),
+            implied => wish.estimator.selectivity(implied.iter().map(|at| &wish.conjuncts[*at]), wish.local),
         };
         Some((index.id, key.dimensions, share.max(1e-9)))
     });

@@ -84,7 +84,7 @@ impl Planner {
         keys: &mut Vec<SortKey>,
     ) -> BuiltNode {
         if page.ranked_by.is_some() {
-            let (numbered, number) = self.numbered(found, WindowFunction::RowNumber, Vec::new());
+            let (numbered, number) = self.add_row_numbering(found, WindowFunction::RowNumber, Vec::new());
             let (left, right) = (Box::new(number), Box::new(page.offset));
             keys.insert(0, ascending(Expr::Compare { op: CompareOp::Gt, left, right }));
             return numbered;
@@ -103,14 +103,19 @@ impl Planner {
     /// Sorts each run of rows at one distance by the further keys. A rank numbers the runs, and so keeps them in their order.
     fn with_ties_sorted(&mut self, found: BuiltNode, distance: &SortKey, further: &[SortKey]) -> BuiltNode {
         let (BuiltNode { node, layout, order }, run) =
-            self.numbered(found, WindowFunction::Rank, vec![distance.clone()]);
+            self.add_row_numbering(found, WindowFunction::Rank, vec![distance.clone()]);
         let (types, rows, keys) = (node.types.clone(), node.rows, [&[ascending(run)], further].concat());
         let kind = NodeKind::Sort { input: Box::new(node), keys, limit: None };
         BuiltNode { node: Node { kind, types, rows }, layout, order }
     }
 
     /// Adds a column that numbers the rows as they come, and returns it. Neighbours with equal `peers` share a rank.
-    fn numbered(&mut self, found: BuiltNode, function: WindowFunction, peers: Vec<SortKey>) -> (BuiltNode, Expr) {
+    fn add_row_numbering(
+        &mut self,
+        found: BuiltNode,
+        function: WindowFunction,
+        peers: Vec<SortKey>,
+    ) -> (BuiltNode, Expr) {
         let BuiltNode { node, mut layout, order } = found;
         let number = Expr::Column { slot: layout.len(), ty: Type::Int8 };
         layout.push(self.new_col());

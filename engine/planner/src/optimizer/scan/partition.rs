@@ -12,7 +12,7 @@ use super::TableSource;
 use super::access::{self, ScanOrder};
 use super::prune::PartitionPruner;
 use crate::catalog::{PartitionStrategy, Table};
-use crate::optimizer::build::{BuiltNode, Planner, Requirements, leaf};
+use crate::optimizer::build::{BuiltNode, Planner, Requirements, leaf_node};
 use crate::plan::analysis::safety::has_subquery;
 use crate::plan::logical::{Col, ColId, Rel, columns_of};
 use crate::plan::partition::{PartitionSelector, PartitionedTable};
@@ -24,7 +24,7 @@ use std::sync::Arc;
 
 impl Planner {
     /// The rows of a partitioned table.
-    pub(super) fn partitions(
+    pub(super) fn plan_partitioned_scan(
         &mut self,
         source: TableSource,
         conjuncts: Vec<Expr>,
@@ -33,15 +33,17 @@ impl Planner {
         let known = self.splits.get(&source.table.id).cloned();
         let known = known.ok_or_else(|| Error::internal("the partitions of a table are not bound"))?;
         let (split, partitions) = &*known;
-        let (later, own): (Vec<Expr>, Vec<Expr>) = self.lift_constants(conjuncts)?.into_iter().partition(has_subquery);
-        let mut below = Requirements::columns(want.columns.clone()).and_exprs(&later);
+        let (later, own): (Vec<Expr>, Vec<Expr>) =
+            self.lift_uncorrelated(conjuncts)?.into_iter().partition(has_subquery);
+        let mut below = Requirements::columns(want.columns.clone()).with_columns_of(&later);
         if want.order.iter().all(|(id, _)| source.columns.iter().any(|col| col.id == *id)) {
             below.columns.extend(want.order.iter().map(|(id, _)| *id));
             (below.order, below.limit) = (want.order.clone(), want.limit.clone().filter(|_| later.is_empty()));
             // SKIP LOCKED reads the first rows, but can promise no limit.
             below.expected = want.expected.filter(|_| source.lock.is_some());
         }
-        let is_nearest = self.is_nearest_of(&want.order, |id| source.columns.iter().any(|col| col.id == id));
+        let is_nearest =
+            self.can_provide_nearest_order(&want.order, |id| source.columns.iter().any(|col| col.id == id));
         let nearest =
             self.nearest_sort(&want.order).filter(|_| is_nearest && later.is_empty() && want.limit.is_some()).cloned();
         if let Some(sort) = &nearest {
@@ -49,45 +51,46 @@ impl Planner {
             (below.order, below.limit, below.expected) = (want.order.clone(), want.limit.clone(), want.expected);
         }
         let columns: Vec<Col> = source.columns.iter().filter(|col| below.columns.contains(&col.id)).cloned().collect();
-        let prunes = self.options.optimizer && split.partitioning.follows_comparisons();
+        let prunes = self.options.optimizer && split.partitioning.can_prune_by_comparison();
         let pruner = PartitionPruner::new(split, &source.columns, if prunes { &own[..] } else { &[] });
         let (mut accesses, mut places) = (Vec::new(), vec![None; partitions.len()]);
         for ((partition, listed), place) in partitions.iter().zip(split.partitioning.partitions()).zip(&mut places) {
-            let gate = pruner.gate(&listed.bound)?;
+            let gate = pruner.pruning_condition(&listed.bound)?;
             if gate == Expr::bool(false) {
                 continue;
             }
             *place = Some((accesses.len(), gate != Expr::bool(true)));
-            let rel = self.partition(&source, partition, &own);
+            let rel = self.partition_rel(&source, partition, &own);
             accesses.push((self.build(rel, Vec::new(), &below)?, gate));
         }
         // If one partition searches a vector index, all are merged by distance: a sort would let a page repeat a row.
         let nearest =
-            nearest.filter(|_| accesses.iter().any(|(built, _)| access::satisfied(&built.order, &below.order)));
+            nearest.filter(|_| accesses.iter().any(|(built, _)| access::satisfies_order(&built.order, &below.order)));
         let (mut inputs, mut are_ordered, mut rows) = (Vec::new(), true, 0.0);
         for (mut built, gate) in accesses {
             if let Some(sort) = &nearest {
-                built = self.nearest_first(built, sort, &below.order)?;
+                built = self.sort_by_distance(built, sort, &below.order)?;
             }
-            are_ordered &= access::satisfied(&built.order, &below.order);
+            are_ordered &= access::satisfies_order(&built.order, &below.order);
             let mut node = self.project_to(built, &columns)?.node;
             if gate == Expr::bool(true) {
                 rows += node.rows;
             } else {
                 rows += node.rows / (partitions.len() as f64).sqrt();
-                let (types, rows, predicate) = (node.types.clone(), node.rows, self.slots(gate, &[])?);
+                let (types, rows, predicate) = (node.types.clone(), node.rows, self.resolve_slots(gate, &[])?);
                 node = Node { kind: NodeKind::Filter { input: Box::new(node), predicate }, types, rows };
             }
             inputs.push(node);
         }
         let mut selector = None;
-        if let Some(key) = pruner.whole_key() {
-            let key = key.into_iter().map(|value| self.slots(value, &[])).collect::<Result<_>>()?;
+        if let Some(key) = pruner.fixed_key_values() {
+            let key = key.into_iter().map(|value| self.resolve_slots(value, &[])).collect::<Result<_>>()?;
             let (table, partitioning) = (split.table.id, split.partitioning.clone());
             selector = Some(Box::new(PartitionSelector { table, partitioning, key, inputs: places.into() }));
         }
         let reads_one = inputs.len() < 2 || selector.is_some();
-        let direction = if reads_one { Some(false) } else { direction(split, &source.columns, &below.order) };
+        let direction =
+            if reads_one { Some(false) } else { partition_scan_direction(split, &source.columns, &below.order) };
         if direction == Some(true) {
             inputs.reverse();
         }
@@ -99,7 +102,7 @@ impl Planner {
             }
             _ => NodeKind::Append { inputs, selector },
         };
-        let mut built = leaf(kind, &columns, f64::max(rows, 1.0));
+        let mut built = leaf_node(kind, &columns, f64::max(rows, 1.0));
         if are_ordered && (direction.is_some() || nearest.is_some()) {
             built.order = below.order;
         }
@@ -115,14 +118,14 @@ impl Planner {
         (kind, rows): (JoinKind, f64),
     ) -> Result<BuiltNode> {
         self.outer.push(left.layout.clone());
-        let right = self.partitions(source, conjuncts, &Requirements::columns(needed.clone()));
+        let right = self.plan_partitioned_scan(source, conjuncts, &Requirements::columns(needed.clone()));
         self.outer.pop();
-        self.nested(left, right?, kind, Vec::new(), rows, true)
+        self.build_nested_loop_join(left, right?, kind, Vec::new(), rows, true)
     }
 
     /// The rows of one partition that meet the conditions, under the column ids of its parent.
-    fn partition(&mut self, parent: &TableSource, table: &Arc<Table>, conjuncts: &[Expr]) -> Rel {
-        let places = table.places_in(&parent.table);
+    fn partition_rel(&mut self, parent: &TableSource, table: &Arc<Table>, conjuncts: &[Expr]) -> Rel {
+        let places = table.column_positions_in(&parent.table);
         let mut col = |(place, column): (&Option<usize>, &crate::catalog::Column)| match place {
             Some(place) => parent.columns[*place].clone(),
             None => Col { id: self.new_col(), ty: column.ty.clone() },
@@ -149,11 +152,12 @@ impl Planner {
 }
 
 /// Whether the partitions give rows in this order when they are read from the last to the first; `None` if neither way does.
-fn direction(split: &PartitionedTable, columns: &[Col], order: &ScanOrder) -> Option<bool> {
+fn partition_scan_direction(split: &PartitionedTable, columns: &[Col], order: &ScanOrder) -> Option<bool> {
     let ([Expr::Column { slot, .. }], &(first, descending)) = (split.keys.as_slice(), order.first()?) else {
         return None;
     };
-    let is_ranges = split.partitioning.strategy == PartitionStrategy::Range && split.partitioning.follows_comparisons();
+    let is_ranges =
+        split.partitioning.strategy == PartitionStrategy::Range && split.partitioning.can_prune_by_comparison();
     let is_ranges = is_ranges && split.partitioning.keys[0].order.is_none();
     (is_ranges && split.partitioning.default_partition().is_none() && columns[*slot].id == first).then_some(descending)
 }

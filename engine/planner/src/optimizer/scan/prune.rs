@@ -10,19 +10,19 @@
 //! Invariant: a gate is true for every partition that can hold a row which meets the conditions.
 
 use crate::catalog::{BoundDatum, PartitionBound};
-use crate::plan::analysis::implication::{ConstantOrigin, comparable, keeps_values};
+use crate::plan::analysis::implication::{ConstantOrigin, cast_preserves_values, normalize_value};
 use crate::plan::logical::{Col, ColId, columns_of, renumber};
 use crate::plan::partition::PartitionedTable;
 use crate::plan::{CompareOp, Expr};
-use quorate_function::partition::REMAINDER;
+use quorate_function::partition::PARTITION_REMAINDER_BUILTIN;
 use quorate_types::error::Result;
 use quorate_types::{CastKind, Collation, Type, Value};
 use std::collections::BTreeSet;
 
-const CONSTANTS: ConstantOrigin<'static> = ConstantOrigin::Given(&[]);
+const LITERAL_CONSTANTS_ONLY: ConstantOrigin<'static> = ConstantOrigin::Given(&[]);
 
 /// A condition of a query, as far as it is about the partition key.
-enum Test {
+enum PartitionKeyTest {
     /// A column of the key, compared with a value or with any element of an array.
     Compare {
         key: usize,
@@ -31,56 +31,60 @@ enum Test {
         is_array: bool,
     },
     IsNull,
-    All(Vec<Test>),
-    Any(Vec<Test>),
+    All(Vec<PartitionKeyTest>),
+    Any(Vec<PartitionKeyTest>),
 }
 
 /// The conditions of a query on the key of one table.
 pub(super) struct PartitionPruner<'s> {
     split: &'s PartitionedTable,
-    tests: Vec<Test>,
+    tests: Vec<PartitionKeyTest>,
 }
 
 /// Reads conditions over the columns of a table.
-struct Reader {
+struct KeyTestExtractor {
     keys: Vec<Expr>,
     /// The collation of the first key, if its ranges have one. No gate of a range reads a later key.
     collation: Option<Collation>,
     own: BTreeSet<ColId>,
 }
 
-impl Reader {
-    fn test(&self, condition: &Expr) -> Option<Test> {
+impl KeyTestExtractor {
+    fn extract_test(&self, condition: &Expr) -> Option<PartitionKeyTest> {
         match condition {
-            Expr::And(parts) => Some(Test::All(parts.iter().filter_map(|part| self.test(part)).collect())),
-            Expr::Or(parts) => parts.iter().map(|part| self.test(part)).collect::<Option<_>>().map(Test::Any),
-            Expr::Compare { op, left, right } => {
-                self.compare(left, *op, right, false).or_else(|| self.compare(right, op.flip(), left, false))
+            Expr::And(parts) => {
+                Some(PartitionKeyTest::All(parts.iter().filter_map(|part| self.extract_test(part)).collect()))
             }
+            Expr::Or(parts) => {
+                parts.iter().map(|part| self.extract_test(part)).collect::<Option<_>>().map(PartitionKeyTest::Any)
+            }
+            Expr::Compare { op, left, right } => self
+                .extract_comparison(left, *op, right, false)
+                .or_else(|| self.extract_comparison(right, op.flip(), left, false)),
             Expr::InList { input, list, negated: false } => {
-                let tests = list.iter().map(|value| self.compare(input, CompareOp::Eq, value, false));
-                tests.collect::<Option<_>>().map(Test::Any)
+                let tests = list.iter().map(|value| self.extract_comparison(input, CompareOp::Eq, value, false));
+                tests.collect::<Option<_>>().map(PartitionKeyTest::Any)
             }
-            Expr::Quantified { op, left, array, all: false } => self.compare(left, *op, array, true),
-            Expr::IsNull { input, negated: false } => (self.key(input)? == 0).then_some(Test::IsNull),
-            Expr::Not(input) => self.compare(input, CompareOp::Eq, &Expr::bool(false), false),
-            other => self.compare(other, CompareOp::Eq, &Expr::bool(true), false),
+            Expr::Quantified { op, left, array, all: false } => self.extract_comparison(left, *op, array, true),
+            Expr::IsNull { input, negated: false } => (self.key(input)? == 0).then_some(PartitionKeyTest::IsNull),
+            Expr::Not(input) => self.extract_comparison(input, CompareOp::Eq, &Expr::bool(false), false),
+            other => self.extract_comparison(other, CompareOp::Eq, &Expr::bool(true), false),
         }
     }
 
-    fn compare(&self, side: &Expr, op: CompareOp, value: &Expr, is_array: bool) -> Option<Test> {
+    fn extract_comparison(&self, side: &Expr, op: CompareOp, value: &Expr, is_array: bool) -> Option<PartitionKeyTest> {
         let (key, value) = match self.collation {
             None => (self.key(side)?, value.clone()),
             Some(collation) => (0, self.sort_key_for(side, op, value, collation)?),
         };
         let is_fixed = columns_of(&value).is_disjoint(&self.own) && !value.is_volatile();
-        is_fixed.then_some(Test::Compare { key, op, value, is_array })
+        is_fixed.then_some(PartitionKeyTest::Compare { key, op, value, is_array })
     }
 
     /// The sort key with which that of the first key is compared.
     fn sort_key_for(&self, side: &Expr, op: CompareOp, value: &Expr, collation: Collation) -> Option<Expr> {
         let is_key = |expr: &Expr| self.key(expr) == Some(0);
-        match (side, comparable(value, CONSTANTS).as_literal()) {
+        match (side, normalize_value(value, LITERAL_CONSTANTS_ONLY).as_literal()) {
             (Expr::Call { args, .. }, _) if side.is_sort_key() => {
                 (is_key(&args[0]) && args[1].as_literal() == Some(&collation.to_value())).then(|| value.clone())
             }
@@ -95,15 +99,15 @@ impl Reader {
     /// The position in the key of an expression, which may be inside a cast that keeps values distinct and in order.
     fn key(&self, expr: &Expr) -> Option<usize> {
         let bare = match expr {
-            Expr::Cast { input, to, .. } if keeps_order(input.ty(), to) => &**input,
+            Expr::Cast { input, to, .. } if cast_preserves_order(input.ty(), to) => &**input,
             other => other,
         };
-        let bare = comparable(bare, CONSTANTS);
+        let bare = normalize_value(bare, LITERAL_CONSTANTS_ONLY);
         self.keys.iter().position(|key| *key == bare)
     }
 }
 
-fn keeps_order(from: &Type, to: &Type) -> bool {
+fn cast_preserves_order(from: &Type, to: &Type) -> bool {
     matches!((from, to), (Type::Date, Type::Timestamp(None) | Type::Timestamptz(None)))
         || from.is_integer() && matches!(to, Type::Numeric(None))
 }
@@ -118,62 +122,66 @@ impl<'s> PartitionPruner<'s> {
         let key = |key: &Expr| {
             let mut key = key.clone();
             renumber(&mut key, &|place| columns[place].id);
-            comparable(&key, CONSTANTS)
+            normalize_value(&key, LITERAL_CONSTANTS_ONLY)
         };
         let (keys, own) = (split.keys.iter().map(key).collect(), columns.iter().map(|col| col.id).collect());
-        let reader = Reader { keys, collation: split.partitioning.keys[0].collation(), own };
-        PartitionPruner { split, tests: conjuncts.iter().filter_map(|conjunct| reader.test(conjunct)).collect() }
+        let reader = KeyTestExtractor { keys, collation: split.partitioning.keys[0].collation(), own };
+        PartitionPruner {
+            split,
+            tests: conjuncts.iter().filter_map(|conjunct| reader.extract_test(conjunct)).collect(),
+        }
     }
 
     /// The gate of the partition with this bound; a literal if constants decide.
-    pub(super) fn gate(&self, bound: &PartitionBound) -> Result<Expr> {
-        self.all_of(&self.tests, bound)
+    pub(super) fn pruning_condition(&self, bound: &PartitionBound) -> Result<Expr> {
+        self.condition_for_all_tests(&self.tests, bound)
     }
 
     /// The values to which the conditions fix all columns of the key, if a row is routed by the same ones.
-    pub(super) fn whole_key(&self) -> Option<Vec<Expr>> {
+    pub(super) fn fixed_key_values(&self) -> Option<Vec<Expr>> {
         let is_collated = self.split.partitioning.keys.iter().any(|key| key.order.is_some());
         (0..self.split.keys.len()).map(|key| self.equal_value(&self.tests, key).filter(|_| !is_collated)).collect()
     }
 
-    fn all_of(&self, tests: &[Test], bound: &PartitionBound) -> Result<Expr> {
-        let mut gates = tests.iter().map(|test| self.of_test(test, bound)).collect::<Result<Vec<Expr>>>()?;
+    fn condition_for_all_tests(&self, tests: &[PartitionKeyTest], bound: &PartitionBound) -> Result<Expr> {
+        let mut gates = tests.iter().map(|test| self.condition_for_test(test, bound)).collect::<Result<Vec<Expr>>>()?;
         if let PartitionBound::Hash { modulus, remainder } = bound
             && self.split.keys.len() > 1
             && let Some(values) = (0..self.split.keys.len()).map(|key| self.equal_value(tests, key)).collect()
         {
-            gates.push(hashes_to(values, *modulus, *remainder));
+            gates.push(hash_match_expr(values, *modulus, *remainder));
         }
-        Ok(joined(gates, false))
+        Ok(combine_conditions(gates, false))
     }
 
     /// The value that the tests give to a column of the key, if it is hashed and encoded like the column's own.
-    fn equal_value(&self, tests: &[Test], wanted: usize) -> Option<Expr> {
+    fn equal_value(&self, tests: &[PartitionKeyTest], wanted: usize) -> Option<Expr> {
         tests.iter().find_map(|test| match test {
-            Test::Compare { key, op: CompareOp::Eq, value, is_array: false } if *key == wanted => {
+            PartitionKeyTest::Compare { key, op: CompareOp::Eq, value, is_array: false } if *key == wanted => {
                 let own = self.split.keys[wanted].ty();
-                (own.same_base(value.ty()) || keeps_values(own, value.ty())).then(|| value.clone())
+                (own.same_base(value.ty()) || cast_preserves_values(own, value.ty())).then(|| value.clone())
             }
             _ => None,
         })
     }
 
-    fn of_test(&self, test: &Test, bound: &PartitionBound) -> Result<Expr> {
+    fn condition_for_test(&self, test: &PartitionKeyTest, bound: &PartitionBound) -> Result<Expr> {
         let is_single = self.split.keys.len() == 1;
         Ok(match (test, bound) {
-            (Test::All(tests), _) => self.all_of(tests, bound)?,
-            (Test::Any(tests), _) => {
-                joined(tests.iter().map(|it| self.of_test(it, bound)).collect::<Result<_>>()?, true)
-            }
-            (Test::IsNull, PartitionBound::List(values)) => {
+            (PartitionKeyTest::All(tests), _) => self.condition_for_all_tests(tests, bound)?,
+            (PartitionKeyTest::Any(tests), _) => combine_conditions(
+                tests.iter().map(|it| self.condition_for_test(it, bound)).collect::<Result<_>>()?,
+                true,
+            ),
+            (PartitionKeyTest::IsNull, PartitionBound::List(values)) => {
                 Expr::bool(values.contains(&BoundDatum::new(&Value::Null, &self.split.partitioning, 0)))
             }
-            (Test::IsNull, PartitionBound::Range(..)) => Expr::bool(false),
-            (Test::Compare { op, value, is_array, .. }, PartitionBound::List(values)) => {
-                let gates = values.iter().map(|datum| self.compared(datum, *op, value, *is_array));
-                joined(gates.collect::<Result<_>>()?, true)
+            (PartitionKeyTest::IsNull, PartitionBound::Range(..)) => Expr::bool(false),
+            (PartitionKeyTest::Compare { op, value, is_array, .. }, PartitionBound::List(values)) => {
+                let gates = values.iter().map(|datum| self.compare_bound_datum(datum, *op, value, *is_array));
+                combine_conditions(gates.collect::<Result<_>>()?, true)
             }
-            (Test::Compare { key: 0, op, value, is_array }, PartitionBound::Range(from, to)) => {
+            (PartitionKeyTest::Compare { key: 0, op, value, is_array }, PartitionBound::Range(from, to)) => {
                 // With more columns, keys that begin with the upper bound's first value may still be inside.
                 let above = if is_single { CompareOp::Gt } else { CompareOp::Ge };
                 let (lower, upper) = match op {
@@ -184,15 +192,23 @@ impl<'s> PartitionPruner<'s> {
                     CompareOp::Ne => (None, None),
                 };
                 let ends = lower.zip(from.first()).into_iter().chain(upper.zip(to.first()));
-                joined(ends.map(|(op, end)| self.compared(end, op, value, *is_array)).collect::<Result<_>>()?, false)
+                combine_conditions(
+                    ends.map(|(op, end)| self.compare_bound_datum(end, op, value, *is_array)).collect::<Result<_>>()?,
+                    false,
+                )
             }
-            (Test::Compare { .. }, PartitionBound::Hash { modulus, remainder }) if is_single => {
+            (PartitionKeyTest::Compare { .. }, PartitionBound::Hash { modulus, remainder }) if is_single => {
                 let value = self.equal_value(std::slice::from_ref(test), 0);
-                value.map_or(Expr::bool(true), |value| hashes_to(vec![value], *modulus, *remainder))
+                value.map_or(Expr::bool(true), |value| hash_match_expr(vec![value], *modulus, *remainder))
             }
-            (Test::Compare { op: CompareOp::Eq, is_array: false, .. }, PartitionBound::Default) if is_single => {
+            (PartitionKeyTest::Compare { op: CompareOp::Eq, is_array: false, .. }, PartitionBound::Default)
+                if is_single =>
+            {
                 let others = self.split.partitioning.partitions().iter().filter(|other| other.bound != *bound);
-                match joined(others.map(|other| self.of_test(test, &other.bound)).collect::<Result<_>>()?, true) {
+                match combine_conditions(
+                    others.map(|other| self.condition_for_test(test, &other.bound)).collect::<Result<_>>()?,
+                    true,
+                ) {
                     Expr::Literal { value, .. } => Expr::bool(!value.is_true()),
                     elsewhere => Expr::Not(Box::new(elsewhere)),
                 }
@@ -202,7 +218,7 @@ impl<'s> PartitionPruner<'s> {
     }
 
     /// Compares a bound's value, substituted for the key's first column. MINVALUE and MAXVALUE exclude nothing.
-    fn compared(&self, datum: &BoundDatum, op: CompareOp, value: &Expr, is_array: bool) -> Result<Expr> {
+    fn compare_bound_datum(&self, datum: &BoundDatum, op: CompareOp, value: &Expr, is_array: bool) -> Result<Expr> {
         let key = &self.split.partitioning.keys[0];
         let own = match (datum.value(&key.ty)?, key.collation()) {
             (None, _) => return Ok(Expr::bool(true)),
@@ -218,26 +234,35 @@ impl<'s> PartitionPruner<'s> {
         if is_array {
             return Ok(Expr::Quantified { op, left: Box::new(own), array: Box::new(value.clone()), all: false });
         }
-        Ok(match (comparable(&own, CONSTANTS).as_literal(), comparable(value, CONSTANTS).as_literal()) {
-            (Some(_), Some(Value::Null)) => Expr::bool(false),
-            (Some(own), Some(other)) => Expr::bool(op.holds(own.compare(other))),
-            _ => Expr::compare(op, own, value.clone()),
-        })
+        Ok(
+            match (
+                normalize_value(&own, LITERAL_CONSTANTS_ONLY).as_literal(),
+                normalize_value(value, LITERAL_CONSTANTS_ONLY).as_literal(),
+            ) {
+                (Some(_), Some(Value::Null)) => Expr::bool(false),
+                (Some(own), Some(other)) => Expr::bool(op.holds(own.compare(other))),
+                _ => Expr::compare(op, own, value.clone()),
+            },
+        )
     }
 }
 
-fn hashes_to(values: Vec<Expr>, modulus: u64, remainder: u64) -> Expr {
-    let constant = |value: &Expr| comparable(value, CONSTANTS).as_literal().cloned();
+fn hash_match_expr(values: Vec<Expr>, modulus: u64, remainder: u64) -> Expr {
+    let constant = |value: &Expr| normalize_value(value, LITERAL_CONSTANTS_ONLY).as_literal().cloned();
     if let Some(key) = values.iter().map(constant).collect::<Option<Vec<Value>>>() {
         return Expr::bool(quorate_function::partition::hash_of_key(&key).checked_rem(modulus) == Some(remainder));
     }
     let number = |number: u64| Expr::literal(Value::Int8(number.cast_signed()), Type::Int8);
     let args = [number(modulus)].into_iter().chain(values).collect();
-    Expr::compare(CompareOp::Eq, Expr::Call { function: &REMAINDER, args, ty: Type::Int8 }, number(remainder))
+    Expr::compare(
+        CompareOp::Eq,
+        Expr::Call { function: &PARTITION_REMAINDER_BUILTIN, args, ty: Type::Int8 },
+        number(remainder),
+    )
 }
 
 /// The OR of gates, or their AND, without the literals.
-fn joined(mut gates: Vec<Expr>, is_or: bool) -> Expr {
+fn combine_conditions(mut gates: Vec<Expr>, is_or: bool) -> Expr {
     if gates.contains(&Expr::bool(is_or)) {
         return Expr::bool(is_or);
     }

@@ -9,11 +9,11 @@
 
 use super::access::ScanOrder;
 use crate::optimizer::build::{BuiltNode, Planner, Requirements};
-use crate::optimizer::derive::fixed;
+use crate::optimizer::derive::as_column_equals_constant;
 use crate::optimizer::rewrite::conjuncts_of;
 use crate::plan::choices::OptimizerRule;
 use crate::plan::logical::{ColId, Rel, columns_of};
-use crate::plan::node::SkipSpec;
+use crate::plan::node::SkipScanSpec;
 use crate::plan::{Expr, Node, NodeKind};
 use quorate_types::{Type, Value};
 use std::collections::BTreeSet;
@@ -24,7 +24,7 @@ const SEEK_COST_IN_ENTRIES: f64 = 50.0;
 impl Planner {
     /// The requirements for an index that begins with the columns `keys` of a table, if skipping over its groups of
     /// `each` rows would pay. The order is that of the index.
-    pub(in crate::optimizer) fn skipping(
+    pub(in crate::optimizer) fn skip_scan_requirements(
         &self,
         input: &Rel,
         above: &[Expr],
@@ -42,17 +42,18 @@ impl Planner {
             rel = input;
         }
         let Rel::Table { table, columns, lock: None, .. } = rel else { return None };
-        let keys = ids(keys)?;
-        let equal: BTreeSet<ColId> = conditions.iter().filter_map(fixed).flat_map(|(it, _)| columns_of(it)).collect();
+        let keys = key_column_ids(keys)?;
+        let equal: BTreeSet<ColId> =
+            conditions.iter().filter_map(as_column_equals_constant).flat_map(|(it, _)| columns_of(it)).collect();
         let profile = self.estimator.profile(table);
         table.all_indexes().filter(|index| index.ready && index.key_version == 0 && !index.is_computed()).find_map(
             |index| {
-                let places = index.columns.iter().zip(table.key_places(index));
+                let places = index.columns.iter().zip(table.key_positions(index));
                 let all: ScanOrder = places.map(|(key, place)| (columns[place].id, key.descending)).collect();
                 let before = all.iter().take_while(|(id, _)| equal.contains(id) && !keys.contains(id)).count();
                 let order = all.get(before..before + keys.len())?;
                 let is_unique = index.unique && before + keys.len() == all.len();
-                let groups = profile.prefix_values(index, before + keys.len());
+                let groups = profile.distinct_prefix_values(index, before + keys.len());
                 let pays = groups.is_none_or(|groups| groups * (SEEK_COST_IN_ENTRIES + each) < profile.rows);
                 let expected = Some(groups.unwrap_or(profile.rows.sqrt()) * (each + 2.0));
                 let begins_so = order.iter().all(|(id, _)| keys.contains(id));
@@ -66,19 +67,24 @@ impl Planner {
     }
 
     /// Lets the scan of `built` stop after `rows` rows with the same `keys`; one if none are given.
-    pub(in crate::optimizer) fn skip(&mut self, built: &mut BuiltNode, keys: &[Expr], rows: Option<Expr>) -> bool {
+    pub(in crate::optimizer) fn apply_skip_scan(
+        &mut self,
+        built: &mut BuiltNode,
+        keys: &[Expr],
+        rows: Option<Expr>,
+    ) -> bool {
         let slot = |id: ColId| built.layout.iter().position(|known| *known == id);
-        let slots = ids(keys).and_then(|ids| ids.into_iter().map(slot).collect());
+        let slots = key_column_ids(keys).and_then(|ids| ids.into_iter().map(slot).collect());
         let rows = rows.unwrap_or_else(|| Expr::literal(Value::Int8(1), Type::Int8));
         let skips = slots.and_then(|slots| set_skip(&mut built.node, slots, rows)).is_some();
         if skips {
-            self.fire(OptimizerRule::SkipScan);
+            self.record_rule_fired(OptimizerRule::SkipScan);
         }
         skips
     }
 }
 
-fn ids(keys: &[Expr]) -> Option<BTreeSet<ColId>> {
+fn key_column_ids(keys: &[Expr]) -> Option<BTreeSet<ColId>> {
     keys.iter().map(slot_of).collect()
 }
 
@@ -97,10 +103,10 @@ fn set_skip(node: &mut Node, slots: Vec<usize>, rows: Expr) -> Option<()> {
             if scan.limit.is_some() || scan.search.is_some() {
                 return None;
             }
-            let places = scan.table.key_places(index);
+            let places = scan.table.key_positions(index);
             let ends = slots.iter().map(|slot| places.iter().position(|place| *place == scan.columns[*slot]));
             let columns = ends.collect::<Option<Vec<usize>>>()?.into_iter().max()? + 1;
-            scan.skip = Some(SkipSpec { columns, rows });
+            scan.skip = Some(SkipScanSpec { columns, rows });
             Some(())
         }
         _ => None,

@@ -8,7 +8,7 @@
 
 use super::access::{self, AccessPath, ScanOrder};
 use super::{TableAccess, TableSource};
-use crate::optimizer::build::{BuiltNode, Planner, Requirements, leaf};
+use crate::optimizer::build::{BuiltNode, Planner, Requirements, leaf_node};
 use crate::optimizer::rewrite::conjuncts_of;
 use crate::plan::choices::OptimizerRule;
 use crate::plan::cost;
@@ -19,9 +19,9 @@ use quorate_types::meter;
 use std::collections::BTreeSet;
 
 /// Each scan tests all alternatives before its own.
-const MAX_SCANS: usize = 16;
+const MAX_UNION_SCANS: usize = 16;
 /// Each OR that is tried is planned with all other conditions.
-const MAX_TRIED: usize = 8;
+const MAX_ORS_TRIED: usize = 8;
 
 impl Planner {
     /// The union for one of the conjuncts, if it is cheaper than the `best` single path.
@@ -38,18 +38,18 @@ impl Planner {
         let cost = |scans: &[(AccessPath, Vec<Expr>)]| {
             let (cost, rows) =
                 scans.iter().fold((0.0_f64, 0.0_f64), |sum, (path, _)| (sum.0 + path.whole, sum.1 + path.passing));
-            match (want.order.is_empty(), self.rows_read(want)) {
+            match (want.order.is_empty(), self.expected_rows_read(want)) {
                 (true, first) => cost * first.map_or(1.0, |first| (first / rows).min(1.0)),
-                (false, first) => cost + cost::sort(rows, first),
+                (false, first) => cost + cost::sort_cost(rows, first),
             }
         };
         let open = (0..conjuncts.len()).filter(|at| matches!(conjuncts[*at], Expr::Or(_)) && !best.used.contains(at));
-        let unions = open
-            .take(MAX_TRIED)
-            .filter_map(|at| meter::scratch(|| self.scans_of(source, conjuncts, at, &want.columns)));
+        let unions = open.take(MAX_ORS_TRIED).filter_map(|at| {
+            meter::with_temporary_memory(|| self.scans_for_alternatives(source, conjuncts, at, &want.columns))
+        });
         let cheapest = unions.map(|scans| (cost(&scans), scans)).min_by(|one, other| one.0.total_cmp(&other.0));
         let Some((_, scans)) = cheapest.filter(|(cost, _)| *cost < best.cost) else { return Ok(None) };
-        self.fire(OptimizerRule::IndexUnion);
+        self.record_rule_fired(OptimizerRule::IndexUnion);
         let columns: Vec<Col> = source.columns.iter().filter(|col| want.columns.contains(&col.id)).cloned().collect();
         let mut inputs = Vec::with_capacity(scans.len());
         for (path, conjuncts) in scans {
@@ -58,11 +58,11 @@ impl Planner {
             inputs.push(self.project_to(built, &columns)?.node);
         }
         let rows = inputs.iter().map(|input| input.rows).sum();
-        Ok(Some(leaf(NodeKind::Append { inputs, selector: None }, &columns, rows)))
+        Ok(Some(leaf_node(NodeKind::Append { inputs, selector: None }, &columns, rows)))
     }
 
     /// The paths and conditions of the scans for the OR at index `at`, if an index serves each alternative.
-    fn scans_of(
+    fn scans_for_alternatives(
         &self,
         source: &TableSource,
         conjuncts: &[Expr],
@@ -70,7 +70,7 @@ impl Planner {
         needed: &BTreeSet<ColId>,
     ) -> Option<Vec<(AccessPath, Vec<Expr>)>> {
         let Expr::Or(alternatives) = &conjuncts[at] else { return None };
-        if alternatives.len() > MAX_SCANS {
+        if alternatives.len() > MAX_UNION_SCANS {
             return None;
         }
         let (local, order) = (source.ids(), ScanOrder::new());
@@ -79,10 +79,10 @@ impl Planner {
         for alternative in alternatives {
             let terms = conjuncts_of(alternative.clone());
             let own = [terms.as_slice(), shared.as_slice()].concat();
-            let path = access::choose(&self.wish(source, &own, &local, needed, &order));
+            let path = access::choose_access_path(&self.scan_requirements(source, &own, &local, needed, &order));
             // An earlier alternative may be there to keep a later one from failing.
             let is_safe = terms.iter().enumerate().all(|(at, term)| path.used.contains(&at) || term.cannot_fail());
-            if !is_safe || path.is_whole() {
+            if !is_safe || path.is_full_scan() {
                 return None;
             }
             scans.push((path, own));

@@ -20,26 +20,26 @@ impl Planner {
         conjuncts: Vec<Expr>,
         want: &Requirements,
     ) -> Result<BuiltNode> {
-        let conjuncts = self.lift_constants(conjuncts)?;
-        let needed = Requirements::columns(want.columns.clone()).and_exprs(&conjuncts);
+        let conjuncts = self.lift_uncorrelated(conjuncts)?;
+        let needed = Requirements::columns(want.columns.clone()).with_columns_of(&conjuncts);
         let places: Vec<usize> =
             (0..columns.len()).filter(|place| needed.columns.contains(&columns[*place].id)).collect();
         let layout = places.iter().map(|place| columns[*place].id).collect();
         let types = places.iter().map(|place| columns[*place].ty.clone()).collect();
         let mut keys = Vec::new();
         for conjunct in &conjuncts {
-            if let Some((column, values)) = key_of(conjunct, columns) {
-                keys.push((column, self.all_slots(values, &[])?));
+            if let Some((column, values)) = as_lookup_key(conjunct, columns) {
+                keys.push((column, self.resolve_all_slots(values, &[])?));
             }
         }
-        let rows = if keys.is_empty() { cost::VIRTUAL_ROWS } else { cost::VIRTUAL_ROWS_OF_KEY };
+        let rows = if keys.is_empty() { cost::SYSTEM_TABLE_ROWS } else { cost::SYSTEM_TABLE_ROWS_PER_KEY };
         let kind = NodeKind::VirtualScan { table, columns: places, keys };
         self.filter(BuiltNode { node: Node { kind, types, rows }, layout, order: ScanOrder::new() }, conjuncts)
     }
 }
 
 /// The column that must have one of the values, if the condition says so: `a = x`, `a IN (x, y)`.
-fn key_of(conjunct: &Expr, columns: &[Col]) -> Option<(usize, Vec<Expr>)> {
+fn as_lookup_key(conjunct: &Expr, columns: &[Col]) -> Option<(usize, Vec<Expr>)> {
     let own: BTreeSet<ColId> = columns.iter().map(|col| col.id).collect();
     let place = |expr: &Expr| {
         let Expr::Column { slot, .. } = without_relabelling(expr) else { return None };

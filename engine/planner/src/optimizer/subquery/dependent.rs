@@ -18,7 +18,7 @@
 use crate::optimizer::build::Planner;
 use crate::plan::analysis::safety::has_subquery;
 use crate::plan::logical::{Col, ColId, Query, Rel, columns_of, renumber};
-use crate::plan::walk::parts_mut;
+use crate::plan::walk::inputs_and_exprs_mut;
 use crate::plan::window::{FrameSpec, WindowCall, WindowFunction};
 use crate::plan::{AggregateFunction, CompareOp, Expr, JoinKind, Operator, SortKey, Window};
 use quorate_types::{Type, Value};
@@ -36,7 +36,7 @@ pub(super) struct Decorrelation<'p> {
 }
 
 /// A relation for all outer values at once.
-struct Pushed {
+struct DecorrelatedRel {
     rel: Rel,
     /// The number of the outer values that a row belongs to.
     number: Col,
@@ -46,33 +46,33 @@ struct Pushed {
     is_grouped: bool,
 }
 
-impl Pushed {
-    fn map(self, over: impl FnOnce(Box<Rel>) -> Rel) -> Pushed {
-        Pushed { rel: over(Box::new(self.rel)), ..self }
+impl DecorrelatedRel {
+    fn map(self, over: impl FnOnce(Box<Rel>) -> Rel) -> DecorrelatedRel {
+        DecorrelatedRel { rel: over(Box::new(self.rel)), ..self }
     }
 
     /// Rows that have the number but not the values.
-    fn numbered(rel: Rel, number: Col) -> Pushed {
-        Pushed { rel, number, values: None, is_grouped: false }
+    fn with_row_number_only(rel: Rel, number: Col) -> DecorrelatedRel {
+        DecorrelatedRel { rel, number, values: None, is_grouped: false }
     }
 
     /// Makes the rows of each number adjacent.
-    fn grouped(self) -> Pushed {
+    fn group_by_number(self) -> DecorrelatedRel {
         if self.is_grouped {
             return self;
         }
         let keys = vec![ascending(&self.number)];
-        Pushed { is_grouped: true, ..self.map(|input| Rel::Sort { input, keys }) }
+        DecorrelatedRel { is_grouped: true, ..self.map(|input| Rel::Sort { input, keys }) }
     }
 }
 
 /// Whether the join with the outer values can go below the top of a relation.
-pub(super) fn has_rule(rel: &Rel) -> bool {
+pub(super) fn can_push_through(rel: &Rel) -> bool {
     match rel {
         Rel::Filter { .. } | Rel::Extend { .. } | Rel::ExtendSet { .. } | Rel::Sort { .. } => true,
         Rel::Window { .. } | Rel::Distinct { .. } | Rel::SetOp { .. } => true,
         Rel::Aggregate { sets, .. } => sets.is_empty(),
-        Rel::Limit { limit, offset, .. } => limit.iter().chain(offset).all(Expr::is_harmless),
+        Rel::Limit { limit, offset, .. } => limit.iter().chain(offset).all(Expr::is_safe_for_estimate),
         Rel::Join { kind, on, .. } => *kind != JoinKind::Full || !has_subquery(on),
         _ => false,
     }
@@ -87,76 +87,90 @@ impl<'p> Decorrelation<'p> {
     /// With `one_is_enough`, rows after the first of a number may be missing.
     pub(super) fn run(mut self, query: Query, one_is_enough: bool) -> (Query, Vec<Expr>) {
         let query = match query.rel {
-            Rel::Filter { input, predicate } if one_is_enough && query.columns.is_empty() && !self.depends(&input) => {
+            Rel::Filter { input, predicate }
+                if one_is_enough && query.columns.is_empty() && !self.depends_on_outer(&input) =>
+            {
                 let values = self.outer_values();
                 let mut on = predicate;
-                self.read_from(&values, [&mut on]);
+                self.redirect_outer_refs(&values, [&mut on]);
                 Query { rel: join(values.rel, *input, JoinKind::Semi, on), columns: vec![values.number] }
             }
-            rel => self.query(Query { rel, columns: query.columns }),
+            rel => self.push_into_query(Query { rel, columns: query.columns }),
         };
         (query, self.conditions)
     }
 
-    fn query(&mut self, Query { rel, columns }: Query) -> Query {
+    fn push_into_query(&mut self, Query { rel, columns }: Query) -> Query {
         let pushed = self.push(rel);
-        let (pushed, columns) = self.with_columns(pushed, columns);
+        let (pushed, columns) = self.with_result_columns(pushed, columns);
         Query { rel: pushed.rel, columns }
     }
 
     /// A list of result columns over pushed rows, with the number at its end. A result column may be one of the outer row.
-    fn with_columns(&mut self, mut pushed: Pushed, mut columns: Vec<Col>) -> (Pushed, Vec<Col>) {
+    fn with_result_columns(
+        &mut self,
+        mut pushed: DecorrelatedRel,
+        mut columns: Vec<Col>,
+    ) -> (DecorrelatedRel, Vec<Col>) {
         if columns.iter().any(|col| self.is_outer(col.id)) {
-            pushed = self.with_values(pushed);
-            columns.iter_mut().for_each(|col| col.id = self.own_id(&pushed, col.id));
+            pushed = self.rejoin_outer_values(pushed);
+            columns.iter_mut().for_each(|col| col.id = self.local_column_id(&pushed, col.id));
         }
         columns.push(pushed.number.clone());
         (pushed, columns)
     }
 
-    fn push(&mut self, rel: Rel) -> Pushed {
-        if !self.depends(&rel) || !has_rule(&rel) {
-            return self.beside_values(rel);
+    fn push(&mut self, rel: Rel) -> DecorrelatedRel {
+        if !self.depends_on_outer(&rel) || !can_push_through(&rel) {
+            return self.cross_with_outer_values(rel);
         }
         match rel {
-            Rel::Join { left, right, kind: JoinKind::Right, on, .. } => self.join(*right, *left, JoinKind::Left, on),
-            Rel::Join { left, right, kind, on, lateral: false } => self.join(*left, *right, kind, on),
+            Rel::Join { left, right, kind: JoinKind::Right, on, .. } => {
+                self.push_through_join(*right, *left, JoinKind::Left, on)
+            }
+            Rel::Join { left, right, kind, on, lateral: false } => self.push_through_join(*left, *right, kind, on),
             Rel::Join { left, mut right, kind, mut on, lateral: true } => {
                 let left = self.push(*left);
-                let left = self.with_values(left);
-                right.renumber(&|id| self.own_id(&left, id));
-                self.read_from(&left, [&mut on]);
-                Pushed { is_grouped: false, ..left.map(|left| Rel::Join { left, right, kind, on, lateral: true }) }
+                let left = self.rejoin_outer_values(left);
+                right.renumber(&|id| self.local_column_id(&left, id));
+                self.redirect_outer_refs(&left, [&mut on]);
+                DecorrelatedRel {
+                    is_grouped: false,
+                    ..left.map(|left| Rel::Join { left, right, kind, on, lateral: true })
+                }
             }
             Rel::SetOp { operation, all, left, right, mut columns } => {
-                let (left, right) = (Box::new(self.query(*left)), Box::new(self.query(*right)));
-                let number = self.new_number();
+                let (left, right) = (Box::new(self.push_into_query(*left)), Box::new(self.push_into_query(*right)));
+                let number = self.new_number_column();
                 columns.push(number.clone());
-                Pushed::numbered(Rel::SetOp { operation, all, left, right, columns }, number)
+                DecorrelatedRel::with_row_number_only(Rel::SetOp { operation, all, left, right, columns }, number)
             }
             Rel::Distinct { input, columns, on: None } => {
                 let input = self.push(*input);
-                let (input, columns) = self.with_columns(input, columns);
-                Pushed::numbered(Rel::Distinct { input: Box::new(input.rel), columns, on: None }, input.number)
+                let (input, columns) = self.with_result_columns(input, columns);
+                DecorrelatedRel::with_row_number_only(
+                    Rel::Distinct { input: Box::new(input.rel), columns, on: None },
+                    input.number,
+                )
             }
-            rel => self.over_input(rel),
+            rel => self.push_through_unary(rel),
         }
     }
 
     /// An operator with one input, whose expressions read the outer values from the rows of that input.
-    fn over_input(&mut self, mut rel: Rel) -> Pushed {
+    fn push_through_unary(&mut self, mut rel: Rel) -> DecorrelatedRel {
         if let Rel::Limit { limit, offset, .. } = &rel {
             // NULL means no limit, and a negative count is an error: both are left to the run for one row.
             let zero = Expr::literal(Value::Int8(0), Type::Int8);
             let counts = limit.iter().chain(offset).cloned();
             self.conditions.extend(counts.map(|count| Expr::compare(CompareOp::Ge, count, zero.clone())));
         }
-        let (mut inputs, exprs) = parts_mut(&mut rel);
+        let (mut inputs, exprs) = inputs_and_exprs_mut(&mut rel);
         let below = inputs.pop().map_or_else(no_rows, |input| std::mem::replace(input, no_rows()));
         let mut below = self.push(below);
         if exprs.iter().any(|expr| self.reads_outer(expr)) {
-            below = self.with_values(below);
-            self.read_from(&below, exprs);
+            below = self.rejoin_outer_values(below);
+            self.redirect_outer_refs(&below, exprs);
         }
         let number = below.number.clone();
         match rel {
@@ -165,24 +179,30 @@ impl<'p> Decorrelation<'p> {
             Rel::ExtendSet { functions, .. } => below.map(|input| Rel::ExtendSet { input, functions }),
             Rel::Sort { mut keys, .. } => {
                 keys.insert(0, ascending(&number));
-                Pushed { is_grouped: true, ..below.map(|input| Rel::Sort { input, keys }) }
+                DecorrelatedRel { is_grouped: true, ..below.map(|input| Rel::Sort { input, keys }) }
             }
             Rel::Window { mut window, columns, .. } => {
                 window.partition.insert(0, number.expr());
-                below.grouped().map(|input| Rel::Window { input, window, columns })
+                below.group_by_number().map(|input| Rel::Window { input, window, columns })
             }
             Rel::Distinct { mut columns, on, .. } => {
                 columns.retain(|col| !self.is_outer(col.id));
                 let on = Some(std::iter::once(number.expr()).chain(on.into_iter().flatten()).collect());
-                below.grouped().map(|input| Rel::Distinct { input, columns, on })
+                below.group_by_number().map(|input| Rel::Distinct { input, columns, on })
             }
             Rel::Limit { limit: None, offset: None, .. } => below.map(|input| Rel::fence(*input)),
-            Rel::Limit { limit, offset, ties, .. } => self.limit(below.grouped(), limit, offset, ties),
+            Rel::Limit { limit, offset, ties, .. } => {
+                self.push_through_limit(below.group_by_number(), limit, offset, ties)
+            }
             Rel::Aggregate { mut groups, aggregates, sets, .. } => {
                 let is_total = groups.is_empty();
                 groups.insert(0, (number.clone(), number.expr()));
                 let rel = Rel::Aggregate { input: Box::new(below.rel), groups, aggregates, sets };
-                if is_total { self.with_empty_groups(rel, &number) } else { Pushed::numbered(rel, number) }
+                if is_total {
+                    self.with_empty_groups(rel, &number)
+                } else {
+                    DecorrelatedRel::with_row_number_only(rel, number)
+                }
             }
             _ => below,
         }
@@ -190,7 +210,7 @@ impl<'p> Decorrelation<'p> {
 
     /// An aggregate without GROUP BY has a row also for the outer values that find none. Its counts are 0, a user's
     /// aggregate has its initial state, and all else is NULL.
-    fn with_empty_groups(&mut self, mut groups: Rel, number: &Col) -> Pushed {
+    fn with_empty_groups(&mut self, mut groups: Rel, number: &Col) -> DecorrelatedRel {
         use AggregateFunction::{Count, CountRows, RegrCount};
         let mut columns = Vec::new();
         if let Rel::Aggregate { aggregates, .. } = &mut groups {
@@ -215,7 +235,13 @@ impl<'p> Decorrelation<'p> {
     }
 
     /// LIMIT and OFFSET within the rows of each number.
-    fn limit(&mut self, rows: Pushed, limit: Option<Expr>, offset: Option<Expr>, ties: Vec<SortKey>) -> Pushed {
+    fn push_through_limit(
+        &mut self,
+        rows: DecorrelatedRel,
+        limit: Option<Expr>,
+        offset: Option<Expr>,
+        ties: Vec<SortKey>,
+    ) -> DecorrelatedRel {
         let partition = vec![rows.number.expr()];
         let is_one = limit.as_ref().and_then(Expr::as_literal).and_then(Value::as_i64) == Some(1);
         if is_one && offset.is_none() && ties.is_empty() {
@@ -249,17 +275,17 @@ impl<'p> Decorrelation<'p> {
     }
 
     /// A join that is neither lateral nor RIGHT.
-    fn join(&mut self, left: Rel, right: Rel, kind: JoinKind, mut on: Expr) -> Pushed {
-        if kind == JoinKind::Inner && !self.depends(&left) && self.depends(&right) {
-            return self.join(right, left, kind, on);
+    fn push_through_join(&mut self, left: Rel, right: Rel, kind: JoinKind, mut on: Expr) -> DecorrelatedRel {
+        if kind == JoinKind::Inner && !self.depends_on_outer(&left) && self.depends_on_outer(&right) {
+            return self.push_through_join(right, left, kind, on);
         }
         let mut left = self.push(left);
         if self.reads_outer(&on) {
-            left = self.with_values(left);
-            self.read_from(&left, [&mut on]);
+            left = self.rejoin_outer_values(left);
+            self.redirect_outer_refs(&left, [&mut on]);
         }
         left.is_grouped = false;
-        if kind != JoinKind::Full && !self.depends(&right) {
+        if kind != JoinKind::Full && !self.depends_on_outer(&right) {
             return left.map(|left| join(*left, right, kind, on));
         }
         let right = self.push(right);
@@ -267,38 +293,43 @@ impl<'p> Decorrelation<'p> {
         if kind != JoinKind::Full {
             return left.map(|left| join(*left, right.rel, kind, on));
         }
-        let number = self.new_number();
+        let number = self.new_number_column();
         let either = Expr::Coalesce { args: vec![left.number.expr(), right.number.expr()], ty: Type::Int4 };
         let input = Box::new(join(left.rel, right.rel, kind, on));
-        Pushed::numbered(Rel::Extend { input, columns: vec![(number.clone(), either)] }, number)
+        DecorrelatedRel::with_row_number_only(Rel::Extend { input, columns: vec![(number.clone(), either)] }, number)
     }
 
     /// The base case: all pairs of outer values and rows of `rel`, which runs for each value if it still depends on it.
-    fn beside_values(&mut self, mut rel: Rel) -> Pushed {
+    fn cross_with_outer_values(&mut self, mut rel: Rel) -> DecorrelatedRel {
         let values = self.outer_values();
         if matches!(&rel, Rel::Values { rows, columns } if rows.len() == 1 && columns.is_empty()) {
-            return Pushed { is_grouped: true, ..values };
+            return DecorrelatedRel { is_grouped: true, ..values };
         }
-        let lateral = self.depends(&rel);
-        rel.renumber(&|id| self.own_id(&values, id));
+        let lateral = self.depends_on_outer(&rel);
+        rel.renumber(&|id| self.local_column_id(&values, id));
         let (right, on) = (Box::new(rel), Expr::bool(true));
         values.map(|left| Rel::Join { left, right, kind: JoinKind::Inner, on, lateral })
     }
 
     /// The outer values under new column ids.
-    fn outer_values(&mut self) -> Pushed {
-        let (number, mut values) = (self.new_number(), Vec::new());
+    fn outer_values(&mut self) -> DecorrelatedRel {
+        let (number, mut values) = (self.new_number_column(), Vec::new());
         for outer in self.outer {
             let col = self.new_col(outer.ty.clone());
             self.planner.estimator.note_copy(col.id, &outer.expr());
             values.push(col);
         }
         let columns = values.iter().chain([&number]).cloned().collect();
-        Pushed { rel: Rel::OuterValues { columns, rows: self.rows }, number, values: Some(values), is_grouped: false }
+        DecorrelatedRel {
+            rel: Rel::OuterValues { columns, rows: self.rows },
+            number,
+            values: Some(values),
+            is_grouped: false,
+        }
     }
 
     /// Adds the outer values back to the rows, since groups and set operations leave them out.
-    fn with_values(&mut self, pushed: Pushed) -> Pushed {
+    fn rejoin_outer_values(&mut self, pushed: DecorrelatedRel) -> DecorrelatedRel {
         if pushed.values.is_some() {
             return pushed;
         }
@@ -308,12 +339,12 @@ impl<'p> Decorrelation<'p> {
     }
 
     /// Makes expressions read the outer values from `rows`.
-    fn read_from<'e>(&self, rows: &Pushed, exprs: impl IntoIterator<Item = &'e mut Expr>) {
-        exprs.into_iter().for_each(|expr| renumber(expr, &|id| self.own_id(rows, id)));
+    fn redirect_outer_refs<'e>(&self, rows: &DecorrelatedRel, exprs: impl IntoIterator<Item = &'e mut Expr>) {
+        exprs.into_iter().for_each(|expr| renumber(expr, &|id| self.local_column_id(rows, id)));
     }
 
     /// The column of `rows` that stands for an outer column; any other column stands for itself.
-    fn own_id(&self, rows: &Pushed, id: ColId) -> ColId {
+    fn local_column_id(&self, rows: &DecorrelatedRel, id: ColId) -> ColId {
         let mut pairs = self.outer.iter().zip(rows.values.iter().flatten());
         pairs.find(|(outer, _)| outer.id == id).map_or(id, |(_, own)| own.id)
     }
@@ -330,17 +361,17 @@ impl<'p> Decorrelation<'p> {
         self.has_outer(&columns_of(expr))
     }
 
-    fn depends(&self, rel: &Rel) -> bool {
-        self.has_outer(&rel.free())
+    fn depends_on_outer(&self, rel: &Rel) -> bool {
+        self.has_outer(&rel.free_columns())
     }
 
     fn new_col(&mut self, ty: Type) -> Col {
         Col { id: self.planner.new_col(), ty }
     }
 
-    fn new_number(&mut self) -> Col {
+    fn new_number_column(&mut self) -> Col {
         let number = self.new_col(Type::Int4);
-        self.planner.estimator.note_key(number.id, self.rows);
+        self.planner.estimator.note_unique_column(number.id, self.rows);
         number
     }
 }

@@ -23,7 +23,7 @@ pub enum CollationDerivation {
 impl CollationDerivation {
     /// The outcome for the strings among some values.
     pub fn of<'e>(values: impl IntoIterator<Item = &'e Expr>) -> CollationDerivation {
-        values.into_iter().fold(CollationDerivation::Default, |all, value| all.and(value.derivation()))
+        values.into_iter().fold(CollationDerivation::Default, |all, value| all.and(value.collation_derivation()))
     }
 
     /// The outcome for two strings together.
@@ -40,7 +40,7 @@ impl CollationDerivation {
     }
 
     /// A type that passes the collation on, for a column that holds the value.
-    pub fn carried_by(self, ty: &Type) -> Type {
+    pub fn apply_to_type(self, ty: &Type) -> Type {
         match self {
             CollationDerivation::Implicit(collation) | CollationDerivation::Explicit(collation)
                 if ty.is_collatable() && ty.collation().unwrap_or(Collation::DEFAULT) != collation =>
@@ -53,17 +53,17 @@ impl CollationDerivation {
 }
 
 impl Expr {
-    pub fn derivation(&self) -> CollationDerivation {
+    pub fn collation_derivation(&self) -> CollationDerivation {
         if !self.ty().is_collatable() {
             return CollationDerivation::Default;
         }
         match (self.as_collate(), self.declared_ty().collation(), self) {
             (Some((_, collation)), ..) => CollationDerivation::Explicit(collation),
             (_, Some(collation), _) if collation != Collation::DEFAULT => CollationDerivation::Implicit(collation),
-            (_, _, Expr::Share { body, .. }) => body.derivation(),
+            (_, _, Expr::Share { body, .. }) => body.collation_derivation(),
             _ => {
                 let mut all = CollationDerivation::Default;
-                self.children(&mut |child| all = all.and(child.derivation()));
+                self.children(&mut |child| all = all.and(child.collation_derivation()));
                 all
             }
         }
@@ -71,7 +71,7 @@ impl Expr {
 
     /// The expression's base type, with its collation.
     pub fn collated_ty(&self) -> Type {
-        self.derivation().carried_by(self.ty())
+        self.collation_derivation().apply_to_type(self.ty())
     }
 
     /// The expression's base type, with the collation only if that changes which strings are equal.

@@ -17,8 +17,8 @@ macro_rules! copy_fields {
 
 impl Clone for Expr {
     fn clone(&self) -> Expr {
-        meter::keep(size_of::<Expr>());
-        stack::deeper(|| {
+        meter::count_bytes(size_of::<Expr>());
+        stack::with_enough_stack(|| {
             copy_fields!(self, [
                 Literal { value, ty },
                 Column { slot, ty },
@@ -51,7 +51,7 @@ impl Clone for Expr {
                 Expr::And(parts) => Expr::And(parts.clone()),
                 Expr::Or(parts) => Expr::Or(parts.clone()),
                 Expr::Subquery(subquery) => {
-                    count_relations(&subquery.query.rel);
+                    meter_relation_copy(&subquery.query.rel);
                     Expr::Subquery(subquery.clone())
                 }
             )
@@ -60,9 +60,9 @@ impl Clone for Expr {
 }
 
 /// Counts the copy of a relation and its inputs. Their expressions count themselves.
-fn count_relations(rel: &Rel) {
+fn meter_relation_copy(rel: &Rel) {
     let mut columns = 0;
-    rel.own_columns(&mut |_| columns += 1);
-    meter::keep(size_of::<Rel>() + columns * size_of::<Col>());
-    rel.inputs(&mut count_relations);
+    rel.visit_own_columns(&mut |_| columns += 1);
+    meter::count_bytes(size_of::<Rel>() + columns * size_of::<Col>());
+    rel.visit_inputs(&mut meter_relation_copy);
 }

@@ -5,7 +5,7 @@
 use crate::plan::Expr;
 use crate::plan::logical::{Col, ColId, Query, Rel, Subquery};
 use crate::plan::walk::rels_mut;
-use quorate_types::stack::descend;
+use quorate_types::stack::recurse_metered;
 use quorate_types::{Type, TypeContext, Value};
 use std::collections::BTreeMap;
 
@@ -24,7 +24,7 @@ macro_rules! match_fields {
 
 impl PartialEq for Expr {
     fn eq(&self, other: &Expr) -> bool {
-        descend(|| self.equals(other))
+        recurse_metered(|| self.equals(other))
     }
 }
 
@@ -89,7 +89,7 @@ fn is_same_subquery(one: &Subquery, other: &Subquery) -> bool {
     if one.kind != other.kind || one.ty != other.ty {
         return false;
     }
-    let (own, theirs) = (one.query.rel.made_with_subqueries(), other.query.rel.made_with_subqueries());
+    let (own, theirs) = (one.query.rel.produced_with_subqueries(), other.query.rel.produced_with_subqueries());
     if own == theirs && !own.is_empty() {
         return one.query == other.query;
     }
@@ -97,16 +97,16 @@ fn is_same_subquery(one: &Subquery, other: &Subquery) -> bool {
     let ids: BTreeMap<ColId, ColId> = theirs.into_iter().zip(own).collect();
     let mut renumbered = other.query.clone();
     renumbered.renumber(&|id| ids.get(&id).copied().unwrap_or(id));
-    if !forget_places(&mut renumbered) {
+    if !canonicalize_cte_refs(&mut renumbered) {
         return one.query == renumbered;
     }
     let mut own = one.query.clone();
-    forget_places(&mut own);
+    canonicalize_cte_refs(&mut own);
     own == renumbered
 }
 
 /// Leaves the references to WITH queries that have a shape only that to differ by. Returns whether there are any.
-fn forget_places(query: &mut Query) -> bool {
+fn canonicalize_cte_refs(query: &mut Query) -> bool {
     let mut found = false;
     let visited = rels_mut(&mut query.rel, &mut |rel| {
         if let Rel::Cte { index, outer, shape: Some(_), .. } = rel {
@@ -121,11 +121,11 @@ fn forget_places(query: &mut Query) -> bool {
 impl Query {
     /// A copy for comparisons that is the same wherever the query is written. `outer` has the columns that it reads from outside.
     pub fn normalized(&self, outer: &[Col]) -> Query {
-        let known = outer.iter().map(|col| col.id).chain(self.rel.made_with_subqueries());
+        let known = outer.iter().map(|col| col.id).chain(self.rel.produced_with_subqueries());
         let ids: BTreeMap<ColId, ColId> = known.zip(ColId::MAX / 2..).collect();
         let mut copy = self.clone();
         copy.renumber(&|id| ids.get(&id).copied().unwrap_or(id));
-        forget_places(&mut copy);
+        canonicalize_cte_refs(&mut copy);
         copy
     }
 }

@@ -9,18 +9,18 @@
 
 use crate::plan::bound::BoundPlan;
 use crate::plan::logical::{Query, Rel, SubqueryKind};
-use crate::plan::{Expr, ValueRule};
+use crate::plan::{DomainValueRule, Expr};
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::stack::{StackAllowance, descend};
+use quorate_types::stack::{StackAllowance, recurse_metered};
 
 /// Maximum height of a plan in operators. A query or join of the text takes a few.
-const MAX_OPERATORS: usize = 60_000;
+const MAX_PLAN_HEIGHT: usize = 60_000;
 /// Maximum depth of an expression.
-const MAX_LEVELS: usize = 30_000;
+const MAX_EXPR_DEPTH: usize = 30_000;
 /// The operators that a subquery adds to the query around it: a guard, the Apply and a filter.
-const PER_SUBQUERY: usize = 3;
+const OPERATORS_PER_SUBQUERY: usize = 3;
 
-struct Heights<'q> {
+struct PlanHeightCalculator<'q> {
     ctes: &'q [Query],
     /// The height of each WITH query that has been met.
     known: Vec<Option<usize>>,
@@ -29,49 +29,51 @@ struct Heights<'q> {
 }
 
 /// The stack for the plan of a statement; one that would be too deep is refused.
-pub fn room(bound: &BoundPlan, ctes: &[Query]) -> Result<StackAllowance> {
-    let mut heights = Heights { ctes, known: vec![None; ctes.len()], levels: 0 };
+pub fn required_stack(bound: &BoundPlan, ctes: &[Query]) -> Result<StackAllowance> {
+    let mut heights = PlanHeightCalculator { ctes, known: vec![None; ctes.len()], levels: 0 };
     // In this order, a chain of them takes no recursion.
-    let mut operators = (0..ctes.len()).map(|index| heights.of_cte(index)).max().unwrap_or(0);
-    bound.queries(&mut |query| operators = operators.max(heights.of(&query.rel)));
+    let mut operators = (0..ctes.len()).map(|index| heights.cte_height(index)).max().unwrap_or(0);
+    bound.visit_queries(&mut |query| operators = operators.max(heights.rel_height(&query.rel)));
     let (what, limit) = match heights.levels {
-        levels if levels > MAX_LEVELS => ("levels of an expression", MAX_LEVELS),
-        _ if operators > MAX_OPERATORS => ("operators above each other", MAX_OPERATORS),
+        levels if levels > MAX_EXPR_DEPTH => ("levels of an expression", MAX_EXPR_DEPTH),
+        _ if operators > MAX_PLAN_HEIGHT => ("operators above each other", MAX_PLAN_HEIGHT),
         levels => return Ok(StackAllowance::of_plan(operators, levels)),
     };
     Err(Error::new(SqlState::STATEMENT_TOO_COMPLEX, "statement is too complex")
         .with_detail(format!("The limit is {limit} {what}, with all views, functions and WITH queries in place.")))
 }
 
-impl Heights<'_> {
-    fn of_cte(&mut self, index: usize) -> usize {
+impl PlanHeightCalculator<'_> {
+    fn cte_height(&mut self, index: usize) -> usize {
         let Some((query, known)) = self.ctes.get(index).zip(self.known.get_mut(index)) else { return 0 };
         if let Some(height) = *known {
             return height;
         }
         *known = Some(0);
-        let height = descend(|| self.of(&query.rel));
+        let height = recurse_metered(|| self.rel_height(&query.rel));
         self.known[index] = Some(height);
         height
     }
 
-    fn of(&mut self, rel: &Rel) -> usize {
-        let mut below = if let Rel::Cte { index, .. } = rel { self.of_cte(*index) } else { 0 };
+    fn rel_height(&mut self, rel: &Rel) -> usize {
+        let mut below = if let Rel::Cte { index, .. } = rel { self.cte_height(*index) } else { 0 };
         let mut subqueries = 0;
-        rel.own_exprs(&mut |expr| self.visit(expr, 1, &mut subqueries, &mut below));
+        rel.visit_own_exprs(&mut |expr| self.visit(expr, 1, &mut subqueries, &mut below));
         let mut lowest = usize::MAX;
-        rel.inputs(&mut |input| {
-            let height = self.of(input);
+        rel.visit_inputs(&mut |input| {
+            let height = self.rel_height(input);
             (below, lowest) = (below.max(height), lowest.min(height));
         });
         let added = match rel {
             // The lower side may end up above the other. At most 64 relations are reordered.
             Rel::Join { .. } => lowest.min(8),
             // Each row is planned by itself.
-            Rel::Values { rows, .. } => return below + 1 + PER_SUBQUERY * subqueries.min(max_subqueries(rows)),
+            Rel::Values { rows, .. } => {
+                return below + 1 + OPERATORS_PER_SUBQUERY * subqueries.min(max_subqueries(rows));
+            }
             _ => 0,
         };
-        below + 1 + added + PER_SUBQUERY * subqueries
+        below + 1 + added + OPERATORS_PER_SUBQUERY * subqueries
     }
 
     /// Counts the subqueries of an expression, and raises `below` to the height of the highest.
@@ -80,10 +82,10 @@ impl Heights<'_> {
         if let Expr::Subquery(subquery) = expr {
             *subqueries += 1;
             if let SubqueryKind::Quantified { left, .. } = &subquery.kind {
-                descend(|| left.iter().for_each(|left| self.visit(left, level + 1, subqueries, below)));
+                recurse_metered(|| left.iter().for_each(|left| self.visit(left, level + 1, subqueries, below)));
             }
             // The expressions around the subquery are on the stack too.
-            *below = (*below).max(level + descend(|| self.of(&subquery.query.rel)));
+            *below = (*below).max(level + recurse_metered(|| self.rel_height(&subquery.query.rel)));
         }
         if let Expr::Checked { rules, .. } = expr {
             self.visit_rules(rules, level + 1);
@@ -92,12 +94,16 @@ impl Heights<'_> {
     }
 
     /// The constraints of domains hang below the value that they check. They have no subqueries.
-    fn visit_rules(&mut self, rules: &[ValueRule], level: usize) {
+    fn visit_rules(&mut self, rules: &[DomainValueRule], level: usize) {
         for rule in rules {
             match rule {
-                ValueRule::NotNull(_) => {}
-                ValueRule::Check { condition, .. } => descend(|| self.visit(condition, level, &mut 0, &mut 0)),
-                ValueRule::Elements(rules) | ValueRule::Field(_, rules) => self.visit_rules(rules, level + 1),
+                DomainValueRule::NotNull(_) => {}
+                DomainValueRule::Check { condition, .. } => {
+                    recurse_metered(|| self.visit(condition, level, &mut 0, &mut 0))
+                }
+                DomainValueRule::Elements(rules) | DomainValueRule::Field(_, rules) => {
+                    self.visit_rules(rules, level + 1)
+                }
             }
         }
     }

@@ -20,7 +20,7 @@ pub enum ConstantOrigin<'v> {
 }
 
 /// The form in which values are compared: constants are computed, and casts that change no value are gone.
-pub fn comparable(expr: &Expr, constants: ConstantOrigin<'_>) -> Expr {
+pub fn normalize_value(expr: &Expr, constants: ConstantOrigin<'_>) -> Expr {
     let mut expr = expr.clone();
     expr.transform(&mut |part| {
         if let Some(simpler) = simplified(part, constants) {
@@ -43,7 +43,7 @@ fn simplified(expr: &Expr, constants: ConstantOrigin<'_>) -> Option<Expr> {
                 let value = is_known.then(|| cast(value, ty, to, *kind, &TypeContext::default()))?.ok()?;
                 Some(constant(value, to))
             }
-            input => keeps_values(input.ty(), to).then(|| input.clone()),
+            input => cast_preserves_values(input.ty(), to).then(|| input.clone()),
         },
         (Expr::Quantified { op, left, array, all }, _) if *op == if *all { CompareOp::Ne } else { CompareOp::Eq } => {
             let list = match &**array {
@@ -71,9 +71,9 @@ fn constant(value: Value, ty: &Type) -> Expr {
 }
 
 /// Whether a cast leaves every value equal to itself, in the same bytes of a key.
-pub fn keeps_values(from: &Type, to: &Type) -> bool {
+pub fn cast_preserves_values(from: &Type, to: &Type) -> bool {
     match (from, to.uncollated()) {
-        (Type::Array(from), Type::Array(to)) => keeps_values(from, to),
+        (Type::Array(from), Type::Array(to)) => cast_preserves_values(from, to),
         (Type::Text | Type::Varchar(_), Type::Text | Type::Varchar(None)) => true,
         (Type::Int2, Type::Int4) | (Type::Int2 | Type::Int4, Type::Int8) => true,
         _ => false,
@@ -81,18 +81,18 @@ pub fn keeps_values(from: &Type, to: &Type) -> bool {
 }
 
 /// The form in which conditions are compared. Only whether they are true counts, so NULL and FALSE are alike.
-pub fn as_condition(expr: &Expr, constants: ConstantOrigin<'_>) -> Expr {
-    plain(comparable(expr, constants))
+pub fn normalize_condition(expr: &Expr, constants: ConstantOrigin<'_>) -> Expr {
+    simplify_condition(normalize_value(expr, constants))
 }
 
-fn plain(condition: Expr) -> Expr {
-    let is = |input: Box<Expr>, value: bool| plain(if value { *input } else { Expr::Not(input) });
+fn simplify_condition(condition: Expr) -> Expr {
+    let is = |input: Box<Expr>, value: bool| simplify_condition(if value { *input } else { Expr::Not(input) });
     match condition {
-        Expr::And(parts) => Expr::And(parts.into_iter().map(plain).collect()),
-        Expr::Or(parts) => Expr::Or(parts.into_iter().map(plain).collect()),
+        Expr::And(parts) => Expr::And(parts.into_iter().map(simplify_condition).collect()),
+        Expr::Or(parts) => Expr::Or(parts.into_iter().map(simplify_condition).collect()),
         Expr::IsTruth { input, value: Some(value), negated: false } => is(input, value),
         Expr::Compare { op, left, right } => match (op, left.as_literal(), right.as_literal()) {
-            (_, Some(_), None) => plain(Expr::Compare { op: op.flip(), left: right, right: left }),
+            (_, Some(_), None) => simplify_condition(Expr::Compare { op: op.flip(), left: right, right: left }),
             (CompareOp::Eq | CompareOp::Ne, None, Some(&Value::Bool(value))) => {
                 is(left, value == (op == CompareOp::Eq))
             }
@@ -102,7 +102,7 @@ fn plain(condition: Expr) -> Expr {
             Expr::IsNull { input, negated } if !matches!(input.ty(), Type::Record | Type::Row(_)) => {
                 Expr::IsNull { input, negated: !negated }
             }
-            Expr::Compare { op, left, right } => plain(Expr::Compare { op: op.negate(), left, right }),
+            Expr::Compare { op, left, right } => simplify_condition(Expr::Compare { op: op.negate(), left, right }),
             Expr::InList { input, list, negated } => Expr::InList { input, list, negated: !negated },
             other => Expr::Not(Box::new(other)),
         },
@@ -110,7 +110,7 @@ fn plain(condition: Expr) -> Expr {
     }
 }
 
-/// Whether `wanted` is true wherever `fact` is. Both are in the form of [`as_condition`].
+/// Whether `wanted` is true wherever `fact` is. Both are in the form of [`normalize_condition`].
 pub fn implies(fact: &Expr, wanted: &Expr) -> bool {
     match (fact, wanted) {
         // A statement that is cancelled fails at its next step.
@@ -121,7 +121,9 @@ pub fn implies(fact: &Expr, wanted: &Expr) -> bool {
         (Expr::And(parts), _) if parts.iter().any(|part| implies(part, wanted)) => true,
         (_, Expr::Or(parts)) => parts.iter().any(|part| implies(fact, part)),
         (_, Expr::IsNull { input, negated: true }) => rejects_null(fact, input),
-        _ => Test::of(fact).zip(Test::of(wanted)).is_some_and(|(fact, wanted)| fact.implies(&wanted)),
+        _ => ConstantComparison::of(fact)
+            .zip(ConstantComparison::of(wanted))
+            .is_some_and(|(fact, wanted)| fact.implies(&wanted)),
     }
 }
 
@@ -142,14 +144,14 @@ fn rejects_null(fact: &Expr, subject: &Expr) -> bool {
 }
 
 /// A comparison with constants that are not NULL: equal to any of them, different from all, or on one side of one.
-struct Test<'e> {
+struct ConstantComparison<'e> {
     subject: &'e Expr,
     op: CompareOp,
     values: Vec<&'e Value>,
 }
 
-impl<'e> Test<'e> {
-    fn of(condition: &'e Expr) -> Option<Test<'e>> {
+impl<'e> ConstantComparison<'e> {
+    fn of(condition: &'e Expr) -> Option<ConstantComparison<'e>> {
         let (subject, op, list) = match condition {
             Expr::Compare { op, left, right } => (&**left, *op, std::slice::from_ref(&**right)),
             Expr::InList { input, list, negated: false } => (&**input, CompareOp::Eq, list.as_slice()),
@@ -157,15 +159,15 @@ impl<'e> Test<'e> {
             _ => return None,
         };
         let values = list.iter().map(|item| item.as_literal().filter(|value| !value.is_null()));
-        Some(Test { subject, op, values: values.collect::<Option<_>>()? })
+        Some(ConstantComparison { subject, op, values: values.collect::<Option<_>>()? })
     }
 
-    fn holds(&self, value: &Value) -> bool {
+    fn is_satisfied_by(&self, value: &Value) -> bool {
         let mut results = self.values.iter().map(|own| self.op.holds(value.compare(own)));
         if self.op == CompareOp::Eq { results.any(|holds| holds) } else { results.all(|holds| holds) }
     }
 
-    fn implies(&self, wanted: &Test<'_>) -> bool {
+    fn implies(&self, wanted: &ConstantComparison<'_>) -> bool {
         let side = |op| match op {
             CompareOp::Lt | CompareOp::Le => Ordering::Less,
             CompareOp::Gt | CompareOp::Ge => Ordering::Greater,
@@ -173,10 +175,10 @@ impl<'e> Test<'e> {
         };
         match (self.op, wanted.op, self.values.as_slice(), wanted.values.as_slice()) {
             _ if self.subject != wanted.subject => false,
-            (CompareOp::Eq, _, values, _) => values.iter().all(|value| wanted.holds(value)),
-            (_, CompareOp::Ne, _, excluded) => !excluded.iter().any(|value| self.holds(value)),
+            (CompareOp::Eq, _, values, _) => values.iter().all(|value| wanted.is_satisfied_by(value)),
+            (_, CompareOp::Ne, _, excluded) => !excluded.iter().any(|value| self.is_satisfied_by(value)),
             (own, other, [bound], [limit]) if own != CompareOp::Ne && side(own) == side(other) => {
-                wanted.holds(bound) || bound.compare(limit).is_eq() && !self.holds(bound)
+                wanted.is_satisfied_by(bound) || bound.compare(limit).is_eq() && !self.is_satisfied_by(bound)
             }
             _ => false,
         }

@@ -9,15 +9,15 @@
 //! One table classifies each kind of expression. The questions differ in what they allow of a part that reads no column: its
 //! error does not depend on any row.
 
-use super::implication::keeps_values;
+use super::implication::cast_preserves_values;
 use crate::plan::logical::{SubqueryKind, columns_of};
 use crate::plan::{Expr, Operator};
-use quorate_function::Body;
+use quorate_function::BuiltinBody;
 use quorate_types::{Type, is_binary_coercible};
 
 /// The class of one operation, apart from its operands. Each class allows all that those after it allow.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Class {
+enum SafetyClass {
     /// The expression reads or compares values. Row security relies on this class, so it holds only what is certain.
     Leakproof,
     /// No values that a table is likely to hold make it fail.
@@ -27,8 +27,8 @@ enum Class {
     Other,
 }
 
-fn class(expr: &Expr) -> Class {
-    let infallible_if = |holds: bool| if holds { Class::Infallible } else { Class::Harmless };
+fn safety_class(expr: &Expr) -> SafetyClass {
+    let infallible_if = |holds: bool| if holds { SafetyClass::Infallible } else { SafetyClass::Harmless };
     match expr {
         Expr::Column { .. }
         | Expr::Literal { .. }
@@ -42,8 +42,8 @@ fn class(expr: &Expr) -> Class {
         | Expr::Compare { .. }
         | Expr::Distinct { .. }
         | Expr::InList { .. }
-        | Expr::Quantified { .. } => Class::Leakproof,
-        Expr::Cast { input, to, .. } if keeps_values(input.ty(), to) => Class::Leakproof,
+        | Expr::Quantified { .. } => SafetyClass::Leakproof,
+        Expr::Cast { input, to, .. } if cast_preserves_values(input.ty(), to) => SafetyClass::Leakproof,
         Expr::Cast { input, to, .. } => {
             let from = input.ty();
             infallible_if(
@@ -52,7 +52,7 @@ fn class(expr: &Expr) -> Class {
                     || from.is_string() && *to == Type::Text,
             )
         }
-        Expr::Case { .. } | Expr::Coalesce { .. } => Class::Infallible,
+        Expr::Case { .. } | Expr::Coalesce { .. } => SafetyClass::Infallible,
         Expr::Like { pattern, escape: None, .. } => infallible_if(columns_of(pattern).is_empty()),
         // Numerics of a declared precision are far from the limit of the type.
         Expr::Binary { op: Operator::Add | Operator::Sub | Operator::Mul, ty: Type::Numeric(_), .. } => infallible_if(
@@ -61,8 +61,8 @@ fn class(expr: &Expr) -> Class {
         Expr::Binary { op: Operator::JsonGet | Operator::JsonGetText | Operator::Contains, left, .. } => {
             infallible_if(*left.ty() == Type::Jsonb)
         }
-        Expr::Call { function, .. } if function.is_volatile() || !matches!(function.body(), Body::Pure(_)) => {
-            Class::Other
+        Expr::Call { function, .. } if function.is_volatile() || !matches!(function.body(), BuiltinBody::Pure(_)) => {
+            SafetyClass::Other
         }
         Expr::Call { .. }
         | Expr::Binary { .. }
@@ -73,8 +73,8 @@ fn class(expr: &Expr) -> Class {
         | Expr::Shared { .. }
         | Expr::Array { .. }
         | Expr::Subscript { .. }
-        | Expr::Row { .. } => Class::Harmless,
-        Expr::Outer { .. } | Expr::Checked { .. } | Expr::Routine { .. } | Expr::Subquery(_) => Class::Other,
+        | Expr::Row { .. } => SafetyClass::Harmless,
+        Expr::Outer { .. } | Expr::Checked { .. } | Expr::Routine { .. } | Expr::Subquery(_) => SafetyClass::Other,
     }
 }
 
@@ -103,7 +103,7 @@ impl Expr {
 
     /// Whether the planner may compute its value for an estimate.
     pub(crate) fn is_known_when_planned(&self) -> bool {
-        self.is_harmless() && !self.any(&mut |part| matches!(part, Expr::Column { .. }))
+        self.is_safe_for_estimate() && !self.any(&mut |part| matches!(part, Expr::Column { .. }))
     }
 
     /// Whether it can neither fail nor have an effect, whatever the row holds.
@@ -112,29 +112,29 @@ impl Expr {
             // The conditions of a subquery are judged where they stand.
             Expr::Subquery(subquery) if subquery.kind == SubqueryKind::Exists => true,
             Expr::Subquery(subquery) if let SubqueryKind::Quantified { left, .. } = &subquery.kind => {
-                subquery.query.free().is_empty() && left.iter().all(Expr::is_leakproof)
+                subquery.query.free_columns().is_empty() && left.iter().all(Expr::is_leakproof)
             }
-            _ if class(self) == Class::Leakproof => self.all_children(Expr::is_leakproof),
+            _ if safety_class(self) == SafetyClass::Leakproof => self.all_children(Expr::is_leakproof),
             _ => columns_of(self).is_empty() && !self.is_volatile(),
         }
     }
 
     /// Whether no row can make it fail, so that it may run on rows that the query as written would filter out first.
     pub(crate) fn cannot_fail(&self) -> bool {
-        match class(self) <= Class::Infallible {
+        match safety_class(self) <= SafetyClass::Infallible {
             true => self.all_children(Expr::cannot_fail),
-            false => columns_of(self).is_empty() && self.is_harmless(),
+            false => columns_of(self).is_empty() && self.is_safe_for_estimate(),
         }
     }
 
     /// Whether it may be evaluated for an estimate: it is built in, has no effect, and reads nothing but its row.
-    pub(crate) fn is_harmless(&self) -> bool {
-        !self.any(&mut |part| class(part) == Class::Other || matches!(part, Expr::Init { .. }))
+    pub(crate) fn is_safe_for_estimate(&self) -> bool {
+        !self.any(&mut |part| safety_class(part) == SafetyClass::Other || matches!(part, Expr::Init { .. }))
     }
 
-    /// Like [`Self::is_harmless`], but while the statement runs, when init plans have their values.
-    pub(crate) fn is_harmless_at_run_time(&self) -> bool {
-        !self.any(&mut |part| class(part) == Class::Other)
+    /// Like [`Self::is_safe_for_estimate`], but while the statement runs, when init plans have their values.
+    pub(crate) fn is_safe_at_run_time(&self) -> bool {
+        !self.any(&mut |part| safety_class(part) == SafetyClass::Other)
     }
 
     fn all_children(&self, test: fn(&Expr) -> bool) -> bool {

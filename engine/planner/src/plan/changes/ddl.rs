@@ -8,7 +8,7 @@ use crate::catalog::access::acl::ObjectClass;
 use crate::catalog::table::trigger::FiringMode;
 use crate::catalog::{
     Column, ColumnId, Database, DatabaseId, Deferrability, ForeignKey, ForeignKeyRule, IdentityColumn, Index, IndexId,
-    Object, Persistence, Relation, SchemaId, SequenceId, SequenceOptions, StoredSql, Table, TableId, View,
+    ObjectAddress, Persistence, Relation, SchemaId, SequenceId, SequenceOptions, StoredSql, Table, TableId, View,
 };
 use crate::parser::{AccessStatement, GrantClauses, RoleSpec};
 use crate::plan::expr::Expr;
@@ -63,7 +63,7 @@ pub enum Ddl {
     },
     /// DROP of objects of any kind.
     Drop {
-        objects: Vec<Object>,
+        objects: Vec<ObjectAddress>,
         /// CASCADE: dependent objects are dropped too.
         cascade: bool,
     },
@@ -240,7 +240,7 @@ pub struct CreateTable {
     pub source: Option<Node>,
     /// Set for a view or materialized view.
     pub view: Option<Arc<View>>,
-    pub copied: LikeParts,
+    pub copied: LikeClauseParts,
     pub options: crate::catalog::StorageOptions,
     /// The option `xmin`; if it is not given, the setting `default_with_xmin` decides.
     pub has_stamps: Option<bool>,
@@ -250,7 +250,7 @@ pub struct CreateTable {
 
 /// The parts of a new table that LIKE takes as they are from another. Its indexes get their ids from the executor.
 #[derive(Clone, Debug, Default)]
-pub struct LikeParts {
+pub struct LikeClauseParts {
     pub primary: Option<crate::catalog::Index>,
     pub indexes: Vec<crate::catalog::Index>,
     pub comments: Vec<(CommentOn, String)>,
@@ -269,7 +269,7 @@ pub enum CommentOn {
 
 impl CreateTable {
     /// A table that has columns and nothing else.
-    pub fn plain(schema: SchemaId, name: String, columns: Vec<Column>) -> CreateTable {
+    pub fn from_columns(schema: SchemaId, name: String, columns: Vec<Column>) -> CreateTable {
         CreateTable { schema, name, columns, ..CreateTable::default() }
     }
 }
@@ -288,8 +288,8 @@ pub struct SequenceChange {
 
 /// The default expression of a serial column, as PostgreSQL shows it.
 pub fn sequence_default(quoted_name: &str) -> StoredSql {
-    use crate::catalog::stored::{NameRef, NameTarget, quoted};
-    let (call, name) = ("nextval(", quoted(quoted_name));
+    use crate::catalog::stored::{NameRef, NameTarget, quote_string_literal};
+    let (call, name) = ("nextval(", quote_string_literal(quoted_name));
     let place = NameRef { bytes: call.len()..call.len() + name.len(), name: NameTarget::Unsettled(Type::Regclass) };
     StoredSql::new(format!("{call}{name}::regclass)"), vec![place])
 }
@@ -299,14 +299,14 @@ pub type NewIndex = Index;
 
 impl NewIndex {
     /// Whether a second index can be built beside it. That of a constraint would be checked at another time than the first.
-    pub(crate) fn fits_concurrent_rebuild(&self) -> bool {
+    pub(crate) fn can_rebuild_concurrently(&self) -> bool {
         self.exclusion.is_empty() && !self.deferral.is_deferrable()
     }
 }
 
 impl AlterAction {
     /// Whether it leaves the partitions of its table as they are.
-    pub fn spares_partitions(&self) -> bool {
+    pub fn leaves_partitions_unchanged(&self) -> bool {
         use AlterAction::{EnableRowSecurity, ForceRowSecurity, SetLogged, SetOptions, SetOwner, SetReplicaIdentity};
         matches!(self, EnableRowSecurity(_) | ForceRowSecurity(_) | SetLogged(_) | SetOptions { .. } | SetOwner(_))
             || matches!(self, SetReplicaIdentity { .. } | AlterAction::SetClustered(_))
@@ -328,7 +328,7 @@ pub enum KeyChange {
 
 impl KeyChange {
     /// The trigger that it enables or disables, or `None` for all, and their new state.
-    pub fn switched(&self) -> Option<(Option<u32>, FiringMode)> {
+    pub fn trigger_firing_change(&self) -> Option<(Option<u32>, FiringMode)> {
         match self {
             KeyChange::Triggers(id, firing) => Some((*id, *firing)),
             KeyChange::Suspend(suspended) => {
@@ -339,7 +339,7 @@ impl KeyChange {
     }
 
     /// Whether the entries are rewritten: primary and deferrable keys are laid out differently from a unique index.
-    pub fn builds(&self) -> bool {
+    pub fn rebuilds_index(&self) -> bool {
         matches!(self, KeyChange::Adopt(_, key) if key.primary_key || key.deferral.is_deferrable())
     }
 }
@@ -416,10 +416,11 @@ pub struct ColumnConversion {
 
 impl Table {
     /// Applies the [`ColumnConversion::texts`].
-    pub fn replace_texts(&mut self, all: &[(u32, Vec<StoredSql>)]) {
+    pub fn replace_stored_sql(&mut self, all: &[(u32, Vec<StoredSql>)]) {
         for (id, texts) in all {
             let checks = self.checks.iter_mut().filter(|check| check.id == *id).map(|check| &mut check.expression);
-            let indexes = self.indexes.iter_mut().filter(|index| index.id.0 == *id).flat_map(|index| index.texts_mut());
+            let indexes =
+                self.indexes.iter_mut().filter(|index| index.id.0 == *id).flat_map(|index| index.stored_sql_mut());
             checks.chain(indexes).zip(texts).for_each(|(old, new)| old.clone_from(new));
         }
     }

@@ -13,7 +13,7 @@
 use super::rules::WriteRules;
 use crate::catalog::{IndexId, Table};
 use crate::plan::Plan;
-use crate::plan::analysis::implication::{ConstantOrigin, as_condition, implies};
+use crate::plan::analysis::implication::{ConstantOrigin, implies, normalize_condition};
 use crate::plan::expr::Expr;
 use crate::plan::logical::ColId;
 use crate::plan::node::{CteId, Node};
@@ -42,14 +42,14 @@ pub struct OnConflict {
     /// The primary and unique indexes whose conflicts are meant; `None`: all (DO NOTHING only).
     pub arbiters: Option<Vec<IndexId>>,
     /// Set until the optimizer has chosen among the arbiters.
-    pub open: Option<Box<OpenTarget>>,
+    pub open: Option<Box<ParameterizedConflictTarget>>,
     /// DO UPDATE; `None` is DO NOTHING.
     pub update: Option<ConflictUpdate>,
 }
 
 /// `ON CONFLICT (a) WHERE b = $1`: the values of the parameters decide which partial index is meant.
 #[derive(Clone, Debug)]
-pub struct OpenTarget {
+pub struct ParameterizedConflictTarget {
     pub condition: Expr,
     /// The indexes that are meant whatever the values are.
     pub certain: Vec<IndexId>,
@@ -57,16 +57,16 @@ pub struct OpenTarget {
     pub candidates: Vec<(IndexId, Expr)>,
 }
 
-impl OpenTarget {
+impl ParameterizedConflictTarget {
     /// The indexes whose predicates follow from the condition with these values.
     pub(crate) fn arbiters(&self, values: &[Value]) -> Vec<IndexId> {
-        let fact = as_condition(&self.condition, ConstantOrigin::Given(values));
+        let fact = normalize_condition(&self.condition, ConstantOrigin::Given(values));
         let chosen = self.candidates.iter().filter(|(_, predicate)| implies(&fact, predicate));
         self.certain.iter().chain(chosen.map(|(id, _)| id)).copied().collect()
     }
 
     /// The error of a target that names no index.
-    pub(crate) fn no_match() -> Error {
+    pub(crate) fn no_matching_index_error() -> Error {
         let message = "there is no unique or exclusion constraint matching the ON CONFLICT specification";
         Error::new(SqlState::INVALID_COLUMN_REFERENCE, message)
     }

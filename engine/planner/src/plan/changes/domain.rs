@@ -6,29 +6,31 @@ use quorate_types::Type;
 
 /// A condition on a value of a type that is or contains a domain.
 #[derive(Clone, Debug, PartialEq)]
-pub enum ValueRule {
+pub enum DomainValueRule {
     /// NOT NULL of a domain.
     NotNull(Type),
     /// A CHECK constraint of a domain, over a row that holds the value alone.
     Check { domain: Type, name: String, condition: Expr },
     /// The rules for each element of an array.
-    Elements(Vec<ValueRule>),
+    Elements(Vec<DomainValueRule>),
     /// The rules for one field of a row.
-    Field(usize, Vec<ValueRule>),
+    Field(usize, Vec<DomainValueRule>),
 }
 
-impl ValueRule {
+impl DomainValueRule {
     /// The condition of a CHECK.
     pub fn condition(&self) -> Option<&Expr> {
-        if let ValueRule::Check { condition, .. } = self { Some(condition) } else { None }
+        if let DomainValueRule::Check { condition, .. } = self { Some(condition) } else { None }
     }
 
     /// Like [`Expr::calls_routine`].
     pub(in crate::plan) fn calls_routine(&self) -> bool {
         match self {
-            ValueRule::NotNull(_) => false,
-            ValueRule::Check { condition, .. } => condition.calls_routine(),
-            ValueRule::Elements(rules) | ValueRule::Field(_, rules) => rules.iter().any(ValueRule::calls_routine),
+            DomainValueRule::NotNull(_) => false,
+            DomainValueRule::Check { condition, .. } => condition.calls_routine(),
+            DomainValueRule::Elements(rules) | DomainValueRule::Field(_, rules) => {
+                rules.iter().any(DomainValueRule::calls_routine)
+            }
         }
     }
 }
@@ -50,5 +52,5 @@ pub struct DomainValidation {
     pub table: TableId,
     /// The position of the column in the table.
     pub place: usize,
-    pub rules: Vec<ValueRule>,
+    pub rules: Vec<DomainValueRule>,
 }

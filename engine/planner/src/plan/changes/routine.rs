@@ -1,6 +1,6 @@
 //! Calls of routines, the triggers that a statement fires, and changes of both in the catalog.
 
-use crate::catalog::routine::{Language, Routine, TRIGGER};
+use crate::catalog::routine::{Language, Routine, TRIGGER_OID};
 use crate::catalog::table::trigger::{Events, Timing, Trigger};
 use crate::catalog::{Table, TableId};
 use crate::parser::plpgsql::{self, RoutineCode, RoutineSignature, TRIGGER_VARIABLES};
@@ -33,7 +33,7 @@ impl RoutineCall {
         let parameters = routine.parameters.iter().filter(|parameter| !is_sql || parameter.mode.is_input());
         let mut given: Vec<&str> = parameters.map(|parameter| parameter.name.as_str()).collect();
         let positional = given.len();
-        if routine.result == TRIGGER {
+        if routine.result == TRIGGER_OID {
             given.extend(TRIGGER_VARIABLES);
         }
         let heading = RoutineSignature {
@@ -45,18 +45,21 @@ impl RoutineCall {
             returns_set: routine.returns_set,
             returns_void: routine.result == Type::Void.oid(),
         };
-        let body = catalog.text_in(routine, &routine.body);
+        let body = catalog.text_with_truncated_names(routine, &routine.body);
         if !is_sql {
             return plpgsql::parse(&body, &heading);
         }
         let mut code = plpgsql::parse_sql(&body, routine.is_standard, &heading)?;
-        code.sql.iter_mut().zip(&routine.statements).for_each(|(sql, kept)| kept.written().clone_into(&mut sql.text));
+        code.sql
+            .iter_mut()
+            .zip(&routine.statements)
+            .for_each(|(sql, kept)| kept.original_text().clone_into(&mut sql.text));
         Ok(code)
     }
 
     /// The types of the variables that the call fills.
     pub fn given_types(&self) -> Vec<Type> {
-        if self.routine.result == TRIGGER {
+        if self.routine.result == TRIGGER_OID {
             use Type::{Int4, Name, Oid, Text};
             let (row, list) = (self.result.clone(), Type::array_of(Text));
             return vec![row.clone(), row, Name, Text, Text, Text, Oid, Name, Name, Name, Int4, list];
@@ -82,7 +85,7 @@ impl Expr {
     /// Whether any part, or a domain that it checks, calls a routine, which may have to wait. Subqueries are not entered.
     pub fn calls_routine(&self) -> bool {
         self.any(&mut |part| match part {
-            Expr::Checked { rules, .. } => rules.iter().any(crate::plan::ValueRule::calls_routine),
+            Expr::Checked { rules, .. } => rules.iter().any(crate::plan::DomainValueRule::calls_routine),
             part => matches!(part, Expr::Routine { .. }),
         })
     }
@@ -124,7 +127,7 @@ pub struct BoundTrigger {
 
 impl TableTriggers {
     /// Whether code runs before each row is written, or in place of that.
-    pub fn precede_rows(&self) -> bool {
+    pub fn has_before_row_triggers(&self) -> bool {
         self.list.iter().any(|bound| bound.trigger.for_each_row && bound.trigger.timing != Timing::After)
     }
 }

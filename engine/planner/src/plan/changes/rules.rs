@@ -54,12 +54,12 @@ impl WriteRules {
 
     /// Whether one fires before the row is written, or instead.
     pub fn has_triggers_before(&self) -> bool {
-        self.all_triggers().any(|triggers| triggers.precede_rows())
+        self.all_triggers().any(|triggers| triggers.has_before_row_triggers())
     }
 
     /// The rules of the table that stores all rows of the statement, in the same columns: these, or those of a
     /// [direct](crate::plan::partition::PartitionRouting::is_direct) partition.
-    pub fn of_sole_store(&self) -> Option<&WriteRules> {
+    pub fn single_storage_table_rules(&self) -> Option<&WriteRules> {
         match &self.routing {
             Some(routing) => routing.is_direct.then(|| &routing.leaves[0].rules),
             None => Some(self),
@@ -67,7 +67,7 @@ impl WriteRules {
     }
 
     /// The rules of a table without checks, foreign keys and computed indexes.
-    pub fn of_plain(table: Arc<Table>) -> WriteRules {
+    pub fn without_constraints(table: Arc<Table>) -> WriteRules {
         WriteRules {
             table,
             generated: Vec::new(),
@@ -136,7 +136,7 @@ pub struct ForeignKeyAction {
 
 impl ForeignKeyAction {
     /// An action that changes no rows.
-    pub fn of(link: ForeignKeyLink, whole: u32) -> ForeignKeyAction {
+    pub fn without_row_changes(link: ForeignKeyLink, whole: u32) -> ForeignKeyAction {
         ForeignKeyAction { link, whole, fires_triggers: false, defaults: Vec::new(), domains: Vec::new(), rules: None }
     }
 }
@@ -176,35 +176,35 @@ impl ForeignKeyLink {
                 && first.all(|own| equality(own).is_none_or(|it| it.rules().0 == own.rules))
         };
         let mut link = ForeignKeyLink {
-            child_columns: key.columns.iter().filter_map(|column| child.place(*column)).collect(),
-            parent_columns: key.parent_columns.iter().filter_map(|column| parent.place(*column)).collect(),
+            child_columns: key.columns.iter().filter_map(|column| child.column_position(*column)).collect(),
+            parent_columns: key.parent_columns.iter().filter_map(|column| parent.column_position(*column)).collect(),
             child_index: child.indexes.iter().position(leads).filter(|_| !leads(&child.primary)),
-            parent_index: parent.unique_over(&key.parent_columns).ok_or_else(missing)?.clone(),
+            parent_index: parent.unique_index_over(&key.parent_columns).ok_or_else(missing)?.clone(),
             converts: false,
             key: key.clone(),
             child: child.clone(),
             parent: parent.clone(),
         };
-        let converts = link.types().any(|(own, other)| !have_equal_keys(own, other));
+        let converts = link.types().any(|(own, other)| !have_same_key_encoding(own, other));
         link.converts = converts;
         Ok(link)
     }
 
     /// The link to one partition of its parent.
     pub fn to_partition(&self, partition: &Arc<Table>) -> Result<ForeignKeyLink> {
-        let id = |place: &usize| partition.same_column(&self.parent, self.parent.columns[*place].id);
+        let id = |place: &usize| partition.corresponding_column(&self.parent, self.parent.columns[*place].id);
         let columns: Vec<_> = self.parent_columns.iter().map(id).collect();
-        let index = partition.unique_over(&columns);
+        let index = partition.unique_index_over(&columns);
         Ok(ForeignKeyLink {
             parent_index: index.ok_or_else(|| Error::internal("a partition lacks the key of its parent"))?.clone(),
-            parent_columns: columns.iter().filter_map(|column| partition.place(*column)).collect(),
+            parent_columns: columns.iter().filter_map(|column| partition.column_position(*column)).collect(),
             parent: partition.clone(),
             ..self.clone()
         })
     }
 
     /// A key of either side in the form in which it is compared. As in PostgreSQL, the collations of the parent decide.
-    pub fn compared(&self, key: impl IntoIterator<Item = quorate_types::Value>) -> Vec<quorate_types::Value> {
+    pub fn comparable_key(&self, key: impl IntoIterator<Item = quorate_types::Value>) -> Vec<quorate_types::Value> {
         let collations = self.types().map(|(_, parent)| parent.inexact_collation());
         key.into_iter()
             .zip(collations)
@@ -220,7 +220,7 @@ impl ForeignKeyLink {
 }
 
 /// Whether equal values of the types are equal bytes in keys.
-fn have_equal_keys(own: &Type, other: &Type) -> bool {
+fn have_same_key_encoding(own: &Type, other: &Type) -> bool {
     let (own, other) = (own.base(), other.base());
     (own.is_integer() && other.is_integer())
         || (own.is_string() && other.is_string() && own.is_citext() == other.is_citext())
@@ -229,8 +229,8 @@ fn have_equal_keys(own: &Type, other: &Type) -> bool {
 
 /// Whether a column of one type may refer to one of another: its values are equal there in keys, or after a cast that loses
 /// nothing.
-pub fn may_refer(own: &Type, other: &Type) -> bool {
-    have_equal_keys(own, other)
+pub fn can_reference_type(own: &Type, other: &Type) -> bool {
+    have_same_key_encoding(own, other)
         || own.is_citext() && other.is_string()
         || matches!(
             (own.base(), other.base()),

@@ -42,7 +42,7 @@ pub enum CellInput {
 
 impl ValueList {
     /// The number of rows.
-    pub fn count(&self) -> usize {
+    pub fn row_count(&self) -> usize {
         self.cells.len() / self.width
     }
 
@@ -52,7 +52,7 @@ impl ValueList {
     }
 
     /// The expression of a column of this type, if all rows have the same.
-    pub(in crate::plan) fn in_all_rows(&self, slot: usize, ty: &Type) -> Option<Expr> {
+    pub(in crate::plan) fn common_column_expr(&self, slot: usize, ty: &Type) -> Option<Expr> {
         let mut cells = self.cells.iter().skip(slot).step_by(self.width);
         let first = cells.next().filter(|first| cells.all(|cell| cell == *first))?;
         let mut expr = first.form.map_or_else(|| Expr::column(slot, ty.clone()), |at| self.forms[at as usize].clone());

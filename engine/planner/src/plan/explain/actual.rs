@@ -13,13 +13,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The key in [`PlanActuals`] for the work outside of all operators, such as writes and the checks of constraints.
-pub const STATEMENT_KEY: usize = 0;
+pub const STATEMENT_ACTUALS_ID: usize = 0;
 
-/// Figures by the [`origin`] of each node that has run.
+/// Figures by the [`node_identity`] of each node that has run.
 pub type PlanActuals = BTreeMap<usize, OperatorActuals>;
 
 /// Identifies a node for as long as its plan lives.
-pub fn origin(node: &Node) -> usize {
+pub fn node_identity(node: &Node) -> usize {
     std::ptr::from_ref(node).addr()
 }
 
@@ -47,7 +47,7 @@ pub struct OperatorActuals {
 
 impl OperatorActuals {
     /// The end of the operator's first line.
-    pub(super) fn headline(&self) -> String {
+    pub(super) fn headline_suffix(&self) -> String {
         if self.loops == 0 {
             return "(never executed)".to_owned();
         }
@@ -56,7 +56,7 @@ impl OperatorActuals {
     }
 
     /// The lines below the operator's facts; figures of zero are left out.
-    pub(super) fn lines(&self) -> Vec<String> {
+    pub(super) fn detail_lines(&self) -> Vec<String> {
         let line = |figures: &[(&str, u64)], unit: &str| {
             let shown = figures.iter().filter(|(_, figure)| *figure > 0);
             shown.map(|(name, figure)| format!("{name}: {figure}{unit}")).collect::<Vec<_>>().join("  ")
@@ -68,7 +68,7 @@ impl OperatorActuals {
     }
 
     /// The numbers of the operator's JSON object, under PostgreSQL's names where it has them.
-    pub(in crate::plan) fn fields(&self) -> Vec<(&'static str, String)> {
+    pub(in crate::plan) fn json_fields(&self) -> Vec<(&'static str, String)> {
         let times =
             ["Actual Startup Time", "Actual Total Time"].into_iter().zip(self.milliseconds().into_iter().flatten());
         let counts = [("Actual Rows", self.rows_per_loop()), ("Actual Loops", self.loops)];

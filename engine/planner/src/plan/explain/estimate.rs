@@ -4,7 +4,7 @@ use crate::plan::Node;
 use crate::plan::cost;
 
 /// The bytes that a value of variable length is taken to have.
-const VARIABLE_WIDTH: usize = 32;
+const DEFAULT_VARLENA_WIDTH: usize = 32;
 
 #[derive(Clone, Copy)]
 pub(in crate::plan) struct PlanEstimate {
@@ -16,8 +16,8 @@ pub(in crate::plan) struct PlanEstimate {
 
 impl PlanEstimate {
     pub(super) fn of(node: &Node) -> PlanEstimate {
-        let cost = cost::of(node, 1.0);
-        let width = node.types.iter().map(|ty| usize::try_from(ty.type_len()).unwrap_or(VARIABLE_WIDTH)).sum();
+        let cost = cost::node_cost(node, 1.0);
+        let width = node.types.iter().map(|ty| usize::try_from(ty.type_len()).unwrap_or(DEFAULT_VARLENA_WIDTH)).sum();
         let costs = [cost.first, cost.all].map(|nanoseconds| nanoseconds.min(f64::MAX) / 1_000.0);
         PlanEstimate { costs, output: Some((node.rows, width)) }
     }
@@ -27,13 +27,13 @@ impl PlanEstimate {
     }
 
     /// The part of the operator's first line.
-    pub(super) fn headline(self) -> Option<String> {
+    pub(super) fn headline_suffix(self) -> Option<String> {
         let ([first, all], (rows, width)) = (self.costs, self.output?);
         Some(format!("  (cost={first:.2}..{all:.2} rows={rows:.0} width={width})"))
     }
 
     /// The numbers under PostgreSQL's names.
-    pub(super) fn fields(self) -> [(&'static str, String); 4] {
+    pub(super) fn json_fields(self) -> [(&'static str, String); 4] {
         let ([first, all], (rows, width)) = (self.costs, self.output.unwrap_or_default());
         [
             ("Startup Cost", format!("{first:.2}")),

@@ -17,21 +17,21 @@ pub(super) mod show;
 mod structured;
 
 use super::choices::OptimizerRule;
-use super::fragment::{Fragment, FragmentGrouping};
+use super::fragment::{FragmentGrouping, PushdownFragment};
 use super::{Ddl, Delete, Expr, Insert, Node, NodeKind, Plan, PlanBody, Scan, SortKey, Update};
 use crate::parser::{ExplainFormat, ExplainOptions};
 use actual::{OperatorActuals, PlanActuals};
 use estimate::PlanEstimate;
 use quorate_types::meter;
-use quorate_types::stack::descend;
+use quorate_types::stack::recurse_metered;
 use show::{ColumnNames, show, show_index_condition};
 
 /// The name under which each `name = 'value'` of the option SETTINGS is passed among the measured figures.
-pub const SETTINGS: &str = "Settings";
+pub const SETTINGS_LABEL: &str = "Settings";
 /// Blanks for each level.
-const INDENT: usize = 6;
+const INDENT_WIDTH: usize = 6;
 /// A text is held as an entry, as a line and as a row.
-const TEXT_COPIES: usize = 3;
+const TEXT_COPIES_IN_MEMORY: usize = 3;
 
 /// One operator, or something that is shown like one.
 pub(super) struct ExplainEntry {
@@ -74,7 +74,7 @@ impl Explanation {
     ) -> Explanation {
         let mut entries = plan.room.provide(|| entries(plan, options, is_false));
         for (place, entry) in entries.iter_mut().enumerate() {
-            let origin = entry.origin.or((place == 0).then_some(actual::STATEMENT_KEY));
+            let origin = entry.origin.or((place == 0).then_some(actual::STATEMENT_ACTUALS_ID));
             entry.actual = actuals.zip(origin).map(|(actuals, origin)| {
                 let actual = actuals.get(&origin).cloned().unwrap_or_default();
                 OperatorActuals { times: actual.times.filter(|_| !options.no_timing), ..actual }
@@ -89,7 +89,7 @@ impl Explanation {
             entries.iter_mut().skip(1 + own).for_each(|entry| entry.depth += 1);
         }
         // The fused operator changes nothing else in the text, and tools that compare plans need not see it.
-        let is_point = options.verbose && plan.room.provide(|| plan.point()).is_some();
+        let is_point = options.verbose && plan.room.provide(|| plan.as_point_plan()).is_some();
         let rules =
             if is_point { plan.choices.rules.with(OptimizerRule::PointPlan) } else { plan.choices.rules }.names();
         let rules = (!rules.is_empty() && !options.no_costs).then(|| ("Rules", rules.join(", ")));
@@ -105,14 +105,17 @@ impl Explanation {
         for entry in &self.entries {
             let indent = match entry.depth {
                 0 => String::new(),
-                depth => format!("{}->  ", " ".repeat(INDENT * (depth - 1) + 2)),
+                depth => format!("{}->  ", " ".repeat(INDENT_WIDTH * (depth - 1) + 2)),
             };
-            let rows = entry.estimate.and_then(PlanEstimate::headline).unwrap_or_default();
-            let actual = entry.actual.as_ref().map(|actual| format!(" {}", actual.headline())).unwrap_or_default();
+            let rows = entry.estimate.and_then(PlanEstimate::headline_suffix).unwrap_or_default();
+            let actual =
+                entry.actual.as_ref().map(|actual| format!(" {}", actual.headline_suffix())).unwrap_or_default();
             lines.push(format!("{indent}{}{rows}{actual}", entry.name));
-            let indent = " ".repeat(INDENT * entry.depth + 2);
+            let indent = " ".repeat(INDENT_WIDTH * entry.depth + 2);
             lines.extend(entry.facts.iter().map(|(name, texts)| format!("{indent}{name}: {}", texts.join(", "))));
-            lines.extend(entry.actual.iter().flat_map(OperatorActuals::lines).map(|line| format!("{indent}{line}")));
+            lines.extend(
+                entry.actual.iter().flat_map(OperatorActuals::detail_lines).map(|line| format!("{indent}{line}")),
+            );
         }
         for figures in self.totals.chunk_by(|one, next| one.0 == next.0) {
             let values: Vec<&str> = figures.iter().map(|(_, value)| value.as_str()).collect();
@@ -123,20 +126,20 @@ impl Explanation {
 }
 
 fn entries(plan: &Plan, options: ExplainOptions, is_false: &dyn Fn(&Expr) -> bool) -> Vec<ExplainEntry> {
-    let mut text = Text { entries: Vec::new(), options, is_false };
+    let mut text = ExplainBuilder { entries: Vec::new(), options, is_false };
     match &plan.body {
-        PlanBody::Query(node) => text.node(node, 0, &[]),
+        PlanBody::Query(node) => text.explain_node(node, 0, &[]),
         PlanBody::Insert(insert) => text.insert(insert),
         PlanBody::Update(update) => text.update(update),
         PlanBody::Delete(delete) => text.delete(delete),
         PlanBody::Merge(merge) => {
-            text.line(0, format!("Merge on {}", merge.table.name));
-            text.node(&merge.source, 1, &[]);
+            text.add_line(0, format!("Merge on {}", merge.table.name));
+            text.explain_node(&merge.source, 1, &[]);
         }
         PlanBody::With(parts) => {
             let (main, others): (Vec<_>, Vec<_>) = parts.iter().partition(|part| part.cte.is_none());
             for part in main.into_iter().chain(others) {
-                part.cte.iter().for_each(|cte| text.line(0, format!("CTE {}", cte.0 + 1)));
+                part.cte.iter().for_each(|cte| text.add_line(0, format!("CTE {}", cte.0 + 1)));
                 let below = |entry: ExplainEntry| ExplainEntry {
                     depth: entry.depth + usize::from(part.cte.is_some()),
                     ..entry
@@ -144,17 +147,17 @@ fn entries(plan: &Plan, options: ExplainOptions, is_false: &dyn Fn(&Expr) -> boo
                 text.entries.extend(entries(&part.plan, options, is_false).into_iter().map(below));
             }
         }
-        PlanBody::Ddl(ddl) => text.line(0, ddl_name(ddl)),
-        PlanBody::CopyFrom(copy) => text.line(0, format!("Copy from stdin into {}", copy.insert.table.name)),
-        PlanBody::CopyTo(copy) => text.node(&copy.source, 0, &[]),
+        PlanBody::Ddl(ddl) => text.add_line(0, ddl_name(ddl)),
+        PlanBody::CopyFrom(copy) => text.add_line(0, format!("Copy from stdin into {}", copy.insert.table.name)),
+        PlanBody::CopyTo(copy) => text.explain_node(&copy.source, 0, &[]),
         PlanBody::Explain { plan, .. } => return entries(plan, options, is_false),
         PlanBody::Declare(cursor) => return entries(&cursor.plan, options, is_false),
-        PlanBody::LockTables { .. } => text.line(0, "Lock Table"),
-        PlanBody::ShowRanges { .. } => text.line(0, "Show Ranges"),
-        PlanBody::ShowNodes => text.line(0, "Show Nodes"),
-        PlanBody::Analyze(_) => text.line(0, "Analyze"),
-        PlanBody::Notify { .. } => text.line(0, "Notify"),
-        PlanBody::Nothing => text.line(0, "Nothing"),
+        PlanBody::LockTables { .. } => text.add_line(0, "Lock Table"),
+        PlanBody::ShowRanges { .. } => text.add_line(0, "Show Ranges"),
+        PlanBody::ShowNodes => text.add_line(0, "Show Nodes"),
+        PlanBody::Analyze(_) => text.add_line(0, "Analyze"),
+        PlanBody::Notify { .. } => text.add_line(0, "Notify"),
+        PlanBody::Nothing => text.add_line(0, "Nothing"),
     }
     let mut constants = Vec::new();
     for (number, init) in plan.init.iter().enumerate() {
@@ -162,12 +165,12 @@ fn entries(plan: &Plan, options: ExplainOptions, is_false: &dyn Fn(&Expr) -> boo
             constants.push((format!("(InitPlan {})", number + 1), show(constant, &ColumnNames::default(), &[])));
             continue;
         }
-        text.line(0, format!("InitPlan {}", number + 1));
-        text.node(&init.node, 1, &[]);
+        text.add_line(0, format!("InitPlan {}", number + 1));
+        text.explain_node(&init.node, 1, &[]);
     }
     for (number, cte) in plan.ctes.iter().enumerate().filter(|(_, node)| !node.types.is_empty()) {
-        text.line(0, format!("CTE {}", number + 1));
-        text.node(cte, 1, &[]);
+        text.add_line(0, format!("CTE {}", number + 1));
+        text.explain_node(cte, 1, &[]);
     }
     // A constant that is computed once is shown where it is read.
     for shown in text.entries.iter_mut().flat_map(|entry| &mut entry.facts).flat_map(|(_, texts)| texts) {
@@ -183,16 +186,16 @@ fn ddl_name(ddl: &Ddl) -> &'static str {
     }
 }
 
-struct Text<'t> {
+struct ExplainBuilder<'t> {
     is_false: &'t dyn Fn(&Expr) -> bool,
     entries: Vec<ExplainEntry>,
     options: ExplainOptions,
 }
 
-impl Text<'_> {
-    fn line(&mut self, depth: usize, name: impl Into<String>) {
+impl ExplainBuilder<'_> {
+    fn add_line(&mut self, depth: usize, name: impl Into<String>) {
         let name = name.into();
-        meter::keep(size_of::<ExplainEntry>() + TEXT_COPIES * (name.len() + INDENT * depth));
+        meter::count_bytes(size_of::<ExplainEntry>() + TEXT_COPIES_IN_MEMORY * (name.len() + INDENT_WIDTH * depth));
         let parts = vec![("Node Type", name.clone())];
         self.entries.push(ExplainEntry {
             depth,
@@ -206,174 +209,182 @@ impl Text<'_> {
     }
 
     /// A fact about the last operator.
-    fn fact(&mut self, name: &'static str, text: impl Into<String>) {
-        self.facts(name, vec![text.into()]);
+    fn add_property(&mut self, name: &'static str, text: impl Into<String>) {
+        self.add_list_property(name, vec![text.into()]);
     }
 
-    fn facts(&mut self, name: &'static str, texts: Vec<String>) {
+    fn add_list_property(&mut self, name: &'static str, texts: Vec<String>) {
         if let Some(entry) = self.entries.last_mut() {
-            meter::keep(TEXT_COPIES * (texts.iter().map(String::len).sum::<usize>() + INDENT * entry.depth));
+            meter::count_bytes(
+                TEXT_COPIES_IN_MEMORY * (texts.iter().map(String::len).sum::<usize>() + INDENT_WIDTH * entry.depth),
+            );
             entry.facts.push((name, texts));
         }
     }
 
-    fn operator(&mut self, depth: usize, name: impl Into<String>, node: &Node) {
-        self.line(depth, name);
+    fn add_operator(&mut self, depth: usize, name: impl Into<String>, node: &Node) {
+        self.add_line(depth, name);
         if let Some(entry) = self.entries.last_mut() {
             entry.estimate = (!self.options.no_costs).then(|| PlanEstimate::of(node));
-            entry.origin = Some(actual::origin(node));
+            entry.origin = Some(actual::node_identity(node));
         }
     }
 
     /// Sets the JSON fields that describe the last operator.
-    fn parts(&mut self, parts: impl IntoIterator<Item = (&'static str, String)>) {
+    fn set_json_fields(&mut self, parts: impl IntoIterator<Item = (&'static str, String)>) {
         if let Some(entry) = self.entries.last_mut() {
             entry.parts = parts.into_iter().collect();
         }
     }
 
     fn insert(&mut self, insert: &Insert) {
-        self.line(0, format!("Insert on {}", insert.table.name));
+        self.add_line(0, format!("Insert on {}", insert.table.name));
         if let Some(conflict) = &insert.on_conflict {
             let resolution = if conflict.update.is_some() { "UPDATE" } else { "NOTHING" };
-            self.fact("Conflict Resolution", resolution);
+            self.add_property("Conflict Resolution", resolution);
             let arbiters = conflict.arbiters.iter().flatten().filter_map(|id| insert.table.index(*id));
             let names: Vec<String> = arbiters.map(|index| index.name.clone()).collect();
             if !names.is_empty() {
-                self.facts("Conflict Arbiter Indexes", names);
+                self.add_list_property("Conflict Arbiter Indexes", names);
             }
         }
-        self.node(&insert.source, 1, &[]);
+        self.explain_node(&insert.source, 1, &[]);
     }
 
     fn update(&mut self, update: &Update) {
-        self.line(0, format!("Update on {}", update.table.name));
-        self.node(&update.source, 1, &[]);
+        self.add_line(0, format!("Update on {}", update.table.name));
+        self.explain_node(&update.source, 1, &[]);
     }
 
     fn delete(&mut self, delete: &Delete) {
-        self.line(0, format!("Delete on {}", delete.table.name));
-        self.node(&delete.source, 1, &[]);
+        self.add_line(0, format!("Delete on {}", delete.table.name));
+        self.explain_node(&delete.source, 1, &[]);
     }
 
-    fn node(&mut self, node: &Node, depth: usize, outer: &[ColumnNames]) {
-        descend(|| self.node_with_inputs(node, depth, outer));
+    fn explain_node(&mut self, node: &Node, depth: usize, outer: &[ColumnNames]) {
+        recurse_metered(|| self.explain_node_with_inputs(node, depth, outer));
     }
 
-    fn node_with_inputs(&mut self, node: &Node, depth: usize, outer: &[ColumnNames]) {
+    fn explain_node_with_inputs(&mut self, node: &Node, depth: usize, outer: &[ColumnNames]) {
         match &node.kind {
             NodeKind::Scan(scan) => self.scan(scan, None, node, depth, outer),
             NodeKind::LookupJoin { left, scan, kind, filter } => {
                 let name =
-                    format!("Lookup {}Join using {} on {}", join_word(*kind), index_name(scan), table_name(scan));
-                self.operator(depth, name, node);
-                self.parts([
+                    format!("Lookup {}Join using {} on {}", join_text_label(*kind), index_name(scan), table_name(scan));
+                self.add_operator(depth, name, node);
+                self.set_json_fields([
                     ("Node Type", "Lookup Join".into()),
-                    ("Join Type", join_name(*kind).into()),
+                    ("Join Type", join_json_name(*kind).into()),
                     ("Index Name", index_name(scan).into()),
                     ("Relation Name", scan.table.name.clone()),
                 ]);
                 let known = ColumnNames::of(left);
-                self.fact("Index Cond", show_index_condition(scan, &known, outer));
-                self.scan_facts(scan, outer);
+                self.add_property("Index Cond", show_index_condition(scan, &known, outer));
+                self.add_scan_properties(scan, outer);
                 if let Some(filter) = filter {
                     let both = known.join(&ColumnNames::of_scan(scan));
-                    self.fact("Join Filter", show(filter, &both, outer));
+                    self.add_property("Join Filter", show(filter, &both, outer));
                 }
-                self.node(left, depth + 1, outer);
+                self.explain_node(left, depth + 1, outer);
             }
             NodeKind::HashJoin { left, right, kind, left_keys, right_keys, filter, .. } => {
-                self.operator(depth, format!("Hash {}Join", join_word(*kind)), node);
-                self.parts([("Node Type", "Hash Join".into()), ("Join Type", join_name(*kind).into())]);
+                self.add_operator(depth, format!("Hash {}Join", join_text_label(*kind)), node);
+                self.set_json_fields([("Node Type", "Hash Join".into()), ("Join Type", join_json_name(*kind).into())]);
                 let (lefts, rights) = (ColumnNames::of(left), ColumnNames::of(right));
-                self.fact("Hash Cond", equalities((left_keys, &lefts), (right_keys, &rights), outer));
+                self.add_property("Hash Cond", show_equalities((left_keys, &lefts), (right_keys, &rights), outer));
                 if let Some(filter) = filter {
-                    self.fact("Join Filter", show(filter, &lefts.join(&rights), outer));
+                    self.add_property("Join Filter", show(filter, &lefts.join(&rights), outer));
                 }
-                self.node(left, depth + 1, outer);
-                self.node(right, depth + 1, outer);
+                self.explain_node(left, depth + 1, outer);
+                self.explain_node(right, depth + 1, outer);
             }
             NodeKind::NestedLoop { left, right, kind, filter, lateral } => {
-                self.operator(depth, format!("Nested Loop{}", loop_word(*kind)), node);
-                self.parts([("Node Type", "Nested Loop".into()), ("Join Type", join_name(*kind).into())]);
+                self.add_operator(depth, format!("Nested Loop{}", nested_loop_label(*kind)), node);
+                self.set_json_fields([
+                    ("Node Type", "Nested Loop".into()),
+                    ("Join Type", join_json_name(*kind).into()),
+                ]);
                 let (lefts, rights) = (ColumnNames::of(left), ColumnNames::of(right));
                 if let Some(filter) = filter {
-                    self.fact("Join Filter", show(filter, &lefts.join(&rights), outer));
+                    self.add_property("Join Filter", show(filter, &lefts.join(&rights), outer));
                 }
-                self.node(left, depth + 1, outer);
-                meter::step(outer.len());
+                self.explain_node(left, depth + 1, outer);
+                meter::spend_or_unwind(outer.len());
                 let mut inside = outer.to_vec();
                 if *lateral {
                     inside.push(lefts);
                 }
-                self.node(right, depth + 1, &inside);
+                self.explain_node(right, depth + 1, &inside);
             }
             NodeKind::Apply { input, subquery, correlated, guard, .. } => {
-                self.operator(depth, if *correlated { "SubPlan per row" } else { "SubPlan" }, node);
+                self.add_operator(depth, if *correlated { "SubPlan per row" } else { "SubPlan" }, node);
                 if let Some(guard) = guard {
-                    self.fact("Run Condition", show(guard, &ColumnNames::of(input), outer));
+                    self.add_property("Run Condition", show(guard, &ColumnNames::of(input), outer));
                 }
-                self.node(input, depth + 1, outer);
+                self.explain_node(input, depth + 1, outer);
                 let mut inside = outer.to_vec();
                 if *correlated {
                     inside.push(ColumnNames::of(input));
                 }
-                self.node(subquery, depth + 1, &inside);
+                self.explain_node(subquery, depth + 1, &inside);
             }
             NodeKind::Memoize { input, pass, memoize } => {
-                self.operator(depth, if pass.is_some() { "Dependent Join" } else { "Memoize" }, node);
+                self.add_operator(depth, if pass.is_some() { "Dependent Join" } else { "Memoize" }, node);
                 let names = outer.last().cloned().unwrap_or_default();
                 let key = |slot: &usize| show(&Expr::column(*slot, quorate_types::Type::Unknown), &names, &[]);
-                self.facts("Cache Key", memoize.keys.iter().map(key).collect());
+                self.add_list_property("Cache Key", memoize.keys.iter().map(key).collect());
                 if let Some(pass) = pass {
-                    self.node(pass, depth + 1, &[]);
-                    self.line(depth + 1, "Fallback per Value");
+                    self.explain_node(pass, depth + 1, &[]);
+                    self.add_line(depth + 1, "Fallback per Value");
                 }
-                self.node(input, depth + 1 + usize::from(pass.is_some()), outer);
+                self.explain_node(input, depth + 1 + usize::from(pass.is_some()), outer);
             }
             NodeKind::Recursive { start, step, all } => {
-                self.operator(depth, if *all { "Recursive Union All" } else { "Recursive Union" }, node);
-                self.node(start, depth + 1, outer);
-                self.node(step, depth + 1, &[outer, &[ColumnNames::default()]].concat());
+                self.add_operator(depth, if *all { "Recursive Union All" } else { "Recursive Union" }, node);
+                self.explain_node(start, depth + 1, outer);
+                self.explain_node(step, depth + 1, &[outer, &[ColumnNames::default()]].concat());
             }
-            _ => self.plain(node, depth, outer),
+            _ => self.explain_simple_operator(node, depth, outer),
         }
     }
 
     /// Operators with inputs that all see the same rows outside.
-    fn plain(&mut self, node: &Node, depth: usize, outer: &[ColumnNames]) {
-        self.operator(depth, plain_name(&node.kind), node);
+    fn explain_simple_operator(&mut self, node: &Node, depth: usize, outer: &[ColumnNames]) {
+        self.add_operator(depth, simple_operator_name(&node.kind), node);
         match &node.kind {
             NodeKind::Filter { input, predicate } => {
-                self.fact("Filter", show(predicate, &ColumnNames::of(input), outer));
+                self.add_property("Filter", show(predicate, &ColumnNames::of(input), outer));
             }
             NodeKind::Probe { input, keys, values } => {
                 let values = (values.as_slice(), &ColumnNames::default());
-                self.fact("Hash Cond", equalities((keys, &ColumnNames::of(input)), values, outer));
+                self.add_property("Hash Cond", show_equalities((keys, &ColumnNames::of(input)), values, outer));
             }
             NodeKind::LockRows { locking, .. } => {
-                self.facts("Locks", locking.marks.iter().map(|mark| format!("{} {}", mark.alias, mark.lock)).collect());
+                self.add_list_property(
+                    "Locks",
+                    locking.marks.iter().map(|mark| format!("{} {}", mark.alias, mark.lock)).collect(),
+                );
             }
             NodeKind::Sort { input, keys, .. } => {
-                self.facts("Sort Key", sort_keys(keys, &ColumnNames::of(input), outer));
+                self.add_list_property("Sort Key", sort_keys(keys, &ColumnNames::of(input), outer));
             }
             NodeKind::MergeAppend { keys, .. } => {
-                self.facts("Sort Key", sort_keys(keys, &ColumnNames::of(node), outer))
+                self.add_list_property("Sort Key", sort_keys(keys, &ColumnNames::of(node), outer))
             }
             NodeKind::Aggregate { input, groups, .. } if !groups.is_empty() => {
                 let names = ColumnNames::of(input);
                 let keys: Vec<String> = groups.iter().map(|key| show(key, &names, outer)).collect();
-                self.facts("Group Key", keys);
+                self.add_list_property("Group Key", keys);
             }
             NodeKind::Project { input, exprs } if self.options.verbose => {
                 let names = ColumnNames::of(input);
                 let shown: Vec<String> = exprs.iter().map(|expr| show(expr, &names, outer)).collect();
-                self.facts("Output", shown);
+                self.add_list_property("Output", shown);
             }
             NodeKind::Values { rows } if self.options.verbose && rows.len() == 1 && !rows[0].is_empty() => {
                 let shown: Vec<String> =
                     rows[0].iter().map(|expr| show(expr, &ColumnNames::default(), outer)).collect();
-                self.facts("Output", shown);
+                self.add_list_property("Output", shown);
             }
             _ => {}
         }
@@ -387,14 +398,14 @@ impl Text<'_> {
         };
         let (pruned, inputs): (Vec<&Node>, Vec<&Node>) = node.inputs().into_iter().partition(is_pruned);
         if !pruned.is_empty() {
-            self.fact("Subplans Removed", pruned.len().to_string());
+            self.add_property("Subplans Removed", pruned.len().to_string());
         }
         for input in inputs {
             match (&node.kind, &input.kind) {
                 (NodeKind::Aggregate { groups, aggregates, sets, .. }, NodeKind::Scan(scan)) if sets.is_empty() => {
                     self.scan(scan, Some((groups, aggregates)), input, depth + 1, outer);
                 }
-                _ => self.node(input, depth + 1, outer),
+                _ => self.explain_node(input, depth + 1, outer),
             }
         }
     }
@@ -423,52 +434,52 @@ impl Text<'_> {
             let only = if is_primary || scan.fetch { "" } else { "Only " };
             format!("Index {only}Scan{direction} using {} on {}", index_name(scan), table_name(scan))
         };
-        self.operator(depth, name.as_str(), node);
+        self.add_operator(depth, name.as_str(), node);
         let (kind, index) = match name.split_once(" using ") {
             Some((kind, _)) => (kind, Some(("Index Name", used))),
             None => ("Seq Scan", None),
         };
         let alias = scan.alias.clone().unwrap_or_else(|| scan.table.name.clone());
         let relation = [("Relation Name", scan.table.name.clone()), ("Alias", alias)];
-        self.parts([("Node Type", kind.to_owned())].into_iter().chain(index).chain(relation));
-        let searched = scan.search.iter().map(|search| search.shown(scan, outer));
+        self.set_json_fields([("Node Type", kind.to_owned())].into_iter().chain(index).chain(relation));
+        let searched = scan.search.iter().map(|search| search.explain_text(scan, outer));
         let conditions: Vec<String> = searched.chain((!condition.is_empty()).then_some(condition)).collect();
         if !conditions.is_empty() {
-            self.fact("Index Cond", conjunction(conditions));
+            self.add_property("Index Cond", conjunction(conditions));
         }
-        self.scan_facts(scan, outer);
-        if let Some(fragment) = Fragment::expected(scan, grouping, node.rows) {
-            let at_once = fragment.grouping.is_some() && scan.is_whole() && outer.is_empty();
+        self.add_scan_properties(scan, outer);
+        if let Some(fragment) = PushdownFragment::expected_for_explain(scan, grouping, node.rows) {
+            let at_once = fragment.grouping.is_some() && scan.is_full_scan() && outer.is_empty();
             let work = [fragment.filter.map(|_| "filter"), fragment.grouping.map(|_| "aggregate")];
             let work = work.into_iter().flatten().collect::<Vec<_>>().join(", ");
-            self.fact("At Leaseholders", if at_once { work } else { format!("{work} (if the scan is long)") });
+            self.add_property("At Leaseholders", if at_once { work } else { format!("{work} (if the scan is long)") });
         }
     }
 
-    fn scan_facts(&mut self, scan: &Scan, outer: &[ColumnNames]) {
+    fn add_scan_properties(&mut self, scan: &Scan, outer: &[ColumnNames]) {
         if let Some(nearest) = &scan.nearest {
-            self.fact("Order By", show(&nearest.distance.expr(), &ColumnNames::of_scan(scan), outer));
+            self.add_property("Order By", show(&nearest.distance.expr(), &ColumnNames::of_scan(scan), outer));
             if let Some((entries, index)) = nearest.exact_below.zip(scan.table.index(scan.index)) {
-                self.fact("Exact Below", format!("{entries} entries of {}", index.name));
+                self.add_property("Exact Below", format!("{entries} entries of {}", index.name));
             }
         }
         if let Some(filter) = &scan.filter {
-            self.fact("Filter", show(filter, &ColumnNames::of_scan(scan), outer));
+            self.add_property("Filter", show(filter, &ColumnNames::of_scan(scan), outer));
         }
         if let Some(skip) = &scan.skip {
             let (rows, columns) = (show(&skip.rows, &ColumnNames::default(), outer), skip.columns);
-            self.fact("Skip", format!("after {rows} with the same first {columns} of the key"));
+            self.add_property("Skip", format!("after {rows} with the same first {columns} of the key"));
         }
         if let Some(limit) = &scan.limit {
-            self.fact("Limit", show(limit, &ColumnNames::default(), outer));
+            self.add_property("Limit", show(limit, &ColumnNames::default(), outer));
         }
         if let Some(lock) = scan.lock {
-            self.fact("Lock", lock.to_string());
+            self.add_property("Lock", lock.to_string());
         }
     }
 }
 
-fn plain_name(kind: &NodeKind) -> String {
+fn simple_operator_name(kind: &NodeKind) -> String {
     use super::SetOperation as S;
     match kind {
         NodeKind::VirtualScan { table, .. } => format!("Virtual Scan on {}", table.name),
@@ -508,7 +519,7 @@ fn plain_name(kind: &NodeKind) -> String {
 }
 
 /// The equality of two lists of expressions, each over its own row.
-fn equalities(left: (&[Expr], &ColumnNames), right: (&[Expr], &ColumnNames), outer: &[ColumnNames]) -> String {
+fn show_equalities(left: (&[Expr], &ColumnNames), right: (&[Expr], &ColumnNames), outer: &[ColumnNames]) -> String {
     let pairs = left.0.iter().zip(right.0);
     let shown = pairs.map(|(a, b)| format!("({} = {})", show(a, left.1, outer), show(b, right.1, outer)));
     conjunction(shown.collect())
@@ -532,7 +543,7 @@ fn table_name(scan: &Scan) -> String {
     }
 }
 
-fn join_word(kind: super::JoinKind) -> &'static str {
+fn join_text_label(kind: super::JoinKind) -> &'static str {
     use super::JoinKind as J;
     match kind {
         J::Inner => "",
@@ -545,15 +556,15 @@ fn join_word(kind: super::JoinKind) -> &'static str {
 }
 
 /// As PostgreSQL's JSON names the kinds of joins.
-fn join_name(kind: super::JoinKind) -> &'static str {
-    match join_word(kind).trim_end() {
+fn join_json_name(kind: super::JoinKind) -> &'static str {
+    match join_text_label(kind).trim_end() {
         "" => "Inner",
         word => word,
     }
 }
 
-fn loop_word(kind: super::JoinKind) -> String {
-    match join_word(kind).trim_end() {
+fn nested_loop_label(kind: super::JoinKind) -> String {
+    match join_text_label(kind).trim_end() {
         "" => String::new(),
         word => format!(" {word} Join"),
     }

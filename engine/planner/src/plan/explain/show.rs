@@ -2,11 +2,11 @@
 
 use crate::plan::{Expr, IndexSpan, JoinKind, Node, NodeKind, Scan, SpanBound};
 use quorate_function::extension::vector;
-use quorate_types::stack::descend;
+use quorate_types::stack::recurse_metered;
 use quorate_types::{Type, TypeContext, Value, meter};
 
 /// The longest name of a computed column. It holds the names of the columns below, so it could double with each operator.
-const MAX_NAME: usize = 2_000;
+const MAX_COLUMN_NAME_LENGTH: usize = 2_000;
 
 /// The names of the values of a row.
 #[derive(Clone, Debug, Default)]
@@ -15,11 +15,11 @@ pub(in crate::plan) struct ColumnNames(Vec<String>);
 impl ColumnNames {
     /// The names of the rows of an operator.
     pub(in crate::plan) fn of(node: &Node) -> ColumnNames {
-        meter::step(node.types.len());
-        descend(|| ColumnNames::made_by(node))
+        meter::spend_or_unwind(node.types.len());
+        recurse_metered(|| ColumnNames::compute_for_node(node))
     }
 
-    fn made_by(node: &Node) -> ColumnNames {
+    fn compute_for_node(node: &Node) -> ColumnNames {
         let names = match &node.kind {
             NodeKind::Scan(scan) => return ColumnNames::of_scan(scan),
             NodeKind::VirtualScan { table, columns, .. } => {
@@ -60,7 +60,7 @@ impl ColumnNames {
             NodeKind::Aggregate { input, groups, aggregates, .. } => {
                 let below = ColumnNames::of(input);
                 let groups = groups.iter().map(|expr| name_of(expr, &below));
-                groups.chain(aggregates.iter().map(|call| shortened(show_aggregate(call, &below)))).collect()
+                groups.chain(aggregates.iter().map(|call| truncate_name(show_aggregate(call, &below)))).collect()
             }
             NodeKind::SetOp { left, .. } | NodeKind::Recursive { start: left, .. } => return ColumnNames::of(left),
             NodeKind::Append { inputs, .. } | NodeKind::MergeAppend { inputs, .. } => {
@@ -103,13 +103,13 @@ impl ColumnNames {
 }
 
 fn name_of(expr: &Expr, below: &ColumnNames) -> String {
-    shortened(show(expr, below, &[]))
+    truncate_name(show(expr, below, &[]))
 }
 
-fn shortened(mut name: String) -> String {
-    meter::step(name.len() / 16);
-    if name.len() > MAX_NAME {
-        name.truncate(name.floor_char_boundary(MAX_NAME));
+fn truncate_name(mut name: String) -> String {
+    meter::spend_or_unwind(name.len() / 16);
+    if name.len() > MAX_COLUMN_NAME_LENGTH {
+        name.truncate(name.floor_char_boundary(MAX_COLUMN_NAME_LENGTH));
         name.push_str("...");
     }
     name
@@ -129,7 +129,7 @@ pub(super) fn show_index_condition(scan: &Scan, known: &ColumnNames, outer: &[Co
     let prefix = scan.alias.as_ref().map(|alias| format!("{alias}.")).unwrap_or_default();
     let names = index.keys().map(|(key, expression)| match (scan.table.column(key.column), expression) {
         (Some(column), _) => format!("{prefix}{}", column.name),
-        (None, expression) => expression.map_or("?", |key| key.sql.written()).to_owned(),
+        (None, expression) => expression.map_or("?", |key| key.sql.original_text()).to_owned(),
     });
     let names: Vec<String> = names.collect();
     let spans: Vec<String> = scan.spans.iter().map(|span| show_span(span, &names, known, outer)).collect();
@@ -185,18 +185,18 @@ pub(in crate::plan) fn show(expr: &Expr, names: &ColumnNames, outer: &[ColumnNam
         Expr::Not(input) => format!("(NOT {})", sub(input)),
         Expr::And(parts) => format!("({})", parts.iter().map(sub).collect::<Vec<_>>().join(" AND ")),
         Expr::Or(parts) => format!("({})", parts.iter().map(sub).collect::<Vec<_>>().join(" OR ")),
-        Expr::IsNull { input, negated } => format!("({} IS {}NULL)", sub(input), not(*negated)),
+        Expr::IsNull { input, negated } => format!("({} IS {}NULL)", sub(input), not_keyword(*negated)),
         Expr::IsTruth { input, value, negated } => {
             let value = match value {
                 Some(true) => "TRUE",
                 Some(false) => "FALSE",
                 None => "UNKNOWN",
             };
-            format!("({} IS {}{value})", sub(input), not(*negated))
+            format!("({} IS {}{value})", sub(input), not_keyword(*negated))
         }
         Expr::Compare { op, left, right } => format!("({} {} {})", sub(left), op.symbol(), sub(right)),
         Expr::Distinct { left, right, negated } => {
-            format!("({} IS {}DISTINCT FROM {})", sub(left), not(*negated), sub(right))
+            format!("({} IS {}DISTINCT FROM {})", sub(left), not_keyword(*negated), sub(right))
         }
         Expr::Binary { op, left, right, .. } => format!("({} {} {})", sub(left), op.symbol(), sub(right)),
         Expr::Checked { input, ty, .. } => format!("({})::{ty}", sub(input)),
@@ -210,7 +210,7 @@ pub(in crate::plan) fn show(expr: &Expr, names: &ColumnNames, outer: &[ColumnNam
             format!("({} {}~{star} {})", sub(input), if *negated { "!" } else { "" }, sub(pattern))
         }
         Expr::InList { input, list: values, negated } => {
-            format!("({} {}IN ({}))", sub(input), not(*negated), list(values))
+            format!("({} {}IN ({}))", sub(input), not_keyword(*negated), list(values))
         }
         Expr::Quantified { op, left, array, all } => {
             format!("({} {} {} ({}))", sub(left), op.symbol(), if *all { "ALL" } else { "ANY" }, sub(array))
@@ -234,7 +234,7 @@ pub(in crate::plan) fn show(expr: &Expr, names: &ColumnNames, outer: &[ColumnNam
     }
 }
 
-fn not(negated: bool) -> &'static str {
+fn not_keyword(negated: bool) -> &'static str {
     if negated { "NOT " } else { "" }
 }
 

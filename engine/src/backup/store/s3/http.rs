@@ -1,7 +1,7 @@
 //! A small HTTP/1 client that retries while the service is unreachable or busy. Every request of a backup can be
 //! repeated.
 
-use crate::backup::store::objects::{MAX_BYTES, TransientError};
+use crate::backup::store::objects::{MAX_OBJECT_BYTES, TransientError};
 use async_trait::async_trait;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::client::conn::http1::{SendRequest, handshake};
@@ -14,7 +14,7 @@ use object_store::client::{
     HttpService,
 };
 use parking_lot::Mutex;
-use quorate_net::trust::{Trust, system_bundle};
+use quorate_net::trust::{ServerCertPolicy, system_ca_bundle};
 use quorate_net::{Backoff, Runtime};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -33,8 +33,8 @@ const HTTP_TIMEOUT: Duration = Duration::from_secs(120);
 const RETRY_TIMEOUT: Duration = Duration::from_secs(300);
 /// How long a request is retried before that, when the address may be wrong: if the service is busy, and if it is
 /// unreachable.
-const FIRST_RETRY_TIMEOUT: (Duration, Duration) = (Duration::from_secs(20), Duration::from_secs(1));
-const PAUSES: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
+const INITIAL_RETRY_TIMEOUTS: (Duration, Duration) = (Duration::from_secs(20), Duration::from_secs(1));
+const RETRY_BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(5));
 
 /// Sends each request over a connection that is idle, or over a new one.
 #[derive(Clone, Debug)]
@@ -58,14 +58,14 @@ impl HttpConnector for S3Connector {
 #[async_trait]
 impl HttpService for S3Connector {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
-        let (began, mut pauses) = (self.runtime.now(), PAUSES);
+        let (began, mut pauses) = (self.runtime.now(), RETRY_BACKOFF);
         loop {
             let outcome = self.send(request.clone()).await;
             let has_worked = self.has_worked.load(Ordering::Relaxed);
             let (complaint, first_timeout) = match &outcome {
-                Ok(response) if !is_passing(response.status()) => (None, Duration::ZERO),
-                Ok(response) => (Some(format!("the service answers {}", response.status())), FIRST_RETRY_TIMEOUT.0),
-                Err(error) => (Some(format!("the service cannot be reached: {error}")), FIRST_RETRY_TIMEOUT.1),
+                Ok(response) if !is_transient_status(response.status()) => (None, Duration::ZERO),
+                Ok(response) => (Some(format!("the service answers {}", response.status())), INITIAL_RETRY_TIMEOUTS.0),
+                Err(error) => (Some(format!("the service cannot be reached: {error}")), INITIAL_RETRY_TIMEOUTS.1),
             };
             let timeout = if has_worked { RETRY_TIMEOUT } else { first_timeout };
             let Some(complaint) = complaint.as_ref().filter(|_| self.runtime.now() - began < timeout) else {
@@ -82,7 +82,7 @@ impl HttpService for S3Connector {
 }
 
 /// Whether the same request may succeed later.
-fn is_passing(status: StatusCode) -> bool {
+fn is_transient_status(status: StatusCode) -> bool {
     status.is_server_error() && status != StatusCode::NOT_IMPLEMENTED
         || [StatusCode::TOO_MANY_REQUESTS, StatusCode::REQUEST_TIMEOUT].contains(&status)
 }
@@ -99,7 +99,7 @@ impl S3Connector {
             Some(sender) => sender,
             None => self.runtime.timeout(CONNECT_TIMEOUT, self.dial(&uri)).await.ok_or(io::ErrorKind::TimedOut)??,
         };
-        let response = self.runtime.timeout(HTTP_TIMEOUT, exchange(&mut sender, request)).await;
+        let response = self.runtime.timeout(HTTP_TIMEOUT, send_and_receive(&mut sender, request)).await;
         let response = response.ok_or(io::ErrorKind::TimedOut)??;
         self.idle.lock().push((origin, sender));
         Ok(response)
@@ -118,22 +118,22 @@ impl S3Connector {
         let socket = TcpStream::connect((host, uri.port_u16().unwrap_or(if is_secure { 443 } else { 80 }))).await?;
         socket.set_nodelay(true)?;
         if !is_secure {
-            return self.speak(socket).await;
+            return self.http_handshake(socket).await;
         }
         let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
-        let config = self.trust()?.into_config(rustls::DEFAULT_VERSIONS).map_err(io::Error::other)?;
-        self.speak(TlsConnector::from(Arc::new(config)).connect(name, socket).await?).await
+        let config = self.trusted_roots()?.into_config(rustls::DEFAULT_VERSIONS).map_err(io::Error::other)?;
+        self.http_handshake(TlsConnector::from(Arc::new(config)).connect(name, socket).await?).await
     }
 
     /// The certificates of the store's options, or else the system's.
-    fn trust(&self) -> io::Result<Trust> {
-        let of_system = || system_bundle().and_then(|file| std::fs::read(file).ok());
+    fn trusted_roots(&self) -> io::Result<ServerCertPolicy> {
+        let of_system = || system_ca_bundle().and_then(|file| std::fs::read(file).ok());
         let pem = self.certificate.clone().map(String::into_bytes).or_else(of_system).unwrap_or_default();
-        Trust::of(CertificateDer::pem_slice_iter(&pem).flatten().collect())
+        ServerCertPolicy::from_certificates(CertificateDer::pem_slice_iter(&pem).flatten().collect())
             .ok_or_else(|| io::Error::other("no certificate of an authority was given, or found on this machine"))
     }
 
-    async fn speak(
+    async fn http_handshake(
         &self,
         socket: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     ) -> io::Result<SendRequest<HttpRequestBody>> {
@@ -153,13 +153,16 @@ fn authority(uri: &Uri) -> &str {
     uri.authority().map_or("", |it| it.as_str().strip_suffix(usual).unwrap_or(it.as_str()))
 }
 
-async fn exchange(sender: &mut SendRequest<HttpRequestBody>, mut request: HttpRequest) -> io::Result<HttpResponse> {
+async fn send_and_receive(
+    sender: &mut SendRequest<HttpRequestBody>,
+    mut request: HttpRequest,
+) -> io::Result<HttpResponse> {
     let host = HeaderValue::from_str(authority(request.uri())).map_err(io::Error::other)?;
     request.headers_mut().insert(HOST, host);
     *request.uri_mut() = request.uri().path_and_query().cloned().map(Uri::from).unwrap_or_default();
     sender.ready().await.map_err(io::Error::other)?;
     let (mut head, body) = sender.send_request(request).await.map_err(io::Error::other)?.into_parts();
-    let bytes = Limited::new(body, MAX_BYTES).collect().await.map_err(io::Error::other)?.to_bytes();
+    let bytes = Limited::new(body, MAX_OBJECT_BYTES).collect().await.map_err(io::Error::other)?.to_bytes();
     // AWS reports an upload that has stalled in this way.
     if head.status == StatusCode::BAD_REQUEST && String::from_utf8_lossy(&bytes).contains("<Code>RequestTimeout<") {
         head.status = StatusCode::REQUEST_TIMEOUT;

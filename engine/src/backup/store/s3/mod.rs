@@ -5,7 +5,9 @@
 
 mod http;
 
-use super::objects::{HEADER, ObjectBackend, StoreOperation, TransientError, invalid, no_credentials};
+use super::objects::{
+    HEADER_OBJECT_NAME, ObjectBackend, StoreOperation, TransientError, invalid_store_error, no_credentials_error,
+};
 use crate::error::Result;
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -15,40 +17,40 @@ use object_store::aws::{AmazonS3, AmazonS3Builder, Checksum};
 use object_store::path::Path;
 use object_store::{ObjectStore, ObjectStoreExt, PutMode, RetryConfig};
 use quorate_net::Runtime;
-use quorate_planner::parser::maintenance::{S3Credentials, StoreSpec};
+use quorate_planner::parser::maintenance::{BackupStoreSpec, S3Credentials};
 use rustls::pki_types::ServerName;
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::OnceCell;
 
 /// Maximum characters of a service's error text that a message repeats.
-const MAX_COMPLAINT: usize = 700;
+const MAX_ERROR_TEXT_CHARS: usize = 700;
 
 pub(in crate::backup) struct S3Store {
     /// The client that puts the bucket in the path of each request.
-    by_path: Bucket,
+    by_path: BucketClients,
     /// A client without the bucket in the path, if the endpoint's name begins with the bucket's. That may be chance, so
     /// the service is probed.
-    by_host: Option<Bucket>,
+    by_host: Option<BucketClients>,
     is_by_host: OnceCell<bool>,
     prefix: String,
     trouble: TransientError,
 }
 
 /// Two clients for a bucket: Object Lock refuses objects without a checksum, and some services refuse those with one.
-struct Bucket {
+struct BucketClients {
     plain: AmazonS3,
     summing: AmazonS3,
     refuses_sums: AtomicBool,
 }
 
-impl Bucket {
-    fn new(builder: AmazonS3Builder) -> Result<Bucket> {
+impl BucketClients {
+    fn new(builder: AmazonS3Builder) -> Result<BucketClients> {
         let build = |builder: AmazonS3Builder| {
-            builder.build().map_err(|error| invalid(format!("the S3 store cannot be used: {error}")))
+            builder.build().map_err(|error| invalid_store_error(format!("the S3 store cannot be used: {error}")))
         };
         let summing = build(builder.clone().with_checksum_algorithm(Checksum::SHA256))?;
-        Ok(Bucket { plain: build(builder)?, summing, refuses_sums: AtomicBool::new(false) })
+        Ok(BucketClients { plain: build(builder)?, summing, refuses_sums: AtomicBool::new(false) })
     }
 
     async fn put(&self, path: &Path, data: Bytes, mode: PutMode) -> object_store::Result<()> {
@@ -72,37 +74,44 @@ fn is_unknown_header(error: &object_store::Error) -> bool {
 }
 
 impl S3Store {
-    pub(in crate::backup) fn new(spec: &StoreSpec, bucket: &str, prefix: &str, runtime: &Runtime) -> Result<S3Store> {
+    pub(in crate::backup) fn new(
+        spec: &BackupStoreSpec,
+        bucket: &str,
+        prefix: &str,
+        runtime: &Runtime,
+    ) -> Result<S3Store> {
         let trouble = TransientError::default();
         let connector = S3Connector::new(runtime, spec.certificate.clone(), trouble.clone());
         let retry = RetryConfig { max_retries: 0, ..RetryConfig::default() };
         let mut builder = AmazonS3Builder::new().with_bucket_name(bucket).with_retry(retry);
         builder = builder.with_http_connector(connector).with_disable_bulk_delete(true);
         if let Some(endpoint) = &spec.endpoint {
-            builder = builder.with_endpoint(address(endpoint)?).with_allow_http(true);
+            builder = builder.with_endpoint(validate_endpoint(endpoint)?).with_allow_http(true);
         }
         if let Some(region) = &spec.region {
             if !region.chars().all(|c| c.is_ascii_alphanumeric() || c == '-') {
-                return Err(invalid(format!("\"{region}\" is no region")));
+                return Err(invalid_store_error(format!("\"{region}\" is no region")));
             }
             builder = builder.with_region(region);
         }
-        builder = match spec.credentials.as_ref().ok_or_else(no_credentials)? {
+        builder = match spec.credentials.as_ref().ok_or_else(no_credentials_error)? {
             S3Credentials::Keys { user, password, token } => {
                 // These values are sent in headers.
                 if !token.iter().map(|token| &token.0).chain([user]).all(|it| it.chars().all(|c| c.is_ascii_graphic()))
                 {
-                    return Err(invalid("the key id or token of an S3 store has a blank or an unprintable character"));
+                    return Err(invalid_store_error(
+                        "the key id or token of an S3 store has a blank or an unprintable character",
+                    ));
                 }
                 let builder = builder.with_access_key_id(user).with_secret_access_key(&password.0);
                 token.iter().fold(builder, |builder, token| builder.with_token(&token.0))
             }
-            S3Credentials::Instance(Some(service)) => builder.with_metadata_endpoint(address(service)?),
+            S3Credentials::Instance(Some(service)) => builder.with_metadata_endpoint(validate_endpoint(service)?),
             S3Credentials::Instance(None) => builder,
         };
         let has_bucket = spec.endpoint.as_ref().is_some_and(|endpoint| endpoint.contains(&format!("://{bucket}.")));
-        let by_host = has_bucket.then(|| Bucket::new(builder.clone().with_virtual_hosted_style_request(true)));
-        let (by_path, by_host) = (Bucket::new(builder)?, by_host.transpose()?);
+        let by_host = has_bucket.then(|| BucketClients::new(builder.clone().with_virtual_hosted_style_request(true)));
+        let (by_path, by_host) = (BucketClients::new(builder)?, by_host.transpose()?);
         Ok(S3Store { by_path, by_host, is_by_host: OnceCell::new(), prefix: prefix.to_owned(), trouble })
     }
 
@@ -110,7 +119,7 @@ impl S3Store {
         Ok(Path::parse(format!("{}/{name}", self.prefix).trim_matches('/'))?)
     }
 
-    async fn bucket(&self) -> object_store::Result<&Bucket> {
+    async fn bucket(&self) -> object_store::Result<&BucketClients> {
         let Some(by_host) = &self.by_host else { return Ok(&self.by_path) };
         let is_by_host = self.is_by_host.get_or_try_init(|| async {
             match self.by_path.plain.list_with_delimiter(Some(&self.path("")?)).await {
@@ -128,13 +137,15 @@ impl S3Store {
         let (bucket, path) = (self.bucket().await?, self.path(name)?);
         match verb {
             StoreOperation::Get => bucket.plain.get(&path).await?.bytes().await.map(Some),
-            StoreOperation::Put if name == HEADER => match bucket.put(&path, data.clone(), PutMode::Create).await {
-                Ok(()) | Err(object_store::Error::AlreadyExists { .. }) => Ok(None),
-                Err(error) if is_unknown_header(&error) => {
-                    bucket.put(&path, data, PutMode::Overwrite).await.map(|()| None)
+            StoreOperation::Put if name == HEADER_OBJECT_NAME => {
+                match bucket.put(&path, data.clone(), PutMode::Create).await {
+                    Ok(()) | Err(object_store::Error::AlreadyExists { .. }) => Ok(None),
+                    Err(error) if is_unknown_header(&error) => {
+                        bucket.put(&path, data, PutMode::Overwrite).await.map(|()| None)
+                    }
+                    Err(error) => Err(error),
                 }
-                Err(error) => Err(error),
-            },
+            }
             StoreOperation::Put => bucket.put(&path, data, PutMode::Overwrite).await.map(|()| None),
             StoreOperation::Delete => bucket.plain.delete(&path).await.map(|()| None),
             StoreOperation::List => {
@@ -157,7 +168,7 @@ impl ObjectBackend for S3Store {
             {
                 Ok(None)
             }
-            Err(error) => Err(io::Error::other(complaint(&error.to_string()))),
+            Err(error) => Err(io::Error::other(service_error_summary(&error.to_string()))),
         }
     }
 
@@ -167,16 +178,16 @@ impl ObjectBackend for S3Store {
 }
 
 /// The code and message of the service's answer, if there is one.
-fn complaint(text: &str) -> String {
+fn service_error_summary(text: &str) -> String {
     let field = |name: &str| Some(text.split_once(&format!("<{name}>"))?.1.split_once('<')?.0);
     let said =
         field("Code").map(|code| format!("the service answered {code}: {}", field("Message").unwrap_or_default()));
     let said = said.or_else(|| Some(format!("the service cannot be reached: {}", text.split_once("HTTP error: ")?.1)));
-    said.as_deref().unwrap_or(text).chars().take(MAX_COMPLAINT).collect()
+    said.as_deref().unwrap_or(text).chars().take(MAX_ERROR_TEXT_CHARS).collect()
 }
 
 /// Checks that an endpoint is a plain HTTP address.
-fn address(text: &str) -> Result<&str> {
+fn validate_endpoint(text: &str) -> Result<&str> {
     let is_plain = |uri: Uri| {
         let has_port = uri.authority().is_some_and(|it| it.as_str() == it.host() || it.port_u16().is_some());
         let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
@@ -185,5 +196,5 @@ fn address(text: &str) -> Result<&str> {
     if !text.contains(['@', '?', '#']) && text.parse().is_ok_and(is_plain) {
         return Ok(text.trim_end_matches('/'));
     }
-    Err(invalid("an endpoint is https://HOST[:PORT] or http://HOST[:PORT], without secrets or options"))
+    Err(invalid_store_error("an endpoint is https://HOST[:PORT] or http://HOST[:PORT], without secrets or options"))
 }

@@ -4,21 +4,21 @@
 use super::messages::{
     self, CandidateApplication, CandidateId, CandidateStatus, FormingReply, FormingRequest, JoinAccepted,
 };
-use super::{Forming, Heard, SURVEY_INTERVAL};
+use super::{Forming, ListedNodeReply, SURVEY_INTERVAL};
 use crate::error::{Error, Result};
 use crate::node::MemoryStorage;
 use crate::node::membership::identity_error;
 use crate::node::membership::rejoin::RejoinRecord;
 use crate::node::membership::version::StoredVersion;
 use crate::node::start::FIRST_NODE;
-use crate::node::start::storage::{ClusterFacts, MemberAddresses, NodeHome};
+use crate::node::start::storage::{CachedClusterInfo, MemberAddresses, NodeMetadataStore};
 use async_trait::async_trait;
 use bincode::{Decode, Encode};
 use bytes::Bytes;
-use quorate_net::secret::SecretServer;
+use quorate_net::secret::SharedSecretServer;
 use quorate_net::{Identity, NodeKey};
 use quorate_storage::mutation::planted;
-use quorate_storage::version::NEWEST;
+use quorate_storage::version::NEWEST_VERSION;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,7 +31,7 @@ const QUEUE_CAPACITY: usize = 16;
 
 /// A directory's record of the time before it belonged to a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub(in crate::node) struct Candidacy {
+pub(in crate::node) struct CandidacyRecord {
     pub(super) ticket: CandidateId,
     pub(super) stage: CandidacyStage,
 }
@@ -53,12 +53,12 @@ pub(super) enum CandidacyStage {
     },
 }
 
-impl Candidacy {
-    pub(super) fn consents(&self) -> bool {
+impl CandidacyRecord {
+    pub(super) fn has_consented(&self) -> bool {
         matches!(self.stage, CandidacyStage::Consents { .. })
     }
 
-    pub(super) fn founds(&self) -> bool {
+    pub(super) fn is_founder(&self) -> bool {
         matches!(self.stage, CandidacyStage::Founds { .. })
     }
 
@@ -88,28 +88,28 @@ impl Candidacy {
 }
 
 /// The facts that a candidate tells the member which admits it; see [`CandidateApplication`].
-pub(super) struct Applicant {
+pub(super) struct CandidateProfile {
     pub(super) addresses: Vec<SocketAddr>,
     pub(super) name: Option<String>,
     pub(super) known: u16,
 }
 
-type Call = (FormingRequest, oneshot::Sender<FormingReply>);
+type PendingFormingRequest = (FormingRequest, oneshot::Sender<FormingReply>);
 
 /// The requests for the candidate's loop.
-pub(super) struct CandidateInbox(mpsc::Receiver<Call>);
+pub(super) struct CandidateInbox(mpsc::Receiver<PendingFormingRequest>);
 
-struct Forward(mpsc::Sender<Call>);
+struct CandidateInboxForwarder(mpsc::Sender<PendingFormingRequest>);
 
 impl CandidateInbox {
-    pub(super) fn new() -> (CandidateInbox, Arc<dyn SecretServer>) {
+    pub(super) fn new() -> (CandidateInbox, Arc<dyn SharedSecretServer>) {
         let (sender, receiver) = mpsc::channel(QUEUE_CAPACITY);
-        (CandidateInbox(receiver), Arc::new(Forward(sender)))
+        (CandidateInbox(receiver), Arc::new(CandidateInboxForwarder(sender)))
     }
 }
 
 #[async_trait]
-impl SecretServer for Forward {
+impl SharedSecretServer for CandidateInboxForwarder {
     async fn respond(&self, request: Bytes) -> Option<Bytes> {
         let (reply, answer) = oneshot::channel();
         self.0.send((messages::decode(&request)?, reply)).await.ok()?;
@@ -119,12 +119,17 @@ impl SecretServer for Forward {
 
 impl Forming {
     /// Returns once the directory has joined a cluster, or has noted that it founds one.
-    pub(super) async fn wait(&self, place: &NodeHome, mut inbox: CandidateInbox, applicant: &Applicant) -> Result<()> {
+    pub(super) async fn wait_to_join_or_found(
+        &self,
+        place: &NodeMetadataStore,
+        mut inbox: CandidateInbox,
+        applicant: &CandidateProfile,
+    ) -> Result<()> {
         let key = NodeKey::generate().map_err(identity_error)?;
         let draw = || CandidateId(self.runtime.random_u64());
         let mut candidacy =
-            place.candidacy()?.unwrap_or_else(|| Candidacy { ticket: draw(), stage: CandidacyStage::Free });
-        if planted("consent-not-durable") && candidacy.consents() {
+            place.candidacy()?.unwrap_or_else(|| CandidacyRecord { ticket: draw(), stage: CandidacyStage::Free });
+        if planted("consent-not-durable") && candidacy.has_consented() {
             candidacy.stage = CandidacyStage::Free;
         }
         loop {
@@ -138,22 +143,27 @@ impl Forming {
             });
             let welcome = tokio::select! {
                 biased;
-                founds = self.serve_inits(place, &mut inbox, &mut candidacy) => {
+                founds = self.serve_init_requests(place, &mut inbox, &mut candidacy) => {
                     founds?;
-                    return place.set_names(&MemberAddresses::from_iter(applicant.name.clone().map(|name| (FIRST_NODE.0, name))));
+                    return place.set_member_names(&MemberAddresses::from_iter(applicant.name.clone().map(|name| (FIRST_NODE.0, name))));
                 }
                 welcome = self.apply(&join) => welcome,
             };
             match welcome {
-                Some(welcome) => return settle(place, welcome, &key, applicant),
+                Some(welcome) => return persist_admission(place, welcome, &key, applicant),
                 None => candidacy.ticket = draw(),
             }
         }
     }
 
     /// Answers requests until one makes this node the founder. Each change is durable before its answer leaves.
-    async fn serve_inits(&self, place: &NodeHome, inbox: &mut CandidateInbox, candidacy: &mut Candidacy) -> Result<()> {
-        while !candidacy.founds() {
+    async fn serve_init_requests(
+        &self,
+        place: &NodeMetadataStore,
+        inbox: &mut CandidateInbox,
+        candidacy: &mut CandidacyRecord,
+    ) -> Result<()> {
+        while !candidacy.is_founder() {
             let (request, reply) = inbox.0.recv().await.ok_or_else(|| Error::internal("the lobby has closed"))?;
             if let Some(stage) = candidacy.next(request) {
                 candidacy.stage = stage;
@@ -169,13 +179,13 @@ impl Forming {
     async fn apply(&self, join: &FormingRequest) -> Option<JoinAccepted> {
         let mut told = String::new();
         loop {
-            let mut survey = self.survey().await;
-            let is_divided = super::init::check_one_cluster(&survey).is_err();
+            let mut survey = self.poll_listed_nodes().await;
+            let is_divided = super::init::check_single_cluster(&survey).is_err();
             for (name, heard) in &mut survey {
                 if is_divided || !matches!(heard, Ok(FormingReply::Member(_))) {
                     continue;
                 }
-                match self.ask(name, join, JOIN_TIMEOUT).await {
+                match self.call_listed_node(name, join, JOIN_TIMEOUT).await {
                     Ok(FormingReply::Welcome(welcome)) => return Some(welcome),
                     Ok(FormingReply::TicketUsed) => return None,
                     other => *heard = other,
@@ -192,7 +202,7 @@ impl Forming {
     }
 
     /// The state of a listed node, as words that follow its name.
-    pub(super) fn describe(&self, heard: &Heard) -> String {
+    pub(super) fn describe(&self, heard: &ListedNodeReply) -> String {
         match heard {
             Ok(FormingReply::Candidate(status)) if status.names != self.names => {
                 format!("has another list of members ({})", status.names.join(","))
@@ -218,28 +228,38 @@ impl Forming {
         &self,
         files: Arc<MemoryStorage>,
         name: String,
-        listen: &(dyn Fn(Arc<dyn SecretServer>) + Sync),
+        listen: &(dyn Fn(Arc<dyn SharedSecretServer>) + Sync),
     ) -> Result<u64> {
-        let place = NodeHome::Memory(files);
+        let place = NodeMetadataStore::Memory(files);
         if place.node()?.is_none() {
             let (inbox, responder) = CandidateInbox::new();
             listen(responder);
-            self.wait(&place, inbox, &Applicant { addresses: Vec::new(), name: Some(name), known: NEWEST }).await?;
+            self.wait_to_join_or_found(
+                &place,
+                inbox,
+                &CandidateProfile { addresses: Vec::new(), name: Some(name), known: NEWEST_VERSION },
+            )
+            .await?;
         }
         Ok(place.node()?.unwrap_or(FIRST_NODE).0)
     }
 }
 
 /// Stores an admission. The identity comes late: with it the node has joined, and must find all the rest.
-fn settle(place: &NodeHome, welcome: JoinAccepted, key: &NodeKey, applicant: &Applicant) -> Result<()> {
+fn persist_admission(
+    place: &NodeMetadataStore,
+    welcome: JoinAccepted,
+    key: &NodeKey,
+    applicant: &CandidateProfile,
+) -> Result<()> {
     let JoinAccepted { node, versions: (required, reached), members, mut names, former, credentials } = welcome;
     let name = credentials.as_ref().map(|credentials| credentials.cluster_name.clone());
     tracing::info!(node = node.0, cluster = name, "joined the cluster");
-    place.set_noted(&StoredVersion { reached, ..StoredVersion::joined(required) })?;
-    place.set_cluster(&ClusterFacts { name, listened: None, members })?;
+    place.set_stored_version(&StoredVersion { reached, ..StoredVersion::for_joiner(required) })?;
+    place.set_cluster_info(&CachedClusterInfo { name, listened: None, members })?;
     names.extend(applicant.name.clone().map(|name| (node.0, name)));
-    place.set_names(&names)?;
-    place.set_rejoin(&RejoinRecord::after(former))?;
+    place.set_member_names(&names)?;
+    place.set_rejoin_record(&RejoinRecord::replacing_members(former))?;
     if let Some(credentials) = credentials {
         let identity = Identity::from_pem(&credentials.certificate_pem, &key.pem(), &credentials.ca_pem);
         place.set_identity(&identity.map_err(identity_error)?)?;

@@ -1,7 +1,7 @@
 //! Creates a cluster by the three steps in [`super`]. An init keeps nothing: each round begins with a new survey.
 
 use super::messages::{CandidateId, CandidateStatus, FormingReply, FormingRequest, MemberStatus};
-use super::{Forming, Heard, REQUEST_TIMEOUT, SURVEY_INTERVAL};
+use super::{Forming, ListedNodeReply, REQUEST_TIMEOUT, SURVEY_INTERVAL};
 use crate::error::{Error, Result, SqlState};
 use quorate_exec::password;
 use quorate_storage::mutation::planted;
@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The least time that the listed nodes get to join a cluster which this init has created.
-const MIN_JOIN_TIME: Duration = Duration::from_secs(60);
+const MIN_JOIN_WAIT: Duration = Duration::from_secs(60);
 
 /// The result of [`MemberList::init`](super::MemberList::init).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,10 +22,10 @@ pub struct Formed {
 }
 
 /// The things that an init waits for, each a sentence about one node.
-type Obstacles = Vec<String>;
+type InitBlockers = Vec<String>;
 
 /// One run of `init`.
-struct Init<'a> {
+struct ClusterInitRun<'a> {
     forming: &'a Forming,
     id: u64,
     verifier: Option<String>,
@@ -49,18 +49,19 @@ impl Forming {
     ) -> Result<Formed> {
         let runtime = &self.runtime;
         let verifier = root_password.map(|given| password::verifier_of(given, runtime.random_bytes())).transpose()?;
-        let mut init = Init { forming: self, id: runtime.random_u64(), verifier, has_asked: false, creator: None };
+        let mut init =
+            ClusterInitRun { forming: self, id: runtime.random_u64(), verifier, has_asked: false, creator: None };
         let (began, mut limit, mut told) = (runtime.now(), wait, String::new());
         loop {
-            let (survey, had_asked) = (self.survey().await, init.has_asked);
-            check_one_cluster(&survey)?;
-            let obstacles = match init.round(&survey).await {
+            let (survey, had_asked) = (self.poll_listed_nodes().await, init.has_asked);
+            check_single_cluster(&survey)?;
+            let obstacles = match init.run_init_round(&survey).await {
                 Ok(formed) => return Ok(formed),
                 Err(obstacles) => obstacles.join("; "),
             };
             let waited = runtime.now() - began;
             if init.has_asked && !had_asked {
-                limit = limit.max(waited + MIN_JOIN_TIME);
+                limit = limit.max(waited + MIN_JOIN_WAIT);
             }
             if waited >= limit {
                 return Err(Error::new(SqlState::QUERY_CANCELED, format!("the cluster is not complete: {obstacles}"))
@@ -75,7 +76,7 @@ impl Forming {
     }
 }
 
-fn members<'a>(survey: &'a [(&'a str, Heard)]) -> impl Iterator<Item = (&'a str, &'a MemberStatus)> {
+fn members<'a>(survey: &'a [(&'a str, ListedNodeReply)]) -> impl Iterator<Item = (&'a str, &'a MemberStatus)> {
     survey.iter().filter_map(|(name, heard)| match heard {
         Ok(FormingReply::Member(status)) => Some((*name, status)),
         _ => None,
@@ -83,7 +84,7 @@ fn members<'a>(survey: &'a [(&'a str, Heard)]) -> impl Iterator<Item = (&'a str,
 }
 
 /// Fails if the list names members of two clusters, as it can after plain starts.
-pub(super) fn check_one_cluster(survey: &[(&str, Heard)]) -> Result<()> {
+pub(super) fn check_single_cluster(survey: &[(&str, ListedNodeReply)]) -> Result<()> {
     let Some((first, own)) = members(survey).next() else { return Ok(()) };
     let Some((other, _)) = members(survey).find(|(_, status)| status.cluster != own.cluster) else { return Ok(()) };
     let message = format!("{first} and {other} are in different clusters");
@@ -91,10 +92,13 @@ pub(super) fn check_one_cluster(survey: &[(&str, Heard)]) -> Result<()> {
         .with_hint("Correct the list, or empty the directories of the cluster that is not meant."))
 }
 
-impl Init<'_> {
-    async fn round(&mut self, survey: &[(&str, Heard)]) -> std::result::Result<Formed, Obstacles> {
+impl ClusterInitRun<'_> {
+    async fn run_init_round(
+        &mut self,
+        survey: &[(&str, ListedNodeReply)],
+    ) -> std::result::Result<Formed, InitBlockers> {
         if let Some((_, member)) = members(survey).next() {
-            return self.conclude(survey, member);
+            return self.result_for_existing_cluster(survey, member);
         }
         let candidates = self.candidates(survey)?;
         let (name, founder) = choose_founder(&candidates)?;
@@ -103,22 +107,26 @@ impl Init<'_> {
         }
         self.has_asked = true;
         let found = FormingRequest::Found { ticket: founder, init: self.id, verifier: self.verifier.clone() };
-        Err(vec![self.sentence(name, &self.forming.ask(name, &found, REQUEST_TIMEOUT).await)])
+        Err(vec![self.describe_node_state(name, &self.forming.call_listed_node(name, &found, REQUEST_TIMEOUT).await)])
     }
 
-    fn sentence(&self, name: &str, heard: &Heard) -> String {
+    fn describe_node_state(&self, name: &str, heard: &ListedNodeReply) -> String {
         format!("{name} {}", self.forming.describe(heard))
     }
 
     /// The result, given that a cluster exists. Its creator waits until it can lose a node.
-    fn conclude(&mut self, survey: &[(&str, Heard)], member: &MemberStatus) -> std::result::Result<Formed, Obstacles> {
+    fn result_for_existing_cluster(
+        &mut self,
+        survey: &[(&str, ListedNodeReply)],
+        member: &MemberStatus,
+    ) -> std::result::Result<Formed, InitBlockers> {
         self.creator = self.creator.or_else(|| members(survey).find_map(|(_, status)| status.init));
-        let obstacle = |(name, heard): &(&str, Heard)| match heard {
+        let obstacle = |(name, heard): &(&str, ListedNodeReply)| match heard {
             Ok(FormingReply::Member(status)) => (!status.is_replicated).then(|| format!("{name} copies its ranges")),
             Ok(FormingReply::Candidate(_)) => Some(format!("{name} has not joined yet")),
-            _ => Some(self.sentence(name, heard)),
+            _ => Some(self.describe_node_state(name, heard)),
         };
-        let obstacles: Obstacles = survey.iter().filter_map(obstacle).collect();
+        let obstacles: InitBlockers = survey.iter().filter_map(obstacle).collect();
         if self.has_asked && self.creator.is_none_or(|creator| creator == self.id) && !obstacles.is_empty() {
             return Err(obstacles);
         }
@@ -129,8 +137,8 @@ impl Init<'_> {
     /// All listed nodes, if they are different candidates with this list.
     fn candidates<'a>(
         &self,
-        survey: &'a [(&'a str, Heard)],
-    ) -> std::result::Result<Vec<(&'a str, &'a CandidateStatus)>, Obstacles> {
+        survey: &'a [(&'a str, ListedNodeReply)],
+    ) -> std::result::Result<Vec<(&'a str, &'a CandidateStatus)>, InitBlockers> {
         let (mut candidates, mut obstacles, mut seen) = (Vec::new(), Vec::new(), BTreeMap::new());
         for (name, heard) in survey {
             match heard {
@@ -142,7 +150,7 @@ impl Init<'_> {
                         None => candidates.push((*name, status)),
                     }
                 }
-                _ => obstacles.push(self.sentence(name, heard)),
+                _ => obstacles.push(self.describe_node_state(name, heard)),
             }
         }
         let suffice = obstacles.is_empty() || planted("majority-consents") && candidates.len() > obstacles.len();
@@ -154,11 +162,11 @@ impl Init<'_> {
         name: &str,
         ticket: CandidateId,
         founder: CandidateId,
-    ) -> std::result::Result<(), Obstacles> {
-        match self.forming.ask(name, &FormingRequest::Consent { ticket, founder }, REQUEST_TIMEOUT).await {
+    ) -> std::result::Result<(), InitBlockers> {
+        match self.forming.call_listed_node(name, &FormingRequest::Consent { ticket, founder }, REQUEST_TIMEOUT).await {
             Ok(FormingReply::Candidate(status)) if status.ticket == ticket && status.founder == Some(founder) => Ok(()),
             Ok(FormingReply::Candidate(_)) => Err(vec![format!("{name} has changed since it was asked")]),
-            heard => Err(vec![self.sentence(name, &heard)]),
+            heard => Err(vec![self.describe_node_state(name, &heard)]),
         }
     }
 }
@@ -166,7 +174,7 @@ impl Init<'_> {
 /// The founder that has consents already, and otherwise the first of the list.
 fn choose_founder<'a>(
     candidates: &[(&'a str, &CandidateStatus)],
-) -> std::result::Result<(&'a str, CandidateId), Obstacles> {
+) -> std::result::Result<(&'a str, CandidateId), InitBlockers> {
     let chosen = candidates.iter().find_map(|(_, status)| status.founder);
     let founder = candidates.iter().find(|(_, status)| chosen.is_none_or(|chosen| status.ticket == chosen));
     let founder = founder.map(|(name, status)| (*name, status.ticket));
@@ -178,6 +186,6 @@ fn choose_founder<'a>(
              node of that cluster is left)"
         )
     };
-    let obstacles: Obstacles = bound.map(obstacle).collect();
+    let obstacles: InitBlockers = bound.map(obstacle).collect();
     founder.filter(|_| obstacles.is_empty()).ok_or(obstacles)
 }

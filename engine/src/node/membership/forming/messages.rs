@@ -9,7 +9,7 @@ use quorate_storage::NodeId;
 use std::net::SocketAddr;
 
 /// Bound on the encoding of a message.
-const MAX_MESSAGE: usize = 4 << 20;
+const MAX_MESSAGE_BYTES: usize = 4 << 20;
 
 /// The random name of one empty directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
@@ -104,5 +104,5 @@ pub(super) fn encode<T: Encode>(message: &T) -> Bytes {
 }
 
 pub(super) fn decode<T: Decode<()>>(bytes: &[u8]) -> Option<T> {
-    codec::decode(bytes, MAX_MESSAGE).ok()
+    codec::decode(bytes, MAX_MESSAGE_BYTES).ok()
 }

@@ -30,18 +30,20 @@ mod init;
 mod member;
 mod messages;
 
-pub(in crate::node) use candidate::Candidacy;
+pub(in crate::node) use candidate::CandidacyRecord;
 pub use init::Formed;
 
 use crate::error::{Error, Result, SqlState};
-use crate::node::start::storage::NodeHome;
-use crate::node::start::{FIRST_NODE, identity, network_error, no_network};
+use crate::node::start::storage::NodeMetadataStore;
+use crate::node::start::{FIRST_NODE, identity, network_error, no_network_error};
 use crate::node::{Network, Node};
-use candidate::{Applicant, CandidateInbox};
+use candidate::{CandidateInbox, CandidateProfile};
 use futures::future::join_all;
 use messages::{FormingReply, FormingRequest};
 use quorate_net::Runtime;
-use quorate_net::secret::{SecretAcceptor, SecretCaller, SecretClient, SecretFile, SecretListener};
+use quorate_net::secret::{
+    SecretFile, SharedSecretAcceptor, SharedSecretCaller, SharedSecretClient, SharedSecretListener,
+};
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
@@ -49,9 +51,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The port of a listed node that names none.
-const USUAL_PORT: u16 = 7433;
+const DEFAULT_PEER_PORT: u16 = 7433;
 /// Maximum nodes in a list.
-const MAX_LIST: usize = 100;
+const MAX_LISTED_NODES: usize = 100;
 /// The pause between two surveys.
 const SURVEY_INTERVAL: Duration = Duration::from_millis(500);
 /// The time limit of a request that needs no transaction.
@@ -81,12 +83,13 @@ impl MemberList {
     /// # Errors
     /// A name is malformed, or the file cannot be used.
     pub fn new(names: impl IntoIterator<Item: AsRef<str>>, secret_file: impl Into<PathBuf>) -> Result<MemberList> {
-        let names = names.into_iter().map(|name| canonical(name.as_ref())).collect::<Result<BTreeSet<_>>>()?;
-        if !(1..=MAX_LIST).contains(&names.len()) {
-            return Err(misconfigured(format!("a list of members has 1 to {MAX_LIST} names")));
+        let names =
+            names.into_iter().map(|name| canonical_host_port(name.as_ref())).collect::<Result<BTreeSet<_>>>()?;
+        if !(1..=MAX_LISTED_NODES).contains(&names.len()) {
+            return Err(configuration_error(format!("a list of members has 1 to {MAX_LISTED_NODES} names")));
         }
         let secrets = SecretFile::open(secret_file).map_err(|error| {
-            misconfigured(error.to_string())
+            configuration_error(error.to_string())
                 .with_hint("It holds one secret a line; `quorate cluster secret` prints one.")
         })?;
         Ok(MemberList { names: names.into_iter().collect(), secrets, own_name: None })
@@ -95,7 +98,7 @@ impl MemberList {
     /// A new random secret, as a line for the file.
     #[must_use]
     pub fn new_secret() -> String {
-        SecretFile::draw(&Runtime::real())
+        SecretFile::generate_secret(&Runtime::real())
     }
 
     /// Sets the name of [`Node::known_as`] before the node joins. It takes the place of an earlier member with that name.
@@ -116,30 +119,31 @@ impl MemberList {
         wait: Duration,
         report: &(dyn Fn(&str) + Sync),
     ) -> Result<Formed> {
-        self.forming(&Runtime::real()).init(root_password, wait, report).await
+        self.to_forming(&Runtime::real()).init(root_password, wait, report).await
     }
 
-    fn forming(&self, runtime: &Runtime) -> Forming {
-        let caller = Arc::new(SecretCaller::new(self.secrets.clone(), runtime.clone()));
+    fn to_forming(&self, runtime: &Runtime) -> Forming {
+        let caller = Arc::new(SharedSecretCaller::new(self.secrets.clone(), runtime.clone()));
         Forming::new(self.names.clone(), caller, runtime.clone())
     }
 }
 
 /// `HOST:PORT` in one spelling, so that lists can be compared.
-fn canonical(text: &str) -> Result<String> {
+fn canonical_host_port(text: &str) -> Result<String> {
     let text = text.trim();
-    let address = text.trim_matches(['[', ']']).parse().map(|ip: IpAddr| SocketAddr::new(ip, USUAL_PORT));
-    let (host, port) = text.split_once(':').map_or((text, Some(USUAL_PORT)), |(host, port)| (host, port.parse().ok()));
+    let address = text.trim_matches(['[', ']']).parse().map(|ip: IpAddr| SocketAddr::new(ip, DEFAULT_PEER_PORT));
+    let (host, port) =
+        text.split_once(':').map_or((text, Some(DEFAULT_PEER_PORT)), |(host, port)| (host, port.parse().ok()));
     let is_host = (1..=253).contains(&host.len())
         && host.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte));
     match (address.or_else(|_| text.parse()), port) {
         (Ok(address), _) if address.port() != 0 => Ok(address.to_string()),
         (Err(_), Some(port @ 1..)) if is_host => Ok(format!("{}:{port}", host.to_ascii_lowercase())),
-        _ => Err(misconfigured(format!("the member \"{text}\" is not of the form HOST or HOST:PORT"))),
+        _ => Err(configuration_error(format!("the member \"{text}\" is not of the form HOST or HOST:PORT"))),
     }
 }
 
-fn misconfigured(message: impl Into<String>) -> Error {
+fn configuration_error(message: impl Into<String>) -> Error {
     Error::new(SqlState::CONFIG_FILE_ERROR, message.into())
 }
 
@@ -148,21 +152,21 @@ fn misconfigured(message: impl Into<String>) -> Error {
 #[derive(Clone)]
 pub struct Forming {
     names: Vec<String>,
-    caller: Arc<dyn SecretClient>,
+    caller: Arc<dyn SharedSecretClient>,
     runtime: Runtime,
 }
 
 /// The answer of a listed node, or the reason why there is none, as words that follow its name.
-type Heard = std::result::Result<FormingReply, String>;
+type ListedNodeReply = std::result::Result<FormingReply, String>;
 
 impl Forming {
     /// `names` are sorted.
     #[must_use]
-    pub fn new(names: Vec<String>, caller: Arc<dyn SecretClient>, runtime: Runtime) -> Forming {
+    pub fn new(names: Vec<String>, caller: Arc<dyn SharedSecretClient>, runtime: Runtime) -> Forming {
         Forming { names, caller, runtime }
     }
 
-    async fn ask(&self, name: &str, request: &FormingRequest, deadline: Duration) -> Heard {
+    async fn call_listed_node(&self, name: &str, request: &FormingRequest, deadline: Duration) -> ListedNodeReply {
         let answer = self.caller.call(name, messages::encode(request), deadline).await;
         match messages::decode(&answer.map_err(|error| error.to_string())?) {
             Some(FormingReply::Refused(reason)) => Err(format!("refuses: {reason}")),
@@ -171,19 +175,21 @@ impl Forming {
     }
 
     /// The status of each listed node.
-    async fn survey(&self) -> Vec<(&str, Heard)> {
-        let answers =
-            join_all(self.names.iter().map(|name| self.ask(name, &FormingRequest::Status, REQUEST_TIMEOUT))).await;
+    async fn poll_listed_nodes(&self) -> Vec<(&str, ListedNodeReply)> {
+        let answers = join_all(
+            self.names.iter().map(|name| self.call_listed_node(name, &FormingRequest::Status, REQUEST_TIMEOUT)),
+        )
+        .await;
         self.names.iter().map(String::as_str).zip(answers).collect()
     }
 }
 
 /// The first step of a start without a token. With a list, an empty node waits here until it has joined a cluster or is to found one.
 #[crate::boxed]
-pub(in crate::node) async fn prepare(
+pub(in crate::node) async fn prepare_formation(
     list: Option<&MemberList>,
     network: Option<&Network>,
-    place: &NodeHome,
+    place: &NodeMetadataStore,
     release: u16,
     runtime: &Runtime,
 ) -> Result<()> {
@@ -192,54 +198,57 @@ pub(in crate::node) async fn prepare(
     }
     let (candidacy, node, identity) = (place.candidacy()?, place.node()?, place.identity()?);
     let is_member = identity.as_ref().is_some_and(|identity| node.is_some() || identity.node() != FIRST_NODE.0);
-    if is_member || candidacy.as_ref().is_some_and(Candidacy::founds) {
+    if is_member || candidacy.as_ref().is_some_and(CandidacyRecord::is_founder) {
         return Ok(());
     }
     let Some(list) = list else {
-        if candidacy.as_ref().is_some_and(Candidacy::consents) {
+        if candidacy.as_ref().is_some_and(CandidacyRecord::has_consented) {
             let hint = "Start it with --members and --cluster-secret, or empty it.";
-            return Err(misconfigured("the data directory waits for the cluster of an init").with_hint(hint));
+            return Err(configuration_error("the data directory waits for the cluster of an init").with_hint(hint));
         }
         return Ok(());
     };
     if node.is_some() || identity.is_some() {
         let hint = "Use an empty directory, or start this one once without --members to make it a cluster.";
-        return Err(misconfigured("the data directory holds a database that is in no cluster").with_hint(hint));
+        return Err(configuration_error("the data directory holds a database that is in no cluster").with_hint(hint));
     }
-    let network = network.ok_or_else(no_network)?;
-    check_advertised(network, &list.names)?;
+    let network = network.ok_or_else(no_network_error)?;
+    check_advertised_address(network, &list.names)?;
     let addresses = identity::addresses_to_join(network, &list.names)?;
-    let applicant = Applicant { addresses, name: list.own_name.clone(), known: release };
+    let applicant = CandidateProfile { addresses, name: list.own_name.clone(), known: release };
     let (inbox, responder) = CandidateInbox::new();
-    let lobby =
-        SecretListener::bind(network.listen, SecretAcceptor::new(list.secrets.clone(), responder), runtime.clone());
+    let lobby = SharedSecretListener::bind(
+        network.listen,
+        SharedSecretAcceptor::new(list.secrets.clone(), responder),
+        runtime.clone(),
+    );
     let lobby = lobby.map_err(|error| network_error(network.listen, &error))?;
-    let outcome = list.forming(runtime).wait(place, inbox, &applicant).await;
+    let outcome = list.to_forming(runtime).wait_to_join_or_found(place, inbox, &applicant).await;
     lobby.close().await;
     outcome
 }
 
 /// Fails if the list has names of machines, and the node would announce an address that means another node on each of them.
-fn check_advertised(network: &Network, names: &[String]) -> Result<()> {
+fn check_advertised_address(network: &Network, names: &[String]) -> Result<()> {
     let own = network.listen;
     let is_unreachable = network.advertise.is_empty() && (own.ip().is_loopback() || own.ip().is_unspecified());
     let is_machine = |name: &String| name.parse::<SocketAddr>().is_err() && !name.starts_with("localhost:");
     if is_unreachable && names.iter().any(is_machine) {
         let hint = "Say where they can: start it with --advertise HOST.";
-        return Err(misconfigured(format!("the other nodes cannot reach this one at {own}")).with_hint(hint));
+        return Err(configuration_error(format!("the other nodes cannot reach this one at {own}")).with_hint(hint));
     }
     Ok(())
 }
 
 /// The last step of a start: the founder gives `root` its password, and a node with a list begins to admit candidates.
 #[crate::boxed]
-pub(in crate::node) async fn complete(list: Option<&MemberList>, node: &Node) -> Result<()> {
+pub(in crate::node) async fn complete_formation(list: Option<&MemberList>, node: &Node) -> Result<()> {
     if node.inner.running.transport.is_none() {
         return Ok(());
     }
     let responder = member::responder(node, list.map_or(0, |list| list.names.len())).await?;
     if let Some(list) = list {
-        node.inner.membership.reception.get_or_init(|| SecretAcceptor::new(list.secrets.clone(), responder));
+        node.inner.membership.reception.get_or_init(|| SharedSecretAcceptor::new(list.secrets.clone(), responder));
     }
     Ok(())
 }
@@ -260,7 +269,7 @@ mod tests {
         ] {
             let advertise = advertise.into_iter().map(|text: &str| text.parse::<SocketAddr>().unwrap()).collect();
             let network = Network { listen: listen.parse().unwrap(), advertise };
-            assert_eq!(check_advertised(&network, &[name.to_owned()]).is_ok(), is_allowed, "{listen} {name}");
+            assert_eq!(check_advertised_address(&network, &[name.to_owned()]).is_ok(), is_allowed, "{listen} {name}");
         }
     }
 
@@ -274,10 +283,10 @@ mod tests {
             ("[::1]", "[::1]:7433"),
             ("[::1]:9", "[::1]:9"),
         ] {
-            assert_eq!(canonical(given).unwrap(), spelled);
+            assert_eq!(canonical_host_port(given).unwrap(), spelled);
         }
         for wrong in ["", ":9", "db:", "db:0", "10.0.0.1:0", "db:x", "a b", "db:65536"] {
-            assert!(canonical(wrong).is_err(), "{wrong}");
+            assert!(canonical_host_port(wrong).is_err(), "{wrong}");
         }
     }
 }

@@ -3,12 +3,12 @@
 use super::super::cuts::SplitPoints;
 use quorate_storage::{NodeId, Span};
 use quorate_txn::footprint::RangeFootprint;
-use quorate_types::row::TableKey;
+use quorate_types::row::TableKeyPrefix;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 fn key(storage: u32, index: u32, columns: &[u16]) -> Vec<u8> {
-    TableKey::prefix(storage, index).into_iter().chain(columns.iter().flat_map(|it| it.to_be_bytes())).collect()
+    TableKeyPrefix::prefix(storage, index).into_iter().chain(columns.iter().flat_map(|it| it.to_be_bytes())).collect()
 }
 
 fn row(table: u32, id: u16) -> Vec<u8> {
@@ -25,16 +25,16 @@ fn transaction(gateway: u16, reads: Vec<Vec<u8>>, mut writes: Vec<Vec<u8>>) -> R
 fn cuts(make: impl Fn(u16, &mut dyn FnMut() -> u16) -> RangeFootprint) -> SplitPoints {
     let mut rng = StdRng::seed_from_u64(1);
     let sample = Vec::from_iter((0..1_000).map(|number| make(number, &mut || rng.random_range(0..1_000))));
-    SplitPoints::of(&sample, &Span::new([0x10], [0xff]), 20, true, &|_| 0)
+    SplitPoints::from_sample(&sample, &Span::new([0x10], [0xff]), 20, true, &|_| 0)
 }
 
 #[test]
 fn independent_rows_are_cut_by_their_load_only_on_request() {
     let cuts = cuts(|_, any| transaction(any() % 9, vec![row(7, (any() / 10).pow(2))], vec![]));
-    assert!(cuts.due.is_empty() && cuts.is_divisible());
-    let halves = cuts.for_pieces(2);
+    assert!(cuts.due.is_empty() && cuts.is_splittable());
+    let halves = cuts.split_keys_for_pieces(2);
     assert!(halves.len() == 1 && (row(7, 45 * 45)..row(7, 55 * 55)).contains(&halves[0]), "{halves:?}");
-    assert_eq!(cuts.for_pieces(12).len(), 11);
+    assert_eq!(cuts.split_keys_for_pieces(12).len(), 11);
 }
 
 #[test]
@@ -44,7 +44,7 @@ fn reads_of_other_tables_do_not_make_a_cut_look_crossed() {
         let writes = vec![if number % 5 == 0 { row(7 + 2 * u32::from(number % 2), any()) } else { own.clone() }];
         transaction(any() % 9, vec![row(7, any()), own, row(9, any())], writes)
     });
-    assert!(cuts.due.is_empty() && cuts.is_divisible());
+    assert!(cuts.due.is_empty() && cuts.is_splittable());
 }
 
 #[test]
@@ -55,13 +55,13 @@ fn no_cut_parts_rows_from_their_index_or_divides_a_hot_row_or_ascending_keys() {
         cuts(|number, any| transaction(any() % 9, vec![row(7, if number % 7 == 0 { any() } else { 500 })], vec![]));
     let ascending = cuts(|number, any| transaction(any() % 9, vec![], vec![row(7, number + any() % 5)]));
     for cuts in [indexed, transfers, hot, ascending] {
-        assert!(cuts.due.is_empty() && !cuts.is_divisible(), "{cuts:?}");
+        assert!(cuts.due.is_empty() && !cuts.is_splittable(), "{cuts:?}");
     }
 }
 
 #[test]
 fn warm_groups_are_parted_unless_they_have_one_caller() {
-    let group = |tenant: u16| TableKey::group_id(tenant.into());
+    let group = |tenant: u16| TableKeyPrefix::group_id(tenant.into());
     let due = |gateway: fn(u16, u16) -> u16| {
         let order = |number: u16, any: &mut dyn FnMut() -> u16| {
             let (tenant, supplier) = (number % 4, if any() < 100 { any() % 4 } else { number % 4 });
@@ -70,7 +70,7 @@ fn warm_groups_are_parted_unless_they_have_one_caller() {
         };
         cuts(order).due
     };
-    let start = |tenant| TableKey::table_span(group(tenant)).start;
+    let start = |tenant| TableKeyPrefix::table_span(group(tenant)).start;
     assert_eq!(due(|tenant, _| tenant), [1, 2, 3].map(start));
     assert_eq!(due(|_, any| any % 9), [1, 2, 3].map(start));
     assert_eq!(due(|tenant, _| tenant / 2), [start(2)]);
@@ -78,10 +78,10 @@ fn warm_groups_are_parted_unless_they_have_one_caller() {
 
 #[test]
 fn a_group_is_not_cut_through_its_transactions() {
-    let group = TableKey::group_id(0);
+    let group = TableKeyPrefix::group_id(0);
     let orders = cuts(|_, any| transaction(any() % 9, vec![key(group, 1, &[any()])], vec![key(group, 2, &[any()])]));
-    assert!(orders.due.is_empty() && !orders.is_divisible(), "{orders:?}");
-    assert!(cuts(|_, any| transaction(any() % 9, vec![], vec![row(group, any())])).is_divisible());
+    assert!(orders.due.is_empty() && !orders.is_splittable(), "{orders:?}");
+    assert!(cuts(|_, any| transaction(any() % 9, vec![], vec![row(group, any())])).is_splittable());
 }
 
 #[test]
@@ -101,7 +101,7 @@ fn no_cut_parts_the_blocks_that_nodes_take_of_a_sequence() {
             let id = (count / block * 3 + gateway) * block + count % block;
             transaction(gateway, vec![], vec![key(7, 1, &[id, any()])])
         });
-        assert!(cuts.due.is_empty() && !cuts.is_divisible(), "blocks of {block}: {cuts:?}");
+        assert!(cuts.due.is_empty() && !cuts.is_splittable(), "blocks of {block}: {cuts:?}");
     }
     let counters = cuts(|number, _| transaction(number % 2, vec![], vec![row(7, number % 2)]));
     assert_eq!(counters.due, [row(7, 1)]);
@@ -130,9 +130,9 @@ fn a_lookup_table_gets_its_own_range_unless_that_divides_commits() {
         };
         cuts(order).due
     };
-    let Span { start, end } = TableKey::table_span(8);
+    let Span { start, end } = TableKeyPrefix::table_span(8);
     assert_eq!(due(&[9], true), std::slice::from_ref(&end));
     assert_eq!(due(&[7, 9], false), [start, end]);
     assert!(due(&[7, 9], true).is_empty() && due(&[8, 9], true).is_empty());
-    assert!(!cuts(|_, any| transaction(any() % 9, vec![row(8, any()), row(8, any())], vec![])).is_divisible());
+    assert!(!cuts(|_, any| transaction(any() % 9, vec![row(8, any()), row(8, any())], vec![])).is_splittable());
 }

@@ -1,8 +1,10 @@
 //! Placement by load, in a model whose leaders report rates that vary by some percent.
 
-use super::super::memory::PlacementMemory;
-use super::super::survey::{ClusterSurvey, LeaderFitness, LedRange, NodeState, PlacementOrder};
-use super::super::traffic::{LoadReport, LoadReports, MIN_WINDOWS, RangeLoad, WARM_REQUESTS_PER_MINUTE, WINDOW_LENGTH};
+use super::super::memory::PlacementPlannerState;
+use super::super::survey::{ClusterSurvey, LeaderFitness, NodeState, PlacementOrder, ReportedRange};
+use super::super::traffic::{
+    LoadReport, LoadReports, MIN_MEASURED_WINDOWS, RangeLoad, WARM_REQUESTS_PER_MINUTE, WINDOW_LENGTH,
+};
 use super::{Effort, MIB, founded};
 use quorate_net::runtime::Instant;
 use quorate_storage::{NodeId, ORACLE_RANGE, RangeDescriptor, RangeId, ReplicaRole, Span};
@@ -16,7 +18,7 @@ const USER: usize = 3;
 
 struct Model {
     survey: ClusterSurvey,
-    memory: PlacementMemory,
+    memory: PlacementPlannerState,
     loads: BTreeMap<RangeId, RangeLoad>,
     saturated: BTreeSet<NodeId>,
     now: Instant,
@@ -58,7 +60,7 @@ impl Model {
         self.survey.nodes.insert(NodeId(node), (NodeState::Live, Default::default()));
     }
 
-    fn range(&self, id: u64) -> &LedRange {
+    fn range(&self, id: u64) -> &ReportedRange {
         self.survey.ranges.iter().find(|range| range.id().0 == id).unwrap()
     }
 
@@ -78,7 +80,7 @@ impl Model {
                 *rate = (u64::from(*rate) * percent / 100) as u32;
             }
             load.generation = range.descriptor.generation;
-            let measured = (range.led_for > WINDOW_LENGTH * MIN_WINDOWS as u32).then_some(load);
+            let measured = (range.led_for > WINDOW_LENGTH * MIN_MEASURED_WINDOWS as u32).then_some(load);
             reports.entry(range.leader).or_default().ranges.insert(range.id(), measured);
         }
         LoadReports(reports)
@@ -126,14 +128,16 @@ impl Model {
         let part = self.loads.get(&whole.id()).map(|it| RangeLoad {
             is_steady: true,
             is_divisible: it.is_divisible,
-            ..it.part(pieces)
+            ..it.per_piece(pieces)
         });
         for piece in (0..pieces).rev() {
             let id = if piece == 0 { whole.id() } else { RangeId(first_id + u64::from(piece)) };
             let (span, generation) = (Span::new(key(piece), key(piece + 1)), whole.descriptor.generation + 1);
             let descriptor = RangeDescriptor { id, span, generation, ..whole.descriptor.clone() };
             let bytes = whole.bytes / u64::from(pieces);
-            self.survey.ranges.insert(at, LedRange { descriptor, bytes, led_for: Duration::ZERO, ..whole.clone() });
+            self.survey
+                .ranges
+                .insert(at, ReportedRange { descriptor, bytes, led_for: Duration::ZERO, ..whole.clone() });
             self.loads.extend(part.clone().map(|part| (id, part)));
         }
     }
@@ -142,11 +146,11 @@ impl Model {
     fn unevenness(&self) -> f64 {
         let mut costs = self.survey.loads(|range, node| {
             let load = self.loads.get(&range.id()).cloned().unwrap_or_default();
-            let (requests, entries) = (load.rate(), u64::from(load.entries));
+            let (requests, entries) = (load.request_rate(), u64::from(load.entries));
             if range.leader == node { requests + 6 * entries } else { 4 * entries }
         });
         for (node, cost) in self.survey.nodes.keys().zip(&mut costs) {
-            *cost += 2 * self.loads.values().map(|load| load.rate_of(*node)).sum::<u64>();
+            *cost += 2 * self.loads.values().map(|load| load.request_rate_from(*node)).sum::<u64>();
         }
         (costs.iter().max().unwrap() * costs.len() as u64) as f64 / costs.iter().sum::<u64>() as f64
     }
@@ -305,9 +309,9 @@ fn copies_outlast_their_planner_and_its_timeout_for_learners() {
     let mut model = with_copies();
     // Nodes with a copy send few requests.
     model.loads.insert(RangeId(4), load(1..=6, 1, 0));
-    model.memory.pause();
+    model.memory.reset_transient_state();
     assert_eq!(model.run(700), 0);
-    assert_eq!(model.memory.copies.known().len(), 3);
+    assert_eq!(model.memory.copies.known_copies().len(), 3);
 }
 
 #[test]
@@ -344,7 +348,7 @@ fn a_node_has_few_copies_and_none_of_a_load_that_cuts_can_share() {
         model.run(10);
         model.loads.extend((4..40).map(|id| (RangeId(id), load.clone())));
         model.run(20);
-        let is_copy = |range: &LedRange, node| range.nodes_with(ReplicaRole::Learner).contains(&node);
+        let is_copy = |range: &ReportedRange, node| range.nodes_with(ReplicaRole::Learner).contains(&node);
         model.survey.loads(|range, node| u64::from(is_copy(range, node))).into_iter().max().unwrap()
     };
     assert_eq!(

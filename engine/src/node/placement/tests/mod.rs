@@ -3,9 +3,9 @@
 mod cuts;
 mod load;
 
-use super::leaders::{VOTES_TO_ATTRACT, VOTES_TO_KEEP};
-use super::planner::pause;
-use super::survey::{ClusterSurvey, LeaderFitness, LedRange, NodeState, PlacementOrder};
+use super::leaders::{CALLER_VOTES_TO_ATTRACT_LEADER, CALLER_VOTES_TO_KEEP_LEADER};
+use super::planner::round_pause;
+use super::survey::{ClusterSurvey, LeaderFitness, NodeState, PlacementOrder, ReportedRange};
 use quorate_storage::range::ReplicaChange;
 use quorate_storage::{NodeId, RangeDescriptor, RangeId, ReplicaDescriptor, ReplicaId, ReplicaRole, Span};
 use std::collections::BTreeSet;
@@ -31,7 +31,7 @@ fn founded(sizes: impl IntoIterator<Item = u64>) -> ClusterSurvey {
         let replicas = vec![ReplicaDescriptor { node: NodeId(1), replica: ReplicaId(1), role: ReplicaRole::Voter }];
         let (span, next_replica) = (Span::new(key(id), key(id + 1)), ReplicaId(2));
         let descriptor = RangeDescriptor { id: RangeId(id), span, generation: 1, conf_ver: 1, replicas, next_replica };
-        LedRange {
+        ReportedRange {
             descriptor,
             leader: NodeId(1),
             led_for: Duration::MAX,
@@ -41,7 +41,7 @@ fn founded(sizes: impl IntoIterator<Item = u64>) -> ClusterSurvey {
             caller: (NodeId(0), 0),
         }
     };
-    let mut ranges: Vec<LedRange> = (1..).zip([0; 3].into_iter().chain(sizes)).map(range).collect();
+    let mut ranges: Vec<ReportedRange> = (1..).zip([0; 3].into_iter().chain(sizes)).map(range).collect();
     ranges[0].descriptor.span.start = vec![0x01];
     ranges.last_mut().unwrap().descriptor.span.end = vec![0xff];
     ClusterSurvey { ranges, replication_factor: 3, range_size: 64 * MIB, is_central: true, ..ClusterSurvey::default() }
@@ -63,14 +63,14 @@ impl ClusterSurvey {
     fn settle(&mut self) -> Effort {
         let (mut effort, mut left) = (Effort::default(), BTreeSet::new());
         for _ in 0..1000 {
-            let orders = Vec::from_iter(self.steps().into_iter().flatten());
+            let orders = Vec::from_iter(self.plan_orders().into_iter().flatten());
             if orders.is_empty() {
                 return effort;
             }
-            effort.time += pause(self.ranges.len(), true);
+            effort.time += round_pause(self.ranges.len(), true);
             orders.into_iter().for_each(|order| self.obey(order, &mut effort, &mut left));
         }
-        panic!("no rest: {:?}", self.steps());
+        panic!("no rest: {:?}", self.plan_orders());
     }
 
     fn obey(&mut self, order: PlacementOrder, effort: &mut Effort, left: &mut BTreeSet<(RangeId, NodeId)>) {
@@ -86,13 +86,13 @@ impl ClusterSurvey {
                 range.bytes /= 2;
                 let descriptor =
                     RangeDescriptor { id: new_id, span: Span::new([0xff], [0xff]), ..range.descriptor.clone() };
-                let half = LedRange { descriptor, ..range.clone() };
+                let half = ReportedRange { descriptor, ..range.clone() };
                 return self.ranges.push(half);
             }
             PlacementOrder::Transfer(_, choices) => range.leader = choices[0],
             PlacementOrder::Change(_, change) => {
-                let entered = range.descriptor.enter(&change).unwrap();
-                range.descriptor = entered.leave().unwrap_or(entered);
+                let entered = range.descriptor.enter_change(&change).unwrap();
+                range.descriptor = entered.leave_joint().unwrap_or(entered);
                 for step in change.changes {
                     match step {
                         ReplicaChange::AddLearner(node) => {
@@ -113,13 +113,13 @@ impl ClusterSurvey {
     /// The numbers of voters and learners, which must be the same in all ranges.
     fn shape(&self) -> [usize; 2] {
         let shape =
-            |range: &LedRange| [ReplicaRole::Voter, ReplicaRole::Learner].map(|role| range.nodes_with(role).len());
+            |range: &ReportedRange| [ReplicaRole::Voter, ReplicaRole::Learner].map(|role| range.nodes_with(role).len());
         assert!(self.ranges.iter().all(|range| shape(range) == shape(&self.ranges[0])), "{self:?}");
         shape(&self.ranges[0])
     }
 
     /// For each node, the sum of `weigh` over its replicas.
-    fn loads(&self, weigh: impl Fn(&LedRange, NodeId) -> u64) -> Vec<u64> {
+    fn loads(&self, weigh: impl Fn(&ReportedRange, NodeId) -> u64) -> Vec<u64> {
         let on = |node| self.ranges.iter().filter(move |range| range.descriptor.replica_on(node).is_some());
         self.nodes.keys().map(|node| on(*node).map(|range| weigh(range, *node)).sum()).collect()
     }
@@ -242,18 +242,18 @@ fn former_copies_bring_no_two_voters_into_one_zone() {
         cluster.settle();
         for (node, zone) in (4..).zip("abbc".chars()) {
             join(&mut cluster, node, zone);
-            let order = cluster.ranges[3].change([ReplicaChange::AddLearner(NodeId(node))]);
+            let order = cluster.ranges[3].change_replicas_order([ReplicaChange::AddLearner(NodeId(node))]);
             cluster.obey(order, &mut Effort::default(), &mut BTreeSet::new());
         }
         if let Some(lost) = lost {
             cluster.nodes.get_mut(&NodeId(lost)).unwrap().0 = NodeState::Dead;
         }
         for _ in 0..10 {
-            for order in cluster.steps().into_iter().flatten() {
+            for order in cluster.plan_orders().into_iter().flatten() {
                 cluster.obey(order, &mut Effort::default(), &mut BTreeSet::new());
             }
             let voters = cluster.ranges[3].voters();
-            assert!(voters.iter().all(|voter| cluster.overlap(*voter, &voters) == 0), "{voters:?}");
+            assert!(voters.iter().all(|voter| cluster.locality_overlap_cost(*voter, &voters) == 0), "{voters:?}");
         }
         cluster.settle();
         assert_eq!(cluster.shape(), [3, 0]);
@@ -266,9 +266,9 @@ fn leaders_follow_callers_then_counts_and_leave_a_draining_node() {
     cluster.grow_to(3);
     assert_eq!(cluster.leaders(), [2, 2, 2]);
     for (votes, rate, leaders) in [
-        (VOTES_TO_KEEP, 0, [2, 2, 2]),
-        (VOTES_TO_ATTRACT, 0, [0, 6, 0]),
-        (VOTES_TO_KEEP, 500, [0, 6, 0]),
+        (CALLER_VOTES_TO_KEEP_LEADER, 0, [2, 2, 2]),
+        (CALLER_VOTES_TO_ATTRACT_LEADER, 0, [0, 6, 0]),
+        (CALLER_VOTES_TO_KEEP_LEADER, 500, [0, 6, 0]),
         (0, 500, [2, 2, 2]),
     ] {
         cluster.ranges.iter_mut().for_each(|range| (range.caller, range.rate) = ((NodeId(2), votes), rate));
@@ -306,14 +306,15 @@ impl ClusterSurvey {
     /// Damages the present replicas of these nodes.
     fn damage(&mut self, nodes: &[u64]) {
         for node in nodes.iter().copied().map(NodeId) {
-            let own = |range: &LedRange| Some((range.descriptor.id, range.descriptor.replica_on(node)?.replica));
+            let own = |range: &ReportedRange| Some((range.descriptor.id, range.descriptor.replica_on(node)?.replica));
             self.damaged.insert(node, self.ranges.iter().filter_map(own).collect());
         }
     }
 
     fn damaged_replicas(&self) -> usize {
-        let of =
-            |range: &LedRange| range.descriptor.replicas.iter().filter(|it| self.is_damaged(range, it.node)).count();
+        let of = |range: &ReportedRange| {
+            range.descriptor.replicas.iter().filter(|it| self.is_damaged(range, it.node)).count()
+        };
         self.ranges.iter().map(of).sum()
     }
 }
@@ -350,7 +351,7 @@ fn fitness_outranks_the_preferred_locality_and_callers() {
     cluster.grow_to(3);
     cluster.preferred = "zone=a".parse().unwrap();
     cluster.nodes.get_mut(&NodeId(1)).unwrap().1 = cluster.preferred.clone();
-    cluster.ranges.iter_mut().for_each(|range| range.caller = (NodeId(1), VOTES_TO_ATTRACT));
+    cluster.ranges.iter_mut().for_each(|range| range.caller = (NodeId(1), CALLER_VOTES_TO_ATTRACT_LEADER));
     let mut leaders_with = |unfit: &[(u64, LeaderFitness)]| {
         cluster.unfit = unfit.iter().map(|(node, fitness)| (NodeId(*node), *fitness)).collect();
         cluster.settle();

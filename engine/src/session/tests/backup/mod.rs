@@ -52,7 +52,7 @@ impl Site {
 
     async fn catalog(&self) -> Arc<CatalogView> {
         let gateway = self.node.gateway();
-        gateway.catalog.at(&gateway.client.begin(TxnOptions::default()).await.unwrap()).await.unwrap()
+        gateway.catalog.catalog_for(&gateway.client.begin(TxnOptions::default()).await.unwrap()).await.unwrap()
     }
 
     async fn assert_usable(&self, database: &str) {
@@ -69,7 +69,7 @@ impl Site {
 fn objects_in(catalog: &CatalogView, parent: u32) -> Vec<(u8, String)> {
     let mut objects = Vec::new();
     for object in catalog.descriptors().filter(|it| it.name().parent == parent) {
-        objects.push((object.tag(), object.name().shown().to_owned()));
+        objects.push((object.tag(), object.name().display_name().to_owned()));
         objects.extend(objects_in(catalog, object.id()));
     }
     objects.sort_unstable();
@@ -332,7 +332,7 @@ async fn a_backup_ends_before_a_forgotten_prepared_transaction_or_names_it() {
     site.run("BEGIN; INSERT INTO t VALUES (2); PREPARE TRANSACTION 'forgotten'").await;
     site.run("INSERT INTO t VALUES (3)").await;
     site.node.retain(Some(std::time::Duration::from_millis(200)));
-    while client.binding_holds().await.unwrap().is_empty() {
+    while client.limiting_holds().await.unwrap().is_empty() {
         tokio::time::sleep(std::time::Duration::from_millis(20)).await;
     }
     while client.advance_horizon().await.is_err() {}
@@ -341,7 +341,9 @@ async fn a_backup_ends_before_a_forgotten_prepared_transaction_or_names_it() {
 
     // Simulates an almost full disk.
     let later = client.oracle().read_id().await.unwrap().read_id;
-    while client.pass_holds().await.is_err() || !client.advance_horizon().await.is_ok_and(|id| id >= later) {
+    while client.advance_horizon_past_holds().await.is_err()
+        || !client.advance_horizon().await.is_ok_and(|id| id >= later)
+    {
         tokio::time::sleep(std::time::Duration::from_millis(20)).await;
     }
     let refused = site.ask(&format!("BACKUP INTO '{store}/second'")).await;

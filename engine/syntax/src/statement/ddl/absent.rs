@@ -8,7 +8,7 @@ use sqlparser::ast::{DataType, ObjectName};
 use sqlparser::tokenizer::Token;
 
 /// The command tags; the words after DROP name the kind.
-const TAGS: [&str; 19] = [
+const DROP_COMMAND_TAGS: [&str; 19] = [
     "DROP ACCESS METHOD",
     "DROP CAST",
     "DROP CONVERSION",
@@ -32,15 +32,15 @@ const TAGS: [&str; 19] = [
 
 /// DROP ... IF EXISTS of such a kind.
 #[derive(Clone, Debug)]
-pub struct DropAbsent {
+pub struct DropUnsupportedKind {
     /// The command tag, such as `DROP RULE`.
     pub tag: &'static str,
-    pub objects: Vec<AbsentObject>,
+    pub objects: Vec<UnsupportedDropTarget>,
 }
 
 /// One of the objects to drop.
 #[derive(Clone, Debug, Default)]
-pub struct AbsentObject {
+pub struct UnsupportedDropTarget {
     /// As it was written.
     pub text: String,
     /// The object's name; `None` for a kind of object that no plain name identifies.
@@ -52,32 +52,35 @@ pub struct AbsentObject {
 }
 
 /// The tag of the statement at the cursor, if it is one of these.
-pub(crate) fn dropped_kind(cursor: &TokenCursor<'_>) -> Option<&'static str> {
-    let begins = |words: &str| cursor.over(cursor.rest()).eat(&format!("{words} if exists"));
-    TAGS.into_iter().find(|tag| begins(tag)).or_else(|| begins("drop procedural language").then_some("DROP LANGUAGE"))
+pub(crate) fn unsupported_drop_tag(cursor: &TokenCursor<'_>) -> Option<&'static str> {
+    let begins = |words: &str| cursor.subcursor(cursor.rest()).eat(&format!("{words} if exists"));
+    DROP_COMMAND_TAGS
+        .into_iter()
+        .find(|tag| begins(tag))
+        .or_else(|| begins("drop procedural language").then_some("DROP LANGUAGE"))
 }
 
-pub(crate) fn drop(cursor: &mut TokenCursor<'_>, tag: &'static str) -> Result<StatementKind> {
+pub(crate) fn parse_drop(cursor: &mut TokenCursor<'_>, tag: &'static str) -> Result<StatementKind> {
     while !cursor.eat("if exists") && cursor.take().is_some() {}
     let mut objects = Vec::new();
     loop {
-        let (object, text) = cursor.with_text(|cursor| object(cursor, tag))?;
-        objects.push(AbsentObject { text: text.to_owned(), ..object });
+        let (object, text) = cursor.parse_with_source_text(|cursor| parse_object(cursor, tag))?;
+        objects.push(UnsupportedDropTarget { text: text.to_owned(), ..object });
         if !cursor.eat_token(&Token::Comma) {
             break;
         }
     }
     let _ = cursor.eat("cascade") || cursor.eat("restrict");
-    Ok(StatementKind::Definition(Box::new(DdlStatement::DropAbsent(DropAbsent { tag, objects }))))
+    Ok(StatementKind::Definition(Box::new(DdlStatement::DropAbsent(DropUnsupportedKind { tag, objects }))))
 }
 
-fn object(cursor: &mut TokenCursor<'_>, tag: &str) -> Result<AbsentObject> {
+fn parse_object(cursor: &mut TokenCursor<'_>, tag: &str) -> Result<UnsupportedDropTarget> {
     let data_type = |cursor: &mut TokenCursor<'_>| cursor.parse(|parser| parser.parse_data_type());
-    let mut object = AbsentObject::default();
+    let mut object = UnsupportedDropTarget::default();
     match tag {
         "DROP CAST" | "DROP OPERATOR" => {
             while tag == "DROP OPERATOR" && object.symbol.is_empty() {
-                let part = cursor.take().ok_or_else(|| cursor.unexpected())?;
+                let part = cursor.take().ok_or_else(|| cursor.unexpected_token_error())?;
                 if !cursor.eat_token(&Token::Period) {
                     object.symbol = part.token.to_string();
                 }

@@ -1,6 +1,6 @@
 //! CREATE AGGREGATE.
 
-use super::routine::{ParameterClause, ParameterMode, TypeClause, parameter, type_clause};
+use super::routine::{ParameterClause, ParameterMode, TypeClause, parse_parameter, type_clause};
 use crate::lex::token_cursor::TokenCursor;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::ObjectName;
@@ -40,19 +40,19 @@ pub struct AggregateOptions {
 }
 
 /// Options of moving, serialized and ordered-set aggregates.
-const LACKING: &str = "deserialfunc hypothetical mfinalfunc mfinalfunc_extra mfinalfunc_modify minitcond minvfunc msfunc \
+const UNSUPPORTED_OPTIONS: &str = "deserialfunc hypothetical mfinalfunc mfinalfunc_extra mfinalfunc_modify minitcond minvfunc msfunc \
     msspace mstype serialfunc sortop";
 
 /// Parses what follows CREATE AGGREGATE.
 pub(super) fn create(cursor: &mut TokenCursor<'_>, or_replace: bool) -> Result<CreateAggregate> {
     let name = cursor.object_name()?;
     let is_old_form = cursor.peek_nth(2).is_some_and(|token| token.token == Token::Eq);
-    let listed = (!is_old_form).then(|| parameters(cursor)).transpose()?;
+    let listed = (!is_old_form).then(|| parse_parameters(cursor)).transpose()?;
     let mut options = AggregateOptions::default();
     cursor.expect_token(&Token::LParen)?;
-    option(cursor, &mut options)?;
+    parse_option(cursor, &mut options)?;
     while cursor.eat_token(&Token::Comma) {
-        option(cursor, &mut options)?;
+        parse_option(cursor, &mut options)?;
     }
     cursor.expect_token(&Token::RParen)?;
     let parameters = match (listed, options.base.take()) {
@@ -61,18 +61,22 @@ pub(super) fn create(cursor: &mut TokenCursor<'_>, or_replace: bool) -> Result<C
             Vec::new()
         }
         (None, Some(ty)) => vec![ParameterClause { name: String::new(), mode: ParameterMode::In, ty, default: None }],
-        _ => return Err(invalid("the input types of an aggregate must be given either in a list or as BASETYPE")),
+        _ => {
+            return Err(invalid_definition_error(
+                "the input types of an aggregate must be given either in a list or as BASETYPE",
+            ));
+        }
     };
     Ok(CreateAggregate { or_replace, name, parameters, options })
 }
 
 /// `(parameter, ...)`, or `(*)` for none.
-pub(super) fn parameters(cursor: &mut TokenCursor<'_>) -> Result<Vec<ParameterClause>> {
+pub(super) fn parse_parameters(cursor: &mut TokenCursor<'_>) -> Result<Vec<ParameterClause>> {
     cursor.expect_token(&Token::LParen)?;
     let mut parameters = Vec::new();
     let mut has_more = !cursor.eat_token(&Token::Mul) && !cursor.is_word(0, "order");
     while has_more {
-        parameters.push(parameter(cursor)?);
+        parameters.push(parse_parameter(cursor)?);
         has_more = cursor.eat_token(&Token::Comma);
     }
     if cursor.eat("order by") {
@@ -86,15 +90,15 @@ pub(super) fn parameters(cursor: &mut TokenCursor<'_>) -> Result<Vec<ParameterCl
     cursor.expect_token(&Token::RParen).map(|()| parameters)
 }
 
-fn option(cursor: &mut TokenCursor<'_>, options: &mut AggregateOptions) -> Result<()> {
+fn parse_option(cursor: &mut TokenCursor<'_>, options: &mut AggregateOptions) -> Result<()> {
     let name = cursor.name()?.to_lowercase();
-    if LACKING.split(' ').any(|lacking| lacking == name) {
+    if UNSUPPORTED_OPTIONS.split(' ').any(|lacking| lacking == name) {
         let message = format!("{} of an aggregate is not supported", name.to_uppercase());
         return Err(Error::unsupported(message, "Leave it out: SFUNC and FINALFUNC alone give the result."));
     }
     if name == "finalfunc_extra" {
         options.has_extra = !cursor.eat_token(&Token::Eq)
-            || choice(cursor, &name, &[("true", true), ("on", true), ("false", false), ("off", false)])?;
+            || parse_choice(cursor, &name, &[("true", true), ("on", true), ("false", false), ("off", false)])?;
         return Ok(());
     }
     cursor.expect_token(&Token::Eq)?;
@@ -102,49 +106,51 @@ fn option(cursor: &mut TokenCursor<'_>, options: &mut AggregateOptions) -> Resul
         "basetype" => options.base = Some(type_clause(cursor)?),
         "sfunc" | "sfunc1" => options.transition = Some(cursor.object_name()?),
         "stype" | "stype1" => options.state = Some(type_clause(cursor)?),
-        "initcond" | "initcond1" => options.initial = Some(constant(cursor)?),
+        "initcond" | "initcond1" => options.initial = Some(parse_constant(cursor)?),
         "finalfunc" => options.finish = Some(cursor.object_name()?),
         "combinefunc" => options.combine = Some(cursor.object_name()?),
         "sspace" => {
-            options.space = constant(cursor)?.parse().map_err(|_| syntax("sspace requires an integer value"))?
+            options.space =
+                parse_constant(cursor)?.parse().map_err(|_| syntax_error("sspace requires an integer value"))?
         }
         "finalfunc_modify" => {
             options.modifies =
-                Some(choice(cursor, &name, &[("read_only", 'r'), ("shareable", 's'), ("read_write", 'w')])?);
+                Some(parse_choice(cursor, &name, &[("read_only", 'r'), ("shareable", 's'), ("read_write", 'w')])?);
         }
         "parallel" => {
-            options.parallel = Some(choice(cursor, &name, &[("safe", 's'), ("restricted", 'r'), ("unsafe", 'u')])?);
+            options.parallel =
+                Some(parse_choice(cursor, &name, &[("safe", 's'), ("restricted", 'r'), ("unsafe", 'u')])?);
         }
-        _ => return Err(syntax(format!("aggregate attribute \"{name}\" not recognized"))),
+        _ => return Err(syntax_error(format!("aggregate attribute \"{name}\" not recognized"))),
     }
     Ok(())
 }
 
 /// A string, a number or a word, as text.
-fn constant(cursor: &mut TokenCursor<'_>) -> Result<String> {
+fn parse_constant(cursor: &mut TokenCursor<'_>) -> Result<String> {
     let sign = if cursor.eat_token(&Token::Minus) { "-" } else { "" };
     match cursor.peek().map(|token| &token.token) {
         Some(Token::Number(digits, _)) => {
             cursor.take();
             Ok(format!("{sign}{digits}"))
         }
-        _ if sign.is_empty() => cursor.string().or_else(|_| cursor.name()),
-        _ => Err(cursor.unexpected()),
+        _ if sign.is_empty() => cursor.parse_string_literal().or_else(|_| cursor.name()),
+        _ => Err(cursor.unexpected_token_error()),
     }
 }
 
-fn choice<T: Copy>(cursor: &mut TokenCursor<'_>, option: &str, choices: &[(&str, T)]) -> Result<T> {
-    let given = constant(cursor)?;
+fn parse_choice<T: Copy>(cursor: &mut TokenCursor<'_>, option: &str, choices: &[(&str, T)]) -> Result<T> {
+    let given = parse_constant(cursor)?;
     choices.iter().find(|(word, _)| word.eq_ignore_ascii_case(&given)).map(|(_, value)| *value).ok_or_else(|| {
         let words: Vec<&str> = choices.iter().map(|(word, _)| *word).collect();
-        syntax(format!("parameter \"{option}\" must be one of {}", words.join(", ")))
+        syntax_error(format!("parameter \"{option}\" must be one of {}", words.join(", ")))
     })
 }
 
-fn syntax(message: impl Into<String>) -> Error {
+fn syntax_error(message: impl Into<String>) -> Error {
     Error::new(SqlState::SYNTAX_ERROR, message.into())
 }
 
-fn invalid(message: &'static str) -> Error {
+fn invalid_definition_error(message: &'static str) -> Error {
     Error::new(SqlState::INVALID_FUNCTION_DEFINITION, message)
 }

@@ -1,6 +1,6 @@
 //! CREATE, ALTER and DROP COLLATION.
 
-use super::definition::{DdlStatement, ObjectChange, change};
+use super::definition::{DdlStatement, ObjectChange, parse_object_change};
 use crate::lex::token_cursor::TokenCursor;
 use crate::statement::StatementKind;
 use quorate_types::error::Result;
@@ -29,11 +29,11 @@ pub enum CollationStatement {
     },
 }
 
-pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
+pub(crate) fn parse_collation_statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let statement = if cursor.eat("create collation") {
         let (if_not_exists, name) = (cursor.eat("if not exists"), cursor.object_name()?);
         let from = cursor.eat("from").then(|| cursor.object_name()).transpose()?;
-        let options = if from.is_none() { super::view::options(cursor)? } else { Vec::new() };
+        let options = if from.is_none() { super::view::parse_options(cursor)? } else { Vec::new() };
         CollationStatement::Create { name, if_not_exists, options, from }
     } else if cursor.eat("drop collation") {
         let (if_exists, mut names) = (cursor.eat("if exists"), vec![cursor.object_name()?]);
@@ -43,7 +43,7 @@ pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
         CollationStatement::Drop { names, if_exists, cascade: !cursor.eat("restrict") && cursor.eat("cascade") }
     } else {
         cursor.expect("alter collation")?;
-        let (name, change) = (cursor.object_name()?, change(cursor)?);
+        let (name, change) = (cursor.object_name()?, parse_object_change(cursor)?);
         if change.is_none() {
             cursor.expect("refresh version")?;
         }

@@ -3,11 +3,11 @@
 //!
 //! The actions of ALTER TABLE that sqlparser knows are passed to it one by one.
 
-use super::sequence::{SequenceClauses, number, sequence_clause};
-use super::tuning::{column_hint, index_hint};
+use super::sequence::{SequenceClauses, parse_number, sequence_clause};
+use super::tuning::{parse_column_tuning_action, parse_index_tuning_action};
 use crate::lex::token_cursor::TokenCursor;
 use crate::statement::StatementKind;
-use crate::statement::access::{self, AccessStatement, GrantClauses, GrantedOn};
+use crate::statement::access::{self, AccessStatement, GrantClauses, GrantTarget};
 use quorate_types::error::{Error, Result};
 use sqlparser::ast::{self, ObjectName};
 use sqlparser::tokenizer::Token;
@@ -85,7 +85,7 @@ pub enum DdlStatement {
     /// Roles and their default rights.
     Access(AccessStatement),
     /// GRANT and REVOKE of rights on objects.
-    Rights(GrantClauses, GrantedOn),
+    Rights(GrantClauses, GrantTarget),
     /// Enums, domains and composite types.
     Type(crate::TypeStatement),
     Collation(crate::CollationStatement),
@@ -106,7 +106,7 @@ pub enum DdlStatement {
         index: Option<String>,
     },
     Checkpoint,
-    DropAbsent(crate::DropAbsent),
+    DropAbsent(crate::DropUnsupportedKind),
     /// Routines and triggers, CALL and DO.
     Routine(crate::RoutineStatement),
     /// COMMENT ON.
@@ -213,16 +213,16 @@ pub enum TableAction {
     KeyStatistics(i64),
 }
 
-fn definition(definition: DdlStatement) -> Result<StatementKind> {
+fn wrap_ddl_statement(definition: DdlStatement) -> Result<StatementKind> {
     Ok(StatementKind::Definition(Box::new(definition)))
 }
 
-fn ident(cursor: &mut TokenCursor<'_>) -> Result<ast::Ident> {
+fn parse_ident(cursor: &mut TokenCursor<'_>) -> Result<ast::Ident> {
     cursor.parse(|parser| parser.parse_identifier())
 }
 
 /// Parses the forms of ALTER that sqlparser lacks. For any other it consumes nothing and returns `None`.
-pub(crate) fn alter(cursor: &mut TokenCursor<'_>) -> Result<Option<StatementKind>> {
+pub(crate) fn parse_alter(cursor: &mut TokenCursor<'_>) -> Result<Option<StatementKind>> {
     let Some(kind) = [
         ("table", "TABLE"),
         ("sequence", "SEQUENCE"),
@@ -241,22 +241,23 @@ pub(crate) fn alter(cursor: &mut TokenCursor<'_>) -> Result<Option<StatementKind
         cursor.expect("view")?;
     }
     if kind == "DATABASE" {
-        let name = ident(cursor)?;
+        let name = parse_ident(cursor)?;
         if let Some(setting) = access::database_setting(cursor, &name)? {
             return Ok(Some(setting));
         }
         // Each index records the version of its own keys, so the database has none to change.
         if cursor.eat("refresh collation version") {
-            return definition(DdlStatement::DatabaseOptions { name, options: Vec::new() }).map(Some);
+            return wrap_ddl_statement(DdlStatement::DatabaseOptions { name, options: Vec::new() }).map(Some);
         }
         if ["with", "is_template", "allow_connections", "connection"].iter().any(|word| cursor.is_word(0, word)) {
-            return definition(DdlStatement::DatabaseOptions { name, options: database_options(cursor)? }).map(Some);
+            return wrap_ddl_statement(DdlStatement::DatabaseOptions { name, options: database_options(cursor)? })
+                .map(Some);
         }
-        let Some(change) = change(cursor)? else {
+        let Some(change) = parse_object_change(cursor)? else {
             let hint = "Use OWNER TO, RENAME TO, IS_TEMPLATE, SET and RESET.";
             return Err(Error::unsupported("this form of ALTER DATABASE is not supported", hint));
         };
-        return definition(DdlStatement::AlterDatabase { name, change }).map(Some);
+        return wrap_ddl_statement(DdlStatement::AlterDatabase { name, change }).map(Some);
     }
     let if_exists = cursor.eat("if exists");
     let only = kind == "TABLE" && cursor.eat("only");
@@ -264,11 +265,11 @@ pub(crate) fn alter(cursor: &mut TokenCursor<'_>) -> Result<Option<StatementKind
     if kind == "TABLE" {
         cursor.eat_token(&Token::Mul);
     }
-    if let Some(statement) = super::partition::alter(cursor, kind, &name, if_exists)? {
+    if let Some(statement) = super::partition::parse_attach_or_detach(cursor, kind, &name, if_exists)? {
         return Ok(Some(statement));
     }
-    if let Some(change) = change(cursor)? {
-        return definition(DdlStatement::AlterRelation { kind, name, if_exists, change }).map(Some);
+    if let Some(change) = parse_object_change(cursor)? {
+        return wrap_ddl_statement(DdlStatement::AlterRelation { kind, name, if_exists, change }).map(Some);
     }
     match kind {
         "TABLE" | "VIEW" | "MATERIALIZED VIEW" => {
@@ -276,19 +277,19 @@ pub(crate) fn alter(cursor: &mut TokenCursor<'_>) -> Result<Option<StatementKind
             while cursor.eat_token(&Token::Comma) {
                 actions.push(table_action(cursor)?);
             }
-            definition(DdlStatement::AlterTable { kind, name, if_exists, only, actions }).map(Some)
+            wrap_ddl_statement(DdlStatement::AlterTable { kind, name, if_exists, only, actions }).map(Some)
         }
         "SEQUENCE" if cursor.eat("set logged") || cursor.eat("set unlogged") => {
             let actions = vec![TableAction::StorageHint(None)];
-            definition(DdlStatement::AlterTable { kind, name, if_exists, only, actions }).map(Some)
+            wrap_ddl_statement(DdlStatement::AlterTable { kind, name, if_exists, only, actions }).map(Some)
         }
         "SEQUENCE" => {
             let mut clauses = SequenceClauses::default();
             while sequence_clause(cursor, &mut clauses)? {}
             if clauses.options.is_empty() && clauses.restart.is_none() {
-                return Err(cursor.unexpected());
+                return Err(cursor.unexpected_token_error());
             }
-            definition(DdlStatement::AlterSequence { name, if_exists, clauses }).map(Some)
+            wrap_ddl_statement(DdlStatement::AlterSequence { name, if_exists, clauses }).map(Some)
         }
         _ if ["set", "reset", "alter"].iter().any(|word| cursor.is_word(0, word)) => {
             let mut actions = Vec::new();
@@ -299,24 +300,24 @@ pub(crate) fn alter(cursor: &mut TokenCursor<'_>) -> Result<Option<StatementKind
                         "Use RENAME TO, SET (...) or RESET (...).",
                     )
                 };
-                actions.push(match options_action(cursor)? {
+                actions.push(match parse_set_or_reset_options(cursor)? {
                     Some(action) => action,
-                    None => index_hint(cursor)?.ok_or_else(refusal)?,
+                    None => parse_index_tuning_action(cursor)?.ok_or_else(refusal)?,
                 });
             }
-            definition(DdlStatement::AlterTable { kind, name, if_exists, only, actions }).map(Some)
+            wrap_ddl_statement(DdlStatement::AlterTable { kind, name, if_exists, only, actions }).map(Some)
         }
-        _ => Err(cursor.unexpected()),
+        _ => Err(cursor.unexpected_token_error()),
     }
 }
 
 /// RENAME TO, SET SCHEMA, OWNER TO, if one of them comes next and ends the statement.
-pub(crate) fn change(cursor: &mut TokenCursor<'_>) -> Result<Option<ObjectChange>> {
+pub(crate) fn parse_object_change(cursor: &mut TokenCursor<'_>) -> Result<Option<ObjectChange>> {
     if cursor.eat("rename to") {
-        return ident(cursor).map(ObjectChange::Rename).map(Some);
+        return parse_ident(cursor).map(ObjectChange::Rename).map(Some);
     }
     if cursor.eat("set schema") {
-        return ident(cursor).map(ObjectChange::SetSchema).map(Some);
+        return parse_ident(cursor).map(ObjectChange::SetSchema).map(Some);
     }
     if cursor.is_word(0, "owner") && cursor.peek_nth(3).is_none() {
         cursor.expect("owner to")?;
@@ -326,13 +327,13 @@ pub(crate) fn change(cursor: &mut TokenCursor<'_>) -> Result<Option<ObjectChange
 }
 
 /// SET (...) or RESET (...), if one comes next.
-fn options_action(cursor: &mut TokenCursor<'_>) -> Result<Option<TableAction>> {
+fn parse_set_or_reset_options(cursor: &mut TokenCursor<'_>) -> Result<Option<TableAction>> {
     let resets = cursor.is_word(0, "reset");
     if !(resets || cursor.is_word(0, "set")) || cursor.peek_nth(1).is_none_or(|token| token.token != Token::LParen) {
         return Ok(None);
     }
     cursor.take();
-    Ok(Some(TableAction::Options { options: super::view::options(cursor)?, resets }))
+    Ok(Some(TableAction::Options { options: super::view::parse_options(cursor)?, resets }))
 }
 
 fn table_action(cursor: &mut TokenCursor<'_>) -> Result<TableAction> {
@@ -340,7 +341,7 @@ fn table_action(cursor: &mut TokenCursor<'_>) -> Result<TableAction> {
         let operation = cursor.parse(|parser| parser.parse_alter_table_operation())?;
         Ok(TableAction::Sql(Box::new(operation)))
     };
-    if let Some(action) = options_action(cursor)? {
+    if let Some(action) = parse_set_or_reset_options(cursor)? {
         return Ok(action);
     }
     if cursor.eat("cluster on") {
@@ -371,23 +372,23 @@ fn table_action(cursor: &mut TokenCursor<'_>) -> Result<TableAction> {
     let is_hint = is(cursor, "set", &["statistics", "storage", "compression"])
         || opens && (cursor.is_word(verb, "set") || cursor.is_word(verb, "reset"));
     if cursor.is_word(verb, "type") || is(cursor, "set", &["data"]) {
-        return new_type(cursor);
+        return parse_alter_column_type(cursor);
     }
     if !is_identity && !is_hint {
         return other(cursor);
     }
     cursor.take();
     cursor.eat("column");
-    let column = ident(cursor)?;
-    if is_hint { column_hint(cursor, column) } else { identity_action(cursor, column) }
+    let column = parse_ident(cursor)?;
+    if is_hint { parse_column_tuning_action(cursor, column) } else { identity_action(cursor, column) }
 }
 
 /// Parses ALTER COLUMN ... TYPE. A COLLATE clause is wrapped around the USING expression, or around the column if there
 /// is none.
-fn new_type(cursor: &mut TokenCursor<'_>) -> Result<TableAction> {
+fn parse_alter_column_type(cursor: &mut TokenCursor<'_>) -> Result<TableAction> {
     cursor.take();
     cursor.eat("column");
-    let column_name = ident(cursor)?;
+    let column_name = parse_ident(cursor)?;
     let had_set = cursor.eat("set data");
     cursor.expect("type")?;
     let data_type = cursor.parse(|parser| parser.parse_data_type())?;
@@ -410,7 +411,7 @@ fn identity_action(cursor: &mut TokenCursor<'_>, column: ast::Ident) -> Result<T
     }
     let mut clauses = SequenceClauses::default();
     if cursor.eat("add generated") {
-        let always = always(cursor)?;
+        let always = parse_always_or_by_default(cursor)?;
         cursor.expect("as identity")?;
         if cursor.eat_token(&Token::LParen) {
             while sequence_clause(cursor, &mut clauses)? {}
@@ -421,10 +422,10 @@ fn identity_action(cursor: &mut TokenCursor<'_>, column: ast::Ident) -> Result<T
     let mut generated = None;
     loop {
         if cursor.eat("set generated") {
-            generated = Some(always(cursor)?);
+            generated = Some(parse_always_or_by_default(cursor)?);
         } else if cursor.eat("set") {
             if !sequence_clause(cursor, &mut clauses)? {
-                return Err(cursor.unexpected());
+                return Err(cursor.unexpected_token_error());
             }
         } else if !cursor.is_word(0, "restart") || !sequence_clause(cursor, &mut clauses)? {
             return Ok(TableAction::SetIdentity { column, always: generated, clauses });
@@ -432,7 +433,7 @@ fn identity_action(cursor: &mut TokenCursor<'_>, column: ast::Ident) -> Result<T
     }
 }
 
-fn always(cursor: &mut TokenCursor<'_>) -> Result<bool> {
+fn parse_always_or_by_default(cursor: &mut TokenCursor<'_>) -> Result<bool> {
     if cursor.eat("always") {
         return Ok(true);
     }
@@ -443,8 +444,8 @@ fn always(cursor: &mut TokenCursor<'_>) -> Result<bool> {
 pub(crate) fn create_database(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.expect("create database")?;
     let if_not_exists = cursor.eat("if not exists");
-    let name = ident(cursor)?;
-    definition(DdlStatement::CreateDatabase { name, if_not_exists, options: database_options(cursor)? })
+    let name = parse_ident(cursor)?;
+    wrap_ddl_statement(DdlStatement::CreateDatabase { name, if_not_exists, options: database_options(cursor)? })
 }
 
 fn database_options(cursor: &mut TokenCursor<'_>) -> Result<Vec<(String, Option<String>)>> {
@@ -454,10 +455,10 @@ fn database_options(cursor: &mut TokenCursor<'_>) -> Result<Vec<(String, Option<
         let option = if cursor.eat("connection limit") { "connection_limit".to_owned() } else { cursor.name()? };
         cursor.eat_token(&Token::Eq);
         let value = match cursor.peek().map(|token| &token.token) {
-            Some(Token::Number(..) | Token::Minus) => Some(number(cursor)?.to_string()),
+            Some(Token::Number(..) | Token::Minus) => Some(parse_number(cursor)?.to_string()),
             Some(Token::Word(_)) if cursor.eat("default") => None,
             Some(Token::Word(_)) => Some(cursor.name()?),
-            _ => Some(cursor.string()?),
+            _ => Some(cursor.parse_string_literal()?),
         };
         options.push((option, value));
     }
@@ -478,11 +479,11 @@ pub(crate) fn drop_database(cursor: &mut TokenCursor<'_>) -> Result<StatementKin
         // PostgreSQL takes neither word; earlier releases did.
         cursor.eat("restrict");
     }
-    definition(DdlStatement::DropDatabase { name, if_exists, force })
+    wrap_ddl_statement(DdlStatement::DropDatabase { name, if_exists, force })
 }
 
 /// Parses what follows COMMENT.
-pub(crate) fn comment(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
+pub(crate) fn parse_comment(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.expect("on")?;
     let kind = cursor.name()?;
     let object = match kind.as_str() {
@@ -493,7 +494,7 @@ pub(crate) fn comment(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
         "sequence" => CommentTarget::Relation("sequence", cursor.object_name()?),
         "column" => CommentTarget::Column(cursor.object_name()?),
         "constraint" => {
-            let name = ident(cursor)?;
+            let name = parse_ident(cursor)?;
             cursor.expect("on")?;
             let is_domain = cursor.is_word(0, "domain") && !cursor.is_word(1, "is") && cursor.eat("domain");
             let owner = cursor.object_name()?;
@@ -512,14 +513,16 @@ pub(crate) fn comment(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
         "function" => CommentTarget::Routine(super::routine::name(cursor, "function")?),
         "procedure" => CommentTarget::Routine(super::routine::name(cursor, "procedure")?),
         "routine" => CommentTarget::Routine(super::routine::name(cursor, "routine")?),
-        "trigger" => CommentTarget::Trigger(ident(cursor)?, cursor.expect("on").and_then(|()| cursor.object_name())?),
-        "schema" => CommentTarget::Schema(ident(cursor)?),
-        "database" => CommentTarget::Database(ident(cursor)?),
+        "trigger" => {
+            CommentTarget::Trigger(parse_ident(cursor)?, cursor.expect("on").and_then(|()| cursor.object_name())?)
+        }
+        "schema" => CommentTarget::Schema(parse_ident(cursor)?),
+        "database" => CommentTarget::Database(parse_ident(cursor)?),
         "collation" => CommentTarget::Collation(cursor.object_name()?),
         "statistics" => CommentTarget::Statistics(cursor.object_name()?),
-        "extension" => CommentTarget::Extension(ident(cursor)?),
+        "extension" => CommentTarget::Extension(parse_ident(cursor)?),
         "publication" => CommentTarget::Publication(cursor.name()?),
-        "role" => CommentTarget::Role(ident(cursor)?),
+        "role" => CommentTarget::Role(parse_ident(cursor)?),
         "type" | "domain" => CommentTarget::Type(cursor.object_name()?, kind == "domain"),
         _ => {
             let hint =
@@ -529,9 +532,9 @@ pub(crate) fn comment(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
         }
     };
     cursor.expect("is")?;
-    let text = if cursor.eat("null") { None } else { Some(cursor.string()?) };
+    let text = if cursor.eat("null") { None } else { Some(cursor.parse_string_literal()?) };
     // An empty string removes the comment.
-    definition(DdlStatement::Comment { object, text: text.filter(|text| !text.is_empty()) })
+    wrap_ddl_statement(DdlStatement::Comment { object, text: text.filter(|text| !text.is_empty()) })
 }
 
 #[cfg(test)]

@@ -15,11 +15,11 @@ pub enum ExtensionStatement {
     Drop { names: Vec<ObjectName>, if_exists: bool, cascade: bool },
 }
 
-fn version(cursor: &mut TokenCursor<'_>) -> Result<String> {
-    cursor.string().or_else(|_| cursor.name())
+fn parse_version(cursor: &mut TokenCursor<'_>) -> Result<String> {
+    cursor.parse_string_literal().or_else(|_| cursor.name())
 }
 
-pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
+pub(crate) fn parse_extension_statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let statement = if cursor.eat("create extension") {
         create(cursor)?
     } else if cursor.eat("drop extension") {
@@ -39,7 +39,7 @@ pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
                 "Drop it, and create it again.",
             ));
         }
-        ExtensionStatement::Update { name, version: cursor.eat("to").then(|| version(cursor)).transpose()? }
+        ExtensionStatement::Update { name, version: cursor.eat("to").then(|| parse_version(cursor)).transpose()? }
     };
     Ok(StatementKind::Definition(Box::new(DdlStatement::Extension(statement))))
 }
@@ -53,7 +53,7 @@ fn create(cursor: &mut TokenCursor<'_>) -> Result<ExtensionStatement> {
         if cursor.eat("schema") {
             schema = Some(cursor.name()?);
         } else if cursor.eat("version") {
-            wanted = Some(version(cursor)?);
+            wanted = Some(parse_version(cursor)?);
         } else if !cursor.eat("cascade") {
             // CASCADE has nothing to do: no extension needs another.
             return Ok(ExtensionStatement::Create { name, if_not_exists, schema, version: wanted });

@@ -30,7 +30,7 @@ pub enum PolicyCommand {
 
 impl PolicyCommand {
     /// Its keyword, and its letter in `pg_policy`.
-    pub fn spelling(self) -> (&'static str, char) {
+    pub fn keyword_and_letter(self) -> (&'static str, char) {
         match self {
             PolicyCommand::All => ("ALL", '*'),
             PolicyCommand::Select => ("SELECT", 'r'),
@@ -59,7 +59,7 @@ pub struct PolicyClauses {
 }
 
 /// A statement whose second word is POLICY.
-pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
+pub(crate) fn parse_policy_statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let verb = cursor.name()?;
     cursor.expect("policy")?;
     let if_exists = verb == "drop" && cursor.eat("if exists");
@@ -72,10 +72,14 @@ pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
             if !restrictive {
                 cursor.eat("as permissive");
             }
-            PolicyAction::Create { restrictive, command: command(cursor)?, clauses: clauses(cursor)? }
+            PolicyAction::Create {
+                restrictive,
+                command: parse_policy_command(cursor)?,
+                clauses: parse_policy_clauses(cursor)?,
+            }
         }
         "alter" if cursor.eat("rename to") => PolicyAction::Rename(cursor.name()?),
-        "alter" => PolicyAction::Alter(clauses(cursor)?),
+        "alter" => PolicyAction::Alter(parse_policy_clauses(cursor)?),
         _ => {
             // Nothing depends on a policy.
             if !cursor.eat("cascade") {
@@ -87,25 +91,25 @@ pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     Ok(StatementKind::Definition(Box::new(DdlStatement::Policy(PolicyStatement { name, table, action }))))
 }
 
-fn command(cursor: &mut TokenCursor<'_>) -> Result<PolicyCommand> {
+fn parse_policy_command(cursor: &mut TokenCursor<'_>) -> Result<PolicyCommand> {
     use PolicyCommand as C;
     if !cursor.eat("for") {
         return Ok(C::All);
     }
     let mut all = [C::All, C::Select, C::Insert, C::Update, C::Delete].into_iter();
-    all.find(|command| cursor.eat(command.spelling().0)).ok_or_else(|| cursor.unexpected())
+    all.find(|command| cursor.eat(command.keyword_and_letter().0)).ok_or_else(|| cursor.unexpected_token_error())
 }
 
-fn clauses(cursor: &mut TokenCursor<'_>) -> Result<PolicyClauses> {
+fn parse_policy_clauses(cursor: &mut TokenCursor<'_>) -> Result<PolicyClauses> {
     let roles = cursor.eat("to").then(|| role_specs(cursor)).transpose()?;
-    Ok(PolicyClauses { roles, using: condition(cursor, "using")?, check: condition(cursor, "with check")? })
+    Ok(PolicyClauses { roles, using: parse_condition(cursor, "using")?, check: parse_condition(cursor, "with check")? })
 }
 
-fn condition(cursor: &mut TokenCursor<'_>, words: &str) -> Result<Option<String>> {
+fn parse_condition(cursor: &mut TokenCursor<'_>, words: &str) -> Result<Option<String>> {
     if !cursor.eat(words) {
         return Ok(None);
     }
-    let ((), text) = cursor.with_text(|cursor| {
+    let ((), text) = cursor.parse_with_source_text(|cursor| {
         cursor.expect_token(&Token::LParen)?;
         cursor.parse(|parser| parser.parse_expr())?;
         cursor.expect_token(&Token::RParen)

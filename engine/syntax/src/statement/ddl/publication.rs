@@ -3,7 +3,7 @@
 use crate::ViewOptions;
 use crate::lex::token_cursor::TokenCursor;
 use crate::statement::StatementKind;
-use crate::statement::ddl::definition::{DdlStatement, ObjectChange, change};
+use crate::statement::ddl::definition::{DdlStatement, ObjectChange, parse_object_change};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{Expr, Ident, ObjectName};
 use sqlparser::tokenizer::Token;
@@ -43,11 +43,11 @@ pub struct PublishedTable {
     pub filter: Option<Box<Expr>>,
 }
 
-pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
+pub(crate) fn parse_publication_statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let statement = if cursor.eat("create publication") {
         let (name, all_tables) = (cursor.name()?, cursor.eat("for all tables"));
-        let objects = if !all_tables && cursor.eat("for") { objects(cursor)? } else { Vec::new() };
-        let options = if cursor.eat("with") { crate::statement::ddl::view::options(cursor)? } else { Vec::new() };
+        let objects = if !all_tables && cursor.eat("for") { parse_objects(cursor)? } else { Vec::new() };
+        let options = if cursor.eat("with") { crate::statement::ddl::view::parse_options(cursor)? } else { Vec::new() };
         PublicationStatement::Create { name, all_tables, objects, options }
     } else if cursor.eat("drop publication") {
         let (if_exists, mut names) = (cursor.eat("if exists"), vec![cursor.name()?]);
@@ -59,31 +59,31 @@ pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
         PublicationStatement::Drop { names, if_exists }
     } else {
         cursor.expect("alter publication")?;
-        PublicationStatement::Alter { name: cursor.name()?, action: action(cursor)? }
+        PublicationStatement::Alter { name: cursor.name()?, action: parse_action(cursor)? }
     };
     Ok(StatementKind::Definition(Box::new(DdlStatement::Publication(statement))))
 }
 
-fn action(cursor: &mut TokenCursor<'_>) -> Result<PublicationAction> {
+fn parse_action(cursor: &mut TokenCursor<'_>) -> Result<PublicationAction> {
     Ok(if cursor.eat("add") {
-        PublicationAction::Add(objects(cursor)?)
+        PublicationAction::Add(parse_objects(cursor)?)
     } else if cursor.eat("drop") {
-        PublicationAction::Drop(objects(cursor)?)
+        PublicationAction::Drop(parse_objects(cursor)?)
     } else if !cursor.eat("set") {
-        PublicationAction::Change(change(cursor)?.ok_or_else(|| cursor.unexpected())?)
-    } else if opens(cursor) {
-        PublicationAction::Options(crate::statement::ddl::view::options(cursor)?)
+        PublicationAction::Change(parse_object_change(cursor)?.ok_or_else(|| cursor.unexpected_token_error())?)
+    } else if is_at_open_paren(cursor) {
+        PublicationAction::Options(crate::statement::ddl::view::parse_options(cursor)?)
     } else {
-        PublicationAction::Set(objects(cursor)?)
+        PublicationAction::Set(parse_objects(cursor)?)
     })
 }
 
-fn opens(cursor: &TokenCursor<'_>) -> bool {
+fn is_at_open_paren(cursor: &TokenCursor<'_>) -> bool {
     cursor.peek().is_some_and(|token| token.token == Token::LParen)
 }
 
 /// An item without TABLE or TABLES IN SCHEMA is of the same kind as the one before it.
-fn objects(cursor: &mut TokenCursor<'_>) -> Result<Vec<PublishedObject>> {
+fn parse_objects(cursor: &mut TokenCursor<'_>) -> Result<Vec<PublishedObject>> {
     let mut objects = Vec::new();
     while objects.is_empty() || cursor.eat_token(&Token::Comma) {
         let is_schema = match objects.last() {
@@ -98,13 +98,13 @@ fn objects(cursor: &mut TokenCursor<'_>) -> Result<Vec<PublishedObject>> {
         objects.push(match is_schema {
             true if cursor.eat("current_schema") => PublishedObject::Schema(None),
             true => PublishedObject::Schema(Some(cursor.name()?)),
-            false => PublishedObject::Table(table(cursor)?),
+            false => PublishedObject::Table(parse_table(cursor)?),
         });
     }
     Ok(objects)
 }
 
-fn table(cursor: &mut TokenCursor<'_>) -> Result<PublishedTable> {
+fn parse_table(cursor: &mut TokenCursor<'_>) -> Result<PublishedTable> {
     // ONLY leaves out the tables that inherit, and never a partition.
     let only = cursor.eat("only");
     let is_enclosed = only && cursor.eat_token(&Token::LParen);
@@ -114,7 +114,7 @@ fn table(cursor: &mut TokenCursor<'_>) -> Result<PublishedTable> {
     } else if !only {
         cursor.eat_token(&Token::Mul);
     }
-    let columns = if opens(cursor) { cursor.idents()? } else { Vec::new() };
+    let columns = if is_at_open_paren(cursor) { cursor.parse_ident_list()? } else { Vec::new() };
     let mut filter = None;
     if cursor.eat("where") {
         cursor.expect_token(&Token::LParen)?;

@@ -4,7 +4,7 @@ use super::definition::DdlStatement;
 use super::tuning::expect_default_tablespace;
 use crate::lex::token_cursor::TokenCursor;
 use crate::statement::StatementKind;
-use crate::statement::explain::{boolean, utility_option};
+use crate::statement::explain::{parse_boolean_option, utility_option};
 use quorate_types::error::{Error, Result};
 use sqlparser::tokenizer::Token;
 
@@ -20,7 +20,7 @@ pub enum ReindexScope {
 
 impl ReindexScope {
     /// The words that begin the statement.
-    pub fn statement(&self) -> &'static str {
+    pub fn leading_keywords(&self) -> &'static str {
         match self {
             ReindexScope::Schema(_) => "REINDEX SCHEMA",
             ReindexScope::Database(_) => "REINDEX DATABASE",
@@ -30,14 +30,14 @@ impl ReindexScope {
 }
 
 /// Parses what follows REINDEX.
-pub(crate) fn reindex(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
+pub(crate) fn parse_reindex(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let mut concurrently = false;
     if cursor.eat_token(&Token::LParen) {
         loop {
             let (name, value) = utility_option(cursor)?;
             match name.as_str() {
-                "concurrently" => concurrently = boolean(&name, &value)?,
-                "verbose" => boolean(&name, &value).map(|_| ())?,
+                "concurrently" => concurrently = parse_boolean_option(&name, &value)?,
+                "verbose" => parse_boolean_option(&name, &value).map(|_| ())?,
                 "tablespace" => expect_default_tablespace(&value)?,
                 _ => {
                     let message = format!("the option {name} of REINDEX is not supported");
@@ -51,7 +51,7 @@ pub(crate) fn reindex(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     }
     let of_table = cursor.eat("table");
     if !of_table && !cursor.eat("index") {
-        return Ok(StatementKind::Definition(Box::new(DdlStatement::ReindexAll(scope(cursor, concurrently)?))));
+        return Ok(StatementKind::Definition(Box::new(DdlStatement::ReindexAll(parse_scope(cursor, concurrently)?))));
     }
     concurrently |= cursor.eat("concurrently");
     Ok(StatementKind::Definition(Box::new(DdlStatement::Reindex {
@@ -62,7 +62,7 @@ pub(crate) fn reindex(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
 }
 
 /// The indexes of a scope are built beside writers with or without CONCURRENTLY.
-fn scope(cursor: &mut TokenCursor<'_>, concurrently: bool) -> Result<ReindexScope> {
+fn parse_scope(cursor: &mut TokenCursor<'_>, concurrently: bool) -> Result<ReindexScope> {
     if cursor.eat("schema") {
         cursor.eat("concurrently");
         return cursor.name().map(ReindexScope::Schema);

@@ -122,32 +122,32 @@ pub enum RoutineOption {
     Reset(Option<String>),
 }
 
-const KINDS: [&str; 3] = ["function", "procedure", "routine"];
+const ROUTINE_KIND_KEYWORDS: [&str; 3] = ["function", "procedure", "routine"];
 
 /// Whether the statement is CREATE, ALTER or DROP of a routine or trigger.
-pub(crate) fn is_about_routines(cursor: &TokenCursor<'_>) -> bool {
+pub(crate) fn is_routine_statement(cursor: &TokenCursor<'_>) -> bool {
     let mut at = if cursor.is_word(1, "or") { 3 } else { 1 };
     at += usize::from(cursor.is_word(at, "constraint"));
-    KINDS.iter().chain(&["aggregate", "trigger"]).any(|kind| cursor.is_word(at, kind))
+    ROUTINE_KIND_KEYWORDS.iter().chain(&["aggregate", "trigger"]).any(|kind| cursor.is_word(at, kind))
 }
 
 /// The whole statement, also of CALL and DO.
-pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
+pub(crate) fn parse_routine_statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let verb = cursor.name()?;
     let or_replace = verb == "create" && cursor.eat("or replace");
     let statement = match verb.as_str() {
-        "call" => call(cursor)?,
-        "do" => anonymous(cursor)?,
+        "call" => parse_call(cursor)?,
+        "do" => parse_do_block(cursor)?,
         _ if cursor.is_word(0, "trigger") || cursor.is_word(0, "constraint") => {
-            trigger::statement(cursor, &verb, or_replace)?
+            trigger::parse_trigger_statement(cursor, &verb, or_replace)?
         }
         "create" if cursor.eat("aggregate") => {
             RoutineStatement::CreateAggregate(Box::new(aggregate::create(cursor, or_replace)?))
         }
         "create" => RoutineStatement::Create(Box::new(create(cursor, or_replace)?)),
-        "alter" => alter(cursor)?,
+        "alter" => parse_alter(cursor)?,
         _ => {
-            let kind = kind_or_aggregate(cursor)?;
+            let kind = parse_routine_kind(cursor)?;
             let if_exists = cursor.eat("if exists");
             let mut names = vec![name(cursor, kind)?];
             while cursor.eat_token(&Token::Comma) {
@@ -161,10 +161,10 @@ pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
 
 /// FUNCTION, PROCEDURE or ROUTINE, if that comes next.
 pub(crate) fn kind(cursor: &mut TokenCursor<'_>) -> Option<&'static str> {
-    KINDS.into_iter().find(|kind| cursor.eat(kind))
+    ROUTINE_KIND_KEYWORDS.into_iter().find(|kind| cursor.eat(kind))
 }
 
-fn kind_or_aggregate(cursor: &mut TokenCursor<'_>) -> Result<&'static str> {
+fn parse_routine_kind(cursor: &mut TokenCursor<'_>) -> Result<&'static str> {
     kind(cursor).map_or_else(|| cursor.expect("aggregate").map(|()| "aggregate"), Ok)
 }
 
@@ -172,31 +172,31 @@ fn kind_or_aggregate(cursor: &mut TokenCursor<'_>) -> Result<&'static str> {
 pub(crate) fn name(cursor: &mut TokenCursor<'_>, kind: &'static str) -> Result<RoutineName> {
     let name = cursor.object_name()?;
     if kind == "aggregate" {
-        return Ok(RoutineName { kind, name, parameters: Some(aggregate::parameters(cursor)?) });
+        return Ok(RoutineName { kind, name, parameters: Some(aggregate::parse_parameters(cursor)?) });
     }
     let has_list = cursor.peek().is_some_and(|token| token.token == Token::LParen);
-    Ok(RoutineName { kind, name, parameters: has_list.then(|| parameters(cursor)).transpose()? })
+    Ok(RoutineName { kind, name, parameters: has_list.then(|| parse_parameters(cursor)).transpose()? })
 }
 
-fn call(cursor: &mut TokenCursor<'_>) -> Result<RoutineStatement> {
-    let unexpected = cursor.unexpected();
+fn parse_call(cursor: &mut TokenCursor<'_>) -> Result<RoutineStatement> {
+    let unexpected = cursor.unexpected_token_error();
     match cursor.parse(|parser| parser.parse_expr())? {
         ast::Expr::Function(function) => Ok(RoutineStatement::Call(Box::new(function))),
         _ => Err(unexpected),
     }
 }
 
-fn anonymous(cursor: &mut TokenCursor<'_>) -> Result<RoutineStatement> {
-    let mut named = cursor.eat("language").then(|| language(cursor)).transpose()?;
-    let body = cursor.string()?;
+fn parse_do_block(cursor: &mut TokenCursor<'_>) -> Result<RoutineStatement> {
+    let mut named = cursor.eat("language").then(|| parse_language(cursor)).transpose()?;
+    let body = cursor.parse_string_literal()?;
     if named.is_none() && cursor.eat("language") {
-        named = Some(language(cursor)?);
+        named = Some(parse_language(cursor)?);
     }
     Ok(RoutineStatement::Do { language: named.unwrap_or_else(|| "plpgsql".to_owned()), body })
 }
 
-fn language(cursor: &mut TokenCursor<'_>) -> Result<String> {
-    cursor.string().or_else(|_| cursor.name())
+fn parse_language(cursor: &mut TokenCursor<'_>) -> Result<String> {
+    cursor.parse_string_literal().or_else(|_| cursor.name())
 }
 
 fn create(cursor: &mut TokenCursor<'_>, or_replace: bool) -> Result<CreateRoutine> {
@@ -208,7 +208,7 @@ fn create(cursor: &mut TokenCursor<'_>, or_replace: bool) -> Result<CreateRoutin
         or_replace,
         is_procedure,
         name: cursor.object_name()?,
-        parameters: parameters(cursor)?,
+        parameters: parse_parameters(cursor)?,
         result: None,
         returns_set: false,
         language: None,
@@ -216,30 +216,30 @@ fn create(cursor: &mut TokenCursor<'_>, or_replace: bool) -> Result<CreateRoutin
         traits: Vec::new(),
     };
     if !is_procedure && !cursor.is_word(1, "null") && cursor.eat("returns") {
-        result(cursor, &mut create)?;
+        parse_returns_clause(cursor, &mut create)?;
     }
     while !cursor.at_end() {
         let is_repeated = if cursor.eat("language") {
-            create.language.replace(language(cursor)?).is_some()
-        } else if let Some(body) = body(cursor)? {
+            create.language.replace(parse_language(cursor)?).is_some()
+        } else if let Some(body) = parse_body(cursor)? {
             create.body.replace(body).is_some()
         } else {
-            add_trait(cursor, &mut create.traits)?;
+            parse_and_add_option(cursor, &mut create.traits)?;
             false
         };
         if is_repeated {
-            return Err(redundant());
+            return Err(redundant_option_error());
         }
     }
     Ok(create)
 }
 
-fn redundant() -> Error {
+fn redundant_option_error() -> Error {
     Error::new(SqlState::SYNTAX_ERROR, "conflicting or redundant options")
 }
 
 /// Parses what follows RETURNS.
-fn result(cursor: &mut TokenCursor<'_>, create: &mut CreateRoutine) -> Result<()> {
+fn parse_returns_clause(cursor: &mut TokenCursor<'_>, create: &mut CreateRoutine) -> Result<()> {
     if !cursor.eat("table") {
         create.returns_set = cursor.eat("setof");
         create.result = Some(type_clause(cursor)?);
@@ -259,9 +259,9 @@ fn result(cursor: &mut TokenCursor<'_>, create: &mut CreateRoutine) -> Result<()
     }
 }
 
-fn body(cursor: &mut TokenCursor<'_>) -> Result<Option<(String, bool)>> {
+fn parse_body(cursor: &mut TokenCursor<'_>) -> Result<Option<(String, bool)>> {
     if cursor.eat("as") {
-        let text = cursor.string()?;
+        let text = cursor.parse_string_literal()?;
         if cursor.peek().is_some_and(|token| token.token == Token::Comma) {
             return Err(Error::unsupported("functions in C are not supported", "Write it in SQL or PL/pgSQL."));
         }
@@ -270,42 +270,42 @@ fn body(cursor: &mut TokenCursor<'_>) -> Result<Option<(String, bool)>> {
     if !(cursor.is_word(0, "return") || cursor.is_word(0, "begin") && cursor.is_word(1, "atomic")) {
         return Ok(None);
     }
-    let ((), text) = cursor.with_text(|cursor| {
+    let ((), text) = cursor.parse_with_source_text(|cursor| {
         while cursor.take().is_some() {}
         Ok(())
     })?;
     Ok(Some((text.to_owned(), true)))
 }
 
-fn parameters(cursor: &mut TokenCursor<'_>) -> Result<Vec<ParameterClause>> {
+fn parse_parameters(cursor: &mut TokenCursor<'_>) -> Result<Vec<ParameterClause>> {
     cursor.expect_token(&Token::LParen)?;
     let mut parameters = Vec::new();
     while !cursor.eat_token(&Token::RParen) {
         if !parameters.is_empty() {
             cursor.expect_token(&Token::Comma)?;
         }
-        parameters.push(parameter(cursor)?);
+        parameters.push(parse_parameter(cursor)?);
     }
     Ok(parameters)
 }
 
-pub(super) fn parameter(cursor: &mut TokenCursor<'_>) -> Result<ParameterClause> {
-    let before = mode(cursor);
-    let mut ahead = cursor.over(cursor.rest());
+pub(super) fn parse_parameter(cursor: &mut TokenCursor<'_>) -> Result<ParameterClause> {
+    let before = parse_parameter_mode(cursor);
+    let mut ahead = cursor.subcursor(cursor.rest());
     let ends = |token: &TokenWithSpan| {
         matches!(token.token, Token::Comma | Token::RParen | Token::Eq)
             || ["default", "order"].iter().any(|word| is_word(&token.token, word))
     };
     let is_nameless = type_clause(&mut ahead).is_ok() && ahead.peek().is_some_and(ends);
     let name = if is_nameless { String::new() } else { cursor.name()? };
-    let mode = before.or_else(|| mode(cursor)).unwrap_or(ParameterMode::In);
+    let mode = before.or_else(|| parse_parameter_mode(cursor)).unwrap_or(ParameterMode::In);
     let ty = type_clause(cursor)?;
     let has_default = cursor.eat("default") || cursor.eat_token(&Token::Eq);
     let default = has_default.then(|| cursor.parse(|parser| parser.parse_expr())).transpose()?;
     Ok(ParameterClause { name, mode, ty, default })
 }
 
-fn mode(cursor: &mut TokenCursor<'_>) -> Option<ParameterMode> {
+fn parse_parameter_mode(cursor: &mut TokenCursor<'_>) -> Option<ParameterMode> {
     use ParameterMode as M;
     let modes = [("in out", M::InOut), ("in", M::In), ("out", M::Out), ("inout", M::InOut), ("variadic", M::Variadic)];
     modes.into_iter().find(|(words, _)| cursor.eat(words)).map(|(_, mode)| mode)
@@ -333,34 +333,34 @@ pub(crate) fn type_clause(cursor: &mut TokenCursor<'_>) -> Result<TypeClause> {
     Ok(if is_row { TypeClause::OfRow(name) } else { TypeClause::OfColumn(name) })
 }
 
-fn alter(cursor: &mut TokenCursor<'_>) -> Result<RoutineStatement> {
-    let kind = kind_or_aggregate(cursor)?;
+fn parse_alter(cursor: &mut TokenCursor<'_>) -> Result<RoutineStatement> {
+    let kind = parse_routine_kind(cursor)?;
     let name = name(cursor, kind)?;
-    if let Some(change) = super::user_type::change(cursor)? {
+    if let Some(change) = super::user_type::parse_object_change(cursor)? {
         return Ok(RoutineStatement::Move(name, change));
     }
     if kind == "aggregate" {
-        return Err(cursor.unexpected());
+        return Err(cursor.unexpected_token_error());
     }
     let mut traits = Vec::new();
-    add_trait(cursor, &mut traits)?;
+    parse_and_add_option(cursor, &mut traits)?;
     while !cursor.at_end() && !cursor.eat("restrict") {
-        add_trait(cursor, &mut traits)?;
+        parse_and_add_option(cursor, &mut traits)?;
     }
     Ok(RoutineStatement::Alter(name, traits))
 }
 
-fn add_trait(cursor: &mut TokenCursor<'_>, traits: &mut Vec<RoutineOption>) -> Result<()> {
-    let new = next_trait(cursor)?;
+fn parse_and_add_option(cursor: &mut TokenCursor<'_>, traits: &mut Vec<RoutineOption>) -> Result<()> {
+    let new = parse_routine_option(cursor)?;
     let is_same = |known: &RoutineOption| std::mem::discriminant(known) == std::mem::discriminant(&new);
     if !matches!(new, RoutineOption::Set(..) | RoutineOption::Reset(_)) && traits.iter().any(is_same) {
-        return Err(redundant());
+        return Err(redundant_option_error());
     }
     traits.push(new);
     Ok(())
 }
 
-fn next_trait(cursor: &mut TokenCursor<'_>) -> Result<RoutineOption> {
+fn parse_routine_option(cursor: &mut TokenCursor<'_>) -> Result<RoutineOption> {
     cursor.eat("external");
     let plain = [
         ("immutable", RoutineOption::Volatility(Volatility::Immutable)),
@@ -381,22 +381,22 @@ fn next_trait(cursor: &mut TokenCursor<'_>) -> Result<RoutineOption> {
         return Ok(found);
     }
     if cursor.eat("cost") {
-        return positive(cursor, "COST").map(RoutineOption::Cost);
+        return parse_positive_number(cursor, "COST").map(RoutineOption::Cost);
     }
     if cursor.eat("rows") {
-        return positive(cursor, "ROWS").map(RoutineOption::Rows);
+        return parse_positive_number(cursor, "ROWS").map(RoutineOption::Rows);
     }
     if ["window", "support", "transform"].iter().any(|word| cursor.is_word(0, word)) {
         let clause = cursor.name()?.to_uppercase();
         return Err(Error::unsupported(format!("{clause} of a function is not supported"), "Leave it out."));
     }
-    setting(cursor)
+    parse_setting(cursor)
 }
 
-fn positive(cursor: &mut TokenCursor<'_>, clause: &str) -> Result<String> {
+fn parse_positive_number(cursor: &mut TokenCursor<'_>, clause: &str) -> Result<String> {
     let is_negative = cursor.eat_token(&Token::Minus);
     let Some(Token::Number(digits, _)) = cursor.peek().map(|token| &token.token) else {
-        return Err(cursor.unexpected());
+        return Err(cursor.unexpected_token_error());
     };
     cursor.take();
     match digits.parse::<f32>() {
@@ -405,9 +405,9 @@ fn positive(cursor: &mut TokenCursor<'_>, clause: &str) -> Result<String> {
     }
 }
 
-fn setting(cursor: &mut TokenCursor<'_>) -> Result<RoutineOption> {
-    let unexpected = cursor.unexpected();
-    let mut ahead = cursor.over(cursor.rest());
+fn parse_setting(cursor: &mut TokenCursor<'_>) -> Result<RoutineOption> {
+    let unexpected = cursor.unexpected_token_error();
+    let mut ahead = cursor.subcursor(cursor.rest());
     if ahead.eat("set") && crate::statement::settings::setting_name(&mut ahead).is_ok() && ahead.eat("from current") {
         cursor.take();
         let name = crate::statement::settings::setting_name(cursor)?;
@@ -436,7 +436,7 @@ pub(crate) struct StatementSplitter {
 
 impl StatementSplitter {
     /// Takes the next significant token, and returns whether it ends a statement.
-    pub fn ends(&mut self, is_semicolon: bool, is_word: impl Fn(&str) -> bool) -> bool {
+    pub fn is_statement_end(&mut self, is_semicolon: bool, is_word: impl Fn(&str) -> bool) -> bool {
         if is_semicolon && self.depth == 0 {
             *self = StatementSplitter::default();
             return true;
@@ -451,10 +451,10 @@ impl StatementSplitter {
 }
 
 /// Splits the tokens of a text into statements.
-pub(crate) fn split(tokens: &[TokenWithSpan]) -> Vec<&[TokenWithSpan]> {
+pub(crate) fn split_statements(tokens: &[TokenWithSpan]) -> Vec<&[TokenWithSpan]> {
     let (mut parts, mut start, mut splitter) = (Vec::new(), 0, StatementSplitter::default());
     for (at, token) in tokens.iter().enumerate().filter(|(_, token)| is_significant(token)) {
-        if splitter.ends(token.token == Token::SemiColon, |word| is_word(&token.token, word)) {
+        if splitter.is_statement_end(token.token == Token::SemiColon, |word| is_word(&token.token, word)) {
             parts.push(&tokens[start..at]);
             start = at + 1;
         }

@@ -16,7 +16,7 @@ pub struct SequenceClauses {
     pub name: Option<ObjectName>,
 }
 
-pub(crate) fn number(cursor: &mut TokenCursor<'_>) -> Result<ast::Expr> {
+pub(crate) fn parse_number(cursor: &mut TokenCursor<'_>) -> Result<ast::Expr> {
     let sign = cursor.peek().map(|token| token.token.clone());
     let sign = sign.filter(|token| [Token::Minus, Token::Plus].contains(token));
     if sign.is_some() {
@@ -35,20 +35,20 @@ pub(super) fn sequence_clause(cursor: &mut TokenCursor<'_>, clauses: &mut Sequen
     use ast::SequenceOptions as O;
     let option = if cursor.eat("increment") {
         let by = cursor.eat("by");
-        O::IncrementBy(number(cursor)?, by)
+        O::IncrementBy(parse_number(cursor)?, by)
     } else if cursor.eat("minvalue") {
-        O::MinValue(Some(number(cursor)?))
+        O::MinValue(Some(parse_number(cursor)?))
     } else if cursor.eat("maxvalue") {
-        O::MaxValue(Some(number(cursor)?))
+        O::MaxValue(Some(parse_number(cursor)?))
     } else if cursor.eat("no minvalue") {
         O::MinValue(None)
     } else if cursor.eat("no maxvalue") {
         O::MaxValue(None)
     } else if cursor.eat("start") {
         let with = cursor.eat("with");
-        O::StartWith(number(cursor)?, with)
+        O::StartWith(parse_number(cursor)?, with)
     } else if cursor.eat("cache") {
-        O::Cache(number(cursor)?)
+        O::Cache(parse_number(cursor)?)
     } else if cursor.eat("no cycle") {
         O::Cycle(true)
     } else if cursor.eat("cycle") {
@@ -64,7 +64,7 @@ pub(super) fn sequence_clause(cursor: &mut TokenCursor<'_>, clauses: &mut Sequen
         let with = cursor.eat("with");
         let is_number =
             matches!(cursor.peek().map(|token| &token.token), Some(Token::Number(..) | Token::Minus | Token::Plus));
-        clauses.restart = Some(if with || is_number { Some(number(cursor)?) } else { None });
+        clauses.restart = Some(if with || is_number { Some(parse_number(cursor)?) } else { None });
         return Ok(true);
     } else {
         return Ok(false);

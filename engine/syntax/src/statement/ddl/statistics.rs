@@ -1,7 +1,7 @@
 //! CREATE, ALTER and DROP STATISTICS.
 
-use super::definition::{DdlStatement, ObjectChange, change};
-use super::tuning::integer;
+use super::definition::{DdlStatement, ObjectChange, parse_object_change};
+use super::tuning::parse_integer;
 use crate::lex::token_cursor::TokenCursor;
 use crate::statement::StatementKind;
 use quorate_types::error::{Error, Result};
@@ -40,17 +40,17 @@ pub struct CreateStatistics {
     pub table: ObjectName,
 }
 
-pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
+pub(crate) fn parse_statistics_statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let statement = if cursor.eat("create statistics") {
         StatisticsStatement::Create(create(cursor)?)
     } else if cursor.eat("drop statistics") {
-        let (if_exists, names) = (cursor.eat("if exists"), list(cursor, |cursor| cursor.object_name())?);
+        let (if_exists, names) = (cursor.eat("if exists"), parse_list(cursor, |cursor| cursor.object_name())?);
         // Nothing depends on a statistics object.
         let _ = cursor.eat("cascade") || cursor.eat("restrict");
         StatisticsStatement::Drop { names, if_exists }
     } else {
         cursor.expect("alter statistics")?;
-        alter(cursor)?
+        parse_alter(cursor)?
     };
     Ok(StatementKind::Definition(Box::new(DdlStatement::Statistics(statement))))
 }
@@ -62,11 +62,11 @@ fn create(cursor: &mut TokenCursor<'_>) -> Result<CreateStatistics> {
     let (if_not_exists, name) = (cursor.eat("if not exists"), cursor.object_name()?);
     let mut kinds = Vec::new();
     if cursor.eat_token(&Token::LParen) {
-        kinds = list(cursor, |cursor| cursor.name())?;
+        kinds = parse_list(cursor, |cursor| cursor.name())?;
         cursor.expect_token(&Token::RParen)?;
     }
     cursor.expect("on")?;
-    let keys = list(cursor, |cursor| cursor.parse(|parser| parser.parse_expr()))?;
+    let keys = parse_list(cursor, |cursor| cursor.parse(|parser| parser.parse_expr()))?;
     cursor.expect("from")?;
     cursor.eat("only");
     let table = cursor.object_name()?;
@@ -77,17 +77,17 @@ fn create(cursor: &mut TokenCursor<'_>) -> Result<CreateStatistics> {
     Ok(CreateStatistics { name, if_not_exists, kinds, keys, table })
 }
 
-fn alter(cursor: &mut TokenCursor<'_>) -> Result<StatisticsStatement> {
+fn parse_alter(cursor: &mut TokenCursor<'_>) -> Result<StatisticsStatement> {
     let (if_exists, name) = (cursor.eat("if exists"), cursor.object_name()?);
-    if !if_exists && let Some(change) = change(cursor)? {
+    if !if_exists && let Some(change) = parse_object_change(cursor)? {
         return Ok(StatisticsStatement::Alter { name, change });
     }
     cursor.expect("set statistics")?;
-    Ok(StatisticsStatement::SetTarget { name, if_exists, target: integer(cursor)? })
+    Ok(StatisticsStatement::SetTarget { name, if_exists, target: parse_integer(cursor)? })
 }
 
 /// One or more items with commas between them.
-fn list<T>(cursor: &mut TokenCursor<'_>, item: impl Fn(&mut TokenCursor<'_>) -> Result<T>) -> Result<Vec<T>> {
+fn parse_list<T>(cursor: &mut TokenCursor<'_>, item: impl Fn(&mut TokenCursor<'_>) -> Result<T>) -> Result<Vec<T>> {
     let mut items = vec![item(cursor)?];
     while cursor.eat_token(&Token::Comma) {
         items.push(item(cursor)?);

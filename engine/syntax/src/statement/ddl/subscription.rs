@@ -2,7 +2,7 @@
 //!
 //! Invariant: no error quotes the connection string, or a token that may be a part of it.
 
-use crate::error::is_unreadable;
+use crate::error::is_unexpected_token_error;
 use crate::lex::token_cursor::TokenCursor;
 use crate::statement::StatementKind;
 use crate::statement::access::{RoleSpec, role_spec};
@@ -12,9 +12,9 @@ use sqlparser::tokenizer::Token;
 
 /// Maximum number of publications in one statement.
 const MAX_PUBLICATIONS: usize = 1_000;
-const MAX_SLOT_NAME: usize = 63;
+const MAX_SLOT_NAME_BYTES: usize = 63;
 /// The options that both CREATE and ALTER ... SET take.
-const SETTINGS: &str = "slot_name synchronous_commit binary streaming disable_on_error origin";
+const ALTERABLE_OPTIONS: &str = "slot_name synchronous_commit binary streaming disable_on_error origin";
 
 /// A statement on the subscription of this name.
 #[derive(Clone, Debug)]
@@ -58,7 +58,7 @@ pub enum AlterSubscription {
     Enable(bool),
     Connection(Secret),
     Publications {
-        verb: ListVerb,
+        verb: PublicationListAction,
         names: Vec<String>,
         refresh: bool,
         copy_data: bool,
@@ -75,7 +75,7 @@ pub enum AlterSubscription {
 
 /// The word before PUBLICATION.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ListVerb {
+pub enum PublicationListAction {
     Set,
     Add,
     Drop,
@@ -92,16 +92,16 @@ impl SubscriptionStatement {
     }
 }
 
-pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
+pub(crate) fn parse_subscription_statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     match read(cursor).and_then(|read| cursor.expect_end().map(|()| read)) {
         Ok(read) => Ok(StatementKind::Subscription(Box::new(read))),
-        Err(error) if is_unreadable(&error) => Err(without_secret(cursor, error)),
+        Err(error) if is_unexpected_token_error(&error) => Err(redact_syntax_error(cursor, error)),
         Err(error) => Err(error),
     }
 }
 
 /// Takes the token out of a syntax error, unless it is a plain word. A word that touches a quote may be a password.
-fn without_secret(cursor: &TokenCursor<'_>, error: Error) -> Error {
+fn redact_syntax_error(cursor: &TokenCursor<'_>, error: Error) -> Error {
     let (Some(next), Some((start, end))) = (cursor.peek(), error.span()) else { return error };
     let is_word = matches!(&next.token, Token::Word(word) if word.quote_style.is_none());
     if is_word && !cursor.places.text(0, start).ends_with('\'') {
@@ -120,25 +120,28 @@ fn read(cursor: &mut TokenCursor<'_>) -> Result<SubscriptionStatement> {
         return Ok(SubscriptionStatement { name: cursor.name()?, action: SubscriptionAction::Create(create(cursor)?) });
     }
     cursor.expect("alter subscription")?;
-    Ok(SubscriptionStatement { name: cursor.name()?, action: SubscriptionAction::Alter(alter(cursor)?) })
+    Ok(SubscriptionStatement { name: cursor.name()?, action: SubscriptionAction::Alter(parse_alter(cursor)?) })
 }
 
 fn create(cursor: &mut TokenCursor<'_>) -> Result<CreateSubscription> {
     cursor.expect("connection")?;
-    let connection = Secret(cursor.string()?);
-    let publications = publications(cursor)?;
-    let options = Options::after_with(cursor, &format!("{SETTINGS} connect create_slot enabled copy_data two_phase"))?;
-    let (connect, settings) = (options.flag("connect")?.unwrap_or(true), options.settings()?);
+    let connection = Secret(cursor.parse_string_literal()?);
+    let publications = parse_publications(cursor)?;
+    let options = RawSubscriptionOptions::parse_with_clause(
+        cursor,
+        &format!("{ALTERABLE_OPTIONS} connect create_slot enabled copy_data two_phase"),
+    )?;
+    let (connect, settings) = (options.flag("connect")?.unwrap_or(true), options.to_subscription_options()?);
     let implied = |name: &str| match options.flag(name)? {
         Some(true) if !connect => {
-            Err(malformed(format!("connect = false and {name} = true are mutually exclusive options")))
+            Err(syntax_error(format!("connect = false and {name} = true are mutually exclusive options")))
         }
         given => Ok(given.unwrap_or(connect)),
     };
     let (enabled, create_slot, copy_data) = (implied("enabled")?, implied("create_slot")?, implied("copy_data")?);
     let needs_slot = [("enabled", enabled), ("create_slot", create_slot)].into_iter().find(|(_, is_on)| *is_on);
     if let (Some(None), Some((name, _))) = (&settings.slot_name, needs_slot) {
-        return Err(malformed(match options.flag(name)? {
+        return Err(syntax_error(match options.flag(name)? {
             Some(_) => format!("slot_name = NONE and {name} = true are mutually exclusive options"),
             None => format!("subscription with slot_name = NONE must also set {name} = false"),
         }));
@@ -146,10 +149,15 @@ fn create(cursor: &mut TokenCursor<'_>) -> Result<CreateSubscription> {
     Ok(CreateSubscription { connection, publications, connect, create_slot, enabled, copy_data, settings })
 }
 
-fn alter(cursor: &mut TokenCursor<'_>) -> Result<AlterSubscription> {
-    for (word, verb) in [("set", ListVerb::Set), ("add", ListVerb::Add), ("drop", ListVerb::Drop)] {
+fn parse_alter(cursor: &mut TokenCursor<'_>) -> Result<AlterSubscription> {
+    for (word, verb) in [
+        ("set", PublicationListAction::Set),
+        ("add", PublicationListAction::Add),
+        ("drop", PublicationListAction::Drop),
+    ] {
         if cursor.is_word(1, "publication") && cursor.eat(word) {
-            let (names, options) = (publications(cursor)?, Options::after_with(cursor, "refresh copy_data")?);
+            let (names, options) =
+                (parse_publications(cursor)?, RawSubscriptionOptions::parse_with_clause(cursor, "refresh copy_data")?);
             let (refresh, copy_data) = (options.flag("refresh")?, options.flag("copy_data")?);
             let (refresh, copy_data) = (refresh.unwrap_or(true), copy_data.unwrap_or(true));
             return Ok(AlterSubscription::Publications { verb, names, refresh, copy_data });
@@ -160,15 +168,17 @@ fn alter(cursor: &mut TokenCursor<'_>) -> Result<AlterSubscription> {
     } else if cursor.eat("disable") {
         AlterSubscription::Enable(false)
     } else if cursor.eat("connection") {
-        AlterSubscription::Connection(Secret(cursor.string()?))
+        AlterSubscription::Connection(Secret(cursor.parse_string_literal()?))
     } else if cursor.eat("refresh publication") {
         AlterSubscription::Refresh {
-            copy_data: Options::after_with(cursor, "copy_data")?.flag("copy_data")?.unwrap_or(true),
+            copy_data: RawSubscriptionOptions::parse_with_clause(cursor, "copy_data")?
+                .flag("copy_data")?
+                .unwrap_or(true),
         }
     } else if cursor.eat("set") {
-        AlterSubscription::Set(Options::read(cursor, SETTINGS)?.settings()?)
+        AlterSubscription::Set(RawSubscriptionOptions::read(cursor, ALTERABLE_OPTIONS)?.to_subscription_options()?)
     } else if cursor.eat("skip") {
-        AlterSubscription::Skip(Options::read(cursor, "lsn")?.text("lsn")?.filter(|text| text != "none"))
+        AlterSubscription::Skip(RawSubscriptionOptions::read(cursor, "lsn")?.text("lsn")?.filter(|text| text != "none"))
     } else if cursor.eat("rename to") {
         AlterSubscription::Rename(cursor.name()?)
     } else {
@@ -177,7 +187,7 @@ fn alter(cursor: &mut TokenCursor<'_>) -> Result<AlterSubscription> {
     })
 }
 
-fn publications(cursor: &mut TokenCursor<'_>) -> Result<Vec<String>> {
+fn parse_publications(cursor: &mut TokenCursor<'_>) -> Result<Vec<String>> {
     cursor.expect("publication")?;
     let mut names = vec![cursor.name()?];
     while cursor.eat_token(&Token::Comma) {
@@ -197,28 +207,32 @@ fn publications(cursor: &mut TokenCursor<'_>) -> Result<Vec<String>> {
 
 /// `( name [= value], ... )`.
 #[derive(Default)]
-struct Options(Vec<(String, Option<String>)>);
+struct RawSubscriptionOptions(Vec<(String, Option<String>)>);
 
-impl Options {
-    fn after_with(cursor: &mut TokenCursor<'_>, known: &str) -> Result<Options> {
-        if cursor.eat("with") { Options::read(cursor, known) } else { Ok(Options::default()) }
+impl RawSubscriptionOptions {
+    fn parse_with_clause(cursor: &mut TokenCursor<'_>, known: &str) -> Result<RawSubscriptionOptions> {
+        if cursor.eat("with") {
+            RawSubscriptionOptions::read(cursor, known)
+        } else {
+            Ok(RawSubscriptionOptions::default())
+        }
     }
 
     /// `known` has the names that are allowed, between spaces.
-    fn read(cursor: &mut TokenCursor<'_>, known: &str) -> Result<Options> {
+    fn read(cursor: &mut TokenCursor<'_>, known: &str) -> Result<RawSubscriptionOptions> {
         cursor.expect_token(&Token::LParen)?;
         let mut options = Vec::<(String, Option<String>)>::new();
         loop {
             let name = cursor.name()?;
             if !known.split(' ').any(|known| known == name) {
-                return Err(malformed(format!("unrecognized subscription parameter: \"{name}\"")));
+                return Err(syntax_error(format!("unrecognized subscription parameter: \"{name}\"")));
             }
             if options.iter().any(|(earlier, _)| *earlier == name) {
-                return Err(malformed("conflicting or redundant options".to_owned()));
+                return Err(syntax_error("conflicting or redundant options".to_owned()));
             }
             options.push((name, cursor.eat_token(&Token::Eq).then(|| value(cursor)).transpose()?));
             if !cursor.eat_token(&Token::Comma) {
-                return cursor.expect_token(&Token::RParen).map(|()| Options(options));
+                return cursor.expect_token(&Token::RParen).map(|()| RawSubscriptionOptions(options));
             }
         }
     }
@@ -231,27 +245,27 @@ impl Options {
         let flag = |value: Option<&str>| match value.map(str::to_ascii_lowercase).as_deref() {
             None | Some("true" | "on" | "1") => Ok(true),
             Some("false" | "off" | "0") => Ok(false),
-            Some(_) => Err(malformed(format!("{name} requires a Boolean value"))),
+            Some(_) => Err(syntax_error(format!("{name} requires a Boolean value"))),
         };
         self.get(name).map(flag).transpose()
     }
 
     fn text(&self, name: &str) -> Result<Option<String>> {
-        let missing = || malformed(format!("{name} requires a parameter"));
+        let missing = || syntax_error(format!("{name} requires a parameter"));
         self.get(name).map(|value| value.map(str::to_owned).ok_or_else(missing)).transpose()
     }
 
-    fn settings(&self) -> Result<SubscriptionOptions> {
-        self.refuse_lacking()?;
-        let slot = |name: String| if name == "none" { Ok(None) } else { slot_name(name).map(Some) };
+    fn to_subscription_options(&self) -> Result<SubscriptionOptions> {
+        self.refuse_unsupported()?;
+        let slot = |name: String| if name == "none" { Ok(None) } else { validate_slot_name(name).map(Some) };
         Ok(SubscriptionOptions {
             slot_name: self.text("slot_name")?.map(slot).transpose()?,
-            synchronous_commit: self.text("synchronous_commit")?.map(commit_level).transpose()?,
+            synchronous_commit: self.text("synchronous_commit")?.map(validate_synchronous_commit).transpose()?,
             disable_on_error: self.flag("disable_on_error")?,
         })
     }
 
-    fn refuse_lacking(&self) -> Result<()> {
+    fn refuse_unsupported(&self) -> Result<()> {
         if self.get("streaming") == Some(Some("parallel")) || self.flag("streaming")? == Some(true) {
             let hint = "Leave the option out: a transaction of any size is applied once the source has committed it.";
             return Err(Error::unsupported("streaming of open transactions is not supported", hint));
@@ -285,15 +299,15 @@ fn value(cursor: &mut TokenCursor<'_>) -> Result<String> {
             cursor.take();
             Ok(digits.clone())
         }
-        _ => cursor.string(),
+        _ => cursor.parse_string_literal(),
     }
 }
 
-fn slot_name(name: String) -> Result<String> {
+fn validate_slot_name(name: String) -> Result<String> {
     let refuse = |state, fault: &str| Error::new(state, format!("replication slot name \"{name}\" {fault}"));
     if name.is_empty() {
         Err(refuse(SqlState::INVALID_NAME, "is too short"))
-    } else if name.len() > MAX_SLOT_NAME {
+    } else if name.len() > MAX_SLOT_NAME_BYTES {
         Err(refuse(SqlState::NAME_TOO_LONG, "is too long"))
     } else if !name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_') {
         let hint = "Replication slot names may only contain lower case letters, numbers, and the underscore character.";
@@ -303,10 +317,10 @@ fn slot_name(name: String) -> Result<String> {
     }
 }
 
-fn commit_level(level: String) -> Result<String> {
-    const LEVELS: [&str; 11] =
+fn validate_synchronous_commit(level: String) -> Result<String> {
+    const SYNCHRONOUS_COMMIT_VALUES: [&str; 11] =
         ["local", "remote_write", "remote_apply", "on", "off", "true", "false", "yes", "no", "1", "0"];
-    if LEVELS.iter().any(|known| known.eq_ignore_ascii_case(&level)) {
+    if SYNCHRONOUS_COMMIT_VALUES.iter().any(|known| known.eq_ignore_ascii_case(&level)) {
         return Ok(level);
     }
     let message = format!("invalid value for parameter \"synchronous_commit\": \"{level}\"");
@@ -314,6 +328,6 @@ fn commit_level(level: String) -> Result<String> {
         .with_hint("Available values: local, remote_write, remote_apply, on, off."))
 }
 
-fn malformed(message: String) -> Error {
+fn syntax_error(message: String) -> Error {
     Error::new(SqlState::SYNTAX_ERROR, message)
 }

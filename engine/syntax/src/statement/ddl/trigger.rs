@@ -16,7 +16,7 @@ pub enum TriggerTiming {
 
 impl TriggerTiming {
     /// As SQL writes it.
-    pub fn words(self) -> &'static str {
+    pub fn sql_keywords(self) -> &'static str {
         match self {
             TriggerTiming::Before => "BEFORE",
             TriggerTiming::After => "AFTER",
@@ -35,17 +35,17 @@ impl TriggerEvents {
     pub const UPDATE: TriggerEvents = TriggerEvents(16);
     pub const TRUNCATE: TriggerEvents = TriggerEvents(32);
 
-    const NAMED: [(TriggerEvents, &str); 4] =
+    const EVENT_NAMES: [(TriggerEvents, &str); 4] =
         [(Self::INSERT, "INSERT"), (Self::DELETE, "DELETE"), (Self::UPDATE, "UPDATE"), (Self::TRUNCATE, "TRUNCATE")];
 
     /// Whether it has any of `others`.
-    pub fn has(self, others: TriggerEvents) -> bool {
+    pub fn intersects(self, others: TriggerEvents) -> bool {
         self.0 & others.0 != 0
     }
 
     /// Each of its events, with the name.
-    pub fn each(self) -> impl Iterator<Item = (TriggerEvents, &'static str)> {
-        Self::NAMED.into_iter().filter(move |(event, _)| self.has(*event))
+    pub fn iter_with_names(self) -> impl Iterator<Item = (TriggerEvents, &'static str)> {
+        Self::EVENT_NAMES.into_iter().filter(move |(event, _)| self.intersects(*event))
     }
 }
 
@@ -70,11 +70,15 @@ pub struct CreateTrigger {
 }
 
 /// The statement after its verb.
-pub(crate) fn statement(cursor: &mut TokenCursor<'_>, verb: &str, or_replace: bool) -> Result<RoutineStatement> {
+pub(crate) fn parse_trigger_statement(
+    cursor: &mut TokenCursor<'_>,
+    verb: &str,
+    or_replace: bool,
+) -> Result<RoutineStatement> {
     let is_constraint = verb == "create" && cursor.eat("constraint");
     cursor.expect("trigger")?;
     let if_exists = verb == "drop" && cursor.eat("if exists");
-    let name = ident(cursor)?;
+    let name = parse_ident(cursor)?;
     if verb == "create" {
         return Ok(RoutineStatement::CreateTrigger(Box::new(create(cursor, name, or_replace, is_constraint)?)));
     }
@@ -82,7 +86,7 @@ pub(crate) fn statement(cursor: &mut TokenCursor<'_>, verb: &str, or_replace: bo
     let table = cursor.object_name()?;
     if verb == "alter" {
         cursor.expect("rename to")?;
-        return Ok(RoutineStatement::RenameTrigger { name, table, to: ident(cursor)? });
+        return Ok(RoutineStatement::RenameTrigger { name, table, to: parse_ident(cursor)? });
     }
     // No object depends on a trigger.
     if !cursor.eat("cascade") {
@@ -91,33 +95,34 @@ pub(crate) fn statement(cursor: &mut TokenCursor<'_>, verb: &str, or_replace: bo
     Ok(RoutineStatement::DropTrigger { name, table, if_exists })
 }
 
-fn ident(cursor: &mut TokenCursor<'_>) -> Result<Ident> {
+fn parse_ident(cursor: &mut TokenCursor<'_>) -> Result<Ident> {
     cursor.parse(|parser| parser.parse_identifier())
 }
 
 fn create(cursor: &mut TokenCursor<'_>, name: Ident, or_replace: bool, is_constraint: bool) -> Result<CreateTrigger> {
     use TriggerTiming as T;
     let mut timings = [T::After, T::Before, T::Instead].into_iter().take(if is_constraint { 1 } else { 3 });
-    let timing = timings.find(|timing| cursor.eat(timing.words())).ok_or_else(|| cursor.unexpected())?;
-    let (events, columns) = events(cursor)?;
+    let timing =
+        timings.find(|timing| cursor.eat(timing.sql_keywords())).ok_or_else(|| cursor.unexpected_token_error())?;
+    let (events, columns) = parse_events(cursor)?;
     cursor.expect("on")?;
     let table = cursor.object_name()?;
     if is_constraint && cursor.is_word(0, "from") {
         return Err(Error::unsupported("FROM of a constraint trigger is not supported", "Leave it out."));
     }
     let mut characteristics = ast::ConstraintCharacteristics { deferrable: None, initially: None, enforced: None };
-    while is_constraint && characteristic(cursor, &mut characteristics) {}
+    while is_constraint && parse_deferral_clause(cursor, &mut characteristics) {}
     let (old_table, new_table) =
         if !is_constraint && cursor.eat("referencing") { transition_tables(cursor)? } else { (None, None) };
     let for_each_row = cursor.eat("for each row") || cursor.eat("for row");
     if !for_each_row && (is_constraint || !cursor.eat("for each statement") && cursor.is_word(0, "for")) {
         cursor.expect(if is_constraint { "for each row" } else { "for statement" })?;
     }
-    let condition = cursor.eat("when").then(|| condition(cursor)).transpose()?;
+    let condition = cursor.eat("when").then(|| parse_condition(cursor)).transpose()?;
     if !cursor.eat("execute procedure") {
         cursor.expect("execute function")?;
     }
-    let (function, arguments) = (cursor.object_name()?, arguments(cursor)?);
+    let (function, arguments) = (cursor.object_name()?, parse_arguments(cursor)?);
     Ok(CreateTrigger {
         or_replace,
         is_constraint,
@@ -136,12 +141,12 @@ fn create(cursor: &mut TokenCursor<'_>, name: Ident, or_replace: bool, is_constr
     })
 }
 
-fn events(cursor: &mut TokenCursor<'_>) -> Result<(TriggerEvents, Vec<Ident>)> {
+fn parse_events(cursor: &mut TokenCursor<'_>) -> Result<(TriggerEvents, Vec<Ident>)> {
     let (mut events, mut columns) = (TriggerEvents::default(), Vec::new());
     loop {
-        let found = TriggerEvents::NAMED.into_iter().find(|(_, word)| cursor.eat(word));
-        let (event, _) = found.ok_or_else(|| cursor.unexpected())?;
-        if events.has(event) {
+        let found = TriggerEvents::EVENT_NAMES.into_iter().find(|(_, word)| cursor.eat(word));
+        let (event, _) = found.ok_or_else(|| cursor.unexpected_token_error())?;
+        if events.intersects(event) {
             return Err(Error::new(SqlState::SYNTAX_ERROR, "duplicate trigger events specified"));
         }
         events.0 |= event.0;
@@ -155,7 +160,7 @@ fn events(cursor: &mut TokenCursor<'_>) -> Result<(TriggerEvents, Vec<Ident>)> {
 }
 
 /// Reads one clause about deferral, if one comes next.
-fn characteristic(cursor: &mut TokenCursor<'_>, into: &mut ast::ConstraintCharacteristics) -> bool {
+fn parse_deferral_clause(cursor: &mut TokenCursor<'_>, into: &mut ast::ConstraintCharacteristics) -> bool {
     match () {
         () if cursor.eat("deferrable") => into.deferrable = Some(true),
         () if cursor.eat("not deferrable") => into.deferrable = Some(false),
@@ -182,17 +187,17 @@ fn transition_tables(cursor: &mut TokenCursor<'_>) -> Result<(Option<String>, Op
         }
     }
     let [old, new] = names;
-    if old.is_none() && new.is_none() { Err(cursor.unexpected()) } else { Ok((old, new)) }
+    if old.is_none() && new.is_none() { Err(cursor.unexpected_token_error()) } else { Ok((old, new)) }
 }
 
-fn condition(cursor: &mut TokenCursor<'_>) -> Result<ast::Expr> {
+fn parse_condition(cursor: &mut TokenCursor<'_>) -> Result<ast::Expr> {
     cursor.expect_token(&Token::LParen)?;
     let condition = cursor.parse(|parser| parser.parse_expr())?;
     cursor.expect_token(&Token::RParen).map(|()| condition)
 }
 
 /// Strings, numbers and names in parentheses, all as texts.
-fn arguments(cursor: &mut TokenCursor<'_>) -> Result<Vec<String>> {
+fn parse_arguments(cursor: &mut TokenCursor<'_>) -> Result<Vec<String>> {
     cursor.expect_token(&Token::LParen)?;
     let mut arguments = Vec::new();
     while !cursor.eat_token(&Token::RParen) {
@@ -202,7 +207,7 @@ fn arguments(cursor: &mut TokenCursor<'_>) -> Result<Vec<String>> {
         arguments.push(match cursor.peek().map(|token| &token.token) {
             Some(Token::Number(digits, _)) => cursor.take().map(|_| digits.clone()).unwrap_or_default(),
             Some(Token::Word(_)) => cursor.name()?,
-            _ => cursor.string()?,
+            _ => cursor.parse_string_literal()?,
         });
     }
     Ok(arguments)

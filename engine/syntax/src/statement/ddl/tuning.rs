@@ -1,16 +1,16 @@
 //! Statements and actions that only tune PostgreSQL's storage or statistics: CLUSTER, and some forms of ALTER.
 
 use super::definition::{DdlStatement, TableAction};
-use super::sequence::number;
+use super::sequence::parse_number;
 use crate::lex::token_cursor::TokenCursor;
 use crate::statement::StatementKind;
-use crate::statement::explain::{boolean, utility_option};
+use crate::statement::explain::{parse_boolean_option, utility_option};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
 use sqlparser::tokenizer::Token;
 
 /// Parses what follows CLUSTER.
-pub(crate) fn cluster(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
+pub(crate) fn parse_cluster(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     if !cursor.eat("verbose") && cursor.eat_token(&Token::LParen) {
         cluster_options(cursor)?;
     }
@@ -32,7 +32,7 @@ fn cluster_options(cursor: &mut TokenCursor<'_>) -> Result<()> {
         if name != "verbose" {
             return Err(Error::new(SqlState::SYNTAX_ERROR, format!("unrecognized CLUSTER option \"{name}\"")));
         }
-        boolean(&name, &value)?;
+        parse_boolean_option(&name, &value)?;
         if !cursor.eat_token(&Token::Comma) {
             return cursor.expect_token(&Token::RParen);
         }
@@ -40,7 +40,7 @@ fn cluster_options(cursor: &mut TokenCursor<'_>) -> Result<()> {
 }
 
 /// SET TABLESPACE or SET STATISTICS of ALTER INDEX, if one comes next.
-pub(super) fn index_hint(cursor: &mut TokenCursor<'_>) -> Result<Option<TableAction>> {
+pub(super) fn parse_index_tuning_action(cursor: &mut TokenCursor<'_>) -> Result<Option<TableAction>> {
     if cursor.eat("set tablespace") {
         expect_default_tablespace(&cursor.name()?)?;
         return Ok(Some(TableAction::StorageHint(None)));
@@ -52,11 +52,11 @@ pub(super) fn index_hint(cursor: &mut TokenCursor<'_>) -> Result<Option<TableAct
     if cursor.peek().is_some_and(|token| matches!(token.token, Token::Word(_))) {
         return Ok(None);
     }
-    let key = integer(cursor)?;
+    let key = parse_integer(cursor)?;
     if !cursor.eat("set statistics") {
         return Ok(None);
     }
-    number(cursor).map(|_| Some(TableAction::KeyStatistics(key)))
+    parse_number(cursor).map(|_| Some(TableAction::KeyStatistics(key)))
 }
 
 /// Refuses any tablespace but the only one.
@@ -69,15 +69,15 @@ pub(super) fn expect_default_tablespace(name: &str) -> Result<()> {
 }
 
 /// An integer with an optional sign.
-pub(in crate::statement) fn integer(cursor: &mut TokenCursor<'_>) -> Result<i64> {
-    let unexpected = cursor.unexpected();
-    number(cursor)?.to_string().parse().map_err(|_| unexpected)
+pub(in crate::statement) fn parse_integer(cursor: &mut TokenCursor<'_>) -> Result<i64> {
+    let unexpected = cursor.unexpected_token_error();
+    parse_number(cursor)?.to_string().parse().map_err(|_| unexpected)
 }
 
 /// The rest of an ALTER COLUMN that sets its statistics, storage, compression or options.
-pub(super) fn column_hint(cursor: &mut TokenCursor<'_>, column: ast::Ident) -> Result<TableAction> {
+pub(super) fn parse_column_tuning_action(cursor: &mut TokenCursor<'_>, column: ast::Ident) -> Result<TableAction> {
     if cursor.eat("set statistics") {
-        number(cursor)?;
+        parse_number(cursor)?;
     } else if cursor.eat("set storage") {
         let name = cursor.name()?;
         if !["plain", "external", "extended", "main", "default"].contains(&name.as_str()) {
@@ -101,7 +101,7 @@ fn skip_parentheses(cursor: &mut TokenCursor<'_>) -> Result<()> {
             Some(Token::LParen) => depth += 1,
             Some(Token::RParen) => depth -= 1,
             Some(_) => {}
-            None => return Err(cursor.unexpected()),
+            None => return Err(cursor.unexpected_token_error()),
         }
     }
     Ok(())

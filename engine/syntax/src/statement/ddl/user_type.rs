@@ -97,19 +97,19 @@ pub enum AttributeAction {
 }
 
 /// Whether the statement is CREATE, ALTER or DROP of a type or domain.
-pub(crate) fn is_about_types(cursor: &TokenCursor<'_>) -> bool {
+pub(crate) fn is_type_statement(cursor: &TokenCursor<'_>) -> bool {
     cursor.is_word(1, "type") || cursor.is_word(1, "domain")
 }
 
 /// The whole statement.
-pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
+pub(crate) fn parse_type_statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let (verb, is_domain) = (cursor.name()?, cursor.name()? == "domain");
     let statement = match verb.as_str() {
         "create" if is_domain => create_domain(cursor)?,
         "create" => create_type(cursor)?,
         "alter" => {
             let name = cursor.object_name()?;
-            let action = match change(cursor)? {
+            let action = match parse_object_change(cursor)? {
                 Some(change) => TypeAction::Change(change),
                 None if is_domain => domain_action(cursor)?,
                 None => type_action(cursor)?,
@@ -118,22 +118,22 @@ pub(crate) fn statement(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
         }
         _ => {
             let if_exists = cursor.eat("if exists");
-            let names = separated(cursor, |cursor| cursor.object_name())?;
-            TypeStatement::Drop { is_domain, if_exists, names, cascade: cascade(cursor) }
+            let names = parse_comma_list(cursor, |cursor| cursor.object_name())?;
+            TypeStatement::Drop { is_domain, if_exists, names, cascade: parse_cascade(cursor) }
         }
     };
     Ok(StatementKind::Definition(Box::new(DdlStatement::Type(statement))))
 }
 
-fn ident(cursor: &mut TokenCursor<'_>) -> Result<Ident> {
+fn parse_ident(cursor: &mut TokenCursor<'_>) -> Result<Ident> {
     cursor.parse(|parser| parser.parse_identifier())
 }
 
-fn cascade(cursor: &mut TokenCursor<'_>) -> bool {
+fn parse_cascade(cursor: &mut TokenCursor<'_>) -> bool {
     !cursor.eat("restrict") && cursor.eat("cascade")
 }
 
-fn separated<T>(cursor: &mut TokenCursor<'_>, item: fn(&mut TokenCursor<'_>) -> Result<T>) -> Result<Vec<T>> {
+fn parse_comma_list<T>(cursor: &mut TokenCursor<'_>, item: fn(&mut TokenCursor<'_>) -> Result<T>) -> Result<Vec<T>> {
     let mut items = vec![item(cursor)?];
     while cursor.eat_token(&Token::Comma) {
         items.push(item(cursor)?);
@@ -142,33 +142,39 @@ fn separated<T>(cursor: &mut TokenCursor<'_>, item: fn(&mut TokenCursor<'_>) -> 
 }
 
 /// `( item, ... )`, which may be empty.
-fn list<T>(cursor: &mut TokenCursor<'_>, item: fn(&mut TokenCursor<'_>) -> Result<T>) -> Result<Vec<T>> {
+fn parse_parenthesized_list<T>(
+    cursor: &mut TokenCursor<'_>,
+    item: fn(&mut TokenCursor<'_>) -> Result<T>,
+) -> Result<Vec<T>> {
     cursor.expect_token(&Token::LParen)?;
     if cursor.eat_token(&Token::RParen) {
         return Ok(Vec::new());
     }
-    let items = separated(cursor, item)?;
+    let items = parse_comma_list(cursor, item)?;
     cursor.expect_token(&Token::RParen).map(|()| items)
 }
 
 fn create_type(cursor: &mut TokenCursor<'_>) -> Result<TypeStatement> {
     let name = cursor.object_name()?;
     if cursor.eat("as enum") {
-        return Ok(TypeStatement::CreateEnum { name, labels: list(cursor, |cursor| cursor.string())? });
+        return Ok(TypeStatement::CreateEnum {
+            name,
+            labels: parse_parenthesized_list(cursor, |cursor| cursor.parse_string_literal())?,
+        });
     }
     if !cursor.eat("as") || cursor.is_word(0, "range") {
         let hint = "Make an enum, a composite type or a domain, which may be over a built-in range type.";
         return Err(Error::unsupported("defining base types and range types is not supported", hint));
     }
-    Ok(TypeStatement::CreateComposite { name, attributes: list(cursor, attribute)? })
+    Ok(TypeStatement::CreateComposite { name, attributes: parse_parenthesized_list(cursor, parse_attribute)? })
 }
 
-fn attribute(cursor: &mut TokenCursor<'_>) -> Result<Attribute> {
-    let name = ident(cursor)?;
-    typed(cursor, name)
+fn parse_attribute(cursor: &mut TokenCursor<'_>) -> Result<Attribute> {
+    let name = parse_ident(cursor)?;
+    parse_attribute_type(cursor, name)
 }
 
-fn typed(cursor: &mut TokenCursor<'_>, name: Ident) -> Result<Attribute> {
+fn parse_attribute_type(cursor: &mut TokenCursor<'_>, name: Ident) -> Result<Attribute> {
     let data_type = cursor.parse(|parser| parser.parse_data_type())?;
     let collation = if cursor.eat("collate") { Some(cursor.object_name()?) } else { None };
     Ok(Attribute { name, data_type, collation })
@@ -177,7 +183,7 @@ fn typed(cursor: &mut TokenCursor<'_>, name: Ident) -> Result<Attribute> {
 fn create_domain(cursor: &mut TokenCursor<'_>) -> Result<TypeStatement> {
     let name = cursor.object_name()?;
     cursor.eat("as");
-    let mut base = typed(cursor, Ident::new("value"))?;
+    let mut base = parse_attribute_type(cursor, Ident::new("value"))?;
     let mut clauses = Vec::new();
     while !cursor.at_end() {
         if cursor.eat("collate") {
@@ -186,7 +192,7 @@ fn create_domain(cursor: &mut TokenCursor<'_>) -> Result<TypeStatement> {
             }
             continue;
         }
-        clauses.push(if cursor.eat("default") { default(cursor)? } else { constraint(cursor)? });
+        clauses.push(if cursor.eat("default") { default(cursor)? } else { parse_constraint(cursor)? });
     }
     Ok(TypeStatement::CreateDomain { name, base, clauses })
 }
@@ -195,12 +201,12 @@ fn create_domain(cursor: &mut TokenCursor<'_>) -> Result<TypeStatement> {
 fn default(cursor: &mut TokenCursor<'_>) -> Result<DomainClause> {
     use sqlparser::dialect::{Dialect, PostgreSqlDialect, Precedence};
     let precedence = PostgreSqlDialect {}.prec_value(Precedence::Is);
-    let tree = cursor.parse_above(precedence, |parser| parser.parse_subexpr(precedence))?;
+    let tree = cursor.parse_above_precedence(precedence, |parser| parser.parse_subexpr(precedence))?;
     Ok(DomainClause::Default(Some(Box::new(tree))))
 }
 
-fn constraint(cursor: &mut TokenCursor<'_>) -> Result<DomainClause> {
-    let name = if cursor.eat("constraint") { Some(ident(cursor)?) } else { None };
+fn parse_constraint(cursor: &mut TokenCursor<'_>) -> Result<DomainClause> {
+    let name = if cursor.eat("constraint") { Some(parse_ident(cursor)?) } else { None };
     if cursor.eat("not null") {
         return Ok(DomainClause::NotNull(true));
     }
@@ -214,11 +220,11 @@ fn constraint(cursor: &mut TokenCursor<'_>) -> Result<DomainClause> {
     Ok(DomainClause::Check { name, condition, not_valid: cursor.eat("not valid") })
 }
 
-pub(in crate::statement) fn change(cursor: &mut TokenCursor<'_>) -> Result<Option<ObjectChange>> {
+pub(in crate::statement) fn parse_object_change(cursor: &mut TokenCursor<'_>) -> Result<Option<ObjectChange>> {
     Ok(if cursor.eat("rename to") {
-        Some(ObjectChange::Rename(ident(cursor)?))
+        Some(ObjectChange::Rename(parse_ident(cursor)?))
     } else if cursor.eat("set schema") {
-        Some(ObjectChange::SetSchema(ident(cursor)?))
+        Some(ObjectChange::SetSchema(parse_ident(cursor)?))
     } else if cursor.eat("owner to") {
         Some(ObjectChange::Owner(cursor.parse(|parser| parser.parse_owner())?))
     } else {
@@ -236,62 +242,63 @@ fn domain_action(cursor: &mut TokenCursor<'_>) -> Result<TypeAction> {
     } else if cursor.eat("drop not null") {
         TypeAction::Domain(DomainClause::NotNull(false))
     } else if cursor.eat("drop constraint") {
-        let (if_exists, name) = (cursor.eat("if exists"), ident(cursor)?);
+        let (if_exists, name) = (cursor.eat("if exists"), parse_ident(cursor)?);
         // No object depends on a constraint of a domain.
-        cascade(cursor);
+        parse_cascade(cursor);
         TypeAction::DropConstraint { name, if_exists }
     } else if cursor.eat("rename constraint") {
-        let (name, to) = renamed(cursor)?;
+        let (name, to) = parse_rename_pair(cursor)?;
         TypeAction::RenameConstraint { name, to }
     } else if cursor.eat("validate constraint") {
-        TypeAction::ValidateConstraint(ident(cursor)?)
+        TypeAction::ValidateConstraint(parse_ident(cursor)?)
     } else {
         cursor.expect("add")?;
-        TypeAction::Domain(constraint(cursor)?)
+        TypeAction::Domain(parse_constraint(cursor)?)
     })
 }
 
 /// `name TO name`
-fn renamed(cursor: &mut TokenCursor<'_>) -> Result<(Ident, Ident)> {
-    let name = ident(cursor)?;
+fn parse_rename_pair(cursor: &mut TokenCursor<'_>) -> Result<(Ident, Ident)> {
+    let name = parse_ident(cursor)?;
     cursor.expect("to")?;
-    Ok((name, ident(cursor)?))
+    Ok((name, parse_ident(cursor)?))
 }
 
 fn type_action(cursor: &mut TokenCursor<'_>) -> Result<TypeAction> {
     if cursor.eat("add value") {
-        let (if_not_exists, label) = (cursor.eat("if not exists"), cursor.string()?);
+        let (if_not_exists, label) = (cursor.eat("if not exists"), cursor.parse_string_literal()?);
         let after = cursor.eat("after");
-        let neighbour = if after || cursor.eat("before") { Some((cursor.string()?, after)) } else { None };
+        let neighbour =
+            if after || cursor.eat("before") { Some((cursor.parse_string_literal()?, after)) } else { None };
         return Ok(TypeAction::AddValue { label, if_not_exists, neighbour });
     }
     if cursor.eat("rename value") {
-        let label = cursor.string()?;
+        let label = cursor.parse_string_literal()?;
         cursor.expect("to")?;
-        return Ok(TypeAction::RenameValue { label, to: cursor.string()? });
+        return Ok(TypeAction::RenameValue { label, to: cursor.parse_string_literal()? });
     }
     if cursor.is_word(0, "set") {
         return Err(Error::unsupported("ALTER TYPE ... SET is not supported", "There are no base types of users."));
     }
-    separated(cursor, attribute_action).map(TypeAction::Attributes)
+    parse_comma_list(cursor, attribute_action).map(TypeAction::Attributes)
 }
 
 fn attribute_action(cursor: &mut TokenCursor<'_>) -> Result<AttributeAction> {
     let action = if cursor.eat("add attribute") {
-        AttributeAction::Add(attribute(cursor)?)
+        AttributeAction::Add(parse_attribute(cursor)?)
     } else if cursor.eat("drop attribute") {
-        AttributeAction::Drop { if_exists: cursor.eat("if exists"), name: ident(cursor)? }
+        AttributeAction::Drop { if_exists: cursor.eat("if exists"), name: parse_ident(cursor)? }
     } else if cursor.eat("rename attribute") {
-        let (name, to) = renamed(cursor)?;
+        let (name, to) = parse_rename_pair(cursor)?;
         AttributeAction::Rename { name, to }
     } else {
         cursor.expect("alter attribute")?;
-        let name = ident(cursor)?;
+        let name = parse_ident(cursor)?;
         cursor.eat("set data");
         cursor.expect("type")?;
-        AttributeAction::SetType(typed(cursor, name)?)
+        AttributeAction::SetType(parse_attribute_type(cursor, name)?)
     };
     // CASCADE is about typed tables, of which there are none.
-    cascade(cursor);
+    parse_cascade(cursor);
     Ok(action)
 }

@@ -1,7 +1,7 @@
 //! CREATE VIEW, CREATE MATERIALIZED VIEW and REFRESH MATERIALIZED VIEW. ALTER of both is read with ALTER TABLE.
 
 use super::definition::DdlStatement;
-use crate::lex::outline::Outline;
+use crate::lex::outline::TokenOutline;
 use crate::lex::token_cursor::TokenCursor;
 use crate::statement::StatementKind;
 use quorate_types::error::{Error, Result, SqlState};
@@ -42,10 +42,10 @@ pub struct RefreshView {
 }
 
 /// Whether the CREATE at the cursor is that of a view.
-pub(crate) fn is_create(cursor: &TokenCursor<'_>) -> bool {
-    const BEFORE: [&str; 9] =
+pub(crate) fn is_create_view(cursor: &TokenCursor<'_>) -> bool {
+    const KEYWORDS_BEFORE_VIEW: [&str; 9] =
         ["or", "replace", "global", "local", "temp", "temporary", "unlogged", "recursive", "materialized"];
-    let kind = (1..7).find(|ahead| !BEFORE.iter().any(|word| cursor.is_word(*ahead, word)));
+    let kind = (1..7).find(|ahead| !KEYWORDS_BEFORE_VIEW.iter().any(|word| cursor.is_word(*ahead, word)));
     kind.is_some_and(|ahead| cursor.is_word(ahead, "view"))
 }
 
@@ -66,19 +66,19 @@ pub(crate) fn create(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     let if_not_exists = materialized && cursor.eat("if not exists");
     let name = cursor.object_name()?;
     let has_columns = recursive || cursor.peek().is_some_and(|token| token.token == Token::LParen);
-    let columns = if has_columns { cursor.idents()? } else { Vec::new() };
+    let columns = if has_columns { cursor.parse_ident_list()? } else { Vec::new() };
     // The access method has no effect here.
     let _ = materialized && cursor.eat("using heap");
-    let mut options = if cursor.eat("with") { self::options(cursor)? } else { Vec::new() };
+    let mut options = if cursor.eat("with") { self::parse_options(cursor)? } else { Vec::new() };
     let _ = materialized && cursor.eat("tablespace pg_default");
     cursor.expect("as")?;
-    let (query, sql) = cursor.with_text(|cursor| cursor.parse(|parser| parser.parse_query()))?;
-    let with_data = !materialized || with_data(cursor);
-    if let Some(level) = (!materialized).then(|| check_option(cursor)).flatten() {
+    let (query, sql) = cursor.parse_with_source_text(|cursor| cursor.parse(|parser| parser.parse_query()))?;
+    let with_data = !materialized || parse_with_data(cursor);
+    if let Some(level) = (!materialized).then(|| parse_check_option(cursor)).flatten() {
         options.push(("check_option".to_owned(), Some(level.to_owned())));
     }
-    let sql = plain(sql);
-    let (query, sql) = if recursive { (None, recursion(&name, &columns, &sql)) } else { (Some(query), sql) };
+    let sql = normalize_view_query(sql);
+    let (query, sql) = if recursive { (None, recursive_view_query(&name, &columns, &sql)) } else { (Some(query), sql) };
     let create = CreateView {
         name,
         or_replace,
@@ -95,16 +95,19 @@ pub(crate) fn create(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
 }
 
 /// The query without parentheses around it, and with `TABLE t` spelled out, so that each relation can get an alias.
-fn plain(sql: &str) -> String {
-    let outline = Outline::of(sql);
+fn normalize_view_query(sql: &str) -> String {
+    let outline = TokenOutline::of(sql);
     let mut pieces = 0..outline.pieces.len();
-    while pieces.len() > 2 && outline.is(pieces.start, "(") && outline.closing(pieces.start) == pieces.end - 1 {
+    while pieces.len() > 2
+        && outline.is_word_at(pieces.start, "(")
+        && outline.closing_paren_index(pieces.start) == pieces.end - 1
+    {
         pieces = pieces.start + 1..pieces.end - 1;
     }
     let whole = outline.bytes(pieces.clone());
     let mut text = sql[whole.clone()].to_owned();
-    for at in pieces.rev().filter(|at| outline.is(*at, "table") && !outline.follows(*at, ".")) {
-        if !outline.follows(at, "as") {
+    for at in pieces.rev().filter(|at| outline.is_word_at(*at, "table") && !outline.is_preceded_by(*at, ".")) {
+        if !outline.is_preceded_by(at, "as") {
             let bytes = &outline.pieces[at].bytes;
             text.replace_range(bytes.start - whole.start..bytes.end - whole.start, "SELECT * FROM");
         }
@@ -113,17 +116,17 @@ fn plain(sql: &str) -> String {
 }
 
 /// The query of a recursive view.
-fn recursion(name: &ObjectName, columns: &[ast::Ident], sql: &str) -> String {
+fn recursive_view_query(name: &ObjectName, columns: &[ast::Ident], sql: &str) -> String {
     let name = name.0.last().map_or_else(|| quote_ident(""), ToString::to_string);
     let columns = columns.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
     format!("WITH RECURSIVE {name}({columns}) AS ({sql})\n SELECT {columns} FROM {name}")
 }
 
-fn with_data(cursor: &mut TokenCursor<'_>) -> bool {
+fn parse_with_data(cursor: &mut TokenCursor<'_>) -> bool {
     cursor.eat("with data") || !cursor.eat("with no data")
 }
 
-fn check_option(cursor: &mut TokenCursor<'_>) -> Option<&'static str> {
+fn parse_check_option(cursor: &mut TokenCursor<'_>) -> Option<&'static str> {
     if cursor.eat("with local check option") {
         return Some("local");
     }
@@ -131,7 +134,7 @@ fn check_option(cursor: &mut TokenCursor<'_>) -> Option<&'static str> {
 }
 
 /// `( name [= value], ... )`
-pub(crate) fn options(cursor: &mut TokenCursor<'_>) -> Result<ViewOptions> {
+pub(crate) fn parse_options(cursor: &mut TokenCursor<'_>) -> Result<ViewOptions> {
     cursor.expect_token(&Token::LParen)?;
     let mut options = Vec::new();
     loop {
@@ -154,15 +157,15 @@ pub(in crate::statement) fn option_value(cursor: &mut TokenCursor<'_>) -> Result
             Ok(format!("{sign}{digits}"))
         }
         Some(Token::Word(_)) => cursor.name(),
-        _ => cursor.string(),
+        _ => cursor.parse_string_literal(),
     }
 }
 
 /// Parses what follows REFRESH.
-pub(crate) fn refresh(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
+pub(crate) fn parse_refresh(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     cursor.expect("materialized view")?;
     let concurrently = cursor.eat("concurrently");
     let name = cursor.object_name()?;
-    let refresh = RefreshView { name, concurrently, with_data: with_data(cursor) };
+    let refresh = RefreshView { name, concurrently, with_data: parse_with_data(cursor) };
     Ok(StatementKind::Definition(Box::new(DdlStatement::Refresh(refresh))))
 }

@@ -2,9 +2,9 @@
 //!
 //! The binary form is the number of bits as an i32, then the bits from the left, eight in a byte.
 
-use super::{BaseCast, BaseType, Modifier};
+use super::{BaseCast, BaseType, TypmodSpec};
 use crate::error::{Error, Result, SqlState};
-use crate::io::binary::malformed;
+use crate::io::binary::malformed_binary_error;
 use crate::{CastKind, Type, TypeContext, Value, oid};
 
 const BIT_OID: u32 = 1_560;
@@ -24,10 +24,10 @@ pub static BIT: BaseType = BaseType {
     needs_session: false,
     stored: Type::Text,
     parse,
-    write: |value, _, out| out.push_str(digits(value)),
+    write: |value, _, out| out.push_str(bit_text(value)),
     send,
-    receive,
-    modifier: Some(Modifier { read: |length| read_length(length, "bit"), fit: fit_exactly }),
+    receive: decode_binary,
+    modifier: Some(TypmodSpec { read: |length| length_to_typmod(length, "bit"), fit: coerce_to_exact_length }),
     casts: CASTS,
 };
 
@@ -43,10 +43,10 @@ pub static VARBIT: BaseType = BaseType {
     needs_session: false,
     stored: Type::Text,
     parse,
-    write: |value, _, out| out.push_str(digits(value)),
+    write: |value, _, out| out.push_str(bit_text(value)),
     send,
-    receive,
-    modifier: Some(Modifier { read: |length| read_length(length, "varbit"), fit: fit_within }),
+    receive: decode_binary,
+    modifier: Some(TypmodSpec { read: |length| length_to_typmod(length, "varbit"), fit: coerce_to_max_length }),
     casts: CASTS,
 };
 
@@ -69,7 +69,7 @@ const CASTS: &[BaseCast] = &[
     },
 ];
 
-fn digits(value: &Value) -> &str {
+fn bit_text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
@@ -84,30 +84,30 @@ fn parse(text: &str, _: &TypeContext) -> Result<Value> {
         let number = digit.to_digit(1 << width).ok_or_else(|| {
             Error::new(SqlState::INVALID_TEXT_REPRESENTATION, format!("\"{digit}\" is not a valid {name} digit"))
         })?;
-        bits.extend((0..width).rev().map(|place| character(number >> place & 1 == 1)));
+        bits.extend((0..width).rev().map(|place| bit_char(number >> place & 1 == 1)));
     }
     Ok(bits.into())
 }
 
 /// The character that stands for a bit.
-pub fn character(is_set: bool) -> char {
+pub fn bit_char(is_set: bool) -> char {
     if is_set { '1' } else { '0' }
 }
 
 fn send(value: &Value, out: &mut Vec<u8>) {
-    out.extend((digits(value).len() as i32).to_be_bytes());
+    out.extend((bit_text(value).len() as i32).to_be_bytes());
     let byte = |bits: &[u8]| bits.iter().zip((0..8).rev()).fold(0, |byte, (bit, place)| byte | (bit & 1) << place);
-    out.extend(digits(value).as_bytes().chunks(8).map(byte));
+    out.extend(bit_text(value).as_bytes().chunks(8).map(byte));
 }
 
-fn receive(bytes: &[u8]) -> Result<Value> {
-    let (length, bytes) = bytes.split_first_chunk().ok_or_else(malformed)?;
+fn decode_binary(bytes: &[u8]) -> Result<Value> {
+    let (length, bytes) = bytes.split_first_chunk().ok_or_else(malformed_binary_error)?;
     let length = usize::try_from(i32::from_be_bytes(*length)).ok().filter(|length| length.div_ceil(8) == bytes.len());
-    let bit = |at: usize| character(bytes[at / 8] << (at % 8) & 0x80 != 0);
-    Ok((0..length.ok_or_else(malformed)?).map(bit).collect::<String>().into())
+    let bit = |at: usize| bit_char(bytes[at / 8] << (at % 8) & 0x80 != 0);
+    Ok((0..length.ok_or_else(malformed_binary_error)?).map(bit).collect::<String>().into())
 }
 
-fn read_length(length: i64, name: &str) -> Result<i32> {
+fn length_to_typmod(length: i64, name: &str) -> Result<i32> {
     let problem = match length {
         ..1 => "must be at least 1".to_owned(),
         1..=MAX_LENGTH => return Ok(length as i32),
@@ -116,11 +116,11 @@ fn read_length(length: i64, name: &str) -> Result<i32> {
     Err(Error::new(SqlState::INVALID_PARAMETER_VALUE, format!("length for type {name} {problem}")))
 }
 
-fn fit_exactly(value: Value, length: i32, explicit: bool) -> Result<Value> {
-    match digits(&value).len() {
+fn coerce_to_exact_length(value: Value, length: i32, explicit: bool) -> Result<Value> {
+    match bit_text(&value).len() {
         found if found == length as usize => Ok(value),
         _ if explicit => {
-            Ok(digits(&value).chars().chain(std::iter::repeat('0')).take(length as usize).collect::<String>().into())
+            Ok(bit_text(&value).chars().chain(std::iter::repeat('0')).take(length as usize).collect::<String>().into())
         }
         found => {
             let message = format!("bit string length {found} does not match type bit({length})");
@@ -129,12 +129,12 @@ fn fit_exactly(value: Value, length: i32, explicit: bool) -> Result<Value> {
     }
 }
 
-fn fit_within(value: Value, length: i32, explicit: bool) -> Result<Value> {
-    if digits(&value).len() <= length as usize {
+fn coerce_to_max_length(value: Value, length: i32, explicit: bool) -> Result<Value> {
+    if bit_text(&value).len() <= length as usize {
         return Ok(value);
     }
     if explicit {
-        return fit_exactly(value, length, true);
+        return coerce_to_exact_length(value, length, true);
     }
     let message = format!("bit string too long for type bit varying({length})");
     Err(Error::new(SqlState::STRING_DATA_RIGHT_TRUNCATION, message))
@@ -143,12 +143,12 @@ fn fit_within(value: Value, length: i32, explicit: bool) -> Result<Value> {
 /// The lowest bits of the number; its sign fills a longer string.
 fn from_integer(value: &Value, length: i32, _: &TypeContext) -> Result<Value> {
     let number = value.as_i64().unwrap_or_default();
-    Ok((0..length.max(1)).rev().map(|place| character(number >> place.min(63) & 1 == 1)).collect::<String>().into())
+    Ok((0..length.max(1)).rev().map(|place| bit_char(number >> place.min(63) & 1 == 1)).collect::<String>().into())
 }
 
 fn to_integer(value: &Value, most: usize, name: &str) -> Result<u64> {
-    if digits(value).len() > most {
+    if bit_text(value).len() > most {
         return Err(Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, format!("{name} out of range")));
     }
-    Ok(digits(value).bytes().fold(0, |number, bit| number << 1 | u64::from(bit & 1)))
+    Ok(bit_text(value).bytes().fold(0, |number, bit| number << 1 | u64::from(bit & 1)))
 }

@@ -27,10 +27,10 @@ pub static CITEXT: BaseType = BaseType {
     length: -1,
     needs_session: false,
     stored: Type::BPCHAR,
-    parse: |text, _| Ok(stored(crate::io::parse::checked(text)?)),
-    write: |value, _, out| out.push_str(spelling(value)),
-    send: |value, out| out.extend_from_slice(spelling(value).as_bytes()),
-    receive: |bytes| Ok(stored(binary::utf8(bytes)?)),
+    parse: |text, _| Ok(to_stored_value(crate::io::parse::reject_nul_chars(text)?)),
+    write: |value, _, out| out.push_str(original_text(value)),
+    send: |value, out| out.extend_from_slice(original_text(value).as_bytes()),
+    receive: |bytes| Ok(to_stored_value(binary::utf8(bytes)?)),
     modifier: None,
     casts: &[
         BaseCast { from: CITEXT_OID, to: oid::TEXT, kind: CastKind::Implicit, convert: Some(to_text) },
@@ -43,25 +43,25 @@ pub static CITEXT: BaseType = BaseType {
     ],
 };
 
-fn stored(text: &str) -> Value {
+fn to_stored_value(text: &str) -> Value {
     let folded = text.to_lowercase();
     let spelling = if folded == text { "" } else { text };
     Value::Bpchar(format!("{folded}\0{spelling}\0").into())
 }
 
 /// The text as it was given.
-pub fn spelling(value: &Value) -> &str {
+pub fn original_text(value: &Value) -> &str {
     let mut parts = value.as_str().unwrap_or_default().split('\0');
     let folded = parts.next().unwrap_or_default();
     parts.next().filter(|spelling| !spelling.is_empty()).unwrap_or(folded)
 }
 
 fn to_text(value: &Value, _: i32, _: &TypeContext) -> Result<Value> {
-    Ok(spelling(value).into())
+    Ok(original_text(value).into())
 }
 
 fn from_text(value: &Value, _: i32, _: &TypeContext) -> Result<Value> {
-    Ok(stored(match value {
+    Ok(to_stored_value(match value {
         Value::Bpchar(padded) => padded.trim_end_matches(' '),
         other => other.as_str().unwrap_or_default(),
     }))

@@ -33,7 +33,7 @@ pub static HSTORE: BaseType = BaseType {
     parse: |text, _| parse(text),
     write: |value, _, out| write(value, out),
     send,
-    receive,
+    receive: decode_binary,
     modifier: None,
     casts: &[
         BaseCast {
@@ -86,7 +86,7 @@ impl<'a> HstorePairs<'a> {
 
     /// The pairs in their stored order.
     pub fn iter(self) -> impl Iterator<Item = HstorePair<'a>> {
-        (0..self.len()).map(move |at| (self.string(2 * at).unwrap_or_default(), self.string(2 * at + 1)))
+        (0..self.len()).map(move |at| (self.string_at(2 * at).unwrap_or_default(), self.string_at(2 * at + 1)))
     }
 
     /// The value of a key, if the map has the key.
@@ -94,10 +94,10 @@ impl<'a> HstorePairs<'a> {
         let (mut low, mut high) = (0, self.len());
         while low < high {
             let middle = low.midpoint(high);
-            match by_key(self.bytes(2 * middle)?, key.as_bytes()) {
+            match compare_keys(self.bytes(2 * middle)?, key.as_bytes()) {
                 Ordering::Less => low = middle + 1,
                 Ordering::Greater => high = middle,
-                Ordering::Equal => return Some(self.string(2 * middle + 1)),
+                Ordering::Equal => return Some(self.string_at(2 * middle + 1)),
             }
         }
         None
@@ -109,12 +109,12 @@ impl<'a> HstorePairs<'a> {
         self.strings.get(start / 2..end / 2).filter(|_| end.is_multiple_of(2))
     }
 
-    fn string(self, at: usize) -> Option<&'a str> {
+    fn string_at(self, at: usize) -> Option<&'a str> {
         std::str::from_utf8(self.bytes(at)?).ok()
     }
 }
 
-fn by_key(one: &[u8], other: &[u8]) -> Ordering {
+fn compare_keys(one: &[u8], other: &[u8]) -> Ordering {
     (one.len(), one).cmp(&(other.len(), other))
 }
 
@@ -125,7 +125,7 @@ pub fn from_pairs<'a>(pairs: impl IntoIterator<Item = HstorePair<'a>>) -> Result
         budget.grow(size_of::<HstorePair<'_>>() + key.len() + value.map_or(0, str::len))?;
         sorted.push((key, value));
     }
-    sorted.indirect_sort_by(|one, other| by_key(one.0.as_bytes(), other.0.as_bytes()));
+    sorted.indirect_sort_by(|one, other| compare_keys(one.0.as_bytes(), other.0.as_bytes()));
     sorted.dedup_by_key(|pair| pair.0);
     let (mut bytes, mut ends) = (Vec::new(), Vec::with_capacity(8 * sorted.len()));
     for string in sorted.iter().flat_map(|(key, value)| [Some(*key), *value]) {
@@ -145,7 +145,7 @@ pub fn from_pairs<'a>(pairs: impl IntoIterator<Item = HstorePair<'a>>) -> Result
 /// The map of texts that are keys and values.
 pub fn from_values<'a>(pairs: impl Iterator<Item = (&'a Value, &'a Value)> + Clone) -> Result<Value> {
     if pairs.clone().any(|(key, _)| key.is_null()) {
-        return Err(null_key());
+        return Err(null_key_error());
     }
     from_pairs(pairs.map(|(key, value)| (key.as_str().unwrap_or_default(), value.as_str())))
 }
@@ -172,19 +172,19 @@ pub fn to_json(value: &Value) -> Result<Json> {
     Ok(Json::object(members))
 }
 
-fn null_key() -> Error {
+fn null_key_error() -> Error {
     Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "null value not allowed for hstore key")
 }
 
 /// Reads the text form: `key => value`, separated by commas.
 pub fn parse(text: &str) -> Result<Value> {
-    let mut reader = Reader { whole: crate::io::parse::checked(text)?, rest: text };
+    let mut reader = HstoreTextParser { whole: crate::io::parse::reject_nul_chars(text)?, rest: text };
     let (mut pairs, mut budget) = (Vec::new(), ValueBudget::default());
     while !reader.is_at_end() {
         budget.grow(2 * size_of::<Cow<'_, str>>())?;
-        let (key, _) = reader.string('=')?;
+        let (key, _) = reader.parse_string('=')?;
         reader.expect("=>")?;
-        let (value, is_quoted) = reader.string(',')?;
+        let (value, is_quoted) = reader.parse_string(',')?;
         pairs.push((key, Some(value).filter(|value| is_quoted || !value.eq_ignore_ascii_case("null"))));
         if !reader.is_at_end() {
             reader.expect(",")?;
@@ -193,12 +193,12 @@ pub fn parse(text: &str) -> Result<Value> {
     from_pairs(pairs.iter().map(|(key, value)| (key.as_ref(), value.as_deref())))
 }
 
-struct Reader<'a> {
+struct HstoreTextParser<'a> {
     whole: &'a str,
     rest: &'a str,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> HstoreTextParser<'a> {
     /// Skips blanks.
     fn is_at_end(&mut self) -> bool {
         self.rest = self.rest.trim_ascii_start();
@@ -212,7 +212,7 @@ impl<'a> Reader<'a> {
     }
 
     /// A string, and whether it is in quotes. Without them it ends at a blank or at `stop`.
-    fn string(&mut self, stop: char) -> Result<(Cow<'a, str>, bool)> {
+    fn parse_string(&mut self, stop: char) -> Result<(Cow<'a, str>, bool)> {
         if self.is_at_end() || stop == '=' && self.rest.starts_with(stop) {
             return Err(self.error());
         }
@@ -261,7 +261,7 @@ fn write(value: &Value, out: &mut String) {
         }
         out.push('"');
     };
-    for (at, (key, value)) in HstorePairs::of(value).iter().enumerate().take_while(|_| !interrupt::stopped(4)) {
+    for (at, (key, value)) in HstorePairs::of(value).iter().enumerate().take_while(|_| !interrupt::should_stop(4)) {
         out.push_str(if at == 0 { "" } else { ", " });
         quoted(key, out);
         out.push_str("=>");
@@ -281,22 +281,22 @@ fn send(value: &Value, out: &mut Vec<u8>) {
     }
 }
 
-fn receive(mut bytes: &[u8]) -> Result<Value> {
-    fn number(bytes: &mut &[u8]) -> Result<Option<usize>> {
-        let (first, rest) = bytes.split_first_chunk().ok_or_else(binary::malformed)?;
+fn decode_binary(mut bytes: &[u8]) -> Result<Value> {
+    fn take_length(bytes: &mut &[u8]) -> Result<Option<usize>> {
+        let (first, rest) = bytes.split_first_chunk().ok_or_else(binary::malformed_binary_error)?;
         *bytes = rest;
         Ok(usize::try_from(i32::from_be_bytes(*first)).ok())
     }
-    fn string<'a>(bytes: &mut &'a [u8]) -> Result<Option<&'a str>> {
-        let Some(length) = number(bytes)? else { return Ok(None) };
-        binary::utf8(bytes.split_off(..length).ok_or_else(binary::malformed)?).map(Some)
+    fn take_string<'a>(bytes: &mut &'a [u8]) -> Result<Option<&'a str>> {
+        let Some(length) = take_length(bytes)? else { return Ok(None) };
+        binary::utf8(bytes.split_off(..length).ok_or_else(binary::malformed_binary_error)?).map(Some)
     }
     let (mut pairs, mut budget) = (Vec::new(), ValueBudget::default());
-    for _ in 0..number(&mut bytes)?.ok_or_else(binary::malformed)? {
+    for _ in 0..take_length(&mut bytes)?.ok_or_else(binary::malformed_binary_error)? {
         budget.grow(size_of::<HstorePair<'_>>())?;
-        pairs.push((string(&mut bytes)?.ok_or_else(null_key)?, string(&mut bytes)?));
+        pairs.push((take_string(&mut bytes)?.ok_or_else(null_key_error)?, take_string(&mut bytes)?));
     }
-    if bytes.is_empty() { from_pairs(pairs) } else { Err(binary::malformed()) }
+    if bytes.is_empty() { from_pairs(pairs) } else { Err(binary::malformed_binary_error()) }
 }
 
 impl Type {

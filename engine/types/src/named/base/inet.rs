@@ -7,7 +7,7 @@
 
 use super::{BaseCast, BaseType};
 use crate::error::{Error, Result, SqlState};
-use crate::io::binary::malformed;
+use crate::io::binary::malformed_binary_error;
 use crate::io::parse;
 use crate::{CastKind, Type, TypeContext, Value, oid};
 use std::fmt;
@@ -27,10 +27,10 @@ pub static INET: BaseType = BaseType {
     length: -1,
     needs_session: false,
     stored: Type::Bytea,
-    parse: |text, _| Inet::parse(text, false).map(Inet::value).ok_or_else(|| parse::syntax("inet", text)),
+    parse: |text, _| Inet::parse(text, false).map(Inet::value).ok_or_else(|| parse::invalid_input_error("inet", text)),
     write: |value, _, out| out.push_str(&Inet::of(value).abbreviated()),
     send: |value, out| Inet::of(value).send(false, out),
-    receive: |bytes| Inet::receive(bytes).map(Inet::value).ok_or_else(malformed),
+    receive: |bytes| Inet::receive(bytes).map(Inet::value).ok_or_else(malformed_binary_error),
     modifier: None,
     casts: CASTS,
 };
@@ -49,7 +49,9 @@ pub static CIDR: BaseType = BaseType {
     parse: parse_cidr,
     write: |value, _, out| out.push_str(&Inet::of(value).to_string()),
     send: |value, out| Inet::of(value).send(true, out),
-    receive: |bytes| Inet::receive(bytes).filter(|it| it.network() == *it).map(Inet::value).ok_or_else(malformed),
+    receive: |bytes| {
+        Inet::receive(bytes).filter(|it| it.network() == *it).map(Inet::value).ok_or_else(malformed_binary_error)
+    },
     modifier: None,
     casts: CASTS,
 };
@@ -62,19 +64,19 @@ const CASTS: &[BaseCast] = &[
         kind: CastKind::Assignment,
         convert: Some(|value, _, _| Ok(Inet::of(value).network().value())),
     },
-    to_string(oid::TEXT),
-    to_string(oid::VARCHAR),
-    to_string(oid::BPCHAR),
+    cast_to_text(oid::TEXT),
+    cast_to_text(oid::VARCHAR),
+    cast_to_text(oid::BPCHAR),
 ];
 
 /// Unlike the text form, a cast shows the length of a single host too.
-const fn to_string(to: u32) -> BaseCast {
-    let convert: super::Conversion = |value, _, _| Ok(Inet::of(value).to_string().into());
+const fn cast_to_text(to: u32) -> BaseCast {
+    let convert: super::CastFunction = |value, _, _| Ok(Inet::of(value).to_string().into());
     BaseCast { from: INET_OID, to, kind: CastKind::Assignment, convert: Some(convert) }
 }
 
 fn parse_cidr(text: &str, _: &TypeContext) -> Result<Value> {
-    let network = Inet::parse(text, true).ok_or_else(|| parse::syntax("cidr", text))?;
+    let network = Inet::parse(text, true).ok_or_else(|| parse::invalid_input_error("cidr", text))?;
     if network.network() != network {
         let error = Error::new(SqlState::INVALID_TEXT_REPRESENTATION, format!("invalid cidr value: \"{text}\""));
         return Err(error.with_detail("Value has bits set to right of mask."));
@@ -98,7 +100,7 @@ impl Inet {
         let Value::Bytea(bytes) = value else { return Inet::default() };
         match (bytes.first(), bytes.get(bytes.len() / 2..)) {
             (Some(family), Some([length, address @ ..])) => {
-                let inet = Inet { is_v6: *family == 6, address: number(address), length: *length };
+                let inet = Inet { is_v6: *family == 6, address: address_from_bytes(address), length: *length };
                 Inet { length: inet.length.min(inet.width()), ..inet }
             }
             _ => Inet::default(),
@@ -155,7 +157,7 @@ impl Inet {
 
     fn parse(text: &str, is_cidr: bool) -> Option<Inet> {
         let (address, length) = match text.split_once('/') {
-            Some((address, length)) => (address, Some(byte(length)?)),
+            Some((address, length)) => (address, Some(parse_octet(length)?)),
             None => (text, None),
         };
         let inet = match address.parse::<Ipv6Addr>() {
@@ -169,7 +171,7 @@ impl Inet {
     fn parse_v4(address: &str, length: Option<u8>, is_cidr: bool) -> Option<Inet> {
         let (mut bytes, mut given) = ([0; 4], 0);
         for part in address.split('.') {
-            *bytes.get_mut(usize::from(given))? = byte(part)?;
+            *bytes.get_mut(usize::from(given))? = parse_octet(part)?;
             given += 1;
         }
         let of_class = match bytes[0] {
@@ -177,13 +179,13 @@ impl Inet {
             128..192 => 16,
             192..224 => 24,
             224 if given == 1 => {
-                return Some(Inet { is_v6: false, address: number(&bytes), length: length.unwrap_or(4) });
+                return Some(Inet { is_v6: false, address: address_from_bytes(&bytes), length: length.unwrap_or(4) });
             }
             224..240 => 8,
             240.. => 32,
         };
         let length = length.unwrap_or(if is_cidr { (given * 8).max(of_class) } else { 32 });
-        (is_cidr || length / 8 <= given).then(|| Inet { is_v6: false, address: number(&bytes), length })
+        (is_cidr || length / 8 <= given).then(|| Inet { is_v6: false, address: address_from_bytes(&bytes), length })
     }
 
     fn send(self, is_cidr: bool, out: &mut Vec<u8>) {
@@ -193,7 +195,7 @@ impl Inet {
 
     fn receive(bytes: &[u8]) -> Option<Inet> {
         let ([family @ (2 | 3), length, _, count], address) = bytes.split_first_chunk()? else { return None };
-        let inet = Inet { is_v6: *family == 3, address: number(address), length: *length };
+        let inet = Inet { is_v6: *family == 3, address: address_from_bytes(address), length: *length };
         (*count == inet.width() / 8 && address.len() == usize::from(*count) && *length <= inet.width()).then_some(inet)
     }
 }
@@ -204,10 +206,10 @@ impl fmt::Display for Inet {
     }
 }
 
-fn number(bytes: &[u8]) -> u128 {
+fn address_from_bytes(bytes: &[u8]) -> u128 {
     bytes.iter().fold(0, |number, byte| number << 8 | u128::from(*byte))
 }
 
-fn byte(digits: &str) -> Option<u8> {
+fn parse_octet(digits: &str) -> Option<u8> {
     digits.parse().ok().filter(|_| !digits.starts_with('+'))
 }

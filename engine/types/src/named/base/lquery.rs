@@ -6,7 +6,7 @@
 //! Matching keeps the set of the numbers of labels that the items so far can take, so it never backtracks.
 
 use super::BaseType;
-use super::ltree::{self, LabelWord, MAX_LEVELS, PathReader};
+use super::ltree::{self, LabelPattern, MAX_LEVELS, PathReader};
 use crate::budget::ValueBudget;
 use crate::error::{Error, Result, SqlState};
 use crate::{Type, Value, interrupt};
@@ -25,40 +25,40 @@ pub static LQUERY: BaseType = BaseType {
     parse: |text, _| parse(text),
     write: |value, _, out| out.push_str(ltree::stored_text(value)),
     send: |value, out| ltree::send(ltree::stored_text(value), out),
-    receive: |bytes| parse(ltree::received(bytes)?),
+    receive: |bytes| parse(ltree::text_from_binary(bytes)?),
     modifier: None,
     casts: &[],
 };
 
-struct Item<'a> {
+struct LqueryLevel<'a> {
     /// The alternatives; `*` has none.
-    words: Vec<LabelWord<'a>>,
+    words: Vec<LabelPattern<'a>>,
     is_negated: bool,
     /// The least and the greatest number of labels, if they are written.
     count: Option<(usize, usize)>,
 }
 
-impl<'a> Item<'a> {
-    fn read(reader: &mut PathReader<'a>) -> Result<Item<'a>> {
-        let mut item = Item { words: Vec::new(), is_negated: false, count: None };
+impl<'a> LqueryLevel<'a> {
+    fn read(reader: &mut PathReader<'a>) -> Result<LqueryLevel<'a>> {
+        let mut item = LqueryLevel { words: Vec::new(), is_negated: false, count: None };
         if !reader.eat('*') {
             item.is_negated = reader.eat('!');
             while item.words.is_empty() || reader.eat('|') {
                 ltree::check_levels("lquery", item.words.len() + 1)?;
-                item.words.push(reader.word()?);
+                item.words.push(reader.read_label_pattern()?);
             }
         }
         if reader.eat('{') {
-            item.count = Some(count(reader)?);
+            item.count = Some(parse_quantifier(reader)?);
         }
         Ok(item)
     }
 
-    fn limits(&self) -> (usize, usize) {
+    fn repeat_bounds(&self) -> (usize, usize) {
         self.count.unwrap_or(if self.words.is_empty() { (0, MAX_LEVELS) } else { (1, 1) })
     }
 
-    fn takes(&self, label: &str) -> Result<bool> {
+    fn matches_label(&self, label: &str) -> Result<bool> {
         for word in &self.words {
             if word.matches(label)? {
                 return Ok(!self.is_negated);
@@ -85,14 +85,14 @@ impl<'a> Item<'a> {
 }
 
 /// Reads what follows `{`.
-fn count(reader: &mut PathReader<'_>) -> Result<(usize, usize)> {
-    let least = number(reader)?;
-    let most = if reader.eat(',') { number(reader)?.or(Some(MAX_LEVELS)) } else { least };
+fn parse_quantifier(reader: &mut PathReader<'_>) -> Result<(usize, usize)> {
+    let least = parse_optional_number(reader)?;
+    let most = if reader.eat(',') { parse_optional_number(reader)?.or(Some(MAX_LEVELS)) } else { least };
     let least = least.unwrap_or(0);
     most.filter(|most| least <= *most && reader.eat('}')).map(|most| (least, most)).ok_or_else(|| reader.error())
 }
 
-fn number(reader: &mut PathReader<'_>) -> Result<Option<usize>> {
+fn parse_optional_number(reader: &mut PathReader<'_>) -> Result<Option<usize>> {
     let digits;
     (digits, reader.rest) = reader.rest.split_at(reader.rest.bytes().take_while(u8::is_ascii_digit).count());
     match digits.parse() {
@@ -108,23 +108,23 @@ fn parse(text: &str) -> Result<Value> {
     let (mut reader, mut normal) = (PathReader::new("lquery", text), String::new());
     for count in 1.. {
         ltree::check_levels("lquery", count)?;
-        Item::read(&mut reader)?.write(&mut normal);
+        LqueryLevel::read(&mut reader)?.write(&mut normal);
         if !reader.eat('.') {
             break;
         }
         normal.push('.');
     }
-    reader.end().map(|()| Value::bytea(normal.as_bytes()))
+    reader.expect_end().map(|()| Value::bytea(normal.as_bytes()))
 }
 
-fn items(query: &Value) -> impl Iterator<Item = Result<Item<'_>>> {
-    ltree::stored_text(query).split('.').map(|item| Item::read(&mut PathReader::new("lquery", item)))
+fn query_levels(query: &Value) -> impl Iterator<Item = Result<LqueryLevel<'_>>> {
+    ltree::stored_text(query).split('.').map(|item| LqueryLevel::read(&mut PathReader::new("lquery", item)))
 }
 
 /// The stored bytes with which every matching path begins.
-pub fn fixed_head(query: &Value) -> Vec<u8> {
-    let fixed = items(query).map_while(|item| match item.ok()? {
-        Item { words, is_negated: false, count: None } if words.len() == 1 => words[0].exact(),
+pub fn fixed_prefix(query: &Value) -> Vec<u8> {
+    let fixed = query_levels(query).map_while(|item| match item.ok()? {
+        LqueryLevel { words, is_negated: false, count: None } if words.len() == 1 => words[0].exact_label(),
         _ => None,
     });
     fixed.flat_map(|label| label.bytes().chain([0])).collect()
@@ -136,16 +136,16 @@ pub fn matches(path: &Value, query: &Value) -> Result<bool> {
     // For each number of labels, whether the items so far can take exactly as many.
     let (mut before, mut after) = (vec![false; labels.len() + 1], vec![false; labels.len() + 1]);
     before[0] = true;
-    for item in items(query) {
+    for item in query_levels(query) {
         let item = item?;
-        let (least, most) = item.limits();
+        let (least, most) = item.repeat_bounds();
         let Some(first) = before.iter().position(|is_reached| *is_reached) else { return Ok(false) };
         interrupt::spend(labels.len())?;
         after.fill(false);
         // The item takes all labels from `run` to `end`. Of the places where it may begin, the last is the best.
         let (mut run, mut start) = (first, None);
         for end in first..=labels.len() {
-            if end > first && !item.takes(labels[end - 1])? {
+            if end > first && !item.matches_label(labels[end - 1])? {
                 run = end;
             }
             start = end.checked_sub(least).filter(|at| before[*at]).or(start);

@@ -7,7 +7,7 @@
 
 use super::BaseType;
 use crate::error::Result;
-use crate::io::binary::malformed;
+use crate::io::binary::malformed_binary_error;
 use crate::{Type, TypeContext, Value};
 
 /// A log sequence number.
@@ -22,15 +22,15 @@ pub static PG_LSN: BaseType = BaseType {
     needs_session: false,
     stored: Type::Bytea,
     parse,
-    write: |stored, _, out| out.push_str(&format!("{:X}/{:X}", position(stored) >> 32, position(stored) as u32)),
+    write: |stored, _, out| out.push_str(&format!("{:X}/{:X}", stored_lsn(stored) >> 32, stored_lsn(stored) as u32)),
     send,
-    receive,
+    receive: decode_binary,
     modifier: None,
     casts: &[],
 };
 
 /// Reads a stored value.
-pub fn position(stored: &Value) -> u64 {
+pub fn stored_lsn(stored: &Value) -> u64 {
     let Value::Bytea(bytes) = stored else { return 0 };
     bytes.first_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes))
 }
@@ -41,11 +41,11 @@ pub fn value(position: u64) -> Value {
 }
 
 pub(super) fn send(stored: &Value, out: &mut Vec<u8>) {
-    out.extend(position(stored).to_be_bytes());
+    out.extend(stored_lsn(stored).to_be_bytes());
 }
 
-pub(super) fn receive(bytes: &[u8]) -> Result<Value> {
-    if bytes.len() == 8 { Ok(Value::bytea(bytes)) } else { Err(malformed()) }
+pub(super) fn decode_binary(bytes: &[u8]) -> Result<Value> {
+    if bytes.len() == 8 { Ok(Value::bytea(bytes)) } else { Err(malformed_binary_error()) }
 }
 
 fn parse(text: &str, _: &TypeContext) -> Result<Value> {
@@ -54,5 +54,5 @@ fn parse(text: &str, _: &TypeContext) -> Result<Value> {
         u64::from_str_radix(digits, 16).ok().filter(|_| is_plain)
     };
     let position = text.split_once('/').and_then(|(high, low)| Some((half(high)? << 32) | half(low)?));
-    position.map(value).ok_or_else(|| crate::io::parse::syntax("pg_lsn", text))
+    position.map(value).ok_or_else(|| crate::io::parse::invalid_input_error("pg_lsn", text))
 }

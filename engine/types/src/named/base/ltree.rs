@@ -14,9 +14,9 @@ use std::borrow::Cow;
 /// The most labels of a path, and the most items of a query.
 pub const MAX_LEVELS: usize = 65_535;
 /// The most characters of a label.
-const MAX_LABEL: usize = 1_000;
+const MAX_LABEL_CHARS: usize = 1_000;
 /// The most characters of a label before cluster version 6.
-const MAX_EARLIER_LABEL: usize = 255;
+const MAX_LEGACY_LABEL_CHARS: usize = 255;
 /// The first byte of the binary forms, which the text form follows.
 const BINARY_VERSION: u8 = 1;
 
@@ -34,7 +34,7 @@ pub static LTREE: BaseType = BaseType {
     parse: |text, _| parse(text),
     write: |value, _, out| out.push_str(&to_text(value)),
     send: |value, out| send(&to_text(value), out),
-    receive: |bytes| parse(received(bytes)?),
+    receive: |bytes| parse(text_from_binary(bytes)?),
     modifier: None,
     casts: &[],
 };
@@ -74,19 +74,19 @@ pub fn parse(text: &str) -> Result<Value> {
     let (mut reader, mut labels) = (PathReader::new("ltree", text), Vec::new());
     while !text.is_empty() && (labels.is_empty() || reader.eat('.')) {
         check_levels("ltree", labels.len() + 1)?;
-        labels.push(reader.label()?);
+        labels.push(reader.read_label()?);
     }
-    reader.end().and_then(|()| from_labels(labels))
+    reader.expect_end().and_then(|()| from_labels(labels))
 }
 
-fn is_of_label(character: char) -> bool {
+fn is_label_char(character: char) -> bool {
     character.is_alphanumeric() || matches!(character, '_' | '-')
 }
 
 /// Whether a path or query has a label that nodes of cluster version 5 cannot parse.
-pub(crate) fn has_newer_label(value: &Value) -> bool {
-    let mut labels = stored_text(value).split(|character| !is_of_label(character));
-    labels.any(|label| label.contains('-') || label.chars().count() > MAX_EARLIER_LABEL)
+pub(crate) fn has_label_needing_v6(value: &Value) -> bool {
+    let mut labels = stored_text(value).split(|character| !is_label_char(character));
+    labels.any(|label| label.contains('-') || label.chars().count() > MAX_LEGACY_LABEL_CHARS)
 }
 
 pub(super) fn check_levels(ty: &str, count: usize) -> Result<()> {
@@ -102,8 +102,8 @@ pub(super) fn send(text: &str, out: &mut Vec<u8>) {
     out.extend_from_slice(text.as_bytes());
 }
 
-pub(super) fn received(bytes: &[u8]) -> Result<&str> {
-    binary::utf8(bytes.strip_prefix(&[BINARY_VERSION]).ok_or_else(binary::malformed)?)
+pub(super) fn text_from_binary(bytes: &[u8]) -> Result<&str> {
+    binary::utf8(bytes.strip_prefix(&[BINARY_VERSION]).ok_or_else(binary::malformed_binary_error)?)
 }
 
 /// A place in the text form of a path or query.
@@ -122,16 +122,16 @@ impl<'a> PathReader<'a> {
         self.rest.strip_prefix(symbol).map(|rest| self.rest = rest).is_some()
     }
 
-    pub(super) fn end(&self) -> Result<()> {
+    pub(super) fn expect_end(&self) -> Result<()> {
         if self.rest.is_empty() { Ok(()) } else { Err(self.error()) }
     }
 
-    fn label(&mut self) -> Result<&'a str> {
+    fn read_label(&mut self) -> Result<&'a str> {
         let mut length = 0;
-        for (count, next) in self.rest.chars().take_while(|next| is_of_label(*next)).enumerate() {
-            if count == MAX_LABEL {
+        for (count, next) in self.rest.chars().take_while(|next| is_label_char(*next)).enumerate() {
+            if count == MAX_LABEL_CHARS {
                 let error = Error::new(SqlState::NAME_TOO_LONG, "label string is too long");
-                return Err(error.with_detail(format!("A label has at most {MAX_LABEL} characters.")));
+                return Err(error.with_detail(format!("A label has at most {MAX_LABEL_CHARS} characters.")));
             }
             length += next.len_utf8();
         }
@@ -141,8 +141,9 @@ impl<'a> PathReader<'a> {
         if label.is_empty() { Err(self.error()) } else { Ok(label) }
     }
 
-    pub(super) fn word(&mut self) -> Result<LabelWord<'a>> {
-        let mut word = LabelWord { text: self.label()?, by_parts: false, ignores_case: false, is_prefix: false };
+    pub(super) fn read_label_pattern(&mut self) -> Result<LabelPattern<'a>> {
+        let mut word =
+            LabelPattern { text: self.read_label()?, by_parts: false, ignores_case: false, is_prefix: false };
         loop {
             interrupt::spend(1)?;
             match () {
@@ -166,7 +167,7 @@ impl<'a> PathReader<'a> {
 
 /// A condition on one label.
 #[derive(Clone, Copy)]
-pub(super) struct LabelWord<'a> {
+pub(super) struct LabelPattern<'a> {
     text: &'a str,
     /// `%`: each of its parts between underscores must match some part of the label.
     by_parts: bool,
@@ -176,14 +177,14 @@ pub(super) struct LabelWord<'a> {
     is_prefix: bool,
 }
 
-impl<'a> LabelWord<'a> {
+impl<'a> LabelPattern<'a> {
     /// The only label that matches, if there is just one.
-    pub(super) fn exact(self) -> Option<&'a str> {
+    pub(super) fn exact_label(self) -> Option<&'a str> {
         Some(self.text).filter(|_| !(self.by_parts || self.ignores_case || self.is_prefix))
     }
 
     pub(super) fn matches(self, label: &str) -> Result<bool> {
-        interrupt::spend(if self.exact().is_some() { 1 } else { self.text.len() * label.len() })?;
+        interrupt::spend(if self.exact_label().is_some() { 1 } else { self.text.len() * label.len() })?;
         let folded = |text| if self.ignores_case { Cow::Owned(str::to_lowercase(text)) } else { Cow::Borrowed(text) };
         let (wanted, label) = (folded(self.text), folded(label));
         let fits = |wanted: &str, found: &str| if self.is_prefix { found.starts_with(wanted) } else { found == wanted };

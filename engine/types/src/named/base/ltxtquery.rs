@@ -24,7 +24,7 @@ pub static LTXTQUERY: BaseType = BaseType {
     parse: |text, _| parse(text),
     write: |value, _, out| out.push_str(&to_text(value)),
     send: |value, out| ltree::send(&to_text(value), out),
-    receive: |bytes| parse(ltree::received(bytes)?),
+    receive: |bytes| parse(ltree::text_from_binary(bytes)?),
     modifier: None,
     casts: &[],
 };
@@ -46,7 +46,7 @@ fn parse(text: &str) -> Result<Value> {
         match (wants_operand, next) {
             (true, Some(symbol @ ('!' | '('))) => waiting.push(symbol),
             (true, _) => {
-                reader.word()?.write(&mut postfix);
+                reader.read_label_pattern()?.write(&mut postfix);
                 postfix.push(' ');
                 wants_operand = false;
                 continue;
@@ -74,7 +74,7 @@ fn tokens(query: &Value) -> impl Iterator<Item = &str> {
 }
 
 fn to_text(query: &Value) -> String {
-    enum Step {
+    enum QueryOutputStep {
         Text(&'static str),
         /// The operand that ends before this place, and whether an OR needs parentheses there.
         Operand(usize, bool),
@@ -90,15 +90,15 @@ fn to_text(query: &Value) -> String {
             _ => at,
         });
     }
-    let (mut out, mut steps) = (String::new(), vec![Step::Operand(tokens.len(), false)]);
+    let (mut out, mut steps) = (String::new(), vec![QueryOutputStep::Operand(tokens.len(), false)]);
     while let Some(step) = steps.pop() {
         let (at, is_inner) = match step {
-            Step::Text(text) => {
+            QueryOutputStep::Text(text) => {
                 out.push_str(text);
                 continue;
             }
-            Step::Operand(0, _) => continue,
-            Step::Operand(end, is_inner) => (end - 1, is_inner),
+            QueryOutputStep::Operand(0, _) => continue,
+            QueryOutputStep::Operand(end, is_inner) => (end - 1, is_inner),
         };
         let (open, close) = match tokens[at] {
             "!" if at > 0 && starts[at - 1] < at - 1 => ("!( ", " )"),
@@ -111,10 +111,10 @@ fn to_text(query: &Value) -> String {
             }
         };
         out.push_str(open);
-        steps.extend([Step::Text(close), Step::Operand(at, tokens[at] != "!")]);
+        steps.extend([QueryOutputStep::Text(close), QueryOutputStep::Operand(at, tokens[at] != "!")]);
         if tokens[at] != "!" {
             let symbol = if tokens[at] == "&" { " & " } else { " | " };
-            steps.extend([Step::Text(symbol), Step::Operand(start_before(&starts, at), true)]);
+            steps.extend([QueryOutputStep::Text(symbol), QueryOutputStep::Operand(start_before(&starts, at), true)]);
         }
     }
     out
@@ -130,7 +130,7 @@ pub fn matches(path: &Value, query: &Value) -> Result<bool> {
             "&" => operand() & operand(),
             "|" => operand() | operand(),
             word => {
-                let word = PathReader::new("ltxtquery", word).word()?;
+                let word = PathReader::new("ltxtquery", word).read_label_pattern()?;
                 labels.clone().try_fold(false, |found, label| if found { Ok(true) } else { word.matches(label) })?
             }
         };

@@ -2,14 +2,14 @@
 
 use super::{BaseCast, BaseType};
 use crate::error::{Error, Result, SqlState};
-use crate::io::binary::malformed;
-use crate::io::parse::syntax;
+use crate::io::binary::malformed_binary_error;
+use crate::io::parse::invalid_input_error;
 use crate::{CastKind, Type, TypeContext, Value};
 
 const MACADDR_OID: u32 = 829;
 const MACADDR8_OID: u32 = 774;
 /// The bytes in the middle of a long address that was made from a short one.
-const FILLER: [u8; 2] = [0xff, 0xfe];
+const EUI64_FILLER: [u8; 2] = [0xff, 0xfe];
 
 /// An address of six bytes.
 pub static MACADDR: BaseType = BaseType {
@@ -22,19 +22,19 @@ pub static MACADDR: BaseType = BaseType {
     length: 6,
     needs_session: false,
     stored: Type::Bytea,
-    parse: parse_short,
+    parse: parse_macaddr,
     write,
     send: |value, out| out.extend(bytes(value)),
-    receive: |bytes| if bytes.len() == 6 { Ok(Value::bytea(bytes)) } else { Err(malformed()) },
+    receive: |bytes| if bytes.len() == 6 { Ok(Value::bytea(bytes)) } else { Err(malformed_binary_error()) },
     modifier: None,
     casts: &[
         BaseCast {
             from: MACADDR_OID,
             to: MACADDR8_OID,
             kind: CastKind::Implicit,
-            convert: Some(|value, _, _| long(bytes(value)).ok_or_else(malformed)),
+            convert: Some(|value, _, _| to_macaddr8(bytes(value)).ok_or_else(malformed_binary_error)),
         },
-        BaseCast { from: MACADDR8_OID, to: MACADDR_OID, kind: CastKind::Implicit, convert: Some(shorten) },
+        BaseCast { from: MACADDR8_OID, to: MACADDR_OID, kind: CastKind::Implicit, convert: Some(cast_to_macaddr) },
     ],
 };
 
@@ -49,10 +49,15 @@ pub static MACADDR8: BaseType = BaseType {
     length: 8,
     needs_session: false,
     stored: Type::Bytea,
-    parse: |text, _| pairs(text.trim_ascii()).as_deref().and_then(long).ok_or_else(|| syntax("macaddr8", text)),
+    parse: |text, _| {
+        parse_hex_pairs(text.trim_ascii())
+            .as_deref()
+            .and_then(to_macaddr8)
+            .ok_or_else(|| invalid_input_error("macaddr8", text))
+    },
     write,
     send: |value, out| out.extend(bytes(value)),
-    receive: |bytes| long(bytes).ok_or_else(malformed),
+    receive: |bytes| to_macaddr8(bytes).ok_or_else(malformed_binary_error),
     modifier: None,
     casts: &[],
 };
@@ -62,17 +67,17 @@ fn bytes(value: &Value) -> &[u8] {
 }
 
 /// The long address for six or eight bytes.
-fn long(bytes: &[u8]) -> Option<Value> {
+fn to_macaddr8(bytes: &[u8]) -> Option<Value> {
     match bytes.len() {
-        6 => Some(Value::bytea(&[&bytes[..3], &FILLER, &bytes[3..]].concat())),
+        6 => Some(Value::bytea(&[&bytes[..3], &EUI64_FILLER, &bytes[3..]].concat())),
         8 => Some(Value::bytea(bytes)),
         _ => None,
     }
 }
 
-fn shorten(value: &Value, _: i32, _: &TypeContext) -> Result<Value> {
+fn cast_to_macaddr(value: &Value, _: i32, _: &TypeContext) -> Result<Value> {
     let bytes = bytes(value);
-    if bytes.get(3..5) == Some(&FILLER) {
+    if bytes.get(3..5) == Some(&EUI64_FILLER) {
         return Ok(Value::bytea(&[&bytes[..3], &bytes[5..]].concat()));
     }
     let error = Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, "macaddr8 data out of range to convert to macaddr");
@@ -80,7 +85,7 @@ fn shorten(value: &Value, _: i32, _: &TypeContext) -> Result<Value> {
 }
 
 /// Six numbers, or twelve digits in one, two or three equal groups.
-fn parse_short(text: &str, _: &TypeContext) -> Result<Value> {
+fn parse_macaddr(text: &str, _: &TypeContext) -> Result<Value> {
     let address = text.trim_ascii();
     let separator = address.chars().find(|it| !it.is_ascii_hexdigit()).unwrap_or(':');
     let groups: Vec<&str> = address.splitn(7, separator).collect();
@@ -94,14 +99,17 @@ fn parse_short(text: &str, _: &TypeContext) -> Result<Value> {
                 Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, message)
             })?)
         }
-        (1 | 2, ':' | '-') | (3, '.' | '-') if are_equal => pairs(address),
+        (1 | 2, ':' | '-') | (3, '.' | '-') if are_equal => parse_hex_pairs(address),
         _ => None,
     };
-    bytes.filter(|bytes| bytes.len() == 6).map(|bytes| Value::bytea(&bytes)).ok_or_else(|| syntax("macaddr", text))
+    bytes
+        .filter(|bytes| bytes.len() == 6)
+        .map(|bytes| Value::bytea(&bytes))
+        .ok_or_else(|| invalid_input_error("macaddr", text))
 }
 
 /// Up to eight pairs of digits; one kind of separator may follow any of them.
-fn pairs(text: &str) -> Option<Vec<u8>> {
+fn parse_hex_pairs(text: &str) -> Option<Vec<u8>> {
     let separator = text.chars().find(|it| matches!(it, ':' | '-' | '.'));
     let (mut characters, mut bytes) = (text.chars().peekable(), Vec::new());
     while let Some(high) = characters.next() {

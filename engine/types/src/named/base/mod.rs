@@ -32,7 +32,7 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 /// All base types that need no extension.
-pub static ALL: &[&BaseType] = &[
+pub static BUILTIN_BASE_TYPES: &[&BaseType] = &[
     &inet::INET,
     &inet::CIDR,
     &bit::BIT,
@@ -66,10 +66,10 @@ pub static ALL: &[&BaseType] = &[
 ];
 
 /// The base types that have neither equality nor an order.
-pub(crate) static INCOMPARABLE: &[&BaseType] = &[&xml::XML, &lquery::LQUERY, &ltxtquery::LTXTQUERY];
+pub(crate) static INCOMPARABLE_TYPES: &[&BaseType] = &[&xml::XML, &lquery::LQUERY, &ltxtquery::LTXTQUERY];
 
 /// The base types that have a name only where an extension is installed, each with that extension.
-pub static OF_EXTENSIONS: &[(&str, &BaseType)] = &[
+pub static EXTENSION_BASE_TYPES: &[(&str, &BaseType)] = &[
     ("citext", &citext::CITEXT),
     ("hstore", &hstore::HSTORE),
     ("ltree", &ltree::LTREE),
@@ -99,13 +99,13 @@ pub struct BaseType {
     pub(crate) write: fn(&Value, &TypeContext, &mut String),
     pub(crate) send: fn(&Value, &mut Vec<u8>),
     receive: fn(&[u8]) -> Result<Value>,
-    modifier: Option<Modifier>,
+    modifier: Option<TypmodSpec>,
     /// Casts from and to the type, besides those through its text form.
     casts: &'static [BaseCast],
 }
 
 /// The number in parentheses after the name of a type.
-struct Modifier {
+struct TypmodSpec {
     /// The modifier for a number as written.
     read: fn(i64) -> Result<i32>,
     /// Fits a value to a modifier; the flag is true in an explicit cast.
@@ -113,7 +113,7 @@ struct Modifier {
 }
 
 /// Gets the value and the modifier of the target.
-type Conversion = fn(&Value, i32, &TypeContext) -> Result<Value>;
+type CastFunction = fn(&Value, i32, &TypeContext) -> Result<Value>;
 
 /// A row of `pg_cast`.
 pub(crate) struct BaseCast {
@@ -121,7 +121,7 @@ pub(crate) struct BaseCast {
     to: Oid,
     pub(crate) kind: CastKind,
     /// `None` if the value stays as it is.
-    pub(crate) convert: Option<Conversion>,
+    pub(crate) convert: Option<CastFunction>,
 }
 
 impl BaseType {
@@ -141,20 +141,20 @@ impl BaseType {
     }
 
     /// The name in SQL, with a modifier unless that is -1.
-    pub(crate) fn spelled(&self, typmod: i32) -> String {
+    pub(crate) fn sql_name_with_typmod(&self, typmod: i32) -> String {
         let (first, last) = self.spelling;
         if typmod < 0 { format!("{first}{last}") } else { format!("{first}({typmod}){last}") }
     }
 
     pub(crate) fn parse(&self, text: &str, typmod: i32, ctx: &TypeContext) -> Result<Value> {
-        self.fit((self.parse)(text, ctx)?, typmod, false)
+        self.apply_typmod((self.parse)(text, ctx)?, typmod, false)
     }
 
     pub(crate) fn decode(&self, bytes: &[u8], typmod: i32) -> Result<Value> {
-        self.fit((self.receive)(bytes)?, typmod, false)
+        self.apply_typmod((self.receive)(bytes)?, typmod, false)
     }
 
-    fn fit(&self, value: Value, typmod: i32, explicit: bool) -> Result<Value> {
+    fn apply_typmod(&self, value: Value, typmod: i32, explicit: bool) -> Result<Value> {
         match &self.modifier {
             Some(modifier) if typmod >= 0 => (modifier.fit)(value, typmod, explicit),
             _ => Ok(value),
@@ -162,31 +162,34 @@ impl BaseType {
     }
 }
 
-fn declared() -> impl Iterator<Item = &'static BaseType> {
-    ALL.iter().copied().chain(OF_EXTENSIONS.iter().map(|(_, base)| *base))
+fn all_base_types() -> impl Iterator<Item = &'static BaseType> {
+    BUILTIN_BASE_TYPES.iter().copied().chain(EXTENSION_BASE_TYPES.iter().map(|(_, base)| *base))
 }
 
 /// The type of an extension that has this name, and that extension.
-pub fn of_extension(name: &str) -> Option<(&'static str, Type)> {
-    OF_EXTENSIONS.iter().find(|(_, base)| base.name == name).map(|(extension, base)| (*extension, base.ty()))
+pub fn find_extension_type(name: &str) -> Option<(&'static str, Type)> {
+    EXTENSION_BASE_TYPES.iter().find(|(_, base)| base.name == name).map(|(extension, base)| (*extension, base.ty()))
 }
 
 impl Type {
     /// Whether the type is or holds a base type without equality, such as `xml`.
     pub fn is_incomparable(&self) -> bool {
-        self.any_part(&|part| part.base_type().is_some_and(|base| INCOMPARABLE.contains(&base)))
+        self.any_part(&|part| part.base_type().is_some_and(|base| INCOMPARABLE_TYPES.contains(&base)))
     }
 
     /// The extension that brings the type or its elements. A domain belongs to none.
     pub fn extension(&self) -> Option<&'static str> {
         let oid = self.oid();
-        OF_EXTENSIONS.iter().find(|(_, base)| base.oid == oid || base.array_oid == oid).map(|(extension, _)| *extension)
+        EXTENSION_BASE_TYPES
+            .iter()
+            .find(|(_, base)| base.oid == oid || base.array_oid == oid)
+            .map(|(extension, _)| *extension)
     }
 }
 
 /// The base type with this OID, or the array of one.
 pub(crate) fn by_oid(oid: Oid, typmod: i32) -> Option<Type> {
-    let base = declared().find(|base| base.oid == oid || base.array_oid == oid)?;
+    let base = all_base_types().find(|base| base.oid == oid || base.array_oid == oid)?;
     let ty = base.with_typmod(typmod);
     Some(if base.oid == oid { ty } else { Type::array_of(ty) })
 }
@@ -194,9 +197,12 @@ pub(crate) fn by_oid(oid: Oid, typmod: i32) -> Option<Type> {
 /// The base type with this name in `pg_type` or in SQL, or the array of one.
 pub(crate) fn by_name(name: &str) -> Option<Type> {
     let is_spelled = |base: &BaseType| name.strip_prefix(base.spelling.0) == Some(base.spelling.1);
-    let scalar = ALL.iter().find(|base| base.name == name || is_spelled(base)).map(|base| base.ty());
+    let scalar = BUILTIN_BASE_TYPES.iter().find(|base| base.name == name || is_spelled(base)).map(|base| base.ty());
     scalar.or_else(|| {
-        ALL.iter().find(|base| name.strip_prefix('_') == Some(base.name)).map(|base| Type::array_of(base.ty()))
+        BUILTIN_BASE_TYPES
+            .iter()
+            .find(|base| name.strip_prefix('_') == Some(base.name))
+            .map(|base| Type::array_of(base.ty()))
     })
 }
 
@@ -213,7 +219,7 @@ pub(crate) fn cast(value: &Value, from: &Type, to: &Type, kind: CastKind, ctx: &
         (Some(_), _) => value.clone(),
         (None, Some(_)) if from.same_base(to) => value.clone(),
         (None, _) if from.is_citext() => {
-            return crate::cast(&citext::spelling(value).into(), &Type::Text, to, kind, ctx).map(Some);
+            return crate::cast(&citext::original_text(value).into(), &Type::Text, to, kind, ctx).map(Some);
         }
         (None, Some(base)) if to.is_citext() && !from.is_string() => {
             (base.parse)(crate::cast(value, from, &Type::Text, kind, ctx)?.as_str().unwrap_or_default(), ctx)?
@@ -224,7 +230,7 @@ pub(crate) fn cast(value: &Value, from: &Type, to: &Type, kind: CastKind, ctx: &
     };
     match to.base_type() {
         Some(_) if converted.is_null() => Ok(Some(converted)),
-        Some(base) => base.fit(converted, to.typmod(), kind == CastKind::Explicit).map(Some),
+        Some(base) => base.apply_typmod(converted, to.typmod(), kind == CastKind::Explicit).map(Some),
         None => crate::cast(&converted, &Type::of(&converted), to, kind, ctx).map(Some),
     }
 }
@@ -287,7 +293,7 @@ mod tests {
             ("varbit", "101000001", &[0, 0, 0, 9, 0xa0, 0x80]),
             ("timetz", "00:00:01+01", &[0, 0, 0, 0, 0, 0x0f, 0x42, 0x40, 0xff, 0xff, 0xf1, 0xf0]),
         ] {
-            let ty = by_name(name).or_else(|| Some(of_extension(name)?.1)).unwrap();
+            let ty = by_name(name).or_else(|| Some(find_extension_type(name)?.1)).unwrap();
             let (value, mut sent) = (Value::parse(text, &ty, &ctx).unwrap(), Vec::new());
             binary::encode(&value, &ty, &mut sent);
             assert_eq!((&sent[..], binary::decode(bytes, &ty).unwrap()), (bytes, value), "{name}");
@@ -298,7 +304,7 @@ mod tests {
         #[test]
         fn bytes_are_refused_or_read_as_their_text(bytes in prop::collection::vec(prop_oneof![3 => 0..5u8, 1 => any::<u8>()], 0..21)) {
             let ctx = TypeContext::default();
-            for ty in declared().map(|base| base.ty()).filter(Type::is_orderable) {
+            for ty in all_base_types().map(|base| base.ty()).filter(Type::is_orderable) {
                 let Ok(value) = binary::decode(&bytes, &ty) else { continue };
                 let mut text = String::new();
                 value.write_text(&ty, &ctx, &mut text);

@@ -8,7 +8,7 @@
 
 use super::{BaseCast, BaseType};
 use crate::error::{Error, Result, SqlState};
-use crate::io::binary::malformed;
+use crate::io::binary::malformed_binary_error;
 use crate::{CastKind, Numeric, Type, TypeContext, Value, oid};
 
 const MONEY_OID: u32 = 790;
@@ -29,7 +29,7 @@ pub static MONEY: BaseType = BaseType {
     parse,
     write,
     send: |value, out| out.extend(cents(value).to_be_bytes()),
-    receive: |bytes| Ok(stored(i64::from_be_bytes(*bytes.as_array().ok_or_else(malformed)?))),
+    receive: |bytes| Ok(from_cents(i64::from_be_bytes(*bytes.as_array().ok_or_else(malformed_binary_error)?))),
     modifier: None,
     casts: &[
         BaseCast { from: oid::INT4, to: MONEY_OID, kind: CastKind::Assignment, convert: Some(from_number) },
@@ -51,7 +51,7 @@ pub fn cents(value: &Value) -> i64 {
 }
 
 /// The stored value.
-pub fn stored(cents: i64) -> Value {
+pub fn from_cents(cents: i64) -> Value {
     Value::bytea(&(cents ^ i64::MIN).to_be_bytes())
 }
 
@@ -62,28 +62,28 @@ fn from_number(value: &Value, _: i32, ctx: &TypeContext) -> Result<Value> {
     };
     let cents = amount.mul(&Numeric::new(100, 0))?.into();
     let cents = crate::cast(&cents, &Type::NUMERIC, &Type::Int8, CastKind::Explicit, ctx)?;
-    Ok(stored(cents.as_i64().unwrap_or_default()))
+    Ok(from_cents(cents.as_i64().unwrap_or_default()))
 }
 
 /// The sign may stand before or after the digits, and parentheses mean a negative amount.
 fn parse(text: &str, _: &TypeContext) -> Result<Value> {
-    fn after_symbol(text: &str) -> &str {
+    fn strip_currency_symbol(text: &str) -> &str {
         let text = text.trim_ascii_start();
         text.strip_prefix('$').unwrap_or(text).trim_ascii_start()
     }
-    let signed = after_symbol(text);
-    let rest = after_symbol(signed.strip_prefix(['-', '(', '+']).unwrap_or(signed));
+    let signed = strip_currency_symbol(text);
+    let rest = strip_currency_symbol(signed.strip_prefix(['-', '(', '+']).unwrap_or(signed));
     let (number, tail) = rest.split_at(rest.find(|it| !matches!(it, '0'..='9' | ',' | '.')).unwrap_or(rest.len()));
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     if fraction.contains('.') || !tail.bytes().all(|byte| byte.is_ascii_whitespace() || b")-+$".contains(&byte)) {
-        return Err(crate::io::parse::syntax("money", text));
+        return Err(crate::io::parse::invalid_input_error("money", text));
     }
     let mut fraction = digits(fraction).chain(std::iter::repeat(0));
     let all = digits(whole).chain(fraction.by_ref().take(SCALE));
     let size = all.fold(0, |size: i128, digit| size.saturating_mul(10).saturating_add(digit));
     let size = size.saturating_add(i128::from(fraction.next() >= Some(5)));
     let is_negative = signed.starts_with(['-', '(']) || tail.contains('-');
-    i64::try_from(if is_negative { -size } else { size }).map(stored).map_err(|_| {
+    i64::try_from(if is_negative { -size } else { size }).map(from_cents).map_err(|_| {
         Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, format!("value \"{text}\" is out of range for type money"))
     })
 }

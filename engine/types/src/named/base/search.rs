@@ -4,7 +4,7 @@ use super::BaseType;
 use crate::error::{Error, Result, SqlState};
 use crate::io::binary;
 use crate::search::{
-    TsConfiguration, TsQuery, UNACCENT_DICTIONARY, parse_query, parse_vector, receive_vector, write_vector,
+    TsConfiguration, TsQuery, UNACCENT_DICTIONARY_OID, decode_binary_vector, parse_query, parse_vector, write_vector,
 };
 use crate::{Type, TypeContext, Value};
 
@@ -22,7 +22,7 @@ pub static TSVECTOR: BaseType = BaseType {
     parse: |text, _| parse_vector(text),
     write: |value, _, out| write_vector(value, out),
     send: |value, out| binary::encode(value, &Type::Bytea, out),
-    receive: receive_vector,
+    receive: decode_binary_vector,
     modifier: None,
     casts: &[],
 };
@@ -80,7 +80,7 @@ pub static REGDICTIONARY: BaseType = BaseType {
     needs_session: false,
     stored: Type::Oid,
     parse: |text, ctx| {
-        let unaccent = (text.rsplit('.').next() == Some("unaccent")).then_some(UNACCENT_DICTIONARY);
+        let unaccent = (text.rsplit('.').next() == Some("unaccent")).then_some(UNACCENT_DICTIONARY_OID);
         parse_name(
             text,
             TsConfiguration::of_dictionary(text).map(TsConfiguration::dictionary_oid).or(unaccent),
@@ -91,7 +91,7 @@ pub static REGDICTIONARY: BaseType = BaseType {
     write: |value, ctx, out| match TsConfiguration::all().find(|it| value.as_i64() == Some(it.dictionary_oid().into()))
     {
         Some(known) => out.push_str(&known.dictionary_name()),
-        None if *value == Value::Oid(UNACCENT_DICTIONARY) => out.push_str("unaccent"),
+        None if *value == Value::Oid(UNACCENT_DICTIONARY_OID) => out.push_str("unaccent"),
         None => value.write_text(&Type::Oid, ctx, out),
     },
     send: |value, out| binary::encode(value, &Type::Oid, out),

@@ -5,15 +5,15 @@
 //!  binary   microseconds of the local time as an i64, seconds west of UTC as an i32
 //! ```
 
-use super::{BaseCast, BaseType, Modifier};
+use super::{BaseCast, BaseType, TypmodSpec};
 use crate::datetime::{self, DAY, SECOND};
 use crate::error::{Error, Result, SqlState};
-use crate::io::binary::malformed;
+use crate::io::binary::malformed_binary_error;
 use crate::{CastKind, TextStyle, Type, TypeContext, Value, Zone, oid};
 
 const TIMETZ_OID: u32 = 1_266;
 /// Offsets are less than 16 hours.
-const OFFSET_LIMIT: u32 = 16 * 3_600;
+const OFFSET_LIMIT_SECONDS: u32 = 16 * 3_600;
 
 /// A time of day with an offset.
 pub static TIMETZ: BaseType = BaseType {
@@ -33,8 +33,8 @@ pub static TIMETZ: BaseType = BaseType {
         out.extend(time.micros.to_be_bytes());
         out.extend((-time.offset).to_be_bytes());
     },
-    receive: |bytes| receive(bytes).map(TimeTz::value).ok_or_else(malformed),
-    modifier: Some(Modifier {
+    receive: |bytes| decode_binary(bytes).map(TimeTz::value).ok_or_else(malformed_binary_error),
+    modifier: Some(TypmodSpec {
         read: |digits| Type::TIME.with_modifiers(&[digits]).map(|ty| ty.typmod()),
         fit: |value, digits, _| {
             let time = TimeTz::of(&value);
@@ -42,8 +42,8 @@ pub static TIMETZ: BaseType = BaseType {
         },
     }),
     casts: &[
-        BaseCast { from: oid::TIME, to: TIMETZ_OID, kind: CastKind::Implicit, convert: Some(from_other) },
-        BaseCast { from: oid::TIMESTAMPTZ, to: TIMETZ_OID, kind: CastKind::Assignment, convert: Some(from_other) },
+        BaseCast { from: oid::TIME, to: TIMETZ_OID, kind: CastKind::Implicit, convert: Some(cast_to_timetz) },
+        BaseCast { from: oid::TIMESTAMPTZ, to: TIMETZ_OID, kind: CastKind::Assignment, convert: Some(cast_to_timetz) },
         BaseCast {
             from: TIMETZ_OID,
             to: oid::TIME,
@@ -116,13 +116,14 @@ fn parse(text: &str, ctx: &TypeContext) -> Result<Value> {
     Ok(TimeTz { micros, offset: (offset / SECOND) as i32 }.value())
 }
 
-fn receive(bytes: &[u8]) -> Option<TimeTz> {
+fn decode_binary(bytes: &[u8]) -> Option<TimeTz> {
     let (micros, west) = bytes.split_first_chunk()?;
     let (micros, west) = (i64::from_be_bytes(*micros), i32::from_be_bytes(west.try_into().ok()?));
-    ((0..=DAY).contains(&micros) && west.unsigned_abs() < OFFSET_LIMIT).then(|| TimeTz { micros, offset: -west })
+    ((0..=DAY).contains(&micros) && west.unsigned_abs() < OFFSET_LIMIT_SECONDS)
+        .then(|| TimeTz { micros, offset: -west })
 }
 
-fn from_other(value: &Value, _: i32, ctx: &TypeContext) -> Result<Value> {
+fn cast_to_timetz(value: &Value, _: i32, ctx: &TypeContext) -> Result<Value> {
     Ok(match *value {
         Value::Time(micros) => TimeTz { micros, ..TimeTz::at(ctx.now, &ctx.zone) }.value(),
         Value::Timestamptz(instant) if !datetime::is_infinite(instant) => TimeTz::at(instant, &ctx.zone).value(),

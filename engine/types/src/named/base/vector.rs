@@ -2,7 +2,7 @@
 //!
 //! The text form is `[1,2.5,3]`. The binary form is the number of elements as an i16, a zero of the same size, and the elements.
 
-use super::{BaseCast, BaseType, Modifier};
+use super::{BaseCast, BaseType, TypmodSpec};
 use crate::error::{Error, Result, SqlState};
 use crate::io::{binary, float};
 use crate::{Array, CastKind, Type, TypeContext, Value, interrupt, oid};
@@ -28,10 +28,10 @@ macro_rules! declare {
             parse: |text, _| parse($precision, text),
             write: |value, _, out| write($precision, value, out),
             send: |value, out| send($precision, value, out),
-            receive: |bytes| receive($precision, bytes),
-            modifier: Some(Modifier {
-                read: |written| read_modifier($precision, written),
-                fit: |value, typmod, _| expect($precision.dimensions(bytes(&value)), typmod).map(|()| value),
+            receive: |bytes| decode_binary($precision, bytes),
+            modifier: Some(TypmodSpec {
+                read: |written| dimensions_to_typmod($precision, written),
+                fit: |value, typmod, _| check_typmod_dimensions($precision.dimensions(bytes(&value)), typmod).map(|()| value),
             }),
             casts: &[
                 declare!(oid::INT4_ARRAY => $oid, $precision),
@@ -105,12 +105,12 @@ pub fn bytes(value: &Value) -> &[u8] {
 pub fn from_elements(precision: Precision, numbers: impl ExactSizeIterator<Item = f32>) -> Result<Value> {
     check_dimensions(precision, numbers.len())?;
     interrupt::spend(numbers.len() / 8)?;
-    let mut stored = Vec::with_capacity(numbers.len() * precision.width());
+    let mut stored = Vec::with_capacity(numbers.len() * precision.element_bytes());
     for number in numbers {
-        if !finite(precision, number).map(|number| precision.round(number))?.is_finite() {
+        if !require_finite(precision, number).map(|number| precision.round(number))?.is_finite() {
             let mut shown = String::new();
             float::write_shortest(number, &mut shown);
-            return Err(out_of_range(precision, &shown));
+            return Err(out_of_range_error(precision, &shown));
         }
         precision.push(number, &mut stored);
     }
@@ -118,9 +118,11 @@ pub fn from_elements(precision: Precision, numbers: impl ExactSizeIterator<Item 
 }
 
 /// Fails unless a vector with so many dimensions fits a modifier.
-pub fn expect(dimensions: usize, typmod: i32) -> Result<()> {
+pub fn check_typmod_dimensions(dimensions: usize, typmod: i32) -> Result<()> {
     match usize::try_from(typmod) {
-        Ok(wanted) if wanted != dimensions => Err(invalid(format!("expected {wanted} dimensions, not {dimensions}"))),
+        Ok(wanted) if wanted != dimensions => {
+            Err(invalid_vector_error(format!("expected {wanted} dimensions, not {dimensions}")))
+        }
         _ => Ok(()),
     }
 }
@@ -128,7 +130,7 @@ pub fn expect(dimensions: usize, typmod: i32) -> Result<()> {
 fn check_dimensions(precision: Precision, count: usize) -> Result<()> {
     let name = name(precision);
     match count {
-        0 => Err(invalid(format!("{name} must have at least 1 dimension"))),
+        0 => Err(invalid_vector_error(format!("{name} must have at least 1 dimension"))),
         1..=MAX_DIMENSIONS => Ok(()),
         _ => {
             let message = format!("{name} cannot have more than {MAX_DIMENSIONS} dimensions");
@@ -137,24 +139,24 @@ fn check_dimensions(precision: Precision, count: usize) -> Result<()> {
     }
 }
 
-fn finite(precision: Precision, number: f32) -> Result<f32> {
+fn require_finite(precision: Precision, number: f32) -> Result<f32> {
     if number.is_finite() {
         return Ok(number);
     }
     let what = if number.is_nan() { "NaN" } else { "infinite value" };
-    Err(invalid(format!("{what} not allowed in {}", name(precision))))
+    Err(invalid_vector_error(format!("{what} not allowed in {}", name(precision))))
 }
 
-fn invalid(message: String) -> Error {
+fn invalid_vector_error(message: String) -> Error {
     Error::new(SqlState::DATA_EXCEPTION, message)
 }
 
-fn out_of_range(precision: Precision, number: &str) -> Error {
+fn out_of_range_error(precision: Precision, number: &str) -> Error {
     let message = format!("\"{number}\" is out of range for type {}", name(precision));
     Error::new(SqlState::NUMERIC_VALUE_OUT_OF_RANGE, message)
 }
 
-fn read_modifier(precision: Precision, written: i64) -> Result<i32> {
+fn dimensions_to_typmod(precision: Precision, written: i64) -> Result<i32> {
     let problem = match written {
         ..1 => "must be at least 1".to_owned(),
         _ if written > MAX_DIMENSIONS as i64 => format!("cannot exceed {MAX_DIMENSIONS}"),
@@ -167,13 +169,13 @@ fn read_modifier(precision: Precision, written: i64) -> Result<i32> {
 pub(crate) fn from_array(precision: Precision, array: &Value, typmod: i32, ctx: &TypeContext) -> Result<Value> {
     let Value::Array(array) = array else { return Ok(Value::Null) };
     if array.dimensions().len() > 1 {
-        return Err(invalid("array must be 1-D".to_owned()));
+        return Err(invalid_vector_error("array must be 1-D".to_owned()));
     }
     if array.values().iter().any(Value::is_null) {
         return Err(Error::new(SqlState::NULL_VALUE_NOT_ALLOWED, "array must not contain nulls"));
     }
     check_dimensions(precision, array.values().len())?;
-    expect(array.values().len(), typmod)?;
+    check_typmod_dimensions(array.values().len(), typmod)?;
     let single = |value: &Value| match value {
         Value::Float4(number) => Ok(*number),
         // Unlike in a cast to `real`, a double may become zero or infinite.
@@ -189,7 +191,7 @@ fn to_array(precision: Precision, value: &Value) -> Value {
 }
 
 /// The elements in the text form of a vector of either type.
-pub fn singles(text: &str) -> Result<Vec<f32>> {
+pub fn parse_f32_elements(text: &str) -> Result<Vec<f32>> {
     parse_elements(Single, text)
 }
 
@@ -212,9 +214,9 @@ fn parse_elements(precision: Precision, text: &str) -> Result<Vec<f32>> {
         let (written, after) = rest.split_at(end.unwrap_or(rest.len()));
         let number = precision.round(written.parse().map_err(|_| syntax())?);
         if number.is_infinite() && written.bytes().any(|byte| byte.is_ascii_digit()) {
-            return Err(out_of_range(precision, written));
+            return Err(out_of_range_error(precision, written));
         }
-        numbers.push(finite(precision, number)?);
+        numbers.push(require_finite(precision, number)?);
         match after.trim_start_matches(is_blank).split_at_checked(1) {
             Some((",", next)) => rest = next,
             Some(("]", tail)) if tail.chars().all(is_blank) => return Ok(numbers),
@@ -230,7 +232,7 @@ fn parse(precision: Precision, text: &str) -> Result<Value> {
 
 fn write(precision: Precision, value: &Value, out: &mut String) {
     out.push('[');
-    for (at, number) in precision.elements(bytes(value)).enumerate().take_while(|_| !interrupt::stopped(1)) {
+    for (at, number) in precision.elements(bytes(value)).enumerate().take_while(|_| !interrupt::should_stop(1)) {
         out.push_str(if at == 0 { "" } else { "," });
         float::write_shortest(number, out);
     }
@@ -243,16 +245,16 @@ fn send(precision: Precision, value: &Value, out: &mut Vec<u8>) {
     precision.write_ieee(bytes(value), out);
 }
 
-fn receive(precision: Precision, bytes: &[u8]) -> Result<Value> {
-    let ([a, b, c, d], elements) = bytes.split_first_chunk().ok_or_else(binary::short)?;
+fn decode_binary(precision: Precision, bytes: &[u8]) -> Result<Value> {
+    let ([a, b, c, d], elements) = bytes.split_first_chunk().ok_or_else(binary::insufficient_data_error)?;
     let (count, unused) = (usize::try_from(i16::from_be_bytes([*a, *b])).unwrap_or(0), i16::from_be_bytes([*c, *d]));
     check_dimensions(precision, count)?;
     if unused != 0 {
-        return Err(invalid(format!("expected unused to be 0, not {unused}")));
+        return Err(invalid_vector_error(format!("expected unused to be 0, not {unused}")));
     }
-    match elements.split_at_checked(count * precision.width()) {
+    match elements.split_at_checked(count * precision.element_bytes()) {
         Some((elements, [])) => from_elements(precision, precision.read_ieee(elements)),
-        Some(_) => Err(binary::malformed()),
-        None => Err(binary::short()),
+        Some(_) => Err(binary::malformed_binary_error()),
+        None => Err(binary::insufficient_data_error()),
     }
 }

@@ -3,7 +3,7 @@
 //! `pg_current_xact_id()` returns a `bigint` here, and stored views and defaults rely on that. So unlike in PostgreSQL, a
 //! `bigint` is accepted wherever an `xid8` is expected.
 
-pub use super::lsn::{position, value};
+pub use super::lsn::{stored_lsn, value};
 use super::{BaseCast, BaseType, lsn};
 use crate::error::{Error, Result, SqlState};
 use crate::{CastKind, Type, TypeContext, Value, oid};
@@ -22,9 +22,9 @@ pub static XID8: BaseType = BaseType {
     needs_session: false,
     stored: Type::Bytea,
     parse,
-    write: |stored, _, out| out.push_str(&position(stored).to_string()),
+    write: |stored, _, out| out.push_str(&stored_lsn(stored).to_string()),
     send: lsn::send,
-    receive: lsn::receive,
+    receive: lsn::decode_binary,
     modifier: None,
     casts: &[
         BaseCast { from: oid::INT8, to: XID8_OID, kind: CastKind::Implicit, convert: Some(from_bigint) },
@@ -32,13 +32,13 @@ pub static XID8: BaseType = BaseType {
             from: XID8_OID,
             to: oid::XID,
             kind: CastKind::Explicit,
-            convert: Some(|stored, _, _| Ok(Value::Oid(position(stored) as u32))),
+            convert: Some(|stored, _, _| Ok(Value::Oid(stored_lsn(stored) as u32))),
         },
     ],
 };
 
 /// Whether the types are `xid8` and `bigint`, which have a common type although their categories differ.
-pub(crate) fn is_with_bigint(one: &Type, other: &Type) -> bool {
+pub(crate) fn is_xid8_bigint_pair(one: &Type, other: &Type) -> bool {
     matches!((one.oid(), other.oid()), (XID8_OID, oid::INT8) | (oid::INT8, XID8_OID))
 }
 
@@ -48,5 +48,5 @@ fn from_bigint(number: &Value, _: i32, _: &TypeContext) -> Result<Value> {
 }
 
 fn parse(text: &str, _: &TypeContext) -> Result<Value> {
-    text.trim_ascii().parse().map(value).map_err(|_| crate::io::parse::syntax("xid8", text))
+    text.trim_ascii().parse().map(value).map_err(|_| crate::io::parse::invalid_input_error("xid8", text))
 }

@@ -23,24 +23,24 @@ pub static XML: BaseType = BaseType {
     length: -1,
     needs_session: false,
     stored: Type::Text,
-    parse: |text, _| checked(crate::io::parse::checked(text)?),
+    parse: |text, _| parse_well_formed(crate::io::parse::reject_nul_chars(text)?),
     write: |value, _, out| write(value, out),
     send: |value, out| {
         let mut text = String::new();
         write(value, &mut text);
         out.extend(text.as_bytes());
     },
-    receive: |bytes| checked(binary::utf8(bytes)?),
+    receive: |bytes| parse_well_formed(binary::utf8(bytes)?),
     modifier: None,
     casts: &[],
 };
 
-fn invalid(detail: impl Into<String>) -> Error {
+fn invalid_xml_error(detail: impl Into<String>) -> Error {
     Error::new(SqlState::INVALID_XML_CONTENT, "invalid XML content").with_detail(detail.into())
 }
 
 /// A text with a DOCTYPE must be a document; any other may have text and several elements at its top.
-fn checked(text: &str) -> Result<Value> {
+fn parse_well_formed(text: &str) -> Result<Value> {
     let (mut start, mut is_document) = (0, false);
     for token in Tokenizer::from(text).map_while(Result::ok) {
         interrupt::spend(1)?;
@@ -54,21 +54,21 @@ fn checked(text: &str) -> Result<Value> {
         }
     }
     let tokens = if is_document { Tokenizer::from(text) } else { Tokenizer::from_fragment(text, start..text.len()) };
-    let mut checker = Checker::default();
+    let mut checker = WellFormednessChecker::default();
     for token in tokens {
         interrupt::spend(1)?;
-        checker.take(token.map_err(|error| invalid(format!("The text is not well-formed: {error}.")))?)?;
+        checker.take(token.map_err(|error| invalid_xml_error(format!("The text is not well-formed: {error}.")))?)?;
     }
     match checker.open.last() {
-        Some((_, name)) => Err(invalid(format!("The element \"{name}\" is not closed."))),
-        None if is_document && !checker.has_element => Err(invalid("The document has no element.")),
+        Some((_, name)) => Err(invalid_xml_error(format!("The element \"{name}\" is not closed."))),
+        None if is_document && !checker.has_element => Err(invalid_xml_error("The document has no element.")),
         None => Ok(text.into()),
     }
 }
 
 /// The rules that span tokens, which the tokenizer leaves to its caller. A name is a prefix and a local part.
 #[derive(Default)]
-struct Checker<'t> {
+struct WellFormednessChecker<'t> {
     open: Vec<(&'t str, &'t str)>,
     attributes: BTreeSet<(&'t str, &'t str)>,
     entities: BTreeSet<&'t str>,
@@ -77,7 +77,7 @@ struct Checker<'t> {
     has_element: bool,
 }
 
-impl<'t> Checker<'t> {
+impl<'t> WellFormednessChecker<'t> {
     fn take(&mut self, token: Token<'t>) -> Result<()> {
         match token {
             Token::DtdStart { external_id, .. } | Token::EmptyDtd { external_id, .. } => {
@@ -85,10 +85,12 @@ impl<'t> Checker<'t> {
             }
             Token::EntityDeclaration { name, .. } => self.entities.extend([name.as_str()]),
             Token::ProcessingInstruction { target, .. } if target.as_str().eq_ignore_ascii_case("xml") => {
-                return Err(invalid("The XML declaration must stand at the start, and begin with the version."));
+                return Err(invalid_xml_error(
+                    "The XML declaration must stand at the start, and begin with the version.",
+                ));
             }
             Token::ElementStart { .. } if self.open.len() == MAX_DEPTH => {
-                return Err(invalid(format!("Elements are nested more than {MAX_DEPTH} levels deep.")));
+                return Err(invalid_xml_error(format!("Elements are nested more than {MAX_DEPTH} levels deep.")));
             }
             Token::ElementStart { prefix, local, .. } => {
                 self.open.push((prefix.as_str(), local.as_str()));
@@ -97,14 +99,15 @@ impl<'t> Checker<'t> {
             }
             Token::Attribute { prefix, local, value, .. } => {
                 if !self.attributes.insert((prefix.as_str(), local.as_str())) {
-                    return Err(invalid(format!("The attribute \"{local}\" is given twice.")));
+                    return Err(invalid_xml_error(format!("The attribute \"{local}\" is given twice.")));
                 }
                 self.check_references(value.as_str())?;
             }
             Token::ElementEnd { end: ElementEnd::Empty, .. } => self.open.truncate(self.open.len().saturating_sub(1)),
             Token::ElementEnd { end: ElementEnd::Close(prefix, local), .. } => {
                 let closed = self.open.pop().filter(|name| *name == (prefix.as_str(), local.as_str()));
-                closed.ok_or_else(|| invalid(format!("The end tag \"{local}\" does not match a start tag.")))?;
+                closed
+                    .ok_or_else(|| invalid_xml_error(format!("The end tag \"{local}\" does not match a start tag.")))?;
             }
             Token::Text { text } => self.check_references(text.as_str())?,
             _ => {}
@@ -117,14 +120,14 @@ impl<'t> Checker<'t> {
             interrupt::spend(1)?;
             match Stream::from(&text[at..]).consume_reference() {
                 Ok(Reference::Entity(name)) if !self.has_external_dtd && !self.entities.contains(name) => {
-                    return Err(invalid(format!("The entity \"{name}\" is not declared.")));
+                    return Err(invalid_xml_error(format!("The entity \"{name}\" is not declared.")));
                 }
                 // The tokenizer reads each number that is no character as this one.
-                Ok(Reference::Char(char::REPLACEMENT_CHARACTER)) if !names_replacement(&text[at..]) => {
-                    return Err(invalid("A reference has the number of no character."));
+                Ok(Reference::Char(char::REPLACEMENT_CHARACTER)) if !is_replacement_char_ref(&text[at..]) => {
+                    return Err(invalid_xml_error("A reference has the number of no character."));
                 }
                 Ok(_) => {}
-                Err(_) => return Err(invalid("An ampersand must begin a reference, such as &amp;.")),
+                Err(_) => return Err(invalid_xml_error("An ampersand must begin a reference, such as &amp;.")),
             }
         }
         Ok(())
@@ -132,7 +135,7 @@ impl<'t> Checker<'t> {
 }
 
 /// Whether a text begins with a reference to U+FFFD.
-fn names_replacement(text: &str) -> bool {
+fn is_replacement_char_ref(text: &str) -> bool {
     let digits = text.trim_start_matches(['&', '#', 'x', '0']).split(';').next().unwrap_or_default();
     digits.eq_ignore_ascii_case("fffd") || digits == "65533"
 }

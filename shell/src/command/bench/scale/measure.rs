@@ -1,8 +1,8 @@
 //! One workload on one cluster, in a database that exists only for it.
 
-use super::super::steps::failure;
+use super::super::steps::target_failure;
 use super::ScaleArgs;
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitStatus, Failure};
 use quorate_bench::scale::{Clients, ClusterMeter, CpuClocks, RangePlacement, TransactionCost, WorkloadSetup};
 use quorate_bench::target::{Connection, Target, TargetError};
 use quorate_bench::tpcc::LoadProgress;
@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 /// The time limit for dropping the database, which a cluster that has failed would never do.
 const DROP_TIMEOUT: Duration = Duration::from_secs(60);
 
-pub(super) struct Measurement<'a> {
+pub(super) struct MeasurementContext<'a> {
     pub(super) args: &'a ScaleArgs,
     pub(super) setup: WorkloadSetup,
     /// The line that tells the user of the progress.
@@ -35,13 +35,13 @@ pub(super) struct MeasuredWorkload {
 }
 
 /// Another database of a target.
-struct InDatabase {
+struct TargetInDatabase {
     servers: Arc<dyn Target>,
     name: String,
 }
 
 #[async_trait::async_trait]
-impl Target for InDatabase {
+impl Target for TargetInDatabase {
     async fn connect(&self, index: usize) -> Result<Box<dyn Connection>, TargetError> {
         self.servers.connect_to(index, &self.name).await
     }
@@ -51,8 +51,8 @@ impl Target for InDatabase {
     }
 }
 
-impl Measurement<'_> {
-    pub(super) fn tell(&self, line: impl std::fmt::Display) {
+impl MeasurementContext<'_> {
+    pub(super) fn report_status(&self, line: impl std::fmt::Display) {
         self.status.send_replace(format!("  {line}"));
     }
 
@@ -60,7 +60,10 @@ impl Measurement<'_> {
         &self,
         work: impl Future<Output = Result<T, Failure>>,
     ) -> Result<T, Failure> {
-        self.interrupted.run_until_cancelled(work).await.unwrap_or_else(|| Err(Failure::told(Exit::Interrupted)))
+        self.interrupted
+            .run_until_cancelled(work)
+            .await
+            .unwrap_or_else(|| Err(Failure::already_reported(ExitStatus::Interrupted)))
     }
 
     /// Measures the servers. With `clocks` they are this program's own, and end with their database.
@@ -70,11 +73,12 @@ impl Measurement<'_> {
         clocks: Option<CpuClocks>,
     ) -> Result<MeasuredWorkload, Failure> {
         let is_own = clocks.is_some();
-        let connect = self.unless_interrupted(async { servers.connect(0).await.map_err(failure) });
+        let connect = self.unless_interrupted(async { servers.connect(0).await.map_err(target_failure) });
         let (mut admin, name) = (connect.await?, format!("quorate_scale_{:016x}", RandomState::new().hash_one(0)));
-        admin.batch(&format!("CREATE DATABASE {name}")).await.map_err(failure)?;
-        let target: Arc<dyn Target> = Arc::new(InDatabase { servers: servers.clone(), name: name.clone() });
-        let measured = self.unless_interrupted(async { self.measure(&target, clocks).await.map_err(failure) }).await;
+        admin.batch(&format!("CREATE DATABASE {name}")).await.map_err(target_failure)?;
+        let target: Arc<dyn Target> = Arc::new(TargetInDatabase { servers: servers.clone(), name: name.clone() });
+        let measured =
+            self.unless_interrupted(async { self.measure(&target, clocks).await.map_err(target_failure) }).await;
         if is_own {
             return measured;
         }
@@ -84,7 +88,7 @@ impl Measurement<'_> {
             Ok(Err(error)) => error.to_string(),
             Err(elapsed) => elapsed.to_string(),
         };
-        let left = measured.err().unwrap_or_else(|| Failure::new(Exit::Failed, why));
+        let left = measured.err().unwrap_or_else(|| Failure::new(ExitStatus::Failed, why));
         Err(left.with_hint(format!("The benchmark's database is left. Remove it with: {sql}")))
     }
 
@@ -95,30 +99,30 @@ impl Measurement<'_> {
     ) -> Result<MeasuredWorkload, TargetError> {
         let ScaleArgs { duration, runs, calm, settle, .. } = *self.args;
         let is_own = clocks.is_some();
-        self.tell("measuring the idle cost");
+        self.report_status("measuring the idle cost");
         let mut meter = ClusterMeter::new(target.connect(0).await?, self.setup.nodes, clocks);
-        let idle = meter.idle(duration).await?;
+        let idle = meter.measure_idle_work(duration).await?;
         self.load(target).await?;
         if is_own {
-            self.setup.cut_as_if_full(target.as_ref()).await?;
+            self.setup.split_as_at_full_size(target.as_ref()).await?;
         }
         let mut placement = RangePlacement::watch(target.connect(0).await?).await?;
         let mut clients = Clients::start(target, self.setup, Duration::ZERO);
-        let committed = clients.committed();
+        let committed = clients.commit_counter();
         let tell = |now: &RangePlacement| {
-            now.news().iter().for_each(|news| tracing::info!("{news}"));
-            self.tell(format!("placing: {now}"));
+            now.latest_changes().iter().for_each(|news| tracing::info!("{news}"));
+            self.report_status(format!("placing: {now}"));
         };
         // One node places nothing, but waits as well: it must not be measured amid the compactions that follow the loading.
-        let rest = clients.during(placement.rest(calm, settle, tell)).await?;
+        let rest = clients.run_unless_client_fails(placement.wait_until_stable(calm, settle, tell)).await?;
         let (mut costs, mut late_moves) = (Vec::new(), 0);
         for run in 1..=runs {
-            self.tell(format!("run {run} of {runs}"));
-            costs.push(clients.during(meter.cost(duration, &committed, &idle)).await?);
-            late_moves += placement.look().await?;
+            self.report_status(format!("run {run} of {runs}"));
+            costs.push(clients.run_unless_client_fails(meter.measure_cost(duration, &committed, &idle)).await?);
+            late_moves += placement.poll_changes().await?;
         }
         self.setup.check(target.as_ref(), clients.stop().await?).await?;
-        Ok(MeasuredWorkload { costs, rest, late_moves, ranges: placement.ranges() })
+        Ok(MeasuredWorkload { costs, rest, late_moves, ranges: placement.range_count() })
     }
 
     async fn load(&self, target: &Arc<dyn Target>) -> Result<(), TargetError> {
@@ -129,7 +133,7 @@ impl Measurement<'_> {
                 loaded = &mut loading => return loaded,
                 () = sleep(Duration::from_millis(500)) => {
                     let (done, all) = progress.rows();
-                    self.tell(format!("loading: {done} of {all} rows"));
+                    self.report_status(format!("loading: {done} of {all} rows"));
                 }
             }
         }

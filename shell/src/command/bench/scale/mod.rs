@@ -11,9 +11,9 @@ mod report;
 
 use super::super::{CommandContext, runtime, units};
 use super::{progress, target};
-use crate::exit::{Exit, Failure};
+use crate::exit::{ExitStatus, Failure};
 use clap::{Args, ValueEnum};
-use measure::{MeasuredWorkload, Measurement};
+use measure::{MeasuredWorkload, MeasurementContext};
 use processes::NodeProcesses;
 use quorate_bench::scale::{ScaleWorkload, WorkloadSetup};
 use quorate_bench::target::{QueryProtocol, Target};
@@ -69,7 +69,7 @@ pub(super) struct ScaleArgs {
     dir: Option<PathBuf>,
     /// Only these workloads
     #[arg(long, value_name = "NAME,...", value_enum, value_delimiter = ',', help_heading = "Workload")]
-    only: Vec<Named>,
+    only: Vec<WorkloadName>,
     /// How many times smaller the tables are than TPC-C's, and than 4 million rows
     #[arg(
         long,
@@ -96,14 +96,14 @@ pub(super) struct ScaleArgs {
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..), help_heading = "Measurement")]
     runs: u8,
     /// The time of one measurement
-    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = positive, help_heading = "Measurement")]
+    #[arg(long, value_name = "TIME", default_value = "10s", value_parser = parse_positive_duration, help_heading = "Measurement")]
     duration: Duration,
     /// The time without a move after which the ranges count as placed
     #[arg(
         long,
         value_name = "TIME",
         default_value = "25s",
-        value_parser = units::duration,
+        value_parser = units::parse_duration,
         help_heading = "Measurement",
         hide_short_help = true
     )]
@@ -113,7 +113,7 @@ pub(super) struct ScaleArgs {
         long,
         value_name = "TIME",
         default_value = "3m",
-        value_parser = units::duration,
+        value_parser = units::parse_duration,
         help_heading = "Measurement",
         hide_short_help = true
     )]
@@ -125,7 +125,7 @@ pub(super) struct ScaleArgs {
 
 /// The workloads by their names on the command line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum Named {
+enum WorkloadName {
     /// Reads of one table by key
     Reads,
     /// Updates of one table by key
@@ -136,35 +136,37 @@ enum Named {
     Partitioned,
 }
 
-impl Named {
+impl WorkloadName {
     fn workload(self) -> ScaleWorkload {
         match self {
-            Named::Reads => ScaleWorkload::Reads,
-            Named::Updates => ScaleWorkload::Updates,
-            Named::Plain => ScaleWorkload::Orders(SchemaLayout::Plain),
-            Named::Partitioned => ScaleWorkload::Orders(SchemaLayout::Partitioned),
+            WorkloadName::Reads => ScaleWorkload::Reads,
+            WorkloadName::Updates => ScaleWorkload::Updates,
+            WorkloadName::Plain => ScaleWorkload::Orders(SchemaLayout::Plain),
+            WorkloadName::Partitioned => ScaleWorkload::Orders(SchemaLayout::Partitioned),
         }
     }
 
     /// The workload of the baseline that it is compared with: one node has no reason for partitions.
-    fn baseline(self) -> Named {
-        if self == Named::Partitioned { Named::Plain } else { self }
+    fn baseline(self) -> WorkloadName {
+        if self == WorkloadName::Partitioned { WorkloadName::Plain } else { self }
     }
 }
 
-fn positive(text: &str) -> Result<Duration, String> {
-    Some(units::duration(text)?).filter(|time| !time.is_zero()).ok_or_else(|| "it must be more than zero".to_owned())
+fn parse_positive_duration(text: &str) -> Result<Duration, String> {
+    Some(units::parse_duration(text)?)
+        .filter(|time| !time.is_zero())
+        .ok_or_else(|| "it must be more than zero".to_owned())
 }
 
 /// A cluster to measure.
-struct Cluster {
+struct ClusterSpec {
     /// The name under which the report lists the cluster.
     label: String,
     nodes: usize,
-    source: Source,
+    source: ClusterSource,
 }
 
-enum Source {
+enum ClusterSource {
     /// Processes of this program, which are started anew for each workload.
     Program(PathBuf),
     Servers(Arc<dyn Target>),
@@ -172,32 +174,33 @@ enum Source {
 
 impl ScaleArgs {
     /// The clusters, the baseline first.
-    fn clusters(&self) -> Result<Vec<Cluster>, Failure> {
-        let cluster = |nodes: usize, source| Cluster { label: units::counted(nodes as u64, "node"), nodes, source };
+    fn clusters(&self) -> Result<Vec<ClusterSpec>, Failure> {
+        let cluster =
+            |nodes: usize, source| ClusterSpec { label: units::pluralize(nodes as u64, "node"), nodes, source };
         let running = |urls: &String| {
             let urls: Vec<String> = urls.split(',').map(str::to_owned).collect();
-            Ok(cluster(urls.len(), Source::Servers(target::servers(&urls, QueryProtocol::Prepared)?)))
+            Ok(cluster(urls.len(), ClusterSource::Servers(target::remote_target(&urls, QueryProtocol::Prepared)?)))
         };
         if !self.url.is_empty() {
             return self.url.iter().map(running).collect();
         }
         let program = self.program.clone().map_or_else(std::env::current_exe, Ok)?;
-        let other = |other| Cluster { label: "baseline".to_owned(), ..cluster(1, Source::Program(other)) };
-        let own = self.nodes.iter().map(|nodes| cluster((*nodes).into(), Source::Program(program.clone())));
+        let other = |other| ClusterSpec { label: "baseline".to_owned(), ..cluster(1, ClusterSource::Program(other)) };
+        let own = self.nodes.iter().map(|nodes| cluster((*nodes).into(), ClusterSource::Program(program.clone())));
         Ok(self.baseline.clone().map(other).into_iter().chain(own).collect())
     }
 
     /// The workloads that the cluster at this place runs.
-    fn workloads(&self, place: usize) -> impl Iterator<Item = Named> {
-        let all = || Named::value_variants().iter().copied();
-        let is_chosen = move |named: &Named| self.only.is_empty() || self.only.contains(named);
+    fn workloads(&self, place: usize) -> impl Iterator<Item = WorkloadName> {
+        let all = || WorkloadName::value_variants().iter().copied();
+        let is_chosen = move |named: &WorkloadName| self.only.is_empty() || self.only.contains(named);
         all().filter(move |named| {
             let is_compared_with = all().filter(is_chosen).any(|chosen| chosen.baseline() == *named);
             if place == 0 { is_compared_with || is_chosen(named) && self.baseline.is_none() } else { is_chosen(named) }
         })
     }
 
-    fn setup(&self, named: Named, nodes: usize) -> WorkloadSetup {
+    fn setup(&self, named: WorkloadName, nodes: usize) -> WorkloadSetup {
         let mut setup = WorkloadSetup::new(named.workload(), nodes, self.shrink);
         setup.clients = self.clients.map_or(setup.clients, usize::from);
         setup.remote_stock = self.remote_stock;
@@ -209,14 +212,15 @@ pub(super) fn run(context: &CommandContext, args: &ScaleArgs) -> Result<(), Fail
     let clusters = args.clusters()?;
     let mut results = Vec::new();
     let done = runtime()?.block_on(async {
-        let (status, interrupted) = (watch::Sender::new(String::new()), interruption()?);
+        let (status, interrupted) = (watch::Sender::new(String::new()), signal_cancellation_token()?);
         for (place, cluster) in clusters.iter().enumerate() {
             for named in args.workloads(place) {
-                context.note(&format!("{}, {}", cluster.label, named.workload().name()));
+                context.print_progress(&format!("{}, {}", cluster.label, named.workload().name()));
                 let (setup, shown) =
-                    (args.setup(named, cluster.nodes), progress::following(context, status.subscribe()));
+                    (args.setup(named, cluster.nodes), progress::show_status_line(context, status.subscribe()));
                 let measured =
-                    measure(cluster, &Measurement { args, setup, status: &status, interrupted: &interrupted }).await;
+                    measure(cluster, &MeasurementContext { args, setup, status: &status, interrupted: &interrupted })
+                        .await;
                 shown.finish();
                 results.push(report::ReportEntry { place, named, measured: measured? });
             }
@@ -231,23 +235,25 @@ pub(super) fn run(context: &CommandContext, args: &ScaleArgs) -> Result<(), Fail
     done
 }
 
-async fn measure(cluster: &Cluster, measurement: &Measurement<'_>) -> Result<MeasuredWorkload, Failure> {
+async fn measure(cluster: &ClusterSpec, measurement: &MeasurementContext<'_>) -> Result<MeasuredWorkload, Failure> {
     let measured = match &cluster.source {
-        Source::Servers(servers) => measurement.run(servers, None).await,
-        Source::Program(program) => {
+        ClusterSource::Servers(servers) => measurement.run(servers, None).await,
+        ClusterSource::Program(program) => {
             let processes = measurement.unless_interrupted(NodeProcesses::start(program, measurement)).await?;
-            measurement.run(&processes.target(), Some(processes.clocks())).await
+            measurement.run(&processes.target(), Some(processes.cpu_clocks())).await
         }
     };
     measured.map_err(|failure| match &cluster.source {
         // The terminal's signal also reaches the nodes, whose clients then fail.
-        Source::Program(_) if measurement.interrupted.is_cancelled() => Failure::told(Exit::Interrupted),
+        ClusterSource::Program(_) if measurement.interrupted.is_cancelled() => {
+            Failure::already_reported(ExitStatus::Interrupted)
+        }
         _ => failure,
     })
 }
 
 /// A token that SIGINT or SIGTERM cancels, so that the benchmark can stop its nodes and drop its database.
-fn interruption() -> Result<CancellationToken, Failure> {
+fn signal_cancellation_token() -> Result<CancellationToken, Failure> {
     let (mut interrupt, mut terminate) = (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?);
     let token = CancellationToken::new();
     let cancels = token.clone();

@@ -1,8 +1,8 @@
 //! A cluster of processes on loopback. Nodes inside this process would not do: the CPU time of each must be told apart.
 
-use super::super::steps::failure;
-use super::measure::Measurement;
-use crate::exit::{Exit, Failure};
+use super::super::steps::target_failure;
+use super::measure::MeasurementContext;
+use crate::exit::{ExitStatus, Failure};
 use quorate_bench::scale::CpuClocks;
 use quorate_bench::target::{PostgresTarget, QueryProtocol, Target};
 use std::fs::{File, read_to_string};
@@ -14,9 +14,9 @@ use tempfile::TempDir;
 use tokio::time::{sleep, timeout};
 
 /// The time limit for a cluster to form, and the pause between two looks.
-const FORM_TIMEOUT: (Duration, Duration) = (Duration::from_secs(300), Duration::from_millis(50));
+const FORMATION_TIMEOUT_AND_POLL: (Duration, Duration) = (Duration::from_secs(300), Duration::from_millis(50));
 /// By default each node would take the memory of the whole machine.
-const MEMORY: &str = "700MiB";
+const NODE_MEMORY_BUDGET: &str = "700MiB";
 
 /// Running nodes. Dropping them kills them, and removes their data.
 pub(super) struct NodeProcesses {
@@ -26,27 +26,38 @@ pub(super) struct NodeProcesses {
 }
 
 impl NodeProcesses {
-    pub(super) async fn start(program: &Path, measurement: &Measurement<'_>) -> Result<NodeProcesses, Failure> {
+    pub(super) async fn start(program: &Path, measurement: &MeasurementContext<'_>) -> Result<NodeProcesses, Failure> {
         let parent = measurement.args.dir.clone().unwrap_or_else(std::env::temp_dir);
         let directory = TempDir::with_prefix_in("quorate-scale-", &parent).map_err(|error| {
-            Failure::new(Exit::Directory, format!("cannot make a directory in {}: {error}", parent.display()))
+            Failure::new(ExitStatus::Directory, format!("cannot make a directory in {}: {error}", parent.display()))
         })?;
         let mut processes = NodeProcesses { children: Vec::new(), urls: Vec::new(), directory };
-        let late = |_| Failure::new(Exit::TimedOut, format!("the cluster has not formed within {:?}", FORM_TIMEOUT.0));
-        timeout(FORM_TIMEOUT.0, processes.form(program, measurement)).await.map_err(late)??;
+        let late = |_| {
+            Failure::new(
+                ExitStatus::TimedOut,
+                format!("the cluster has not formed within {:?}", FORMATION_TIMEOUT_AND_POLL.0),
+            )
+        };
+        timeout(FORMATION_TIMEOUT_AND_POLL.0, processes.form_cluster(program, measurement)).await.map_err(late)??;
         Ok(processes)
     }
 
-    async fn form(&mut self, program: &Path, measurement: &Measurement<'_>) -> Result<(), Failure> {
+    async fn form_cluster(&mut self, program: &Path, measurement: &MeasurementContext<'_>) -> Result<(), Failure> {
         let nodes = measurement.setup.nodes;
         for node in 1..=nodes {
-            measurement.tell(format!("starting node {node} of {nodes}"));
-            let token = if node == 1 { None } else { Some(self.ask("SELECT quorate.create_join_token()").await?) };
+            measurement.report_status(format!("starting node {node} of {nodes}"));
+            let token = if node == 1 {
+                None
+            } else {
+                Some(self.query_single_value("SELECT quorate.create_join_token()").await?)
+            };
             self.add(program, token).await?;
         }
-        measurement.tell("waiting for the replicas");
-        while nodes >= 3 && self.ask("SELECT bool_and(cardinality(replicas) >= 3) FROM quorate.ranges").await? != "t" {
-            sleep(FORM_TIMEOUT.1).await;
+        measurement.report_status("waiting for the replicas");
+        while nodes >= 3
+            && self.query_single_value("SELECT bool_and(cardinality(replicas) >= 3) FROM quorate.ranges").await? != "t"
+        {
+            sleep(FORMATION_TIMEOUT_AND_POLL.1).await;
         }
         Ok(())
     }
@@ -57,20 +68,20 @@ impl NodeProcesses {
         let log = data.with_extension("log");
         let (output, mut command) = (File::create(&log)?, Command::new(program));
         command.arg("start").arg(data).args(["--sql-addr", "127.0.0.1:0", "--node-addr", "127.0.0.1:0"]);
-        command.args(["--http-addr", "off", "--max-memory", MEMORY]);
+        command.args(["--http-addr", "off", "--max-memory", NODE_MEMORY_BUDGET]);
         // The variables of a real node could make this one join its cluster, or listen beyond loopback.
         for (name, _) in std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"QUORATE_")) {
             command.env_remove(name);
         }
         command.envs(token.map(|token| ("QUORATE_JOIN", token)));
         let child = command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output).spawn();
-        let unusable = |error| Failure::new(Exit::Failed, format!("cannot run {}: {error}", program.display()));
+        let unusable = |error| Failure::new(ExitStatus::Failed, format!("cannot run {}: {error}", program.display()));
         let child = self.children.push_mut(child.map_err(unusable)?);
         loop {
             let (has_ended, said) = (child.try_wait()?.is_some(), read_to_string(&log)?);
             if has_ended {
                 return Err(Failure::new(
-                    Exit::Failed,
+                    ExitStatus::Failed,
                     format!("{} has started no node: {}", program.display(), said.trim()),
                 ));
             }
@@ -80,13 +91,13 @@ impl NodeProcesses {
                 self.urls.push(url.to_owned());
                 return Ok(());
             }
-            sleep(FORM_TIMEOUT.1).await;
+            sleep(FORMATION_TIMEOUT_AND_POLL.1).await;
         }
     }
 
     /// The one value that the first node answers with.
-    async fn ask(&self, sql: &str) -> Result<String, Failure> {
-        let rows = self.target().connect(0).await.map_err(failure)?.query(sql).await.map_err(failure)?;
+    async fn query_single_value(&self, sql: &str) -> Result<String, Failure> {
+        let rows = self.target().connect(0).await.map_err(target_failure)?.query(sql).await.map_err(target_failure)?;
         Ok(rows.iter().flatten().next().map(|value| value.text().to_owned()).unwrap_or_default())
     }
 
@@ -95,7 +106,7 @@ impl NodeProcesses {
     }
 
     /// Reads the CPU time from outside, which works for the program of any release.
-    pub(super) fn clocks(&self) -> CpuClocks {
+    pub(super) fn cpu_clocks(&self) -> CpuClocks {
         let processes: Vec<u32> = self.children.iter().map(Child::id).collect();
         Box::new(move || processes.iter().copied().map(quorate::node::Process::cpu_seconds_of).collect())
     }

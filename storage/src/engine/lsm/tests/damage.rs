@@ -112,7 +112,7 @@ fn compactions_find_damage_and_work_around_it() {
             engine.write(vec![Op::Delete { keyspace: Keyspace::Data, key: deleted }]).unwrap();
             flush(&engine, 100..600, round, 4);
             while engine.compact().unwrap() {}
-            assert!(engine.layers().tables.depth() < 8);
+            assert!(engine.layers().tables.max_l0_tables() < 8);
         }
         assert_eq!(damaged(&engine), [table.id]);
         assert_eq!([1, 2, 20, 150].map(|key| round_of(&engine, key).unwrap()), [Some(1), None, None, Some(39)]);

@@ -3,7 +3,7 @@
 
 use super::dying::{Dying, Fault, next};
 use crate::engine::lsm::files::DiskFiles;
-use crate::engine::lsm::{LsmEngine, Sizes};
+use crate::engine::lsm::{LsmEngine, SizeThresholds};
 use crate::engine::{Engine, EngineView, Op, Pair, SortedLookup};
 use crate::sorted::BlockBuilder;
 use crate::{Error, Keyspace, Span};
@@ -23,9 +23,9 @@ struct Run {
     batch: u32,
 }
 
-fn sizes(random: &mut u64) -> Sizes {
+fn sizes(random: &mut u64) -> SizeThresholds {
     let mut size = |from: u64, to: u64| from + next(random) % (to - from);
-    Sizes {
+    SizeThresholds {
         memtable: size(100, 6000),
         table: size(50, 3000),
         step: size(20, 1000),
@@ -177,7 +177,7 @@ impl Run {
             let found = engine.get(keyspace, &key)?.map(Vec::from);
             assert_eq!(found.as_ref(), self.model.get(&(keyspace, key)));
         }
-        let mut live = SortedLookup::live(engine, span.clone(), 0);
+        let mut live = SortedLookup::with_row_cache(engine, span.clone(), 0);
         for key in BTreeSet::from_iter(self.model.keys().map(|(_, key)| key).filter(|key| span.contains(key))) {
             assert_eq!(live.get(key)?.map(Vec::from).as_ref(), self.model.get(&(Keyspace::Data, key.clone())));
         }

@@ -97,7 +97,7 @@ fn threads_do_the_work_and_the_writer_does_not_run_away() {
             let value = [&round.to_be_bytes()[..], &[7; 60]].concat();
             engine.write((0..40).map(|i| put(Keyspace::Data, i * 1000, &value)).collect()).unwrap();
             engine.write((0..40).map(|i| put(Keyspace::History, round * 977 % 5000 + i, &value)).collect()).unwrap();
-            assert!(engine.layers().tables.depth() < 30);
+            assert!(engine.layers().tables.max_l0_tables() < 30);
         }
         done.store(true, Ordering::Relaxed);
         engine.persist().unwrap();
@@ -209,7 +209,7 @@ fn long_keys_stay_within_the_cache() {
         engine.write((0..100).map(put).collect()).unwrap();
     }
     engine.persist().unwrap();
-    let resident = engine.tables.resident();
+    let resident = engine.tables.resident_index_bytes();
     assert!(resident < 1 << 20, "{resident} of 20 MB of keys are in memory");
     assert!([0, 1_234, 3_999].iter().all(|row| engine.get(Keyspace::Data, &key(*row)).unwrap().is_some()));
     assert_eq!(engine.scan(Keyspace::Data, &all()).count(), 4_000);
@@ -326,7 +326,11 @@ fn beyond_their_budget_filters_and_indexes_take_a_byte_for_twenty_keys() {
             .unwrap();
     let put = |row: u32| Op::Put { keyspace: Keyspace::Data, key: row.to_be_bytes().repeat(8), value: vec![7; 40] };
     engine.ingest(&mut std::iter::once(Ok((0..100_000).map(put).collect()))).unwrap();
-    assert!((1_000..5_000).contains(&engine.tables.resident()), "{} bytes", engine.tables.resident());
+    assert!(
+        (1_000..5_000).contains(&engine.tables.resident_index_bytes()),
+        "{} bytes",
+        engine.tables.resident_index_bytes()
+    );
 }
 
 #[test]
@@ -336,7 +340,7 @@ fn a_flush_that_two_threads_share_keeps_every_key() {
     let (engine, keyspaces) = (open(), [Keyspace::Data, Keyspace::History]);
     std::thread::scope(|scope| {
         scope.spawn(|| engine.serve(EngineTask::Flush));
-        while !engine.pace.has(EngineTask::Flush) {
+        while !engine.pace.has_worker(EngineTask::Flush) {
             std::thread::yield_now();
         }
         for keyspace in keyspaces {

@@ -1,6 +1,6 @@
 //! CREATE INDEX.
 
-use super::keys::lacking;
+use super::keys::unsupported_clause_error;
 use crate::binder::Binder;
 use crate::binder::ddl::table::key::{KeyKind, index_column_names};
 use crate::binder::scope::name_span;
@@ -39,18 +39,18 @@ impl Binder<'_> {
             (!index_options.is_empty(), "an option after the columns"),
             (!alter_options.is_empty(), "ALGORITHM or LOCK"),
         ];
-        self.refuse_foreign("CREATE INDEX", &foreign, span)?;
-        let options = self.written_options(with).and_then(|written| self.index_options(method, &written))?;
+        self.refuse_non_postgres_clauses("CREATE INDEX", &foreign, span)?;
+        let options = self.parse_index_options(with).and_then(|written| self.index_options(method, &written))?;
         let table = self.table_or_view(table_name)?;
-        if table.plain_view().is_some() {
+        if table.non_materialized_view().is_some() {
             return self.fail(
                 SqlState::WRONG_OBJECT_TYPE,
                 format!("cannot create index on relation \"{}\"", table.name),
                 span,
             );
         }
-        self.need_relation(&Relation::Table(table.clone()), false);
-        self.need_on_schema(table.schema, Rights::CREATE);
+        self.require_relation_ddl(&Relation::Table(table.clone()), false);
+        self.require_schema_rights(table.schema, Rights::CREATE);
         let name = match name {
             None => None,
             Some(name) => {
@@ -59,7 +59,7 @@ impl Binder<'_> {
                     if let Relation::Index(owner, id) = &known
                         && let Some(index) = owner.index(*id).filter(|index| *if_not_exists && !index.ready)
                     {
-                        self.need_relation(&known, false);
+                        self.require_relation_ddl(&known, false);
                         let message = format!("index \"{bare}\" exists but is not valid, finishing its build");
                         self.notices.push((SqlState::DUPLICATE_TABLE, message));
                         return Ok(Ddl::CreateIndex {
@@ -70,7 +70,7 @@ impl Binder<'_> {
                     }
                     let message = format!("relation \"{bare}\" already exists");
                     if *if_not_exists {
-                        return Ok(self.skip(SqlState::DUPLICATE_TABLE, message));
+                        return Ok(self.skip_with_notice(SqlState::DUPLICATE_TABLE, message));
                     }
                     return self.fail(SqlState::DUPLICATE_TABLE, message, name_span(name));
                 }
@@ -80,13 +80,13 @@ impl Binder<'_> {
         let nulls_equal = *nulls_distinct == Some(false);
         let mut index = NewIndex { unique: *unique, ready: true, nulls_equal, method, options, ..NewIndex::default() };
         index.predicate = predicate.as_ref().map(|tree| self.index_predicate(&table, tree)).transpose()?;
-        index.include = self.included(&table, include, KeyKind::Index)?;
+        index.include = self.resolve_include_columns(&table, include, KeyKind::Index)?;
         for key in columns {
             self.add_index_key(&table, &mut index, key)?;
         }
-        refuse_beyond_method(&index)?;
-        crate::binder::ddl::table::generated::refuse_virtual(&table, "indexes", &index.used_columns())?;
-        self.fit_keys(&table, &mut index, span)?;
+        check_method_capabilities(&index)?;
+        crate::binder::ddl::table::generated::refuse_virtual_columns(&table, "indexes", &index.used_columns())?;
+        self.adapt_keys_to_types(&table, &mut index, span)?;
         index.name = name.unwrap_or_else(|| {
             let names = index_column_names(&table, &index);
             self.choose_name(table.schema, &table.name, Some(&names), "idx", &[])
@@ -98,14 +98,16 @@ impl Binder<'_> {
         let error = Error::new(SqlState::UNDEFINED_OBJECT, format!("access method \"{name}\" does not exist"));
         let found = IndexMethod::ALL.into_iter().find(|method| method.name() == name);
         match found.and_then(IndexMethod::extension).filter(|extension| !self.has_extension(extension)) {
-            Some(missing) => Err(self.at(error.with_hint(format!("It comes with CREATE EXTENSION {missing}.")), span)),
-            None => found.ok_or_else(|| self.at(error, span)),
+            Some(missing) => {
+                Err(self.locate_error(error.with_hint(format!("It comes with CREATE EXTENSION {missing}.")), span))
+            }
+            None => found.ok_or_else(|| self.locate_error(error, span)),
         }
     }
 }
 
 /// Refuses an index that PostgreSQL could not restore from a dump, though it would work here.
-pub(in crate::binder::ddl) fn refuse_beyond_method(index: &NewIndex) -> Result<()> {
+pub(in crate::binder::ddl) fn check_method_capabilities(index: &NewIndex) -> Result<()> {
     use IndexMethod::{Gist, Hash, Hnsw, Ivfflat, Spgist};
     let clauses = [
         (index.unique, "unique indexes"),
@@ -113,7 +115,7 @@ pub(in crate::binder::ddl) fn refuse_beyond_method(index: &NewIndex) -> Result<(
         (index.columns.len() > 1 && matches!(index.method, Hash | Spgist | Hnsw | Ivfflat), "multicolumn indexes"),
     ];
     match clauses.into_iter().find(|(is_used, _)| *is_used && index.method != IndexMethod::Btree) {
-        Some((_, clause)) => Err(lacking(index.method, clause)),
+        Some((_, clause)) => Err(unsupported_clause_error(index.method, clause)),
         None => Ok(()),
     }
 }

@@ -17,11 +17,11 @@ use sqlparser::tokenizer::Span;
 use std::collections::BTreeSet;
 
 /// The operator classes for LIKE, with their OIDs. They order by bytes, whatever the collation.
-const PATTERN_CLASSES: [(&str, u32); 3] =
+const PATTERN_OPCLASSES: [(&str, u32); 3] =
     [("text_pattern_ops", 4_217), ("varchar_pattern_ops", 4_218), ("bpchar_pattern_ops", 4_219)];
 
 /// `cidr_ops`, which orders like the default class of its types.
-const CIDR_CLASS: u32 = 10_009;
+const CIDR_OPCLASS_OID: u32 = 10_009;
 
 /// The expressions and predicates of all indexes of a table that have any, in their order.
 pub fn bind_indexes(catalog: &CatalogView, table: &Table) -> Result<Vec<BoundIndex>> {
@@ -45,13 +45,13 @@ impl Binder<'_> {
         let mut keys = Vec::with_capacity(index.expressions.len());
         for key in &index.expressions {
             let bound = self.stored_expr(Some(table), &key.sql)?;
-            keys.push(self.decided(bound)?);
+            keys.push(self.resolve_unknown_to_text(bound)?);
         }
         Ok(BoundIndex { id: index.id, predicate, keys })
     }
 
     /// The bound indexes of all tables that the statement reads. An index that cannot be bound is left out.
-    pub(in crate::binder) fn indexes_in_sight(&mut self) -> Vec<BoundIndex> {
+    pub(in crate::binder) fn indexes_of_read_tables(&mut self) -> Vec<BoundIndex> {
         let tables: BTreeSet<TableId> = self.facts.values().filter_map(|facts| Some(facts.origin?.0)).collect();
         let (catalog, mut bound) = (self.context.catalog, Vec::new());
         for table in tables.into_iter().filter_map(|id| catalog.table(id)) {
@@ -63,8 +63,8 @@ impl Binder<'_> {
     /// Fails if the indexes of a table make no sense with the types that its columns are given.
     pub(in crate::binder::ddl) fn check_indexes(&mut self, table: &Table, span: Span) -> Result<()> {
         for index in self.bound_indexes(table)? {
-            index.keys.iter().try_for_each(|key| self.immutable(key, "expression", span))?;
-            index.predicate.iter().try_for_each(|predicate| self.immutable(predicate, "predicate", span))?;
+            index.keys.iter().try_for_each(|key| self.check_immutable(key, "expression", span))?;
+            index.predicate.iter().try_for_each(|predicate| self.check_immutable(predicate, "predicate", span))?;
         }
         Ok(())
     }
@@ -76,32 +76,32 @@ impl Binder<'_> {
         index: &mut Index,
         key: &ast::IndexColumn,
     ) -> Result<()> {
-        let tree = self.key_tree(key)?;
+        let tree = self.bare_key_expr(key)?;
         if let ast::Expr::Identifier(name) = tree {
             let column = self.column_as_key(table, name, key, KeyKind::Index, index.method)?;
             index.columns.push(column);
             let ty = table.column(column.column).map_or(Type::Unknown, |column| column.ty.clone());
-            return self.key_collation(index, &Expr::null(ty), key);
+            return self.set_key_collation(index, &Expr::null(ty), key);
         }
         let (sql, bound) = self.store_expr(Some(table), tree, "index expressions")?;
-        let bound = self.decided(bound)?;
-        self.immutable(&bound, "expression", tree.span())?;
-        self.names_its_columns(table, &sql, &bound, tree.span())?;
-        index.columns.push(self.key_order(IndexColumn::EXPRESSION, bound.ty(), key, index.method)?);
+        let bound = self.resolve_unknown_to_text(bound)?;
+        self.check_immutable(&bound, "expression", tree.span())?;
+        self.check_reads_named_columns(table, &sql, &bound, tree.span())?;
+        index.columns.push(self.bind_key_options(IndexColumn::EXPRESSION_COLUMN_ID, bound.ty(), key, index.method)?);
         index.expressions.push(KeyExpression { name: name_of(tree).unwrap_or_else(|| "expr".to_owned()), sql });
-        self.key_collation(index, &bound, key)
+        self.set_key_collation(index, &bound, key)
     }
 
     /// The predicate of a partial index.
     pub(in crate::binder::ddl) fn index_predicate(&mut self, table: &Table, tree: &ast::Expr) -> Result<StoredSql> {
         let (sql, bound) = self.store_condition(table, tree, "index predicates")?;
-        self.immutable(&bound, "predicate", tree.span())?;
-        self.names_its_columns(table, &sql, &bound, tree.span())?;
+        self.check_immutable(&bound, "predicate", tree.span())?;
+        self.check_reads_named_columns(table, &sql, &bound, tree.span())?;
         Ok(sql)
     }
 
     /// A key without its parentheses and its collation.
-    pub(in crate::binder) fn key_tree<'k>(&self, key: &'k ast::IndexColumn) -> Result<&'k ast::Expr> {
+    pub(in crate::binder) fn bare_key_expr<'k>(&self, key: &'k ast::IndexColumn) -> Result<&'k ast::Expr> {
         let mut tree = &key.column.expr;
         loop {
             tree = match tree {
@@ -125,11 +125,11 @@ impl Binder<'_> {
         method: IndexMethod,
     ) -> Result<IndexColumn> {
         let column = &table.columns[self.indexed_column(table, name, kind)?];
-        self.key_order(column.id, &column.ty, key, method)
+        self.bind_key_options(column.id, &column.ty, key, method)
     }
 
     /// The columns after INCLUDE.
-    pub(in crate::binder::ddl) fn included(
+    pub(in crate::binder::ddl) fn resolve_include_columns(
         &self,
         table: &Table,
         names: &[ast::Ident],
@@ -140,15 +140,15 @@ impl Binder<'_> {
 
     fn indexed_column(&self, table: &Table, name: &ast::Ident, kind: KeyKind) -> Result<usize> {
         let wanted = ident(name);
-        table.place_of_name(&wanted).ok_or_else(|| {
+        table.position_of_name(&wanted).ok_or_else(|| {
             let what = if kind == KeyKind::Index { "" } else { " named in key" };
             let message = format!("column \"{wanted}\"{what} does not exist");
-            self.at(Error::new(SqlState::UNDEFINED_COLUMN, message), name.span)
+            self.locate_error(Error::new(SqlState::UNDEFINED_COLUMN, message), name.span)
         })
     }
 
     /// The options after a key: its operator class, its direction and the order of NULLs.
-    fn key_order(
+    fn bind_key_options(
         &self,
         column: ColumnId,
         ty: &Type,
@@ -157,7 +157,7 @@ impl Binder<'_> {
     ) -> Result<IndexColumn> {
         let ast::IndexColumn { column: ast::OrderByExpr { expr, options, with_fill }, operator_class } = key;
         let (ast::OrderByOptions { sort, nulls_first }, span) = (options, expr.span());
-        self.refuse(with_fill.is_some(), "WITH FILL", "Leave it out.", span)?;
+        self.refuse_if(with_fill.is_some(), "WITH FILL", "Leave it out.", span)?;
         if method.is_ordered() && (!ty.is_orderable() || matches!(ty.base(), Type::Json | Type::Record)) {
             let (ty, method) = (ty.sql_name(), method.name());
             let message = format!("data type {ty} has no default operator class for access method \"{method}\"");
@@ -165,40 +165,42 @@ impl Binder<'_> {
         }
         if method != IndexMethod::Btree && (sort.is_some() || nulls_first.is_some()) {
             let words = if sort.is_some() { "ASC/DESC options" } else { "NULLS FIRST/LAST options" };
-            return Err(self.at(lacking(method, words), span));
+            return Err(self.locate_error(unsupported_clause_error(method, words), span));
         }
         let class = match operator_class.as_ref().map(name_parts).transpose()?.and_then(|mut parts| parts.pop()) {
-            name if !method.is_ordered() => self.listed_class(method, name.as_deref(), ty, span)?,
+            name if !method.is_ordered() => self.resolve_search_opclass(method, name.as_deref(), ty, span)?,
             Some(name) => self.operator_class(&name, ty, span)?,
             None => 0,
         };
         let descending = matches!(sort, Some(ast::OrderBySort::Desc));
         let nulls_flipped = nulls_first.is_some_and(|it| it != descending);
         let made = IndexColumn { descending, nulls_flipped, class, ..IndexColumn::ascending(column) };
-        self.need_extension(made.operator_class().filter(|_| operator_class.is_some()).and_then(|it| it.extension));
+        self.require_extension_use(
+            made.operator_class().filter(|_| operator_class.is_some()).and_then(|it| it.extension),
+        );
         Ok(made)
     }
 
     /// The OID of an operator class that has to be shown; 0 for a default one. All must order as ORDER BY does.
     fn operator_class(&self, name: &str, ty: &Type, span: Span) -> Result<u32> {
         let is_string = ty.category() == Category::String;
-        if let Some((_, oid)) = PATTERN_CLASSES.iter().find(|(known, _)| *known == name) {
+        if let Some((_, oid)) = PATTERN_OPCLASSES.iter().find(|(known, _)| *known == name) {
             let message = format!("operator class \"{name}\" does not accept data type {}", ty.sql_name());
             return if is_string { Ok(*oid) } else { self.fail(SqlState::DATATYPE_MISMATCH, message, span) };
         }
         let own = ty.base().internal_name();
         if name == "cidr_ops" && ["inet", "cidr"].contains(&&*own) {
-            return Ok(CIDR_CLASS);
+            return Ok(CIDR_OPCLASS_OID);
         }
         let default = system::fixed_value("pg_opclass", system::btree_class(ty), "opcname");
         let is_default = [format!("{own}_ops"), format!("{own}_minmax_ops")].iter().any(|known| known == name)
             || default.is_some_and(|known| known.as_str() == Some(name))
             || is_string && ["text_ops", "varchar_ops", "bpchar_ops"].contains(&name);
         let hint = "Indexes are ordered as ORDER BY orders: leave the operator class out.";
-        self.refuse(!is_default, &format!("operator class \"{name}\""), hint, span).map(|()| 0)
+        self.refuse_if(!is_default, &format!("operator class \"{name}\""), hint, span).map(|()| 0)
     }
 
-    fn immutable(&self, bound: &Expr, part: &str, span: Span) -> Result<()> {
+    fn check_immutable(&self, bound: &Expr, part: &str, span: Span) -> Result<()> {
         if bound.is_immutable() {
             return Ok(());
         }
@@ -207,16 +209,16 @@ impl Binder<'_> {
     }
 
     /// Entries are updated when the columns that the text names change, so it may read no others.
-    fn names_its_columns(&self, table: &Table, sql: &StoredSql, bound: &Expr, span: Span) -> Result<()> {
+    fn check_reads_named_columns(&self, table: &Table, sql: &StoredSql, bound: &Expr, span: Span) -> Result<()> {
         let named = sql.columns();
         let is_unnamed =
             &mut |part: &Expr| matches!(part, Expr::Column { slot, .. } if !named.contains(&table.columns[*slot].id));
-        self.refuse(bound.any(is_unnamed), "an index on whole rows", "Name the columns.", span)
+        self.refuse_if(bound.any(is_unnamed), "an index on whole rows", "Name the columns.", span)
     }
 }
 
 /// The error for a clause that PostgreSQL's index method lacks.
-pub(in crate::binder) fn lacking(method: IndexMethod, clause: &str) -> Error {
+pub(in crate::binder) fn unsupported_clause_error(method: IndexMethod, clause: &str) -> Error {
     let hint =
         if method.is_vector() { "A vector index has one key, and only finds the nearest rows." } else { "Use btree." };
     Error::unsupported(format!("access method \"{}\" does not support {clause}", method.name()), hint)

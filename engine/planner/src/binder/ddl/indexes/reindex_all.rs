@@ -10,19 +10,19 @@ use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::interrupt;
 use sqlparser::tokenizer::Span;
 
-pub(super) const NO_SYSTEM_INDEXES: &str = "no index is rebuilt: system tables have none";
+pub(super) const NO_SYSTEM_INDEXES_NOTICE: &str = "no index is rebuilt: system tables have none";
 
 impl Binder<'_> {
     pub(in crate::binder::ddl) fn reindex_all(&mut self, scope: &ReindexScope) -> Result<Ddl> {
         self.tag = "REINDEX";
         let schema = match scope {
-            ReindexScope::Schema(name) => Some(self.reindexed_schema(name)?),
+            ReindexScope::Schema(name) => Some(self.schema_to_reindex(name)?),
             ReindexScope::Database(name) | ReindexScope::System(name) => {
-                self.reindexed_database(name.as_deref()).map(|()| None)?
+                self.check_database_to_reindex(name.as_deref()).map(|()| None)?
             }
         };
         if let ReindexScope::System(_) = scope {
-            self.left_undone(NO_SYSTEM_INDEXES);
+            self.emit_no_op_notice(NO_SYSTEM_INDEXES_NOTICE);
             return Ok(Ddl::Nothing);
         }
         let (catalog, mut indexes) = (self.context.catalog, Vec::new());
@@ -33,32 +33,32 @@ impl Binder<'_> {
         for table in tables {
             interrupt::spend(1 + table.indexes.len())?;
             for index in &table.indexes {
-                if !index.ready || !index.fits_concurrent_rebuild() {
+                if !index.ready || !index.can_rebuild_concurrently() {
                     let message = format!("index \"{}\" is rebuilt only by REINDEX INDEX or TABLE", index.name);
-                    self.skip(SqlState::FEATURE_NOT_SUPPORTED, message);
+                    self.skip_with_notice(SqlState::FEATURE_NOT_SUPPORTED, message);
                     continue;
                 }
                 let mut index = index.clone();
-                self.fit_keys(table, &mut index, Span::empty())?;
+                self.adapt_keys_to_types(table, &mut index, Span::empty())?;
                 indexes.push((table.clone(), index));
             }
         }
         Ok(Ddl::ReindexConcurrently(indexes))
     }
 
-    fn reindexed_schema(&self, name: &str) -> Result<SchemaId> {
+    fn schema_to_reindex(&self, name: &str) -> Result<SchemaId> {
         let missing = || Error::new(SqlState::INVALID_SCHEMA_NAME, format!("schema \"{name}\" does not exist"));
         let schema = self.context.catalog.schema_named(self.context.path.database, name).ok_or_else(missing)?;
-        self.need(RequiredPrivilege::Owner(ObjectClass::Schema, schema.0));
+        self.require_privilege(RequiredPrivilege::Owner(ObjectClass::Schema, schema.0));
         Ok(schema)
     }
 
-    fn reindexed_database(&self, name: Option<&str>) -> Result<()> {
+    fn check_database_to_reindex(&self, name: Option<&str>) -> Result<()> {
         let current = self.context.path.database;
         if name.is_some_and(|name| self.context.catalog.database_named(name).is_none_or(|it| it.id != current)) {
             return Err(Error::unsupported("can only reindex the currently open database", "Connect to it."));
         }
-        self.need(RequiredPrivilege::Owner(ObjectClass::Database, current.0));
+        self.require_privilege(RequiredPrivilege::Owner(ObjectClass::Database, current.0));
         Ok(())
     }
 }

@@ -22,7 +22,7 @@ impl Binder<'_> {
         } else {
             (self.table_named(name)?, None)
         };
-        self.need_relation(&Relation::Table(table.clone()), false);
+        self.require_relation_ddl(&Relation::Table(table.clone()), false);
         let index = named.and_then(|id| table.index(id)).unwrap_or(&table.primary);
         if is_index && table.partitioning.is_some() {
             let error = Error::new(SqlState::WRONG_OBJECT_TYPE, format!("index \"{}\" is partitioned", index.name));
@@ -42,7 +42,7 @@ impl Binder<'_> {
             let mut values = Vec::with_capacity(row.len());
             for (value, ty) in row.iter().zip(&types) {
                 let expr = self.expr_without_columns(value, "SPLIT AT")?;
-                values.push(self.assign(expr, ty, value)?);
+                values.push(self.coerce_for_assignment(expr, ty, value)?);
             }
             bound.push(values);
         }

@@ -6,10 +6,10 @@
 //! ```
 //! So an action can rely on all actions of an earlier pass, wherever they appear in the statement, and all expressions
 //! of ALTER COLUMN ... TYPE see the original row. Each action is bound against the table as the earlier ones leave it
-//! ([`foresee`]).
+//! ([`apply_action_to_draft`]).
 
-use super::alter_type::NewType;
-use super::foresee::foresee;
+use super::alter_type::ColumnTypeChange;
+use super::foresee::apply_action_to_draft;
 use super::key::has_constraint;
 use super::{generated, not_null};
 use crate::binder::Binder;
@@ -26,7 +26,7 @@ use sqlparser::ast::{self, AlterColumnOperation as A, AlterTableOperation as Op,
 
 /// When an action is carried out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Pass {
+enum AlterTablePass {
     Drop,
     Type,
     /// DROP of a column that a USING of the statement reads.
@@ -40,7 +40,7 @@ enum Pass {
 
 /// An action, or a constraint that came with ADD COLUMN.
 #[derive(Clone, Copy)]
-enum Step<'s> {
+enum AlterTableStep<'s> {
     Action(&'s TableAction),
     Constraint(&'s ast::ColumnDef, &'s ast::ColumnOptionDef),
 }
@@ -53,7 +53,7 @@ impl Binder<'_> {
         if_exists: bool,
         actions: &[TableAction],
     ) -> Result<Ddl> {
-        self.tag = tag_of(kind);
+        self.tag = alter_command_tag(kind);
         let Some(relation) = self.relation_to_alter(name, if_exists)? else { return Ok(Ddl::Nothing) };
         if kind != "TABLE" && !kind.eq_ignore_ascii_case(relation.kind()) {
             let article = if kind == "INDEX" { "an" } else { "a" };
@@ -74,11 +74,11 @@ impl Binder<'_> {
             let (mut seen, mut planned) = (Table::clone(table), Vec::new());
             for action in actions {
                 if let TableAction::KeyStatistics(key) = action {
-                    self.key_statistics(table.index(*id), *key)?;
+                    self.check_index_set_statistics(table.index(*id), *key)?;
                 }
                 let TableAction::Options { options, resets } = action else { continue };
                 let change = self.alter_storage((&seen, seen.index(*id)), options, *resets)?;
-                foresee(&mut seen, &change);
+                apply_action_to_draft(&mut seen, &change);
                 planned.push(change);
             }
             return Ok(Ddl::AlterTable { table: table.clone(), actions: planned });
@@ -90,10 +90,11 @@ impl Binder<'_> {
         let mut steps = Vec::with_capacity(actions.len());
         for action in actions {
             self.refuse_on_view(&table, action, name_span(name))?;
-            let pass = if is_read_by_using(action, actions) { Pass::DropRead } else { pass_of(action) };
-            steps.push((pass, Step::Action(action)));
+            let pass =
+                if drops_column_used_in_using(action, actions) { AlterTablePass::DropRead } else { pass_of(action) };
+            steps.push((pass, AlterTableStep::Action(action)));
             if let Some((definition, options)) = column_constraints(action) {
-                steps.extend(options.map(|(pass, option)| (pass, Step::Constraint(definition, option))));
+                steps.extend(options.map(|(pass, option)| (pass, AlterTableStep::Constraint(definition, option))));
             }
         }
         steps.indirect_sort_by_key(|(pass, _)| *pass);
@@ -101,35 +102,37 @@ impl Binder<'_> {
         let (mut taken, mut seen, mut types) = (Vec::new(), Table::clone(&table), Vec::new());
         let mut steps = steps.into_iter().peekable();
         while let Some((pass, step)) = steps.next() {
-            if let (Step::Action(TableAction::Sql(operation)), Pass::Type) = (step, pass) {
+            if let (AlterTableStep::Action(TableAction::Sql(operation)), AlterTablePass::Type) = (step, pass) {
                 types.extend(new_type(operation));
-                if steps.peek().is_some_and(|(next, _)| *next == Pass::Type) {
+                if steps.peek().is_some_and(|(next, _)| *next == AlterTablePass::Type) {
                     continue;
                 }
             }
-            if let Step::Action(TableAction::SetIdentity { column, always: _, clauses }) = step {
+            if let AlterTableStep::Action(TableAction::SetIdentity { column, always: _, clauses }) = step {
                 self.amend_new_identity(&seen, column, clauses, &mut planned)?;
             }
             let actions = match step {
-                _ if pass == Pass::Type => self.set_types(&seen, &std::mem::take(&mut types))?,
-                Step::Action(action @ TableAction::Options { options, resets }) if seen.view.is_none() => {
-                    let stamps = self.stamps_option(options, *resets)?.map(AlterAction::SetStamps);
-                    Vec::from_iter(stamps.into_iter().chain(self.action(&seen, action, &mut taken)?))
+                _ if pass == AlterTablePass::Type => self.set_types(&seen, &std::mem::take(&mut types))?,
+                AlterTableStep::Action(action @ TableAction::Options { options, resets }) if seen.view.is_none() => {
+                    let stamps = self.xmin_option(options, *resets)?.map(AlterAction::SetStamps);
+                    Vec::from_iter(stamps.into_iter().chain(self.bind_table_action(&seen, action, &mut taken)?))
                 }
-                Step::Action(action) => Vec::from_iter(self.action(&seen, action, &mut taken)?),
-                Step::Constraint(definition, option) => {
-                    Vec::from_iter(self.added_constraint(&seen, definition, option, &mut taken)?)
+                AlterTableStep::Action(action) => Vec::from_iter(self.bind_table_action(&seen, action, &mut taken)?),
+                AlterTableStep::Constraint(definition, option) => {
+                    Vec::from_iter(self.bind_new_column_constraint(&seen, definition, option, &mut taken)?)
                 }
             };
             for action in actions {
                 match &action {
-                    AlterAction::AddForeignKey { key, not_valid: _ } => generated::refuse_actions(&seen, key)?,
+                    AlterAction::AddForeignKey { key, not_valid: _ } => {
+                        generated::refuse_generated_in_foreign_key(&seen, key)?
+                    }
                     AlterAction::AddPrimaryKey(key) | AlterAction::AddUnique(key) => {
-                        generated::refuse_virtual(&seen, "keys", &key.used_columns())?;
+                        generated::refuse_virtual_columns(&seen, "keys", &key.used_columns())?;
                     }
                     _ => {}
                 }
-                foresee(&mut seen, &action);
+                apply_action_to_draft(&mut seen, &action);
                 planned.push(action);
             }
         }
@@ -144,26 +147,31 @@ impl Binder<'_> {
     ) -> Result<Option<Relation>> {
         if if_exists && self.find_relation(name)?.is_none() {
             let message = format!("relation \"{}\" does not exist", name_parts(name)?.join("."));
-            self.skip(SqlState::SUCCESSFUL_COMPLETION, message);
+            self.skip_with_notice(SqlState::SUCCESSFUL_COMPLETION, message);
             return Ok(None);
         }
         let relation = self.relation(name)?;
-        self.need_relation(&relation, false);
+        self.require_relation_ddl(&relation, false);
         Ok(Some(relation))
     }
 
-    fn action(&mut self, table: &Table, action: &TableAction, taken: &mut Vec<String>) -> Result<Option<AlterAction>> {
+    fn bind_table_action(
+        &mut self,
+        table: &Table,
+        action: &TableAction,
+        taken: &mut Vec<String>,
+    ) -> Result<Option<AlterAction>> {
         match action {
-            TableAction::Sql(operation) => self.operation(table, operation, taken),
+            TableAction::Sql(operation) => self.bind_alter_operation(table, operation, taken),
             TableAction::DropExpression { column, if_exists } => self.drop_expression(table, column, *if_exists),
             TableAction::Options { options, resets } => self.alter_options(table, options, *resets),
             TableAction::AlterConstraint { name, characteristics } => {
                 self.alter_constraint(table, name, characteristics.as_ref()).map(Some)
             }
             TableAction::ClusterOn(index) => self.cluster_on(table, index.as_deref()),
-            TableAction::KeyStatistics(key) => self.key_statistics(None, *key).map(|()| None),
+            TableAction::KeyStatistics(key) => self.check_index_set_statistics(None, *key).map(|()| None),
             TableAction::StorageHint(None) => Ok(None),
-            TableAction::StorageHint(Some(column)) => self.altered(table, column).map(|_| None),
+            TableAction::StorageHint(Some(column)) => self.altered_column_position(table, column).map(|_| None),
             TableAction::AddIdentity { column, always, clauses } => {
                 self.add_identity(table, column, *always, clauses, taken).map(Some)
             }
@@ -174,20 +182,27 @@ impl Binder<'_> {
         }
     }
 
-    fn operation(&mut self, table: &Table, operation: &Op, taken: &mut Vec<String>) -> Result<Option<AlterAction>> {
+    fn bind_alter_operation(
+        &mut self,
+        table: &Table,
+        operation: &Op,
+        taken: &mut Vec<String>,
+    ) -> Result<Option<AlterAction>> {
         let action = match operation {
-            Op::AddConstraint { constraint, not_valid } if let Some(declared) = not_null::declared(constraint) => {
+            Op::AddConstraint { constraint, not_valid }
+                if let Some(declared) = not_null::as_not_null_constraint(constraint) =>
+            {
                 return self.add_not_null(table, declared, *not_valid, taken);
             }
             Op::DropConstraint { if_exists, name, drop_behavior: _ }
-                if let Some(column) = not_null::dropped(table, name, *if_exists) =>
+                if let Some(column) = not_null::column_of_dropped_not_null(table, name, *if_exists) =>
             {
                 self.drop_not_null(table, column, name.span)?
             }
             Op::AddConstraint { constraint, not_valid } => self.add_constraint(table, constraint, *not_valid, taken)?,
             Op::AddColumn { column_keyword: _, if_not_exists, column_def, column_position } => {
                 let hint = "New columns come last; name columns in the order that you want.";
-                self.refuse(column_position.is_some(), "a place for a new column", hint, column_def.name.span)?;
+                self.refuse_if(column_position.is_some(), "a place for a new column", hint, column_def.name.span)?;
                 return self.add_column(table, column_def, *if_not_exists, taken);
             }
             Op::DropColumn { has_column_keyword: _, column_names, if_exists, drop_behavior } => {
@@ -198,7 +213,7 @@ impl Binder<'_> {
                 if !has_constraint(table, &wanted) {
                     let message = format!("constraint \"{wanted}\" of relation \"{}\" does not exist", table.name);
                     if *if_exists {
-                        self.skip(SqlState::SUCCESSFUL_COMPLETION, message);
+                        self.skip_with_notice(SqlState::SUCCESSFUL_COMPLETION, message);
                         return Ok(None);
                     }
                     return self.fail(SqlState::UNDEFINED_OBJECT, message, name.span);
@@ -210,11 +225,11 @@ impl Binder<'_> {
                 self.rename_column(table, old_column_name, new_column_name)?
             }
             Op::RenameConstraint { old_name, new_name } => self.rename_constraint(table, old_name, new_name)?,
-            Op::ValidateConstraint { name } => return self.validate(table, name),
-            Op::DisableTrigger { name } => return self.switch_triggers(table, name, FiringMode::Disabled),
-            Op::EnableTrigger { name } => return self.switch_triggers(table, name, FiringMode::Origin),
-            Op::EnableAlwaysTrigger { name } => return self.switch_triggers(table, name, FiringMode::Always),
-            Op::EnableReplicaTrigger { name } => return self.switch_triggers(table, name, FiringMode::Replica),
+            Op::ValidateConstraint { name } => return self.validate_constraint(table, name),
+            Op::DisableTrigger { name } => return self.set_trigger_firing(table, name, FiringMode::Disabled),
+            Op::EnableTrigger { name } => return self.set_trigger_firing(table, name, FiringMode::Origin),
+            Op::EnableAlwaysTrigger { name } => return self.set_trigger_firing(table, name, FiringMode::Always),
+            Op::EnableReplicaTrigger { name } => return self.set_trigger_firing(table, name, FiringMode::Replica),
             Op::OwnerTo { new_owner } => AlterAction::SetOwner(owner_spec(new_owner)),
             Op::ReplicaIdentity { identity } => self.replica_identity(table, identity)?,
             Op::EnableRowLevelSecurity => AlterAction::EnableRowSecurity(true),
@@ -227,7 +242,7 @@ impl Binder<'_> {
                 let hint =
                     "Supported are ADD, DROP, ALTER and RENAME of columns and constraints, RENAME TO and SPLIT AT.";
                 let message = format!("ALTER TABLE ... {other} is not supported");
-                return Err(self.at(Error::unsupported(message, hint), other.span()));
+                return Err(self.locate_error(Error::unsupported(message, hint), other.span()));
             }
         };
         Ok(Some(action))
@@ -244,12 +259,12 @@ impl Binder<'_> {
             let message = "dropping several columns at once is not supported";
             return Err(Error::unsupported(message, "Repeat DROP COLUMN."));
         };
-        if if_exists && table.place_of_name(&ident(name)).is_none() {
+        if if_exists && table.position_of_name(&ident(name)).is_none() {
             let message = format!("column \"{}\" of relation \"{}\" does not exist", ident(name), table.name);
-            self.skip(SqlState::SUCCESSFUL_COMPLETION, message);
+            self.skip_with_notice(SqlState::SUCCESSFUL_COMPLETION, message);
             return Ok(None);
         }
-        let place = self.altered(table, name)?;
+        let place = self.altered_column_position(table, name)?;
         let column = table.columns[place].id;
         let mut checks = Vec::new();
         for check in &table.checks {
@@ -261,15 +276,15 @@ impl Binder<'_> {
     }
 
     fn rename_column(&mut self, table: &Table, old: &ast::Ident, new: &ast::Ident) -> Result<AlterAction> {
-        let place = self.altered(table, old)?;
+        let place = self.altered_column_position(table, old)?;
         let name = ident(new);
-        if table.place_of_name(&name).is_some() {
+        if table.position_of_name(&name).is_some() {
             let message = format!("column \"{name}\" of relation \"{}\" already exists", table.name);
             return self.fail(SqlState::DUPLICATE_COLUMN, message, new.span);
         }
         let mut renamed = table.clone();
         renamed.columns[place].name.clone_from(&name);
-        let checks = self.renamed_checks(table, &renamed)?;
+        let checks = self.checks_after_rename(table, &renamed)?;
         Ok(AlterAction::RenameColumn { column: table.columns[place].id, name, checks })
     }
 
@@ -283,10 +298,10 @@ impl Binder<'_> {
                 return self.fail(SqlState::UNDEFINED_OBJECT, message, old.span);
             }
         };
-        self.refuse_used_name(table, &to, new.span).map(|()| action)
+        self.check_constraint_name_free(table, &to, new.span).map(|()| action)
     }
 
-    fn validate(&mut self, table: &Table, name: &ast::Ident) -> Result<Option<AlterAction>> {
+    fn validate_constraint(&mut self, table: &Table, name: &ast::Ident) -> Result<Option<AlterAction>> {
         let wanted = ident(name);
         if let Some(check) = table.checks.iter().find(|check| check.name == wanted) {
             let condition = self.stored_condition(table, &check.expression)?;
@@ -321,26 +336,26 @@ impl Binder<'_> {
     ) -> Result<AlterAction> {
         if let Some(key) = self.table_key(table, constraint)? {
             let is_unchecked = not_valid && !key.index.exclusion.is_empty();
-            self.refuse(is_unchecked, "NOT VALID for an exclusion constraint", "Leave it out.", key.span)?;
+            self.refuse_if(is_unchecked, "NOT VALID for an exclusion constraint", "Leave it out.", key.span)?;
             return self.add_key(table, key, taken);
         }
         match constraint {
-            ast::TableConstraint::PrimaryKeyUsingIndex(key) => self.adopt_index(table, key, true),
-            ast::TableConstraint::UniqueUsingIndex(key) => self.adopt_index(table, key, false),
+            ast::TableConstraint::PrimaryKeyUsingIndex(key) => self.add_constraint_using_index(table, key, true),
+            ast::TableConstraint::UniqueUsingIndex(key) => self.add_constraint_using_index(table, key, false),
             ast::TableConstraint::Check(check) => {
                 let check = self.new_check(table, None, check, taken)?;
-                self.refuse_used_name(table, &check.name, constraint.span())?;
+                self.check_constraint_name_free(table, &check.name, constraint.span())?;
                 Ok(AlterAction::AddCheck { check, not_valid })
             }
             ast::TableConstraint::ForeignKey(key) => {
                 let columns = self.named_columns(table, &key.columns)?;
                 let key = self.new_foreign_key(table, None, key, columns, None, taken)?;
-                self.refuse_used_name(table, &key.name, constraint.span())?;
+                self.check_constraint_name_free(table, &key.name, constraint.span())?;
                 Ok(AlterAction::AddForeignKey { key, not_valid })
             }
             other => {
                 let hint = "Use PRIMARY KEY, UNIQUE, EXCLUDE, CHECK and FOREIGN KEY.";
-                Err(self.at(Error::unsupported("this constraint is not supported", hint), other.span()))
+                Err(self.locate_error(Error::unsupported("this constraint is not supported", hint), other.span()))
             }
         }
     }
@@ -352,18 +367,23 @@ impl Binder<'_> {
             return self.fail(SqlState::INVALID_TABLE_DEFINITION, message, span);
         }
         let index = self.new_key(table, key, taken);
-        self.refuse_used_name(table, &index.name, span)?;
+        self.check_constraint_name_free(table, &index.name, span)?;
         // An action before this one may have dropped it.
         let known = self.context.catalog.relation_in(table.schema, &index.name);
         let dropped = matches!(&known, Some(Relation::Index(owner, _)) if owner.id == table.id)
             && !table.all_indexes().any(|known| known.name == index.name);
         if !dropped {
-            self.refuse_taken(table.schema, &index.name, span)?;
+            self.check_relation_name_free(table.schema, &index.name, span)?;
         }
         Ok(if is_primary { AlterAction::AddPrimaryKey(index) } else { AlterAction::AddUnique(index) })
     }
 
-    pub(super) fn refuse_used_name(&self, table: &Table, name: &str, span: sqlparser::tokenizer::Span) -> Result<()> {
+    pub(super) fn check_constraint_name_free(
+        &self,
+        table: &Table,
+        name: &str,
+        span: sqlparser::tokenizer::Span,
+    ) -> Result<()> {
         if !has_constraint(table, name) {
             return Ok(());
         }
@@ -379,17 +399,17 @@ impl Binder<'_> {
         taken: &mut Vec<String>,
     ) -> Result<Option<AlterAction>> {
         let name = ident(&definition.name);
-        if table.place_of_name(&name).is_some() {
+        if table.position_of_name(&name).is_some() {
             let message = format!("column \"{name}\" of relation \"{}\" already exists", table.name);
             if if_not_exists {
-                self.skip(SqlState::DUPLICATE_COLUMN, message);
+                self.skip_with_notice(SqlState::DUPLICATE_COLUMN, message);
                 return Ok(None);
             }
             return self.fail(SqlState::DUPLICATE_COLUMN, message, definition.name.span);
         }
-        super::create::refuse_width(table.visible_columns().count() + 1)?;
-        let (mut column, serial) = self.column(table, definition, taken)?;
-        if let Some(tree) = generated::generation(definition) {
+        super::create::check_column_count(table.visible_columns().count() + 1)?;
+        let (mut column, serial) = self.bind_column_definition(table, definition, taken)?;
+        if let Some(tree) = generated::declared_generation_expr(definition) {
             let mut after = table.clone();
             let place = after.add_column(column.clone());
             column.default = Some(self.store_generation(&after, place, tree)?);
@@ -404,7 +424,7 @@ impl Binder<'_> {
     }
 
     /// A constraint that came with ADD COLUMN; `None` if the column was there before.
-    fn added_constraint(
+    fn bind_new_column_constraint(
         &mut self,
         table: &Table,
         definition: &ast::ColumnDef,
@@ -412,7 +432,7 @@ impl Binder<'_> {
         taken: &mut Vec<String>,
     ) -> Result<Option<AlterAction>> {
         let span = definition.name.span;
-        let place = self.altered(table, &definition.name)?;
+        let place = self.altered_column_position(table, &definition.name)?;
         if self.context.catalog.table(table.id).is_some_and(|before| before.column(table.columns[place].id).is_some()) {
             return Ok(None);
         }
@@ -423,25 +443,25 @@ impl Binder<'_> {
         match option {
             ast::ColumnOption::Check(check) => {
                 let check = self.new_check(table, name.as_ref(), check, taken)?;
-                self.refuse_used_name(table, &check.name, span)?;
+                self.check_constraint_name_free(table, &check.name, span)?;
                 Ok(Some(AlterAction::AddCheck { check, not_valid: false }))
             }
             ast::ColumnOption::ForeignKey(key) => {
                 let own = vec![table.columns[place].id];
                 let key = self.new_foreign_key(table, name.as_ref(), key, own, None, taken)?;
-                self.refuse_used_name(table, &key.name, span)?;
+                self.check_constraint_name_free(table, &key.name, span)?;
                 Ok(Some(AlterAction::AddForeignKey { key, not_valid: false }))
             }
             _ => Ok(None),
         }
     }
 
-    pub(in crate::binder) fn altered(&self, table: &Table, name: &ast::Ident) -> Result<usize> {
+    pub(in crate::binder) fn altered_column_position(&self, table: &Table, name: &ast::Ident) -> Result<usize> {
         self.target_column(table, &ident(name), name.span)
     }
 
     fn alter_column(&mut self, table: &Table, name: &ast::Ident, op: &A) -> Result<AlterAction> {
-        let place = self.altered(table, name)?;
+        let place = self.altered_column_position(table, name)?;
         let column = &table.columns[place];
         match op {
             A::SetNotNull => Ok(AlterAction::SetNullable { column: column.id, nullable: false, name: None }),
@@ -466,20 +486,21 @@ impl Binder<'_> {
             | A::AddGenerated { generated_as: _, sequence_options: _ }
             | A::GenericOptions { options: _ } => {
                 let hint = "Supported are SET and DROP of NOT NULL, DEFAULT and IDENTITY, and TYPE.";
-                Err(self.at(Error::unsupported("this action of ALTER COLUMN is not supported", hint), name.span))
+                Err(self
+                    .locate_error(Error::unsupported("this action of ALTER COLUMN is not supported", hint), name.span))
             }
         }
     }
 }
 
 /// The command tag of ALTER with this kind of relation.
-pub(in crate::binder) fn tag_of(kind: &str) -> &'static str {
+pub(in crate::binder) fn alter_command_tag(kind: &str) -> &'static str {
     let tags = ["ALTER INDEX", "ALTER SEQUENCE", "ALTER VIEW", "ALTER MATERIALIZED VIEW"];
     tags.into_iter().find(|tag| tag.strip_prefix("ALTER ") == Some(kind)).unwrap_or("ALTER TABLE")
 }
 
 /// Whether an action drops a column that a USING of the statement names.
-fn is_read_by_using(action: &TableAction, actions: &[TableAction]) -> bool {
+fn drops_column_used_in_using(action: &TableAction, actions: &[TableAction]) -> bool {
     let TableAction::Sql(operation) = action else { return false };
     let Op::DropColumn { has_column_keyword: _, column_names, if_exists: _, drop_behavior: _ } = &**operation else {
         return false;
@@ -488,30 +509,34 @@ fn is_read_by_using(action: &TableAction, actions: &[TableAction]) -> bool {
         actions.iter().filter_map(|other| if let TableAction::Sql(other) = other { new_type(other)?.2 } else { None });
     usings.any(|using| {
         let text = using.to_string();
-        let outline = crate::parser::Outline::of(&text);
+        let outline = crate::parser::TokenOutline::of(&text);
         let mut names = (0..outline.pieces.len()).filter_map(|at| outline.name(at));
         names.any(|name| column_names.iter().any(|column| ident(column) == name))
     })
 }
 
-fn pass_of(action: &TableAction) -> Pass {
+fn pass_of(action: &TableAction) -> AlterTablePass {
     match action {
         TableAction::DropIdentity { column: _, if_exists: _ }
-        | TableAction::DropExpression { column: _, if_exists: _ } => Pass::Drop,
+        | TableAction::DropExpression { column: _, if_exists: _ } => AlterTablePass::Drop,
         TableAction::Options { options: _, resets: _ }
-        | TableAction::AlterConstraint { name: _, characteristics: _ } => Pass::Last,
-        TableAction::AddIdentity { column: _, always: _, clauses: _ } => Pass::Other,
+        | TableAction::AlterConstraint { name: _, characteristics: _ } => AlterTablePass::Last,
+        TableAction::AddIdentity { column: _, always: _, clauses: _ } => AlterTablePass::Other,
         TableAction::SetIdentity { column: _, always: _, clauses: _ }
         | TableAction::StorageHint(_)
         | TableAction::ClusterOn(_)
-        | TableAction::KeyStatistics(_) => Pass::Last,
+        | TableAction::KeyStatistics(_) => AlterTablePass::Last,
         TableAction::Sql(operation) => match &**operation {
             Op::DropColumn { has_column_keyword: _, column_names: _, if_exists: _, drop_behavior: _ }
             | Op::DropConstraint { if_exists: _, name: _, drop_behavior: _ }
-            | Op::AlterColumn { column_name: _, op: A::DropDefault | A::DropNotNull } => Pass::Drop,
-            Op::AlterColumn { column_name: _, op: A::SetDataType { data_type: _, using: _, had_set: _ } } => Pass::Type,
-            Op::AddColumn { column_keyword: _, if_not_exists: _, column_def: _, column_position: _ } => Pass::Column,
-            Op::AlterColumn { column_name: _, op: A::SetNotNull } => Pass::Attribute,
+            | Op::AlterColumn { column_name: _, op: A::DropDefault | A::DropNotNull } => AlterTablePass::Drop,
+            Op::AlterColumn { column_name: _, op: A::SetDataType { data_type: _, using: _, had_set: _ } } => {
+                AlterTablePass::Type
+            }
+            Op::AddColumn { column_keyword: _, if_not_exists: _, column_def: _, column_position: _ } => {
+                AlterTablePass::Column
+            }
+            Op::AlterColumn { column_name: _, op: A::SetNotNull } => AlterTablePass::Attribute,
             Op::AddConstraint {
                 constraint:
                     ast::TableConstraint::PrimaryKey(_)
@@ -520,10 +545,10 @@ fn pass_of(action: &TableAction) -> Pass {
                     | ast::TableConstraint::PrimaryKeyUsingIndex(_)
                     | ast::TableConstraint::UniqueUsingIndex(_),
                 not_valid: _,
-            } => Pass::Key,
+            } => AlterTablePass::Key,
             Op::AddConstraint { constraint: _, not_valid: _ }
-            | Op::AlterColumn { column_name: _, op: A::SetDefault { value: _ } } => Pass::Other,
-            _ => Pass::Last,
+            | Op::AlterColumn { column_name: _, op: A::SetDefault { value: _ } } => AlterTablePass::Other,
+            _ => AlterTablePass::Last,
         },
     }
 }
@@ -531,20 +556,20 @@ fn pass_of(action: &TableAction) -> Pass {
 /// The constraints that come with ADD COLUMN, and their passes.
 fn column_constraints(
     action: &TableAction,
-) -> Option<(&ast::ColumnDef, impl Iterator<Item = (Pass, &ast::ColumnOptionDef)>)> {
+) -> Option<(&ast::ColumnDef, impl Iterator<Item = (AlterTablePass, &ast::ColumnOptionDef)>)> {
     let TableAction::Sql(operation) = action else { return None };
     let Op::AddColumn { column_keyword: _, if_not_exists: _, column_def, column_position: _ } = &**operation else {
         return None;
     };
     let constraints = column_def.options.iter().filter_map(|option| match &option.option {
-        ast::ColumnOption::PrimaryKey(_) | ast::ColumnOption::Unique(_) => Some((Pass::Key, option)),
-        ast::ColumnOption::Check(_) | ast::ColumnOption::ForeignKey(_) => Some((Pass::Other, option)),
+        ast::ColumnOption::PrimaryKey(_) | ast::ColumnOption::Unique(_) => Some((AlterTablePass::Key, option)),
+        ast::ColumnOption::Check(_) | ast::ColumnOption::ForeignKey(_) => Some((AlterTablePass::Other, option)),
         _ => None,
     });
     Some((column_def, constraints))
 }
 
-fn new_type(operation: &Op) -> Option<NewType<'_>> {
+fn new_type(operation: &Op) -> Option<ColumnTypeChange<'_>> {
     match operation {
         Op::AlterColumn { column_name, op: A::SetDataType { data_type, using, had_set: _ } } => {
             Some((column_name, data_type, using.as_ref()))

@@ -2,31 +2,31 @@
 //! row.
 
 use crate::binder::Binder;
-use crate::binder::deparse::ShownExpression;
+use crate::binder::deparse::ExpressionToDeparse;
 use crate::binder::scope::ident;
 use crate::binder::stored::NameResolution;
 use crate::catalog::stored::NameTarget;
-use crate::catalog::{CatalogView, Column, ColumnId, DatabaseId, Object, StoredSql, Table};
+use crate::catalog::{CatalogView, Column, ColumnId, DatabaseId, ObjectAddress, StoredSql, Table};
 use crate::parser::SequenceClauses;
 use crate::plan::changes::ddl::{AlterAction, ColumnConversion};
-use crate::plan::changes::rules::may_refer;
+use crate::plan::changes::rules::can_reference_type;
 use crate::plan::{Expr, TableCheck};
-use quorate_function::extension::declaring;
+use quorate_function::extension::extension_of_function;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::row::is_exact_in_key;
+use quorate_types::row::round_trips_through_key;
 use quorate_types::{CastKind, Type, can_cast};
 use sqlparser::ast::{self, Spanned};
 
 /// A new type of a column, and how its values are made.
-pub(in crate::binder::ddl) type NewType<'s> = (&'s ast::Ident, &'s ast::DataType, Option<&'s ast::Expr>);
+pub(in crate::binder::ddl) type ColumnTypeChange<'s> = (&'s ast::Ident, &'s ast::DataType, Option<&'s ast::Expr>);
 
 impl Binder<'_> {
     /// Binds all ALTER COLUMN ... TYPE of a statement, and then the resulting changes of defaults, sequences and keys.
-    pub(super) fn set_types(&mut self, table: &Table, changes: &[NewType<'_>]) -> Result<Vec<AlterAction>> {
+    pub(super) fn set_types(&mut self, table: &Table, changes: &[ColumnTypeChange<'_>]) -> Result<Vec<AlterAction>> {
         let mut following = Vec::new();
         let (mut after, mut types, mut values, mut places) = (table.clone(), Vec::new(), Vec::new(), Vec::new());
         for (name, data_type, using) in changes {
-            let place = self.altered(table, name)?;
+            let place = self.altered_column_position(table, name)?;
             if places.contains(&place) {
                 let message = format!("cannot alter type of column \"{}\" twice", ident(name));
                 return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, name.span);
@@ -37,26 +37,29 @@ impl Binder<'_> {
             }
             if table.columns[place].identity.is_some() {
                 self.refuse_identity_type(&ty)?;
-                following.extend(self.identity_of_type(table, &table.columns[place], data_type)?);
+                following.extend(self.retype_identity_sequence(table, &table.columns[place], data_type)?);
             }
-            super::generated::refuse_new_type(table, &table.columns[place])?;
+            super::generated::refuse_retyping_source_column(table, &table.columns[place])?;
             let id = table.columns[place].id;
-            values.extend(self.conversion(table, place, &ty, *using, name)?.map(|value| (id, value)));
+            values.extend(self.bind_value_conversion(table, place, &ty, *using, name)?.map(|value| (id, value)));
             self.check_new_equality(table, &table.columns[place], &ty, name)?;
             after.columns[place].ty = ty.clone();
             types.push((id, ty.clone()));
             places.push(place);
             let old = &table.columns[place];
-            if let Some(default) = self.typed_default(old, &ty)? {
+            if let Some(default) = self.default_with_explicit_cast(old, &ty)? {
                 after.columns[place].default = Some(default.clone());
                 following.push(AlterAction::SetDefault { column: id, default: Some(default) });
-            } else if old.default.is_some() && old.identity.is_none() && old.shown_default().is_none() {
+            } else if old.default.is_some() && old.identity.is_none() && old.catalog_visible_default().is_none() {
                 // A NULL that was no default must not become one of the new type.
                 after.columns[place].default = None;
                 following.push(AlterAction::SetDefault { column: id, default: None });
             }
             let column = &after.columns[place];
-            column.default.iter().try_for_each(|text| super::generated::refuse_users_code(&after, column, text))?;
+            column
+                .default
+                .iter()
+                .try_for_each(|text| super::generated::refuse_user_code_in_virtual(&after, column, text))?;
             let default =
                 if column.generated { self.generated_value(table, column) } else { self.default_of(table, column) };
             if default.is_err() {
@@ -67,9 +70,11 @@ impl Binder<'_> {
         }
         let Some((name, ..)) = changes.first() else { return Err(Error::internal("no column gets another type")) };
         let converted: Vec<ColumnId> = values.iter().map(|(id, _)| *id).collect();
-        let texts = self.texts_after(table, &after, &converted).map_err(|error| self.at(error, name.span))?;
-        after.replace_texts(&texts);
-        let convert = self.constraints_after(&after, &places, name)?;
+        let texts = self
+            .rewrite_dependent_sql(table, &after, &converted)
+            .map_err(|error| self.locate_error(error, name.span))?;
+        after.replace_stored_sql(&texts);
+        let convert = self.constraints_to_recheck(&after, &places, name)?;
         let convert = (!values.is_empty()).then_some(ColumnConversion { values, texts, ..convert });
         // A self-referencing foreign key is checked once both of its ends have their new values.
         for key in table.foreign_keys.iter().filter(|key| key.parent == table.id && key.validated && convert.is_some())
@@ -87,20 +92,20 @@ impl Binder<'_> {
         let holds_rows = table.primary.columns.iter().any(|key| key.column == column.id);
         let is_inexact = ty.any_part(&|part| part.inexact_collation().is_some());
         let what = "a change of the primary key to a nondeterministic collation";
-        self.refuse(
+        self.refuse_if(
             holds_rows && is_inexact,
             what,
             "Drop the key, change the column, and add the key again.",
             name.span,
         )?;
         let [old, new] = [&column.ty, ty].map(|ty| ty.inexact_collation().map(quorate_types::Collation::rules));
-        let is_parent = self.context.catalog.users_of(Object::column(table.id.0, column.id)).any(|edge| {
+        let is_parent = self.context.catalog.users_of(ObjectAddress::column(table.id.0, column.id)).any(|edge| {
             let child = self.context.catalog.table_of_constraint(edge.user.id);
             let key = child.and_then(|child| child.foreign_keys.iter().find(|key| key.id == edge.user.id));
             key.is_some_and(|key| key.parent == table.id && key.parent_columns.contains(&column.id))
         });
         let what = "a change of the nondeterministic collation of a referenced column";
-        self.refuse(
+        self.refuse_if(
             old.is_some() && old != new && is_parent,
             what,
             "Drop the foreign key, and add it again afterwards.",
@@ -110,14 +115,14 @@ impl Binder<'_> {
 
     /// The texts of the checks and indexes that read a converted column. As in PostgreSQL, they are written out with the types that
     /// their constants and conversions have had, and bound again.
-    fn texts_after(
+    fn rewrite_dependent_sql(
         &mut self,
         table: &Table,
         after: &Table,
         converted: &[ColumnId],
     ) -> Result<Vec<(u32, Vec<StoredSql>)>> {
         let checks = table.checks.iter().map(|check| (check.id, vec![&check.expression]));
-        let indexes = table.indexes.iter().map(|index| (index.id.0, index.texts().collect()));
+        let indexes = table.indexes.iter().map(|index| (index.id.0, index.stored_sql().collect()));
         let is_retyped = |id: &ColumnId| {
             let types = table.column(*id).zip(after.column(*id));
             converted.contains(id) && types.is_some_and(|(old, new)| !old.ty.same_base(&new.ty))
@@ -128,12 +133,12 @@ impl Binder<'_> {
             let mut own = Vec::with_capacity(texts.len());
             for old in texts {
                 let text = &old.sql(catalog, path.database, Some(table));
-                let shown = ShownExpression { text, table: Some(table), target: None, pretty: false };
+                let shown = ExpressionToDeparse { text, table: Some(table), target: None, pretty: false };
                 let bind =
                     |binder: &mut Self, tree: &ast::Expr| binder.row_expr(after, tree, "expressions of the catalog");
                 let (Ok(text) | Err(text)) = shown.deparsed(catalog, path, &self.types);
                 let new = self.resolved_expr(&text, NameResolution::Path, &bind)?;
-                refuse_capture(catalog, path.database, old, &new)?;
+                refuse_function_capture(catalog, path.database, old, &new)?;
                 own.push(new);
             }
             all.push((id, own));
@@ -143,8 +148,9 @@ impl Binder<'_> {
 
     /// The default of a column with an explicit cast to its old type, if it is a string that `ty` would parse
     /// differently. The checks of a domain are not kept.
-    fn typed_default(&mut self, column: &Column, ty: &Type) -> Result<Option<StoredSql>> {
-        let Some(default) = column.shown_default().filter(|_| !column.generated && !column.ty.same_base(ty)) else {
+    fn default_with_explicit_cast(&mut self, column: &Column, ty: &Type) -> Result<Option<StoredSql>> {
+        let Some(default) = column.catalog_visible_default().filter(|_| !column.generated && !column.ty.same_base(ty))
+        else {
             return Ok(None);
         };
         let is_string = *self.stored_expr(None, default)?.ty() == Type::Unknown;
@@ -152,7 +158,12 @@ impl Binder<'_> {
     }
 
     /// The sequence of an identity column gets the new type too.
-    fn identity_of_type(&mut self, table: &Table, column: &Column, ty: &ast::DataType) -> Result<Option<AlterAction>> {
+    fn retype_identity_sequence(
+        &mut self,
+        table: &Table,
+        column: &Column,
+        ty: &ast::DataType,
+    ) -> Result<Option<AlterAction>> {
         let (Some(identity), Some(sequence)) = (column.identity, self.identity_sequence(table, column.id)) else {
             return Ok(None);
         };
@@ -164,15 +175,20 @@ impl Binder<'_> {
 
     /// The constraints to check on a table with new types at the positions `places`. Fails if they do not fit those
     /// types.
-    fn constraints_after(&mut self, after: &Table, places: &[usize], name: &ast::Ident) -> Result<ColumnConversion> {
-        let checks = self.checks(after).map_err(|error| match self.places.span(name.span) {
+    fn constraints_to_recheck(
+        &mut self,
+        after: &Table,
+        places: &[usize],
+        name: &ast::Ident,
+    ) -> Result<ColumnConversion> {
+        let checks = self.bind_table_checks(after).map_err(|error| match self.places.span(name.span) {
             Some((start, end)) => error.with_span(start, end),
             None => error,
         })?;
         self.check_indexes(after, name.span)?;
         self.check_statistics(after)?;
-        let foreign_keys = self.links_from(&std::sync::Arc::new(after.clone()), Some(places))?;
-        let mut referenced_by = self.links_to(after, Some(places))?;
+        let foreign_keys = self.outgoing_foreign_keys(&std::sync::Arc::new(after.clone()), Some(places))?;
+        let mut referenced_by = self.incoming_foreign_keys(after, Some(places))?;
         let ends = foreign_keys.iter().map(|check| (&check.key, after, &*check.parent));
         for (key, child, parent) in ends.chain(referenced_by.iter().map(|action| (&action.key, &*action.child, after)))
         {
@@ -180,11 +196,11 @@ impl Binder<'_> {
             let pairs = key.columns.iter().zip(&key.parent_columns);
             let types =
                 |(own, other): (&ColumnId, &ColumnId)| Some((&child.column(*own)?.ty, &parent.column(*other)?.ty));
-            if !pairs.filter_map(types).all(|(own, other)| may_refer(own, other)) {
+            if !pairs.filter_map(types).all(|(own, other)| can_reference_type(own, other)) {
                 let message = format!("foreign key constraint \"{}\" cannot be implemented", key.name);
                 let detail = "Its columns and those that it refers to would be of incompatible types.";
                 let error = Error::new(SqlState::DATATYPE_MISMATCH, message).with_detail(detail);
-                return Err(self.at(error, name.span));
+                return Err(self.locate_error(error, name.span));
             }
         }
         let validated = |check: &&TableCheck| after.checks.iter().all(|it| it.name != check.name || it.validated);
@@ -196,7 +212,7 @@ impl Binder<'_> {
     }
 
     /// How stored values become values of the new type; `None` if they stay as they are.
-    fn conversion(
+    fn bind_value_conversion(
         &mut self,
         table: &Table,
         place: usize,
@@ -223,10 +239,10 @@ impl Binder<'_> {
         if let Some(using) = using {
             let mut bound = self.row_expr(table, using, "transform expressions")?;
             self.inline_virtual(table, 0, &mut bound)?;
-            return self.assign_named(bound, ty, Some(&column.name), using.span()).map(Some);
+            return self.coerce_for_named_column(bound, ty, Some(&column.name), using.span()).map(Some);
         }
         // The type decides whether entries hold a column that their index includes.
-        let changes_entries = is_exact_in_key(ty) != is_exact_in_key(&column.ty)
+        let changes_entries = round_trips_through_key(ty) != round_trips_through_key(&column.ty)
             && table.indexes.iter().any(|index| index.include.contains(&column.id));
         if *ty == column.ty || is_wider(&column.ty, ty) && !changes_entries {
             return Ok(None);
@@ -235,7 +251,7 @@ impl Binder<'_> {
             let message = format!("column \"{}\" cannot be cast automatically to type {}", column.name, ty.sql_name());
             let hint = format!("You might need to specify \"USING {}::{}\".", column.name, ty);
             let error = Error::new(SqlState::DATATYPE_MISMATCH, message).with_hint(hint);
-            return Err(self.at(error, name.span));
+            return Err(self.locate_error(error, name.span));
         }
         let value = Expr::column(place, column.ty.clone());
         self.coerce(value, ty, CastKind::Assignment, name.span).map(Some)
@@ -254,14 +270,21 @@ fn is_wider(from: &Type, to: &Type) -> bool {
 
 /// Fails if a user's function has taken the place of an extension's in a text that was bound again. That function would run with the
 /// rights of the table's writers.
-fn refuse_capture(catalog: &CatalogView, database: DatabaseId, old: &StoredSql, new: &StoredSql) -> Result<()> {
+fn refuse_function_capture(
+    catalog: &CatalogView,
+    database: DatabaseId,
+    old: &StoredSql,
+    new: &StoredSql,
+) -> Result<()> {
     let called = |text: &StoredSql| {
-        let ids =
-            text.places().iter().filter_map(|it| if let NameTarget::Routine(id) = it.name { Some(id) } else { None });
+        let ids = text
+            .name_refs()
+            .iter()
+            .filter_map(|it| if let NameTarget::Routine(id) = it.name { Some(id) } else { None });
         Vec::from_iter(ids.filter_map(|id| catalog.routine(id)).map(|it| (it.schema, it.name.clone())))
     };
     let is_of_extension =
-        |name: &str| declaring(name).is_some_and(|(it, _)| catalog.extension(database, it.name).is_some());
+        |name: &str| extension_of_function(name).is_some_and(|(it, _)| catalog.extension(database, it.name).is_some());
     let known = called(old);
     let Some((_, name)) = called(new).into_iter().find(|it| is_of_extension(&it.1) && !known.contains(it)) else {
         return Ok(());

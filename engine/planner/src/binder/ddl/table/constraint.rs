@@ -1,7 +1,7 @@
 //! Constraints: CHECK conditions and foreign keys, as DML checks them and as DDL declares them.
 
 use crate::binder::Binder;
-use crate::binder::dml::conflict::slots;
+use crate::binder::dml::conflict::slots_by_column_id;
 use crate::binder::scope::{QueryLevel, Scope, ident, name_span};
 use crate::binder::stored::NameResolution;
 use crate::catalog::access::acl::Rights;
@@ -10,7 +10,7 @@ use crate::parser::{self, SourceText};
 use crate::plan::Expr;
 use crate::plan::changes::ddl::{NewCheck, NewForeignKey, NewIndex};
 use crate::plan::changes::dml::TableCheck;
-use crate::plan::changes::rules::may_refer;
+use crate::plan::changes::rules::can_reference_type;
 use quorate_sort::IndirectSort;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
@@ -27,7 +27,7 @@ pub(in crate::binder) fn parse_expr(text: &str) -> Result<ast::Expr> {
 
 impl Binder<'_> {
     /// The conditions on the rows of a table: its CHECK constraints, and NOT NULL of its virtual columns.
-    pub(in crate::binder) fn checks(&mut self, table: &Table) -> Result<Vec<TableCheck>> {
+    pub(in crate::binder) fn bind_table_checks(&mut self, table: &Table) -> Result<Vec<TableCheck>> {
         let mut checks = Vec::with_capacity(table.checks.len());
         for check in &table.checks {
             checks.push(TableCheck {
@@ -45,7 +45,11 @@ impl Binder<'_> {
     }
 
     /// The columns that a stored condition names, with their byte ranges in the text, in order.
-    pub(in crate::binder) fn named_in(&mut self, table: &Table, text: &str) -> Result<Vec<(ColumnId, (usize, usize))>> {
+    pub(in crate::binder) fn columns_named_in(
+        &mut self,
+        table: &Table,
+        text: &str,
+    ) -> Result<Vec<(ColumnId, (usize, usize))>> {
         let first = self.seen.len();
         let tree = parse_expr(text)?;
         self.row_condition(table, &tree)?;
@@ -70,20 +74,24 @@ impl Binder<'_> {
         if !condition.is_bare() {
             return Ok(condition.columns().contains(&column));
         }
-        let named = self.apart(NameResolution::of(condition), |binder| binder.named_in(table, condition.written()))?;
+        let named = self.bind_in_isolation(NameResolution::of(condition), |binder| {
+            binder.columns_named_in(table, condition.original_text())
+        })?;
         Ok(named.iter().any(|(named, _)| *named == column))
     }
 
     /// Names and texts of the CHECK constraints of a table that are bare text, with its columns called as in `renamed`.
-    pub(in crate::binder::ddl) fn renamed_checks(
+    pub(in crate::binder::ddl) fn checks_after_rename(
         &mut self,
         table: &Table,
         renamed: &Table,
     ) -> Result<Vec<(String, String)>> {
         let mut checks = Vec::with_capacity(table.checks.len());
         for check in table.checks.iter().filter(|check| check.expression.is_bare()) {
-            let mut text = check.expression.written().to_owned();
-            let named = self.apart(NameResolution::of(&check.expression), |binder| binder.named_in(table, &text))?;
+            let mut text = check.expression.original_text().to_owned();
+            let named = self.bind_in_isolation(NameResolution::of(&check.expression), |binder| {
+                binder.columns_named_in(table, &text)
+            })?;
             for (column, (start, end)) in named.into_iter().rev() {
                 let column = renamed.column(column).ok_or_else(|| Error::internal("a check names no column"))?;
                 text.replace_range(start..end, &quote_ident(&column.name));
@@ -96,7 +104,7 @@ impl Binder<'_> {
     /// Binds a condition over a row of a table, with column positions as slots.
     pub(in crate::binder) fn row_condition(&mut self, table: &Table, tree: &ast::Expr) -> Result<Expr> {
         let mut bound = self.row_expr(table, tree, "check constraints")?;
-        bound = self.condition(bound, "CHECK", tree.span())?;
+        bound = self.coerce_to_boolean(bound, "CHECK", tree.span())?;
         Ok(bound)
     }
 
@@ -107,8 +115,8 @@ impl Binder<'_> {
         tree: &ast::Expr,
         clause: &'static str,
     ) -> Result<Expr> {
-        let row = self.own_scope(table, &table.name, None);
-        let slots = slots(row.cols.iter());
+        let row = self.base_table_scope(table, &table.name, None);
+        let slots = slots_by_column_id(row.cols.iter());
         let outer = std::mem::take(&mut self.levels);
         self.levels.push(QueryLevel::with_scope(clause, Scope::of_table(row.table)));
         let of_catalog = std::mem::replace(&mut self.of_catalog, true);
@@ -129,7 +137,7 @@ impl Binder<'_> {
     ) -> Result<NewCheck> {
         // NO INHERIT: a partition has all checks of its parent.
         let ast::CheckConstraint { name, expr: tree, no_inherit: _, enforced } = check;
-        self.refuse(*enforced == Some(false), "NOT ENFORCED", "Leave the constraint out.", tree.span())?;
+        self.refuse_if(*enforced == Some(false), "NOT ENFORCED", "Leave the constraint out.", tree.span())?;
         let (expression, mut condition) = self.store_condition(table, tree, "CHECK")?;
         let mut places = BTreeSet::new();
         condition.walk(&mut |part| {
@@ -172,24 +180,26 @@ impl Binder<'_> {
         } = key;
         let span = name_span(foreign_table);
         let is_partial = matches!(match_kind, Some(ast::ConstraintReferenceMatchKind::Partial)) && columns.len() > 1;
-        self.refuse(is_partial, "MATCH PARTIAL", "Use MATCH SIMPLE or MATCH FULL.", span)?;
-        self.refuse_foreign("FOREIGN KEY", &[(index_name.is_some(), "an index name")], span)?;
-        let deferral = self.deferral(characteristics.as_ref())?;
-        let (_, parent_name) = self.qualified(&key.foreign_table)?;
+        self.refuse_if(is_partial, "MATCH PARTIAL", "Use MATCH SIMPLE or MATCH FULL.", span)?;
+        self.refuse_non_postgres_clauses("FOREIGN KEY", &[(index_name.is_some(), "an index name")], span)?;
+        let deferral = self.bind_deferrability(characteristics.as_ref())?;
+        let (_, parent_name) = self.split_qualified_name(&key.foreign_table)?;
         let is_own = parent_name == table.name && self.find_relation(&key.foreign_table)?.is_none();
         let parent = if is_own { None } else { Some(self.parent_table(&key.foreign_table)?) };
         // Earlier actions of the statement may have changed the table's own keys.
         let target: &Table = parent.as_deref().filter(|parent| parent.id != table.id).unwrap_or(table);
         let parent_columns = self.parent_columns(target, key, own_key.filter(|_| is_own))?;
         if let Some(parent) = &parent {
-            parent_columns.iter().for_each(|column| self.need_column(parent.id.0, Rights::REFERENCES, *column));
+            parent_columns
+                .iter()
+                .for_each(|column| self.require_column_right(parent.id.0, Rights::REFERENCES, *column));
         }
         if columns.len() != parent_columns.len() {
             let message = "number of referencing and referenced columns for foreign key disagree".to_string();
             return self.fail(SqlState::INVALID_FOREIGN_KEY, message, span);
         }
         let own_matches = own_key.is_some_and(|own| own.has_keys(&parent_columns));
-        if !(is_own && own_matches) && target.unique_over(&parent_columns).is_none() {
+        if !(is_own && own_matches) && target.unique_index_over(&parent_columns).is_none() {
             if target.indexes.iter().any(|index| index.deferral.is_deferrable() && index.has_keys(&parent_columns)) {
                 let kind = if key.referred_columns.is_empty() { "primary key" } else { "unique constraint" };
                 let message = format!("cannot use a deferrable {kind} for referenced table \"{}\"", target.name);
@@ -199,8 +209,8 @@ impl Binder<'_> {
                 format!("there is no unique constraint matching given keys for referenced table \"{}\"", target.name);
             return self.fail(SqlState::INVALID_FOREIGN_KEY, message, span);
         }
-        self.comparable_keys(table, &columns, target, &parent_columns, key)?;
-        let delete_sets = self.delete_sets(table, foreign_table, &columns)?;
+        self.check_key_types_comparable(table, &columns, target, &parent_columns, key)?;
+        let delete_sets = self.on_delete_set_columns(table, foreign_table, &columns)?;
         let name = match given.or(name.as_ref()) {
             Some(name) => ident(name),
             None => self.choose_foreign_key_name(table, &columns, taken),
@@ -211,8 +221,8 @@ impl Binder<'_> {
             columns,
             parent,
             parent_columns,
-            on_delete: rule(on_delete.as_ref()),
-            on_update: rule(on_update.as_ref()),
+            on_delete: foreign_key_rule(on_delete.as_ref()),
+            on_update: foreign_key_rule(on_update.as_ref()),
             delete_sets,
             deferral,
             match_full: matches!(match_kind, Some(ast::ConstraintReferenceMatchKind::Full)),
@@ -220,7 +230,12 @@ impl Binder<'_> {
     }
 
     /// The columns after ON DELETE SET NULL or SET DEFAULT of the foreign key to `parent`, if it has such a list.
-    fn delete_sets(&self, table: &Table, parent: &ast::ObjectName, columns: &[ColumnId]) -> Result<Vec<ColumnId>> {
+    fn on_delete_set_columns(
+        &self,
+        table: &Table,
+        parent: &ast::ObjectName,
+        columns: &[ColumnId],
+    ) -> Result<Vec<ColumnId>> {
         let begin = name_span(parent).start;
         let Some(list) = self.delete_sets.iter().find(|list| list.parent == begin) else { return Ok(Vec::new()) };
         let set = self.named_columns(table, &list.columns)?;
@@ -270,7 +285,7 @@ impl Binder<'_> {
         let mut columns = Vec::with_capacity(names.len());
         for name in names {
             let wanted = ident(name);
-            match table.place_of_name(&wanted) {
+            match table.position_of_name(&wanted) {
                 Some(place) => columns.push(table.columns[place].id),
                 None => {
                     let message = format!("column \"{wanted}\" referenced in foreign key constraint does not exist");
@@ -282,7 +297,7 @@ impl Binder<'_> {
     }
 
     /// Referencing and referenced columns must have types whose values can be compared in keys.
-    fn comparable_keys(
+    fn check_key_types_comparable(
         &self,
         child: &Table,
         columns: &[ColumnId],
@@ -292,7 +307,7 @@ impl Binder<'_> {
     ) -> Result<()> {
         for (column, parent_column) in columns.iter().zip(parent_columns) {
             let (Some(own), Some(other)) = (child.column(*column), parent.column(*parent_column)) else { continue };
-            if may_refer(&own.ty, &other.ty) {
+            if can_reference_type(&own.ty, &other.ty) {
                 continue;
             }
             let name = key.name.as_ref().map_or_else(|| format!("{}_{}_fkey", child.name, own.name), ident);
@@ -305,13 +320,13 @@ impl Binder<'_> {
                 other.ty.sql_name()
             );
             let error = Error::new(SqlState::DATATYPE_MISMATCH, message).with_detail(detail);
-            return Err(self.at(error, name_span(&key.foreign_table)));
+            return Err(self.locate_error(error, name_span(&key.foreign_table)));
         }
         Ok(())
     }
 }
 
-fn rule(action: Option<&ast::ReferentialAction>) -> ForeignKeyRule {
+fn foreign_key_rule(action: Option<&ast::ReferentialAction>) -> ForeignKeyRule {
     match action {
         None | Some(ast::ReferentialAction::NoAction) => ForeignKeyRule::NoAction,
         Some(ast::ReferentialAction::Restrict) => ForeignKeyRule::Restrict,

@@ -9,7 +9,7 @@ use crate::binder::expr::data_type;
 use crate::binder::scope::{ident, name_span};
 use crate::binder::{Binder, BoundPlan};
 use crate::catalog::{Column, ColumnId, IdentityColumn, Index, SequenceOptions, StoredSql, Table, TableId};
-use crate::parser::{ClauseMark, LikeClause};
+use crate::parser::{ClausePlaceholder, LikeClause};
 use crate::plan::Ddl;
 use crate::plan::changes::ddl::{CreateTable, NewIndex};
 use crate::plan::logical::Query;
@@ -24,7 +24,7 @@ pub(in crate::binder::ddl) type SerialSequence = (String, SequenceOptions);
 
 /// The options that a column has declared so far.
 #[derive(Default)]
-struct Declared {
+struct DeclaredColumnOptions {
     nullable: Option<bool>,
     has_default: bool,
 }
@@ -33,12 +33,12 @@ impl Binder<'_> {
     pub(super) fn create_table(&mut self, create: &ast::CreateTable, likes: &[LikeClause]) -> Result<BoundPlan> {
         self.tag = "CREATE TABLE";
         let span = name_span(&create.name);
-        self.refuse_create(create)?;
+        self.refuse_unsupported_create(create)?;
         let (schema, name) = self.new_relation_name(&create.name, create.temporary)?;
         if self.context.catalog.relation_in(schema, &name).is_some() {
             let message = format!("relation \"{name}\" already exists");
             if create.if_not_exists {
-                return Ok(BoundPlan::Ddl(Box::new(self.skip(SqlState::DUPLICATE_TABLE, message)), None));
+                return Ok(BoundPlan::Ddl(Box::new(self.skip_with_notice(SqlState::DUPLICATE_TABLE, message)), None));
             }
             return self.fail(SqlState::DUPLICATE_TABLE, message, span);
         }
@@ -47,22 +47,24 @@ impl Binder<'_> {
             return self.create_as(table, create, query);
         }
         let mut taken = vec![table.name.clone()];
-        let mut made = CreateTable::plain(schema, table.name.clone(), Vec::new());
-        let copies = self.columns_of_table(&mut table, create, likes, &mut made, &mut taken)?;
-        self.not_nulls_of_table(&mut table, &create.constraints)?;
-        self.keys_of_table(&mut table, create, &mut made, &mut taken)?;
+        let mut made = CreateTable::from_columns(schema, table.name.clone(), Vec::new());
+        let copies = self.add_declared_columns(&mut table, create, likes, &mut made, &mut taken)?;
+        self.apply_not_null_constraints(&mut table, &create.constraints)?;
+        self.bind_key_constraints(&mut table, create, &mut made, &mut taken)?;
         copies.iter().try_for_each(|copy| self.copy_indexes(copy, &mut table, &mut made, &mut taken))?;
-        self.other_constraints(&table, create, &mut made, &mut taken)?;
+        self.bind_checks_and_foreign_keys(&table, create, &mut made, &mut taken)?;
         copies.iter().try_for_each(|copy| self.copy_checks(copy, &table, &mut made))?;
         copies.iter().for_each(|copy| self.copy_statistics(copy, &table, &mut made));
-        made.foreign_keys.iter().try_for_each(|key| generated::refuse_actions(&table, key))?;
-        table.all_indexes().try_for_each(|key| generated::refuse_virtual(&table, "keys", &key.used_columns()))?;
+        made.foreign_keys.iter().try_for_each(|key| generated::refuse_generated_in_foreign_key(&table, key))?;
+        table
+            .all_indexes()
+            .try_for_each(|key| generated::refuse_virtual_columns(&table, "keys", &key.used_columns()))?;
         made.columns = table.columns;
         Ok(BoundPlan::Ddl(Box::new(Ddl::CreateTable(Box::new(made))), None))
     }
 
     /// Adds the columns that are declared, and those that LIKE copies, in the order in which they stand.
-    fn columns_of_table<'l>(
+    fn add_declared_columns<'l>(
         &mut self,
         table: &mut Table,
         create: &ast::CreateTable,
@@ -70,16 +72,16 @@ impl Binder<'_> {
         made: &mut CreateTable,
         taken: &mut Vec<String>,
     ) -> Result<Vec<super::like::LikeSource<'l>>> {
-        refuse_width(create.columns.len())?;
+        check_column_count(create.columns.len())?;
         let (mut likes, mut copies, mut generated) = (likes.iter().peekable(), Vec::new(), Vec::new());
         for definition in &create.columns {
             while let Some(like) = likes.next_if(|like| name_span(&like.source).start < definition.name.span.start) {
                 copies.push(self.copy_columns_of(like, table, made, taken)?);
             }
-            let (column, serial) = self.column(table, definition, taken)?;
+            let (column, serial) = self.bind_column_definition(table, definition, taken)?;
             let place = table.add_column(column);
             made.serials.extend(serial.map(|(name, options)| (place, name, options)));
-            generated.extend(generated::generation(definition).map(|tree| (place, tree)));
+            generated.extend(generated::declared_generation_expr(definition).map(|tree| (place, tree)));
         }
         for like in likes {
             copies.push(self.copy_columns_of(like, table, made, taken)?);
@@ -87,11 +89,11 @@ impl Binder<'_> {
         for (place, tree) in generated {
             table.columns[place].default = Some(self.store_generation(table, place, tree)?);
         }
-        refuse_width(table.columns.len()).map(|()| copies)
+        check_column_count(table.columns.len()).map(|()| copies)
     }
 
     /// Refuses the clauses that are not implemented. The callers read the rest.
-    fn refuse_create(&self, create: &ast::CreateTable) -> Result<()> {
+    fn refuse_unsupported_create(&self, create: &ast::CreateTable) -> Result<()> {
         let ast::CreateTable {
             or_replace,
             temporary: _, // see `create_any_table`
@@ -158,11 +160,11 @@ impl Binder<'_> {
             with_data: _,
         } = create;
         let span = name_span(name);
-        self.refuse(inherits.is_some(), "INHERITS", "Use one table per kind of row.", span)?;
+        self.refuse_if(inherits.is_some(), "INHERITS", "Use one table per kind of row.", span)?;
         let partitioned = partition_by.is_some() || partition_of.is_some() || for_values.is_some();
-        self.refuse(partitioned, "PARTITION BY with AS", "Create the table, and fill it with INSERT.", span)?;
-        self.refuse(like.is_some(), "LIKE", "Put it in parentheses.", span)?;
-        self.refuse(hive_formats.is_some(), "this way of storing a table", "Leave USING out.", span)?;
+        self.refuse_if(partitioned, "PARTITION BY with AS", "Create the table, and fill it with INSERT.", span)?;
+        self.refuse_if(like.is_some(), "LIKE", "Put it in parentheses.", span)?;
+        self.refuse_if(hive_formats.is_some(), "this way of storing a table", "Leave USING out.", span)?;
         let ast::SqliteTableOptions { leading_comma: _, options } = sqlite_table_options;
         let warehouses = cluster_by.is_some()
             || clustered_by.is_some()
@@ -205,11 +207,11 @@ impl Binder<'_> {
             (multiset.is_some() || fallback.is_some(), "MULTISET or FALLBACK"),
             (warehouses, "this clause"),
         ];
-        self.refuse_foreign("CREATE TABLE", &foreign, span)
+        self.refuse_non_postgres_clauses("CREATE TABLE", &foreign, span)
     }
 
     /// One column with its type, default and NOT NULL; keys and checks of it are looked at later.
-    pub(in crate::binder) fn column(
+    pub(in crate::binder) fn bind_column_definition(
         &mut self,
         table: &Table,
         definition: &ast::ColumnDef,
@@ -217,27 +219,30 @@ impl Binder<'_> {
     ) -> Result<(Column, Option<SerialSequence>)> {
         let ast::ColumnDef { name, data_type, options } = definition;
         let (name, span) = (ident(name), name.span);
-        if table.place_of_name(&name).is_some() {
+        if table.position_of_name(&name).is_some() {
             let message = format!("column \"{name}\" specified more than once");
             return self.fail(SqlState::DUPLICATE_COLUMN, message, span);
         }
-        let serial = data_type::serial(data_type);
+        let serial = data_type::serial_base_type(data_type);
         let ty = match &serial {
             Some(ty) => ty.clone(),
             // Types have no source position of their own, so errors point at the column's name.
-            None => self.data_type(data_type).map_err(|error| self.at(error, span))?,
+            None => self.data_type(data_type).map_err(|error| self.locate_error(error, span))?,
         };
         self.refuse_unstorable(&name, &ty, span)?;
-        self.need_type(&ty);
+        self.require_type_use(&ty);
         let id = ColumnId(table.next_column);
         let mut column = Column { id, ..Column::new(&name, ty) };
-        let mut declared = Declared { nullable: serial.as_ref().map(|_| false), has_default: serial.is_some() };
+        let mut declared =
+            DeclaredColumnOptions { nullable: serial.as_ref().map(|_| false), has_default: serial.is_some() };
         let mut sequence = serial.map(SequenceOptions::ascending);
         for ast::ColumnOptionDef { name, option } in options {
-            self.column_option(table, &mut column, &mut declared, &mut sequence, option, span)?;
+            self.apply_column_option(table, &mut column, &mut declared, &mut sequence, option, span)?;
             match (name, option) {
                 (Some(name), ast::ColumnOption::NotNull) => column.not_null_name = ident(name),
-                (Some(name), _) => column.is_virtual |= ClauseMark::of_name(&name.value) == Some(ClauseMark::Virtual),
+                (Some(name), _) => {
+                    column.is_virtual |= ClausePlaceholder::from_name(&name.value) == Some(ClausePlaceholder::Virtual)
+                }
                 (None, _) => {}
             }
         }
@@ -250,11 +255,11 @@ impl Binder<'_> {
         Ok((column, sequence))
     }
 
-    fn column_option(
+    fn apply_column_option(
         &mut self,
         table: &Table,
         column: &mut Column,
-        declared: &mut Declared,
+        declared: &mut DeclaredColumnOptions,
         sequence: &mut Option<SequenceOptions>,
         option: &ast::ColumnOption,
         span: Span,
@@ -319,7 +324,7 @@ impl Binder<'_> {
             O::Collation(name) => column.ty = self.collated_type(column.ty.clone(), name)?,
             _ => {
                 let hint = "Use DEFAULT, NOT NULL, keys, CHECK and REFERENCES.";
-                self.refuse(true, &format!("the column option {option}"), hint, span)?;
+                self.refuse_if(true, &format!("the column option {option}"), hint, span)?;
             }
         }
         Ok(())
@@ -337,7 +342,7 @@ impl Binder<'_> {
     /// The text under which the catalog keeps a default; fails if it does not fit the column.
     pub(in crate::binder) fn default_text(&mut self, column: &Column, expr: &ast::Expr) -> Result<StoredSql> {
         self.check_default(column, expr)?;
-        self.store(expr, &|binder, tree| binder.column_value(None, column, tree))
+        self.to_stored_sql(expr, &|binder, tree| binder.bind_column_value_expr(None, column, tree))
     }
 
     /// A default must fit its column, and may refer to no columns.
@@ -349,7 +354,7 @@ impl Binder<'_> {
             return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, name.span);
         }
         let bound = self.expr_without_columns(expr, "DEFAULT expressions")?;
-        let bound = self.address_beside(bound, &column.ty);
+        let bound = self.coerce_address_for_type(bound, &column.ty);
         let from = bound.ty().clone();
         if from != Type::Unknown && !from.same_base(&column.ty) && !can_cast(&from, &column.ty, CastKind::Assignment) {
             let message = format!(
@@ -360,9 +365,9 @@ impl Binder<'_> {
             );
             let error = Error::new(SqlState::DATATYPE_MISMATCH, message)
                 .with_hint("You will need to rewrite or cast the expression.");
-            return Err(self.at(error, expr.span()));
+            return Err(self.locate_error(error, expr.span()));
         }
-        self.assign_named(bound, &column.ty, Some(&column.name), expr.span())?;
+        self.coerce_for_named_column(bound, &column.ty, Some(&column.name), expr.span())?;
         if matches!(expr, ast::Expr::Subquery(_)) {
             let message = "cannot use subquery in DEFAULT expression".to_string();
             return self.fail(SqlState::FEATURE_NOT_SUPPORTED, message, expr.span());
@@ -371,7 +376,7 @@ impl Binder<'_> {
     }
 
     /// PRIMARY KEY and UNIQUE, of columns and of the table. A key that is declared twice is created once.
-    fn keys_of_table(
+    fn bind_key_constraints(
         &mut self,
         table: &mut Table,
         create: &ast::CreateTable,
@@ -416,11 +421,11 @@ impl Binder<'_> {
             return self.fail(SqlState::INVALID_TABLE_DEFINITION, message, span);
         }
         for column in &key.columns {
-            if let Some(place) = table.place(column.column) {
+            if let Some(place) = table.column_position(column.column) {
                 table.columns[place].nullable = false;
             }
         }
-        if !key.can_hold_rows() {
+        if !key.can_be_primary_index() {
             made.unique.push(key);
             return Ok(());
         }
@@ -430,7 +435,7 @@ impl Binder<'_> {
     }
 
     /// CHECK and FOREIGN KEY, of columns and of the table.
-    fn other_constraints(
+    fn bind_checks_and_foreign_keys(
         &mut self,
         table: &Table,
         create: &ast::CreateTable,
@@ -454,7 +459,7 @@ impl Binder<'_> {
         }
         for constraint in &create.constraints {
             match constraint {
-                _ if super::not_null::declared(constraint).is_some() => {}
+                _ if super::not_null::as_not_null_constraint(constraint).is_some() => {}
                 ast::TableConstraint::Check(check) => {
                     made.checks.push(self.new_check(table, None, check, taken)?);
                 }
@@ -468,7 +473,9 @@ impl Binder<'_> {
                 | ast::TableConstraint::Exclude(_) => {}
                 other => {
                     let hint = "Use PRIMARY KEY, UNIQUE, EXCLUDE, CHECK and FOREIGN KEY.";
-                    return Err(self.at(Error::unsupported("this constraint is not supported", hint), other.span()));
+                    return Err(
+                        self.locate_error(Error::unsupported("this constraint is not supported", hint), other.span())
+                    );
                 }
             }
         }
@@ -479,7 +486,7 @@ impl Binder<'_> {
         let has_data = match &create.with_data {
             None => true,
             Some(ast::WithData { data, statistics }) => {
-                self.refuse(statistics.is_some(), "AND STATISTICS", "Leave it out.", name_span(&create.name))?;
+                self.refuse_if(statistics.is_some(), "AND STATISTICS", "Leave it out.", name_span(&create.name))?;
                 *data
             }
         };
@@ -489,21 +496,23 @@ impl Binder<'_> {
             let message = "too many column names were specified".to_string();
             return self.fail(SqlState::SYNTAX_ERROR, message, name_span(&create.name));
         }
-        self.refuse(
+        self.refuse_if(
             !create.constraints.is_empty(),
             "a constraint in CREATE TABLE AS",
             "Add it later.",
             name_span(&create.name),
         )?;
         for (name, ast::ColumnDef { name: renamed, data_type: _, options }) in names.iter_mut().zip(&create.columns) {
-            self.refuse(!options.is_empty(), "a constraint in CREATE TABLE AS", "Add it later.", renamed.span)?;
+            self.refuse_if(!options.is_empty(), "a constraint in CREATE TABLE AS", "Add it later.", renamed.span)?;
             *name = ident(renamed);
         }
         let span = name_span(&create.name);
-        let made = CreateTable::plain(table.schema, table.name, self.columns_of_query(names, &query, span)?);
+        let made = CreateTable::from_columns(table.schema, table.name, self.columns_of_query(names, &query, span)?);
         if let Some(column) = made.columns.iter().find(|column| is_row(&column.ty)) {
             let message = format!("column \"{}\" would hold whole rows, which is not supported", column.name);
-            return Err(self.at(Error::unsupported(message, "Store their fields, or to_jsonb() of them."), span));
+            return Err(
+                self.locate_error(Error::unsupported(message, "Store their fields, or to_jsonb() of them."), span)
+            );
         }
         Ok(BoundPlan::Ddl(Box::new(Ddl::CreateTable(Box::new(made))), has_data.then_some(query)))
     }
@@ -515,7 +524,7 @@ impl Binder<'_> {
         query: &Query,
         span: Span,
     ) -> Result<Vec<Column>> {
-        refuse_width(names.len())?;
+        check_column_count(names.len())?;
         let mut seen = std::collections::BTreeSet::new();
         if let Some(name) = names.iter().find(|name| !seen.insert(*name)) {
             return self.fail(SqlState::DUPLICATE_COLUMN, format!("column \"{name}\" specified more than once"), span);
@@ -529,7 +538,7 @@ impl Binder<'_> {
 const MAX_COLUMNS: usize = 32_767;
 
 /// Fails if a table would have more columns than `SELECT *` can return.
-pub(super) fn refuse_width(columns: usize) -> Result<()> {
+pub(super) fn check_column_count(columns: usize) -> Result<()> {
     if columns <= MAX_COLUMNS {
         return Ok(());
     }

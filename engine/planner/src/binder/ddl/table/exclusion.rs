@@ -2,13 +2,13 @@
 
 use super::key::{DeclaredKey, KeyKind};
 use crate::binder::Binder;
-use crate::binder::ddl::indexes::create::refuse_beyond_method;
-use crate::binder::ddl::indexes::keys::lacking;
+use crate::binder::ddl::indexes::create::check_method_capabilities;
+use crate::binder::ddl::indexes::keys::unsupported_clause_error;
 use crate::binder::scope::ident;
 use crate::catalog::{ExclusionOperator, IndexColumn, IndexMethod, Table};
 use crate::parser;
 use crate::plan::changes::ddl::NewIndex;
-use quorate_function::inverted::TermClass;
+use quorate_function::inverted::TermOpClass;
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
@@ -24,38 +24,42 @@ impl Binder<'_> {
             key;
         let method = using.as_ref().map_or(Ok(IndexMethod::Btree), |name| self.method_named(&ident(name), span))?;
         if matches!(method, IndexMethod::Gin | IndexMethod::Brin | IndexMethod::Bloom) || method.is_vector() {
-            return Err(self.at(lacking(method, "exclusion constraints"), span));
+            return Err(self.locate_error(unsupported_clause_error(method, "exclusion constraints"), span));
         }
         let mut index = NewIndex { constraint: true, ready: true, method, ..NewIndex::default() };
         index.predicate = where_clause.as_ref().map(|tree| self.index_predicate(table, tree)).transpose()?;
-        index.include = self.included(table, include, KeyKind::Exclusion)?;
-        index.deferral = self.deferral(characteristics.as_ref())?;
+        index.include = self.resolve_include_columns(table, include, KeyKind::Exclusion)?;
+        index.deferral = self.bind_deferrability(characteristics.as_ref())?;
         for ast::ExcludeConstraintElement { column, operator } in elements {
-            if let ast::Expr::Identifier(name) = self.key_tree(column)? {
-                self.included(table, std::slice::from_ref(name), KeyKind::Exclusion)?;
+            if let ast::Expr::Identifier(name) = self.bare_key_expr(column)? {
+                self.resolve_include_columns(table, std::slice::from_ref(name), KeyKind::Exclusion)?;
             }
             self.add_index_key(table, &mut index, column)?;
             let symbol = match operator {
                 ast::ExcludeConstraintOperator::Token(symbol) => symbol.as_str(),
                 ast::ExcludeConstraintOperator::PGOperator(parts) => parts.last().map_or("", String::as_str),
             };
-            let is_served =
-                |clash: &ExclusionOperator| index.columns.last().is_some_and(|key| serves(method, key, *clash));
+            let is_served = |clash: &ExclusionOperator| {
+                index.columns.last().is_some_and(|key| opclass_has_operator(method, key, *clash))
+            };
             match ExclusionOperator::of_symbol(symbol).filter(is_served) {
                 Some(clash) => index.exclusion.push(clash),
-                None => return Err(self.unfit_operator(table, &column.column.expr, symbol, method)),
+                None => return Err(self.unusable_operator_error(table, &column.column.expr, symbol, method)),
             }
         }
-        refuse_beyond_method(&index)?;
-        self.fit_keys(table, &mut index, span)?;
+        check_method_capabilities(&index)?;
+        self.adapt_keys_to_types(table, &mut index, span)?;
         Ok(DeclaredKey { kind: KeyKind::Exclusion, name: name.as_ref().map(ident), index, span })
     }
 
     /// The reason why an operator cannot compare the values of a key with each other.
-    fn unfit_operator(&mut self, table: &Table, key: &ast::Expr, symbol: &str, method: IndexMethod) -> Error {
+    fn unusable_operator_error(&mut self, table: &Table, key: &ast::Expr, symbol: &str, method: IndexMethod) -> Error {
         let span = key.span();
         let Ok(ast::Expr::BinaryOp { left: _, op, right: _ }) = parser::parse_expr(&format!("a {symbol} b")) else {
-            return self.at(Error::new(SqlState::SYNTAX_ERROR, format!("syntax error at or near \"{symbol}\"")), span);
+            return self.locate_error(
+                Error::new(SqlState::SYNTAX_ERROR, format!("syntax error at or near \"{symbol}\"")),
+                span,
+            );
         };
         let side = || Box::new(key.clone());
         let applied = ast::Expr::BinaryOp { left: side(), op, right: side() };
@@ -65,39 +69,45 @@ impl Binder<'_> {
                 "similarity in an exclusion constraint is not supported",
                 "Its threshold is a setting. Check it in a trigger.",
             ),
-            Ok(_) if ExclusionOperator::of_symbol(symbol).is_some() => not_served(method, symbol),
+            Ok(_) if ExclusionOperator::of_symbol(symbol).is_some() => operator_not_in_class_error(method, symbol),
             Ok(_) => Error::new(SqlState::WRONG_OBJECT_TYPE, format!("operator {symbol} cannot exclude rows"))
                 .with_hint("An exclusion constraint takes commutative operators: =, <>, && and -|-."),
         };
-        self.at(error, span)
+        self.locate_error(error, span)
     }
 
     /// Fails if a key of an exclusion constraint has a class that lacks its operator, as it may after a change of type.
-    pub(in crate::binder::ddl) fn check_clashes(&self, index: &NewIndex, span: Span) -> Result<()> {
+    pub(in crate::binder::ddl) fn check_exclusion_operators(&self, index: &NewIndex, span: Span) -> Result<()> {
         let mut pairs = index.columns.iter().zip(&index.exclusion);
-        match pairs.find(|(key, clash)| !serves(index.method, key, **clash)) {
-            Some((_, clash)) => Err(self.at(not_served(index.method, clash.symbol()), span)),
+        match pairs.find(|(key, clash)| !opclass_has_operator(index.method, key, **clash)) {
+            Some((_, clash)) => Err(self.locate_error(operator_not_in_class_error(index.method, clash.symbol()), span)),
             None => Ok(()),
         }
     }
 }
 
 /// Whether PostgreSQL's operator class of a key has an operator.
-fn serves(method: IndexMethod, key: &IndexColumn, clash: ExclusionOperator) -> bool {
-    match (key.terms(), clash) {
+fn opclass_has_operator(method: IndexMethod, key: &IndexColumn, clash: ExclusionOperator) -> bool {
+    match (key.term_class(), clash) {
         (
             None
-            | Some(TermClass::Plain | TermClass::Trigram | TermClass::Path | TermClass::Range | TermClass::Network),
+            | Some(
+                TermOpClass::Plain
+                | TermOpClass::Trigram
+                | TermOpClass::Path
+                | TermOpClass::Range
+                | TermOpClass::Network,
+            ),
             ExclusionOperator::Equal,
         )
-        | (Some(TermClass::Network), ExclusionOperator::Unequal | ExclusionOperator::Overlapping)
-        | (Some(TermClass::Range), ExclusionOperator::Overlapping | ExclusionOperator::Adjacent) => true,
-        (Some(TermClass::Plain), ExclusionOperator::Unequal) => method == IndexMethod::Gist,
+        | (Some(TermOpClass::Network), ExclusionOperator::Unequal | ExclusionOperator::Overlapping)
+        | (Some(TermOpClass::Range), ExclusionOperator::Overlapping | ExclusionOperator::Adjacent) => true,
+        (Some(TermOpClass::Plain), ExclusionOperator::Unequal) => method == IndexMethod::Gist,
         _ => false,
     }
 }
 
-fn not_served(method: IndexMethod, symbol: &str) -> Error {
+fn operator_not_in_class_error(method: IndexMethod, symbol: &str) -> Error {
     let message = format!("operator {symbol} does not belong to the operator class of its key");
     let error = Error::new(SqlState::WRONG_OBJECT_TYPE, message);
     if method.is_inverted() { error } else { error.with_hint("Only = works without USING gist.") }

@@ -5,7 +5,7 @@ use crate::plan::changes::ddl::AlterAction;
 use quorate_types::Value;
 
 /// Changes the columns and constraints of a table as the executor will, for the actions that follow.
-pub(in crate::binder) fn foresee(table: &mut Table, action: &AlterAction) {
+pub(in crate::binder) fn apply_action_to_draft(table: &mut Table, action: &AlterAction) {
     let change = |table: &mut Table, id: &ColumnId, change: &dyn Fn(&mut Column)| {
         table.columns.iter_mut().filter(|column| column.id == *id).for_each(change);
     };
@@ -18,15 +18,15 @@ pub(in crate::binder) fn foresee(table: &mut Table, action: &AlterAction) {
         }
         AlterAction::DropColumn { column, checks, cascade: _ } => {
             if table.primary.columns.iter().any(|key| key.column == *column) {
-                lose_primary_key(table);
+                remove_primary_key(table);
             }
             table.columns.retain(|candidate| candidate.id != *column);
             table.checks.retain(|check| !checks.contains(&check.name));
             table.foreign_keys.retain(|key| !key.columns.contains(column));
             table.indexes.retain(|index| !index.used_columns().contains(column));
         }
-        AlterAction::Keys(change) => super::key_change::foresee(table, change),
-        AlterAction::AddPrimaryKey(key) if !key.can_hold_rows() => table.indexes.push(key.clone()),
+        AlterAction::Keys(change) => super::key_change::apply_key_change_to_draft(table, change),
+        AlterAction::AddPrimaryKey(key) if !key.can_be_primary_index() => table.indexes.push(key.clone()),
         AlterAction::AddPrimaryKey(key) => {
             table.columns.retain(|column| !column.is_rowid());
             table.primary = key.clone();
@@ -46,7 +46,7 @@ pub(in crate::binder) fn foresee(table: &mut Table, action: &AlterAction) {
             });
         }
         AlterAction::AddForeignKey { key, not_valid } => table.foreign_keys.push(key.descriptor(table.id, !not_valid)),
-        AlterAction::DropConstraint { name, cascade: _ } if table.primary.name == *name => lose_primary_key(table),
+        AlterAction::DropConstraint { name, cascade: _ } if table.primary.name == *name => remove_primary_key(table),
         AlterAction::DropConstraint { name, cascade: _ } => {
             table.checks.retain(|check| check.name != *name);
             table.foreign_keys.retain(|key| key.name != *name);
@@ -57,7 +57,7 @@ pub(in crate::binder) fn foresee(table: &mut Table, action: &AlterAction) {
         }
         AlterAction::SetNullable { column, nullable, name } => table.set_nullable(*column, *nullable, name.as_deref()),
         AlterAction::SetTypes { types, convert } => {
-            convert.iter().for_each(|convert| table.replace_texts(&convert.texts));
+            convert.iter().for_each(|convert| table.replace_stored_sql(&convert.texts));
             for (column, ty) in types {
                 change(table, column, &|column| column.ty = ty.clone());
             }
@@ -74,9 +74,9 @@ pub(in crate::binder) fn foresee(table: &mut Table, action: &AlterAction) {
             table.rewrite_checks(checks);
         }
         AlterAction::SetOptions { index, options } => table.set_options(*index, options),
-        AlterAction::SetStamps(true) if table.has_stamps() => {}
-        AlterAction::SetStamps(true) => table.add_stamps(&Value::Null),
-        AlterAction::SetStamps(false) => table.columns.retain(|column| !column.is_stamp()),
+        AlterAction::SetStamps(true) if table.has_xmin_stamps() => {}
+        AlterAction::SetStamps(true) => table.add_xmin_stamps(&Value::Null),
+        AlterAction::SetStamps(false) => table.columns.retain(|column| !column.is_xmin_stamp()),
         AlterAction::SetClustered(index) => table.set_clustered(index.as_deref()),
         AlterAction::SetReplicaIdentity { identity, index } => table.set_identity(*identity, index.as_deref()),
         AlterAction::SetView(view) => table.view = Some(view.clone()),
@@ -90,7 +90,7 @@ pub(in crate::binder) fn foresee(table: &mut Table, action: &AlterAction) {
     }
 }
 
-fn lose_primary_key(table: &mut Table) {
+fn remove_primary_key(table: &mut Table) {
     let column = table.add_rowid();
     let columns = vec![IndexColumn::ascending(column)];
     table.primary =

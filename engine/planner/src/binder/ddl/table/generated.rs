@@ -5,7 +5,7 @@
 
 use crate::binder::Binder;
 use crate::catalog::stored::UsedObject;
-use crate::catalog::user_type::definer;
+use crate::catalog::user_type::defining_descriptor_id;
 use crate::catalog::{Column, ColumnId, ForeignKeyRule, StoredSql, Table};
 use crate::plan::Expr;
 use crate::plan::changes::ddl::{AlterAction, NewForeignKey};
@@ -13,7 +13,7 @@ use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
 
 /// The expression of a column that is declared as generated.
-pub(in crate::binder) fn generation(definition: &ast::ColumnDef) -> Option<&ast::Expr> {
+pub(in crate::binder) fn declared_generation_expr(definition: &ast::ColumnDef) -> Option<&ast::Expr> {
     definition.options.iter().find_map(|option| match &option.option {
         ast::ColumnOption::Generated {
             generated_as: _,
@@ -27,13 +27,13 @@ pub(in crate::binder) fn generation(definition: &ast::ColumnDef) -> Option<&ast:
 }
 
 /// The error of a value that a statement gives to a generated column.
-pub(in crate::binder) fn not_writable(column: &Column, message: String) -> Error {
+pub(in crate::binder) fn generated_column_write_error(column: &Column, message: String) -> Error {
     let detail = format!("Column \"{}\" is a generated column.", column.name);
     Error::new(SqlState::GENERATED_ALWAYS, message).with_detail(detail)
 }
 
-pub(in crate::binder) fn not_insertable(column: &Column) -> Error {
-    not_writable(column, format!("cannot insert a non-DEFAULT value into column \"{}\"", column.name))
+pub(in crate::binder) fn generated_column_insert_error(column: &Column) -> Error {
+    generated_column_write_error(column, format!("cannot insert a non-DEFAULT value into column \"{}\"", column.name))
 }
 
 impl Binder<'_> {
@@ -50,25 +50,30 @@ impl Binder<'_> {
         if let Some(used) = used {
             let message = format!("cannot use generated column \"{}\" in column generation expression", used.name);
             let error = Error::new(SqlState::INVALID_OBJECT_DEFINITION, message);
-            return Err(self
-                .at(error.with_detail("A generated column cannot reference another generated column."), tree.span()));
+            return Err(self.locate_error(
+                error.with_detail("A generated column cannot reference another generated column."),
+                tree.span(),
+            ));
         }
-        if !self.assign_named(bound, &column.ty, Some(&column.name), tree.span())?.is_immutable() {
+        if !self.coerce_for_named_column(bound, &column.ty, Some(&column.name), tree.span())?.is_immutable() {
             return self.fail(
                 SqlState::INVALID_OBJECT_DEFINITION,
                 "generation expression is not immutable".into(),
                 tree.span(),
             );
         }
-        let stored = self.store(tree, &|binder, tree| binder.column_value(Some(table), column, tree))?;
-        refuse_users_code(table, column, &stored).map_err(|error| self.at(error, tree.span()))?;
+        let stored =
+            self.to_stored_sql(tree, &|binder, tree| binder.bind_column_value_expr(Some(table), column, tree))?;
+        refuse_user_code_in_virtual(table, column, &stored).map_err(|error| self.locate_error(error, tree.span()))?;
         Ok(stored)
     }
 
     /// The value of a generated column over a row of its table.
     pub(in crate::binder) fn generated_value(&mut self, table: &Table, column: &Column) -> Result<Expr> {
         let stored = column.default.as_ref().ok_or_else(|| Error::internal("a generated column has no expression"))?;
-        self.with_stored(Some(table), stored, |binder, tree| binder.column_value(Some(table), column, tree))
+        self.bind_stored_with(Some(table), stored, |binder, tree| {
+            binder.bind_column_value_expr(Some(table), column, tree)
+        })
     }
 
     /// The positions and stored values of all generated columns of a table. A virtual one is NULL, whatever a trigger has set.
@@ -88,9 +93,9 @@ impl Binder<'_> {
         name: &ast::Ident,
         if_exists: bool,
     ) -> Result<Option<AlterAction>> {
-        let column = &table.columns[self.altered(table, name)?];
+        let column = &table.columns[self.altered_column_position(table, name)?];
         let hint = "Add an ordinary column, and fill it with UPDATE.";
-        self.refuse(column.is_virtual, "DROP EXPRESSION of a virtual generated column", hint, name.span)?;
+        self.refuse_if(column.is_virtual, "DROP EXPRESSION of a virtual generated column", hint, name.span)?;
         if column.generated {
             return Ok(Some(AlterAction::SetDefault { column: column.id, default: None }));
         }
@@ -99,14 +104,14 @@ impl Binder<'_> {
         if !if_exists {
             return self.fail(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message, name.span);
         }
-        self.skip(SqlState::SUCCESSFUL_COMPLETION, message);
+        self.skip_with_notice(SqlState::SUCCESSFUL_COMPLETION, message);
         Ok(None)
     }
 }
 
 /// Adds to the SET of an UPDATE the generated columns that change with it, so that their keys and constraints are
 /// maintained.
-pub(in crate::binder) fn add_changed(table: &Table, set: &mut Vec<(usize, Expr)>) {
+pub(in crate::binder) fn add_dependent_generated_columns(table: &Table, set: &mut Vec<(usize, Expr)>) {
     for (place, column) in table.visible_columns().filter(|(_, column)| column.generated) {
         let inputs = column.default.as_ref().map(StoredSql::columns).unwrap_or_default();
         let follows = set.iter().any(|(changed, _)| inputs.contains(&table.columns[*changed].id));
@@ -117,7 +122,7 @@ pub(in crate::binder) fn add_changed(table: &Table, set: &mut Vec<(usize, Expr)>
 }
 
 /// A virtual column is computed for whichever role reads it, so it must run no code of the table's owner.
-pub(super) fn refuse_users_code(table: &Table, column: &Column, expression: &StoredSql) -> Result<()> {
+pub(super) fn refuse_user_code_in_virtual(table: &Table, column: &Column, expression: &StoredSql) -> Result<()> {
     if !column.is_virtual {
         return Ok(());
     }
@@ -126,7 +131,7 @@ pub(super) fn refuse_users_code(table: &Table, column: &Column, expression: &Sto
     let what = if used.iter().any(|it| matches!(it, UsedObject::Routine(_))) {
         "function"
     } else if used.iter().any(|it| matches!(it, UsedObject::Type(_)))
-        || columns.any(|it| it.ty.any_part(&|part| definer(part.oid()).is_some()))
+        || columns.any(|it| it.ty.any_part(&|part| defining_descriptor_id(part.oid()).is_some()))
     {
         "type"
     } else {
@@ -137,7 +142,7 @@ pub(super) fn refuse_users_code(table: &Table, column: &Column, expression: &Sto
 }
 
 /// Refuses virtual columns in indexes or keys, which `what` names.
-pub(in crate::binder::ddl) fn refuse_virtual(table: &Table, what: &str, columns: &[ColumnId]) -> Result<()> {
+pub(in crate::binder::ddl) fn refuse_virtual_columns(table: &Table, what: &str, columns: &[ColumnId]) -> Result<()> {
     if !columns.iter().filter_map(|id| table.column(*id)).any(|column| column.is_virtual) {
         return Ok(());
     }
@@ -145,9 +150,9 @@ pub(in crate::binder::ddl) fn refuse_virtual(table: &Table, what: &str, columns:
 }
 
 /// A foreign key cannot set a generated column, nor have a virtual one.
-pub(super) fn refuse_actions(table: &Table, key: &NewForeignKey) -> Result<()> {
+pub(super) fn refuse_generated_in_foreign_key(table: &Table, key: &NewForeignKey) -> Result<()> {
     use ForeignKeyRule as R;
-    refuse_virtual(table, "foreign key constraints", &key.columns)?;
+    refuse_virtual_columns(table, "foreign key constraints", &key.columns)?;
     let event = match (key.on_update, key.on_delete) {
         _ if !key.columns.iter().filter_map(|id| table.column(*id)).any(|column| column.generated) => return Ok(()),
         (R::SetNull | R::SetDefault | R::Cascade, _) => "UPDATE",
@@ -159,7 +164,7 @@ pub(super) fn refuse_actions(table: &Table, key: &NewForeignKey) -> Result<()> {
 }
 
 /// The type of a column that a generated column reads is fixed.
-pub(super) fn refuse_new_type(table: &Table, column: &Column) -> Result<()> {
+pub(super) fn refuse_retyping_source_column(table: &Table, column: &Column) -> Result<()> {
     let reads =
         |other: &&Column| other.generated && other.default.as_ref().is_some_and(|it| it.columns().contains(&column.id));
     let Some(user) = table.columns.iter().find(reads) else { return Ok(()) };

@@ -16,8 +16,8 @@ impl Binder<'_> {
         always: Option<bool>,
         clauses: &SequenceClauses,
     ) -> Result<AlterAction> {
-        let column = table.columns[self.altered(table, name)?].clone();
-        let Some(identity) = column.identity else { return self.not_an_identity(table, name) };
+        let column = table.columns[self.altered_column_position(table, name)?].clone();
+        let Some(identity) = column.identity else { return self.fail_not_identity_column(table, name) };
         let identity = always.map_or(identity, identity_of);
         let has_clauses = !clauses.options.is_empty() || clauses.restart.is_some();
         let sequence = self.identity_sequence(table, column.id).filter(|_| has_clauses);
@@ -33,14 +33,14 @@ impl Binder<'_> {
         clauses: &SequenceClauses,
         planned: &mut [AlterAction],
     ) -> Result<()> {
-        let id = table.columns[self.altered(table, name)?].id;
+        let id = table.columns[self.altered_column_position(table, name)?].id;
         for action in planned {
             let options = match action {
                 AlterAction::AddIdentity { column, identity: _, sequence: (_, _, options) } if *column == id => options,
                 AlterAction::AddColumn { column, serial: Some((_, options)), fill: _ } if column.id == id => options,
                 _ => continue,
             };
-            self.refuse(clauses.restart.is_some(), "RESTART of a new sequence", "Use START WITH.", name.span)?;
+            self.refuse_if(clauses.restart.is_some(), "RESTART of a new sequence", "Use START WITH.", name.span)?;
             *options = self.sequence_options(&clauses.options, options, false)?.0;
         }
         Ok(())
@@ -52,21 +52,21 @@ impl Binder<'_> {
         name: &ast::Ident,
         if_exists: bool,
     ) -> Result<Option<AlterAction>> {
-        let column = &table.columns[self.altered(table, name)?];
+        let column = &table.columns[self.altered_column_position(table, name)?];
         if column.identity.is_none() && if_exists {
             let message =
                 format!("column \"{}\" of relation \"{}\" is not an identity column", column.name, table.name);
-            self.skip(SqlState::SUCCESSFUL_COMPLETION, message);
+            self.skip_with_notice(SqlState::SUCCESSFUL_COMPLETION, message);
             return Ok(None);
         }
         if column.identity.is_none() {
-            return self.not_an_identity(table, name);
+            return self.fail_not_identity_column(table, name);
         }
         let sequence = self.identity_sequence(table, column.id).map(|sequence| sequence.id);
         Ok(Some(AlterAction::DropIdentity { column: column.id, sequence }))
     }
 
-    fn not_an_identity<T>(&self, table: &Table, column: &ast::Ident) -> Result<T> {
+    fn fail_not_identity_column<T>(&self, table: &Table, column: &ast::Ident) -> Result<T> {
         let message = format!("column \"{}\" of relation \"{}\" is not an identity column", ident(column), table.name);
         self.fail(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message, column.span)
     }
@@ -79,13 +79,13 @@ impl Binder<'_> {
         clauses: &SequenceClauses,
         taken: &mut Vec<String>,
     ) -> Result<AlterAction> {
-        let column = table.columns[self.altered(table, name)?].clone();
+        let column = table.columns[self.altered_column_position(table, name)?].clone();
         self.refuse_identity_type(&column.ty)?;
         let wrong = if column.nullable {
             Some("must be declared NOT NULL before identity can be added")
         } else if column.identity.is_some() {
             Some("is already an identity column")
-        } else if column.shown_default().is_some() {
+        } else if column.catalog_visible_default().is_some() {
             Some("already has a default value")
         } else {
             None
@@ -95,12 +95,12 @@ impl Binder<'_> {
             return self.fail(SqlState::OBJECT_NOT_IN_PREREQUISITE_STATE, message, name.span);
         }
         let SequenceClauses { options, restart, name: sequence } = clauses;
-        self.refuse(restart.is_some(), "RESTART of a new sequence", "Use START WITH.", name.span)?;
+        self.refuse_if(restart.is_some(), "RESTART of a new sequence", "Use START WITH.", name.span)?;
         let (options, _) = self.sequence_options(options, &SequenceOptions::ascending(column.ty.clone()), true)?;
         let (schema, sequence) = match sequence {
             Some(sequence) => {
-                let (schema, bare) = self.new_name(sequence)?;
-                self.refuse_taken(schema, &bare, name_span(sequence))?;
+                let (schema, bare) = self.resolve_new_object_name(sequence)?;
+                self.check_relation_name_free(schema, &bare, name_span(sequence))?;
                 (schema, bare)
             }
             None => {

@@ -5,7 +5,7 @@ use crate::binder::scope::{ident, name_parts, name_span};
 use crate::catalog::{ColumnId, IndexColumn, SchemaId, Table};
 use crate::plan::changes::ddl::NewIndex;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::identifier::MAX_NAME;
+use quorate_types::identifier::MAX_NAME_BYTES;
 use quorate_types::meter;
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
@@ -45,14 +45,14 @@ impl Binder<'_> {
         option: &ast::ColumnOptionDef,
     ) -> Result<Option<DeclaredKey>> {
         let ast::ColumnOptionDef { name, option } = option;
-        let own = [plain_key(column)];
+        let own = [single_column_key(column)];
         let mut key = match option {
             ast::ColumnOption::PrimaryKey(key) => self.primary_key(table, key, Some(&own), column.span)?,
             ast::ColumnOption::Unique(key) => self.unique_key(table, key, Some(&own), column.span)?,
             _ => return Ok(None),
         };
         key.name = name.as_ref().map(ident).or(key.name);
-        self.options_of_key(&mut key.index, key.kind == KeyKind::Primary, key.span)?;
+        self.apply_key_storage_options(&mut key.index, key.kind == KeyKind::Primary, key.span)?;
         Ok(Some(key))
     }
 
@@ -68,7 +68,7 @@ impl Binder<'_> {
             ast::TableConstraint::Exclude(key) => self.exclusion_key(table, key, constraint.span())?,
             _ => return Ok(None),
         };
-        self.options_of_key(&mut key.index, key.kind == KeyKind::Primary, key.span)?;
+        self.apply_key_storage_options(&mut key.index, key.kind == KeyKind::Primary, key.span)?;
         Ok(Some(key))
     }
 
@@ -89,8 +89,8 @@ impl Binder<'_> {
             characteristics,
         } = key;
         let foreign = [(index_name.is_some(), "an index name"), (index_type.is_some(), "an index type")];
-        self.refuse_foreign("PRIMARY KEY", &foreign, span)?;
-        self.refuse(!index_options.is_empty(), "an index option", "Leave it out.", span)?;
+        self.refuse_non_postgres_clauses("PRIMARY KEY", &foreign, span)?;
+        self.refuse_if(!index_options.is_empty(), "an index option", "Leave it out.", span)?;
         let index = self.key_index(table, own.unwrap_or(columns), include, characteristics, KeyKind::Primary)?;
         Ok(DeclaredKey { kind: KeyKind::Primary, name: name.as_ref().map(ident), index, span })
     }
@@ -118,8 +118,8 @@ impl Binder<'_> {
             (*index_type_display != ast::KeyOrIndexDisplay::None, "KEY"),
             (index_type.is_some(), "an index type"),
         ];
-        self.refuse_foreign("UNIQUE", &foreign, span)?;
-        self.refuse(!index_options.is_empty(), "an index option", "Leave it out.", span)?;
+        self.refuse_non_postgres_clauses("UNIQUE", &foreign, span)?;
+        self.refuse_if(!index_options.is_empty(), "an index option", "Leave it out.", span)?;
         let mut index = self.key_index(table, own.unwrap_or(columns), include, characteristics, KeyKind::Unique)?;
         index.nulls_equal = *nulls_distinct == ast::NullsDistinctOption::NotDistinct;
         Ok(DeclaredKey { kind: KeyKind::Unique, name: name.as_ref().map(ident), index, span })
@@ -136,7 +136,7 @@ impl Binder<'_> {
             }
         });
         taken.push(name.clone());
-        NewIndex { name, primary_key: kind == KeyKind::Primary && !index.can_hold_rows(), ..index }
+        NewIndex { name, primary_key: kind == KeyKind::Primary && !index.can_be_primary_index(), ..index }
     }
 
     /// The index of a PRIMARY KEY or UNIQUE.
@@ -150,9 +150,9 @@ impl Binder<'_> {
     ) -> Result<NewIndex> {
         let mut index = NewIndex { unique: true, constraint: true, ready: true, ..NewIndex::default() };
         for column in columns {
-            let ast::Expr::Identifier(name) = self.key_tree(column)? else {
+            let ast::Expr::Identifier(name) = self.bare_key_expr(column)? else {
                 let error = Error::new(SqlState::SYNTAX_ERROR, "the keys of a constraint are names of columns");
-                return Err(self.at(error.with_hint("Use CREATE UNIQUE INDEX."), column.column.expr.span()));
+                return Err(self.locate_error(error.with_hint("Use CREATE UNIQUE INDEX."), column.column.expr.span()));
             };
             let key = self.column_as_key(table, name, column, kind, index.method)?;
             if index.columns.iter().any(|known| known.column == key.column) {
@@ -162,14 +162,14 @@ impl Binder<'_> {
             }
             // The rows themselves are ordered by a primary key, whose columns have no NULLs.
             let value = table.column(key.column).map(|column| crate::plan::Expr::null(column.ty.clone()));
-            let collation = value.map(|value| self.equality_of_key(&value, name.span)).transpose()?.flatten();
+            let collation = value.map(|value| self.key_equality_collation(&value, name.span)).transpose()?.flatten();
             index.columns.push(IndexColumn { nulls_flipped: false, class: 0, ..key }.in_collation(collation));
         }
         if index.is_collated() {
-            index.key_version = quorate_types::collation::KEY_VERSION;
+            index.key_version = quorate_types::collation::SORT_KEY_VERSION;
         }
-        index.include = self.included(table, include, kind)?;
-        index.deferral = self.deferral(characteristics.as_ref())?;
+        index.include = self.resolve_include_columns(table, include, kind)?;
+        index.deferral = self.bind_deferrability(characteristics.as_ref())?;
         Ok(index)
     }
 
@@ -183,10 +183,10 @@ impl Binder<'_> {
         taken: &[String],
     ) -> String {
         let is_taken = |name: &str| {
-            meter::step(1 + taken.len());
+            meter::spend_or_unwind(1 + taken.len());
             taken.iter().any(|known| known == name) || self.context.catalog.relation_in(schema, name).is_some()
         };
-        numbered(first, second, label, &is_taken)
+        first_free_numbered_name(first, second, label, &is_taken)
     }
 
     /// Chooses a constraint name in the same form that no other constraint of the schema has.
@@ -197,7 +197,7 @@ impl Binder<'_> {
         label: &str,
         taken: &[String],
     ) -> String {
-        numbered(&table.name, second, label, &|name| self.is_constraint_name(table, name, taken))
+        first_free_numbered_name(&table.name, second, label, &|name| self.is_constraint_name(table, name, taken))
     }
 
     /// Chooses a name for a foreign key. PostgreSQL uses up a name for each partition of an earlier key's parent, so it
@@ -212,7 +212,7 @@ impl Binder<'_> {
         let is_taken = |name: &str| {
             self.is_constraint_name(table, name, taken) || spent.replace(spent.get().saturating_sub(1)) > 0
         };
-        numbered(&table.name, Some(&names), "fkey", &is_taken)
+        first_free_numbered_name(&table.name, Some(&names), "fkey", &is_taken)
     }
 
     fn is_constraint_name(&self, table: &Table, name: &str, taken: &[String]) -> bool {
@@ -220,7 +220,7 @@ impl Binder<'_> {
         // `table` is as the earlier actions of the statement have left it.
         let has = |table: &Table| has_constraint(table, name) || table.all_indexes().any(|index| index.name == name);
         let is_dropped = || catalog.table(table.id).is_some_and(|before| has(before)) && !has(table);
-        meter::step(1 + taken.len() + table.checks.len() + table.foreign_keys.len());
+        meter::spend_or_unwind(1 + taken.len() + table.checks.len() + table.foreign_keys.len());
         taken.iter().any(|known| known == name)
             || has_constraint(table, name)
             || (catalog.relation_in(table.schema, name).is_some() || catalog.has_constraint(table.schema, name))
@@ -228,7 +228,7 @@ impl Binder<'_> {
     }
 
     /// Fails if a relation of this name exists.
-    pub(in crate::binder) fn refuse_taken(&self, schema: SchemaId, name: &str, span: Span) -> Result<()> {
+    pub(in crate::binder) fn check_relation_name_free(&self, schema: SchemaId, name: &str, span: Span) -> Result<()> {
         match self.context.catalog.relation_in(schema, name) {
             None => Ok(()),
             Some(_) => self.fail(SqlState::DUPLICATE_TABLE, format!("relation \"{name}\" already exists"), span),
@@ -259,7 +259,7 @@ pub(in crate::binder) fn has_constraint(table: &Table, name: &str) -> bool {
 }
 
 /// A key over one column, as the table form has it.
-fn plain_key(name: &ast::Ident) -> ast::IndexColumn {
+fn single_column_key(name: &ast::Ident) -> ast::IndexColumn {
     ast::IndexColumn {
         column: ast::OrderByExpr {
             expr: ast::Expr::Identifier(name.clone()),
@@ -282,7 +282,7 @@ pub(in crate::binder::ddl) fn index_column_names(table: &Table, index: &NewIndex
     let keys = index.keys().filter_map(|(key, expression)| expression.map(|it| &it.name).or(named(key.column)));
     let mut names: Vec<String> = Vec::with_capacity(index.columns.len());
     for column in keys.chain(index.include.iter().filter_map(|id| named(*id))) {
-        let numbers = (1..).inspect(|_| meter::step(names.len())).map(|number| format!("{column}{number}"));
+        let numbers = (1..).inspect(|_| meter::spend_or_unwind(names.len())).map(|number| format!("{column}{number}"));
         let name = std::iter::once(column.clone()).chain(numbers).find(|name| !names.contains(name));
         names.extend(name);
     }
@@ -298,10 +298,10 @@ pub fn index_name(catalog: &crate::catalog::CatalogView, table: &Table, index: &
         (false, true) => "key",
         (false, false) => "idx",
     };
-    numbered(&table.name, columns.as_deref(), label, &is_taken)
+    first_free_numbered_name(&table.name, columns.as_deref(), label, &is_taken)
 }
 
-pub(in crate::binder) fn numbered(
+pub(in crate::binder) fn first_free_numbered_name(
     first: &str,
     second: Option<&str>,
     label: &str,
@@ -314,7 +314,7 @@ pub(in crate::binder) fn numbered(
 
 /// `first_second_label`. If that is too long for a name, the longer of the first two parts is shortened.
 fn object_name(first: &str, second: Option<&str>, label: &str) -> String {
-    let most = MAX_NAME - label.len() - 1 - second.map_or(0, |_| 1);
+    let most = MAX_NAME_BYTES - label.len() - 1 - second.map_or(0, |_| 1);
     let (mut a, mut b) = (first.len(), second.map_or(0, str::len));
     while a + b > most {
         if a > b { a -= 1 } else { b -= 1 }

@@ -1,11 +1,11 @@
 //! `CREATE TABLE (LIKE source INCLUDING ...)`: copies the columns of a relation, with their defaults, constraints and
 //! indexes.
 
-use super::key::{has_constraint, index_column_names, numbered};
+use super::key::{first_free_numbered_name, has_constraint, index_column_names};
 use crate::binder::Binder;
 use crate::binder::scope::name_span;
 use crate::catalog::access::acl::{ObjectClass, Rights};
-use crate::catalog::{Column, ColumnId, Index, OF_CONSTRAINT, Relation, StatisticsObject, Table};
+use crate::catalog::{CONSTRAINT_COMMENT_COLUMN, Column, ColumnId, Index, Relation, StatisticsObject, Table};
 use crate::parser::LikeClause;
 use crate::plan::RequiredPrivilege;
 use crate::plan::changes::ddl::{CommentOn, CreateTable, NewCheck};
@@ -23,16 +23,16 @@ pub(in crate::binder) struct LikeSource<'l> {
 }
 
 impl LikeSource<'_> {
-    fn id_of(&self, id: ColumnId) -> ColumnId {
+    fn new_column_id(&self, id: ColumnId) -> ColumnId {
         self.ids.get(&id).copied().unwrap_or(id)
     }
 
     /// An index of the source over the new columns.
-    fn index(&self, index: &Index) -> Index {
+    fn remap_index(&self, index: &Index) -> Index {
         let mut index = Index { parent: None, is_identity: false, is_clustered: false, ..index.clone() };
-        index.columns.iter_mut().for_each(|key| key.column = self.id_of(key.column));
-        index.include.iter_mut().for_each(|column| *column = self.id_of(*column));
-        index.texts_mut().for_each(|text| *text = text.with_columns(&|id| self.id_of(id)));
+        index.columns.iter_mut().for_each(|key| key.column = self.new_column_id(key.column));
+        index.include.iter_mut().for_each(|column| *column = self.new_column_id(*column));
+        index.stored_sql_mut().for_each(|text| *text = text.remap_columns(&|id| self.new_column_id(id)));
         index
     }
 }
@@ -47,12 +47,12 @@ impl Binder<'_> {
         taken: &mut Vec<String>,
     ) -> Result<LikeSource<'l>> {
         let (source, span) = (self.like_source(like)?, name_span(&like.source));
-        super::create::refuse_width(table.columns.len() + source.visible_columns().count())?;
+        super::create::check_column_count(table.columns.len() + source.visible_columns().count())?;
         let ids =
             source.visible_columns().map(|(_, column)| column.id).zip((table.next_column..).map(ColumnId)).collect();
         let copy = LikeSource { like, source: source.clone(), ids };
         for (_, old) in source.visible_columns() {
-            if table.place_of_name(&old.name).is_some() {
+            if table.position_of_name(&old.name).is_some() {
                 return self.fail(
                     SqlState::DUPLICATE_COLUMN,
                     format!("column \"{}\" specified more than once", old.name),
@@ -71,10 +71,11 @@ impl Binder<'_> {
                 made.serials.push((table.columns.len(), name, sequence.options.clone()));
                 column.identity = old.identity;
             } else if old.identity.is_none() && like.includes(if old.generated { "generated" } else { "defaults" }) {
-                column.default = old.default.as_ref().map(|default| default.with_columns(&|id| copy.id_of(id)));
+                column.default =
+                    old.default.as_ref().map(|default| default.remap_columns(&|id| copy.new_column_id(id)));
                 (column.generated, column.is_virtual) = (old.generated, old.is_virtual);
             }
-            self.copy_comment(&copy, (source.id.0, old.id.0), CommentOn::Column(copy.id_of(old.id)), made);
+            self.copy_comment(&copy, (source.id.0, old.id.0), CommentOn::Column(copy.new_column_id(old.id)), made);
             table.add_column(column);
         }
         Ok(copy)
@@ -86,11 +87,11 @@ impl Binder<'_> {
             && let Ok(ty) = self.data_type(&as_type)
             && let Type::Row(row) = &ty
         {
-            self.need_type(&ty);
-            return Ok(of_columns(row.fields.iter().map(|(name, ty)| Column::new(name, ty.clone()))));
+            self.require_type_use(&ty);
+            return Ok(table_from_columns(row.fields.iter().map(|(name, ty)| Column::new(name, ty.clone()))));
         }
         let relation = self.relation(&like.source)?;
-        self.need(RequiredPrivilege::Object {
+        self.require_privilege(RequiredPrivilege::Object {
             class: ObjectClass::Table,
             id: relation.oid(),
             rights: Rights::SELECT,
@@ -99,7 +100,7 @@ impl Binder<'_> {
         match relation {
             Relation::Table(table) => Ok(table),
             Relation::Virtual(system) => {
-                Ok(of_columns(system.columns.iter().map(|(name, ty)| Column::new(name, ty.clone()))))
+                Ok(table_from_columns(system.columns.iter().map(|(name, ty)| Column::new(name, ty.clone()))))
             }
             other => {
                 let message = format!("relation \"{}\" is invalid in LIKE clause", other.name());
@@ -125,7 +126,7 @@ impl Binder<'_> {
             .skip(usize::from(!source.has_primary_key()))
             .filter(|index| index.ready && !index.columns.is_empty())
         {
-            let (mut index, is_primary) = (copy.index(old), source.is_primary_key(old));
+            let (mut index, is_primary) = (copy.remap_index(old), source.is_primary_key(old));
             if is_primary && (!table.primary.columns.is_empty() || table.indexes.iter().any(|it| it.primary_key)) {
                 let message = format!("multiple primary keys for table \"{}\" are not allowed", table.name);
                 return self.fail(SqlState::INVALID_TABLE_DEFINITION, message, name_span(&copy.like.source));
@@ -139,7 +140,7 @@ impl Binder<'_> {
                 (false, false) => self.choose_name(table.schema, &table.name, Some(&columns), "idx", taken),
             };
             taken.push(index.name.clone());
-            for part in [0, OF_CONSTRAINT] {
+            for part in [0, CONSTRAINT_COMMENT_COLUMN] {
                 self.copy_comment(copy, (old.id.0, part), CommentOn::Index(index.name.clone(), part), made);
             }
             if is_primary && !index.primary_key {
@@ -161,7 +162,7 @@ impl Binder<'_> {
                 let message = format!("constraint \"{name}\" for relation \"{}\" already exists", table.name);
                 return self.fail(SqlState::DUPLICATE_OBJECT, message, name_span(&copy.like.source));
             }
-            let expression = check.expression.with_columns(&|id| copy.id_of(id));
+            let expression = check.expression.remap_columns(&|id| copy.new_column_id(id));
             let condition = self.stored_condition(table, &expression)?;
             self.copy_comment(copy, (check.id, 0), CommentOn::Check(name.clone()), made);
             made.checks.push(NewCheck { name, expression, condition, is_not_null: false });
@@ -179,9 +180,13 @@ impl Binder<'_> {
                 catalog.statistics_object_in(table.schema, name).is_some() || copied.iter().any(|it| it.0.name == name)
             };
             let new = StatisticsObject {
-                name: numbered(&table.name, Some(&keys), "stat", &is_taken),
-                columns: old.columns.iter().map(|id| copy.id_of(*id)).collect(),
-                expressions: old.expressions.iter().map(|text| text.with_columns(&|id| copy.id_of(id))).collect(),
+                name: first_free_numbered_name(&table.name, Some(&keys), "stat", &is_taken),
+                columns: old.columns.iter().map(|id| copy.new_column_id(*id)).collect(),
+                expressions: old
+                    .expressions
+                    .iter()
+                    .map(|text| text.remap_columns(&|id| copy.new_column_id(id)))
+                    .collect(),
                 kinds: old.kinds.clone(),
                 ..StatisticsObject::default()
             };
@@ -197,7 +202,7 @@ impl Binder<'_> {
 }
 
 /// A source that has columns and nothing else.
-fn of_columns(columns: impl Iterator<Item = Column>) -> Arc<Table> {
+fn table_from_columns(columns: impl Iterator<Item = Column>) -> Arc<Table> {
     let mut table = Table { next_column: 1, ..Table::default() };
     for column in columns {
         table.add_column(column);

@@ -5,32 +5,43 @@ use crate::binder::Binder;
 use crate::binder::scope::ident;
 use crate::binder::stored::NameResolution;
 use crate::catalog::{Column, Index, Table, quote_ident};
-use crate::parser::ClauseMark;
+use crate::parser::ClausePlaceholder;
 use crate::plan::changes::ddl::{AlterAction, NewCheck};
 use quorate_types::error::{Result, SqlState};
 use sqlparser::ast;
 use sqlparser::tokenizer::Span;
 
 /// The name and the column of a table's constraint, if it is NOT NULL.
-pub(in crate::binder) fn declared(constraint: &ast::TableConstraint) -> Option<(Option<&ast::Ident>, &ast::Ident)> {
+pub(in crate::binder) fn as_not_null_constraint(
+    constraint: &ast::TableConstraint,
+) -> Option<(Option<&ast::Ident>, &ast::Ident)> {
     let ast::TableConstraint::Check(check) = constraint else { return None };
     let ast::Expr::CompoundIdentifier(parts) = &*check.expr else { return None };
     let [mark, column] = parts.as_slice() else { return None };
-    (ClauseMark::of_name(&mark.value) == Some(ClauseMark::NotNull)).then_some((check.name.as_ref(), column))
+    (ClausePlaceholder::from_name(&mark.value) == Some(ClausePlaceholder::NotNull))
+        .then_some((check.name.as_ref(), column))
 }
 
 /// The column whose NOT NULL a DROP CONSTRAINT removes. IF EXISTS passes over a name that the constraint was not given, since
 /// migrations for PostgreSQL 15 use such names for checks that they drop after SET NOT NULL.
-pub(in crate::binder) fn dropped<'t>(table: &'t Table, name: &ast::Ident, if_exists: bool) -> Option<&'t Column> {
+pub(in crate::binder) fn column_of_dropped_not_null<'t>(
+    table: &'t Table,
+    name: &ast::Ident,
+    if_exists: bool,
+) -> Option<&'t Column> {
     let is_given = |column: &Column| !column.not_null_name.is_empty() || column.nullable;
     table.not_null_named(&ident(name)).filter(|column| !if_exists || is_given(column))
 }
 
 impl Binder<'_> {
     /// Applies those among the constraints of CREATE TABLE.
-    pub(super) fn not_nulls_of_table(&self, table: &mut Table, constraints: &[ast::TableConstraint]) -> Result<()> {
-        for (name, column) in constraints.iter().filter_map(declared) {
-            let id = table.columns[self.altered(table, column)?].id;
+    pub(super) fn apply_not_null_constraints(
+        &self,
+        table: &mut Table,
+        constraints: &[ast::TableConstraint],
+    ) -> Result<()> {
+        for (name, column) in constraints.iter().filter_map(as_not_null_constraint) {
+            let id = table.columns[self.altered_column_position(table, column)?].id;
             table.set_nullable(id, false, name.map(ident).as_deref());
         }
         Ok(())
@@ -44,10 +55,10 @@ impl Binder<'_> {
         not_valid: bool,
         taken: &mut Vec<String>,
     ) -> Result<Option<AlterAction>> {
-        let column = &table.columns[self.altered(table, column)?];
+        let column = &table.columns[self.altered_column_position(table, column)?];
         let is_own = |name: &&ast::Ident| table.not_null_named(&ident(name)).is_some_and(|known| known.id == column.id);
         if let Some(name) = given.filter(|name| !is_own(name)) {
-            self.refuse_used_name(table, &ident(name), name.span)?;
+            self.check_constraint_name_free(table, &ident(name), name.span)?;
         }
         if !not_valid {
             return Ok(Some(AlterAction::SetNullable { column: column.id, nullable: false, name: given.map(ident) }));

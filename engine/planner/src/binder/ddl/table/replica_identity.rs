@@ -27,7 +27,7 @@ impl Binder<'_> {
         let wanted = ident(name);
         let mut named = table.all_indexes().skip(usize::from(!table.has_primary_key()));
         let refusal = match named.find(|index| index.name == wanted) {
-            Some(index) => unfitness(table, index),
+            Some(index) => unusable_identity_reason(table, index),
             None if self.context.catalog.relation_in(table.schema, &wanted).is_some() => Some((
                 SqlState::WRONG_OBJECT_TYPE,
                 format!("\"{wanted}\" is not an index for table \"{}\"", table.name),
@@ -42,7 +42,7 @@ impl Binder<'_> {
 }
 
 /// The error for an index that cannot be an identity.
-fn unfitness(table: &Table, index: &Index) -> Option<(SqlState, String)> {
+fn unusable_identity_reason(table: &Table, index: &Index) -> Option<(SqlState, String)> {
     let name = &index.name;
     let kinds = [
         (!index.unique, "non-unique", SqlState::WRONG_OBJECT_TYPE),

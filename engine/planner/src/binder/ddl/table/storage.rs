@@ -7,7 +7,7 @@
 use crate::binder::Binder;
 use crate::binder::ddl::indexes::vector;
 use crate::binder::scope::{ident, name_parts};
-use crate::catalog::table::row_stamp::XMIN;
+use crate::catalog::table::row_stamp::XMIN_NAME;
 use crate::catalog::{Index, IndexMethod, StorageOptions, Table};
 use crate::parser::ViewOptions;
 use crate::plan::changes::ddl::AlterAction;
@@ -18,7 +18,7 @@ use sqlparser::tokenizer::Span;
 
 /// The values of an option.
 #[derive(Clone, Copy)]
-enum Takes {
+enum OptionValueKind {
     Bool,
     BoolOrAuto,
     OnOffAuto,
@@ -26,8 +26,8 @@ enum Takes {
 }
 
 /// Each option with the access methods that have it, where `heap` is that of tables.
-const OPTIONS: [(&str, &str, Takes); 30] = {
-    use Takes::{Bool, BoolOrAuto, Number, OnOffAuto};
+const STORAGE_OPTIONS: [(&str, &str, OptionValueKind); 30] = {
+    use OptionValueKind::{Bool, BoolOrAuto, Number, OnOffAuto};
     [
         ("fillfactor", "heap btree hash gist spgist", Number(10, 100)),
         ("toast_tuple_target", "heap", Number(128, 8_160)),
@@ -63,10 +63,11 @@ const OPTIONS: [(&str, &str, Takes); 30] = {
 };
 
 /// The access methods that have an option, and its values.
-fn described(name: &str) -> Option<(&'static str, Takes)> {
+fn lookup_storage_option(name: &str) -> Option<(&'static str, OptionValueKind)> {
     let is_of_key = name.strip_prefix("col").is_some_and(|key| (1..=32).any(|number| key == number.to_string()));
-    let listed = OPTIONS.into_iter().find(|(known, ..)| *known == name).map(|(_, methods, takes)| (methods, takes));
-    listed.or(is_of_key.then_some(("bloom", Takes::Number(1, 4_095))))
+    let listed =
+        STORAGE_OPTIONS.into_iter().find(|(known, ..)| *known == name).map(|(_, methods, takes)| (methods, takes));
+    listed.or(is_of_key.then_some(("bloom", OptionValueKind::Number(1, 4_095))))
 }
 
 impl Binder<'_> {
@@ -77,14 +78,14 @@ impl Binder<'_> {
         given: &ViewOptions,
         is_partitioned: bool,
     ) -> Result<StorageOptions> {
-        self.with_options(known, given, if is_partitioned { "" } else { "heap" })
+        self.apply_storage_options(known, given, if is_partitioned { "" } else { "heap" })
     }
 
     /// The value of `xmin` among the options of a table, if it is there.
-    pub(super) fn stamps_option(&self, given: &ViewOptions, resets: bool) -> Result<Option<bool>> {
-        let Some((_, value)) = given.iter().rfind(|(name, _)| name == XMIN) else { return Ok(None) };
+    pub(super) fn xmin_option(&self, given: &ViewOptions, resets: bool) -> Result<Option<bool>> {
+        let Some((_, value)) = given.iter().rfind(|(name, _)| name == XMIN_NAME) else { return Ok(None) };
         let text = if resets { "false" } else { value.as_deref().unwrap_or("true") };
-        let message = || format!("invalid value for boolean option \"{XMIN}\": {text}");
+        let message = || format!("invalid value for boolean option \"{XMIN_NAME}\": {text}");
         let value = Value::parse(text, &Type::Bool, &self.types);
         value.map(|value| value.as_bool()).map_err(|_| Error::new(SqlState::INVALID_PARAMETER_VALUE, message()))
     }
@@ -104,13 +105,13 @@ impl Binder<'_> {
         method: IndexMethod,
     ) -> Result<StorageOptions> {
         match method.is_vector() {
-            true => vector::with_options(known, given, method),
-            false => self.with_options(known, given, method.name()),
+            true => vector::apply_vector_options(known, given, method),
+            false => self.apply_storage_options(known, given, method.name()),
         }
     }
 
     /// The options that the statement gives the key whose text begins at `span`.
-    pub(super) fn options_of_key(&mut self, index: &mut Index, is_primary: bool, span: Span) -> Result<()> {
+    pub(super) fn apply_key_storage_options(&mut self, index: &mut Index, is_primary: bool, span: Span) -> Result<()> {
         let own = self.key_options.iter().find(|it| it.is_primary == is_primary && it.place.contains(&span.start));
         if let Some(given) = own.map(|it| it.options.clone()) {
             index.options = self.index_options(index.method, &given)?;
@@ -135,7 +136,7 @@ impl Binder<'_> {
         Ok(AlterAction::SetOptions { index: index.map(|index| index.id), options })
     }
 
-    fn with_options(
+    fn apply_storage_options(
         &mut self,
         mut options: StorageOptions,
         given: &ViewOptions,
@@ -143,7 +144,7 @@ impl Binder<'_> {
     ) -> Result<StorageOptions> {
         // Long values are not stored apart, so there is no table that `toast.` could mean.
         for (name, value) in given.iter().filter(|(name, _)| name != "oids" && !name.starts_with("toast.")) {
-            let (value, described) = (value.as_deref().unwrap_or("true").trim(), described(name));
+            let (value, described) = (value.as_deref().unwrap_or("true").trim(), lookup_storage_option(name));
             if name == "vacuum_max_eager_freeze_failure_rate" {
                 return Err(Error::unsupported(format!("{name} is not supported"), "Leave it out."));
             }
@@ -153,25 +154,28 @@ impl Binder<'_> {
                     format!("unrecognized parameter \"{name}\""),
                 ));
             }
-            if described
-                .is_some_and(|(methods, takes)| methods.split(' ').any(|it| it == method) && self.takes(takes, value))
-            {
+            if described.is_some_and(|(methods, takes)| {
+                methods.split(' ').any(|it| it == method) && self.is_valid_option_value(takes, value)
+            }) {
                 options.retain(|(known, _)| known != name);
                 options.push((name.clone(), value.to_owned()));
             } else {
-                self.skip(SqlState::INVALID_PARAMETER_VALUE, format!("parameter \"{name}\" cannot be {value} here"));
+                self.skip_with_notice(
+                    SqlState::INVALID_PARAMETER_VALUE,
+                    format!("parameter \"{name}\" cannot be {value} here"),
+                );
             }
         }
         Ok(options)
     }
 
-    fn takes(&self, takes: Takes, value: &str) -> bool {
+    fn is_valid_option_value(&self, takes: OptionValueKind, value: &str) -> bool {
         let is_among = |words: &str| words.split(' ').any(|word| value.eq_ignore_ascii_case(word));
         match takes {
-            Takes::Bool => Value::parse(value, &Type::Bool, &self.types).is_ok(),
-            Takes::BoolOrAuto => is_among("auto on off true false yes no 1 0"),
-            Takes::OnOffAuto => is_among("auto on off"),
-            Takes::Number(least, most) => {
+            OptionValueKind::Bool => Value::parse(value, &Type::Bool, &self.types).is_ok(),
+            OptionValueKind::BoolOrAuto => is_among("auto on off true false yes no 1 0"),
+            OptionValueKind::OnOffAuto => is_among("auto on off"),
+            OptionValueKind::Number(least, most) => {
                 value.len() < 32
                     && value.parse().is_ok_and(|number| (f64::from(least)..=f64::from(most)).contains(&number))
             }
@@ -179,10 +183,12 @@ impl Binder<'_> {
     }
 
     /// The options after WITH in CREATE INDEX.
-    pub(in crate::binder::ddl) fn written_options(&self, written: &[ast::Expr]) -> Result<ViewOptions> {
+    pub(in crate::binder::ddl) fn parse_index_options(&self, written: &[ast::Expr]) -> Result<ViewOptions> {
         let option = |option: &ast::Expr| {
             let (name, value) = match option {
-                ast::Expr::BinaryOp { left, op: ast::BinaryOperator::Eq, right } => (&**left, Some(text_of(right))),
+                ast::Expr::BinaryOp { left, op: ast::BinaryOperator::Eq, right } => {
+                    (&**left, Some(option_value_text(right)))
+                }
                 name => (name, None),
             };
             let ast::Expr::Identifier(name) = name else {
@@ -200,21 +206,23 @@ impl Binder<'_> {
             ast::CreateTableOptions::None => return Ok(Vec::new()),
             ast::CreateTableOptions::With(options) | ast::CreateTableOptions::Plain(options) => options,
             ast::CreateTableOptions::Options(_) | ast::CreateTableOptions::TableProperties(_) => {
-                return Err(self.at(Error::unsupported("this kind of table options is not supported", hint), span));
+                return Err(
+                    self.locate_error(Error::unsupported("this kind of table options is not supported", hint), span)
+                );
             }
         };
         let mut options = Vec::with_capacity(written.len());
         for option in written {
             match option {
                 ast::SqlOption::KeyValue { key, value } => {
-                    options.push((name_parts(key)?.join("."), Some(text_of(value))))
+                    options.push((name_parts(key)?.join("."), Some(option_value_text(value))))
                 }
                 ast::SqlOption::Ident(name) => options.push((name_parts(name)?.join("."), None)),
                 ast::SqlOption::TableSpace(ast::TablespaceOption { name, storage: None }) => {
                     let hint = "There is one place for data: leave TABLESPACE out.";
-                    self.refuse(name != "pg_default", &format!("tablespace \"{name}\""), hint, span)?;
+                    self.refuse_if(name != "pg_default", &format!("tablespace \"{name}\""), hint, span)?;
                 }
-                other => self.refuse(true, &format!("the table option {other}"), hint, span)?,
+                other => self.refuse_if(true, &format!("the table option {other}"), hint, span)?,
             }
         }
         Ok(options)
@@ -222,10 +230,10 @@ impl Binder<'_> {
 }
 
 pub(super) fn without_xmin(given: &ViewOptions) -> ViewOptions {
-    given.iter().filter(|(name, _)| name != XMIN).cloned().collect()
+    given.iter().filter(|(name, _)| name != XMIN_NAME).cloned().collect()
 }
 
-fn text_of(value: &ast::Expr) -> String {
+fn option_value_text(value: &ast::Expr) -> String {
     match value {
         ast::Expr::Identifier(word) => ident(word),
         ast::Expr::Value(literal) if let Some(text) = literal.value.clone().into_string() => text,

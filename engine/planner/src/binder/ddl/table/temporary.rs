@@ -5,7 +5,7 @@ use crate::binder::{Binder, BoundPlan};
 use crate::catalog::access::acl::{ObjectClass, Rights};
 use crate::catalog::{Persistence, Relation, SchemaId, StoredSql, TEMPORARY_SCHEMA};
 use crate::parser::LikeClause;
-use crate::plan::needs::denied_object;
+use crate::plan::needs::fail_object_denied;
 use crate::plan::{Ddl, RequiredPrivilege};
 use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast;
@@ -18,21 +18,23 @@ impl Binder<'_> {
         temporary: bool,
     ) -> Result<(SchemaId, String)> {
         let (catalog, path) = (self.context.catalog, self.context.path);
-        let (schema, bare) = self.qualified(name)?;
+        let (schema, bare) = self.split_qualified_name(name)?;
         let own = catalog.temporary_schema(path);
-        let is_own = |name: &str| name == TEMPORARY_SCHEMA || own.is_some() && catalog.schema_on(path, name) == own;
+        let is_own =
+            |name: &str| name == TEMPORARY_SCHEMA || own.is_some() && catalog.schema_on_path(path, name) == own;
         let is_temporary = match &schema {
             Some(schema) => is_own(schema),
             None => {
-                let first = path.schemas.iter().find(|name| is_own(name) || catalog.schema_on(path, name).is_some());
+                let first =
+                    path.schemas.iter().find(|name| is_own(name) || catalog.schema_on_path(path, name).is_some());
                 temporary || first.is_some_and(|name| is_own(name))
             }
         };
         if !is_temporary {
-            let found = self.new_name(name)?;
+            let found = self.resolve_new_object_name(name)?;
             let message = match (catalog.is_temporary(found.0), temporary) {
                 (true, _) if self.context.actor.is_some_and(|actor| !actor.superuser) => {
-                    return denied_object(catalog, ObjectClass::Schema, found.0.0);
+                    return fail_object_denied(catalog, ObjectClass::Schema, found.0.0);
                 }
                 (true, _) => "cannot create relations in temporary schemas of other sessions",
                 (false, true) => "cannot create temporary relation in non-temporary schema",
@@ -41,7 +43,7 @@ impl Binder<'_> {
             return self.fail(SqlState::INVALID_TABLE_DEFINITION, message.to_owned(), name_span(name));
         }
         let (class, id) = (ObjectClass::Database, path.database.0);
-        self.need(RequiredPrivilege::Object { class, id, rights: Rights::TEMPORARY, any: false });
+        self.require_privilege(RequiredPrivilege::Object { class, id, rights: Rights::TEMPORARY, any: false });
         Ok((own.unwrap_or(SchemaId::TEMPORARY), bare))
     }
 
@@ -55,7 +57,7 @@ impl Binder<'_> {
         let mut bound = self.create_table(create, likes)?;
         let BoundPlan::Ddl(ddl, _) = &mut bound else { return Ok(bound) };
         let Ddl::CreateTable(made) = &mut **ddl else { return Ok(bound) };
-        made.has_stamps = self.stamps_option(&options, false)?;
+        made.has_stamps = self.xmin_option(&options, false)?;
         made.options = self.table_options(Vec::new(), &super::storage::without_xmin(&options), false)?;
         let invalid = |message: &'static str| Err(Error::new(SqlState::INVALID_TABLE_DEFINITION, message));
         made.persistence = match (self.context.catalog.is_temporary(made.schema), create.on_commit, create.unlogged) {
@@ -77,7 +79,7 @@ impl Binder<'_> {
     }
 
     /// A temporary relation belongs to its session alone.
-    pub(in crate::binder) fn refuse_of_other_session(&self, relation: &Relation) -> Result<()> {
+    pub(in crate::binder) fn refuse_other_sessions_temp(&self, relation: &Relation) -> Result<()> {
         let (catalog, schema) = (self.context.catalog, relation.schema());
         if Some(schema) == self.context.path.temporary || !catalog.is_temporary(schema) {
             return Ok(());

@@ -9,7 +9,7 @@ use quorate_types::named::base::range::RangeType;
 use quorate_types::{CastKind, Category, RowType, Type, can_cast, common_type};
 use std::sync::Arc;
 
-const ANY_COST: u32 = 20;
+const ANY_PARAMETER_COST: u32 = 20;
 
 /// A choice: types to cast the arguments to (`None`: as they are) and the type of the result.
 #[derive(Clone, Debug)]
@@ -28,19 +28,19 @@ pub(in crate::binder) struct OverloadChoice {
 
 impl OverloadChoice {
     /// Whether cluster version 4 lacks the function.
-    pub(in crate::binder) fn is_addition(&self) -> bool {
+    pub(in crate::binder) fn is_new_since_version_4(&self) -> bool {
         !knows_function(self.name) || !self.args.iter().flatten().chain([&self.result]).all(knows_type)
     }
 }
 
 /// Names and defaults of a function's parameters; `None` if it takes positional arguments only.
 pub(super) fn parameter_names(name: &str) -> Option<Vec<(&'static str, Option<&'static str>)>> {
-    let signature = scalar(name)?.iter().find(|signature| !signature.names.is_empty())?;
+    let signature = scalar_signatures(name)?.iter().find(|signature| !signature.names.is_empty())?;
     Some(signature.names.clone())
 }
 
 /// The signatures of a name.
-pub(in crate::binder) fn scalar(name: &str) -> Option<&'static [Signature]> {
+pub(in crate::binder) fn scalar_signatures(name: &str) -> Option<&'static [Signature]> {
     quorate_function::signatures(name)
 }
 
@@ -50,19 +50,19 @@ pub(in crate::binder) fn names() -> impl Iterator<Item = &'static str> {
 }
 
 pub(in crate::binder) fn aggregate(name: &str) -> Option<A> {
-    A::named(name)
+    A::by_name(name)
 }
 
 /// The name as it is declared, if it is that of a function that returns rows.
 pub(in crate::binder) fn table_function(name: &str) -> Option<&'static str> {
-    scalar(name)?.first().filter(|signature| signature.returns_rows).map(|signature| signature.name)
+    scalar_signatures(name)?.first().filter(|signature| signature.returns_rows).map(|signature| signature.name)
 }
 
 /// The signature that fits the arguments best, with the casts it needs.
 pub(in crate::binder) fn choose(signatures: &[Signature], args: &[Type]) -> Option<OverloadChoice> {
     let mut best: Option<(u32, OverloadChoice)> = None;
     for signature in signatures {
-        if let Some((cost, choice)) = fit(signature, args)
+        if let Some((cost, choice)) = match_signature(signature, args)
             && best.as_ref().is_none_or(|(least, _)| cost < *least)
         {
             best = Some((cost, choice));
@@ -83,13 +83,13 @@ pub(in crate::binder) fn choose_operator(signatures: &[Signature], operands: &[T
     choose(signatures, operands)
 }
 
-fn fit(signature: &Signature, args: &[Type]) -> Option<(u32, OverloadChoice)> {
+fn match_signature(signature: &Signature, args: &[Type]) -> Option<(u32, OverloadChoice)> {
     let most = if signature.variadic { usize::MAX } else { signature.params.len() };
     if args.len() < signature.required || args.len() > most {
         return None;
     }
     let param = |place: usize| signature.params.get(place).or(signature.params.last());
-    let element = polymorphic(signature, args)?;
+    let element = infer_polymorphic_type(signature, args)?;
     if signature.params.contains(&Param::Enum) && element.labels().is_none() {
         return None;
     }
@@ -98,17 +98,18 @@ fn fit(signature: &Signature, args: &[Type]) -> Option<(u32, OverloadChoice)> {
     for (place, arg) in args.iter().enumerate() {
         let target = match param(place)? {
             Param::Any => None,
-            other => Some(resolved(other, &element)),
+            other => Some(resolve_result_type(other, &element)),
         };
         // A signature that names the type wins over one that takes any.
         let typed = target.as_ref().filter(|_| !is_address_as_text(signature.name, arg));
-        cost += typed.map_or(Some(ANY_COST), |target| cast_cost(arg, target))?;
+        cost += typed.map_or(Some(ANY_PARAMETER_COST), |target| cast_cost(arg, target))?;
         casts.push(target);
     }
     let result = match signature.columns.as_slice() {
-        [] | [_] => resolved(&signature.result, &element),
+        [] | [_] => resolve_result_type(&signature.result, &element),
         columns => {
-            let fields = columns.iter().map(|(name, ty)| (name.to_string(), resolved(ty, &element))).collect();
+            let fields =
+                columns.iter().map(|(name, ty)| (name.to_string(), resolve_result_type(ty, &element))).collect();
             Type::Row(Arc::new(RowType { table: None, oids: None, fields }))
         }
     };
@@ -132,7 +133,7 @@ pub(in crate::binder) fn is_address_as_text(function: &str, arg: &Type) -> bool 
     function == "host" && *arg == Type::Text
 }
 
-fn resolved(result: &Param, element: &Type) -> Type {
+fn resolve_result_type(result: &Param, element: &Type) -> Type {
     match result {
         Param::Fixed(ty) => ty.clone(),
         Param::Array => Type::array_of(element.clone()),
@@ -143,7 +144,7 @@ fn resolved(result: &Param, element: &Type) -> Type {
 }
 
 /// The type that `elem`, `array` and `same` stand for; `Unknown` if the signature has none of them.
-fn polymorphic(signature: &Signature, args: &[Type]) -> Option<Type> {
+fn infer_polymorphic_type(signature: &Signature, args: &[Type]) -> Option<Type> {
     if signature.params.iter().any(|param| matches!(param, Param::Range | Param::Multirange)) {
         // The bounds of a range are never cast, so an `elem` must have their very type.
         let element = &args.iter().find_map(Type::range_type)?.element;

@@ -1,10 +1,10 @@
 //! Checks the declarations of functions against PostgreSQL's `pg_proc` and against the list in `docs/functions.md`,
 //! which `UPDATE_GOLDEN=1` rewrites.
 
-use super::{choose, scalar};
+use super::{choose, scalar_signatures};
 use crate::catalog::system::{fixed_value, functions_named};
 use crate::plan::AggregateFunction;
-use quorate_function::{Builtin, FAMILIES, Param, Signature, Volatility};
+use quorate_function::{Builtin, FUNCTION_FAMILIES, Param, Signature, Volatility};
 use quorate_types::{Type, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -18,7 +18,7 @@ fn names(names: impl Iterator<Item = &'static str>) -> String {
 
 fn list() -> String {
     let mut sections: BTreeMap<&str, BTreeMap<&str, Vec<String>>> = BTreeMap::new();
-    for (heading, table) in FAMILIES {
+    for (heading, table) in FUNCTION_FAMILIES {
         for Signature { name, text, .. } in table.iter().flat_map(Builtin::signatures) {
             let form = format!("`{}`", text[name.len()..].replace("->", "→"));
             let name = name.split_once('.').filter(|(prefix, _)| *prefix != "quorate").map_or(name, |(_, bare)| bare);
@@ -47,7 +47,7 @@ fn the_manual_lists_every_function() {
 }
 
 fn declared() -> impl Iterator<Item = Signature> {
-    FAMILIES.iter().flat_map(|(_, table)| *table).flat_map(Builtin::signatures)
+    FUNCTION_FAMILIES.iter().flat_map(|(_, table)| *table).flat_map(Builtin::signatures)
 }
 
 #[test]
@@ -103,18 +103,20 @@ fn declarations_agree_with_pg_proc() {
 
 /// Whether a function that is stable in PostgreSQL has to wait here, which only a volatile one may do in every place.
 fn waits(function: quorate_function::Function) -> bool {
-    use quorate_function::hosted::{CatalogFn as C, HostedTag, SessionFn as S};
+    use quorate_function::hosted::{CatalogFn as C, ExecutorFnTag, SessionFn as S};
     matches!(
         function.tag(),
         Some(
-            HostedTag::Session(S::TxidCurrent | S::TxidIfAssigned | S::TransactionAge)
-                | HostedTag::Catalog(C::StatScans | C::StatInserted | C::StatUpdated | C::StatDeleted | C::StatLive)
+            ExecutorFnTag::Session(S::TxidCurrent | S::TxidIfAssigned | S::TransactionAge)
+                | ExecutorFnTag::Catalog(
+                    C::StatScans | C::StatInserted | C::StatUpdated | C::StatDeleted | C::StatLive
+                )
         )
     )
 }
 
 fn chosen(name: &str, args: &[Type]) -> Option<(Vec<Option<Type>>, Type)> {
-    choose(scalar(name)?, args).map(|choice| (choice.args, choice.result))
+    choose(scalar_signatures(name)?, args).map(|choice| (choice.args, choice.result))
 }
 
 #[test]

@@ -27,7 +27,7 @@ use std::collections::BTreeMap;
 use std::sync::{LazyLock, OnceLock};
 
 /// A catalog whose rows are fixed.
-struct Facts {
+struct FixedCatalog {
     table: &'static str,
     text: &'static str,
     rows: OnceLock<Vec<Vec<Value>>>,
@@ -35,33 +35,33 @@ struct Facts {
 
 macro_rules! facts {
     ($($name:literal)+) => {
-        [$(Facts { table: $name, text: include_str!(concat!($name, ".txt")), rows: OnceLock::new() }),+]
+        [$(FixedCatalog { table: $name, text: include_str!(concat!($name, ".txt")), rows: OnceLock::new() }),+]
     };
 }
 
-static FACTS: [Facts; 14] = facts! {
+static FIXED_CATALOGS: [FixedCatalog; 14] = facts! {
     "pg_aggregate" "pg_am" "pg_amop" "pg_amproc" "pg_cast" "pg_collation" "pg_description" "pg_language" "pg_opclass"
     "pg_operator" "pg_opfamily" "pg_proc" "pg_range" "pg_type"
 };
 
 /// The rows of a catalog that every database has; none if it is not one of those.
 pub fn fixed_rows(table: &str) -> &'static [Vec<Value>] {
-    let facts = FACTS.iter().find(|facts| facts.table == table);
+    let facts = FIXED_CATALOGS.iter().find(|facts| facts.table == table);
     facts.map_or(&[], |facts| facts.rows.get_or_init(|| read(facts)))
 }
 
 /// Reads a file; a test proves that every value is read.
-fn read(facts: &Facts) -> Vec<Vec<Value>> {
+fn read(facts: &FixedCatalog) -> Vec<Vec<Value>> {
     let Some(table) = by_name(PG_CATALOG_ID, facts.table) else { return Vec::new() };
     let types: Vec<&Type> = table.columns.iter().map(|(_, ty)| ty).collect();
     let context = TypeContext::default();
-    texts(facts.text)
+    split_row_texts(facts.text)
         .map(|row| row.iter().zip(&types).map(|(text, ty)| value(text, ty, &context).unwrap_or_default()).collect())
         .collect()
 }
 
 /// The values of each row as they are written.
-fn texts(text: &str) -> impl Iterator<Item = Vec<&str>> {
+fn split_row_texts(text: &str) -> impl Iterator<Item = Vec<&str>> {
     let mut lines = text.lines();
     let columns: Vec<Option<&str>> =
         lines.next().unwrap_or_default().split('\t').map(|column| Some(column.split_once('=')?.1)).collect();
@@ -90,7 +90,7 @@ fn value(text: &str, ty: &Type, context: &TypeContext) -> Option<Value> {
 }
 
 /// The column of this name in a row of a catalog.
-fn column(table: &str, name: &str) -> usize {
+fn column_position(table: &str, name: &str) -> usize {
     let table = by_name(PG_CATALOG_ID, table);
     table.and_then(|table| table.columns.iter().position(|(column, _)| *column == name)).unwrap_or(usize::MAX)
 }
@@ -110,12 +110,12 @@ pub fn fixed_row(table: &str, oid: u32) -> Option<&'static [Value]> {
 
 /// A value of a catalog's row by the name of its column.
 pub fn fixed_value(table: &str, oid: u32, name: &str) -> Option<&'static Value> {
-    fixed_row(table, oid)?.get(column(table, name))
+    fixed_row(table, oid)?.get(column_position(table, name))
 }
 
 /// The built-in functions by name, with their OIDs.
-static FUNCTIONS: LazyLock<BTreeMap<&'static str, Vec<u32>>> = LazyLock::new(|| {
-    let name = column("pg_proc", "proname");
+static FUNCTION_OIDS_BY_NAME: LazyLock<BTreeMap<&'static str, Vec<u32>>> = LazyLock::new(|| {
+    let name = column_position("pg_proc", "proname");
     let mut functions: BTreeMap<&str, Vec<u32>> = BTreeMap::new();
     for row in fixed_rows("pg_proc") {
         if let Some(name) = row.get(name).and_then(Value::as_str) {
@@ -127,7 +127,7 @@ static FUNCTIONS: LazyLock<BTreeMap<&'static str, Vec<u32>>> = LazyLock::new(|| 
 
 /// The OIDs of the built-in functions of this name.
 pub fn functions_named(name: &str) -> &'static [u32] {
-    FUNCTIONS.get(name).map_or(&[], Vec::as_slice)
+    FUNCTION_OIDS_BY_NAME.get(name).map_or(&[], Vec::as_slice)
 }
 
 /// The name of a built-in function.
@@ -153,8 +153,8 @@ pub fn argument_types(function: u32) -> Vec<u32> {
 }
 
 /// Binary operators by symbol and types of their operands, with their OIDs.
-static OPERATORS: LazyLock<BTreeMap<(&'static str, u32, u32), u32>> = LazyLock::new(|| {
-    let [name, left, right] = ["oprname", "oprleft", "oprright"].map(|name| column("pg_operator", name));
+static OPERATOR_OIDS: LazyLock<BTreeMap<(&'static str, u32, u32), u32>> = LazyLock::new(|| {
+    let [name, left, right] = ["oprname", "oprleft", "oprright"].map(|name| column_position("pg_operator", name));
     let symbol = |row: &'static Vec<Value>| row.get(name).and_then(Value::as_str).unwrap_or_default();
     let operator = |row| ((symbol(row), oid_at(row, left), oid_at(row, right)), oid_at(row, 0));
     fixed_rows("pg_operator").iter().map(operator).collect()
@@ -162,29 +162,29 @@ static OPERATORS: LazyLock<BTreeMap<(&'static str, u32, u32), u32>> = LazyLock::
 
 /// Whether there is an operator for exactly these types.
 pub fn has_operator(symbol: &str, left: &Type, right: &Type) -> bool {
-    OPERATORS.contains_key(&(symbol, left.oid(), right.oid()))
+    OPERATOR_OIDS.contains_key(&(symbol, left.oid(), right.oid()))
 }
 
 /// The symbol of the operator that a built-in function implements.
 pub fn operator_of(function: u32) -> Option<&'static str> {
-    let [name, code] = ["oprname", "oprcode"].map(|name| column("pg_operator", name));
+    let [name, code] = ["oprname", "oprcode"].map(|name| column_position("pg_operator", name));
     fixed_rows("pg_operator").iter().find(|row| oid_at(row, code) == function)?.get(name)?.as_str()
 }
 
 /// The operator by which keys of a type are compared; 0 if there is none.
 pub fn equal_operator(ty: &Type) -> u32 {
-    own_operator("=", ty)
+    same_type_operator("=", ty)
 }
 
 /// The operator with this symbol between two values of a type; 0 if there is none.
-pub fn own_operator(symbol: &str, ty: &Type) -> u32 {
-    let operand = operand(ty);
-    OPERATORS.get(&(symbol, operand, operand)).copied().unwrap_or(0)
+pub fn same_type_operator(symbol: &str, ty: &Type) -> u32 {
+    let operand = operand_type_oid(ty);
+    OPERATOR_OIDS.get(&(symbol, operand, operand)).copied().unwrap_or(0)
 }
 
 /// How values of a type are stored in PostgreSQL, as `pg_attribute` says again for each column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct StorageForm {
+pub struct TypeStorageInfo {
     /// Bytes; -1 if they vary.
     pub length: i16,
     /// Passed by value.
@@ -197,11 +197,11 @@ pub struct StorageForm {
     pub collation: u32,
 }
 
-static FORMS: LazyLock<BTreeMap<u32, StorageForm>> = LazyLock::new(|| {
+static STORAGE_INFO_BY_TYPE: LazyLock<BTreeMap<u32, TypeStorageInfo>> = LazyLock::new(|| {
     let names = ["typlen", "typbyval", "typalign", "typstorage", "typcollation"];
-    let [length, by_value, alignment, storage, collation] = names.map(|name| column("pg_type", name));
+    let [length, by_value, alignment, storage, collation] = names.map(|name| column_position("pg_type", name));
     let letter = |row: &[Value], place: usize| row.get(place).and_then(Value::as_str)?.chars().next();
-    let form = |row: &Vec<Value>| StorageForm {
+    let form = |row: &Vec<Value>| TypeStorageInfo {
         length: row.get(length).and_then(Value::as_i64).unwrap_or(-1) as i16,
         by_value: row.get(by_value).is_some_and(Value::is_true),
         alignment: letter(row, alignment).unwrap_or('i'),
@@ -212,46 +212,49 @@ static FORMS: LazyLock<BTreeMap<u32, StorageForm>> = LazyLock::new(|| {
 });
 
 /// The form of a type's values.
-pub fn form(ty: &Type) -> StorageForm {
-    let unknown = StorageForm { length: -1, by_value: false, alignment: 'i', storage: 'x', collation: 0 };
+pub fn type_storage_info(ty: &Type) -> TypeStorageInfo {
+    let unknown = TypeStorageInfo { length: -1, by_value: false, alignment: 'i', storage: 'x', collation: 0 };
     if let Some(collation) = ty.collation() {
-        return StorageForm { collation: collation.oid(), ..form(&Type::from(quorate_types::stable::Type::from(ty))) };
+        return TypeStorageInfo {
+            collation: collation.oid(),
+            ..type_storage_info(&Type::from(quorate_types::stable::Type::from(ty)))
+        };
     }
     match ty.base() {
-        ty if ty.is_citext() => form(&Type::Text),
+        ty if ty.is_citext() => type_storage_info(&Type::Text),
         ty if ty.base_type().is_some() && ty.extension().is_some() => unknown,
-        ty if let Some(form) = FORMS.get(&ty.oid()) => *form,
-        ty if ty.labels().is_some() => StorageForm { length: 4, by_value: true, storage: 'p', ..unknown },
-        Type::Array(element) => StorageForm { collation: form(element).collation, ..unknown },
-        _ => StorageForm { alignment: 'd', ..unknown },
+        ty if let Some(form) = STORAGE_INFO_BY_TYPE.get(&ty.oid()) => *form,
+        ty if ty.labels().is_some() => TypeStorageInfo { length: 4, by_value: true, storage: 'p', ..unknown },
+        Type::Array(element) => TypeStorageInfo { collation: type_storage_info(element).collation, ..unknown },
+        _ => TypeStorageInfo { alignment: 'd', ..unknown },
     }
 }
 
 /// OIDs and names of the collations.
 pub fn collations() -> impl Iterator<Item = (u32, &'static str)> {
-    let name = column("pg_collation", "collname");
+    let name = column_position("pg_collation", "collname");
     fixed_rows("pg_collation")
         .iter()
         .map(move |row| (oid_at(row, 0), row.get(name).and_then(Value::as_str).unwrap_or("")))
 }
 
 /// OID of the type `anyarray`.
-const ANY_ARRAY: u32 = 2_277;
+const ANY_ARRAY_OID: u32 = 2_277;
 /// OID of the type `anyenum`.
-const ANY_ENUM: u32 = 3_500;
+const ANY_ENUM_OID: u32 = 3_500;
 /// OID of the type `anyrange`.
-const ANY_RANGE: u32 = 3_831;
+const ANY_RANGE_OID: u32 = 3_831;
 /// OID of the type `anymultirange`.
-const ANY_MULTIRANGE: u32 = 4_537;
+const ANY_MULTIRANGE_OID: u32 = 4_537;
 
 /// The type whose operators serve values of a type.
-fn operand(ty: &Type) -> u32 {
+fn operand_type_oid(ty: &Type) -> u32 {
     match ty.base() {
-        Type::Array(_) | Type::Int2vector => ANY_ARRAY,
+        Type::Array(_) | Type::Int2vector => ANY_ARRAY_OID,
         Type::Row(_) => Type::Record.oid(),
-        ty if ty.labels().is_some() => ANY_ENUM,
-        ty if ty.is_range() => ANY_RANGE,
-        ty if ty.is_multirange() => ANY_MULTIRANGE,
+        ty if ty.labels().is_some() => ANY_ENUM_OID,
+        ty if ty.is_range() => ANY_RANGE_OID,
+        ty if ty.is_multirange() => ANY_MULTIRANGE_OID,
         ty if *ty == CIDR.ty() => INET.ty().oid(),
         Type::Varchar(_) => Type::Text.oid(),
         ty if ty.is_citext() => Type::Text.oid(),
@@ -262,8 +265,8 @@ fn operand(ty: &Type) -> u32 {
 
 /// The default operator class by which indexes order values of a type; 0 if there is none.
 pub fn btree_class(ty: &Type) -> u32 {
-    let wanted = operand(ty);
-    let [input, default] = ["opcintype", "opcdefault"].map(|name| column("pg_opclass", name));
+    let wanted = operand_type_oid(ty);
+    let [input, default] = ["opcintype", "opcdefault"].map(|name| column_position("pg_opclass", name));
     let fits = |row: &&Vec<Value>| oid_at(row, input) == wanted && row.get(default).is_some_and(Value::is_true);
     fixed_rows("pg_opclass").iter().find(fits).map_or(0, |row| oid_at(row, 0))
 }

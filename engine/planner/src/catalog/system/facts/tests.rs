@@ -19,7 +19,7 @@ struct Source {
 }
 
 impl Source {
-    fn of(facts: &Facts, rows: impl Iterator<Item = Vec<String>>) -> Source {
+    fn of(facts: &FixedCatalog, rows: impl Iterator<Item = Vec<String>>) -> Source {
         let table = by_name(PG_CATALOG_ID, facts.table).unwrap();
         Source { table: facts.table, columns: table.columns.clone(), rows: rows.collect(), kept: BTreeSet::new() }
     }
@@ -54,8 +54,8 @@ fn argument(oid: u32) -> Option<String> {
     const ANY: [u32; 6] = [2276, 2283, 2776, 5077, 3500, 5079];
     Some(match oid {
         2277 | 5078 => "NULL::int4[]".to_owned(),
-        ANY_RANGE | 5080 => "NULL::int4range".to_owned(),
-        ANY_MULTIRANGE | 4538 => "NULL::int4multirange".to_owned(),
+        ANY_RANGE_OID | 5080 => "NULL::int4range".to_owned(),
+        ANY_MULTIRANGE_OID | 4538 => "NULL::int4multirange".to_owned(),
         2249 => "ROW(1)".to_owned(),
         oid if ANY.contains(&oid) => "NULL::int4".to_owned(),
         oid => format!("NULL::{}", Type::from_oid(oid, -1)?),
@@ -78,7 +78,7 @@ fn gives(sql: &str, result: u32) -> bool {
 
 /// Whether SQL can call the function with these very types.
 fn is_callable(source: &Source, row: usize) -> bool {
-    if !quorate_function::refused_signatures(source.get(row, "proname")).is_empty() {
+    if !quorate_function::unsupported_signatures(source.get(row, "proname")).is_empty() {
         return false;
     }
     let types = source.get(row, "proargtypes").split_ascii_whitespace().map(|oid| oid.parse().unwrap());
@@ -121,7 +121,7 @@ fn is_cast(source: &Source, row: usize) -> bool {
 fn choose(all: &mut BTreeMap<&str, Source>) {
     let known = |oid: u32| Type::from_oid(oid, -1).is_some();
     let indexed = |oid: u32| {
-        [ANY_ARRAY, ANY_ENUM, ANY_RANGE, ANY_MULTIRANGE].contains(&oid)
+        [ANY_ARRAY_OID, ANY_ENUM_OID, ANY_RANGE_OID, ANY_MULTIRANGE_OID].contains(&oid)
             || Type::from_oid(oid, -1).is_some_and(|ty| ty.is_orderable())
     };
     let mut keep = |table: &str, test: &dyn Fn(&Source, usize) -> bool| all.get_mut(table).unwrap().keep(test);
@@ -212,7 +212,7 @@ fn written(source: &Source) -> String {
 }
 
 /// Asks a server for a catalog.
-fn ask(server: &str, facts: &Facts) -> Source {
+fn ask(server: &str, facts: &FixedCatalog) -> Source {
     let table = by_name(PG_CATALOG_ID, facts.table).unwrap();
     let column = |(name, ty): &(&str, Type)| match (*name, ty) {
         ("prosqlbody" | "proacl" | "typacl" | "lanacl" | "typdefaultbin" | "collversion", _) => "NULL".to_owned(),
@@ -237,13 +237,13 @@ fn ask(server: &str, facts: &Facts) -> Source {
 fn the_facts_are_what_there_is() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/catalog/system/facts");
     if let Ok(server) = std::env::var("UPDATE_FACTS") {
-        let mut all = FACTS.iter().map(|facts| (facts.table, ask(&server, facts))).collect();
+        let mut all = FIXED_CATALOGS.iter().map(|facts| (facts.table, ask(&server, facts))).collect();
         choose(&mut all);
         all.values().for_each(|it| std::fs::write(folder.join(format!("{}.txt", it.table)), written(it)).unwrap());
         return;
     }
-    let sources = FACTS.iter().map(|facts| {
-        let rows = texts(facts.text).map(|row| row.into_iter().map(str::to_owned).collect());
+    let sources = FIXED_CATALOGS.iter().map(|facts| {
+        let rows = split_row_texts(facts.text).map(|row| row.into_iter().map(str::to_owned).collect());
         (facts.table, Source::of(facts, rows))
     });
     let mut all: BTreeMap<&str, Source> = sources.collect();
@@ -255,7 +255,9 @@ fn the_facts_are_what_there_is() {
             assert!(value(text, ty, &TypeContext::default()).is_some(), "{}.{name}: {text}", source.table);
         }
     }
-    for ty in Type::SCALARS.into_iter().chain(quorate_types::named::base::ALL.iter().map(|base| base.ty())) {
+    for ty in
+        Type::SCALARS.into_iter().chain(quorate_types::named::base::BUILTIN_BASE_TYPES.iter().map(|base| base.ty()))
+    {
         assert!(fixed_row("pg_type", ty.oid()).is_some(), "{ty} has no facts; write them anew");
     }
 }

@@ -22,13 +22,13 @@ use crate::{CastKind, Type, Value, datetime, interrupt};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-const EMPTY: i16 = 0;
-const LOWEST: i16 = 1;
-const AT: i16 = 2;
-const HIGHEST: i16 = 3;
-const MULTIRANGE: Value = Value::Bool(true);
+const EMPTY_RANGE_TAG: i16 = 0;
+const LOWEST_EDGE_TAG: i16 = 1;
+const FINITE_EDGE_TAG: i16 = 2;
+const HIGHEST_EDGE_TAG: i16 = 3;
+const MULTIRANGE_MARKER: Value = Value::Bool(true);
 /// `pg_type.typcategory`
-const CATEGORY: char = 'R';
+const TYPCATEGORY: char = 'R';
 
 /// The range and the multirange over a type.
 #[derive(Debug)]
@@ -42,13 +42,13 @@ macro_rules! range_type {
     ($kind:ident, $element:expr, $needs_session:literal, $range:tt, $multirange:tt) => {
         pub static $kind: RangeType = RangeType {
             element: $element,
-            range: range_type!(@ $kind, $needs_session, $range, parse_range, receive_range, &[BaseCast {
+            range: range_type!(@ $kind, $needs_session, $range, parse_range, decode_binary_range, &[BaseCast {
                 from: $range.1,
                 to: $multirange.1,
                 kind: CastKind::Explicit,
                 convert: Some(|value, _, _| multirange(ranges(value))),
             }]),
-    multirange: range_type!(@ $kind, $needs_session, $multirange, parse_multirange, receive_multirange, &[]),
+    multirange: range_type!(@ $kind, $needs_session, $multirange, parse_multirange, decode_binary_multirange, &[]),
         };
     };
     (@ $kind:ident, $needs_session:literal, $head:tt, $parse:ident, $receive:ident, $casts:expr) => {
@@ -57,7 +57,7 @@ macro_rules! range_type {
             array_oid: $head.2,
             name: $head.0,
             spelling: ($head.0, ""),
-            category: CATEGORY,
+            category: TYPCATEGORY,
             is_preferred: false,
             length: -1,
             needs_session: $needs_session,
@@ -91,7 +91,7 @@ impl RangeType {
 impl Type {
     /// The declaration of a range or multirange, or of a domain over one.
     pub fn range_type(&self) -> Option<&'static RangeType> {
-        let base = self.base().base_type().filter(|base| base.category == CATEGORY)?;
+        let base = self.base().base_type().filter(|base| base.category == TYPCATEGORY)?;
         RANGE_TYPES.into_iter().find(|kind| kind.range == *base || kind.multirange == *base)
     }
 
@@ -132,9 +132,9 @@ impl<'a> RangeEdge<'a> {
     /// The edge at the head of stored fields, and the other fields.
     fn read(fields: &'a [Value]) -> Option<(RangeEdge<'a>, &'a [Value])> {
         match fields {
-            [Value::Int2(LOWEST), rest @ ..] => Some((RangeEdge::Lowest, rest)),
-            [Value::Int2(HIGHEST), rest @ ..] => Some((RangeEdge::Highest, rest)),
-            [Value::Int2(AT), value, Value::Bool(is_after), rest @ ..] => {
+            [Value::Int2(LOWEST_EDGE_TAG), rest @ ..] => Some((RangeEdge::Lowest, rest)),
+            [Value::Int2(HIGHEST_EDGE_TAG), rest @ ..] => Some((RangeEdge::Highest, rest)),
+            [Value::Int2(FINITE_EDGE_TAG), value, Value::Bool(is_after), rest @ ..] => {
                 Some((RangeEdge::At(value, if *is_after { EdgeSide::After } else { EdgeSide::Before }), rest))
             }
             _ => None,
@@ -143,10 +143,10 @@ impl<'a> RangeEdge<'a> {
 
     fn write(self, fields: &mut Vec<Value>) {
         match self {
-            RangeEdge::Lowest => fields.push(Value::Int2(LOWEST)),
-            RangeEdge::Highest => fields.push(Value::Int2(HIGHEST)),
+            RangeEdge::Lowest => fields.push(Value::Int2(LOWEST_EDGE_TAG)),
+            RangeEdge::Highest => fields.push(Value::Int2(HIGHEST_EDGE_TAG)),
             RangeEdge::At(value, side) => {
-                fields.extend([Value::Int2(AT), value.clone(), Value::Bool(side == EdgeSide::After)])
+                fields.extend([Value::Int2(FINITE_EDGE_TAG), value.clone(), Value::Bool(side == EdgeSide::After)])
             }
         }
     }
@@ -219,8 +219,8 @@ impl<'a> Range<'a> {
 }
 
 /// The stored form of a range, or of the empty one.
-pub fn stored(range: Option<Range<'_>>) -> Value {
-    range.map_or_else(|| Value::Record([Value::Int2(EMPTY)].into()), Range::value)
+pub fn to_stored_value(range: Option<Range<'_>>) -> Value {
+    range.map_or_else(|| Value::Record([Value::Int2(EMPTY_RANGE_TAG)].into()), Range::value)
 }
 
 /// The range between two bounds, each with whether it is included. NULL is no bound.
@@ -236,27 +236,27 @@ pub fn from_bounds(lower: (&Value, bool), upper: (&Value, bool)) -> Result<Value
     let lower = if lower.0.is_null() { RangeEdge::Lowest } else { RangeEdge::At(lower.0, side(!lower.1)) };
     let upper = if upper.0.is_null() { RangeEdge::Highest } else { RangeEdge::At(upper.0, side(upper.1)) };
     if lower >= upper {
-        return Ok(stored(None));
+        return Ok(to_stored_value(None));
     }
     let (first, end) = (lower.successor()?, upper.successor()?);
     let lower = first.as_ref().map_or(lower, |value| RangeEdge::At(value, EdgeSide::Before));
     let upper = end.as_ref().map_or(upper, |value| RangeEdge::At(value, EdgeSide::Before));
-    Ok(stored(Range::between(lower, upper)))
+    Ok(to_stored_value(Range::between(lower, upper)))
 }
 
 /// The stored ranges of a multirange; `None` for any other value.
-pub fn members(value: &Value) -> Option<&[Value]> {
+pub fn multirange_members(value: &Value) -> Option<&[Value]> {
     let Value::Record(fields) = value else { return None };
     if let [Value::Bool(_), members @ ..] = &fields[..] { Some(members) } else { None }
 }
 
 /// The ranges of a multirange in ascending order, or a range itself unless it is empty.
 pub fn ranges(value: &Value) -> impl DoubleEndedIterator<Item = Range<'_>> {
-    members(value).unwrap_or(std::slice::from_ref(value)).iter().filter_map(Range::of)
+    multirange_members(value).unwrap_or(std::slice::from_ref(value)).iter().filter_map(Range::of)
 }
 
 /// The smallest range that contains a range or multirange; `None` if that is empty.
-pub fn hull(value: &Value) -> Option<Range<'_>> {
+pub fn bounding_range(value: &Value) -> Option<Range<'_>> {
     let mut all = ranges(value);
     let first = all.next()?;
     Some(Range { upper: all.next_back().unwrap_or(first).upper, ..first })
@@ -277,7 +277,7 @@ pub fn multirange<'a>(ranges: impl IntoIterator<Item = Range<'a>>) -> Result<Val
     }
     let mut ascending = given.into_iter().chain(std::iter::from_fn(|| Some(unsorted.pop()?.0))).peekable();
     let mut fields = ListBuilder::default();
-    fields.push(MULTIRANGE)?;
+    fields.push(MULTIRANGE_MARKER)?;
     while let Some(mut merged) = ascending.next() {
         while let Some(next) = ascending.next_if(|next| merged.touches(*next)) {
             interrupt::spend(1)?;
@@ -290,13 +290,13 @@ pub fn multirange<'a>(ranges: impl IntoIterator<Item = Range<'a>>) -> Result<Val
 
 /// The type of the stored field that follows `fields` in a range, or in a multirange of type `ty`. Keys do not describe
 /// their fields.
-pub(crate) fn next_field(ty: &Type, fields: &[Value]) -> Option<Type> {
+pub(crate) fn next_field_type(ty: &Type, fields: &[Value]) -> Option<Type> {
     let kind = ty.range_type()?;
     Some(match fields {
         [] if ty.is_multirange() => Type::Bool,
         _ if ty.is_multirange() => kind.range.ty(),
-        [.., Value::Int2(AT)] => kind.element.clone(),
-        [.., Value::Int2(AT), _] => Type::Bool,
+        [.., Value::Int2(FINITE_EDGE_TAG)] => kind.element.clone(),
+        [.., Value::Int2(FINITE_EDGE_TAG), _] => Type::Bool,
         _ => Type::Int2,
     })
 }
