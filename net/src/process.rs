@@ -49,11 +49,11 @@ struct DriftingClock {
 }
 
 impl DriftingClock {
-    fn to_process_time(&self, time: Instant) -> Instant {
+    fn process_time_at(&self, time: Instant) -> Instant {
         self.shows + time.saturating_duration_since(self.since).mul_f64(self.rate)
     }
 
-    fn to_simulation_time(&self, shown: Instant) -> Instant {
+    fn simulation_time_at(&self, shown: Instant) -> Instant {
         self.since + shown.saturating_duration_since(self.shows).div_f64(self.rate)
     }
 }
@@ -107,12 +107,12 @@ impl SimulatedProcess {
     pub fn set_clock_rate(&self, rate: f64) {
         let now = Instant::now();
         let clock = &mut self.state.lock().clock;
-        *clock = DriftingClock { since: now, shows: clock.to_process_time(now), rate };
+        *clock = DriftingClock { since: now, shows: clock.process_time_at(now), rate };
     }
 
     pub(crate) fn now(&self) -> Instant {
         let clock = self.state.lock().clock;
-        clock.to_process_time(Instant::now())
+        clock.process_time_at(Instant::now())
     }
 
     /// The simulation's time that `duration` on the process's clock takes.
@@ -123,7 +123,7 @@ impl SimulatedProcess {
 
     /// The simulation's time at which the process's clock shows `deadline`.
     pub(crate) fn real_deadline(&self, deadline: Instant) -> Instant {
-        self.state.lock().clock.to_simulation_time(deadline)
+        self.state.lock().clock.simulation_time_at(deadline)
     }
 
     pub(crate) fn spawn<T: Send + 'static>(&self, future: BoxFuture<'static, T>) -> JoinHandle<T> {

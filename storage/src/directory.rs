@@ -30,7 +30,7 @@
 //! Invariant: nothing is written into a directory that is locked, foreign, newer or damaged.
 
 use crate::engine::{EngineSettings, LsmEngine, copy};
-use crate::kept::SavedFiles;
+use crate::saved_files::SavedFiles;
 use crate::scratch::ScratchDirectory;
 use crate::{Engine, Error, NodeId};
 use std::fs::{self, File, OpenOptions, TryLockError};

@@ -21,7 +21,7 @@
 
 pub mod admission;
 pub mod api;
-mod bulletin;
+mod broadcast;
 mod columns;
 pub mod commit;
 pub mod coordinator;
@@ -52,7 +52,7 @@ mod usage;
 use quorate_derive::boxed;
 
 pub use api::{LockExtent, LockMode, LockRetention, LockWait};
-pub use bulletin::BroadcastListener;
+pub use broadcast::BroadcastListener;
 pub use columns::{
     CARRIED_COLUMN_BIT, DEFINITION_PSEUDO_COLUMN, ImpliedLock, LOCKED_USE_MARKER, ReadSpan, UsedColumns,
     WRITTEN_USE_MARKER, needs_column,

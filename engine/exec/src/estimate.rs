@@ -1,7 +1,7 @@
 //! Lets the optimizer evaluate expressions with the executor's evaluator, for its estimates.
 
 use crate::eval::Env;
-use crate::eval::kept::ExecutionCache;
+use crate::eval::execution_cache::ExecutionCache;
 use quorate_planner::plan::Expr;
 use quorate_planner::statistics::{ConstantEvaluator, EstimateInputs};
 use quorate_types::Value;

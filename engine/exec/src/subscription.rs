@@ -245,7 +245,7 @@ impl SubscriptionActivity {
     }
 
     /// The report as it is shown at a time: one that is too old says nothing but that.
-    fn as_shown_at(self, now: u64) -> SubscriptionActivity {
+    fn shown_at(self, now: u64) -> SubscriptionActivity {
         if now.saturating_sub(self.time) < STALE_AFTER_MICROS {
             return self;
         }
@@ -302,7 +302,7 @@ impl SubscriptionStatus {
         let mut reports: BTreeMap<u64, SubscriptionActivity> =
             reports.into_iter().map(|report| (report.job, report)).collect();
         let status = |subscription: Subscription| SubscriptionStatus {
-            activity: subscription.job.and_then(|job| reports.remove(&job)).map(|report| report.as_shown_at(now)),
+            activity: subscription.job.and_then(|job| reports.remove(&job)).map(|report| report.shown_at(now)),
             subscription,
         };
         Ok(subscriptions.into_iter().map(status).collect())

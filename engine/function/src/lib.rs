@@ -56,7 +56,7 @@ mod volatility;
 
 pub use builtin::{Builtin, BuiltinBody, Function};
 pub use call::Call;
-pub use postgres::refused::{unsupported_function_error, unsupported_signatures};
+pub use postgres::unsupported::{unsupported_function_error, unsupported_signatures};
 pub use postgres::{is_in_postgres, is_sql_json};
 pub use signature::{Param, Signature, names, signatures};
 pub use time::{is_finite, time_of_day};

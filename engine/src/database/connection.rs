@@ -7,7 +7,7 @@
 //! Invariant: the caller's conversions of parameters and rows run outside of the lock, so they may make calls of their own.
 
 mod copy;
-mod known;
+mod statement_cache;
 
 use super::named::NumberedSql;
 use super::nested::NestedCallDetector;
@@ -23,7 +23,7 @@ use crate::session::{
 use crate::sql::types::{Type, TypeContext, Value};
 use async_trait::async_trait;
 use futures::future::{Either, ready};
-use known::{CachedStatement, StatementCache, type_hint};
+use statement_cache::{CachedStatement, StatementCache, type_hint};
 use std::pin::Pin;
 use std::sync::Arc;
 use tokio::sync::{Mutex, MutexGuard};

@@ -2,8 +2,8 @@
 //!
 //! The messages that every statement needs are encoded here; the rest by the `pgwire` crate.
 
+use super::disconnect::{ConnectionResult, Disconnect};
 use super::encoding::Encoding;
-use super::ending::{ConnectionResult, Disconnect};
 use super::frontend::{WireFormat, WireFormats};
 use super::output::MessageWriter;
 use super::portal::{EncodedDescription, ProtocolStatement};

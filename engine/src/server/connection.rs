@@ -12,8 +12,8 @@
 //! Invariant: output is written before the connection waits for input that the client sends only after reading it.
 
 use super::backend::{EmptyMessage, ErrorSeverity};
+use super::disconnect::{ConnectionResult, Disconnect};
 use super::encoding::{Encoding, transcode_to_utf8};
-use super::ending::{ConnectionResult, Disconnect};
 use super::extended::ExtendedResult;
 use super::frontend::{self, ExecuteMessage, protocol_violation_error};
 use super::input::{Frame, MESSAGE_HEADER_BYTES, MessageReader};

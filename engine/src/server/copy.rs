@@ -1,7 +1,7 @@
 //! COPY FROM STDIN: the client sends data until it says that they are complete, or gives up.
 
 use super::connection::{ClientConnection, ClientEvent, unknown_message_error};
-use super::ending::{ConnectionResult, Disconnect};
+use super::disconnect::{ConnectionResult, Disconnect};
 use super::frontend::{self, protocol_violation_error};
 use super::input::Frame;
 use super::simple::{MessageSink, StatementEffects};

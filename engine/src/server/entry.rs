@@ -12,7 +12,7 @@
 use super::certificate::{LoadedCertificate, ServerCertificates};
 use super::connection::{ClientConnection, send_fatal_error};
 use super::descriptors::FdClientAllowance;
-use super::ending::{ConnectionResult, Disconnect};
+use super::disconnect::{ConnectionResult, Disconnect};
 use super::input::MessageReader;
 use super::options::ServerOptions;
 use super::output::MessageWriter;

@@ -5,7 +5,7 @@
 
 use super::backend::EmptyMessage;
 use super::connection::{ClientConnection, unknown_message_error};
-use super::ending::ConnectionResult;
+use super::disconnect::ConnectionResult;
 use super::frontend::{
     self, BindMessage, DescribeTarget, ExecuteMessage, ParseMessage, WireFormat, WireFormats, protocol_violation_error,
 };

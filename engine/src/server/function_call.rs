@@ -5,7 +5,7 @@
 //! ```
 
 use super::connection::ClientConnection;
-use super::ending::ConnectionResult;
+use super::disconnect::ConnectionResult;
 use super::frontend::{self, FunctionCall, protocol_violation_error};
 use super::params;
 use crate::error::{Error, Result, SqlState};

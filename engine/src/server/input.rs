@@ -5,7 +5,7 @@
 //! ```
 //! The buffer grows as bytes arrive, never by a length that a client claims.
 
-use super::ending::{ConnectionResult, Disconnect};
+use super::disconnect::{ConnectionResult, Disconnect};
 use super::registry::RegistryEntry;
 use super::socket::SocketReader;
 use crate::error::{Error, SqlState};

@@ -5,7 +5,7 @@
 //!                           entry       from a socket to a session:
 //!                              startup.rs       SSLRequest, TLS at once, StartupMessage
 //!                              certificate.rs   what clients are shown; socket.rs: plain or TLS
-//!                              password.rs      SCRAM; attempts.rs slows down guessing; first_password.rs sets that of root
+//!                              password.rs      SCRAM; login_throttle.rs slows down guessing; first_password.rs sets that of root
 //!                              registry.rs      bounds of sessions; descriptors.rs: that of open files
 //!                           connection  one message after the other:
 //!                              Query                      simple.rs     Session::simple, a sink that writes messages
@@ -32,15 +32,14 @@
 //! Invariant: a connection that panics ends alone.
 //! Invariant: this module never runs a statement by itself; [`crate::session::Session`] does.
 
-mod attempts;
 mod backend;
 mod certificate;
 mod connection;
 mod copy;
 mod descriptors;
+mod disconnect;
 mod encode;
 mod encoding;
-mod ending;
 mod entry;
 mod extended;
 mod first_password;
@@ -48,6 +47,7 @@ mod frontend;
 mod function_call;
 mod input;
 mod listener;
+mod login_throttle;
 mod options;
 mod output;
 mod params;
@@ -59,13 +59,15 @@ mod simple;
 mod socket;
 mod startup;
 
+#[cfg(feature = "http")]
+pub(crate) use certificate::ServerCertificates;
 pub use descriptors::raise_file_limit;
 #[doc(hidden)]
 pub use entry::serve_simulated;
 pub use listener::Listener;
-pub use options::{CertificateFiles, ServerOptions};
 #[cfg(feature = "http")]
-pub(crate) use {attempts::FailedLogins, certificate::ServerCertificates};
+pub(crate) use login_throttle::FailedLogins;
+pub use options::{CertificateFiles, ServerOptions};
 
 #[cfg(test)]
 mod tests;

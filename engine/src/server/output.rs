@@ -1,7 +1,7 @@
 //! The outgoing half of a connection: one buffer, written to the socket in one call.
 
+use super::disconnect::ConnectionResult;
 use super::encoding::Encoding;
-use super::ending::ConnectionResult;
 use super::socket::SocketWriter;
 use crate::error::Error;
 use crate::session::CancelHandle;

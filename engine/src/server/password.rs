@@ -12,11 +12,11 @@
 //!
 //! Invariant: neither a password nor a proof of one is ever logged.
 
-use super::attempts::FailedLogins;
 use super::certificate::LoadedCertificate;
-use super::ending::{ConnectionResult, Disconnect};
+use super::disconnect::{ConnectionResult, Disconnect};
 use super::frontend::{parse_sasl_initial_response, protocol_violation_error};
 use super::input::{Frame, MessageReader};
+use super::login_throttle::FailedLogins;
 use super::output::MessageWriter;
 use crate::error::{Error, Result, SqlState};
 use crate::session::{Gateway, Session};

@@ -2,7 +2,7 @@
 
 use super::backend::{EmptyMessage, ErrorSeverity};
 use super::connection::ClientConnection;
-use super::ending::{ConnectionResult, Disconnect};
+use super::disconnect::{ConnectionResult, Disconnect};
 use super::frontend::{self, WireFormat, WireFormats};
 use super::output::MessageWriter;
 use super::replication::is_command;

@@ -9,7 +9,7 @@
 //! ```
 
 use super::certificate::{ALPN_PROTOCOL, LoadedCertificate, ServerCertificates};
-use super::ending::{ConnectionResult, Disconnect};
+use super::disconnect::{ConnectionResult, Disconnect};
 use super::frontend::{parse_startup_pairs, protocol_violation_error};
 use super::input::{MAX_SMALL_MESSAGE_BYTES, check_length};
 use super::socket::Socket;

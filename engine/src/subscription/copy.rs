@@ -58,7 +58,7 @@ impl SubscriptionWorker<'_> {
         source
             .copy_out(&format!(
                 "COPY (SELECT {columns} FROM {}{}) TO STDOUT",
-                from.from_clause_item(),
+                from.only_table_sql(),
                 from.row_filter_sql()
             ))
             .await?;

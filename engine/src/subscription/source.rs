@@ -70,7 +70,7 @@ pub(super) struct SourceTable {
 
 impl SourceTable {
     /// The table in a FROM clause, without the tables that inherit from it.
-    pub(super) fn from_clause_item(&self) -> String {
+    pub(super) fn only_table_sql(&self) -> String {
         format!("{}{}", if self.is_partitioned { "" } else { "ONLY " }, self.qualified_name())
     }
 
@@ -216,7 +216,7 @@ impl SourceConnection {
             Error::new(SqlState::SERIALIZATION_FAILURE, format!("{what} has changed as its first copy began"))
         };
         let locks: String =
-            tables.iter().map(|table| format!("SELECT FROM {} LIMIT 0;", table.from_clause_item())).collect();
+            tables.iter().map(|table| format!("SELECT FROM {} LIMIT 0;", table.only_table_sql())).collect();
         // Quorate has no such files, and its snapshots keep their catalog.
         let has_files = "SELECT 1 WHERE pg_catalog.to_regproc('pg_catalog.pg_relation_filenode') IS NOT NULL";
         match self.query(&(locks + has_files)).await {

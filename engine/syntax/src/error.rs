@@ -1,6 +1,6 @@
 //! Syntax errors as PostgreSQL words them, with the place and a hint for misspelt keywords.
 
-use crate::lex::place::SourceText;
+use crate::lex::position::SourceText;
 use crate::words;
 use quorate_types::error::{Error, SqlState};
 use sqlparser::parser::ParserError;

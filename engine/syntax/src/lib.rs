@@ -31,9 +31,11 @@ pub use adapter::elements::LikeClause;
 pub use adapter::extent::ExpressionTexts;
 pub use adapter::marks::{ClausePlaceholder, SampledTable};
 pub use adapter::rows::{BulkRows, RowConstant};
-pub use adapter::spellings::{ASSIGNMENT_TARGET_MARKER, MAX_ROWS_FROM_FUNCTIONS, ROWS_FROM_MARKER, WEAK_LOCK_MARKER};
 pub use adapter::table::{KeyStorageOptions, OnDeleteSetColumns};
 pub use adapter::targets::parse_indirection;
+pub use adapter::token_rewrites::{
+    ASSIGNMENT_TARGET_MARKER, MAX_ROWS_FROM_FUNCTIONS, ROWS_FROM_MARKER, WEAK_LOCK_MARKER,
+};
 pub use front::script::Script;
 pub use front::stack_allowance_for;
 pub use front::{parse, parse_expr, unbound_parameter_error};
@@ -42,15 +44,15 @@ pub use lex::fingerprint::{Fingerprint, Literal, LiteralKind, fingerprint};
 pub use lex::lexer::{Lexeme, Lexer, RareToken, Token as LexemeKind};
 pub use lex::long_names::truncate_long_names;
 pub use lex::outline::{OutlineTokenKind, TokenOutline};
-pub use lex::place::{SourceText, byte_range_of};
+pub use lex::position::{SourceText, byte_range_of};
 pub use lex::shape::statement_shape;
 pub use statement::access::{
     AccessStatement, GrantClauses, GrantTarget, GrantedItems, MembershipOptions, RoleOption, RoleSpec, SettingChange,
 };
-pub use statement::ddl::absent::{DropUnsupportedKind, UnsupportedDropTarget};
 pub use statement::ddl::aggregate::{AggregateOptions, CreateAggregate};
 pub use statement::ddl::collation::CollationStatement;
 pub use statement::ddl::definition::{CommentTarget, DdlStatement, ObjectChange, TableAction};
+pub use statement::ddl::drop_unsupported::{DropUnsupportedKind, UnsupportedDropTarget};
 pub use statement::ddl::extension::ExtensionStatement;
 pub use statement::ddl::partition::{BoundSpec, CreatePartitioned, PartitionStatement, PartitionStrategy};
 pub use statement::ddl::policy::{PolicyAction, PolicyClauses, PolicyCommand, PolicyStatement};

@@ -37,7 +37,7 @@ pub mod jsonpath;
 pub mod like;
 pub mod meter;
 pub mod named;
-pub mod newer;
+pub mod newer_values;
 pub mod numeric;
 pub mod oid;
 mod record;

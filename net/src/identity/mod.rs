@@ -15,9 +15,9 @@
 //! Invariant: the authority signs the key of a request and nothing else of it; names and validity are the authority's own.
 
 mod authority;
+mod ignore_expiry;
 mod server;
 mod tls;
-mod undated;
 
 use std::fmt;
 use std::fs::{self, File, OpenOptions};

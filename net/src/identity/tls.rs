@@ -10,7 +10,7 @@
 //! The server learns the protocol (ALPN) and the client's certificate at once. Right after the handshake it checks that
 //! every protocol but those for joining came with a certificate.
 //!
-//! Nodes check each other's certificates as of their first day (`undated`). A certificate may expire while its cluster
+//! Nodes check each other's certificates as of their first day (`ignore_expiry`). A certificate may expire while its cluster
 //! is off, and renewing it needs the catalog, which needs connections. The roster decides which nodes are members, not
 //! a date.
 
@@ -24,7 +24,7 @@ use rustls::server::{NoServerSessionStorage, ParsedCertificate, WebPkiClientVeri
 use rustls::version::TLS13;
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, ServerConfig, SignatureScheme};
 
-use super::undated::{ExpiryIgnoringVerifier, not_before};
+use super::ignore_expiry::{ExpiryIgnoringVerifier, not_before};
 use super::{Identity, IdentityError, public_key_pin_of};
 
 impl Identity {

@@ -15,14 +15,14 @@
 //! |---|---|
 //! | `file.rs` | the file of secrets |
 //! | `exchange.rs` | both sides of one call |
-//! | `lobby.rs` | the socket of a node that has no certificate yet |
+//! | `listener.rs` | the socket of a node that has no certificate yet |
 //!
 //! Invariant: a secret is never sent, and no key that outlasts a connection is derived from it.
 //! Invariant: a request is neither sent nor read before the other side has proved a secret.
 
 mod exchange;
 mod file;
-mod lobby;
+mod listener;
 
 use std::time::Duration;
 
@@ -31,7 +31,7 @@ use bytes::Bytes;
 
 pub use exchange::{SharedSecretAcceptor, SharedSecretCaller};
 pub use file::{SecretError, SecretFile};
-pub use lobby::SharedSecretListener;
+pub use listener::SharedSecretListener;
 
 /// The protocol name of these calls in TLS.
 pub const SECRET_PROTOCOL: &[u8] = b"quorate-secret/1";

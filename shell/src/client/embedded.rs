@@ -73,7 +73,7 @@ impl EmbeddedConnection {
         Ok(Box::new(embedded.map_err(|error| SqlError::from_session_error(&error))?))
     }
 
-    fn to_expected_input(
+    fn take_statement_result(
         &mut self,
         result: Result<Option<CopyIn>, Error>,
         failed: Option<io::Error>,
@@ -97,7 +97,7 @@ impl Connection for EmbeddedConnection {
         let mut sink = TextResultSink::new(out);
         let result = self.session.simple(sql, &mut sink).await;
         let failed = sink.failed;
-        let flow = self.to_expected_input(result, failed)?;
+        let flow = self.take_statement_result(result, failed)?;
         while let Some(next) = self.session.notification().map_err(|error| SqlError::from_session_error(&error))? {
             let notice = Notice::from_notification(next.process_id, &next.channel, &next.payload);
             out.notice(notice).map_err(|error| SqlError::output_error(&error))?;
@@ -120,7 +120,7 @@ impl Connection for EmbeddedConnection {
         let mut sink = TextResultSink::new(out);
         let result = self.session.copy_done(copy, &mut sink).await;
         let failed = sink.failed;
-        self.to_expected_input(result, failed)
+        self.take_statement_result(result, failed)
     }
 
     async fn copy_fail(&mut self, reason: &str) -> Result<(), SqlError> {

@@ -11,7 +11,7 @@
 //! | `schema` | the definitions of tables, indexes and views |
 //! | `value` | the values of rows |
 //! | `types` | the type of a column, by its declaration and its values |
-//! | `spelling` | the format in which a column's dates or truth values are written |
+//! | `text_format` | the format in which a column's dates or truth values are written |
 //! | `shadow` | virtual tables, and the tables of their indexes |
 //! | `dump` | the first pass: all definitions, and where the rows are |
 //! | `translate` | SQLite's expressions and queries in PostgreSQL's dialect |
@@ -26,7 +26,7 @@ mod lex;
 mod load;
 mod schema;
 mod shadow;
-mod spelling;
+mod text_format;
 mod translate;
 mod types;
 mod value;

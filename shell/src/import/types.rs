@@ -1,7 +1,7 @@
 //! The type of a column. SQLite stores any value in any column, so the declaration only proposes a type: the column
 //! gets it if all of its values fit, and otherwise the narrowest type that loses none of them.
 
-use super::spelling::ValueTextFormat;
+use super::text_format::ValueTextFormat;
 use super::value::Value;
 use std::io::Write as _;
 

@@ -7,6 +7,8 @@
 //! ````
 //! The only change to the commands is that nodes take free ports. `mask.rs` says what may differ in the output.
 
+#![allow(clippy::disallowed_methods, reason = "real processes live by the real clock")]
+
 mod mask;
 
 use crate::support::kill_command;

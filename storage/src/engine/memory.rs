@@ -11,7 +11,7 @@
 //! Invariant: without crash tracking, memory is bounded by the live data and the open views.
 
 use super::dead_spans::{DeadSpanEditor, DeadSpanHost, DeadSpanSkipper, DeadSpans, RawEntries};
-use super::rot::InjectedDamage;
+use super::injected_damage::InjectedDamage;
 use super::{Engine, EngineView, Op, Pair, Pairs, TableDamage, discard_by_keys};
 use crate::{Error, Keyspace, Span};
 use bytes::Bytes;

@@ -13,7 +13,7 @@
 //!
 //! `copy.rs` copies one engine into another, for directories of format 1. `sample.rs` estimates the size of a span.
 //! `lookup.rs` reads many ascending keys. `cursor.rs` has cursors for long scans and for many ascending spans.
-//! `damage.rs` describes damaged tables, and `rot.rs` simulates them for the engine in memory.
+//! `damage.rs` describes damaged tables, and `injected_damage.rs` simulates them for the engine in memory.
 //! `dead_spans/` lets scans seek over deleted keys.
 //!
 //! Readers see the newest batches; a scan sees the state of the moment when it began. Reads never block on writes.
@@ -29,10 +29,10 @@ mod cursor;
 mod damage;
 mod dead_spans;
 mod format1;
+mod injected_damage;
 mod lookup;
 mod lsm;
 mod memory;
-mod rot;
 mod row_cache;
 mod sample;
 #[cfg(test)]

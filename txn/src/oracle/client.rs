@@ -15,7 +15,7 @@
 //!
 //! Invariant: a caller's answer is produced after the caller asked: it never joins a request that is in flight.
 
-use super::machine::{IdAllocation, IdRequest};
+use super::allocator::{IdAllocation, IdRequest};
 use super::marks::{MAX_MARKS_PER_REPLY, MarkService, MarksRequest, TimeMarks};
 use super::service::OracleService;
 use crate::TxnId;

@@ -1,7 +1,7 @@
-//! Maps the IDs of past commits to times, for readers of changes. `past.rs` maps the other way.
+//! Maps the IDs of past commits to times, for readers of changes. `time_samples.rs` maps the other way.
 
 use super::OracleService;
-use super::past::{self, TimeSample};
+use super::time_samples::{self, TimeSample};
 use crate::TxnId;
 use crate::service::{RangeService, ServiceAnswer, kind};
 use bincode::{Decode, Encode};
@@ -62,7 +62,7 @@ pub(super) fn select_marks(marks: impl Iterator<Item = TimeSample>, request: &Ma
         if id <= request.after {
             chosen = vec![(time, id)];
         } else if chosen.last().is_none_or(|known| known.1 < id) {
-            let time = before.map_or(time, |before| past::latest_allocation_time(before, time));
+            let time = before.map_or(time, |before| time_samples::latest_allocation_time(before, time));
             let time = chosen.last().map_or(time, |known| time.max(known.0));
             if chosen.len() > 1 {
                 chosen.pop_if(|known| period(known.0) == period(time));

@@ -24,16 +24,16 @@
 //! Invariant: IDs strictly increase over all leaders, and no ID is given to two commits.
 //! Invariant: nothing is served before the limit of this term was applied.
 
+mod allocator;
 mod client;
 mod leadership;
-mod machine;
 mod marks;
-mod past;
 mod service;
+mod time_samples;
 
+pub use allocator::{IdAllocation, IdRequest};
 pub use client::{CommitIds, DatedReadTimestamp, OracleClient, ReadTimestampInfo};
 pub use leadership::TermWitness;
-pub use machine::{IdAllocation, IdRequest};
 pub(crate) use marks::MarkService;
 pub use marks::TimeMarks;
 pub use service::OracleService;

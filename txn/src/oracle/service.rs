@@ -12,11 +12,11 @@
 //! ```
 //! Lock order: `writing` (held over a proposal), then `state` (held for a few instructions).
 
+use super::allocator::{IdAllocation, IdAllocator, IdRequest};
 use super::client::ReadTimestampInfo;
 use super::leadership::{TermConfirmer, TermWitness};
-use super::machine::{IdAllocation, IdAllocator, IdRequest};
 use super::marks::{self, MarksRequest, TimeMarks};
-use super::past::{self, TimeSample, TimeSamples};
+use super::time_samples::{self, TimeSample, TimeSamples};
 use crate::service::{PeerAccess, RangeService, ServiceAnswer, kind};
 use crate::{DominantRequester, TxnId};
 use bytes::Bytes;
@@ -219,9 +219,10 @@ impl OracleService {
     async fn write_marks_during_burst(self, term: u64, end: u64, retention: Duration) {
         let (peers, mut next) = (&self.shared.peers, Some(end));
         while let Some(end) = next.take() {
-            peers.runtime.sleep(past::closing_mark_spacing(retention)).await;
+            peers.runtime.sleep(time_samples::closing_mark_spacing(retention)).await;
             let Some(closings) = self.with_served_term(term, |ServedTerm { past, machine, .. }| {
-                let closings = past.unwritten_closing_marks(machine.newest(), past::closing_mark_spacing(retention));
+                let closings =
+                    past.unwritten_closing_marks(machine.newest(), time_samples::closing_mark_spacing(retention));
                 let now = (!closings.is_empty()).then(|| peers.tasks.runtime().wall_clock_micros());
                 next = past.prolong_burst(end, now, retention);
                 closings
@@ -239,7 +240,7 @@ impl OracleService {
     pub async fn write_closing_marks(&self) {
         let retention = *self.shared.retention.lock();
         let due = self.shared.state.lock().as_mut().and_then(|ServedTerm { term, machine, past }| {
-            let spacing = past::closing_mark_spacing(retention?);
+            let spacing = time_samples::closing_mark_spacing(retention?);
             past.burst.take().map(|_| (*term, past.unwritten_closing_marks(machine.newest(), spacing)))
         });
         if let Some((term, closings)) = due {
@@ -442,7 +443,7 @@ impl OracleService {
             Some(next) => self.sample_of(next)?.1,
             None => oldest.map_or(newest, |(_, id)| id),
         };
-        Some(past::id_between_marks(self.sample_of(before)?, next, time))
+        Some(time_samples::id_between_marks(self.sample_of(before)?, next, time))
     }
 
     /// The deletions of the samples that are older than the retention.

@@ -1,6 +1,6 @@
 //! The state behind a participant's mutex: the tables of [`crate::lock`], and the waiting requests.
 
-use super::locks::ahead::PreallocatedCommitIds;
+use super::locks::preallocated_ids::PreallocatedCommitIds;
 use crate::api::{RecordKey, RegisterState};
 use crate::lock::{
     FormerHolderCommitIds, IntentHolder, IntentTable, LatchTable, LockOwner, LockTable, PinnedLocks, ProposedVersion,

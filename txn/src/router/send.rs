@@ -75,7 +75,7 @@ pub struct Router {
     /// Held for one lookup or change.
     pub(super) cache: RwLock<RouteCache>,
     /// The closed timestamps under which this node's replicas are read. Held for one lookup or change.
-    pub(super) closed_timestamps: Mutex<BTreeMap<RangeId, super::visit::CachedClosedTimestamp>>,
+    pub(super) closed_timestamps: Mutex<BTreeMap<RangeId, super::piggybacked_read::CachedClosedTimestamp>>,
     /// The recent use of ranges. Held for one window's turn, or a copy.
     pub(super) windows: Mutex<super::demand::DemandWindows>,
     /// The largest failure domain of each node that names one. Held for one lookup or change.

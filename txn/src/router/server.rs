@@ -2,7 +2,7 @@
 
 use super::directory::DirectoryService;
 use crate::api::{Blob, RangeRequest, Reply};
-use crate::bulletin::BroadcastReceiver;
+use crate::broadcast::BroadcastReceiver;
 use crate::deadlock::DeadlockDetector;
 use crate::inspect::{CommitCounters, NodeTxnReport, OpenTransactions};
 use crate::oracle::{MarkService, OracleService, TermWitness};

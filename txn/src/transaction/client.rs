@@ -7,7 +7,7 @@ use super::observer::{Observations, TransactionObserver};
 use super::options::{FirstOperation, Isolation, TxnOptions};
 use super::writes::memory::WriteMemoryPool;
 use crate::admission::AdmissionControl;
-use crate::bulletin::BroadcastReceiver;
+use crate::broadcast::BroadcastReceiver;
 use crate::coordinator::Coordinator;
 use crate::deadlock::{DeadlockDetector, report_lock_waits};
 use crate::error::{Error, Result};
@@ -81,7 +81,7 @@ pub(super) struct ClientShared {
     open: Arc<OpenTransactions>,
     pub(super) links: WaitingLockHolders,
     /// Held for moments only.
-    pub(super) stale: Mutex<super::reads::nearby::StaleReadState>,
+    pub(super) stale: Mutex<super::reads::follower_reads::StaleReadState>,
     /// Held for one lookup or change.
     pub(super) habits: Mutex<super::reads::gaps::GapUsageByIndex>,
     /// The number of sessions so far.

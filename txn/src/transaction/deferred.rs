@@ -218,6 +218,6 @@ impl Transaction {
         let Some(reading) = visited.reading else { return self.request_read_id().await.map(|()| None) };
         oracle.record_confirmed_read_id(DatedReadTimestamp { reading, asked });
         self.start_at(reading)?;
-        visited.reply.map(|reply| self.into_read_reply(route, reply)).transpose()
+        visited.reply.map(|reply| self.unpack_read_reply(route, reply)).transpose()
     }
 }

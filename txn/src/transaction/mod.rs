@@ -20,7 +20,7 @@
 //! ```
 //! ```text
 //!   interface   client.rs (one per node)   handle.rs (one transaction)   options.rs   observer.rs
-//!               plain.rs (steps that need no waiting, and make no future)   request.rs (one request that reads or locks)
+//!               plain_calls.rs (steps that need no waiting, and make no future)   request.rs (one request that reads or locks)
 //!   S           deferred.rs (S travels with the first request)   snapshot.rs (a given S, or a fresh one)
 //!               statement.rs (the state in which a statement began)   catalog.rs (the definitions that it relies on)
 //!   reads/      at the leaseholders or in the gateway's own replicas, and the read set
@@ -47,7 +47,7 @@ mod locks;
 mod named;
 mod observer;
 mod options;
-mod plain;
+mod plain_calls;
 mod reads;
 mod recording;
 mod request;
@@ -66,10 +66,10 @@ pub(crate) use named::{ClosedGates, PassedGates, WaitingLockHolders};
 pub use named::{GateBarrier, LockScope, LockSharing, NamedLockRequest, ObjectLockGate, SessionLocks};
 pub use observer::{ObservedRead, ObservedTransaction, TransactionEnd, TransactionObserver};
 pub use options::{CommitInfo, CommitProtocol, FirstOperation, Isolation, Page, Scan, TxnOptions, WriteMark};
+pub use reads::follower_reads::MAX_CATALOG_STALENESS;
 pub use reads::get_many::MAX_READ_BATCH_BYTES;
 pub use reads::large_values::DEFAULT_INLINE_ROW_BYTES;
 pub(crate) use reads::large_values::{count_within_budget, missing_value_bytes};
-pub use reads::nearby::MAX_CATALOG_STALENESS;
 pub use reads::recheck::SavedReads;
 pub use reads::reduce::{PushdownScan, PushdownScanStep};
 pub use reads::scan_many::ReadRequestCount;

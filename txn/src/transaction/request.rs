@@ -98,7 +98,7 @@ impl Transaction {
         }
         let sending = pin!(self.client.router().send(route, || self.request_of(route, make(), lock, speculative)));
         match self.await_reply(route, lock.is_some(), waited, sending).await?.answer {
-            SendOutcome::Reply(reply) => self.into_read_reply(route, reply).map(Some),
+            SendOutcome::Reply(reply) => self.unpack_read_reply(route, reply).map(Some),
             SendOutcome::Moved => Ok(None),
             SendOutcome::Unavailable => Err(Error::Unavailable(Some(route.descriptor.id))),
         }
@@ -169,7 +169,7 @@ impl Transaction {
         }
     }
 
-    pub(super) fn into_read_reply(&self, route: &Arc<Route>, reply: Reply) -> Result<ReadReply> {
+    pub(super) fn unpack_read_reply(&self, route: &Arc<Route>, reply: Reply) -> Result<ReadReply> {
         let routed = |grant: Option<GrantId>| grant.map(|grant| (Arc::clone(route), grant));
         match reply {
             Reply::Rows { results, newest, drawn, speculated } => {

@@ -1,7 +1,7 @@
 //! The gates of a plan. A gate is a cheap table-level lock: a statement passes one for each object that it relies on,
 //! and LOCK TABLE or a schema change can close it.
 
-use super::relied::used_objects;
+use super::dependencies::used_objects;
 use quorate_planner::plan::{Plan, PlanBody};
 use quorate_txn::{CatalogUseKind, ObjectLockGate};
 use std::collections::BTreeMap;

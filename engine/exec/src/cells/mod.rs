@@ -16,7 +16,7 @@
 //! | `batch.rs` | the cells and homes that one transaction of the worker changes |
 //! | `reshape.rs` | training; splitting, repairing and dissolving cells |
 //! | `worker.rs` | takes notes from the queue |
-//! | `due.rs` | counts notes, and starts the worker |
+//! | `scheduler.rs` | counts notes, and starts the worker |
 //! | `walk.rs` | the candidates of a search |
 //! | `verify.rs` | homes against cells, for CHECK TABLE |
 //!
@@ -30,16 +30,16 @@
 mod batch;
 mod centroids;
 mod directory;
-mod due;
 mod format;
 mod reshape;
+mod scheduler;
 #[cfg(test)]
 mod tests;
 mod verify;
 mod walk;
 mod worker;
 
-pub use due::{SessionVectorNotes, VectorIndexes};
+pub use scheduler::{SessionVectorNotes, VectorIndexes};
 pub(crate) use verify::{IndexInconsistency, VectorIndexRecord, verify};
 pub(crate) use walk::VectorSearch;
 pub(crate) use worker::drain_notes;

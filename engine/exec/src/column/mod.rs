@@ -2,8 +2,8 @@
 //!
 //! ```text
 //!   data        vector.rs (one column), texts.rs, batch.rs (some rows of all columns), stored.rs (stored pairs as columns)
-//!   kernels     kernel/ (expressions over a batch), formula.rs (a kernel, or else the row evaluator)
-//!   state       groups.rs (keys to numbers), partial.rs (counts, sums, extremes), ranking.rs (order), key_filter.rs
+//!   kernels     kernel/ (expressions over a batch), compiled_expr.rs (a kernel, or else the row evaluator)
+//!   state       groups.rs (keys to numbers), partial.rs (counts, sums, extremes), sorter.rs (order), key_filter.rs
 //!   operators   ../operator/column/
 //! ```
 //! Data, kernels and state are synchronous and know no session, so leaseholders run them too (`pushdown`).
@@ -13,23 +13,23 @@
 //! Invariant: nothing here spills. An operator that runs out of memory leaves its node to the row operator.
 
 mod batch;
-pub(crate) mod formula;
+pub(crate) mod compiled_expr;
 mod groups;
 mod kernel;
 mod key_filter;
 mod partial;
-mod ranking;
+mod sorter;
 mod stored;
 mod texts;
 pub(crate) mod vector;
 
 pub use batch::{ColumnBatch, ColumnSource, SelectedRows, all_rows};
-pub use formula::mark_slots;
+pub use compiled_expr::mark_slots;
 pub use groups::GroupTable;
 pub use kernel::{Kernel, KernelDecoder, type_of};
 pub use key_filter::KeyFilter;
 pub use partial::PartialAggregates;
-pub use ranking::{ColumnSorter, MAX_TOP_N_LIMIT, SortDirection};
+pub use sorter::{ColumnSorter, MAX_TOP_N_LIMIT, SortDirection};
 pub use stored::{KeyValueBatch, StoredColumn};
 pub use texts::TextColumn;
 pub use vector::{ColumnVector, WordColumn};

@@ -13,7 +13,7 @@
 //!   any object   name.rs, drop.rs
 //!   other kinds  object.rs, schema_elements.rs, routine.rs, user_type.rs, publication.rs, statistics_object.rs
 //!   rights       access/
-//!   history      undrop/, readmit.rs (checks old rows; RESTORE in `backup` uses it too)
+//!   history      undrop/, revalidate.rs (checks old rows; RESTORE in `backup` uses it too)
 //! ```
 //!
 //! Data of a statement outside a block are written in chunks, each in a transaction of its own; the statement's transaction
@@ -31,9 +31,9 @@ mod name;
 pub(crate) mod object;
 mod partition;
 mod publication;
-pub(crate) mod readmit;
 mod record;
 mod resolve;
+pub(crate) mod revalidate;
 mod routine;
 mod schema_elements;
 mod statistics_object;

@@ -2,7 +2,7 @@
 
 use super::backfill::build::TablePager;
 use super::definition::to_stored_form;
-use super::readmit::{CatalogComparison, CatalogOrigin};
+use super::revalidate::{CatalogComparison, CatalogOrigin};
 use super::writer::{CatalogWriter, name_taken_error};
 use crate::layout::TableLayout;
 use quorate_planner::catalog::codec::{change_parts, collect_parts};

@@ -1,6 +1,6 @@
 //! `Env`: the environment of synchronous evaluation, with parameters, outer rows and facts of the session.
 
-use super::kept::ExecutionCache;
+use super::execution_cache::ExecutionCache;
 use super::upcalls::Upcalls;
 use crate::Row;
 use crate::clock::wall_to_pg;

@@ -14,7 +14,7 @@
 //!   nested_future.rs     stack for the recursion through routines
 //!   operator_kernel.rs   binary operators
 //!   domain.rs            constraints of domains
-//!   kept.rs              cached sets and relations
+//!   execution_cache.rs              cached sets and relations
 //!   operands.rs          memory of intermediate values
 //!   authority.rs         the role that code runs as
 //!   nesting.rs           state shared with called routines
@@ -33,8 +33,8 @@ mod call;
 mod context;
 mod domain;
 mod env;
+pub(super) mod execution_cache;
 mod in_use;
-pub(super) mod kept;
 mod nested_future;
 pub(super) mod nesting;
 mod notice;

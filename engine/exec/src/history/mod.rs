@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `timeline.rs` | the tables as they were at each ID of an interval |
 //! | `stored.rs` | the changed rows of an interval as they are stored |
-//! | `rows.rs`, `steps.rs`, `json.rs` | `quorate.changes` |
+//! | `rows.rs`, `transitions.rs`, `json.rs` | `quorate.changes` |
 //! | `cursors.rs` | named cursors, `quorate.holds`, waiting for changes |
 //! | `slots.rs`, `slot_calls.rs` | replication slots; their functions and their view |
 //!
@@ -18,9 +18,9 @@ mod json;
 mod rows;
 mod slot_calls;
 pub mod slots;
-mod steps;
 mod stored;
 pub(crate) mod timeline;
+mod transitions;
 
 pub(crate) use cursors::hold_rows;
 pub(crate) use rows::ChangeRows;

@@ -9,7 +9,7 @@ use super::stored::{StoredChange, StoredChanges};
 use super::timeline::{
     CatalogTimeline, QualifiedTable, direct_table_rights, require_select_rights, tables_with_history,
 };
-use super::{begin_latest_read, history_read_error, id_of, id_value, json, require_changes_feature, steps};
+use super::{begin_latest_read, history_read_error, id_of, id_value, json, require_changes_feature, transitions};
 use crate::Row;
 use crate::clock::wall_to_pg;
 use crate::eval::{Context, SessionInfo};
@@ -158,8 +158,9 @@ impl ChangeRows {
         let before: Vec<Option<QualifiedTable>> = concerned.iter().map(|table| self.visible_table(*table)).collect();
         self.timeline.apply_next();
         self.sources.retain(|table, _| !concerned.contains(table));
-        let steps =
-            steps::order_transitions(before.into_iter().zip(concerned.iter().map(|table| self.visible_table(*table))));
+        let steps = transitions::order_transitions(
+            before.into_iter().zip(concerned.iter().map(|table| self.visible_table(*table))),
+        );
         for (before, after) in steps {
             let Some(placed) = after.as_ref().or(before.as_ref()) else { continue };
             let (now, source) = (&placed.table, ChangeSourceTable::of(placed.clone(), &self.withdrawn));
@@ -176,7 +177,7 @@ impl ChangeRows {
                     if old.as_ref() != Some(&new) {
                         add("alter", old, Some(json::add_fill_values(new, &before.table, &source.layout, types)?));
                     }
-                    if !steps::is_rewritten(&before.table, now) {
+                    if !transitions::is_rewritten(&before.table, now) {
                         continue;
                     }
                     if now.provenance.vacated != Some(before.table.primary.id) {

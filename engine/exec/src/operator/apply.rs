@@ -4,7 +4,7 @@ use super::collect::{eval_any_all, rows_needed, value_of_rows};
 use super::memoize::MemoizedSide;
 use super::{BatchSize, Operator, subquery_value};
 use crate::Row;
-use crate::eval::kept::InSet;
+use crate::eval::execution_cache::InSet;
 use crate::eval::{Context, truth_to_value};
 use crate::memory::{HASH_ROW_OVERHEAD, LIST_ROW_OVERHEAD, MemoryCharge};
 use crate::program::{ProgramNode, ProgramOp};

@@ -4,7 +4,7 @@
 use super::{BATCH_ROWS, Operator, non_empty_batch};
 use crate::Row;
 use crate::eval::Context;
-use crate::eval::kept::{EvalStrategy, RowsByKey};
+use crate::eval::execution_cache::{EvalStrategy, RowsByKey};
 use crate::memory::{HASH_ROW_OVERHEAD, LIST_ROW_OVERHEAD};
 use crate::program::{ProgramNode, ProgramOp};
 use quorate_planner::plan::Expr;

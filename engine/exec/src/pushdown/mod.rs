@@ -9,7 +9,7 @@
 //!   gateway       merges the groups of the pieces in key order
 //! ```
 //! A column scan (`operator/column/scan.rs`) gets batches: the needed columns, groups, or the first rows in an order. A
-//! row scan (`operator/scan/reduced.rs`) gets the pairs that pass its filter, or groups as rows, which nodes of the
+//! row scan (`operator/scan/pushdown.rs`) gets the pairs that pass its filter, or groups as rows, which nodes of the
 //! previous release support too.
 //!
 //! Invariant: a statement has the same rows, in the same order, whether its scan is reduced or not. On an error the

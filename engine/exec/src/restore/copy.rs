@@ -6,7 +6,7 @@ use super::object_ids::ObjectIdMapping;
 use super::select::{RestoredObjects, definition_mismatch_error};
 use super::{CatalogRestore, sequences, withdrawn};
 use crate::catalog::store;
-use crate::ddl::readmit::CatalogComparison;
+use crate::ddl::revalidate::CatalogComparison;
 use crate::ddl::user_type::{refreshed_descriptor, refreshed_table};
 use crate::history::catalog_with_dropped_objects;
 use crate::notice::Notice;

@@ -4,7 +4,7 @@
 use super::CatalogRestore;
 use super::select::RestoredObjects;
 use crate::catalog::store;
-use crate::ddl::readmit::CatalogComparison;
+use crate::ddl::revalidate::CatalogComparison;
 use quorate_planner::catalog::{Descriptor, IndexId, Sequence, SharedDescriptor, Table, TableId};
 use quorate_txn::Client;
 use quorate_types::error::{Error, Result, SqlState};

@@ -6,7 +6,7 @@ use super::{CatalogRestore, RowSource, StorageAndIndexId};
 use crate::catalog::store;
 use crate::ddl::backfill::build::{self, TablePager};
 use crate::ddl::backfill::bulk::{BulkWriter, ChunkCommitter, chunk_bytes};
-use crate::ddl::readmit::{PendingConstraints, add_recovery_hint};
+use crate::ddl::revalidate::{PendingConstraints, add_recovery_hint};
 use crate::ddl::writer::CatalogWriter;
 use crate::dml::envelope_if_too_wide;
 use crate::eval::{Context, as_table_owner};

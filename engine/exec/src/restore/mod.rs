@@ -31,7 +31,7 @@ pub use template::copy_database;
 use crate::backup::image::CatalogImage;
 use crate::catalog::store;
 use crate::cells::VectorIndexLayout;
-use crate::ddl::readmit::PendingConstraints;
+use crate::ddl::revalidate::PendingConstraints;
 use crate::ddl::writer::CatalogWriter;
 use crate::ddl::{CatalogChange, object, user_type};
 use crate::eval::Context;

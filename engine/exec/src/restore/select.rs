@@ -5,7 +5,7 @@
 //! cluster.
 
 use crate::backup::image::CatalogImage;
-use crate::ddl::readmit::{CatalogComparison, CatalogOrigin};
+use crate::ddl::revalidate::{CatalogComparison, CatalogOrigin};
 use crate::ddl::writer::name_taken_error;
 use quorate_planner::catalog::{
     CatalogView, DatabaseId, DependencyKind, Descriptor, FIRST_USER_OID, NameKind, ObjectAddress, ObjectPart,

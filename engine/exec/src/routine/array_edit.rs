@@ -9,7 +9,7 @@
 //! Invariant: the result is that of the expression. The operands are evaluated once; unless they plainly fit the array, the
 //! expression is computed from them in the general way, which also raises the errors.
 
-use super::machine::Interpreter;
+use super::interpreter::Interpreter;
 use super::statement::BodyStatement;
 use super::variables::{ValueGrowth, field_at_path};
 use crate::eval::field_of;

@@ -1,7 +1,7 @@
 //! Converts values for assignment to variables and results. As in PL/pgSQL, a value that has no assignment cast is
 //! converted through its text.
 
-use super::machine::Interpreter;
+use super::interpreter::Interpreter;
 use crate::Row;
 use crate::memory::LIST_ROW_OVERHEAD;
 use quorate_planner::catalog::routine::{Language, TRIGGER_OID};

@@ -5,7 +5,7 @@
 //! conflict.
 
 use super::instance::RoutineInstance;
-use super::machine::{CallFrame, Interpreter};
+use super::interpreter::{CallFrame, Interpreter};
 use crate::state::session::SessionState;
 use quorate_types::Value;
 use quorate_types::error::{Error, Result, SqlState};

@@ -1,7 +1,7 @@
 //! The cursors of PL/pgSQL. They belong to the transaction, so one routine may open what another, or the client, reads.
 
 use super::assign::fields_of;
-use super::machine::Interpreter;
+use super::interpreter::Interpreter;
 use super::portal::RoutinePortal;
 use crate::Row;
 use crate::eval::{CallTransaction, Env};

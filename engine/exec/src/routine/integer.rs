@@ -2,7 +2,7 @@
 //!
 //! Invariant: a step that meets anything else (another type, NULL, an overflow) changes nothing, and is taken in the general way.
 
-use super::machine::Interpreter;
+use super::interpreter::Interpreter;
 use quorate_planner::parser::plpgsql::{AssignmentTarget, EmbeddedSqlId, Op};
 use quorate_planner::plan::{Expr, Operator};
 use quorate_types::{Type, Value};

@@ -2,7 +2,7 @@
 
 use super::commit::SuspendedCall;
 use super::instance::RoutineInstance;
-use super::machine::{CallFrame, Interpreter};
+use super::interpreter::{CallFrame, Interpreter};
 use crate::authority::RoleSource;
 use crate::eval::{CallTransaction, Env, NestedFuture, SessionInfo, deeper, nesting};
 use crate::program::CalledRoutines;

@@ -1,7 +1,7 @@
 //! FOR and FOREACH. A loop over a query takes its rows from a portal (`portal.rs`).
 
 use super::assign::{is_row, row_type_of};
-use super::machine::Interpreter;
+use super::interpreter::Interpreter;
 use super::portal::RoutinePortal;
 use crate::memory::hold::ValueMemoryGuard;
 use quorate_planner::parser::plpgsql::{AssignmentTarget, EmbeddedSqlId, LoopIteration, Op};

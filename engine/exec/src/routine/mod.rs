@@ -18,22 +18,22 @@
 
 mod array_edit;
 mod assign;
-mod awaited;
+mod async_eval;
 mod check;
 mod commit;
 mod cursor;
 mod instance;
 mod integer;
+mod interpreter;
 mod invocation;
 mod loops;
-mod machine;
 mod portal;
 mod query;
 mod report;
 mod statement;
 mod variables;
 
-pub use awaited::{call_without_transaction, evaluate_with_calls, value};
+pub use async_eval::{call_without_transaction, evaluate_with_calls, value};
 pub use check::check_body;
 pub use instance::SessionRoutines;
 pub use invocation::Invocation;

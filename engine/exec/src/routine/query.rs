@@ -2,11 +2,11 @@
 
 use super::assign::{fields_of, is_row};
 use super::check::check_result;
-use super::machine::Interpreter;
+use super::interpreter::Interpreter;
 use super::portal::RoutinePortal;
 use super::statement::{self, BodyStatement, BodyStatementKind, StatementResult};
 use crate::Row;
-use crate::eval::kept::ExecutionCache;
+use crate::eval::execution_cache::ExecutionCache;
 use crate::eval::{Context, CteSpools, Env, SessionInfo, nesting};
 use crate::program::CalledRoutines;
 use quorate_net::runtime::box_in_place;

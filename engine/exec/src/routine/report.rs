@@ -1,6 +1,6 @@
 //! RAISE, ASSERT and GET DIAGNOSTICS.
 
-use super::machine::Interpreter;
+use super::interpreter::Interpreter;
 use crate::notice::{Notice, Severity};
 use quorate_planner::parser::plpgsql::{
     AssignmentTarget, DiagnosticItem as D, EmbeddedSqlId, Raise, RaiseLevel, sqlstate_of_condition,

@@ -3,7 +3,7 @@
 //! Invariant: an assignment that fails leaves the old value.
 //! Invariant: code outside this file writes only fixed-size values to `Env::params`.
 
-use super::machine::Interpreter;
+use super::interpreter::Interpreter;
 use crate::eval::Env;
 use crate::memory::hold::{MIN_HELD_BYTES, ValueMemoryGuard, ValueOrigin, is_shared};
 use quorate_types::budget::ValueBudget;

@@ -17,6 +17,7 @@ mod kinds;
 mod memory;
 mod privilege;
 mod server;
+mod session;
 pub mod table;
 mod value;
 

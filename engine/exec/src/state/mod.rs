@@ -1,4 +1,4 @@
-//! The state that `Env` and `SessionFacts` hold for the higher layers: plain data, and the operations that evaluate nothing.
+//! The state that `Env` and `SessionInfo` hold for the higher layers: plain data, and the operations that evaluate nothing.
 //!
 //! | file | state | lasts for | used by |
 //! |---|---|---|---|

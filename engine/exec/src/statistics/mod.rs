@@ -1,7 +1,7 @@
 //! Statistics of tables: collected by ANALYZE or in the background, stored beside the catalog, and kept in each node's memory.
 //!
 //! ```text
-//!   written.rs   the rows that a session has changed; they count when it commits
+//!   session_changes.rs   the rows that a session has changed; they count when it commits
 //!   refresh.rs   the node's background work: loads, and analyses of tables that have changed by a tenth
 //!   sample.rs    rows chosen at random        summary.rs   their statistics
 //!   store.rs     the stored records
@@ -14,13 +14,13 @@
 
 mod refresh;
 pub(crate) mod sample;
+mod session_changes;
 mod store;
 pub(crate) mod summary;
-mod written;
 
 pub use refresh::StatisticsRefresher;
+pub use session_changes::SessionStatistics;
 pub(crate) use store::StatisticsHeader;
-pub use written::SessionStatistics;
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;

@@ -143,7 +143,7 @@ fn add_class_row(rows: &mut SystemRows<'_>, class: PgClassRow<'_>) {
 }
 
 /// The relations that the query asks for, and the composite types.
-fn relations_with_composite_types(rows: &SystemRows<'_>) -> super::asked::RelationList {
+fn relations_with_composite_types(rows: &SystemRows<'_>) -> super::query::RelationList {
     let (mut relations, facts) = (rows.asked.relations(rows.env), &rows.env.facts);
     relations.tables.extend(facts.catalog.user_types(facts.database_id).filter_map(|it| it.as_table().map(Into::into)));
     relations

@@ -1,7 +1,7 @@
 //! Rows of system tables, made from the catalog when they are read; those of the schema `quorate` come from the cluster.
 //!
 //! ```text
-//!   asked.rs        which tables, sequences and columns a query asks for: the others are not made
+//!   query.rs        which tables, sequences and columns a query asks for: the others are not made
 //!   classes.rs      pg_class, pg_attribute, pg_attrdef            indexes.rs   pg_index, pg_constraint
 //!   depend.rs       pg_depend                                     types.rs     pg_type
 //!   user_types.rs   enums, domains and composite types in pg_type, pg_enum and pg_constraint
@@ -23,7 +23,6 @@
 //!
 //! Invariant: OIDs are consistent between the tables, so that the joins that tools make find what they expect.
 
-mod asked;
 mod classes;
 mod cluster_tables;
 mod collations;
@@ -40,6 +39,7 @@ mod objects;
 mod partitions;
 mod policies;
 mod publications;
+mod query;
 mod rights;
 mod routines;
 mod session;
@@ -64,9 +64,9 @@ use quorate_types::error::Result;
 use quorate_types::{Text, Type, Value};
 use std::collections::BTreeMap;
 
-pub use asked::{ColumnFilter, SystemTableQuery};
 pub use describe::ObjectDescriber;
 pub use information::type_attribute_value;
+pub use query::{ColumnFilter, SystemTableQuery};
 pub use user_types::domain_constraint;
 
 /// A builder of rows. Columns are set by name, and are NULL otherwise.

@@ -1,6 +1,6 @@
 //! The methods of items: `.size()`, `.double()`, `.datetime()` and the others.
 
-use super::moment::PathDateTime;
+use super::datetime::PathDateTime;
 use super::{ItemSink, PathEvalStop, PathEvaluator, PathItem, PathResult, data_error};
 use quorate_types::budget::{ValueBudget, json_charged_bytes};
 use quorate_types::error::SqlState;

@@ -11,14 +11,14 @@
 mod calls;
 mod compiled;
 mod condition;
+mod datetime;
 mod method;
-mod moment;
 
 pub(crate) use calls::BUILTINS;
 pub(crate) use compiled::PathCache;
 
 use crate::Call;
-use moment::PathDateTime;
+use datetime::PathDateTime;
 use quorate_types::budget::{ValueBudget, json_charged_bytes};
 use quorate_types::error::{Error, SqlState};
 use quorate_types::jsonpath::{self, Arithmetic, Invocation};

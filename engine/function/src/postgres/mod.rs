@@ -6,9 +6,9 @@
 //!   keywords.txt          in version 15: SELECT word || ':' || catcode::text || CASE WHEN barelabel THEN '' ELSE '!' END
 //!                         FROM pg_get_keywords()
 //! ```
-//! `signatures.sql` writes `signatures.txt`, for `refused.rs`.
+//! `signatures.sql` writes `signatures.txt`, for `unsupported.rs`.
 
-pub(crate) mod refused;
+pub(crate) mod unsupported;
 
 use crate::Volatility::{Stable, Volatile};
 use crate::{Builtin, builtin};

@@ -121,7 +121,7 @@ pub(super) fn table_dependencies(table: &Table, catalog: &CatalogView) -> Vec<De
     edges.extend(table.security.uses());
     let computed = table.partitioning.iter().flat_map(|it| &it.keys).filter(|key| key.expression.is_some());
     edges.extend(computed.filter_map(|key| ObjectAddress::whole(table.id.0).uses_type(&key.ty)));
-    edges.extend(super::table::partition::partition_dependencies(table, catalog));
+    edges.extend(super::table::partition_tree::partition_dependencies(table, catalog));
     for key in &table.foreign_keys {
         let (user, parent) = (ObjectAddress::whole(key.id), key.parent.0);
         edges.extend(

@@ -17,7 +17,7 @@
 //!        ─► Node      columns become slots, unused ones are gone
 //! ```
 //! `estimate` derives row counts from statistics, and `plan::cost` time from row counts. A table without statistics counts as
-//! `cost::TABLE_ROWS` rows, of which each fixed key column leaves a tenth, so point access and long key prefixes win.
+//! `cost::DEFAULT_TABLE_ROWS` rows, of which each fixed key column leaves a tenth, so point access and long key prefixes win.
 //!
 //! Each step that is not needed for a correct answer is a [`OptimizerRule`]: it asks
 //! `Planner::allows`, and reports to `Planner::record_rule_fired`. [`OptimizerOptions`] turn one or all of them off, which distinguishes a
@@ -33,11 +33,11 @@ mod dates;
 mod derive;
 mod estimate;
 mod extend;
-mod extremes;
 mod fold;
 mod join;
 mod limit;
 mod lock;
+mod min_max;
 mod parts;
 mod recheck;
 mod recursion;

@@ -3,15 +3,14 @@
 //! Invariant: no label names a range, a table or a statement, so the number of series does not grow with the data.
 //! Invariant: reading metrics needs no quorum; without one, those of backups and holds keep their last values.
 
+mod open_metrics;
+
 use super::census::has_majority;
 use super::diagnosis::HealthProblem;
 use crate::node::placement::voter_count_for;
 use crate::node::start::machine::{self, Process};
 use crate::node::{Node, NodeInner};
-use prometheus_client::collector::Collector;
-use prometheus_client::encoding::{DescriptorEncoder, MetricEncoder, NoLabelSet, text};
 use prometheus_client::metrics::MetricType;
-use prometheus_client::registry::Registry;
 use quorate_exec::backup::records;
 use quorate_exec::monitor::{ActivityCounts, ActivityState, MetricSample};
 use quorate_exec::subscription;
@@ -22,7 +21,6 @@ use quorate_txn::TxnId;
 use quorate_txn::admission::{AdmissionControl, AdmissionTotals};
 use quorate_txn::history::holds;
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -553,49 +551,5 @@ impl Node {
         );
         all.add_stored_metrics(inner.stored_metrics().await, inner.runtime.wall_clock_micros());
         all
-    }
-}
-
-impl MetricValue {
-    fn encode(&self, kind: MetricType, encoder: &mut MetricEncoder<'_>) -> fmt::Result {
-        match (self, kind) {
-            (MetricValue::Number(number), MetricType::Counter) => {
-                encoder.encode_counter::<NoLabelSet, _, f64>(number, None)
-            }
-            (MetricValue::Number(number), _) => encoder.encode_gauge(number),
-            (MetricValue::Durations(all), _) => {
-                let bound = |bound: Option<Duration>| bound.map_or(f64::INFINITY, |bound| bound.as_secs_f64());
-                let buckets: Vec<(f64, u64)> =
-                    all.power_of_two_buckets().map(|(end, count)| (bound(end), count)).collect();
-                encoder.encode_histogram::<NoLabelSet>(all.sum().as_secs_f64(), all.count(), &buckets, None)
-            }
-        }
-    }
-}
-
-/// Keeps the library's trait out of the public API.
-#[derive(Debug)]
-struct MetricFamilies(Vec<MetricFamily>);
-
-impl Collector for MetricFamilies {
-    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
-        for MetricFamily { name, help, kind, label, series } in &self.0 {
-            let mut family = encoder.encode_descriptor(name, help, None, *kind)?;
-            for (value, reading) in series {
-                match label {
-                    Some(label) => reading.encode(*kind, &mut family.encode_family(&[(*label, value.as_str())])?)?,
-                    None => reading.encode(*kind, &mut family)?,
-                }
-            }
-        }
-        Ok(())
-    }
-}
-
-impl fmt::Display for Metrics {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut registry = Registry::default();
-        registry.register_collector(Box::new(MetricFamilies(self.families.clone())));
-        text::encode(f, &registry)
     }
 }

@@ -7,7 +7,7 @@
 //! | `vitals.rs` | a node's report of its pauses, its disk and its links |
 //! | `prober.rs` | exchanges those reports, and routes around cut links |
 //! | `diagnosis.rs` | finds the sick nodes and the cut links in them (pure) |
-//! | `ailments.rs` | tells operators and sessions of the diagnosis |
+//! | `diagnosis_reporting.rs` | tells operators and sessions of the diagnosis |
 //! | `census.rs` | all ranges and nodes, with a quorum and without one |
 //! | `info.rs` | the cluster as SQL sessions see it |
 //! | `lagging.rs` | voters that do not keep up with their leaders |
@@ -19,13 +19,13 @@
 //! | `checksum.rs` | CHECK: compares the replicas of each range |
 //! | `damage.rs` | paces the scrub, and reports damaged replicas |
 
-pub(super) mod ailments;
 #[cfg(feature = "http")]
 pub(super) mod catch_up;
 pub(super) mod census;
 mod checksum;
 pub(super) mod damage;
 mod diagnosis;
+pub(super) mod diagnosis_reporting;
 mod info;
 pub(super) mod lagging;
 pub(super) mod metrics;

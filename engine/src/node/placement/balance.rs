@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   a range has a home                            a replica goes there, and the leader follows
-//!   a node is off the even level (`strain.rs`)    a leader goes to a lighter voter, or a replica to a lighter node
+//!   a node is off the even level (`load_deviation.rs`)    a leader goes to a lighter voter, or a replica to a lighter node
 //!   it is above the level, and no move helps      its largest range is divided
 //! ```
 //! A node's load is the cost of the ranges that it leads and follows, of the oracle, and of its own sessions' requests. It counts
@@ -12,8 +12,8 @@
 //! the sum of the squared loads. The balance of bytes ranks below these, and leaves warm ranges alone. So moves end.
 
 use super::heat::RangeHeat;
+use super::load_deviation::LoadDeviations;
 use super::space::BytesByNode;
-use super::strain::LoadDeviations;
 use super::survey::{ClusterSurvey, LoadMove, ReportedRange, VoterSwap};
 use super::traffic::LoadReports;
 use quorate_net::runtime::Instant;
@@ -167,7 +167,7 @@ impl<'a> ProjectedNodeLoads<'a> {
         self.survey.geography.distance(node, other).is_zero()
     }
 
-    /// Whether a node may lead instead of the range's leader, without regard to load. A distant one is left to `nearness.rs`.
+    /// Whether a node may lead instead of the range's leader, without regard to load. A distant one is left to `leader_proximity.rs`.
     fn may_lead(&self, range: &ReportedRange, node: NodeId) -> bool {
         self.is_as_preferred(node, range.leader)
             && self.is_near(node, range.leader)

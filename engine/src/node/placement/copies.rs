@@ -10,9 +10,9 @@
 //!
 //! Invariant: a node has at most [`MAX_COPIES_AND_BYTES_PER_NODE`] copies that this planner has added.
 
+use super::move_backoff::MoveBackoff;
 use super::survey::{ClusterSurvey, LeaderFitness, NodeState, PlacementOrder, ReportedRange};
 use super::traffic::{LoadReports, RangeLoad};
-use super::waits::MoveBackoff;
 use quorate_net::runtime::Instant;
 use quorate_storage::mutation::planted;
 use quorate_storage::range::ReplicaChange::{AddLearner, Remove};

@@ -4,7 +4,7 @@
 //!   on a node that drains or leaves            goes to a live voter
 //!   on a node that is sick or badly linked     goes to a fitter voter, if there is one; the rest applies among the fittest
 //!   outside of the preferred locality          goes there, if a voter is
-//!   far from its clients                       goes to the nearest voter (`nearness.rs`); the rest applies among voters as near
+//!   far from its clients                       goes to the nearest voter (`leader_proximity.rs`); the rest applies among voters as near
 //!   the balance of load has a goal for it      goes there (`balance.rs`)
 //!   nearly all requests come from one voter    goes there, and stays
 //!   otherwise, unless it is warm or at home    balanced by count
@@ -14,7 +14,7 @@
 //! used, so that leaders do not move back and forth. The leaders of the catalog and the directory move only for
 //! distance, since few requests need them.
 
-use super::nearness::is_at_most_within_noise;
+use super::leader_proximity::is_at_most_within_noise;
 use super::survey::{ClusterSurvey, LeaderFitness, NodeState, PlacementOrder, PlacementRequirements, ReportedRange};
 use quorate_sort::IndirectSort;
 use quorate_storage::{FIRST_USER_RANGE, NodeId, ORACLE_RANGE};

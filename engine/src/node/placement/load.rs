@@ -3,7 +3,7 @@
 //! Requests are counted, so the figures are the same on a node that one thread limits, on nodes that share processors, and in a
 //! simulation. The CPU time only tells whether the node has room.
 
-use super::dividing::SplitSampleResults;
+use super::load_splits::SplitSampleResults;
 use super::traffic::{
     LoadReport, MAX_RETAINED_WINDOWS, MIN_MEASURED_WINDOWS, RangeLoad, WARM_REQUESTS_PER_MINUTE, WINDOW_LENGTH,
 };

@@ -1,9 +1,9 @@
 //! One round of the planner, from a survey to orders, and all that it remembers between rounds (pure).
 
 use super::copies::LearnerTracker;
-use super::goals::LoadMoves;
 use super::heat::RangeHeatMap;
-use super::nearness::LeaderMoves;
+use super::leader_proximity::LeaderMoves;
+use super::load_moves::LoadMoves;
 use super::space::BytesByNode;
 use super::survey::{ClusterSurvey, PlacementOrder, PlacementRequirements, ReportedRange};
 use super::traffic::LoadReports;

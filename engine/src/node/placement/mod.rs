@@ -22,12 +22,12 @@
 //! | `heat.rs` | the load and the main caller of each range, across moves and splits (pure) |
 //! | `cost.rs` | the work that this load causes at each node, and its mean over time (pure) |
 //! | `balance.rs` | chooses moves and divisions for load (pure) |
-//! | `strain.rs` | when loads differ enough for them (pure) |
-//! | `goals.rs` | those moves while they are under way (pure) |
+//! | `load_deviation.rs` | when loads differ enough for them (pure) |
+//! | `load_moves.rs` | those moves while they are under way (pure) |
 //! | `space.rs` | the bytes that those moves may gather on a node (pure) |
 //! | `copies.rs` | learners that stay as copies of much-read ranges (pure) |
-//! | `waits.rs` | doubles the wait after each move |
-//! | `nearness.rs` | the cost of a leader's distance from its clients, and when that is worth a move |
+//! | `move_backoff.rs` | doubles the wait after each move |
+//! | `leader_proximity.rs` | the cost of a leader's distance from its clients, and when that is worth a move |
 //! | `locality.rs` | failure domains |
 //! | `preference.rs` | the setting `preferred_locality` |
 //! | `planner.rs` | the loop that surveys, plans and sends orders |
@@ -35,8 +35,8 @@
 //! | `takeover.rs` | forces elections against a sick leader that has not handed over |
 //! | `sizes.rs` | measures the ranges that a node leads, and splits large ones |
 //! | `load.rs` | measures their load, and the node's |
-//! | `dividing.rs` | samples the transactions of busy ranges, and splits them |
-//! | `cuts.rs` | finds the cuts in a sample (pure) |
+//! | `load_splits.rs` | samples the transactions of busy ranges, and splits them |
+//! | `split_points.rs` | finds the cuts in a sample (pure) |
 //! | `merges.rs` | merges small and idle ranges that a node leads |
 //!
 //! Invariant: a range gets at most one step per round.
@@ -44,32 +44,32 @@
 mod balance;
 mod copies;
 mod cost;
-mod cuts;
-mod dividing;
-mod goals;
 mod heat;
+mod leader_proximity;
 mod leaders;
 mod load;
+mod load_deviation;
+mod load_moves;
+mod load_splits;
 mod locality;
 mod memory;
 mod merges;
-mod nearness;
+mod move_backoff;
 mod orders;
 mod planner;
 pub(super) mod preference;
 mod replicas;
 mod sizes;
 mod space;
-mod strain;
+mod split_points;
 mod survey;
 mod takeover;
 #[cfg(test)]
 mod tests;
 mod traffic;
-mod waits;
 
-pub(super) use dividing::run as split_by_load;
 pub(super) use load::{LoadBalancer, run as measure_load};
+pub(super) use load_splits::run as split_by_load;
 pub use locality::Locality;
 pub(super) use merges::run as merge_idle;
 pub(super) use planner::run as plan;

@@ -1,7 +1,7 @@
 //! The planner's loop: survey, plan, send orders. It runs on every node, and works on the one that leads the directory.
 
+use super::leader_proximity::GatewayReports;
 use super::memory::PlacementPlannerState;
-use super::nearness::GatewayReports;
 use super::survey::{ClusterSurvey, NodeState, PlacementOrder, ReportedRange, SurveyReport};
 use super::traffic::{LoadReport, LoadReports, RangeLoad, WINDOW_LENGTH};
 use crate::node::NodeInner;

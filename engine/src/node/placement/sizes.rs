@@ -4,7 +4,7 @@
 //! pieces of about half the limit. It is left alone while a large transaction has rows in it, and where no key divides it,
 //! as with one row that has a long history. A group is one key for this, until it exceeds the greatest automatic limit or a set one.
 
-use super::cuts::splits_span;
+use super::split_points::splits_span;
 use crate::node::NodeInner;
 use parking_lot::Mutex;
 use quorate_storage::keys::unescape_terminated;

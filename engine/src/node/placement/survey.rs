@@ -1,6 +1,6 @@
 //! The planner's input and its orders, as plain data.
 
-use super::nearness::GatewayReports;
+use super::leader_proximity::GatewayReports;
 use super::{Locality, leaders, replicas};
 use bincode::{Decode, Encode};
 use quorate_storage::keys::{DIRECTORY_PREFIX, END_PREFIX};

@@ -7,6 +7,7 @@
 //! | `deferred_transport.rs` | a transport that is bound after the layers above it |
 //! | `threads.rs` | creates the threads of the store, the engine and the network |
 //! | `store_loops.rs` | runs the loops of the store, on threads or as tasks |
+//! | `tasks.rs` | starts the background tasks |
 //! | `running.rs` | owns the tasks and threads, and stops them |
 //! | `machine.rs` | the machine's memory, and the resources that the process uses |
 //! | `simulated.rs` | starts the same node in a simulated world |
@@ -18,9 +19,9 @@ pub(super) mod running;
 pub(super) mod simulated;
 pub(super) mod storage;
 mod store_loops;
+mod tasks;
 pub(super) mod threads;
 
-use super::MemoryBudget;
 use super::dispatch::Dispatcher;
 use super::faults::NodeFaults;
 use super::health::prober::HealthProber;
@@ -35,12 +36,11 @@ use super::membership::{Membership, rejoin};
 use super::options::{DEFAULT_RETENTION, Network, NodeOptions};
 use super::placement::{self, RangeSizes};
 use super::upkeep::{self, aging};
-use super::{ClusterSettings, Locality, Node, NodeInner, snapshots};
+use super::{ClusterSettings, Locality, MemoryBudget, Node, NodeInner, snapshots};
 use crate::error::{Error, Result, SqlState};
 use crate::session::Gateway;
 use deferred_transport::DeferredTransport;
 use parking_lot::Mutex;
-use quorate_exec::catalog::detached::detached_span;
 use quorate_exec::monitor::Monitor;
 use quorate_net::runtime::Runtime;
 use quorate_net::{Handler, Identity, NetError, QuicTransport, RelayTransport, Transport};
@@ -60,6 +60,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use storage::{CachedClusterInfo, NodeMetadataStore, OpenPurpose, storage_error};
 use store_loops::{run_tasks, run_threads};
+use tasks::{maintain_detached_txns, run_client, run_participants, start_maintenance_tasks, watch_locks};
 use tokio_util::sync::CancellationToken;
 
 /// The node that creates a cluster.
@@ -538,48 +539,6 @@ async fn connect(
     tasks.spawn_long_running(crate::job::run_jobs(Arc::downgrade(&gateway)));
     dispatch.attach_node(Arc::downgrade(&inner), gateway.backends.clone());
     Ok(Node { inner, gateway })
-}
-
-fn start_maintenance_tasks(inner: &Arc<NodeInner>, cluster: CachedClusterInfo) {
-    let (tasks, node) = (&inner.running.tasks, || Arc::downgrade(inner));
-    tasks.spawn(upkeep::run_directory_updates(node()));
-    tasks.spawn(super::health::damage::scrub(node()));
-    tasks.spawn(super::health::damage::run_damage_reporter(node()));
-    tasks.spawn_long_running(super::upkeep::space::run_space_reclamation(node()));
-    tasks.spawn(placement::merge_idle(node()));
-    let Some(transport) = inner.running.transport.clone() else { return };
-    for unknown in
-        inner.peers.keys().filter(|id| **id != inner.id.0 && cluster.members.iter().all(|(known, _)| known != *id))
-    {
-        tracing::warn!(node = unknown, "an address was given for a node that is not known as a member");
-    }
-    tasks.spawn(upkeep::run_address_book_refresh(node(), transport, cluster));
-    tasks.spawn(upkeep::run_orphan_replica_checks(node()));
-    tasks.spawn(inner.gate.clone().run());
-    tasks.spawn(rejoin::watch_store_failure(node()));
-    tasks.spawn(rejoin::run(node()));
-    tasks.spawn(placement::plan(node()));
-    tasks.spawn(placement::take_over(node()));
-    tasks.spawn(super::health::ailments::log_diagnosis_changes(node()));
-    tasks.spawn(placement::split_by_size(node()));
-    tasks.spawn(placement::measure_load(node()));
-    tasks.spawn(placement::split_by_load(node()));
-}
-
-async fn run_participants(participants: Arc<Participants>) {
-    participants.run().await;
-}
-
-async fn run_client(client: Client) {
-    client.run().await;
-}
-
-async fn watch_locks(client: Client) {
-    client.run_deadlock_reporting().await;
-}
-
-async fn maintain_detached_txns(client: Client) {
-    client.sweep_abandoned_detached(detached_span()).await;
 }
 
 /// The ranges of a new cluster, all on its first node.

@@ -6,7 +6,7 @@ mod command;
 mod stream;
 
 use super::connection::ClientConnection;
-use super::ending::ConnectionResult;
+use super::disconnect::ConnectionResult;
 use super::frontend::{WireFormat, WireFormats};
 use crate::error::Error;
 use crate::session::{ColumnDesc, CommandTag};

@@ -11,7 +11,7 @@
 use crate::error::{Error, SqlState};
 use crate::server::backend::EmptyMessage;
 use crate::server::connection::ClientConnection;
-use crate::server::ending::{ConnectionResult, Disconnect};
+use crate::server::disconnect::{ConnectionResult, Disconnect};
 use crate::server::frontend::protocol_violation_error;
 use crate::server::input::MessageReader;
 use crate::server::output::MessageWriter;

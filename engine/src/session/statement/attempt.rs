@@ -1,9 +1,9 @@
 //! The attempts at a statement: each gets an S and a plan, runs, and commits if it stands alone. A conflict leads to the next one
 //! as long as the client has seen nothing of the transaction. The steps that need no wait are in `steps.rs`.
 
+use super::conflict_barrier::StatementConflicts;
 use super::execution::{AttemptResult, ExecuteMode, Execution};
 use super::prepared::{CachedPlan, Prepared};
-use super::rivals::StatementConflicts;
 use super::steps::{AttemptStep, StatementAttempt};
 use crate::error::{Error, SqlState};
 use crate::session::Session;

@@ -13,20 +13,21 @@
 //! | `entry.rs` | the last checks before a plan runs |
 //! | `point.rs` | runs a plan for one key without a future |
 //! | `execution.rs`, `stream.rs` | rows and tags; rows that are not fetched yet |
-//! | `rivals.rs` | keeps other writers out of the way of a statement that keeps failing |
+//! | `conflict_barrier.rs` | keeps other writers out of the way of a statement that keeps failing |
 //! | `start.rs` | which statements run before they have an S, or at a stale one |
 //! | `environment.rs`, `effects.rs` | the input of expressions, and their side effects on the session |
 //! | `declared.rs` | parameters and rows of named types |
 //! | `deadline.rs` | `statement_timeout` |
-//! | `closed.rs` | waits for a table that DDL has closed |
+//! | `closed_table.rs` | waits for a table that DDL has closed |
 //! | `special.rs` | DDL, and other plans without operators |
 //! | `command.rs` | dispatches the statements that have no plan |
 //! | `standalone.rs` | statements that refuse a transaction block, such as VACUUM |
 
 mod analysis;
 mod attempt;
-mod closed;
+mod closed_table;
 mod command;
+mod conflict_barrier;
 pub(super) mod controls;
 pub(super) mod deadline;
 pub(super) mod declared;
@@ -40,7 +41,6 @@ pub(super) mod plan_cache;
 mod plans;
 mod point;
 pub(crate) mod prepared;
-mod rivals;
 mod simple;
 mod special;
 pub(super) mod stamp;

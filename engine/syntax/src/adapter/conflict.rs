@@ -4,7 +4,7 @@
 //! in quotes that no text can contain, and [`unpack_conflict_key`] parses it for the binder.
 
 use crate::error::is_significant;
-use crate::lex::place::{SourceText, byte_range_of};
+use crate::lex::position::{SourceText, byte_range_of};
 use crate::lex::token_cursor::is_word;
 use quorate_types::error::Result;
 use sqlparser::ast;

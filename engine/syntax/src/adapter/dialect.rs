@@ -19,7 +19,7 @@
 
 use crate::error::is_significant;
 use crate::lex::lexer::is_operator;
-use crate::lex::place::{ExprExtents, byte_range_of};
+use crate::lex::position::{ExprExtents, byte_range_of};
 use crate::lex::token_cursor::is_word;
 use crate::statement::merge;
 use sqlparser::ast::{BinaryOperator, DateTimeField, Expr, Ident, Interval, Spanned, UnaryOperator};

@@ -3,7 +3,7 @@
 
 use crate::front::{parse_expr, parse_tokens};
 use crate::lex::outline::TokenOutline;
-use crate::lex::place::{ExprExtents, SourceText, byte_range_of};
+use crate::lex::position::{ExprExtents, SourceText, byte_range_of};
 use crate::lex::tokens::tokenize_at;
 use quorate_types::error::{Error, Result};
 use sqlparser::ast::{Expr, Spanned};

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | a hook of the dialect builds the tree | `dialect` |
 //! | the grammar drops and adds tokens for a second attempt, which costs more, and takes no very long text | `grammar/postgres.ebnf`, `marks` |
-//! | [`rewrite_unsupported_forms`] replaces tokens by a form that sqlparser knows, in any text | `spellings`, `targets` |
+//! | [`rewrite_unsupported_forms`] replaces tokens by a form that sqlparser knows, in any text | `token_rewrites`, `targets` |
 //! | [`rewrite`] takes a clause out of one statement, and the binder gets it beside the tree | `table`, `conflict` |
 //! | the elements of a list are parsed one by one | `elements` |
 //!
@@ -18,14 +18,14 @@ pub(crate) mod elements;
 pub(crate) mod extent;
 pub(crate) mod marks;
 pub(crate) mod rows;
-pub(crate) mod spellings;
 pub(crate) mod table;
 pub(crate) mod targets;
+pub(crate) mod token_rewrites;
 
-pub(crate) use spellings::rewrite_unsupported_forms;
+pub(crate) use token_rewrites::rewrite_unsupported_forms;
 
 use crate::lex::depth::NestingDepth;
-use crate::lex::place::SourceText;
+use crate::lex::position::SourceText;
 use quorate_types::error::Result;
 use sqlparser::tokenizer::TokenWithSpan;
 use std::borrow::Cow;

@@ -13,9 +13,9 @@
 
 use crate::front::{parse_tokens, parse_with_sqlparser_rule};
 use crate::lex::lexer::{Lexeme, Lexer, RareToken, Token};
-use crate::lex::place::{SourceText, span_of};
+use crate::lex::position::{SourceText, span_of};
 use crate::lex::tokens::tokenize_at;
-use crate::lex::{strings, weight};
+use crate::lex::{memory_charge, strings};
 use crate::statement::{Statement, StatementKind};
 use quorate_types::error::Result;
 use quorate_types::meter;
@@ -134,7 +134,7 @@ impl BulkRows {
 
     /// The rows as sqlparser's trees.
     pub fn to_ast_rows(&self) -> Result<Vec<Parens<Vec<Expr>>>> {
-        weight::charge_parse_memory(&self.text);
+        memory_charge::charge_parse_memory(&self.text);
         let mark = |token, at: u32| {
             let start = self.base + at as usize;
             AttachedToken(TokenWithSpan { token, span: span_of(start, start + 1) })
@@ -195,8 +195,8 @@ pub(crate) fn parse_bulk(places: SourceText<'_>, text: &str, base: usize) -> Opt
     let [[opening, first_closing], .., [_, last_closing]] = rows.parentheses[..] else { return None };
     let end = last_closing as usize + 1;
     let (head, tail) = (&text[..=first_closing as usize], &text[end..]);
-    weight::charge_parse_memory(head);
-    weight::charge_parse_memory(tail);
+    memory_charge::charge_parse_memory(head);
+    memory_charge::charge_parse_memory(tail);
     let tokens = || Ok([tokenize_at(head, base)?, tokenize_at(tail, base + end)?].concat());
     let [mut statement] = <[Statement; 1]>::try_from(parse_tokens(places, &tokens).ok()?).ok()?;
     if !inserts_row_at(&statement, base + opening as usize) {

@@ -9,10 +9,10 @@
 //! ```
 
 use super::elements::token_indexes_with_depth;
-use super::spellings::{insert_tokens, token_positioned_after};
+use super::token_rewrites::{insert_tokens, token_positioned_after};
 use crate::error;
 use crate::lex::depth::NestingDepth;
-use crate::lex::place::SourceText;
+use crate::lex::position::SourceText;
 use crate::lex::token_cursor::{TokenCursor, is_word};
 use crate::statement::ddl::view::{ViewOptions, parse_options};
 use quorate_types::error::{Error, Result};

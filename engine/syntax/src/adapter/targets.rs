@@ -1,10 +1,10 @@
 //! Subscripts in the targets of SET and in the column list of INSERT, where sqlparser reads only names. See [`ASSIGNMENT_TARGET_MARKER`].
 
-use super::spellings::{
+use super::token_rewrites::{
     ASSIGNMENT_TARGET_MARKER, index_after_closing_bracket, insert_tokens, significant_token_indexes,
     token_positioned_after,
 };
-use crate::lex::place::{SourceText, byte_range_of};
+use crate::lex::position::{SourceText, byte_range_of};
 use crate::lex::token_cursor::is_word;
 use quorate_types::error::Result;
 use sqlparser::ast::{Expr, Ident};

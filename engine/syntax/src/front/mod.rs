@@ -8,11 +8,11 @@ use crate::adapter::{self, rewrite_unsupported_forms};
 use crate::error;
 use crate::grammar::{self, ValidPostgresStatement};
 use crate::lex::depth::NestingDepth;
-use crate::lex::place::SourceText;
+use crate::lex::position::SourceText;
 use crate::lex::token_cursor::{TokenCursor, is_word};
 use crate::lex::tokens::{tokenize, tokenize_at};
 use crate::statement::copy::parse_copy;
-use crate::statement::ddl::{absent, definition, routine};
+use crate::statement::ddl::{definition, drop_unsupported, routine};
 use crate::statement::transaction::parse_transaction_control;
 use crate::statement::{DiscardTarget, Statement, StatementKind, access, as_of, cursor as cursor_statement, settings};
 use quorate_types::error::{Error, Result, SqlState};
@@ -43,7 +43,7 @@ fn parse_chunk(sql: &str, piece: std::ops::Range<usize>) -> Result<Vec<Statement
         let mut statements = match parse_bulk(places, text, base) {
             Some(insert) => vec![insert],
             None => {
-                crate::lex::weight::charge_parse_memory(text);
+                crate::lex::memory_charge::charge_parse_memory(text);
                 parse_tokens(places, &|| tokenize_at(text, base))?
             }
         };
@@ -277,7 +277,9 @@ fn read(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
         "listen" => parse_after_keyword(cursor, crate::statement::notify::parse_listen),
         "unlisten" => parse_after_keyword(cursor, crate::statement::notify::parse_unlisten),
         "notify" => parse_after_keyword(cursor, crate::statement::notify::parse_notify),
-        "drop" if let Some(kind) = absent::unsupported_drop_tag(cursor) => absent::parse_drop(cursor, kind),
+        "drop" if let Some(kind) = drop_unsupported::unsupported_drop_tag(cursor) => {
+            drop_unsupported::parse_drop(cursor, kind)
+        }
         "create" | "alter" | "drop" if crate::statement::ddl::user_type::is_type_statement(cursor) => {
             crate::statement::ddl::user_type::parse_type_statement(cursor)
         }

@@ -9,7 +9,7 @@
 //! the recursion of sqlparser.
 
 use super::token_cursor::is_word;
-use crate::adapter::spellings::{MAX_ROWS_FROM_FUNCTIONS, ROWS_FROM_MARKER};
+use crate::adapter::token_rewrites::{MAX_ROWS_FROM_FUNCTIONS, ROWS_FROM_MARKER};
 use crate::error::nesting_limit_error;
 use quorate_types::error::Result;
 use quorate_types::stack::StackAllowance;

@@ -1,7 +1,7 @@
 //! A cursor over the tokens of one statement, for the parts of the grammar that we read ourselves.
 
 use super::depth::NestingDepth;
-use super::place::SourceText;
+use super::position::SourceText;
 use crate::adapter::dialect::QuorateDialect;
 use crate::error;
 use quorate_types::error::Result;

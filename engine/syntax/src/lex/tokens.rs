@@ -3,7 +3,7 @@
 //! sqlparser's own tokenizer ends operators, numbers and strings elsewhere than PostgreSQL does, so it is not used.
 
 use super::lexer::{self, Lexeme, Lexer, RareToken};
-use super::place::span_of;
+use super::position::span_of;
 use super::strings;
 use quorate_types::error::{Error, Result, SqlState};
 use quorate_types::identifier::is_reserved_word;

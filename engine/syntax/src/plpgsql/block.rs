@@ -17,7 +17,7 @@ const MAX_DEPTH: usize = 1_000;
 /// Reads a body in PL/pgSQL.
 pub fn parse(body: &str, heading: &RoutineSignature<'_>) -> Result<RoutineCode> {
     quorate_types::meter::run(|| {
-        crate::lex::weight::charge_parse_memory(body);
+        crate::lex::memory_charge::charge_parse_memory(body);
         read(body, heading)
     })
 }

@@ -22,7 +22,7 @@ const MICROS_PER_MONTH: i64 = 30 * MICROS_PER_DAY;
 
 /// Takes the clause out of the tokens of a query: the clause, and the tokens without it.
 pub(crate) fn take(
-    places: crate::lex::place::SourceText<'_>,
+    places: crate::lex::position::SourceText<'_>,
     tokens: &[TokenWithSpan],
 ) -> Result<Option<(AsOf, Vec<TokenWithSpan>)>> {
     let words: Vec<usize> = (0..tokens.len()).filter(|at| error::is_significant(&tokens[*at])).collect();

@@ -8,7 +8,6 @@
 
 use super::super::CommandContext;
 use super::super::units::pluralize;
-use super::answers::{self, ComparedDatabases};
 use super::differences::ColumnDifferences;
 use super::progress::{ProgressDisplay, await_marker_applied};
 use super::report::{MigrationReport, ReportLevel, print_result_line};
@@ -18,7 +17,8 @@ use super::start::{has_publication, refresh_views, require_slot};
 use super::state::{MigrationState, MigrationStateKey};
 use super::stop::{MigrationStop, is_transient};
 use super::target::TargetDatabase;
-use super::{MigrateArgs, compare, dump, left_out, plan, remove, way_back, writers};
+use super::text_semantics::{self, ComparedDatabases};
+use super::{MigrateArgs, compare, dump, failback, left_out, plan, remove, writers};
 use crate::client::SqlError;
 use crate::render::sanitize_message;
 use crate::repl::{literal, up_to_first_string};
@@ -51,7 +51,7 @@ pub(super) async fn finish(
             state.add(target, MigrationStateKey::Ended, ["finished".to_owned()]).await?;
         }
     }
-    let advice = way_back::prepare_source_for_failback(source, &state).await?;
+    let advice = failback::prepare_source_for_failback(source, &state).await?;
     remove::remove(source, target, &state).await?;
     print_result_line("The move is finished. Its subscription, slot and publication are removed.")?;
     Ok(advice.map_or(Ok(()), |advice| print_result_line(&advice))?)
@@ -174,7 +174,7 @@ async fn prepare_cutover(
     }
     if args.way_back {
         let mut report = MigrationReport::default();
-        way_back::check(source, tables, ReportLevel::Loss, &mut report).await?;
+        failback::check(source, tables, ReportLevel::Loss, &mut report).await?;
         report.print()?;
         if report.count(ReportLevel::Loss) > 0 && !args.accept_losses {
             let hint = "Remove the causes on both sides and add --accept-ddl, or add --accept-losses. \
@@ -190,7 +190,7 @@ pub(super) async fn resume_replication(
     target: &mut TargetDatabase,
     state: &mut MigrationState,
 ) -> Result<(), SqlError> {
-    way_back::remove_failback(target, state).await?;
+    failback::remove_failback(target, state).await?;
     target.alter_subscription("ENABLE").await
 }
 
@@ -215,8 +215,14 @@ async fn drain_source_commits(
     compare::compare_risky_columns(context, &mut source.session, target, tables, &mut differences).await?;
     // Answers are asked only to get the user's consent, and that reads the source's text while writers wait.
     if !args.accept_losses {
-        answers::check(context, &mut source.session, &mut ComparedDatabases(vec![target]), tables, &mut differences)
-            .await?;
+        text_semantics::check(
+            context,
+            &mut source.session,
+            &mut ComparedDatabases(vec![target]),
+            tables,
+            &mut differences,
+        )
+        .await?;
     }
     differences.require_acceptance(target, state, args.accept_losses).await?;
     sleep_until(quiet_at).await;
@@ -252,7 +258,7 @@ async fn detach_from_source(
     target.alter_subscription("DISABLE").await?;
     copy_sequences(source, target).await?;
     if args.way_back {
-        way_back::open(source, target, state, tables).await?;
+        failback::open(source, target, state, tables).await?;
     }
     Ok(())
 }

@@ -17,21 +17,21 @@
 //! Invariant: after the release, the command writes no sequence and applies no row at the target.
 //! Invariant: no password is shown, or passed to a program as an argument.
 
-mod answers;
 mod capacity;
 mod checks;
 mod columns;
 mod compare;
 mod differences;
 mod dump;
+mod failback;
 mod finish;
 mod left_out;
-mod namesakes;
 mod plan;
 mod progress;
 mod refusals;
 mod remove;
 mod report;
+mod role_clashes;
 mod roles;
 mod samples;
 mod source;
@@ -40,8 +40,8 @@ mod start;
 mod state;
 mod stop;
 mod target;
+mod text_semantics;
 mod trial;
-mod way_back;
 mod writers;
 
 use super::sql::OpenedTarget;

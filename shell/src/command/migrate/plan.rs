@@ -3,11 +3,10 @@
 use super::super::CommandContext;
 use super::super::local::SingleNode;
 use super::super::units::pluralize;
-use super::answers::{self, ComparedDatabases};
 use super::differences::ColumnDifferences;
 use super::dump::{self, SchemaStatement};
-use super::namesakes::RoleNameClashes;
 use super::report::{MigrationReport, ReportLevel};
+use super::role_clashes::RoleNameClashes;
 use super::roles::{SourceRoles, set_clause_for};
 use super::source::{PUBLICATION_NAME, SourceDatabase};
 use super::sql::{
@@ -16,8 +15,9 @@ use super::sql::{
 };
 use super::stop::{MigrationStop, is_transient};
 use super::target::TargetDatabase;
+use super::text_semantics::{self, ComparedDatabases};
 use super::trial::{TargetEnvironment, TrialRun};
-use super::{capacity, checks, left_out, samples, way_back};
+use super::{capacity, checks, failback, left_out, samples};
 use crate::client::SqlError;
 use crate::render::quoted;
 use crate::repl::literal;
@@ -120,7 +120,7 @@ impl MigrationPlan {
                 checks::check_tables(source, &tables, &mut report).await?;
             }
         }
-        way_back::check(source, &tables, ReportLevel::Note, &mut report).await?;
+        failback::check(source, &tables, ReportLevel::Note, &mut report).await?;
         capacity::check(source, target, &tables, &mut report).await?;
         let sql = format!("SELECT sum(pg_table_size(c.oid)) FROM {USER_RELATIONS_SQL} AND {PUBLISHABLE_CONDITION}");
         let [bytes] = source.session.row(&sql).await?;
@@ -159,7 +159,7 @@ async fn dry_run_migration(
         // A database that exists may have other rules than a new one.
         let mut sides =
             ComparedDatabases(target.exists.then_some(target).into_iter().chain([&mut trial.scratch]).collect());
-        answers::check(context, &mut source.session, &mut sides, &moving, &mut differences).await?;
+        text_semantics::check(context, &mut source.session, &mut sides, &moving, &mut differences).await?;
     }
     differences.add_to_report(report);
     trial.run(late, &bar, report).await?;

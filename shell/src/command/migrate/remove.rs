@@ -1,11 +1,11 @@
 //! Removes what a move has made, after it is finished or when it is given up.
 
 use super::super::CommandContext;
+use super::failback;
 use super::source::{PUBLICATION_NAME, SourceDatabase};
 use super::state::{MigrationState, MigrationStateKey};
 use super::stop::MigrationStop;
 use super::target::TargetDatabase;
-use super::way_back;
 use crate::render::sanitize_message;
 use crate::repl::literal;
 use std::time::Duration;
@@ -31,8 +31,8 @@ pub(super) async fn abandon_migration(
     if !state.has(MigrationStateKey::Ended) {
         state.add(target, MigrationStateKey::Ended, ["abandoned".to_owned()]).await?;
     }
-    way_back::remove_failback(target, &mut state).await?;
-    let advice = way_back::prepare_source_for_failback(source, &state).await?;
+    failback::remove_failback(target, &mut state).await?;
+    let advice = failback::prepare_source_for_failback(source, &state).await?;
     remove(source, target, &state).await?;
     context.print_progress("The move is given up. The source is as before; the target keeps its tables and roles.");
     if let Some(advice) = advice {

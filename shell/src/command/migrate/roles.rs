@@ -1,7 +1,7 @@
 //! The statements for what pg_dump leaves to other programs: roles, and the owner, rights and settings of the database.
 
 use super::dump::SchemaStatement;
-use super::namesakes::RoleNameClashes;
+use super::role_clashes::RoleNameClashes;
 use super::source::SourceDatabase;
 use super::sql::quote_identifier;
 use crate::render::quoted;

@@ -2,9 +2,9 @@
 
 use super::super::local::SingleNode;
 use super::dump::SchemaStatement;
-use super::namesakes::RoleNameClashes;
 use super::refusals::RefusedStatements;
 use super::report::{MigrationReport, ReportLevel};
+use super::role_clashes::RoleNameClashes;
 use super::sql::{SESSION_SETUP_SQL, quote_identifier};
 use super::target::TargetDatabase;
 use crate::client::{ErrorKind, GatewaySource, LocalConnector, SqlError};

@@ -5,7 +5,7 @@ use super::expr::{Affinity, Collation, Expr, ValueKind};
 use super::scope::{ExprPosition, Field, Relation, Scope, TranslationContext};
 use crate::import::lex::Token;
 use crate::import::schema::{Column, Table};
-use crate::import::spelling::ValueTextFormat;
+use crate::import::text_format::ValueTextFormat;
 use crate::import::types::Type;
 use crate::import::value::Value;
 use crate::render::quoted;

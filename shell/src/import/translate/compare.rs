@@ -6,7 +6,7 @@ use super::convert::{NUMBER_REGEX, WHITESPACE_REGEX, constant_as, parse_number};
 use super::expr::{Affinity, Collation, Expr, ValueKind};
 use super::query::Query;
 use super::scope::{ExprPosition, Scope};
-use crate::import::spelling::ValueTextFormat;
+use crate::import::text_format::ValueTextFormat;
 use crate::import::types::Type;
 use crate::import::value::Value;
 use crate::repl::literal;

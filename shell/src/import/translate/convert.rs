@@ -4,7 +4,7 @@ use super::Untranslatable;
 use super::expr::{Affinity, Collation, Expr, MixedNumber, ValueKind, real_to_numeric_sql};
 use super::scope::Scope;
 use crate::import::lex::{SqliteTokenCursor, Token};
-use crate::import::spelling::ValueTextFormat;
+use crate::import::text_format::ValueTextFormat;
 use crate::import::types::Type;
 use crate::import::value::Value;
 

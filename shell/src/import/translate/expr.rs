@@ -1,7 +1,7 @@
 //! A translated expression: its SQL, and what SQLite knows about its value.
 
 use super::Untranslatable;
-use crate::import::spelling::ValueTextFormat;
+use crate::import::text_format::ValueTextFormat;
 use crate::import::types::Type;
 use crate::import::value::Value;
 use crate::repl::literal;

@@ -4,7 +4,7 @@
 use super::Untranslatable;
 use super::expr::{Expr, ValueKind};
 use super::scope::{ExprPosition, Scope};
-use crate::import::spelling::ValueTextFormat;
+use crate::import::text_format::ValueTextFormat;
 use crate::import::types::Type;
 use crate::import::value::Value;
 use crate::repl::literal;

@@ -1,7 +1,7 @@
 //! Reads that take no lock.
 //!
 //! ```text
-//!   at the leader   read.rs (reads and refreshes)   plain.rs (calls of the own gateway that need no waiting)
+//!   at the leader   read.rs (reads and refreshes)   plain_calls.rs (calls of the own gateway that need no waiting)
 //!                   confirm.rs (lease or round)   gaps.rs (the absent keys after a miss)   large_values.rs
 //!   long reads      reduce.rs (filters and aggregates)   changes.rs (versions between two IDs)
 //!   at followers    follower.rs (closed timestamps)   copies.rs (closed timestamps while the range is hardly written)
@@ -13,6 +13,6 @@ pub(super) mod copies;
 pub(super) mod follower;
 pub(super) mod gaps;
 pub(super) mod large_values;
-pub(super) mod plain;
+pub(super) mod plain_calls;
 pub(super) mod read;
 pub(super) mod reduce;

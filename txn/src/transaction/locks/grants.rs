@@ -7,7 +7,7 @@ use crate::lock::GrantId;
 use crate::router::Route;
 use crate::transaction::handle::Transaction;
 use crate::transaction::options::WriteMark;
-use crate::transaction::reads::known::TxnRowCache;
+use crate::transaction::reads::row_cache::TxnRowCache;
 use crate::transaction::request::{ReadReply, RequestedLock};
 use quorate_storage::{Feature, Span};
 use std::sync::Arc;

@@ -14,7 +14,7 @@ use super::hold::NamedLock;
 use super::{LockSharing, SessionLocks, key};
 use crate::Attempt;
 use crate::api::LockWait;
-use crate::bulletin::BroadcastMessage;
+use crate::broadcast::BroadcastMessage;
 use crate::error::Result;
 use crate::lock::LockOwner;
 use crate::transaction::Transaction;

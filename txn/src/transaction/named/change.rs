@@ -14,7 +14,7 @@ use super::LockSharing;
 use super::gate::{ClosedGates, ObjectLockGate};
 use super::hold::NamedLock;
 use crate::api::LockWait;
-use crate::bulletin::BroadcastMessage;
+use crate::broadcast::BroadcastMessage;
 use crate::error::{Error, Result};
 use crate::transaction::{Isolation, Transaction};
 use crate::{Attempt, TxnId};

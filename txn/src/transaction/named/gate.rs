@@ -17,7 +17,7 @@ use super::hold::NamedLock;
 use super::{LockScope, LockSharing, NamedLockRequest, key};
 use crate::Attempt;
 use crate::api::LockWait;
-use crate::bulletin::BroadcastMessage;
+use crate::broadcast::BroadcastMessage;
 use crate::detached::DetachedStage;
 use crate::error::{Error, Result, RetryReason};
 use crate::history::holds::PREPARED_TXN_PREFIX;

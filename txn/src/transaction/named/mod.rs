@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   06 'l' name          the volatile lock: waits, their order and deadlocks are those of rows        hold.rs
-//!   06 'r' name holder   a row for each session that holds the name, so that it outlives a leader     lasting.rs
+//!   06 'r' name holder   a row for each session that holds the name, so that it outlives a leader     lock_rows.rs
 //!   06 's' holder        volatile: the sign of life of that holder
 //! ```
 //! A session's [`SessionLocks`] counts its claims. Each name is locked by its own attempt, so that it can be released alone;
@@ -17,9 +17,9 @@ mod barrier;
 mod change;
 mod gate;
 mod hold;
-mod lasting;
-mod links;
+mod lock_rows;
 mod session_locks;
+mod wait_edges;
 
 use crate::api::HeldLocks;
 use quorate_storage::Span;
@@ -30,8 +30,8 @@ use std::collections::BTreeMap;
 pub use barrier::GateBarrier;
 pub use gate::ObjectLockGate;
 pub(crate) use gate::{ClosedGates, PassedGates};
-pub(crate) use links::WaitingLockHolders;
 pub use session_locks::{LockScope, LockSharing, NamedLockRequest, SessionLocks};
+pub(crate) use wait_edges::WaitingLockHolders;
 
 /// The named locks that a transaction's commit depends on.
 #[derive(Debug, Default)]

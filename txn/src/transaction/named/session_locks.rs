@@ -8,7 +8,7 @@
 use super::barrier::BarrierLocks;
 use super::hold::NamedLock;
 use super::key;
-use super::lasting::{self, SessionLockRow};
+use super::lock_rows::{self, SessionLockRow};
 use crate::admission::{self, WaitReason};
 use crate::api::{HeldLocks, LockWait};
 use crate::error::{Error, Result};
@@ -278,7 +278,7 @@ impl SessionLocks {
 
     /// Downgrades the lock of a name to what its claims need. The row comes first, since waiting sessions check it.
     async fn downgrade_lock(&self, name: &[u8]) -> Result<()> {
-        lasting::downgrade_lock_row(self, name).await?;
+        lock_rows::downgrade_lock_row(self, name).await?;
         let Some((hold, asked, claimed)) =
             self.with_claims(name, |kept| (kept.hold.clone(), kept.asked, kept.claimed_mode()))
         else {
@@ -400,7 +400,7 @@ impl SessionLocks {
             let waiting = txn.register_session_wait(LockOwner { attempt: hold.attempt, start });
             let granted = hold.lock(claim.sharing, wait, start, txn.read_id).await?;
             drop(waiting);
-            let rival = if granted { lasting::persist_claim(self, claim, &hold).await? } else { None };
+            let rival = if granted { lock_rows::persist_claim(self, claim, &hold).await? } else { None };
             if granted && rival.is_none() {
                 return Ok(true);
             }
@@ -411,7 +411,7 @@ impl SessionLocks {
                 if wait != LockWait::Wait {
                     return Ok(false);
                 }
-                self.0.client.router().runtime().sleep(lasting::POLL_INTERVAL).await;
+                self.0.client.router().runtime().sleep(lock_rows::POLL_INTERVAL).await;
             }
         }
     }
@@ -420,7 +420,7 @@ impl SessionLocks {
 impl Drop for SessionLocksShared {
     fn drop(&mut self) {
         for (name, kept) in std::mem::take(&mut self.state.get_mut().names) {
-            lasting::release_orphaned_lock(&self.client, name, kept);
+            lock_rows::release_orphaned_lock(&self.client, name, kept);
         }
     }
 }

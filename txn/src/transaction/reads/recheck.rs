@@ -5,8 +5,8 @@
 //!
 //! Invariant: nothing that was computed from a forgotten read is shown, written or cached.
 
-use super::known::TxnRowCache;
 use super::read_set::ReadSet;
+use super::row_cache::TxnRowCache;
 use crate::api::Request;
 use crate::error::Result;
 use crate::transaction::handle::Transaction;

@@ -12,13 +12,13 @@
 //! progress.
 
 use super::get_many::{MAX_READ_BATCH_BYTES, ValueFetchMode};
-use super::known::MAX_CACHED_ROW_BYTES;
 use super::large_values::has_large_values;
 use super::read::{
     check_key, remaining_after_last, remaining_part, returns_all_rows, scanned_part, size_of_pairs,
     unexpected_result_error,
 };
 use super::read_set::MAX_READ_SET_SPANS;
+use super::row_cache::MAX_CACHED_ROW_BYTES;
 use crate::UsedColumns;
 use crate::api::{Blob, Read, ReadResult};
 use crate::error::{Error, Result, RetryReason};

@@ -3,7 +3,7 @@
 use super::ranges::split;
 use super::world::{World, key, poll_some};
 use crate::lock::MIN_BLOCK_LATCH_KEYS;
-use crate::transaction::plain::READS_PER_YIELD;
+use crate::transaction::plain_calls::READS_PER_YIELD;
 use crate::transaction::request::RequestedLock;
 use crate::{
     Client, CommitPath, DetachOutcome, Error, FirstOperation, Isolation, LockMode, LockWait, RetryReason, Scan,

@@ -1,18 +1,18 @@
 //! UNDROP TABLE: puts the last descriptor of a dropped table back into the catalog. Its rows have never moved.
 //!
-//! The statement depends on the horizon, so either it commits or the table's space is freed, never both. `circle.rs`
-//! finds the objects that must return with the table, `needs.rs` checks that their dependencies are intact, `names.rs`
-//! avoids names that were taken meanwhile, and `users.rs` restores the foreign keys and views that were dropped with
+//! The statement depends on the horizon, so either it commits or the table's space is freed, never both. `cycle.rs`
+//! finds the objects that must return with the table, `dependencies.rs` checks that their dependencies are intact, `names.rs`
+//! avoids names that were taken meanwhile, and `dependents.rs` restores the foreign keys and views that were dropped with
 //! the table.
 
-mod circle;
+mod cycle;
+mod dependencies;
+mod dependents;
 mod names;
-mod needs;
-mod users;
 
 use super::backfill::build::TablePager;
-use super::readmit::{CatalogComparison, CatalogOrigin, add_recovery_hint};
 use super::resolve::resolve_bodies;
+use super::revalidate::{CatalogComparison, CatalogOrigin, add_recovery_hint};
 use super::user_type::refreshed_table;
 use super::writer::CatalogWriter;
 use crate::catalog::CatalogCache;
@@ -20,7 +20,7 @@ use crate::history::{descriptors_span, require_changes_feature};
 use crate::layout::TableLayout;
 use crate::notice::Notice;
 use crate::sequence;
-use circle::UndroppedObject;
+use cycle::UndroppedObject;
 use names::NameAssigner;
 use quorate_planner::catalog::access::acl::{ObjectClass, PUBLIC_ROLE, Rights};
 use quorate_planner::catalog::definition::{reformat_known_constants, session_neutral_context};
@@ -80,13 +80,13 @@ pub async fn undrop(
 ) -> Result<()> {
     require_changes_feature(writer.context.client, "UNDROP TABLE")?;
     let mut dropped = find_dropped_table(writer, schemas, name).await?;
-    let mut members = circle::dependency_cycle_members(&dropped);
+    let mut members = cycle::dependency_cycle_members(&dropped);
     let ids: BTreeSet<u32> = members.iter().flat_map(UndroppedObject::ids).collect();
     for member in &mut members {
         prepare_for_restore(writer, &dropped, member, &ids).await?;
     }
-    let left_out = circle::omitted_partitions(&dropped, &ids);
-    let doubted = circle::mark_foreign_keys_not_valid(&dropped, &mut members, &left_out);
+    let left_out = cycle::omitted_partitions(&dropped, &ids);
+    let doubted = cycle::mark_foreign_keys_not_valid(&dropped, &mut members, &left_out);
     let mut names = NameAssigner::default();
     names.name_members(&writer.view, &mut members, new_name)?;
     holds::require_history_from(writer.context.txn, dropped.txn.read_id()).await?;
@@ -129,10 +129,10 @@ pub async fn undrop(
         notices.push(Notice { detail, ..Notice::new(message) });
     }
     for (table, key) in doubted {
-        notices.push(users::not_valid_notice(&writer.table(table)?.name, &key));
+        notices.push(dependents::not_valid_notice(&writer.table(table)?.name, &key));
     }
     notices.into_iter().for_each(|notice| writer.context.env.notice(notice));
-    users::restore_dependents(writer, &mut dropped, &ids, new_name != name).await
+    dependents::restore_dependents(writer, &mut dropped, &ids, new_name != name).await
 }
 
 /// Updates a member to the current schemas and types. Fails unless the role may restore it, and its dependencies exist
@@ -183,14 +183,15 @@ async fn prepare_for_restore(
         return fail_object_denied(&now, ObjectClass::Schema, closed.0).map_err(explained);
     }
     let comes_back =
-        |used: &SharedDescriptor| circle::containing_object_id(used).is_some_and(|id| returning.contains(&id));
+        |used: &SharedDescriptor| cycle::containing_object_id(used).is_some_and(|id| returning.contains(&id));
     if class == ObjectClass::Function
-        && let Some(reason) = needs::first_broken_dependency(writer, dropped, then.uses_of(id), true, &comes_back)
+        && let Some(reason) =
+            dependencies::first_broken_dependency(writer, dropped, then.uses_of(id), true, &comes_back)
     {
         return Err(refused(named, reason));
     }
     for table in member.tables_mut() {
-        if let Some(reason) = needs::unmet_dependency_reason(writer, dropped, table, &comes_back).await? {
+        if let Some(reason) = dependencies::unmet_dependency_reason(writer, dropped, table, &comes_back).await? {
             return Err(refused(&table.name, reason));
         }
         // The row types of other members follow at the end of the statement, which checks the stored values against them.

@@ -1,7 +1,7 @@
 //! The names of the objects that return, which later objects may have taken.
 
 use super::super::writer::name_taken_error;
-use super::circle::UndroppedObject;
+use super::cycle::UndroppedObject;
 use quorate_planner::catalog::{CatalogView, NameKind, ObjectName, SchemaId, quote_ident};
 use quorate_types::error::Result;
 use std::collections::BTreeSet;

@@ -1,10 +1,10 @@
-//! Keeps the values of [`quorate_types::newer`] out of tables while the cluster has nodes that would misread them.
+//! Keeps the values of [`quorate_types::newer_values`] out of tables while the cluster has nodes that would misread them.
 
 use quorate_planner::catalog::Table;
 use quorate_storage::Feature;
 use quorate_txn::Client;
 use quorate_types::error::{Error, Result, SqlState};
-use quorate_types::{Value, newer};
+use quorate_types::{Value, newer_values};
 
 /// Fails with 55000 if one of the rows that are to be written has such a value too early.
 pub fn refuse_newer_values<'r>(client: &Client, table: &Table, rows: impl Iterator<Item = &'r [Value]>) -> Result<()> {
@@ -13,7 +13,7 @@ pub fn refuse_newer_values<'r>(client: &Client, table: &Table, rows: impl Iterat
         return Ok(());
     }
     let mut values = rows.flat_map(|row| table.columns.iter().zip(row));
-    let Some((column, _)) = values.find(|(column, value)| newer::contains_newer_value(value, &column.ty)) else {
+    let Some((column, _)) = values.find(|(column, value)| newer_values::contains_newer_value(value, &column.ty)) else {
         return Ok(());
     };
     let message = format!("this value of column \"{}\" needs cluster version {since}", column.name);

@@ -10,7 +10,7 @@ pub(super) mod accumulator;
 mod groups;
 
 use super::scan::ScanOperator;
-use super::scan::reduced::ScanOutput;
+use super::scan::pushdown::ScanOutput;
 use super::{BATCH_ROWS, Operator};
 use crate::Row;
 use crate::eval::Context;

@@ -1,7 +1,7 @@
 //! GROUP BY, aggregates and DISTINCT over batches. Groups come out in order of first appearance.
 
 use super::{Chunk, ColumnOperator, batch_rows, try_charge_rows};
-use crate::column::formula::{CompiledExpr, compile_all, evaluate_all, mark_slots};
+use crate::column::compiled_expr::{CompiledExpr, compile_all, evaluate_all, mark_slots};
 use crate::column::vector::WordKind;
 use crate::column::{ColumnBatch, ColumnVector, GroupTable, PartialAggregates, WordColumn, all_rows};
 use crate::eval::Context;

@@ -9,7 +9,7 @@
 //! to be far shorter: semi, anti and outer joins cannot choose which side is hashed.
 
 use super::{ColumnOperator, batch_rows, key_slot, try_charge_rows};
-use crate::column::formula::{CompiledExpr, compile_all, evaluate_all, mark_slots};
+use crate::column::compiled_expr::{CompiledExpr, compile_all, evaluate_all, mark_slots};
 use crate::column::vector::NO_ROW;
 use crate::column::{ColumnBatch, ColumnVector, GroupTable, KeyFilter, all_rows};
 use crate::eval::Context;

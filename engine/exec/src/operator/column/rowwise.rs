@@ -4,7 +4,7 @@
 
 use super::{Chunk, ColumnOperator};
 use crate::Row;
-use crate::column::formula::{CompiledExpr, compile_all, mark_slots};
+use crate::column::compiled_expr::{CompiledExpr, compile_all, mark_slots};
 use crate::column::{ColumnBatch, ColumnVector, all_rows};
 use crate::eval::Context;
 use crate::program::{ProgramNode, ProgramOp};

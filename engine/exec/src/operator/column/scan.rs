@@ -2,7 +2,7 @@
 //! leaseholders; where they decline, the row operator reads on, and finds the error if there is one.
 
 use super::{Chunk, batch_rows};
-use crate::column::formula::CompiledExpr;
+use crate::column::compiled_expr::CompiledExpr;
 use crate::column::{ColumnBatch, KeyFilter, all_rows};
 use crate::eval::Context;
 use crate::keys::ScanLayout;

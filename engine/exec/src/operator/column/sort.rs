@@ -1,7 +1,7 @@
 //! ORDER BY over batches. With a limit, the leaseholders of a scan send only the first rows of each piece.
 
 use super::{ColumnOperator, batch_rows, try_charge_rows};
-use crate::column::formula::{CompiledExpr, mark_slots};
+use crate::column::compiled_expr::{CompiledExpr, mark_slots};
 use crate::column::{ColumnBatch, ColumnSorter, MAX_TOP_N_LIMIT, SortDirection, all_rows};
 use crate::eval::Context;
 use crate::memory::MemoryCharge;

@@ -3,7 +3,7 @@
 //! ```text
 //!   point, primary      get                       one request; a plain call in a plan for one key (single.rs)
 //!   points              get_part                  one request per range (points.rs)
-//!   spans, primary      scan                      page by page; long ones at the leaseholders (reduced.rs)
+//!   spans, primary      scan                      page by page; long ones at the leaseholders (pushdown.rs)
 //!   many spans          scan_many                 one request per range (spans.rs)
 //!   groups              scan, and jump            only the first rows of each (skip.rs)
 //!   secondary           scan, then get_part       unless the entry holds all that is needed; plain calls if they can be (fetch.rs)
@@ -11,7 +11,7 @@
 //!   nearest             cells, then get_part      the rows that a vector index names (nearest.rs, an operator of its own)
 //! ```
 //! A page and a part are bounded in bytes. The rows of one come out before the next is read. Values that the plan hardly
-//! uses are not parsed, or not fetched (program/uses.rs, sieve.rs). A short result may stay undecoded for the client (undecoded.rs).
+//! uses are not parsed, or not fetched (program/uses.rs, prefilter.rs). A short result may stay undecoded for the client (undecoded.rs).
 //!
 //! Locks: a primary scan without residual filter locks in the read itself. Otherwise rows are read first and those that
 //! pass the filter are locked and read again, since their newest versions may differ. With SKIP LOCKED, the transaction
@@ -23,8 +23,8 @@ mod fetch;
 mod inverted;
 pub(super) mod nearest;
 pub(super) mod points;
-pub(super) mod reduced;
-mod sieve;
+mod prefilter;
+pub(super) mod pushdown;
 pub(super) mod single;
 mod skip;
 mod spans;
@@ -40,6 +40,7 @@ use crate::keys::ScanLayout;
 use crate::program::{CalledRoutines, ProgramNode, ProgramOp};
 use bytes::Bytes;
 use inverted::InvertedSearch;
+use pushdown::{EvaluationSite, ScanOutput};
 use quorate_net::runtime::box_in_place;
 use quorate_planner::plan::fragment::FragmentGrouping;
 use quorate_planner::plan::{Expr, IndexSpan, LockSpec, Scan};
@@ -48,7 +49,6 @@ use quorate_txn::{CatalogUseKind, LockMode, LockWait, UsedColumns};
 use quorate_types::Value;
 use quorate_types::budget::ValueBudget;
 use quorate_types::error::Result;
-use reduced::{EvaluationSite, ScanOutput};
 use spans::{evaluate_routine_bounds, read_spans};
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -287,10 +287,10 @@ impl ScanOperator {
         let mut dropped = 0;
         let page = if let Some(matches) = &mut self.matches {
             box_in_place(|| matches.read_matching_page(request, used, context)).await?
-        } else if is_single && layout.is_primary && sieve::should_prefilter(scan, context) {
+        } else if is_single && layout.is_primary && prefilter::should_prefilter(scan, context) {
             let mut page = context.reader().without_large_values().scan_columns(request, used).await?;
-            if page.pairs.iter().any(|(_, row)| sieve::needs_large_values(layout, row)) {
-                dropped = box_in_place(|| sieve::load_page(scan, layout, &mut page, context)).await?;
+            if page.pairs.iter().any(|(_, row)| prefilter::needs_large_values(layout, row)) {
+                dropped = box_in_place(|| prefilter::load_page(scan, layout, &mut page, context)).await?;
             }
             page
         } else if is_single
@@ -538,7 +538,7 @@ async fn stored_pairs(
         return Ok(std::mem::take(pairs).map(Some).collect());
     }
     let keys = pairs.as_slice().iter().map(|(_, entry)| layout.row_key(entry)).collect::<Result<Vec<_>>>()?;
-    let is_sifted = !locks && sieve::should_prefilter(scan, context);
+    let is_sifted = !locks && prefilter::should_prefilter(scan, context);
     let mut values = match locks {
         true => context.get_rows(&keys, lock_request(scan.lock), &layout.used).await?,
         false if !is_sifted => points::read_unlocked(scan, &keys, &layout.used, context).await?,
@@ -550,8 +550,8 @@ async fn stored_pairs(
     if values.contains(&None) && !scan.skips_locked() {
         return Err(fetch::dangling_entry_error());
     }
-    if is_sifted && values.iter().flatten().any(|row| sieve::needs_large_values(layout, row)) {
-        box_in_place(|| sieve::load_part(scan, layout, &keys, &mut values, context)).await?;
+    if is_sifted && values.iter().flatten().any(|row| prefilter::needs_large_values(layout, row)) {
+        box_in_place(|| prefilter::load_part(scan, layout, &keys, &mut values, context)).await?;
     }
     pairs.take(values.len()).for_each(drop);
     Ok(keys.into_iter().zip(values).map(|(key, value)| value.map(|value| (Bytes::from(key), value))).collect())

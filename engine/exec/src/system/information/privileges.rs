@@ -2,10 +2,10 @@
 //!
 //! A role sees the rights that it has granted or received, those of PUBLIC, and the objects that it owns or has a right on.
 
-use super::super::asked::RelationList;
 use super::super::rights::{owner, role_name};
 use super::super::{SystemRows, schema_name, text, yes_no};
 use super::catalog_name;
+use crate::system::query::RelationList;
 use quorate_planner::catalog::access::acl::{Acl, AclItem, ObjectClass, PUBLIC_ROLE, Rights};
 use quorate_planner::catalog::{Role, RoleId, system};
 use quorate_types::Value;

@@ -4,16 +4,16 @@
 //!   sessions.rs   pg_stat_activity, pg_stat_ssl, pg_stat_gssapi, pg_stat_replication, pg_locks
 //!   counters.rs   pg_stat_statements, pg_stat_database, pg_stat_user_tables, pg_stat_user_indexes, pg_stat_wal
 //!   progress.rs   pg_stat_progress_*
-//!   absent.rs     pg_stat_archiver, pg_stat_bgwriter, ...: the counters of work that is never done
+//!   zero_counters.rs     pg_stat_archiver, pg_stat_bgwriter, ...: the counters of work that is never done
 //!   history.rs    quorate.events, slow_statements, recent_commits, commit_steps, heat, metrics, scrubs, memory, work
 //! ```
 //! Invariant: a role without `pg_read_all_stats` sees the texts of no other role's statements.
 
-mod absent;
 mod counters;
 mod history;
 pub(super) mod progress;
 mod sessions;
+mod zero_counters;
 
 use super::{SystemRows, SystemTableQuery};
 use crate::Row;
@@ -36,7 +36,7 @@ pub fn rows<'a>(
     Box::pin(async move {
         Ok(match (asked.table.schema, asked.table.name) {
             (system::PG_CATALOG_ID, "pg_stat_user_functions" | "pg_stat_xact_user_functions") => {
-                Some(absent::function_stats_rows(context.env)?)
+                Some(zero_counters::function_stats_rows(context.env)?)
             }
             (system::PG_CATALOG_ID, _) => pg_catalog_rows(asked, context.env).await,
             (system::QUORATE_SCHEMA_ID, _) => quorate_schema_rows(asked, context.env).await,
@@ -70,11 +70,11 @@ async fn pg_catalog_rows(asked: &SystemTableQuery<'_>, env: &mut Env) -> Option<
             let all = query_all_nodes(env, MonitorRequest::Work).await;
             rows_from_replies(asked, env, all, counters::fill_wal_stats)
         }
-        "pg_stat_archiver" => rows_from_replies(asked, env, (), absent::fill_archiver_stats),
+        "pg_stat_archiver" => rows_from_replies(asked, env, (), zero_counters::fill_archiver_stats),
         "pg_stat_bgwriter" | "pg_stat_recovery_prefetch" => {
-            rows_from_replies(asked, env, (), absent::fill_zero_counters)
+            rows_from_replies(asked, env, (), zero_counters::fill_zero_counters)
         }
-        "pg_stat_database_conflicts" => rows_from_replies(asked, env, (), absent::fill_recovery_conflicts),
+        "pg_stat_database_conflicts" => rows_from_replies(asked, env, (), zero_counters::fill_recovery_conflicts),
         "pg_stat_replication" if env.facts.state.client.version().has(quorate_storage::Feature::Replication) => {
             let all = (
                 collect_node_lists(env, MonitorRequest::Slots).await,

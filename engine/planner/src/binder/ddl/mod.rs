@@ -5,7 +5,7 @@
 //!   other kinds   database.rs, user_type.rs, domain.rs, extension.rs, collation.rs, statistics.rs
 //!   replication   publication.rs, publication_entry.rs
 //!   any object    drop.rs (DROP and TRUNCATE), comment.rs
-//!   no effect     tuning.rs (VACUUM, CLUSTER, CHECKPOINT), absent.rs (DROP IF EXISTS of kinds that cannot be created)
+//!   no effect     tuning.rs (VACUUM, CLUSTER, CHECKPOINT), drop_uncreatable.rs (DROP IF EXISTS of kinds that cannot be created)
 //! ```
 //! **Accepted without effect**, because there is nothing here that they could change: storage hints (UNLOGGED, fillfactor and
 //! the like, SET STORAGE, STATISTICS and COMPRESSION, TABLESPACE pg_default), CONCURRENTLY,
@@ -13,12 +13,12 @@
 //!
 //! Invariant: patterns over sqlparser's tree name every field, so that a new one does not compile until it is handled.
 
-mod absent;
 mod collation;
 mod comment;
 pub(super) mod database;
 mod domain;
 pub(super) mod drop;
+mod drop_uncreatable;
 pub(super) mod extension;
 pub(super) mod indexes;
 mod publication;

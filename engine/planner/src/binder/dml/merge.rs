@@ -87,7 +87,7 @@ impl Binder<'_> {
             name,
             alias,
             args: None,
-            with_hints: _, // refused with the others by `refuse_factor`
+            with_hints: _, // refused with the others by `refuse_table_modifiers`
             version: _,
             with_ordinality: _,
             partitions: _,

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!   SELECT     select.rs, column_name.rs (names of output columns), set_calls.rs (set-returning functions)
-//!   FROM       from.rs, from_function.rs, rows_from.rs, sample.rs, outer_join.rs (whether a row was found)
+//!   FROM       from.rs, join.rs, from_function.rs, rows_from.rs, sample.rs, outer_join.rs (whether a row was found)
 //!   GROUP BY   grouping.rs (keys and sets), group.rs (references after grouping), aggregate_input.rs
 //!   WITH       with.rs, recursion.rs
 //!   FOR UPDATE locking.rs
@@ -16,6 +16,7 @@ pub(super) mod from;
 pub(super) mod from_function;
 pub(super) mod group;
 mod grouping;
+mod join;
 mod locking;
 mod outer_join;
 mod recursion;

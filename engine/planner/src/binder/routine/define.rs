@@ -206,7 +206,7 @@ impl Binder<'_> {
             let message = format!("functions cannot have more than {MAX_INPUT_PARAMETERS} arguments");
             return Err(Error::new(SqlState::TOO_MANY_ARGUMENTS, message));
         }
-        let store = |tree| self.to_stored_sql(tree, &|binder, tree| binder.parameter_default(ty.as_ref(), tree));
+        let store = |tree| self.make_stored_sql(tree, &|binder, tree| binder.parameter_default(ty.as_ref(), tree));
         let stored = default.as_ref().map(store).transpose()?;
         Ok(Parameter { name: name.clone(), mode, ty: oid, default: stored })
     }

@@ -246,7 +246,7 @@ impl Binder<'_> {
             ),
         ];
         refuse_first_violation(SqlState::INVALID_OBJECT_DEFINITION, &refusals)?;
-        self.to_stored_sql(tree, &|binder, tree| binder.trigger_condition(table, tree))
+        self.make_stored_sql(tree, &|binder, tree| binder.trigger_condition(table, tree))
     }
 
     /// The table of this name, which the role must own, and the index of a trigger among its triggers.

@@ -9,7 +9,7 @@ use crate::catalog::codec::version4::knows_type;
 use crate::catalog::codec::version5;
 use crate::catalog::stored::{NameTarget, SyntaxVersion};
 use crate::parser::byte_range_of;
-use quorate_types::{Type, Value, newer};
+use quorate_types::{Type, Value, newer_values};
 use sqlparser::tokenizer::Span;
 
 impl Binder<'_> {
@@ -34,9 +34,9 @@ impl Binder<'_> {
     pub(super) fn note_constant(&self, text: &Value, ty: &Type) {
         let parsed = text
             .as_str()
-            .filter(|_| newer::type_allows_newer_values(ty))
+            .filter(|_| newer_values::type_allows_newer_values(ty))
             .map(|text| Value::parse(text, ty, &self.types));
-        if matches!(parsed, Some(Ok(value)) if newer::contains_newer_value(&value, ty)) {
+        if matches!(parsed, Some(Ok(value)) if newer_values::contains_newer_value(&value, ty)) {
             self.note_needs_version_6();
         }
     }

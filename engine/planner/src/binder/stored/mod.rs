@@ -140,7 +140,7 @@ impl<'a> Binder<'a> {
     }
 
     /// An expression of the statement as the catalog keeps it.
-    pub(super) fn to_stored_sql(&mut self, tree: &ast::Expr, bind: ExprBindFn<'_, 'a>) -> Result<StoredSql> {
+    pub(super) fn make_stored_sql(&mut self, tree: &ast::Expr, bind: ExprBindFn<'_, 'a>) -> Result<StoredSql> {
         let texts = match self.expression_texts.take() {
             Some(texts) => texts,
             None => ExpressionTexts::of(self.context.sql, self.statement_bytes.clone())?,
@@ -176,7 +176,7 @@ impl<'a> Binder<'a> {
         clause: &'static str,
     ) -> Result<(StoredSql, Expr)> {
         let bound = self.bind_over_row(table, tree, clause)?;
-        Ok((self.to_stored_sql(tree, &|binder, tree| binder.bind_over_row(table, tree, clause))?, bound))
+        Ok((self.make_stored_sql(tree, &|binder, tree| binder.bind_over_row(table, tree, clause))?, bound))
     }
 
     /// Like [`Binder::store_expr`], for a condition; `clause` names it in errors, such as `CHECK`.
@@ -192,7 +192,7 @@ impl<'a> Binder<'a> {
             binder.coerce_to_boolean(bound, if clause == "CHECK" { clause } else { "WHERE" }, tree.span())
         };
         let bound = bind(self, tree)?;
-        Ok((self.to_stored_sql(tree, &bind)?, bound))
+        Ok((self.make_stored_sql(tree, &bind)?, bound))
     }
 
     /// The value that an expression gives to a column: its default, or over a row of `table` its generated value.

@@ -12,8 +12,8 @@
 
 mod condition;
 mod create;
-mod keep;
-mod written;
+mod store;
+mod updatable;
 
 use super::query::from::FromSource;
 use super::query::refuse::FromAlias;
@@ -39,7 +39,7 @@ use std::sync::Arc;
 pub(super) use super::deparse::view::statement_text;
 pub use super::deparse::view::view_text;
 pub use condition::condition_text;
-pub use written::updatable_columns;
+pub use updatable::updatable_columns;
 
 /// Maximum references to views in one statement, including those inside other views. Each is bound separately, so a
 /// chain of views that each name the previous one twice doubles the work with each link.
@@ -60,7 +60,7 @@ pub(super) struct BoundViews {
     pub(super) max_room: StackAllowance,
     given_room: StackAllowance,
     /// The view that the statement changes rows through.
-    written: Option<Rc<written::UpdatableView>>,
+    written: Option<Rc<updatable::UpdatableView>>,
     /// While that is being bound: the id of its first column, and the kind of change.
     changing: Option<(ColId, Rights)>,
     /// The values of its columns that are no columns of the table.
@@ -176,7 +176,7 @@ impl Binder<'_> {
             query.rel = Rel::fence(query.rel);
         }
         let (made, columns, filters) =
-            (first..self.next_col, query.columns.clone(), written::count_filters(&query.rel));
+            (first..self.next_col, query.columns.clone(), updatable::count_filters(&query.rel));
         self.views.expanded.push(ExpandedView { view: table.clone(), made, columns, filters, obstacle });
         Ok(query)
     }

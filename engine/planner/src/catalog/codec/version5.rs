@@ -5,7 +5,7 @@ use crate::catalog::access::acl::Rights;
 use crate::catalog::access::rights::MAINTAIN_ROLE;
 use crate::catalog::stored::SyntaxVersion;
 use crate::catalog::{Column, Descriptor, RoleRecord, StoredSql, Table};
-use quorate_types::{Collation, Type, newer};
+use quorate_types::{Collation, Type, newer_values};
 
 const FUNCTIONS_AFTER_VERSION5: &[&str] = &[
     "inet_client_port",
@@ -57,7 +57,8 @@ pub(crate) fn knows_system_table(oid: u32) -> bool {
 
 fn knows_table(table: &Table) -> bool {
     let is_newer = |column: &Column| {
-        column.is_virtual || column.missing_value().is_ok_and(|value| newer::contains_newer_value(&value, &column.ty))
+        column.is_virtual
+            || column.missing_value().is_ok_and(|value| newer_values::contains_newer_value(&value, &column.ty))
     };
     let mut keys = table.all_indexes().flat_map(|index| &index.columns);
     table.group.is_none()

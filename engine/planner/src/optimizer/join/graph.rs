@@ -3,7 +3,7 @@
 //! Invariant: an edge is applied by the one join that first has all its leaves. An edge that reads the right side of a LEFT join
 //! also names the leaves which that side needs, so that it sees the rows without partner.
 
-use super::{derived, rejects_unmatched_rows, shares};
+use super::{derived, rejects_unmatched_rows, selectivity};
 use crate::optimizer::build::{BuiltNode, Planner, Requirements};
 use crate::optimizer::rewrite::conjuncts_of;
 use crate::optimizer::scan::TableSource;
@@ -259,7 +259,7 @@ impl Planner {
         for (at, input) in inputs.into_iter().enumerate() {
             self.plan_leaf_access(&mut graph, at, input, want, &limit)?;
         }
-        shares::estimate_selectivities(&mut graph, &self.estimator);
+        selectivity::estimate_selectivities(&mut graph, &self.estimator);
         let rows = graph.rows() * cost::DEFAULT_FILTER_SELECTIVITY.powi(last.len().min(4) as i32);
         let fraction = self.expected_rows_read(want).map_or(1.0, |first| (first / rows).min(1.0));
         self.plan_ordered_access(&mut graph, want, fraction, limit)?;

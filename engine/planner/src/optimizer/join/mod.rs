@@ -5,7 +5,7 @@
 //!   lateral.rs      lateral joins become plain ones where that lets an equality be a key
 //!   graph.rs        the relations that are joined together, and the conditions between them
 //!   derived.rs      conditions that follow from these: equalities, constants, the parts of an OR
-//!   shares.rs       the share of pairs that each condition leaves
+//!   selectivity.rs       the share of pairs that each condition leaves
 //!   pairs.rs        all pairs of connected sets of relations
 //!   search.rs       the cheapest tree over these pairs
 //!   operators.rs    that tree as lookups, hash joins and loops
@@ -20,7 +20,7 @@ mod operators;
 mod pairs;
 mod pull_up;
 mod search;
-mod shares;
+mod selectivity;
 
 use super::build::{BuiltNode, Planner, Requirements};
 use super::rewrite::{conjuncts_of, rejects_null};

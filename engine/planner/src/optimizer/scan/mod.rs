@@ -5,6 +5,7 @@
 //!   keyset.rs      several ranges of one index          union.rs          one index for each alternative of an OR
 //!   skip.rs        jumps from group to group            search.rs         inverted indexes
 //!   partition.rs   partitioned tables                   prune.rs          which partitions can hold a row
+//!   order.rs       the order in which rows come
 //!   nearest.rs     vector indexes                       virtual_scan.rs   system tables
 //!   nearest_page.rs   OFFSET over a vector index
 //! ```
@@ -14,6 +15,7 @@ pub(super) mod computed;
 mod keyset;
 pub(super) mod nearest;
 pub(super) mod nearest_page;
+mod order;
 mod partition;
 mod prune;
 pub(super) mod search;

@@ -263,7 +263,7 @@ pub struct LikeClauseParts {
 pub enum CommentOn {
     Column(ColumnId),
     Check(String),
-    /// An index by name, with 0 for the index itself or `OF_CONSTRAINT` for its constraint.
+    /// An index by name, with 0 for the index itself or `CONSTRAINT_COMMENT_COLUMN` for its constraint.
     Index(String, u32),
 }
 

@@ -1,6 +1,6 @@
 //! The cuts that samples of typical workloads suggest.
 
-use super::super::cuts::SplitPoints;
+use crate::node::placement::split_points::SplitPoints;
 use quorate_storage::{NodeId, Span};
 use quorate_txn::footprint::RangeFootprint;
 use quorate_types::row::TableKeyPrefix;

@@ -1,9 +1,9 @@
 //! The DDL that sqlparser lacks in whole or in part: `definition.rs` dispatches it, and each kind of object has a file.
 
-pub(crate) mod absent;
 pub(crate) mod aggregate;
 pub(crate) mod collation;
 pub(crate) mod definition;
+pub(crate) mod drop_unsupported;
 pub(crate) mod extension;
 pub(crate) mod partition;
 pub(crate) mod policy;

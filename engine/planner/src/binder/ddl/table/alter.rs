@@ -9,7 +9,7 @@
 //! ([`apply_action_to_draft`]).
 
 use super::alter_type::ColumnTypeChange;
-use super::foresee::apply_action_to_draft;
+use super::apply_to_draft::apply_action_to_draft;
 use super::key::has_constraint;
 use super::{generated, not_null};
 use crate::binder::Binder;

@@ -342,7 +342,7 @@ impl Binder<'_> {
     /// The text under which the catalog keeps a default; fails if it does not fit the column.
     pub(in crate::binder) fn default_text(&mut self, column: &Column, expr: &ast::Expr) -> Result<StoredSql> {
         self.check_default(column, expr)?;
-        self.to_stored_sql(expr, &|binder, tree| binder.bind_column_value_expr(None, column, tree))
+        self.make_stored_sql(expr, &|binder, tree| binder.bind_column_value_expr(None, column, tree))
     }
 
     /// A default must fit its column, and may refer to no columns.

@@ -63,7 +63,7 @@ impl Binder<'_> {
             );
         }
         let stored =
-            self.to_stored_sql(tree, &|binder, tree| binder.bind_column_value_expr(Some(table), column, tree))?;
+            self.make_stored_sql(tree, &|binder, tree| binder.bind_column_value_expr(Some(table), column, tree))?;
         refuse_user_code_in_virtual(table, column, &stored).map_err(|error| self.locate_error(error, tree.span()))?;
         Ok(stored)
     }

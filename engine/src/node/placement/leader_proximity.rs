@@ -7,8 +7,8 @@
 //! A leader moves for a gain of a third that lasts, and among equals to the oracle's node, where a request brings its S along.
 //! On a local network all costs are zero, and nothing here has an effect. Each move doubles the wait before the next.
 
+use super::move_backoff::MoveBackoff;
 use super::survey::{ClusterSurvey, ReportedRange};
-use super::waits::MoveBackoff;
 use quorate_net::runtime::Instant;
 use quorate_storage::{DIRECTORY_RANGE, NodeId, ORACLE_RANGE, RangeId};
 use quorate_txn::router::{GatewayDemand, RangeDemand};

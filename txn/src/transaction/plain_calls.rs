@@ -3,7 +3,7 @@
 //! ```text
 //!   begin_now               S from the oracle of this node, if that is its only voter
 //!   restart_statement_now   likewise, for the next statement at READ COMMITTED
-//!   get_now                 own writes ─► gaps and known rows ─► the leaseholder on this node (`participant/reads/plain.rs`)
+//!   get_now                 own writes ─► gaps and known rows ─► the leaseholder on this node (`participant/reads/plain_calls.rs`)
 //!   scan_now                a span without own writes, in one range of this node
 //!   commit_now              nothing is written or locked
 //! ```

@@ -2,10 +2,10 @@
 
 use super::balance::{LoadedRange, MoveReason, choose_moves_and_splits};
 use super::heat::{RangeHeat, RangeHeatMap};
-use super::strain::LoadDeviations;
+use super::load_deviation::LoadDeviations;
+use super::move_backoff::MoveBackoff;
 use super::survey::{ClusterSurvey, LoadMove, ReportedRange, voter_count_for};
 use super::traffic::LoadReports;
-use super::waits::MoveBackoff;
 use quorate_net::runtime::Instant;
 use quorate_storage::{RangeId, ReplicaRole};
 use std::collections::BTreeMap;

@@ -7,7 +7,7 @@
 use super::super::partition;
 use super::super::user_type::refreshed_table;
 use super::super::writer::CatalogWriter;
-use super::{DroppedTable, NameAssigner, current_schema_for, describe_in_old_catalog, needs};
+use super::{DroppedTable, NameAssigner, current_schema_for, dependencies, describe_in_old_catalog};
 use crate::notice::Notice;
 use quorate_planner::catalog::access::acl::{ObjectClass, Rights};
 use quorate_planner::catalog::{
@@ -221,7 +221,7 @@ async fn prepare_view_for_restore(
         "A domain of its rows has got a constraint."
     } else {
         let is_own = |used: &SharedDescriptor| used.id() == view.id.0;
-        return Ok(needs::unmet_dependency_reason(writer, dropped, view, &is_own)
+        return Ok(dependencies::unmet_dependency_reason(writer, dropped, view, &is_own)
             .await?
             .map_or_else(|| Ok(Table { schema, ..stored.unwrap_or_else(|| view.clone()) }), Err));
     };

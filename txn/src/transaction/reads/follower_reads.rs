@@ -250,7 +250,7 @@ impl Transaction {
         let Some(leader) = router.distant_leader(route) else { return Ok(None) };
         let visited =
             self.send_piggybacked_read(leader, route, self.request_of(route, reads, None, false), None, waited).await?;
-        visited.reply.map(|reply| self.into_read_reply(route, reply)).transpose()
+        visited.reply.map(|reply| self.unpack_read_reply(route, reply)).transpose()
     }
 
     /// Sends a read or a lock to `leader`, and asks for a closed timestamp if that is of use. Adds the time to `waited` if nothing comes back.

@@ -12,7 +12,7 @@ use quorate_types::{Type, Value};
 use std::borrow::Cow;
 
 /// The compiled form of an expression. Each call takes the expression again: an execution identifies the parts of its
-/// program by address (`eval/kept.rs`), so they are never copied.
+/// program by address (`eval/execution_cache.rs`), so they are never copied.
 pub struct CompiledExpr {
     kernel: Option<Kernel>,
     slots: Vec<usize>,

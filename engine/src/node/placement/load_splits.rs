@@ -1,10 +1,10 @@
-//! Samples the transactions of the busy ranges that this node leads, and makes the cuts for load (`cuts.rs`).
+//! Samples the transactions of the busy ranges that this node leads, and makes the cuts for load (`split_points.rs`).
 //!
 //! A range is sampled if its callers other than the first would make it warm by themselves. So one whose requests come from a
 //! single node stays whole and pays nothing: the planner moves it to that node.
 
-use super::cuts::{MIN_SAMPLED_TRANSACTIONS, SplitPoints, splits_span};
 use super::load::{LeadershipEpoch, epoch};
+use super::split_points::{MIN_SAMPLED_TRANSACTIONS, SplitPoints, splits_span};
 use super::traffic::{RangeLoad, WINDOW_LENGTH};
 use crate::node::NodeInner;
 use crate::node::upkeep::release_node_and_sleep;
