@@ -75,14 +75,14 @@ def changes(logs: Logs) -> str:
     def against_calm(pattern: str) -> str:
         return str(Speed(logs.numbers("cluster", f"{pattern}.* # x calm")))
 
-    cpu, memory = logs.find("idle", "^idle node 2: # % of a core, # MiB")
+    cpu, memory = map(max, zip(*logs.all_numbers("idle", r"^idle node \d+: # % of a core, # MiB"), strict=True))
     rows = [
         ["time until a fourth node has its share of a million rows, beside TPC-C", "{} s".format(*logs.find("cluster", "of the mean after # s"))],
         ["new orders meanwhile, over those of a calm cluster", against_calm("^a fourth node:")],
         ["p99 of 200 writes a second during splits, over that of a calm cluster", against_calm("^splits:")],
         ["the same during moves of replicas", against_calm("^moves:")],
-        ["CPU of an idle node with 10,000 ranges", f"{cpu} % of a core"],
-        ["its memory", f"{memory} MiB"],
+        ["CPU of an idle node with 10,000 ranges", f"{cpu:.1f} % of a core"],
+        ["memory of such a node", f"{memory:,.0f} MiB"],
     ]
     return table(["", "Quorate"], rows)
 

@@ -27,7 +27,7 @@ ROOT = Path(__file__).resolve().parents[2]
 COMPARISONS = {
     "transactions": ("PostgreSQL", "Transactions", peers.transactions),
     "loading": ("PostgreSQL", "Loading", peers.loading),
-    "queries": ("PostgreSQL", "Queries", peers.queries),
+    "queries": ("PostgreSQL", "Queries by CPU time", peers.queries),
     "large_tables": ("PostgreSQL", "A million rows", peers.large_tables),
     "beside_long_queries": ("PostgreSQL", "Overload", peers.beside_long_queries),
     "vectors": ("pgvector", "Vectors", peers.vectors),
@@ -62,7 +62,7 @@ def main(logs: Logs, target: Path, root: Path = ROOT) -> None:
     groups: dict[str, list[Comparison]] = {}
     for name, (peer, title, read_rows) in COMPARISONS.items():
         rows = groups[f"{title}, against {peer}"] = list(read_rows(logs).values())
-        figures[name] = compared(peer, rows, "CPU") if name == "transactions" else compared(peer, rows)
+        figures[name] = compared(peer, rows, "its CPU") if name == "transactions" else compared(peer, rows)
     (machine,) = logs.find("machine", "^machine: (.+)")
     (sqlite,) = logs.find("embedded", r"SQLite (\S+)")
     page = Template(PAGE.read_text()).substitute(

@@ -15,7 +15,7 @@ def outgrown(logs: Logs) -> str:
     phases = {
         "load": "one `COPY`",
         "verify": "reading all rows",
-        "index": "`CREATE INDEX` of a third index",
+        "index": "one more `CREATE INDEX`",
         "backup": "`BACKUP`",
         "restore": "`RESTORE` into a new node",
         "join": "two nodes join",

@@ -66,8 +66,8 @@ def queries(logs: Logs) -> Rows:
         cpu = query_times(logs, suite)
         worst, *_, best = cpu
         rows[suite] = mean(f"{name}, mean of {len(cpu)} queries", list(cpu.values()))
-        rows[f"{suite} without best"] = mean(f"{name}, without the best, `{best}`", list(cpu.values())[:-1])
-        rows[f"{suite} worst"] = times(f"{name}, the worst, `{worst}`", *cpu[worst])
+        rows[f"{suite} without best"] = mean(f"{name}, mean without the best query (`{best}`)", list(cpu.values())[:-1])
+        rows[f"{suite} worst"] = times(f"{name}, the worst query (`{worst}`)", *cpu[worst])
     return rows
 
 

@@ -31,8 +31,9 @@ def block(logs: Logs, machine: str) -> str:
     rows.append(["longest recovery of the other nodes from a sick node or a cut link", f"{slowest} s"])
     introduction = (
         f"These figures were measured on one machine with {machine}.\n"
-        "A speed of 2 is twice as fast as the peer, and brackets hold the spread of repeated turns. Capacity is derived from the CPU time of the\n"
-        "busiest node, since all nodes share that machine. [Performance](docs/performance.md) has the method and all other figures."
+        "A speed of 2 is twice as fast as the peer, and brackets hold the spread of repeated turns. A tie is a difference that the run cannot\n"
+        "tell from noise. Capacity is derived from the CPU time of the busiest node, since all nodes share that machine.\n"
+        "[Performance](docs/performance.md) has the method and all other figures."
     )
     return f"{introduction}\n\n{table(['', 'Quorate'], rows)}"
 

@@ -79,8 +79,8 @@ class Report(unittest.TestCase):
             "| TPC-C, one node | 12,400 | 5.20 ms | 12,300 | 4.40 ms | 0.96 | 0.84 to 1.25 | tie |",
             "| `INSERT` of constants, CPU time for each row | 9.00 µs | 4.50 µs | 2.00 | 1.67 to 2.50 | faster |",
             "| web shop, mean of 3 queries | 40.0 ms | 20.0 ms | 2.00 | none | faster |",
-            "| web shop, without the best, `fast` | 63.2 ms | 89.4 ms | 0.71 | none | slower |",
-            "| web shop, the worst, `slow` | 200 ms | 400 ms | 0.50 | none | slower |",
+            "| web shop, mean without the best query (`fast`) | 63.2 ms | 89.4 ms | 0.71 | none | slower |",
+            "| web shop, the worst query (`slow`) | 200 ms | 400 ms | 0.50 | none | slower |",
             "| web shop | 1 | 1 | 1 |",
             "| new orders a minute | 6,350 | 6,750 |",
             "| new orders, plain tables | 9 | 1.20, a tie | 2.50 ms | 1.20 | 1.60 | 1.10 | not at rest | 5 |",
@@ -88,6 +88,7 @@ class Report(unittest.TestCase):
             "| replicas on each node in the end | 236 to 245 |",
             "| its link to one other node is cut | 1 s | 0.97 | 0 |",
             "| it is stopped for 800 ms of every second | 7 s | 0.99 | 2 (40001), 1 (lost) |",
+            "| CPU of an idle node with 10,000 ranges | 3.0 % of a core |",
             "| read by key | 6.00 µs | 6.08 µs | 1.00 | 0.89 to 1.11 | tie |",
             "| new orders on one node beside a PostgreSQL subscriber, over those without it | 0.75 (0.70 to 0.80) |",
         ):
