@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Installs Quorate as users do, outside of the checkout: from a git address (the last commit), and from the archives of `cargo package`.
-# From each, README's example and the command must run. The builds are not optimized, and share a target folder that later runs reuse.
+# README's example must run from each, and the command from the archives. The builds are not optimized, and share a target folder that
+# later runs reuse.
 #
 #   tests/embed.sh [PROGRAM...]
 #
@@ -38,9 +39,9 @@ cargo package --quiet --workspace --exclude quorate-tests --exclude quorate-mode
 cd "$outside"
 git clone --quiet "$root" repository
 
-cargo install --quiet --debug --root installed --locked --git "file://$outside/repository" quorate-cli
-run_command installed/bin/quorate
-step 'the command from git works'
+# A build would only repeat that of the checkout, which has the same sources, lock file and features.
+(cd repository && cargo tree --quiet --locked --package quorate-cli >/dev/null)
+step 'the command from git resolves with its lock file'
 
 new_example from-git repository/README.md quorate --git "file://$outside/repository"
 (cd from-git && cargo build --quiet)
