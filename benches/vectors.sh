@@ -21,17 +21,7 @@ cd "$(dirname "$0")/.."
 . benches/postgres.sh
 cache=${VECTOR_CACHE:-target/vectors}
 
-install_packages() { "$cache/venv/bin/pip" install --quiet --disable-pip-version-check "$@"; }
-
-[ -d "$cache/venv" ] || python3 -m venv "$cache/venv"
-install_packages 'numpy==2.*' 'psycopg[binary]==3.*'
-if [ ! -f "$cache/glosses.npy" ]; then
-  install_packages 'onnxruntime==1.*' 'tokenizers==0.22.*' 'huggingface_hub==1.*'
-  (cd "$dir" && apt-get -qq download wordnet-base && dpkg-deb -x wordnet-base_*.deb wordnet)
-  HF_HOME=$cache/hub "$cache/venv/bin/python" benches/vectors/embed.py "$dir/wordnet/usr/share/wordnet" "$dir/glosses.npy"
-  mv "$dir/glosses.npy" "$cache"
-fi
-
+benches/vectors/prepare.sh "$cache"
 start_postgres
 start 1 --cache 1GiB --http-addr off
 # With more threads, NumPy would spin beside the servers.
