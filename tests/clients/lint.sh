@@ -10,7 +10,7 @@ mkdir -p "$tools"
 
 shellcheck --external-sources .ci/* ops/*.sh ops/debian/p* tests/{backup-*,embed,migrate-tpcc,packages,parts,planted,prometheus}.sh tests/{console,deploy}/*.sh \
   tests/clients/*.sh tests/clients/*/*.sh tests/released/{backup,binaries,flags,open,upgrade}.sh \
-  benches/{backup,changes,outgrow,overload,panics,postgres,queries,replication,soak,vectors}.sh
+  benches/{backup,changes,outgrow,overload,panics,postgres,queries,replication,soak,vectors,vectors/prepare}.sh
 rubocop --cache false --format simple --config tests/clients/.rubocop.yml tests/clients/rails
 javac -Xlint:all -Werror -d "$scratch" tests/clients/jdbc/*.java
 
