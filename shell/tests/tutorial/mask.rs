@@ -66,9 +66,9 @@ pub fn masked(output: &str) -> Vec<String> {
 #[test]
 fn only_what_varies_is_hidden() {
     let table = |row: &str| masked(&format!("┌─┐\n│ lease_holder │ balance │ event │\n{row}\n"));
-    let shown = table("│ 1 │ 70 │ committed at 8, 0.5 ms; 1 Raft round │");
-    assert_eq!(shown, table("│  3 │ 70 │ committed at 4096, 12.25 ms; 1 Raft round │"));
-    assert_ne!(shown, table("│ 1 │ 71 │ committed at 8, 0.5 ms; 1 Raft round │"));
-    assert_ne!(shown, table("│ 1 │ 70 │ committed at 8, 0.5 ms; 2 Raft round │"));
-    assert_ne!(shown, table("│   │ 70 │ committed at 8, 0.5 ms; 1 Raft round │"));
+    let shown = table("│ 1 │ 70 │ committed at 8; 1 Raft round, 0.5 ms │");
+    assert_eq!(shown, table("│  3 │ 70 │ committed at 4096; 1 Raft round, 12.25 ms │"));
+    assert_ne!(shown, table("│ 1 │ 71 │ committed at 8; 1 Raft round, 0.5 ms │"));
+    assert_ne!(shown, table("│ 1 │ 70 │ committed at 8; 2 Raft round, 0.5 ms │"));
+    assert_ne!(shown, table("│   │ 70 │ committed at 8; 1 Raft round, 0.5 ms │"));
 }
