@@ -39,6 +39,10 @@ use quorate_types::{Array, Interval, Text, Type, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+// The exported trait `ClusterInfo` mentions these types, and programs of earlier releases implement it under these names.
+#[doc(hidden)]
+pub use self::{ClusterWarning as Warning, SplitRequest as Boundary, TrustPolicy as Trust};
+
 /// A node as `SHOW NODES` shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeStatus {
