@@ -117,7 +117,7 @@ impl LockExtent {
         self.low <= other.low && other.high <= self.high
     }
 
-    /// Its form in a list of [columns](crate::UsedColumns).
+    /// The extent as it stands in a list of [columns](crate::UsedColumns).
     pub fn to_column_words(self) -> [u32; 4] {
         [self.low >> 32, self.low, self.high >> 32, self.high].map(|half| half as u32)
     }

@@ -4,9 +4,9 @@
 //!   envelope, greeting, answer   own: the sender's position    yours: the receiver's position, as the sender remembers it
 //!
 //!   own is of another boot          drop it and greet; the boot counts once it has found my position of it
-//!   no log positions, but I remember one    the same: an old copy may be from before the cluster had log positions
+//!   no position, but I know one     the same: an old copy may be from before the cluster had log positions
 //!   own is of the boot I remember   take the envelope, unless
-//!   yours is not in my history        I have forgotten: stop, and rejoin (`rejoin.rs`)
+//!   yours is not in my history      I have forgotten: stop, and rejoin (`rejoin.rs`)
 //! ```
 //! An old copy and a node that lags would pass each other's checks. So a starting node does no Raft work until all
 //! members have answered its greeting, or for [`STARTUP_TIMEOUT`] if some are down. If it votes after that, a returning peer that

@@ -85,7 +85,7 @@ pub struct StartArgs {
     pub(super) http_addr: HttpAddress,
     /// Flags from a file [default: DIR/quorate.toml]
     ///
-    /// Its keys are the long names of flags. Flags override the environment, which overrides the file.
+    /// The file's keys are the long names of flags. Flags override the environment, which overrides the file.
     #[arg(long, value_name = "FILE", env = "QUORATE_CONFIG", hide_short_help = true)]
     pub(super) config: Option<PathBuf>,
     /// Names of the server in its certificate

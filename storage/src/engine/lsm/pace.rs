@@ -4,9 +4,8 @@
 //!   sealed memtable   written out:   0 %      40 %      80 %      done
 //!   active memtable   may hold:     75 %      85 %      95 %      100 %, then it is sealed
 //!
-//!   tables of level 0         up to 7    8             9              10
-//!   compacted before a written   nothing    as much       twice as much  three times as much
-//!   megabyte is followed by the next
+//!   tables of level 0                       up to 7   8   9   10
+//!   megabytes compacted for each written    0         1   2   3
 //! ```
 //! So a writer that is too fast waits for a megabyte at a time, long before it would have to stop. No clock is
 //! involved: one side waits for the progress of the other. If the engine has no background threads, the writer does the

@@ -30,7 +30,7 @@ pub(super) struct WriterState {
     views: Vec<u64>,
     /// The keys that the last batch deleted, if its memtable is still active.
     deleted: Vec<(Keyspace, Bytes)>,
-    /// Bytes that compactions have to write before the next batch.
+    /// Bytes that compactions have to read before the next batch.
     owed: u64,
     /// The compacted bytes that the writer has already counted.
     compacted: u64,

@@ -1,8 +1,8 @@
 //! Keeps a store's [`BootHistory`] and the log positions of its peers in the log, and shares them with the network.
 //!
 //! ```text
-//!    a batch with votes, entries or grants   counts; once it is durable, StoreNotice::LogDurable lets the node send the new position
-//!   the log positions of peers                      join such a batch twice a second, or get one that does not count
+//!   a batch with votes, entries or grants   counts; once it is durable, StoreNotice::LogDurable lets the node send the new position
+//!   the log positions of peers              join such a batch twice a second, or get one that does not count
 //! ```
 //! If those batches counted, two idle nodes would keep each other writing.
 //!

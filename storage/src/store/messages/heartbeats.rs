@@ -3,7 +3,7 @@
 //! ```text
 //!   n1 ── NodeHeartbeat{incarnation: 7} ──► n2      the same number: what n2 was told of n1's ranges still holds
 //!   n1 ── NodeHeartbeat{incarnation: 9} ──► n2      another number: n1 has restarted, or has missed n2 for a while
-//!   n1 ──         nothing       ──► n2      n1 is silent
+//!   n1 ──            nothing            ──► n2      n1 is silent
 //! ```
 //! A store that restarts leads nothing, however short its silence was. A store that has lost contact with a neighbour
 //! may have changed members without it, and a neighbour that was paused has not noticed any silence. A new incarnation
@@ -25,7 +25,7 @@ use std::collections::BTreeMap;
 /// with ours, have missed it for long enough to vote.
 const SILENCE_MARGIN_TICKS: u64 = 2;
 
-/// The nodes with which this store exchanges node heartbeats.
+/// The nodes with which this store exchanges heartbeats.
 #[derive(Default)]
 pub(in crate::store) struct HeartbeatPeers {
     nodes: BTreeMap<NodeId, HeartbeatPeer>,
@@ -68,7 +68,7 @@ impl HeartbeatPeers {
 }
 
 impl Store {
-    /// Begins to exchange node heartbeats with a node.
+    /// Begins to exchange heartbeats with a node.
     pub(in crate::store) fn add_heartbeat_peer(&mut self, node: NodeId) {
         if node != self.node && !self.neighbours.nodes.contains_key(&node) {
             self.neighbours
