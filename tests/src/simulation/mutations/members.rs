@@ -16,7 +16,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "interrupted-snapshot-votes",
         what: "a replica whose snapshot was interrupted votes as if it had never had a log",
-        finder: BugDetector::Test("a_vote_without_the_position_of_an_interrupted_image_is_noticed"),
+        finder: BugDetector::Test("a_vote_without_the_position_of_an_interrupted_snapshot_is_noticed"),
     },
     Mutation {
         name: "change-applied-unsaved",

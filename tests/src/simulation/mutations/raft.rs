@@ -6,7 +6,7 @@ pub(super) const BUGS: &[Mutation] = &[
     Mutation {
         name: "known-snapshot-unanswered",
         what: "a snapshot of what a replica has already is not answered",
-        finder: BugDetector::Test("an_image_of_what_a_replica_has_already_is_answered"),
+        finder: BugDetector::Test("a_snapshot_of_what_a_replica_has_already_is_answered"),
     },
     Mutation {
         name: "guards-unchecked",
