@@ -117,7 +117,7 @@ pub struct InjectedFaults {
 pub struct NodeState {
     /// The node's number, from 1.
     pub number: usize,
-    /// The node's id in the cluster, once it has run. Nodes join concurrently, so this may differ from `number`.
+    /// The node's id in the cluster, once it has run. It may differ from `number`, as after a join that failed.
     pub id: Option<u64>,
     /// Whether it runs.
     pub running: bool,
@@ -187,11 +187,10 @@ impl LocalCluster {
         let (members, others): (Vec<usize>, Vec<usize>) = (0..count).partition(|at| *at == 0 || cluster.is_member(*at));
         let started = members.into_iter().map(|at| cluster.start_node(at, None));
         let members = futures::future::try_join_all(started).await?;
-        let joins = others.into_iter().map(|at| {
-            let (cluster, first) = (&cluster, &members[0]);
-            async move { cluster.start_node(at, Some(first.create_join_token().await?)).await }
-        });
-        futures::future::try_join_all(joins).await?;
+        // New nodes join one at a time, so that their IDs are their numbers.
+        for at in others {
+            cluster.start_node(at, Some(members[0].create_join_token().await?)).await?;
+        }
         Ok(cluster)
     }
 
