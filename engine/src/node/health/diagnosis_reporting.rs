@@ -60,6 +60,7 @@ impl NodeInner {
 impl Node {
     /// Why this node can hardly serve its sessions, if that is so. A slow disk is no reason: the node then leads nothing, and its
     /// sessions wait for the disks of others.
+    #[cfg_attr(not(feature = "http"), expect(dead_code, reason = "only the readiness probe asks"))]
     pub(crate) fn impairment(&self) -> Option<String> {
         let inner = &self.inner;
         let hang = inner.running.store.check_hang(inner.runtime.now().into_std());
