@@ -1,11 +1,12 @@
 """Finds figures in the logs of `.ci/release`. A figure that is not in its log is an error."""
 
 import re
+from collections import Counter
 from pathlib import Path
 
 
 class Logs:
-    """The logs of one run. Every part that is read must have passed, and all of them on one commit."""
+    """The logs of a release's parts. Every part that is read must have passed."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
@@ -17,9 +18,15 @@ class Logs:
         if not result.exists():
             raise SystemExit(f"the part {part} has not run")
         outcome, self.commits[part], *_ = result.read_text().split("\t")
-        if outcome != "passed" or len(set(self.commits.values())) > 1:
-            raise SystemExit(f"the part {part} has not passed on the commit of the others")
+        if outcome != "passed":
+            raise SystemExit(f"the part {part} has not passed")
         return (self.folder / f"{part}.log").read_text()
+
+    def origin(self) -> str:
+        """Names the commit of most parts that have been read, and every part that ran on another."""
+        ((usual, _),) = Counter(self.commits.values()).most_common(1)
+        others = [f"`{part}` (commit `{commit}`)" for part, commit in sorted(self.commits.items()) if commit != usual]
+        return f"commit `{usual}`" + (f", except for those of {' and '.join(others)}" if others else "")
 
     def find_all(self, part: str, pattern: str) -> list[tuple[str, ...]]:
         """The groups of every match. In a pattern, `#` is a group for a number, and a space stands for any run of spaces."""

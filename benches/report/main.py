@@ -3,7 +3,7 @@
 
     benches/report/main.py target/proof docs
 
-The first folder has the logs, whose parts must all have passed on one commit. The second gets performance.svg, and performance.md,
+The first folder has the logs, whose parts must all have passed. The second gets performance.svg, and performance.md,
 which is page.md with its figures filled in. If that folder is docs, README.md is updated in place. Any other folder gets a copy of it.
 """
 
@@ -66,7 +66,7 @@ def main(logs: Logs, target: Path, root: Path = ROOT) -> None:
     (machine,) = logs.find("machine", "^machine: (.+)")
     (sqlite,) = logs.find("embedded", r"SQLite (\S+)")
     page = Template(PAGE.read_text()).substitute(
-        figures, machine=machine, commit=logs.commits["machine"], sync_time=sync_time(logs), sqlite=sqlite, tie_factor=TIE_FACTOR
+        figures, machine=machine, sync_time=sync_time(logs), origin=logs.origin(), sqlite=sqlite, tie_factor=TIE_FACTOR
     )
     new_readme = readme.with_block((root / "README.md").read_text(), readme.block(logs, machine))
 

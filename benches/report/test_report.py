@@ -110,10 +110,16 @@ class Report(unittest.TestCase):
         self.log("queries", SAMPLES["queries"].replace("0.52\n", "0.52  PostgreSQL: 57014\n"))
         self.assert_refused("no answer to compare")
 
-    def test_all_parts_must_have_passed_on_one_commit(self) -> None:
-        for result in "FAILED\tone", "passed\ttwo":
-            self.log("idle", SAMPLES["idle"], result)
-            self.assert_refused("idle has not passed")
+    def test_the_page_names_a_part_that_ran_on_another_commit(self) -> None:
+        self.write(self.docs)
+        self.assertIn("measured on commit `one`.", (self.docs / "performance.md").read_text())
+        self.log("machine", SAMPLES["machine"], "passed\ttwo")
+        self.write(self.docs)
+        self.assertIn("measured on commit `one`, except for those of `machine` (commit `two`).", (self.docs / "performance.md").read_text())
+
+    def test_all_parts_must_have_passed(self) -> None:
+        self.log("idle", SAMPLES["idle"], "FAILED\tone")
+        self.assert_refused("idle has not passed")
         (self.proof / "idle.result").unlink()
         self.assert_refused("idle has not run")
 
