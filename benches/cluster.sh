@@ -3,7 +3,7 @@
 #
 #   [QUORATE=PATH] [WAREHOUSES=2] [CLIENTS=6] [ROWS=200000] [RANGES=3000] [RATE=200] [TIME=8] [RUNS=3] benches/cluster.sh [PART...]
 #
-#   moves    failures and p99 of RATE writes a second on ROWS rows: calm, during splits, during moves
+#   moves    failures and p99 of RATE writes a second on ROWS rows: calm, during splits, while a node hands its replicas to another
 #   growth   a fourth node joins beside TPC-C (two warehouses are a million rows); then a node is lost
 #   failover the pause of clients when the node that leads their range is killed, ten times
 #   ranges   point reads and writes with 1, RANGES/30 and RANGES/3 ranges, medians of RUNS; splits; a restart with RANGES
@@ -44,16 +44,24 @@ steady() { # NAME COMMAND...: the steady write load, with the command beside it
   none_failed "$dir/$1.out"
 }
 
+decommission() { # NUMBER
+  local began=$EPOCHREALTIME
+  "$quorate" cluster decommission "$1" "$dir/n1" --wait >/dev/null
+  echo "node $1 is decommissioned after $(since "$began")"
+}
+
 moves() {
   local calm=
   fresh_nodes
   table "$rows"
   steady calm true
   steady splits split_at < <(for n in $(seq 7); do sleep "$(ratio "$time" 9)" && echo $((n * rows / 8)); done)
-  steady moves join 4 1
-  for n in 1 2 3 4; do holds "$n" 'SELECT true' || fail "node $n has died"; done
+  # A new node alone would get no replica within the measurement: ranges in use move only after their load has been watched for a while.
+  join 4 1
+  steady moves decommission 3
+  for n in 1 2 4; do holds "$n" 'SELECT true' || fail "node $n has died"; done
   holds 1 'SELECT ranges > 0 FROM quorate.nodes WHERE node_id = 4' || fail 'no replica has moved'
-  echo "replicas moved meanwhile: $(sql 1 'SELECT ranges FROM quorate.nodes WHERE node_id = 4')"
+  echo "replicas moved: $(sql 1 'SELECT ranges FROM quorate.nodes WHERE node_id = 4')"
 }
 
 under_tpcc() { # NAME COMMAND...: sets $took and $nopm
@@ -68,10 +76,11 @@ under_tpcc() { # NAME COMMAND...: sets $took and $nopm
   nopm=$(python3 -c 'import json, sys; print(round(json.load(sys.stdin)["nopm"]))' <"$dir/$1.json")
 }
 
+# Ranges in use are placed by their load, so the bytes of the nodes need not become even.
 fourth_node() {
   join 4 1
-  await holds 1 "SELECT min(size_mb) >= 0.85 * avg(size_mb) AND max(size_mb) <= 1.15 * avg(size_mb)
-    AND (SELECT bool_and(learners = '{}' AND size_mb IS NOT NULL) FROM quorate.ranges) FROM quorate.nodes"
+  await holds 1 "SELECT leases > 0 AND 2 * size_mb >= (SELECT avg(size_mb) FROM quorate.nodes)
+    AND (SELECT bool_and(learners = '{}' AND size_mb IS NOT NULL) FROM quorate.ranges) FROM quorate.nodes WHERE node_id = 4"
 }
 
 growth() {
@@ -81,7 +90,7 @@ growth() {
   under_tpcc calm sleep "$time"
   calm=$nopm
   under_tpcc joining fourth_node
-  echo "a fourth node: bytes within 15 % of the mean after $took; $nopm NOPM meanwhile, $(ratio "$nopm" "$calm") x calm"
+  echo "a fourth node: a leader, and half of the mean bytes after $took; $nopm NOPM meanwhile, $(ratio "$nopm" "$calm") x calm"
   echo "MiB by node: $(sql 1 'SELECT size_mb FROM quorate.nodes' | paste -sd' ')"
   began=$EPOCHREALTIME
   crash 2
