@@ -39,6 +39,7 @@ mod relay;
 pub mod runtime;
 pub mod scheduler;
 pub mod secret;
+mod standby_threads;
 mod stream;
 pub mod token;
 pub mod transport;

@@ -17,7 +17,7 @@
 //! Invariant: the work is dropped with its future, as if it had run in place.
 
 use crate::runtime::Runtime;
-use crate::scheduler::with_long_slices;
+use crate::standby_threads::StandbyThreads;
 use futures::future::BoxFuture;
 use futures::task::AtomicWaker;
 use parking_lot::Mutex;
@@ -55,6 +55,7 @@ pub fn reset_allowance() {
 /// The turns of a node's long work.
 pub(crate) struct LongWorkQueue {
     permits: Semaphore,
+    threads: StandbyThreads,
     /// The duration of all turns so far, in nanoseconds.
     taken: AtomicU64,
 }
@@ -62,7 +63,11 @@ pub(crate) struct LongWorkQueue {
 impl LongWorkQueue {
     pub(crate) fn new() -> LongWorkQueue {
         let processors = std::thread::available_parallelism().map_or(1, NonZero::get);
-        LongWorkQueue { permits: Semaphore::new(processors), taken: AtomicU64::new(0) }
+        LongWorkQueue {
+            permits: Semaphore::new(processors),
+            threads: StandbyThreads::default(),
+            taken: AtomicU64::new(0),
+        }
     }
 
     pub(crate) fn total_run_time(&self) -> Duration {
@@ -117,8 +122,8 @@ impl<T> DemotableTask<T> {
     }
 
     /// Polls on this blocking thread until the work ends or waits, or the turn is over.
-    fn run_time_slice(&mut self, wakeup: &Arc<DemotedTaskWaker>) -> Poll<T> {
-        let (began, waker, home) = (self.runtime.now(), Waker::from(wakeup.clone()), Handle::current());
+    fn run_time_slice(&mut self, wakeup: &Arc<DemotedTaskWaker>, home: &Handle) -> Poll<T> {
+        let (began, waker) = (self.runtime.now(), Waker::from(wakeup.clone()));
         loop {
             wakeup.is_due.store(false, Ordering::SeqCst);
             // Only `block_on` gives a cooperative budget here, without which a loop over a ready socket would never yield.
@@ -176,20 +181,21 @@ impl<T: Send + 'static> DemotableTaskHandle<T> {
 
     /// Waits for a permit, and runs one turn.
     async fn schedule_time_slice(&self, runtime: &Runtime, wakeup: &Arc<DemotedTaskWaker>) -> Poll<T> {
-        let permit = runtime.long_work_queue().permits.acquire().await;
-        let (work, wakeup) = (self.0.clone(), wakeup.clone());
-        let mut turn = tokio::task::spawn_blocking(move || with_long_slices(|| work.lock().run_time_slice(&wakeup)));
+        let queue = runtime.long_work_queue();
+        let permit = queue.permits.acquire().await;
+        let (work, wakeup, home) = (self.0.clone(), wakeup.clone(), Handle::current());
+        let mut turn = queue.threads.spawn(move || work.lock().run_time_slice(&wakeup, &home));
         let in_time = runtime.timeout(OVERDUE_SLICE_THRESHOLD, &mut turn).await;
         drop(permit);
         let ended = match in_time {
             Some(ended) => ended,
             None => turn.await,
         };
-        match ended.map_err(tokio::task::JoinError::try_into_panic) {
-            Ok(polled) => polled,
-            Err(Ok(panic)) => std::panic::resume_unwind(panic),
+        match ended {
+            Ok(Ok(polled)) => polled,
+            Ok(Err(panic)) => std::panic::resume_unwind(panic),
             // The runtime is shutting down, and is about to drop this task.
-            Err(Err(_)) => std::future::pending().await,
+            Err(_) => std::future::pending().await,
         }
     }
 }

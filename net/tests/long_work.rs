@@ -93,6 +93,25 @@ async fn endless_work_starves_no_other() {
     }
 }
 
+#[test]
+fn endless_work_shares_the_only_blocking_thread() {
+    let tokio = tokio::runtime::Builder::new_current_thread().max_blocking_threads(1).enable_time().build().unwrap();
+    tokio.block_on(async {
+        let (runtime, (begins, begun)) = (Runtime::real(), oneshot::channel());
+        let clock = runtime.clone();
+        let work = runtime.offload(async move {
+            begins.send(()).unwrap();
+            loop {
+                slice(&clock).await;
+            }
+        });
+        tokio::select! {
+            () = work => unreachable!(),
+            answer = begun.then(|_| runtime.run_blocking(|| 7)) => assert_eq!(answer, Some(7)),
+        }
+    });
+}
+
 #[tokio::test]
 async fn work_is_dropped_with_its_future() {
     let (runtime, held, (begins, begun)) = (Runtime::real(), Arc::new(()), oneshot::channel());
