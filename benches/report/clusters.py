@@ -80,7 +80,7 @@ def changes(logs: Logs) -> str:
         ["time until a fourth node takes part", "{} s".format(*logs.find("cluster", "^a fourth node: .* after # s"))],
         ["new orders meanwhile, over those of a calm cluster", against_calm("^a fourth node:")],
         ["p99 of 200 writes a second during splits, over that of a calm cluster", against_calm("^splits:")],
-        ["the same while a node is decommissioned", against_calm("^moves:")],
+        ["the same while a node hands over its replicas", against_calm("^moves:")],
         ["CPU of an idle node with 10,000 ranges", f"{cpu:.1f} % of a core"],
         ["memory of such a node", f"{memory:,.0f} MiB"],
     ]

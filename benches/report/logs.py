@@ -24,9 +24,12 @@ class Logs:
 
     def origin(self) -> str:
         """Names the commit of most parts that have been read, and every part that ran on another."""
-        ((usual, _),) = Counter(self.commits.values()).most_common(1)
-        others = [f"`{part}` (commit `{commit}`)" for part, commit in sorted(self.commits.items()) if commit != usual]
-        return f"commit `{usual}`" + (f", except for those of {' and '.join(others)}" if others else "")
+        usual, *others = (commit for commit, _ in Counter(self.commits.values()).most_common())
+        text = f"commit `{usual}`"
+        for other in others:
+            parts = ", ".join(f"`{part}`" for part, commit in sorted(self.commits.items()) if commit == other)
+            text += f". These parts of the run are from commit `{other}` instead: {parts}"
+        return text
 
     def find_all(self, part: str, pattern: str) -> list[tuple[str, ...]]:
         """The groups of every match. In a pattern, `#` is a group for a number, and a space stands for any run of spaces."""

@@ -39,6 +39,7 @@ OTHERS = {
     "recall": peers.recall,
     "scaling_processes": scaling.processes,
     "scaling_simulated": scaling.simulated,
+    "real_growth": scaling.real_growth,
     "scaling_growth": scaling.growth,
     "memory_under_tpcc": memory.under_tpcc,
     "outgrown": memory.outgrown,

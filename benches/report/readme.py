@@ -25,7 +25,9 @@ def block(logs: Logs, machine: str) -> str:
     rows = [[f"speed of {work}", str(row.speed)] for work, row in speeds]
     for workload, tables in ("partitioned", "partitioned tables"), ("plain", "plain tables"):
         largest = scaling.results(logs, workload)[-1]
-        rows.append([f"capacity of {largest['nodes']} nodes against one, for new orders in {tables}", scaling.capacity(largest)])
+        remark = ", while ranges still moved" if largest["seconds_to_rest"] is None else ""
+        name = f"capacity for new orders of {largest['nodes']} nodes with {tables}, against one node with plain tables"
+        rows.append([name, scaling.capacity(largest) + remark])
     slowest = max(clusters.recovery(logs, case).seconds for case in clusters.FAULTS)
     rows.append(["median pause of clients when a leader is killed", f"{clusters.failover_pause(logs)[0]} s"])
     rows.append(["longest recovery of the other nodes from a sick node or a cut link", f"{slowest} s"])

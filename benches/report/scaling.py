@@ -47,6 +47,12 @@ def processes(logs: Logs) -> str:
     return table(["", "nodes", "capacity", "CPU", "imbalance", "remote requests", "ranges written", "placed after", "later moves"], rows)
 
 
+def real_growth(logs: Logs) -> str:
+    """The gain of the partitioned workload from three processes to nine, as a share of linear growth."""
+    capacities = {result["nodes"]: result["capacity"] for result in results(logs, "partitioned")}
+    return f"{100 * capacities[9] / (3 * capacities[3]):.0f} %"
+
+
 def simulated(logs: Logs) -> str:
     # The counts are those of the heading: requests, remote, oracle, calls, written, entries, fsyncs.
     logs.find("capacity", "^nodes capacity linear busiest uneven requests remote oracle calls written entries fsyncs at rest$")

@@ -93,6 +93,7 @@ class Report(unittest.TestCase):
             "| new orders on one node beside a PostgreSQL subscriber, over those without it | 0.75 (0.70 to 0.80) |",
         ):
             self.assertIn(row, lines)
+        self.assertIn("the real processes reach 53 % of linear growth", " ".join(lines))
 
     def test_the_page_shows_every_table(self) -> None:
         self.assertLessEqual({*main.COMPARISONS, *main.OTHERS}, set(Template(main.PAGE.read_text()).get_identifiers()))
@@ -112,10 +113,10 @@ class Report(unittest.TestCase):
 
     def test_the_page_names_a_part_that_ran_on_another_commit(self) -> None:
         self.write(self.docs)
-        self.assertIn("measured on commit `one`.", (self.docs / "performance.md").read_text())
+        self.assertIn("\ncommit `one`.\n", (self.docs / "performance.md").read_text())
         self.log("machine", SAMPLES["machine"], "passed\ttwo")
         self.write(self.docs)
-        self.assertIn("measured on commit `one`, except for those of `machine` (commit `two`).", (self.docs / "performance.md").read_text())
+        self.assertIn("from commit `two` instead: `machine`.\n", (self.docs / "performance.md").read_text())
 
     def test_all_parts_must_have_passed(self) -> None:
         self.log("idle", SAMPLES["idle"], "FAILED\tone")
