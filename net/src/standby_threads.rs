@@ -39,7 +39,7 @@ impl StandbyThreads {
             let result = catch_unwind(AssertUnwindSafe(work));
             // The receiver of the result may start the next job at once.
             stand_by();
-            // A result that nobody awaits is dropped here. If that panics, the thread must still run its next job.
+            // If the receiver is gone, the result is dropped here. If that panics, the thread must still run its next job.
             drop(catch_unwind(AssertUnwindSafe(|| drop(sender.send(result)))));
         }));
         receiver
