@@ -11,6 +11,8 @@ use tokio::sync::oneshot;
 use tokio::task::yield_now;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
+/// Work that has not run after this time is starved. The limit turns a hang into a failure.
+const STARVATION_TIMEOUT: Duration = Duration::from_secs(60);
 
 fn compute(runtime: &Runtime) {
     let end = runtime.now() + POLL_INTERVAL;
@@ -76,12 +78,13 @@ async fn work_that_waits_holds_no_permit() {
 async fn endless_work_starves_no_other() {
     let (runtime, count) = (Runtime::real(), available_parallelism().unwrap().get() + 1);
     for yields in [true, false] {
-        let begun = Arc::new(AtomicUsize::new(0));
+        let (begun, deadline) = (Arc::new(AtomicUsize::new(0)), runtime.now() + STARVATION_TIMEOUT);
         let work = |_| {
             let (clock, begun) = (runtime.clone(), begun.clone());
             runtime.offload(async move {
                 begun.fetch_add(1, Ordering::SeqCst);
                 while begun.load(Ordering::SeqCst) < count {
+                    assert!(clock.now() < deadline, "some work has never begun");
                     compute(&clock);
                     if yields {
                         yield_now().await;
@@ -108,6 +111,7 @@ fn endless_work_shares_the_only_blocking_thread() {
         tokio::select! {
             () = work => unreachable!(),
             answer = begun.then(|_| runtime.run_blocking(|| 7)) => assert_eq!(answer, Some(7)),
+            () = runtime.sleep(STARVATION_TIMEOUT) => panic!("the blocking job has never run"),
         }
     });
 }
