@@ -91,4 +91,30 @@ mod tests {
         assert_ne!(second, first);
         assert_eq!(third.await.unwrap().unwrap(), first);
     }
+
+    /// Each job starts the next before it ends, so that no timeout matters.
+    fn start_chain(threads: &StandbyThreads, length: usize, log: Sender<&'static str>) {
+        let same_threads = threads.clone();
+        threads.dispatch(Box::new(move |stand_by| {
+            stand_by();
+            log.send("chain").unwrap();
+            if length > 1 {
+                start_chain(&same_threads, length - 1, log);
+            }
+        }));
+    }
+
+    #[test]
+    fn a_chain_of_jobs_shares_the_only_blocking_thread() {
+        let runtime = tokio::runtime::Builder::new_current_thread().max_blocking_threads(1).build().unwrap();
+        let (log, entries) = channel();
+        // This closure holds the thread until both wait for it, the chain first.
+        runtime.spawn_blocking(move || {
+            start_chain(&StandbyThreads::default(), 2 * MAX_JOBS_IN_A_ROW, log.clone());
+            tokio::task::spawn_blocking(move || log.send("other").unwrap());
+        });
+        let entries: Vec<_> = entries.iter().collect();
+        assert_eq!(entries.len(), 2 * MAX_JOBS_IN_A_ROW + 1);
+        assert_eq!(entries.iter().position(|entry| *entry == "other"), Some(MAX_JOBS_IN_A_ROW));
+    }
 }
