@@ -76,11 +76,9 @@ under_tpcc() { # NAME COMMAND...: sets $took and $nopm
   nopm=$(python3 -c 'import json, sys; print(round(json.load(sys.stdin)["nopm"]))' <"$dir/$1.json")
 }
 
-# Ranges in use are placed by their load, so the bytes of the nodes need not become even.
 fourth_node() {
   join 4 1
-  await holds 1 "SELECT leases > 0 AND 2 * size_mb >= (SELECT avg(size_mb) FROM quorate.nodes)
-    AND (SELECT bool_and(learners = '{}' AND size_mb IS NOT NULL) FROM quorate.ranges) FROM quorate.nodes WHERE node_id = 4"
+  await has_share 1 4 'leases > 0'
 }
 
 growth() {

@@ -62,6 +62,12 @@ replaced() { # ASKED LOST: every range has three voters without the lost node
   holds "$1" "SELECT bool_and(cardinality(replicas) = 3 AND $2 <> ALL(replicas)) FROM quorate.ranges"
 }
 
+# Ranges in use are placed by their load, so the bytes of the nodes need not become even.
+has_share() { # ASKED NEW [CONDITION]: the new node has half of the mean bytes, its row meets the condition, and no replica is being copied
+  holds "$1" "SELECT size_mb > 0 AND 2 * size_mb >= (SELECT avg(size_mb) FROM quorate.nodes) AND ${3:-true}
+    AND (SELECT bool_and(learners = '{}' AND size_mb IS NOT NULL) FROM quorate.ranges) FROM quorate.nodes WHERE node_id = $2"
+}
+
 begin_tpcc() { # NAME NODE...: with the $warehouses and $clients of the script; the report goes to $dir/NAME.json
   "$quorate" bench tpcc run --url "$(urls "${@:2}")" -w "$warehouses" --clients "$clients" --duration 1h --ramp 1s --json \
     >"$dir/$1.json" 2>"$dir/$1.err" &

@@ -26,9 +26,7 @@ second=$!
 
 step "a fourth joins and gets its share"
 join 4 2
-# Ranges in use are placed by their load, so the bytes of the nodes need not become even.
-await holds 1 "SELECT 2 * size_mb >= (SELECT avg(size_mb) FROM quorate.nodes)
-  AND (SELECT bool_and(learners = '{}') FROM quorate.ranges) FROM quorate.nodes WHERE node_id = 4"
+await has_share 1 4
 
 step "node 3 is killed, and a fifth replaces it"
 crash 3
