@@ -78,7 +78,7 @@ under_tpcc() { # NAME COMMAND...: sets $took and $nopm
 
 fourth_node() {
   join 4 1
-  await has_share 1 4 'leases > 0'
+  await has_byte_share 1 4 'leases > 0'
 }
 
 growth() {

@@ -63,7 +63,7 @@ replaced() { # ASKED LOST: every range has three voters without the lost node
 }
 
 # Ranges in use are placed by their load, so the bytes of the nodes need not become even.
-has_share() { # ASKED NEW [CONDITION]: the new node has half of the mean bytes, its row meets the condition, and no replica is being copied
+has_byte_share() { # ASKED NEW [CONDITION]: the new node has half of the mean bytes and meets the condition, and no replica is being copied
   holds "$1" "SELECT size_mb > 0 AND 2 * size_mb >= (SELECT avg(size_mb) FROM quorate.nodes) AND ${3:-true}
     AND (SELECT bool_and(learners = '{}' AND size_mb IS NOT NULL) FROM quorate.ranges) FROM quorate.nodes WHERE node_id = $2"
 }

@@ -26,7 +26,7 @@ second=$!
 
 step "a fourth joins and gets its share"
 join 4 2
-await has_share 1 4
+await has_byte_share 1 4
 
 step "node 3 is killed, and a fifth replaces it"
 crash 3
