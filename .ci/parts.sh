@@ -135,9 +135,9 @@ run_parts() { # [--list | --resume | PATTERN...]
     done
     [ "${#due[@]}" -gt 0 ] || continue
     if [ "${kinds[at]}" = open ]; then
-      # The last seed of a part ends after its share, for which each round has half a minute.
+      # The last seed of a part ends after its share, for which each round has a minute.
       rounds=$(((${#due[@]} - 1) / lanes[at] + 1))
-      share=$(($# > 0 ? 0 : (budget - SECONDS) / rounds - 30))
+      share=$(($# > 0 ? 0 : (budget - SECONDS) / rounds - 60))
       SHARE=${SHARE:-$((share > least_share ? share : least_share))} run_stage "${lanes[at]}" "${due[@]}"
     else
       run_stage "${lanes[at]}" "${due[@]}"

@@ -1,9 +1,9 @@
-# What `benches/cluster.sh` and the scripts in `tests` share: nodes below one temporary directory, and TPC-C in the background.
+# What the shell scripts in `tests` share: nodes below one temporary directory, which `nodes.py` starts, and TPC-C in the background.
 # Sourced from the top folder of the project, with `set -euo pipefail`. Needs psql and python3.
 #
 # QUORATE=PATH runs another binary than that of this source. Node N listens on the ports PORT+N and PORT+10+N.
 
-if [ -z "${QUORATE:-}" ]; then cargo build --release --quiet; fi
+if [ -z "${QUORATE:-}" ]; then cargo build --release --quiet --package quorate-cli; fi
 quorate=${QUORATE:-$PWD/target/release/quorate}
 port=${PORT:-7600}
 dir=$(mktemp -d "${TMPDIR:-/var/tmp}/cluster.XXXXXX")
@@ -29,8 +29,6 @@ sql() { psql -qAt -v ON_ERROR_STOP=1 "$(url "$1")" -c "$2"; }
 holds() { [ "$(sql "$1" "$2" 2>/dev/null)" = t ]; }
 is_healthy() { [[ "$("$quorate" cluster status "$dir/n$1" 2>/dev/null)" == Healthy* ]]; }
 since() { awk -v a="$1" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.1f s", b - a }'; }
-ratio() { awk -v a="$1" -v b="$2" 'BEGIN { printf "%.2f", a / b }'; }
-median() { sort -n | awk '{ v[NR] = $1 } END { print v[int((NR + 1) / 2)] }'; }
 step() { printf '%4d s  %s\n' "$SECONDS" "$1"; }
 fail() { echo "$1" >&2 && exit 1; }
 
@@ -43,8 +41,8 @@ await() { # COMMAND...: until it succeeds, for five minutes at most
 }
 
 launch() { # NUMBER [FLAG...]
-  "$quorate" start "$dir/n$1" --dead-node-timeout 10s --sql-addr "127.0.0.1:$((port + $1))" \
-    --node-addr "127.0.0.1:$((${node_port:-port + 10} + $1))" "${@:2}" >>"$dir/n$1.log" 2>&1 &
+  python3 -B benches/nodes.py "$quorate" "$dir/n$1" $((port + $1)) $((${node_port:-port + 10} + $1)) \
+    --dead-node-timeout 10s "${@:2}" >>"$dir/n$1.log" 2>&1 &
   pids[$1]=$!
 }
 start() { launch "$@" && await holds "$1" 'SELECT true'; }
@@ -85,4 +83,3 @@ assert report["new_orders"][0] > 0 and errors["08006"] <= lost, report["first_er
 assert set(errors) <= {"40001", "40P01", "57P01", "08006"}, report["first_error"]
 END
 }
-none_failed() { grep -q 'failed transactions: 0 ' "$1" || fail "$(cat "$1")"; } # FILE, a report of pgbench

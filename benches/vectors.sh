@@ -17,14 +17,9 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 [ -x "${PGBIN:-}/postgres" ] || { echo "set PGBIN to the programs of a PostgreSQL with pgvector" >&2 && exit 2; }
-. benches/nodes.sh
-. benches/postgres.sh
 cache=${VECTOR_CACHE:-target/vectors}
 
-benches/vectors/prepare.sh "$cache"
-start_postgres
-start 1 --cache 1GiB --http-addr off
+benches/vectors/prepare.sh "$cache" >&2
 # With more threads, NumPy would spin beside the servers.
-OPENBLAS_NUM_THREADS=1 "$cache/venv/bin/python" -B benches/vectors/compare.py "$cache/glosses.npy" "$@" \
-  --pgvector "$(pg_url)" "$(head -n 1 "$dir/pg/postmaster.pid")" --quorate "$(url 1)" "${pids[1]}" \
+OPENBLAS_NUM_THREADS=1 exec "$cache/venv/bin/python" -B benches/vectors/compare.py "$cache/glosses.npy" "$@" \
   ${ROWS:+--rows "$ROWS"} ${QUERIES:+--queries "$QUERIES"}

@@ -2,7 +2,7 @@
 FROM rust:1.95-bookworm AS build
 WORKDIR /source
 COPY . .
-RUN cargo build --release --locked
+RUN cargo build --release --locked --package quorate-cli
 
 FROM debian:bookworm-slim
 # The authorities that certify an S3 service, and the program through which `quorate import` reads a database file.

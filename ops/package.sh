@@ -11,7 +11,7 @@ root=$(realpath "$(dirname "$0")/..")
 out=$(realpath -m "${1:-$root/target/packages}")
 program=$(realpath -m "${QUORATE:-${CARGO_TARGET_DIR:-$root/target}/release/quorate}")
 cd "$root"
-if [ -z "${QUORATE:-}" ]; then cargo build --release --locked; fi
+if [ -z "${QUORATE:-}" ]; then cargo build --release --locked --package quorate-cli; fi
 version=$("$program" --version | cut -d ' ' -f 2)
 export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
 maintainer="${DEBFULLNAME:-$(git log -1 --format=%an)} <${DEBEMAIL:-$(git log -1 --format=%ae)}>"

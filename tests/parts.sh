@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests .ci/parts.sh, the runner of .ci/release, with parts that take no time. Needs root, as the runner does.
+# Tests .ci/parts.sh, the runner of .ci/release and benches/run, with parts that take no time. Needs root, as the runner does.
 set -euo pipefail
 runner=$(cd "$(dirname "$0")/.." && pwd)/.ci/parts.sh
 work=$(mktemp -d)

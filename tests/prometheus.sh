@@ -5,7 +5,7 @@
 # QUORATE=PATH runs another binary than that of this source, PROMETHEUS=DIR takes an installed Prometheus. Ports: PORT to PORT+3.
 set -euo pipefail
 top=$(cd "$(dirname "$0")/.." && pwd)
-if [ -z "${QUORATE:-}" ]; then cargo build --release --quiet --manifest-path "$top/Cargo.toml"; fi
+if [ -z "${QUORATE:-}" ]; then cargo build --release --quiet --package quorate-cli --manifest-path "$top/Cargo.toml"; fi
 quorate=${QUORATE:-$top/target/release/quorate}
 port=${PORT:-7720}
 work=$(mktemp -d)
@@ -23,7 +23,7 @@ await() { # WHAT COMMAND...
   exit 1
 }
 start() { # NUMBER [FLAG...]
-  "$quorate" start "n$1" --sql-addr 127.0.0.1:0 --node-addr 127.0.0.1:0 --http-addr "127.0.0.1:$((port + $1))" "${@:2}" >"n$1.log" 2>&1 &
+  python3 -B "$top/benches/nodes.py" "$quorate" "n$1" 0 0 --http-addr "127.0.0.1:$((port + $1))" "${@:2}" >"n$1.log" 2>&1 &
   await "node $1 is ready" curl --fail "http://127.0.0.1:$((port + $1))/readyz"
 }
 holds() { curl --silent --data-urlencode "query=$1" "http://127.0.0.1:$port/api/v1/query" | grep -q '"value"'; }

@@ -1,7 +1,8 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S python3 -B
 """The instructions of single statements in an optimized build, by callgrind. A count that exceeds `record.txt` by 5 % fails.
 
-    cargo build --release --workspace --features testers --bins
+    cargo build --release -p quorate-cli
+    cargo build --release -p quorate-cli -p quorate-bench --features embedded --bin embedded
     benches/counts/main.py target/release/quorate target/release/embedded
 
 Embedded statements are counted on their own thread, with their allocations, and beside SQLite's. Those of a server are counted on all of
@@ -15,17 +16,21 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
+
+sys.path.append(str(Path(__file__).resolve().parents[1]))
+
+from measure import emit
+from nodes import PORT, Cluster
 
 RECORD = Path(__file__).with_name("record.txt")
 TOLERANCE = 1.05
 ALLOCATORS = {"malloc", "calloc", "realloc", "posix_memalign"}
 
 ROWS = 8000
-# The steps of `benches/benches/embedded.rs` that run on one thread, by their numbers, with the operations in each.
+# The steps of `benches/embedded/main.rs` that run on one thread, by their numbers, with the operations in each.
 STEPS = {2: ("insert", ROWS), 3: ("read", ROWS), 4: ("ten_rows", ROWS // 10), 5: ("scan", ROWS), 6: ("update", ROWS // 4)}
 ALL_STEPS = 10
 
@@ -92,30 +97,21 @@ def count_embedded(program: str, folder: Path) -> Iterator[Count]:
 class Server:
     """A node under callgrind."""
 
-    def __init__(self, program: str, folder: Path, port: int) -> None:
+    def __init__(self, cluster: Cluster, folder: Path) -> None:
         self.folder, self.dumps = folder, 0
-        self.environment = os.environ | {"PGHOST": "127.0.0.1", "PGPORT": str(port), "PGUSER": "root"}
+        node = cluster[1].launch(under=[*callgrind(folder / "server"), "--instr-atstart=no"])
+        node.wait_for()
+        self.process = node.process
+        self.environment = os.environ | {"PGHOST": "127.0.0.1", "PGPORT": str(node.port), "PGUSER": node.user}
         self.environment |= {"PGDATABASE": "postgres", "PGSSLMODE": "disable"}
         # Writes would set off an ANALYZE in the background, at a moment that differs from run to run.
         self.environment |= {"PGOPTIONS": "-c track_counts=off"}
-        addresses = ["--sql-addr", f"127.0.0.1:{port}", "--node-addr", f"127.0.0.1:{port + 1}", "--http-addr", "off"]
-        command = [*callgrind(folder / "server"), "--instr-atstart=no", program, "start", str(folder / "node"), *addresses]
-        with (folder / "node.log").open("w") as log:
-            self.process = subprocess.Popen(command, stdout=log, stderr=log)
 
     def run(self, *command: str, script: str = "") -> None:
         subprocess.run(command, input=script, env=self.environment, text=True, check=True, capture_output=True)
 
     def sql(self, text: str) -> None:
         self.run("psql", "--no-psqlrc", "--set=ON_ERROR_STOP=1", script=text)
-
-    def await_start(self) -> None:
-        for _ in range(300):
-            try:
-                return self.sql("SELECT 1")
-            except subprocess.CalledProcessError:
-                time.sleep(0.2)
-        sys.exit(f"the node did not start:\n{(self.folder / 'node.log').read_text()}")
 
     def control(self, option: str) -> None:
         self.run("callgrind_control", option, str(self.process.pid))
@@ -129,7 +125,6 @@ class Server:
 
 
 def count_server(server: Server) -> Iterator[Count]:
-    server.await_start()
     server.sql(SCHEMA)
     server.control("--instr=on")
     pgbench = shutil.which("pgbench") or max(map(str, Path("/usr/lib/postgresql").glob("*/bin/pgbench")))
@@ -144,35 +139,30 @@ def count_server(server: Server) -> Iterator[Count]:
 def count_all(arguments: argparse.Namespace, folder: Path) -> Iterator[Count]:
     if arguments.embedded:
         yield from count_embedded(arguments.embedded, folder)
-    server = Server(arguments.quorate, folder, arguments.port)
-    try:
-        yield from count_server(server)
-    finally:
-        server.process.kill()
-        server.process.wait()
+    with Cluster("--http-addr=off", binary=arguments.quorate, port=arguments.port) as cluster:
+        yield from count_server(Server(cluster, folder))
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("quorate", help="the server, of this release or an earlier one")
     parser.add_argument("embedded", nargs="?", help="the benchmark of the embedded API")
-    parser.add_argument("--port", type=int, default=int(os.environ.get("PORT", 7680)), help="the first of the node's two ports")
+    parser.add_argument("--port", type=int, default=PORT, help="the node uses PORT+1 and PORT+11")
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="keep the profiles there, for callgrind_annotate")
     parser.add_argument("--record", action="store_true", help="write the counts to record.txt")
     arguments = parser.parse_args()
     record = {name: int(number) for name, number in map(str.split, RECORD.read_text().splitlines())}
     excesses = []
-    print(f"{'for each statement or row':26}{'instructions':>13}{'recorded':>10}{'allocations':>13}{'SQLite':>10}")
     with tempfile.TemporaryDirectory() as folder:
         for name, instructions, allocations, sqlite in count_all(arguments, Path(folder)):
-            beside = f"{allocations:13.1f}{sqlite:10.0f}" if sqlite else ""
-            print(f"{name:26}{instructions:13.0f}{record.get(name, 0):10}{beside}", flush=True)
+            beside = {"allocations": allocations, "sqlite_instructions": sqlite} if sqlite else {}
+            emit(name, instructions=round(instructions), recorded=record.get(name), **beside)
             if arguments.record:
                 record[name] = round(instructions)
             elif instructions > TOLERANCE * record.get(name, 0):
                 excesses.append(name)
         if arguments.keep:
-            shutil.copytree(folder, arguments.keep, ignore=shutil.ignore_patterns("node*", "step*"), dirs_exist_ok=True)
+            shutil.copytree(folder, arguments.keep, ignore=shutil.ignore_patterns("step*"), dirs_exist_ok=True)
     if arguments.record:
         RECORD.write_text("".join(f"{name:26}{number:10}\n" for name, number in record.items()))
     if excesses:

@@ -1,9 +1,13 @@
-#!/usr/bin/env python3
+#!/usr/bin/env -S python3 -B
 """Loads the same rows into PostgreSQL and Quorate, runs the same queries, and compares answers and the servers' CPU time.
 
+    benches/queries/compare.py web tpch [--scale 1] [--nodes 3] [--query-memory 64MiB] [--only NAME,NAME]
+    benches/queries/compare.py sort --query-memory 256MiB
+    benches/queries/compare.py search --timeout 300
+
 Suites: web (a shop), subqueries (correlated ones, over the same rows), tpch (needs `pip install tpchgen-cli`),
-sort (ten million rows), search (inverted indexes).
-`benches/queries.sh` starts a PostgreSQL and calls this. Data that an earlier run has left in --dir and in PostgreSQL is used again.
+sort (ten million rows), search (inverted indexes). Without --postgres it needs what benches/postgres.py needs.
+Data that an earlier run has left in --dir and in that PostgreSQL is used again.
 
 A time is the median of up to 15 runs after one that warms up; a statement that writes or takes long runs once. CPU time is
 that of all threads of all nodes, and of PostgreSQL's backend alone, which has no parallel workers, no JIT and 64 MB of
@@ -16,18 +20,23 @@ import json
 import statistics
 import sys
 import time
+from contextlib import ExitStack
 from dataclasses import dataclass, field
 from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[1]))
 
 import data
 import suite
 import wire
-from servers import Postgres, Quorate, System
+from measure import emit, tell
+from nodes import PORT, Cluster
+from postgres import Postgres
+from servers import Peer, Quorate, System
 
 MOST_RUNS = 16
 # Suites that use the tables of another.
 TABLES_OF = {"subqueries": "web"}
-LINE = "{:26} {:>7} {:>11} {:>11} {:>7} {:>11} {:>11}  {}"
 
 
 @dataclass
@@ -49,7 +58,7 @@ def database_of(name: str, scale: str) -> str:
     return f"bench_tpch_{scale.replace('.', '_')}" if name == "tpch" else f"bench_{name}"
 
 
-def load(server: Postgres | Quorate, name: str, options: argparse.Namespace) -> bool:
+def load(server: Peer | Quorate, name: str, options: argparse.Namespace) -> bool:
     """Loads a suite unless its database exists, which it does only when it is whole; whether it has loaded."""
     database, admin = database_of(name, options.scale), server.open("postgres").sessions[0]
     if admin.query(f"select from pg_database where datname = '{database}'"):
@@ -69,7 +78,7 @@ def load(server: Postgres | Quorate, name: str, options: argparse.Namespace) -> 
             session.copy(sql.split()[2], folder / f"{sql.split()[2]}.tsv")
     session.query("vacuum analyze")
     session.query("create table loaded (done bool)")
-    print(f"{database} into {server.name}: {system.cpu() - before:.1f} s of CPU", flush=True)
+    tell(f"{database} into {server.name}: {system.cpu() - before:.1f} s of CPU")
     system.settle(60)
     return True
 
@@ -107,24 +116,19 @@ def measure(system: System, query: suite.Query, budget: float) -> Measured:
     return measured
 
 
-def milliseconds(seconds: float) -> str:
-    return f"{seconds * 1000:.{0 if seconds >= 0.1 else 1 if seconds >= 0.01 else 2}f}"
-
-
-def compare(name: str, servers: tuple[Quorate, Postgres], options: argparse.Namespace, report: dict[str, object]) -> bool:
+def compare(name: str, servers: tuple[Quorate, Peer], options: argparse.Namespace, report: dict[str, object]) -> bool:
     """Runs a suite and prints its figures; whether all answers are right."""
     systems = [server.open(database_of(TABLES_OF.get(name, name), options.scale)) for server in servers]
     for system in systems:
         for session in system.sessions:
             session.query(f"set statement_timeout = '{options.timeout}s'")
-    print(LINE.format(f"{name}, ms", "rows", "Quorate", "PostgreSQL", "ratio", "Q wall", "PG wall", ""))
     ratios, is_right = {}, True
     for query in suite.queries(name, options.scale):
         if (options.only and query.name not in options.only) or query.name in options.skip:
             continue
         own, other = (measure(system, query, options.budget) for system in systems)
         (cpu, wall), (other_cpu, other_wall) = own.medians(), other.medians()
-        notes = [f"{system}: {it.error}" for system, it in ((Quorate.name, own), (Postgres.name, other)) if it.error]
+        notes = [f"{system}: {it.error}" for system, it in ((Quorate.name, own), (Peer.name, other)) if it.error]
         if not notes and own.rows != other.rows:
             notes.append("WRONG ANSWER")
         is_right &= not notes or (own.error is None and other.error is not None)
@@ -132,23 +136,22 @@ def compare(name: str, servers: tuple[Quorate, Postgres], options: argparse.Name
         if all(it.error is None or it.error.sqlstate == "57014" for it in (own, other)):
             ratios[query.name] = cpu / other_cpu
         notes += [f"the node led {own.leases} ranges"] if own.leases else []
-        ratio = f"{ratios[query.name]:.2f}" if query.name in ratios else "-"
-        times = [milliseconds(seconds) for seconds in (cpu, other_cpu, wall, other_wall)]
-        print(LINE.format(query.name, len(other.rows), *times[:2], ratio, *times[2:], "; ".join(notes)), flush=True)
-        report[f"{name}/{query.name}"] = {"cpu": cpu, "wall": wall, "postgres_cpu": other_cpu, "postgres_wall": other_wall, "notes": notes}
+        figures = {"cpu": cpu, "wall": wall, "postgres_cpu": other_cpu, "postgres_wall": other_wall, "notes": notes}
+        emit("query", suite=name, query=query.name, ratio=ratios.get(query.name), rows=len(other.rows), is_answered=not other.error, **figures)
+        report[f"{name}/{query.name}"] = figures
     if ratios:
-        mean, worst = statistics.geometric_mean(ratios.values()), max(ratios, key=ratios.__getitem__)
-        print(f"{name}, {len(ratios)} queries: geometric mean {mean:.2f}, worst {ratios[worst]:.1f} ({worst})\n")
+        worst = max(ratios, key=ratios.__getitem__)
+        emit("suite", suite=name, queries=len(ratios), mean_ratio=statistics.geometric_mean(ratios.values()), worst=worst, worst_ratio=ratios[worst])
     return is_right
 
 
 def arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("suites", nargs="+", choices=["web", "subqueries", "tpch", "sort", "search"])
-    parser.add_argument("--postgres", type=int, required=True, metavar="PORT", help="of a PostgreSQL on 127.0.0.1 that trusts postgres")
-    parser.add_argument("--quorate", default="target/release/quorate", metavar="BINARY")
-    parser.add_argument("--dir", type=Path, required=True, help="for the generated rows and the data of the nodes")
-    parser.add_argument("--port", type=int, default=7700, help="the nodes use ports from PORT+1 to PORT+13")
+    parser.add_argument("--postgres", type=int, metavar="PORT", help="of a PostgreSQL on 127.0.0.1 that trusts postgres; a new one by default")
+    parser.add_argument("--quorate", metavar="BINARY", help="QUORATE by default")
+    parser.add_argument("--dir", type=Path, help="for the generated rows and the data of the nodes")
+    parser.add_argument("--port", type=int, default=PORT, help="the nodes use ports from PORT+1 to PORT+13")
     parser.add_argument("--nodes", type=int, choices=[1, 3], default=1)
     parser.add_argument("--scale", type=lambda text: f"{float(text):g}", default="0.1", help="of TPC-H")
     parser.add_argument("--cache", default="1GiB", metavar="SIZE")
@@ -163,20 +166,21 @@ def arguments() -> argparse.Namespace:
 
 def main() -> int:
     options = arguments()
-    flags = ["--cache", options.cache, *(["--query-memory", options.query_memory] if options.query_memory else [])]
-    quorate = Quorate(options.quorate, options.dir / f"quorate-{options.nodes}", options.port, flags)
-    servers = (quorate, Postgres(options.postgres))
+    flags = ["--http-addr=off", "--cache", options.cache, *(["--query-memory", options.query_memory] if options.query_memory else [])]
+    folder = options.dir and options.dir / f"quorate-{options.nodes}"
     report: dict[str, object] = {}
-    try:
+    with ExitStack() as stack, Cluster(*flags, binary=options.quorate, port=options.port, folder=folder) as cluster:
+        options.dir = options.dir or cluster.folder
+        quorate = Quorate(cluster)
+        servers = (quorate, Peer(options.postgres or stack.enter_context(Postgres(enable_seqscan="on")).port))
         quorate.start(options.nodes)
         if any([load(server, TABLES_OF.get(name, name), options) for name in options.suites for server in servers]):
             # So that a run that loads measures the same as one that does not, its memory too.
-            quorate.stop()
+            cluster.stop()
             quorate.start(options.nodes)
         is_right = all([compare(name, servers, options, report) for name in options.suites])
-        print(f"most memory resident in a node: {quorate.peak_mebibytes()} MiB")
-    finally:
-        quorate.stop()
+        emit("memory", peak_mib=cluster.peak_mib())
+        cluster.stop()
     if options.json:
         options.json.write_text(json.dumps(report, indent=1))
     return 0 if is_right else 1

@@ -1,19 +1,12 @@
-"""The two systems: a PostgreSQL that runs already, and nodes of Quorate that are started here. CPU time is read as Linux keeps it."""
+"""Sessions on the two systems, and the CPU time of their servers."""
 
-import os
-import subprocess
 import time
 from collections import Counter
-from pathlib import Path
 
-from wire import Connection, SqlError
+from nodes import Cluster, process_cpu
+from wire import Connection
 
 POSTGRES_SETTINGS = ["max_parallel_workers_per_gather = 0", "jit = off", "work_mem = '64MB'", "random_page_cost = 1.1"]
-
-
-def process_cpu(pid: int) -> float:
-    """Seconds that all threads of a process have run, without the rounding to ticks of /proc."""
-    return time.clock_gettime((~pid << 3) | 2)
 
 
 class System:
@@ -46,7 +39,9 @@ class System:
         return [led[nodes[f"127.0.0.1:{each.socket.getpeername()[1]}"]] for each in self.sessions]
 
 
-class Postgres:
+class Peer:
+    """A PostgreSQL that runs already."""
+
     name = "PostgreSQL"
 
     def __init__(self, port: int) -> None:
@@ -58,60 +53,23 @@ class Postgres:
 
 
 class Quorate:
-    """Nodes with their data in `folder`. Node N listens for SQL on the port `port + N`, and for its peers on `port + 10 + N`."""
-
     name = "Quorate"
 
-    def __init__(self, binary: str, folder: Path, port: int, options: list[str]) -> None:
-        self.binary, self.folder, self.port, self.options = binary, folder, port, options
-        self.processes: list[subprocess.Popen[bytes]] = []
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
 
     def start(self, count: int) -> None:
-        self.folder.mkdir(parents=True, exist_ok=True)
-        is_new = not (self.folder / str(count)).exists()
-        for number in range(1, count + 1):
-            joining = []
-            if is_new and number > 1:
-                create = [self.binary, "cluster", "token", "create", str(self.folder / "1")]
-                joining = ["--join", subprocess.run(create, check=True, capture_output=True, text=True).stdout.strip()]
-            self.start_node(number, [*joining, "--locality", f"zone={number}"])
-            if is_new:
-                self.wait_for(number)
-        for number in range(1, count + 1):
-            self.wait_for(number)
+        """Starts the nodes that the folder has, or new ones."""
+        nodes = [self.cluster[number] for number in range(1, count + 1)]
+        is_new = not nodes[-1].folder.exists()
+        for node in nodes:
+            begin = node.launch if not is_new else node.join if node.number > 1 else node.start
+            begin("--locality", f"zone={node.number}")
+        for node in nodes:
+            node.wait_for()
         if count > 1:
             # Leaders would otherwise follow the client.
-            Connection(self.port + 1, "root", "postgres").query("select quorate.set_cluster_setting('preferred_locality', 'zone=1')")
-
-    def start_node(self, number: int, flags: list[str]) -> None:
-        addresses = ["--sql-addr", f"127.0.0.1:{self.port + number}", "--node-addr", f"127.0.0.1:{self.port + 10 + number}"]
-        command = [self.binary, "start", str(self.folder / str(number)), *addresses, *self.options, *flags]
-        with (self.folder / f"{number}.log").open("w") as log:
-            self.processes.append(subprocess.Popen(command, stdout=log, stderr=log, env=os.environ | {"QUORATE_HTTP_ADDR": "off"}))
-
-    def wait_for(self, number: int) -> None:
-        for _ in range(300):
-            if self.processes[number - 1].poll() is not None:
-                break
-            try:
-                Connection(self.port + number, "root", "postgres").query("select 1")
-                return
-            except (OSError, SqlError):
-                time.sleep(0.2)
-        raise SystemExit(f"node {number} does not answer:\n{(self.folder / f'{number}.log').read_text()}")
+            nodes[0].sql("select quorate.set_cluster_setting('preferred_locality', 'zone=1')")
 
     def open(self, database: str) -> System:
-        sessions = [Connection(self.port + 1 + at, "root", database) for at in range(len(self.processes))]
-        return System(sessions, [process.pid for process in self.processes], [])
-
-    def peak_mebibytes(self) -> int:
-        """The most memory that a node has had resident."""
-        lines = (line for each in self.processes for line in Path(f"/proc/{each.pid}/status").read_text().splitlines())
-        return max(int(line.split()[1]) for line in lines if line.startswith("VmHWM")) >> 10
-
-    def stop(self) -> None:
-        for process in self.processes:
-            process.terminate()
-        for process in self.processes:
-            process.wait()
-        self.processes.clear()
+        return System([node.connect(database) for node in self.cluster.nodes], [node.process.pid for node in self.cluster.nodes], [])

@@ -75,7 +75,7 @@ class Comparison:
 
 
 def times(work: str, peer: float, ours: float, turns: Sequence[float] = ()) -> Comparison:
-    """Compares two times in seconds. `turns` has Quorate's time over the peer's in each turn, as the benchmarks print it."""
+    """Compares two times in seconds. `turns` has Quorate's time over the peer's in each turn."""
     return Comparison(work, (duration(peer),), (duration(ours),), Speed([1 / turn for turn in turns] or [peer / ours]))
 
 

@@ -1,9 +1,9 @@
 #!/usr/bin/env -S python3 -B
-"""Writes the page of figures, its chart and README's figures from a run of `.ci/release`.
+"""Writes the page of figures, its chart and README's figures from a run of `benches/run`.
 
-    benches/report/main.py target/proof docs
+    benches/report/main.py target/benches docs
 
-The first folder has the logs, whose parts must all have passed. The second gets performance.svg, and performance.md,
+The first folder has the results, whose parts must all have passed. The second gets performance.svg, and performance.md,
 which is page.md with its figures filled in. If that folder is docs, README.md is updated in place. Any other folder gets a copy of it.
 """
 
@@ -18,7 +18,7 @@ import peers
 import readme
 import scaling
 from figures import TIE_FACTOR, Comparison, compared, duration
-from logs import Logs
+from results import Results
 
 PAGE = Path(__file__).with_name("page.md")
 ROOT = Path(__file__).resolve().parents[2]
@@ -53,23 +53,18 @@ OTHERS = {
 }
 
 
-def sync_time(logs: Logs) -> str:
-    blocks, seconds = logs.numbers("machine", r"^#\+0 records out\n.* copied, # s")
-    return duration(seconds / blocks)
-
-
-def main(logs: Logs, target: Path, root: Path = ROOT) -> None:
-    figures = {name: read(logs) for name, read in OTHERS.items()}
+def main(results: Results, target: Path, root: Path = ROOT) -> None:
+    figures = {name: read(results) for name, read in OTHERS.items()}
     groups: dict[str, list[Comparison]] = {}
     for name, (peer, title, read_rows) in COMPARISONS.items():
-        rows = groups[f"{title}, against {peer}"] = list(read_rows(logs).values())
+        rows = groups[f"{title}, against {peer}"] = list(read_rows(results).values())
         figures[name] = compared(peer, rows, "its CPU") if name == "transactions" else compared(peer, rows)
-    (machine,) = logs.find("machine", "^machine: (.+)")
-    (sqlite,) = logs.find("embedded", r"SQLite (\S+)")
+    host, sqlite = results.one("machine", "machine"), results.one("embedded", "SQLite")["version"]
+    machine, sync_time = f"{host['cores']} cores ({host['model']}) and {host['memory_gib']} GiB of memory", duration(host["sync_seconds"])
     page = Template(PAGE.read_text()).substitute(
-        figures, machine=machine, sync_time=sync_time(logs), origin=logs.origin(), sqlite=sqlite, tie_factor=TIE_FACTOR
+        figures, machine=machine, sync_time=sync_time, origin=results.origin(), sqlite=sqlite, tie_factor=TIE_FACTOR
     )
-    new_readme = readme.with_block((root / "README.md").read_text(), readme.block(logs, machine))
+    new_readme = readme.with_block((root / "README.md").read_text(), readme.block(results, machine))
 
     # Nothing is written before all figures are found.
     readme_folder = root if target.resolve() == root / "docs" else target
@@ -82,4 +77,4 @@ def main(logs: Logs, target: Path, root: Path = ROOT) -> None:
 if __name__ == "__main__":
     if len(sys.argv) != 3:
         sys.exit(__doc__)
-    main(Logs(Path(sys.argv[1])), Path(sys.argv[2]))
+    main(Results(Path(sys.argv[1])), Path(sys.argv[2]))

@@ -3,15 +3,14 @@
 from statistics import mean
 
 from figures import digits, duration, table
-from logs import Logs
+from results import Results
 
 
-def under_tpcc(logs: Logs) -> str:
-    (peak,) = logs.find("memory", "^TPC-C with .*: at most # MiB resident")
-    return f"{peak} MiB"
+def under_tpcc(results: Results) -> str:
+    return f"{results.one('memory', 'memory under TPC-C')['peak_mib']:.0f} MiB"
 
 
-def outgrown(logs: Logs) -> str:
+def outgrown(results: Results) -> str:
     phases = {
         "load": "one `COPY`",
         "verify": "reading all rows",
@@ -23,19 +22,16 @@ def outgrown(logs: Logs) -> str:
     }
     rows = []
     for phase, work in phases.items():
-        seconds, cpu, *sizes = logs.numbers("outgrow", f"^{phase} # # # # #$")
-        rows.append([work, f"{seconds:.0f} s", f"{cpu:.0f} s", *(f"{size:,.0f} MiB" for size in sizes)])
+        found = results.one("outgrow", phase)
+        sizes = (f"{found[size]:,.0f} MiB" for size in ("peak_mib", "written_mib", "disk_mib"))
+        rows.append([work, f"{found['seconds']:.0f} s", f"{found['cpu_seconds']:.0f} s", *sizes])
     return table(["", "elapsed", "CPU", "peak memory", "written", "on disk"], rows)
 
 
-def soak(logs: Logs) -> str:
-    periods = logs.all_numbers("soak", r"^\s*\d+ # # \d+ \S+ \d+ # MiB # MiB$")
-    (cpu_of_quarters,) = logs.all_numbers("soak", "^CPU per transaction: # us in the second quarter, # us in the last")
-    quarter, rest = divmod(len(periods), 4)
-    if rest:
-        raise SystemExit("the log of soak lacks a period")
+def soak(results: Results) -> str:
     columns = [["new orders a minute", "CPU for each transaction", "p99 of a new order", "resident memory", "on disk"]]
-    for part, cpu in zip((periods[quarter : 2 * quarter], periods[3 * quarter :]), cpu_of_quarters, strict=True):
-        orders, p99, resident, disk = map(mean, zip(*part, strict=True))
-        columns.append([digits(orders), duration(cpu / 1e6), duration(p99 / 1e3), f"{resident:,.0f} MiB", f"{disk:,.0f} MiB"])
+    for quarter in 2, 4:
+        periods, cpu = results.all("soak", "period", quarter=quarter), results.one("soak", "quarters")["cpu_seconds"][quarter - 1]
+        orders, p99, resident, disk = (mean(period[field] for period in periods) for field in ("nopm", "order_p99_seconds", "resident_mib", "disk_mib"))
+        columns.append([digits(orders), duration(cpu), duration(p99), f"{resident:,.0f} MiB", f"{disk:,.0f} MiB"])
     return table(["", "second quarter", "last quarter"], list(zip(*columns, strict=True)))

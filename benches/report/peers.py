@@ -1,31 +1,25 @@
 """The figures that compare Quorate with PostgreSQL, pgvector and SQLite. The keys of the rows are for README's choice among them."""
 
-import re
 from collections import Counter
 from statistics import geometric_mean, median
 
 from figures import Comparison, Speed, digits, duration, table, times
-from logs import Logs
+from results import Record, Results, turn_ratios
 
 Rows = dict[str, Comparison]
 SUITES = {"web": "web shop", "tpch": "TPC-H"}
 
 
-def turns(text: str) -> list[float]:
-    return [float(turn) for turn in text.split()]
+def timed(work: str, record: Record) -> Comparison:
+    turns = turn_ratios(record)
+    return times(work, median(record["peer"]), median(record["quorate"]), turns)
 
 
-def ratios_row(logs: Logs, part: str, label: str) -> tuple[float, float, list[float]]:
-    """A line of benches/ratios.sh: the figure of PostgreSQL, that of Quorate, and the second over the first in each turn."""
-    peer, ours, _, each = logs.find(part, f"^{label} PostgreSQL # Quorate # ratio # turns (.+)")
-    return float(peer), float(ours), turns(each)
-
-
-def transactions(logs: Logs) -> Rows:
-    def rates(work: str, part: str, label: str) -> Comparison:
-        peer, ours, speeds = ratios_row(logs, part, label)
-        peer_cpu, our_cpu, _ = ratios_row(logs, part, f"{label}, CPU in us")
-        return Comparison(work, (digits(peer), duration(peer_cpu / 1e6)), (digits(ours), duration(our_cpu / 1e6)), Speed(speeds))
+def transactions(results: Results) -> Rows:
+    def rates(work: str, part: str, name: str) -> Comparison:
+        rate, cpu = results.one(part, name), results.one(part, f"{name}, CPU")
+        peer, ours = ((digits(median(rate[system])), duration(median(cpu[system]))) for system in ("peer", "quorate"))
+        return Comparison(work, peer, ours, Speed(turn_ratios(rate)))
 
     return {
         "single": rates("TPC-C, one node", "tpcc", "single prepared"),
@@ -38,32 +32,31 @@ def transactions(logs: Logs) -> Rows:
     }
 
 
-def loading(logs: Logs) -> Rows:
-    peer, ours, each = ratios_row(logs, "pgbench", "values, CPU in ns")
+def loading(results: Results) -> Rows:
     return {
-        "single": times("loading TPC-C, one node", *ratios_row(logs, "tpcc", "single load, seconds")),
-        "replicated": times("loading TPC-C, three nodes", *ratios_row(logs, "tpcc-replicated", "repl load, seconds")),
-        "values": times("`INSERT` of constants, CPU time for each row", peer / 1e9, ours / 1e9, each),
+        "single": timed("loading TPC-C, one node", results.one("tpcc", "single load")),
+        "replicated": timed("loading TPC-C, three nodes", results.one("tpcc-replicated", "repl load")),
+        "values": timed("`INSERT` of constants, CPU time for each row", results.one("pgbench", "values, CPU")),
     }
 
 
-def query_times(logs: Logs, suite: str) -> dict[str, tuple[float, float]]:
+def query_times(results: Results, suite: str) -> dict[str, tuple[float, float]]:
     """The CPU seconds of PostgreSQL and of Quorate for each query, from Quorate's worst query to its best."""
-    (section,) = logs.find("queries", rf"^{suite}, ms.*\n((?:.*\n)+?){suite}, \d+ queries")
-    if failed := re.search(r".*PostgreSQL: .*", section):
-        raise SystemExit(f"a query has no answer to compare with: {failed[0]}")
-    cpu = {query: (float(peer) / 1e3, float(ours) / 1e3) for query, _, ours, peer, *_ in map(str.split, section.splitlines())}
+    found = results.all("queries", "query", suite=suite)
+    if failed := [query["query"] for query in found if not query["is_answered"]]:
+        raise SystemExit(f"a query has no answer to compare with: {', '.join(failed)}")
+    cpu = {query["query"]: (query["postgres_cpu"], query["cpu"]) for query in found}
     return dict(sorted(cpu.items(), key=lambda item: item[1][0] / item[1][1]))
 
 
-def queries(logs: Logs) -> Rows:
+def queries(results: Results) -> Rows:
     def mean(work: str, pairs: list[tuple[float, float]]) -> Comparison:
         peer, ours = map(geometric_mean, zip(*pairs, strict=True))
         return times(work, peer, ours)
 
     rows = {}
     for suite, name in SUITES.items():
-        cpu = query_times(logs, suite)
+        cpu = query_times(results, suite)
         worst, *_, best = cpu
         rows[suite] = mean(f"{name}, mean of {len(cpu)} queries", list(cpu.values()))
         rows[f"{suite} without best"] = mean(f"{name}, mean without the best query (`{best}`)", list(cpu.values())[:-1])
@@ -71,15 +64,15 @@ def queries(logs: Logs) -> Rows:
     return rows
 
 
-def query_results(logs: Logs) -> str:
+def query_results(results: Results) -> str:
     rows = []
     for suite, name in SUITES.items():
-        results = Counter(Speed([peer / ours]).result for peer, ours in query_times(logs, suite).values())
-        rows.append([name, *(str(results[result]) for result in ("faster", "tie", "slower"))])
+        counts = Counter(Speed([peer / ours]).result for peer, ours in query_times(results, suite).values())
+        rows.append([name, *(str(counts[result]) for result in ("faster", "tie", "slower"))])
     return table(["queries", "Quorate is faster", "tie", "Quorate is slower"], rows)
 
 
-def large_tables(logs: Logs) -> Rows:
+def large_tables(results: Results) -> Rows:
     works = {
         "copy": "`COPY`",
         "count": "`count(*)`",
@@ -90,43 +83,35 @@ def large_tables(logs: Logs) -> Rows:
         "update-all": "`UPDATE` of all rows",
         "delete-after-update": "`DELETE` of half, right after that `UPDATE`",
     }
-    rows = {}
-    for label, work in works.items():
-        peer, ours, _, each = logs.find("large", f"^{label} # s # s # turns (.+)")
-        rows[label] = times(work, float(peer), float(ours), turns(each))
-    return rows
+    return {name: timed(work, results.one("large", name)) for name, work in works.items()}
 
 
-def vectors(logs: Logs) -> Rows:
-    def row(work: str, label: str, unit: float = 1e-3) -> Comparison:
-        peer, ours, each = logs.find("vectors", rf"^\| {label} \| #; \S+ \| #; \S+ \| \S+ \S+ \| (.+) \|")
-        return times(work, float(peer) * unit, float(ours) * unit, turns(each))
-
-    alone, parallel, ours, each = logs.find("vectors", r"^\| `vector <=>` \| #; \S+ \| #; \S+ \| #; \S+ \| \S+ \S+ \| (.+) \|")
-    return {
-        "exact": times("exact search", min(float(alone), float(parallel)) / 1e3, float(ours) / 1e3, turns(each)),
-        "exact filtered": row("exact search, with the filter", "with that filter and no index"),
-        "search": row("search at a recall of 0.95", "search at a recall of 0.95"),
-        "search filtered": row("search at a recall of 0.95, with the filter", "with a filter that keeps 1 %"),
-        "build": row("building the index", "CREATE INDEX", unit=1),
+def vectors(results: Results) -> Rows:
+    works = {
+        "exact": ("exact search", "exact search, vector <=>"),
+        "exact filtered": ("exact search, with the filter", "filtered exact search"),
+        "search": ("search at a recall of 0.95", "search at a recall of 0.95"),
+        "search filtered": ("search at a recall of 0.95, with the filter", "filtered search at a recall of 0.95"),
+        "build": ("building the index", "CREATE INDEX"),
     }
+    return {key: timed(work, results.one("vectors", name)) for key, (work, name) in works.items()}
 
 
-def recall(logs: Logs) -> str:
-    def at_default(title: str, cells: str) -> tuple[str, ...]:
-        return logs.find("vectors", rf"^\| {title}: effort.*\n(?:.+\n)+?\| 40, the default \| {cells}")
-
-    both = r"# \| \S+ \S+ \| # \|"
-    rows = [
-        ["after `CREATE INDEX`", *at_default("search", both)],
-        ["the same, with the filter", *at_default("with a filter that keeps 1 %", both)],
-        ["after an indexed table was filled in the order of topics", "", *at_default("after a sorted load .*", "#")],
-        ["after half of the rows were replaced by those of other topics", "", *at_default("after .* were replaced .*", "#")],
-    ]
+def recall(results: Results) -> str:
+    searches = {
+        "built": "after `CREATE INDEX`",
+        "filtered": "the same, with the filter",
+        "sorted": "after an indexed table was filled in the order of topics",
+        "replaced": "after half of the rows were replaced by those of other topics",
+    }
+    rows = []
+    for search, title in searches.items():
+        found = results.one("vectors", "recall", search=search, is_default=True)
+        rows.append([title, f"{found['pgvector']['recall']:.3f}" if "pgvector" in found else "", f"{found['quorate']['recall']:.3f}"])
     return table(["recall", "pgvector", "Quorate"], rows)
 
 
-def embedded(logs: Logs) -> Rows:
+def embedded(results: Results) -> Rows:
     works = {
         "read by key": "read by key",
         "ten rows by an index": "ten rows by an index",
@@ -139,15 +124,9 @@ def embedded(logs: Logs) -> Rows:
         "close, open and read": "close, open and read",
         "open in memory, create a table, close": "open in memory, create a table, close",
     }
-    rows = {}
-    for label, work in works.items():
-        # The log has a table for each turn.
-        pairs = logs.all_numbers("embedded", f"^{label} # #")
-        ours, peer = map(median, zip(*pairs, strict=True))
-        rows[label] = times(work, peer / 1e6, ours / 1e6, [own / other for own, other in pairs])
-    return rows
+    return {name: timed(work, results.one("embedded", name)) for name, work in works.items()}
 
 
-def beside_long_queries(logs: Logs) -> Rows:
-    count, ours, peer = logs.numbers("overload", "^reads by key beside # long queries: # ms, PostgreSQL # ms")
-    return {"read": times(f"the median read by key beside {count:.0f} long queries", peer / 1e3, ours / 1e3)}
+def beside_long_queries(results: Results) -> Rows:
+    found = results.one("overload", "read beside long queries")
+    return {"read": timed(f"the median read by key beside {found['long_queries']} long queries", found)}

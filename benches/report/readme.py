@@ -4,15 +4,15 @@ import clusters
 import peers
 import scaling
 from figures import table
-from logs import Logs
+from results import Results
 
 BEGIN, END = "<!-- figures: written by benches/report/main.py -->", "<!-- end of figures -->"
 
 
-def block(logs: Logs, machine: str) -> str:
-    transactions, queries, vectors, embedded = peers.transactions(logs), peers.queries(logs), peers.vectors(logs), peers.embedded(logs)
+def block(results: Results, machine: str) -> str:
+    transactions, queries, vectors, embedded = peers.transactions(results), peers.queries(results), peers.vectors(results), peers.embedded(results)
     worst = min((queries[f"{suite} worst"] for suite in peers.SUITES), key=lambda row: row.speed.median)
-    count = sum(len(peers.query_times(logs, suite)) for suite in peers.SUITES)
+    count = sum(len(peers.query_times(results, suite)) for suite in peers.SUITES)
     speeds = [
         ("TPC-C at SERIALIZABLE on one node, against PostgreSQL", transactions["single"]),
         ("TPC-C on three nodes, against PostgreSQL with two standbys", transactions["replicated"]),
@@ -24,12 +24,12 @@ def block(logs: Logs, machine: str) -> str:
     ]
     rows = [[f"speed of {work}", str(row.speed)] for work, row in speeds]
     for workload, tables in ("partitioned", "partitioned tables"), ("plain", "plain tables"):
-        largest = scaling.results(logs, workload)[-1]
+        largest = scaling.by_size(results, workload)[-1]
         remark = ", while ranges still moved" if largest["seconds_to_rest"] is None else ""
         name = f"capacity for new orders of {largest['nodes']} nodes with {tables}, against one node with plain tables"
         rows.append([name, scaling.capacity(largest) + remark])
-    slowest = max(clusters.recovery(logs, case).seconds for case in clusters.FAULTS)
-    rows.append(["median pause of clients when a leader is killed", f"{clusters.failover_pause(logs)[0]} s"])
+    slowest = max(results.one("sick", case)["seconds_to_recover"] for case in clusters.FAULTS)
+    rows.append(["median pause of clients when a leader is killed", f"{results.one('cluster', 'failover')['median_seconds']:.1f} s"])
     rows.append(["longest recovery of the other nodes from a sick node or a cut link", f"{slowest} s"])
     introduction = (
         f"These figures were measured on one machine with {machine}.\n"

@@ -1,10 +1,9 @@
 """The figures on scaling: of real processes on one machine, and of the simulator."""
 
-import json
 from typing import Any
 
 from figures import Speed, duration, table
-from logs import Logs
+from results import Results
 
 WORKLOADS = {
     "reads": "reads by key",
@@ -14,12 +13,11 @@ WORKLOADS = {
 }
 
 
-def results(logs: Logs, workload: str) -> list[dict[str, Any]]:
+def by_size(results: Results, workload: str) -> list[dict[str, Any]]:
     """The results of `quorate bench scale` for each size of the cluster, the smallest first."""
-    (report,) = logs.find("scale", r'^(\{".*\})$')
-    found = [result for result in json.loads(report)["results"] if result["workload"] == workload]
+    found = [result for result in results.one("scale")["results"] if result["workload"] == workload]
     if not found or any(result["capacity"] is None for result in found):
-        raise SystemExit(f"the log of scale has no capacity for: {workload}")
+        raise SystemExit(f"the part scale has no capacity for: {workload}")
     return sorted(found, key=lambda result: result["nodes"])
 
 
@@ -28,7 +26,7 @@ def capacity(result: dict[str, Any]) -> str:
     return "1" if result["nodes"] == 1 and result["workload"] != "partitioned" else str(Speed([result["capacity"]]))
 
 
-def processes(logs: Logs) -> str:
+def processes(results: Results) -> str:
     rows = [
         [
             name,
@@ -42,32 +40,38 @@ def processes(logs: Logs) -> str:
             str(result["moved_ranges"]),
         ]
         for workload, name in WORKLOADS.items()
-        for result in results(logs, workload)
+        for result in by_size(results, workload)
     ]
     return table(["", "nodes", "capacity", "CPU", "imbalance", "remote requests", "ranges written", "placed after", "later moves"], rows)
 
 
-def real_growth(logs: Logs) -> str:
+def real_growth(results: Results) -> str:
     """The gain of the partitioned workload from three processes to nine, as a share of linear growth."""
-    capacities = {result["nodes"]: result["capacity"] for result in results(logs, "partitioned")}
+    capacities = {result["nodes"]: result["capacity"] for result in by_size(results, "partitioned")}
     return f"{100 * capacities[9] / (3 * capacities[3]):.0f} %"
 
 
-def simulated(logs: Logs) -> str:
-    # The counts are those of the heading: requests, remote, oracle, calls, written, entries, fsyncs.
-    logs.find("capacity", "^nodes capacity linear busiest uneven requests remote oracle calls written entries fsyncs at rest$")
-    lines = logs.find_all("capacity", r"^\s*# \d+ # % n\d+ # \S+ # \S+ \S+ # \S+ \S+ # s$")
-    rows = [[nodes, f"{linear} %", imbalance, remote, written, f"{rest} s"] for nodes, linear, imbalance, remote, written, rest in lines]
+def simulated(results: Results) -> str:
+    rows = [
+        [
+            str(size["nodes"]),
+            f"{100 * size['share_of_linear']:.0f} %",
+            f"{size['busiest_over_mean']:.2f}",
+            f"{size['counts']['remote_requests']:.2f}",
+            f"{size['counts']['written_ranges']:.2f}",
+            f"{size['seconds_to_rest']} s",
+        ]
+        for size in results.all("capacity", "capacity")
+    ]
     return table(["nodes", "capacity, against linear growth", "imbalance", "remote requests", "ranges written", "placed after"], rows)
 
 
-def growth(logs: Logs) -> str:
-    (seconds,) = logs.find("fifty-nodes", "^verdict: at rest after # virtual seconds")
-    least, most, made, needed = logs.find_all("fifty-nodes", "# to # replicas and .*; # copies made, # on new nodes")[-1]
+def growth(results: Results) -> str:
+    found = results.one("fifty-nodes", "growth")
     rows = [
-        ["time from the first join to the last move", f"{seconds} s"],
-        ["replicas on each node in the end", f"{least} to {most}"],
-        ["replicas that were copied", f"{int(made):,}"],
-        ["the fewest copies that give this result", f"{int(needed):,}"],
+        ["time from the first join to the last move", f"{found['seconds_to_rest']} s"],
+        ["replicas on each node in the end", f"{found['least_replicas']} to {found['most_replicas']}"],
+        ["replicas that were copied", f"{found['copies']:,}"],
+        ["the fewest copies that give this result", f"{found['needed_copies']:,}"],
     ]
     return table(["", "Quorate"], rows)

@@ -1,4 +1,4 @@
-"""Tests the rule for ties, the reading of logs, the page, the chart and README's block."""
+"""Tests the rule for ties, the reading of results, the page, the chart and README's block."""
 
 import io
 import re
@@ -13,7 +13,7 @@ import chart
 import main
 import readme
 from figures import Speed, times
-from logs import Logs
+from results import Results
 
 _, *SECTIONS = re.split(r"^== (\S+)\n", Path(__file__).with_name("samples.txt").read_text(), flags=re.MULTILINE)
 SAMPLES = dict(zip(SECTIONS[::2], SECTIONS[1::2], strict=True))
@@ -50,29 +50,29 @@ class Ties(unittest.TestCase):
 class Report(unittest.TestCase):
     def setUp(self) -> None:
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
-        self.proof, self.docs = self.root / "proof", self.root / "docs"
-        for folder in self.proof, self.docs:
+        self.run_folder, self.docs = self.root / "run", self.root / "docs"
+        for folder in self.run_folder, self.docs:
             folder.mkdir()
         (self.root / "README.md").write_text(README)
         for part, text in SAMPLES.items():
-            self.log(part, text)
+            self.put(part, text)
 
-    def log(self, part: str, text: str, result: str = "passed\tone") -> None:
-        (self.proof / f"{part}.log").write_text(text)
-        (self.proof / f"{part}.result").write_text(f"{result}\t1\t1\n")
+    def put(self, part: str, text: str, result: str = "passed\tone") -> None:
+        (self.run_folder / f"{part}.jsonl").write_text(text)
+        (self.run_folder / f"{part}.result").write_text(f"{result}\t1\t1\n")
 
-    def write(self, target: Path) -> Logs:
-        logs = Logs(self.proof)
+    def write(self, target: Path) -> Results:
+        results = Results(self.run_folder)
         with redirect_stdout(io.StringIO()):
-            main.main(logs, target, self.root)
-        return logs
+            main.main(results, target, self.root)
+        return results
 
     def assert_refused(self, reason: str) -> None:
         with self.assertRaisesRegex(SystemExit, reason):
             self.write(self.docs)
         self.assertEqual(list(self.docs.iterdir()), [])
 
-    def test_the_page_has_the_figures_of_the_logs(self) -> None:
+    def test_the_page_has_the_figures_of_the_results(self) -> None:
         self.write(self.docs)
         lines = (self.docs / "performance.md").read_text().splitlines()
         for row in (
@@ -101,27 +101,43 @@ class Report(unittest.TestCase):
     def test_a_missing_figure_is_an_error(self) -> None:
         for part, text in SAMPLES.items():
             with self.subTest(part):
-                self.log(part, "nothing\n")
-                self.assert_refused(f"the log of {part} has no line like")
-            self.log(part, text)
-        self.log("tpcc", SAMPLES["tpcc"].replace("single prepared, CPU", "other"))
-        self.assert_refused("no line like: .single prepared, CPU")
+                self.put(part, '{"name": "other"}\n')
+                self.assert_refused(f"the part {part} has no result like")
+            self.put(part, text)
+        self.put("tpcc", SAMPLES["tpcc"].replace("single prepared, CPU", "other"))
+        self.assert_refused("no result like: .*single prepared, CPU")
+
+    def test_a_missing_field_is_an_error(self) -> None:
+        self.put("backup", SAMPLES["backup"].replace("seconds", "minutes"))
+        self.assert_refused("lacks the field seconds")
+
+    def test_a_result_that_is_there_twice_is_an_error(self) -> None:
+        self.put("backup", 2 * SAMPLES["backup"])
+        self.assert_refused("backup has several results")
+
+    def test_prose_is_an_error(self) -> None:
+        self.put("backup", f"{SAMPLES['backup']}restore 2.790 s\n")
+        self.assert_refused("backup has not printed JSON")
+
+    def test_a_turn_without_a_figure_is_an_error(self) -> None:
+        self.put("vectors", SAMPLES["vectors"].replace('"peer": [50.0]', '"peer": [null]'))
+        self.assert_refused("a turn has no figure")
 
     def test_a_query_without_an_answer_is_an_error(self) -> None:
-        self.log("queries", SAMPLES["queries"].replace("0.52\n", "0.52  PostgreSQL: 57014\n"))
+        self.put("queries", SAMPLES["queries"].replace('"is_answered": true', '"is_answered": false', 1))
         self.assert_refused("no answer to compare")
 
     def test_the_page_names_a_part_that_ran_on_another_commit(self) -> None:
         self.write(self.docs)
         self.assertIn("\ncommit `one`.\n", (self.docs / "performance.md").read_text())
-        self.log("machine", SAMPLES["machine"], "passed\ttwo")
+        self.put("machine", SAMPLES["machine"], "passed\ttwo")
         self.write(self.docs)
         self.assertIn("from commit `two` instead: `machine`.\n", (self.docs / "performance.md").read_text())
 
     def test_all_parts_must_have_passed(self) -> None:
-        self.log("idle", SAMPLES["idle"], "FAILED\tone")
+        self.put("idle", SAMPLES["idle"], "FAILED\tone")
         self.assert_refused("idle has not passed")
-        (self.proof / "idle.result").unlink()
+        (self.run_folder / "idle.result").unlink()
         self.assert_refused("idle has not run")
 
     def test_only_the_block_of_the_readme_changes(self) -> None:
@@ -140,18 +156,18 @@ class Report(unittest.TestCase):
             (self.root / "README.md").write_text(README.replace(marker, ""))
             self.assert_refused("README.md needs")
 
-    def test_a_run_of_the_release_leaves_the_source_alone(self) -> None:
-        self.write(self.proof)
+    def test_a_run_of_the_benchmarks_leaves_the_source_alone(self) -> None:
+        self.write(self.run_folder)
         self.assertEqual((self.root / "README.md").read_text(), README)
         self.assertEqual(list(self.docs.iterdir()), [])
-        self.assertIn("2 cores (Sample)", (self.proof / "README.md").read_text())
+        self.assertIn("2 cores (Sample)", (self.run_folder / "README.md").read_text())
 
-    def test_the_release_runs_the_parts_that_are_read_and_the_timed_ones_alone(self) -> None:
-        release = (main.ROOT / ".ci/release").read_text()
-        read = set(self.write(self.proof).commits)
-        (needs,) = re.findall(r"^part report '([^']+)'", release, re.MULTILINE)
+    def test_the_benchmarks_run_the_parts_that_are_read_and_the_timed_ones_alone(self) -> None:
+        script = (main.ROOT / "benches/run").read_text()
+        read = set(self.write(self.run_folder).commits)
+        (needs,) = re.findall(r"^part report '([^']+)'", script, re.MULTILINE)
         self.assertEqual(set(needs.split()), read)
-        stages = re.split(r"^stage ", release, flags=re.MULTILINE)
-        alone = {part for stage in stages if stage.startswith("fixed 1\n") for part in re.findall(r"^part (\S+)", stage, re.MULTILINE)}
+        stages = re.split(r"^stage ", script, flags=re.MULTILINE)
+        alone = {part for stage in stages if stage.startswith("fixed 1\n") for part in re.findall(r"^benchmark (\S+)", stage, re.MULTILINE)}
         # The time of the simulator is virtual.
         self.assertEqual(read - alone, {"capacity", "fifty-nodes"})

@@ -1,19 +1,26 @@
-"""Searches the same vectors with pgvector and with Quorate; benches/vectors.sh starts both.
+"""Searches the same vectors with pgvector and with Quorate. benches/vectors.sh installs its packages and runs it.
 
 The queries are glosses that the table does not hold. They are sent in binary to a prepared statement, by one client. A time is the
 median of several turns, which the systems take alternately after one that warms up. Every answer is checked against NumPy's.
 
 PostgreSQL is set up for its best: the vectors lie inline in a frozen table that fits its buffers, and JIT is off. An exact scan runs
-once with one process, and once with as many as there are cores. The ratios are to the better of the two, for elapsed and for CPU time
-each. indexed.py has the parts with an index.
+once with one process, and once with as many as there are cores. The peer's turns are those of the faster of the two.
+indexed.py has the parts with an index.
 """
 
 import argparse
+import sys
+from contextlib import ExitStack
 from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[1]))
 
 import indexed
 import numpy as np
 from data import binary, distances, split
+from measure import emit
+from nodes import Cluster
+from postgres import Postgres
 from servers import HELPERS, NEAREST, Bench, Pgvector, Server, Took, medians
 
 TURNS = 5
@@ -41,17 +48,14 @@ def scan(bench: Bench, kind: str, operator: str) -> None:
         return took
 
     turns = [(turn(bench.pgvector), turn(bench.pgvector, HELPERS), turn(bench.quorate)) for _ in range(1 + TURNS)]
-    series = [list(each) for each in zip(*turns[1:], strict=True)]
-    alone, parallel, ours = map(medians, series)
-    better = series[0] if alone.elapsed <= parallel.elapsed else series[1]
-    each_turn = indexed.turn_ratios(better, series[2])
-    times = (took.shown(1e3, 1) for took in (alone, parallel, ours))
-    ratios = f"{ours.elapsed / min(alone.elapsed, parallel.elapsed):.2f}; {ours.cpu / min(alone.cpu, parallel.cpu):.2f}"
-    print(f"| `{kind} {operator}` |", " | ".join([*times, ratios, each_turn]), "|", flush=True)
+    alone, parallel, ours = zip(*turns[1:], strict=True)
+    for processes, series in (1, alone), (1 + HELPERS, parallel):
+        took = medians(list(series))
+        emit("exact search of pgvector", type=kind, operator=operator, processes=processes, seconds=took.elapsed, cpu_seconds=took.cpu)
+    indexed.emit_times(f"exact search, {kind} {operator}", min(alone, parallel, key=lambda series: medians(list(series)).elapsed), ours)
 
 
 def exact(bench: Bench) -> None:
-    indexed.head("exact scan, ms: elapsed; CPU", "pgvector, one process", "pgvector, parallel", "Quorate", "ratio", "turns")
     for kind, operators in ("vector", ["<->", "<#>", "<=>"]), ("halfvec", ["<=>"]):
         for server in bench.pgvector, bench.quorate:
             server.create(kind, bench.rows.shape[1])
@@ -71,7 +75,7 @@ def main() -> None:
     parser.add_argument("vectors", type=Path, help="the output of embed.py")
     parser.add_argument("parts", nargs="*", help=f"of {', '.join(PARTS)}; all but the last by default")
     for system in "--pgvector", "--quorate":
-        parser.add_argument(system, nargs=2, metavar=("URL", "PID"), required=True)
+        parser.add_argument(system, nargs=2, metavar=("URL", "PID"), help="a server that runs already; a new one by default")
     parser.add_argument("--rows", type=int, help="all by default")
     parser.add_argument("--queries", type=int, default=300)
     options = parser.parse_args()
@@ -79,11 +83,18 @@ def main() -> None:
         parser.error(f"unknown part {min(unknown)}")
 
     rows, queries = split(options.vectors)
-    pgvector, quorate = Pgvector(options.pgvector[0], int(options.pgvector[1])), Server(options.quorate[0], int(options.quorate[1]))
-    bench = Bench(pgvector, quorate, rows[: options.rows], queries[: options.queries])
-    print(f"{len(bench.rows)} rows of {rows.shape[1]} dimensions, {len(bench.queries)} queries")
-    for part in options.parts or USUAL_PARTS:
-        PARTS[part](bench)
+    with ExitStack() as servers:
+        if not options.pgvector:
+            postgres = servers.enter_context(Postgres())
+            options.pgvector = postgres.url(), postgres.process.pid
+        if not options.quorate:
+            node = servers.enter_context(Cluster("--cache=1GiB", "--http-addr=off"))[1].start()
+            options.quorate = node.url(), node.process.pid
+        pgvector, quorate = Pgvector(options.pgvector[0], int(options.pgvector[1])), Server(options.quorate[0], int(options.quorate[1]))
+        bench = Bench(pgvector, quorate, rows[: options.rows], queries[: options.queries])
+        emit("data", rows=len(bench.rows), dimensions=rows.shape[1], queries=len(bench.queries))
+        for part in options.parts or USUAL_PARTS:
+            PARTS[part](bench)
 
 
 if __name__ == "__main__":

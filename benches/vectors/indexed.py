@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 import numpy as np
 from data import binary, distances
+from measure import emit, emit_turns
 from servers import HELPERS, NEAREST, Bench, Server, Took, medians
 
 RECALL = 0.95
@@ -28,8 +29,9 @@ class Point(NamedTuple):
     recall: float
     turns: list[Took]
 
-    def __str__(self) -> str:
-        return f"{self.recall:.3f} | {medians(self.turns).shown(1e3, 2)}"
+    def figures(self) -> dict[str, float]:
+        took = medians(self.turns)
+        return {"recall": self.recall, "seconds": took.elapsed, "cpu_seconds": took.cpu}
 
 
 class Search:
@@ -56,11 +58,11 @@ class Search:
 
     def curves(self, title: str, servers: list[Server], least_recall: float = RECALL) -> list[list[Took]]:
         """Prints recall against time, and returns each server's turns at RECALL. Quorate is the last, and must reach `least_recall` by default."""
-        head(f"{title}: effort", *(f"{server.name}, recall | ms: elapsed; CPU" for server in servers))
         lines = []
         for effort in EFFORTS:
             lines.append(self.measure(servers, "enable_indexscan = on", "enable_seqscan = off", f"hnsw.ef_search = {effort}"))
-            line(f"{effort}, the default" if effort == DEFAULT_EFFORT else effort, *lines[-1])
+            figures = {server.name.lower(): point.figures() for server, point in zip(servers, lines[-1], strict=True)}
+            emit("recall", search=title, effort=effort, is_default=effort == DEFAULT_EFFORT, **figures)
             if effort == DEFAULT_EFFORT and lines[-1][-1].recall < least_recall:
                 raise SystemExit(f"Quorate's recall is below {least_recall}")
             if effort >= DEFAULT_EFFORT and all(point.recall >= 0.99 for point in lines[-1]):
@@ -78,29 +80,10 @@ def at_recall(points: list[Point], turn: int) -> Took:
     return min(times, default=Took(np.inf, np.inf))
 
 
-def line(*cells: object) -> None:
-    print("|", " | ".join(map(str, cells)), "|", flush=True)
-
-
-def head(*cells: str) -> None:
-    print()
-    line(*cells)
-    print("|---" * (1 + " | ".join(cells).count("|")) + "|")
-
-
-def turn_ratios(theirs: Sequence[Took], ours: Sequence[Took]) -> str:
-    """Quorate's elapsed time over pgvector's, in each turn."""
-    return " ".join(f"{own.elapsed / other.elapsed:.3f}" for other, own in zip(theirs, ours, strict=True))
-
-
-def ratios(figures: dict[str, list[list[Took]]], unit: str) -> None:
-    """Each figure has the turns of pgvector and those of Quorate."""
-    head(f"{unit}: elapsed; CPU", "pgvector", "Quorate", "ratio", "turns")
-    scale, places = (1e3, 2) if unit == "ms" else (1, 1)
-    for name, turns in figures.items():
-        theirs, ours = map(medians, turns)
-        ratio = Took(ours.elapsed / theirs.elapsed, ours.cpu / theirs.cpu)
-        line(name, theirs.shown(scale, places), ours.shown(scale, places), ratio.shown(1, 2), turn_ratios(*turns))
+def emit_times(name: str, theirs: Sequence[Took], ours: Sequence[Took]) -> None:
+    """The turns of pgvector and of Quorate."""
+    emit_turns(name, "seconds", [took.elapsed for took in theirs], [took.elapsed for took in ours])
+    emit_turns(f"{name}, CPU", "seconds", [took.cpu for took in theirs], [took.cpu for took in ours])
 
 
 def create(bench: Bench, server: Server) -> None:
@@ -146,27 +129,27 @@ def by_topic(rows: np.ndarray) -> np.ndarray:
 
 def build(bench: Bench) -> None:
     servers, ids = [bench.pgvector, bench.quorate], np.arange(len(bench.rows))
-    ratios({"CREATE INDEX": [[built(bench, server, bench.rows)] for server in servers]}, "s")
-    figures = {f"search at a recall of {RECALL}": Search(bench.queries, bench.rows, ids).curves("search", servers)}
+    emit_times("CREATE INDEX", *([built(bench, server, bench.rows)] for server in servers))
+    emit_times(f"search at a recall of {RECALL}", *Search(bench.queries, bench.rows, ids).curves("built", servers))
     # The filter is independent of the vectors, and no index serves it.
     filtered = Search(bench.queries[:FILTERED_QUERIES], bench.rows[::100], ids[::100], "id % 100 = 0")
     bench.pgvector.run("SET hnsw.iterative_scan = relaxed_order", "SET hnsw.scan_mem_multiplier = 8")
-    figures["with a filter that keeps 1 %"] = filtered.curves("with a filter that keeps 1 %", servers)
+    emit_times(f"filtered search at a recall of {RECALL}", *filtered.curves("filtered", servers))
     exact = filtered.measure(servers, "enable_indexscan = off", "enable_seqscan = on")
-    ratios({**figures, "with that filter and no index": [point.turns for point in exact]}, "ms")
+    emit_times("filtered exact search", *(point.turns for point in exact))
 
 
 def fill(bench: Bench) -> None:
     servers = [bench.pgvector, bench.quorate]
-    ratios({"filling an indexed table": [[filled(bench, server, bench.rows)] for server in servers]}, "s")
-    times = Search(bench.queries, bench.rows, np.arange(len(bench.rows))).curves("search after filling", servers)
-    ratios({f"search after filling, at a recall of {RECALL}": times}, "ms")
+    emit_times("filling an indexed table", *([filled(bench, server, bench.rows)] for server in servers))
+    times = Search(bench.queries, bench.rows, np.arange(len(bench.rows))).curves("filled", servers)
+    emit_times(f"search after filling, at a recall of {RECALL}", *times)
 
 
 def load_sorted(bench: Bench) -> None:
     rows = by_topic(bench.rows)
-    took = filled(bench, bench.quorate, rows)
-    Search(bench.queries, rows, np.arange(len(rows))).curves(f"after a sorted load of {took.elapsed:.1f} s", [bench.quorate])
+    emit("sorted load", seconds=filled(bench, bench.quorate, rows).elapsed)
+    Search(bench.queries, rows, np.arange(len(rows))).curves("sorted", [bench.quorate])
 
 
 def replace(bench: Bench) -> None:
@@ -180,8 +163,9 @@ def replace(bench: Bench) -> None:
             server.load(rows[2 * third + start : 2 * third + end], "vector", 2 * third + start)
 
     built(bench, server, rows[: 2 * third])
-    took, ids = time_with_index(server, work), np.arange(third, 3 * third)
-    Search(bench.queries, rows[ids], ids).curves(f"after {third} of {2 * third} rows were replaced in {took.elapsed:.1f} s", [server])
+    emit("replacement", rows=2 * third, replaced=third, seconds=time_with_index(server, work).elapsed)
+    ids = np.arange(third, 3 * third)
+    Search(bench.queries, rows[ids], ids).curves("replaced", [server])
 
 
 def large(bench: Bench) -> None:
@@ -198,5 +182,6 @@ def large(bench: Bench) -> None:
         server.load(rows[start : start + 10 * BATCH], "vector", start)
     server.settle()
     took = time_with_index(server, lambda: server.run(CREATE_INDEX))
+    emit("large CREATE INDEX", rows=len(rows), seconds=took.elapsed, cpu_seconds=took.cpu)
     search = Search(mixed(bench.queries)[:FILTERED_QUERIES], rows, np.arange(len(rows)))
-    search.curves(f"{len(rows)} rows, indexed in {took.shown(1, 1)} s", [server], least_recall=0.9)
+    search.curves("large", [server], least_recall=0.9)

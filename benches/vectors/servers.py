@@ -1,18 +1,17 @@
-"""A session of either system, and the time that its server takes. CPU time is read as Linux keeps it."""
+"""A session of either system, and the time that its server takes."""
 
-import contextlib
 import os
 import re
 import struct
 import time
 from collections.abc import Callable
-from pathlib import Path
 from statistics import median
 from typing import NamedTuple
 
 import numpy as np
 import psycopg
 from data import binary
+from nodes import family_cpu
 from psycopg.pq import ExecStatus, Format
 
 NEAREST = 10
@@ -29,22 +28,9 @@ class Took(NamedTuple):
     elapsed: float
     cpu: float
 
-    def shown(self, scale: float, places: int) -> str:
-        return "; ".join(f"{each * scale:.{places}f}" for each in self)
-
 
 def medians(turns: list[Took]) -> Took:
     return Took(median(turn.elapsed for turn in turns), median(turn.cpu for turn in turns))
-
-
-def family_cpu(pid: int) -> float:
-    """Seconds that a process and its children have run, also those that have ended, as PostgreSQL's parallel workers do."""
-    ended = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[13:15]
-    seconds = sum(map(int, ended)) / os.sysconf("SC_CLK_TCK")
-    for process in [pid, *map(int, Path(f"/proc/{pid}/task/{pid}/children").read_text().split())]:
-        with contextlib.suppress(OSError):
-            seconds += time.clock_gettime((~process << 3) | 2)
-    return seconds
 
 
 class Server:

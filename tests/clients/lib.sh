@@ -12,7 +12,7 @@ set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
 top=$(cd "$here/../../.." && pwd)
-if [ -z "${QUORATE:-}" ]; then cargo build --release --quiet --manifest-path "$top/Cargo.toml"; fi
+if [ -z "${QUORATE:-}" ]; then cargo build --release --quiet --package quorate-cli --manifest-path "$top/Cargo.toml"; fi
 quorate=${QUORATE:-$top/target/release/quorate}
 pg=$(printf '%s\n' /usr/lib/postgresql/*/bin | sort -V | tail -n 1)
 postgres_port=${PORT:-7700}
@@ -44,8 +44,7 @@ start_servers() {
   as_postgres "$pg/initdb -D $work/pg -N -A trust -U root --locale=C -E UTF8" >/dev/null
   local options="-p $postgres_port -h 127.0.0.1 -k $work/pg -c fsync=off -c max_prepared_transactions=10 -c wal_level=logical"
   as_postgres "$pg/pg_ctl -D $work/pg -l $work/pg/log -o '$options' -w start" >/dev/null
-  "$quorate" start "$work/quorate" --sql-addr "127.0.0.1:$quorate_port" --node-addr "127.0.0.1:$((quorate_port + 1))" \
-    >"$work/quorate.log" 2>&1 &
+  python3 -B "$top/benches/nodes.py" "$quorate" "$work/quorate" "$quorate_port" $((quorate_port + 1)) >"$work/quorate.log" 2>&1 &
   node=$!
   for _ in $(seq 300); do
     if psql -XqAt -p "$quorate_port" -U root postgres -c 'SELECT 1' >/dev/null 2>&1; then return; fi
@@ -61,7 +60,7 @@ start_cluster() {
   start_servers
   local port
   for port in $((quorate_port + 2)) $((quorate_port + 4)); do
-    "$quorate" start "$work/quorate$port" --sql-addr "127.0.0.1:$port" --node-addr "127.0.0.1:$((port + 1))" --http-addr off \
+    python3 -B "$top/benches/nodes.py" "$quorate" "$work/quorate$port" "$port" $((port + 1)) --http-addr off \
       --join "$("$quorate" cluster token create "$work/quorate")" >"$work/quorate$port.log" 2>&1 &
     others+=($!)
   done

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Lints and type checks of the clients' and the console's scripts, without installing the clients. Needs Debian's shellcheck and rubocop,
+# Lints and type checks of the scripts, without installing the clients. Needs Debian's shellcheck and rubocop,
 # a JDK, Python and Node.js. LINT_CACHE=DIR keeps the linters between runs.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -10,17 +10,20 @@ mkdir -p "$tools"
 
 shellcheck --external-sources .ci/* ops/*.sh ops/debian/p* tests/{backup-*,embed,migrate-tpcc,packages,parts,planted,prometheus}.sh tests/{console,deploy}/*.sh \
   tests/clients/*.sh tests/clients/*/*.sh tests/released/{backup,binaries,flags,open,upgrade}.sh \
-  benches/{backup,changes,outgrow,overload,panics,postgres,queries,replication,soak,vectors,vectors/prepare}.sh
+  benches/run benches/{panics,postgres,vectors,vectors/prepare}.sh
 rubocop --cache false --format simple --config tests/clients/.rubocop.yml tests/clients/rails
 javac -Xlint:all -Werror -d "$scratch" tests/clients/jdbc/*.java
 
 [ -d "$tools/venv" ] || python3 -m venv "$tools/venv"
 "$tools/venv/bin/pip" install --quiet --disable-pip-version-check 'ruff==0.14.*' 'mypy==1.18.*' 'yamllint==1.*'
 "$tools/venv/bin/yamllint" --strict --config-file ops/.yamllint.yaml ops
-"$tools/venv/bin/ruff" check --no-cache tests/clients tests/deploy tests/sick benches/counts benches/queries benches/report benches/vectors
-for client in tests/clients/*.py tests/clients/*/ tests/deploy/ tests/sick/ benches/counts/ benches/queries/ benches/report/ benches/vectors/; do
+"$tools/venv/bin/ruff" check --no-cache tests/clients tests/deploy tests/sick benches
+mypy() { "$tools/venv/bin/mypy" --cache-dir "$tools/mypy" --disallow-untyped-defs --ignore-missing-imports --no-error-summary "$@"; }
+mypy benches/*.py
+for folder in tests/sick benches/{counts,queries,report,vectors}; do MYPYPATH=benches mypy "$folder"; done
+for client in tests/clients/*.py tests/clients/*/ tests/deploy/; do
   [ -f "$client" ] || compgen -G "$client*.py" >/dev/null || continue
-  "$tools/venv/bin/mypy" --cache-dir "$tools/mypy" --disallow-untyped-defs --ignore-missing-imports --no-error-summary "$client"
+  mypy "$client"
 done
 
 # The clients are not installed, so here their modules have no types.

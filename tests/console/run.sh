@@ -7,7 +7,7 @@
 # README's picture is overview-light.png of the second. QUORATE=PATH runs another binary than that of this source.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
-if [ -z "${QUORATE:-}" ]; then cargo build --release --quiet --manifest-path "$here/../../Cargo.toml"; fi
+if [ -z "${QUORATE:-}" ]; then cargo build --release --quiet --package quorate-cli --manifest-path "$here/../../Cargo.toml"; fi
 QUORATE=$(realpath "${QUORATE:-$here/../../target/release/quorate}")
 CHROMIUM=$(command -v chromium || command -v chromium-browser)
 WORK=$(mktemp -d)

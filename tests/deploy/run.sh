@@ -7,7 +7,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 if [ -z "${IN_NAMESPACE:-}" ]; then
-  if [ -z "${QUORATE:-}" ]; then cargo build --release --quiet; fi
+  if [ -z "${QUORATE:-}" ]; then cargo build --release --quiet --package quorate-cli; fi
   IN_NAMESPACE=1 QUORATE=${QUORATE:-$PWD/target/release/quorate} \
     exec unshare --net --pid --mount-proc --kill-child tests/deploy/run.sh "$@"
 fi

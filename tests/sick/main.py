@@ -4,7 +4,7 @@
     QUORATE=PATH tests/sick/main.py [CASE...]     all cases but `saturated` if none is named; a minute each
     QUORATE=PATH tests/sick/main.py saturated     TPC-C for DURATION seconds (600) must find nobody sick
 
-Prints a line for each case, and fails if one misses its aim. Needs root, psycopg 3, iproute2, iptables and strace, and an idle machine.
+Prints a JSON object for each case, and fails if one misses its aim. Needs root, psycopg 3, iproute2, iptables and strace, and an idle machine.
 It runs in a network namespace that has only loopback.
 """
 
@@ -12,7 +12,6 @@ import os
 import signal
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -20,24 +19,33 @@ from contextlib import AbstractContextManager, contextmanager
 from functools import partial
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[2] / "benches"))
+
 import psycopg
-from cluster import NODES, Cluster, Load, wait_for
+from load import NODES, Load, connect
+from measure import Tpcc, emit, variable
+from nodes import Cluster, Node
 
 # The seconds in which the leaders spread before a fault, and those over which a rate is taken.
 WARMING, MEASURING = 8, 8
 
 Fault = Callable[[Cluster, int], AbstractContextManager[None]]
-# A line of figures, and whether the aim is met.
-Result = tuple[str, bool]
+# The figures of a case, and whether its aim is met.
+Result = tuple[dict[str, object], bool]
 
 
 def neighbour(node: int) -> int:
     return node % len(NODES) + 1
 
 
+def leaders(asked: Node) -> dict[int, int]:
+    """By the number of the range; 0 if it has none."""
+    return {int(number or 0): int(leader or 0) for number, leader in asked.sql("SELECT range_id, lease_holder FROM quorate.ranges")}
+
+
 @contextmanager
 def cut(cluster: Cluster, node: int, ways: int) -> Iterator[None]:
-    ends = [str(cluster.node_port(end)) for end in (neighbour(node), node)]
+    ends = [str(cluster[end].node_port) for end in (neighbour(node), node)]
     for source, target in [ends, ends[::-1]][:ways]:
         subprocess.run(["iptables", "-A", "INPUT", "-p", "udp", "--sport", source, "--dport", target, "-j", "DROP"], check=True)
     try:
@@ -52,9 +60,9 @@ def paused(cluster: Cluster, node: int, period: float) -> Iterator[None]:
 
     def throttle() -> None:
         while not is_over.wait(period / 5):
-            cluster.processes[node].send_signal(signal.SIGSTOP)
+            cluster[node].process.send_signal(signal.SIGSTOP)
             time.sleep(period * 4 / 5)
-            cluster.processes[node].send_signal(signal.SIGCONT)
+            cluster[node].process.send_signal(signal.SIGCONT)
 
     thread = threading.Thread(target=throttle)
     thread.start()
@@ -68,7 +76,7 @@ def paused(cluster: Cluster, node: int, period: float) -> Iterator[None]:
 @contextmanager
 def slow_disk(cluster: Cluster, node: int, delay: str) -> Iterator[None]:
     """Only the threads that sync files are traced, since tracing slows all system calls."""
-    threads = Path(f"/proc/{cluster.processes[node].pid}/task").iterdir()
+    threads = Path(f"/proc/{cluster[node].process.pid}/task").iterdir()
     roles = ("raft", "apply", "flush", "compact", "replicas")
     syncing = [f"--attach={thread.name}" for thread in threads if (thread / "comm").read_text().strip().endswith(roles)]
     calls = "fsync,fdatasync"
@@ -85,7 +93,7 @@ def measure(cluster: Cluster, fault: Fault, grace: int, aim: float, told: str, i
     """Compares the rates of the sound nodes from `grace` seconds after the fault on with those before it."""
     load = Load(cluster)
     time.sleep(WARMING + MEASURING)
-    ill = cluster.leaders(1)[2]
+    ill = leaders(cluster[1])[2]
     groups = [[node] for node in NODES] if told == "link" else [[node for node in NODES if node != ill]]
     with fault(cluster, ill):
         began = time.monotonic()
@@ -98,27 +106,27 @@ def measure(cluster: Cluster, fault: Fault, grace: int, aim: float, told: str, i
         back = max((at + 1 for at in range(grace) if not is_back[at]), default=0)
         errors = {state: count for state, count in load.outcomes(sound, began, after[1]).items() if state}
         asked = neighbour(neighbour(ill))
-        status = cluster.status(asked)
+        status = cluster[asked].status()
         checks = {
             "the rate": min(shares) >= aim,
             "errors go on": not any(load.outcomes(sound, *after).keys() - {""}),
-            "it still leads": ill not in cluster.leaders(asked).values(),
+            "it still leads": ill not in leaders(cluster[asked]).values(),
             "the status": status.startswith("Degraded") and told in status and f"node {ill}" in status,
-            "readiness": [cluster.is_ready(node) for node in NODES] == [is_ready or node != ill for node in NODES],
+            "readiness": [cluster[node].get("/readyz") is not None for node in NODES] == [is_ready or node != ill for node in NODES],
         }
     load.finish()
     missed = [name for name, holds in checks.items() if not holds]
-    line = f"{' '.join(f'{share:.2f}' for share in shares)} of the rate (aim {aim}), from {back} s on (aim {grace}); errors {errors}"
-    return line + (f"; {', '.join(missed)}: {status}" if missed else ""), not missed
+    figures = {"rates": shares, "least_rate": aim, "seconds_to_recover": back, "most_seconds": grace, "errors": errors}
+    return {**figures, "missed": missed, "status": status}, not missed
 
 
 def killed_leader(cluster: Cluster) -> Result:
-    cluster.sql(1, "CREATE TABLE cart (id int PRIMARY KEY, n int); INSERT INTO cart SELECT id, 0 FROM generate_series(0, 3) id")
-    leader = cluster.leaders(1)[4]
-    writers = [cluster.connect(neighbour(leader)) for _ in range(4)]
+    cluster[1].sql("CREATE TABLE cart (id int PRIMARY KEY, n int); INSERT INTO cart SELECT id, 0 FROM generate_series(0, 3) id")
+    leader = leaders(cluster[1])[4]
+    writers = [connect(cluster[neighbour(leader)]) for _ in range(4)]
     for row, writer in enumerate(writers):
         writer.execute(f"BEGIN ISOLATION LEVEL READ COMMITTED; UPDATE cart SET n = n + 1 WHERE id = {row}")
-    cluster.processes[leader].kill()
+    cluster[leader].kill()
     commits = 0
     for writer in writers:
         try:
@@ -126,19 +134,18 @@ def killed_leader(cluster: Cluster) -> Result:
             commits += 1
         except psycopg.errors.SerializationFailure:
             pass
-    assert cluster.sql(neighbour(leader), "SELECT sum(n) FROM cart") == [(commits,)]
-    return f"{commits} of {len(writers)} writers commit", commits == len(writers)
+    assert cluster[neighbour(leader)].value("SELECT sum(n) FROM cart") == str(commits)
+    return {"commits": commits, "writers": len(writers)}, commits == len(writers)
 
 
 def saturated(cluster: Cluster) -> Result:
-    seconds, urls = int(os.environ.get("DURATION", "600")), ",".join(map(cluster.url, NODES))
-    tpcc = [cluster.program, "bench", "tpcc", "--url", urls, "--warehouses", "4"]
-    for step in (["init"], ["run", "--clients", "48", "--duration", f"{seconds}s"], ["check"]):
-        subprocess.run(tpcc + step, check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    wait_for(lambda: cluster.status(1).startswith("Healthy"), "the cluster is healthy")
-    events = cluster.sql(1, "SELECT message FROM quorate.events WHERE kind = 'health'")
-    orders = cluster.sql(1, "SELECT count(*) FROM orders")[0][0]
-    return f"{seconds} s of TPC-C, {orders} orders; events of health: {events}", not events
+    seconds, tpcc = variable("DURATION", 600), Tpcc(warehouses=4, clients=48)
+    tpcc.load(cluster.urls())
+    orders = tpcc.run(cluster.urls(), seconds, ramp=2)["new_orders"][0]
+    tpcc.check(cluster.urls())
+    cluster[1].wait_until_healthy()
+    events = [message for (message,) in cluster[1].sql("SELECT message FROM quorate.events WHERE kind = 'health'")]
+    return {"seconds": seconds, "new_orders": orders, "health_events": events}, not events
 
 
 CASES: dict[str, Callable[[Cluster], Result]] = {
@@ -156,17 +163,12 @@ CASES: dict[str, Callable[[Cluster], Result]] = {
 def main(names: list[str]) -> bool:
     all_met = True
     for name in names:
-        with tempfile.TemporaryDirectory(dir="/var/tmp") as folder:
-            cluster = Cluster(Path(folder))
-            try:
-                cluster.start()
-                line, is_met = CASES[name](cluster)
-            finally:
-                cluster.stop()
-            logs = [line for log in sorted(Path(folder).glob("*.log")) for line in log.read_text().splitlines()[-30:]]
-        print(f"{name:14} {'met   ' if is_met else 'MISSED'} {line}", flush=True)
-        if not is_met:
-            print(*logs, sep="\n", file=sys.stderr)
+        with Cluster("--max-memory=1GiB") as cluster:
+            nodes = cluster.form(len(NODES))
+            figures, is_met = CASES[name](cluster)
+            emit(name, is_met=is_met, **figures)
+            if not is_met:
+                print(*(line for node in nodes for line in node.log.read_text().splitlines()[-30:]), sep="\n", file=sys.stderr)
         all_met &= is_met
     return all_met
 

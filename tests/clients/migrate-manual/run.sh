@@ -2,7 +2,7 @@
 # Types the `sh` blocks of docs/migrating.md as they stand, and expects the lines of each `text` block behind one, whatever their numbers.
 # The page uses the default ports, so this runs in a network namespace of its own.
 if [ -z "${IN_NAMESPACE:-}" ]; then
-  if [ -z "${QUORATE:-}" ]; then cargo build --release --quiet --manifest-path "$(dirname "$0")/../../../Cargo.toml" || exit; fi
+  if [ -z "${QUORATE:-}" ]; then cargo build --release --quiet --package quorate-cli --manifest-path "$(dirname "$0")/../../../Cargo.toml" || exit; fi
   export QUORATE=${QUORATE:-$(cd "$(dirname "$0")/../../.." && pwd)/target/release/quorate}
   IN_NAMESPACE=1 PORT=5432 exec unshare --net "$0"
 fi

@@ -1,8 +1,11 @@
-"""As much of PostgreSQL's protocol as the comparison needs. Rows are parsed apart from the exchange, after the clock has stopped."""
+"""As much of PostgreSQL's protocol as the scripts need. Rows are parsed apart from the exchange, after the clock has stopped."""
 
 import socket
 import struct
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from pathlib import Path
+from typing import Self
 
 Row = tuple[str | None, ...]
 
@@ -50,6 +53,12 @@ def rows(answer: bytes) -> list[Row]:
     return found
 
 
+def chunks(path: Path) -> Iterator[bytes]:
+    with path.open("rb") as file:
+        while chunk := file.read(1 << 18):
+            yield chunk
+
+
 class Connection:
     """A session on 127.0.0.1 that needs no password."""
 
@@ -58,6 +67,14 @@ class Connection:
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         options = f"user\0{user}\0database\0{database}\0\0".encode()
         rows(self.exchange(message(b"", struct.pack("!I", PROTOCOL_VERSION) + options)))
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        with suppress(OSError):
+            self.socket.sendall(message(b"X"))
+        self.socket.close()
 
     def exchange(self, messages: bytes) -> bytes:
         """Sends messages, and returns all that comes back until the server is ready again."""
@@ -74,9 +91,8 @@ class Connection:
     def query(self, sql: str) -> list[Row]:
         return rows(self.exchange(request(sql)))
 
-    def copy(self, table: str, path: Path) -> None:
+    def copy(self, table: str, text: Path | Iterable[bytes]) -> None:
         self.socket.sendall(request(f"copy {table} from stdin"))
-        with path.open("rb") as file:
-            while chunk := file.read(1 << 18):
-                self.socket.sendall(message(b"d", chunk))
+        for chunk in chunks(text) if isinstance(text, Path) else text:
+            self.socket.sendall(message(b"d", chunk))
         rows(self.exchange(message(b"c")))

@@ -1,7 +1,11 @@
 //! The work of a program that embeds a database, through Quorate's public API and through SQLite, in alternating pairs.
 //!
-//!     cargo bench -p quorate-bench --bench embedded [-- PAIRS [ROWS]]
+//! ```text
+//! cargo build --release -p quorate-cli -p quorate-bench --features embedded --bin embedded
+//! target/release/embedded [PAIRS [ROWS]]
+//! ```
 //!
+//! With `quorate-cli` selected, it links the libraries of the command's release build. It prints a JSON object for each step.
 //! Both are durable (SQLite with WAL and `synchronous=FULL`) and use the system's allocator. SQLite has 256 MiB of cache, and Quorate its
 //! default of 128 MiB. SQLite is the system's library (Debian: `libsqlite3-dev`). The files are in `TMPDIR`.
 //! `benches/counts/main.py` counts the instructions of the same steps.
@@ -11,6 +15,7 @@
 use quorate::Database;
 use quorate_sort::IndirectSort;
 use rusqlite::Connection;
+use serde_json::json;
 use std::path::Path;
 use tokio::time::Instant;
 
@@ -255,18 +260,12 @@ async fn main() {
             sqlite(&directory.path().join("sqlite"), size).await.0,
         ));
     }
-    println!(
-        "{:40}{:>12}{:>15}{:>8}",
-        "medians, microseconds",
-        "Quorate",
-        format!("SQLite {}", rusqlite::version()),
-        "ratio"
-    );
+    println!("{}", json!({"name": "SQLite", "version": rusqlite::version()}));
     for (step, (name, operations)) in size.steps().into_iter().enumerate() {
-        let (ours, theirs) =
-            (median(pairs.iter().map(|pair| pair.0[step])), median(pairs.iter().map(|pair| pair.1[step])));
-        let (ours, theirs) = (ours / operations as f64, theirs / operations as f64);
-        let ratio = median(pairs.iter().map(|(ours, theirs)| ours[step] / theirs[step]));
-        println!("{name:40}{ours:>12.2}{theirs:>15.2}{ratio:>8.2}");
+        let seconds_each = |times: &[f64]| times[step] / 1e6 / operations as f64;
+        let (ours, theirs): (Vec<f64>, Vec<f64>) =
+            pairs.iter().map(|(ours, theirs)| (seconds_each(ours), seconds_each(theirs))).unzip();
+        let ratio = median(ours.iter().zip(&theirs).map(|(ours, theirs)| ours / theirs));
+        println!("{}", json!({"name": name, "ratio": ratio, "unit": "seconds", "peer": theirs, "quorate": ours}));
     }
 }
