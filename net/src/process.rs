@@ -12,13 +12,12 @@
 
 use futures::future::BoxFuture;
 use parking_lot::Mutex;
+use quorate_base::clock::{Clock, DriftingClock};
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
-use std::time::Duration;
 use tokio::task::{AbortHandle, JoinHandle};
-use tokio::time::Instant;
 
 /// Finished tasks are pruned whenever this many more have been started.
 const SPAWNS_PER_TASK_SWEEP: usize = 256;
@@ -27,9 +26,10 @@ const SPAWNS_PER_TASK_SWEEP: usize = 256;
 #[derive(Clone, Debug)]
 pub struct SimulatedProcess {
     state: Arc<Mutex<ProcessState>>,
+    clock: DriftingClock,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct ProcessState {
     paused: bool,
     killed: bool,
@@ -37,25 +37,6 @@ struct ProcessState {
     waiting: Vec<Waker>,
     tasks: Vec<AbortHandle>,
     started: usize,
-    clock: DriftingClock,
-}
-
-/// A clock that agreed with the simulation's at `since` and has run at `rate` ever after.
-#[derive(Clone, Copy, Debug)]
-struct DriftingClock {
-    since: Instant,
-    shows: Instant,
-    rate: f64,
-}
-
-impl DriftingClock {
-    fn process_time_at(&self, time: Instant) -> Instant {
-        self.shows + time.saturating_duration_since(self.since).mul_f64(self.rate)
-    }
-
-    fn simulation_time_at(&self, shown: Instant) -> Instant {
-        self.since + shown.saturating_duration_since(self.shows).div_f64(self.rate)
-    }
 }
 
 impl SimulatedProcess {
@@ -65,16 +46,7 @@ impl SimulatedProcess {
     /// Time is simulated only inside a tokio runtime with a paused clock; the caller must provide one.
     #[must_use]
     pub fn start() -> SimulatedProcess {
-        let now = Instant::now();
-        let state = ProcessState {
-            paused: false,
-            killed: false,
-            waiting: Vec::new(),
-            tasks: Vec::new(),
-            started: 0,
-            clock: DriftingClock { since: now, shows: now, rate: 1.0 },
-        };
-        SimulatedProcess { state: Arc::new(Mutex::new(state)) }
+        SimulatedProcess { state: Arc::default(), clock: DriftingClock::start() }
     }
 
     /// Stops polling its tasks.
@@ -105,25 +77,11 @@ impl SimulatedProcess {
 
     /// From now on its clock runs `rate` times as fast as the simulation's.
     pub fn set_clock_rate(&self, rate: f64) {
-        let now = Instant::now();
-        let clock = &mut self.state.lock().clock;
-        *clock = DriftingClock { since: now, shows: clock.process_time_at(now), rate };
+        self.clock.set_rate(rate);
     }
 
-    pub(crate) fn now(&self) -> Instant {
-        let clock = self.state.lock().clock;
-        clock.process_time_at(Instant::now())
-    }
-
-    /// The simulation's time that `duration` on the process's clock takes.
-    pub(crate) fn real_duration(&self, duration: Duration) -> Duration {
-        let rate = self.state.lock().clock.rate;
-        if rate == 1.0 { duration } else { duration.div_f64(rate) }
-    }
-
-    /// The simulation's time at which the process's clock shows `deadline`.
-    pub(crate) fn real_deadline(&self, deadline: Instant) -> Instant {
-        self.state.lock().clock.simulation_time_at(deadline)
+    pub(crate) fn clock(&self) -> Clock {
+        self.clock.clone().into()
     }
 
     pub(crate) fn spawn<T: Send + 'static>(&self, future: BoxFuture<'static, T>) -> JoinHandle<T> {
@@ -168,8 +126,9 @@ impl<T> Future for PausableTask<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::runtime::Runtime;
+    use crate::runtime::{Instant, Runtime};
     use std::sync::atomic::{AtomicU64, Ordering};
+    use std::time::Duration;
 
     async fn counting(runtime: Runtime, count: Arc<AtomicU64>) {
         loop {

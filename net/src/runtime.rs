@@ -30,6 +30,7 @@ use crate::long_work::{self, LongWorkQueue};
 use crate::process::SimulatedProcess;
 use crate::scheduler::with_long_slices;
 use parking_lot::Mutex;
+use quorate_base::Clock;
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use tokio::runtime::{EnterGuard, Handle};
@@ -52,6 +53,7 @@ struct RuntimeShared {
     root: [u8; 32],
     /// The generator behind `random_*`. Held for a few nanoseconds; no other lock is taken inside.
     source: Mutex<StdRng>,
+    clock: Clock,
     wall: WallClockSource,
     /// The simulated process that owns these tasks and this clock, if any.
     process: Option<SimulatedProcess>,
@@ -98,7 +100,8 @@ impl Runtime {
     fn new(mut source: StdRng, wall: WallClockSource, process: Option<SimulatedProcess>) -> Self {
         let mut root = [0; 32];
         source.fill_bytes(&mut root);
-        let shared = RuntimeShared { root, source: Mutex::new(source), wall, process, turns: OnceLock::new() };
+        let clock = process.as_ref().map(SimulatedProcess::clock).unwrap_or_default();
+        let shared = RuntimeShared { root, source: Mutex::new(source), clock, wall, process, turns: OnceLock::new() };
         Self { shared: Arc::new(shared), home: None }
     }
 
@@ -111,7 +114,13 @@ impl Runtime {
     /// The current time on the clock that [`Runtime::sleep`] uses.
     #[must_use]
     pub fn now(&self) -> Instant {
-        self.shared.process.as_ref().map_or_else(Instant::now, SimulatedProcess::now)
+        self.shared.clock.now()
+    }
+
+    /// The clock of [`Runtime::now`], for the crates that do not depend on this one.
+    #[must_use]
+    pub fn clock(&self) -> Clock {
+        self.shared.clock.clone()
     }
 
     /// Microseconds since 1970-01-01 UTC. For display and certificates; nothing orders transactions by it.
@@ -128,13 +137,12 @@ impl Runtime {
 
     /// Waits for `duration`.
     pub async fn sleep(&self, duration: Duration) {
-        tokio::time::sleep(self.real_duration(duration)).await;
+        tokio::time::sleep(self.shared.clock.real_duration(duration)).await;
     }
 
     /// Waits until `deadline`.
     pub async fn sleep_until(&self, deadline: Instant) {
-        let deadline = self.shared.process.as_ref().map_or(deadline, |process| process.real_deadline(deadline));
-        tokio::time::sleep_until(deadline).await;
+        tokio::time::sleep_until(self.shared.clock.real_deadline(deadline)).await;
     }
 
     /// Runs `future` for at most `duration`; `None` when the time is over first, and the future is dropped.
@@ -144,11 +152,7 @@ impl Runtime {
         future: F,
     ) -> impl Future<Output = Option<F::Output>> + use<F> {
         // An async function would hold its argument twice.
-        tokio::time::timeout(self.real_duration(duration), future).map(Result::ok)
-    }
-
-    fn real_duration(&self, duration: Duration) -> Duration {
-        self.shared.process.as_ref().map_or(duration, |process| process.real_duration(duration))
+        tokio::time::timeout(self.shared.clock.real_duration(duration), future).map(Result::ok)
     }
 
     /// Runs `future` as a task of its own.

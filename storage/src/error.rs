@@ -102,6 +102,16 @@ impl Error {
     }
 }
 
+/// Converts a failure of the disk to which a large transaction spills its writes.
+impl From<Error> for quorate_base::Error {
+    fn from(error: Error) -> quorate_base::Error {
+        match error {
+            Error::DiskFull(_) => quorate_base::Error::DiskFull(error.to_string()),
+            _ => quorate_base::Error::Stopped(error.to_string()),
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

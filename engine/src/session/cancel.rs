@@ -178,7 +178,7 @@ pub(crate) async fn run_with_cancel_and_timeout<T>(
     }
     let began = left.map(|_| runtime.now());
     let deadline = began.zip(*left).map(|(began, left)| began + left);
-    let mut work = pin!(Interrupt::new(runtime.clone(), cancel.signals(), deadline).watch(work));
+    let mut work = pin!(Interrupt::new(runtime.clock(), cancel.signals(), deadline).watch(work));
     let mut stopped = pin!(async {
         tokio::select! {
             biased;

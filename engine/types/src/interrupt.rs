@@ -19,7 +19,7 @@
 use crate::budget::MemoryAccount;
 use crate::error::{Error, Result, SqlState};
 use parking_lot::Mutex;
-use quorate_net::runtime::{Instant, Runtime};
+use quorate_base::clock::{Clock, Instant};
 use std::cell::Cell;
 use std::future::Future;
 use std::pin::pin;
@@ -33,7 +33,7 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 const STEPS_PER_CHECK: usize = 512;
 /// How long a statement may keep its thread to itself.
 const TIME_SLICE: Duration = Duration::from_millis(2);
-/// The computing after which a request of a client counts as [long work](quorate_net::long_work).
+/// The computing after which a request of a client counts as long work, which moves to other threads.
 pub const LONG_WORK_THRESHOLD: Duration = TIME_SLICE.saturating_mul(3);
 /// How long other tasks wait for a statement that cannot yield.
 const BLOCKING_TIMEOUT: Duration = Duration::from_millis(20);
@@ -79,7 +79,7 @@ impl InterruptSignals {
 
 /// The conditions that end the running statement.
 pub struct Interrupt {
-    runtime: Runtime,
+    clock: Clock,
     signals: Arc<InterruptSignals>,
     deadline: Option<Instant>,
     handed_over: Cell<Option<Instant>>,
@@ -87,8 +87,8 @@ pub struct Interrupt {
 
 impl Interrupt {
     /// Ends a statement when that is requested, or after the deadline.
-    pub fn new(runtime: Runtime, signals: Arc<InterruptSignals>, deadline: Option<Instant>) -> Interrupt {
-        Interrupt { runtime, signals, deadline, handed_over: Cell::new(None) }
+    pub fn new(clock: Clock, signals: Arc<InterruptSignals>, deadline: Option<Instant>) -> Interrupt {
+        Interrupt { clock, signals, deadline, handed_over: Cell::new(None) }
     }
 
     /// Runs async work under this interrupt.
@@ -106,7 +106,7 @@ impl Interrupt {
         if self.signals.requested.load(Ordering::Acquire) {
             return Err(query_canceled_error("user request"));
         }
-        let now = self.runtime.now();
+        let now = self.clock.now();
         if self.deadline.is_some_and(|deadline| now >= deadline) {
             return Err(query_canceled_error("statement timeout"));
         }
@@ -245,9 +245,9 @@ mod tests {
 
     #[tokio::test]
     async fn what_only_computes_gives_way_and_ends() {
-        let runtime = Runtime::real();
+        let clock = Clock::default();
         let signals = Arc::new(InterruptSignals::default());
-        let interrupt = Interrupt::new(runtime.clone(), signals.clone(), None);
+        let interrupt = Interrupt::new(clock.clone(), signals.clone(), None);
         // Both run on one thread, so the request can come only because the loop yields.
         let request = async {
             tokio::task::yield_now().await;
@@ -255,15 +255,15 @@ mod tests {
         };
         let (error, ()) = tokio::join!(biased; interrupt.watch(endless()), request);
         assert_eq!(error.to_string(), "ERROR 57014: canceling statement due to user request");
-        let deadline = runtime.now() + Duration::from_millis(5);
-        let error = Interrupt::new(runtime, Arc::default(), Some(deadline)).watch(endless()).await;
+        let deadline = clock.now() + Duration::from_millis(5);
+        let error = Interrupt::new(clock, Arc::default(), Some(deadline)).watch(endless()).await;
         assert_eq!(error.to_string(), "ERROR 57014: canceling statement due to statement timeout");
     }
 
     /// Each piece ends before its slice of time does, and never waits.
     #[tokio::test]
     async fn many_short_pieces_give_way_like_a_long_one() {
-        let runtime = Runtime::real();
+        let clock = Clock::default();
         let signals = Arc::new(InterruptSignals::default());
         let pieces = async {
             loop {
@@ -273,7 +273,7 @@ mod tests {
                     }
                     Ok::<_, Error>(())
                 };
-                if let Err(error) = Interrupt::new(runtime.clone(), signals.clone(), None).watch(piece).await {
+                if let Err(error) = Interrupt::new(clock.clone(), signals.clone(), None).watch(piece).await {
                     return error;
                 }
             }

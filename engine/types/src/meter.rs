@@ -183,7 +183,7 @@ mod tests {
     use super::*;
     use crate::error::SqlState;
     use crate::interrupt::{Interrupt, InterruptSignals};
-    use quorate_net::runtime::Runtime;
+    use quorate_base::Clock;
     use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
     const LIMIT: usize = 8 << 20;
@@ -209,7 +209,7 @@ mod tests {
     async fn work_that_cannot_fail_is_stopped_and_its_memory_returned() {
         let (signals, account) = (Arc::new(InterruptSignals::default()), Arc::new(Limited::default()));
         signals.charge_to(account.clone());
-        Interrupt::new(Runtime::real(), signals.clone(), None).watch_sync(|| {
+        Interrupt::new(Clock::default(), signals.clone(), None).watch_sync(|| {
             let endless = |each: fn()| {
                 run::<()>(|| {
                     loop {

@@ -85,7 +85,7 @@ impl VectorIndexes {
             (backlog.notes, backlog.is_running) = (0, true);
         }
         // The interrupt makes the worker yield its thread as a statement does.
-        let interrupt = Interrupt::new(self.runtime.clone(), Arc::default(), None);
+        let interrupt = Interrupt::new(self.runtime.clock(), Arc::default(), None);
         self.client.spawn(self.runtime.offload(interrupt.watch(self.clone().run_worker(space.clone()))));
     }
 

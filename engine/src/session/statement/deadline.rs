@@ -92,7 +92,7 @@ impl Session {
     }
 
     pub(super) fn interrupt(&self) -> Interrupt {
-        Interrupt::new(self.gateway.runtime.clone(), self.cancel.signals(), self.deadline.at)
+        Interrupt::new(self.gateway.runtime.clock(), self.cancel.signals(), self.deadline.at)
     }
 
     pub(in crate::session) fn parse(&self, sql: &str) -> Result<Vec<Statement>, Error> {

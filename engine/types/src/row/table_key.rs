@@ -8,7 +8,7 @@
 //! ```
 //! The tables of a group share one storage ID, so their keys are neighbours. No two indexes have the same ID.
 
-use quorate_storage::keys::{Span, USER_PREFIX};
+use quorate_base::keys::{Span, USER_PREFIX};
 
 /// Length of a prefix.
 const PREFIX_LENGTH: usize = 9;

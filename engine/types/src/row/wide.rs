@@ -11,7 +11,7 @@ use super::codec::{
 use super::cursor::{ByteCursor, corrupt_data_error};
 use crate::error::{Error, Result, SqlState};
 use crate::{Type, Value};
-use quorate_storage::large_value::{LargeRow, LargeValue, LargeValueRef};
+use quorate_base::large_value::{LargeRow, LargeValue, LargeValueRef};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BinaryHeap};
 
@@ -165,7 +165,7 @@ pub(super) fn decode_envelope(
 
 /// [`have_equal_columns`] of any rows. Large values are the same if their references are.
 pub(super) fn have_equal_wide_columns(one: &[u8], other: &[u8], ids: &[u32]) -> Result<bool> {
-    let named = |row| quorate_storage::large_value::references(row).filter(|it| ids.contains(&it.column));
+    let named = |row| quorate_base::large_value::references(row).filter(|it| ids.contains(&it.column));
     Ok(have_equal_columns(inline_part(one)?, inline_part(other)?, ids)? && named(one).eq(named(other)))
 }
 
@@ -183,7 +183,7 @@ fn missing_large_value_error() -> Error {
 mod tests {
     use super::*;
     use crate::row::encode_row;
-    use quorate_storage::large_value::{head, references};
+    use quorate_base::large_value::{head, references};
 
     /// A plain row, and its envelope.
     fn rows(token: u64) -> (Vec<u8>, Vec<u8>) {

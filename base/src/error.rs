@@ -18,8 +18,7 @@
 //! ```
 //! Invariant: `Retry` and `Unavailable` mean that the attempt is not and will never be committed.
 
-use crate::{Attempt, TxnId};
-use quorate_storage::RangeId;
+use crate::{Attempt, RangeId, TxnId};
 
 /// Why an operation on the map failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -131,16 +130,6 @@ impl Error {
     /// Whether the whole transaction may simply be run again.
     pub fn is_retryable(&self) -> bool {
         matches!(self, Error::Retry(_))
-    }
-}
-
-/// Converts a failure of the disk to which a large transaction spills its writes.
-impl From<quorate_storage::Error> for Error {
-    fn from(error: quorate_storage::Error) -> Error {
-        match error {
-            quorate_storage::Error::DiskFull(_) => Error::DiskFull(error.to_string()),
-            _ => Error::Stopped(error.to_string()),
-        }
     }
 }
 

@@ -18,7 +18,7 @@ pub enum LockMode {
     Share,
     /// `FOR UPDATE`, and rows about to be deleted or to change a key.
     Update,
-    /// `FOR KEY SHARE`. Known since [`Feature::LockGrants`](quorate_storage::Feature::LockGrants).
+    /// `FOR KEY SHARE`. Known since `Feature::LockGrants`.
     KeyShare,
     /// `FOR NO KEY UPDATE`, and rows about to change without a change of key. Known since `Feature::LockGrants`.
     NoKeyUpdate,
