@@ -134,7 +134,6 @@ pub fn run(plan: &RunPlan) -> std::io::Result<RunReport> {
 
 fn run_here(plan: &RunPlan) -> std::io::Result<RunReport> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build()?;
-    #[cfg(feature = "mutations")]
     quorate_storage::mutation::plant(plan.mutation);
     let (mut report, wreck) = runtime.block_on(drive(plan));
     if let Some(wreck) = wreck {

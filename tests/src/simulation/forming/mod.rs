@@ -35,7 +35,6 @@ const LAST_CHANCE: Duration = Duration::from_secs(5);
 pub fn play(script: &Script, plan: &RunPlan) -> std::io::Result<RunReport> {
     let play_here = || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build()?;
-        #[cfg(feature = "mutations")]
         quorate_storage::mutation::plant(plan.mutation);
         Ok(runtime.block_on(drive(script, plan)))
     };
