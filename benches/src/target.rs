@@ -7,6 +7,7 @@ use std::sync::Arc;
 mod embedded;
 mod postgres;
 mod value;
+mod wire;
 pub use embedded::EmbeddedTarget;
 pub use postgres::{ByteStream, DialedConnection, PostgresTarget, QueryProtocol, TargetDialer, TlsTarget};
 pub use value::{Cell, Decimal, Param, Row};

@@ -1,10 +1,15 @@
-//! Any server that speaks the PostgreSQL protocol.
+//! Any server that speaks the PostgreSQL protocol: from its URL to a session.
 
-use super::{Cell, Connection, Param, Row, Statement, Target, TargetError};
-use std::fmt::Write as _;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio_postgres::types::{ToSql, Type};
-use tokio_postgres::{Client, NoTls, SimpleQueryMessage};
+use super::wire::{WireConnection, to_target_error};
+use super::{Connection, Target, TargetError};
+use parking_lot::Mutex;
+use quorate_net::Runtime;
+use quorate_pgclient::{Config, ConnectionDefaults, Conninfo, SocketDialer, TcpDialer};
+use std::io;
+use std::pin::Pin;
+use std::task::{Context, Poll};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::net::UnixStream;
 
 /// How statements are sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -43,12 +48,17 @@ pub struct PostgresTarget {
 impl PostgresTarget {
     /// Connects to `database`, or else to that of the URL.
     async fn open(&self, index: usize, database: Option<&str>) -> Result<Box<dyn Connection>, TargetError> {
-        let mut config: tokio_postgres::Config = self.urls[index % self.urls.len()].parse().map_err(to_target_error)?;
-        if let Some(database) = database {
-            config.dbname(database);
-        }
-        let (client, connection) = config.connect(NoTls).await.map_err(to_target_error)?;
-        Ok(PostgresConnection::start(client, connection, self.protocol))
+        let config = parse_url(&self.urls[index % self.urls.len()]).map_err(invalid_url_error)?;
+        let config = match database {
+            Some(database) => config.with_database(database),
+            None => config,
+        };
+        self.log_in(&config, &TcpOrUnixDialer).await
+    }
+
+    async fn log_in(&self, config: &Config, dialer: &dyn SocketDialer) -> Result<Box<dyn Connection>, TargetError> {
+        let client = config.connect(dialer, &Runtime::real()).await.map_err(to_target_error)?;
+        Ok(Box::new(WireConnection::new(client, self.protocol)))
     }
 }
 
@@ -67,8 +77,8 @@ impl Target for PostgresTarget {
     }
 
     fn describe(&self) -> String {
-        let places: Vec<String> = self.urls.iter().map(|url| without_secrets(url)).collect();
-        format!("{} ({:?} protocol)", places.join(", "), self.protocol).to_lowercase()
+        let places: Vec<String> = self.urls.iter().map(|url| describe_url(url)).collect();
+        format!("{} ({} protocol)", places.join(", "), format!("{:?}", self.protocol).to_lowercase())
     }
 }
 
@@ -103,13 +113,16 @@ impl TlsTarget {
     /// Connects to the `other` database, or else to that of the login.
     async fn open(&self, index: usize, other: Option<&str>) -> Result<Box<dyn Connection>, TargetError> {
         let DialedConnection { stream, user, database, password } = self.dial.dial(index).await?;
-        let mut config = tokio_postgres::Config::new();
-        config.user(user).dbname(other.unwrap_or(&database)).ssl_mode(tokio_postgres::config::SslMode::Disable);
-        if let Some(password) = password {
-            config.password(password);
-        }
-        let (client, connection) = config.connect_raw(stream, NoTls).await.map_err(to_target_error)?;
-        Ok(PostgresConnection::start(client, connection, self.servers.protocol))
+        let url = self.servers.urls.get(index % self.servers.urls.len().max(1));
+        let given = url.and_then(|url| Conninfo::parse_standalone(url).ok()).unwrap_or_default();
+        // The options may hold the search path, which says whose tables the workload uses.
+        let login = Conninfo::default().or("user", &user).or("options", given.get("options").unwrap_or_default());
+        let config = to_config(login).map_err(invalid_url_error)?.with_database(other.unwrap_or(&database));
+        let config = match password {
+            Some(password) => config.with_password(password),
+            None => config,
+        };
+        self.servers.log_in(&config, &OpenStreamDialer(Mutex::new(Some(stream)))).await
     }
 }
 
@@ -132,133 +145,86 @@ impl Target for TlsTarget {
     }
 }
 
-/// The URL without its login and its options, which may hold a password.
-fn without_secrets(url: &str) -> String {
-    let place = url.rsplit_once('@').map_or(url, |(_, place)| place);
-    place.split('?').next().unwrap_or_default().to_owned()
-}
-
-struct PostgresConnection {
-    client: Client,
-    protocol: QueryProtocol,
-    prepared: Vec<Option<tokio_postgres::Statement>>,
-    text: String,
-    driver: tokio::task::JoinHandle<()>,
-}
-
-impl PostgresConnection {
-    fn start(
-        client: Client,
-        connection: impl Future<Output = Result<(), tokio_postgres::Error>> + Send + 'static,
-        protocol: QueryProtocol,
-    ) -> Box<dyn Connection> {
-        let driver = tokio::spawn(async move {
-            if let Err(error) = connection.await {
-                tracing::debug!(%error, "connection ended");
-            }
-        });
-        Box::new(PostgresConnection { client, protocol, prepared: Vec::new(), text: String::new(), driver })
+/// Reads a URL or `keyword=value` pairs. No variable of the environment completes them.
+fn parse_url(url: &str) -> Result<Config, String> {
+    let mut info = Conninfo::parse_standalone(url)?;
+    if info.get("host").or(info.get("hostaddr")).is_none() {
+        return Err("it names no host".to_owned());
     }
+    if info.get("user").is_none() {
+        info = info.or("user", &whoami::username().map_err(|error| format!("it names no role: {error}"))?);
+    }
+    to_config(info)
 }
 
-impl Drop for PostgresConnection {
-    fn drop(&mut self) {
-        self.driver.abort();
+/// Connections have no time limit unless one is given, and no TLS unless it is demanded: its cost would distort the figures.
+fn to_config(mut info: Conninfo) -> Result<Config, String> {
+    if matches!(info.get("sslmode"), None | Some("prefer" | "allow")) && info.get("requiressl").is_none() {
+        info = info.without(&["sslmode", "sslnegotiation"]).or("sslmode", "disable");
     }
+    Config::from_conninfo(&info.or("connect_timeout", "0"), ConnectionDefaults::POSTGRES, &|_| None)
 }
+
+/// The servers and the database of a URL, and nothing of its password.
+fn describe_url(url: &str) -> String {
+    let describe = |config: Config| format!("{}/{}", config.describe(), config.database());
+    parse_url(url).map_or_else(|_| "an invalid URL".to_owned(), describe)
+}
+
+fn invalid_url_error(why: String) -> TargetError {
+    TargetError::new("08006", format!("invalid connection string: {why}"))
+}
+
+/// Takes a host that begins with a slash for the folder of a Unix socket.
+struct TcpOrUnixDialer;
 
 #[async_trait::async_trait]
-impl Connection for PostgresConnection {
-    async fn run(&mut self, statement: &'static Statement, params: &[Param]) -> Result<Vec<Row>, TargetError> {
-        match self.protocol {
-            QueryProtocol::Simple => {
-                self.text.clear();
-                inline_params(statement.sql, params, &mut self.text);
-                run_simple_query(&self.client, &self.text).await
-            }
-            QueryProtocol::Extended => {
-                let typed: Vec<(&(dyn ToSql + Sync), Type)> =
-                    params.iter().map(|param| (param as &(dyn ToSql + Sync), natural_type(param))).collect();
-                convert_rows(self.client.query_typed(statement.sql, &typed).await.map_err(to_target_error)?)
-            }
-            QueryProtocol::Prepared => {
-                let prepared = self.prepare(statement).await?;
-                let params: Vec<&(dyn ToSql + Sync)> = params.iter().map(|p| p as &(dyn ToSql + Sync)).collect();
-                convert_rows(self.client.query(&prepared, &params).await.map_err(to_target_error)?)
-            }
+impl SocketDialer for TcpOrUnixDialer {
+    async fn dial(&self, host: &str, port: u16) -> io::Result<Box<dyn quorate_pgclient::ByteStream>> {
+        if host.starts_with('/') {
+            return Ok(Box::new(UnixStream::connect(format!("{host}/.s.PGSQL.{port}")).await?));
         }
-    }
-
-    async fn batch(&mut self, sql: &str) -> Result<(), TargetError> {
-        self.client.batch_execute(sql).await.map_err(to_target_error)
-    }
-
-    async fn query(&mut self, sql: &str) -> Result<Vec<Row>, TargetError> {
-        run_simple_query(&self.client, sql).await
+        TcpDialer.dial(host, port).await
     }
 }
 
-impl PostgresConnection {
-    async fn prepare(&mut self, statement: &'static Statement) -> Result<tokio_postgres::Statement, TargetError> {
-        if self.prepared.len() <= statement.id {
-            self.prepared.resize(statement.id + 1, None);
-        }
-        if let Some(prepared) = &self.prepared[statement.id] {
-            return Ok(prepared.clone());
-        }
-        let prepared = self.client.prepare(statement.sql).await.map_err(to_target_error)?;
-        self.prepared[statement.id] = Some(prepared.clone());
-        Ok(prepared)
+/// Hands out the stream of a [`DialedConnection`].
+struct OpenStreamDialer(Mutex<Option<Box<dyn ByteStream>>>);
+
+#[async_trait::async_trait]
+impl SocketDialer for OpenStreamDialer {
+    async fn dial(&self, _: &str, _: u16) -> io::Result<Box<dyn quorate_pgclient::ByteStream>> {
+        let stream = self.0.lock().take().ok_or(io::ErrorKind::NotConnected)?;
+        Ok(Box::new(SyncStream(Mutex::new(stream))))
     }
 }
 
-fn natural_type(param: &Param) -> Type {
-    match param {
-        Param::Int(_) => Type::INT8,
-        Param::Decimal(_) => Type::NUMERIC,
-        Param::Text(_) | Param::Null => Type::TEXT,
-        Param::Time(_) => Type::TIMESTAMP,
+/// Makes a stream `Sync`, as the client needs it. The mutex is never locked.
+struct SyncStream(Mutex<Box<dyn ByteStream>>);
+
+impl SyncStream {
+    fn inner(self: Pin<&mut Self>) -> Pin<&mut Box<dyn ByteStream>> {
+        Pin::new(self.get_mut().0.get_mut())
     }
 }
 
-async fn run_simple_query(client: &Client, sql: &str) -> Result<Vec<Row>, TargetError> {
-    let messages = client.simple_query(sql).await.map_err(to_target_error)?;
-    let rows = messages.iter().filter_map(|message| match message {
-        SimpleQueryMessage::Row(row) => {
-            Some((0..row.len()).map(|at| row.get(at).map_or(Cell::Null, |text| Cell::Text(text.to_owned()))).collect())
-        }
-        _ => None,
-    });
-    Ok(rows.collect())
-}
-
-fn convert_rows(rows: Vec<tokio_postgres::Row>) -> Result<Vec<Row>, TargetError> {
-    rows.iter().map(|row| (0..row.len()).map(|at| row.try_get(at).map_err(to_target_error)).collect()).collect()
-}
-
-/// Writes `sql` with `$n` replaced by literals.
-pub(super) fn inline_params(sql: &str, params: &[Param], out: &mut String) {
-    let mut rest = sql;
-    while let Some(at) = rest.find('$') {
-        out.push_str(&rest[..at]);
-        let digits = rest[at + 1..].bytes().take_while(u8::is_ascii_digit).count();
-        let number: Option<usize> = rest[at + 1..at + 1 + digits].parse().ok();
-        match number.and_then(|number| params.get(number - 1)) {
-            Some(param) => param.write_literal(out),
-            None => write!(out, "${}", &rest[at + 1..at + 1 + digits]).unwrap_or_default(),
-        }
-        rest = &rest[at + 1 + digits..];
+impl AsyncRead for SyncStream {
+    fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        self.inner().poll_read(context, into)
     }
-    out.push_str(rest);
 }
 
-fn to_target_error(error: tokio_postgres::Error) -> TargetError {
-    match error.as_db_error() {
-        Some(db) => {
-            let detail = db.detail().map(|detail| format!(" ({detail})")).unwrap_or_default();
-            TargetError::new(db.code().code(), format!("{}{detail}", db.message()))
-        }
-        None => TargetError::new("08006", error.to_string()),
+impl AsyncWrite for SyncStream {
+    fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        self.inner().poll_write(context, bytes)
+    }
+
+    fn poll_flush(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.inner().poll_flush(context)
+    }
+
+    fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.inner().poll_shutdown(context)
     }
 }
 
@@ -267,9 +233,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parameters_are_inlined_by_number() {
-        let mut text = String::new();
-        inline_params("select $2, $11, $1 from t", &[Param::Int(7), Param::Text("x".into())], &mut text);
-        assert_eq!(text, "select 'x', $11, 7 from t");
+    fn a_url_is_described_by_its_servers_and_its_database() {
+        for (url, place) in [
+            ("postgres://ann:secret@db:7432/Shop", "db:7432/Shop"),
+            ("postgres://db/shop?user=ann&password=a@secret", "db:5432/shop"),
+            ("postgresql://ann@a:1,[::1]", "a:1,[::1]:5432/ann"),
+            ("postgres://ann@%2Ftmp:1/shop", "/tmp:1/shop"),
+            ("host=/tmp user=ann password=secret keepalives_retries=3", "/tmp:5432/ann"),
+            ("postgres://ann:secret@/shop", "an invalid URL"),
+        ] {
+            assert_eq!(describe_url(url), place);
+        }
     }
 }

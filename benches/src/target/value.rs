@@ -1,9 +1,9 @@
 //! Values that cross to a target and back, in the protocol's text and binary forms.
 
 use bytes::{BufMut, BytesMut};
+use postgres_types::{FromSql, IsNull, ToSql, Type, to_sql_checked};
 use std::error::Error;
 use std::fmt::{self, Write as _};
-use tokio_postgres::types::{FromSql, IsNull, ToSql, Type, to_sql_checked};
 
 /// A fixed-point number: `units / 10^scale`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

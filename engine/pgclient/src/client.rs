@@ -4,6 +4,7 @@
 //!   query      Query ─► { DataRow* CommandComplete | ErrorResponse }* ReadyForQuery
 //!   copy_out   Query ─► CopyOutResponse,  then receive* up to CopyDone .. ReadyForQuery
 //!   copy_both  Query ─► CopyBothResponse, then receive* and send* up to a CopyDone of each side .. ReadyForQuery
+//!   exchange   Query, or extended messages up to a Sync ─► any messages .. ReadyForQuery
 //! ```
 //! Invariant: a query is sent only after the ReadyForQuery of the one before, so no answer is taken for another's.
 
@@ -93,6 +94,37 @@ impl Client {
             }
         }
         Ok(rows)
+    }
+
+    /// Sends encoded messages that end with their only Query or Sync, and passes each message of the answer to `read`. If the future
+    /// is dropped, the next exchange skips the rest of the answer.
+    pub async fn exchange(
+        &mut self,
+        request: &[u8],
+        read: &mut (dyn FnMut(Frame) -> std::io::Result<()> + Send),
+    ) -> Result<(), Error> {
+        while self.state == ClientState::Busy {
+            self.channel.flush().await?;
+            if let Err(error) = self.next().await
+                && self.state == ClientState::Busy
+            {
+                return Err(error);
+            }
+        }
+        if self.state != ClientState::Ready {
+            return Err(out_of_sync_error());
+        }
+        self.state = ClientState::Busy;
+        self.channel.outgoing.extend_from_slice(request);
+        self.channel.flush().await?;
+        while let Some(frame) = self.next().await? {
+            if matches!(frame.tag, b'G' | b'W') {
+                self.close().await;
+                return Err(Error::protocol("a query has begun a copy"));
+            }
+            read(frame)?;
+        }
+        Ok(())
     }
 
     /// Begins a `COPY TO STDOUT`, whose data [`Client::receive`] returns.

@@ -92,9 +92,6 @@ impl Server {
                 None => default_port,
             };
             let address = address.or(host).unwrap_or("127.0.0.1");
-            if address.starts_with('/') {
-                return Err("the host is a Unix socket, which is not supported; use a host name".to_owned());
-            }
             Ok(Server { host: host.unwrap_or(address).to_owned(), address: address.to_owned(), port })
         };
         (0..count).map(server).collect()
@@ -118,7 +115,19 @@ impl Config {
             Some(environment) => Conninfo::read(text, environment)?,
             None => Conninfo::parse_standalone(text)?,
         };
-        let environment = environment.unwrap_or(&|_| None);
+        let config = Config::from_conninfo(&info, defaults, environment.unwrap_or(&|_| None))?;
+        if config.servers.iter().any(|server| server.address.starts_with('/')) {
+            return Err("the host is a Unix socket, which is not supported; use a host name".to_owned());
+        }
+        Ok(config)
+    }
+
+    /// Like [`Config::parse`], but a host may be the folder of a Unix socket, which the caller's [`SocketDialer`] must then open.
+    pub fn from_conninfo(
+        info: &Conninfo,
+        defaults: ConnectionDefaults,
+        environment: EnvReader<'_>,
+    ) -> Result<Config, String> {
         let wanted = [
             ("any", TargetSessionAttrs::Any),
             ("read-write", TargetSessionAttrs::ReadOnly(false)),
@@ -138,7 +147,7 @@ impl Config {
         };
         let user = info.get("user").unwrap_or(defaults.user);
         Ok(Config {
-            servers: Server::list_from_conninfo(&info, defaults.port)?,
+            servers: Server::list_from_conninfo(info, defaults.port)?,
             is_balanced: info.parse_choice("load_balance_hosts", &[("disable", false), ("random", true)])?
                 == Some(true),
             user: user.to_owned(),
@@ -147,8 +156,8 @@ impl Config {
             password: info.get("password").map(Vec::from),
             password_file: file_or_home_default(info.get("passfile").map(str::to_owned), ".pgpass", environment),
             warn: |warning| tracing::warn!("{warning}"),
-            tls: TlsOptions::of(&info, environment)?,
-            demands: AuthRequirements::of(&info)?,
+            tls: TlsOptions::of(info, environment)?,
+            demands: AuthRequirements::of(info)?,
             wanted: info.parse_choice("target_session_attrs", &wanted)?.unwrap_or(TargetSessionAttrs::Any),
             timeout,
             max_message: MAX_MESSAGE_BYTES,

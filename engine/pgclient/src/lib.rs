@@ -1,5 +1,5 @@
-//! A client of PostgreSQL's protocol, version 3, for the shell and for subscriptions. Libraries of the kind cannot
-//! replicate, and bring sockets and timers that the simulator cannot replace.
+//! A client of PostgreSQL's protocol, version 3, for the shell, subscriptions and benchmarks. Libraries of the kind
+//! cannot replicate, and bring sockets and timers that the simulator cannot replace.
 //!
 //! ```text
 //!   conninfo ─► config ─► dial ─► tls ─► login ─► client ─► channel
@@ -30,3 +30,4 @@ pub use config::{Config, ConnectionDefaults};
 pub use conninfo::{Conninfo, EnvReader, is_conninfo, without_password};
 pub use dial::{ByteStream, SocketDialer, TcpDialer};
 pub use error::{Error, ErrorKind};
+pub use tls::channel_binding_hash;

@@ -80,3 +80,22 @@ fn a_string_that_stands_alone_names_no_file_of_secrets() {
     assert_eq!(config.password_for_address("a:1").as_deref(), Some(&b"5432"[..]));
     assert!(parse("service=shop").is_err() && parse("passfile=/etc/passwords").is_err());
 }
+
+#[tokio::test]
+async fn an_exchange_skips_the_answer_to_one_that_was_given_up() {
+    let (mut client, mut server) = connected(&[(b'D', b"old")]).await;
+    let (sync, mut rows) = (messages(&[(b'S', b"")]), Vec::new());
+    let mut read = |frame: Frame| {
+        rows.push(frame.body.rest());
+        Ok(())
+    };
+    assert!(Runtime::seeded(1).timeout(Duration::from_millis(10), client.exchange(&sync, &mut read)).await.is_none());
+    let late = messages(&[(b'D', b"late"), (b'E', b"SERROR\0C40001\0\0"), (b'Z', b"I"), (b'D', b"new"), (b'Z', b"I")]);
+    server.write_all(&late).await.unwrap();
+    client.exchange(&sync, &mut read).await.unwrap();
+    assert_eq!(rows, ["old", "new"]);
+    drop(server);
+    for _ in 0..2 {
+        assert!(client.exchange(&sync, &mut |_| Ok(())).await.unwrap_err().is_connection_lost());
+    }
+}

@@ -179,8 +179,9 @@ fn read(path: &Path) -> Result<ServerCertPolicy, String> {
     ServerCertPolicy::from_certificates(all).ok_or_else(|| failed("there is no certificate in it".to_owned()))
 }
 
-/// The hash that the certificate's own signature uses, SHA-256 in place of weaker ones; none if it uses none.
-fn channel_binding_hash(certificate: &CertificateDer<'_>) -> Option<Vec<u8>> {
+/// The channel binding `tls-server-end-point`: the certificate's hash by the function that its own signature uses, with SHA-256 in
+/// place of weaker ones; none if it uses none.
+pub fn channel_binding_hash(certificate: &CertificateDer<'_>) -> Option<Vec<u8>> {
     let (_, parsed) = x509_parser::parse_x509_certificate(certificate).ok()?;
     let algorithm: &Algorithm = match parsed.signature_algorithm.algorithm.to_id_string().as_str() {
         // ECDSA and RSA with SHA-256, RSA with SHA-1 and MD5.
