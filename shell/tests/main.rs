@@ -4,6 +4,7 @@
 
 mod access;
 mod backup;
+mod bench;
 mod commands;
 mod demo;
 mod faults;

@@ -193,5 +193,9 @@ fn cell(value: &Value) -> Cell {
 
 fn to_target_error(error: quorate::Error) -> TargetError {
     let state = error.sqlstate().map_or_else(|| "XX000".to_owned(), |state| state.to_string());
-    TargetError::new(state, error.message())
+    match error.detail() {
+        // Only the detail names the objects that depend on a table.
+        Some(detail) if state == "2BP01" => TargetError::new(state, format!("{} ({detail})", error.message())),
+        _ => TargetError::new(state, error.message()),
+    }
 }

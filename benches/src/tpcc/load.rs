@@ -1,7 +1,7 @@
 //! The initial database (clause 4.3.3): multi-row inserts, warehouses in parallel.
 
 use super::random::{NurandConstants, TerminalRandom, last_name};
-use super::{Options, SchemaLayout, schema};
+use super::{Options, SchemaLayout, ownership, schema};
 use crate::target::{Connection, Target, TargetError};
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -47,7 +47,10 @@ impl LoadProgress {
     }
 }
 
-/// Makes the tables and fills them; `options.load_threads` connections at once.
+/// Makes the tables and fills them; `options.load_threads` connections at once. It replaces the tables of an earlier load.
+///
+/// # Errors
+/// Those of the target, and a refusal ([`super::is_refusal`]) if a user's objects are in the way. [`super::drop_tables`] removes those.
 pub async fn load(target: Arc<dyn Target>, options: &Options, progress: Arc<LoadProgress>) -> Result<(), TargetError> {
     load_with_layout(target, options, SchemaLayout::Plain, progress).await
 }
@@ -71,7 +74,8 @@ pub async fn load_sized(
 ) -> Result<(), TargetError> {
     progress.total.store(size.rows(options.warehouses) as u64, Ordering::Relaxed);
     let mut first = target.connect(0).await?;
-    schema::create(first.as_mut(), layout, options.warehouses).await?;
+    let replaced = ownership::replaceable_tables(first.as_mut(), layout, options.warehouses).await?;
+    schema::create(first.as_mut(), &replaced, layout, options.warehouses).await?;
     let constants = NurandConstants::load(options.seed);
     let jobs = Arc::new(load_parts(options.warehouses));
     let next = Arc::new(AtomicU64::new(0));

@@ -8,9 +8,18 @@ use crate::target::{Connection, Decimal, TargetError};
 /// The SQLSTATE with which a new order refuses an unused item number.
 const RAISE_EXCEPTION_SQLSTATE: &str = "P0001";
 
+/// The benchmark knows its routines by their bodies. After a change, `ownership.rs` must still know those of earlier releases.
+const DEFINITIONS: &str = include_str!("procedures.sql");
+
+/// The body of the routine with this name, if the benchmark has one.
+pub fn body(name: &str) -> Option<&'static str> {
+    let mut definitions = DEFINITIONS.split("CREATE OR REPLACE ");
+    definitions.find(|text| text.split([' ', '(']).nth(1) == Some(name))?.split("$$").nth(1)
+}
+
 /// Creates or replaces the procedures.
 pub async fn create(connection: &mut dyn Connection) -> Result<(), TargetError> {
-    connection.batch(include_str!("procedures.sql")).await
+    connection.batch(DEFINITIONS).await
 }
 
 /// Runs `input` once; `now` is in microseconds since 2000-01-01.

@@ -189,8 +189,24 @@ fn type_reports(results: &RunResults) -> Vec<TransactionTypeReport> {
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.write_text(f, None)
+    }
+}
+
+impl Report {
+    /// The text of the report, with a line on the build of the program that has measured.
+    pub fn text_with_build(&self, build: &str) -> String {
+        let mut text = String::new();
+        self.write_text(&mut text, Some(build)).unwrap_or_default();
+        text
+    }
+
+    fn write_text(&self, f: &mut dyn fmt::Write, build: Option<&str>) -> fmt::Result {
         writeln!(f, "TPC-C-style result (unaudited, not a TPC result)")?;
         writeln!(f, "target    {}", self.target)?;
+        if let Some(build) = build {
+            writeln!(f, "build     {build}")?;
+        }
         writeln!(
             f,
             "load      {} warehouse{} · {} clients · {} · pace {} · measured {:.1} s\n",

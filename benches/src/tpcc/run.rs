@@ -135,7 +135,8 @@ fn add_counts(into: &mut BTreeMap<String, u64>, from: BTreeMap<String, u64>) {
     }
 }
 
-/// Runs the mix with `options.clients` terminals; `wall` is the Unix time in microseconds now.
+/// Runs the mix with `options.clients` terminals; `wall` is the Unix time in microseconds now. It writes to the tables that it
+/// finds, which [`super::check_tables_are_own`] can vouch for.
 pub async fn run(
     target: Arc<dyn Target>,
     options: &Options,
@@ -145,7 +146,8 @@ pub async fn run(
     run_terminals(target, options, wall, live, false).await
 }
 
-/// Like [`run`], with each transaction as one call of a stored procedure. It creates the procedures first.
+/// Like [`run`], with each transaction as one call of a stored procedure. It first creates or replaces the procedures; see
+/// [`super::check_procedures_are_own`].
 pub async fn run_procedures(
     target: Arc<dyn Target>,
     options: &Options,

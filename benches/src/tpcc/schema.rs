@@ -2,6 +2,9 @@
 
 use crate::target::{Connection, TargetError};
 
+/// The most attempts of a transaction of DDL, which may conflict with the server's gathering of statistics.
+const MAX_DDL_ATTEMPTS: u32 = 5;
+
 /// The tables, parents first.
 pub const TABLES: [&str; 9] =
     ["warehouse", "district", "customer", "history", "orders", "new_order", "item", "stock", "order_line"];
@@ -30,6 +33,7 @@ pub enum SchemaLayout {
     Partitioned,
 }
 
+/// The benchmark knows its tables by these columns. After a change, `ownership.rs` must still know those of earlier releases.
 const CREATE_TABLES: [&str; 9] = [
     "CREATE TABLE warehouse (w_id INT NOT NULL, w_name VARCHAR(10), w_street_1 VARCHAR(20), w_street_2 VARCHAR(20), \
      w_city VARCHAR(20), w_state CHAR(2), w_zip CHAR(9), w_tax DECIMAL(4,4), w_ytd DECIMAL(12,2), PRIMARY KEY (w_id))",
@@ -58,6 +62,8 @@ const CREATE_TABLES: [&str; 9] = [
      ol_dist_info CHAR(24), PRIMARY KEY (ol_w_id, ol_d_id, ol_o_id, ol_number))",
 ];
 
+pub const INDEX_NAMES: [&str; 2] = ["customer_name", "orders_customer"];
+
 const INDEXES: [&str; 2] = [
     "CREATE INDEX customer_name ON customer (c_w_id, c_d_id, c_last, c_first)",
     "CREATE INDEX orders_customer ON orders (o_w_id, o_d_id, o_c_id, o_id)",
@@ -80,19 +86,70 @@ const FOREIGN_KEYS: [&str; 10] = [
     "ALTER TABLE stock ADD CONSTRAINT s_i FOREIGN KEY (s_i_id) REFERENCES item (i_id)",
 ];
 
-/// Drops the tables if they exist and recreates them, with their indexes.
-pub async fn create(connection: &mut dyn Connection, layout: SchemaLayout, warehouses: i64) -> Result<(), TargetError> {
-    for table in TABLES.iter().rev() {
-        connection.batch(&format!("DROP TABLE IF EXISTS {table} CASCADE")).await?;
+/// The columns of one of [`TABLES`], each with its name, its type as `format_type` prints it, and any `NOT NULL`.
+pub fn columns(table: &str) -> Option<Vec<String>> {
+    const TYPE_NAMES: [(&str, &str); 5] = [
+        (" INT", " integer"),
+        (" VARCHAR", " character varying"),
+        (" CHAR", " character"),
+        (" DECIMAL", " numeric"),
+        (" TIMESTAMP", " timestamp without time zone"),
+    ];
+    let statement = CREATE_TABLES[TABLES.iter().position(|name| *name == table)?];
+    let elements = statement.split_once('(')?.1.strip_suffix(')')?.split(", ");
+    let spell_out =
+        |column: &str| TYPE_NAMES.iter().fold(column.to_owned(), |column, (short, full)| column.replace(short, full));
+    Some(elements.take_while(|element| !element.starts_with("PRIMARY KEY")).map(spell_out).collect())
+}
+
+/// The warehouse whose partition of `table` has this name.
+pub fn partition_number(table: &str, name: &str) -> Option<i64> {
+    let digits = name.strip_prefix(table)?.strip_prefix('_')?;
+    digits.parse().ok().filter(|number: &i64| *number > 0 && number.to_string() == digits)
+}
+
+/// Whether [`create`] makes a relation of this name. The server finds a free one for the index of a primary key.
+pub fn needs_name(name: &str, layout: SchemaLayout, warehouses: i64) -> bool {
+    let is_partition_of = |(table, key): (&&str, Option<&str>)| {
+        key.is_some() && partition_number(table, name).is_some_and(|number| number <= warehouses)
+    };
+    TABLES.contains(&name)
+        || INDEX_NAMES.contains(&name)
+        || layout == SchemaLayout::Partitioned && TABLES.iter().zip(WAREHOUSE_COLUMNS).any(is_partition_of)
+}
+
+/// Runs statements in one transaction.
+pub async fn run_atomically(connection: &mut dyn Connection, statements: Vec<String>) -> Result<(), TargetError> {
+    let sql = format!("BEGIN; {}; COMMIT", statements.join("; "));
+    for _ in 1..MAX_DDL_ATTEMPTS {
+        match connection.batch(&sql).await {
+            Err(error) if error.is_retryable() => connection.batch("ROLLBACK").await?,
+            done => return done,
+        }
+    }
+    connection.batch(&sql).await
+}
+
+/// Creates the tables with their indexes, in the place of those that are `replaced`. If the server refuses any of that, the former
+/// tables stay.
+pub async fn create(
+    connection: &mut dyn Connection,
+    replaced: &[String],
+    layout: SchemaLayout,
+    warehouses: i64,
+) -> Result<(), TargetError> {
+    let mut statements = Vec::new();
+    if !replaced.is_empty() {
+        // In one statement, the foreign keys among them need no CASCADE.
+        statements.push(format!("DROP TABLE {}", replaced.join(", ")));
     }
     let keys = WAREHOUSE_COLUMNS.map(|column| column.filter(|_| layout == SchemaLayout::Partitioned));
     for (statement, key) in CREATE_TABLES.iter().zip(keys) {
         let partitioning = key.map(|column| format!(" PARTITION BY LIST ({column})")).unwrap_or_default();
-        connection.batch(&format!("{statement}{partitioning}")).await?;
+        statements.push(format!("{statement}{partitioning}"));
     }
-    for statement in INDEXES {
-        connection.batch(statement).await?;
-    }
+    statements.extend(INDEXES.map(str::to_owned));
+    run_atomically(connection, statements).await?;
     if layout == SchemaLayout::Partitioned {
         for w in 1..=warehouses {
             let tables = TABLES.iter().zip(keys).filter(|(_, key)| key.is_some());

@@ -3,7 +3,7 @@
 use super::{Connection, Connector, EnvReader, SqlError, WireConnection};
 use async_trait::async_trait;
 use quorate_net::Runtime;
-use quorate_pgclient::{Config, ConnectionDefaults, ErrorKind, TcpDialer};
+use quorate_pgclient::{Config, ConnectionDefaults, Conninfo, ErrorKind, TcpDialer};
 use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -29,6 +29,18 @@ impl RemoteConnector {
             .with_warnings(|warning| crate::terminal::print_message(format_args!("warning: {warning}")))
             .with_fixed_order(&Runtime::real());
         Ok(RemoteConnector { config, typed: Arc::default(), asks: false })
+    }
+
+    /// The servers, the login and the options of a connection string as pairs that need no environment and no defaults.
+    pub(crate) fn complete(text: &str, environment: EnvReader<'_>) -> Result<String, String> {
+        let config = RemoteConnector::parse(text, environment)?.config;
+        let given = Conninfo::read(text, environment)?;
+        let copy = |info: Conninfo, keyword| info.or(keyword, given.get(keyword).unwrap_or_default());
+        let info = ["host", "hostaddr", "port", "options"].into_iter().fold(Conninfo::default(), copy);
+        let info = info
+            .or("host", given.get("hostaddr").unwrap_or("127.0.0.1"))
+            .or("port", &CONNECTION_DEFAULTS.port.to_string());
+        Ok(info.or("user", config.user()).or("dbname", config.database()).text())
     }
 
     /// Asks for the password on the terminal, if the server wants one and none was given.

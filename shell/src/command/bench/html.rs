@@ -133,6 +133,7 @@ fn render_verdict(report: &Report) -> Markup {
                     (report.target) " · warehouses " (report.warehouses) " · clients " (report.clients) " · " (report.isolation)
                     " · pace " (report.pace) (format!(" · {:.1} s · {:.2} % of attempts retried", report.seconds, report.abort_share * 100.0))
                 }
+                p { "build: " (super::profile::describe("tpcc")) }
                 @for failure in &report.failures { p { b { (failure) } } }
             }
         }

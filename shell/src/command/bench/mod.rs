@@ -2,6 +2,7 @@
 
 mod distance;
 mod html;
+mod profile;
 mod progress;
 mod scale;
 mod steps;
@@ -50,7 +51,7 @@ enum BenchSubcommand {
 /// One step of a benchmark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum BenchStep {
-    /// Make the tables and fill them
+    /// Make the tables anew and fill them
     Init,
     /// Run the transactions
     Run,
@@ -65,18 +66,26 @@ struct TpccArgs {
     /// One step; all if left out
     #[arg(value_enum)]
     step: Option<BenchStep>,
-    /// Servers, separated by commas; nodes in this process if left out
-    #[arg(long, value_delimiter = ',', env = "QUORATE_URL", hide_env_values = true, help_heading = "Database")]
+    /// Servers, separated by commas; nodes in this process if left out [env: QUORATE_URL]
+    ///
+    /// The variable counts only without --nodes, --dir and --memory.
+    #[arg(long, value_delimiter = ',', help_heading = "Database")]
     url: Vec<String>,
-    /// Nodes in this process
-    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u64).range(1..=9), help_heading = "Database")]
-    nodes: u64,
+    /// Nodes in this process [default: 3]
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..=9), help_heading = "Database")]
+    nodes: Option<u64>,
     /// Keep their data here; in a temporary directory if left out
     #[arg(long, help_heading = "Database")]
     dir: Option<PathBuf>,
     /// Keep their data in memory: nothing is synced
     #[arg(long, conflicts_with = "dir", help_heading = "Database")]
     memory: bool,
+    /// Drop tables of the benchmark's names whoever has made them, and all that depends on them
+    ///
+    /// Without this flag, the benchmark replaces only the tables and procedures that it has made itself. If anything else is in the
+    /// way, it names that and changes nothing. The step `run` drops nothing: with this flag, it writes to whatever tables it finds.
+    #[arg(long, help_heading = "Database")]
+    drop: bool,
     /// Number of warehouses, which sets the size of the data
     #[arg(
         short,

@@ -2,14 +2,13 @@
 
 use super::super::CommandContext;
 use super::html::{self, TimeSeries};
-use super::progress;
-use super::{BenchStep, TpccArgs};
+use super::{BenchStep, TpccArgs, profile, progress};
 use crate::exit::{ExitStatus, Failure};
 use quorate_bench::target::{Target, TargetError};
 use quorate_bench::tpcc::{
-    self, ConsistencyCondition, LiveCounters, LoadProgress, Options, Report, RunResults, SchemaLayout,
-    TransactionCounts,
+    self, ConsistencyCondition, LiveCounters, LoadProgress, Options, Report, RunResults, TransactionCounts,
 };
+use serde::Serialize;
 use std::io::Write;
 use std::sync::Arc;
 use tokio::time::Instant;
@@ -18,10 +17,11 @@ use tokio::time::Instant;
 pub(super) async fn run(context: &CommandContext, args: &TpccArgs, target: &Arc<dyn Target>) -> Result<(), Failure> {
     let options = args.options();
     let all = args.step.is_none();
+    check_ownership(args, target.as_ref()).await?;
     let page = args.html.as_deref().map(|path| create(path, args)).transpose()?;
     let mut record = TimeSeries::default();
     if all || args.step == Some(BenchStep::Init) {
-        load(context, target, &options, args.layout()).await?;
+        load(context, target, &options, args).await?;
     }
     let results = match args.step {
         None | Some(BenchStep::Run) => Some(
@@ -54,6 +54,30 @@ pub(super) async fn run(context: &CommandContext, args: &TpccArgs, target: &Arc<
     }
 }
 
+/// Refuses to write to a user's tables or routines, unless `--drop` allows it.
+pub(super) async fn check_ownership(args: &TpccArgs, target: &dyn Target) -> Result<(), Failure> {
+    if args.drop || args.step == Some(BenchStep::Check) {
+        return Ok(());
+    }
+    let failure = |error| refusal_or_failure(args, error);
+    tpcc::check_tables_are_own(target).await.map_err(failure)?;
+    if args.procedures && args.step != Some(BenchStep::Init) {
+        tpcc::check_procedures_are_own(target).await.map_err(failure)?;
+    }
+    Ok(())
+}
+
+fn refusal_or_failure(args: &TpccArgs, error: TargetError) -> Failure {
+    if args.drop || !tpcc::is_refusal(&error) {
+        return target_failure(error);
+    }
+    let effect = match args.step {
+        Some(BenchStep::Run) => "overwrite what is there",
+        _ => "drop what is in the way, with all that depends on it",
+    };
+    target_failure(error).with_hint(format!("Nothing was changed. Use an empty database, or add --drop to {effect}."))
+}
+
 /// Creates the file of `--html` before the run, so that a wrong path does not waste a run.
 fn create(path: &std::path::Path, args: &TpccArgs) -> Result<std::fs::File, Failure> {
     if matches!(args.step, Some(BenchStep::Init | BenchStep::Check)) {
@@ -67,14 +91,17 @@ async fn load(
     context: &CommandContext,
     target: &Arc<dyn Target>,
     options: &Options,
-    layout: SchemaLayout,
+    args: &TpccArgs,
 ) -> Result<(), Failure> {
-    let started = Instant::now();
+    let (started, layout) = (Instant::now(), args.layout());
+    if args.drop {
+        tpcc::drop_tables(target.as_ref(), layout, options.warehouses).await.map_err(target_failure)?;
+    }
     let counted = Arc::new(LoadProgress::default());
     let shown = progress::show_load_progress(context, counted.clone());
     let loaded = tpcc::load_with_layout(target.clone(), options, layout, counted.clone()).await;
     shown.finish();
-    loaded.map_err(target_failure)?;
+    loaded.map_err(|error| refusal_or_failure(args, error))?;
     print_status(context, &format!("loaded {} rows in {:.1} s", counted.rows().0, started.elapsed().as_secs_f64()));
     tpcc::analyze(target.as_ref()).await.map_err(target_failure)
 }
@@ -130,11 +157,19 @@ async fn check(
     Ok(checked)
 }
 
+#[derive(Serialize)]
+struct JsonReport<'a> {
+    #[serde(flatten)]
+    report: &'a Report,
+    build: &'static str,
+}
+
 fn print_report(args: &TpccArgs, report: &Report) -> Result<(), Failure> {
     let text = if args.json {
-        serde_json::to_string(report).map_err(|error| Failure::new(ExitStatus::Failed, error.to_string()))?
+        serde_json::to_string(&JsonReport { report, build: profile::NAME })
+            .map_err(|error| Failure::new(ExitStatus::Failed, error.to_string()))?
     } else {
-        report.to_string()
+        report.text_with_build(&profile::describe("tpcc"))
     };
     writeln!(std::io::stdout(), "{text}")?;
     if report.pass { Ok(()) } else { Err(Failure::already_reported(ExitStatus::CheckFailed)) }

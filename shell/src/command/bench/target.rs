@@ -1,8 +1,8 @@
 //! The target of a benchmark: servers by URL, or nodes that this process starts.
 
-use super::super::CommandContext;
 use super::super::local::{DataLocation, LocalCluster};
-use super::steps::print_status;
+use super::super::{CommandContext, non_empty_env_var, units};
+use super::steps::{check_ownership, print_status};
 use super::{BenchStep, TpccArgs};
 use crate::client::{RemoteConnector, is_url};
 use crate::exit::{ExitStatus, Failure};
@@ -12,43 +12,52 @@ use quorate_bench::target::{
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
+use tempfile::TempDir;
 use tokio::runtime::Runtime;
 use tokio::time::Instant;
 
 /// Time limit for the nodes of this process to replicate all ranges.
 const REPLICATION_TIMEOUT: Duration = Duration::from_secs(30);
+const DEFAULT_NODES: usize = 3;
 
 /// A target that is ready.
 pub(super) struct PreparedTarget {
     pub(super) target: Arc<dyn Target>,
     cluster: Option<LocalCluster>,
     /// Removed at the end.
-    temporary: Option<PathBuf>,
+    temporary: Option<TempDir>,
 }
 
 impl PreparedTarget {
+    /// Says where the benchmark runs, before anything happens there.
     pub(super) fn open(
         context: &CommandContext,
         runtime: &Runtime,
         args: &TpccArgs,
     ) -> Result<PreparedTarget, Failure> {
-        if !args.url.is_empty() {
-            return Ok(PreparedTarget {
-                target: remote_target(&args.url, args.protocol)?,
-                cluster: None,
-                temporary: None,
-            });
+        let (urls, source) = server_urls(args);
+        if !urls.is_empty() {
+            let target = remote_target(&urls, args.protocol)?;
+            print_status(context, &format!("running on {}{source}", target.describe()));
+            return Ok(PreparedTarget { target, cluster: None, temporary: None });
         }
         if args.dir.is_none() && matches!(args.step, Some(BenchStep::Run | BenchStep::Check)) {
             return Err(Failure::new(ExitStatus::Usage, "a step alone needs data that were loaded before")
                 .with_hint("Say where they are with --dir DIR or --url URL, or leave the step out to do all."));
         }
-        let temporary = (args.dir.is_none() && !args.memory).then(temporary_directory);
-        let keep = match args.dir.as_ref().or(temporary.as_ref()) {
-            Some(directory) => DataLocation::Directory(create_directory(directory)?),
+        let temporary = (args.dir.is_none() && !args.memory).then(temporary_directory).transpose()?;
+        let directory = args.dir.as_deref().or(temporary.as_ref().map(TempDir::path));
+        let count = args.nodes.map_or(DEFAULT_NODES, |nodes| usize::try_from(nodes).unwrap_or(1));
+        let nodes = units::pluralize(count as u64, "node");
+        let place = directory.map_or_else(|| "memory".to_owned(), |directory| directory.display().to_string());
+        print_status(context, &format!("running on {nodes} in this process, with the data in {place}"));
+        let keep = match directory {
+            Some(directory) => {
+                runtime.block_on(check_before_growing(args, directory, count))?;
+                DataLocation::Directory(create_directory(directory)?)
+            }
             None => DataLocation::Memory,
         };
-        let count = usize::try_from(args.nodes).unwrap_or(1);
         let started = runtime.block_on(LocalCluster::start(count, &keep, None));
         let cluster = started.map_err(|error| Failure::from_start_error(&error))?;
         let settled = runtime.block_on(wait_for_replication(context, &cluster));
@@ -69,11 +78,31 @@ impl PreparedTarget {
             Some(cluster) => runtime.block_on(cluster.shutdown()).map_err(|error| Failure::from_start_error(&error)),
             None => Ok(()),
         };
-        if let Some(directory) = &self.temporary {
-            std::fs::remove_dir_all(directory)?;
-        }
+        self.temporary.map(TempDir::close).transpose()?;
         stopped
     }
+}
+
+/// The servers to use, and a remark on their source. A flag for nodes in this process overrides the environment.
+fn server_urls(args: &TpccArgs) -> (Vec<String>, &'static str) {
+    let has_flag = !args.url.is_empty() || args.nodes.is_some() || args.dir.is_some() || args.memory;
+    match non_empty_env_var("QUORATE_URL") {
+        Some(urls) if !has_flag => (urls.split(',').map(str::to_owned).collect(), ", from QUORATE_URL"),
+        _ => (args.url.clone(), ""),
+    }
+}
+
+/// Checks the tables of a kept cluster that has fewer than `count` nodes. A refusal must not leave it with new members.
+async fn check_before_growing(args: &TpccArgs, directory: &Path, count: usize) -> Result<(), Failure> {
+    let members = (1..=count).take_while(|number| directory.join(format!("n{number}/node")).is_file()).count();
+    if members == 0 || members == count {
+        return Ok(());
+    }
+    let failure = |error| Failure::from_start_error(&error);
+    let cluster =
+        LocalCluster::start(members, &DataLocation::Directory(directory.to_owned()), None).await.map_err(failure)?;
+    let checked = check_ownership(args, &EmbeddedTarget::new(&cluster.nodes(), "")).await;
+    checked.and(cluster.shutdown().await.map_err(failure))
 }
 
 /// Waits until all ranges are replicated, so that the measurement includes replication.
@@ -97,15 +126,17 @@ pub(super) fn remote_target(urls: &[String], protocol: QueryProtocol) -> Result<
     if !urls.iter().all(|url| is_url(url)) {
         return Err(Failure::new(ExitStatus::Usage, "--url takes URLs").with_hint("postgres://USER@HOST:PORT/DATABASE"));
     }
-    let servers = PostgresTarget { urls: urls.to_vec(), protocol };
-    let parsed: Vec<_> = urls.iter().map(|url| RemoteConnector::parse(url, &super::super::non_empty_env_var)).collect();
+    let parsed: Vec<_> = urls.iter().map(|url| RemoteConnector::parse(url, &non_empty_env_var)).collect();
     // Use TLS only if the URL demands it: its cost would distort runs on loopback.
-    Ok(if parsed.iter().flatten().any(RemoteConnector::requires_tls) {
-        let all = parsed.into_iter().collect::<Result<_, _>>().map_err(|why| Failure::new(ExitStatus::Usage, why))?;
-        Arc::new(TlsTarget { servers, dial: Box::new(RoundRobinConnectors(all)) })
-    } else {
-        Arc::new(servers)
-    })
+    if !parsed.iter().flatten().any(RemoteConnector::requires_tls) {
+        return Ok(Arc::new(PostgresTarget { urls: urls.to_vec(), protocol }));
+    }
+    let usage = |why: String| Failure::new(ExitStatus::Usage, why);
+    let connectors = parsed.into_iter().collect::<Result<_, _>>().map_err(usage)?;
+    // The target must name the servers that the connectors dial, whose defaults differ from its own.
+    let completed = urls.iter().map(|url| RemoteConnector::complete(url, &non_empty_env_var));
+    let servers = PostgresTarget { urls: completed.collect::<Result<_, _>>().map_err(usage)?, protocol };
+    Ok(Arc::new(TlsTarget { servers, dial: Box::new(RoundRobinConnectors(connectors)) }))
 }
 
 /// Servers that are dialled in turn.
@@ -124,8 +155,9 @@ fn describe_target(count: usize, args: &TpccArgs) -> String {
     format!("embedded, {count} {plural} x RF {} in this process, {sync}", count.min(3))
 }
 
-fn temporary_directory() -> PathBuf {
-    std::env::temp_dir().join(format!("quorate-bench-{}", std::process::id()))
+fn temporary_directory() -> Result<TempDir, Failure> {
+    TempDir::with_prefix("quorate-bench-")
+        .map_err(|error| Failure::new(ExitStatus::Directory, format!("cannot make a temporary directory: {error}")))
 }
 
 fn create_directory(directory: &Path) -> Result<PathBuf, Failure> {

@@ -75,7 +75,9 @@ impl MeasurementContext<'_> {
         let is_own = clocks.is_some();
         let connect = self.unless_interrupted(async { servers.connect(0).await.map_err(target_failure) });
         let (mut admin, name) = (connect.await?, format!("quorate_scale_{:016x}", RandomState::new().hash_one(0)));
-        admin.batch(&format!("CREATE DATABASE {name}")).await.map_err(target_failure)?;
+        // A user's tables in `template1` could have the names of the workload's.
+        let template = if is_own { "" } else { " TEMPLATE template0" };
+        admin.batch(&format!("CREATE DATABASE {name}{template}")).await.map_err(target_failure)?;
         let target: Arc<dyn Target> = Arc::new(TargetInDatabase { servers: servers.clone(), name: name.clone() });
         let measured =
             self.unless_interrupted(async { self.measure(&target, clocks).await.map_err(target_failure) }).await;

@@ -190,6 +190,20 @@ impl ScaleArgs {
         Ok(self.baseline.clone().map(other).into_iter().chain(own).collect())
     }
 
+    /// The first line of the output.
+    fn describe_place(&self, clusters: &[ClusterSpec]) -> String {
+        let describe = |cluster: &ClusterSpec| match &cluster.source {
+            ClusterSource::Servers(servers) => Some(servers.describe()),
+            ClusterSource::Program(_) => None,
+        };
+        let servers: Vec<String> = clusters.iter().filter_map(describe).collect();
+        if !servers.is_empty() {
+            return format!("running on {}, in databases of its own", servers.join(" and on "));
+        }
+        let parent = self.dir.clone().unwrap_or_else(std::env::temp_dir);
+        format!("running on new processes of this machine, with the data below {}", parent.display())
+    }
+
     /// The workloads that the cluster at this place runs.
     fn workloads(&self, place: usize) -> impl Iterator<Item = WorkloadName> {
         let all = || WorkloadName::value_variants().iter().copied();
@@ -210,6 +224,7 @@ impl ScaleArgs {
 
 pub(super) fn run(context: &CommandContext, args: &ScaleArgs) -> Result<(), Failure> {
     let clusters = args.clusters()?;
+    context.print_progress(&args.describe_place(&clusters));
     let mut results = Vec::new();
     let done = runtime()?.block_on(async {
         let (status, interrupted) = (watch::Sender::new(String::new()), signal_cancellation_token()?);

@@ -1,5 +1,6 @@
 //! The two tables of `bench scale`: capacities, and the costs that explain them. Each figure is the median of the runs.
 
+use super::super::profile;
 use super::measure::MeasuredWorkload;
 use super::{ClusterSpec, WorkloadName};
 use clap::ValueEnum;
@@ -83,7 +84,7 @@ impl ScaleReport<'_> {
                 self.entries.iter().filter(|entry| entry.named == named).map(|entry| self.format_cost_line(entry)),
             );
         }
-        format!("{}\n\n{LEGEND}", lines.join("\n"))
+        format!("{}\n\n{LEGEND}\nbuild      {}", lines.join("\n"), profile::describe("scale"))
     }
 
     fn format_cost_line(&self, entry: &ReportEntry) -> String {
@@ -117,7 +118,7 @@ impl ScaleReport<'_> {
                 "ranges": measured.ranges,
             })
         };
-        json!({ "schema": 1, "results": Vec::from_iter(self.entries.iter().map(result)) })
+        json!({ "schema": 1, "build": profile::NAME, "results": Vec::from_iter(self.entries.iter().map(result)) })
     }
 }
 
