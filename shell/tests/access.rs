@@ -4,6 +4,7 @@
 //! loopback's: a client from there is remote, as far as the server can tell.
 
 use crate::support::{Ran, pipe, quorate, run};
+use quorate_tests::has_prerequisite;
 use std::io::{BufRead, BufReader};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
@@ -15,10 +16,10 @@ const ELSEWHERE: &str = "10.77.0.1";
 const NAME: &str = "db.example.com";
 
 #[test]
+#[ignore = "needs root: .ci/run runs it"]
 fn clients_from_elsewhere_need_tls_and_a_password() {
     let possible = Command::new("unshare").args(["--net", "ip", "link", "set", "lo", "up"]).output();
-    if !possible.is_ok_and(|ran| ran.status.success()) {
-        quorate_tests::skip("no network namespace can be made");
+    if !has_prerequisite("network namespaces", possible.is_ok_and(|ran| ran.status.success())) {
         return;
     }
     let script = format!("ip link set lo up && ip address add {ELSEWHERE}/32 dev lo && exec \"$0\" \"$@\"");
@@ -61,8 +62,7 @@ impl Drop for Server {
 #[test]
 #[ignore = "started by the test above"]
 fn access_in_a_namespace() {
-    if std::env::var_os(INSIDE).is_none() {
-        quorate_tests::skip("it needs a network namespace with an address of its own");
+    if !has_prerequisite("a network namespace with an address of its own", std::env::var_os(INSIDE).is_some()) {
         return;
     }
     let directory = tempfile::tempdir().unwrap();
@@ -118,7 +118,11 @@ fn with_psql(port: &str, password: &str, ca: &Path, other: &Path) {
         command.args(["-X", "-At", "-c", "SELECT 1", &target]).env("PGPASSWORD", password);
         command.stdin(Stdio::null()).output().map(Ran::from)
     };
-    let Ok(ran) = psql(NAME, "verify-full", ca) else { return quorate_tests::skip("psql is not installed") };
+    let ran = psql(NAME, "verify-full", ca);
+    if !has_prerequisite("psql", ran.is_ok()) {
+        return;
+    }
+    let ran = ran.unwrap();
     assert_eq!(ran.out, "1\n", "{}", ran.err);
     for (host, mode, root, why) in [
         ("other.example.com", "verify-full", ca, "does not match host name"),
@@ -133,8 +137,9 @@ fn with_psql(port: &str, password: &str, ca: &Path, other: &Path) {
 
 /// PgBouncer in transaction mode, where it is installed: it asks the server for verifiers, and logs in with them.
 fn with_pgbouncer(port: &str, password: &str, directory: &Path) {
-    if !Command::new("pgbouncer").arg("--version").output().is_ok_and(|ran| ran.status.success()) {
-        return quorate_tests::skip("PgBouncer is not installed");
+    let version = Command::new("pgbouncer").arg("--version").output();
+    if !has_prerequisite("PgBouncer", version.is_ok_and(|ran| ran.status.success())) {
+        return;
     }
     let roles = "CREATE ROLE pgbouncer LOGIN SUPERUSER PASSWORD 'bounce'; CREATE ROLE app LOGIN PASSWORD 'secret'";
     let target = |port: &str, user: &str| format!("host=127.0.0.1 port={port} user={user} dbname=postgres");

@@ -35,7 +35,7 @@ pub mod tidy;
 mod wire;
 pub mod workload;
 
-pub use prerequisite::skip;
+pub use prerequisite::has_prerequisite;
 
 /// Runs the examples of the manual as doc tests.
 #[cfg(doctest)]

@@ -134,11 +134,8 @@ impl Drop for PostgresServer {
     }
 }
 
-/// Like [`programs`], for a test that is [skipped](crate::skip) without them.
+/// Like [`programs`], for a test that is [skipped](crate::has_prerequisite) without them.
 pub fn programs_or_skip() -> Option<PathBuf> {
     let programs = programs();
-    if programs.is_none() {
-        crate::skip("the comparison with PostgreSQL 15, which is not installed");
-    }
-    programs
+    crate::has_prerequisite("PostgreSQL 15", programs.is_some()).then_some(programs?)
 }

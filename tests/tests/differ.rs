@@ -1,6 +1,6 @@
 //! Random statements get the same answer from every plan and layout of Quorate, and from PostgreSQL 15; a planted error
-//! is found. Stories with schema changes, roles and two sessions behave as in PostgreSQL 15, which the tests start if
-//! it is installed. So do the locks of three interleaved sessions.
+//! is found. Stories with schema changes, roles and two sessions behave as in PostgreSQL 15, which the tests
+//! start. So do the locks of three interleaved sessions.
 //!
 //! More seeds: `target/release/differ --help`.
 
@@ -49,17 +49,9 @@ async fn compare_ways(seeds: impl Iterator<Item = u64> + Clone) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL: .ci/run runs it"]
 async fn postgresql_gives_the_same_answer() {
-    compare_with_postgresql(12..14).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: .ci/run runs it"]
-async fn postgresql_gives_the_same_answer_with_further_seeds() {
-    compare_with_postgresql(14..22).await;
-}
-
-async fn compare_with_postgresql(seeds: Range<u64>) {
+    let seeds = 12..22;
     let Some(programs) = programs_or_skip() else { return };
     let postgres = PostgresDirectory::create(&programs, "C.UTF-8").unwrap().start(&[]).unwrap();
     let mut stage = ComparedDatabases::open(Some(&postgres.address())).await.unwrap();
@@ -122,14 +114,7 @@ async fn a_wrong_rule_is_found_and_its_case_is_small() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_story_goes_as_in_postgresql() {
-    if programs_or_skip().is_some() {
-        play_stories(1..2, false).await;
-    }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: .ci/run runs it"]
+#[ignore = "needs PostgreSQL: .ci/run runs it"]
 async fn a_story_is_replicated_as_in_postgresql() {
     if programs_or_skip().is_some() {
         let report = play_stories(2..3, true).await;
@@ -139,7 +124,7 @@ async fn a_story_is_replicated_as_in_postgresql() {
 
 /// Each tenth story is a tour of all changes.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow: .ci/run runs it"]
+#[ignore = "needs PostgreSQL: .ci/run runs it"]
 async fn stories_go_as_in_postgresql() {
     if programs_or_skip().is_some() {
         let report = play_stories(0..11, false).await;
@@ -186,6 +171,7 @@ const PLANTED: &str = "
     /* 1 */ COMMIT;";
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL: .ci/run runs it"]
 async fn interleavings_differ_only_where_a_difference_is_planted() {
     if programs_or_skip().is_none() {
         return;

@@ -6,6 +6,7 @@ use quorate::node::{Node, NodeOptions};
 use quorate::server::{Listener, ServerOptions};
 use quorate_tests::postgres::{PostgresDirectory, programs_or_skip};
 use std::collections::BTreeMap;
+use std::io::Write;
 use std::pin::pin;
 use std::time::Duration;
 use tokio_postgres::error::SqlState;
@@ -16,6 +17,9 @@ const COLUMNS: &str = "
     SELECT nspname || '.' || relname, string_agg(attname || ':' || format_type(coalesce(nullif(typbasetype, 0), t.oid), NULL), ' ' ORDER BY attnum)
     FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace JOIN pg_attribute ON attrelid = c.oid JOIN pg_type t ON t.oid = atttypid
     WHERE nspname IN ('pg_catalog', 'information_schema') AND relkind IN ('r', 'v') AND attnum > 0 GROUP BY 1";
+
+/// The system relations and settings of PostgreSQL 15.18. A later minor version may add names, which are only reported.
+const RECORDED_NAMES: &str = include_str!("postgres-names.txt");
 
 /// The types that Quorate shows as the text that they print as.
 const AS_TEXT: [&str; 7] =
@@ -86,7 +90,19 @@ async fn assert_refused(client: &Client, sql: &str) {
     assert!(error.as_db_error().is_some_and(is_refusal), "{sql}: {error:?}");
 }
 
+/// The rows of [`by_name`] that [`RECORDED_NAMES`] lists. The others are reported.
+async fn by_recorded_name(client: &Client, sql: &str) -> BTreeMap<String, String> {
+    let is_recorded = |(name, _): &(String, String)| RECORDED_NAMES.split_whitespace().any(|recorded| recorded == name);
+    let (recorded, added): (BTreeMap<_, _>, _) = by_name(client, sql).await.into_iter().partition(is_recorded);
+    for name in added.keys() {
+        // The harness would hide `eprintln!` in a test that passes.
+        writeln!(std::io::stderr(), "note: this version of PostgreSQL adds {name}, which is not compared").unwrap();
+    }
+    recorded
+}
+
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs PostgreSQL: .ci/run runs it"]
 async fn each_relation_and_setting_of_postgresql_exists_or_is_refused() {
     let Some(programs) = programs_or_skip() else { return };
     let postgres = PostgresDirectory::create(&programs, "C.UTF-8").unwrap().start(&[]).unwrap();
@@ -94,7 +110,7 @@ async fn each_relation_and_setting_of_postgresql_exists_or_is_refused() {
     let (theirs, ours) = (connect(postgres.port(), "postgres").await, server.connect("root").await);
 
     let own = by_name(&ours, COLUMNS).await;
-    for (name, columns) in by_name(&theirs, COLUMNS).await {
+    for (name, columns) in by_recorded_name(&theirs, COLUMNS).await {
         let query = format!("SELECT * FROM {name}");
         let Some(own) = own.get(&name) else {
             assert_refused(&ours, &query).await;
@@ -114,9 +130,10 @@ async fn each_relation_and_setting_of_postgresql_exists_or_is_refused() {
 
     let settings = "SELECT name, vartype, unit, context FROM pg_settings";
     let own = by_name(&ours, settings).await;
-    for (name, kind) in by_name(&theirs, settings).await {
+    let their_settings = by_recorded_name(&theirs, settings).await;
+    for (name, kind) in &their_settings {
         let kind = kind.replace("superuser-backend", "superuser").replace("backend", "user");
-        match own.get(&name) {
+        match own.get(name) {
             Some(own) if AS_CHOICE.contains(&name.as_str()) => {
                 assert_eq!(own.replace("enum", "string"), kind, "{name}")
             }
@@ -127,8 +144,7 @@ async fn each_relation_and_setting_of_postgresql_exists_or_is_refused() {
 
     let of_plain_role = "CREATE ROLE plain; SET ROLE plain; SELECT name, 1 FROM pg_settings";
     let (shown, own_shown) = (by_name(&theirs, of_plain_role).await, by_name(&ours, of_plain_role).await);
-    theirs.batch_execute("RESET ROLE").await.unwrap();
-    for name in by_name(&theirs, settings).await.keys().filter(|name| own.contains_key(*name)) {
+    for name in their_settings.keys().filter(|name| own.contains_key(*name)) {
         assert_eq!(own_shown.contains_key(name), shown.contains_key(name), "{name}");
     }
     server.stop().await;

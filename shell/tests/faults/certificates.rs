@@ -43,6 +43,7 @@ fn count(server: &Server) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs faketime: .ci/run runs it"]
 async fn a_cluster_that_was_off_for_thirty_years_renews_its_certificates() {
     if !fakes() || !runs("strace", &["-V"]) {
         return;
@@ -92,6 +93,7 @@ async fn a_cluster_that_was_off_for_thirty_years_renews_its_certificates() {
 
 /// The older release is 0.2.0, which checks dates and renews nothing.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs faketime: .ci/run runs it"]
 async fn renewal_arrives_node_by_node_in_a_cluster_of_an_older_release() {
     let Some(old) = super::program_of("a69c219").filter(|_| fakes()) else { return };
     let root = tempfile::tempdir().unwrap();

@@ -70,6 +70,7 @@ fn set_offset(server: &Server, seconds: f64) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs faketime: .ci/run runs it"]
 async fn workloads_hold_while_clocks_jump() {
     if !fakes() {
         return;
@@ -99,6 +100,7 @@ async fn workloads_hold_while_clocks_jump() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs faketime: .ci/run runs it"]
 async fn workloads_hold_while_clocks_run_at_other_rates() {
     if !fakes() {
         return;

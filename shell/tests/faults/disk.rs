@@ -84,6 +84,7 @@ fn server(root: &Path) -> Server {
 }
 
 #[tokio::test]
+#[ignore = "needs strace: .ci/run runs it"]
 async fn a_crash_at_any_sync_point_loses_nothing() {
     if !runs("strace", &["-V"]) {
         return;
@@ -132,6 +133,7 @@ async fn crash_at_every_sync(lived: bool) -> Crashes {
 }
 
 #[tokio::test]
+#[ignore = "needs strace: .ci/run runs it"]
 async fn a_failed_fsync_ends_the_server_and_loses_nothing() {
     if !runs("strace", &["-V"]) {
         return;
@@ -172,11 +174,8 @@ impl Mount {
     fn new(at: PathBuf, arguments: &[&str]) -> Option<Mount> {
         std::fs::create_dir_all(&at).unwrap();
         let ran = Command::new("mount").args(arguments).arg(&at).stderr(Stdio::null()).status();
-        if ran.is_ok_and(|status| status.success()) {
-            return Some(Mount { at });
-        }
-        quorate_tests::skip(&format!("mount {arguments:?} does not work here"));
-        None
+        let is_mounted = ran.is_ok_and(|status| status.success());
+        quorate_tests::has_prerequisite(&format!("mount {arguments:?}"), is_mounted).then(|| Mount { at })
     }
 }
 
@@ -210,6 +209,7 @@ pub fn lose_power(at: &Path) {
 }
 
 #[tokio::test]
+#[ignore = "needs root: .ci/run runs it"]
 async fn a_full_disk_loses_nothing() {
     let root = tempfile::tempdir().unwrap();
     let Some(mount) = Mount::tmpfs(root.path().join("disk"), "96m") else { return };
@@ -235,6 +235,7 @@ async fn a_full_disk_loses_nothing() {
 }
 
 #[tokio::test]
+#[ignore = "needs root: .ci/run runs it"]
 async fn a_power_loss_loses_nothing() {
     let root = tempfile::tempdir().unwrap();
     let Some(image) = make_xfs(root.path()) else { return };

@@ -18,12 +18,13 @@ use std::process::Command;
 use std::time::Duration;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs strace: .ci/run runs it"]
 async fn workloads_hold_while_a_disk_is_slow() {
     play_with_slow_disks(&["bank"]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-#[ignore = "slow: .ci/run runs it"]
+#[ignore = "needs strace: .ci/run runs it"]
 async fn further_workloads_hold_while_a_disk_is_slow() {
     play_with_slow_disks(&["list-append"]).await;
 }
@@ -89,6 +90,7 @@ async fn workloads_hold_while_a_disk_is_full() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs root: .ci/run runs it"]
 async fn workloads_hold_while_a_disk_loses_power() {
     let root = tempfile::tempdir().unwrap();
     let Some(image) = make_xfs(root.path()) else { return };

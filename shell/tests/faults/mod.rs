@@ -17,10 +17,10 @@
 //!   upgrade    servers of an older release replaced one by one, likewise
 //!   released   directories that an older release wrote
 //! ```
-//! A test that lacks root or a tool is skipped with a message, and fails in CI.
+//! A test that needs root or a tool is ignored unless asked for. If it lacks them, it is skipped with a message, and fails in CI.
 //!
 //! Every test prints a line per workload: what was committed, what was done to it, what came of it. They are shown by
-//! `cargo test --workspace --test shell faults -- --nocapture`.
+//! `cargo test --workspace --test shell faults -- --include-ignored --nocapture`.
 
 #![allow(clippy::disallowed_methods, reason = "real processes live by the real clock")]
 
@@ -37,21 +37,19 @@ mod network;
 mod proxy;
 mod released;
 mod servers;
+#[cfg(target_os = "linux")]
 mod spill;
 mod upgrade;
 mod workloads;
 
+use quorate_tests::has_prerequisite;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 /// Whether a program with these arguments succeeds here; reports a skip if not.
 fn runs(program: &str, arguments: &[&str]) -> bool {
     let ran = Command::new(program).args(arguments).stdout(Stdio::null()).stderr(Stdio::null()).status();
-    let runs = ran.is_ok_and(|status| status.success());
-    if !runs {
-        quorate_tests::skip(&format!("`{program} {}` does not work here", arguments.join(" ")));
-    }
-    runs
+    has_prerequisite(&format!("`{program} {}`", arguments.join(" ")), ran.is_ok_and(|status| status.success()))
 }
 
 /// The program of the release with this commit, in the folder that `QUORATE_RELEASES` names; reports a skip if there is
@@ -60,8 +58,6 @@ fn program_of(commit: &str) -> Option<PathBuf> {
     let program =
         std::env::var_os("QUORATE_RELEASES").map(|folder| PathBuf::from(folder).join(format!("quorate-{commit}")));
     let program = program.filter(|program| program.exists());
-    if program.is_none() {
-        quorate_tests::skip(&format!("QUORATE_RELEASES has no program of {commit}; see tests/released/binaries.sh"));
-    }
-    program
+    let name = format!("the program of {commit} in QUORATE_RELEASES; see tests/released/binaries.sh");
+    has_prerequisite(&name, program.is_some()).then_some(program?)
 }

@@ -16,6 +16,7 @@ const INSIDE: &str = "QUORATE_TEST_NAMESPACE";
 const ADDRESSES: [&str; 3] = ["127.0.0.1", "127.0.0.2", "127.0.0.3"];
 
 #[test]
+#[ignore = "needs root: .ci/run runs it"]
 fn workloads_hold_while_the_network_is_cut() {
     if !runs("unshare", &["--net", "ip", "link", "set", "lo", "up"]) || !runs("unshare", &["--net", "iptables", "-L"]) {
         return;
@@ -34,8 +35,7 @@ fn workloads_hold_while_the_network_is_cut() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "started by the test above"]
 async fn cuts_in_a_namespace() {
-    if std::env::var_os(INSIDE).is_none() {
-        quorate_tests::skip("it changes the firewall of its network namespace, which must be its own");
+    if !quorate_tests::has_prerequisite("a network namespace with a firewall of its own", std::env::var_os(INSIDE).is_some()) {
         return;
     }
     let mut cluster = Cluster::start(ADDRESSES).await;

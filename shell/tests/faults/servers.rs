@@ -159,9 +159,10 @@ impl Drop for Server {
     }
 }
 
-/// Whether a thread of a process group still runs, and may hold files and ports.
+/// Whether a thread of a process group still runs, and may hold files and ports. Without `/proc` none is found, which is right:
+/// only on Linux do tests start servers under a wrapper.
 fn runs_in_group(group: u32) -> bool {
-    let processes = std::fs::read_dir("/proc").unwrap().flatten();
+    let processes = std::fs::read_dir("/proc").into_iter().flatten().flatten();
     let threads =
         processes.filter_map(|process| std::fs::read_dir(process.path().join("task")).ok()).flatten().flatten();
     threads.filter_map(|thread| std::fs::read_to_string(thread.path().join("stat")).ok()).any(|stat| {

@@ -20,9 +20,6 @@ fn spilled_bytes(pid: u32, scratch: &Path) -> u64 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_server_that_is_killed_while_it_spills_leaves_no_file() {
-    if !super::runs("test", &["-d", "/proc/self/fd"]) {
-        return;
-    }
     let root = tempfile::tempdir().unwrap();
     let mut server = Server::new(root.path().canonicalize().unwrap().join("node"), LOOPBACK);
     let (scratch, target) = (server.directory.join("scratch"), postgres(vec![server.url()]));

@@ -4,6 +4,7 @@ use super::{has_sqlite3, paths, rows, sqlite3};
 use crate::support::{pipe, run};
 
 #[test]
+#[ignore = "needs sqlite3: .ci/run runs it"]
 fn views_give_the_rows_of_sqlite_in_its_order() {
     if !has_sqlite3() {
         return;

@@ -9,11 +9,7 @@ use std::path::Path;
 use std::process::Command;
 
 fn has_sqlite3() -> bool {
-    Command::new("sqlite3")
-        .arg("-version")
-        .output()
-        .inspect_err(|_| quorate_tests::skip("sqlite3 is not installed"))
-        .is_ok()
+    quorate_tests::has_prerequisite("sqlite3", Command::new("sqlite3").arg("-version").output().is_ok())
 }
 
 fn sqlite3(database: &str, script: &str) -> String {
@@ -34,6 +30,7 @@ fn paths(root: &Path) -> [String; 2] {
 }
 
 #[test]
+#[ignore = "needs sqlite3: .ci/run runs it"]
 fn a_database_arrives_row_by_row_and_the_rest_is_listed() {
     if !has_sqlite3() {
         return;
@@ -129,6 +126,7 @@ fn a_definition_calls_no_function_of_the_server() {
 }
 
 #[test]
+#[ignore = "needs sqlite3: .ci/run runs it"]
 fn only_the_tables_of_an_index_go_with_a_virtual_table() {
     if !has_sqlite3() {
         return;

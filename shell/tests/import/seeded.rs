@@ -139,6 +139,7 @@ fn play(seed: u64) -> (usize, Vec<String>) {
 }
 
 #[test]
+#[ignore = "needs sqlite3: .ci/run runs it"]
 fn random_expressions_mean_what_they_mean_in_sqlite() {
     let seeds = std::env::var("IMPORT_SEEDS").unwrap_or_else(|_| "0..1".to_owned());
     let (first, end) = seeds.split_once("..").unwrap();
@@ -146,7 +147,7 @@ fn random_expressions_mean_what_they_mean_in_sqlite() {
 }
 
 #[test]
-#[ignore = "slow: .ci/run runs it"]
+#[ignore = "needs sqlite3: .ci/run runs it"]
 fn further_random_expressions_mean_what_they_mean_in_sqlite() {
     compare_with_sqlite(1..5);
 }

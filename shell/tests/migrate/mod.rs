@@ -104,6 +104,7 @@ fn commit(mut writer: Child) {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL: .ci/run runs it"]
 fn a_move_survives_a_kill_and_ends_only_when_both_sides_are_equal() {
     let Some(programs) = programs_or_skip() else { return };
     let it = Move::new(programs);
@@ -181,6 +182,7 @@ fn a_move_survives_a_kill_and_ends_only_when_both_sides_are_equal() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL: .ci/run runs it"]
 fn the_report_tries_rows_and_names_and_fits_a_screen() {
     let Some(programs) = programs_or_skip() else { return };
     let it = Move::new(programs);

@@ -121,9 +121,10 @@ fn a_hangup_stops_no_node() {
 }
 
 #[test]
+#[ignore = "needs IPv6: .ci/run runs it"]
 fn nodes_join_over_ipv6() {
-    if std::net::UdpSocket::bind("[::1]:0").is_err() {
-        return quorate_tests::skip("there is no IPv6");
+    if !quorate_tests::has_prerequisite("IPv6", std::net::UdpSocket::bind("[::1]:0").is_ok()) {
+        return;
     }
     let root = tempfile::tempdir().unwrap();
     let mut first = Server::with(&root.path().join("n1"), &["--advertise", "::1"]);

@@ -52,9 +52,10 @@ impl Terminal {
 }
 
 #[test]
+#[ignore = "needs script: .ci/run runs it"]
 fn a_session_at_the_prompt() {
-    if Command::new("script").arg("--version").output().is_err() {
-        return quorate_tests::skip("`script` is not installed");
+    if !quorate_tests::has_prerequisite("`script`", Command::new("script").arg("--version").output().is_ok()) {
+        return;
     }
     let home = tempfile::tempdir().unwrap();
     let mut terminal = Terminal::open(home.path());

@@ -447,7 +447,7 @@ fn one_text_is_linear_in_allocations() {
 }
 
 #[test]
-#[ignore = "slow: .ci/run runs it"]
+#[ignore = "needs valgrind: .ci/run runs it"]
 fn one_text_is_linear_in_instructions() {
     if !crate::has_callgrind() {
         return;

@@ -81,10 +81,7 @@ fn has_callgrind() -> bool {
     let is_recorded_build =
         cfg!(all(debug_assertions, target_arch = "x86_64", target_os = "linux", target_env = "gnu"));
     let has_callgrind = is_recorded_build && Command::new("valgrind").arg("--version").output().is_ok();
-    if !has_callgrind {
-        quorate_tests::skip("instructions are counted by valgrind, in the debug build for Linux on x86-64");
-    }
-    has_callgrind
+    quorate_tests::has_prerequisite("valgrind, and the debug build for Linux on x86-64", has_callgrind)
 }
 
 /// Runs a test under callgrind, and returns the instructions of each call of `function`. Their profiles are kept under `names`.
@@ -154,6 +151,7 @@ fn allocations_stay_within_their_records() {
 }
 
 #[test]
+#[ignore = "needs valgrind: .ci/run runs it"]
 fn instructions_stay_within_their_records() {
     if has_callgrind() {
         let costs = count_instructions();
