@@ -31,7 +31,7 @@ impl fmt::Display for Finding {
 }
 
 /// The crates, by folder, with the crates of this workspace that each may name, without the prefix `quorate_`.
-/// All may name `quorate_sort`.
+/// All may name `quorate_sort`. The SQL front end, from `engine/types` to `engine/planner`, reaches neither storage nor the network.
 const CRATES: &[(&str, &[&str])] = &[
     ("engine/sort", &[]),
     ("base", &[]),
@@ -105,6 +105,7 @@ pub fn findings(root: &Path) -> std::io::Result<Vec<Finding>> {
             check_modules(folder, &name, &text, &mut found);
         }
         check_invariants(root, folder, &mut found)?;
+        check_manifest(root, folder, allowed, &mut found);
         targets::check_targets(root, folder, &mut found)?;
     }
     prose::check_pages(root, &mut found)?;
@@ -159,6 +160,19 @@ fn check_crates(file: &Path, text: &str, allowed: &[&str], found: &mut Vec<Findi
                 let message = format!("names {name}: this arrow does not exist; move the code, or pass data");
                 found.push(Finding { file: file.to_path_buf(), line, message });
             }
+        }
+    }
+}
+
+/// A dependency rebuilds a crate even if no line names it, so the arrows hold for manifests too.
+fn check_manifest(root: &Path, folder: &str, allowed: &[&str], found: &mut Vec<Finding>) {
+    let file = Path::new(folder).join("Cargo.toml");
+    let manifest = fs::read_to_string(root.join(&file)).unwrap_or_default();
+    for (text, line) in manifest.lines().zip(1..).take_while(|(text, _)| *text != "[dev-dependencies]") {
+        let dependency = text.strip_prefix("quorate-").and_then(|rest| words(rest).next());
+        if let Some(name) = dependency.filter(|name| *name != "sort" && !allowed.contains(name)) {
+            let message = format!("depends on quorate-{name}: this arrow does not exist; move the code, or pass data");
+            found.push(Finding { file: file.clone(), line, message });
         }
     }
 }

@@ -42,6 +42,17 @@ fn a_broken_rule_is_found() {
 }
 
 #[test]
+fn a_dependency_of_the_front_end_on_storage_or_the_network_is_found() {
+    let root = tidy_workspace();
+    let write = |file: &str, text: &str| std::fs::write(root.path().join("engine/types").join(file), text).unwrap();
+    write("Cargo.toml", "[dependencies]\nquorate-base.workspace = true\nquorate-net.workspace = true\n");
+    write("src/row.rs", "//! Head.\nuse quorate_storage::Span;\n");
+    let found = findings(root.path()).unwrap();
+    let places: Vec<_> = found.iter().map(|it| (it.file.file_name().unwrap().to_str().unwrap(), it.line)).collect();
+    assert_eq!(places, [("Cargo.toml", 3), ("row.rs", 2)]);
+}
+
+#[test]
 fn an_arrow_against_the_layers_is_found() {
     let root = tidy_workspace();
     let write = |file: &str, text: &str| std::fs::write(root.path().join("engine/exec/src").join(file), text).unwrap();
@@ -78,6 +89,8 @@ fn a_script_that_ci_does_not_run_is_refused() {
     };
     script(".ci/run", "shellcheck \\\n  tests/linted.sh\ntests/outer.sh # tests/mentioned.sh");
     script(".ci/release", "for client in tests/clients/*/run.sh; do part $client; done");
+    script("benches/run", "part timed '' benches/timed.py");
+    script("benches/timed.py", "");
     script("tests/outer.sh", "python3 benches/inner.py");
     script("tests/lost.sh", "tests/lost.sh; tests/with-lost.sh");
     let leaves = ["tests/linted.sh", "tests/mentioned.sh", "tests/with-lost.sh", "benches/inner.py"];
@@ -101,10 +114,9 @@ fn a_test_that_cargo_would_not_run_is_refused() {
     }
     write("src/diagram.rs", "//! ```text\n//! a -> b\n//! ```\n");
     write("src/example.rs", "//! ```\n//! assert!(false);\n//! ```\n");
-    write("src/unit.rs", "//! Head.\n#[cfg(test)]\nmod tests {}\n");
     let found = findings(root.path()).unwrap();
     let names: Vec<_> = found.iter().map(|it| it.file.file_stem().unwrap().to_str().unwrap()).collect();
-    assert_eq!(names, ["example", "unit", "forgotten"]);
+    assert_eq!(names, ["example", "forgotten"]);
 }
 
 #[test]

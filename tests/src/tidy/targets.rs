@@ -1,7 +1,7 @@
 //! Every test belongs to a target that cargo runs.
 //!
 //! To save build time, manifests turn off the targets that would be empty, and the search for integration tests. A test
-//! that is added there later would never run.
+//! that is added there later would never run. Only the unit tests of a library with `test = false` do, since `.ci/run` asks for them.
 
 use super::{Finding, sources};
 use std::fs;
@@ -25,11 +25,6 @@ pub(super) fn check_targets(root: &Path, folder: &str, found: &mut Vec<Finding>)
             && let Some(line) = first_example(&text)
         {
             report(&file, line, "remove `doctest = false` from the manifest, or mark the block as `text`");
-        }
-        if library.contains(&"test = false")
-            && let Some(at) = text.lines().position(|line| line.contains("cfg(test)"))
-        {
-            report(&file, at + 1, "make it an integration test, or remove `test = false` from the manifest");
         }
     }
     if manifest.contains("autotests = false") {
