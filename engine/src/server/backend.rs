@@ -1,6 +1,4 @@
 //! Messages of the server, appended to the connection's buffer.
-//!
-//! The messages that every statement needs are encoded here; the rest by the `pgwire` crate.
 
 use super::disconnect::{ConnectionResult, Disconnect};
 use super::encoding::Encoding;
@@ -9,33 +7,33 @@ use super::output::MessageWriter;
 use super::portal::{EncodedDescription, ProtocolStatement};
 use crate::error::{Error, ErrorKind, SqlState};
 use crate::session::{ColumnDesc, CommandTag, CopyRows, DeclaredTypes, Notice, TransactionStatus, column_type};
-use bytes::BytesMut;
-use pgwire::messages::copy::{CopyInResponse, CopyOutResponse, MESSAGE_TYPE_BYTE_COPY_DATA};
-use pgwire::messages::data::{MESSAGE_TYPE_BYTE_NO_DATA, MESSAGE_TYPE_BYTE_ROW_DESCRITION, ParameterDescription};
-use pgwire::messages::extendedquery::{
-    MESSAGE_TYPE_BYTE_BIND_COMPLETE, MESSAGE_TYPE_BYTE_CLOSE_COMPLETE, MESSAGE_TYPE_BYTE_PARSE_COMPLETE,
-    MESSAGE_TYPE_BYTE_PORTAL_SUSPENDED,
-};
-use pgwire::messages::response::{
-    MESSAGE_TYPE_BYTE_COMMAND_COMPLETE, MESSAGE_TYPE_BYTE_EMPTY_QUERY_RESPONSE, MESSAGE_TYPE_BYTE_ERROR_RESPONSE,
-    MESSAGE_TYPE_BYTE_NOTICE_RESPONSE, MESSAGE_TYPE_BYTE_READY_FOR_QUERY,
-};
-use pgwire::messages::startup::{Authentication, BackendKeyData, NegotiateProtocolVersion, ParameterStatus, SecretKey};
+use postgres_protocol::message::backend;
 use quorate_types::Type;
 
 /// The version of the protocol that is spoken: 3.0.
 const PROTOCOL_VERSION: i32 = 3 << 16;
+/// libpq takes a longer ParameterStatus for a loss of synchronization.
+const MAX_PARAMETER_STATUS_BYTES: usize = 30_000;
+const NEGOTIATE_PROTOCOL_VERSION_TAG: u8 = b'v';
+
+/// The kind of an Authentication message.
+enum Authentication {
+    Ok = 0,
+    Sasl = 10,
+    SaslContinue = 11,
+    SaslFinal = 12,
+}
 
 /// A message without a body.
 #[derive(Clone, Copy)]
 pub(super) enum EmptyMessage {
-    ParseComplete = MESSAGE_TYPE_BYTE_PARSE_COMPLETE as isize,
-    BindComplete = MESSAGE_TYPE_BYTE_BIND_COMPLETE as isize,
-    CloseComplete = MESSAGE_TYPE_BYTE_CLOSE_COMPLETE as isize,
-    NoData = MESSAGE_TYPE_BYTE_NO_DATA as isize,
-    EmptyQueryResponse = MESSAGE_TYPE_BYTE_EMPTY_QUERY_RESPONSE as isize,
-    PortalSuspended = MESSAGE_TYPE_BYTE_PORTAL_SUSPENDED as isize,
-    CopyDone = pgwire::messages::copy::MESSAGE_TYPE_BYTE_COPY_DONE as isize,
+    ParseComplete = backend::PARSE_COMPLETE_TAG as isize,
+    BindComplete = backend::BIND_COMPLETE_TAG as isize,
+    CloseComplete = backend::CLOSE_COMPLETE_TAG as isize,
+    NoData = backend::NO_DATA_TAG as isize,
+    EmptyQueryResponse = backend::EMPTY_QUERY_RESPONSE_TAG as isize,
+    PortalSuspended = backend::PORTAL_SUSPENDED_TAG as isize,
+    CopyDone = backend::COPY_DONE_TAG as isize,
 }
 
 /// The severity of an error.
@@ -58,12 +56,12 @@ impl MessageWriter {
             TransactionStatus::Open => b'T',
             TransactionStatus::Failed => b'E',
         };
-        self.buffer.extend_from_slice(&[MESSAGE_TYPE_BYTE_READY_FOR_QUERY, 0, 0, 0, 5, status]);
+        self.buffer.extend_from_slice(&[backend::READY_FOR_QUERY_TAG, 0, 0, 0, 5, status]);
         self.request_flush();
     }
 
     pub(super) fn command_complete(&mut self, tag: &CommandTag) {
-        let at = self.begin_message(MESSAGE_TYPE_BYTE_COMMAND_COMPLETE);
+        let at = self.begin_message(backend::COMMAND_COMPLETE_TAG);
         self.buffer.extend_from_slice(tag.verb.as_bytes());
         if let Some(rows) = tag.rows {
             self.buffer.extend_from_slice(tag.count_prefix().as_bytes());
@@ -96,7 +94,7 @@ impl MessageWriter {
     }
 
     pub(super) fn row_description(&mut self, columns: &[ColumnDesc], declared: &DeclaredTypes, formats: &WireFormats) {
-        let at = self.begin_message(MESSAGE_TYPE_BYTE_ROW_DESCRITION);
+        let at = self.begin_message(backend::ROW_DESCRIPTION_TAG);
         self.put_u16(columns.len());
         for (index, column) in columns.iter().enumerate() {
             let ty = column_type(column, declared, index);
@@ -111,25 +109,35 @@ impl MessageWriter {
         self.finish(at);
     }
 
-    pub(super) fn parameter_description(&mut self, types: &[Type]) -> ConnectionResult<()> {
-        self.message(&ParameterDescription::new(types.iter().map(Type::oid).collect()))
+    pub(super) fn parameter_description(&mut self, types: &[Type]) {
+        let at = self.begin_message(backend::PARAMETER_DESCRIPTION_TAG);
+        self.put_u16(types.len());
+        self.buffer.extend(types.iter().flat_map(|ty| ty.oid().to_be_bytes()));
+        self.finish(at);
     }
 
-    pub(super) fn copy_in(&mut self, binary: bool, columns: usize) -> ConnectionResult<()> {
-        let (count, formats) = copy_formats(binary, columns);
+    pub(super) fn copy_in(&mut self, binary: bool, columns: usize) {
+        self.copy_response(backend::COPY_IN_RESPONSE_TAG, binary, columns);
         self.request_flush();
-        self.message(&CopyInResponse::new(i8::from(binary), count, formats))
     }
 
-    pub(super) fn copy_out(&mut self, binary: bool, columns: usize) -> ConnectionResult<()> {
-        let (count, formats) = copy_formats(binary, columns);
-        self.message(&CopyOutResponse::new(i8::from(binary), count, formats))
+    pub(super) fn copy_out(&mut self, binary: bool, columns: usize) {
+        self.copy_response(backend::COPY_OUT_RESPONSE_TAG, binary, columns);
+    }
+
+    /// The format of a COPY, the number of its columns, and the format of each.
+    fn copy_response(&mut self, kind: u8, binary: bool, columns: usize) {
+        let (at, columns) = (self.begin_message(kind), columns.min(i16::MAX as usize));
+        self.buffer.push(binary.into());
+        self.put_u16(columns);
+        (0..columns).for_each(|_| self.put_u16(binary.into()));
+        self.finish(at);
     }
 
     /// One CopyData per row, as PostgreSQL sends them. The session has encoded them.
     pub(super) async fn copy_rows(&mut self, rows: &CopyRows) -> ConnectionResult<Result<(), Error>> {
         for row in rows.iter() {
-            let at = self.begin_message(MESSAGE_TYPE_BYTE_COPY_DATA);
+            let at = self.begin_message(backend::COPY_DATA_TAG);
             self.buffer.extend_from_slice(row);
             self.finish(at);
             if self.is_full()
@@ -165,7 +173,7 @@ impl MessageWriter {
             fields.extend(text.map(|text| (code, without_nul_bytes(text))));
         }
         self.request_flush();
-        self.put_error_fields(MESSAGE_TYPE_BYTE_ERROR_RESPONSE, &fields);
+        self.put_error_fields(backend::ERROR_RESPONSE_TAG, &fields);
         Ok(())
     }
 
@@ -173,7 +181,7 @@ impl MessageWriter {
         let mut fields = base_error_fields(notice.severity.as_str(), notice.sqlstate.as_str(), &notice.message);
         fields.extend(notice.detail.as_deref().map(|detail| (b'D', without_nul_bytes(detail))));
         fields.extend(notice.hint.as_deref().map(|hint| (b'H', without_nul_bytes(hint))));
-        self.put_error_fields(MESSAGE_TYPE_BYTE_NOTICE_RESPONSE, &fields);
+        self.put_error_fields(backend::NOTICE_RESPONSE_TAG, &fields);
         Ok(())
     }
 
@@ -189,7 +197,13 @@ impl MessageWriter {
     }
 
     pub(super) fn parameter_status(&mut self, name: &str, value: &str) -> ConnectionResult<()> {
-        self.message(&ParameterStatus::new(name.to_owned(), without_nul_bytes(value)))
+        let body = utf8_strings([name, value]);
+        if 4 + body.len() > MAX_PARAMETER_STATUS_BYTES {
+            let message = format!("the value of parameter \"{name}\" is too long to be reported");
+            return Err(Disconnect::Fatal(Error::new(SqlState::PROGRAM_LIMIT_EXCEEDED, message)));
+        }
+        self.message(backend::PARAMETER_STATUS_TAG, &[&body]);
+        Ok(())
     }
 
     /// Sends the token of the next COMMIT. It is flushed at once, since the connection may be lost during the commit.
@@ -199,43 +213,47 @@ impl MessageWriter {
         if token.is_empty() { Ok(()) } else { self.flush().await }
     }
 
-    pub(super) fn notification(&mut self, notification: &crate::session::Notification) -> ConnectionResult<()> {
-        let (channel, payload) = (without_nul_bytes(&notification.channel), without_nul_bytes(&notification.payload));
-        self.message(&pgwire::messages::response::NotificationResponse::new(notification.process_id, channel, payload))
+    pub(super) fn notification(&mut self, notification: &crate::session::Notification) {
+        let texts = utf8_strings([&*notification.channel, &*notification.payload]);
+        self.message(backend::NOTIFICATION_RESPONSE_TAG, &[&notification.process_id.to_be_bytes(), &texts]);
     }
 
-    pub(super) fn authentication_ok(&mut self) -> ConnectionResult<()> {
-        self.message(&Authentication::Ok)
+    pub(super) fn authentication_ok(&mut self) {
+        self.authentication(Authentication::Ok, &[]);
     }
 
     /// Asks the client to authenticate with one of these mechanisms.
-    pub(super) fn authentication_sasl(&mut self, mechanisms: &[&str]) -> ConnectionResult<()> {
-        self.message(&Authentication::SASL(mechanisms.iter().map(|name| (*name).to_owned()).collect()))
+    pub(super) fn authentication_sasl(&mut self, mechanisms: &[&str]) {
+        self.authentication(Authentication::Sasl, &utf8_strings(mechanisms.iter().copied().chain([""])));
     }
 
-    pub(super) fn sasl_continue(&mut self, challenge: String) -> ConnectionResult<()> {
-        self.message(&Authentication::SASLContinue(challenge.into()))
+    pub(super) fn sasl_continue(&mut self, challenge: &str) {
+        self.authentication(Authentication::SaslContinue, challenge.as_bytes());
     }
 
-    pub(super) fn sasl_final(&mut self, proof: String) -> ConnectionResult<()> {
-        self.message(&Authentication::SASLFinal(proof.into()))
+    pub(super) fn sasl_final(&mut self, proof: &str) {
+        self.authentication(Authentication::SaslFinal, proof.as_bytes());
+    }
+
+    fn authentication(&mut self, kind: Authentication, data: &[u8]) {
+        self.message(backend::AUTHENTICATION_TAG, &[&(kind as i32).to_be_bytes(), data]);
     }
 
     /// Sends the key that a CancelRequest must name.
-    pub(super) fn backend_key_data(&mut self, process_id: i32, secret: i32) -> ConnectionResult<()> {
-        self.message(&BackendKeyData::new(process_id, SecretKey::I32(secret)))
+    pub(super) fn backend_key_data(&mut self, process_id: i32, secret: i32) {
+        self.message(backend::BACKEND_KEY_DATA_TAG, &[&process_id.to_be_bytes(), &secret.to_be_bytes()]);
     }
 
     /// Sends the protocol version that is spoken, and the requested options that are not supported.
-    pub(super) fn negotiate_protocol_version(&mut self, unsupported: Vec<String>) -> ConnectionResult<()> {
-        self.message(&NegotiateProtocolVersion::new(PROTOCOL_VERSION, unsupported))
+    pub(super) fn negotiate_protocol_version(&mut self, unsupported: &[String]) {
+        let (count, names) = (unsupported.len() as u32, utf8_strings(unsupported.iter().map(String::as_str)));
+        self.message(NEGOTIATE_PROTOCOL_VERSION_TAG, &[&PROTOCOL_VERSION.to_be_bytes(), &count.to_be_bytes(), &names]);
     }
 
-    fn message(&mut self, message: &impl pgwire::messages::Message) -> ConnectionResult<()> {
-        let mut encoded = BytesMut::with_capacity(message.message_length() + 1);
-        message.encode(&mut encoded).map_err(|error| Disconnect::Fatal(Error::internal(error.to_string())))?;
-        self.buffer.extend_from_slice(&encoded);
-        Ok(())
+    fn message(&mut self, kind: u8, parts: &[&[u8]]) {
+        let at = self.begin_message(kind);
+        parts.iter().for_each(|part| self.buffer.extend_from_slice(part));
+        self.finish(at);
     }
 
     /// Begins a message; returns where its length goes.
@@ -263,10 +281,9 @@ impl MessageWriter {
     }
 }
 
-/// The number of columns of a COPY, and the format code of each.
-fn copy_formats(binary: bool, columns: usize) -> (i16, Vec<i16>) {
-    let count = i16::try_from(columns).unwrap_or(i16::MAX);
-    (count, vec![i16::from(binary); usize::from(count.unsigned_abs())])
+/// Texts as strings of the protocol, in UTF-8 whatever the client's encoding is.
+fn utf8_strings<'t>(texts: impl IntoIterator<Item = &'t str>) -> Vec<u8> {
+    texts.into_iter().flat_map(|text| text.bytes().filter(|byte| *byte != 0).chain([0])).collect()
 }
 
 fn base_error_fields(severity: &str, code: &str, message: &str) -> Vec<(u8, String)> {

@@ -13,8 +13,8 @@ use super::options::{CertificateFiles, ServerOptions};
 use crate::error::{Error, ErrorKind, Result};
 use crate::session::Gateway;
 use parking_lot::Mutex;
-use pgwire::api::auth::sasl::scram::ScramServerAuth;
 use quorate_net::identity::{SERVER_VALIDITY, ServerCertificate, check_server_name};
+use quorate_pgclient::channel_binding_hash;
 use rustls::ServerConfig;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -63,8 +63,8 @@ struct CertificateState {
 /// A certificate, ready to be shown.
 pub(crate) struct LoadedCertificate {
     pub(crate) acceptor: TlsAcceptor,
-    /// The server's half of SCRAM-SHA-256-PLUS: both sides prove that they see this certificate.
-    pub(super) binding: Option<ScramServerAuth>,
+    /// Its hash for SCRAM-SHA-256-PLUS, in which both sides prove that they see this certificate.
+    pub(super) binding: Option<Vec<u8>>,
     from: ServerCertificate,
     addresses: BTreeSet<IpAddr>,
 }
@@ -191,14 +191,11 @@ async fn text(path: &Path) -> Result<String> {
 impl LoadedCertificate {
     fn new(from: ServerCertificate, addresses: BTreeSet<IpAddr>) -> Result<LoadedCertificate> {
         let config = build_tls_config(&from).map_err(|error| Error::of_kind(ErrorKind::Config, error.to_string()))?;
-        let mut binding = ScramServerAuth::new();
-        let binding = match binding.configure_certificate(from.certificate_pem.as_bytes()) {
-            Ok(()) => Some(binding),
-            Err(error) => {
-                tracing::warn!(%error, "passwords cannot be bound to this certificate; ECDSA and RSA ones can");
-                None
-            }
-        };
+        let own = CertificateDer::from_pem_slice(from.certificate_pem.as_bytes());
+        let binding = own.ok().and_then(|own| channel_binding_hash(&own));
+        if binding.is_none() {
+            tracing::warn!("passwords cannot be bound to this certificate; ECDSA and RSA ones can");
+        }
         Ok(LoadedCertificate { acceptor: TlsAcceptor::from(Arc::new(config)), binding, from, addresses })
     }
 }

@@ -28,7 +28,6 @@ use futures::future::BoxFuture;
 use futures::future::{OptionFuture, join};
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt, StreamExt};
-use pgwire::messages::{copy, extendedquery, simplequery, terminate};
 use quorate_net::long_work;
 use std::future::{poll_fn, ready};
 use std::pin::Pin;
@@ -36,7 +35,6 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-const MESSAGE_TYPE_BYTE_FUNCTION_CALL: u8 = b'F';
 /// How long a session that is being drained waits for its client's next request.
 const DRAIN_IDLE_GRACE: Duration = Duration::from_millis(250);
 
@@ -153,10 +151,10 @@ impl ClientConnection {
         {
             let length = MESSAGE_HEADER_BYTES + body.len();
             let is_answered = match kind {
-                extendedquery::MESSAGE_TYPE_BYTE_BIND => self.bind_now(body),
-                extendedquery::MESSAGE_TYPE_BYTE_DESCRIBE => self.describe(body)?.is_ok(),
-                extendedquery::MESSAGE_TYPE_BYTE_SYNC => self.sync_now()?,
-                extendedquery::MESSAGE_TYPE_BYTE_EXECUTE => {
+                frontend::BIND_TAG => self.bind_now(body),
+                frontend::DESCRIBE_TAG => self.describe(body)?.is_ok(),
+                frontend::SYNC_TAG => self.sync_now()?,
+                frontend::EXECUTE_TAG => {
                     let Ok(ExecuteMessage { portal: "", max_rows }) = frontend::execute(body) else { break };
                     unread.advance(length);
                     return Ok(Some(ExecuteMessage { portal: "", max_rows }));
@@ -197,7 +195,7 @@ impl ClientConnection {
         let idle = stopped.is_none();
         loop {
             if let Some(frame) = self.input.take_frame()? {
-                let goodbye = frame.kind == terminate::MESSAGE_TYPE_BYTE_TERMINATE;
+                let goodbye = frame.kind == frontend::TERMINATE_TAG;
                 return Ok(if goodbye {
                     ClientEvent::Goodbye
                 } else {
@@ -240,26 +238,19 @@ impl ClientConnection {
     }
 
     async fn dispatch(&mut self, frame: Frame) -> ConnectionResult<()> {
-        if !matches!(
-            frame.kind,
-            extendedquery::MESSAGE_TYPE_BYTE_BIND
-                | extendedquery::MESSAGE_TYPE_BYTE_DESCRIBE
-                | extendedquery::MESSAGE_TYPE_BYTE_EXECUTE
-        ) {
+        if !matches!(frame.kind, frontend::BIND_TAG | frontend::DESCRIBE_TAG | frontend::EXECUTE_TAG) {
             self.session.end_shared_statement();
         }
         match frame.kind {
-            extendedquery::MESSAGE_TYPE_BYTE_SYNC => return self.sync().await,
+            frontend::SYNC_TAG => return self.sync().await,
             _ if self.skipping => return Ok(()),
-            simplequery::MESSAGE_TYPE_BYTE_QUERY => return self.handle_simple_query(&frame.body).await,
-            MESSAGE_TYPE_BYTE_FUNCTION_CALL => return self.call_function(&frame.body).await,
-            extendedquery::MESSAGE_TYPE_BYTE_FLUSH => {
+            frontend::QUERY_TAG => return self.handle_simple_query(&frame.body).await,
+            frontend::FUNCTION_CALL_TAG => return self.call_function(&frame.body).await,
+            frontend::FLUSH_TAG => {
                 self.output.request_flush();
                 return Ok(());
             }
-            copy::MESSAGE_TYPE_BYTE_COPY_DATA
-            | copy::MESSAGE_TYPE_BYTE_COPY_DONE
-            | copy::MESSAGE_TYPE_BYTE_COPY_FAIL => return Ok(()),
+            frontend::COPY_DATA_TAG | frontend::COPY_DONE_TAG | frontend::COPY_FAIL_TAG => return Ok(()),
             _ => {}
         }
         let outcome = self.handle_extended_message(&frame).await?;
@@ -328,7 +319,7 @@ impl ClientConnection {
 
     fn send_notifications(&mut self) -> ConnectionResult<()> {
         while let Some(notification) = self.session.notification().map_err(Disconnect::Fatal)? {
-            self.output.notification(&notification)?;
+            self.output.notification(&notification);
         }
         Ok(())
     }

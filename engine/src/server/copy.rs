@@ -7,7 +7,6 @@ use super::input::Frame;
 use super::simple::{MessageSink, StatementEffects};
 use crate::error::Error;
 use crate::session::CopyIn;
-use pgwire::messages::{copy, extendedquery, simplequery};
 
 /// Data are handed to the session in pieces of about this size, however small the client's messages are.
 const COPY_CHUNK_BYTES: usize = 64 << 10;
@@ -24,7 +23,7 @@ impl ClientConnection {
         &mut self,
         mut copy: CopyIn,
     ) -> ConnectionResult<Result<(Option<CopyIn>, StatementEffects), Error>> {
-        self.output.copy_in(copy.is_binary(), copy.columns())?;
+        self.output.copy_in(copy.is_binary(), copy.columns());
         match self.receive_copy_data(&mut copy).await? {
             Err(error) => {
                 self.session.copy_abort(copy).await;
@@ -50,9 +49,9 @@ impl ClientConnection {
                 ClientEvent::Stopped(why) => return Ok(Err(why)),
             };
             let end = match frame.kind {
-                copy::MESSAGE_TYPE_BYTE_COPY_DATA => {
+                frontend::COPY_DATA_TAG => {
                     piece.extend_from_slice(&frame.body);
-                    let more = self.input.peek() == Some(copy::MESSAGE_TYPE_BYTE_COPY_DATA);
+                    let more = self.input.peek() == Some(frontend::COPY_DATA_TAG);
                     if more && piece.len() < COPY_CHUNK_BYTES {
                         continue;
                     }
@@ -80,17 +79,17 @@ impl ClientConnection {
 /// Interprets a message without data that arrives during a COPY.
 fn parse_copy_end(frame: &Frame) -> ConnectionResult<Result<Option<CopyInEnd>, Error>> {
     Ok(match frame.kind {
-        copy::MESSAGE_TYPE_BYTE_COPY_DONE => Ok(Some(CopyInEnd::Done)),
-        copy::MESSAGE_TYPE_BYTE_COPY_FAIL => {
+        frontend::COPY_DONE_TAG => Ok(Some(CopyInEnd::Done)),
+        frontend::COPY_FAIL_TAG => {
             frontend::parse_copy_fail(&frame.body).map(|reason| Some(CopyInEnd::GivenUp(reason.to_owned())))
         }
-        extendedquery::MESSAGE_TYPE_BYTE_FLUSH | extendedquery::MESSAGE_TYPE_BYTE_SYNC => Ok(None),
-        simplequery::MESSAGE_TYPE_BYTE_QUERY
-        | extendedquery::MESSAGE_TYPE_BYTE_PARSE
-        | extendedquery::MESSAGE_TYPE_BYTE_BIND
-        | extendedquery::MESSAGE_TYPE_BYTE_DESCRIBE
-        | extendedquery::MESSAGE_TYPE_BYTE_EXECUTE
-        | extendedquery::MESSAGE_TYPE_BYTE_CLOSE => Err(protocol_violation_error(format!(
+        frontend::FLUSH_TAG | frontend::SYNC_TAG => Ok(None),
+        frontend::QUERY_TAG
+        | frontend::PARSE_TAG
+        | frontend::BIND_TAG
+        | frontend::DESCRIBE_TAG
+        | frontend::EXECUTE_TAG
+        | frontend::CLOSE_TAG => Err(protocol_violation_error(format!(
             "unexpected message type 0x{:02X} during COPY from stdin",
             frame.kind
         ))),

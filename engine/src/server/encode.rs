@@ -4,7 +4,7 @@ use super::encoding::Encoding;
 use super::frontend::{WireFormat, WireFormats};
 use super::output::MessageWriter;
 use crate::session::{ColumnDesc, DeclaredTypes, column_type};
-use pgwire::messages::data::MESSAGE_TYPE_BYTE_DATA_ROW;
+use postgres_protocol::message::backend::DATA_ROW_TAG;
 use quorate_exec::{UndecodedCell, UndecodedRows};
 use quorate_types::error::Result;
 use quorate_types::{Type, TypeContext, Value};
@@ -19,7 +19,7 @@ impl MessageWriter {
         formats: &WireFormats,
         ctx: &TypeContext,
     ) {
-        let at = self.begin_message(MESSAGE_TYPE_BYTE_DATA_ROW);
+        let at = self.begin_message(DATA_ROW_TAG);
         self.put_u16(row.len());
         for (index, (value, column)) in row.iter().zip(columns).enumerate() {
             self.value(value, &column_type(column, declared, index), formats.get(index), ctx);
@@ -40,7 +40,7 @@ impl MessageWriter {
     ) -> Result<()> {
         let mut reader = rows.reader();
         while reader.advance()? {
-            let at = self.begin_message(MESSAGE_TYPE_BYTE_DATA_ROW);
+            let at = self.begin_message(DATA_ROW_TAG);
             self.put_u16(columns.len());
             let written = columns.iter().enumerate().try_for_each(|(index, column)| {
                 match reader.cell(index)? {

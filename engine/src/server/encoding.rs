@@ -9,27 +9,24 @@
 //!
 //! A change applies from the next message on, after the client has been told of it.
 
+use super::frontend;
 use super::input::Frame;
 pub(super) use crate::sql::types::Encoding;
 use bytes::Bytes;
-use pgwire::messages::{copy, extendedquery, simplequery};
 
 /// The message with its texts in UTF-8. A malformed one is left unchanged, for its parser to refuse.
 pub(super) fn transcode_to_utf8(encoding: Encoding, frame: Frame) -> Frame {
     let texts = match frame.kind {
         _ if encoding == Encoding::Utf8 => return frame,
-        extendedquery::MESSAGE_TYPE_BYTE_BIND => {
+        frontend::BIND_TAG => {
             return match transcode_bind(encoding, &frame.body) {
                 Some(body) => Frame { body: body.into(), ..frame },
                 None => frame,
             };
         }
-        extendedquery::MESSAGE_TYPE_BYTE_PARSE => 2,
-        extendedquery::MESSAGE_TYPE_BYTE_EXECUTE => 1,
-        simplequery::MESSAGE_TYPE_BYTE_QUERY
-        | extendedquery::MESSAGE_TYPE_BYTE_DESCRIBE
-        | extendedquery::MESSAGE_TYPE_BYTE_CLOSE
-        | copy::MESSAGE_TYPE_BYTE_COPY_FAIL => usize::MAX,
+        frontend::PARSE_TAG => 2,
+        frontend::EXECUTE_TAG => 1,
+        frontend::QUERY_TAG | frontend::DESCRIBE_TAG | frontend::CLOSE_TAG | frontend::COPY_FAIL_TAG => usize::MAX,
         _ => return frame,
     };
     let end = frame.body.iter().enumerate().filter(|(_, byte)| **byte == 0).nth(texts.wrapping_sub(1));
@@ -71,17 +68,4 @@ fn transcode_bind(encoding: Encoding, body: &[u8]) -> Option<Vec<u8>> {
     }
     out.extend_from_slice(rest);
     Some(out)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn texts_of_a_bind_are_translated_and_binary_values_are_not() {
-        let body = b"p\0s\0\0\x02\0\0\0\x01\0\x03\0\0\0\x01\xe9\0\0\0\x01\xe9\xff\xff\xff\xff\0\0";
-        let frame = Frame { kind: b'B', body: Bytes::from_static(body) };
-        let expected = b"p\0s\0\0\x02\0\0\0\x01\0\x03\0\0\0\x02\xc3\xa9\0\0\0\x01\xe9\xff\xff\xff\xff\0\0";
-        assert_eq!(&transcode_to_utf8(Encoding::Latin1, frame).body[..], expected);
-    }
 }

@@ -152,7 +152,7 @@ impl ClientAdmission {
         output: &mut MessageWriter,
     ) -> ConnectionResult<OpenedConnection> {
         if wish.newer_minor || !wish.unsupported.is_empty() {
-            output.negotiate_protocol_version(wish.unsupported)?;
+            output.negotiate_protocol_version(&wish.unsupported);
         }
         client.room.check(0).map_err(Disconnect::Fatal)?;
         let (user, database, settings) = (wish.user, wish.database, wish.settings);
@@ -161,7 +161,7 @@ impl ClientAdmission {
         if self.needs_password().await.map_err(Disconnect::Fatal)? {
             self.check(&user, client, &session, &mut input, output).await?;
         }
-        output.authentication_ok()?;
+        output.authentication_ok();
         let [own, server] = client.ends;
         let from = SocketAddr::new(client.from, own.port());
         session.set_peer(
@@ -192,7 +192,7 @@ impl ClientAdmission {
         let entered = self.registry.register(standing, session.cancel_handle(), &self.gateway.runtime);
         let place = entered.map_err(Disconnect::Fatal)?;
         let (process_id, secret) = session.key();
-        output.backend_key_data(process_id, secret)?;
+        output.backend_key_data(process_id, secret);
         Ok(OpenedConnection { input, session, place, replicates: wish.replicates })
     }
 

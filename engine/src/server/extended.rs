@@ -18,7 +18,6 @@ use crate::session::{
     CommandTag, CursorProgress, ExecuteMode, Execution, Fetch, TransactionStatus, failed_transaction_error,
 };
 use futures::future::Either;
-use pgwire::messages::extendedquery;
 use quorate_planner::parser::FetchDirection;
 use quorate_types::{Type, TypeContext, Value, oid};
 use std::sync::Arc;
@@ -47,17 +46,17 @@ impl ClientConnection {
     pub(super) async fn handle_extended_message(&mut self, frame: &Frame) -> ConnectionResult<ExtendedResult> {
         let body = &frame.body[..];
         match frame.kind {
-            extendedquery::MESSAGE_TYPE_BYTE_PARSE => Ok(self.parse(body).await),
-            extendedquery::MESSAGE_TYPE_BYTE_BIND => Ok(self.bind(body).await),
-            extendedquery::MESSAGE_TYPE_BYTE_DESCRIBE => self.describe(body),
-            extendedquery::MESSAGE_TYPE_BYTE_EXECUTE => match frontend::execute(body) {
+            frontend::PARSE_TAG => Ok(self.parse(body).await),
+            frontend::BIND_TAG => Ok(self.bind(body).await),
+            frontend::DESCRIBE_TAG => self.describe(body),
+            frontend::EXECUTE_TAG => match frontend::execute(body) {
                 Ok(message) => self.execute(message).await,
                 Err(error) => {
                     self.session.end_shared_statement();
                     Ok(Err(error.into()))
                 }
             },
-            extendedquery::MESSAGE_TYPE_BYTE_CLOSE => Ok(self.close(body).await),
+            frontend::CLOSE_TAG => Ok(self.close(body).await),
             other => Err(unknown_message_error(other)),
         }
     }
@@ -196,7 +195,7 @@ impl ClientConnection {
         };
         let prepared = statement.prepared.as_ref();
         if with_params {
-            self.output.parameter_description(prepared.map_or(&[], |prepared| &prepared.parameters))?;
+            self.output.parameter_description(prepared.map_or(&[], |prepared| &prepared.parameters));
         }
         self.output.describe_rows(&statement, &formats);
         Ok(Ok(()))
@@ -352,7 +351,7 @@ impl ClientConnection {
 
     /// Whether the statement about to run is alone in its transaction.
     fn execute_mode(&mut self) -> ExecuteMode {
-        if !self.pipelined && self.input.peek() == Some(extendedquery::MESSAGE_TYPE_BYTE_SYNC) {
+        if !self.pipelined && self.input.peek() == Some(frontend::SYNC_TAG) {
             return ExecuteMode::Autocommit;
         }
         self.pipelined = true;
@@ -365,7 +364,7 @@ impl ClientConnection {
             return self.feed_copy_in(copy).await;
         }
         if let Some((_, columns)) = execution.copy_out() {
-            self.output.copy_out(execution.copies_binary(), columns)?;
+            self.output.copy_out(execution.copies_binary(), columns);
         }
         self.copy_out(execution).await
     }

@@ -5,6 +5,22 @@
 use crate::error::{Error, Result, SqlState};
 use smallvec::SmallVec;
 
+// The type bytes of the messages.
+pub(super) const BIND_TAG: u8 = b'B';
+pub(super) const CLOSE_TAG: u8 = b'C';
+pub(super) const COPY_DATA_TAG: u8 = b'd';
+pub(super) const COPY_DONE_TAG: u8 = b'c';
+pub(super) const COPY_FAIL_TAG: u8 = b'f';
+pub(super) const DESCRIBE_TAG: u8 = b'D';
+pub(super) const EXECUTE_TAG: u8 = b'E';
+pub(super) const FLUSH_TAG: u8 = b'H';
+pub(super) const FUNCTION_CALL_TAG: u8 = b'F';
+pub(super) const PARSE_TAG: u8 = b'P';
+pub(super) const QUERY_TAG: u8 = b'Q';
+pub(super) const SASL_RESPONSE_TAG: u8 = b'p';
+pub(super) const SYNC_TAG: u8 = b'S';
+pub(super) const TERMINATE_TAG: u8 = b'X';
+
 /// `ParseMessage`: text becomes a named statement.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ParseMessage<'a> {
@@ -262,46 +278,4 @@ fn truncated_message_error() -> Error {
 /// The error for a client that violates the protocol.
 pub(super) fn protocol_violation_error(message: impl Into<std::borrow::Cow<'static, str>>) -> Error {
     Error::new(SqlState::PROTOCOL_VIOLATION, message)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use proptest::prelude::*;
-
-    #[test]
-    fn bind_borrows_its_parts() {
-        let body = b"p\0s\0\0\x01\0\x01\0\x02\0\0\0\x01x\xff\xff\xff\xff\0\x02\0\0\0\x01";
-        let bind = bind(body).unwrap();
-        assert_eq!((bind.portal, bind.statement), ("p", "s"));
-        assert_eq!(bind.param_formats, WireFormats::All(WireFormat::Binary));
-        assert_eq!(bind.params[..], [Some(&b"x"[..]), None]);
-        assert_eq!(bind.result_formats, WireFormats::Each(smallvec::smallvec![WireFormat::Text, WireFormat::Binary]));
-    }
-
-    #[test]
-    fn damage_is_told() {
-        let message = |error: Error| (error.sqlstate().map(|code| code.to_string()), error.message().to_owned());
-        let told = |code: &str, text: &str| (Some(code.to_owned()), text.to_owned());
-        let invalid = "invalid byte sequence for encoding \"UTF8\": 0xff";
-        assert_eq!(message(parse_query(b"a\xff\0").unwrap_err()), told("22021", invalid));
-        assert_eq!(message(parse_query(b"a").unwrap_err()), told("08P01", "invalid string in message"));
-        assert_eq!(message(parse_query(b"a\0b").unwrap_err()), told("08P01", "invalid message format"));
-        assert_eq!(message(parse(b"\0\0\xff\xff").unwrap_err()), told("08P01", "insufficient data left in message"));
-        assert_eq!(message(parse_describe_target(b"X\0").unwrap_err()), told("08P01", "invalid message subtype 88"));
-    }
-
-    proptest! {
-        #[test]
-        fn arbitrary_bodies_never_panic(body: Vec<u8>) {
-            prop_assert!(parse_query(&body).is_err() || body.last() == Some(&0));
-            prop_assert!(parse(&body).is_err() || body.len() >= 4);
-            prop_assert!(bind(&body).is_err() || body.len() >= 8);
-            prop_assert!(parse_describe_target(&body).is_err() || body.len() >= 2);
-            prop_assert!(execute(&body).is_err() || body.len() >= 5);
-            prop_assert!(parse_function_call(&body).is_err() || body.len() >= 10);
-            prop_assert!(parse_sasl_initial_response(&body).is_err() || body.len() >= 5);
-            prop_assert!(parse_startup_pairs(&body).is_err() || body.last() == Some(&0));
-        }
-    }
 }

@@ -12,7 +12,7 @@ use crate::error::{Error, Result, SqlState};
 use crate::session::{ExecuteMode, TransactionStatus, column_type, failed_transaction_error};
 use quorate_types::{Type, Value};
 
-const MESSAGE_TYPE_BYTE_FUNCTION_CALL_RESPONSE: u8 = b'V';
+const FUNCTION_CALL_RESPONSE_TAG: u8 = b'V';
 
 impl ClientConnection {
     /// Calls a function and sends its result or error, up to ReadyForQuery.
@@ -24,7 +24,7 @@ impl ClientConnection {
         let succeeded = match called {
             Ok((call, (ty, value))) => {
                 let context = self.session.type_context();
-                let at = self.output.begin_message(MESSAGE_TYPE_BYTE_FUNCTION_CALL_RESPONSE);
+                let at = self.output.begin_message(FUNCTION_CALL_RESPONSE_TAG);
                 self.output.value(&value, &ty, call.result_format, &context);
                 self.output.finish(at);
                 true

@@ -6,11 +6,11 @@
 //! The buffer grows as bytes arrive, never by a length that a client claims.
 
 use super::disconnect::{ConnectionResult, Disconnect};
+use super::frontend;
 use super::registry::RegistryEntry;
 use super::socket::SocketReader;
 use crate::error::{Error, SqlState};
 use bytes::{Buf, Bytes, BytesMut};
-use pgwire::messages::{copy, extendedquery, simplequery};
 use std::future::{Future, poll_fn};
 use std::pin::pin;
 use std::task::{Context, Poll, ready};
@@ -141,11 +141,5 @@ pub(super) fn check_length(length: i32, least: usize, most: usize) -> Connection
 }
 
 fn allows_large_body(kind: u8) -> bool {
-    matches!(
-        kind,
-        simplequery::MESSAGE_TYPE_BYTE_QUERY
-            | extendedquery::MESSAGE_TYPE_BYTE_PARSE
-            | extendedquery::MESSAGE_TYPE_BYTE_BIND
-            | copy::MESSAGE_TYPE_BYTE_COPY_DATA
-    )
+    matches!(kind, frontend::QUERY_TAG | frontend::PARSE_TAG | frontend::BIND_TAG | frontend::COPY_DATA_TAG)
 }

@@ -5,7 +5,7 @@
 //!                           entry       from a socket to a session:
 //!                              startup.rs       SSLRequest, TLS at once, StartupMessage
 //!                              certificate.rs   what clients are shown; socket.rs: plain or TLS
-//!                              password.rs      SCRAM; login_throttle.rs slows down guessing; first_password.rs sets that of root
+//!                              password.rs      logins by scram.rs; login_throttle.rs slows down guessing; first_password.rs sets that of root
 //!                              registry.rs      bounds of sessions; descriptors.rs: that of open files
 //!                           connection  one message after the other:
 //!                              Query                      simple.rs     Session::simple, a sink that writes messages
@@ -21,9 +21,7 @@
 //! ```
 //!
 //! Messages are read from one buffer and written into another; the second goes to the socket in one call, when the client
-//! waits for it (Sync, Flush, the end of a simple query, an error) or when it has grown large. Message codes and the
-//! messages that are not on a hot path are those of the `pgwire` crate; its decoders are not used, because they trust
-//! lengths.
+//! waits for it (Sync, Flush, the end of a simple query, an error) or when it has grown large.
 //!
 //! Clients of a loopback listener are trusted, unless it or the cluster requires passwords. On other addresses every client
 //! needs a password, and other machines TLS; there is no `pg_hba.conf`.
@@ -55,6 +53,7 @@ mod password;
 mod portal;
 mod registry;
 mod replication;
+mod scram;
 mod simple;
 mod socket;
 mod startup;

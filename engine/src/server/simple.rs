@@ -195,8 +195,8 @@ impl ResultSink for MessageSink<'_> {
 
     async fn copy_out(&mut self, _format: CopyFormat, columns: usize) -> Result<(), Error> {
         self.copying = true;
-        let flow = self.output.copy_out(std::mem::take(&mut self.copies_binary), columns);
-        self.check(flow)
+        self.output.copy_out(std::mem::take(&mut self.copies_binary), columns);
+        Ok(())
     }
 
     async fn copy_data(&mut self, rows: CopyRows) -> Result<(), Error> {

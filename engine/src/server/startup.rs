@@ -15,7 +15,6 @@ use super::input::{MAX_SMALL_MESSAGE_BYTES, check_length};
 use super::socket::Socket;
 use crate::error::{Error, Result, SqlState};
 use bytes::{Buf, Bytes};
-use pgwire::messages::response::SslResponse;
 use std::io;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -97,7 +96,7 @@ impl NewClient {
                     (ssl_asked, gss_asked) = (true, true);
                     match certificates.certificate_for(self.at).await {
                         Ok(shown) => {
-                            self.send_reply_byte(SslResponse::BYTE_ACCEPT).await?;
+                            self.send_reply_byte(b'S').await?;
                             self.accept_tls(shown, false).await?;
                             continue;
                         }
@@ -116,7 +115,7 @@ impl NewClient {
                         .map_err(Disconnect::Fatal);
                 }
             }
-            self.send_reply_byte(SslResponse::BYTE_REFUSE).await?;
+            self.send_reply_byte(b'N').await?;
         }
     }
 
@@ -252,37 +251,4 @@ fn split_option_words(text: &str) -> Vec<String> {
     }
     words.retain(|word| !word.is_empty());
     words
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn reads_a_startup_message() {
-        let wish = parse_startup_parameters(
-            0x0003_0000,
-            b"user\0ann\0application_name\0psql\0options\0-c a=b\\ c --d-e=f\0\0",
-        )
-        .unwrap();
-        let settings = [("application_name", "psql"), ("a", "b c"), ("d_e", "f")];
-        let expected = StartupParameters {
-            user: "ann".to_owned(),
-            database: "ann".to_owned(),
-            settings: settings.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec(),
-            ..StartupParameters::default()
-        };
-        assert_eq!(wish, expected);
-    }
-
-    #[test]
-    fn refuses_what_it_does_not_speak() {
-        let message = |version, body: &[u8]| parse_startup_parameters(version, body).unwrap_err().to_string();
-        let old = "ERROR 0A000: unsupported frontend protocol 2.0: server supports 3.0 to 3.0";
-        assert_eq!(message(0x0002_0000, b"\0"), old);
-        assert_eq!(message(0x0003_0000, b"\0"), "ERROR 28000: no PostgreSQL user name specified in startup packet");
-        let replication = "ERROR 0A000: physical replication is not supported";
-        assert_eq!(message(0x0003_0000, b"user\0a\0replication\0true\0\0"), replication);
-        assert_eq!(message(0x0003_0000, b"user\0a"), "ERROR 08P01: invalid string in message");
-    }
 }

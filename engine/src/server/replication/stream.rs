@@ -12,12 +12,12 @@ use crate::error::{Error, SqlState};
 use crate::server::backend::EmptyMessage;
 use crate::server::connection::ClientConnection;
 use crate::server::disconnect::{ConnectionResult, Disconnect};
-use crate::server::frontend::protocol_violation_error;
+use crate::server::frontend::{self, protocol_violation_error};
 use crate::server::input::MessageReader;
 use crate::server::output::MessageWriter;
 use crate::server::registry::RegistryEntry;
 use crate::session::{CommandTag, session_terminated_error};
-use pgwire::messages::{copy, terminate};
+use postgres_protocol::message::backend;
 use quorate_exec::publish::{MessagePage, PublicationStream, SlotProgress};
 use quorate_exec::settings::milliseconds;
 use quorate_exec::wall_to_pg;
@@ -29,6 +29,7 @@ use tokio::sync::mpsc;
 
 /// The time that a consumer has to read the pages that were under way when its stream ended.
 const STREAM_DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
+const COPY_BOTH_RESPONSE_TAG: u8 = b'W';
 
 impl ClientConnection {
     /// Serves a stream until either side ends it.
@@ -86,13 +87,13 @@ async fn write(
     progress: &SlotProgress,
     runtime: &Runtime,
 ) -> ConnectionResult<()> {
-    let begun = output.begin_message(copy::MESSAGE_TYPE_BYTE_COPY_BOTH_RESPONSE);
+    let begun = output.begin_message(COPY_BOTH_RESPONSE_TAG);
     output.buffer.extend_from_slice(&[0; 3]);
     output.finish(begun);
     let mut keepalive = Some(false);
     loop {
         if let Some(wants_reply) = keepalive {
-            let begun = output.begin_message(copy::MESSAGE_TYPE_BYTE_COPY_DATA);
+            let begun = output.begin_message(backend::COPY_DATA_TAG);
             let (sent, time) = (progress.sent_lsn(), wall_to_pg(runtime.wall_clock_micros()));
             WalSenderMessage::Keepalive { sent, time, wants_reply }.encode(&mut output.buffer);
             output.finish(begun);
@@ -104,7 +105,7 @@ async fn write(
             page = pages.recv() => {
                 let Some(page) = page else { return Ok(()) };
                 for message in page.messages() {
-                    let begun = output.begin_message(copy::MESSAGE_TYPE_BYTE_COPY_DATA);
+                    let begun = output.begin_message(backend::COPY_DATA_TAG);
                     output.buffer.extend_from_slice(message);
                     output.finish(begun);
                 }
@@ -128,7 +129,7 @@ async fn read_consumer_feedback(
     loop {
         while let Some(frame) = input.take_frame()? {
             match frame.kind {
-                copy::MESSAGE_TYPE_BYTE_COPY_DATA => {
+                frontend::COPY_DATA_TAG => {
                     let status = StandbyStatus::decode(frame.body)
                         .map_err(|it| Disconnect::Fatal(protocol_violation_error(it.to_string())))?;
                     status.iter().for_each(|status| progress.on_standby_status(status));
@@ -136,8 +137,8 @@ async fn read_consumer_feedback(
                         request(false);
                     }
                 }
-                copy::MESSAGE_TYPE_BYTE_COPY_DONE => return Ok(()),
-                terminate::MESSAGE_TYPE_BYTE_TERMINATE => return Err(Disconnect::Gone),
+                frontend::COPY_DONE_TAG => return Ok(()),
+                frontend::TERMINATE_TAG => return Err(Disconnect::Gone),
                 other => {
                     return Err(Disconnect::Fatal(protocol_violation_error(format!(
                         "invalid standby message type {other}"
