@@ -92,15 +92,3 @@ pub(crate) fn suggest_keyword(word: &str, begins_statement: bool) -> Option<Stri
     let known = if begins_statement { STATEMENT_KEYWORDS } else { CLAUSE_KEYWORDS };
     closest_name(&word, known.iter().copied()).map(str::to_uppercase)
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn slips_are_found() {
-        assert_eq!(suggest_keyword("selct", true).as_deref(), Some("SELECT"));
-        assert_eq!(suggest_keyword("FORM", false).as_deref(), Some("FROM"));
-        assert_eq!(suggest_keyword("select", true), None);
-    }
-}

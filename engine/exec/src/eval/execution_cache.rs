@@ -157,25 +157,3 @@ impl RowsByKey {
         places.iter().skip(skip).map(|place| &self.rows[*place])
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn nulls_leave_open_what_they_may_equal() {
-        let int = |number: i32| Value::Int4(number);
-        let one = |rows: &[Value]| InSet::new(rows.iter().map(|value| vec![value.clone()]).collect());
-        assert_eq!(one(&[int(1), int(2)]).contains(&[int(2)]), Some(true));
-        assert_eq!(one(&[int(1), int(2)]).contains(&[int(3)]), Some(false));
-        assert_eq!(one(&[int(1), Value::Null]).contains(&[int(3)]), None);
-        assert_eq!(one(&[int(1), Value::Null]).contains(&[int(1)]), Some(true));
-        assert_eq!(one(&[int(1)]).contains(&[Value::Null]), None);
-        assert_eq!(one(&[]).contains(&[Value::Null]), Some(false));
-        let pairs = InSet::new(vec![vec![int(1), int(2)], vec![int(3), Value::Null]]);
-        assert_eq!(pairs.contains(&[int(1), Value::Null]), None);
-        assert_eq!(pairs.contains(&[int(5), Value::Null]), Some(false));
-        assert_eq!(pairs.contains(&[int(3), int(9)]), None);
-        assert_eq!(pairs.contains(&[int(4), int(9)]), Some(false));
-    }
-}

@@ -285,24 +285,3 @@ pub(crate) fn heap_address(value: &Value) -> Option<usize> {
         other => other.as_str().filter(|text| text.len() >= MIN_SHARED_STRING_BYTES).map(|text| text.as_ptr().addr()),
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn sessions_share_the_limit_and_small_ones_always_fit() {
-        let node = Arc::new(QueryMemory::default());
-        node.set_limit(3 << 20);
-        let [mut large, mut small] = [(); 2].map(|()| node.new_session_account().reserve("a sort"));
-        large.grow(3 * ACCOUNTING_UNIT_BYTES).unwrap();
-        small.grow(ACCOUNTING_UNIT_BYTES - 1).unwrap();
-        let error = small.grow(1).unwrap_err();
-        assert_eq!(error.to_string().lines().next(), Some("ERROR 53200: out of memory for a sort"));
-        assert!(error.detail().unwrap().ends_with("needs at least 1 MiB, and others hold 3 MiB."));
-        drop(large);
-        small.grow(3 * ACCOUNTING_UNIT_BYTES).unwrap();
-        drop(small);
-        assert_eq!(node.used.load(Relaxed), 0);
-    }
-}

@@ -235,19 +235,3 @@ impl MonitorHistory {
         [self.averages.list(), leaving, self.recent.list()].concat()
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn old_samples_are_averaged_and_then_dropped() {
-        let history = MonitorHistory::new(Runtime::seeded(1));
-        (0..24_000).for_each(|time| {
-            history.add_sample(MetricSample { time, values: [(time % 2) as f64; METRIC_COLUMNS.len()] })
-        });
-        let samples = history.samples();
-        assert_eq!((samples.len(), samples[0].values[0]), (276 + 720, 0.5));
-        assert!(samples.is_sorted_by_key(|sample| sample.time));
-    }
-}

@@ -195,22 +195,3 @@ fn fnv(bytes: &[u8]) -> i64 {
     let step = |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, step).cast_signed()
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_least_called_shapes_make_room() {
-        let (shapes, known) = (StatementStatsTable::default(), OnceLock::new());
-        let call = |known: &OnceLock<_>, sql: &str| {
-            shapes.stats_for(known, sql, 1, 1).record_execution(&FinishedStatement::default())
-        };
-        call(&known, "SELECT 1");
-        call(&known, "SELECT 1");
-        (0..2 * MAX_STATEMENT_FINGERPRINTS).for_each(|number| call(&OnceLock::new(), &format!("SELECT c{number}")));
-        let listed = shapes.list();
-        assert!(listed.len() <= MAX_STATEMENT_FINGERPRINTS);
-        assert!(listed.iter().any(|shape| shape.text == "select $1" && shape.counts.calls.count() == 2));
-    }
-}

@@ -210,23 +210,3 @@ pub fn compare_keys(keys: &[SortKey], left: &[Value], right: &[Value]) -> Orderi
     }
     Ordering::Equal
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use quorate_planner::plan::Expr;
-    use quorate_sort::IndirectSort;
-    use quorate_types::Type;
-
-    #[tokio::test]
-    async fn long_lists_are_sorted_as_short_ones_are() {
-        let keys = [SortKey { expr: Expr::column(0, Type::Int4), descending: false, nulls_first: false }];
-        let list: Vec<_> =
-            (0..3 * ROWS_PER_SORT_RUN + 7).map(|at| (vec![Value::Int4((at * 7_919 % 1_000) as i32)], at)).collect();
-        let mut expected = list.clone();
-        expected.indirect_sort_by_key(|(key, _)| key[0].as_i64());
-        let found = sort_by_keys(list, &keys).await.unwrap();
-        let places = |list: Vec<(Vec<Value>, usize)>| list.into_iter().map(|(_, at)| at).collect::<Vec<_>>();
-        assert_eq!(places(found), places(expected));
-    }
-}

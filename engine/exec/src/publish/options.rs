@@ -108,16 +108,3 @@ fn split_identifiers(list: &str) -> Result<Vec<String>> {
     }
     Ok(names)
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn names_are_identifiers() {
-        assert_eq!(split_identifiers(r#" One , "T""w,o",x"#).unwrap(), ["one", "T\"w,o", "x"]);
-        for list in ["a,", ",a", "a b", "\"a", "\"a\"b", "\"\""] {
-            assert!(split_identifiers(list).unwrap_err().is(SqlState::INVALID_NAME), "{list}");
-        }
-    }
-}

@@ -24,6 +24,3 @@ mod wire;
 pub use columns::{ColumnDemand, ColumnProgram, ScanOutputUsage, conjuncts};
 pub use reduction::SqlPushdownEvaluator;
 pub use wire::{build_pushdown_program, decode_groups, decode_pairs};
-
-#[cfg(test)]
-mod tests;

@@ -255,29 +255,3 @@ pub fn parse_optimizer_rules(list: &str) -> Result<RuleSet, Error> {
         invalid_value_error("optimizer_rules_off", name).with_hint(format!("Available values: {}.", names.join(", ")))
     })
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn numbers_are_printed_with_the_largest_unit_that_fits() {
-        let shown = |unit: SettingUnit, text: &str| unit.read(text).map(|value| unit.show(value)).unwrap_or_default();
-        assert_eq!(shown(SettingUnit::Kilobytes, "4096"), "4MB");
-        assert_eq!(shown(SettingUnit::Kilobytes, "1.5MB"), "1536kB");
-        assert_eq!(shown(SettingUnit::Kilobytes, "100000"), "100000kB");
-        assert_eq!(shown(SettingUnit::Blocks, "524288"), "4GB");
-        assert_eq!(shown(SettingUnit::Milliseconds, "1.5s"), "1500ms");
-        assert_eq!(shown(SettingUnit::Milliseconds, "90 min"), "90min");
-        assert_eq!(shown(SettingUnit::Milliseconds, "1.5ms"), "1500us");
-        assert_eq!(shown(SettingUnit::Milliseconds, "-1"), "-1");
-        assert_eq!(shown(SettingUnit::None, "1e3"), "1000");
-        assert_eq!(shown(SettingUnit::Kilobytes, "10 parsecs"), "");
-    }
-
-    #[test]
-    fn numbers_have_six_digits() {
-        let shown = [0.0025, 0.005, 1.5, 1000.0, f64::MAX, 1e-7].map(format_like_printf_g);
-        assert_eq!(shown, ["0.0025", "0.005", "1.5", "1000", "1.79769e+308", "1e-07"]);
-    }
-}

@@ -190,30 +190,6 @@ mod tests {
     use quorate_net::runtime::Runtime;
 
     #[tokio::test]
-    async fn every_share_gives_the_stable_order_and_returns_the_disk() {
-        let pair = |number: u32| (format!("common prefix {}", number * 7_919 % 500).into_bytes(), number.to_be_bytes());
-        let mut expected: Vec<_> = (0..3_000).map(pair).collect();
-        expected.sort_unstable();
-        for share in [600, 20_000, 1 << 30] {
-            let session = Arc::new(QueryMemory::default()).new_session_account();
-            let mut spill = SpillBudget::new(&session, Runtime::seeded(1), "a sort");
-            spill.account.configure(share, None);
-            let mut sorter = ExternalSorter::new(spill);
-            for (key, value) in (0..3_000).map(pair) {
-                sorter.push(&key, &value).unwrap();
-                sorter.spill_if_needed().await.unwrap();
-            }
-            let mut sorted = sorter.finish().await.unwrap();
-            assert_eq!(session.spill_area().used() > 0, share < 1 << 30);
-            for (key, value) in &expected {
-                assert_eq!(sorted.current(), Some((&key[..], &value[..])));
-                sorted.advance().await.unwrap();
-            }
-            assert_eq!((sorted.current(), session.spill_area().used()), (None, 0));
-        }
-    }
-
-    #[tokio::test]
     async fn a_merge_of_wide_records_holds_few_of_them() {
         const RECORDS: u8 = 40;
         let session = Arc::new(QueryMemory::default()).new_session_account();

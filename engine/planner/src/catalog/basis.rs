@@ -78,33 +78,3 @@ impl CatalogReadSet {
         }
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::catalog::*;
-
-    fn catalog(version: u64, tables: &[(u32, u32, &str)]) -> CatalogView {
-        let schema =
-            |id, name: &str| Descriptor::Schema(Schema { id: SchemaId(id), name: name.into(), ..Schema::default() });
-        let table = |(id, schema, name): &(u32, u32, &str)| {
-            let (id, schema, name) = (TableId(*id), SchemaId(*schema), (*name).to_owned());
-            Descriptor::Table(Table { id, schema, name, ..Table::default() })
-        };
-        let schemas = [schema(20_001, "first"), schema(20_002, "second")];
-        CatalogView::new(version, schemas.into_iter().chain(tables.iter().map(table)))
-    }
-
-    #[test]
-    fn only_a_change_of_an_answer_outdates_it() {
-        let path = SearchPath::new(DatabaseId(0), vec!["first".into(), "second".into()]);
-        let t = (20_010, 20_002, "t");
-        let (found, basis) = CatalogReadSet::of(&catalog(1, &[t]), |catalog| catalog.resolve(&path, None, "t"));
-        assert!(found.is_some());
-        assert!(basis.is_valid_in(&catalog(2, &[t, (20_011, 20_001, "other")])));
-        assert!(!basis.is_valid_in(&catalog(3, &[t, (20_011, 20_001, "t")])), "hidden by a new table");
-        assert!(!basis.is_valid_in(&catalog(4, &[(20_012, 20_002, "t")])), "made anew");
-        let (_, listing) = CatalogReadSet::of(&catalog(1, &[t]), |catalog| catalog.tables().count());
-        assert!(!listing.is_valid_in(&catalog(2, &[t])));
-    }
-}

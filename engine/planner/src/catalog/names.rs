@@ -311,17 +311,3 @@ impl CatalogNames {
         Some(spelling)
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn qualified_names_are_cut_at_dots_outside_quotes() {
-        let parts = |text| parse_qualified(text).unwrap_or_default();
-        assert_eq!(parts("Public.\"A.b\""), ["public", "A.b"]);
-        assert_eq!(parts(" t "), ["t"]);
-        assert!(parse_qualified("a..b").is_none());
-        assert!(parse_qualified("\"open").is_none());
-    }
-}

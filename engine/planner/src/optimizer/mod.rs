@@ -239,6 +239,3 @@ impl Planner {
         self.query(query, None).map(|built| built.node)
     }
 }
-
-#[cfg(test)]
-mod tests;

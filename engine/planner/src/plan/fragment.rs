@@ -70,8 +70,10 @@ const PUSHDOWN_FUNCTIONS: [&str; 34] = [
 pub fn function_at(place: u16) -> Option<Function> {
     static RESOLVED_FUNCTIONS: LazyLock<[Option<Function>; PUSHDOWN_FUNCTIONS.len()]> = LazyLock::new(|| {
         PUSHDOWN_FUNCTIONS.map(|text| {
-            let named = signatures(text.split('(').next()?)?;
-            named.iter().find(|signature| signature.text.starts_with(text)).map(|signature| signature.function)
+            let named = text.split('(').next().and_then(signatures).unwrap_or_default();
+            let found = named.iter().find(|signature| signature.text.starts_with(text));
+            debug_assert!(found.is_some(), "there is no function {text}");
+            found.map(|signature| signature.function)
         })
     });
     *RESOLVED_FUNCTIONS.get(usize::from(place))?
@@ -481,17 +483,4 @@ fn arithmetic(op: Operator) -> Option<FragmentOp> {
         Operator::Rem => FragmentOp::Remainder,
         _ => return None,
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use quorate_function::Volatility;
-
-    #[test]
-    fn the_listed_functions_exist_and_are_immutable() {
-        for (place, text) in (0..).zip(PUSHDOWN_FUNCTIONS) {
-            assert_eq!(function_at(place).map(|function| function.volatility()), Some(Volatility::Immutable), "{text}");
-        }
-    }
 }

@@ -515,16 +515,3 @@ pub fn check_role_membership(view: &CatalogView, actor: &ActingRole, role: RoleI
     let name = view.role(role).map_or_else(|| role.to_string(), |role| role.name.clone());
     fail_permission_denied(format!("must be member of role \"{name}\""))
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn who_has_no_role_is_not_taken_for_one_that_was_allowed() {
-        let mut needs = RequiredPrivileges::default();
-        needs.add(RequiredPrivilege::CreateDatabases("permission denied to create database"));
-        let refused = needs.check(&CatalogView::default(), &ActingRole::public()).unwrap_err();
-        assert!(refused.is(SqlState::INSUFFICIENT_PRIVILEGE));
-    }
-}

@@ -117,24 +117,3 @@ fn value_as_f64(value: &Value) -> Option<f64> {
         other => other.as_f64(),
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn shares_add_common_values_to_the_histogram_and_its_extension() {
-        let column = ColumnStatistics {
-            nulls: 0.2,
-            distinct: 101.0,
-            common: vec![(Value::Int4(50), 0.4)],
-            bounds: [0, 100, 200, 300, 400].map(Value::Int4).to_vec(),
-            ..ColumnStatistics::empty(Type::Int4)
-        };
-        let percent = |share: f64| (share * 1_000.0).round() / 10.0;
-        let below = |value, inclusive| percent(column.less_than_selectivity(Some(&Value::Int8(value)), inclusive));
-        assert_eq!([below(-1, true), below(50, false), below(50, true), below(400, true)], [0.0, 5.0, 45.0, 80.0]);
-        assert_eq!([below(450, true), below(9_000, true)], [85.0, 90.0]);
-        assert_eq!([50, 51].map(|value| percent(column.equality_selectivity(Some(&Value::Int4(value))))), [40.0, 0.4]);
-    }
-}

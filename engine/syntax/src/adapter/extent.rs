@@ -66,21 +66,3 @@ fn strip_parens_and_collations<'t>(text: &'t str, tree: &Expr) -> Option<&'t str
         };
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn expressions_are_found_as_they_were_written() {
-        let sql = "SELECT 'é'; CREATE TABLE t (a text DEFAULT cast('x''''y' AS text) NOT NULL CHECK (NOT (a) /* c */ IS NULL),
-            b int[] DEFAULT ARRAY[]::int[])";
-        let texts = ExpressionTexts::of(sql, sql.find("CREATE").unwrap()..sql.len()).unwrap();
-        assert_eq!(Vec::from_iter(texts.placed.into_values()), ["cast('x''''y' AS text)", "NOT (a) /* c */ IS NULL"]);
-        assert_eq!(texts.others, ["ARRAY[]::int[]"]);
-        assert_eq!(
-            strip_parens_and_collations("((a || (b)) COLLATE \"C\")", &parse_expr("a || b").unwrap()),
-            Some("a || (b)")
-        );
-    }
-}

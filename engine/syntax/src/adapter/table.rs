@@ -191,38 +191,3 @@ fn add_placeholder_column_types(tokens: &[TokenWithSpan], words: &[usize]) -> Op
     insert_tokens(&mut typed, (open + 1..close).step_by(2).map(behind).collect());
     Some(typed)
 }
-
-#[cfg(test)]
-mod tests {
-    use crate::{StatementKind, parse};
-
-    #[test]
-    fn words_are_not_swallowed() {
-        for sql in [
-            "create table t (a int autoincrement)",
-            "create table t (a int identity, b int)",
-            "alter table t add a int auto_increment",
-        ] {
-            assert!(parse(sql).is_err(), "{sql}");
-        }
-        for sql in [
-            "create table t (a int generated always as identity, primary key (a desc))",
-            "alter table t alter a drop identity",
-            "alter table t drop identity, drop column srid",
-        ] {
-            parse(sql).unwrap();
-        }
-    }
-
-    #[test]
-    fn lists_of_columns_are_taken_out() {
-        let sql =
-            "create table t (a int, b int, foreign key (a, b) references s.p on delete set null (b) on update cascade)";
-        let statement = parse(sql).unwrap().remove(0);
-        assert!(matches!(statement.kind, StatementKind::Sql(_)));
-        assert_eq!(statement.delete_sets[0].columns[0].value, "b");
-        assert!(parse("alter table t add foreign key (a) references p on update set null (a)").is_err());
-        assert!(parse("create table t (a, \"B\") as select 1, 2").is_ok());
-        assert!(parse("create table t (a, b)").is_err());
-    }
-}

@@ -541,6 +541,3 @@ fn parse_split_at(cursor: &mut TokenCursor<'_>) -> Result<StatementKind> {
     }
     Ok(StatementKind::SplitAt { relation, is_index, rows, unpins })
 }
-
-#[cfg(test)]
-mod tests;

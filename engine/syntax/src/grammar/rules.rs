@@ -93,26 +93,3 @@ fn parse_rule_item(word: &'static str, words: &mut Peekable<impl Iterator<Item =
     }
     node
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use std::collections::BTreeSet;
-
-    fn add_named(node: &RuleNode, named: &mut BTreeSet<&'static str>) {
-        match node {
-            RuleNode::Rule(name) => drop(named.insert(name)),
-            RuleNode::Sequence(nodes) | RuleNode::Choice(nodes) => nodes.iter().for_each(|node| add_named(node, named)),
-            RuleNode::Repeated(node) | RuleNode::Noise(node) => add_named(node, named),
-            RuleNode::Keyword(_) | RuleNode::Symbol(_) | RuleNode::Class(_) | RuleNode::Added(_) => {}
-            RuleNode::Newer(key) => assert!(super::super::newer_pg_syntax_info(key).is_some(), "{key}"),
-        }
-    }
-
-    #[test]
-    fn the_rules_that_are_named_are_those_that_are_defined() {
-        let mut named = BTreeSet::from(["statement"]);
-        RULES.values().for_each(|node| add_named(node, &mut named));
-        assert_eq!(named, RULES.keys().copied().collect());
-    }
-}

@@ -195,29 +195,3 @@ fn is_operator(token: &Token) -> bool {
             | Token::EOF
     )
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::lex::tokens::tokenize;
-
-    #[track_caller]
-    fn check(sql: &str, nested: usize, linked: usize) {
-        let tokens = tokenize(sql).unwrap();
-        assert_eq!(NestingDepth::of(&tokens).unwrap(), NestingDepth { nested, linked }, "{sql}");
-    }
-
-    #[test]
-    fn what_stands_inside_counts_and_what_stands_beside_does_not() {
-        check("select f(g((a)))", 3, 1);
-        check("select a + b - c * d", 0, 4);
-        check("select a + 1, b + 1, (c), (d)", 1, 2);
-        check("select (a + b) + c", 1, 3);
-        check("select a + b = c and d = e or f", 0, 5);
-        check("select case when a then (b) when c then (d) end", 2, 1);
-        check("select 1 from a join b on (x = y) join c on (y = z), d", 1, 5);
-        check("select a is distinct from b is distinct from c", 0, 5);
-        check("select (select 1 as end) + (2)", 1, 3);
-        check("insert into t values (1, 2), (3, 4), (5, 6)", 1, 1);
-    }
-}

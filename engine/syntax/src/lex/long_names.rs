@@ -37,17 +37,3 @@ pub fn truncate_long_names(sql: &str, is_kept: impl Fn(&str) -> bool) -> (Cow<'_
     }
     (text, names)
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_names_are_cut_and_between_characters() {
-        let (long, wide) = ("a".repeat(64), "é".repeat(33));
-        let sql = format!("SELECT '{long}', {long}.\"{wide}\", b{long} -- {long}");
-        let (text, names) = truncate_long_names(&sql, |name| name.starts_with('b'));
-        assert_eq!(text, format!("SELECT '{long}', {} .\"{}\"    , b{long} -- {long}", &long[1..], &wide[4..]));
-        assert_eq!(names, [long, wide]);
-    }
-}

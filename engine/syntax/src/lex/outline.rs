@@ -163,18 +163,3 @@ impl<'t> TokenOutline<'t> {
         items
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn select_lists_are_cut_into_items() {
-        let text =
-            "SELECT DISTINCT ON (a, b) f(a, ','), /* , */ a IS DISTINCT FROM $x$,$x$ AS from, t.for -- '\nFROM t";
-        let outline = TokenOutline::of(text);
-        let items: Vec<&str> =
-            outline.select_item_ranges(0).into_iter().map(|item| &text[outline.bytes(item)]).collect();
-        assert_eq!(items, ["f(a, ',')", "a IS DISTINCT FROM $x$,$x$ AS from", "t.for"]);
-    }
-}

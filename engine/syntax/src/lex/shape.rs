@@ -49,23 +49,3 @@ pub fn statement_shape(sql: &str) -> String {
     }
     shape
 }
-
-#[cfg(test)]
-mod tests {
-    use super::statement_shape;
-
-    #[test]
-    fn values_become_parameters() {
-        for (sql, expected) in [
-            (
-                "SELECT a,\n 1.5 /* x */ FROM \"T\" WHERE b=$1 ORDER BY 1, 2 LIMIT 3",
-                "select a, $2 from \"T\" where b=$1 order by 1, 2 limit 3",
-            ),
-            ("ALTER ROLE ann PASSWORD E'se\\'cret'", "alter role ann password $1"),
-            ("DO $$ secret $$", "do $1"),
-            ("SELECT 'cut off", "select $1"),
-        ] {
-            assert_eq!(statement_shape(sql), expected);
-        }
-    }
-}

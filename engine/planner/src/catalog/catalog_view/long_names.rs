@@ -37,25 +37,3 @@ fn hash_of(name: &str) -> u64 {
     name.hash(&mut hasher);
     hasher.finish()
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::catalog::routine::{Language, Routine};
-    use crate::catalog::{Descriptor, SchemaId};
-
-    #[test]
-    fn a_routine_of_cluster_version_4_keeps_its_long_names() {
-        let body = format!("SELECT 1 AS {}", "a".repeat(MAX_NAME_BYTES + 1));
-        let mut stored =
-            Descriptor::Routine(Routine::new(SchemaId(2_200), "f".to_owned(), Language::Sql, body.clone()));
-        let is_cut = |stored: &Descriptor| {
-            let Descriptor::Routine(routine) = Descriptor::from_bytes(&stored.to_bytes().unwrap()).unwrap() else {
-                panic!()
-            };
-            CatalogView::default().text_with_truncated_names(&routine, &body) != body
-        };
-        assert!(is_cut(&stored));
-        assert!(stored.limit_to_version_4() && !is_cut(&stored));
-    }
-}

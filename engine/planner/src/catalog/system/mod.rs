@@ -141,6 +141,7 @@ static REGISTRY: LazyLock<SystemTableRegistry> = LazyLock::new(|| {
     ];
     let mut registry = SystemTableRegistry { by_name: BTreeMap::new(), by_oid: BTreeMap::new() };
     for (schema, lines) in lists {
+        debug_assert_eq!(lines.iter().find(|line| read(schema, line).is_none()), None, "a line is unreadable");
         for table in lines.iter().filter_map(|line| read(schema, line)).map(Arc::new) {
             registry.by_oid.insert(table.oid, table.clone());
             registry.by_name.insert((schema, table.name), table);
@@ -149,7 +150,7 @@ static REGISTRY: LazyLock<SystemTableRegistry> = LazyLock::new(|| {
     registry
 });
 
-/// Reads `name oid kind column:type ...`; a test proves that every line is read.
+/// Reads `name oid kind column:type ...`.
 fn read(schema: SchemaId, line: &'static str) -> Option<VirtualTable> {
     let mut words = line.split_ascii_whitespace();
     let name = words.next()?;
@@ -200,24 +201,4 @@ pub fn by_name(schema: SchemaId, name: &str) -> Option<Arc<VirtualTable>> {
 /// Names of the tables of a system schema.
 pub fn names_of(schema: SchemaId) -> impl Iterator<Item = &'static str> {
     REGISTRY.by_name.keys().filter(move |(id, _)| *id == schema).map(|(_, name)| *name)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_line_is_read() {
-        for (schema, lines) in [
-            (PG_CATALOG_ID, pg_catalog::TABLES),
-            (INFORMATION_SCHEMA_ID, information_schema::TABLES),
-            (QUORATE_SCHEMA_ID, cluster::TABLES),
-        ] {
-            for line in lines {
-                assert!(read(schema, line).is_some(), "{line}");
-            }
-        }
-        let class = by_name(PG_CATALOG_ID, "pg_class").unwrap();
-        assert_eq!((class.oid, class.columns[1].clone()), (1259, ("relname", Type::Name)));
-    }
 }

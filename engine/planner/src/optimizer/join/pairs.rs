@@ -57,22 +57,3 @@ fn visit_connected_supersets(
     }
     Some(())
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn count(leaves: usize, is_edge: impl Fn(usize, usize) -> bool) -> Option<usize> {
-        let near = |one| (0..leaves).filter(|other| is_edge(one, *other)).fold(0, |set, other| set | (1 << other));
-        connected_pairs(&(0..leaves).map(near).collect::<Vec<LeafSet>>()).map(|pairs| pairs.len())
-    }
-
-    #[test]
-    fn the_numbers_of_pairs_are_those_of_the_paper() {
-        assert_eq!(count(10, |one, other| one.abs_diff(other) == 1), Some(165));
-        assert_eq!(count(10, |one, other| matches!(one.abs_diff(other), 1 | 9)), Some(405));
-        assert_eq!(count(10, |one, other| (one == 3) != (other == 3)), Some(2_304));
-        assert_eq!(count(5, |one, other| one != other), Some(90));
-        assert_eq!(count(64, |one, other| one != other), None);
-    }
-}

@@ -129,33 +129,3 @@ impl Query {
         copy
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::plan::logical::{Col, Query, Rel, SubqueryKind};
-
-    fn number(text: &str) -> Expr {
-        let ty = Type::Numeric(None);
-        Expr::literal(Value::parse(text, &ty, &TypeContext::default()).unwrap(), ty)
-    }
-
-    /// `(VALUES (outside))`, whose column has the id `own`.
-    fn subquery(own: ColId, outside: ColId) -> Expr {
-        let columns = vec![Col { id: own, ty: Type::Int4 }];
-        let rel = Rel::Values { rows: vec![vec![Expr::column(outside, Type::Int4)]], columns: columns.clone() };
-        Expr::Subquery(Box::new(Subquery { kind: SubqueryKind::Scalar, query: Query { rel, columns }, ty: Type::Int4 }))
-    }
-
-    #[test]
-    fn equal_numbers_of_different_scales_are_different_constants() {
-        assert_eq!(number("1.0"), number("1.0"));
-        assert_ne!(number("1.0"), number("1.00"));
-    }
-
-    #[test]
-    fn subqueries_differ_by_the_columns_outside_and_not_by_their_own() {
-        assert_eq!(subquery(5, 1), subquery(9, 1));
-        assert_ne!(subquery(5, 1), subquery(9, 2));
-    }
-}

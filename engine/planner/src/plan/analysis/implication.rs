@@ -184,25 +184,3 @@ impl<'e> ConstantComparison<'e> {
         }
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use CompareOp::{Eq, Ge, Gt, Le, Lt, Ne};
-
-    #[test]
-    fn comparisons_imply_each_other_exactly_where_their_values_do() {
-        let test =
-            |op, value| Expr::compare(op, Expr::column(0, Type::Int8), Expr::literal(Value::Int8(value), Type::Int8));
-        // Even bounds leave a value between any two of them.
-        let cases: Vec<(CompareOp, i64)> =
-            [Eq, Ne, Lt, Le, Gt, Ge].into_iter().flat_map(|op| [0, 2, 4].map(|bound| (op, bound))).collect();
-        for (own, bound) in &cases {
-            for (other, limit) in &cases {
-                let follows = (-1..6).all(|value: i64| !own.holds(value.cmp(bound)) || other.holds(value.cmp(limit)));
-                let proven = implies(&test(*own, *bound), &test(*other, *limit));
-                assert_eq!(proven, follows, "{own:?} {bound} => {other:?} {limit}");
-            }
-        }
-    }
-}

@@ -325,19 +325,3 @@ fn object_name(first: &str, second: Option<&str>, label: &str) -> String {
         None => format!("{}_{label}", cut(first, a)),
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn long_names_are_cut_as_postgresql_cuts_them() {
-        let table = "a_very_long_table_name_that_goes_on_and_on_for_ever";
-        let column = "another_long_column_name_that_is_long";
-        let name = |label| object_name(table, Some(column), label);
-        assert_eq!(name("check"), "a_very_long_table_name_that__another_long_column_name_tha_check");
-        assert_eq!(name("key"), "a_very_long_table_name_that_g_another_long_column_name_that_key");
-        assert_eq!(object_name("t", None, "pkey"), "t_pkey");
-        assert_eq!(object_name(&"é".repeat(40), None, "pkey").len(), 63);
-    }
-}

@@ -183,6 +183,3 @@ fn cast_cost(from: &Type, to: &Type) -> Option<u32> {
     }
     Some(10 + u32::from(!to.is_preferred()))
 }
-
-#[cfg(test)]
-mod tests;

@@ -8,15 +8,13 @@
 //!   oid  castsource  casttarget  castfunc=0  castcontext=i  castmethod=f        (columns are separated by tabs)
 //!   10000  20  21  3=714  4=a
 //! ```
-//! Values have the text form of COPY. `UPDATE_FACTS='host=... port=...' cargo test --workspace --lib facts` asks a
-//! PostgreSQL 15 server for them and rewrites the files (see `tests`): do that when a type, function, operator or cast
-//! is added. No line is written by hand.
+//! Values have the text form of COPY. `UPDATE_FACTS='host=... port=...' cargo test --workspace --test engine planner::facts`
+//! asks a PostgreSQL 15 server for them and rewrites the files: do that when a type, function, operator or cast is
+//! added. No line is written by hand.
 //!
 //! Invariant: everything in the files can be used in SQL here, or serves something that can.
 
 mod members;
-#[cfg(test)]
-mod tests;
 
 pub use members::{extension_of_member, io_function, member_rows, members_named};
 
@@ -50,14 +48,16 @@ pub fn fixed_rows(table: &str) -> &'static [Vec<Value>] {
     facts.map_or(&[], |facts| facts.rows.get_or_init(|| read(facts)))
 }
 
-/// Reads a file; a test proves that every value is read.
 fn read(facts: &FixedCatalog) -> Vec<Vec<Value>> {
     let Some(table) = by_name(PG_CATALOG_ID, facts.table) else { return Vec::new() };
     let types: Vec<&Type> = table.columns.iter().map(|(_, ty)| ty).collect();
     let context = TypeContext::default();
-    split_row_texts(facts.text)
-        .map(|row| row.iter().zip(&types).map(|(text, ty)| value(text, ty, &context).unwrap_or_default()).collect())
-        .collect()
+    let cell = |(text, ty): (&&str, &&Type)| {
+        let value = value(text, ty, &context);
+        debug_assert!(value.is_some(), "{}: {text} is no {ty}", facts.table);
+        value.unwrap_or_default()
+    };
+    split_row_texts(facts.text).map(|row| row.iter().zip(&types).map(cell).collect()).collect()
 }
 
 /// The values of each row as they are written.

@@ -1,12 +1,12 @@
 //! A catalog for tests: DDL applied to descriptors, without storage.
 
-use crate::binder::BindContext;
-use crate::catalog::*;
-use crate::compile::plan;
-use crate::optimizer::OptimizerOptions;
-use crate::parser::parse;
-use crate::plan::changes::ddl::{AlterAction, CreateTable, NewIndex};
-use crate::plan::{Ddl, Plan, PlanBody};
+use quorate_planner::binder::BindContext;
+use quorate_planner::catalog::*;
+use quorate_planner::compile::plan;
+use quorate_planner::optimizer::OptimizerOptions;
+use quorate_planner::parser::parse;
+use quorate_planner::plan::changes::ddl::{AlterAction, CreateTable, NewIndex};
+use quorate_planner::plan::{Ddl, Plan, PlanBody};
 use quorate_types::Type;
 
 pub(super) struct World {
@@ -32,7 +32,7 @@ impl World {
         world
     }
 
-    fn context<'a>(&'a self, sql: &'a str, parameters: &'a [Option<Type>]) -> BindContext<'a> {
+    pub(super) fn context<'a>(&'a self, sql: &'a str, parameters: &'a [Option<Type>]) -> BindContext<'a> {
         BindContext { catalog: &self.view, path: &self.path, sql, parameters, literals: false, actor: None }
     }
 
@@ -52,11 +52,16 @@ impl World {
 
     /// Plans the fingerprint of a text, as the plan cache does.
     pub(super) fn plan_fingerprint(&self, sql: &str) -> quorate_types::error::Result<Plan> {
-        let found = crate::parser::fingerprint(sql).expect("has a fingerprint");
+        let found = quorate_planner::parser::fingerprint(sql).expect("has a fingerprint");
         let statements = parse(found.sql())?;
         let parameters = found.parameter_types();
         let context = BindContext { literals: true, ..self.context(found.sql(), &parameters) };
         plan(&statements[0], context, OptimizerOptions::default())
+    }
+
+    /// The table that was made first.
+    pub(super) fn first_table(&self) -> &Table {
+        self.view.tables_of(DatabaseId(5)).min_by_key(|table| table.id).unwrap()
     }
 
     pub(super) fn change_tables(&mut self, change: fn(&mut Table)) {
@@ -97,7 +102,7 @@ impl World {
         let id = TableId(self.id());
         let mut columns = create.columns;
         for (place, name, _) in &create.serials {
-            columns[*place].default = Some(crate::plan::changes::ddl::sequence_default(name));
+            columns[*place].default = Some(quorate_planner::plan::changes::ddl::sequence_default(name));
         }
         let primary = match create.primary_key {
             Some(key) => self.index(key),
@@ -137,7 +142,7 @@ impl World {
         }
     }
 
-    fn add_foreign_key(&mut self, child: TableId, key: crate::plan::changes::ddl::NewForeignKey) {
+    fn add_foreign_key(&mut self, child: TableId, key: quorate_planner::plan::changes::ddl::NewForeignKey) {
         let id = self.id();
         let mut table = Table::clone(self.view.table(child).unwrap());
         let key = ForeignKey { id, ..key.descriptor(child, true) };

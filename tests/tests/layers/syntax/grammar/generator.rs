@@ -88,8 +88,6 @@ fn prune_alternatives(node: &RuleNode, is_left_out: &mut dyn FnMut(&'static str)
             prune_alternatives(item, is_left_out)
                 .map_or(RuleNode::Sequence(Vec::new()), |it| RuleNode::Repeated(Box::new(it))),
         ),
-        RuleNode::Noise(item) => prune_alternatives(item, is_left_out),
-        RuleNode::Added(_) => Some(RuleNode::Sequence(Vec::new())),
         RuleNode::Newer(_) => None,
     }
 }
@@ -171,7 +169,7 @@ impl<'g> StatementGenerator<'g> {
                     self.derive(item, &[]);
                 }
             }
-            RuleNode::Noise(_) | RuleNode::Added(_) | RuleNode::Newer(_) => {}
+            RuleNode::Newer(_) => {}
         }
     }
 

@@ -1,9 +1,10 @@
 //! Plans of the statements that benchmark drivers send, as golden texts.
 
-use super::catalog::World;
-use crate::optimizer::OptimizerOptions;
-use crate::parser::ExplainOptions;
-use crate::plan::explain::explain;
+use super::world::World;
+use quorate_planner::optimizer::OptimizerOptions;
+use quorate_planner::parser::ExplainOptions;
+use quorate_planner::plan::explain::explain;
+use std::path::Path;
 
 const TPCC: &str = "
 create table if not exists warehouse (w_id smallint not null, w_name varchar(10), w_tax decimal(4,2), w_ytd decimal(12,2), primary key (w_id));
@@ -39,7 +40,7 @@ fn plans_are_as_written() {
         assert!(is_updated || shown == expected, "\n{sql};\n{shown}\n\ninstead of\n\n{expected}");
     }
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/src/optimizer/tests/plans.txt");
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name(file!()).with_extension("txt");
         std::fs::write(path, written + "\n").unwrap();
     }
 }

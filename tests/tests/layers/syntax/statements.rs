@@ -1,8 +1,9 @@
-//! Tests of the statements that our own parsers read, and of arbitrary input.
+//! The statements that our own parsers read, syntax errors, and arbitrary input.
 
-use super::*;
-use crate::{CopyFormat, IsolationLevel, TransactionModes};
 use proptest::prelude::*;
+use proptest::test_runner::FileFailurePersistence;
+use quorate_syntax::{CopyFormat, IsolationLevel, StatementKind, TransactionModes, parse};
+use quorate_types::error::SqlState;
 
 #[track_caller]
 fn one(sql: &str) -> StatementKind {
@@ -34,6 +35,21 @@ fn syntax_errors_name_the_word_and_its_place() {
     check_error("select 1 +", "syntax error at end of input", Some((10, 10)), None);
     check_error("select ), 2", "syntax error at or near \")\"", Some((7, 8)), None);
     check_error("select 'abc", "unterminated quoted string at or near \"'abc\"", Some((7, 11)), None);
+}
+
+#[test]
+fn slips_are_found() {
+    check_error("selct", "syntax error at or near \"selct\"", Some((0, 5)), Some("Did you mean \"SELECT\"?"));
+    check_error(
+        "select 1 a FORM t",
+        "syntax error at or near \"FORM\"",
+        Some((11, 15)),
+        Some("Did you mean \"FROM\"?"),
+    );
+    // A keyword is no slip, however near it is to another.
+    check_error("select 1 a select", "syntax error at or near \"select\"", Some((11, 17)), None);
+    check_error("select 1 a insert", "syntax error at or near \"insert\"", Some((11, 17)), None);
+    check_error("select 1 from t a inner index", "syntax error at or near \"index\"", Some((24, 29)), None);
 }
 
 #[test]
@@ -187,7 +203,10 @@ fn nearly_sql() -> impl Strategy<Value = String> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(4000))]
+    #![proptest_config(ProptestConfig {
+        cases: 4000,
+        ..ProptestConfig::with_failure_persistence(FileFailurePersistence::WithSource("regressions"))
+    })]
 
     #[test]
     fn any_text_is_parsed_or_refused(text in prop_oneof![nearly_sql(), any::<String>()]) {

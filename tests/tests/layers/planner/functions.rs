@@ -1,10 +1,12 @@
 //! Checks the declarations of functions against PostgreSQL's `pg_proc` and against the list in `docs/functions.md`,
 //! which `UPDATE_GOLDEN=1` rewrites.
 
-use super::{choose, scalar_signatures};
-use crate::catalog::system::{fixed_value, functions_named};
-use crate::plan::AggregateFunction;
+use super::world::World;
 use quorate_function::{Builtin, FUNCTION_FAMILIES, Param, Signature, Volatility};
+use quorate_planner::catalog::system::{fixed_value, functions_named};
+use quorate_planner::plan::AggregateFunction;
+use quorate_planner::plan::fragment::function_at;
+use quorate_types::error::SqlState;
 use quorate_types::{Type, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -36,7 +38,7 @@ fn list() -> String {
 
 #[test]
 fn the_manual_lists_every_function() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/functions.md");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/functions.md");
     let page = std::fs::read_to_string(&path).unwrap();
     let (introduction, listed) = page.split_once(MARK).unwrap();
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
@@ -115,19 +117,28 @@ fn waits(function: quorate_function::Function) -> bool {
     )
 }
 
-fn chosen(name: &str, args: &[Type]) -> Option<(Vec<Option<Type>>, Type)> {
-    choose(scalar_signatures(name)?, args).map(|choice| (choice.args, choice.result))
-}
-
 #[test]
 fn the_nearest_signature_wins() {
-    assert_eq!(chosen("abs", &[Type::Int2]), Some((vec![Some(Type::Int2)], Type::Int2)));
-    assert_eq!(chosen("sqrt", &[Type::Int4]), Some((vec![Some(Type::Float8)], Type::Float8)));
-    assert_eq!(chosen("length", &[Type::Unknown]), Some((vec![Some(Type::Text)], Type::Int4)));
-    assert_eq!(chosen("lower", &[Type::Int4]), None);
-    let name_array = Type::array_of(Type::Name);
-    assert_eq!(
-        chosen("array_position", &[name_array.clone(), Type::Name]),
-        Some((vec![Some(name_array), Some(Type::Name)], Type::Int4))
-    );
+    let world = World::new("");
+    let chosen = |call: &str| {
+        let plan = world.plan(&format!("select {call}"), &[]).unwrap();
+        (plan.parameters.clone(), plan.columns.as_ref().unwrap()[0].ty.clone())
+    };
+    assert_eq!(chosen("abs(1::int2)"), (vec![], Type::Int2));
+    assert_eq!(chosen("sqrt(1::int4)"), (vec![], Type::Float8));
+    assert_eq!(chosen("length($1)"), (vec![Type::Text], Type::Int4));
+    assert!(world.plan("select lower(1::int4)", &[]).unwrap_err().is(SqlState::UNDEFINED_FUNCTION));
+    assert_eq!(chosen("array_position('{a}'::name[], 'a'::name)"), (vec![], Type::Int4));
+    assert_eq!(chosen("array_position('{a}'::name[], $1)"), (vec![Type::Name], Type::Int4));
+    assert_eq!(chosen("array_remove('{a}'::name[], 'a'::name)"), (vec![], Type::array_of(Type::Name)));
+}
+
+/// The functions that a leaseholder may call. The planner asserts that each one exists when it reads their list.
+#[test]
+fn the_listed_functions_exist_and_are_immutable() {
+    let listed = Vec::from_iter((0..).map_while(function_at));
+    assert!(listed.len() >= 34, "the list is only appended to");
+    for function in listed {
+        assert_eq!(function.volatility(), Volatility::Immutable, "{function:?}");
+    }
 }

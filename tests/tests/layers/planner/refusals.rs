@@ -1,6 +1,6 @@
 //! Refused statements and their error messages.
 
-use super::catalog::World;
+use super::world::World;
 use quorate_types::Type;
 
 const SCHEMA: &str = "
@@ -163,7 +163,7 @@ fn an_index_with_keys_of_another_version_is_neither_read_nor_written() {
         World::new("create table n (id int primary key, tags int[]); create index by_tag on n using gin (tags)");
     let uses_index = |world: &World| {
         let plan = world.plan("select id from n where tags @> '{1}'", &[]).unwrap();
-        crate::plan::explain::explain(&plan, Default::default()).concat().contains("by_tag")
+        quorate_planner::plan::explain::explain(&plan, Default::default()).concat().contains("by_tag")
     };
     assert!(uses_index(&world));
     world.change_tables(|table| table.indexes[0].key_version += 1);

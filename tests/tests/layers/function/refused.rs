@@ -5,7 +5,9 @@ use quorate_types::Type;
 
 #[test]
 fn every_type_is_known() {
-    let names = include_str!("../src/postgres/signatures.txt").lines().filter_map(|line| Some(line.split_once('(')?.0));
+    let names = include_str!("../../../../engine/function/src/postgres/signatures.txt")
+        .lines()
+        .filter_map(|line| Some(line.split_once('(')?.0));
     let signatures = Vec::from_iter(names.flat_map(unsupported_signatures));
     assert!(signatures.iter().any(|signature| signature.name == "pg_read_file"));
     for signature in signatures {

@@ -1,14 +1,21 @@
-//! Checks that the facts parse and are true, and regenerates them from a PostgreSQL server.
+//! The system tables, and the facts in them: checks that these parse and are true, and writes them anew from a PostgreSQL server.
 
-use super::*;
-use crate::binder::{BindContext, bind};
-use crate::catalog::system::INFORMATION_SCHEMA_ID;
-use crate::catalog::{CatalogView, DatabaseId, SearchPath};
-use crate::parser::parse;
-use quorate_types::{CastKind, can_cast};
+use quorate_planner::binder::{BindContext, bind};
+use quorate_planner::catalog::system::{
+    INFORMATION_SCHEMA_ID, PG_CATALOG_ID, btree_class, by_name, fixed_rows, fixed_value, function_name,
+    functions_named, has_operator,
+};
+use quorate_planner::catalog::{CatalogView, DatabaseId, SearchPath};
+use quorate_planner::parser::parse;
+use quorate_types::{CastKind, Type, TypeContext, Value, can_cast};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::process::Command;
+
+const ANY_ARRAY_OID: u32 = 2_277;
+const ANY_ENUM_OID: u32 = 3_500;
+const ANY_RANGE_OID: u32 = 3_831;
+const ANY_MULTIRANGE_OID: u32 = 4_537;
 
 /// The rows of a catalog as COPY writes them.
 struct Source {
@@ -19,9 +26,9 @@ struct Source {
 }
 
 impl Source {
-    fn of(facts: &FixedCatalog, rows: impl Iterator<Item = Vec<String>>) -> Source {
-        let table = by_name(PG_CATALOG_ID, facts.table).unwrap();
-        Source { table: facts.table, columns: table.columns.clone(), rows: rows.collect(), kept: BTreeSet::new() }
+    fn of(name: &str, rows: impl Iterator<Item = Vec<String>>) -> Source {
+        let table = by_name(PG_CATALOG_ID, name).unwrap();
+        Source { table: table.name, columns: table.columns.clone(), rows: rows.collect(), kept: BTreeSet::new() }
     }
 
     fn get(&self, row: usize, name: &str) -> &str {
@@ -212,8 +219,8 @@ fn written(source: &Source) -> String {
 }
 
 /// Asks a server for a catalog.
-fn ask(server: &str, facts: &FixedCatalog) -> Source {
-    let table = by_name(PG_CATALOG_ID, facts.table).unwrap();
+fn ask(server: &str, name: &str) -> Source {
+    let table = by_name(PG_CATALOG_ID, name).unwrap();
     let column = |(name, ty): &(&str, Type)| match (*name, ty) {
         ("prosqlbody" | "proacl" | "typacl" | "lanacl" | "typdefaultbin" | "collversion", _) => "NULL".to_owned(),
         ("proargdefaults", _) => "pg_get_expr(proargdefaults, 0)".to_owned(),
@@ -226,39 +233,51 @@ fn ask(server: &str, facts: &FixedCatalog) -> Source {
         _ => (*name).to_owned(),
     };
     let columns: Vec<String> = table.columns.iter().map(column).collect();
-    let sql = format!("COPY (SELECT {} FROM {} ORDER BY 1, 2, 3) TO STDOUT", columns.join(", "), facts.table);
+    let sql = format!("COPY (SELECT {} FROM {name} ORDER BY 1, 2, 3) TO STDOUT", columns.join(", "));
     let answer = Command::new("psql").args(["-X", "-q", "-At", server, "-c", &sql]).output().unwrap();
     assert!(answer.status.success(), "{}", String::from_utf8_lossy(&answer.stderr));
     let text = String::from_utf8(answer.stdout).unwrap();
-    Source::of(facts, text.lines().map(|line| line.split('\t').map(str::to_owned).collect()))
+    Source::of(name, text.lines().map(|line| line.split('\t').map(str::to_owned).collect()))
+}
+
+/// A catalog as the planner has it. The planner asserts that it can read each value.
+fn built_in(name: &str) -> Source {
+    let table = by_name(PG_CATALOG_ID, name).unwrap();
+    let text = |(value, (_, ty)): (&Value, &(&str, Type))| {
+        let mut text = String::new();
+        match value {
+            Value::Null => text.push_str("\\N"),
+            _ => {
+                value.write_text(if *ty == Type::Regproc { &Type::Oid } else { ty }, &TypeContext::default(), &mut text)
+            }
+        }
+        text
+    };
+    assert!(!fixed_rows(name).is_empty(), "{name} is not read");
+    Source::of(name, fixed_rows(name).iter().map(|row| row.iter().zip(&table.columns).map(text).collect()))
 }
 
 #[test]
 fn the_facts_are_what_there_is() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/catalog/system/facts");
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../engine/planner/src/catalog/system/facts");
+    let files = std::fs::read_dir(&folder).unwrap().map(|file| file.unwrap().file_name().into_string().unwrap());
+    let names = Vec::from_iter(files.filter_map(|file| file.strip_suffix(".txt").map(str::to_owned)));
     if let Ok(server) = std::env::var("UPDATE_FACTS") {
-        let mut all = FIXED_CATALOGS.iter().map(|facts| (facts.table, ask(&server, facts))).collect();
+        let mut all = names.iter().map(|name| (name.as_str(), ask(&server, name))).collect();
         choose(&mut all);
         all.values().for_each(|it| std::fs::write(folder.join(format!("{}.txt", it.table)), written(it)).unwrap());
         return;
     }
-    let sources = FIXED_CATALOGS.iter().map(|facts| {
-        let rows = split_row_texts(facts.text).map(|row| row.into_iter().map(str::to_owned).collect());
-        (facts.table, Source::of(facts, rows))
-    });
-    let mut all: BTreeMap<&str, Source> = sources.collect();
+    let mut all = names.iter().map(|name| (name.as_str(), built_in(name))).collect();
     choose(&mut all);
     for source in all.values() {
         let unknown = (0..source.rows.len()).find(|row| !source.kept.contains(row)).map(|row| &source.rows[row]);
         assert_eq!(unknown, None, "{}: Quorate has no such thing; write the facts anew", source.table);
-        for (text, (name, ty)) in source.rows.iter().flat_map(|row| row.iter().zip(&source.columns)) {
-            assert!(value(text, ty, &TypeContext::default()).is_some(), "{}.{name}: {text}", source.table);
-        }
     }
     for ty in
         Type::SCALARS.into_iter().chain(quorate_types::named::base::BUILTIN_BASE_TYPES.iter().map(|base| base.ty()))
     {
-        assert!(fixed_row("pg_type", ty.oid()).is_some(), "{ty} has no facts; write them anew");
+        assert!(fixed_value("pg_type", ty.oid(), "oid").is_some(), "{ty} has no facts; write them anew");
     }
 }
 
@@ -269,4 +288,11 @@ fn functions_operators_and_classes_are_found() {
     assert!(has_operator("=", &Type::Int2, &Type::Int4) && !has_operator("=", &Type::NUMERIC, &Type::Int4));
     assert_eq!(btree_class(&Type::VARCHAR), btree_class(&Type::Text));
     assert_ne!(btree_class(&Type::array_of(Type::Int4)), 0);
+}
+
+/// The planner asserts that it can read the line of each system table when the first one is looked up.
+#[test]
+fn every_line_is_read() {
+    let class = by_name(PG_CATALOG_ID, "pg_class").unwrap();
+    assert_eq!((class.oid, class.columns[1].clone()), (1259, ("relname", Type::Name)));
 }

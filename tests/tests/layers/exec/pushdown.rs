@@ -1,7 +1,6 @@
-//! Programs as bytes: their layout is fixed, and damaged ones are declined. Results are tested in `session/tests/pushdown.rs`.
+//! Programs as bytes: their layout is fixed, and damaged ones are declined. Results are tested in `session/pushdown.rs`.
 
-use super::SqlPushdownEvaluator;
-use super::wire::{PushdownProgram, SlotSource, encode_values};
+use quorate_exec::SqlPushdownEvaluator;
 use quorate_net::codec;
 use quorate_planner::plan::fragment::{
     FragmentOp, MAX_EXPR_DEPTH, PartialAggregateCall, PartialAggregateKind, PushdownFragment, type_code,
@@ -19,11 +18,12 @@ fn sums_by(key: &[FragmentOp]) -> Vec<u8> {
         argument: Some(vec![FragmentOp::Column(0)]),
         filter: None,
     };
-    codec::encode(&PushdownProgram {
-        source: SlotSource::Row(vec![(1, 0, type_code(&Type::Int4))]),
-        constants: encode_values(vec![Value::Int4(2)]),
-        fragment: PushdownFragment { filter: None, grouping: Some((vec![key.to_vec()], vec![sum])) },
-    })
+    // The variant for the value of a row, with the id, slot and type of its one column.
+    let source = (0_u32, vec![(1_u32, 0_usize, type_code(&Type::Int4))]);
+    let mut constants = Vec::new();
+    encode_row([(0, &Value::Record([Value::Int4(2)].into()))], &mut constants);
+    let fragment = PushdownFragment { filter: None, grouping: Some((vec![key.to_vec()], vec![sum])) };
+    codec::encode(&(source, constants, fragment))
 }
 
 /// The output for the rows `1..=rows`.
