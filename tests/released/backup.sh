@@ -8,7 +8,7 @@ dir=$(mktemp -d /var/tmp/released.XXXXXX)
 trap 'rm -rf "$dir"' EXIT
 
 echo released >"$dir/key"
-"$quorate" sql -q "$dir/db" <"$(dirname "$0")/../../engine/src/session/tests/backup/objects.sql"
+"$quorate" sql -q "$dir/db" <"$(dirname "$0")/../tests/engine/backup/objects.sql"
 "$quorate" sql -q "$dir/db" -e "INSERT INTO shop.log VALUES ('2024-02-02', 'deleted'); COMMENT ON TABLE shop.orders IS NULL"
 "$quorate" backup "$dir/db" "$store" --key-file "$dir/key"
 "$quorate" sql -q "$dir/db" -e "DELETE FROM shop.log WHERE line = 'deleted'; COMMENT ON TABLE shop.orders IS 'All orders'"

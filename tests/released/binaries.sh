@@ -6,7 +6,7 @@ set -euo pipefail
 mkdir -p "${1:?name a folder}"
 folder=$(realpath "$1")
 cd "$(dirname "$0")/../.."
-for commit in 1aeb4bc3 bb6cd4dd a69c219; do
+for commit in 3d2776f9 1aeb4bc3 bb6cd4dd a69c219; do
   program=$folder/quorate-$commit
   archive=../shared/released/$commit/quorate-$commit.xz
   if [ -x "$program" ]; then continue; fi

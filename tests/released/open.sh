@@ -38,9 +38,11 @@ one_node a69c219/format2-one-node.tar.xz
 cluster a69c219/format2-three-nodes.tar.xz 7050
 one_node bb6cd4dd/format2-one-node.tar.xz
 one_node 1aeb4bc3/format2-one-node.tar.xz
+one_node 3d2776f9/format2-one-node.tar.xz
 backup bb6cd4dd/backup-store.tar.xz store
 backup 1aeb4bc3/backup-store.tar.xz backup-store
+backup 3d2776f9/backup-store.tar.xz backup-store
 
 tests/released/flags.sh "$quorate" >"$dir/flags"
 if grep -vxFf "$dir/flags" tests/released/flags.txt tests/released/*/flags.txt; then fail 'these flags are gone'; fi
-step 'six directories and two backups give their answers, and no flag is gone'
+step 'seven directories and three backups give their answers, and no flag is gone'

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Three nodes of 0.2.0 are upgraded to 0.3.0, 0.4.0 and this release, node by node, under TPC-C. Passes if orders are entered in each mix
-# of releases, the cluster version rises after each round, and the twelve conditions hold, also in backups of 0.3.0 and 0.4.0.
+# Three nodes of 0.2.0 are upgraded to each later release and to this one, node by node, under TPC-C. Passes if orders are entered in each
+# mix of releases, each round ends at its release's cluster version, and the twelve conditions hold, also in the releases' backups.
 #
 #   QUORATE_RELEASES=FOLDER [QUORATE=PATH] [CLIENTS=3] tests/released/upgrade.sh         binaries.sh fills that folder
 set -euo pipefail
@@ -15,8 +15,10 @@ check() {
   "$quorate" check "$dir/n1" >"$dir/findings" || fail "$(cat "$dir/findings")"
 }
 upgrade() { # PROGRAM
-  local before n writers
+  local before after n writers
   before=$(version 1)
+  # A new database has the newest version of its program.
+  after=$(env -u QUORATE_URL "$1" sql -q --format csv -e 'SHOW cluster_version' | tail -n 1)
   quorate=$newest begin_tpcc run 1 2 3
   writers=$! quorate=$1
   await holds 1 "SELECT count(*) > $(orders 1) + 20 FROM orders"
@@ -28,7 +30,7 @@ upgrade() { # PROGRAM
     await holds "$n" "SELECT count(*) > $(orders "$n") + 200 FROM orders"
     step "node $n runs $("$quorate" --version); $(orders "$n") orders"
   done
-  for n in 1 2 3; do await holds "$n" "SELECT current_setting('cluster_version')::int > $before"; done
+  for n in 1 2 3; do await holds "$n" "SELECT current_setting('cluster_version')::int = $after"; done
   end_tpcc "$writers"
   judge_tpcc run 0
   check
@@ -38,7 +40,7 @@ quorate=${QUORATE_RELEASES:?}/quorate-a69c219
 three_nodes
 "$quorate" bench tpcc init --url "$(url 1)" -w "$warehouses" >/dev/null
 declare -A saved
-for commit in bb6cd4dd 1aeb4bc3; do
+for commit in bb6cd4dd 1aeb4bc3 3d2776f9; do
   upgrade "$QUORATE_RELEASES/quorate-$commit"
   "$quorate" backup "$dir/n1" "$dir/store-$commit" --shared
   saved[$commit]=$(orders 1)
@@ -53,4 +55,4 @@ for commit in "${!saved[@]}"; do
   [ "$(orders 1)" = "${saved[$commit]}" ] || fail "the backup of $commit has $(orders 1) of ${saved[$commit]} orders"
   check
 done
-step 'the twelve conditions hold after each upgrade, and in the backups of 0.3.0 and 0.4.0'
+step 'the twelve conditions hold after each upgrade, and in the backups of 0.3.0 to 0.5.0'

@@ -31,6 +31,7 @@ pub fn ask(server: &Server, data: &Path) -> [String; 2] {
 }
 
 #[tokio::test]
+#[ignore = "needs psql and xz: .ci/run runs it"]
 async fn directories_of_format_1_give_the_answers_of_their_release() {
     if !runs("psql", &["--version"]) || !runs("xz", &["--version"]) {
         return;
@@ -46,6 +47,7 @@ async fn directories_of_format_1_give_the_answers_of_their_release() {
 }
 
 #[tokio::test]
+#[ignore = "needs psql and xz: .ci/run runs it"]
 async fn directories_of_format_2_give_the_answers_of_their_release() {
     if !runs("psql", &["--version"]) || !runs("xz", &["--version"]) {
         return;
@@ -84,20 +86,28 @@ pub fn assert_restored([found, expected]: [String; 2]) {
 }
 
 #[tokio::test]
+#[ignore = "needs psql and xz: .ci/run runs it"]
 async fn a_directory_and_a_backup_of_cluster_version_4_give_the_answers_of_their_release() {
     directory_and_backup("bb6cd4dd", "store").await;
 }
 
 #[tokio::test]
+#[ignore = "needs psql and xz: .ci/run runs it"]
 async fn a_directory_and_a_backup_of_cluster_version_5_give_the_answers_of_their_release() {
     directory_and_backup("1aeb4bc3", "backup-store").await;
+}
+
+#[tokio::test]
+#[ignore = "needs psql and xz: .ci/run runs it"]
+async fn a_directory_and_a_backup_of_cluster_version_6_give_the_answers_of_their_release() {
+    directory_and_backup("3d2776f9", "backup-store").await;
 }
 
 #[test]
 fn the_flags_of_all_releases_are_still_there() {
     let listed = Command::new(released("flags.sh")).arg(env!("CARGO_BIN_EXE_quorate")).output().unwrap();
     let listed = String::from_utf8(listed.stdout).unwrap();
-    for file in ["flags.txt", "a69c219/flags.txt", "bb6cd4dd/flags.txt", "1aeb4bc3/flags.txt"] {
+    for file in ["flags.txt", "a69c219/flags.txt", "bb6cd4dd/flags.txt", "1aeb4bc3/flags.txt", "3d2776f9/flags.txt"] {
         for flag in std::fs::read_to_string(released(file)).unwrap().lines() {
             assert!(listed.lines().any(|line| line == flag), "{flag}");
         }
