@@ -62,6 +62,3 @@ pub use quorate_types::error;
 pub use sql::types::Value;
 #[doc(hidden)]
 pub use subscription::Rehearsal;
-
-// The derive macro names this crate from outside, and the crate's own tests use it too.
-extern crate self as quorate;

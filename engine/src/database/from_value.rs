@@ -250,27 +250,3 @@ impl<T: FromValue> FromValue for Vec<T> {
 pub(super) fn describe(null: bool, ty: &Type) -> String {
     if null { "NULL".to_owned() } else { format!("of type {}", ty.sql_name()) }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::sql::types::Array;
-
-    #[test]
-    fn integers_fit_or_fail() {
-        assert_eq!(i64::from_value(Value::Int2(-7)), Some(-7));
-        assert_eq!(i16::from_value(Value::Int8(40_000)), None);
-        assert_eq!(u8::from_value(Value::Int4(-1)), None);
-        assert_eq!(i64::from_value(Value::Numeric(Numeric::new(500, 2))), Some(5));
-        assert_eq!(i64::from_value(Value::Numeric(Numeric::new(501, 2))), None);
-        assert_eq!(i32::from_value(Value::Null), None);
-        assert_eq!(Option::<i32>::from_value(Value::Null), Some(None));
-    }
-
-    #[test]
-    fn arrays_are_vectors() {
-        let array = Value::Array(Array::new(Type::Int4, vec![Value::Int4(1), Value::Null]).into());
-        assert_eq!(Vec::<Option<i32>>::from_value(array.clone()), Some(vec![Some(1), None]));
-        assert_eq!(Vec::<i32>::from_value(array), None);
-    }
-}

@@ -84,6 +84,3 @@ pub use rows::Rows;
 pub use session::Session;
 pub use statement::{Statement, ToStatement};
 pub use transaction::Transaction;
-
-#[cfg(test)]
-mod tests;

@@ -138,25 +138,3 @@ impl NumberedSql {
         values.map(|(value, name)| value.ok_or_else(|| wrong(format!("parameter :{name} was not given")))).collect()
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_parameters_are_replaced() {
-        for (text, numbered) in [
-            (
-                "'é:a', \":a\", $$:a$$ /* :a */ -- :a\n:low::int,:b=:low",
-                "'é:a', \":a\", $$:a$$ /* :a */ -- :a\n$1  ::int,$2=$1  ",
-            ),
-            (
-                "t[1:n], t[:n], t[(:a)], ARRAY [[:b], [:a]] LIMIT:c",
-                "t[1:n], t[:n], t[($1)], ARRAY [[$2], [$1]] LIMIT $3",
-            ),
-            (":a, 'open", ":a, 'open"),
-        ] {
-            assert_eq!(NumberedSql::of(text).sql, numbered);
-        }
-    }
-}

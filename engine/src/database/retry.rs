@@ -304,21 +304,3 @@ fn report_retry(options: &TxOptions, error: &Error, attempt: u32) {
         hook(error, attempt);
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test]
-    async fn an_unknown_outcome_is_found_out() {
-        let db = Database::in_memory().await.unwrap();
-        let [committed, never] = crate::database::tests::tokens(&db).await;
-        let unknown = || Error::new(SqlState::STATEMENT_COMPLETION_UNKNOWN, "the outcome of the commit is unknown");
-        assert!(db.resolve_ambiguous_commit(unknown().with_txn_token(committed)).await.is_ok());
-        let aborted = db.resolve_ambiguous_commit(unknown().with_txn_token(never)).await.unwrap_err();
-        assert!(TxOptions::default().should_retry(&aborted) && !aborted.is_ambiguous(), "{aborted:?}");
-        let stays = db.resolve_ambiguous_commit(unknown()).await.unwrap_err();
-        assert!(stays.is_ambiguous() && !TxOptions::default().should_retry(&stays), "{stays:?}");
-        db.close().await.unwrap();
-    }
-}

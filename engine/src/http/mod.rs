@@ -27,6 +27,3 @@ mod ticket;
 pub use console::{Demo, DemoAction, DemoNode, DemoState, Workload, chart};
 pub use listener::HttpListener;
 pub use ticket::ConsoleKey;
-
-#[cfg(test)]
-mod tests;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use tokio_util::sync::CancellationToken;
 
 /// Maximum number of concurrent connections.
-pub(super) const MAX_CONNECTIONS: usize = 128;
+const MAX_CONNECTIONS: usize = 128;
 
 /// The mutex is held for one pass over the connections.
 #[derive(Clone, Default)]

@@ -206,36 +206,3 @@ impl JobPollLoop {
         stored.id
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::node::{Node, NodeOptions};
-
-    #[tokio::test]
-    async fn a_silent_job_is_not_taken_from_a_session_of_this_node() {
-        let node = Node::start(NodeOptions::memory()).await.unwrap();
-        let gateway = node.gateway();
-        let (client, jobs, cluster) = (gateway.client.clone(), gateway.jobs.clone(), Arc::downgrade(&gateway.cluster));
-        let stored = StoredJob {
-            id: 0,
-            epoch: 0,
-            node: 1,
-            incarnation: Some(client.incarnation()),
-            needs_client: true,
-            user: String::new(),
-            database: String::new(),
-            statement: String::new(),
-            created: 0,
-            work: JobState::Ended(0, None),
-        };
-        let job = OwnedJob::create(&gateway, stored.clone(), 1).await.unwrap();
-        let stored = StoredJob { id: job.tenure.id, ..stored };
-        let runner = JobPollLoop { client, gateway: Arc::downgrade(&gateway), cluster, jobs };
-        let mut heard = ObservedHeartbeats::from([(stored.id, ((0, 0), gateway.runtime.now() - TAKEOVER_TIMEOUT))]);
-        assert!(!runner.needs_new_owner(&stored, &JobHeartbeat::default(), &mut heard));
-        drop(job);
-        assert!(runner.needs_new_owner(&stored, &JobHeartbeat::default(), &mut heard));
-        node.shutdown().await.unwrap();
-    }
-}

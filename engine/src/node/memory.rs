@@ -170,18 +170,3 @@ impl Node {
         self.inner.budget
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_shares_of_any_budget_fit_into_it() {
-        for total in [MemoryBudget::LEAST, 256 * MIB, 1_000 * MIB, 1 << 40, u64::MAX] {
-            let budget = MemoryBudget::of(total);
-            assert!(budget.check().is_ok() && !budget.is_overdrawn(), "{budget:?}");
-            assert!(MemoryBudget { cache: total, ..budget }.is_overdrawn());
-        }
-        assert!(MemoryBudget::of(MemoryBudget::LEAST - 1).check().is_err());
-    }
-}

@@ -434,6 +434,3 @@ impl Node {
         self.inner.running.stop().await
     }
 }
-
-#[cfg(test)]
-mod tests;

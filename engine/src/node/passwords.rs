@@ -114,24 +114,3 @@ impl NodeInner {
         })
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use TrustPolicy::{Always, AsTheCluster, Never};
-
-    #[test]
-    fn the_warning_names_the_open_nodes_beside_closed_ones() {
-        for (trusts, is_required, named) in [
-            ([AsTheCluster, AsTheCluster, Always], false, None),
-            ([Never, Never, Never], false, None),
-            ([Never, AsTheCluster, Always], false, Some("nodes 2, 3 admit")),
-            ([Never, AsTheCluster, AsTheCluster], true, None),
-            ([Never, AsTheCluster, Always], true, Some("node 3 admits")),
-        ] {
-            let nodes = (1..).map(NodeId).zip(trusts.map(|trust| trust as u8)).collect();
-            let told = passwordless_nodes_warning(&nodes, is_required);
-            assert_eq!(told.as_deref().and_then(|text| text.split(" local").next()), named, "{trusts:?}");
-        }
-    }
-}

@@ -252,29 +252,3 @@ impl NodeInner {
         Ok(())
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn values_are_read_with_units_and_within_bounds() {
-        for (name, text, value) in [
-            ("retention", "2h", Some(7_200_000)),
-            ("range_size", "8MiB", Some(8 << 20)),
-            ("range_size", "auto", None),
-            ("merge_after", "0", Some(0)),
-            ("merge_after", "OFF", Some(SETTING_OFF_VALUE)),
-            ("replication_factor", "default", Some(3)),
-        ] {
-            assert_eq!(parse(name, text).unwrap(), value);
-        }
-        for text in ["2", "3.5", "-3", "", "auto", "1e400"] {
-            assert!(parse("replication_factor", text).unwrap_err().is(SqlState::INVALID_PARAMETER_VALUE), "{text}");
-        }
-        for text in ["-1s", "91d", "1e30", "on"] {
-            assert!(parse("merge_after", text).unwrap_err().is(SqlState::INVALID_PARAMETER_VALUE), "{text}");
-        }
-        assert!(parse("factor", "3").unwrap_err().is(SqlState::UNDEFINED_OBJECT));
-    }
-}

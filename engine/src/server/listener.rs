@@ -139,16 +139,6 @@ impl Listener {
     }
 }
 
-#[cfg(test)]
-impl Listener {
-    /// A seat for a session without a connection.
-    pub(super) fn register_session(&self, session: &crate::session::Session) -> super::registry::RegistrationGuard {
-        let ClientAdmission { registry, gateway, .. } = &self.shared.entry;
-        let place = registry.register(session.connection_limit_info(), session.cancel_handle(), &gateway.runtime);
-        place.unwrap_or_else(|error| panic!("{error}"))
-    }
-}
-
 impl Drop for Listener {
     fn drop(&mut self) {
         self.shared.stop_accepting.cancel();

@@ -203,28 +203,3 @@ fn comment_end(bytes: &[u8]) -> Option<usize> {
     }
     Some(at)
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn blank_texts_hold_no_statement() {
-        for blank in ["", " ;\n; ", "-- x", "-- x\n;", "/* a /* b */ c */ ;"] {
-            assert!(is_blank(blank), "{blank:?}");
-        }
-        for text in ["select", "-- x\nselect", "-- x\rselect", "/* a */ select", "/* a", "-", "é"] {
-            assert!(!is_blank(text), "{text:?}");
-        }
-    }
-
-    #[test]
-    fn names_are_unique_but_for_the_unnamed() {
-        let mut names = PreparedObjects::default();
-        for name in ["", "", "a"] {
-            names.add_statement(name, ProtocolStatement::empty()).unwrap();
-        }
-        let twice = names.add_statement("a", ProtocolStatement::empty()).unwrap_err();
-        assert_eq!(twice.to_string(), "ERROR 42P05: prepared statement \"a\" already exists");
-    }
-}

@@ -1,68 +1,25 @@
-//! The listener as clients see it: tokio-postgres, psql, and bytes by hand.
+//! A future is copied into each that awaits it, so those of the hot path stay small.
 
-use super::{Listener, ServerOptions};
-use crate::node::{Node, NodeOptions};
-use std::time::Duration;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
-use tokio_postgres::{Client, NoTls, SimpleQueryMessage};
+use super::connection::ClientConnection;
+use super::input::Frame;
+use crate::session::{ExecuteMode, Execution, Prepared, Session};
+use std::sync::Arc;
 
-mod client;
-mod copy;
-mod deadline;
-mod messages;
-mod portals;
-mod psql;
-mod raw;
-mod replication;
-mod secure;
-mod sizes;
-mod subscription;
-
-/// A node in memory that listens.
-struct Server {
-    node: Node,
-    listener: Listener,
+/// The size of the result of a call, which is never made.
+fn size_of_result<A, B, F>(_call: impl FnOnce(A, B) -> F) -> usize {
+    size_of::<F>()
 }
 
-impl Server {
-    async fn start() -> Server {
-        Server::with(ServerOptions::default()).await
-    }
-
-    async fn with(options: ServerOptions) -> Server {
-        let node = Node::start(NodeOptions::memory()).await.unwrap();
-        let listener = Listener::bind(([127, 0, 0, 1], 0).into(), node.gateway(), options).await.unwrap();
-        Server { node, listener }
-    }
-
-    fn port(&self) -> u16 {
-        self.listener.local_addr().port()
-    }
-
-    async fn connect(&self) -> Client {
-        self.try_connect().await.unwrap()
-    }
-
-    async fn try_connect(&self) -> Result<Client, tokio_postgres::Error> {
-        let config = format!("host=127.0.0.1 port={} user=root dbname=postgres", self.port());
-        let (client, connection) = tokio_postgres::connect(&config, NoTls).await?;
-        tokio::spawn(connection);
-        Ok(client)
-    }
-
-    async fn stop(self) {
-        self.listener.shutdown(Duration::ZERO).await;
-        self.node.shutdown().await.unwrap();
-    }
-}
-
-/// Code and message of an error of the server.
-fn told(error: &tokio_postgres::Error) -> (String, String) {
-    let error = error.as_db_error().unwrap_or_else(|| panic!("not from the server: {error}"));
-    (error.code().code().to_owned(), error.message().to_owned())
-}
-
-fn pair(code: &str, message: &str) -> (String, String) {
-    (code.to_owned(), message.to_owned())
+#[test]
+fn futures_of_the_hot_path_are_small() {
+    let execute = size_of_result(|session: &'static mut Session, prepared: &'static Arc<Prepared>| {
+        session.execute(prepared, Vec::new(), ExecuteMode::Autocommit)
+    });
+    let fetch =
+        size_of_result(|session: &'static mut Session, execution: &'static mut Execution| session.fetch(execution, 0));
+    let extended = size_of_result(|connection: &'static mut ClientConnection, frame: &'static Frame| {
+        connection.handle_extended_message(frame)
+    });
+    let sizes = [("execute", execute), ("fetch", fetch), ("extended", extended)];
+    assert!(sizes.iter().all(|(_, size)| *size <= 2560), "{sizes:?}");
 }

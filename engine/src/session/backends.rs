@@ -114,29 +114,9 @@ impl Drop for Backend {
 mod tests {
     use super::*;
 
-    fn backends(node: u64) -> Arc<Backends> {
-        Arc::new(Backends::new(node, &Runtime::seeded(node)))
-    }
-
-    #[test]
-    fn numbers_name_their_node_and_are_used_again() {
-        let [first, second] = [1, 2].map(backends);
-        let enter = |backends: &Arc<Backends>| backends.register(CancelHandle::default());
-        let (one, other) = (enter(&first).unwrap(), enter(&second).unwrap());
-        assert_eq!((one.process_id, other.process_id), (0x1_0001, 0x2_0001));
-        assert!(gives_out(1, one.process_id) && !gives_out(2, one.process_id));
-        assert!(!gives_out(1, 7), "an earlier release has given it out");
-        assert!(gives_out(32_768, one.process_id), "they begin again");
-        let all: Vec<Backend> = std::iter::from_fn(|| enter(&first)).collect();
-        assert_eq!(all.len(), 65_535);
-        assert!(enter(&first).is_none());
-        drop(one);
-        assert_eq!(enter(&first).map(|again| again.process_id), Some(0x1_0001));
-    }
-
     #[test]
     fn only_the_right_secret_cancels() {
-        let backends = backends(3);
+        let backends = Arc::new(Backends::new(3, &Runtime::seeded(3)));
         let handle = CancelHandle::default();
         let backend = backends.register(handle.clone()).unwrap();
         backends.cancel(backend.process_id, backend.secret ^ 1);

@@ -1,4 +1,4 @@
--- Replication slots in SQL. Their streams are tested in engine/src/server/tests/replication.rs.
+-- Replication slots in SQL. Their streams are tested in tests/tests/engine/server/replication.rs.
 SELECT slot_name, lsn <= pg_current_wal_lsn() AS is_past FROM pg_create_logical_replication_slot('first', 'pgoutput')
 ----
 slot_name | is_past

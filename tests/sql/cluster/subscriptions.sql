@@ -1,4 +1,4 @@
--- Subscriptions that never contact their source. engine/src/server/tests/subscription.rs has those that do.
+-- Subscriptions that never contact their source. tests/tests/engine/server/subscription.rs has those that do.
 CREATE ROLE boss SUPERUSER LOGIN; CREATE ROLE clerk
 ----
 CREATE ROLE

@@ -1,4 +1,4 @@
-//! The operations that a stream has, and the record behind them. `engine/src/server/tests/replication.rs` has slots and rights.
+//! The operations that a stream has, and the record behind them. `tests/tests/engine/server/replication.rs` has slots and rights.
 
 use super::{READ_COMMITTED, Session, scene};
 use quorate_pgclient::replication::{Change, Datum, Lsn, Message, Tuple, WalSenderMessage};

@@ -92,26 +92,3 @@ fn create_folder(folder: &Path, existing: Option<&Path>) -> io::Result<()> {
 fn parent(path: &Path) -> &Path {
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test]
-    async fn nothing_is_written_where_the_store_has_gone() {
-        let mount = tempfile::tempdir().unwrap();
-        let root = mount.path().join("a/store");
-        let directory = DirectoryStore { root: root.clone(), runtime: Runtime::real() };
-        let put = async |name| directory.call(StoreOperation::Put, name, Bytes::new()).await;
-        put(HEADER_OBJECT_NAME).await.unwrap();
-        put("source/manifests/1").await.unwrap();
-
-        fs::remove_dir_all(&root).unwrap();
-        assert!(put("source/manifests/2").await.is_err());
-        assert!(!root.exists());
-        // The store was the mount point itself.
-        fs::create_dir(&root).unwrap();
-        assert!(put("source/manifests/2").await.unwrap_err().to_string().contains("BACKUP is missing"));
-        assert_eq!(fs::read_dir(&root).unwrap().count(), 0);
-    }
-}

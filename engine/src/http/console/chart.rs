@@ -138,16 +138,3 @@ pub fn chart(lines: &[Line], unit: Unit, ends: [&str; 2]) -> Markup {
         }
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn numbers_have_three_digits_and_a_unit() {
-        let counts = [0.0, 0.25, 12.34, 1234.4, 56_789.0].map(|value| Unit::Count.show(value));
-        assert_eq!(counts, ["0", "0.25", "12.3", "1,234", "56.8 k"]);
-        assert_eq!([0.042, 1500.0, 12e4].map(|value| Unit::Milliseconds.show(value)), ["0.04 ms", "1.50 s", "2 min"]);
-        assert_eq!(Unit::Bytes.show(1536.0), "1.50 KiB");
-    }
-}

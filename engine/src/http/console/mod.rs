@@ -66,7 +66,7 @@ pub(super) enum PageKind {
 }
 
 /// Each page with its path and its title, in the order of the menu.
-pub(super) const PAGES: [(PageKind, &str, &str); 11] = [
+const PAGES: [(PageKind, &str, &str); 11] = [
     (PageKind::Overview, "/", "Overview"),
     (PageKind::Nodes, "/nodes", "Nodes"),
     (PageKind::Sessions, "/sessions", "Sessions"),

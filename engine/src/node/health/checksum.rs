@@ -286,10 +286,7 @@ fn record_replica_verdicts(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::node::{MemoryStorage, Network, Node, NodeOptions, Storage};
-    use quorate_storage::keys::USER_PREFIX;
-    use quorate_storage::{Engine, Op, ReplicaDescriptor, ReplicaId, ReplicaRole};
-    use std::sync::Arc;
+    use quorate_storage::{ReplicaDescriptor, ReplicaId, ReplicaRole};
 
     /// The findings after rounds in which the nodes 1 to 3 answer with an index and a number of keys, or not at all.
     fn found(rounds: &[[Option<(u64, u64)>; 3]]) -> Vec<String> {
@@ -323,34 +320,5 @@ mod tests {
     fn a_round_with_all_replicas_decides_a_tie() {
         let found = found(&[[Some((20, 5)), Some((20, 4)), None], [Some((30, 5)), Some((30, 4)), Some((30, 5))]]);
         assert_eq!(found, ["the replica on node 2 differs in keyspace data: 4 keys there, 5 on node 3"]);
-    }
-
-    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    async fn the_replica_that_lost_a_row_is_named() {
-        let (disks, mut nodes) = ([(); 3].map(|()| Arc::new(MemoryStorage::default())), Vec::<Node>::new());
-        for disk in &disks {
-            let held = NodeOptions { storage: Storage::Held(disk.clone()), ..NodeOptions::memory() };
-            let mut options = held.with_network(Network::loopback());
-            if let Some(first) = nodes.first() {
-                options = options.joining(first.create_join_token().await.unwrap());
-            }
-            nodes.push(Node::start(options).await.unwrap());
-        }
-        nodes[0].wait_for_replicas(3).await.unwrap();
-        let db = nodes[0].db();
-        db.batch("CREATE TABLE t (a int PRIMARY KEY)").await.unwrap();
-        db.batch("INSERT INTO t VALUES (1), (2)").await.unwrap();
-        let failures = async || {
-            let findings: Vec<(String, String, String, String)> = db.query_all("CHECK CLUSTER", ()).await.unwrap();
-            Vec::from_iter(findings.into_iter().filter(|it| it.1 == "replicas" && it.2 != "ok").map(|it| it.3))
-        };
-        assert!(failures().await.is_empty());
-
-        let engine = disks[2].parts().0;
-        let key = engine.scan(Keyspace::Data, &Span::new([USER_PREFIX], [0xff])).next().unwrap().unwrap().0.to_vec();
-        engine.write(vec![Op::Delete { keyspace: Keyspace::Data, key }]).unwrap();
-        let found = failures().await;
-        let named = format!("the replica on node {} differs in keyspace data", nodes[2].id());
-        assert!(found.len() == 1 && found[0].starts_with(&named), "{found:?}");
     }
 }

@@ -117,23 +117,3 @@ impl NodeInner {
         Ok(warnings)
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_former_authority_is_warned_of_around_its_end() {
-        let told = |replaced: u64, day: u64| {
-            let former = FormerCaCertificate { not_after: 3_650 * DAY_US, replaced_at: replaced * DAY_US };
-            let text = former_authority_warning(former, day * DAY_US).unwrap_or_default();
-            text.split_once("former one ").and_then(|(_, rest)| Some(rest.split_once('.')?.0.to_owned()))
-        };
-        assert_eq!(told(1_825, 3_284), None);
-        assert_eq!(told(1_825, 3_285).unwrap(), "ends in 365 days");
-        assert_eq!(told(1_825, 3_739).unwrap(), "has ended");
-        assert_eq!(told(1_825, 3_740), None);
-        assert_eq!(told(10_000, 10_089).unwrap(), "has ended");
-        assert_eq!(told(10_000, 10_090), None);
-    }
-}

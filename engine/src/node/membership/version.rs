@@ -123,7 +123,7 @@ pub(in crate::node) async fn run_version_upgrade(node: Weak<NodeInner>) {
     }
 }
 
-pub(in crate::node) enum UpgradeStep {
+enum UpgradeStep {
     /// The cluster has reached all that this release knows, or requires more.
     Done,
     /// The directory now requires a newer version, which must be announced to the others.
@@ -145,7 +145,7 @@ impl NodeInner {
         self.runtime.timeout(quorate_txn::timing::UNAVAILABLE_AFTER, learned).await;
     }
 
-    pub(in crate::node) async fn poll_cluster_version(&self) -> Result<UpgradeStep> {
+    async fn poll_cluster_version(&self) -> Result<UpgradeStep> {
         let version = self.running.store.version();
         let own = own_release_record(version);
         let VersionRecord { required, reached } = self.membership.negotiate_cluster_version(self.id, &own).await?;

@@ -50,7 +50,7 @@ pub(in crate::node) async fn renew_certificates(node: Weak<NodeInner>) {
 }
 
 impl NodeInner {
-    pub(in crate::node) async fn renew_certificates(&self, wall: u64) -> Result<()> {
+    async fn renew_certificates(&self, wall: u64) -> Result<()> {
         let Some((authority, former_end)) = self.membership.renew_authority(wall).await? else { return Ok(()) };
         if let Some(former_end) = former_end {
             let days = former_end.saturating_sub(wall) / DAY_US;

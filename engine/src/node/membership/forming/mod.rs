@@ -272,21 +272,4 @@ mod tests {
             assert_eq!(check_advertised_address(&network, &[name.to_owned()]).is_ok(), is_allowed, "{listen} {name}");
         }
     }
-
-    #[test]
-    fn names_have_one_spelling() {
-        for (given, spelled) in [
-            (" DB-1.example ", "db-1.example:7433"),
-            ("db_1:09", "db_1:9"),
-            ("10.0.0.1", "10.0.0.1:7433"),
-            ("2001:DB8:0::1", "[2001:db8::1]:7433"),
-            ("[::1]", "[::1]:7433"),
-            ("[::1]:9", "[::1]:9"),
-        ] {
-            assert_eq!(canonical_host_port(given).unwrap(), spelled);
-        }
-        for wrong in ["", ":9", "db:", "db:0", "10.0.0.1:0", "db:x", "a b", "db:65536"] {
-            assert!(canonical_host_port(wrong).is_err(), "{wrong}");
-        }
-    }
 }
