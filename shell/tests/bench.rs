@@ -1,13 +1,12 @@
 //! `quorate bench tpcc` replaces only what it has made, and says where it runs and in which build.
 
+use crate::faults::servers::{LOOPBACK, Server};
 use crate::support::{Ran, quorate, run};
 use quorate_bench::scale::{ScaleWorkload, WorkloadSetup};
 use quorate_bench::target::{Connection, PostgresTarget, QueryProtocol, Target};
 use quorate_bench::tpcc::{self, SchemaLayout};
 use quorate_tests::postgres::{self, PostgresDirectory};
 use serde_json::Value;
-use std::io::{BufRead, BufReader};
-use std::process::{Child, Stdio};
 use std::sync::Arc;
 use tempfile::TempDir;
 
@@ -15,31 +14,13 @@ const APPLICATION: &str =
     "CREATE TABLE customer (id int PRIMARY KEY, name text); INSERT INTO customer VALUES (1, 'Ada');
     CREATE TABLE orders (buyer int REFERENCES customer); CREATE VIEW report AS SELECT * FROM orders";
 
-/// A server, which ends when this is dropped.
-struct Server {
-    process: Child,
-    url: String,
-    _folder: TempDir,
-}
-
-impl Server {
-    fn start() -> Server {
-        let folder = tempfile::tempdir().unwrap();
-        let mut command = quorate();
-        command.arg("start").arg(folder.path());
-        command.args(["--sql-addr", "127.0.0.1:0", "--node-addr", "127.0.0.1:0", "--http-addr", "off"]);
-        let mut process = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
-        let mut lines = BufReader::new(process.stdout.as_mut().unwrap()).lines().map(Result::unwrap);
-        let url =
-            lines.find_map(|line| line.split(' ').find(|word| word.starts_with("postgres://")).map(str::to_owned));
-        Server { process, url: url.unwrap(), _folder: folder }
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        self.process.kill().and_then(|()| self.process.wait()).unwrap();
-    }
+/// A folder, and a server that runs in it.
+async fn start_server() -> (TempDir, Server) {
+    let folder = tempfile::tempdir().unwrap();
+    let mut server = Server::new(folder.path().join("n1"), LOOPBACK);
+    server.start(None);
+    server.answers().await;
+    (folder, server)
 }
 
 fn target(url: &str) -> Arc<dyn Target> {
@@ -139,8 +120,8 @@ async fn check_what_a_load_replaces(url: &str) {
 
 #[tokio::test]
 async fn a_load_replaces_only_its_own_tables() {
-    let server = Server::start();
-    check_what_a_load_replaces(&format!("{}?sslmode=disable", server.url)).await;
+    let (_folder, server) = start_server().await;
+    check_what_a_load_replaces(&server.url()).await;
 }
 
 #[tokio::test]
@@ -156,12 +137,12 @@ fn bench_with_variable(url: &str, words: &str) -> Ran {
     quorate().args(["bench", "tpcc"]).args(words.split(' ')).env("QUORATE_URL", url).output().unwrap().into()
 }
 
-#[test]
-fn it_names_its_server_and_refuses_the_tables_of_an_application() {
-    let server = Server::start();
-    assert_eq!(run(["sql", &server.url, "-e", APPLICATION]).code, 0);
-    let url = format!("{}?password=very@secret", server.url);
-    let place = server.url.rsplit_once('@').unwrap().1;
+#[tokio::test]
+async fn it_names_its_server_and_refuses_the_tables_of_an_application() {
+    let (_folder, server) = start_server().await;
+    assert_eq!(run(["sql", &server.url(), "-e", APPLICATION]).code, 0);
+    let url = format!("{}&password=very@secret", server.url());
+    let place = url.split(['@', '?']).nth(1).unwrap();
     for words in ["--duration 1s", "init --json", "run"] {
         let Ran { code, out, err } = bench_with_variable(&url, words);
         assert_eq!((code, out.as_str()), (1, ""), "{err}");
@@ -169,8 +150,15 @@ fn it_names_its_server_and_refuses_the_tables_of_an_application() {
         assert!(err.contains("table public.customer; table public.orders") && err.contains("--drop"), "{err}");
         assert!(!err.contains("secret"), "{err}");
     }
-    let kept =
-        run(["sql", "-q", "--format", "csv", &server.url, "-e", "SELECT name FROM customer LEFT JOIN report ON true"]);
+    let kept = run([
+        "sql",
+        "-q",
+        "--format",
+        "csv",
+        &server.url(),
+        "-e",
+        "SELECT name FROM customer LEFT JOIN report ON true",
+    ]);
     assert_eq!(kept.out, "name\nAda\n");
 }
 
@@ -192,13 +180,13 @@ fn a_refusal_leaves_a_directory_with_its_tables_and_its_nodes() {
 
 #[tokio::test]
 async fn a_run_keeps_the_routines_of_a_user_and_names_its_build() {
-    let server = Server::start();
-    load_small(&server.url, SchemaLayout::Plain).await.unwrap();
+    let (_folder, server) = start_server().await;
+    load_small(&server.url(), SchemaLayout::Plain).await.unwrap();
     // The tables are too small for the transactions, so only the reports' form counts.
-    let bench = |words: &str| bench_with_variable(&server.url, &format!("run --ramp 0s --duration 0s {words}"));
+    let bench = |words: &str| bench_with_variable(&server.url(), &format!("run --ramp 0s --duration 0s {words}"));
     let mine =
         "CREATE FUNCTION tpcc_customer(w int, d int, c int, last_name text) RETURNS int LANGUAGE sql AS 'SELECT 7'";
-    assert_eq!(run(["sql", &server.url, "-e", mine]).code, 0);
+    assert_eq!(run(["sql", &server.url(), "-e", mine]).code, 0);
     let refused = bench("--procedures");
     assert!(refused.code == 1 && refused.err.contains("routine tpcc_customer"), "{refused:?}");
     let replaced = bench("--procedures --drop --json");
@@ -210,18 +198,20 @@ async fn a_run_keeps_the_routines_of_a_user_and_names_its_build() {
     assert_eq!(again.out.contains("cargo run --release -- bench tpcc"), build == "dev");
 }
 
-#[test]
+#[tokio::test]
 #[ignore = "slow: .ci/run runs it"]
-fn drop_replaces_an_application_and_each_protocol_runs() {
-    let server = Server::start();
-    assert_eq!(run(["sql", &server.url, "-e", APPLICATION]).code, 0);
-    let loaded = bench_with_variable(&server.url, "init --drop");
+async fn drop_replaces_an_application_and_each_protocol_runs() {
+    let (_folder, server) = start_server().await;
+    assert_eq!(run(["sql", &server.url(), "-e", APPLICATION]).code, 0);
+    let loaded = bench_with_variable(&server.url(), "init --drop");
     assert_eq!(loaded.code, 0, "{loaded:?}");
-    assert!(run(["sql", &server.url, "-e", "SELECT * FROM report"]).err.contains("42P01"));
+    assert!(run(["sql", &server.url(), "-e", "SELECT * FROM report"]).err.contains("42P01"));
     for protocol in ["simple", "extended", "prepared"] {
-        let ran =
-            bench_with_variable(&server.url, &format!("run --clients 1 --ramp 0s --duration 3s --protocol {protocol}"));
+        let ran = bench_with_variable(
+            &server.url(),
+            &format!("run --clients 1 --ramp 0s --duration 3s --protocol {protocol}"),
+        );
         assert_eq!(ran.code, 0, "{ran:?}");
     }
-    assert!(bench_with_variable(&server.url, "check").out.contains("12 of 12 conditions hold"));
+    assert!(bench_with_variable(&server.url(), "check").out.contains("12 of 12 conditions hold"));
 }

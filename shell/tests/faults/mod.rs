@@ -36,7 +36,7 @@ mod merges;
 mod network;
 mod proxy;
 mod released;
-mod servers;
+pub mod servers;
 #[cfg(target_os = "linux")]
 mod spill;
 mod upgrade;
