@@ -28,6 +28,7 @@ cluster() { # ARCHIVE PORT [LINE]: the nodes look for each other on the ports ab
 backup() { # ARCHIVE FOLDER: it was made before a transaction was prepared, and holds no slot
   unpack "$1"
   "$quorate" restore "$dir/$2" "$dir/n1"
+  rm -r "${dir:?}/$2"
   start 1
   answers "$1" $'left open\noutward'
 }
