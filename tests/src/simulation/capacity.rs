@@ -137,13 +137,33 @@ impl TrialOutcome {
 /// Outcomes side by side. Each is compared with the first, as if that had grown with the number of its nodes.
 pub struct TrialComparison(pub Vec<TrialOutcome>);
 
+impl TrialComparison {
+    /// The capacity of an outcome over that of linear growth.
+    fn share_of_linear(&self, outcome: &TrialOutcome) -> f64 {
+        outcome.share() / self.0[0].share()
+    }
+
+    /// One object for each outcome. Fields that `quorate bench scale` has too are named as there.
+    pub(super) fn json(&self) -> impl Iterator<Item = serde_json::Value> {
+        self.0.iter().map(|outcome| {
+            let counts = WORK_COUNTER_COLUMNS.iter().zip(&outcome.cost.counts);
+            let counts = counts.map(|((name, _), count)| ((*name).to_owned(), serde_json::Value::from(*count)));
+            serde_json::json!({
+                "name": "capacity", "nodes": outcome.cost.cpu_seconds.len(), "capacity_per_second": outcome.capacity(),
+                "share_of_linear": self.share_of_linear(outcome), "busiest_over_mean": outcome.cost.imbalance(),
+                "counts": serde_json::Map::from_iter(counts), "seconds_to_rest": outcome.rest.map(|time| time.as_secs()),
+            })
+        })
+    }
+}
+
 impl fmt::Display for TrialComparison {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "nodes capacity   linear  busiest   uneven")?;
         WORK_COUNTER_COLUMNS.iter().try_for_each(|(_, heading)| write!(f, "{heading:>9}"))?;
         write!(f, "  at rest")?;
         for outcome in &self.0 {
-            let (cpu, linear) = (&outcome.cost.cpu_seconds, 100.0 * outcome.share() / self.0[0].share());
+            let (cpu, linear) = (&outcome.cost.cpu_seconds, 100.0 * self.share_of_linear(outcome));
             let busiest = cpu.iter().position(|seconds| *seconds >= outcome.cost.busiest_node_cpu()).unwrap_or(0) + 1;
             write!(f, "\n{:>5}{:>9.0}{linear:>7.0} %", cpu.len(), outcome.capacity())?;
             write!(f, "{:>9}{:>9.2}", format!("n{busiest}"), outcome.cost.imbalance())?;

@@ -125,7 +125,7 @@ struct Totals {
 /// Runs what the process's arguments ask for.
 pub fn main() -> ExitCode {
     let arguments = Arguments::parse();
-    if !cfg!(feature = "mutations") && (arguments.pin.is_some() || arguments.mutation.is_some()) {
+    if !quorate_storage::mutation::CAN_PLANT && (arguments.pin.is_some() || arguments.mutation.is_some()) {
         eprintln!("simulate: this build cannot plant bugs; add --features mutations to `cargo build`");
         return ExitCode::from(2);
     }
@@ -143,6 +143,7 @@ pub fn main() -> ExitCode {
         && let Some(plan) = plans.next()
     {
         return grow(
+            &arguments,
             &plan,
             ranges,
             ClosedLoopLoad { lasts: Duration::from_secs(arguments.serve.unwrap_or(5)), ..DEMAND },
@@ -219,14 +220,26 @@ fn pin_all(arguments: &Arguments, most: u64) -> ExitCode {
     if failed.into_inner() { ExitCode::FAILURE } else { ExitCode::SUCCESS }
 }
 
-fn grow(plan: &RunPlan, ranges: usize, demand: ClosedLoopLoad) -> ExitCode {
-    match scale::settle(plan.seed, plan.nodes, ranges, demand, |line| println!("{line}")) {
-        Ok(time) => {
-            println!("verdict: at rest after {} virtual seconds", time.as_secs());
+/// With `--jsonl`, the standard output has only JSON, so text goes to the standard error stream.
+fn print_text(arguments: &Arguments, text: &str) {
+    if arguments.jsonl { eprintln!("{text}") } else { println!("{text}") }
+}
+
+fn print_json(arguments: &Arguments, object: &serde_json::Value) {
+    if arguments.jsonl {
+        println!("{object}");
+    }
+}
+
+fn grow(arguments: &Arguments, plan: &RunPlan, ranges: usize, demand: ClosedLoopLoad) -> ExitCode {
+    match scale::settle(plan.seed, plan.nodes, ranges, demand, |line| print_text(arguments, &line)) {
+        Ok(growth) => {
+            print_json(arguments, &growth.json());
+            print_text(arguments, &format!("verdict: at rest after {} virtual seconds", growth.time.as_secs()));
             ExitCode::SUCCESS
         }
         Err(why) => {
-            println!("verdict: {why}");
+            print_text(arguments, &format!("verdict: {why}"));
             ExitCode::FAILURE
         }
     }
@@ -252,9 +265,11 @@ fn compare_sizes(arguments: &Arguments, workload: ScaleWorkload, seed: u64) -> E
         trial.run(|line| eprintln!("{line}")).map(|outcome| outcomes.push(outcome))
     });
     let is_at_rest = outcomes.iter().all(|outcome| outcome.rest.is_some());
-    println!("{}: transactions a second, and the counts of each\n{}", workload.name(), TrialComparison(outcomes));
+    let (name, comparison) = (workload.name(), TrialComparison(outcomes));
+    comparison.json().for_each(|object| print_json(arguments, &object));
+    print_text(arguments, &format!("{name}: transactions a second, and the counts of each\n{comparison}"));
     let verdict = done.and_then(|()| if is_at_rest { Ok(()) } else { Err("no rest".to_owned()) });
-    println!("verdict: {}", verdict.as_ref().err().map_or("at rest", String::as_str));
+    print_text(arguments, &format!("verdict: {}", verdict.as_ref().err().map_or("at rest", String::as_str)));
     if verdict.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 

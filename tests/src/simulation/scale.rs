@@ -68,12 +68,29 @@ impl fmt::Display for Census {
     }
 }
 
+/// A cluster that has grown and come to rest.
+#[derive(Debug)]
+pub struct Growth {
+    /// The virtual time from the first join to the last change.
+    pub time: Duration,
+    census: Census,
+}
+
+impl Growth {
+    pub(super) fn json(&self) -> serde_json::Value {
+        let (least, most) = extremes(&self.census.replicas);
+        serde_json::json!({
+            "name": "growth", "seconds_to_rest": self.time.as_secs(), "least_replicas": least, "most_replicas": most,
+            "copies": self.census.copies, "needed_copies": self.census.needed(),
+        })
+    }
+}
+
 fn extremes(counts: &[u64]) -> (u64, u64) {
     counts.iter().fold((u64::MAX, 0), |(least, most), count| (least.min(*count), most.max(*count)))
 }
 
-/// Grows a cluster with `ranges` ranges of one row to `nodes` nodes, meets a demand there, and reports its progress. Returns the
-/// virtual time from the first join to the last change.
+/// Grows a cluster with `ranges` ranges of one row to `nodes` nodes, meets a demand there, and reports its progress.
 ///
 /// # Errors
 /// The cluster does not come to rest, is uneven then, or has broken a rule on the way.
@@ -83,7 +100,7 @@ pub fn settle(
     ranges: usize,
     demand: ClosedLoopLoad,
     report: impl Fn(String),
-) -> Result<Duration, String> {
+) -> Result<Growth, String> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();
     runtime.map_err(|error| error.to_string())?.block_on(async {
         let world = World::form(&RunPlan::of(seed, "counter", FOUNDERS, 0, &[])).await?;
@@ -113,7 +130,7 @@ pub fn settle(
             return Err(format!("{findings:?}"));
         }
         report(accounts?.to_string());
-        Ok(changed - began)
+        Ok(Growth { time: changed - began, census })
     })
 }
 

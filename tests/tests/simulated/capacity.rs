@@ -8,7 +8,7 @@ use std::time::Duration;
 #[test]
 fn many_ranges_spread_over_new_nodes_and_stay() {
     let demand = ClosedLoopLoad { clients: 2, lasts: Duration::from_millis(200), slowdown: 20 };
-    let time = scale::settle(1, 8, 200, demand, drop).unwrap();
+    let time = scale::settle(1, 8, 200, demand, drop).unwrap().time;
     assert!(time < Duration::from_secs(60), "{time:?}");
 }
 
