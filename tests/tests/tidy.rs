@@ -89,7 +89,8 @@ fn a_script_that_ci_does_not_run_is_refused() {
     };
     script(".ci/run", "shellcheck \\\n  tests/linted.sh\ntests/outer.sh # tests/mentioned.sh");
     script(".ci/release", "for client in tests/clients/*/run.sh; do part $client; done");
-    script("benches/run", "part timed '' benches/timed.py");
+    script("benches/run", ". .ci/sourced.sh");
+    std::fs::write(root.path().join(".ci/sourced.sh"), "part timed '' benches/timed.py\n").unwrap();
     script("benches/timed.py", "");
     script("tests/outer.sh", "python3 benches/inner.py");
     script("tests/lost.sh", "tests/lost.sh; tests/with-lost.sh");
