@@ -3,9 +3,9 @@
 //! The test starts itself again in a network namespace of its own, whose loopback device has an address that is none of
 //! loopback's: a client from there is remote, as far as the server can tell.
 
+use crate::nodes::WatchedNode;
 use crate::support::{Ran, pipe, quorate, run};
 use quorate_tests::has_prerequisite;
-use std::io::{BufRead, BufReader};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -31,32 +31,14 @@ fn clients_from_elsewhere_need_tls_and_a_password() {
     assert!(ran.status.success() && text.contains("1 passed"), "{text}");
 }
 
-/// A node that accepts clients from everywhere, until it is dropped.
-struct Server {
-    child: Child,
-    port: String,
-    /// The password that the server printed, if any.
-    password: Option<String>,
-}
-
-impl Server {
-    fn start(directory: &Path) -> Server {
-        let mut command = quorate();
-        command.arg("start").arg(directory).args(["--sql-addr", "0.0.0.0:0", "--node-addr", "127.0.0.1:0"]);
-        let mut child = command.args(["--sql-name", NAME]).stdout(Stdio::piped()).spawn().unwrap();
-        let lines = BufReader::new(child.stdout.take().unwrap()).lines().map(Result::unwrap);
-        let said: Vec<String> = lines.take_while(|line| !line.starts_with("  data ")).collect();
-        let word = |before: &str| said.iter().find_map(|line| line.split_once(before)?.1.split([' ', '/']).next());
-        let (port, password) = (word(&format!("{NAME}:")).unwrap().to_owned(), word("  password ").map(str::to_owned));
-        Server { child, port, password }
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        drop(self.child.kill());
-        drop(self.child.wait());
-    }
+/// Starts a node that accepts clients from everywhere. Returns it with its port, and the password that it has printed, if any.
+fn start_open_node(directory: &Path) -> (WatchedNode, String, Option<String>) {
+    let mut node = WatchedNode::telling(Stdio::inherit(), directory, &["--sql-addr", "0.0.0.0:0", "--sql-name", NAME]);
+    node.until("  data ");
+    let word =
+        |before: &str| node.said.iter().find_map(|line| line.split_once(before)?.1.split([' ', '/', '\n']).next());
+    let (port, password) = (word(&format!("{NAME}:")).unwrap().to_owned(), word("  password ").map(str::to_owned));
+    (node, port, password)
 }
 
 #[test]
@@ -67,13 +49,13 @@ fn access_in_a_namespace() {
     }
     let directory = tempfile::tempdir().unwrap();
     let [node, ca, other] = ["n1", "ca.crt", "other.crt"].map(|name| directory.path().join(name));
-    let server = Server::start(&node);
-    let password = server.password.clone().unwrap();
+    let (server, port, password) = start_open_node(&node);
+    let password = password.unwrap();
     let told = |target: &Path| run(["cluster", "ca", target.to_str().unwrap()]);
     std::fs::write(&ca, told(&node).out).unwrap();
 
     let sql = |host: &str, options: &str, password: &str| -> Ran {
-        let url = format!("postgres://root@{host}:{}/postgres?{options}", server.port);
+        let url = format!("postgres://root@{host}:{port}/postgres?{options}");
         let mut command = quorate();
         command.args(["sql", &url, "--format", "csv", "-e", "SHOW ssl"]).env("QUORATE_PASSWORD", password);
         command.stdin(Stdio::null()).output().unwrap().into()
@@ -97,15 +79,15 @@ fn access_in_a_namespace() {
 
     // Another cluster's authority knows nothing of this one.
     let stranger = directory.path().join("stranger");
-    drop(Server::start(&stranger));
+    drop(start_open_node(&stranger));
     std::fs::write(&other, told(&stranger).out).unwrap();
     let ran = sql(ELSEWHERE, &format!("sslmode=verify-ca&sslrootcert={}", other.display()), &password);
     assert!(ran.code == 3 && ran.err.contains("UnknownIssuer"), "{ran:?}");
-    with_psql(&server.port, &password, &ca, &other);
-    with_pgbouncer(&server.port, &password, directory.path());
+    with_psql(&port, &password, &ca, &other);
+    with_pgbouncer(&port, &password, directory.path());
 
     drop(server);
-    assert_eq!(Server::start(&node).password, None, "root has one");
+    assert_eq!(start_open_node(&node).2, None, "root has one");
 }
 
 /// libpq, where it is installed.

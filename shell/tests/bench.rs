@@ -1,6 +1,6 @@
 //! `quorate bench tpcc` replaces only what it has made, and says where it runs and in which build.
 
-use crate::faults::servers::{LOOPBACK, Server};
+use crate::nodes::restartable::{LOOPBACK, Server};
 use crate::support::{Ran, quorate, run};
 use quorate_bench::scale::{ScaleWorkload, WorkloadSetup};
 use quorate_bench::target::{Connection, PostgresTarget, QueryProtocol, Target};

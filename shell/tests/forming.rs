@@ -1,13 +1,12 @@
 //! A cluster from one configuration, as processes: `start --members`, `cluster secret` and `cluster init`.
 
-use crate::operating::until;
-use crate::server::Server;
-use crate::support::{Ran, quorate, run};
+use crate::nodes::WatchedNode;
+use crate::support::{Ran, quorate, run, until};
 use std::fs;
-use std::io::{BufReader, Read, Write};
+use std::io::{Read, Write};
 use std::net::{TcpListener, TcpStream, UdpSocket};
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 /// Directories, files and ports for four nodes, of which three are listed.
 struct Site {
@@ -37,18 +36,14 @@ impl Site {
         command
     }
 
-    fn start(&self, node: usize, secret: &str, http: &str) -> Server {
+    fn start(&self, node: usize, secret: &str, http: &str) -> WatchedNode {
         self.start_with(node, secret, &["--http-addr", http])
     }
 
-    fn start_with(&self, node: usize, secret: &str, flags: &[&str]) -> Server {
-        let mut command = self.command(secret);
-        command.args(["start", &self.directory(node), "--existing", "--node-addr", &self.addresses[node]]);
-        command.args(["--sql-addr", "127.0.0.1:0"]).args(flags);
+    fn start_with(&self, node: usize, secret: &str, flags: &[&str]) -> WatchedNode {
+        let flags = [&["--existing", "--node-addr", &self.addresses[node]], flags].concat();
         let log = fs::File::create(self.path(&format!("n{node}.log"))).unwrap();
-        let mut child = command.stdout(Stdio::piped()).stderr(log).spawn().unwrap();
-        let out = BufReader::new(child.stdout.take().unwrap());
-        Server { child, out, said: Vec::new() }
+        WatchedNode::spawn(self.command(secret).stderr(log), self.directory(node).as_ref(), &flags)
     }
 
     fn init(&self, wait: &str, password: &str) -> Ran {
@@ -75,6 +70,7 @@ fn status(address: &str, path: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn nodes_with_one_list_and_one_secret_form_one_cluster() {
     let site = Site::new();
     let [old, new] = [(); 2].map(|()| run(["cluster", "secret"]).out);
@@ -120,7 +116,7 @@ fn nodes_with_one_list_and_one_secret_form_one_cluster() {
     site.wait_for_log(3, "has another secret");
     drop(outdated);
     let token = run(["cluster", "token", "create", &site.directory(survivor)]).out;
-    Server::start(site.directory(3).as_ref(), Some(token.trim())).until("as node 5");
+    WatchedNode::start(site.directory(3).as_ref(), Some(token.trim())).until("as node 5");
 }
 
 #[test]

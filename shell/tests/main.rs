@@ -13,6 +13,7 @@ mod forming;
 mod import;
 mod manual;
 mod migrate;
+mod nodes;
 mod operating;
 #[cfg(target_os = "linux")]
 mod prompt;

@@ -1,13 +1,13 @@
 //! `quorate bench scale`. Its times and capacities depend on the machine, so the tests look only at counts.
 
-use crate::support::{quorate, run};
+use crate::nodes::WatchedNode;
+use crate::support::run;
 use serde_json::Value;
-use std::io::{BufRead, BufReader};
-use std::process::Stdio;
 
 const QUICK: &str = "bench scale -q --shrink 1000 --clients 1 --runs 1 --duration 300ms --calm 0s";
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn it_starts_its_own_clusters_and_leaves_nothing() {
     let folder = tempfile::tempdir().unwrap();
     let options = ["--nodes", "1,3", "--only", "updates", "--json", "--dir", folder.path().to_str().unwrap()];
@@ -23,21 +23,17 @@ fn it_starts_its_own_clusters_and_leaves_nothing() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn it_leaves_the_tables_of_a_running_cluster_alone() {
     let folder = tempfile::tempdir().unwrap();
-    let addresses = ["--sql-addr", "127.0.0.1:0", "--node-addr", "127.0.0.1:0", "--http-addr", "off"];
-    let mut node = quorate();
-    let node = node.arg("start").arg(folder.path()).args(addresses).stdout(Stdio::piped()).stderr(Stdio::null());
-    let mut node = node.spawn().unwrap();
-    let mut lines = BufReader::new(node.stdout.take().unwrap()).lines().map(Result::unwrap);
-    let url = lines.find_map(|line| line.split(' ').find(|word| word.starts_with("postgres://")).map(str::to_owned));
-    let url = url.unwrap();
+    let mut node = WatchedNode::with(folder.path(), &["--http-addr", "off"]);
+    let url =
+        node.until("postgres://").split_whitespace().find(|word| word.starts_with("postgres://")).unwrap().to_owned();
     let sql = |text: &str| run(["sql", "-q", "--format", "csv", &url, "-c", text]).out;
     sql("CREATE TABLE item AS SELECT 'mine' AS name");
     let measured = run(QUICK.split(' ').chain(["--only", "partitioned", "--url", &url]));
     let twice = run(QUICK.split(' ').chain(["--url", &format!("{url},{url}")]));
     let left = sql("SELECT name, (SELECT count(*) FROM pg_database WHERE datname LIKE 'quorate_scale%') FROM item");
-    node.kill().and_then(|()| node.wait()).unwrap();
     assert!(measured.code == 0 && measured.out.contains("\nnew orders, partitioned\n  1 node "), "{measured:?}");
     assert!(twice.err.contains("1 nodes report their work, and 2 are to be measured"), "{twice:?}");
     assert_eq!(left, "name,count\nmine,0\n");

@@ -1,76 +1,16 @@
 //! `quorate start`, `cluster` and `demo` as processes.
 
-use crate::support::{kill_command, pipe, quorate, run};
-use std::io::{BufRead, BufReader};
-use std::path::Path;
-use std::process::{Child, ChildStdout, Stdio};
-
-/// A node that runs until it is dropped.
-pub struct Server {
-    pub child: Child,
-    pub out: BufReader<ChildStdout>,
-    /// The lines that the server printed at its start.
-    pub said: Vec<String>,
-}
-
-impl Server {
-    pub fn start(directory: &Path, join: Option<&str>) -> Server {
-        let join: Vec<&str> = join.into_iter().flat_map(|token| ["--join", token]).collect();
-        Server::with(directory, &join)
-    }
-
-    pub fn with(directory: &Path, options: &[&str]) -> Server {
-        Server::telling(Stdio::null(), directory, options)
-    }
-
-    /// Starts a server whose log goes to `messages`.
-    pub fn telling(messages: Stdio, directory: &Path, options: &[&str]) -> Server {
-        let mut command = quorate();
-        command.arg("start").arg(directory).args(["--sql-addr", "127.0.0.1:0", "--node-addr", "127.0.0.1:0"]);
-        let mut child = command.args(options).stdout(Stdio::piped()).stderr(messages).spawn().unwrap();
-        let out = BufReader::new(child.stdout.take().unwrap());
-        Server { child, out, said: Vec::new() }
-    }
-
-    /// Reads up to the first line that contains `text`.
-    pub fn until(&mut self, text: &str) -> String {
-        loop {
-            let mut line = String::new();
-            assert_ne!(self.out.read_line(&mut line).unwrap(), 0, "ended after {:?}", self.said);
-            self.said.push(line.clone());
-            if line.contains(text) {
-                return line;
-            }
-        }
-    }
-
-    pub fn token(&mut self) -> String {
-        self.until("--join").trim().rsplit(' ').next().unwrap().to_owned()
-    }
-
-    pub fn terminate(mut self) -> i32 {
-        let pid = self.child.id().to_string();
-        assert!(kill_command().args(["-TERM", &pid]).status().unwrap().success());
-        self.child.wait().unwrap().code().unwrap_or(-1)
-    }
-}
-
-impl Drop for Server {
-    fn drop(&mut self) {
-        // `kill` fails if the process has already ended, which is fine.
-        drop(self.child.kill());
-        drop(self.child.wait());
-    }
-}
+use crate::nodes::WatchedNode;
+use crate::support::{pipe, run};
 
 #[test]
 fn a_second_node_joins_with_the_printed_line() {
     let directory = tempfile::tempdir().unwrap();
     let (first_dir, second_dir) = (directory.path().join("n1"), directory.path().join("n2"));
-    let mut first = Server::start(&first_dir, None);
+    let mut first = WatchedNode::start(&first_dir, None);
     let token = first.token();
     assert!(first.said[0].contains("new cluster"), "{:?}", first.said);
-    let mut second = Server::start(&second_dir, Some(&token));
+    let mut second = WatchedNode::start(&second_dir, Some(&token));
     second.until("joined");
     second.until("data ");
 
@@ -94,9 +34,10 @@ fn a_second_node_joins_with_the_printed_line() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_node_that_the_others_cannot_reach_does_not_join() {
     let directory = tempfile::tempdir().unwrap();
-    let mut first = Server::with(&directory.path().join("n1"), &["--advertise", "192.0.2.7"]);
+    let mut first = WatchedNode::with(&directory.path().join("n1"), &["--advertise", "192.0.2.7"]);
     let token = first.token();
     let second = directory.path().join("n2");
     let addresses = ["--sql-addr", "127.0.0.1:0", "--node-addr", "127.0.0.1:0"];
@@ -109,7 +50,7 @@ fn a_node_that_the_others_cannot_reach_does_not_join() {
 fn a_node_whose_log_cannot_be_written_serves_and_drains() {
     let directory = tempfile::tempdir().unwrap();
     let full = std::fs::File::options().write(true).open("/dev/full").unwrap();
-    let mut server = Server::telling(full.into(), directory.path(), &[]);
+    let mut server = WatchedNode::telling(full.into(), directory.path(), &[]);
     server.token();
     let target = directory.path().to_str().unwrap();
     assert_eq!(run(["sql", target, "-e", "create table t (a int)"]).code, 0);
@@ -119,7 +60,7 @@ fn a_node_whose_log_cannot_be_written_serves_and_drains() {
 #[test]
 fn tokens_are_made_listed_and_revoked() {
     let directory = tempfile::tempdir().unwrap();
-    let mut server = Server::start(directory.path(), None);
+    let mut server = WatchedNode::start(directory.path(), None);
     server.token();
     let target = directory.path().to_str().unwrap();
     let made = run(["cluster", "token", "create", target]);
@@ -181,6 +122,7 @@ fn the_demo_survives_a_killed_node() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn the_demo_reports_a_cut_link_and_serves_beside_it() {
     let script = "\\demo cut 1 2\n\\demo slow 3\n\\demo ls\n\\demo heal\n\\demo cut 2 3\n\
         do $$ begin for i in 1..600 loop exit when exists (table quorate.warnings); perform pg_sleep(0.1); end loop; end $$;\n\
@@ -191,6 +133,7 @@ fn the_demo_reports_a_cut_link_and_serves_beside_it() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn the_shell_of_the_demo_outlives_its_node_but_its_transaction_does_not() {
     let directory = tempfile::tempdir().unwrap();
     let script = "create table t as select 41 as a;\n\\demo kill 1\ntable t;\n\\demo start 1\n\\c\n\
@@ -203,7 +146,7 @@ fn the_shell_of_the_demo_outlives_its_node_but_its_transaction_does_not() {
 #[test]
 fn copy_and_dumps_work_over_the_wire() {
     let directory = tempfile::tempdir().unwrap();
-    let mut server = Server::start(directory.path(), None);
+    let mut server = WatchedNode::start(directory.path(), None);
     server.token();
     let target = directory.path().to_str().unwrap();
     let create = "SET client_encoding = 'LATIN1'; CREATE TABLE t (a int, b text DEFAULT 'é')";
@@ -214,12 +157,14 @@ fn copy_and_dumps_work_over_the_wire() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn the_demo_spreads_over_three_regions() {
     let ran = pipe(["demo", "-q", "--regions", "--format", "csv"], "SELECT locality FROM quorate.nodes ORDER BY 1;\n");
     assert_eq!(ran.out, "locality\nregion=eu-west\nregion=us-east\nregion=us-west\n", "{}", ran.err);
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn the_benchmark_of_distance_reports_its_cases() {
     let ran = run(["bench", "distance", "-q", "--round-trip", "10ms", "--only", "transfer"]);
     assert!(ran.out.lines().nth(1).is_some_and(|line| line.starts_with("transfer between")), "{}", ran.err);

@@ -2,7 +2,7 @@
 
 mod s3;
 
-use crate::server::Server;
+use crate::nodes::WatchedNode;
 use crate::support::{Ran, quorate, run};
 use std::path::Path;
 
@@ -41,7 +41,7 @@ fn the_commands_of_the_manual_work_in_their_order() {
 #[test]
 fn the_command_writes_the_directory_and_a_new_one_keeps_the_settings() {
     let root = tempfile::tempdir().unwrap();
-    let mut server = Server::with(&root.path().join("n1"), &["--retention", "2h"]);
+    let mut server = WatchedNode::with(&root.path().join("n1"), &["--retention", "2h"]);
     server.token();
     typed(root.path(), "cluster settings --set hold_limit=2d n1");
     sql(&root.path().join("n1"), "CREATE TABLE t AS SELECT 1 AS a");
@@ -55,10 +55,11 @@ fn the_command_writes_the_directory_and_a_new_one_keeps_the_settings() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_recovery_that_may_lose_commits_gives_cursors_up_and_begins_new_backups() {
     let root = tempfile::tempdir().unwrap();
-    let (directories, servers) = crate::operating::cluster(root.path(), 3);
-    crate::operating::until(|| typed(root.path(), "cluster status n1").out.contains("Every range has 3 replicas"));
+    let (directories, servers) = crate::nodes::cluster(root.path(), 3);
+    crate::support::until(|| typed(root.path(), "cluster status n1").out.contains("Every range has 3 replicas"));
     sql(&directories[0], "CREATE TABLE t AS SELECT 1 AS a");
     typed(root.path(), "changes n1 --create-cursor search");
     sql(&directories[0], "SELECT pg_create_logical_replication_slot('out', 'pgoutput')");
@@ -68,7 +69,7 @@ fn a_recovery_that_may_lose_commits_gives_cursors_up_and_begins_new_backups() {
     typed(root.path(), "check n1");
     drop(servers);
     typed(root.path(), "cluster recover n1 --accept-data-loss");
-    let mut server = Server::start(&directories[0], None);
+    let mut server = WatchedNode::start(&directories[0], None);
     server.until("  data ");
     let status = typed(root.path(), "cluster status n1").out;
     for warning in ["cursor \"search\" has lost", "slot \"out\" has lost", "subscription \"feed\" has stopped"] {

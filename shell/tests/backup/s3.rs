@@ -80,6 +80,7 @@ fn listing(objects: &BTreeMap<String, Vec<u8>>, prefix: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_backup_outlasts_a_busy_service_that_wants_checksums() {
     let attempts = AtomicU32::new(0);
     let service = Service::start(move |head| match head.starts_with("put ") {

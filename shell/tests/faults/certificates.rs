@@ -3,7 +3,7 @@
 use super::clock::fakes;
 use super::guards::{quorate, said, status, token, until};
 use super::runs;
-use super::servers::{Cluster, LOOPBACK, Server, three};
+use crate::nodes::restartable::{Cluster, LOOPBACK, Server, three};
 
 fn years_ahead(years: u32) -> Vec<String> {
     ["faketime", "-m", "--exclude-monotonic", "-f", &format!("+{years}y")].map(str::to_owned).to_vec()

@@ -8,8 +8,8 @@
 //!
 
 use super::runs;
-use super::servers::{Cluster, LOOPBACK, Server, postgres, three};
 use super::workloads::play;
+use crate::nodes::restartable::{Cluster, LOOPBACK, Server, postgres, three};
 use quorate_bench::target::Target;
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -1,6 +1,6 @@
 //! A table file of one server of three is damaged: it is found, nothing wrong is read, and its replicas are replaced.
 
-use super::servers::{Cluster, LOOPBACK, Server, postgres, three};
+use crate::nodes::restartable::{Cluster, LOOPBACK, Server, postgres, three};
 use quorate_bench::target::Target;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -76,6 +76,7 @@ async fn repaired(cluster: &Cluster) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn a_flipped_block_and_a_missing_file_are_repaired() {
     let root = tempfile::tempdir().unwrap();
     let mut servers = three(root.path(), [LOOPBACK; 3]);

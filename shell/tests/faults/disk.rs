@@ -1,7 +1,7 @@
 //! One server with disk faults: every acknowledged row survives, and no refused row appears.
 
 use super::runs;
-use super::servers::{LOOPBACK, Server, postgres};
+use crate::nodes::restartable::{LOOPBACK, Server, postgres};
 use quorate_bench::target::{Connection, Target};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -1,6 +1,6 @@
 //! Servers whose directories lose what they have acknowledged: put back from a copy, or without `state/`.
 
-use super::servers::{Cluster, LOOPBACK, Server, postgres};
+use crate::nodes::restartable::{Cluster, LOOPBACK, Server, postgres};
 use quorate_bench::target::{Row, Target};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -98,6 +98,7 @@ async fn second_rejoins(cluster: &mut Cluster, expected: i64) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn an_old_copy_waits_for_a_majority_and_rejoins() {
     let mut cluster = put_back().await;
     cluster.servers[1].start(None);
@@ -108,6 +109,7 @@ async fn an_old_copy_waits_for_a_majority_and_rejoins() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn a_node_that_knows_better_than_a_copy_that_has_voted_stops_and_keeps_the_rows() {
     let mut cluster = put_back().await;
     let [first, second, third] = &mut cluster.servers[..] else { panic!("three servers") };
@@ -129,6 +131,7 @@ async fn a_node_that_knows_better_than_a_copy_that_has_voted_stops_and_keeps_the
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn a_follower_without_its_state_rejoins() {
     let mut cluster = filled().await;
     cluster.servers[1].kill();

@@ -1,6 +1,6 @@
 //! An operator's slips: a member that starts without its volume, and a node that joins without `--require-password`.
 
-use super::servers::{Cluster, LOOPBACK, Server, postgres};
+use crate::nodes::restartable::{Cluster, LOOPBACK, Server, postgres};
 use quorate_bench::target::Target;
 use std::path::PathBuf;
 use std::process::{Command, Output};
@@ -56,6 +56,7 @@ fn mount(server: &Server, volume: PathBuf) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn a_member_whose_volume_is_not_mounted_serves_no_new_cluster() {
     let mut cluster = Cluster::start([LOOPBACK; 3]).await;
     said(&["sql", &cluster.servers[1].url(), "-e", "CREATE TABLE kept AS SELECT 7 AS n"]);
@@ -99,6 +100,7 @@ async fn refusal(server: &Server) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn a_node_that_joins_without_the_flag_opens_no_cluster_that_requires_passwords() {
     let root = tempfile::tempdir().unwrap();
     let [mut first, mut second, mut third] = ["n1", "n2", "n3"].map(|it| Server::new(root.path().join(it), LOOPBACK));

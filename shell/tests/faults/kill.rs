@@ -5,7 +5,7 @@
 //!
 //! How long the clients of the bank had to wait after each kill is printed; `QUORATE_KILLS=30` makes that a measurement.
 
-use super::servers::{Cluster, LOOPBACK, Server, postgres, three};
+use crate::nodes::restartable::{Cluster, LOOPBACK, Server, postgres, three};
 use quorate_bench::bank::{self, Transfer};
 use quorate_bench::target::{Connection, PostgresTarget, Target, TargetError};
 use std::collections::BTreeSet;
@@ -92,6 +92,7 @@ async fn client(target: PostgresTarget, at: usize, stop: Arc<AtomicBool>, next: 
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn a_bank_survives_kills_of_its_leader() {
     let mut cluster = Cluster::start([LOOPBACK; 3]).await;
     bank::load(&cluster.target(), ACCOUNTS, OPENING).await.unwrap();
@@ -134,6 +135,7 @@ async fn a_bank_survives_kills_of_its_leader() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn a_cluster_whose_servers_have_all_died_serves_again() {
     let mut cluster = Cluster::start([LOOPBACK; 3]).await;
     bank::load(&cluster.target(), ACCOUNTS, OPENING).await.unwrap();
@@ -151,6 +153,7 @@ async fn a_cluster_whose_servers_have_all_died_serves_again() {
 
 /// The rows are large enough for a snapshot to take several pieces.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn servers_that_join_late_get_the_rows_that_are_there() {
     let root = tempfile::tempdir().unwrap();
     let mut servers = three(root.path(), [LOOPBACK; 3]);
@@ -167,6 +170,7 @@ async fn servers_that_join_late_get_the_rows_that_are_there() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn leaders_go_to_the_server_that_is_asked() {
     let cluster = Cluster::start([LOOPBACK; 3]).await;
     bank::load(&cluster.target(), ACCOUNTS, OPENING).await.unwrap();

@@ -10,8 +10,8 @@
 
 use super::disk::{Mount, fill, lose_power, make_xfs, strace};
 use super::runs;
-use super::servers::{Cluster, LOOPBACK, Server, three};
 use super::workloads::play;
+use crate::nodes::restartable::{Cluster, LOOPBACK, Server, three};
 use crate::support::kill_command;
 use std::path::Path;
 use std::process::Command;

@@ -1,7 +1,7 @@
 //! The ranges of a dropped table are merged away on three real processes. The time is printed; `tests/merges.sh` measures it for a
 //! table that has to be freed first.
 
-use super::servers::{Cluster, LOOPBACK};
+use crate::nodes::restartable::{Cluster, LOOPBACK};
 use quorate_bench::target::{Connection, Target};
 use std::time::{Duration, Instant};
 
@@ -22,6 +22,7 @@ async fn until_ranges(connection: &mut dyn Connection, ranges: i64) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn the_ranges_of_a_dropped_table_go_and_pinned_ones_stay() {
     let mut cluster = Cluster::start([LOOPBACK; 3]).await;
     let mut connection = cluster.target().connect(0).await.unwrap();

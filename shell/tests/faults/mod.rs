@@ -36,7 +36,6 @@ mod merges;
 mod network;
 mod proxy;
 mod released;
-pub mod servers;
 #[cfg(target_os = "linux")]
 mod spill;
 mod upgrade;

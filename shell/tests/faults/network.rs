@@ -4,8 +4,8 @@
 //! vanish with it.
 
 use super::runs;
-use super::servers::Cluster;
 use super::workloads::play;
+use crate::nodes::restartable::Cluster;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use std::process::Command;
@@ -35,7 +35,10 @@ fn workloads_hold_while_the_network_is_cut() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "started by the test above"]
 async fn cuts_in_a_namespace() {
-    if !quorate_tests::has_prerequisite("a network namespace with a firewall of its own", std::env::var_os(INSIDE).is_some()) {
+    if !quorate_tests::has_prerequisite(
+        "a network namespace with a firewall of its own",
+        std::env::var_os(INSIDE).is_some(),
+    ) {
         return;
     }
     let mut cluster = Cluster::start(ADDRESSES).await;

@@ -7,8 +7,8 @@
 //! Nodes know nothing of each other but what they advertise, so every datagram between two of them passes a front, in
 //! both directions. A front changes nothing in a datagram. It needs neither root nor another program.
 
-use super::servers::{Cluster, LOOPBACK, three};
 use super::workloads::play;
+use crate::nodes::restartable::{Cluster, LOOPBACK, three};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use std::collections::btree_map::{BTreeMap, Entry};
@@ -176,6 +176,7 @@ async fn start(network: &Arc<Network>, root: &std::path::Path) -> Cluster {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn workloads_hold_while_datagrams_are_late_and_doubled() {
     play_in_all_weathers(&["register"]).await;
 }

@@ -2,7 +2,7 @@
 //! open whole; their backups restore; and the command keeps their flags.
 
 use super::runs;
-use super::servers::{LOOPBACK, Server};
+use crate::nodes::restartable::{LOOPBACK, Server};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -104,6 +104,7 @@ async fn a_directory_and_a_backup_of_cluster_version_6_give_the_answers_of_their
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn the_flags_of_all_releases_are_still_there() {
     let listed = Command::new(released("flags.sh")).arg(env!("CARGO_BIN_EXE_quorate")).output().unwrap();
     let listed = String::from_utf8(listed.stdout).unwrap();

@@ -1,6 +1,6 @@
 //! A server that is killed in the middle of a spill leaves no file, and starts again with its rows.
 
-use super::servers::{LOOPBACK, Server, postgres};
+use crate::nodes::restartable::{LOOPBACK, Server, postgres};
 use quorate_bench::target::Target;
 use std::path::Path;
 use std::time::Duration;

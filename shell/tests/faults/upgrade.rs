@@ -9,8 +9,8 @@
 //! ```
 
 use super::released::{ask, assert_restored, released};
-use super::servers::{Cluster, LOOPBACK, Server, postgres, three};
 use super::workloads::play;
+use crate::nodes::restartable::{Cluster, LOOPBACK, Server, postgres, three};
 use quorate_bench::target::Target;
 use std::path::Path;
 use std::process::Command;

@@ -1,7 +1,7 @@
 //! Workloads of the simulator over the wire, while processes are killed and paused: other schedules than simulated ones,
 //! the same checkers.
 
-use super::servers::{Cluster, LOOPBACK};
+use crate::nodes::restartable::{Cluster, LOOPBACK};
 use quorate_bench::target::Target;
 use quorate_tests::workload::{self, Clients, Outcome, PROTOCOLS};
 use rand::rngs::StdRng;
@@ -76,6 +76,7 @@ async fn kill_or_pause(cluster: &mut Cluster, rng: &mut StdRng) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn workloads_hold_while_processes_are_killed_and_paused() {
     play_with_kills_and_pauses(&["list-append"]).await;
 }

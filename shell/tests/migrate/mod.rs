@@ -1,6 +1,6 @@
 //! `quorate migrate` from a real PostgreSQL that wants TLS and SCRAM. `tests/clients/migrate` has the long cases.
 
-use crate::server::Server;
+use crate::nodes::WatchedNode;
 use crate::support::{Ran, quorate, run};
 use quorate_tests::postgres::{PostgresDirectory, PostgresServer, programs_or_skip};
 use std::io::{BufRead, BufReader, Write};
@@ -108,7 +108,7 @@ fn commit(mut writer: Child) {
 fn a_move_survives_a_kill_and_ends_only_when_both_sides_are_equal() {
     let Some(programs) = programs_or_skip() else { return };
     let it = Move::new(programs);
-    let mut server = Server::start(&it.node(), None);
+    let mut server = WatchedNode::start(&it.node(), None);
     server.token();
     it.source(SCHEMA);
     let made = "SELECT (SELECT count(*) FROM pg_publication) + (SELECT count(*) FROM pg_replication_slots)";

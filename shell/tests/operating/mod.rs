@@ -1,50 +1,14 @@
 //! Nodes under operators and their machines: limits, signals, lost directories, lost majorities, connection strings.
 
-use crate::server::Server;
-use crate::support::{Ran, kill_command, quorate, run};
-use std::io::{BufReader, Read, Write};
+use crate::nodes::{WatchedNode, cluster};
+use crate::support::{Ran, kill_command, quorate, run, until};
+use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Stdio};
-use std::time::Duration;
-
-impl Server {
-    fn of(mut command: Command) -> Server {
-        let mut child = command.stdout(Stdio::piped()).spawn().unwrap();
-        let out = BufReader::new(child.stdout.take().unwrap());
-        Server { child, out, said: Vec::new() }
-    }
-
-    /// `HOST:PORT` for clients, and for nodes.
-    fn addresses(&mut self) -> (String, String) {
-        let sql = self.until("  SQL ").split(['@', '/']).nth(3).unwrap().to_owned();
-        (sql, self.until("  nodes ").split_whitespace().nth(1).unwrap().to_owned())
-    }
-}
 
 fn text(path: &Path) -> &str {
     path.to_str().unwrap()
-}
-
-pub fn until(mut holds: impl FnMut() -> bool) {
-    for _ in 0..300 {
-        if holds() {
-            return;
-        }
-        std::thread::park_timeout(Duration::from_millis(200));
-    }
-    panic!("it never came to be");
-}
-
-pub fn cluster(root: &Path, nodes: usize) -> (Vec<PathBuf>, Vec<Server>) {
-    let directories: Vec<PathBuf> = (1..=nodes).map(|node| root.join(format!("n{node}"))).collect();
-    let mut servers: Vec<Server> = Vec::new();
-    for directory in &directories {
-        let token = (!servers.is_empty()).then(|| run(["cluster", "token", "create", text(&directories[0])]).out);
-        servers.push(Server::start(directory, token.as_deref().map(str::trim)));
-        servers.last_mut().unwrap().until("  data ");
-    }
-    (directories, servers)
 }
 
 /// A connection, and whether it got a session.
@@ -70,10 +34,8 @@ fn clients_leave_storage_its_files() {
     for (limit, all_fit) in [("-n 256", false), ("-Sn 256", true)] {
         let directory = tempfile::tempdir().unwrap();
         let mut command = Command::new("sh");
-        command.args(["-c", &format!("ulimit {limit} && exec \"$0\" \"$@\""), env!("CARGO_BIN_EXE_quorate"), "start"]);
-        command.arg(directory.path()).args(["--sql-addr", "127.0.0.1:0", "--node-addr", "127.0.0.1:0"]);
-        command.stderr(Stdio::null());
-        let mut server = Server::of(command);
+        command.args(["-c", &format!("ulimit {limit} && exec \"$0\" \"$@\""), env!("CARGO_BIN_EXE_quorate")]);
+        let mut server = WatchedNode::spawn(command.stderr(Stdio::null()), directory.path(), &[]);
         let (address, _) = server.addresses();
         let mut clients: Vec<_> = (0..300).map(|_| log_in(&address)).collect();
         let admitted = clients.iter().filter(|(_, admitted)| *admitted).count();
@@ -100,7 +62,7 @@ fn too_little_memory_is_refused_before_anything_is_written() {
 #[cfg(target_os = "linux")]
 fn the_parts_of_memory_explain_the_resident_size() {
     let directory = tempfile::tempdir().unwrap();
-    let mut server = Server::start(directory.path(), None);
+    let mut server = WatchedNode::start(directory.path(), None);
     let url = format!("postgres://{}?sslmode=disable", server.addresses().0);
     let load = "CREATE TABLE t AS SELECT n, repeat('x', 1000) AS b FROM generate_series(1, 20000) n";
     assert_eq!(run(["sql", &url, "-e", load]).code, 0);
@@ -113,7 +75,7 @@ fn the_parts_of_memory_explain_the_resident_size() {
 #[test]
 fn a_hangup_stops_no_node() {
     let directory = tempfile::tempdir().unwrap();
-    let mut server = Server::start(directory.path(), None);
+    let mut server = WatchedNode::start(directory.path(), None);
     server.token();
     assert!(kill_command().args(["-HUP", &server.child.id().to_string()]).status().unwrap().success());
     assert_eq!(run(["cluster", "status", text(directory.path())]).code, 0);
@@ -127,19 +89,20 @@ fn nodes_join_over_ipv6() {
         return;
     }
     let root = tempfile::tempdir().unwrap();
-    let mut first = Server::with(&root.path().join("n1"), &["--advertise", "::1"]);
-    let mut second = Server::with(&root.path().join("n2"), &["--advertise", "::1", "--join", &first.token()]);
+    let mut first = WatchedNode::with(&root.path().join("n1"), &["--advertise", "::1"]);
+    let mut second = WatchedNode::with(&root.path().join("n2"), &["--advertise", "::1", "--join", &first.token()]);
     second.until("  data ");
     let set = run(["cluster", "settings", "--set", "retention=2h", text(&root.path().join("n2"))]);
     assert_eq!(set.code, 0, "{set:?}");
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_member_without_its_directory_founds_no_cluster() {
     let root = tempfile::tempdir().unwrap();
     let first = root.path().join("n1");
-    let mut founder = Server::start(&first, None);
-    let mut member = Server::start(&root.path().join("n2"), Some(&founder.token()));
+    let mut founder = WatchedNode::start(&first, None);
+    let mut member = WatchedNode::start(&root.path().join("n2"), Some(&founder.token()));
     let (_, address) = member.addresses();
     until(|| run(["cluster", "status", text(&first)]).out.contains("2 of 2"));
     drop(member);
@@ -157,13 +120,14 @@ fn a_member_without_its_directory_founds_no_cluster() {
         assert!(ran.code == 11 && ran.err.contains("expects a member of its own cluster"), "{ran:?}");
     }
     for flag in ["--new", "--existing"] {
-        let mut server = Server::of(start(&[flag]));
+        let mut server = WatchedNode::telling(Stdio::inherit(), &empty, &["--node-addr", &address, flag]);
         server.until("  data ");
         assert_eq!(server.terminate(), 0);
     }
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_node_is_decommissioned_through_itself() {
     let root = tempfile::tempdir().unwrap();
     let (directories, mut servers) = cluster(root.path(), 4);
@@ -176,6 +140,7 @@ fn a_node_is_decommissioned_through_itself() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn every_survivor_of_a_lost_majority_tells_the_facts() {
     let root = tempfile::tempdir().unwrap();
     let (directories, mut servers) = cluster(root.path(), 5);
@@ -192,7 +157,7 @@ fn every_survivor_of_a_lost_majority_tells_the_facts() {
 #[test]
 fn connection_strings_are_obeyed() {
     let root = tempfile::tempdir().unwrap();
-    let mut server = Server::start(&root.path().join("n1"), None);
+    let mut server = WatchedNode::start(&root.path().join("n1"), None);
     let (address, _) = server.addresses();
     let sql = |target: &str, variables: &[(&str, &str)], sql: &str| -> Ran {
         let mut command = quorate();
@@ -225,7 +190,7 @@ fn connection_strings_are_obeyed() {
         "ann|postgres\n"
     );
     assert_eq!(server.terminate(), 0);
-    let mut server = Server::with(&root.path().join("n1"), &["--trust-loopback"]);
+    let mut server = WatchedNode::with(&root.path().join("n1"), &["--trust-loopback"]);
     server.until("  data ");
     assert_eq!(sql("n1", &[], who).out, "root|postgres\n");
 }

@@ -3,6 +3,7 @@
 use std::ffi::OsStr;
 use std::io::Write;
 use std::process::{Command, Output, Stdio};
+use std::time::Duration;
 
 /// The program, without the environment of the tester.
 pub fn quorate() -> Command {
@@ -60,4 +61,15 @@ pub fn pipe<A: AsRef<OsStr>>(args: impl IntoIterator<Item = A>, input: &str) -> 
     }
     drop(stdin);
     child.wait_with_output().unwrap().into()
+}
+
+/// Waits up to a minute until a condition holds.
+pub fn until(mut holds: impl FnMut() -> bool) {
+    for _ in 0..300 {
+        if holds() {
+            return;
+        }
+        std::thread::park_timeout(Duration::from_millis(200));
+    }
+    panic!("it never came to be");
 }
