@@ -41,6 +41,7 @@ async fn until_carried(carried: &AtomicUsize, bytes: usize) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn small_calls_overtake_large_calls_and_bulk_messages() {
     let (one, mut two, carried) = narrow().await;
     one.transport.send(PeerId(2), Message { kind: HEAVY, payload: vec![1; MUCH].into() });
@@ -59,6 +60,7 @@ async fn small_calls_overtake_large_calls_and_bulk_messages() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn the_transfer_of_a_large_call_and_of_its_reply_does_not_count_against_the_deadline() {
     let (one, _two, _) = narrow().await;
     let message = Message { kind: ECHO, payload: vec![1; 2 * MUCH].into() };

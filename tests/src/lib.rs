@@ -4,6 +4,7 @@
 //!   tests/tidy.rs       the rules of the house: arrows between modules, heads, banned words
 //!   tests/golden.rs     the scripts of sql/, on Quorate and on PostgreSQL
 //!     golden            reads, runs and compares them; `postgres` starts the server, and `wire` is the client
+//!   tests/engine/       the crates of `engine/`, each through its interface
 //!   tests/loads.rs      loads, index builds and restores with little memory
 //!   tests/bank.rs       nodes in one process, real time: a bank under crashes and restarts
 //!   models/             a crate of its own: the commit protocol, every state of it
@@ -16,7 +17,7 @@
 //!   tests/differ.rs     random statements that must have the same answer in every way that there is to find it
 //!     differ            generates, runs and compares them; `differ` runs any seeds, and against PostgreSQL
 //! ```
-//! Bugs can be planted in the code (feature `mutations`, which `cargo test` turns on); `simulation::mutations` lists
+//! Bugs can be planted in the code (in the dev profile, or with the feature `mutations`); `simulation::mutations` lists
 //! them with a seed or a test that finds each, and the tests check that it does. [`pitfalls`] tells which bugs of other
 //! systems are covered.
 //!

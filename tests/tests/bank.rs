@@ -126,6 +126,7 @@ async fn bank_survives(seed: u64, rounds: usize, split: bool) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn a_bank_in_one_range_survives_crashes() {
     bank_survives(1, 4, false).await;
 }

@@ -21,6 +21,7 @@ use quorate_tests::postgres::{PostgresDirectory, programs_or_skip};
 use std::ops::Range;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: .ci/run runs it"]
 async fn every_way_gives_the_same_answer() {
     compare_ways(7..10).await;
 }
@@ -94,6 +95,7 @@ impl ComparedDatabase for Wrong {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow: .ci/run runs it"]
 async fn a_wrong_rule_is_found_and_its_case_is_small() {
     let database = Database::in_memory().await.unwrap();
     for rule in [(" LEFT JOIN ", " JOIN "), (" DESC", "")] {

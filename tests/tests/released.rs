@@ -10,6 +10,7 @@ fn expected(t: i64, of: impl Fn(i64) -> i64) -> i64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn a_directory_of_format_1_with_many_tables_opens_whole() {
     let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join("released/many-tables.tar.gz");
     let place = tempfile::tempdir().unwrap();

@@ -81,7 +81,7 @@ pub async fn check_procedures_are_own(target: &dyn Target) -> Result<(), TargetE
     refuse(DUPLICATE_FUNCTION, others.map(|[name, _]| format!("routine {name}")).collect())
 }
 
-/// Drops every relation that has a name which the load needs, whoever has made it, and all that depends on it.
+/// Drops every relation that has a name which the load needs, even a user's, and all that depends on it.
 ///
 /// # Errors
 /// Those of the target; nothing is dropped then.

@@ -117,6 +117,7 @@ fn type_page(page: &str, directory: &Path) -> Result<(), String> {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn the_tutorial_answers_as_it_says() {
     let compared = steps(PAGE).iter().filter(|step| !step.shown.is_empty()).count();
     assert!(compared > 10 && compared == PAGE.matches("```text").count(), "an output does not follow its commands");

@@ -81,6 +81,7 @@ fn a_search_that_its_terms_decide_reads_no_rows() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_long_text_holds_few_of_its_statements() {
     let mut bench = Bench::start(NEWEST_VERSION);
     let [short, long] = [250, 1_500].map(|count| bench.run(&"SELECT 1 AS number;".repeat(count)).bytes_max);

@@ -370,11 +370,13 @@ fn arrays_in_loops_are_linear() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn short_scans_of_own_writes_are_linear() {
     assert_linear(OWN_WRITES);
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn queries_are_linear() {
     assert_linear(QUERIES);
 }
@@ -399,6 +401,7 @@ fn long_lists_and_cascades_are_linear() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn the_record_of_operations_is_linear() {
     const PUBLISHED: &[&str] = &["
         CREATE TABLE a (id int PRIMARY KEY, stay int4range, EXCLUDE USING gist (stay WITH &&));
@@ -412,6 +415,7 @@ fn the_record_of_operations_is_linear() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn definitions_are_linear() {
     assert_linear(DEFINITIONS);
 }
@@ -430,6 +434,7 @@ fn equal_vectors_cost_about_as_much_as_scattered_ones() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn the_measures_see_quadratic_work() {
     // This cluster still stores the list of all partitions with their table.
     let mut bench = Bench::start(Feature::DerivedLinks.min_version() - 1);

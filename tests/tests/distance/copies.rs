@@ -97,6 +97,7 @@ fn a_new_order_makes_one_request_for_its_lines_and_two_for_its_prices() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn concurrent_orders_share_their_closed_timestamps() {
     shop("", async |regions, _, _| {
         let mut orders = 0;
@@ -124,6 +125,7 @@ fn single_reads_and_written_ranges_are_left_to_the_leader() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn price_changes_amid_orders_are_quick_and_stop_the_copy_for_a_moment() {
     shop("", async |regions, _, _| {
         let mut writer = regions.session(3).await;

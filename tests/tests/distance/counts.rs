@@ -6,6 +6,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn statements_take_no_more_round_trips_than_their_aims() {
     let counts = play("", THREE_REGIONS, async |regions| {
         regions.prefer("tier=data").await;
@@ -45,6 +46,7 @@ fn a_read_after_another_nodes_ddl_takes_three_round_trips() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_crowd_inserts_with_a_sequence_almost_as_fast_as_with_keys_of_its_own() {
     let rate = |key: &'static str| {
         pinned("", async |regions| {

@@ -171,6 +171,7 @@ fn rights_are_never_stale() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_replica_does_not_read_what_is_collected() {
     let read = |bug| {
         pinned(bug, async |regions| {

@@ -72,6 +72,7 @@ fn sessions_count_and_not_their_requests() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn clients_that_take_turns_move_a_leader_ever_more_rarely() {
     play("", THREE_REGIONS, async |regions| {
         with_table(regions).await;
@@ -86,6 +87,7 @@ fn clients_that_take_turns_move_a_leader_ever_more_rarely() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn the_oracle_settles_although_the_planner_moves_with_it() {
     play("", THREE_REGIONS, async |regions| {
         with_table(regions).await;
@@ -100,6 +102,7 @@ fn the_oracle_settles_although_the_planner_moves_with_it() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn the_preferred_locality_outweighs_clients_and_outlasts_its_loss() {
     play("", THREE_REGIONS, async |regions| {
         with_table(regions).await;

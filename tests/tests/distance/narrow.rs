@@ -28,6 +28,7 @@ fn load(bug: &'static str) -> (bool, u32) {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_load_over_narrow_links_causes_no_election() {
     let (is_calm, slowest) = load("");
     assert!(is_calm && slowest < 10, "calm: {is_calm}; the slowest read took {slowest} round trips");

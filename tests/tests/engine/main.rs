@@ -4,8 +4,12 @@
 
 mod backup;
 mod database;
+mod exec;
+mod function;
 mod http;
 mod node;
+mod planner;
 mod server;
 mod session;
 mod support;
+mod syntax;

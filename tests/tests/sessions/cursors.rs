@@ -143,6 +143,7 @@ fn assert_rest(query: &str, change: &str, rest: &[i64]) {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_recheck_runs_subqueries_at_the_snapshot_of_the_cursor() {
     let change = "UPDATE t SET n = id - 1 WHERE id IN (2, 3); DELETE FROM kind";
     for (condition, rest) in [
@@ -177,6 +178,7 @@ fn a_rechecked_row_keeps_or_loses_its_partner_and_gets_no_other() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_cursor_follows_a_row_to_its_new_key() {
     let query = |policy| format!("SELECT id FROM t WHERE id < 5 OR id > 200 ORDER BY id FOR UPDATE {policy}");
     for policy in ["", "SKIP LOCKED"] {

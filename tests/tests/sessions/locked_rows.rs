@@ -64,6 +64,7 @@ async fn locked(session: &mut Session) -> i64 {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_statement_locks_the_rows_that_it_returns_or_changes() {
     for table in JOBS {
         scene("", async |_, mut one, mut other| {

@@ -55,6 +55,7 @@ fn a_deadlock_between_an_advisory_lock_and_a_row_is_found() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_deadlock_of_two_upgrades_is_found_after_their_locks_were_lost() {
     let play = async |world: &Arc<World>, mut late: Session, mut early: Session| {
         for session in [&mut early, &mut late] {

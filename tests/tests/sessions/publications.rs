@@ -281,6 +281,7 @@ fn the_record_outlasts_merges_of_sorted_writes() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn the_record_shows_nowhere_else_and_goes_with_the_history() {
     scene("", async |world, mut reader, mut writer| {
         writer.run("CREATE TABLE other (n int); CREATE PUBLICATION p FOR TABLE t").await;

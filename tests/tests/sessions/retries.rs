@@ -31,6 +31,7 @@ async fn beside_inserts(slow: &mut Session, statement: &str, writer: &mut Sessio
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_slow_statement_ends_beside_a_steady_writer() {
     let play = async |world: &Arc<World>, mut slow: Session, mut writer: Session| {
         slow.run("CREATE TABLE summary (n int)").await;

@@ -118,6 +118,7 @@ fn a_writer_that_has_waited_for_a_new_type_reads_its_literals_anew() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn unrelated_changes_of_the_catalog_commit_at_the_same_time() {
     let play = async |_: &Arc<World>, mut one: Session, mut other: Session| {
         for _ in 0..25 {
@@ -132,6 +133,7 @@ fn unrelated_changes_of_the_catalog_commit_at_the_same_time() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_node_that_dies_in_its_turn_holds_no_other_change_of_the_catalog_for_good() {
     for moment in (0..12).map(|step| Duration::from_micros(500 * step)) {
         scene("", async |world, mut doomed, mut other| {

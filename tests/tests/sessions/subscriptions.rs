@@ -8,6 +8,7 @@ use tokio::time::sleep;
 
 /// Random faults seldom leave a job its owner for as long as a commit needs to become unknown.
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_subscription_applies_a_commit_of_unknown_outcome_once() {
     // The rows of the copy when the cluster is back but the source is not, and at the end.
     let copies = |bug, takes_effect: bool| {

@@ -6,6 +6,7 @@ use quorate_tests::simulation::{RunPlan, World, scale};
 use std::time::Duration;
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn many_ranges_spread_over_new_nodes_and_stay() {
     let demand = ClosedLoopLoad { clients: 2, lasts: Duration::from_millis(200), slowdown: 20 };
     let time = scale::settle(1, 8, 200, demand, drop).unwrap().time;
@@ -13,6 +14,7 @@ fn many_ranges_spread_over_new_nodes_and_stay() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_trial_counts_the_work_of_each_transaction() {
     let mut trial = CapacityTrial::new(quorate_bench::scale::ScaleWorkload::Updates, 3);
     (trial.setup.clients, trial.pace, trial.lasts) = (1, 1, Duration::from_millis(300));
@@ -25,6 +27,7 @@ fn a_trial_counts_the_work_of_each_transaction() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow: .ci/run runs it"]
 async fn a_node_that_the_ledger_keeps_busy_splits_its_range() {
     let world = World::form(&RunPlan::of(1, "counter", 5, 0, &[])).await.unwrap();
     let db = world.running(0).unwrap().0.db();

@@ -33,16 +33,19 @@ async fn endures(kind: FaultKind, nodes: usize) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow: .ci/run runs it"]
 async fn all_nodes_commit_beside_a_cut_link() {
     endures(FaultKind::CutLink, 3).await;
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow: .ci/run runs it"]
 async fn all_nodes_commit_beside_a_link_that_is_cut_one_way() {
     endures(FaultKind::CutOneWay, 3).await;
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow: .ci/run runs it"]
 async fn all_nodes_commit_though_none_is_reached_by_all() {
     endures(FaultKind::CutLinks, 5).await;
 }
@@ -63,6 +66,7 @@ async fn the_others_commit_beside_a_hung_disk() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow: .ci/run runs it"]
 async fn nodes_without_a_replica_commit_beside_a_hung_disk() {
     endures(FaultKind::HungFsync, 5).await;
 }
@@ -99,11 +103,13 @@ fn followers_that_wait_for_a_sick_leader_are_noticed() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn nodes_that_keep_to_a_cut_link_are_noticed() {
     assert_bug_detected("cut-link-kept", all_nodes_commit_though_none_is_reached_by_all);
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn requests_that_wait_at_a_hung_node_are_noticed() {
     assert_bug_detected("hung-node-reached", nodes_without_a_replica_commit_beside_a_hung_disk);
 }

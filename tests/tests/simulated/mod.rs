@@ -1,6 +1,6 @@
 //! The whole cluster under virtual time: a fixed set of seeds, every workload, every kind of fault. The modules have scenes.
 //!
-//! More seeds: `cargo build --release --workspace --bin simulate`, then `target/release/simulate --help`.
+//! More seeds: `cargo build --release -p quorate-cli -p quorate-tests --bin simulate`, then `target/release/simulate --help`.
 
 mod capacity;
 mod drain;
@@ -63,8 +63,15 @@ fn further_seeds_decide_everything_that_happens() {
 }
 
 #[test]
-fn nothing_is_violated_in_any_workload() {
-    check_all(20..20 + IN_TURN as u64);
+fn nothing_is_violated_in_a_sample_of_workloads() {
+    check_all(27..31);
+}
+
+#[test]
+#[ignore = "slow: .ci/run runs it"]
+fn nothing_is_violated_in_the_other_workloads() {
+    check_all(20..27);
+    check_all(31..20 + IN_TURN as u64);
 }
 
 #[test]
@@ -80,6 +87,7 @@ fn nothing_is_violated_with_further_seeds_second_half() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn vector_indexes_agree_with_their_rows() {
     check(&RunPlan::of(1, "vectors", 5, 60, &FaultKind::ALL));
 }
@@ -103,6 +111,7 @@ fn locks_hold_between_transactions_of_all_levels() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn ranges_merge_while_they_are_used() {
     let kinds = [&FaultKind::ALL[..], &[FaultKind::MergeStorm]].concat();
     let merged = |(seed, workload)| check(&RunPlan::of(seed, workload, 5, 300, &kinds)).merges;
@@ -118,6 +127,7 @@ fn check_with_distance(seeds: Range<u64>) {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn nothing_is_violated_between_distant_nodes() {
     check_with_distance(0..4);
 }
@@ -137,6 +147,7 @@ fn check_with_topology(seeds: Range<u64>) -> usize {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn nodes_and_replicas_come_and_go() {
     assert!(check_with_topology(0..3) > 0);
 }
@@ -148,6 +159,7 @@ fn nodes_and_replicas_come_and_go_with_further_seeds() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn followers_that_sleep_on_under_a_restarted_leader_are_found() {
     let plan = |seed| RunPlan::of(seed, "bank", 5, 100, &[FaultKind::SleeperRestart]);
     let finds = |seed: &u64| {
@@ -168,6 +180,7 @@ fn check_with_damage(seeds: Range<u64>) {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn damaged_replicas_are_replaced_beside_other_faults() {
     check_with_damage(0..2);
 }

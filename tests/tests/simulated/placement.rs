@@ -86,6 +86,7 @@ fn leaders(places: &[Place]) -> Vec<i64> {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow: .ci/run runs it"]
 async fn independent_rows_spread_over_all_nodes_and_over_a_new_one() {
     let rows = "CREATE TABLE t (a int PRIMARY KEY, b int); INSERT INTO t SELECT generate_series(0, 999), 0";
     let mut scene = Scene::new(4, rows).await;
@@ -112,11 +113,13 @@ async fn rows_stay_with_their_index() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_cut_through_writes_is_noticed() {
     assert_bug_detected("cut-through-writes", rows_stay_with_their_index);
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow: .ci/run runs it"]
 async fn tenants_go_to_their_callers_and_follow_them() {
     let mut tables = String::new();
     for table in ["stock", "sold"] {
@@ -141,6 +144,7 @@ async fn tenants_go_to_their_callers_and_follow_them() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow: .ci/run runs it"]
 async fn copies_come_outlast_their_planner_and_go() {
     let tables = "CREATE TABLE item (a int PRIMARY KEY, b int); INSERT INTO item SELECT generate_series(0, 99), 0;
                   CREATE TABLE sale (a int PRIMARY KEY, b int); INSERT INTO sale VALUES (0, 0)";

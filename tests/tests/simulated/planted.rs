@@ -26,6 +26,7 @@ fn check_seeds(twentieths: Range<usize>) {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn planted_bugs_are_found() {
     check_seeds(0..1);
 }
@@ -43,6 +44,7 @@ fn further_planted_bugs_are_found_second_half() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn the_workload_notices_operations_that_are_lost() {
     let violations =
         |mutation| run(&RunPlan { mutation, ..RunPlan::of(1, "subscription", 3, 120, &[]) }).unwrap().violations;

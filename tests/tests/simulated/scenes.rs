@@ -68,6 +68,7 @@ fn a_table_is_analyzed_once_a_minute_while_it_is_loaded_and_soon_after() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn tables_that_all_nodes_keep_updating_are_analyzed_about_once_a_minute() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {
@@ -171,6 +172,7 @@ fn a_change_of_a_table_keeps_the_one_that_it_waited_for() {
 
 /// No workload writes more keys than a read set holds. Keys that ascend are found free by the batch, others one by one.
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_load_conflicts_with_writers_of_its_keys_only() {
     let commits = |bug, [load, then, other]: [&str; 3]| {
         quorate_storage::mutation::plant(bug);
@@ -202,6 +204,7 @@ fn a_load_conflicts_with_writers_of_its_keys_only() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_leader_follows_its_caller_only_after_a_transaction_with_many_locks() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
     runtime.block_on(async {

@@ -80,7 +80,7 @@ struct TpccArgs {
     /// Keep their data in memory: nothing is synced
     #[arg(long, conflicts_with = "dir", help_heading = "Database")]
     memory: bool,
-    /// Drop tables of the benchmark's names whoever has made them, and all that depends on them
+    /// Drop tables of the benchmark's names even if it has not made them, and all that depends on them
     ///
     /// Without this flag, the benchmark replaces only the tables and procedures that it has made itself. If anything else is in the
     /// way, it names that and changes nothing. The step `run` drops nothing: with this flag, it writes to whatever tables it finds.

@@ -61,6 +61,7 @@ async fn insert_during(outage: Duration, lost: Lost) -> (Result<()>, Vec<String>
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow: .ci/run runs it"]
 async fn an_unknown_outcome_is_found_out() {
     let (committed, retried, rows) = insert_during(SHORT_OUTAGE, Lost::Answers).await;
     assert!(committed.is_ok() && retried.is_empty() && rows == 1, "{committed:?} {retried:?} {rows}");

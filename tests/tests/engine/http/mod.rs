@@ -58,6 +58,7 @@ async fn a_draining_node_lives_and_is_not_ready() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn a_node_without_its_replicas_is_ready_for_clients_but_not_for_a_rollout() {
     let first = Node::in_memory().start().await.unwrap();
     let join = async || Node::in_memory().join(first.create_join_token().await.unwrap().to_string()).start().await;

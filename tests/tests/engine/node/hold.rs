@@ -28,6 +28,7 @@ async fn settled(directory: &Path, options: &NodeOptions, holds: bool) -> u16 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn a_lone_directory_remembers_its_hold_until_it_is_finalized() {
     for network in [None, Some(Network::loopback())] {
         let directory = tempfile::tempdir().unwrap();

@@ -93,6 +93,7 @@ async fn damaged_data_stops_the_node_and_is_told() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow: .ci/run runs it"]
 async fn the_replica_that_lost_a_row_is_named() {
     let (world, node) = simulated_cluster(3).await;
     let db = node.db();
@@ -131,6 +132,7 @@ async fn a_retention_that_open_transactions_cannot_live_with_is_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn members_on_ports_of_their_own_find_each_other_after_all_had_stopped() {
     let root = tempfile::tempdir().unwrap();
     let builder = |at: usize| Node::builder(root.path().join(format!("n{at}")));
@@ -279,6 +281,7 @@ async fn sum(node: &Node) -> i64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn members_that_have_all_moved_find_each_other_by_name() {
     let root = tempfile::tempdir().unwrap();
     let nodes = three_nodes(root.path()).await;
@@ -302,6 +305,7 @@ async fn members_that_have_all_moved_find_each_other_by_name() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn members_that_have_all_moved_say_what_they_try_and_are_told_better() {
     let root = tempfile::tempdir().unwrap();
     let nodes = three_nodes(root.path()).await;
@@ -328,6 +332,7 @@ async fn members_that_have_all_moved_say_what_they_try_and_are_told_better() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn a_recovered_cluster_has_the_newest_data_and_stops_the_old_members() {
     let root = tempfile::tempdir().unwrap();
     let [newer, lost, target] = ["n0", "n1", "n2"].map(|name| root.path().join(name));
@@ -371,6 +376,7 @@ async fn a_retention_of_the_first_start_becomes_that_of_the_cluster() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn a_removed_node_that_is_started_again_drains() {
     let root = tempfile::tempdir().unwrap();
     let mut nodes = three_nodes(root.path()).await;

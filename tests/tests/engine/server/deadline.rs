@@ -19,6 +19,7 @@ async fn read_late(server: &Server, request: Vec<u8>) -> String {
 }
 
 #[tokio::test]
+#[ignore = "slow: .ci/run runs it"]
 async fn sending_counts_unless_the_statement_has_committed() {
     let server = Server::start().await;
     server.connect().await.batch_execute("CREATE TABLE t (a int)").await.unwrap();

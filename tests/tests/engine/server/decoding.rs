@@ -117,6 +117,7 @@ fn arbitrary_body(rng: &mut StdRng) -> Vec<u8> {
 
 /// A connection that panics is closed without a word.
 #[tokio::test]
+#[ignore = "slow: .ci/run runs it"]
 async fn arbitrary_bodies_never_panic() {
     let (server, guarded) = (Server::start().await, Server::with(ServerOptions::default().with_passwords()).await);
     let mut rng = StdRng::seed_from_u64(1);

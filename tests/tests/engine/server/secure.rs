@@ -94,6 +94,7 @@ async fn plain_text_behind_an_ssl_request_ends_the_connection() {
 }
 
 #[tokio::test]
+#[ignore = "slow: .ci/run runs it"]
 async fn the_files_of_the_operator_are_read_again() {
     let server = start(ServerOptions::default()).await;
     let directory = tempfile::tempdir().unwrap();
@@ -300,6 +301,7 @@ async fn roles_have_a_limit_of_connections_and_passwords_an_end() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn the_setting_of_the_cluster_closes_every_listener() {
     let first = start(ServerOptions::default()).await;
     let db = first.node.db();

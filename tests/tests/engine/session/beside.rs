@@ -55,6 +55,7 @@ const CHANGES: &[(&str, &str)] = &[
 ];
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "slow: .ci/run runs it"]
 async fn a_change_of_a_table_ends_however_many_write_to_it() {
     for rows in [100, 2_500] {
         let node = node().await;
@@ -106,6 +107,7 @@ async fn a_change_that_fails_or_is_given_up_leaves_the_table_open() {
 
 /// The keys are so long that the entries take several chunks and several transactions.
 #[tokio::test]
+#[ignore = "slow: .ci/run runs it"]
 async fn a_unique_index_finds_a_duplicate_however_far_it_is() {
     let node = node().await;
     let mut session = connect(node.gateway(), "postgres").await.unwrap();
@@ -136,6 +138,7 @@ async fn a_unique_index_finds_a_duplicate_however_far_it_is() {
 
 /// Each reads more keys than a read set holds, and the other session writes between them.
 #[tokio::test]
+#[ignore = "slow: .ci/run runs it"]
 async fn a_large_statement_commits_beside_writers_of_other_rows() {
     let node = node().await;
     let mut session = connect(node.gateway(), "postgres").await.unwrap();

@@ -128,6 +128,7 @@ fn tower(wraps: &[&str], levels: usize, first: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn what_tools_nest_is_answered() {
     on_small_stack(|| async {
         let (node, mut session) = session().await;
@@ -146,6 +147,7 @@ fn what_tools_nest_is_answered() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn long_chains_are_answered() {
     on_small_stack(|| async {
         let (node, mut session) = session().await;
@@ -171,6 +173,7 @@ fn long_chains_are_answered() {
 
 /// Nests random constructs, sometimes deeper than the limit, inside various statements.
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn random_towers_are_answered_or_refused() {
     on_small_stack(|| async {
         let (node, mut session) = session().await;

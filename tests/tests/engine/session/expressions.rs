@@ -113,6 +113,7 @@ async fn stored_answers(session: &mut Session, create: &str, shown: &str, query:
 }
 
 #[tokio::test]
+#[ignore = "slow: .ci/run runs it"]
 async fn expressions_mean_the_same_when_they_are_stored_and_shown() {
     let node = node().await;
     let mut session = connect(node.gateway(), "postgres").await.unwrap();

@@ -112,6 +112,7 @@ impl Draw {
 
 /// `SEED=n` draws other arguments.
 #[tokio::test]
+#[ignore = "slow: .ci/run runs it"]
 async fn no_call_with_large_arguments_escapes_the_limits() {
     let node = Node::start(NodeOptions { query_memory: Some(16 << 20), ..NodeOptions::memory() }).await.unwrap();
     let (runtime, mut session) = (node.gateway().runtime.clone(), connect(node.gateway(), "postgres").await.unwrap());

@@ -40,6 +40,7 @@ const MODEST: &[&str] = &[
 ];
 
 #[tokio::test]
+#[ignore = "slow: .ci/run runs it"]
 async fn every_holder_of_rows_is_bounded() {
     let node = Node::start(NodeOptions { query_memory: Some(1 << 20), ..NodeOptions::memory() }).await.unwrap();
     let mut session = connect(node.gateway(), "postgres").await.unwrap();
@@ -116,6 +117,7 @@ const RECURSIONS: &str = "
         begin return case when n = 100 then length(own) else shares(own, n + 1) end; end $$";
 
 #[tokio::test]
+#[ignore = "slow: .ci/run runs it"]
 async fn routines_and_settings_are_bounded() {
     let node = Node::start(NodeOptions { query_memory: Some(2 << 20), ..NodeOptions::memory() }).await.unwrap();
     let mut session = connect(node.gateway(), "postgres").await.unwrap();

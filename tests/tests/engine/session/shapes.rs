@@ -167,6 +167,7 @@ fn every_rule_that_repeats_or_nests_has_a_shape() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn small_shapes_are_valid() {
     on_bench(|mut bench| async move {
         for shape in shapes() {
@@ -189,6 +190,7 @@ fn deep_expressions_of_the_catalog_are_shown() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn large_shapes_are_answered_or_refused() {
     on_bench(|mut bench| async move {
         let (shapes, more) = (shapes(), more_seeds());
@@ -230,6 +232,7 @@ fn chains(links: &[&str]) -> [String; 3] {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn a_chain_of_300_with_queries_is_answered_whatever_its_links() {
     on_bench(|mut bench| async move {
         for link in LINKS {
@@ -243,6 +246,7 @@ fn a_chain_of_300_with_queries_is_answered_whatever_its_links() {
 const ONE: &str = "a\n1\nSELECT 1\n";
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn mixed_chains_are_answered_or_refused() {
     on_bench(|mut bench| async move {
         let (seeds, longest) = more_seeds().map_or((3, 150), |seeds| (seeds, 3_000));
@@ -262,6 +266,7 @@ fn mixed_chains_are_answered_or_refused() {
 }
 
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn trees_that_double_with_each_level_run_out_of_memory_and_return_it() {
     on_bench(|mut bench| async move {
         for text in [

@@ -45,6 +45,7 @@ async fn spilled_bytes(node: &Node) -> u64 {
 }
 
 #[tokio::test]
+#[ignore = "slow: .ci/run runs it"]
 async fn spilling_changes_no_row_and_no_order() {
     let node = node().await;
     let mut session = connect(node.gateway(), "postgres").await.unwrap();
@@ -157,6 +158,7 @@ async fn a_lookup_join_that_meets_many_rows_hashes_its_table() {
 }
 
 #[tokio::test]
+#[ignore = "slow: .ci/run runs it"]
 async fn a_dependent_join_makes_do_with_less_memory_and_survives_its_pass() {
     let node = node().await;
     let mut session = connect(node.gateway(), "postgres").await.unwrap();

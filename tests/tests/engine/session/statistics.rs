@@ -5,6 +5,7 @@ use quorate::session::{Session, StartupParams};
 use std::time::Duration;
 
 #[tokio::test]
+#[ignore = "slow: .ci/run runs it"]
 async fn a_changed_table_is_analyzed_and_its_plans_are_made_anew() {
     let node = node().await;
     let mut reader = connect(node.gateway(), "postgres").await.unwrap();

@@ -69,6 +69,7 @@ async fn batch(session: &mut Session, sql: &str) -> Result<(), Error> {
 
 /// Everything runs on one thread, so a statement that never yields would delay its own time-out and all other sessions.
 #[tokio::test]
+#[ignore = "slow: .ci/run runs it"]
 async fn whatever_computes_ends_in_time_and_gives_way() {
     let node = node().await;
     let runtime = node.gateway().runtime.clone();

@@ -32,6 +32,7 @@ fn valid_statements_that_cannot_be_read_are_not_supported() {
 
 /// Each seed gives a statement for every node of the grammar. `GRAMMAR_SEEDS=100..200` runs other seeds.
 #[test]
+#[ignore = "slow: .ci/run runs it"]
 fn what_the_grammar_derives_is_read() {
     const NAMES: [&[&str]; 3] = [&["a", "b"], &["a", "interval", "top", "trim", "format", "anti"], &["a", "\"B\""]];
     let seeds = std::env::var("GRAMMAR_SEEDS").unwrap_or_else(|_| "0..3".to_owned());
