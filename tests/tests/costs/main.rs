@@ -35,6 +35,9 @@ const WARM_UP: Range<i64> = 0..8;
 const COUNTED: Range<i64> = 8..32;
 /// The factor by which a count may exceed its record.
 const TOLERANCE: f64 = 1.05;
+/// The factor by which a statement on a partition may exceed that on a plain table. This build overstates the difference, since the
+/// executor is unoptimized and the layers below it are not.
+const PARTITION_TOLERANCE: f64 = 1.06;
 
 /// The mean cost of each case, by name.
 type Costs = Vec<(&'static str, f64)>;
@@ -93,7 +96,7 @@ fn profiles(test: &str, function: &str, names: &[&str]) -> Vec<u64> {
         .args(["--tool=callgrind", &format!("--zero-before={function}"), &format!("--dump-after={function}")])
         .arg(format!("--callgrind-out-file={}", parts.path().join("part").display()))
         .arg(std::env::current_exe().unwrap())
-        .args(["--exact", test])
+        .args(["--include-ignored", "--exact", test])
         .env_remove("UPDATE_GOLDEN")
         .output()
         .unwrap();
@@ -140,8 +143,8 @@ fn compare(unit: &str, costs: &Costs) {
         return fs::write(record_path(unit), as_record(costs)).unwrap();
     }
     let found = excesses(costs, &fs::read_to_string(record_path(unit)).unwrap());
-    let remedy = "Remove the new work. If it is needed, run `UPDATE_GOLDEN=1 cargo test --workspace --test costs` and give the \
-                  reason in the commit.";
+    let remedy = "Remove the new work. If it is needed, run `UPDATE_GOLDEN=1 cargo test --workspace --test costs -- --include-ignored` \
+                  and give the reason in the commit.";
     assert!(found.is_empty(), "statements take more {unit} than recorded:\n{}\n{remedy}", found.join("\n"));
 }
 
@@ -158,7 +161,7 @@ fn instructions_stay_within_their_records() {
         compare("instructions", &costs);
         for (name, cost) in costs.iter().filter(|(name, _)| name.ends_with("_in_partition")) {
             let (_, plain) = costs.iter().find(|(plain, _)| *plain == name.replace("partition", "block")).unwrap();
-            assert!(*cost <= plain * TOLERANCE, "{name}: {cost}, against {plain} without partitions");
+            assert!(*cost <= plain * PARTITION_TOLERANCE, "{name}: {cost}, against {plain} without partitions");
         }
     }
 }
