@@ -96,7 +96,8 @@ async fn by_recorded_name(client: &Client, sql: &str) -> BTreeMap<String, String
     let (recorded, added): (BTreeMap<_, _>, _) = by_name(client, sql).await.into_iter().partition(is_recorded);
     for name in added.keys() {
         // The harness would hide `eprintln!` in a test that passes.
-        writeln!(std::io::stderr(), "note: this version of PostgreSQL adds {name}, which is not compared").unwrap();
+        writeln!(std::io::stderr(), "note: this version of PostgreSQL adds {name}, which is not compared")
+            .unwrap_or_default();
     }
     recorded
 }

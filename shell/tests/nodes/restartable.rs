@@ -1,5 +1,7 @@
 //! Real `quorate start` processes on directories of their own: started, killed, paused, started under another program.
 
+#![allow(clippy::disallowed_methods, reason = "real processes live by the real clock")]
+
 use crate::support::kill_command;
 use quorate_bench::target::{PostgresTarget, QueryProtocol, Target};
 use std::net::{SocketAddr, TcpListener, UdpSocket};
