@@ -8,6 +8,7 @@ use quorate_pgclient::{Config, ConnectionDefaults, Conninfo, SocketDialer, TcpDi
 use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll};
+use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::UnixStream;
 
@@ -48,12 +49,12 @@ pub struct PostgresTarget {
 impl PostgresTarget {
     /// Connects to `database`, or else to that of the URL.
     async fn open(&self, index: usize, database: Option<&str>) -> Result<Box<dyn Connection>, TargetError> {
-        let config = parse_url(&self.urls[index % self.urls.len()]).map_err(invalid_url_error)?;
+        let (config, dialer) = parse_url(&self.urls[index % self.urls.len()]).map_err(invalid_url_error)?;
         let config = match database {
             Some(database) => config.with_database(database),
             None => config,
         };
-        self.log_in(&config, &TcpOrUnixDialer).await
+        self.log_in(&config, &dialer).await
     }
 
     async fn log_in(&self, config: &Config, dialer: &dyn SocketDialer) -> Result<Box<dyn Connection>, TargetError> {
@@ -146,7 +147,7 @@ impl Target for TlsTarget {
 }
 
 /// Reads a URL or `keyword=value` pairs. No variable of the environment completes them.
-fn parse_url(url: &str) -> Result<Config, String> {
+fn parse_url(url: &str) -> Result<(Config, TcpOrUnixDialer), String> {
     let mut info = Conninfo::parse_standalone(url)?;
     if info.get("host").or(info.get("hostaddr")).is_none() {
         return Err("it names no host".to_owned());
@@ -154,10 +155,13 @@ fn parse_url(url: &str) -> Result<Config, String> {
     if info.get("user").is_none() {
         info = info.or("user", &whoami::username().map_err(|error| format!("it names no role: {error}"))?);
     }
-    to_config(info)
+    let seconds = info.get("connect_timeout").map_or(Ok(0), |seconds| seconds.trim().parse::<i64>());
+    let seconds = seconds.map_err(|_| "connect_timeout is no number of seconds")?;
+    let timeout = (seconds > 0).then(|| Duration::from_secs(seconds.unsigned_abs()));
+    Ok((to_config(info.without(&["connect_timeout"]))?, TcpOrUnixDialer { timeout }))
 }
 
-/// Connections have no time limit unless one is given, and no TLS unless it is demanded: its cost would distort the figures.
+/// Logins have no time limit, and no TLS unless it is demanded: its cost would distort the figures.
 fn to_config(mut info: Conninfo) -> Result<Config, String> {
     if matches!(info.get("sslmode"), None | Some("prefer" | "allow")) && info.get("requiressl").is_none() {
         info = info.without(&["sslmode", "sslnegotiation"]).or("sslmode", "disable");
@@ -167,7 +171,7 @@ fn to_config(mut info: Conninfo) -> Result<Config, String> {
 
 /// The servers and the database of a URL, and nothing of its password.
 fn describe_url(url: &str) -> String {
-    let describe = |config: Config| format!("{}/{}", config.describe(), config.database());
+    let describe = |(config, _): (Config, _)| format!("{}/{}", config.describe(), config.database());
     parse_url(url).map_or_else(|_| "an invalid URL".to_owned(), describe)
 }
 
@@ -176,7 +180,10 @@ fn invalid_url_error(why: String) -> TargetError {
 }
 
 /// Takes a host that begins with a slash for the folder of a Unix socket.
-struct TcpOrUnixDialer;
+struct TcpOrUnixDialer {
+    /// The URL's `connect_timeout`. Unlike libpq's, it does not cover the login, which may have to wait for an election.
+    timeout: Option<Duration>,
+}
 
 #[async_trait::async_trait]
 impl SocketDialer for TcpOrUnixDialer {
@@ -184,7 +191,9 @@ impl SocketDialer for TcpOrUnixDialer {
         if host.starts_with('/') {
             return Ok(Box::new(UnixStream::connect(format!("{host}/.s.PGSQL.{port}")).await?));
         }
-        TcpDialer.dial(host, port).await
+        let Some(timeout) = self.timeout else { return TcpDialer.dial(host, port).await };
+        let dialed = Runtime::real().timeout(timeout, TcpDialer.dial(host, port)).await;
+        dialed.ok_or(io::ErrorKind::TimedOut)?
     }
 }
 
