@@ -37,7 +37,8 @@ fn start_open_node(directory: &Path) -> (WatchedNode, String, Option<String>) {
     node.until("  data ");
     let word =
         |before: &str| node.said.iter().find_map(|line| line.split_once(before)?.1.split([' ', '/', '\n']).next());
-    let (port, password) = (word(&format!("{NAME}:")).unwrap().to_owned(), word("  password ").map(str::to_owned));
+    let port = word(&format!("{NAME}:")).unwrap().to_owned();
+    let password = word("  password ").map(str::to_owned);
     (node, port, password)
 }
 

@@ -49,11 +49,12 @@ async fn assert_refused(connection: &mut dyn Connection, url: &str, layout: Sche
 
 /// `url` has options, and names a superuser.
 async fn check_what_a_load_replaces(url: &str) {
-    let (plain, partitioned) = (SchemaLayout::Plain, SchemaLayout::Partitioned);
+    let plain = SchemaLayout::Plain;
+    let partitioned = SchemaLayout::Partitioned;
     let mut connection = target(url).connect(0).await.unwrap();
     let sql = connection.as_mut();
 
-    // Its own tables: some of them, with foreign keys among them, and in the other layout.
+    // The benchmark's tables are replaced even if some are missing, have foreign keys, or have the other layout.
     load_small(url, plain).await.unwrap();
     sql.batch("DROP TABLE history; ALTER TABLE stock ADD FOREIGN KEY (s_i_id) REFERENCES item").await.unwrap();
     sql.batch("CREATE TABLE orders_1 (a int); CREATE TABLE orders_2024 (a int)").await.unwrap();
@@ -165,7 +166,8 @@ async fn it_names_its_server_and_refuses_the_tables_of_an_application() {
 #[test]
 fn a_refusal_leaves_a_directory_with_its_tables_and_its_nodes() {
     let folder = tempfile::tempdir().unwrap();
-    let (directory, node) = (folder.path().to_str().unwrap(), folder.path().join("n1"));
+    let directory = folder.path().to_str().unwrap();
+    let node = folder.path().join("n1");
     assert_eq!(run(["sql", node.to_str().unwrap(), "-e", APPLICATION]).code, 0);
     // The flag overrides the variable.
     let ran = bench_with_variable("postgres://", &format!("--dir {directory}"));

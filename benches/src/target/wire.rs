@@ -39,7 +39,8 @@ struct PreparedStatement {
 
 impl WireConnection {
     pub(super) fn new(client: Client, protocol: QueryProtocol) -> WireConnection {
-        let (request, text) = (BytesMut::new(), String::new());
+        let request = BytesMut::new();
+        let text = String::new();
         WireConnection { client, protocol, prepared: Vec::new(), next_number: 0, request, text }
     }
 

@@ -22,7 +22,7 @@ struct Relation {
     oid: String,
     schema: String,
     name: String,
-    /// Its `relkind`.
+    /// The letter of `pg_class.relkind`.
     kind: String,
 }
 
@@ -31,7 +31,7 @@ impl Relation {
         format!("\"{}\".{}", self.schema.replace('"', "\"\""), self.name)
     }
 
-    /// Its kind, as DROP names it.
+    /// The keyword with which DROP names this kind of relation.
     fn keyword(&self) -> &'static str {
         match self.kind.as_str() {
             "v" => "view",

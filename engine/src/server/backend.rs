@@ -127,7 +127,8 @@ impl MessageWriter {
 
     /// The format of a COPY, the number of its columns, and the format of each.
     fn copy_response(&mut self, kind: u8, binary: bool, columns: usize) {
-        let (at, columns) = (self.begin_message(kind), columns.min(i16::MAX as usize));
+        let at = self.begin_message(kind);
+        let columns = columns.min(i16::MAX as usize);
         self.buffer.push(binary.into());
         self.put_u16(columns);
         (0..columns).for_each(|_| self.put_u16(binary.into()));
@@ -246,7 +247,8 @@ impl MessageWriter {
 
     /// Sends the protocol version that is spoken, and the requested options that are not supported.
     pub(super) fn negotiate_protocol_version(&mut self, unsupported: &[String]) {
-        let (count, names) = (unsupported.len() as u32, utf8_strings(unsupported.iter().map(String::as_str)));
+        let count = unsupported.len() as u32;
+        let names = utf8_strings(unsupported.iter().map(String::as_str));
         self.message(NEGOTIATE_PROTOCOL_VERSION_TAG, &[&PROTOCOL_VERSION.to_be_bytes(), &count.to_be_bytes(), &names]);
     }
 

@@ -63,7 +63,7 @@ struct CertificateState {
 /// A certificate, ready to be shown.
 pub(crate) struct LoadedCertificate {
     pub(crate) acceptor: TlsAcceptor,
-    /// Its hash for SCRAM-SHA-256-PLUS, in which both sides prove that they see this certificate.
+    /// The hash for SCRAM-SHA-256-PLUS, in which both sides prove that they see this certificate.
     pub(super) binding: Option<Vec<u8>>,
     from: ServerCertificate,
     addresses: BTreeSet<IpAddr>,

@@ -106,7 +106,10 @@ fn read_attributes<'t>(text: &'t str, first: &str) -> Result<(&'t str, &'t str)>
         [name, b'=', ..] => name.is_ascii_alphabetic(),
         _ => false,
     };
-    values.filter(|_| attributes.all(is_ignored)).ok_or_else(malformed_message_error)
+    if !attributes.all(is_ignored) {
+        return Err(malformed_message_error());
+    }
+    values.ok_or_else(malformed_message_error)
 }
 
 fn malformed_message_error() -> Error {

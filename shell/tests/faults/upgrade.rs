@@ -19,7 +19,7 @@ use std::time::Duration;
 #[derive(Clone, Copy)]
 struct Release {
     commit: &'static str,
-    /// Its newest cluster version.
+    /// The newest cluster version that the release knows.
     version: u16,
     /// A part of the refusal when `cluster finalize` asks its node, the third, beside nodes that know a later version.
     refusal_to_finalize: &'static str,
@@ -236,7 +236,10 @@ async fn a_held_upgrade_that_skips_a_release_is_taken_back_under_load_and_then_f
 }
 
 async fn take_back_under_load_and_finalize(from: Release) {
-    let Some(old) = super::program_of(from.commit).filter(|_| super::runs("psql", &["--version"])) else { return };
+    let Some(old) = super::program_of(from.commit) else { return };
+    if !super::runs("psql", &["--version"]) {
+        return;
+    }
     let newest = newest_version();
     let root = tempfile::tempdir().unwrap();
     let mut servers = three(root.path(), [LOOPBACK; 3]);

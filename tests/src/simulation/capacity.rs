@@ -163,7 +163,8 @@ impl fmt::Display for TrialComparison {
         WORK_COUNTER_COLUMNS.iter().try_for_each(|(_, heading)| write!(f, "{heading:>9}"))?;
         write!(f, "  at rest")?;
         for outcome in &self.0 {
-            let (cpu, linear) = (&outcome.cost.cpu_seconds, 100.0 * self.share_of_linear(outcome));
+            let cpu = &outcome.cost.cpu_seconds;
+            let linear = 100.0 * self.share_of_linear(outcome);
             let busiest = cpu.iter().position(|seconds| *seconds >= outcome.cost.busiest_node_cpu()).unwrap_or(0) + 1;
             write!(f, "\n{:>5}{:>9.0}{linear:>7.0} %", cpu.len(), outcome.capacity())?;
             write!(f, "{:>9}{:>9.2}", format!("n{busiest}"), outcome.cost.imbalance())?;

@@ -265,7 +265,8 @@ fn compare_sizes(arguments: &Arguments, workload: ScaleWorkload, seed: u64) -> E
         trial.run(|line| eprintln!("{line}")).map(|outcome| outcomes.push(outcome))
     });
     let is_at_rest = outcomes.iter().all(|outcome| outcome.rest.is_some());
-    let (name, comparison) = (workload.name(), TrialComparison(outcomes));
+    let name = workload.name();
+    let comparison = TrialComparison(outcomes);
     comparison.json().for_each(|object| print_json(arguments, &object));
     print_text(arguments, &format!("{name}: transactions a second, and the counts of each\n{comparison}"));
     let verdict = done.and_then(|()| if is_at_rest { Ok(()) } else { Err("no rest".to_owned()) });

@@ -93,7 +93,8 @@ async fn load(
     options: &Options,
     args: &TpccArgs,
 ) -> Result<(), Failure> {
-    let (started, layout) = (Instant::now(), args.layout());
+    let started = Instant::now();
+    let layout = args.layout();
     if args.drop {
         tpcc::drop_tables(target.as_ref(), layout, options.warehouses).await.map_err(target_failure)?;
     }

@@ -9,7 +9,7 @@ fn enter(node: &Node) -> Option<Session> {
     (session.process_id() != 0).then_some(session)
 }
 
-/// Its 65,536 sessions take 700 MB.
+/// The test opens 65,536 sessions, which take 700 MB.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow: .ci/run runs it"]
 async fn numbers_name_their_node_and_are_used_again() {

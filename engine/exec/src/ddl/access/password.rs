@@ -36,7 +36,8 @@ impl Verifier {
         let password = stringprep::saslprep(password).unwrap_or(password.into());
         let mut salted = [0; KEY_BYTES];
         pbkdf2::derive(pbkdf2::PBKDF2_HMAC_SHA256, iterations, &salt, password.as_bytes(), &mut salted);
-        let (client_key, server_key) = (sign(&salted, b"Client Key"), sign(&salted, b"Server Key"));
+        let client_key = sign(&salted, b"Client Key");
+        let server_key = sign(&salted, b"Server Key");
         Verifier { iterations, salt, stored_key: hash(&client_key), server_key }
     }
 
