@@ -114,6 +114,38 @@ impl Transaction {
         Ok(matches!(self.overlay.get(key)?, Some(None)))
     }
 
+    /// The position of the transaction's first deletion of `key` from a position on.
+    ///
+    /// # Errors
+    /// Spilled writes cannot be read from disk.
+    pub fn first_deletion(&self, key: &[u8], from: u64) -> Result<Option<u64>> {
+        self.overlay.first_write_of_kind(key, from, true)
+    }
+
+    /// The position at which the transaction first gives `key` a value, from a position on.
+    ///
+    /// # Errors
+    /// Spilled writes cannot be read from disk.
+    pub fn first_put(&self, key: &[u8], from: u64) -> Result<Option<u64>> {
+        self.overlay.first_write_of_kind(key, from, false)
+    }
+
+    /// The first note that the transaction has left beside `key` from a position on, with its position.
+    ///
+    /// # Errors
+    /// Spilled writes cannot be read from disk.
+    pub fn first_note(&self, key: &[u8], from: u64) -> Result<Option<(u64, Vec<u8>)>> {
+        if !self.may_have_record_or_notes() {
+            return Ok(None);
+        }
+        let prefix = [&RECORD_ENTRIES_PREFIX[..], &NOTES_SUBJECT_ID.to_be_bytes(), key].concat();
+        let span = Span { start: [&prefix[..], &from.to_be_bytes()].concat(), ..Span::prefix(&prefix) };
+        let mut notes = self.overlay.iter(&span, false);
+        let Some(write) = notes.advance()? else { return Ok(None) };
+        let position = write.key.last_chunk().map_or(from, |bytes| u64::from_be_bytes(*bytes));
+        Ok(Some((position, OperationRecordEntry::of(write)?.bytes.to_vec())))
+    }
+
     /// The value that the transaction itself has last given to `key`, with only those large values that it has written.
     ///
     /// # Errors

@@ -90,6 +90,14 @@ impl WriteJournal {
         places.map(u64::from).take_while(|place| *place >= count).last()
     }
 
+    /// Like [`WriteJournal::first_after`], among the deletions, or among the other writes.
+    pub fn first_of_kind_after(&self, key: &[u8], count: u64, is_deletion: bool) -> Option<u64> {
+        let newest = self.slots[self.slot(key)? as usize].newest;
+        let places = std::iter::successors(Some(newest), |place| self.links[*place as usize].replaced);
+        let later = places.map(u64::from).take_while(|place| *place >= count);
+        later.filter(|place| self.writes.get(*place as usize).1.is_none() == is_deletion).last()
+    }
+
     fn slot(&self, key: &[u8]) -> Option<u32> {
         if self.is_empty() {
             return None;

@@ -95,6 +95,20 @@ impl WriteOverlay {
         Ok(older.or_else(|| Some(end + self.journal.first_after(key, self.journal_writes_before(from))?)))
     }
 
+    /// Like [`WriteOverlay::first_write`], among the deletions, or among the other writes.
+    pub fn first_write_of_kind(&self, key: &[u8], mut from: u64, is_deletion: bool) -> Result<Option<u64>> {
+        let end = self.spilled.end_position();
+        while from < end
+            && let Some(position) = self.spilled.first_write(key, from)?
+        {
+            from = position + 1;
+            if self.spilled.get(key, from)?.is_some_and(|value| value.is_none() == is_deletion) {
+                return Ok(Some(position));
+            }
+        }
+        Ok(self.journal.first_of_kind_after(key, self.journal_writes_before(from), is_deletion).map(|at| end + at))
+    }
+
     /// The number of the journal's writes that may lie before a position.
     fn journal_writes_before(&self, position: u64) -> u64 {
         position.saturating_sub(self.spilled.end_position())
