@@ -7,6 +7,7 @@
 use async_trait::async_trait;
 use quorate::Database;
 use quorate_tests::differ::answer::Answer;
+use quorate_tests::differ::excuses;
 use quorate_tests::differ::planning::{PlanningMode, StatisticsMode};
 use quorate_tests::differ::run::{Limits, Report};
 use quorate_tests::differ::scenario::coverage;
@@ -23,17 +24,17 @@ use std::ops::Range;
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: .ci/run runs it"]
 async fn every_way_gives_the_same_answer() {
-    compare_ways(7..10).await;
+    check_excuses("plans", &compare_ways(7..10).await);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow: .ci/run runs it"]
 async fn every_way_gives_the_same_answer_with_further_seeds() {
-    compare_ways((0..7).chain(10..12)).await;
+    check_excuses("further_plans", &compare_ways((0..7).chain(10..12)).await);
 }
 
 /// The seed also chooses the statistics and the rules of the optimizer. From seed 9 on, operators spill.
-async fn compare_ways(seeds: impl Iterator<Item = u64> + Clone) {
+async fn compare_ways(seeds: impl Iterator<Item = u64> + Clone) -> Report {
     let mut stage = ComparedDatabases::open(None).await.unwrap();
     let mut report = Report::default();
     for seed in seeds.clone() {
@@ -47,6 +48,24 @@ async fn compare_ways(seeds: impl Iterator<Item = u64> + Clone) {
     let scripts: Vec<&str> = report.differences.values().map(|(_, script)| script.as_str()).collect();
     assert!(scripts.is_empty(), "{}", scripts.join("\n"));
     assert!(report.checked >= 50 * seeds.count() as u64);
+    report
+}
+
+/// No excuse is needed more often than `excuses/NAME.txt` says. `UPDATE_GOLDEN=1` writes the file.
+fn check_excuses(name: &str, report: &Report) {
+    let path = format!("{}/tests/excuses/{name}.txt", env!("CARGO_MANIFEST_DIR"));
+    let counts = excuses::all().map(|excuse| (excuse.name, report.excused(excuse.name)));
+    if std::env::var_os("UPDATE_GOLDEN").is_some() {
+        let lines: Vec<String> = counts.map(|(name, count)| format!("{count} {name}\n")).collect();
+        std::fs::write(path, lines.concat()).unwrap();
+        return;
+    }
+    let recorded = std::fs::read_to_string(&path).unwrap();
+    for (name, count) in counts {
+        let line = recorded.lines().filter_map(|line| line.split_once(' ')).find(|(_, known)| *known == name);
+        let allowed: u64 = line.map_or(0, |(count, _)| count.parse().unwrap());
+        assert!(count <= allowed, "{count} statements need \"{name}\", {allowed} in {path}: {:#?}", report.explained);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -63,6 +82,7 @@ async fn postgresql_gives_the_same_answer() {
     let scripts: Vec<&str> = report.differences.values().map(|(_, script)| script.as_str()).collect();
     assert!(scripts.is_empty(), "{}", scripts.join("\n"));
     assert!(report.checked >= 50 * seeds.count() as u64);
+    check_excuses("postgres", &report);
 }
 
 /// A session with a planted error: it replaces one piece of SQL by another.
@@ -98,7 +118,7 @@ impl ComparedDatabase for Wrong {
 #[ignore = "slow: .ci/run runs it"]
 async fn a_wrong_rule_is_found_and_its_case_is_small() {
     let database = Database::in_memory().await.unwrap();
-    for rule in [(" LEFT JOIN ", " JOIN "), (" DESC", "")] {
+    for rule in [(" LEFT JOIN ", " JOIN "), (" DESC", ""), (" <> 0 THEN ", " IS NOT NULL THEN ")] {
         let right = EmbeddedSession::open(&database, WAYS[1]).await.unwrap();
         let inner = EmbeddedSession::open(&database, WAYS[1]).await.unwrap();
         let mut stage = ComparedDatabases::of(vec![Box::new(right), Box::new(Wrong { inner, rule })]);

@@ -110,3 +110,13 @@ x | g
 5 | 3
 5 | 4
 SELECT 2
+
+# A cast of a typed constant fails only if its branch is taken. A literal without a type is read at once.
+SELECT CASE WHEN 'a'::text ~ '^[0-9]$' THEN 'a'::text::int4 END AS a, CASE WHEN false THEN 99999::int2 ELSE 1 END AS b
+----
+a | b
+NULL | 1
+SELECT 1
+
+SELECT CASE WHEN false THEN 'a'::int4 END
+----

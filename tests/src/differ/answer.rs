@@ -3,7 +3,7 @@
 //! Rows are compared as a multiset, and in order as far as ORDER BY decides it: the sort columns must have the same
 //! values row by row. Errors are compared by SQLSTATE.
 //!
-//! [`EXPLAINED`] lists the acceptable differences, each with its reason.
+//! [`excuses`](super::excuses) lists the acceptable differences.
 
 use std::fmt;
 
@@ -52,132 +52,6 @@ pub enum DifferenceKind {
     Order,
 }
 
-/// An acceptable difference.
-pub struct Explanation {
-    /// Its name in counts.
-    pub name: &'static str,
-    /// Why both answers are right, or why it is known.
-    pub why: &'static str,
-    fits: fn(&Answer, &Answer, &str, DifferenceKind) -> bool,
-}
-
-/// All acceptable differences.
-pub const EXPLAINED: &[Explanation] = &[
-    Explanation {
-        name: "too slow",
-        why: "a side gave up after the time that the tester sets",
-        fits: |left, right, _, _| left.state() == Some("57014") || right.state() == Some("57014"),
-    },
-    Explanation {
-        name: "not implemented",
-        why: "Quorate says that it does not have it, with 0A000",
-        fits: |_, right, _, _| right.state() == Some("0A000"),
-    },
-    Explanation {
-        name: "FULL JOIN",
-        why: "PostgreSQL joins so on equalities only, Quorate on any condition",
-        fits: |left, _, _, _| matches!(left, Answer::Failed { message, .. } if message.starts_with("FULL JOIN is only")),
-    },
-    Explanation {
-        name: "errors of values",
-        why: "an overflow, a division by zero or a bad text is met only where the plan evaluates it: rows that another \
-              condition removes, constants of branches that are not taken",
-        fits: |left, right, sql, kind| {
-            let has_rows = sql.contains(" FROM ") || sql.starts_with("UPDATE");
-            kind == DifferenceKind::Error && has_rows && meets_values(left, right)
-        },
-    },
-    Explanation {
-        name: "constants beside NULL",
-        why: "Quorate folds a strict operator with a NULL operand at once; PostgreSQL first computes the other one if it is constant",
-        fits: |left, right, sql, _| {
-            left.state().is_some_and(|state| state.starts_with("22"))
-                && right.state().is_none()
-                && has_null_operand(sql)
-        },
-    },
-    Explanation {
-        name: "infinite intervals",
-        why: "PostgreSQL has had them since version 17, and before that refuses the arithmetic that gives one",
-        fits: |left, right, sql, _| {
-            left.state() == Some("22008") && right.state().is_none() && sql.to_lowercase().contains("infinity")
-        },
-    },
-    Explanation {
-        name: "internal errors",
-        why: "PostgreSQL fails with XX000 where it lacks a conversion, Quorate says which",
-        fits: |left, right, _, _| left.state() == Some("XX000") && right.state() == Some("42846"),
-    },
-    Explanation {
-        name: "several errors",
-        why: "several rows of a statement that writes cannot be: PostgreSQL tells what is wrong with the first, Quorate makes the \
-              values of many, then looks at each, then at the keys",
-        fits: |left, right, _, _| {
-            let step = |answer: &Answer| match answer.state()? {
-                "23502" | "23514" => Some(1),
-                "23503" | "23505" | "21000" => Some(2),
-                state => state.starts_with("22").then_some(0),
-            };
-            step(left).zip(step(right)).is_some_and(|(left, right)| left != right)
-        },
-    },
-    Explanation {
-        name: "columns that EXISTS does not read",
-        why: "PostgreSQL looks at the select list under EXISTS, whose values nobody reads, and refuses ungrouped columns there",
-        fits: |left, right, sql, _| {
-            let refused = |message: &str| message.starts_with("subquery uses ungrouped column");
-            matches!(left, Answer::Failed { message, .. } if refused(message))
-                && right.state().is_none()
-                && sql.contains("EXISTS (SELECT")
-        },
-    },
-    Explanation {
-        name: "merged columns in subqueries",
-        why: "PostgreSQL takes a column of FULL JOIN ... USING for its two sides, and finds them ungrouped in a subquery",
-        fits: |left, right, sql, _| {
-            let Answer::Failed { message, .. } = left else { return false };
-            let name = message.strip_prefix("subquery uses ungrouped column \"");
-            let column = name.and_then(|name| name.split('"').next()?.rsplit('.').next());
-            let lists = sql.split(" FULL JOIN ").skip(1).flat_map(|rest| rest.split(" USING (").skip(1));
-            let mut merged = lists.filter_map(|rest| rest.split(')').next()).flat_map(|list| list.split(", "));
-            right.state().is_none() && merged.any(|name| Some(name) == column)
-        },
-    },
-    Explanation {
-        name: "equal values",
-        why: "of values that are equal and look different (1.0 and 1.00, 0 and -0), any may stand for its group",
-        fits: |left, right, sql, kind| {
-            matches!(kind, DifferenceKind::Rows | DifferenceKind::Order)
-                && chooses(sql)
-                && left.plain() == right.plain()
-        },
-    },
-];
-
-/// Whether the answers differ at most in an error that depends on which values were evaluated.
-fn meets_values(left: &Answer, right: &Answer) -> bool {
-    // 0A000 comes from operations that multi-dimensional arrays do not support.
-    let of_value = |answer: &Answer| {
-        answer.state().is_none_or(|state| state.starts_with("22") || ["21000", "0A000"].contains(&state))
-    };
-    of_value(left) && of_value(right)
-}
-
-/// Whether a NULL stands beside an arithmetic operator.
-fn has_null_operand(sql: &str) -> bool {
-    let is_operator = |word: &str| ["+", "-", "*", "/", "%"].contains(&word);
-    let is_null = |word: &str| word.trim_start_matches('(').starts_with("NULL::");
-    let words = Vec::from_iter(sql.split(' '));
-    words.windows(2).any(|pair| is_operator(pair[0]) && is_null(pair[1]) || is_null(pair[0]) && is_operator(pair[1]))
-}
-
-/// Whether a statement takes one of several equal values.
-fn chooses(sql: &str) -> bool {
-    ["DISTINCT", "GROUP BY", "UNION", "EXCEPT", "INTERSECT", "min(", "max(", "greatest(", "least(", "USING", "NATURAL"]
-        .iter()
-        .any(|word| sql.contains(word))
-}
-
 impl Answer {
     /// Rows of one column.
     pub fn lines(lines: impl IntoIterator<Item = String>) -> Answer {
@@ -192,8 +66,13 @@ impl Answer {
         }
     }
 
+    /// Whether it is an error with this SQLSTATE, whose message has this part.
+    pub(super) fn is_error(&self, of_state: &str, part: &str) -> bool {
+        matches!(self, Answer::Failed { state, message } if state == of_state && message.contains(part))
+    }
+
     /// Sorted rows, numbers without the zeros at their end.
-    fn plain(&self) -> Vec<Row> {
+    pub(super) fn plain(&self) -> Vec<Row> {
         let Answer::Rows { rows, .. } = self else { return Vec::new() };
         let plain = |row: &Row| row.iter().map(|value| value.as_deref().map(plain)).collect();
         let mut rows: Vec<Row> = rows.iter().map(plain).collect();
@@ -226,11 +105,6 @@ impl Answer {
             }
             (left, right) => (left != right).then_some(DifferenceKind::Rows),
         }
-    }
-
-    /// The explanation of a difference, if it is acceptable.
-    pub fn explained(&self, other: &Answer, sql: &str, kind: DifferenceKind) -> Option<&'static str> {
-        EXPLAINED.iter().find(|known| (known.fits)(self, other, sql, kind)).map(|known| known.name)
     }
 
     /// A short key that groups errors of one kind: the message without its names, types, numbers and strings.
@@ -299,19 +173,5 @@ mod tests {
         assert_eq!(left.difference(&right, &[]), None);
         assert_eq!(left.difference(&right, &["c0"]), Some(DifferenceKind::Order));
         assert_eq!(left.difference(&rows(&["1", "2", "2"]), &[]), Some(DifferenceKind::Rows));
-    }
-
-    #[test]
-    fn only_what_is_listed_is_explained() {
-        let failed = |state: &str| Answer::Failed { state: state.into(), message: String::new() };
-        let explained = |left: &Answer, right: &Answer, sql| {
-            left.difference(right, &[]).and_then(|kind| left.explained(right, sql, kind))
-        };
-        let sql = "SELECT 1 / i FROM t";
-        assert_eq!(explained(&failed("22012"), &rows(&["1"]), sql), Some("errors of values"));
-        assert_eq!(explained(&failed("22012"), &rows(&["1"]), "SELECT 1 / 0"), None);
-        assert_eq!(explained(&failed("22012"), &failed("42883"), sql), None);
-        assert_eq!(explained(&rows(&["1.0"]), &rows(&["1.00"]), "SELECT DISTINCT n FROM t"), Some("equal values"));
-        assert_eq!(explained(&rows(&["1.0"]), &rows(&["1.00"]), "SELECT n FROM t"), None);
     }
 }

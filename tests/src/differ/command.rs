@@ -6,7 +6,7 @@
 //!
 //! One script per kind of difference, a summary, and exit code 1 if there was an unexplained one.
 
-use crate::differ::answer::EXPLAINED;
+use crate::differ::excuses;
 use crate::differ::planning::{PlanningMode, StatisticsMode};
 use crate::differ::run::{Limits, Report};
 use crate::differ::scenario::coverage;
@@ -181,12 +181,9 @@ fn start_postgres() -> Result<Option<PostgresServer>, String> {
 fn summary(report: &Report) {
     println!("{} statements compared, {} of them refused by all", report.checked, report.refused);
     println!("the slowest took {:.1} s on {}", report.slowest.0.as_secs_f64(), report.slowest.1);
-    for explanation in EXPLAINED {
+    for explanation in excuses::all() {
         let of_this = report.explained.iter().filter(|((name, _), _)| *name == explanation.name);
-        let count: u64 = of_this.clone().map(|(_, (count, _))| count).sum();
-        if count > 0 {
-            println!("{count:>7} explained, {}: {}", explanation.name, explanation.why);
-        }
+        println!("{:>7} explained, {}: {}", report.excused(explanation.name), explanation.name, explanation.why);
         for ((_, outline), (count, sql)) in of_this {
             println!("{count:>15} {outline}, first in: {sql}");
         }

@@ -122,9 +122,12 @@ impl QueryGenerator<'_> {
         StatementTree::Of(SubtreeClass::Query(1), Box::new(StatementTree::All(parts)))
     }
 
-    /// The rows of a table that one or two comparisons with the `outer` row choose.
+    /// The rows of a table or a join that one or two comparisons with the `outer` row choose.
     fn compared(&mut self, ty: &'static str, outer: &[Column]) -> StatementTree {
-        let (from, columns) = self.table();
+        let (mut from, mut columns) = self.table();
+        if self.chance(25) {
+            (from, columns) = self.join(from, columns, &[]);
+        }
         let mut comparisons = Vec::new();
         for _ in 0..self.rng.random_range(1..3) {
             let fits = |ty: &str| known(ty).classes.contains('T') && columns.iter().any(|column| column.ty == ty);

@@ -7,7 +7,8 @@
 //!   {column T}    a column, or a constant                {=}               what stood in the last place, once more
 //! ```
 //! Absent are functions that read clocks or random numbers, sums of floats (their last digits depend on the order of
-//! the rows), and aggregates that depend on the order of rows without ORDER BY.
+//! the rows), and aggregates that depend on the order of rows without ORDER BY. An expression that can fail needs a
+//! guard, or a line among the open errors of [`excuses`](super::excuses).
 
 /// Type of the result, or its class; template.
 pub type Rule = (&'static str, &'static str);
@@ -48,7 +49,7 @@ pub const VALUES: &[Rule] = &[
     ("int4", "{int4} | {int4}"), ("int4", "{int2}::int4"), ("int4", "{bool}::int4"), ("int4", "{int4} + {int2}"),
     ("int4", "length({text})"), ("int4", "length({bpchar})"), ("int4", "octet_length({bytea})"), ("int4", "strpos({text}, {text})"),
     ("int4", "ascii({text})"), ("int4", "num_nulls({A}, {A})"), ("int4", "cardinality({int4[]})"), ("int4", "array_length({text[]}, 1)"),
-    ("int4", "array_position({int4[]}, {int4})"), ("int4", "{date} - {date}"), ("int4", "sign({int4})::int4"),
+    ("int4", "{date} - {date}"), ("int4", "sign({int4})::int4"),
     ("int2", "{int2} + {int2}"), ("int2", "({int4} % 100)::int2"), ("int2", "{int2} / nullif({int2}, 0::int2)"),
     ("int8", "{int8} + {int4}"), ("int8", "{int8} - {int8}"), ("int8", "{int4}::int8"), ("int8", "{int4} * {int8}"),
     ("int8", "mod({int8}, nullif({int8}, 0))"), ("int8", "{int8} / nullif({int4}, 0)"),
@@ -62,6 +63,15 @@ pub const VALUES: &[Rule] = &[
     ("float8", "{float8} / nullif({float8}, 0)"), ("float8", "round({float8})"), ("float8", "floor({float8})"), ("float8", "{numeric}::float8"),
     ("float8", "abs({float8})"), ("float8", "{float4}::float8"), ("float8", "{float4} + {float8}"),
     ("float4", "{float4} + {float4}"), ("float4", "{float4} * {float4}"), ("float4", "{int4}::float4"), ("float4", "- {float4}"),
+    // Expressions that fail without their guard.
+    ("int4", "CASE WHEN {column int4} <> 0 THEN 100 / {=} END"), ("int4", "CASE WHEN {column int4} = 0 THEN 0 ELSE 7 % {=} END"),
+    ("bool", "CASE WHEN {column int4} <> 0 THEN 6 / {=} > {int4} ELSE {bool} END"),
+    ("bool", "CASE WHEN {column int4} <> 0 THEN 6 / {=} IN ({query int4}) END"),
+    ("int4", "CASE WHEN {column int4} <> 0 THEN (SELECT count(*)::int4 FROM t0 WHERE t0.id < 6 / {=}) END"),
+    ("int4", "coalesce(CASE WHEN {column int4} = 0 THEN 0 END, 100 / {=})"),
+    ("int4", "CASE WHEN {column text} ~ '^[0-9]$' THEN {=}::int4 END"),
+    ("int4", "CASE WHEN array_ndims({column int4[]}) IS DISTINCT FROM 2 THEN array_position({=}, {int4}) END"),
+    ("int4[]", "CASE WHEN array_ndims({column int4[]}) IS DISTINCT FROM 2 THEN array_remove({=}, {int4}) END"),
     // Texts.
     ("bool", "{text} LIKE {text}"), ("bool", "{text} LIKE 'a%'"), ("bool", "{text} NOT LIKE '%b'"), ("bool", "{text} ILIKE 'A_'"),
     ("bool", "{text} ~ '^a'"), ("bool", "starts_with({text}, {text})"), ("bool", "{varchar} LIKE '%a%'"),
@@ -89,7 +99,7 @@ pub const VALUES: &[Rule] = &[
     ("jsonb", "{jsonb} -> 'a'"), ("jsonb", "{jsonb} -> 0"), ("jsonb", "{json}::jsonb"), ("jsonb", "to_jsonb({A})"), ("jsonb", "{jsonb} || {jsonb}"),
     ("jsonb", "jsonb_build_object('a', {A})"), ("json", "json_build_array({A}, {int4})"), ("json", "{jsonb}::json"), ("json", "to_json({A})"),
     ("bool", "{jsonb} @> {jsonb}"), ("bool", "{jsonb} ? 'a'"),
-    ("int4[]", "ARRAY[{int4}, {int4}]"), ("int4[]", "{int4[]} || {int4}"), ("int4[]", "{int4[]} || {int4[]}"), ("int4[]", "array_remove({int4[]}, {int4})"),
+    ("int4[]", "ARRAY[{int4}, {int4}]"), ("int4[]", "{int4[]} || {int4}"), ("int4[]", "{int4[]} || {int4[]}"),
     ("text[]", "ARRAY[{text}]"), ("text[]", "string_to_array({text}, 'a')"), ("text[]", "array_append({text[]}, {text})"),
     ("int4", "({int4[]})[1]"), ("text", "({text[]})[{int4}]"),
     ("bool", "{int4} = ANY ({int4[]})"), ("bool", "{int4} < ALL ({int4[]})"), ("bool", "{text} = ANY (ARRAY[{text}, {text}])"),

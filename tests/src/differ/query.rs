@@ -66,6 +66,9 @@ impl<'a> QueryGenerator<'a> {
 
     /// A whole statement that reads.
     pub fn statement(&mut self) -> StatementTree {
+        if self.chance(30) {
+            return self.access();
+        }
         let count = self.rng.random_range(1..4);
         // Ordering by all columns needs types that have an order.
         let ordered = self.chance(50);
@@ -268,6 +271,7 @@ impl<'a> QueryGenerator<'a> {
             0..=34 if ty != "bool" => self.atom(ty, scope),
             0..=9 => self.atom(ty, scope),
             35..=40 => StatementTree::Constant(ty, constant(known(ty), self.rng).map(str::to_owned)),
+            10..=24 if let Some(condition) = self.search(&scope.columns) => condition,
             _ if self.fuel == 0 => self.atom(ty, scope),
             41..=75 if let Some(inside) = scope.grouped.clone() => {
                 // An aggregate over columns of a query around it would belong to that one.

@@ -1,6 +1,7 @@
 //! The items of FROM: tables, subqueries, lists of values, functions, and all kinds of joins of them.
 
 use super::query::{Column, QueryGenerator, Scope, named, pick_column};
+use super::scene::Table;
 use super::tree::{StatementTree, SubtreeClass};
 use super::types::{constant, known, of_class, pick};
 use rand::RngExt;
@@ -32,6 +33,12 @@ impl QueryGenerator<'_> {
             4 if let Some(array) = pick_column(self.rng, outer, |ty| ty == "int4[]") => {
                 (StatementTree::words(format!("unnest({}) AS {alias} (c0)", array.name)), named(&alias, &["int4"]))
             }
+            5..=7 if self.spend() => {
+                let ty = pick(self.rng, &["int4", "int4", "text"]);
+                let body =
+                    vec![StatementTree::words("("), self.keyed(ty), StatementTree::words(format!(") AS {alias}"))];
+                (StatementTree::All(body), named(&alias, &[ty, "int4"]))
+            }
             _ => self.table(),
         };
         (StatementTree::Of(SubtreeClass::Relation, Box::new(body)), columns)
@@ -39,8 +46,14 @@ impl QueryGenerator<'_> {
 
     /// One of the scene's tables and its columns.
     pub(super) fn table(&mut self) -> (StatementTree, Vec<Column>) {
+        let scene = self.scene;
+        let table = &scene.tables[self.rng.random_range(0..scene.tables.len())];
+        self.aliased(table)
+    }
+
+    /// This table under a new alias, and its columns.
+    pub(super) fn aliased(&mut self, table: &Table) -> (StatementTree, Vec<Column>) {
         let alias = self.alias();
-        let table = &self.scene.tables[self.rng.random_range(0..self.scene.tables.len())];
         let columns =
             table.columns.iter().map(|column| Column { name: format!("{alias}.{}", column.name), ty: column.ty });
         (StatementTree::words(format!("{} AS {alias}", table.name)), columns.collect())
@@ -69,7 +82,12 @@ impl QueryGenerator<'_> {
         (StatementTree::All(body), named(alias, &types))
     }
 
-    fn join(&mut self, left: StatementTree, columns: Vec<Column>, outer: &[Column]) -> (StatementTree, Vec<Column>) {
+    pub(super) fn join(
+        &mut self,
+        left: StatementTree,
+        columns: Vec<Column>,
+        outer: &[Column],
+    ) -> (StatementTree, Vec<Column>) {
         if self.chance(12) {
             return self.lateral(left, columns, outer);
         }
@@ -103,18 +121,27 @@ impl QueryGenerator<'_> {
 
     /// The condition of a join: mostly an equality of both sides, with or without more, and sometimes anything.
     fn on(&mut self, kind: &str, left: &[Column], right: &[Column], scope: &Scope) -> StatementTree {
-        let pair = pick_column(self.rng, left, |ty| {
-            known(ty).classes.contains('T') && right.iter().any(|column| column.ty == ty)
-        })
-        .and_then(|left| Some((pick_column(self.rng, right, |ty| ty == left.ty)?, left)));
-        let Some((right, left)) = pair.filter(|_| kind == "FULL JOIN" || self.chance(75)) else {
-            return self.value("bool", scope);
-        };
-        let mut parts = vec![StatementTree::words(format!("{} = {}", left.name, right.name))];
+        let is_full = kind == "FULL JOIN";
+        let equality = if is_full || self.chance(75) { self.equality(left, right) } else { None };
+        let Some(equality) = equality else { return self.value("bool", scope) };
+        let mut alternatives = vec![equality];
+        if !is_full && self.chance(20) {
+            alternatives.extend(self.equality(left, right));
+        }
+        let mut parts =
+            vec![StatementTree::words("("), StatementTree::List(alternatives, " OR "), StatementTree::words(")")];
         if self.chance(35) {
             parts.push(StatementTree::clause(" AND ", self.value("bool", scope)));
         }
         StatementTree::Of(SubtreeClass::Value("bool"), Box::new(StatementTree::All(parts)))
+    }
+
+    /// An equality between a column of each side.
+    pub(super) fn equality(&mut self, left: &[Column], right: &[Column]) -> Option<StatementTree> {
+        let is_shared = |ty: &str| known(ty).classes.contains('T') && right.iter().any(|column| column.ty == ty);
+        let left = pick_column(self.rng, left, is_shared)?;
+        let right = pick_column(self.rng, right, |ty| ty == left.ty)?;
+        Some(StatementTree::words(format!("{} = {}", left.name, right.name)))
     }
 
     fn lateral(&mut self, left: StatementTree, columns: Vec<Column>, outer: &[Column]) -> (StatementTree, Vec<Column>) {

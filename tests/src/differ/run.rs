@@ -70,6 +70,11 @@ impl Report {
         Ok(())
     }
 
+    /// The number of statements that needed the excuse of this name.
+    pub fn excused(&self, name: &str) -> u64 {
+        self.explained.iter().filter(|((of, _), _)| *of == name).map(|(_, (count, _))| count).sum()
+    }
+
     /// Counts a difference. The first of its kind is shrunk and kept.
     async fn note(
         &mut self,
@@ -84,7 +89,9 @@ impl Report {
             return Ok(());
         }
         let mut found = found;
-        let is_small = self.differences.len() < limits.shrinks;
+        // Each candidate for a statement that hangs would take the whole timeout.
+        let hangs = found.difference.answers.iter().any(|(_, _, answer)| answer.state() == Some("57014"));
+        let is_small = !hangs && self.differences.len() < limits.shrinks;
         if is_small {
             found = shrink(stage, found).await?;
         }

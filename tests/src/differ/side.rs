@@ -10,8 +10,8 @@ use quorate::{Database, Error, Node, Result, Row, Session, SqlState};
 use std::sync::Arc;
 use tokio_postgres::{Client, NoTls, SimpleQueryMessage};
 
-/// Longest time of a statement; one that takes longer is not compared.
-const TIMEOUT: &str = "SET statement_timeout = '3s'";
+/// A statement that takes longer counts as hanging. The margin is for an unoptimized build on a busy machine.
+const TIMEOUT: &str = "SET statement_timeout = '60s'";
 
 /// A database that answers statements.
 #[async_trait]
@@ -185,13 +185,19 @@ impl WireSession {
     /// The name of the side that [`WireSession::to_quorate`] opens.
     pub const OWN: &str = "respelled";
 
+    /// The name of the side that [`WireSession::to_postgres`] opens.
+    pub const POSTGRES: &str = "postgres";
+
     /// Connects as `config` says: `host=... user=... dbname=...`, or an URL. The database should have the collation C
     /// and the character type C.UTF-8.
     ///
     /// # Errors
     /// The server is not there, or refuses.
     pub async fn to_postgres(config: &str) -> Result<WireSession> {
-        Ok(WireSession { client: WireSession::connect(config).await?, own: None })
+        let mut session = WireSession { client: WireSession::connect(config).await?, own: None };
+        // Compiling a large statement takes seconds. If the setting is refused, the run is only slower.
+        session.run(&StatementText::of("SET jit = off")).await;
+        Ok(session)
     }
 
     /// Connects to a node, which gets each statement in another spelling and lifts its constants for the plan cache.
@@ -239,7 +245,7 @@ impl WireSession {
 #[async_trait]
 impl ComparedDatabase for WireSession {
     fn name(&self) -> &'static str {
-        if self.own.is_some() { WireSession::OWN } else { "postgres" }
+        if self.own.is_some() { WireSession::OWN } else { WireSession::POSTGRES }
     }
 
     fn about(&self) -> String {

@@ -8,6 +8,7 @@
 //! The last two need one side only. A statement that writes is committed if all agree, else undone.
 
 use super::answer::{Answer, DifferenceKind};
+use super::excuses::{Disagreement, is_fault};
 use super::planning::PlanningMode;
 use super::scene::Dataset;
 use super::side::{ComparedDatabase, EmbeddedSession, WAYS, WireSession};
@@ -53,7 +54,7 @@ pub struct Difference {
 pub struct ComparedDatabases {
     sides: Vec<Box<dyn ComparedDatabase>>,
     clock: Runtime,
-    /// If set, only the first side and the one of this name take part.
+    /// If set, only the references and the side of this name take part.
     pub focus: Option<String>,
     /// The statement that took longest, with the side that it ran on.
     pub slowest: (Duration, String),
@@ -86,7 +87,7 @@ impl ComparedDatabases {
         Ok(ComparedDatabases::of(sides))
     }
 
-    /// These sides; all others are compared with the first.
+    /// These sides. The first of Quorate is a reference for the later ones, and so is PostgreSQL, which must be first.
     pub fn of(sides: Vec<Box<dyn ComparedDatabase>>) -> ComparedDatabases {
         let (slowest, planning) = Default::default();
         ComparedDatabases { sides, focus: None, clock: Runtime::real(), slowest, refused: 0, planning, seed: 0 }
@@ -135,8 +136,17 @@ impl ComparedDatabases {
 
     /// The sides that take part.
     fn active(&self) -> Vec<usize> {
-        let takes_part = |at: &usize| *at == 0 || self.focus.as_ref().is_none_or(|name| self.sides[*at].name() == name);
-        (0..self.sides.len()).filter(takes_part).collect()
+        let is_in_focus = |at: usize| self.focus.as_ref().is_none_or(|name| self.sides[at].name() == name);
+        (0..self.sides.len()).filter(|at| self.is_reference(*at) || is_in_focus(*at)).collect()
+    }
+
+    /// Whether later sides are compared with this one. An excuse beside PostgreSQL must not hide that two plans differ.
+    fn is_reference(&self, at: usize) -> bool {
+        at == 0 || self.is_postgres(at - 1)
+    }
+
+    fn is_postgres(&self, at: usize) -> bool {
+        self.sides[at].name() == WireSession::POSTGRES
     }
 
     /// A description of the side with this name.
@@ -170,27 +180,26 @@ impl ComparedDatabases {
 
     async fn sides_agree(&mut self, case: &Case, keep: bool) -> Option<Difference> {
         let keys = case.tree.keys();
-        let mut first: Option<Vec<(String, Answer)>> = None;
-        let mut found = None;
+        let mut references: Vec<(usize, Vec<(String, Answer)>)> = Vec::new();
+        let mut found: Option<Difference> = None;
         for at in self.active() {
             let answers = self.answers(at, case).await;
-            let Some(first) = &first else {
-                first = Some(answers);
-                continue;
-            };
-            let pairs = first.iter().zip(answers);
-            let different = pairs.filter_map(|((sql, left), (_, right))| {
+            let pairs =
+                references.iter().flat_map(|(of, expected)| expected.iter().zip(&answers).map(move |it| (*of, it)));
+            let different = pairs.filter_map(|(of, ((sql, left), (_, right)))| {
                 let keys = if *sql == answered(case) { &keys[..] } else { &[] };
-                self.difference((0, sql, left), (at, sql, &right), keys)
+                self.difference((of, sql, left), (at, sql, right), keys)
             });
             // An unexplained difference counts more than others.
-            let worst = different.min_by_key(|difference| difference.explained.is_some());
-            found = found.into_iter().chain(worst).min_by_key(|difference| difference.explained.is_some());
+            found = found.into_iter().chain(different).min_by_key(|difference| difference.explained.is_some());
+            if self.is_reference(at) {
+                references.push((at, answers));
+            }
             if found.as_ref().is_some_and(|found| found.explained.is_none()) {
                 break;
             }
         }
-        let is_refused = first.iter().flatten().any(|(_, answer)| matches!(answer, Answer::Failed { .. }));
+        let is_refused = references.iter().flat_map(|(_, answers)| answers).any(|(_, answer)| answer.state().is_some());
         self.refused += u64::from(keep && is_refused && found.is_none());
         if case.writes.is_some() {
             let end = if keep && found.is_none() { "COMMIT" } else { "ROLLBACK" };
@@ -228,6 +237,9 @@ impl ComparedDatabases {
         for part in [RenderVariant::Written, RenderVariant::Opposite, RenderVariant::Unknown] {
             let text = self.text(last, tree, part);
             let answer = self.run(last, &text).await;
+            if is_fault(&answer) {
+                return self.difference((last, &whole_text.sql, &whole), (last, &text.sql, &answer), &[]);
+            }
             texts.push(text.sql);
             sum = match (sum, answer) {
                 (_, Answer::Failed { .. }) => return None,
@@ -238,7 +250,7 @@ impl ComparedDatabases {
                 (_, answer) => Some(answer),
             };
         }
-        if matches!(whole, Answer::Failed { .. }) {
+        if whole.state().is_some() && !is_fault(&whole) {
             return None;
         }
         self.difference((last, &whole_text.sql, &whole), (last, &texts.join("; "), &sum?), &[])
@@ -252,7 +264,8 @@ impl ComparedDatabases {
         let text = self.text(last, tree, RenderVariant::Written);
         let touched = self.run(last, &text).await;
         self.ask(last, "ROLLBACK").await;
-        if !matches!((&asked, &touched), (Answer::Rows { .. }, Answer::Rows { .. })) {
+        let have_rows = matches!((&asked, &touched), (Answer::Rows { .. }, Answer::Rows { .. }));
+        if !have_rows && !is_fault(&asked) {
             return None;
         }
         self.difference((last, &asked_text.sql, &asked), (last, &text.sql, &touched), &[])
@@ -265,7 +278,9 @@ impl ComparedDatabases {
         keys: &[&str],
     ) -> Option<Difference> {
         let kind = left.2.difference(right.2, keys)?;
-        let explained = left.2.explained(right.2, right.1, kind);
+        let is_with_postgres = self.is_postgres(left.0);
+        let explained =
+            Disagreement { expected: left.2, actual: right.2, is_with_postgres, sql: right.1, kind }.excuse();
         let told = |(at, sql, answer): (usize, &str, &Answer)| {
             (self.sides[at].name().to_owned(), sql.to_owned(), answer.clone())
         };

@@ -3,6 +3,7 @@
 //! Their values never depend on the order of peers: ROWS and the functions that count rows get an order by all columns,
 //! and everything else reads whole groups of peers.
 
+use super::access::DIRECTIONS;
 use super::query::{Column, QueryGenerator, Scope, named};
 use super::tree::StatementTree;
 use super::types::pick;
@@ -60,7 +61,9 @@ impl QueryGenerator<'_> {
         // One numbering at most: two could match equal rows in different ways.
         for (at, by_rows) in [self.chance(50), false].into_iter().enumerate() {
             let (call, ty) = pick(self.rng, if by_rows { OF_ROWS } else { OF_PEERS });
-            list.push_str(&format!(", {call} OVER ({}) AS v{at}", self.window(by_rows)));
+            let partition = pick(self.rng, &["", "PARTITION BY w.c0 ", "PARTITION BY w.c2 % 2 "]);
+            let direction = pick(self.rng, &DIRECTIONS);
+            list.push_str(&format!(", {call} OVER ({}) AS v{at}", self.window(partition, direction, by_rows)));
             columns.push(Column { name: format!("{alias}.v{at}"), ty });
         }
         let scope = Scope { columns, outer: outer.to_vec(), grouped: None };
@@ -74,9 +77,25 @@ impl QueryGenerator<'_> {
         ])
     }
 
-    fn window(&mut self, by_rows: bool) -> String {
-        let partition = pick(self.rng, &["", "PARTITION BY w.c0 ", "PARTITION BY w.c2 % 2 "]);
-        let direction = pick(self.rng, &["", " DESC", " NULLS FIRST", " DESC NULLS LAST"]);
+    /// A query of four columns with a window over a table, and the direction in which the window orders `c0`.
+    pub(super) fn running_window(&mut self) -> (StatementTree, &'static str) {
+        let input = self.projection("int4");
+        let by_rows = self.chance(50);
+        let (call, _) = pick(self.rng, if by_rows { OF_ROWS } else { OF_PEERS });
+        let partition = pick(self.rng, &["", "", "", "PARTITION BY w.c1 ", "PARTITION BY w.c0 "]);
+        let direction = pick(self.rng, &DIRECTIONS);
+        let window = self.window(partition, direction, by_rows);
+        let head = format!("SELECT w.c1 AS c0, w.c2 AS c1, w.c0 AS c2, {call} OVER ({window}) AS c3 FROM ");
+        let parts = vec![
+            StatementTree::words(head),
+            StatementTree::words("(SELECT p.c1 > 3 AS c0, p.c0 AS c1, p.c1 AS c2 FROM ("),
+            input,
+            StatementTree::words(") AS p) AS w"),
+        ];
+        (StatementTree::All(parts), direction)
+    }
+
+    fn window(&mut self, partition: &str, direction: &str, by_rows: bool) -> String {
         let order = format!("{partition}ORDER BY w.c1{direction}{}", if by_rows { ", w.c2, w.c0" } else { "" });
         if self.chance(25) {
             return order;

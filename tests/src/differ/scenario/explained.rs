@@ -152,7 +152,7 @@ pub(super) fn replies(situation: &StatementContext<'_>, expected: &Reply, actual
         actual.answer.state() == Some("23505") || sql.contains(" ON CONFLICT ") && actual.answer == Answer::Done(0);
     let other_inserts = situation.other.iter().any(|sql| sql.contains("INSERT"));
     let reason = match (expected.answer.state(), actual.answer.state()) {
-        (Some("57014"), _) | (_, Some("57014")) if situation.other.is_empty() => "too slow for the tester's time-out",
+        (Some("57014"), _) if situation.other.is_empty() => "PostgreSQL is too slow for the tester's timeout",
         (Some("40P01"), _) | (_, Some("40P01")) if !situation.other.is_empty() => DEADLOCK,
         (Some("40001"), _)
             if situation.has_one_snapshot() && !sql.starts_with("UPDATE") && !sql.starts_with("DELETE") =>
@@ -206,7 +206,7 @@ fn has_statements(story: &[String], forms: &str) -> bool {
 /// Whether an error comes from a row's values, constraints, policies or triggers.
 fn is_of_a_row(reply: &Reply) -> bool {
     let Answer::Failed { state, message } = &reply.answer else { return false };
-    let is_in_routine = reply.is_nested && !begins(state, &["XX", "0A", "40"]);
+    let is_in_routine = reply.is_nested && !begins(state, &["XX", "0A", "40", "57"]);
     is_in_routine || begins(state, &["22", "23", "21000", "27000", "44000"]) || message.contains("row-level security")
 }
 

@@ -68,8 +68,12 @@ impl Binder<'_> {
         if let Expr::Literal { value, ty } = &expr
             && is_foldable(value, ty, to)
         {
-            let folded = cast(value, ty, to, kind, &self.types).map_err(|error| self.locate_error(error, span))?;
-            return Ok(Expr::literal(folded, to.clone()));
+            match cast(value, ty, to, kind, &self.types) {
+                Ok(folded) => return Ok(Expr::literal(folded, to.clone())),
+                // A cast of a typed value fails only where it is evaluated: a CASE may guard it.
+                Err(_) if kind == CastKind::Explicit && *ty != Type::Unknown => {}
+                Err(error) => return Err(self.locate_error(error, span)),
+            }
         }
         // These casts have one meaning. A dump writes them out, and a query must still find the index that has one.
         let is_plain = to.is_number() || *to == Type::Text || to.category() == Category::DateTime;
