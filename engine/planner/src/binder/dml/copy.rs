@@ -4,13 +4,15 @@ use super::insert;
 use super::rules::WriteKinds;
 use crate::binder::scope::{QueryLevel, Scope, ident};
 use crate::binder::{Binder, BoundPlan};
+use crate::catalog::Table;
 use crate::catalog::access::acl::Rights;
 use crate::parser::{CopyFormat, CopySource, CopyStatement};
-use crate::plan::logical::{Query, Rel};
+use crate::plan::logical::{Col, Query, Rel, collect_columns};
 use crate::plan::{self, Expr};
-use quorate_types::error::{Result, SqlState};
+use quorate_types::error::{Error, Result, SqlState};
 use sqlparser::ast::{self, Spanned};
 use sqlparser::tokenizer::Span;
+use std::collections::BTreeSet;
 
 impl Binder<'_> {
     pub(in crate::binder) fn copy_from(
@@ -40,7 +42,9 @@ impl Binder<'_> {
             self.levels.push(QueryLevel::with_scope("COPY FROM WHERE conditions", Scope::of_table(scope.table)));
             let bound = self.expr(filter).and_then(|bound| self.coerce_to_boolean(bound, "WHERE", filter.span()));
             self.levels.pop();
-            rel = Rel::Filter { input: Box::new(rel), predicate: bound? };
+            let predicate = bound?;
+            refuse_columns_computed_later(&table, &scope.cols, &predicate)?;
+            rel = Rel::Filter { input: Box::new(rel), predicate };
         }
         let query = Query { rel, columns: scope.cols };
         let rules = if copy.is_replica {
@@ -53,7 +57,7 @@ impl Binder<'_> {
         Ok(BoundPlan::CopyFrom(Box::new(insert), query, types, names))
     }
 
-    fn copy_columns(&self, table: &crate::catalog::Table, columns: &[ast::Ident]) -> Result<Vec<usize>> {
+    fn copy_columns(&self, table: &Table, columns: &[ast::Ident]) -> Result<Vec<usize>> {
         if columns.is_empty() {
             return Ok(table
                 .visible_columns()
@@ -66,7 +70,7 @@ impl Binder<'_> {
             let place = self.target_column(table, &ident(column), column.span)?;
             if table.columns[place].generated {
                 let message = format!("column \"{}\" is a generated column", ident(column));
-                let error = quorate_types::error::Error::new(SqlState::INVALID_COLUMN_REFERENCE, message);
+                let error = Error::new(SqlState::INVALID_COLUMN_REFERENCE, message);
                 return Err(error.with_detail("Generated columns cannot be used in COPY."));
             }
             if places.contains(&place) {
@@ -79,12 +83,7 @@ impl Binder<'_> {
     }
 
     /// The columns of FORCE_QUOTE and its relatives must be among those that are copied.
-    fn check_force_option_columns(
-        &self,
-        table: &crate::catalog::Table,
-        names: &[String],
-        format: &CopyFormat,
-    ) -> Result<()> {
+    fn check_force_option_columns(&self, table: &Table, names: &[String], format: &CopyFormat) -> Result<()> {
         let lists = [
             ("FORCE_QUOTE", &format.force_quote),
             ("FORCE_NOT_NULL", &format.force_not_null),
@@ -127,4 +126,17 @@ impl Binder<'_> {
             }
         }
     }
+}
+
+/// The condition of COPY FROM sees a line before its generated and system columns have values.
+fn refuse_columns_computed_later(table: &Table, cols: &[Col], condition: &Expr) -> Result<()> {
+    let mut read = BTreeSet::new();
+    collect_columns(condition, &mut read);
+    let mut used = table.columns.iter().zip(cols).filter(|(_, col)| read.contains(&col.id)).map(|(column, _)| column);
+    let Some(column) = used.find(|column| column.generated || column.hidden) else { return Ok(()) };
+    let kind = if column.generated { "generated" } else { "system" };
+    let name = if column.is_rowid() { "ctid" } else { &column.name };
+    let message = format!("{kind} columns are not supported in COPY FROM WHERE conditions");
+    let detail = format!("Column \"{name}\" is a {kind} column.");
+    Err(Error::new(SqlState::INVALID_COLUMN_REFERENCE, message).with_detail(detail))
 }
