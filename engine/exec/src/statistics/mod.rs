@@ -74,7 +74,10 @@ struct TableStatisticsEntry {
     is_wanted: bool,
     /// The primary index under which the table has been found too small to be analyzed.
     probed: Option<IndexId>,
+    /// All changes through this node. The counts never start anew, so that analyses which overlap can each say what they have seen.
     written: RowChangeCounts,
+    /// The part of `written` that the statistics include.
+    analyzed: RowChangeCounts,
 }
 
 /// The rows that were changed under one primary index.
@@ -84,6 +87,17 @@ pub(crate) struct RowChangeCounts {
     changed: u64,
     /// Rows inserted less rows deleted.
     growth: i64,
+}
+
+impl RowChangeCounts {
+    /// The changes that were counted after `earlier`.
+    fn since(self, earlier: RowChangeCounts) -> RowChangeCounts {
+        if self.primary != earlier.primary {
+            return self;
+        }
+        let changed = self.changed.saturating_sub(earlier.changed);
+        RowChangeCounts { changed, growth: self.growth - earlier.growth, ..self }
+    }
 }
 
 /// The reason to analyze a table, the weakest first.
@@ -123,8 +137,13 @@ impl TableStatisticsEntry {
         self.header.as_ref().filter(|header| header.primary == table.primary.id.0)
     }
 
+    /// The changes that the statistics lack.
+    fn unanalyzed(&self) -> RowChangeCounts {
+        self.written.since(self.analyzed)
+    }
+
     fn change_counts_of(&self, table: &Table) -> RowChangeCounts {
-        if self.written.primary == table.primary.id { self.written } else { RowChangeCounts::default() }
+        if self.written.primary == table.primary.id { self.unanalyzed() } else { RowChangeCounts::default() }
     }
 }
 
@@ -253,7 +272,7 @@ impl StatisticsCache {
                 continue;
             }
             if entry.header.is_some() {
-                entry.written = RowChangeCounts::default();
+                entry.analyzed = entry.written;
             }
             entry.header = Some(header);
             if entry.is_wanted || entry.statistics.is_some() {
@@ -283,12 +302,15 @@ impl StatisticsCache {
         let entry = tables.entry(id).or_default();
         if entry.written.primary != more.primary {
             entry.written = RowChangeCounts { primary: more.primary, ..RowChangeCounts::default() };
+            entry.analyzed = entry.written;
         }
         entry.written.changed += more.changed;
         entry.written.growth += more.growth;
         let header = entry.header.as_ref().filter(|header| header.primary == more.primary.0);
         let enough = REANALYZE_MIN_CHANGED_ROWS.max(header.map_or(0, |header| (header.rows / 10.0) as u64));
-        if entry.written.changed >= enough && due.insert(id, AnalyzeReason::Changed) != Some(AnalyzeReason::Changed) {
+        if entry.unanalyzed().changed >= enough
+            && due.insert(id, AnalyzeReason::Changed) != Some(AnalyzeReason::Changed)
+        {
             self.work.notify_one();
         }
     }
@@ -296,6 +318,17 @@ impl StatisticsCache {
     /// The changes of a table so far, which an analysis that begins now will see.
     pub(crate) fn change_counts(&self, id: TableId) -> RowChangeCounts {
         self.state.lock().tables.get(&id).map(|entry| entry.written).unwrap_or_default()
+    }
+
+    /// The changes of a table that its statistics lack.
+    fn unanalyzed_changes(&self, id: TableId) -> RowChangeCounts {
+        self.state.lock().tables.get(&id).map(TableStatisticsEntry::unanalyzed).unwrap_or_default()
+    }
+
+    /// The changes among `seen` that the statistics of a table lack; `None` if these are of a later state.
+    fn unanalyzed_among(&self, id: TableId, seen: RowChangeCounts) -> Option<RowChangeCounts> {
+        let analyzed = self.state.lock().tables.get(&id).map(|entry| entry.analyzed).unwrap_or_default();
+        (analyzed.primary != seen.primary || analyzed.changed <= seen.changed).then(|| seen.since(analyzed))
     }
 
     /// Stores the result of an analysis that has seen the changes `seen`, and notifies the other nodes.
@@ -306,11 +339,11 @@ impl StatisticsCache {
         {
             let StatisticsCacheState { tables, due, .. } = &mut *self.state.lock();
             let entry = tables.entry(table).or_default();
-            if entry.written.primary == seen.primary {
-                entry.written.changed = entry.written.changed.saturating_sub(seen.changed);
-                entry.written.growth -= seen.growth;
+            // Of two analyses that overlap, the one that is stored last counts.
+            if entry.header.as_ref().is_none_or(|known| known.analyze_count() <= header.analyze_count()) {
+                entry.analyzed = seen;
             }
-            if entry.written.changed < REANALYZE_MIN_CHANGED_ROWS.max((statistics.rows / 10.0) as u64) {
+            if entry.unanalyzed().changed < REANALYZE_MIN_CHANGED_ROWS.max((statistics.rows / 10.0) as u64) {
                 due.remove(&table);
             }
             self.install(entry, header, statistics);

@@ -5,7 +5,7 @@
 
 use super::{
     AnalyzeReason, AnalyzeResult, REANALYZE_MIN_CHANGED_ROWS, RowChangeCounts, StatisticsCache, StatisticsHeader,
-    TableStatisticsEntry, sample, store, summary,
+    sample, store, summary,
 };
 use crate::catalog::CatalogCache;
 use crate::clock::wall_to_pg;
@@ -82,12 +82,13 @@ impl StatisticsRefresher {
             statistics.state.lock().due.iter().map(|(id, due)| (*id, *due)).collect();
         let read_id = client.oracle().read_id().await?.read_id;
         let seen: Vec<RowChangeCounts> = due.iter().map(|(id, _)| statistics.change_counts(*id)).collect();
+        let unanalyzed: Vec<RowChangeCounts> = due.iter().map(|(id, _)| statistics.unanalyzed_changes(*id)).collect();
         self.runtime.sleep(SNAPSHOT_AGE).await;
         statistics.load(client).await?;
         let mut txn = client.begin_as_of(read_id).await?;
         let catalog = catalogs.catalog_for(&txn).await?;
-        for ((id, due), seen) in due.into_iter().zip(seen) {
-            if catalog.table(id).is_some_and(|table| self.can_postpone_analysis(&catalog, table, seen)) {
+        for (((id, due), seen), unanalyzed) in due.into_iter().zip(seen).zip(unanalyzed) {
+            if catalog.table(id).is_some_and(|table| self.can_postpone_analysis(&catalog, table, unanalyzed)) {
                 statistics.work.notify_one();
                 continue;
             }
@@ -113,25 +114,24 @@ impl StatisticsRefresher {
         self.delete_dropped_table_stats(client, catalogs).await
     }
 
-    /// Whether a table with recent statistics has gone on changing since `seen`, so that new ones would be outdated at once.
+    /// Whether a table with recent statistics has gone on changing since they lacked only `unanalyzed`, so that new ones would be outdated at once.
     /// Only this node's plans know of its growth, so that is bounded.
-    fn can_postpone_analysis(&self, catalog: &CatalogView, table: &Arc<Table>, seen: RowChangeCounts) -> bool {
+    fn can_postpone_analysis(&self, catalog: &CatalogView, table: &Arc<Table>, unanalyzed: RowChangeCounts) -> bool {
         // The changes of a partition reach the tables above it only with its next analysis.
         let partitions = if table.partitioning.is_some() { catalog.leaves_of(table) } else { Vec::new() };
         let has_busy_partition =
-            partitions.iter().any(|partition| self.statistics.change_counts(partition.id).changed > 0);
+            partitions.iter().any(|partition| self.statistics.unanalyzed_changes(partition.id).changed > 0);
         let now = wall_to_pg(self.runtime.wall_clock_micros());
-        self.statistics.state.lock().tables.get(&table.id).is_some_and(
-            |TableStatisticsEntry { header, written, .. }| {
-                let will_do = |it: &StatisticsHeader| {
-                    let age = Duration::from_micros(now.abs_diff(it.automatic.1.max(it.manual.1)));
-                    let has_grown = written.growth as f64 >= REANALYZE_GROWTH_FACTOR * it.rows.max(1.0);
-                    it.primary == table.primary.id.0 && age < REANALYZE_INTERVAL && !has_grown
-                };
-                // The count falls when another node has analyzed the table.
-                (written.changed != seen.changed || has_busy_partition) && header.as_ref().is_some_and(will_do)
-            },
-        )
+        self.statistics.state.lock().tables.get(&table.id).is_some_and(|entry| {
+            let will_do = |it: &StatisticsHeader| {
+                let age = Duration::from_micros(now.abs_diff(it.automatic.1.max(it.manual.1)));
+                let has_grown = entry.unanalyzed().growth as f64 >= REANALYZE_GROWTH_FACTOR * it.rows.max(1.0);
+                it.primary == table.primary.id.0 && age < REANALYZE_INTERVAL && !has_grown
+            };
+            // The count of the unanalyzed changes falls when another node has analyzed the table.
+            (entry.unanalyzed().changed != unanalyzed.changed || has_busy_partition)
+                && entry.header.as_ref().is_some_and(will_do)
+        })
     }
 
     async fn analyze(
@@ -154,13 +154,15 @@ impl StatisticsRefresher {
         }
         let sample = sample::sample_table(txn, cluster, table, &leaves, self.statistics.sample_bytes()).await?;
         let statistics = summary::summarize_sample(table, sample).await?;
+        // ANALYZE may have read a later state meanwhile.
+        let Some(covered) = self.statistics.unanalyzed_among(table.id, seen) else { return Ok(()) };
         let time = wall_to_pg(self.runtime.wall_clock_micros());
         self.statistics
             .publish(AnalyzeResult { table: table.id, statistics, seen, time, is_automatic: true }, client)
             .await?;
         // Rows are written to partitions, and their changes add up in the tables above them.
         for above in catalog.ancestors(table).filter(|_| table.partitioning.is_none()) {
-            self.statistics.add_committed_changes(above.id, RowChangeCounts { primary: above.primary.id, ..seen });
+            self.statistics.add_committed_changes(above.id, RowChangeCounts { primary: above.primary.id, ..covered });
         }
         Ok(())
     }

@@ -47,7 +47,8 @@ impl SessionStatistics {
         }
         let mut state = self.node.state.lock();
         let entry = state.tables.entry(id).or_default();
-        (entry.private_to, entry.written) = (Some(process_id), RowChangeCounts::default());
+        entry.private_to = Some(process_id);
+        entry.analyzed = entry.written;
         self.node.replace(entry, Some(statistics));
     }
 
