@@ -569,10 +569,20 @@ impl Prepared {
 
 /// Whether two results look the same to clients. Columns with other names count as another result.
 fn same_columns(left: Option<&[ColumnDesc]>, right: Option<&[ColumnDesc]>) -> bool {
-    let same = |(left, right): (&ColumnDesc, &ColumnDesc)| left.ty == right.ty && left.name == right.name;
+    let same =
+        |(left, right): (&ColumnDesc, &ColumnDesc)| is_same_result_type(&left.ty, &right.ty) && left.name == right.name;
     match (left, right) {
         (Some(left), Some(right)) => left.len() == right.len() && left.iter().zip(right).all(same),
         (None, None) => true,
         _ => false,
+    }
+}
+
+/// A client is told only the OID of a row's type, so the fields may change, as in PostgreSQL.
+fn is_same_result_type(left: &stable::Type, right: &stable::Type) -> bool {
+    match (left, right) {
+        (stable::Type::Array(left), stable::Type::Array(right)) => is_same_result_type(left, right),
+        (stable::Type::Row(left), stable::Type::Row(right)) => left.table == right.table,
+        _ => left == right,
     }
 }
