@@ -181,6 +181,9 @@ impl Binder<'_> {
                 .deferred_refusal_call(name, &args, span)?
                 .ok_or_else(|| self.no_function_error(name, &types, span));
         };
+        if let ("age", [xid]) = (choice.name, args.as_slice()) {
+            self.refuse_age_of_stamp(xid, span)?;
+        }
         let mut ty = populated.filter(|row| *row.base() == choice.result).unwrap_or(choice.result);
         let chooses = matches!(name, "greatest" | "least");
         let of_strings = if chooses { self.collate_min_max_args(&mut args, &mut ty, span)? } else { None };

@@ -7,8 +7,8 @@
 //! | `xmax` | in RETURNING of INSERT only: 0 unless ON CONFLICT has updated the row. Elsewhere 0 would claim that it is not locked |
 //! | `xmin` | the row's [stamp](crate::catalog::table::row_stamp); in the catalogs their version, for tools that look for changes |
 
-use crate::binder::Binder;
 use crate::binder::scope::{ScopeColumn, ScopeTable};
+use crate::binder::{Binder, view_origins};
 use crate::catalog::access::acl::Rights;
 use crate::catalog::table::row_stamp::{XMIN_COLUMN_ID, XMIN_NAME};
 use crate::catalog::{CatalogView, ColumnId, Table, TableId, quote_ident, system};
@@ -98,6 +98,26 @@ impl Binder<'_> {
         Some(Err(
             self.locate_error(Error::unsupported(format!("the system column \"{name}\" is not supported"), hint), span)
         ))
+    }
+
+    /// Stamps do not count transactions, so `age` of one would be an arbitrary number.
+    pub(super) fn refuse_age_of_stamp(&self, argument: &Expr, span: Span) -> Result<()> {
+        let is_stamp = |part: &Expr| {
+            let Expr::Column { slot, ty: Type::Xid } = part else { return false };
+            let origin = self.facts.get(slot).and_then(|facts| facts.origin);
+            let mut origins = std::iter::successors(origin, |column| self.origin_behind_view(*column));
+            origins.any(|(_, column)| column == XMIN_COLUMN_ID)
+        };
+        let reads_stamp = *argument.ty() == Type::Xid && argument.any(&mut |part| is_stamp(part));
+        let hint = "The xmin of a row is a version, which can only be compared for equality. Keep the time of a change in a column.";
+        self.refuse_if(reads_stamp, "age(xmin) of a row in a user's table", hint, span)
+    }
+
+    /// The column that a column of a view shows unchanged.
+    fn origin_behind_view(&self, (relation, column): (TableId, ColumnId)) -> Option<(TableId, ColumnId)> {
+        let table = self.context.catalog.table(relation)?;
+        let origins = view_origins(self.context.catalog, self.context.path, table.non_materialized_view()?).ok()?;
+        *origins.get(table.column_position(column)?)?
     }
 
     /// The column that a scope needs for `xmax` to be found in it.
